@@ -25,12 +25,16 @@ Quotas apply to the whole cluster.
 | \`--max-memory\` | Data, not counting replicas | Keys are evicted by the tenant's \`--policy\`; with \`noeviction\`, writes fail with \`-OOM\` |
 | \`--max-qps\` | Operations per second | \`-QUOTA\`, and the client is briefly throttled |
 | \`--max-bandwidth\` | Bytes per second, in both directions | The same |
+| \`--max-cpu\` | CPU time, in cores: \`0.5\`, \`50%\` or \`500m\` | Requests wait until the excess is repaid, or get \`-QUOTA\` if that takes over a second |
 | \`--max-connections\` | Open connections | \`-QUOTA\` |
 
 The meta leader divides each quota among the nodes and proxies by demand, and raises a share within about half a second. \`tenant show\` and \`doctor\` report the refusals of the last minute.
 
 - **An operation** is one command that reads, writes or publishes, or a \`PING\`, however many keys it has. A script is one operation, and a transaction one per command.
 - **Overshoot.** A tenant gets at most 105% of a rate over any ten seconds, and about twice the rate in a single second. This excludes the 3 seconds after a node takes over shards, and time without a meta leader.
+- **Debt.** The size of a reply and the CPU time of a command are known only afterwards. One request can thus exceed a quota, and the tenant then repays the excess. Bandwidth debt is limited to 30 seconds of the quota. CPU debt is repaid in full: a script of one second costs a tenant with \`--max-cpu 0.1\` about ten seconds.
+- **Bandwidth** counts every byte of every command. \`SCRIPT\` and \`FUNCTION\` are refused like \`GET\`. Clients can still connect while the quota is used up: \`AUTH\`, \`HELLO\` and \`SELECT\` always pass, and commands such as \`INFO\` and \`CLUSTER SLOTS\` pass within an overdraft of 256 kB. A connection that moves over 32 kB in this way, or with failing requests, is not read until the debt is repaid.
+- **CPU** is the time that nodes and proxies spend on parsing and executing requests, without network I/O and replication, so usage reports show more. Requests through a proxy do not wait: they pass until the debt reaches a second, and are then refused.
 - **Sudden load.** One idle node or proxy accepts a jump of about 2.5 times the quota divided by the number of nodes and proxies. A larger jump is partly refused until its share is raised.
 - **Batches.** What all connections to a node or proxy send at the same moment is one burst. Steady bursts of up to a fifth of a second's share pass at the full rate, and those of up to half a second's at about half of it. Of larger ones, a part is refused. A transaction is refused only at its first command; the others are read as fast as the quota allows.
 - **Connections** never exceed the quota. A login that finds its node's share used up waits up to 2.5 seconds for a larger one; a client that does not log in is refused at its first data command.
@@ -38,6 +42,7 @@ The meta leader divides each quota among the nodes and proxies by demand, and ra
 ## Isolation
 
 - **CPU.** When several tenants are active on a node, the one that has used the least CPU time goes next. More connections, deeper pipelines and expensive scripts do not increase a tenant's share. Long scripts and transactions [run in slices](differences.md#scripts-and-transactions), which count toward it.
+- **Scripts.** \`--script-timeout\` and \`--script-hard-timeout\` of \`tenant create\` and \`tenant update\` replace the [nodes' settings](settings.md) for one tenant. They and \`--max-cpu\` need [feature version](production.md#upgrade) 3.
 - **Memory.** A full node evicts from the tenant that is furthest above its share. The share is its \`--max-memory\`, or else an equal part of the remainder. Each node allows all of a new quota until the leader has divided it, and later most of the unused part, so a burst of writes to several nodes can exceed the quota. An evicting policy removes the excess within seconds; with \`noeviction\` it stays, and writes fail until enough keys are deleted.
 
 The tenant \`default\` is [privileged](security.md#secrets); do not give it to applications in a shared cluster.
@@ -76,6 +81,8 @@ cachectl tenant update shop --priority high
 \`\`\`
 
 On an overloaded node, a \`high\` tenant gets four times the CPU time of a \`normal\` one, and a \`low\` tenant a quarter. If a tenant's clients wait for 100 ms, the node sheds load: lower-priority tenants above their share get \`-OVERLOADED\` for one second. Administrative commands such as \`CLIENT LIST\` and \`CONFIG\` are never shed.
+
+Time that requests wait in their sockets counts too. Scripts and other slow commands may delay a tenant of higher priority for 100 ms at once, and beyond that only for their tenant's share of the time: 6% for \`low\` against \`high\`, and 20% between adjacent priorities. The tenant's next slow commands wait until it is back within that share, or get \`-OVERLOADED\` if that takes over a second. Its fast commands, such as \`GET\`, are still served, and the limit ends when the other tenant is idle.
 
 ## Usage reports
 

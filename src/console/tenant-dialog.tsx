@@ -3,7 +3,16 @@
  * the form.
  */
 import { useState } from 'preact/hooks';
-import { formatSize, parseSize, SIZE_FORM } from '../model/quantities.ts';
+import {
+  CORES_FORM,
+  DURATION_FORM,
+  formatDuration,
+  formatSize,
+  parseCores,
+  parseDurationMs,
+  parseSize,
+  SIZE_FORM,
+} from '../model/quantities.ts';
 import type { TenantView } from '../meta/admin/index.ts';
 import { ApiError } from './api.ts';
 import { useCluster } from './cluster-context.ts';
@@ -17,11 +26,23 @@ const POLICIES = [
   'volatile-ttl',
 ] satisfies ReadonlyArray<TenantView['policy']>;
 
+const SIZE = { form: SIZE_FORM, parse: parseSize, format: formatSize };
+const DURATION = { form: DURATION_FORM, parse: parseDurationMs, format: formatDuration };
+const CORES = { form: CORES_FORM, parse: parseCores, format: String };
+const COUNT = {
+  form: 'a whole number',
+  parse: (text: string) => (/^\d+$/.test(text) ? Number(text) : undefined),
+  format: String,
+};
+
 const LIMITS = {
-  maxMemoryBytes: { title: 'Memory, such as 64mb', isSize: true },
-  maxQps: { title: 'Operations per second', isSize: false },
-  maxConnections: { title: 'Connections', isSize: false },
-  maxBandwidthBytes: { title: 'Bytes per second, such as 10mb', isSize: true },
+  maxMemoryBytes: { title: 'Memory, such as 64mb', kind: SIZE },
+  maxQps: { title: 'Operations per second', kind: COUNT },
+  maxConnections: { title: 'Connections', kind: COUNT },
+  maxBandwidthBytes: { title: 'Bytes per second, such as 10mb', kind: SIZE },
+  maxCpu: { title: 'CPU cores, such as 0.5', kind: CORES },
+  scriptTimeoutMs: { title: "Script timeout, instead of the nodes'", kind: DURATION },
+  scriptHardTimeoutMs: { title: "Script hard timeout, instead of the nodes'", kind: DURATION },
 } as const;
 
 type Limit = keyof typeof LIMITS;
@@ -146,7 +167,7 @@ export function TenantDialog({ tenant, close }: Props) {
 }
 
 const shown = (name: Limit, value: number | undefined): string =>
-  value === undefined ? '' : LIMITS[name].isSize ? formatSize(value) : String(value);
+  value === undefined ? '' : LIMITS[name].kind.format(value);
 
 /** @param none the value for no limit: null removes one, and undefined omits it for a new tenant */
 function settingsOf(form: FormData, none: null | undefined): object {
@@ -160,9 +181,8 @@ function settingsOf(form: FormData, none: null | undefined): object {
 
 /** @throws {ApiError} for invalid text; it is parsed here because the API takes only numbers */
 function numberOf(name: Limit, text: string): number {
-  const { title, isSize } = LIMITS[name];
-  const value = isSize ? parseSize(text) : /^\d+$/.test(text) ? Number(text) : undefined;
+  const { title, kind } = LIMITS[name];
+  const value = kind.parse(text);
   if (value !== undefined) return value;
-  const form = isSize ? SIZE_FORM : 'a whole number';
-  throw new ApiError(`${title.split(',')[0]} is '${text}', which is not ${form}`, 400);
+  throw new ApiError(`${title.split(',')[0]} is '${text}', which is not ${kind.form}`, 400);
 }

@@ -49,6 +49,7 @@ export function TenantsView({ sight }: { readonly sight: Sight }) {
                 <th scope="col">Operations per second</th>
                 <th scope="col">Connections</th>
                 <th scope="col">Bytes per second</th>
+                <th scope="col">CPU cores</th>
                 <th scope="col">Refused in the last minute</th>
                 <th scope="col">Eviction</th>
                 <th scope="col">Secret</th>
@@ -107,6 +108,8 @@ function AdviceCard({ sight: { answers } }: { readonly sight: Sight }) {
   );
 }
 
+const cores = (value: number): string => String(Number(value.toFixed(3)));
+
 interface RowProps {
   readonly tenant: TenantView;
   readonly load: TenantLoadView | undefined;
@@ -141,6 +144,14 @@ function Row({ tenant, load, losses, onEdit }: RowProps) {
           part={load?.bandwidthPerSecond ?? 0}
           whole={maxBandwidthBytes}
           write={roughSize}
+          isLimit
+        />
+      </td>
+      <td>
+        <Share
+          part={(load?.processorUsPerSecond ?? 0) / 1e6}
+          whole={tenant.maxCpu}
+          write={cores}
           isLimit
         />
       </td>

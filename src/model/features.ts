@@ -49,6 +49,8 @@ const INTRODUCED_IN = Object.freeze({
   usageBatches: 3,
   /** Without a meta leader, nodes divide connection quotas and start proxies: see `node/outage`. */
   standIns: 3,
+  /** Tenants can have a CPU quota and their own script timeouts. */
+  cpuQuotas: 3,
 });
 
 export function hasFeature(version: number, feature: keyof typeof INTRODUCED_IN): boolean {

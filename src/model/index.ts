@@ -344,6 +344,8 @@ export {
   namespaceSchema,
   tenantSchema,
   tenantSettingsSchema,
+  cpuUsPerSecondOf,
+  type ScriptLimits,
   type Ack,
   type EvictionPolicyName,
   type Namespace,

@@ -90,6 +90,16 @@ export function formatDuration(durationMs: number): string {
   return `${durationMs}ms`;
 }
 
+export const CORES_FORM = "a number of cores such as '0.5', '50%' or '500m'";
+const CORE_PARTS: Readonly<Record<string, number>> = { '': 1, '%': 100, m: 1000 };
+
+/** Parses `0.5`, `50%` and `500m` as 0.5, to six decimals. */
+export function parseCores(text: string): number | undefined {
+  const match = /^(\d{1,9}(?:\.\d{1,9})?)(%|m|)$/.exec(text.trim());
+  if (match === null) return undefined;
+  return Math.round((Number(match[1]) * 1e6) / CORE_PARTS[match[2]]) / 1e6;
+}
+
 export const SHARE_FORM = "a percentage such as '99.9%'";
 
 /** Parses `99.9%` and `99.9` as 0.999. Undefined if `text` is not a percentage up to 100. */

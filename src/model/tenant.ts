@@ -1,5 +1,11 @@
 /** Tenants and their namespaces. Limits are cluster-wide. */
 import { z } from 'zod';
+import {
+  CPU_MAX,
+  CPU_MIN,
+  SCRIPT_HARD_TIMEOUT_MS_MAX,
+  SCRIPT_TIMEOUT_MS_MAX,
+} from './cpu-kinds.ts';
 import { nameSchema } from './id-schemas.ts';
 import { SLOT_COUNT } from './slots.ts';
 
@@ -14,6 +20,9 @@ export const ackSchema = z.enum(['primary', 'replica', 'quorum']);
 
 const bytes = z.int().min(0).max(Number.MAX_SAFE_INTEGER);
 
+export const cpuUsPerSecondOf = (cores: number | undefined): number | undefined =>
+  cores === undefined ? undefined : Math.round(cores * 1e6);
+
 /** The settings that an operator chooses. An absent limit means unlimited. */
 export const tenantSettingsSchema = z.strictObject({
   policy: evictionPolicySchema.default('tinylfu'),
@@ -22,6 +31,11 @@ export const tenantSettingsSchema = z.strictObject({
   maxConnections: z.int().min(1).max(10_000_000).optional(),
   /** Bytes per second, in and out combined. */
   maxBandwidthBytes: bytes.min(1024).optional(),
+  /** CPU time, in cores: 0.25 is a quarter of a second per second. */
+  maxCpu: z.number().min(CPU_MIN).max(CPU_MAX).optional(),
+  /** These replace the nodes' `script-timeout` and `script-hard-timeout`. */
+  scriptTimeoutMs: z.int().min(1).max(SCRIPT_TIMEOUT_MS_MAX).optional(),
+  scriptHardTimeoutMs: z.int().min(1).max(SCRIPT_HARD_TIMEOUT_MS_MAX).optional(),
   /** Copies besides the primary. */
   replicas: z.int().min(0).max(8).default(1),
   ack: ackSchema.default('primary'),
@@ -58,6 +72,7 @@ export const namespaceSchema = z.strictObject({
 export type EvictionPolicyName = z.infer<typeof evictionPolicySchema>;
 export type Ack = z.infer<typeof ackSchema>;
 export type TenantSettings = Readonly<z.infer<typeof tenantSettingsSchema>>;
+export type ScriptLimits = Pick<TenantSettings, 'scriptTimeoutMs' | 'scriptHardTimeoutMs'>;
 export type Tenant = Readonly<z.infer<typeof tenantSchema>>;
 export type Namespace = Readonly<z.infer<typeof namespaceSchema>>;
 

@@ -96,6 +96,8 @@ export const tenantUsageSchema = z.strictObject({
    */
   connectionsWanted: count.optional(),
   bandwidthPerSecond: count,
+  /** CPU microseconds per second, plus its debt. Only with a CPU quota. */
+  cpuDemandUs: count.optional(),
   hits: count,
   misses: count,
   evicted: count,
@@ -118,6 +120,8 @@ export const quotaShareSchema = z.strictObject({
   memoryBytes: count.optional(),
   connections: count.optional(),
   bandwidthBytes: count.optional(),
+  /** CPU microseconds per second. */
+  cpuUs: count.optional(),
   /** Sent only to nodes that report namespaces, because earlier releases reject it. */
   namespaces: z.array(namespaceBytesSchema).min(1).optional(),
 });
@@ -338,6 +342,8 @@ export const quotaRefusalCountsSchema = z.strictObject({
   operations: count,
   bandwidth: count,
   connections: count,
+  /** Absent if there were none. */
+  cpu: count.optional(),
 });
 
 export const REFUSALS_TOLD_MAX = 1000;

@@ -11,6 +11,7 @@ import {
   LoginAttempts,
   REPLICATED_VALUE_BYTES_MAX,
   type NodeId,
+  type ScriptLimits,
 } from '../model/index.ts';
 import { Engine, type Domain } from '../engine/index.ts';
 import type { RequestLimits } from '../base/resp/index.ts';
@@ -366,6 +367,8 @@ export class CacheNode implements NodeParts {
       this.#run(call, command);
       session.timed?.replied(command);
     }
+    const isUnchecked = command === undefined ? call.failed : !command.isWork;
+    if (isUnchecked) this.cluster?.limits.throttle(call, this.out.length - lengthBefore);
     // A deferred request has no reply yet, so it must not consume the reply mode.
     if (session.replyMode !== 'on' && !session.isHeldBack) session.muteReply(lengthBefore);
     if (this.call !== call) return; // It was suspended.
@@ -459,6 +462,10 @@ export class CacheNode implements NodeParts {
     const command =
       found?.isPlain === true && found.takes(call.count) ? found : resolve(call, found);
     return command !== undefined && this.admission.admit(call, command, way) ? command : undefined;
+  }
+
+  get scriptLimits(): ScriptLimits | undefined {
+    return this.call?.session.namespace?.tenant.record;
   }
 
   countError(text: string): void {

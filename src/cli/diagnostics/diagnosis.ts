@@ -385,6 +385,7 @@ function quotasOf(tenant: TenantView, usage: TenantLoadView | undefined): Quota[
     ...quota(usage.demandPerSecond, maxQps, 'operations per second'),
     ...quota(usage.connections, maxConnections, 'connections'),
     ...quota(usage.bandwidthPerSecond, maxBandwidthBytes, 'bandwidth per second', roughSize),
+    ...quota(Math.round((usage.processorUsPerSecond ?? 0) / 1000) / 1000, tenant.maxCpu, 'cores'),
   ];
 }
 

@@ -4,6 +4,7 @@ import { createRuntime } from '../../base/runtime/node/index.ts';
 import { CachectlError } from '../../model/errors.ts';
 import { DEFAULT_NAMESPACE, DEFAULT_TENANT } from '../../model/tenant.ts';
 import { userOf } from '../../sim/scenarios/service/cast.ts';
+import { cpuLimitsOf } from '../../sim/scenarios/service/cpu-limits.ts';
 import { isRefusal } from '../../sim/scenarios/service/recorder.ts';
 import type { ServiceFile } from '../../sim/scenarios/service/schema.ts';
 import { transportOf } from '../../sim/scenarios/service/transport.ts';
@@ -85,6 +86,7 @@ async function createTenant(
     ...{ name, policy, ack, maxQps, maxConnections },
     maxMemoryBytes: tenant.maxMemory,
     maxBandwidthBytes: tenant.maxBandwidth,
+    ...cpuLimitsOf(tenant),
     maxUnreplicated: ms === undefined ? {} : { ms },
   };
   let secret: string | undefined;

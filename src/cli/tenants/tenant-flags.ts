@@ -1,6 +1,7 @@
 /** The settings of a tenant, as flags and as interactive prompts. */
 import { Flags } from '@oclif/core';
 import { PRIORITIES, type Priority } from '../../model/priority.ts';
+import { cpuQuota, scriptHardTimeout, scriptTimeout } from '../../model/cpu-kinds.ts';
 import { POLICY_NAMES, type PolicyName } from '../../engine/policy/policy-names.ts';
 import type { OperationInput } from '../../meta/admin/index.ts';
 import { promptContext } from '../input/confirm.ts';
@@ -21,6 +22,15 @@ export const tenantFlags = {
   }),
   'max-bandwidth': limitFlag(size({ min: 1024 }))({
     summary: 'Maximum traffic in bytes per second, in and out combined.',
+  }),
+  'max-cpu': limitFlag(cpuQuota)({
+    summary: 'Maximum CPU time across the cluster, in cores: 0.5, 50% or 500m.',
+  }),
+  'script-timeout': limitFlag(scriptTimeout)({
+    summary: "Time limit of a script that has not written. Default: the nodes' setting.",
+  }),
+  'script-hard-timeout': limitFlag(scriptHardTimeout)({
+    summary: "Time limit of a script that has written. Default: the nodes' setting.",
   }),
   policy: Flags.option({
     options: POLICY_NAMES,
@@ -50,6 +60,9 @@ export interface TenantFlags {
   readonly 'max-qps'?: number | null | undefined;
   readonly 'max-connections'?: number | null | undefined;
   readonly 'max-bandwidth'?: number | null | undefined;
+  readonly 'max-cpu'?: number | null | undefined;
+  readonly 'script-timeout'?: number | null | undefined;
+  readonly 'script-hard-timeout'?: number | null | undefined;
   readonly policy?: PolicyName | undefined;
   readonly priority?: Priority | undefined;
   readonly replicas?: number | undefined;
@@ -67,6 +80,9 @@ export function changesOf(flags: TenantFlags): TenantChanges {
     maxQps: flags['max-qps'],
     maxConnections: flags['max-connections'],
     maxBandwidthBytes: flags['max-bandwidth'],
+    maxCpu: flags['max-cpu'],
+    scriptTimeoutMs: flags['script-timeout'],
+    scriptHardTimeoutMs: flags['script-hard-timeout'],
     policy: flags.policy,
     priority: flags.priority,
     replicas: flags.replicas,

@@ -1,6 +1,6 @@
 import type { OperationOutput } from '../../meta/admin/index.ts';
 import { describeRefusals } from './quota-refusals.ts';
-import { formatSize } from '../../model/quantities.ts';
+import { formatDuration, formatSize } from '../../model/quantities.ts';
 import { roughSize, when } from '../admin/admin-views.ts';
 
 /** The text of `tenant show`: a tenant's limits and usage. */
@@ -20,6 +20,11 @@ export function tenantInWords({
     ...(maxUnreplicated.ms === undefined ? [] : [`${maxUnreplicated.ms}ms`]),
     ...(maxUnreplicated.bytes === undefined ? [] : [formatSize(maxUnreplicated.bytes)]),
   ];
+  const { scriptTimeoutMs: softMs, scriptHardTimeoutMs: hardMs } = tenant;
+  const timeouts = [
+    ...(softMs === undefined ? [] : [`timeout ${formatDuration(softMs)}`]),
+    ...(hardMs === undefined ? [] : [`hard timeout ${formatDuration(hardMs)}`]),
+  ];
   const reads = usage.hits + usage.misses;
   const ratio = reads === 0 ? '-' : `${((100 * usage.hits) / reads).toFixed(1)} %`;
   const lines: ReadonlyArray<readonly [string, string]> = [
@@ -33,6 +38,8 @@ export function tenantInWords({
     ['qps', used(usage.opsPerSecond, tenant.maxQps)],
     ['connections', used(usage.connections, tenant.maxConnections)],
     ['bandwidth', size(maxBandwidthBytes)],
+    ['cpu', tenant.maxCpu === undefined ? 'no limit' : `${tenant.maxCpu} cores`],
+    ...(timeouts.length === 0 ? [] : [['scripts', timeouts.join(', ')] as const]),
     ...(usage.refused === undefined ? [] : [['refused', describeRefusals(usage.refused)] as const]),
     [
       'replicas',

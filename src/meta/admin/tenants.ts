@@ -7,6 +7,7 @@ import {
   DEFAULT_TENANT,
   few,
   formatSize,
+  hasFeature,
   METADATA_KEYS,
   namespaceSchema,
   nodeRecordSchema,
@@ -83,6 +84,7 @@ export const tenantWrites = {
         `${words}: AUTH ${input.name} would be ambiguous`,
       );
     }
+    refuseCpuLimitsBeforeUpgrade(context, input);
     const replicas = input.replicas ?? replicasOf(draft);
     keepCopies(context, replicas);
     const { secret, hash } = context.secret();
@@ -109,6 +111,7 @@ export const tenantWrites = {
     const merged = { ...before, ...Object.fromEntries(given) };
     const kept = Object.entries(merged).filter(([, value]) => value !== null);
     const tenant = tenantSchema.parse(Object.fromEntries(kept));
+    refuseCpuLimitsBeforeUpgrade(context, tenant);
     if (changes.replicas !== undefined) keepCopies(context, tenant.replicas);
     if (changes.maxMemoryBytes !== undefined) refuseBelowNamespaces(draft, tenant);
     const isOtherPriority = putPriority(draft, name, priority);
@@ -174,6 +177,20 @@ export const tenantWrites = {
     return () => ({ tenant, name });
   },
 } satisfies Partial<WriteHandlers>;
+
+function refuseCpuLimitsBeforeUpgrade(
+  { fleet }: Reading,
+  limits: Pick<Tenant, 'maxCpu' | 'scriptTimeoutMs' | 'scriptHardTimeoutMs'>,
+): void {
+  const { featureVersion } = fleet.state;
+  const isUsed =
+    (limits.maxCpu ?? limits.scriptTimeoutMs ?? limits.scriptHardTimeoutMs) !== undefined;
+  if (!isUsed || hasFeature(featureVersion, 'cpuQuotas')) return;
+  throw conflict(
+    `a tenant cannot have a CPU quota or script timeouts at feature version ${featureVersion}: older releases could not read it`,
+    'Upgrade all meta peers, nodes and proxies, then run: cachectl upgrade finalize',
+  );
+}
 
 function replaceSecret(
   context: Writing,

@@ -152,9 +152,11 @@ function addRefusals(
   sum: QuotaRefusalCounts | undefined,
   more: QuotaRefusalCounts,
 ): QuotaRefusalCounts {
+  const cpu = (sum?.cpu ?? 0) + (more.cpu ?? 0);
   return {
     operations: (sum?.operations ?? 0) + more.operations,
     bandwidth: (sum?.bandwidth ?? 0) + more.bandwidth,
     connections: (sum?.connections ?? 0) + more.connections,
+    ...(cpu > 0 && { cpu }),
   };
 }

@@ -108,6 +108,7 @@ export function refusalsByQuota(refused: NonNullable<TenantUsageView['refused']>
   const byQuota = [
     [refused.operations, 'max-qps'],
     [refused.bandwidth, 'max-bandwidth'],
+    [refused.cpu ?? 0, 'max-cpu'],
     [refused.connections, 'max-connections'],
   ] as const;
   const parts = byQuota.flatMap(([count, quota]) => (count > 0 ? [`${count} by ${quota}`] : []));

@@ -75,9 +75,10 @@ export class Admission {
     if (tenant.hasDurabilityRules && mayRefuse && !limits.hasReplicas(call, command, tenant))
       return false;
     if (command.changesKeys && !atomic.memory.admits(call, command)) return false;
-    if (way.isCharged && command.isOperation) {
+    if (way.isCharged) {
+      if (tenant.isMetered && !limits.hasCpu(call, command, tenant)) return false;
       if (tenant.isLimited && !limits.isWithinQuota(call, command, tenant)) return false;
-      limits.charge(call, command, tenant);
+      if (command.isOperation) limits.charge(call, command, tenant);
     }
     if (way.isRouted && front?.admits(call, command) === false) return false;
     return true;

@@ -15,6 +15,7 @@ import type { ProcessFacts } from '../process-facts.ts';
 import type { FunctionLibraries } from '../scripts/function-libraries.ts';
 import type { NodeSettings } from '../settings.ts';
 import type { MeasuredNode } from '../observability/reports/own-measures.ts';
+import type { CpuMeter } from '../tenants/cpu-meter.ts';
 import type { WaitingTenant } from '../tenants/shedding.ts';
 import type { WorkingNode } from '../observability/reports/work-reports.ts';
 
@@ -48,6 +49,7 @@ export interface ReplicatingNode {
 
 export interface ClusterHost extends AuthNode, ReplicatingNode {
   readonly turn: ReplicatingNode['turn'] & {
+    readonly cpu: CpuMeter;
     readonly isSkipped: boolean;
     skip(): void;
     waitingTenants(): Iterable<WaitingTenant>;

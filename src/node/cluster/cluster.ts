@@ -158,7 +158,7 @@ export class Cluster implements MetaLinkHandler {
     });
     this.#heldBack = new HeldBack(node.blocked, this);
     this.#doubtful = new DoubtfulReplies(this.#runtime.timers);
-    this.limits = new TenantLimits(this);
+    this.limits = new TenantLimits(this, node.turn.cpu);
     this.#shedding = new Shedding();
     this.#memoryForCopies = new MemoryForCopies(node.engine);
     const { routing, states, tenants } = this;

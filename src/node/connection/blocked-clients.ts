@@ -20,6 +20,8 @@ const ADMISSION_REASONS = [
   'shard',
   /** Other nodes have yet to answer earlier requests of the client. */
   'order',
+  /** Its tenant has CPU time to repay. */
+  'cpu',
 ] as const;
 
 export type BlockReason =

@@ -169,6 +169,10 @@ export class Session extends SessionOutput implements ConnectionHandler {
   isDetached = false;
   /** Bytes of an unfinished command. */
   inputBytesHeld = 0;
+  /** Bytes that it has moved unchecked since its tenant ran out of bandwidth: see `tenants/quota-waits.ts`. */
+  overdraftBytes = 0;
+  /** The `commandCount` of the last request that a quota refused. */
+  lastRefusedCommand = 0;
   /** Input that its tenant's bandwidth has not been charged for. */
   #bytesUncharged = 0;
   readonly stuckOutput = new StuckOutput();
@@ -281,7 +285,8 @@ export class Session extends SessionOutput implements ConnectionHandler {
     else this.whenEnded?.();
     if (this.closed) return;
     const reason = this.blocked?.reason;
-    const willContinue = this.#hasYielded || reason === 'steps' || reason === 'namespace';
+    const willContinue =
+      this.#hasYielded || reason === 'steps' || reason === 'namespace' || reason === 'cpu';
     this.hasEnded = willContinue || this.hasKept();
     if (this.hasEnded) return;
     // A half-closed client still gets its pending replies, and nothing more.
@@ -491,6 +496,16 @@ export class Session extends SessionOutput implements ConnectionHandler {
   }
 
   #run(held?: Blocked): void {
+    const { cpu } = this.#node.turn;
+    const outer = cpu.enter(this.origin.isShared ? undefined : this.namespace?.tenant);
+    try {
+      this.#runBatch(held);
+    } finally {
+      cpu.enter(outer);
+    }
+  }
+
+  #runBatch(held: Blocked | undefined): void {
     const node = this.#node;
     node.beginBatch();
     this.beginWriting();

@@ -14,6 +14,8 @@
 import { PREFETCHED_MAX, type Domain, type Engine } from '../../engine/index.ts';
 import { RequestSkimmer, type RequestScout } from '../../base/resp/index.ts';
 import { copyBytes, Queue, withView, type Runtime } from '../../base/runtime/index.ts';
+import { CpuMeter } from '../tenants/cpu-meter.ts';
+import { TenantState } from '../tenants/tenant-state.ts';
 import type { Session } from './session.ts';
 import type { SessionOutput } from './session-output.ts';
 import { TenantTurns, type Owner } from './tenant-turns.ts';
@@ -43,6 +45,7 @@ const NO_TENANT: Owner = { priority: 'normal', weight: 1, busyUs: 0, isShed: fal
 type Task = Pick<Session, 'takeTurn'>;
 
 export class Turn implements RequestScout {
+  readonly cpu: CpuMeter;
   readonly #engine: Engine;
   readonly #timers: Runtime['timers'];
   readonly #clock: Runtime['clock'];
@@ -88,8 +91,9 @@ export class Turn implements RequestScout {
   constructor(
     engine: Engine,
     domain: Domain,
-    { timers, clock }: Pick<Runtime, 'timers' | 'clock'>,
+    { timers, clock, processor }: Pick<Runtime, 'timers' | 'clock' | 'processor'>,
   ) {
+    this.cpu = new CpuMeter({ timers, clock, processor });
     this.#engine = engine;
     this.#domain = domain;
     this.#timers = timers;
@@ -303,7 +307,9 @@ export class Turn implements RequestScout {
       const next = this.#tenantTurns.take();
       if (next === undefined) break;
       this.#begin();
+      this.cpu.enter(next.owner instanceof TenantState ? next.owner : undefined);
       next.client.takeTurn();
+      this.cpu.enter(undefined);
       const sinceUs = nowUs;
       nowUs = this.#clock.monotonicUs();
       this.#tenantTurns.used(next.owner, nowUs - sinceUs);

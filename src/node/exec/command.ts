@@ -54,6 +54,8 @@ export class Command {
   readonly isOfChannels: boolean;
   /** Whether it counts as an operation of its tenant. Connection setup does not. */
   readonly isOperation: boolean;
+  /** Whether quotas refuse it like an operation: it is one, or it manages scripts or functions. */
+  readonly isWork: boolean;
   /** The index of its group in `COMMAND_GROUPS`. */
   readonly family: number;
   /** Whether it concerns only its own connection, and so works while the node is starting. */
@@ -118,6 +120,8 @@ export class Command {
     const isPublishing = spec.channels === 'publishes';
     this.writesOrPublishes = this.isWrite || isPublishing;
     this.isOperation = spec.isOperation ?? (touchesData || isPublishing);
+    const isScripting = spec.group === 'scripting' && !spec.flags.includes('allow_busy');
+    this.isWork = this.isOperation || isScripting;
     this.isExec = spec.proxy === 'exec';
     const hasDataKeys = this.hasKeys && !this.isOfChannels;
     this.usesKeyspace = hasDataKeys || touchesData || this.isExec || spec.listsKeys === true;

@@ -20,6 +20,7 @@ import { SavedRequest } from './saved-request.ts';
 import { StoresInSteps } from './store-in-steps.ts';
 import { WorkingMemory } from './working-memory.ts';
 import type { Session } from '../connection/session.ts';
+import type { Turn } from '../connection/turn.ts';
 import type { SlowRequest } from '../observability/slow-log.ts';
 import { describeRequest } from '../observability/slow-request.ts';
 
@@ -45,7 +46,7 @@ export interface LongCommand {
 /** What long commands need of the node. */
 export interface LongCommandsHost {
   readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'log'>;
-  readonly turn: { readonly isPressed: boolean; readonly isShared: boolean };
+  readonly turn: Pick<Turn, 'isPressed' | 'isShared' | 'cpu'>;
   readonly atomic: AtomicExecution;
   readonly suspensions: { readonly isUsed: boolean; locks(session: Session): boolean };
   beginBatch(): void;
@@ -246,7 +247,10 @@ export class LongCommands {
     this.#node.beginBatch();
     const { clock } = this.#node.runtime;
     const startUs = clock.monotonicUs();
+    const { cpu } = this.#node.turn;
+    const outer = cpu.enter(running.session.namespace?.tenant);
     const isDone = running.isReplying ? this.#replyMore(running) : this.#step(running);
+    cpu.enter(outer);
     running.tookUs += clock.monotonicUs() - startUs;
     const { session } = running;
     // It only waits once it is replying: earlier it would hold its working memory for long.

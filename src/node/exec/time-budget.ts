@@ -3,12 +3,13 @@
  * process had no CPU does not count.
  *
  * Before its first write it may take `script-timeout`: stopping it then changes nothing. After that
- * only `script-hard-timeout` stops it.
+ * only `script-hard-timeout` stops it. A tenant's own timeouts replace the node's.
  *
  * Reading the CPU time costs more than running a small script. So it is read at most once a
  * millisecond, and during a run only when the clock says that the limit may have been reached.
  */
 import type { Runtime } from '../../base/runtime/index.ts';
+import type { ScriptLimits } from '../../model/index.ts';
 import type { NodeSettings } from '../settings.ts';
 
 const READ_AGAIN_US = 1000;
@@ -19,6 +20,8 @@ const SLICE_US = 2000;
 export interface TimeBudgetHost {
   readonly runtime: Pick<Runtime, 'clock' | 'processor'>;
   readonly settings: Pick<NodeSettings, 'scriptMsMax' | 'scriptHardMsMax'>;
+  /** The timeouts of the tenant whose request is executing. */
+  readonly scriptLimits: ScriptLimits | undefined;
   /** Counts changes of keys. */
   readonly changes: number;
   /** Undefined: the node is standalone. */
@@ -37,12 +40,17 @@ export class TimeBudget {
   #sliceStartUs = 0;
   #changesAtStart = 0;
   #hasOtherEffects = false;
+  #limits: ScriptLimits | undefined;
+  /** The first limit that was exceeded. A write that it stopped may have changed nothing. */
+  #exceeded: string | undefined;
 
   constructor(node: TimeBudgetHost) {
     this.#node = node;
   }
 
   begin(): void {
+    this.#limits = this.#node.scriptLimits;
+    this.#exceeded = undefined;
     const nowUs = this.#node.runtime.clock.monotonicUs();
     if (nowUs - this.#readAtUs > READ_AGAIN_US) this.#read(nowUs);
     this.#startUsedUs = this.#usedUs + (nowUs - this.#readAtUs);
@@ -89,14 +97,20 @@ export class TimeBudget {
    * @param isWriting whether a write command is in progress
    */
   exceeded(isWriting = false): string | undefined {
-    const { scriptMsMax, scriptHardMsMax } = this.#node.settings;
+    const { settings } = this.#node;
+    const ownHardMs = this.#limits?.scriptHardTimeoutMs;
+    const scriptHardMsMax = ownHardMs ?? settings.scriptHardMsMax;
+    const scriptMsMax =
+      this.#limits?.scriptTimeoutMs ?? Math.min(settings.scriptMsMax, ownHardMs ?? Infinity);
     const isHard = (isWriting || this.hasWritten) && scriptHardMsMax > scriptMsMax;
     const limitMs = isHard ? scriptHardMsMax : scriptMsMax;
     if (!this.hasTaken(limitMs)) {
       this.#node.cluster?.atomicContinues(this.checkedAtUs, Math.max(scriptMsMax, scriptHardMsMax));
       return undefined;
     }
-    return `${limitMs} ms (${isHard ? 'script-hard-timeout' : 'script-timeout'})`;
+    const isOwnHard = limitMs === ownHardMs && this.#limits?.scriptTimeoutMs === undefined;
+    const setting = isHard || isOwnHard ? 'script-hard-timeout' : 'script-timeout';
+    return (this.#exceeded ??= `${limitMs} ms (${setting})`);
   }
 
   /** Whether more CPU time than this was used since `begin`. */

@@ -6,7 +6,7 @@ const STEPS = 6;
 
 type Counts = Record<keyof QuotaRefusalCounts, number>;
 
-const none = (): Counts => ({ operations: 0, bandwidth: 0, connections: 0 });
+const none = (): Counts => ({ operations: 0, bandwidth: 0, connections: 0, cpu: 0 });
 
 export class QuotaRefusals {
   /** The newest first. */
@@ -29,7 +29,10 @@ export class QuotaRefusals {
       sum.operations += counts.operations;
       sum.bandwidth += counts.bandwidth;
       sum.connections += counts.connections;
+      sum.cpu += counts.cpu;
     }
-    return sum;
+    // Earlier releases reject the field, and have no CPU quotas.
+    const { cpu, ...others } = sum;
+    return cpu === 0 ? others : sum;
   }
 }

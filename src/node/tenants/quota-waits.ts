@@ -8,8 +8,13 @@
  * A transaction can be refused only at its first operation, and is then throttled to the quota.
  * Otherwise one larger than a burst would never complete, and the failed ones would use up the
  * quota.
+ *
+ * Some requests are answered although the bandwidth is used up: connection set-up, introspection,
+ * and those that fail before the quota check. A connection that moves too many bytes in this way
+ * is not read until the debt is repaid.
  */
 import type { Call } from '../exec/call.ts';
+import type { Command } from '../exec/command.ts';
 import type { Session } from '../connection/session.ts';
 import type { TenantState } from './tenant-state.ts';
 
@@ -20,35 +25,69 @@ const WAIT_MS_MAX = 1000;
 /** How often a blocked transaction rechecks its debt, since the share may have grown. */
 const RECHECK_MS = 100;
 
+/** What one connection may move while its tenant is out of bandwidth: enough for a handshake. */
+const OVERDRAFT_BYTES_MAX = 32 * 1024;
+
 interface BatchClock {
   /** The time of the latest batch. */
   readonly nowUs: number;
 }
 
 /** Refuses the call if its tenant is over a quota. */
-export function refusesForQuota(call: Call, tenant: TenantState, clock: BatchClock): boolean {
-  const { session, out } = call;
+export function refusesForQuota(
+  call: Call,
+  { isOperation }: Command,
+  tenant: TenantState,
+  clock: BatchClock,
+): boolean {
+  const { session } = call;
   const { transaction } = session;
   const { nowUs } = clock;
   if (transaction?.hasOperations === true && !tenant.isShed) {
-    tenant.charge(nowUs);
+    if (isOperation) tenant.charge(nowUs);
     blocksForDebt(session, tenant, clock, nowUs);
     return false;
   }
   if (transaction?.quotaRefusal !== undefined) tenant.refused++;
-  const refusal = transaction?.quotaRefusal ?? tenant.refusal(nowUs);
+  const refusal = transaction?.quotaRefusal ?? tenant.refusal(nowUs, isOperation);
   if (refusal === undefined) return false;
   if (transaction !== undefined) transaction.quotaRefusal = refusal;
+  refuseAndPause(call, refusal, tenant.waitAfterRefusalMs(bytesOf(call), nowUs));
+  return true;
+}
+
+/** Replies with a quota's error, whose bytes are not charged, and pauses the client. */
+export function refuseAndPause(call: Call, refusal: string, waitMs: number): void {
+  const { session, out } = call;
   const replyStart = out.length;
   call.fail(refusal);
-  const requestBytes = bytesOf(call);
-  session.refused(requestBytes + out.length - replyStart);
-  const waitMs = tenant.waitAfterRefusalMs(requestBytes, nowUs);
-  if (waitMs > 0) {
-    session.block({ reason: 'quota', timeoutMs: Math.min(waitMs, WAIT_MS_MAX) });
-    session.connection.pause();
+  session.refused(bytesOf(call) + out.length - replyStart);
+  session.lastRefusedCommand = session.commandCount;
+  if (waitMs === 0) return;
+  session.block({ reason: 'quota', timeoutMs: Math.min(waitMs, WAIT_MS_MAX) });
+  session.connection.pause();
+}
+
+/** Call after a request was answered that the bandwidth quota could not refuse. */
+export function throttle(
+  call: Call,
+  replyBytes: number,
+  tenant: TenantState,
+  clock: BatchClock,
+): void {
+  const { session } = call;
+  const { nowUs } = clock;
+  if (session.lastRefusedCommand === session.commandCount) return;
+  if (tenant.bandwidthDebtMs(nowUs) === 0) {
+    session.overdraftBytes = 0;
+    return;
   }
-  return true;
+  const bytes = bytesOf(call) + replyBytes;
+  tenant.overdraw(bytes, nowUs);
+  session.overdraftBytes += bytes;
+  const mayWait = session.blocked === undefined && !session.closeAfterReply;
+  if (mayWait && session.overdraftBytes > OVERDRAFT_BYTES_MAX)
+    blocksForDebt(session, tenant, clock, nowUs);
 }
 
 /** Stops reading from a client until its tenant is out of debt; false if it has none. */

@@ -10,9 +10,15 @@ import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import type { NamespaceRules } from '../admission/guardrails/namespace-rules.ts';
 import type { DataPath } from '../observability/reports/data-path.ts';
-import { refusesForQuota } from './quota-waits.ts';
-import type { TenantState } from './tenant-state.ts';
+import type { CpuMeter } from './cpu-meter.ts';
+import { refuseAndPause, refusesForQuota, throttle } from './quota-waits.ts';
+import { overloaded, type TenantState } from './tenant-state.ts';
 import type { Tenants } from './tenants.ts';
+
+/** A request waits for CPU debt of up to this long, and is refused beyond it. */
+const CPU_WAIT_MS_MAX = 1000;
+/** How often a waiting request rechecks the debt, since the share may have grown. */
+const CPU_RECHECK_MS = 100;
 
 export interface TenantLimitsHost {
   /** The cluster's clock at the current batch. */
@@ -25,9 +31,11 @@ export interface TenantLimitsHost {
 
 export class TenantLimits {
   readonly #host: TenantLimitsHost;
+  readonly #cpu: CpuMeter;
 
-  constructor(host: TenantLimitsHost) {
+  constructor(host: TenantLimitsHost, cpu: CpuMeter) {
     this.#host = host;
+    this.#cpu = cpu;
   }
 
   /** The guardrails on a client's connection: `max-new-connections` and `max-pipeline`. */
@@ -84,17 +92,67 @@ export class TenantLimits {
   isWithinQuota(call: Call, command: Command, tenant: TenantState): boolean {
     if (call.session.origin.isShared) return true;
     const { nowUs, tenants } = this.#host;
+    const isNeededToConnect = command.isOfConnection || command.isAdmin;
+    if (!command.isWork && (isNeededToConnect || !tenant.isOverdrawn(nowUs))) return true;
     if (!tenant.isActive) tenants.wake(tenant, nowUs);
-    if (!refusesForQuota(call, tenant, this.#host)) return true;
-    tenant.byFamily.refused[command.family]++;
+    if (!refusesForQuota(call, command, tenant, this.#host)) return true;
+    if (command.isOperation) tenant.byFamily.refused[command.family]++;
     if (tenant.isShed) this.#host.dataPath.refused('OVERLOADED', tenant);
+    return false;
+  }
+
+  /** Call after a request was answered that the bandwidth quota could not refuse. */
+  throttle(call: Call, replyBytes: number): void {
+    const { namespace, origin } = call.session;
+    if (namespace?.tenant.isLimited !== true || origin.isShared) return;
+    throttle(call, replyBytes, namespace.tenant, this.#host);
+  }
+
+  /**
+   * Whether the tenant has repaid its CPU time: to its quota, and before a slow command also to
+   * tenants of a higher priority. CPU time is limited where it is spent, so this includes requests
+   * from proxies. Those cannot wait, because other clients share their connection.
+   */
+  hasCpu(call: Call, command: Command, tenant: TenantState): boolean {
+    const { session } = call;
+    const { isShared } = session.origin;
+    if (!command.isWork && !command.isExec) return true;
+    const cpu = this.#cpu;
+    const isSlow = command.maySlow || !command.isOperation;
+    if (!tenant.isActive) this.#host.tenants.wake(tenant, this.#host.nowUs);
+    cpu.enter(tenant);
+    if (isSlow) cpu.flush();
+    const quotaMs = tenant.cpuQuota?.waitMs(cpu.nowUs) ?? 0;
+    const waitMs = Math.max(quotaMs, isSlow ? tenant.priorityDebt.waitMs(cpu.nowUs) : 0);
+    if (waitMs === 0) return true;
+    // The commands of a transaction were admitted when they were queued.
+    if (waitMs <= CPU_WAIT_MS_MAX || command.isExec) {
+      if (isShared) return true;
+      const timeoutMs = Math.min(waitMs, CPU_RECHECK_MS);
+      session.block({ reason: 'cpu', request: call.keep(), timeoutMs });
+      return false;
+    }
+    const isQuota = waitMs === quotaMs;
+    tenant.refused++;
+    if (command.isOperation) tenant.byFamily.refused[command.family]++;
+    if (isQuota) tenant.countRefusal('cpu', this.#host.nowUs);
+    else this.#host.dataPath.refused('OVERLOADED', tenant);
+    const refusal = isQuota ? `QUOTA cpu retry-after-ms=${waitMs}` : overloaded(waitMs);
+    // Otherwise a flood of refusals would keep the tenant in debt forever.
+    cpu.enter(undefined);
+    if (isShared) call.fail(refusal);
+    else refuseAndPause(call, refusal, CPU_RECHECK_MS);
     return false;
   }
 
   /** Counts an operation, once in the cluster. */
   charge(call: Call, command: Command, tenant: TenantState): void {
     if (!tenant.isActive) this.#host.tenants.wake(tenant, this.#host.nowUs);
+    const cpu = this.#cpu;
+    tenant.servedAtUs = this.#host.nowUs;
+    if (cpu.hasRecentSpans) cpu.served(tenant);
     if (call.session.origin.isShared) {
+      cpu.enter(tenant);
       tenant.carried++;
       return;
     }

@@ -1,5 +1,6 @@
 /** One tenant's limits and usage on this node. Pure. */
 import {
+  cpuUsPerSecondOf,
   PRIORITY_WEIGHTS,
   type Priority,
   type QuotaRefusalCounts,
@@ -11,7 +12,9 @@ import { DomainAccount, type Domain } from '../../engine/index.ts';
 import { AccessLog } from '../admission/access/access-log.ts';
 import { COMMAND_GROUPS } from '../exec/groups.ts';
 import { RecentRate } from '../observability/reports/recent-rate.ts';
+import { CpuQuota } from './cpu-quota.ts';
 import { NO_KEY_COUNTS, sumKeyCounts, type KeyCounts } from './key-counts.ts';
+import { PriorityDebt } from './priority-debt.ts';
 import { QuotaRefusals } from './quota-refusals.ts';
 import type { ServiceCounter } from './service-counter.ts';
 import type { NamespaceState } from './tenants.ts';
@@ -36,6 +39,15 @@ const LENT_MIN = 0.4;
 /** A node with most of the quota allows this many seconds of its share, even above the cap. */
 const LENT_SECONDS_MIN = 0.45;
 
+/** Bandwidth debt is limited to this many seconds, so that no reply locks a tenant out for long. */
+const DEBT_SECONDS_MAX = 30;
+/**
+ * The overdraft lets clients connect while their tenant is out of bandwidth: this many bytes at
+ * once, refilled at this fraction of the share.
+ */
+const OVERDRAFT_BYTES = 256 * 1024;
+const OVERDRAFT_RATE = 0.02;
+
 /** Operations executed, those of them that failed, and those refused by a quota. */
 export interface FamilyCounts {
   readonly operations: Float64Array;
@@ -54,11 +66,22 @@ const REFUSED_WANTED_US = 5_000_000;
 /** How long a client is paused after it was shed. */
 const SHED_WAIT_MS = 250;
 
+export const overloaded = (waitMs: number): string =>
+  `OVERLOADED the node serves tenants of a higher priority first; retry-after-ms=${waitMs}`;
+
 export class TenantState {
   record: Tenant;
   readonly namespaces = new Map<string, NamespaceState>();
   /** Whether it has a rate quota or is shed. If not, those checks are skipped. */
   isLimited = false;
+  /** Whether its CPU time is measured and limited: see `cpu-meter.ts`. */
+  isMetered = false;
+  /** Undefined without a CPU quota. */
+  cpuQuota: CpuQuota | undefined;
+  readonly priorityDebt: PriorityDebt = new PriorityDebt(this);
+  /** When its last operation was admitted. */
+  servedAtUs = -Infinity;
+  #isOutranked = false;
   /** Whether its writes have an `ack` or `maxUnreplicated` requirement. */
   hasDurabilityRules = false;
   /** Operations executed, and those refused. */
@@ -105,6 +128,7 @@ export class TenantState {
   #shareEndsUs = Infinity;
   #operationsAllowed: TokenBucket | undefined;
   #bytesAllowed: TokenBucket | undefined;
+  #overdraft: TokenBucket | undefined;
   /** Rate-limits refusals. Clients pay its debt by being paused. */
   readonly #refusals = new TokenBucket(REFUSALS_PER_SECOND_MIN, 0);
   /** Rate-limits the bytes of refused requests, which still had to be read. */
@@ -143,6 +167,16 @@ export class TenantState {
     this.weight = PRIORITY_WEIGHTS[priority];
   }
 
+  get isOutranked(): boolean {
+    return this.#isOutranked;
+  }
+
+  /** Whether some other tenant has a higher priority. */
+  set isOutranked(isOutranked: boolean) {
+    this.#isOutranked = isOutranked;
+    this.#lookLimited();
+  }
+
   get isShed(): boolean {
     return this.#isShed;
   }
@@ -156,6 +190,7 @@ export class TenantState {
   #lookLimited(): void {
     const quotas = [this.#operationsAllowed, this.#bytesAllowed];
     this.isLimited = this.#isShed || quotas.some((quota) => quota !== undefined);
+    this.isMetered = this.#isOutranked || this.cpuQuota !== undefined;
   }
 
   /** This node's share of its quotas; undefined until the leader has sent one. */
@@ -191,7 +226,7 @@ export class TenantState {
   ages(nowUs: number): boolean {
     if (this.#share === undefined || nowUs < this.#shareEndsUs) return false;
     this.#shareEndsUs = Infinity;
-    const { opsPerSecond: _operations, bandwidthBytes: _bytes, ...held } = this.#share;
+    const { opsPerSecond: _ops, bandwidthBytes: _bytes, cpuUs: _cpu, ...held } = this.#share;
     if (!this.isActive) this.#share = held;
     return true;
   }
@@ -207,7 +242,7 @@ export class TenantState {
    * cannot be undone. While the node settles, all whole quotas apply.
    */
   limit(nodes: number, nowUs: number): void {
-    const { maxQps, maxBandwidthBytes, maxConnections, maxMemoryBytes } = this.record;
+    const { maxQps, maxBandwidthBytes, maxConnections, maxMemoryBytes, maxCpu } = this.record;
     const share = this.#share;
     const bucketOf = (
       bucket: TokenBucket | undefined,
@@ -226,6 +261,9 @@ export class TenantState {
     };
     this.#operationsAllowed = bucketOf(this.#operationsAllowed, maxQps, share?.opsPerSecond);
     this.#bytesAllowed = bucketOf(this.#bytesAllowed, maxBandwidthBytes, share?.bandwidthBytes);
+    this.#limitDebt((maxBandwidthBytes ?? 0) / nodes, nowUs);
+    const cpu = bucketOf(this.cpuQuota?.bucket, cpuUsPerSecondOf(maxCpu), share?.cpuUs);
+    this.cpuQuota = cpu && (this.cpuQuota ?? new CpuQuota(cpu, nowUs));
     const refusalsPerSecond = this.#operationsAllowed?.ratePerSecond ?? 0;
     this.#refusals.setRate(Math.max(REFUSALS_PER_SECOND_MIN, refusalsPerSecond), nowUs);
     this.#bytesRefused.setRate(this.#bytesAllowed?.ratePerSecond ?? UNLIMITED, nowUs);
@@ -244,6 +282,20 @@ export class TenantState {
     this.#lookLimited();
   }
 
+  /** @param equalBytes the node's equal part of the bandwidth quota */
+  #limitDebt(equalBytes: number, nowUs: number): void {
+    const bytes = this.#bytesAllowed;
+    if (bytes === undefined) {
+      this.#overdraft = undefined;
+      return;
+    }
+    const rate = Math.max(bytes.ratePerSecond, equalBytes);
+    bytes.limitDebt(rate * DEBT_SECONDS_MAX);
+    this.#overdraft ??= new TokenBucket(0, nowUs, OVERDRAFT_BYTES);
+    this.#overdraft.setRate(rate * OVERDRAFT_RATE, nowUs, OVERDRAFT_BYTES);
+    this.#overdraft.limitDebt(rate * OVERDRAFT_RATE * DEBT_SECONDS_MAX);
+  }
+
   /** Computes this node's share of a namespace's own memory limit. */
   limitNamespace(namespace: NamespaceState): void {
     const { name } = namespace.record;
@@ -258,13 +310,17 @@ export class TenantState {
     this.#demandRate.restart(this.operations + this.refused, nowUs);
     this.#bytesRate.restart(this.bytesMoved, nowUs);
     this.#processorRate.restart(this.processorUs, nowUs);
+    this.cpuQuota?.restart(nowUs);
   }
 
-  /** @returns the error if the operation is refused, by a quota or by load shedding */
-  refusal(nowUs: number): string | undefined {
+  /**
+   * @param isOperation whether the request counts towards the quota of operations
+   * @returns the error if it is refused, by a quota or by load shedding
+   */
+  refusal(nowUs: number, isOperation = true): string | undefined {
     if (this.#isShed) {
       this.refused++;
-      return `OVERLOADED the node serves tenants of a higher priority first; retry-after-ms=${SHED_WAIT_MS}`;
+      return overloaded(SHED_WAIT_MS);
     }
     const bytes = this.#bytesAllowed;
     if (bytes?.isInDebt(nowUs)) {
@@ -273,10 +329,25 @@ export class TenantState {
       return `QUOTA bandwidth retry-after-ms=${bytes.waitMs()}`;
     }
     const operations = this.#operationsAllowed;
-    if (operations === undefined || operations.take(nowUs)) return undefined;
+    if (!isOperation || operations === undefined || operations.take(nowUs)) return undefined;
     this.refused++;
     this.countRefusal('operations', nowUs);
     return `QUOTA ops retry-after-ms=${operations.waitMs()}`;
+  }
+
+  /** How long until the bandwidth quota is out of debt. */
+  bandwidthDebtMs(nowUs: number): number {
+    return debtMs(this.#bytesAllowed, nowUs);
+  }
+
+  /** Records bytes that passed although the bandwidth quota was in debt. */
+  overdraw(bytes: number, nowUs: number): void {
+    this.#overdraft?.charge(bytes, nowUs);
+  }
+
+  /** Whether both the bandwidth quota and its overdraft are used up. */
+  isOverdrawn(nowUs: number): boolean {
+    return this.#overdraft?.isInDebt(nowUs) === true && this.bandwidthDebtMs(nowUs) > 0;
   }
 
   /** Charges an operation that cannot be refused, which may put the quota in debt. */
@@ -322,6 +393,7 @@ export class TenantState {
     this.#demandRate.sample(this.operations + this.refused, nowUs);
     this.#bytesRate.sample(this.bytesMoved, nowUs);
     this.#processorRate.sample(this.processorUs, nowUs);
+    this.cpuQuota?.sample(nowUs);
   }
 
   /** Reported as demand, so that the node keeps a share to repay it with. */
@@ -341,6 +413,7 @@ export class TenantState {
       demandPerSecond: this.#demandRate.perSecond + this.#owedOperations(),
       connections: this.connections,
       bandwidthPerSecond: this.#bytesRate.perSecond,
+      ...(this.cpuQuota && { cpuDemandUs: this.cpuQuota.demandUsPerSecond }),
       used: {
         operations: this.operations,
         movedBytes: this.bytesMoved,

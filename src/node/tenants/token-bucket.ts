@@ -25,6 +25,7 @@ export class TokenBucket {
   #reserveMax: number;
   #reserve: number;
   #borrowed = 0;
+  #debtMax = Infinity;
 
   constructor(ratePerSecond: number, nowUs: number, reserve = 0) {
     this.#ratePerSecond = ratePerSecond;
@@ -55,6 +56,12 @@ export class TokenBucket {
     this.#reserve = Math.min(this.#reserve, reserve);
   }
 
+  /** Debt beyond this many tokens is written off, now and in later charges. */
+  limitDebt(debtMax: number): void {
+    this.#debtMax = debtMax;
+    this.#tokens = Math.max(this.#tokens, -debtMax);
+  }
+
   /** Takes one token if one is available. */
   take(nowUs: number): boolean {
     if (nowUs !== this.#filledAtUs) this.#fill(nowUs);
@@ -68,7 +75,9 @@ export class TokenBucket {
   charge(count: number, nowUs: number): void {
     if (nowUs !== this.#filledAtUs) this.#fill(nowUs);
     this.#tokens -= count;
-    if (this.#tokens < 0) this.#borrow(-this.#tokens);
+    if (this.#tokens >= 0) return;
+    this.#borrow(-this.#tokens);
+    this.#tokens = Math.max(this.#tokens, -this.#debtMax);
   }
 
   /** Whether the balance is negative, so that nothing may pass. */

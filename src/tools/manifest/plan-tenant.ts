@@ -64,6 +64,9 @@ function planSettings(planning: Planning, name: string, { settings }: TenantSpec
     maxQps: settings['max-qps'],
     maxConnections: settings['max-connections'],
     maxBandwidthBytes: bytesOf(settings['max-bandwidth']),
+    maxCpu: settings['max-cpu'] === undefined ? undefined : Number(settings['max-cpu']),
+    scriptTimeoutMs: parseDurationMs(settings['script-timeout'] ?? ''),
+    scriptHardTimeoutMs: parseDurationMs(settings['script-hard-timeout'] ?? ''),
   };
   const common = {
     name,
@@ -88,6 +91,9 @@ function planSettings(planning: Planning, name: string, { settings }: TenantSpec
         maxQps: ifChanged('max-qps', limits.maxQps ?? null),
         maxConnections: ifChanged('max-connections', limits.maxConnections ?? null),
         maxBandwidthBytes: ifChanged('max-bandwidth', limits.maxBandwidthBytes ?? null),
+        maxCpu: ifChanged('max-cpu', limits.maxCpu ?? null),
+        scriptTimeoutMs: ifChanged('script-timeout', limits.scriptTimeoutMs ?? null),
+        scriptHardTimeoutMs: ifChanged('script-hard-timeout', limits.scriptHardTimeoutMs ?? null),
         ifRevision,
       };
       ifRevision = (await ask('tenant.update', input)).tenant.revision;

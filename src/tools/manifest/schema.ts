@@ -23,6 +23,7 @@ import {
   suggest,
   userNameSchema,
 } from '../../model/index.ts';
+import { cpuQuota, scriptHardTimeout, scriptTimeout } from '../../model/cpu-kinds.ts';
 import { count, duration, size, type Kind } from '../../model/setting-kinds.ts';
 import { parseUserRules } from './user-rules.ts';
 
@@ -183,6 +184,15 @@ const tenantSettings = {
   'max-bandwidth': quantity(size({ min: 1024 }))
     .optional()
     .describe('Maximum traffic in bytes per second, in and out combined.'),
+  'max-cpu': quantity(cpuQuota)
+    .optional()
+    .describe('Maximum CPU time across the cluster, in cores: 0.5, 50% or 500m.'),
+  'script-timeout': quantity(scriptTimeout)
+    .optional()
+    .describe("Time limit of a script that has not written. Default: the nodes' setting."),
+  'script-hard-timeout': quantity(scriptHardTimeout)
+    .optional()
+    .describe("Time limit of a script that has written. Default: the nodes' setting."),
   policy: oneOf(evictionPolicySchema.options)
     .default(TENANT_DEFAULTS.policy)
     .describe('Eviction policy.'),

@@ -1,5 +1,6 @@
 /** Estimates each node's and proxy's demand for a tenant's quotas from its heartbeat. Pure. */
 import {
+  cpuUsPerSecondOf,
   isProxy,
   type Demand,
   type HeartbeatCall,
@@ -48,6 +49,12 @@ export const KINDS: Readonly<Record<Kind, KindRules>> = {
       const asked = Math.ceil((bandwidthPerSecond * demandPerSecond) / Math.max(1, opsPerSecond));
       return Math.max(byUse, asked);
     },
+    headroom: RATE_HEADROOM,
+    isHeld: false,
+  },
+  cpuUs: {
+    limitOf: ({ maxCpu }) => cpuUsPerSecondOf(maxCpu),
+    demandOf: ({ cpuDemandUs = 0 }, share) => demandByUse(cpuDemandUs, share),
     headroom: RATE_HEADROOM,
     isHeld: false,
   },

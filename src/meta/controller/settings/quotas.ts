@@ -171,7 +171,8 @@ export class QuotaLoop implements ControllerLoop {
     const idle: Array<readonly [string, Usages]> = [];
     for (const [name, byNode] of usages) {
       const isActive = [...byNode.values()].some(
-        ({ demandPerSecond, bandwidthPerSecond }) => demandPerSecond + bandwidthPerSecond > 0,
+        ({ demandPerSecond, bandwidthPerSecond, cpuDemandUs = 0 }) =>
+          demandPerSecond + bandwidthPerSecond + cpuDemandUs > 0,
       );
       if (isActive || wantsConnections(byNode)) yield [name, byNode];
       else idle.push([name, byNode]);

@@ -68,9 +68,12 @@ export class Guardrails {
         priority === undefined ? [] : [[tenant, priority]],
       ),
     );
+    let weightMax = 0;
     for (const tenant of this.#tenants.all()) {
       tenant.priority = priorities.get(tenant.record.name) ?? 'normal';
+      weightMax = Math.max(weightMax, tenant.weight);
     }
+    for (const tenant of this.#tenants.all()) tenant.isOutranked = tenant.weight < weightMax;
     const wanted = this.#wanted();
     for (const namespace of this.#guarded.keys()) {
       if (wanted.has(namespace)) continue;

@@ -55,8 +55,9 @@ export class UsageReports {
       const usage = tell(tenant);
       active.delete(tenant);
       // A tenant becomes inactive only after a report that shows it idle.
-      tenant.isActive =
-        usage.demandPerSecond + usage.bandwidthPerSecond + tenant.connectionsWanted > 0;
+      const { demandPerSecond, bandwidthPerSecond, cpuDemandUs = 0 } = usage;
+      const wanted = demandPerSecond + bandwidthPerSecond + cpuDemandUs + tenant.connectionsWanted;
+      tenant.isActive = wanted > 0;
       if (tenant.isActive) active.add(tenant);
     }
     for (let looked = 0; looked < IDLE_TENANTS_TOLD; looked++) {

@@ -87,6 +87,9 @@ export function unsimulatedSettings({ settings, namespaces }: TenantSpec): strin
   const hasOwnRules = [...namespaces.values()].some(({ guardrails }) => guardrails.size > 0);
   return [
     ...(settings['max-unreplicated-bytes'] === undefined ? [] : ['max-unreplicated-bytes']),
+    ...(['max-cpu', 'script-timeout', 'script-hard-timeout'] as const).filter(
+      (name) => settings[name] !== undefined,
+    ),
     ...(settings.priority === 'normal' ? [] : ['priority']),
     ...(hasOwnRules ? ['the guardrails of namespaces'] : []),
   ];

@@ -1,4 +1,5 @@
 /** Derives the cluster, the tenants and their watchers (probe clients) from a scenario. */
+import { cpuLimitsOf } from './cpu-limits.ts';
 import {
   DEFAULT_NAMESPACE,
   DEFAULT_TENANT,
@@ -50,7 +51,8 @@ export function castOf(service: ServiceFile): Cast {
   const tenants = entries.map(([name, tenant]): Account => {
     const { policy, maxQps, maxConnections, guardrails } = tenant;
     const bytes = { maxMemoryBytes: tenant.maxMemory, maxBandwidthBytes: tenant.maxBandwidth };
-    const settings = { policy, maxQps, maxConnections, ...bytes, ...promiseOf(service, name) };
+    const limits = { maxQps, maxConnections, ...bytes, ...cpuLimitsOf(tenant) };
+    const settings = { policy, ...limits, ...promiseOf(service, name) };
     const number = name === DEFAULT_TENANT ? 0 : nextNumber();
     return { name, number, promised: 'default', settings, guardrails };
   });

@@ -1,4 +1,5 @@
 /** Semantic checks of a scenario whose fields are individually valid. */
+import { SCRIPT_HARD_TIMEOUT_MS_MAX, SCRIPT_TIMEOUT_MS_MAX } from '../../../model/cpu-kinds.ts';
 import { CachectlError } from '../../../model/errors.ts';
 import { hasFeature } from '../../../model/features.ts';
 import { checkedGuardrail } from '../../../model/guardrail.ts';
@@ -86,6 +87,11 @@ function* tenantProblems(name: string, tenant: ServiceFile['tenants'][string]): 
     if (words !== undefined) yield at(words, 'guardrails', rule);
   }
   if (maxMemory < MIB) yield at('must be at least 1mb', 'maxMemory');
+  const { scriptTimeout: softMs = 1, scriptHardTimeout: hardMs = 1 } = tenant;
+  if (softMs < 1 || softMs > SCRIPT_TIMEOUT_MS_MAX)
+    yield at('must be from 1ms to 1m', 'scriptTimeout');
+  if (hardMs < 1 || hardMs > SCRIPT_HARD_TIMEOUT_MS_MAX)
+    yield at('must be from 1ms to 10m', 'scriptHardTimeout');
   if (maxBandwidth < KIB) yield at('must be at least 1kb', 'maxBandwidth');
   for (const [namespace, { maxMemory: own }] of Object.entries(namespaces)) {
     const path = ['namespaces', namespace];

@@ -1,5 +1,6 @@
 /** The schema of a scenario file. Parsing, error messages and the JSON Schema derive from it. */
 import { z } from 'zod';
+import { cores } from './cpu-limits.ts';
 import { FEATURE_VERSION, FIRST_FEATURE_VERSION } from '../../../model/features.ts';
 import { nameSchema } from '../../../model/id-schemas.ts';
 import { ackSchema, evictionPolicySchema } from '../../../model/tenant.ts';
@@ -75,6 +76,9 @@ const tenant = z.strictObject({
     'Connections, across the cluster.',
   ).optional(),
   maxBandwidth: about(size, 'Bytes per second in both directions, across the cluster.').optional(),
+  maxCpu: about(cores, 'CPU time in cores, across the cluster.').optional(),
+  scriptTimeout: about(duration, 'Time limit of a script that has not written.').optional(),
+  scriptHardTimeout: about(duration, 'Time limit of a script that has written.').optional(),
   ack: about(ackSchema, 'When a write is acknowledged.').default('primary'),
   maxUnreplicated: about(
     duration,

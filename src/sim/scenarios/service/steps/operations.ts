@@ -1,5 +1,6 @@
 /** Timeline steps for admin operations, and for changes to the traffic and the origin. */
 import { z } from 'zod';
+import { cores } from '../cpu-limits.ts';
 import { nameSchema } from '../../../../model/id-schemas.ts';
 import { ackSchema, evictionPolicySchema } from '../../../../model/tenant.ts';
 import { about, name, node, originState, whom } from '../fields.ts';
@@ -90,11 +91,12 @@ export const tenant = stepKind({
     maxMemory: size.optional(),
     maxQps: z.int().min(1).optional(),
     maxBandwidth: size.optional(),
+    maxCpu: cores.optional(),
     ack: ackSchema.optional(),
     policy: evictionPolicySchema.optional(),
   },
-  operations: ({ tenant: whose, maxMemory, maxQps, maxBandwidth, ack, policy }) => {
-    const limits = { maxMemoryBytes: maxMemory, maxQps, maxBandwidthBytes: maxBandwidth };
+  operations: ({ tenant: whose, maxMemory, maxQps, maxBandwidth, maxCpu, ack, policy }) => {
+    const limits = { maxMemoryBytes: maxMemory, maxQps, maxBandwidthBytes: maxBandwidth, maxCpu };
     return ask('tenant.update', { name: whose, ...limits, ack, policy });
   },
 });

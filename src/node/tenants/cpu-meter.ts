@@ -1,0 +1,103 @@
+/**
+ * Measures the CPU time of tenants that have a CPU quota, or a lower priority than some other
+ * tenant. For the others it never reads a clock.
+ *
+ * Time is charged to the tenant that was entered last. A connection that tenants share is thus
+ * divided by request, and nested work is not counted twice.
+ *
+ * While the node executes, new requests wait in their sockets, where fair queueing cannot see them.
+ * So a long span is also charged as a delay if a tenant of higher priority is served right after
+ * it: see `priority-debt.ts`.
+ */
+import type { Runtime } from '../../base/runtime/index.ts';
+import type { TenantState } from './tenant-state.ts';
+
+/** Fair queueing ends a client's turn well before this, unless one command or slice is slow. */
+const LONG_SPAN_US = 500;
+/** How long after a span a request counts as delayed by it. Covers a client's round trip. */
+const DELAY_WINDOW_MS = 10;
+/** Reading the process's CPU time is a system call, so a reading is reused for this long. */
+const READ_AGAIN_US = 1000;
+
+interface Span {
+  readonly tenant: TenantState;
+  readonly durationUs: number;
+}
+
+export class CpuMeter {
+  /** Whether `served` has anything to do. */
+  hasRecentSpans = false;
+  readonly #runtime: Pick<Runtime, 'clock' | 'processor' | 'timers'>;
+  /** Long spans that have not delayed anyone so far. */
+  readonly #recent = new Set<Span>();
+  #tenant: TenantState | undefined;
+  #sinceUs = 0;
+  /** The last reading of the process's CPU time, and when it was taken. */
+  #usedUs = 0;
+  #readAtUs = -Infinity;
+
+  constructor(runtime: Pick<Runtime, 'clock' | 'processor' | 'timers'>) {
+    this.#runtime = runtime;
+  }
+
+  /** The monotonic time up to which the entered tenant has been charged. */
+  get nowUs(): number {
+    return this.#sinceUs;
+  }
+
+  /** Charges the time from now on to this tenant. Returns the previous one, to be entered again. */
+  enter(tenant: TenantState | undefined): TenantState | undefined {
+    const previous = this.#tenant;
+    const next = tenant?.isMetered === true ? tenant : undefined;
+    if (next !== previous) this.#switchTo(next);
+    return previous;
+  }
+
+  /** Charges the current tenant's time so far. */
+  flush(): void {
+    this.#switchTo(this.#tenant);
+  }
+
+  /** Call when a request of this tenant is admitted. */
+  served(tenant: TenantState): void {
+    for (const span of this.#recent) {
+      if (span.tenant.weight >= tenant.weight) continue;
+      const nowUs = this.#runtime.clock.monotonicUs();
+      span.tenant.priorityDebt.add(tenant, span.durationUs, nowUs);
+      this.#forget(span);
+    }
+  }
+
+  #switchTo(next: TenantState | undefined): void {
+    const { clock, processor } = this.#runtime;
+    const nowUs = clock.monotonicUs();
+    let durationUs = nowUs - this.#sinceUs;
+    if (nowUs - this.#readAtUs > READ_AGAIN_US) {
+      const usedUs = processor.usedUs();
+      // Time in which the process had no CPU does not count.
+      durationUs = Math.min(durationUs, usedUs - this.#usedUs);
+      this.#usedUs = usedUs;
+      this.#readAtUs = nowUs;
+    }
+    if (this.#tenant !== undefined) this.#charge(this.#tenant, durationUs, nowUs);
+    this.#tenant = next;
+    this.#sinceUs = nowUs;
+  }
+
+  #charge(tenant: TenantState, durationUs: number, nowUs: number): void {
+    tenant.cpuQuota?.charge(durationUs, nowUs);
+    if (!tenant.isOutranked || durationUs < LONG_SPAN_US) return;
+    const span = { tenant, durationUs };
+    this.#recent.add(span);
+    this.hasRecentSpans = true;
+    tenant.priorityDebt.unsettledUs += durationUs;
+    const { timers } = this.#runtime;
+    // The second timer lets the event loop read its sockets, even if the first one was late.
+    timers.after(DELAY_WINDOW_MS, () => timers.after(1, () => this.#forget(span)));
+  }
+
+  #forget(span: Span): void {
+    if (this.#recent.delete(span)) span.tenant.priorityDebt.unsettledUs -= span.durationUs;
+    this.hasRecentSpans = this.#recent.size > 0;
+  }
+}
