@@ -72,7 +72,7 @@ A namespace's rule overrides the tenant's. TTL rules also affect locks and rate 
 
 A script that has already written is not rolled back when a rule refuses one of its commands. That is [reported](durability.md#data-loss-events) as \`transaction.interrupted\`.
 
-An event is recorded at the first violation of a rule, and hourly while violations continue. \`cachectl_guardrail_hits_total\` counts all of them.
+The sample has the client's address and name, the command, and the key's prefix, such as \`session:*\`, but never its full name. An event is recorded at the first violation of a rule, and hourly while violations continue. \`cachectl_guardrail_hits_total\` counts all of them.
 
 ## Priorities
 

@@ -63,7 +63,17 @@ export type FunctionsAnswer = Readonly<z.infer<typeof functionsAnswerSchema>>;
 
 /** The size as stored: a little more than that of the code. */
 export function bytesOfLibraries(libraries: readonly FunctionLibrary[]): number {
-  return Buffer.byteLength(JSON.stringify(libraries));
+  const punctuationBytes = 1 + Math.max(1, libraries.length);
+  return libraries.reduce((sum, library) => sum + bytesOfLibrary(library), punctuationBytes);
+}
+
+/** Cached, since each change measures all of a tenant's libraries. */
+const sizes = new WeakMap<FunctionLibrary, number>();
+
+function bytesOfLibrary(library: FunctionLibrary): number {
+  const bytes = sizes.get(library) ?? Buffer.byteLength(JSON.stringify(library));
+  sizes.set(library, bytes);
+  return bytes;
 }
 
 /** Empty if there are none. */

@@ -193,7 +193,7 @@ export const guardrailExampleSchema = z.strictObject({
   client: z.string().max(300),
   name: z.string().max(255).optional(),
   command: z.string().max(64),
-  /** The start of the key, as text. */
+  /** The key's prefix, such as `session:*`. Earlier releases report the start of its name. */
   key: z.string().max(256).optional(),
   /** The offending amount, formatted like the rule's value. */
   found: z.string().max(100).optional(),

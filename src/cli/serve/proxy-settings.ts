@@ -23,7 +23,6 @@ const {
   'replication-backlog': _replicationBacklog,
   'max-replica-lag': _maxReplicaLag,
   'notify-keyspace-events': _notifyKeyspaceEvents,
-  'script-timeout': _scriptTimeout,
   'script-hard-timeout': _scriptHardTimeout,
   'script-memory': _scriptMemory,
   'hot-key-samples': _hotKeySamples,

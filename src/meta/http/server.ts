@@ -4,7 +4,7 @@
  */
 import type { Server } from 'node:http';
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
-import { CachectlError, ERRORS, formatAddress, isLoopback } from '../../model/index.ts';
+import { CachectlError, ERRORS, formatAddress, formatSize, isLoopback } from '../../model/index.ts';
 import type { RpcOutcome } from '../../base/rpc/index.ts';
 import type { Address } from '../../base/runtime/index.ts';
 import { bindHostOf } from '../../base/runtime/node/bind-host.ts';
@@ -19,6 +19,7 @@ import { headOfChanges, streamChanges } from './watch-stream.ts';
 
 /** Request body limit. A config document with a thousand settings takes a tenth of it. */
 const BODY_BYTES_MAX = 1024 * 1024;
+const TOO_LARGE = 413;
 /** Extra time for forwarding a call to the leader. */
 const FORWARD_MS = 1000;
 
@@ -248,7 +249,8 @@ function toError(thrown: unknown): CachectlError {
   if (!(thrown instanceof Error)) return new CachectlError('ERR_CACHECTL_FAILED', String(thrown));
   const status = 'statusCode' in thrown ? thrown.statusCode : undefined;
   if (typeof status === 'number' && STATUSES.has(status)) {
-    return new HttpError(thrown.message, status);
+    const tooLarge = `the request body is too large: the limit is ${formatSize(BODY_BYTES_MAX)}`;
+    return new HttpError(status === TOO_LARGE ? tooLarge : thrown.message, status);
   }
   return new CachectlError('ERR_CACHECTL_FAILED', thrown.message, { cause: thrown });
 }

@@ -51,9 +51,10 @@ export interface FunctionLibrariesHost {
 
 interface TenantLibraries {
   readonly libraries: readonly FunctionLibrary[];
+  /** Empty on a standalone node, which does not need it. */
   readonly digest: string;
   /** By name in lower case. */
-  readonly functions: ReadonlyMap<string, FoundFunction>;
+  readonly functions: Map<string, FoundFunction>;
 }
 
 const NONE: TenantLibraries = { libraries: [], digest: '', functions: new Map() };
@@ -95,19 +96,22 @@ export class FunctionLibraries {
 
   /** Sets a tenant's libraries on this node only. */
   replace(tenant: number, libraries: readonly FunctionLibrary[]): void {
-    const kept = new Set(libraries);
+    const added = new Set(libraries);
+    const functions = this.#tenants.get(tenant)?.functions ?? new Map<string, FoundFunction>();
     for (const library of this.librariesOf(tenant)) {
-      if (!kept.has(library)) this.#node.scripts.forgetLibrary(tenant, library);
+      if (added.delete(library)) continue;
+      this.#node.scripts.forgetLibrary(tenant, library);
+      for (const { name } of library.functions) functions.delete(name.toLowerCase());
     }
-    const functions = new Map<string, FoundFunction>();
-    for (const library of libraries) {
+    for (const library of added) {
       for (const one of library.functions) {
         const heading = headingOfFlags(one.flags);
         functions.set(one.name.toLowerCase(), { ...one, library, heading });
       }
     }
+    const digest = this.#node.cluster === undefined ? '' : digestOfLibraries(libraries);
     if (libraries.length === 0) this.#tenants.delete(tenant);
-    else this.#tenants.set(tenant, { libraries, digest: digestOfLibraries(libraries), functions });
+    else this.#tenants.set(tenant, { libraries, digest, functions });
   }
 
   /** Applies a push of the meta leader. */

@@ -44,9 +44,11 @@ export function deleting(name: string): LibraryEdit {
 /** `FCALL` ignores the case of names. */
 function firstRepeatedFunction(libraries: Libraries): string | undefined {
   const seen = new Set<string>();
-  for (const { name } of libraries.flatMap(({ functions }) => functions)) {
-    if (seen.has(name.toLowerCase())) return name;
-    seen.add(name.toLowerCase());
+  for (const { functions } of libraries) {
+    for (const { name } of functions) {
+      const { size } = seen;
+      if (seen.add(name.toLowerCase()).size === size) return name;
+    }
   }
   return undefined;
 }

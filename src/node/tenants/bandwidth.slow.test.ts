@@ -27,12 +27,11 @@ test('no command moves more than a handshake once the bandwidth is used up', () 
     command,
     ...command.subcommands.values(),
   ]);
-  const requests = commands
-    .map(({ fullName, arity }) => {
-      const words = fullName.split('|');
-      const length = Math.max(1, Math.abs(arity) - words.length);
-      return [...words, padding, ...Array.from({ length: length - 1 }, () => '0')];
-    });
+  const requests = commands.map(({ fullName, arity }) => {
+    const words = fullName.split('|');
+    const length = Math.max(1, Math.abs(arity) - words.length);
+    return [...words, padding, ...Array.from({ length: length - 1 }, () => '0')];
+  });
   expect(requests.length).toBeGreaterThan(250);
   for (const request of [...requests, ['nonesuch', padding]]) {
     const client = world.connect('node', request, request, request, request);

@@ -2,6 +2,7 @@
 import { isMap, isScalar, isSeq, LineCounter, parseDocument, type Document } from 'yaml';
 import type { z } from 'zod';
 import { suggest } from '../../model/suggest.ts';
+import { yamlErrorText } from '../../model/yaml-errors.ts';
 
 /** Thrown for an invalid scenario file or failure file. */
 export class ScenarioFileError extends Error {
@@ -25,6 +26,8 @@ export interface Problem {
 }
 
 const PROBLEMS_SHOWN_MAX = 20;
+/** Allows an alias in every step, but not the exponential growth of aliases within aliases. */
+const ALIAS_USES_MAX = 10_000;
 
 export type Raw = Readonly<Record<string, unknown>>;
 
@@ -44,13 +47,20 @@ export class Source {
     const [error] = this.#document.errors;
     if (error !== undefined) {
       const place = this.#lines.linePos(error.pos[0]);
-      const words = error.message.replace(/ at line[\s\S]*$/, '');
+      const words = yamlErrorText(error.message).replace(/ at line[\s\S]*$/, '');
       throw new ScenarioFileError(file, place, '', withTabHint(words));
     }
   }
 
   root(): Raw {
-    const value: unknown = this.#document.toJS();
+    let value: unknown;
+    try {
+      value = this.#document.toJS({ maxAliasCount: ALIAS_USES_MAX });
+    } catch (error) {
+      if (!(error instanceof Error)) throw error;
+      const tooMany = `an alias is used more than ${ALIAS_USES_MAX} times, counting nested uses`;
+      this.fail([], /alias count/.test(error.message) ? tooMany : yamlErrorText(error.message));
+    }
     if (!isRecord(value)) return this.fail([], 'is not a mapping of names to values');
     return value;
   }

@@ -6,6 +6,7 @@
  */
 import { isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseAllDocuments } from 'yaml';
 import type { YAMLMap } from 'yaml';
+import { yamlErrorText } from '../../model/yaml-errors.ts';
 import type { Path, Place, Problems } from './problems.ts';
 
 const MERGE_KEY = '<<';
@@ -30,7 +31,7 @@ export function readDocuments(file: string, text: string, problems: Problems): S
   return [...parseAllDocuments(source, options)].flatMap(({ contents, errors, warnings }) => {
     const [error] = [...errors, ...warnings];
     if (error !== undefined) {
-      problems.add(placeAt(error.pos[0]), [], error.message);
+      problems.add(placeAt(error.pos[0]), [], yamlErrorText(error.message));
       return [];
     }
     const reader = new DocumentReader(placeAt, problems);

@@ -51,6 +51,14 @@ export class CountedRule<T> {
   }
 }
 
+/**
+ * `session:*` for `session:8f3a`. Key names often hold identifiers, and examples reach logs and
+ * viewers. So only a short leading word is kept.
+ */
+function patternOf(key: string): string {
+  return `${/^[a-z][a-z_-]{0,15}:/i.exec(key)?.[0] ?? ''}*`;
+}
+
 function exampleOf({ nowMs, client, command, key, found }: Violation): GuardrailExample {
   const name = client.name.slice(0, NAME_MAX);
   return {
@@ -58,7 +66,7 @@ function exampleOf({ nowMs, client, command, key, found }: Violation): Guardrail
     client: formatAddress(client.connection.remote),
     command,
     ...(name === '' ? {} : { name }),
-    ...(key === undefined ? {} : { key: keyText(key.slice(0, KEY_BYTES_MAX)) }),
+    ...(key === undefined ? {} : { key: patternOf(keyText(key.slice(0, KEY_BYTES_MAX))) }),
     ...(found === undefined ? {} : { found }),
   };
 }

@@ -141,7 +141,7 @@ describe('a request that meets a rule', () => {
         example: expect.objectContaining({
           name: 'worker-7',
           command: 'set',
-          key: 'img:1',
+          key: 'img:*',
           found: '101 bytes',
         }),
       }),

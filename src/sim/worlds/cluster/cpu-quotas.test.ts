@@ -56,7 +56,8 @@ class CpuWorld extends AdminWorld {
 
 const count = (clients: readonly SimClient[], pattern: RegExp): number =>
   clients.flatMap(({ replies }) => replies).filter((reply) => pattern.test(reply)).length;
-const scriptMs = (clients: readonly SimClient[]): number => count(clients, /took longer/) * SCRIPT_MS;
+const scriptMs = (clients: readonly SimClient[]): number =>
+  count(clients, /took longer/) * SCRIPT_MS;
 
 test.each([
   ['n1', 1],
@@ -64,7 +65,12 @@ test.each([
   ['p1', 4],
 ])('a tenant gets its CPU quota and no more, at %s with %i connections', (host, length) => {
   const world = new CpuWorld();
-  const clients = world.clients('batch', { maxCpu: 0.05, scriptTimeoutMs: SCRIPT_MS }, host, length);
+  const clients = world.clients(
+    'batch',
+    { maxCpu: 0.05, scriptTimeoutMs: SCRIPT_MS },
+    host,
+    length,
+  );
   world.repeat(10_000, [clients, ENDLESS]);
   expect(scriptMs(clients)).toBeGreaterThanOrEqual(350);
   expect(scriptMs(clients)).toBeLessThanOrEqual(650);
