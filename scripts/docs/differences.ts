@@ -48,9 +48,10 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - Elements with equal weights in \`SORT BY … ALPHA\`, or equal distances in a geospatial search, can be in a different order than in Redis.
 - A client can track at most 1,024 prefixes.
 - A command whose reply would exceed \`max-output\` or \`max-unread\` returns an error and changes nothing.
+- A command that needs more [working memory](production.md#memory) than the node has returns \`-OOM\` and changes nothing.
 - \`MONITOR\` truncates arguments at 16 KiB.
 - \`RESTORE\` validates \`IDLETIME\` and \`FREQ\` but ignores them. It rejects unsupported types. Valkey 9.1 rejects dumps of hashes with field TTLs.
-- Commands on large collections run in steps, and other clients are served in between. A reply reflects the data when the command started. Writes to the keys of a storing command, such as \`ZUNIONSTORE\`, wait until it finishes.
+- Commands on large collections run in steps, and other clients are served in between. A reply reflects the data when the command started. Writes to the keys of a storing command, such as \`ZUNIONSTORE\`, wait until it finishes. While several tenants overload a node, such commands get about 5% of its time.
 
 ## Scripts and transactions
 
