@@ -71,9 +71,9 @@ for (const [index, load] of loads.entries()) {
   await load.stop();
   const { reads, writes } = load.counts;
   const longestMs = Math.round(load.took.reduce((most, { ms }) => Math.max(most, ms), 0));
-  const told = `${load.errors.length} errors in ${reads + writes} operations`;
-  process.stdout.write(`${sides[index].name}: ${told}, the longest took ${longestMs} ms\n`);
-  for (const [message, count] of Object.entries(load.errorWords)) {
+  const reported = `${load.errors.length} errors in ${reads + writes} operations`;
+  process.stdout.write(`${sides[index].name}: ${reported}, the longest took ${longestMs} ms\n`);
+  for (const [message, count] of Object.entries(load.errorMessages)) {
     process.stdout.write(`  ${count} x ${message}\n`);
   }
   await load[Symbol.asyncDispose]();

@@ -21,7 +21,7 @@ const VALUE_BYTES = 100;
 /** The approximate overhead of a key. */
 const KEY_BYTES = 60;
 const OPENED_TOGETHER = 500;
-const LOOK_MS = 50;
+const TICK_MS = 50;
 const REQUESTS = 100;
 const CONNECTION_BYTES = 10_000;
 /** The node's limit on buffered input. */
@@ -79,7 +79,7 @@ async function openAll(port: number): Promise<readonly Client[]> {
 /** Waits until each client has received this many more bytes. */
 async function haveRead(clients: readonly Client[], bytes: number): Promise<void> {
   const wanted = clients.map((client) => client.bytes + bytes);
-  while (clients.some((client, index) => client.bytes < wanted[index])) await sleep(LOOK_MS);
+  while (clients.some((client, index) => client.bytes < wanted[index])) await sleep(TICK_MS);
 }
 
 /** The key names of `KeyWriter`. */
@@ -99,13 +99,13 @@ const WORKLOADS: Readonly<
     for (const { socket } of clients) socket.write('SUBSCRIBE news\r\n');
     await subscribed;
     const publisher = await Client.open(port);
-    const told = haveRead(clients, MESSAGES * MESSAGE.length);
+    const reported = haveRead(clients, MESSAGES * MESSAGE.length);
     for (let i = 0; i < MESSAGES; i++) {
       const published = haveRead([publisher], 1);
       publisher.socket.write(`PUBLISH news ${MESSAGE}\r\n`);
       await published;
     }
-    await told;
+    await reported;
     publisher.socket.destroy();
   },
   track: async (clients) => {
@@ -142,7 +142,7 @@ async function peakDuring(pid: number, work: Promise<void>): Promise<number> {
   let most = 0;
   while (!isDone) {
     most = Math.max(most, await residentBytes(pid));
-    await sleep(LOOK_MS);
+    await sleep(TICK_MS);
   }
   await done;
   return Math.max(most, await residentBytes(pid));

@@ -41,11 +41,11 @@ const haveLeases = (): boolean => world.nodes.every(({ hasLease }) => hasLease);
 const megabytes = (bytes: number): string => (bytes / 1e6).toFixed(1);
 
 function report(message: string, span: Span): void {
-  const { seconds, processorMs, longestTurnMs, nodeMs, nodeLongestTurnMs } = span;
+  const { seconds, processorMs: cpuMs, longestTurnMs, nodeMs, nodeLongestTurnMs } = span;
   const cells = [
     message,
     `${seconds.toFixed(2)} s`,
-    `${Math.round(processorMs)} ms`,
+    `${Math.round(cpuMs)} ms`,
     `${Math.round(longestTurnMs)} ms`,
     `${Math.round(nodeMs)} ms`,
     `${Math.round(nodeLongestTurnMs)} ms`,

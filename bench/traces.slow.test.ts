@@ -126,9 +126,9 @@ describe('bench traces', () => {
     [['--capacity', '5'], '--trace is missing'],
     [['--trcae', 'plain.txt'], '--trcae'],
     [['plain.txt'], 'plain.txt'],
-  ])('refuses the flags %j', (args, words) => {
+  ])('refuses the flags %j', (args, message) => {
     expect(() => parseOptions(args)).toThrow(UsageError);
-    expect(() => parseOptions(args)).toThrow(words);
+    expect(() => parseOptions(args)).toThrow(message);
   });
 
   test.each([
@@ -136,17 +136,17 @@ describe('bench traces', () => {
     ['broken.txt', 'line 2 is neither KEY nor KEY BYTES'],
     ['empty.txt', 'has no requests'],
     ['torn.txt.gz', "torn.txt.gz' cannot be read"],
-  ])('refuses the trace %s', (name, words) => {
+  ])('refuses the trace %s', (name, message) => {
     expect(() => readTrace(file(name))).toThrow(UsageError);
-    expect(() => readTrace(file(name))).toThrow(words);
+    expect(() => readTrace(file(name))).toThrow(message);
   });
 
   test.each([
     [['--capacity', '5mb'], "--capacity '5mb' is in bytes, and 'plain' has no sizes"],
     [[], "--capacity is missing, and nothing is published for 'plain'"],
-  ])('says what is wrong, how to use it, and exits with 2: %j', (args, words) => {
+  ])('says what is wrong, how to use it, and exits with 2: %j', (args, message) => {
     const { stdout, stderr, status } = run('--trace', file('plain.txt'), ...args);
-    expect(stderr).toContain(`bench traces: ${words}\nusage: npm run bench -- traces`);
+    expect(stderr).toContain(`bench traces: ${message}\nusage: npm run bench -- traces`);
     expect([status, stdout]).toEqual([2, '']);
   });
 });

@@ -16,8 +16,8 @@ const OTHERS = [
   'scripts/console.ts',
   'src/model/quantities.ts',
   'src/model/slots.ts',
-  'src/meta/admin/key-words.ts',
-  'src/meta/admin/words.ts',
+  'src/meta/admin/key-text.ts',
+  'src/meta/admin/format.ts',
 ];
 
 export async function buildConsole(): Promise<void> {

@@ -69,7 +69,7 @@ export class KnownWrites {
     this.#missing.clear();
     this.#old.clear();
     const calls = `${this.#failures} of ${this.#calls} writes failed`;
-    const words = `${missing} of ${KEYS} keys missing, ${old} older than acknowledged; ${calls}`;
-    return { words, isWhole: missing + old === 0 };
+    const message = `${missing} of ${KEYS} keys missing, ${old} older than acknowledged; ${calls}`;
+    return { words: message, isWhole: missing + old === 0 };
   }
 }

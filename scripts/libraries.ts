@@ -59,8 +59,8 @@ const rows: Row[] = [];
     for (const target of apart) if (tried.includes(target)) outcomes.push(await run(target));
     const row = { library, version, outcomes: Object.fromEntries(outcomes) };
     rows.push(row);
-    const results = outcomes.map(([target, { verdict, words }]) =>
-      verdict === 'works' ? `${target} works` : `${target} ${verdict.toUpperCase()}: ${words}`,
+    const results = outcomes.map(([target, { verdict, words: message }]) =>
+      verdict === 'works' ? `${target} works` : `${target} ${verdict.toUpperCase()}: ${message}`,
     );
     process.stderr.write(`${library.name}: ${results.join('; ') || 'not installed'}\n`);
   }

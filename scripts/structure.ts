@@ -8,7 +8,7 @@
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { arrowsToRemove, circlesOf } from './structure/circles.ts';
+import { arrowsToRemove, cyclesOf } from './structure/circles.ts';
 import { wrongMentions } from './structure/mentions.ts';
 import { readSources } from './structure/sources.ts';
 
@@ -26,7 +26,7 @@ const findings: string[] = [];
 const imports = new Map(
   [...sources].map(([path, source]) => [path, [...source.imports, ...source.exports]]),
 );
-for (const circle of circlesOf(imports)) {
+for (const circle of cyclesOf(imports)) {
   if (circle.length <= CIRCLE_FILES_MAX) break;
   const arrows = arrowsToRemove(imports, circle, CIRCLE_FILES_MAX);
   findings.push(

@@ -48,14 +48,14 @@ if (!process.argv.includes(WITHIN)) {
 const faults: string[] = [];
 const startedAtMs = performance.now();
 
-function say(words: string): void {
+function say(message: string): void {
   const seconds = Math.round((performance.now() - startedAtMs) / 1000);
-  process.stdout.write(`${String(seconds).padStart(4)} s  ${words}\n`);
+  process.stdout.write(`${String(seconds).padStart(4)} s  ${message}\n`);
 }
 
-function check(isSo: boolean, words: string): void {
-  say(`${isSo ? 'yes' : 'NO '}  ${words}`);
-  if (!isSo) faults.push(words);
+function check(isSo: boolean, message: string): void {
+  say(`${isSo ? 'yes' : 'NO '}  ${message}`);
+  if (!isSo) faults.push(message);
 }
 
 const machine = new Machine();
@@ -133,8 +133,8 @@ await writes.fill();
 const running = writes.run();
 
 async function checkKeys(after: string): Promise<void> {
-  const { words, isWhole } = await writes.look();
-  check(isWhole, `nothing is lost ${after}: ${words}`);
+  const { words: message, isWhole } = await writes.look();
+  check(isWhole, `nothing is lost ${after}: ${message}`);
   if (isWhole) return;
   const receipts = await data(receiptsSchema, 'receipt', 'list');
   const failovers = receipts.filter(({ kind }) => kind === 'failover');
@@ -183,7 +183,7 @@ check(
   `two more nodes have shards: ${[...grown].map(([name, count]) => `${name} ${count}`).join(', ')}`,
 );
 const before = await writes.look();
-for (const words of await node.scale(3)) say(words);
+for (const message of await node.scale(3)) say(message);
 await until('nodes that have left are removed', async () => (await holdings()).size === 3);
 const after = await writes.look();
 check(after.isWhole || !before.isWhole, `two fewer nodes lose nothing: ${after.words}`);
@@ -196,8 +196,8 @@ await until('it serves again', async () => (await client.set('again', '1')) === 
 writes.isOver = true;
 await running;
 client.disconnect();
-for (const words of [...meta.restarts, ...node.restarts]) {
-  check(false, `a kubelet would restart no container: ${words}`);
+for (const message of [...meta.restarts, ...node.restarts]) {
+  check(false, `a kubelet would restart no container: ${message}`);
 }
 await machine.api[Symbol.asyncDispose]();
 say(faults.length === 0 ? 'nothing was wrong' : `${faults.length} wrong`);

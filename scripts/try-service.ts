@@ -130,7 +130,7 @@ const using = [
 ];
 console.log('| | reads | failed | queries | longest wait | oldest value |');
 console.log('| --- | --: | --: | --: | --: | --: |');
-for (const [words, run] of PHASES) {
+for (const [message, run] of PHASES) {
   counts = { reads: 0, failed: 0, longestMs: 0, oldestMs: 0 };
   articles.latencyMs = 5;
   articles.failures = 0;
@@ -138,11 +138,11 @@ for (const [words, run] of PHASES) {
   await Promise.all([run(), sleep(phaseMs)]);
   const times = [counts.longestMs, counts.oldestMs].map((ms) => `${Math.round(ms)} ms`);
   const cells = [counts.reads, counts.failed, articles.count - before, ...times];
-  console.log(`| ${words} | ${cells.join(' | ')} |`);
+  console.log(`| ${message} | ${cells.join(' | ')} |`);
   await cluster.untilHealthy();
 }
 isOver = true;
 await Promise.all(using);
 console.log(wrong.length === 0 ? '\nNothing was wrong.' : `\n${wrong.length} wrong:`);
-for (const words of wrong.slice(0, 20)) console.log(words);
+for (const message of wrong.slice(0, 20)) console.log(message);
 process.exitCode = wrong.length === 0 ? 0 : 1;

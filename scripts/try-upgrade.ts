@@ -89,13 +89,13 @@ async function replaceAll(
 }
 
 async function report(load: KnownWrites, when: string): Promise<void> {
-  const { words, isWhole } = await load.look();
-  say(`${when}: ${words}`);
+  const { words: message, isWhole } = await load.look();
+  say(`${when}: ${message}`);
   if (!isWhole) process.exitCode = 1;
 }
 
-function say(words: string): void {
-  process.stdout.write(`${words}\n`);
+function say(message: string): void {
+  process.stdout.write(`${message}\n`);
 }
 
 const releases = process.argv.slice(2);

@@ -93,7 +93,7 @@ export class LightNode {
   #tenantsRevision = asRevision(0);
   #configVersion = '';
   #isRegistered = false;
-  #hasTold = false;
+  #hasReported = false;
   #isClosed = false;
   #leasedUntilUs = -Infinity;
 
@@ -119,7 +119,7 @@ export class LightNode {
       connectTimeoutMs: 2000,
       onPush: (topic, body) => this.#pushed(topic, body),
       onState: ({ kind }) => {
-        if (kind === 'connected') this.#hasTold = false;
+        if (kind === 'connected') this.#hasReported = false;
       },
     });
     this.#register();
@@ -163,7 +163,7 @@ export class LightNode {
       if (this.#isClosed) return;
       if (outcome.ok) {
         this.#leasedUntilUs = Math.max(this.#leasedUntilUs, sentAtUs + CALL_MS * 1000);
-        this.#tellDetails();
+        this.#reportDetails();
       } else if (outcome.error.code === 'ERR_CACHECTL_NOT_FOUND' && this.#isRegistered) {
         this.#isRegistered = false;
         this.#register();
@@ -171,12 +171,12 @@ export class LightNode {
     });
   }
 
-  #tellDetails(): void {
-    if (this.#hasTold) return;
-    this.#hasTold = true;
+  #reportDetails(): void {
+    if (this.#hasReported) return;
+    this.#hasReported = true;
     const takes = { takesMapChanges: true, takesAccess: true, takesGuardrails: true };
     this.#client.call('node.details', { id: this.id, ...takes }, CALL_MS, ({ ok }) => {
-      if (!ok) this.#hasTold = false;
+      if (!ok) this.#hasReported = false;
     });
   }
 
@@ -210,7 +210,9 @@ export class LightNode {
       evictableBytes: 0,
       memoryBytes: MEMORY_BYTES,
       measures: { operations: 1_000_000, errors: 0, evicted: 0, p99Us: 400 },
-      ...(this.#hasTold || this.#nodes === undefined ? {} : { nodesDigest: this.#nodes.digest }),
+      ...(this.#hasReported || this.#nodes === undefined
+        ? {}
+        : { nodesDigest: this.#nodes.digest }),
     };
   }
 

@@ -47,7 +47,7 @@ export const CLUSTER_CLIENTS: Readonly<Record<string, (port: number) => Promise<
 async function callFor(client: Contender, durationMs: number): Promise<Noticed> {
   const startedMs = performance.now();
   const answeredMs = new Map(KEYS.map((key) => [key, startedMs]));
-  const underWay = new Set<Promise<void>>();
+  const inFlight = new Set<Promise<void>>();
   let calls = 0;
   let failed = 0;
   let waitMs = 0;
@@ -67,12 +67,12 @@ async function callFor(client: Contender, durationMs: number): Promise<Noticed> 
   };
   while (performance.now() - startedMs < durationMs) {
     for (const key of KEYS) {
-      const calling: Promise<void> = call(key).finally(() => underWay.delete(calling));
-      underWay.add(calling);
+      const calling: Promise<void> = call(key).finally(() => inFlight.delete(calling));
+      inFlight.add(calling);
     }
     await sleep(EVERY_MS);
   }
-  await Promise.all(underWay);
+  await Promise.all(inFlight);
   return { failedPercent: (100 * failed) / calls, waitMs, gapMs };
 }
 

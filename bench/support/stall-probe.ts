@@ -38,15 +38,15 @@ export class StallProbe {
 
   async #ask(): Promise<void> {
     while (!this.#isOver) {
-      const beforeMs = this.#processorMs();
+      const beforeMs = this.#cpuMs();
       this.#socket.write(PING);
       await once(this.#socket, 'data');
-      this.#longestMs = Math.max(this.#longestMs, this.#processorMs() - beforeMs);
+      this.#longestMs = Math.max(this.#longestMs, this.#cpuMs() - beforeMs);
     }
   }
 
   /** The thread's CPU time so far. */
-  #processorMs(): number {
+  #cpuMs(): number {
     return Number(readFileSync(this.#file, 'latin1').split(' ', 1)[0]) / 1e6;
   }
 }

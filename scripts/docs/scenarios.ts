@@ -14,7 +14,7 @@ function record(value: unknown): Raw {
   return isRecord(value) ? value : {};
 }
 
-const words = (value: unknown): string => (typeof value === 'string' ? value : '');
+const message = (value: unknown): string => (typeof value === 'string' ? value : '');
 
 function textOf(value: unknown): string {
   if (Array.isArray(value)) return value.map(textOf).join(', ');
@@ -41,7 +41,7 @@ function rowsOf(schema: unknown): string[] {
     if (field['description'] === undefined) return [];
     const fallback = textOf(field['default']);
     const shown = fallback === '' ? '' : `\`${fallback}\``;
-    const meaning = [words(field['description']), choicesOf(field)].filter(Boolean).join(' ');
+    const meaning = [message(field['description']), choicesOf(field)].filter(Boolean).join(' ');
     return [`| \`${name}\` | ${cell(shown)} | ${cell(meaning)} |`];
   });
 }
@@ -55,7 +55,7 @@ function stepRows(timeline: unknown): string[] {
     const { description, properties } = record(form);
     const { do: what, at: _, ...fields } = record(properties);
     const names = Object.keys(fields).map((name) => `\`${name}\``);
-    return `| \`${words(record(what)['const'])}\` | ${cell(words(description))} | ${names.join(' ')} |`;
+    return `| \`${message(record(what)['const'])}\` | ${cell(message(description))} | ${names.join(' ')} |`;
   });
 }
 
@@ -66,8 +66,8 @@ function shippedRows(): string[] {
   return readdirSync(folder).map((name) => {
     const { title, teaches, without } = record(parse(readFileSync(join(folder, name), 'utf8')));
     const protections = Object.keys(record(without)).map((each) => `\`${each}\``);
-    const link = `[${words(title)}](../scenarios/service/${name})`;
-    return `| ${link} | ${cell(words(teaches))} | ${protections.join(', ')} |`;
+    const link = `[${message(title)}](../scenarios/service/${name})`;
+    return `| ${link} | ${cell(message(teaches))} | ${protections.join(', ')} |`;
   });
 }
 

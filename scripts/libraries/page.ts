@@ -44,8 +44,8 @@ function remark({ library, version, outcomes }: Row): string {
   const failed = [node, proxy, oneShard, cluster, redis, redisCluster].find(
     (outcome) => outcome !== undefined && outcome.verdict !== 'works',
   );
-  const words = failed?.words ?? '';
-  return words.length > REMARK_MAX ? `${words.slice(0, REMARK_MAX)}…` : words;
+  const message = failed?.words ?? '';
+  return message.length > REMARK_MAX ? `${message.slice(0, REMARK_MAX)}…` : message;
 }
 
 /** Counts only libraries that work on Redis. */

@@ -54,8 +54,8 @@ export async function runProgram(
   if (end === 'late') return { verdict: 'wrong', words: 'no answer within the time limit' };
   const last = lastLine(printed);
   if (end === 'well') return { verdict: 'works', words: last };
-  const words = last.replace(/^failed: /, '') || lastLine(complaints);
-  return { verdict: words.startsWith('no error, but ') ? 'wrong' : 'error', words };
+  const message = last.replace(/^failed: /, '') || lastLine(complaints);
+  return { verdict: message.startsWith('no error, but ') ? 'wrong' : 'error', words: message };
 }
 
 function lastLine(printed: string): string {

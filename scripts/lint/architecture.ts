@@ -4,7 +4,7 @@
  */
 
 /** The layers of `src`: what each folder may import, besides itself. */
-export const FLOORS: Readonly<Record<string, readonly string[]>> = (() => {
+export const LAYERS: Readonly<Record<string, readonly string[]>> = (() => {
   const belowRaft = ['base/runtime', 'base/resp', 'base/rpc', 'base/wal', 'engine', 'model'];
   const ground = [...belowRaft, 'raft'];
   const parts = ['meta', 'node', 'sdk', 'observe'];

@@ -12,7 +12,7 @@ import { isBuiltin } from 'node:module';
 import { posix, relative, sep } from 'node:path';
 import {
   BROWSER,
-  FLOORS,
+  LAYERS,
   IMPURE_MEMBERS,
   PURE_GLOBALS,
   PURE_MODULES,
@@ -87,7 +87,7 @@ function floors(context: Context): Visitor {
   const folder = folderOf(path);
   const isSupport = isTestSupport(path);
   if (!path.startsWith('src/') || (isTest(path) && !isSupport)) return {};
-  if (folder !== undefined && FLOORS[folder] === undefined) {
+  if (folder !== undefined && LAYERS[folder] === undefined) {
     return {
       Program: (node) => {
         const message = `src/${folder} has no floor: give it one in scripts/lint/architecture.ts`;
@@ -95,7 +95,7 @@ function floors(context: Context): Visitor {
       },
     };
   }
-  const allowed = folder === undefined ? [] : (FLOORS[folder] ?? []);
+  const allowed = folder === undefined ? [] : (LAYERS[folder] ?? []);
   return imports(
     (node, specifier) => {
       if (specifier === 'cachectl' || specifier.startsWith('cachectl/')) {

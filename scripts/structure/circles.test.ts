@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { arrowsToRemove, circlesOf, type Imports } from './circles.ts';
+import { arrowsToRemove, cyclesOf, type Imports } from './circles.ts';
 
 const importsOf = (files: Record<string, string>): Imports =>
   new Map(Object.entries(files).map(([file, imported]) => [file, imported.split('')]));
@@ -7,19 +7,19 @@ const importsOf = (files: Record<string, string>): Imports =>
 describe('circles of imports', () => {
   it('are found whole, however their arrows cross', () => {
     const imports = importsOf({ a: 'bd', b: 'c', c: 'ad', d: 'e', e: 'd', f: 'ae', g: '' });
-    expect(circlesOf(imports)).toEqual([
+    expect(cyclesOf(imports)).toEqual([
       ['a', 'b', 'c'],
       ['d', 'e'],
     ]);
   });
 
   it('are none where each path ends', () => {
-    expect(circlesOf(importsOf({ a: 'bc', b: 'd', c: 'd', d: '' }))).toEqual([]);
+    expect(cyclesOf(importsOf({ a: 'bc', b: 'd', c: 'd', d: '' }))).toEqual([]);
   });
 
   it('are broken at the one import that closes them', () => {
     const imports = importsOf({ a: 'bcd', b: 'e', c: 'e', d: 'e', e: 'f', f: 'a' });
-    const [circle] = circlesOf(imports);
+    const [circle] = cyclesOf(imports);
     expect(circle).toHaveLength(6);
     expect(arrowsToRemove(imports, circle, 1)).toHaveLength(1);
     expect(arrowsToRemove(imports, circle, 6)).toEqual([]);

@@ -9,7 +9,7 @@ export interface Arrow {
 }
 
 /** All cycles, largest first (Tarjan's strongly connected components). */
-export function circlesOf(imports: Imports): ReadonlyArray<readonly string[]> {
+export function cyclesOf(imports: Imports): ReadonlyArray<readonly string[]> {
   const order = new Map<string, number>();
   const path: string[] = [];
   const circles: string[][] = [];
@@ -50,7 +50,7 @@ export function arrowsToRemove(
     circle.map((file) => [file, (imports.get(file) ?? []).filter((next) => inCircle.has(next))]),
   );
   const removed: Arrow[] = [];
-  while ((circlesOf(left)[0]?.length ?? 0) > filesMax) {
+  while ((cyclesOf(left)[0]?.length ?? 0) > filesMax) {
     let best: { readonly arrow: Arrow; readonly pairs: number } | undefined;
     for (const [from, nexts] of left) {
       for (const to of nexts) {
@@ -59,7 +59,7 @@ export function arrowsToRemove(
           nexts.filter((next) => next !== to),
         );
         // The number of mutually reachable pairs, which falls as files leave a cycle.
-        const pairs = circlesOf(without).reduce((sum, { length }) => sum + length ** 2, 0);
+        const pairs = cyclesOf(without).reduce((sum, { length }) => sum + length ** 2, 0);
         if (best === undefined || pairs < best.pairs) best = { arrow: { from, to }, pairs };
       }
     }

@@ -64,7 +64,7 @@ export interface Ran {
   readonly words: string;
 }
 
-export const wordsOf = ({ out, words }: Ran): string => `${out}${words}`.trim();
+export const wordsOf = ({ out, words: message }: Ran): string => `${out}${message}`.trim();
 
 export class Pod {
   readonly name: string;

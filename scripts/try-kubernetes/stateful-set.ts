@@ -66,9 +66,9 @@ export class StatefulSet {
 
   async #stop(pod: Pod): Promise<string> {
     // Its name resolves until it has exited.
-    const words = await pod.stop();
+    const message = await pod.stop();
     this.#machine.pods.delete(pod.name);
-    return words;
+    return message;
   }
 
   /** Like `kubectl rollout restart`: in reverse order, waiting for readiness after each pod. */

@@ -43,8 +43,8 @@ async function drill(lab: Lab, failure: string, edits: Raw) {
     '--seeds',
     '1',
   ];
-  const { out, words } = await cachectl([...args, '--jobs', '1', '--json']);
-  assert(out.includes('DrillReport'), words);
+  const { out, words: message } = await cachectl([...args, '--jobs', '1', '--json']);
+  assert(out.includes('DrillReport'), message);
   const rows = report.parse(JSON.parse(out)).data;
   return {
     rows,

@@ -89,8 +89,8 @@ export class Lab implements AsyncDisposable {
   /** Runs a command of the admin client, which must succeed. */
   async run(command: string): Promise<string> {
     const args = [...command.split(' '), '--meta', this.#meta, '--timeout', '60s'];
-    const { exit, out, words } = await cachectl(args);
-    if (exit !== 0) throw new Error(`cachectl ${command} exited with ${exit}: ${words}`);
+    const { exit, out, words: message } = await cachectl(args);
+    if (exit !== 0) throw new Error(`cachectl ${command} exited with ${exit}: ${message}`);
     return out;
   }
 

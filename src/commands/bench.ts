@@ -10,7 +10,7 @@ import {
   runBench,
   threadsByDefault,
 } from '../tools/load/index.ts';
-import { roughSize } from '../meta/admin/words.ts';
+import { roughSize } from '../meta/admin/format.ts';
 import type { Address } from '../base/runtime/index.ts';
 import { BaseCommand, outputFlags } from '../cli/base-command.ts';
 import { namedTarget, targetSettings } from '../cli/admin/cluster-target.ts';
@@ -140,7 +140,7 @@ export default class Bench extends BaseCommand {
       throw badValue('--key-size', String(flags['key-size'].min), form);
     }
     const tlsCa = tlsCaOf(flags, cluster);
-    const ca = tlsCa && (await import('../cli/tls/running-tls.ts')).authoritiesOf(tlsCa);
+    const ca = tlsCa && (await import('../cli/tls/running-tls.ts')).caCertificatesOf(tlsCa);
     const targets: Target[] = [{ address, tenant, secret, ca }];
     if (flags.against !== undefined) {
       targets.push({ address: flags.against, tenant: undefined, secret: undefined });

@@ -64,10 +64,10 @@ export default class Dev extends BaseCommand {
     };
     let session: DevSession | undefined;
     const cluster = new LocalCluster(options, {
-      onWords: ({ name }, words) => {
-        const lines = words.trimEnd().replaceAll(/^/gm, `${name}: `);
+      onMessage: ({ name }, message) => {
+        const lines = message.trimEnd().replaceAll(/^/gm, `${name}: `);
         if (session === undefined) this.say(lines);
-        else session.tell(lines);
+        else session.announce(lines);
       },
       onEnded: (part, how) => {
         if (session !== undefined) session.ended(part, how);

@@ -1,7 +1,7 @@
 import { Flags } from '@oclif/core';
 import { few } from '../model/few.ts';
 import type { SlowCommandView } from '../meta/admin/index.ts';
-import { roughLatency } from '../meta/admin/words.ts';
+import { roughLatency } from '../meta/admin/format.ts';
 import { AdminCommand, adminFlags } from '../cli/admin/admin-command.ts';
 import { when } from '../cli/admin/admin-views.ts';
 import { limitOfList } from '../cli/input/flags.ts';

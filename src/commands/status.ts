@@ -8,7 +8,7 @@ import { HealthCommand, healthFlags } from '../cli/diagnostics/health-command.ts
 import { nodeReport, roughSize } from '../cli/admin/admin-views.ts';
 import { table } from '../cli/output/output.ts';
 import { HEALTH_COLOURS, paint } from '../cli/output/paint.ts';
-import { type VersionedPeer, versionsInWords, versionsOf } from '../cli/admin/versions.ts';
+import { type VersionedPeer, describeVersions, versionsOf } from '../cli/admin/versions.ts';
 import { failoverText } from '../cli/admin/failover-text.ts';
 
 export default class Status extends HealthCommand {
@@ -29,18 +29,18 @@ export default class Status extends HealthCommand {
     const status = { ...found, peers: await this.withVersions(flags, found.peers) };
     const members = [...status.nodes, ...(status.proxies ?? [])];
     const running = [...status.peers, ...members.filter(({ isAlive }) => isAlive)];
-    const versions = versionsInWords(versionsOf(running, this.config.version));
+    const versions = describeVersions(versionsOf(running, this.config.version));
     await this.print({
       kind: 'ClusterStatus',
       data: status,
-      view: await statusInWords(status, versions, flags.output === 'wide'),
+      view: await describeStatus(status, versions, flags.output === 'wide'),
       names: [status.clusterId],
     });
     if (status.health !== 'healthy') this.exit(EXIT.unhealthy);
   }
 }
 
-async function statusInWords(
+async function describeStatus(
   status: Omit<ClusterStatus, 'peers'> & { readonly peers: readonly VersionedPeer[] },
   versions: string,
   wide: boolean,

@@ -3,7 +3,7 @@ import { clock } from '../base/runtime/node/clock.ts';
 import { AdminCommand, adminFlags } from '../cli/admin/admin-command.ts';
 import { LiveRegion } from '../cli/dev/live-region.ts';
 import { countFlag, durationFlag } from '../cli/input/flags.ts';
-import { loadReport, pictureOf, silenceOf, type Look } from '../cli/diagnostics/load-picture.ts';
+import { loadReport, pictureOf, silenceOf, type Sample } from '../cli/diagnostics/load-picture.ts';
 import { table } from '../cli/output/output.ts';
 import { pause } from '../cli/output/pause.ts';
 import { repeatedly } from '../cli/output/repeatedly.ts';
@@ -51,7 +51,7 @@ export default class Top extends AdminCommand {
   }
 
   async #watch(flags: Flags, interval: number, limit: number): Promise<void> {
-    let before: Look | undefined;
+    let before: Sample | undefined;
     let lines: readonly string[] = [];
     // Created after the first poll, so that an immediate error is printed on a clean terminal.
     let region: LiveRegion | undefined;
@@ -71,7 +71,7 @@ export default class Top extends AdminCommand {
     }
   }
 
-  async #sample(flags: Flags): Promise<Look> {
+  async #sample(flags: Flags): Promise<Sample> {
     const usage = await this.ask(flags, 'cluster.usage', {});
     const { shards } = await this.ask(flags, 'shard.list', {});
     return { atMs: clock.monotonicUs() / 1000, usage, shards };
@@ -79,7 +79,7 @@ export default class Top extends AdminCommand {
 }
 
 /** The table, below a line of cluster totals. */
-function linesOf(before: Look | undefined, now: Look, limit: number): string[] {
+function linesOf(before: Sample | undefined, now: Sample, limit: number): string[] {
   const { view } = loadReport(pictureOf(before, now, limit));
   const { nodes } = now.usage;
   const alive = nodes.filter(({ isAlive }) => isAlive);

@@ -1,11 +1,11 @@
 import { Args } from '@oclif/core';
 import { CachectlError, EXIT } from '../model/errors.ts';
-import { placeOfKey } from '../meta/admin/key-words.ts';
+import { placeOfKey } from '../meta/admin/key-text.ts';
 import { AdminCommand, adminFlags, timeoutOf } from '../cli/admin/admin-command.ts';
 import { targetOf } from '../cli/admin/cluster-target.ts';
 import { clientSettings, readClientSettings } from '../cli/data/data-client.ts';
 import { askForKey, type Answer } from '../cli/diagnostics/key-facts.ts';
-import { keyInWords, reasonsWhy, type Whereabouts } from '../cli/diagnostics/key-report.ts';
+import { describeKey, reasonsWhy, type KeyLocation } from '../cli/diagnostics/key-report.ts';
 import { pause } from '../cli/output/pause.ts';
 import { flagsOf } from '../cli/input/settings.ts';
 
@@ -16,7 +16,7 @@ const BETWEEN_TRIES_MS = 200;
 type Flags = Readonly<Record<string, unknown>>;
 
 interface Found {
-  readonly found: Whereabouts;
+  readonly found: KeyLocation;
   readonly answer: Answer | null;
   /** Why the primary could not be queried; the key's location is still known. */
   readonly trouble?: CachectlError;
@@ -65,7 +65,7 @@ export default class Why extends AdminCommand {
         losses: answer?.losses ?? null,
         reasons,
       },
-      view: keyInWords(found, answer, reasons),
+      view: describeKey(found, answer, reasons),
       names: [args.key],
     });
     if (trouble !== undefined) this.exit(trouble.exitCode);
@@ -100,7 +100,7 @@ export default class Why extends AdminCommand {
     return namespaces.find((namespace) => namespace.name === name)?.slot;
   }
 
-  async #locate(flags: Flags, key: string): Promise<Whereabouts> {
+  async #locate(flags: Flags, key: string): Promise<KeyLocation> {
     const { shards } = await this.ask(flags, 'shard.list', {});
     const { slot, shard } = placeOfKey(key, shards, await this.#homeOf(flags));
     if (shard === undefined) {

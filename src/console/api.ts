@@ -10,7 +10,7 @@ import type {
   ValueRequest,
   ValueRow,
 } from '../meta/http/key-routes.ts';
-import type { Pass } from './pass.ts';
+import type { Credentials } from './credentials.ts';
 
 /** The responses of the polled paths. */
 export interface Answers {
@@ -52,9 +52,9 @@ export class ApiError extends Error {
 }
 
 export class Api {
-  readonly #pass: Pass | undefined;
+  readonly #pass: Credentials | undefined;
 
-  constructor(pass: Pass | undefined) {
+  constructor(pass: Credentials | undefined) {
     this.#pass = pass;
   }
 

@@ -20,28 +20,33 @@ import { ClusterContext, type Cluster } from './cluster-context.ts';
 import { ClusterView } from './cluster-view.tsx';
 import { Fault } from './dialog.tsx';
 import { KeysView } from './keys-view.tsx';
-import { Live, type Sight } from './live.ts';
+import { Live, type LiveState } from './live.ts';
 import { Login } from './login.tsx';
-import { forgetPass, keepPass, savedPass, type Pass } from './pass.ts';
+import {
+  forgetCredentials,
+  keepCredentials,
+  savedCredentials,
+  type Credentials,
+} from './credentials.ts';
 import { RequestsView } from './requests-view.tsx';
 import { TenantsView } from './tenants-view.tsx';
 
 interface Session {
   /** Undefined if no token is required, or none was entered yet. */
-  readonly pass: Pass | undefined;
+  readonly pass: Credentials | undefined;
   /** Why the user must sign in again. */
   readonly refusal: string | undefined;
 }
 
 export function App() {
-  const [session, setSession] = useState<Session>({ pass: savedPass(), refusal: undefined });
+  const [session, setSession] = useState<Session>({ pass: savedCredentials(), refusal: undefined });
   const { pass, refusal } = session;
   const refuse = useCallback((message: string) => {
-    forgetPass();
+    forgetCredentials();
     setSession({ pass: undefined, refusal: message });
   }, []);
-  const enter = (entered: Pass) => {
-    keepPass(entered);
+  const enter = (entered: Credentials) => {
+    keepCredentials(entered);
     setSession({ pass: entered, refusal: undefined });
   };
   if (refusal !== undefined) return <Login refusal={refusal} onEnter={enter} />;
@@ -49,47 +54,47 @@ export function App() {
 }
 
 interface ConsoleProps {
-  readonly pass: Pass | undefined;
+  readonly pass: Credentials | undefined;
   onRefused(message: string): void;
 }
 
 function Console({ pass, onRefused }: ConsoleProps) {
   const [live, setLive] = useState<Live>();
-  const [sight, setSight] = useState<Sight>();
+  const [liveState, setLiveState] = useState<LiveState>();
   const place = usePlace();
   const { view } = place;
   const [fault, setFault] = useState<unknown>();
   const api = useMemo(() => new Api(pass), [pass]);
   const cluster = useMemo((): Cluster => {
     const refresh = () => live?.refresh();
-    const carryOut = (change: () => Promise<unknown>) => {
+    const execute = (change: () => Promise<unknown>) => {
       setFault(undefined);
       change().catch(setFault).finally(refresh);
     };
-    return { api, refresh, carryOut };
+    return { api, refresh, execute };
   }, [api, live]);
   useEffect(() => {
-    const begun = new Live(api, { onSight: setSight, onRefused });
+    const begun = new Live(api, { onState: setLiveState, onRefused });
     setLive(begun);
     return () => begun.close();
   }, [api, onRefused]);
   useEffect(() => live?.want(VIEWS[view].paths), [live, view]);
-  const status = sight?.answers['v1/status'];
+  const status = liveState?.answers['v1/status'];
   const title = status === undefined ? 'cachectl' : `${status.health} · cachectl`;
   useEffect(() => {
     document.title = title;
   }, [title]);
   const leave = pass === undefined ? undefined : () => onRefused('you signed out');
-  if (live === undefined || sight === undefined) return <p class="waiting">Loading …</p>;
+  if (live === undefined || liveState === undefined) return <p class="waiting">Loading …</p>;
   return (
     <ClusterContext.Provider value={cluster}>
-      <Bar {...{ sight, view, leave }} onRetry={() => live.refresh()} />
+      <Bar {...{ liveState, view, leave }} onRetry={() => live.refresh()} />
       <main tabIndex={-1}>
         {fault !== undefined && <Fault error={fault} />}
         {status === undefined ? (
           <p class="waiting">No cluster data yet.</p>
         ) : (
-          <View {...{ place, sight, status }} />
+          <View {...{ place, liveState, status }} />
         )}
       </main>
     </ClusterContext.Provider>
@@ -98,23 +103,23 @@ function Console({ pass, onRefused }: ConsoleProps) {
 
 interface ViewProps {
   readonly place: Place;
-  readonly sight: Sight;
+  readonly liveState: LiveState;
   readonly status: ClusterStatus;
 }
 
-function View({ place, sight, status }: ViewProps) {
+function View({ place, liveState, status }: ViewProps) {
   switch (place.view) {
     case 'cluster':
-      return <ClusterView {...{ sight, status }} chosen={place.chosen} />;
+      return <ClusterView {...{ liveState, status }} chosen={place.chosen} />;
     case 'tenants':
-      return <TenantsView {...{ sight }} />;
+      return <TenantsView {...{ liveState }} />;
     case 'keys':
-      return <KeysView {...{ sight }} />;
+      return <KeysView {...{ liveState }} />;
     case 'requests':
-      return <RequestsView {...{ sight, status }} chosen={place.chosen} />;
+      return <RequestsView {...{ liveState, status }} chosen={place.chosen} />;
     case 'budgets':
-      return <BudgetsView {...{ sight }} />;
+      return <BudgetsView {...{ liveState }} />;
     case 'changes':
-      return <ChangesView {...{ sight }} />;
+      return <ChangesView {...{ liveState }} />;
   }
 }

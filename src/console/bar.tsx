@@ -1,12 +1,12 @@
 import { useEffect, useState } from 'preact/hooks';
 import { FIRST_FEATURE_VERSION } from '../model/features.ts';
-import type { Sight, Trouble } from './live.ts';
+import type { LiveState, Trouble } from './live.ts';
 import { Mark, type MarkKind } from './mark.tsx';
 import { VIEWS, type ViewName } from './address.ts';
 import { count } from './format.ts';
 
 interface Props {
-  readonly sight: Sight;
+  readonly liveState: LiveState;
   readonly view: ViewName;
   /** Signs out; undefined if no token is required. */
   readonly leave: (() => void) | undefined;
@@ -20,8 +20,8 @@ const HEALTH_MARKS = {
   unknown: 'warn',
 } as const satisfies Record<string, MarkKind>;
 
-export function Bar({ sight, view, leave, onRetry }: Props) {
-  const { answers, trouble } = sight;
+export function Bar({ liveState, view, leave, onRetry }: Props) {
+  const { answers, trouble } = liveState;
   const status = answers['v1/status'];
   const health = trouble === undefined ? status?.health : 'unknown';
   return (
@@ -61,7 +61,7 @@ export function Bar({ sight, view, leave, onRetry }: Props) {
 }
 
 function TroubleLine({ trouble, onRetry }: { readonly trouble: Trouble; onRetry(): void }) {
-  const { words, nextTryMs } = trouble;
+  const { words: message, nextTryMs } = trouble;
   const [nowMs, setNowMs] = useState(() => performance.now());
   useEffect(() => {
     const timer = window.setInterval(() => setNowMs(performance.now()), 500);
@@ -71,7 +71,7 @@ function TroubleLine({ trouble, onRetry }: { readonly trouble: Trouble; onRetry(
   return (
     <div class="trouble">
       <Mark kind="bad" />
-      <span role="alert">Out of date: {words}.</span>
+      <span role="alert">Out of date: {message}.</span>
       <span>{seconds === 0 ? 'Trying again …' : `Retrying in ${seconds} s.`}</span>
       <button type="button" onClick={onRetry}>
         Try now

@@ -2,7 +2,7 @@
 import { formatDuration } from '../model/quantities.ts';
 import type { ObjectiveView } from '../meta/admin/index.ts';
 import { Absent } from './absent.tsx';
-import type { Sight } from './live.ts';
+import type { LiveState } from './live.ts';
 import { Mark } from './mark.tsx';
 import { goodShare } from './objectives.ts';
 
@@ -10,12 +10,12 @@ const share = new Intl.NumberFormat('en', { style: 'percent', maximumFractionDig
 const left = new Intl.NumberFormat('en', { style: 'percent', maximumFractionDigits: 1 });
 const rate = new Intl.NumberFormat('en', { maximumFractionDigits: 1 });
 
-export function BudgetsView({ sight }: { readonly sight: Sight }) {
-  const objectives = sight.answers['v1/objectives']?.objectives;
+export function BudgetsView({ liveState }: { readonly liveState: LiveState }) {
+  const objectives = liveState.answers['v1/objectives']?.objectives;
   return (
     <section class="card" aria-labelledby="budgets-title">
       <h2 id="budgets-title">Error budgets</h2>
-      <Absent {...{ sight }} path="v1/objectives" what="objectives" />
+      <Absent {...{ liveState }} path="v1/objectives" what="objectives" />
       {objectives?.length === 0 && <p class="quiet">No tenant has an objective yet.</p>}
       {objectives !== undefined && objectives.length > 0 && (
         <>

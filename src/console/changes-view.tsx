@@ -1,14 +1,14 @@
 /** The moves and rollouts in progress, and the audit log. */
 import type { MoveView, NodeView, RolloutView } from '../meta/admin/index.ts';
-import { giverOf, roughSize, roughTime } from '../meta/admin/words.ts';
+import { moveSourceOf, roughSize, roughTime } from '../meta/admin/format.ts';
 import { useCluster } from './cluster-context.ts';
 import { Events } from './events.tsx';
-import type { Sight } from './live.ts';
+import type { LiveState } from './live.ts';
 import { Mark } from './mark.tsx';
 import { Share } from './share.tsx';
 
-export function ChangesView({ sight }: { readonly sight: Sight }) {
-  const { answers } = sight;
+export function ChangesView({ liveState }: { readonly liveState: LiveState }) {
+  const { answers } = liveState;
   return (
     <>
       <Moves moves={answers['v1/moves']?.moves ?? []} />
@@ -22,9 +22,9 @@ export function ChangesView({ sight }: { readonly sight: Sight }) {
 }
 
 function Moves({ moves }: { readonly moves: readonly MoveView[] }) {
-  const { api, carryOut } = useCluster();
+  const { api, execute } = useCluster();
   const steer = (id: number, verb: 'pause' | 'resume') =>
-    carryOut(async () => api.ask<'move.pause'>('POST', `v1/moves/${id}/${verb}`, {}));
+    execute(async () => api.ask<'move.pause'>('POST', `v1/moves/${id}/${verb}`, {}));
   return (
     <section class="card" aria-labelledby="moves-title">
       <h2 id="moves-title">Moves</h2>
@@ -75,7 +75,7 @@ function Moves({ moves }: { readonly moves: readonly MoveView[] }) {
   );
 }
 
-const wayOf = (move: MoveView): string => `${giverOf(move) ?? '–'} → ${move.toName ?? '–'}`;
+const wayOf = (move: MoveView): string => `${moveSourceOf(move) ?? '–'} → ${move.toName ?? '–'}`;
 
 interface RolloutsProps {
   readonly rollouts: readonly RolloutView[];
@@ -85,9 +85,9 @@ interface RolloutsProps {
 const ROLLOUT_MARKS = { done: 'well', 'rolled-back': 'bad' } as const;
 
 function Rollouts({ rollouts, nodes }: RolloutsProps) {
-  const { api, carryOut } = useCluster();
+  const { api, execute } = useCluster();
   const steer = ({ document, revision }: RolloutView, verb: 'pause' | 'resume' | 'rollback') =>
-    carryOut(async () => {
+    execute(async () => {
       const path = `v1/rollouts/${encodeURIComponent(document)}/${verb}`;
       return api.ask<'rollout.pause'>('POST', path, { ifRevision: revision });
     });

@@ -8,7 +8,7 @@ export interface Cluster {
   /** Reloads everything that is shown, after a change. */
   refresh(): void;
   /** Makes a small change that needs no plan. An error is shown below the bar. */
-  carryOut(change: () => Promise<unknown>): void;
+  execute(change: () => Promise<unknown>): void;
 }
 
 export const ClusterContext = createContext<Cluster | undefined>(undefined);

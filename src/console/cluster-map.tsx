@@ -1,7 +1,7 @@
 import { useRef, useState } from 'preact/hooks';
 import { formatAddress } from '../model/quantities.ts';
 import type { ClusterStatus } from '../meta/admin/index.ts';
-import { roughTime, stateOf } from '../meta/admin/words.ts';
+import { roughTime, stateOf } from '../meta/admin/format.ts';
 import { addressOf, type Chosen } from './address.ts';
 import type { Held } from './cells.ts';
 import { useCluster } from './cluster-context.ts';

@@ -3,7 +3,7 @@ import type { ClusterStatus } from '../meta/admin/index.ts';
 import type { Chosen } from './address.ts';
 import { heldByNode } from './cells.ts';
 import { Events } from './events.tsx';
-import type { Sight } from './live.ts';
+import type { LiveState } from './live.ts';
 import { Mark } from './mark.tsx';
 import { ClusterMap } from './cluster-map.tsx';
 import { NodePanel } from './node-panel.tsx';
@@ -12,13 +12,13 @@ import { ShardPanel } from './shard-panel.tsx';
 import { counted } from './format.ts';
 
 interface Props {
-  readonly sight: Sight;
+  readonly liveState: LiveState;
   readonly status: ClusterStatus;
   readonly chosen: Chosen | undefined;
 }
 
-export function ClusterView({ sight, status, chosen }: Props) {
-  const { answers } = sight;
+export function ClusterView({ liveState, status, chosen }: Props) {
+  const { answers } = liveState;
   const shards = answers['v1/shards']?.shards;
   const held = useMemo(() => heldByNode(shards ?? []), [shards]);
   const map = useMemo(() => <ClusterMap {...{ status, held, chosen }} />, [status, held, chosen]);
@@ -30,7 +30,7 @@ export function ClusterView({ sight, status, chosen }: Props) {
   return (
     <>
       <Problems {...status} />
-      <Plots {...{ sight }} />
+      <Plots {...{ liveState }} />
       <div class="split">
         {map}
         <aside aria-label="Details">

@@ -1,5 +1,5 @@
 import type { CopyView } from '../meta/admin/index.ts';
-import { copyState, lagOf, roughTime } from '../meta/admin/words.ts';
+import { copyState, lagOf, roughTime } from '../meta/admin/format.ts';
 
 interface Row {
   /** The node's name or the shard's number. */

@@ -2,7 +2,7 @@
 import { plottedRates } from '../model/hit-curve.ts';
 import { useState } from 'preact/hooks';
 import type { CurveView } from '../meta/admin/index.ts';
-import { roughSize } from '../meta/admin/words.ts';
+import { roughSize } from '../meta/admin/format.ts';
 import { useCluster } from './cluster-context.ts';
 import { Fault } from './dialog.tsx';
 

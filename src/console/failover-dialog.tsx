@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
 import type { ShardView } from '../meta/admin/index.ts';
-import { copyState, lagOf, roughTime } from '../meta/admin/words.ts';
+import { copyState, lagOf, roughTime } from '../meta/admin/format.ts';
 import { useCluster } from './cluster-context.ts';
 import { Dialog, Fault } from './dialog.tsx';
 

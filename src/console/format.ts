@@ -1,6 +1,6 @@
 /** Formats numbers and times. Sizes use the CLI's format. */
 import type { LatencyView } from '../meta/admin/index.ts';
-import { roughLatency } from '../meta/admin/words.ts';
+import { roughLatency } from '../meta/admin/format.ts';
 
 const whole = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
 const short = new Intl.NumberFormat('en', { notation: 'compact', maximumFractionDigits: 1 });
@@ -26,7 +26,7 @@ export function clockTime(atMs: number): string {
 }
 
 /** The median and the 99th percentile. */
-export function latencyWords(time: LatencyView['get'] | undefined): string {
+export function describeLatency(time: LatencyView['get'] | undefined): string {
   if (time === null || time === undefined) return '–';
   return `p50 ${roughLatency(time.p50Us)}, p99 ${roughLatency(time.p99Us)}`;
 }

@@ -1,10 +1,10 @@
 /** The guardrails of all tenants, and their violations. */
 import { clockTime, count } from './format.ts';
-import type { Sight } from './live.ts';
+import type { LiveState } from './live.ts';
 import { Table } from './table.tsx';
 
-export function GuardrailsCard({ sight }: { readonly sight: Sight }) {
-  const guardrails = sight.answers['v1/guardrails']?.guardrails;
+export function GuardrailsCard({ liveState }: { readonly liveState: LiveState }) {
+  const guardrails = liveState.answers['v1/guardrails']?.guardrails;
   if (guardrails === undefined) return null;
   const rows = guardrails.map(({ tenant, namespace, rule, value, mode, met }) => [
     namespace === null ? tenant : `${tenant}/${namespace}`,

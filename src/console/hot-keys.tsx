@@ -1,15 +1,15 @@
-import { roughSize } from '../meta/admin/words.ts';
+import { roughSize } from '../meta/admin/format.ts';
 import { Absent } from './absent.tsx';
 import { addressOf } from './address.ts';
-import type { Sight } from './live.ts';
+import type { LiveState } from './live.ts';
 import { count } from './format.ts';
 
-export function HotKeys({ sight }: { readonly sight: Sight }) {
-  const keys = sight.answers['v1/hotkeys']?.hotKeys;
+export function HotKeys({ liveState }: { readonly liveState: LiveState }) {
+  const keys = liveState.answers['v1/hotkeys']?.hotKeys;
   return (
     <section class="card" aria-labelledby="keys-title">
       <h2 id="keys-title">Hot keys</h2>
-      <Absent {...{ sight }} path="v1/hotkeys" what="hot keys" />
+      <Absent {...{ liveState }} path="v1/hotkeys" what="hot keys" />
       {keys?.length === 0 && <p class="quiet">No hot keys.</p>}
       {keys !== undefined && keys.length > 0 && (
         <div class="scroll">

@@ -1,7 +1,7 @@
 /** Lists a tenant's keys and shows their values as text. Its login is kept only while this is shown. */
 import type { ComponentChildren } from 'preact';
 import { useCallback, useEffect, useState } from 'preact/hooks';
-import { roughSize, roughTime } from '../meta/admin/words.ts';
+import { roughSize, roughTime } from '../meta/admin/format.ts';
 import type { KeyListRequest, ListedKey, Page, ValueRow } from '../meta/http/key-routes.ts';
 import { useCluster } from './cluster-context.ts';
 import { Fault, textOf } from './dialog.tsx';

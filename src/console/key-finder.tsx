@@ -4,12 +4,12 @@
  */
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { MoveView, ReceiptView, ShardView } from '../meta/admin/index.ts';
-import { lossOfShard, placeOfKey, reasonsFor } from '../meta/admin/key-words.ts';
-import { giverOf } from '../meta/admin/words.ts';
+import { lossOfShard, placeOfKey, reasonsFor } from '../meta/admin/key-text.ts';
+import { moveSourceOf } from '../meta/admin/format.ts';
 import { addressOf } from './address.ts';
 import { useCluster } from './cluster-context.ts';
 import { CopiesTable } from './copies-table.tsx';
-import type { Sight } from './live.ts';
+import type { LiveState } from './live.ts';
 import { Mark } from './mark.tsx';
 import { dateAndTime } from './format.ts';
 import { whyCommand } from './why-command.ts';
@@ -21,7 +21,7 @@ interface Wanted {
 
 const DEFAULT_TENANT = 'default';
 
-export function KeyFinder({ sight }: { readonly sight: Sight }) {
+export function KeyFinder({ liveState }: { readonly liveState: LiveState }) {
   const [wanted, setWanted] = useState<Wanted>();
   const key = useRef<HTMLInputElement>(null);
   const tenant = useRef<HTMLInputElement>(null);
@@ -30,7 +30,7 @@ export function KeyFinder({ sight }: { readonly sight: Sight }) {
     const name = tenant.current?.value.trim() ?? '';
     setWanted({ key: key.current?.value ?? '', tenant: name === '' ? DEFAULT_TENANT : name });
   };
-  const tenants = sight.answers['v1/tenants']?.tenants ?? [];
+  const tenants = liveState.answers['v1/tenants']?.tenants ?? [];
   return (
     <section class="card" aria-labelledby="finder-title">
       <h2 id="finder-title">Find a key</h2>
@@ -50,19 +50,19 @@ export function KeyFinder({ sight }: { readonly sight: Sight }) {
         </datalist>
         <button type="submit">Find</button>
       </form>
-      {wanted !== undefined && <Found {...{ sight, wanted }} />}
+      {wanted !== undefined && <Found {...{ liveState, wanted }} />}
     </section>
   );
 }
 
 interface FoundProps {
-  readonly sight: Sight;
+  readonly liveState: LiveState;
   readonly wanted: Wanted;
 }
 
-function Found({ sight, wanted }: FoundProps) {
+function Found({ liveState, wanted }: FoundProps) {
   const { key, tenant } = wanted;
-  const { answers } = sight;
+  const { answers } = liveState;
   const shards = answers['v1/shards']?.shards;
   if (shards === undefined) return <p class="quiet">Loading …</p>;
   const { slot, shard } = placeOfKey(key, shards);
@@ -108,7 +108,7 @@ function Found({ sight, wanted }: FoundProps) {
 }
 
 function describeMove(move: MoveView): string {
-  const way = `from ${giverOf(move) ?? 'none'} to ${move.toName ?? 'none'}`;
+  const way = `from ${moveSourceOf(move) ?? 'none'} to ${move.toName ?? 'none'}`;
   return `The shard is being moved ${way}: ${move.isPaused ? 'paused' : move.phase}. It keeps its keys.`;
 }
 

@@ -2,14 +2,14 @@
 import { HotKeys } from './hot-keys.tsx';
 import { KeyBrowser } from './key-browser.tsx';
 import { KeyFinder } from './key-finder.tsx';
-import type { Sight } from './live.ts';
+import type { LiveState } from './live.ts';
 
-export function KeysView({ sight }: { readonly sight: Sight }) {
+export function KeysView({ liveState }: { readonly liveState: LiveState }) {
   return (
     <>
-      <KeyFinder {...{ sight }} />
+      <KeyFinder {...{ liveState }} />
       <KeyBrowser />
-      <HotKeys {...{ sight }} />
+      <HotKeys {...{ liveState }} />
     </>
   );
 }

@@ -5,7 +5,7 @@
  * record behind that path changes. A hidden page closes the stream, and polls only the status, once
  * a minute. If the peer does not answer, only the status is retried, with backoff.
  */
-import { lagOf } from '../meta/admin/words.ts';
+import { lagOf } from '../meta/admin/format.ts';
 import { type Answers, type Api, ApiError, type Path } from './api.ts';
 import { keysOfChanges } from './changes-stream.ts';
 import { History, type Columns } from './history.ts';
@@ -57,7 +57,7 @@ export interface Trouble {
   readonly nextTryMs: number;
 }
 
-export interface Sight {
+export interface LiveState {
   readonly answers: Partial<Answers>;
   /** Paths that the cluster is too old to have, or that the signed-in user may not read. */
   readonly absent: ReadonlySet<Path>;
@@ -67,9 +67,9 @@ export interface Sight {
 }
 
 export interface LiveListener {
-  onSight(sight: Sight): void;
+  onState(liveState: LiveState): void;
   /** The token is missing or wrong. */
-  onRefused(words: string): void;
+  onRefused(message: string): void;
 }
 
 export class Live {
@@ -224,7 +224,7 @@ export class Live {
 
   #publish(): void {
     if (this.#isClosed) return;
-    this.#listener.onSight({
+    this.#listener.onState({
       answers: this.#answers,
       absent: new Set(this.#absent),
       columns: this.#history.columns,

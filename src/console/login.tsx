@@ -1,11 +1,11 @@
 import { useRef } from 'preact/hooks';
 import { Mark } from './mark.tsx';
-import type { Pass } from './pass.ts';
+import type { Credentials } from './credentials.ts';
 
 interface Props {
   /** The peer's error message. */
   readonly refusal: string;
-  onEnter(pass: Pass): void;
+  onEnter(pass: Credentials): void;
 }
 
 export function Login({ refusal, onEnter }: Props) {

@@ -1,13 +1,13 @@
 /** The namespaces of one tenant at a time, as the API lists them. */
 import { useEffect, useState } from 'preact/hooks';
 import type { NamespaceView } from '../meta/admin/index.ts';
-import { roughSize } from '../meta/admin/words.ts';
+import { roughSize } from '../meta/admin/format.ts';
 import { useCluster } from './cluster-context.ts';
 import { Fault } from './dialog.tsx';
-import type { Sight } from './live.ts';
+import type { LiveState } from './live.ts';
 import { Table } from './table.tsx';
 
-export function NamespacesCard({ sight: { answers } }: { readonly sight: Sight }) {
+export function NamespacesCard({ liveState: { answers } }: { readonly liveState: LiveState }) {
   const { api } = useCluster();
   const tenants = answers['v1/tenants']?.tenants.map(({ name }) => name) ?? [];
   const [chosen, setChosen] = useState('');

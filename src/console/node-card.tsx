@@ -1,9 +1,9 @@
 import type { NodeView } from '../meta/admin/index.ts';
-import { lagOf, roughSize, roughTime, stateOf } from '../meta/admin/words.ts';
+import { lagOf, roughSize, roughTime, stateOf } from '../meta/admin/format.ts';
 import { addressOf } from './address.ts';
 import { CELL_PX, COLUMNS, kindOf, pathOf, type Held } from './cells.ts';
 import { Mark, type MarkKind } from './mark.tsx';
-import { count, counted, latencyWords } from './format.ts';
+import { count, counted, describeLatency } from './format.ts';
 
 interface Props {
   readonly node: NodeView;
@@ -27,8 +27,8 @@ export function NodeCard({ node, held, isChosen }: Props) {
         <span class="state">{stateOf(node)}</span>
         <span class="end">{node.isAlive && `${count(node.opsPerSecond)} ops/s`}</span>
       </span>
-      <span>GET {latencyWords(node.latency?.get)}</span>
-      <span>SET {latencyWords(node.latency?.set)}</span>
+      <span>GET {describeLatency(node.latency?.get)}</span>
+      <span>SET {describeLatency(node.latency?.set)}</span>
       <Cells {...{ held }} />
       <span class="line quiet">
         <span>

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import { formatAddress } from '../model/quantities.ts';
 import type { ClusterStatus, NodeView } from '../meta/admin/index.ts';
-import { roughSize, roughTime, stateOf } from '../meta/admin/words.ts';
+import { roughSize, roughTime, stateOf } from '../meta/admin/format.ts';
 import { addressOf } from './address.ts';
 import type { Held } from './cells.ts';
 import { useCluster } from './cluster-context.ts';
@@ -9,7 +9,7 @@ import { CopiesTable } from './copies-table.tsx';
 import { markOfNode } from './node-card.tsx';
 import { Facts, Panel } from './panel.tsx';
 import { PlanDialog } from './plan-dialog.tsx';
-import { count, latencyWords } from './format.ts';
+import { count, describeLatency } from './format.ts';
 
 interface Props {
   readonly id: string;
@@ -19,7 +19,7 @@ interface Props {
 }
 
 export function NodePanel({ id, status, held, close }: Props) {
-  const { api, carryOut } = useCluster();
+  const { api, execute } = useCluster();
   const [isDraining, setIsDraining] = useState(false);
   const node = [...status.nodes, ...(status.proxies ?? [])].find((one) => one.id === id);
   if (node === undefined) {
@@ -40,10 +40,10 @@ export function NodePanel({ id, status, held, close }: Props) {
           ['address', formatAddress(node)],
           ['memory', `${roughSize(node.usedBytes)} of ${roughSize(node.memoryBytes)}`],
           ['operations', `${count(node.opsPerSecond)} per second`],
-          ['GET', latencyWords(node.latency?.get)],
-          ['SET', latencyWords(node.latency?.set)],
-          ['clients', clientsInWords(node)],
-          ['errors', errorsInWords(node)],
+          ['GET', describeLatency(node.latency?.get)],
+          ['SET', describeLatency(node.latency?.set)],
+          ['clients', describeClients(node)],
+          ['errors', describeErrors(node)],
           ['last heartbeat', heardAgoMs === null ? 'never' : `${roughTime(heardAgoMs)} ago`],
           ['version', node.version],
         ]}
@@ -56,7 +56,7 @@ export function NodePanel({ id, status, held, close }: Props) {
           <button
             type="button"
             onClick={() =>
-              carryOut(async () => api.ask<'node.undrain'>('POST', `${path}/undrain`, {}))
+              execute(async () => api.ask<'node.undrain'>('POST', `${path}/undrain`, {}))
             }
           >
             Stop draining
@@ -92,11 +92,11 @@ export function NodePanel({ id, status, held, close }: Props) {
   );
 }
 
-function clientsInWords({ clients }: NodeView): string {
+function describeClients({ clients }: NodeView): string {
   return clients === undefined ? '–' : `${count(clients.connected)} of ${count(clients.max)}`;
 }
 
-function errorsInWords({ errors }: NodeView): string {
+function describeErrors({ errors }: NodeView): string {
   if (errors === undefined) return '–';
   const kinds = errors.map((one) => `${count(one.count)} ${one.code}`);
   return kinds.length === 0 ? 'none' : kinds.join(', ');

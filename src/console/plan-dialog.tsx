@@ -1,7 +1,7 @@
 /** Shows a plan, and a button that applies it. Nothing changes before that. */
 import { useEffect, useState } from 'preact/hooks';
 import type { Plan } from '../meta/admin/index.ts';
-import { giverOf, roughSize, roughTime } from '../meta/admin/words.ts';
+import { moveSourceOf, roughSize, roughTime } from '../meta/admin/format.ts';
 import { useCluster } from './cluster-context.ts';
 import { Dialog, Fault, Warnings } from './dialog.tsx';
 import { counted } from './format.ts';
@@ -112,7 +112,7 @@ function Moves({ moves }: Pick<Plan, 'moves'>) {
           {moves.slice(0, ROWS_MAX).map((move) => (
             <tr key={`${move.shard} ${move.to}`}>
               <td>{move.shard}</td>
-              <td>{giverOf(move) ?? '–'}</td>
+              <td>{moveSourceOf(move) ?? '–'}</td>
               <td>{move.toName ?? '–'}</td>
               <td>{move.to === null ? '' : move.toPrimary ? 'primary' : 'replica'}</td>
               <td class="number">{roughSize(move.bytes)}</td>

@@ -1,8 +1,8 @@
 /** Plots of the cluster's load: the last five minutes, or the last day. */
 import { useMemo, useState } from 'preact/hooks';
-import { roughSize, roughTime } from '../meta/admin/words.ts';
+import { roughSize, roughTime } from '../meta/admin/format.ts';
 import { columnsOf } from './history.ts';
-import type { Sight } from './live.ts';
+import type { LiveState } from './live.ts';
 import { Plot } from './plot.tsx';
 import { count } from './format.ts';
 
@@ -18,11 +18,11 @@ const DAY_SAMPLE_MS = 600_000;
 
 const percent = (value: number) => `${value.toFixed(value < 99.95 && value > 0 ? 1 : 0)} %`;
 
-export function Plots({ sight }: { readonly sight: Sight }) {
+export function Plots({ liveState }: { readonly liveState: LiveState }) {
   const [span, setSpan] = useState<Span>('minutes');
-  const samples = sight.answers['v1/history']?.samples;
+  const samples = liveState.answers['v1/history']?.samples;
   const day = useMemo(() => columnsOf(samples ?? [], DAY_SAMPLE_MS), [samples]);
-  const columns = span === 'day' ? day : sight.columns;
+  const columns = span === 'day' ? day : liveState.columns;
   const { at, opsPerSecond, hitPercent, lagMs, inTimePercent, evictedPerSecond } = columns;
   const { title, spanS } = SPANS[span];
   const hasLatency = inTimePercent.some((value) => value !== null);

@@ -1,26 +1,26 @@
 /** Slow commands, errors and client connections. */
 import type { ClusterStatus, NodeView, SlowCommandView } from '../meta/admin/index.ts';
-import { roughLatency } from '../meta/admin/words.ts';
+import { roughLatency } from '../meta/admin/format.ts';
 import { Absent } from './absent.tsx';
 import { addressOf, type Chosen } from './address.ts';
-import type { Sight } from './live.ts';
+import type { LiveState } from './live.ts';
 import { Share } from './share.tsx';
 import { errorMeaning } from './error-meanings.ts';
 import { clockTime, count } from './format.ts';
 
 interface Props {
-  readonly sight: Sight;
+  readonly liveState: LiveState;
   readonly status: ClusterStatus;
   /** Undefined: all nodes. */
   readonly chosen: Chosen | undefined;
 }
 
-export function RequestsView({ sight, status, chosen }: Props) {
+export function RequestsView({ liveState, status, chosen }: Props) {
   const id = chosen !== undefined && 'node' in chosen ? chosen.node : undefined;
   const members = [...status.nodes, ...(status.proxies ?? [])];
   const nodes = members.filter((node) => id === undefined || node.id === id);
   const names = new Set(nodes.map(({ name }) => name));
-  const slowLog = sight.answers['v1/slowlog'];
+  const slowLog = liveState.answers['v1/slowlog'];
   const silent = slowLog?.silentNodes.filter((name) => names.has(name)) ?? [];
   return (
     <>
@@ -32,7 +32,7 @@ export function RequestsView({ sight, status, chosen }: Props) {
       )}
       <section class="card" aria-labelledby="slow-title">
         <h2 id="slow-title">Slow commands</h2>
-        <Absent {...{ sight }} path="v1/slowlog" what="slow log" />
+        <Absent {...{ liveState }} path="v1/slowlog" what="slow log" />
         {slowLog !== undefined && (
           <SlowCommands commands={slowLog.slowCommands.filter(({ node }) => names.has(node))} />
         )}

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
 import type { ShardView } from '../meta/admin/index.ts';
-import { roughSize } from '../meta/admin/words.ts';
+import { roughSize } from '../meta/admin/format.ts';
 import { addressOf } from './address.ts';
 import { CopiesTable } from './copies-table.tsx';
 import { FailoverDialog } from './failover-dialog.tsx';

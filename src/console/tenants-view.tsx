@@ -1,9 +1,9 @@
 /** The tenants, and their usage compared with their quotas. */
 import { useState } from 'preact/hooks';
 import type { LossView, TenantLoadView, TenantView } from '../meta/admin/index.ts';
-import { adviceInWords, refusalsByQuota, roughSize } from '../meta/admin/words.ts';
+import { describeAdvice, refusalsByQuota, roughSize } from '../meta/admin/format.ts';
 import { GuardrailsCard } from './guardrails-card.tsx';
-import type { Sight } from './live.ts';
+import type { LiveState } from './live.ts';
 import { Mark } from './mark.tsx';
 import { NamespacesCard } from './namespaces-card.tsx';
 import { Share } from './share.tsx';
@@ -16,10 +16,10 @@ import { UsersCard } from './users-card.tsx';
 const ROWS_MAX = 200;
 const ADVICE_MAX = 10;
 
-export function TenantsView({ sight }: { readonly sight: Sight }) {
+export function TenantsView({ liveState }: { readonly liveState: LiveState }) {
   const [part, setPart] = useState('');
   const [opened, setOpened] = useState<TenantView | 'new'>();
-  const { answers } = sight;
+  const { answers } = liveState;
   const tenants = answers['v1/tenants']?.tenants ?? [];
   const loads = new Map(answers['v1/usage']?.tenants.map((load) => [load.tenant, load]));
   const losses = answers['v1/status']?.losses ?? [];
@@ -82,17 +82,17 @@ export function TenantsView({ sight }: { readonly sight: Sight }) {
           />
         )}
       </section>
-      <AdviceCard {...{ sight }} />
-      <NamespacesCard {...{ sight }} />
-      <GuardrailsCard {...{ sight }} />
-      <UsersCard {...{ sight }} />
-      <TokensCard {...{ sight }} />
+      <AdviceCard {...{ liveState }} />
+      <NamespacesCard {...{ liveState }} />
+      <GuardrailsCard {...{ liveState }} />
+      <UsersCard {...{ liveState }} />
+      <TokensCard {...{ liveState }} />
     </>
   );
 }
 
 /** Which tenants could release memory, and which need more. */
-function AdviceCard({ sight: { answers } }: { readonly sight: Sight }) {
+function AdviceCard({ liveState: { answers } }: { readonly liveState: LiveState }) {
   const advice = answers['v1/advice']?.advice ?? [];
   if (advice.length === 0) return null;
   return (
@@ -100,7 +100,7 @@ function AdviceCard({ sight: { answers } }: { readonly sight: Sight }) {
       <h2 id="advice-title">Advice</h2>
       <ul>
         {advice.slice(0, ADVICE_MAX).map((one) => (
-          <li key={`${one.tenant} ${one.kind}`}>{adviceInWords(one)}</li>
+          <li key={`${one.tenant} ${one.kind}`}>{describeAdvice(one)}</li>
         ))}
       </ul>
       {advice.length > ADVICE_MAX && <p class="quiet">and {advice.length - ADVICE_MAX} more</p>}
@@ -123,8 +123,8 @@ function Row({ tenant, load, losses, onEdit }: RowProps) {
     <tr>
       <th scope="row">
         {name}
-        {losses.map(({ kind, words }) => (
-          <span key={kind} title={words}>
+        {losses.map(({ kind, words: message }) => (
+          <span key={kind} title={message}>
             {' '}
             <Mark kind="warn" /> lost data
           </span>

@@ -2,10 +2,10 @@
 import { useState } from 'preact/hooks';
 import type { AdminTokenView } from '../meta/admin/index.ts';
 import { dateAndTime } from './format.ts';
-import type { Sight } from './live.ts';
+import type { LiveState } from './live.ts';
 import { TokenDialog } from './token-dialog.tsx';
 
-export function TokensCard({ sight: { answers, absent } }: { readonly sight: Sight }) {
+export function TokensCard({ liveState: { answers, absent } }: { readonly liveState: LiveState }) {
   const [opened, setOpened] = useState<AdminTokenView | 'new'>();
   if (absent.has('v1/tokens')) return null;
   const tokens = answers['v1/tokens']?.tokens ?? [];

@@ -1,12 +1,12 @@
 /** The ACL users of all tenants, and their rules. */
 import { useState } from 'preact/hooks';
 import type { UserView } from '../meta/admin/index.ts';
-import type { Sight } from './live.ts';
+import type { LiveState } from './live.ts';
 import { titleOf, UserDialog } from './user-dialog.tsx';
 
 const ROWS_MAX = 200;
 
-export function UsersCard({ sight: { answers, absent } }: { readonly sight: Sight }) {
+export function UsersCard({ liveState: { answers, absent } }: { readonly liveState: LiveState }) {
   const [opened, setOpened] = useState<UserView | 'new'>();
   if (absent.has('v1/users')) return null;
   const users = answers['v1/users']?.users ?? [];

@@ -33,7 +33,7 @@ import {
   KEY_LENGTH_MASK,
   keyTag,
   seekKeys,
-  type SoughtKeys,
+  type KeyBatch,
 } from './key-search.ts';
 import { DeadlineIndex } from './deadline-index.ts';
 import {
@@ -514,7 +514,7 @@ export class Arena {
   }
 
   /** Looks up a batch of keys, given the head of each key's bucket. */
-  seek(bytes: Uint8Array, keys: SoughtKeys, count: number): void {
+  seek(bytes: Uint8Array, keys: KeyBatch, count: number): void {
     this.prefetchSink = seekKeys(this.#octets, this.#shift, bytes, keys, count);
   }
 

@@ -124,7 +124,7 @@ describe('domains that share an account', () => {
     expect(other.items).toBe(otherBefore);
     expect(set(engine, bounded, 1000, 3000)).toBe(false);
     engine.setPolicy(bounded, 'noeviction');
-    expect(engine.hasRoomFor(bounded, 1000)).toBe(false);
+    expect(engine.hasMemoryFor(bounded, 1000)).toBe(false);
     expect(set(engine, bounded, 1001, 1000)).toBe(false);
   });
 

@@ -19,7 +19,7 @@ import { DomainAccount } from './domain-account.ts';
 import { DomainNumbers } from './domain-numbers.ts';
 import { DomainPolicies } from './domain-policies.ts';
 import { DomainRemoval } from './domain-removal.ts';
-import { DomainUpkeep } from './domain-upkeep.ts';
+import { DomainMaintenance } from './domain-maintenance.ts';
 import { Domain } from './domain.ts';
 import type {
   EngineOptions,
@@ -52,7 +52,7 @@ export class Engine {
   /** The current Unix time in milliseconds, set by the caller. */
   nowMs = 0;
   /** Whether the node is overloaded. Hit rate estimation then samples fewer keys. */
-  isPressed = false;
+  isOverloaded = false;
   readonly arena: Arena;
   readonly hash: KeyHash;
   /** Must be reset before the buffer that holds its keys is overwritten. */
@@ -68,7 +68,7 @@ export class Engine {
   readonly #records: RecordObserver | undefined;
   readonly #numbers = new DomainNumbers();
   readonly #domains = this.#numbers.domains;
-  readonly #upkeep = new DomainUpkeep(this.#domains);
+  readonly #maintenance = new DomainMaintenance(this.#domains);
   readonly #removal: DomainRemoval;
   readonly #policyChanges = new PolicyChanges((ref) => this.hash.ofRecord(this.arena, ref));
   readonly #housekeeping: Housekeeping;
@@ -112,7 +112,9 @@ export class Engine {
       this.#removal,
       store.leftovers,
       this.#policyChanges,
-      new LimitEviction(this.#upkeep, (domain, countMax) => this.#shrinkSome(domain, countMax)),
+      new LimitEviction(this.#maintenance, (domain, countMax) =>
+        this.#shrinkSome(domain, countMax),
+      ),
       this.#cleaner.inTurns(() => this.#budget.isOver),
       this.sweep,
       new FieldSweep({
@@ -348,7 +350,7 @@ export class Engine {
   }
 
   /** Whether `bytes` more of records could be stored, by evicting if need be. */
-  hasRoomFor(domain: Domain, bytes: number): boolean {
+  hasMemoryFor(domain: Domain, bytes: number): boolean {
     return this.allocator.canHold(domain, bytes);
   }
 
@@ -404,10 +406,10 @@ export class Engine {
     this.#budget.adjustSlack();
     this.#budget.refresh();
     const { bytesMoved } = this.#budget;
-    const areClocksCurrent = this.#upkeep.updateClocks(
+    const areClocksCurrent = this.#maintenance.updateClocks(
       this.nowMs,
       this.#budget.liveBytesMax,
-      this.isPressed,
+      this.isOverloaded,
     );
     this.sweep.nowMs = this.nowMs;
     const state = this.#housekeeping.run(budgetBytes);

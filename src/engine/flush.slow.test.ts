@@ -220,7 +220,7 @@ describe('flushing domains and changing policies in steps', () => {
     while (set(domain, count)) count++;
     for (let round = 0; round < 20; round++) {
       engine.flush(domain);
-      expect(engine.hasRoomFor(domain, 300)).toBe(true);
+      expect(engine.hasMemoryFor(domain, 300)).toBe(true);
       let stored = 0;
       for (let number = 0; number < count * 0.9; number++) if (set(domain, number)) stored++;
       expect(stored).toBe(Math.ceil(count * 0.9));

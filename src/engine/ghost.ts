@@ -168,14 +168,14 @@ export class Ghost {
    * @param capacityBytes the current capacity
    * @param recordBytesMean the actual or expected mean record size
    * @param bytesMax memory for the miniatures
-   * @param isPressed whether the node is overloaded, in which case every domain counts as busy
+   * @param isOverloaded whether the node is overloaded, in which case every domain counts as busy
    */
   adjust(
     capacityBytes: number,
     recordBytesMean: number,
     nowSeconds: number,
     bytesMax = 0,
-    isPressed = false,
+    isOverloaded = false,
   ): void {
     this.#countReads();
     const growth = capacityBytes / this.#capacityBytes;
@@ -190,7 +190,7 @@ export class Ghost {
     this.#nowSeconds = nowSeconds;
     this.#capacityBytesNow = capacityBytes;
     this.#recordBytesMean = recordBytesMean;
-    if (this.#isBusy() || isPressed) this.#busySeconds = nowSeconds;
+    if (this.#isBusy() || isOverloaded) this.#busySeconds = nowSeconds;
     this.#busySeconds ??= nowSeconds;
     this.#sampled = 0;
     const isQuiet = nowSeconds - this.#busySeconds >= QUIET_SECONDS;

@@ -15,7 +15,7 @@ export const KEY_LENGTH_MASK = 0x1_ffff;
 export const COPY_MASK = 0x7fff_ffff;
 
 /** A batch of keys to look up, as parallel arrays. */
-export interface SoughtKeys {
+export interface KeyBatch {
   /** Offset of each key. */
   readonly starts: Int32Array;
   /** See `keyTag`. */
@@ -40,7 +40,7 @@ export function seekKeys(
   segments: readonly Uint8Array[],
   shift: number,
   bytes: Uint8Array,
-  keys: SoughtKeys,
+  keys: KeyBatch,
   count: number,
 ): number {
   const { left, records, candidates } = keys;
@@ -118,7 +118,7 @@ function compare(
   segments: readonly Uint8Array[],
   shift: number,
   bytes: Uint8Array,
-  keys: SoughtKeys,
+  keys: KeyBatch,
   count: number,
 ): number {
   const { starts, tags, records, left, candidates } = keys;

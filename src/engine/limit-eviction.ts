@@ -1,5 +1,5 @@
 /** Evicts down to a lowered limit, a bounded number of records per turn. */
-import type { DomainUpkeep } from './domain-upkeep.ts';
+import type { DomainMaintenance } from './domain-maintenance.ts';
 import type { Domain } from './domain.ts';
 import type { HousekeepingJob } from './housekeeping.ts';
 
@@ -8,19 +8,22 @@ const EVICTION_WORK_BYTES = 1024;
 
 export class LimitEviction implements HousekeepingJob {
   isBehind = false;
-  readonly #upkeep: DomainUpkeep;
+  readonly #maintenance: DomainMaintenance;
   readonly #shrink: (domain: Domain, countMax: number) => number;
 
   /** @param shrink evicts towards a domain's limits and returns the number of evictions */
-  constructor(upkeep: DomainUpkeep, shrink: (domain: Domain, countMax: number) => number) {
-    this.#upkeep = upkeep;
+  constructor(
+    maintenance: DomainMaintenance,
+    shrink: (domain: Domain, countMax: number) => number,
+  ) {
+    this.#maintenance = maintenance;
     this.#shrink = shrink;
   }
 
   run(budgetBytes: number): number {
     const countMax = Math.ceil(budgetBytes / EVICTION_WORK_BYTES);
     let count = 0;
-    this.#upkeep.forSome((domain) => {
+    this.#maintenance.forSome((domain) => {
       count += this.#shrink(domain, countMax - count);
       return count < countMax;
     });

@@ -25,9 +25,9 @@ describe('prefetched keys', () => {
         fc.uint8Array({ minLength: 84, maxLength: 84 }),
         fc.array(range, { maxLength: PREFETCHED_MAX }),
         fc.array(range, { maxLength: 80 }),
-        (bytes, told, asked) => {
-          const prefetched = prefetchedIn(bytes, told);
-          for (const [start, length] of [...told, ...asked, ...told]) {
+        (bytes, reported, asked) => {
+          const prefetched = prefetchedIn(bytes, reported);
+          for (const [start, length] of [...reported, ...asked, ...reported]) {
             expect(prefetched.hashOf(bytes, start, length)).toBe(hash.of(bytes, start, length));
           }
         },
@@ -49,11 +49,11 @@ describe('prefetched keys', () => {
       what: fc.constantFrom('none', 'none', 'set', 'grow', 'remove', 'flush'),
     });
     // A client may change its tenant in between: then it is asked elsewhere than it was told.
-    const told = fc.array(fc.record({ key, asked: fc.constantFrom(undefined, 0, 1), change }), {
+    const reported = fc.array(fc.record({ key, asked: fc.constantFrom(undefined, 0, 1), change }), {
       maxLength: PREFETCHED_MAX,
     });
     fc.assert(
-      fc.property(fc.array(key, { maxLength: 20 }), told, (first, then) => {
+      fc.property(fc.array(key, { maxLength: 20 }), reported, (first, then) => {
         const model = new Map<string, number>();
         const nameOf = ({ start, length, space }: (typeof first)[number]) =>
           `${space} ${String(bytes.subarray(start, start + length))}`;

@@ -8,7 +8,7 @@
 import type { Arena } from './arena.ts';
 import type { Domain } from './domain.ts';
 import type { KeyHash } from './hash.ts';
-import { keyTag, type SoughtKeys } from './key-search.ts';
+import { keyTag, type KeyBatch } from './key-search.ts';
 import { KEY_LENGTH_MAX } from './record-sizes.ts';
 
 /** Larger batches overlap more cache misses, as long as they fit in a core's cache. */
@@ -23,7 +23,7 @@ export class PrefetchedKeys {
   readonly #lengths = new Int32Array(PREFETCHED_MAX);
   readonly #hashes = new Int32Array(PREFETCHED_MAX);
   readonly #domains: Domain[] = [];
-  readonly #keys: SoughtKeys = {
+  readonly #keys: KeyBatch = {
     starts: new Int32Array(PREFETCHED_MAX),
     tags: new Int32Array(PREFETCHED_MAX),
     records: new Int32Array(PREFETCHED_MAX),

@@ -23,13 +23,13 @@ export class HeldCalls {
     return this.#calls.length === 0;
   }
 
-  /** @param goOn called once, asynchronously; `isOver` if the call must not be held again */
-  hold(goOn: (isOver: boolean) => void): void {
+  /** @param proceed called once, asynchronously; `isOver` if the call must not be held again */
+  hold(proceed: (isOver: boolean) => void): void {
     if (this.#calls.length >= CALLS_MAX) {
-      this.#timers.defer(() => goOn(true));
+      this.#timers.defer(() => proceed(true));
       return;
     }
-    this.#calls.push(goOn);
+    this.#calls.push(proceed);
     if (this.#calls.length > 1) return;
     this.#round++;
     const round = this.#round;
@@ -45,6 +45,6 @@ export class HeldCalls {
 
   #end(isOver: boolean): void {
     this.#round++;
-    for (const goOn of this.#calls.splice(0)) goOn(isOver);
+    for (const proceed of this.#calls.splice(0)) proceed(isOver);
   }
 }

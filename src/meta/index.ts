@@ -19,7 +19,7 @@ export type { CallHandler, CallTable, MetaPeer, MetaPeerOptions } from './peer.t
 export { META_METRICS, readMetaMetrics } from './metrics.ts';
 export type { Alert, AlertSink } from './objectives/index.ts';
 export type { Destination } from './migration/index.ts';
-export type { MetaPeerView, FoundingRules } from './group/index.ts';
+export type { MetaPeerView, BootstrapRules } from './group/index.ts';
 export { CONTROLLER_RULES, type Candidate, type ControllerRules } from './rules.ts';
 export type {
   KeyChange,

@@ -40,18 +40,18 @@ function play(seed: number, rules: Partial<ControllerRules> = {}, keptBy: Keeper
   world.until('the primary acts', () => isActing(nodes[0]));
   world.run(1000 + draws.below(500));
 
-  let words: string | undefined;
+  let message: string | undefined;
   world.simulation.observer = {
     ended: () => undefined,
     afterStep: () => {
       const acting = nodes.filter(isActing).map(({ process }) => process.name);
-      if (acting.length > 1) words ??= `${acting.join(' and ')} act as primaries of one shard`;
+      if (acting.length > 1) message ??= `${acting.join(' and ')} act as primaries of one shard`;
     },
   };
   disturb(world, nodes, draws);
   world.run(8000);
   const primary = world.leader.state.map.shards[0].primary;
-  return { words, isPromoted: primary !== a };
+  return { words: message, isPromoted: primary !== a };
 }
 
 function isActing(node: StubNode): boolean {
@@ -100,7 +100,7 @@ const SEEDS = Array.from({ length: 60 }, (_, seed) => seed);
 describe('a shard', () => {
   test.each(KEEPERS)('has one primary that acts, at most, with metadata kept by %s', (keptBy) => {
     const found = SEEDS.slice(0, 10 * EFFORT).map((seed) => ({ seed, ...play(seed, {}, keptBy) }));
-    expect(found.filter(({ words }) => words !== undefined)).toEqual([]);
+    expect(found.filter(({ words: message }) => message !== undefined)).toEqual([]);
     expect(found.filter(({ isPromoted }) => isPromoted).length).toBeGreaterThan(found.length / 2);
   });
 

@@ -10,7 +10,7 @@ import {
 } from '../raft/index.ts';
 import { invariant, type Runtime } from '../base/runtime/index.ts';
 import { ExternalMembership, openExternalPeer, type ExternalKeeping } from './external/index.ts';
-import { FOUNDING_RULES, Membership, nameOf } from './group/index.ts';
+import { BOOTSTRAP_RULES, Membership, nameOf } from './group/index.ts';
 import { currentDirectory } from './migration/index.ts';
 import { MetaPeer, type MetaPeerOptions } from './peer.ts';
 import { RaftCounts } from './raft-counts.ts';
@@ -66,7 +66,7 @@ function openOnDisk(
       done(owner);
       return;
     }
-    const { newPeerId } = { ...FOUNDING_RULES, ...options.foundingRules };
+    const { newPeerId } = { ...BOOTSTRAP_RULES, ...options.bootstrapRules };
     const known = owner.peer;
     // A log that belongs to another name is refused with a clear error when it is opened.
     const isOwn = known !== undefined && nameOf(known) === name;
@@ -126,7 +126,7 @@ function openMetaPeerAs(
       }
       invariant(transport !== undefined, 'the open peer has no transport');
       const raft = opening.peer;
-      const { name, token, bootstrap: founders = new Map(), foundingRules: rules = {} } = options;
+      const { name, token, bootstrap: founders = new Map(), bootstrapRules: rules = {} } = options;
       const onMoved = (store: string): void => peer?.isElsewhere(store);
       const about = { name, cluster, token, address, founders, rules, transport, onMoved };
       peer = new MetaPeer(

@@ -13,7 +13,7 @@ import {
   FEATURE_VERSION,
   formatAddress,
   LEASE_TIMES,
-  type ToldKey,
+  type ReportedKey,
   type LeaseTimes,
   type NodeId,
   type LoadSample,
@@ -44,7 +44,7 @@ import { Controller, NODE_METHODS, type NodeAccount } from './controller/index.t
 import { DIRECTORY_METHOD, directoryOf } from './directory.ts';
 import type { ExternalKeeping } from './external/index.ts';
 import {
-  type FoundingRules,
+  type BootstrapRules,
   Introductions,
   askIdentity,
   IDENTITY_METHOD,
@@ -88,7 +88,7 @@ export interface MetaPeerOptions {
   readonly listen: Address;
   /** The address advertised to peers, nodes and clients. Default: `listen`. */
   readonly address?: Address | undefined;
-  /** The peers of a new group, including this one: see `group/founding.ts`. */
+  /** The peers of a new group, including this one: see `group/bootstrap.ts`. */
   readonly bootstrap?: ReadonlyMap<string, Address> | undefined;
   /** This peer's own directory, relative to the disk's root. Undefined with an external store. */
   readonly directory: string | undefined;
@@ -118,7 +118,7 @@ export interface MetaPeerOptions {
   readonly storeOptions?: Partial<RaftStoreOptions>;
   /** For tests, which replace single rules with mutants. */
   readonly rules?: Partial<ControllerRules>;
-  readonly foundingRules?: Partial<FoundingRules>;
+  readonly bootstrapRules?: Partial<BootstrapRules>;
   readonly observer?: PeerObserver;
   /** The network for reaching external stores. Default: the runtime's. */
   readonly storeNetwork?: ClientRuntime['network'] | undefined;
@@ -273,7 +273,7 @@ export class MetaPeer {
   }
 
   /** The node's last reported hot keys; empty on a follower. */
-  hotKeysOf(node: NodeId): readonly ToldKey[] {
+  hotKeysOf(node: NodeId): readonly ReportedKey[] {
     return this.#controller?.hotKeysOf(node) ?? [];
   }
 
@@ -376,12 +376,12 @@ export class MetaPeer {
   #follow(): void {
     const { state, store } = this;
     state.load(store.view());
-    this.#migration.look();
+    this.#migration.tick();
     store.watch('', state.revision, {
       onEvents: (revision, events) => {
         state.apply(revision, events);
         this.#controller?.stateChanged();
-        this.#migration.look();
+        this.#migration.tick();
       },
       onCompacted: () => {
         this.#follow();
@@ -553,8 +553,8 @@ export class MetaPeer {
     const handler = this.#calls.get(method);
     const controller = this.#controller;
     if (!NODE_CALLS.has(method) && handler === undefined) {
-      const words = `there is no operation '${method}'`;
-      answer({ ok: false, error: new CachectlError('ERR_CACHECTL_NOT_FOUND', words) });
+      const message = `there is no operation '${method}'`;
+      answer({ ok: false, error: new CachectlError('ERR_CACHECTL_NOT_FOUND', message) });
     } else if (controller === undefined) {
       if (!mayHold || this.#isLeaderKnown()) answer({ ok: false, error: this.#notLeading() });
       else this.#held.hold((isOver) => this.#take(session, method, given, answer, !isOver));
@@ -580,11 +580,11 @@ export class MetaPeer {
     const address = role === 'leader' || isLeaderSilent ? undefined : this.leaderAddress;
     const leader = address === undefined ? null : formatAddress(address);
     const { problem } = this;
-    const words =
+    const message =
       leader === null
         ? (problem ?? `peer ${this.name} is not the leader, and knows of no leader yet`)
         : `peer ${this.name} is not the leader: ${leader} is`;
     const details = { leader, ...(problem === undefined ? {} : { problem }) };
-    return new CachectlError('ERR_CACHECTL_NOT_LEADER', words, { details });
+    return new CachectlError('ERR_CACHECTL_NOT_LEADER', message, { details });
   }
 }

@@ -92,8 +92,8 @@ const OPERATIONS_ON_NODES: ReadonlySet<string> = new Set([
 const isOfProcess = (method: string): boolean =>
   method.startsWith('node.') && !OPERATIONS_ON_NODES.has(method);
 
-const forbidden = (words: string): CachectlError =>
-  new CachectlError('ERR_CACHECTL_FORBIDDEN', words);
+const forbidden = (message: string): CachectlError =>
+  new CachectlError('ERR_CACHECTL_FORBIDDEN', message);
 
 function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);

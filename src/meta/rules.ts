@@ -54,7 +54,7 @@ export interface ControllerRules {
   /** The sets that a node may rely on, if it has last reported this version. */
   fencedSets(record: WitnessRecord, reportedVersion: number): readonly WitnessSet[];
   /** How long the promises of a witness may outlive its process. */
-  outlivedMs(times: LeaseTimes): number;
+  promiseLifetimeMs(times: LeaseTimes): number;
   /** Whether the replica or learner has a complete copy, and so may be promoted. */
   isWhole(candidate: Candidate): boolean;
   /** The promotion order: the highest (epoch, offset) has the most acknowledged writes. */
@@ -103,7 +103,7 @@ export const CONTROLLER_RULES: ControllerRules = Object.freeze({
   fencesNeeded,
   fencedSets: ({ current, previous }: WitnessRecord, reportedVersion: number) =>
     previous === undefined || reportedVersion === current.version ? [current] : [current, previous],
-  outlivedMs: heldMs,
+  promiseLifetimeMs: heldMs,
   isWhole: ({ epoch }: Candidate) => epoch > 0,
   isBetter: (one: Candidate, other: Candidate) =>
     one.epoch === other.epoch ? one.offset > other.offset : one.epoch > other.epoch,

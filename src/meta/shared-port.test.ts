@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encodeRequest } from '../base/resp/index.ts';
 import { OutputBuffer } from '../base/runtime/index.ts';
-import { speakerOf } from './shared-port.ts';
+import { protocolOf } from './shared-port.ts';
 
 const bytesOf = (...args: string[]): Uint8Array<ArrayBuffer> => {
   const output = new OutputBuffer();
@@ -20,20 +20,20 @@ test('a peer is told from a client by its first request, wherever the bytes are 
     [Buffer.from('ping\r\n'), 'client'],
     [Buffer.from('*x\r\n$4\r\nRAFT.'), 'client'],
   ] as const;
-  for (const [bytes, speaker] of requests) {
+  for (const [bytes, protocol] of requests) {
     const first = Array.from({ length: bytes.length + 1 }, (_, end) =>
-      speakerOf(bytes.subarray(0, end)),
+      protocolOf(bytes.subarray(0, end)),
     );
     const decided = first.findIndex((said) => said !== undefined);
     expect(first.slice(0, decided).every((said) => said === undefined)).toBe(true);
-    expect(new Set(first.slice(decided))).toEqual(new Set([speaker]));
+    expect(new Set(first.slice(decided))).toEqual(new Set([protocol]));
   }
 });
 
 test('any bytes are decided after a few, and never for both', () => {
   fc.assert(
     fc.property(fc.uint8Array({ minLength: 40, maxLength: 60 }), (bytes) => {
-      expect(speakerOf(bytes)).toBeDefined();
+      expect(protocolOf(bytes)).toBeDefined();
     }),
   );
 });

@@ -38,16 +38,16 @@ export function takeConnection(
       all.set(received);
       all.set(bytes.subarray(start, stop), received.length);
       received = all;
-      const speaker = speakerOf(received);
-      if (speaker === undefined) return;
+      const protocol = protocolOf(received);
+      if (protocol === undefined) return;
       // With TLS, only a member certificate may speak the peer protocol.
-      if (speaker === 'peer' && connection.secured?.isMember === false) {
+      if (protocol === 'peer' && connection.secured?.isMember === false) {
         end();
         return;
       }
       isOver = true;
       timer.cancel();
-      takers[speaker](connection, received);
+      takers[protocol](connection, received);
     },
     onDrain() {},
     onEnd: end,
@@ -56,7 +56,7 @@ export function takeConnection(
 }
 
 /** Undefined until enough bytes have arrived to decide. */
-export function speakerOf(received: Uint8Array<ArrayBuffer>): 'peer' | 'client' | undefined {
+export function protocolOf(received: Uint8Array<ArrayBuffer>): 'peer' | 'client' | undefined {
   const text = Buffer.from(received.subarray(0, DECIDED_BYTES)).toString('latin1');
   const header = FIRST_ARGUMENT.exec(text)?.[0];
   if (header === undefined) {

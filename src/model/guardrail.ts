@@ -225,7 +225,7 @@ const OUTCOMES: Readonly<Record<GuardrailMode, string>> = {
 };
 
 /** Describes the violations, without the tenant's name or the start time. */
-export function guardrailInWords({
+export function describeGuardrail({
   namespace,
   rule: name,
   mode,

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { adviceFor, hitRateAt, mergeCurves, withinQuota } from './hit-curve.ts';
-import type { ToldCurve } from './wire.ts';
+import type { ReportedCurve } from './wire.ts';
 
 const GIB = 1024 ** 3;
 
-function told(readsPerSecond: number, ...hitRates: number[]): ToldCurve {
+function reported(readsPerSecond: number, ...hitRates: number[]): ReportedCurve {
   const factors = [0.25, 0.5, 1, 2, 4];
   return {
     tenant: 'shop',
@@ -17,18 +17,18 @@ function told(readsPerSecond: number, ...hitRates: number[]): ToldCurve {
 
 test('nodes count by what is read there, and more memory never hits less', () => {
   const curve = mergeCurves([
-    told(300, 0.4, 0.6, 0.8, 0.79, 0.9),
-    told(100, 0, 0.2, 0.4, 0.4, 0.5),
+    reported(300, 0.4, 0.6, 0.8, 0.79, 0.9),
+    reported(100, 0, 0.2, 0.4, 0.4, 0.5),
   ]);
   expect(curve?.capacityBytes).toBe(4 * GIB);
   expect(curve?.points.map(({ memoryBytes }) => memoryBytes / GIB)).toEqual([1, 2, 4, 8, 16]);
   const rates = curve?.points.map(({ hitRate }) => Number(hitRate.toFixed(3)));
   expect(rates).toEqual([0.3, 0.5, 0.7, 0.7, 0.8]);
-  expect(mergeCurves([told(0, 1)])).toBeUndefined();
+  expect(mergeCurves([reported(0, 1)])).toBeUndefined();
 });
 
 test('between two sizes the hit rate grows with each doubling alike', () => {
-  const curve = mergeCurves([told(1, 0.1, 0.2, 0.4, 0.5, 0.6)]) ?? { points: [] };
+  const curve = mergeCurves([reported(1, 0.1, 0.2, 0.4, 0.5, 0.6)]) ?? { points: [] };
   expect(hitRateAt(curve, Math.SQRT2 * GIB)).toBeCloseTo(0.3);
   expect(hitRateAt(curve, 2 * GIB)).toBeCloseTo(0.4);
   expect(hitRateAt(curve, 100 * GIB)).toBeCloseTo(0.6);
@@ -36,14 +36,14 @@ test('between two sizes the hit rate grows with each doubling alike', () => {
 });
 
 test('a tenant that hardly needs its memory could give most of it back', () => {
-  const curve = mergeCurves([told(1, 0.899, 0.9, 0.9, 0.9, 0.9)]);
+  const curve = mergeCurves([reported(1, 0.899, 0.9, 0.9, 0.9, 0.9)]);
   expect(curve && adviceFor(curve)).toEqual([
     { kind: 'give-back', bytes: 1.5 * GIB, points: -0.1 },
   ]);
 });
 
 test('one that misses much is told what more memory and another policy would bring', () => {
-  const curve = mergeCurves([told(1, 0.1, 0.2, 0.4, 0.55, 0.6)]);
+  const curve = mergeCurves([reported(1, 0.1, 0.2, 0.4, 0.55, 0.6)]);
   expect(curve && adviceFor(curve)).toEqual([
     { kind: 'grow', bytes: 2 * GIB, points: 15 },
     { kind: 'policy', bytes: 0, policy: 'lru', points: 10 },
@@ -51,7 +51,7 @@ test('one that misses much is told what more memory and another policy would bri
 });
 
 test('a tenant has its quota now, however much its nodes may each grow into', () => {
-  const node = told(1, 0.9, 0.9, 0.9, 0.9, 0.9);
+  const node = reported(1, 0.9, 0.9, 0.9, 0.9, 0.9);
   const merged = mergeCurves([node, node, node]);
   const curve = merged && withinQuota(merged, 2 * GIB);
   expect(curve?.capacityBytes).toBe(2 * GIB);

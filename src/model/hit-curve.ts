@@ -3,7 +3,7 @@
  * advice. Pure.
  */
 import type { EvictionPolicyName } from './tenant.ts';
-import type { ToldCurve } from './wire.ts';
+import type { ReportedCurve } from './wire.ts';
 
 export interface HitCurve {
   /** The tenant's current capacity over all nodes, excluding replicas. */
@@ -32,15 +32,15 @@ export function plottedRates({ points }: Pick<HitCurve, 'points'>): {
 }
 
 /** The cluster-wide curve, or undefined if there were no recent reads. */
-export function mergeCurves(told: readonly ToldCurve[]): HitCurve | undefined {
-  const capacityBytes = sumOf(told, (one) => one.capacityBytes);
-  const readsPerSecond = sumOf(told, (one) => one.readsPerSecond);
+export function mergeCurves(reported: readonly ReportedCurve[]): HitCurve | undefined {
+  const capacityBytes = sumOf(reported, (one) => one.capacityBytes);
+  const readsPerSecond = sumOf(reported, (one) => one.readsPerSecond);
   if (readsPerSecond === 0) return undefined;
-  const factors = new Set(told.flatMap(({ points }) => points.map(({ factor }) => factor)));
-  const policies = new Set(told.flatMap((one) => one.policies.map(({ policy }) => policy)));
+  const factors = new Set(reported.flatMap(({ points }) => points.map(({ factor }) => factor)));
+  const policies = new Set(reported.flatMap((one) => one.policies.map(({ policy }) => policy)));
   /** The mean over nodes, weighted by their read rates. */
-  const meanOf = (hitRateIn: (one: ToldCurve) => number | undefined): number | undefined => {
-    const known = told.filter((one) => hitRateIn(one) !== undefined);
+  const meanOf = (hitRateIn: (one: ReportedCurve) => number | undefined): number | undefined => {
+    const known = reported.filter((one) => hitRateIn(one) !== undefined);
     const reads = sumOf(known, (one) => one.readsPerSecond);
     const hits = sumOf(known, (one) => (hitRateIn(one) ?? 0) * one.readsPerSecond);
     return reads === 0 ? undefined : hits / reads;

@@ -12,7 +12,7 @@ export const INTERRUPTION_CAUSES = Object.freeze({
 export type InterruptionCause = keyof typeof INTERRUPTION_CAUSES;
 
 /** The limit per call. The rest are sent in later calls. */
-export const INTERRUPTIONS_TOLD_MAX = 8;
+export const INTERRUPTIONS_REPORTED_MAX = 8;
 
 const interruptionSchema = z.strictObject({
   tenant: nameSchema,
@@ -25,7 +25,7 @@ const interruptionSchema = z.strictObject({
  */
 export const interruptionsCallSchema = z.strictObject({
   id: nodeIdSchema,
-  interruptions: z.array(interruptionSchema).max(INTERRUPTIONS_TOLD_MAX),
+  interruptions: z.array(interruptionSchema).max(INTERRUPTIONS_REPORTED_MAX),
 });
 
 export type Interruption = Readonly<z.infer<typeof interruptionSchema>>;

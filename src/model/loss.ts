@@ -29,7 +29,7 @@ export type LossRecord = Readonly<z.infer<typeof lossRecordSchema>>;
 export const LOSS_OVER_MS = 3_600_000;
 
 /** Describes the loss, without the tenant's name or the start time. */
-export function lossInWords({
+export function describeLoss({
   kind,
   count: lost,
   nodes,

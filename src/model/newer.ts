@@ -31,23 +31,23 @@ export function readKnown<Schema extends z.ZodType>(
   given: unknown,
 ): Known<z.output<Schema>> {
   let parsed = schema.safeParse(given);
-  const passedOver: string[] = [];
+  const ignored: string[] = [];
   let rest = given;
   for (let round = 0; !parsed.success && round < ROUNDS_MAX; round++) {
     if (round === 0) rest = structuredClone(given);
     const { error } = parsed;
-    const words = error.issues.map((issue) => passOver(rest, issue));
+    const words = error.issues.map((issue) => skipUnknown(rest, issue));
     if (words.includes(undefined)) return { success: false, error };
-    passedOver.push(...words.filter((one) => one !== undefined));
+    ignored.push(...words.filter((one) => one !== undefined));
     parsed = schema.safeParse(rest);
   }
   return parsed.success
-    ? { success: true, data: parsed.data, passedOver }
+    ? { success: true, data: parsed.data, passedOver: ignored }
     : { success: false, error: parsed.error };
 }
 
 /** Fixes the issue in `root` and describes it. Undefined if a newer release cannot explain it. */
-function passOver(root: unknown, issue: z.core.$ZodIssue): string | undefined {
+function skipUnknown(root: unknown, issue: z.core.$ZodIssue): string | undefined {
   const { path } = issue;
   if (issue.code === 'unrecognized_keys') {
     const holder = at(root, path);

@@ -15,7 +15,7 @@ class Hearer {
   }
 
   /** Pushes of one connection come in order. */
-  tell(share: number, atMs: number): void {
+  report(share: number, atMs: number): void {
     this.#heard.push({ share, atMs: Math.max(atMs, this.#heard.at(-1)?.atMs ?? 0) });
   }
 
@@ -53,7 +53,7 @@ describe('shares of a quota', () => {
           const nowMs = index * ROUND_MS;
           const asked = demands.map((demand, node) => ({ node, demand, held: 0, weight: 1 }));
           for (const [node, share] of division.divide(limit, asked, nowMs)) {
-            hearers[node].tell(share, nowMs + delays[node]);
+            hearers[node].report(share, nowMs + delays[node]);
           }
           for (let atMs = nowMs; atMs < nowMs + ROUND_MS; atMs += 100) {
             for (const hearer of hearers) hearer.listen(atMs);

@@ -12,8 +12,8 @@ const node = (name: string, now: Partial<Health> = {}, before: Health = WELL): G
 /** After how many looks there is a fault, if there is any. */
 function looksUntilFault(wave: readonly GatedNode[], others: readonly GatedNode[]): number {
   const watch = new GateWatch();
-  for (let looks = 1; looks <= 60; looks++) {
-    if (watch.look(ROLLOUT_GATES, wave, others).fault !== undefined) return looks;
+  for (let checks = 1; checks <= 60; checks++) {
+    if (watch.tick(ROLLOUT_GATES, wave, others).fault !== undefined) return checks;
   }
   return Infinity;
 }
@@ -35,7 +35,7 @@ test('the reason names the node, the measure, and what it was before and elsewhe
   const watch = new GateWatch();
   let fault: string | undefined;
   while (fault === undefined) {
-    ({ fault } = watch.look(ROLLOUT_GATES, [node('a', { errors: 0.31 })], [node('b')]));
+    ({ fault } = watch.tick(ROLLOUT_GATES, [node('a', { errors: 0.31 })], [node('b')]));
   }
   expect(fault).toBe('node a: error rate is 31 %, before: 0.1 %, on unchanged nodes: 0.1 %');
 });
@@ -45,13 +45,13 @@ test('a burst holds the next wave up and is no reason to go back', () => {
   fc.assert(
     fc.property(bursts, (lengths) => {
       const watch = new GateWatch();
-      const look = (worse: Partial<Health>) =>
-        watch.look(ROLLOUT_GATES, [node('a', worse)], [node('b')]);
+      const tick = (worse: Partial<Health>) =>
+        watch.tick(ROLLOUT_GATES, [node('a', worse)], [node('b')]);
       for (const length of lengths) {
         for (let second = 0; second < length; second++) {
-          expect(look({ p99: 500 })).toEqual({ fault: undefined, isCalm: false });
+          expect(tick({ p99: 500 })).toEqual({ fault: undefined, isCalm: false });
         }
-        expect([look({}), look({}), look({})].map(({ isCalm }) => isCalm)).toEqual([
+        expect([tick({}), tick({}), tick({})].map(({ isCalm }) => isCalm)).toEqual([
           ...[false, false, true],
         ]);
       }
@@ -63,7 +63,7 @@ test('a few that do badly among many do not hold the next wave up either', () =>
   const wave = Array.from({ length: 20 }, (_, at) => node(`n${at}`, at === 0 ? { p99: 500 } : {}));
   const watch = new GateWatch();
   for (let second = 0; second < 60; second++) {
-    expect(watch.look(ROLLOUT_GATES, wave, [node('b')])).toEqual({
+    expect(watch.tick(ROLLOUT_GATES, wave, [node('b')])).toEqual({
       fault: undefined,
       isCalm: true,
     });

@@ -99,14 +99,14 @@ export interface GateVerdict {
   readonly isCalm: boolean;
 }
 
-/** Monitors one wave. `look` is to be called once a second. */
+/** Monitors one wave. `tick` is to be called once a second. */
 export class GateWatch {
   /** Consecutive bad checks, by gate and node. */
   readonly #bad = new Map<string, number>();
   #goodSeconds = GOOD_SECONDS;
 
   /** @param others the nodes that do not have the version */
-  look(
+  tick(
     gates: readonly RolloutGate[],
     wave: readonly GatedNode[],
     others: readonly GatedNode[],
@@ -120,8 +120,10 @@ export class GateWatch {
       const shown = others.length === 0 && gate === 'p99' ? wave : others;
       const trend = trendOf(gate, shown);
       const bad = wave.flatMap((node) => {
-        const words = this.#judge(gate, node, others, trend);
-        return words === undefined ? [] : { words, hasLasted: this.#hasLasted(gate, node) };
+        const message = this.#judge(gate, node, others, trend);
+        return message === undefined
+          ? []
+          : { words: message, hasLasted: this.#hasLasted(gate, node) };
       });
       if (bad.length > allowed) isCalm = false;
       const failing = bad.filter(({ hasLasted }) => hasLasted);

@@ -80,6 +80,6 @@ describe('what is wrong with a map', () => {
         /shard 1 has slots 0 to 8191, but the next slot is 4096/,
       ],
     ];
-    for (const [map, words] of faults) expect(shardMapFault(map)).toMatch(words);
+    for (const [map, message] of faults) expect(shardMapFault(map)).toMatch(message);
   });
 });

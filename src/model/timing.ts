@@ -41,7 +41,7 @@ export const heldMs = ({ leaseMs, marginMs }: LeaseTimes): number => leaseMs + m
 export const busyMs = ({ leaseMs }: LeaseTimes): number => 1.5 * leaseMs;
 
 /** The time that nodes need to reconnect to a new meta leader. */
-const COMING_OVER_MS = 50;
+const RECONNECT_MS = 50;
 
 /** The timeouts derived from the lease length. */
 export function timingOf(times: LeaseTimes) {
@@ -50,7 +50,7 @@ export function timingOf(times: LeaseTimes) {
   // serving. The last heartbeat reply may be almost one interval old, and an election begins after
   // one to two timeouts of silence. The cost: a leader that gets no CPU for one timeout may be
   // replaced needlessly.
-  const electionTimeoutMs = Math.floor((grantedMs(times) - heartbeatMs - COMING_OVER_MS) / 2);
+  const electionTimeoutMs = Math.floor((grantedMs(times) - heartbeatMs - RECONNECT_MS) / 2);
   return Object.freeze({
     electionTimeoutMs,
     /** The meta leader's heartbeats to its followers: several may be lost. */
@@ -88,7 +88,7 @@ export const FAILOVER_WAIT_RANGE_MS = Object.freeze({ min: GONE_AFTER_MS, max: 7
 export const STALE_AFTER_MS = 2000;
 
 /** The retry delay after a copy ran out of memory. By then nodes have cleared moved shards. */
-export const ROOM_AFTER_MS = 10_000;
+export const MEMORY_RETRY_MS = 10_000;
 
 /** How long shards that move to or from one node wait to be handed over together. */
 export const TOGETHER_WITHIN_MS = 10_000;

@@ -73,7 +73,7 @@ export const shardReportSchema = shardPositionSchema.extend({
 });
 
 /** Idle tenants examined per heartbeat, in addition to the active ones. */
-export const IDLE_TENANTS_TOLD = 256;
+export const IDLE_TENANTS_REPORTED = 256;
 
 /** A namespace's usage or share on one node, excluding replicas, if it has its own limit. */
 const namespaceBytesSchema = z.strictObject({ name: nameSchema, bytes: count });
@@ -291,7 +291,7 @@ export const nodeDetailsCallSchema = z.strictObject({
 });
 
 /** The limit per call. The rest are sent in later calls. */
-export const LOSSES_TOLD_MAX = 1000;
+export const LOSSES_REPORTED_MAX = 1000;
 
 /**
  * Unintended data loss at a node since its last report. A leader of an earlier release rejects the
@@ -311,11 +311,11 @@ export const lossesCallSchema = z.strictObject({
         messages: count,
       }),
     )
-    .max(LOSSES_TOLD_MAX),
+    .max(LOSSES_REPORTED_MAX),
 });
 
 /** The limit per call. The rest are sent in later calls. */
-export const GUARDRAIL_HITS_TOLD_MAX = 1000;
+export const GUARDRAIL_HITS_REPORTED_MAX = 1000;
 
 /**
  * Guardrail violations at a node since its last report. A leader of an earlier release rejects the
@@ -334,7 +334,7 @@ export const guardrailsCallSchema = z.strictObject({
         example: guardrailExampleSchema,
       }),
     )
-    .max(GUARDRAIL_HITS_TOLD_MAX),
+    .max(GUARDRAIL_HITS_REPORTED_MAX),
 });
 
 /** Requests and connections that each quota has refused in the last minute. */
@@ -346,18 +346,18 @@ export const quotaRefusalCountsSchema = z.strictObject({
   cpu: count.optional(),
 });
 
-export const REFUSALS_TOLD_MAX = 1000;
+export const REFUSALS_REPORTED_MAX = 1000;
 
 /** Replaces the previous call. A leader of an earlier release rejects it, which is harmless. */
 export const refusalsCallSchema = z.strictObject({
   id: nodeIdSchema,
   tenants: z
     .array(z.strictObject({ tenant: nameSchema, refused: quotaRefusalCountsSchema }))
-    .max(REFUSALS_TOLD_MAX),
+    .max(REFUSALS_REPORTED_MAX),
 });
 
 /** The limit per call. The tenants with the most reads are sent. */
-export const CURVES_TOLD_MAX = 200;
+export const CURVES_REPORTED_MAX = 200;
 
 const share = z.number().min(0).max(1);
 
@@ -379,11 +379,11 @@ export const curvesCallSchema = z.strictObject({
         policies: z.array(z.strictObject({ policy: evictionPolicySchema, hitRate: share })),
       }),
     )
-    .max(CURVES_TOLD_MAX),
+    .max(CURVES_REPORTED_MAX),
 });
 
 /** The most hot keys in one report. A node sends one about every second. */
-export const HOT_KEYS_TOLD_MAX = 256;
+export const HOT_KEYS_REPORTED_MAX = 256;
 
 export const hotKeySchema = z.strictObject({
   /** As text: unprintable characters, `\` and invalid UTF-8 are escaped as `\xNN`. */
@@ -400,18 +400,18 @@ export const hotKeySchema = z.strictObject({
 });
 
 /** A hot key with its rates over the last minute as well. */
-export const toldKeySchema = hotKeySchema.extend({
+export const reportedKeySchema = hotKeySchema.extend({
   minute: hotKeySchema.pick({ opsPerSecond: true, bytesPerSecond: true }),
 });
 
 /** Replaces the previous call. A leader of an earlier release rejects it, which is harmless. */
 export const hotKeysCallSchema = z.strictObject({
   id: nodeIdSchema,
-  keys: z.array(toldKeySchema).max(HOT_KEYS_TOLD_MAX),
+  keys: z.array(reportedKeySchema).max(HOT_KEYS_REPORTED_MAX),
 });
 
 /** The limit per call. The newest are sent. */
-export const SLOW_COMMANDS_TOLD_MAX = 20;
+export const SLOW_COMMANDS_REPORTED_MAX = 20;
 /** More than the error codes that a node has. */
 const ERROR_KINDS_MAX = 64;
 
@@ -455,7 +455,7 @@ export const clientCountsSchema = z.strictObject({
 export const workCallSchema = z.strictObject({
   id: nodeIdSchema,
   /** The newest first. */
-  slowCommands: z.array(slowCommandSchema).max(SLOW_COMMANDS_TOLD_MAX),
+  slowCommands: z.array(slowCommandSchema).max(SLOW_COMMANDS_REPORTED_MAX),
   errors: z.array(errorCountSchema).max(ERROR_KINDS_MAX),
   clients: clientCountsSchema,
   /** Absent if there are none, and below feature version 2. */
@@ -586,12 +586,12 @@ export type ServiceLevelsCall = Readonly<z.infer<typeof serviceLevelsCallSchema>
 export type RequestTimesCall = Readonly<z.infer<typeof requestTimesCallSchema>>;
 export type NodeDetailsCall = Readonly<z.infer<typeof nodeDetailsCallSchema>>;
 export type LossesCall = Readonly<z.infer<typeof lossesCallSchema>>;
-export type ToldLoss = LossesCall['losses'][number];
+export type ReportedLoss = LossesCall['losses'][number];
 export type CurvesCall = Readonly<z.infer<typeof curvesCallSchema>>;
-export type ToldCurve = CurvesCall['curves'][number];
+export type ReportedCurve = CurvesCall['curves'][number];
 export type GuardrailsCall = Readonly<z.infer<typeof guardrailsCallSchema>>;
-export type ToldGuardrailHits = GuardrailsCall['hits'][number];
-export type ToldKey = Readonly<z.infer<typeof toldKeySchema>>;
+export type ReportedGuardrailHits = GuardrailsCall['hits'][number];
+export type ReportedKey = Readonly<z.infer<typeof reportedKeySchema>>;
 export type HotKeysCall = Readonly<z.infer<typeof hotKeysCallSchema>>;
 export type WorkCall = Readonly<z.infer<typeof workCallSchema>>;
 export type SlowCommand = WorkCall['slowCommands'][number];

@@ -9,13 +9,13 @@ import { NodeWorld } from '../../test/harness/simulated/node.ts';
 
 const KEYS = 40_000;
 const VALUE = Buffer.alloc(100, 'v');
-const LOOK_US = 25;
+const TICK_US = 25;
 const PRESSED_MS = 300;
 const HOUR_MS = 3_600_000;
 
 /** A node with keys, and with two clients that ask for far more than it can do. */
-function pressed(ttlMs: number): NodeWorld {
-  const world = new NodeWorld({ isReplicated: true, lookUs: LOOK_US });
+function overloaded(ttlMs: number): NodeWorld {
+  const world = new NodeWorld({ isReplicated: true, tickUs: TICK_US });
   const tenants = ['default', 'shop'].map((name, number) => tenantOf(name, number));
   world.pushTenants(2, tenants);
   // From now on all commands are timed.
@@ -42,10 +42,10 @@ function answeredBy(world: NodeWorld): number {
   return stats.commands - before;
 }
 
-const undisturbed = answeredBy(pressed(HOUR_MS));
+const undisturbed = answeredBy(overloaded(HOUR_MS));
 
 test('the removal of keys that have expired', () => {
-  const world = pressed(110);
+  const world = overloaded(110);
   const { defaultDomain } = world.cacheNode;
   expect(answeredBy(world)).toBeGreaterThan(0.9 * undisturbed);
   expect(defaultDomain.items).toBeGreaterThan(KEYS / 10);
@@ -54,19 +54,19 @@ test('the removal of keys that have expired', () => {
 });
 
 test('a copy of a shard', () => {
-  const world = pressed(HOUR_MS);
+  const world = overloaded(HOUR_MS);
   world.follow([0], 0);
-  while (world.told('COPY').length === 0) world.run(1);
-  const [[, , , copy]] = world.told('COPY', 0);
+  while (world.sent('COPY').length === 0) world.run(1);
+  const [[, , , copy]] = world.sent('COPY', 0);
   world.say('READY', 0, copy, 1);
   expect(answeredBy(world)).toBeGreaterThan(0.95 * undisturbed);
   expect(world.steps.length).toBeLessThan(PRESSED_MS / 30);
   world.run(5000);
-  expect(world.told('COPIED')).toHaveLength(1);
+  expect(world.sent('COPIED')).toHaveLength(1);
 });
 
 test('commands that take many turns', () => {
-  const world = pressed(HOUR_MS);
+  const world = overloaded(HOUR_MS);
   const searches = Array.from({ length: 50 }, () => ['KEYS', 'nothing']);
   const replies = world.connect('node', ...searches).received;
   expect(answeredBy(world)).toBeGreaterThan(0.9 * undisturbed);
@@ -75,7 +75,7 @@ test('commands that take many turns', () => {
 });
 
 test('but not where other clients of a proxy wait for it on the same connection', () => {
-  const world = pressed(HOUR_MS);
+  const world = overloaded(HOUR_MS);
   const [{ bootId }] = world.leader.nodes();
   const greeting = ['CARRY', bootId, '0', '2', 'proxy'];
   const replies = world.connect('node', greeting, ['KEYS', 'nothing'], ['GET', 'none']).received;

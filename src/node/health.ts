@@ -1,7 +1,7 @@
 /** Whether a node or proxy serves: the one source for `HEALTH`, `/readyz` and the metrics. */
 import { plural, type ServingHealth } from '../model/index.ts';
 import type { Cluster } from './cluster/index.ts';
-import type { Front } from './front.ts';
+import type { ProxyHook } from './proxy-hook.ts';
 import type { NodeParts } from './node-parts.ts';
 
 type Service = Pick<ServingHealth, 'state' | 'shardsServed' | 'shardsUnserved' | 'problem'>;
@@ -9,17 +9,17 @@ type Service = Pick<ServingHealth, 'state' | 'shardsServed' | 'shardsUnserved' |
 const NO_LEASE = 'the node has no lease from the meta peers';
 
 export function healthOf(
-  node: Pick<NodeParts, 'cluster' | 'front' | 'warmRestart'>,
+  node: Pick<NodeParts, 'cluster' | 'proxyHook' | 'warmRestart'>,
 ): ServingHealth {
-  const { cluster, front, warmRestart } = node;
+  const { cluster, proxyHook, warmRestart } = node;
   if (cluster === undefined) {
     return { ...serviceOf(0, 0, ''), clusterId: '', hasLeader: false, shardsTotal: 0 };
   }
   const hasLeader = cluster.hasLeader();
   const service =
-    front === undefined
+    proxyHook === undefined
       ? ofNode(cluster, warmRestart?.isBlocking === true)
-      : ofProxy(cluster, front);
+      : ofProxy(cluster, proxyHook);
   const problem =
     service.problem === '' && !hasLeader ? 'the control plane is down' : service.problem;
   const { clusterId = '', routing } = cluster;
@@ -35,12 +35,16 @@ function ofNode(cluster: Cluster, isLoading: boolean): Service {
   return serviceOf(own, cluster.stuckShards(), why);
 }
 
-function ofProxy(cluster: Cluster, front: Front): Service {
+function ofProxy(cluster: Cluster, proxyHook: ProxyHook): Service {
   const { length } = cluster.routing.map.shards;
-  if (front.isDraining) return notServing(0, 'the proxy is shutting down');
+  if (proxyHook.isDraining) return notServing(0, 'the proxy is shutting down');
   if (!cluster.isOpenNow()) return notServing(length, NO_LEASE);
   if (length === 0) return notServing(0, 'no shard has been assigned to a node yet');
-  return serviceOf(length, front.unservedShards, 'their primaries are unreachable or not serving');
+  return serviceOf(
+    length,
+    proxyHook.unservedShards,
+    'their primaries are unreachable or not serving',
+  );
 }
 
 function notServing(shardsUnserved: number, problem: string): Service {

@@ -28,14 +28,14 @@ const TURN_US_READYING = 3000;
 const TURN_BYTES_BEHIND = 4 * TURN_BYTES;
 /** The pause after a backlog turn: a multiple of its duration, with a minimum. */
 const REST = { times: 2, minMs: 1 } as const;
-const REST_PRESSED = { times: 9, minMs: 5 } as const;
+const REST_OVERLOADED = { times: 9, minMs: 5 } as const;
 const US_PER_MS = 1000;
 
 export interface HousekeepingHost {
   readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
   readonly engine: Engine;
   readonly latency: Pick<LatencyMonitor, 'add'>;
-  readonly turn: { readonly isPressed: boolean };
+  readonly turn: { readonly isOverloaded: boolean };
   beginBatch(): void;
 }
 
@@ -81,7 +81,7 @@ export class NodeHousekeeping {
   /** Returns the delay until the next turn. */
   #turn(): number {
     const { engine, runtime, latency, turn } = this.#node;
-    engine.isPressed = turn.isPressed;
+    engine.isOverloaded = turn.isOverloaded;
     this.#expired = 0;
     this.#evicted = 0;
     const startUs = runtime.clock.monotonicUs();
@@ -102,10 +102,10 @@ export class NodeHousekeeping {
     if (this.#evicted > 0) latency.add('eviction-cycle', tookUs);
     this.#turnsLeft--;
     // The pause is capped, because `tookUs` includes any time that the process was suspended.
-    const rest = engine.isPressed ? REST_PRESSED : REST;
+    const rest = engine.isOverloaded ? REST_OVERLOADED : REST;
     const owedMs = Math.min(ROUND_MS, Math.round((rest.times * tookUs) / US_PER_MS));
     if (state === 'behind') return Math.max(rest.minMs, owedMs);
-    if (state === 'more' && !engine.isPressed) return TURN_MS;
+    if (state === 'more' && !engine.isOverloaded) return TURN_MS;
     const restMs = (this.#turnsLeft + 1) * TURN_MS;
     this.#turnsLeft = 0;
     return restMs;

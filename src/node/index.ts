@@ -8,7 +8,7 @@
  *
  * Key changes reach `CacheNode.keyChanged`, which passes them to replication, fill leases, blocked
  * clients and the observers in `notifications/`. In a cluster, `cluster/` adds the shard map and the
- * lease, without which the node does not serve as a primary. A proxy is a node with a `Front`. All
+ * lease, without which the node does not serve as a primary. A proxy is a node with a `ProxyHook`. All
  * I/O, time and randomness go through the `Runtime`, so the simulator runs the same code.
  *
  * Start with `node-parts.ts` (the components), then `node.ts` (the request path) and `settings.ts`.
@@ -16,7 +16,7 @@
 export { CATEGORIES } from './exec/command-description.ts';
 export { commandNames } from './commands/index.ts';
 export {
-  DUTY,
+  SHARD_ROLE,
   LEASE_RULES,
   MetaLink,
   ROUTING_RULES,
@@ -46,7 +46,7 @@ export { describeNode } from './observability/info.ts';
 export { NO_SLOT } from './exec/transaction.ts';
 export type { NodeOptions, NodeRules } from './config.ts';
 export type { Session } from './connection/index.ts';
-export type { Front, FrontCounts, MakeFront } from './front.ts';
+export type { ProxyHook, ProxyCounts, MakeProxyHook } from './proxy-hook.ts';
 export { DATABASES_MAX } from './tenants/database-numbers.ts';
 export { DATABASES_DEFAULT } from './exec/numbered-databases.ts';
 export { NODE_METRICS, NodeMetrics, SHARDS_SHOWN } from './observability/metrics/node-metrics.ts';

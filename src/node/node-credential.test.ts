@@ -33,7 +33,9 @@ test('no command shows a boot id', () => {
     .withContainers()
     .map(({ fullName }) => fullName.split('|'))
     .filter(([name]) => name !== 'shutdown');
-  const answers = [['INFO', 'everything'], ...withoutArguments].map((words) => open(world, words));
+  const answers = [['INFO', 'everything'], ...withoutArguments].map((message) =>
+    open(world, message),
+  );
   expect(slowLog.join('')).toContain('CARRY');
   expect(monitored.join('')).toContain('"GET"');
   for (const text of [slowLog, monitored, ...answers].map((replies) => replies.join(''))) {

@@ -19,7 +19,7 @@ import type { Turn } from './connection/turn.ts';
 import type { Domain, Engine } from '../engine/index.ts';
 import type { NodeId } from '../model/index.ts';
 import type { Address, Runtime } from '../base/runtime/index.ts';
-import type { Front } from './front.ts';
+import type { ProxyHook } from './proxy-hook.ts';
 import type { HotKeys } from './observability/hot-keys/hot-keys.ts';
 import type { LatencyMonitor } from './observability/latency-monitor.ts';
 import type { Monitors } from './observability/monitors.ts';
@@ -63,7 +63,7 @@ export interface NodeParts {
   /** Undefined for a standalone node. */
   readonly cluster: Cluster | undefined;
   /** Undefined unless the node is a proxy. */
-  readonly front: Front | undefined;
+  readonly proxyHook: ProxyHook | undefined;
   /** Undefined without warm restarts. */
   readonly warmRestart:
     | {

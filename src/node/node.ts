@@ -47,7 +47,7 @@ import {
   Turn,
   type Session,
 } from './connection/index.ts';
-import type { Front, MakeFront } from './front.ts';
+import type { ProxyHook, MakeProxyHook } from './proxy-hook.ts';
 import { HotKeys } from './observability/hot-keys/index.ts';
 import { NodeHousekeeping } from './housekeeping.ts';
 import {
@@ -127,7 +127,7 @@ export class CacheNode implements NodeParts {
   readonly requestTimes: RequestTimes;
   /** Undefined for a standalone node. */
   readonly cluster: Cluster | undefined;
-  readonly front: Front | undefined;
+  readonly proxyHook: ProxyHook | undefined;
   readonly warmRestart: WarmRestart | undefined;
   readonly sessions = new Map<number, Session>();
   readonly nodeId: NodeId;
@@ -158,12 +158,12 @@ export class CacheNode implements NodeParts {
   readonly #idleClients: IdleClients;
   readonly #logins: LoginAttempts;
 
-  /** @param makeFront makes the node a proxy; only in a cluster */
+  /** @param makeProxyHook makes the node a proxy; only in a cluster */
   constructor(
     runtime: Runtime,
     options: NodeOptions,
     processFacts: () => ProcessFacts,
-    makeFront?: MakeFront,
+    makeProxyHook?: MakeProxyHook,
   ) {
     this.runtime = runtime;
     this.options = options;
@@ -219,7 +219,7 @@ export class CacheNode implements NodeParts {
     this.#ports = new ClientPorts(runtime, options, (connection) =>
       this.clients.accept(connection, { isToReplica: false }),
     );
-    this.front = makeFront?.(this);
+    this.proxyHook = makeProxyHook?.(this);
     this.warmRestart = options.warmRestart && new WarmRestart(this, options.warmRestart);
     this.settingsChanged();
   }
@@ -328,7 +328,7 @@ export class CacheNode implements NodeParts {
     this.monitors.remove(session);
     session.endTransaction();
     this.cluster?.closed(session);
-    this.front?.forget(session);
+    this.proxyHook?.forget(session);
     this.longCommands.forget(session);
   }
 
@@ -370,7 +370,7 @@ export class CacheNode implements NodeParts {
     const isUnchecked = command === undefined ? call.failed : !command.isWork;
     if (isUnchecked) this.cluster?.limits.throttle(call, this.out.length - lengthBefore);
     // A deferred request has no reply yet, so it must not consume the reply mode.
-    if (session.replyMode !== 'on' && !session.isHeldBack) session.muteReply(lengthBefore);
+    if (session.replyMode !== 'on' && !session.isBlocked) session.muteReply(lengthBefore);
     if (this.call !== call) return; // It was suspended.
     if (this.tracking.isUsed) this.tracking.commandDone(session);
     if (this.waiting.hasReady) this.waiting.serve(call);
@@ -396,10 +396,10 @@ export class CacheNode implements NodeParts {
     if (run === undefined) return;
     const isTimed =
       this.#timesAll ||
-      command.maySlow ||
+      command.mayBeSlow ||
       (command.calls & TIMED_CALLS_MASK) === 0 ||
       call.ends[call.count - 1] - call.starts[0] > LARGE_REQUEST_BYTES;
-    const isSampled = command.hasKeys && !command.isScript && --this.hotKeys.untilLook === 0;
+    const isSampled = command.hasKeys && !command.isScript && --this.hotKeys.untilTick === 0;
     if (isSampled) this.hotKeys.begin();
     const replyStart = call.out.length;
     if (isTimed) this.#runTimed(call, command, run);

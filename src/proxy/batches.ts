@@ -12,7 +12,7 @@ import { OutputBuffer } from '../base/runtime/index.ts';
 import { elementsOf, isError, joinBy, JoinedReply, type Join } from './joined-reply.ts';
 import type { KeySpaces } from './key-spaces.ts';
 import type { NearCaches } from './near-caches.ts';
-import { CHANGES, takerFor } from './request.ts';
+import { CHANGES, receiverFor } from './request.ts';
 import type { Transaction } from './transaction-plan.ts';
 
 const ABORTED = /^EXECABORT (Transaction discarded because of: )?/;
@@ -69,16 +69,16 @@ export class Batches {
       return;
     }
     this.count++;
-    const taker = new JoinedReply({
-      taker: takerFor(session),
+    const receiver = new JoinedReply({
+      receiver: receiverFor(session),
       number: session.expectReply(false, transaction.bytes),
       ...{ parts: parts.length, join: joinParts(parts, joins), changes: true, takesErrors: true },
     });
     session.askedSpace = space.id;
     for (const [number, { shard, out, places }] of parts.entries()) {
       encodeRequest(out, ['EXEC']);
-      const errand = { taker, number, shard, replies: places.length + 2, sinceUs: nowUs };
-      space.submit({ ...errand, effect: CHANGES, bytes: out.view() });
+      const info = { receiver, number, shard, replies: places.length + 2, sinceUs: nowUs };
+      space.submit({ ...info, effect: CHANGES, bytes: out.view() });
     }
   }
 

@@ -1,6 +1,6 @@
 /** Extra work for a client when a node's reply arrives, besides relaying it. */
 import type { Arguments, Command, NodeParts, Session } from '../node/index.ts';
-import { give, takerFor, whenWhole, type ReplyTaker } from './request.ts';
+import { give, receiverFor, whenWhole, type ReplyReceiver } from './request.ts';
 import type { Script } from './script-texts.ts';
 
 export interface ReplyWork {
@@ -12,23 +12,23 @@ export interface ReplyWork {
 }
 
 /** @param number the reply's sequence number at the client */
-export function takerWith(session: Session, number: number, work: ReplyWork): ReplyTaker {
+export function receiverWith(session: Session, number: number, work: ReplyWork): ReplyReceiver {
   const { scripts = [], onReply, onWhole } = work;
-  const client = takerFor(session);
-  const taker =
+  const client = receiverFor(session);
+  const receiver =
     onWhole === undefined
       ? client
       : whenWhole(client, (reply) =>
-          onWhole(reply, (final) => give({ taker: client, number }, final)),
+          onWhole(reply, (final) => give({ receiver: client, number }, final)),
         );
   return {
     clients: [session],
     scripts,
     giveReply(_, bytes, start, end, isWhole) {
       if (isWhole) onReply?.();
-      taker.giveReply(number, bytes, start, end, isWhole);
+      receiver.giveReply(number, bytes, start, end, isWhole);
     },
-    loseReply: () => taker.loseReply(),
+    loseReply: () => receiver.loseReply(),
   };
 }
 

@@ -9,18 +9,18 @@ import type { MapNode } from '../model/index.ts';
 import {
   type Call,
   type Command,
-  type Front,
-  type FrontCounts,
+  type ProxyHook,
+  type ProxyCounts,
   type NodeParts,
   type RemoteHandling,
   type Session,
 } from '../node/index.ts';
 import { OutputBuffer, type Timer } from '../base/runtime/index.ts';
-import { takerWith, trackedKeys, trackOnReply } from './client-reply.ts';
+import { receiverWith, trackedKeys, trackOnReply } from './client-reply.ts';
 import { Config } from './config.ts';
 import { drain } from './draining.ts';
 import { ERRORS } from './errors.ts';
-import { Everywhere } from './everywhere.ts';
+import { FanOuts } from './fan-outs.ts';
 import { Feeds } from './feeds.ts';
 import { HOLD_MS } from './held-shard.ts';
 import { HANDLING_RULES } from './handling.ts';
@@ -31,26 +31,26 @@ import type { NearCache } from './near-cache.ts';
 import { NearCaches } from './near-caches.ts';
 import { NodeProbes } from './node-probes.ts';
 import { OtherProxies, PUBLISHING } from './other-proxies.ts';
-import { outlive } from './outlive.ts';
+import { logRequestError } from './request-errors.ts';
 import { OwnLinks } from './own-links.ts';
-import { CHANGES, READS, takerFor, writeRequest, type ReplyTaker } from './request.ts';
+import { CHANGES, READS, receiverFor, writeRequest, type ReplyReceiver } from './request.ts';
 import { firstClientId, Redirects } from './redirects.ts';
 import type { Script } from './script-texts.ts';
 import { Scripts } from './scripts.ts';
 import { askParts, partsOf } from './shard-parts.ts';
 import { Transactions } from './transactions.ts';
 
-const LOOK_MS = 250;
+const TICK_MS = 250;
 /** The tick interval while requests wait for a shard. */
-const LOOK_HOLDING_MS = 5;
+const TICK_HOLDING_MS = 5;
 /** The tick interval while requests are in flight, to detect stalled connections. */
-const LOOK_BUSY_MS = 50;
+const TICK_BUSY_MS = 50;
 const TIDY_US = 15_000_000;
 
-export class ClusterProxy implements Front {
+export class ClusterProxy implements ProxyHook {
   readonly #node: NodeParts;
   readonly #spaces: KeySpaces;
-  readonly #everywhere: Everywhere;
+  readonly #fanOuts: FanOuts;
   readonly #ownLinks: OwnLinks;
   readonly #transactions: Transactions;
   readonly #proxies: OtherProxies;
@@ -65,8 +65,8 @@ export class ClusterProxy implements Front {
   /** The cached time of this turn of the event loop; 0: not read yet. */
   #turnUs = 0;
   #timer: Timer | undefined;
-  #lookMs = Infinity;
-  #lookedUs = 0;
+  #tickMs = Infinity;
+  #tickedUs = 0;
   #tidiedUs = 0;
   #isClosed = false;
   #isDraining = false;
@@ -77,24 +77,24 @@ export class ClusterProxy implements Front {
     this.#node = node;
     node.clients.nextId = firstClientId(node);
     const onWritten = (link: UpstreamLink): void => this.#onWritten(link);
-    const onHeld = (): void => this.#lookIn(LOOK_HOLDING_MS);
-    const underWay = {
+    const onHeld = (): void => this.#tickIn(TICK_HOLDING_MS);
+    const inFlight = {
       bytes: 0,
       get bytesMax() {
         return node.settings.inputBytesMax;
       },
     };
-    this.#spaces = new KeySpaces({ node, underWay, onWritten, onHeld });
-    this.#everywhere = new Everywhere(node, this.#spaces);
+    this.#spaces = new KeySpaces({ node, inFlight, onWritten, onHeld });
+    this.#fanOuts = new FanOuts(node, this.#spaces);
     this.#ownLinks = new OwnLinks({
-      ...{ runtime: node.runtime, underWay, onWritten },
+      ...{ runtime: node.runtime, inFlight, onWritten },
       destinationOf: (it, session) => this.#spaces.destinationOf(it, session),
       primaryOf: (slot) => this.#primaryOf(slot),
     });
     this.#proxies = new OtherProxies(node, this.#spaces);
     this.redirects = new Redirects(node, this.#proxies);
-    this.#scripts = new Scripts(this.#everywhere, this.#proxies);
-    this.#config = new Config(node, this.#everywhere, this.#proxies);
+    this.#scripts = new Scripts(this.#fanOuts, this.#proxies);
+    this.#config = new Config(node, this.#fanOuts, this.#proxies);
     this.#nears = new NearCaches(node, this.#spaces);
     this.#transactions = new Transactions({
       ...{ node, spaces: this.#spaces, ownLinks: this.#ownLinks },
@@ -102,11 +102,11 @@ export class ClusterProxy implements Front {
     });
     this.#feeds = new Feeds(node, this.#spaces, this.#proxies);
     this.#probes = new NodeProbes({
-      ...{ runtime: node.runtime, underWay, routing: this.#routing() },
+      ...{ runtime: node.runtime, inFlight, routing: this.#routing() },
       destinationOf: (it) =>
         this.#spaces.destinationIn(it, { domain: node.defaultDomain, user: undefined }, 2),
     });
-    this.#lookIn(LOOK_MS);
+    this.#tickIn(TICK_MS);
   }
 
   get isDraining(): boolean {
@@ -117,7 +117,7 @@ export class ClusterProxy implements Front {
     return this.#probes.unservedShards(this.#node.runtime.clock.monotonicUs());
   }
 
-  get silentNodes(): Front['silentNodes'] {
+  get silentNodes(): ProxyHook['silentNodes'] {
     return this.#probes.silentNodes(this.#node.runtime.clock.monotonicUs());
   }
 
@@ -127,7 +127,7 @@ export class ClusterProxy implements Front {
     return shards.length > 0 && shards.every(({ primary }) => primary !== null);
   }
 
-  get counts(): FrontCounts {
+  get counts(): ProxyCounts {
     const { requests: held, failed: nodeErrors } = this.#spaces.budget;
     const { blockedClients } = this.#ownLinks;
     const splitBatches = this.#transactions.batches.count;
@@ -183,7 +183,7 @@ export class ClusterProxy implements Front {
     try {
       return this.#admits(call, command);
     } catch (error) {
-      const { message } = outlive(this.#node.runtime, error, command.fullName);
+      const { message } = logRequestError(this.#node.runtime, error, command.fullName);
       out.length = replyStart;
       call.fail(`ERR the request failed in the proxy: ${message}`);
       // The client might otherwise wait forever for a reply.
@@ -291,22 +291,22 @@ export class ClusterProxy implements Front {
         this.#transactions.watch(call, command);
         return;
       case 'wait':
-        this.#everywhere.wait(call, command);
+        this.#fanOuts.wait(call, command);
         return;
       case 'scan':
-        this.#everywhere.scan(call);
+        this.#fanOuts.scan(call);
         return;
       case 'randomkey':
-        this.#everywhere.randomKey(call);
+        this.#fanOuts.randomKey(call);
         return;
       case 'channels':
-        this.#everywhere.channels(call, command);
+        this.#fanOuts.channels(call, command);
         return;
       case 'info':
-        this.#everywhere.info(call, this.#proxies.siblings);
+        this.#fanOuts.info(call, this.#proxies.siblings);
         return;
       case 'slowlog':
-        this.#everywhere.slowLog(call, command);
+        this.#fanOuts.slowLog(call, command);
         return;
       case 'config-get':
         this.#config.get(call, command);
@@ -338,7 +338,7 @@ export class ClusterProxy implements Front {
         return;
       case 'fan-out':
         if (command.isWrite) this.#nears.wroteAll(call.nowMs, call.session);
-        this.#everywhere.askAll(call, command);
+        this.#fanOuts.askAll(call, command);
     }
   }
 
@@ -361,19 +361,21 @@ export class ClusterProxy implements Front {
     if (effect !== READS) this.#wrote(call, slot, link === undefined);
     const number = session.expectReply(false, sizeOf(call));
     const isPlain = !session.isTracking && scripts === undefined;
-    const taker = isPlain ? takerFor(session) : this.#takerWith(call, command, number, scripts);
+    const receiver = isPlain
+      ? receiverFor(session)
+      : this.#receiverWith(call, command, number, scripts);
     session.askedSpace = space.id;
     if (link !== undefined) {
       if (scripts !== undefined) link.load(scripts, shard, nowUs);
       writeRequest(link.out, call);
-      link.add(taker, number, shard, effect, 1, nowUs);
+      link.add(receiver, number, shard, effect, 1, nowUs);
       return;
     }
     const out = this.#scratch;
     writeRequest(out, call);
     const bytes = out.bytes.slice(0, out.length);
     out.clear();
-    space.submit({ taker, number, shard, effect, replies: 1, sinceUs: nowUs, bytes });
+    space.submit({ receiver, number, shard, effect, replies: 1, sinceUs: nowUs, bytes });
   }
 
   /** Invalidates the near cache for a slot that is being written. */
@@ -383,18 +385,18 @@ export class ClusterProxy implements Front {
   }
 
   /** The reply taker for a request that needs scripts, or whose client tracks its reads. */
-  #takerWith(
+  #receiverWith(
     call: Call,
     command: Command,
     number: number,
     scripts: readonly Script[] = [],
-  ): ReplyTaker {
+  ): ReplyReceiver {
     const { session } = call;
     const isTracked = session.isTracking && this.#node.tracking.remembers(session);
     const onReply = isTracked
       ? trackOnReply(this.#node, session, trackedKeys(call, command))
       : undefined;
-    return takerWith(session, number, { scripts, onReply });
+    return receiverWith(session, number, { scripts, onReply });
   }
 
   #askShards(call: Call, command: Command): void {
@@ -421,14 +423,14 @@ export class ClusterProxy implements Front {
       call.fail(refusal);
       return;
     }
-    const taker = takerFor(session);
+    const receiver = receiverFor(session);
     const number = session.expectReply(false, sizeOf(call));
     session.askedSpace = space.id;
     const { tracking } = this.#node;
     const isRemembered = session.isTracking && command.isTracked && tracking.remembers(session);
     const { domain } = session;
     const onRead = (key: Uint8Array): void => tracking.note(session, domain, key);
-    const request = { call, command, parts, taker, number, nowUs };
+    const request = { call, command, parts, receiver, number, nowUs };
     askParts(space, isRemembered ? { ...request, onRead } : request);
   }
 
@@ -461,30 +463,30 @@ export class ClusterProxy implements Front {
     if (this.#turnUs === 0) {
       this.#turnUs = this.#node.runtime.clock.monotonicUs();
       this.#node.turn.afterReplies(this.#sendWritten);
-      this.#lookIn(LOOK_BUSY_MS);
+      this.#tickIn(TICK_BUSY_MS);
     }
     return this.#turnUs;
   }
 
-  #lookIn(delayMs: number): void {
-    if (this.#isClosed || this.#lookMs <= delayMs) return;
+  #tickIn(delayMs: number): void {
+    if (this.#isClosed || this.#tickMs <= delayMs) return;
     this.#timer?.cancel();
-    this.#lookMs = delayMs;
+    this.#tickMs = delayMs;
     this.#timer = this.#node.runtime.timers.after(delayMs, () => {
-      this.#lookMs = Infinity;
-      this.#look(this.#node.runtime.clock.monotonicUs());
-      if (this.#spaces.isHolding) this.#lookIn(LOOK_HOLDING_MS);
-      else this.#lookIn(this.#spaces.isBusy ? LOOK_BUSY_MS : LOOK_MS);
+      this.#tickMs = Infinity;
+      this.#tick(this.#node.runtime.clock.monotonicUs());
+      if (this.#spaces.isHolding) this.#tickIn(TICK_HOLDING_MS);
+      else this.#tickIn(this.#spaces.isBusy ? TICK_BUSY_MS : TICK_MS);
     });
   }
 
-  #look(nowUs: number): void {
-    this.#spaces.look(nowUs);
-    if (nowUs - this.#lookedUs < LOOK_MS * 1000) return;
-    this.#lookedUs = nowUs;
-    this.#nears.look(nowUs);
-    if (this.#isInformed()) this.#probes.look(nowUs);
-    this.#feeds.look();
+  #tick(nowUs: number): void {
+    this.#spaces.tick(nowUs);
+    if (nowUs - this.#tickedUs < TICK_MS * 1000) return;
+    this.#tickedUs = nowUs;
+    this.#nears.tick(nowUs);
+    if (this.#isInformed()) this.#probes.tick(nowUs);
+    this.#feeds.tick();
     if (nowUs - this.#tidiedUs < TIDY_US) return;
     this.#tidiedUs = nowUs;
     this.#spaces.tidy(nowUs);
@@ -498,7 +500,7 @@ export class ClusterProxy implements Front {
     if (this.#isInformed()) this.#node.blocked.resumeAll('map');
     this.#ownLinks.mapChanged(this.#routing().nodes);
     this.#nears.mapChanged();
-    this.#feeds.look();
+    this.#feeds.tick();
   }
 
   drain(done: () => void): void {
@@ -508,7 +510,7 @@ export class ClusterProxy implements Front {
 
   forget(session: Session): void {
     this.#ownLinks.forget(session);
-    this.#everywhere.forget(session);
+    this.#fanOuts.forget(session);
   }
 
   close(): void {

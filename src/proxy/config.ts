@@ -9,11 +9,11 @@ import type { MapNode } from '../model/index.ts';
 import { PARAMETERS, type Call, type Command, type NodeParts } from '../node/index.ts';
 import { REPLIES, writeBulkText } from '../base/resp/index.ts';
 import { answerHere } from './answer-here.ts';
-import type { Everywhere } from './everywhere.ts';
+import type { FanOuts } from './fan-outs.ts';
 import { contentOf, elementsOf, headerEnd, isError, type Join } from './joined-reply.ts';
 import { MemorySizes } from './memory-sizes.ts';
 import type { OtherProxies } from './other-proxies.ts';
-import { bytesOf, encoded, give, takerFor } from './request.ts';
+import { bytesOf, encoded, give, receiverFor } from './request.ts';
 
 const SECRET = 'requirepass';
 const MEMORY = 'maxmemory';
@@ -38,17 +38,17 @@ const requestOf = (pairs: readonly Pair[]): Uint8Array =>
 
 export class Config {
   readonly #node: NodeParts;
-  readonly #everywhere: Everywhere;
+  readonly #fanOuts: FanOuts;
   readonly #proxies: OtherProxies;
 
-  constructor(node: NodeParts, everywhere: Everywhere, proxies: OtherProxies) {
+  constructor(node: NodeParts, fanOuts: FanOuts, proxies: OtherProxies) {
     this.#node = node;
-    this.#everywhere = everywhere;
+    this.#fanOuts = fanOuts;
     this.#proxies = proxies;
   }
 
   get(call: Call, command: Command): void {
-    this.#everywhere.askAll(call, command, { isOfNodes: true, join: this.#joinGet });
+    this.#fanOuts.askAll(call, command, { isOfNodes: true, join: this.#joinGet });
   }
 
   resetStatistics(call: Call, command: Command): void {
@@ -57,7 +57,7 @@ export class Config {
     answerHere(call, command);
     const onSuccess = (done: () => void): void =>
       this.#proxies.ask(session, this.#proxies.siblings, request, () => done());
-    this.#everywhere.askAll(call, command, { onSuccess });
+    this.#fanOuts.askAll(call, command, { onSuccess });
   }
 
   readonly #joinGet: Join = (out, replies) => {
@@ -113,7 +113,7 @@ export class Config {
     };
     const there = pairs.filter(([name]) => !FOR_PROXIES.has(name));
     if (there.length === 0) {
-      const client = { taker: takerFor(session), number: session.expectReply(true) };
+      const client = { receiver: receiverFor(session), number: session.expectReply(true) };
       onSuccess((failure) => give(client, failure ?? REPLIES.ok));
       return;
     }
@@ -127,7 +127,7 @@ export class Config {
       );
     const setsMemory = there.some(([name]) => name === MEMORY);
     const first = setsMemory ? { first: sizes.question } : {};
-    this.#everywhere.askAll(call, command, { ...first, requestFor, onSuccess });
+    this.#fanOuts.askAll(call, command, { ...first, requestFor, onSuccess });
   }
 
   #refusalOf(pairs: readonly Pair[]): string | undefined {

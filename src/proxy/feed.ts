@@ -10,7 +10,7 @@ import type { Destination } from './link.ts';
 
 const CONNECT_TIMEOUT_MS = 1000;
 /** How long clients wait for an unreachable primary before they continue. */
-const PATIENCE_MS = 2000;
+const TIMEOUT_MS = 2000;
 
 export interface FeedHost {
   readonly runtime: ClientRuntime;
@@ -23,25 +23,25 @@ export interface FeedHost {
 }
 
 /** A connection to one primary. */
-interface Ear {
+interface FeedLink {
   readonly dialer: Dialer;
   connection: Connection | undefined;
 }
 
 export class Feed {
   readonly #host: FeedHost;
-  readonly #ears = new Map<string, Ear>();
+  readonly #feedLinks = new Map<string, FeedLink>();
   #waiting: Array<() => void> = [];
 
   constructor(host: FeedHost) {
     this.#host = host;
-    this.look();
+    this.tick();
   }
 
   /** Whether all primaries are connected. */
   get isWhole(): boolean {
     const { length } = this.#host.sources();
-    const open = [...this.#ears.values()].filter(({ connection }) => connection !== undefined);
+    const open = [...this.#feedLinks.values()].filter(({ connection }) => connection !== undefined);
     return length > 0 && open.length >= length;
   }
 
@@ -53,26 +53,28 @@ export class Feed {
       isOver = true;
     };
     this.#waiting.push(once);
-    this.#host.runtime.timers.after(PATIENCE_MS, once);
+    this.#host.runtime.timers.after(TIMEOUT_MS, once);
   }
 
   /** Opens missing connections. To be called with each map, and several times a second. */
-  look(): void {
+  tick(): void {
     const primaries = this.#host.sources();
     const wanted = new Set(primaries.map(({ bootId }) => bootId));
-    for (const [bootId, ear] of this.#ears) if (!wanted.has(bootId)) this.#end(bootId, ear);
+    for (const [bootId, feedLink] of this.#feedLinks)
+      if (!wanted.has(bootId)) this.#end(bootId, feedLink);
     for (const node of primaries) {
-      const ear = this.#ears.get(node.bootId) ?? this.#newEar(node);
-      if (ear.connection === undefined && !ear.dialer.isDialing) this.#dial(node.bootId, ear);
+      const feedLink = this.#feedLinks.get(node.bootId) ?? this.#newFeedLink(node);
+      if (feedLink.connection === undefined && !feedLink.dialer.isDialing)
+        this.#dial(node.bootId, feedLink);
     }
   }
 
   close(): void {
-    for (const [bootId, ear] of this.#ears) this.#end(bootId, ear);
+    for (const [bootId, feedLink] of this.#feedLinks) this.#end(bootId, feedLink);
     for (const done of this.#waiting.splice(0)) done();
   }
 
-  #newEar(node: MapNode): Ear {
+  #newFeedLink(node: MapNode): FeedLink {
     const { runtime, destinationOf } = this.#host;
     const { way, greeting } = destinationOf(node);
     const [address, security] = way;
@@ -87,28 +89,28 @@ export class Feed {
       purpose,
       CONNECT_TIMEOUT_MS,
     );
-    const ear: Ear = { dialer, connection: undefined };
-    this.#ears.set(node.bootId, ear);
-    return ear;
+    const feedLink: FeedLink = { dialer, connection: undefined };
+    this.#feedLinks.set(node.bootId, feedLink);
+    return feedLink;
   }
 
-  #dial(bootId: string, ear: Ear): void {
-    ear.dialer.dial({
+  #dial(bootId: string, feedLink: FeedLink): void {
+    feedLink.dialer.dial({
       onReady: (connection) => {
-        ear.connection = connection;
-        this.#listen(bootId, ear, connection);
+        feedLink.connection = connection;
+        this.#listen(bootId, feedLink, connection);
         if (this.isWhole) for (const done of this.#waiting.splice(0)) done();
       },
       // The next tick retries, at the node's current address.
-      onFailed: () => this.#end(bootId, ear),
+      onFailed: () => this.#end(bootId, feedLink),
     });
   }
 
-  #listen(bootId: string, ear: Ear, connection: Connection): void {
+  #listen(bootId: string, feedLink: FeedLink, connection: Connection): void {
     const parser = new ReplyParser();
     const lose = (): void => {
-      if (ear.connection !== connection) return;
-      this.#end(bootId, ear);
+      if (feedLink.connection !== connection) return;
+      this.#end(bootId, feedLink);
       this.#host.onDeaf();
     };
     connection.start({
@@ -129,11 +131,11 @@ export class Feed {
     });
   }
 
-  #end(bootId: string, ear: Ear): void {
-    const { connection } = ear;
-    ear.connection = undefined;
-    ear.dialer.cancel();
+  #end(bootId: string, feedLink: FeedLink): void {
+    const { connection } = feedLink;
+    feedLink.connection = undefined;
+    feedLink.dialer.cancel();
     connection?.destroy();
-    this.#ears.delete(bootId);
+    this.#feedLinks.delete(bootId);
   }
 }

@@ -19,7 +19,7 @@ const COLON = 0x3a;
 const EVENTS_PATTERN = '__key*__:*';
 const ALL_CHANGES = ['CLIENT', 'TRACKING', 'ON', 'BCAST'];
 
-interface Hearing {
+interface PushSetup {
   readonly feed: Feed;
   readonly listeners: Set<Session>;
   /** Whether the client still needs this feed. */
@@ -31,10 +31,10 @@ export class Feeds {
   readonly #spaces: KeySpaces;
   readonly #proxies: OtherProxies;
   /** At most one. */
-  readonly #commands = new Map<'all', Hearing>();
-  readonly #changes = new Map<Domain, Hearing>();
+  readonly #commands = new Map<'all', PushSetup>();
+  readonly #changes = new Map<Domain, PushSetup>();
   /** By the tenant's number. */
-  readonly #events = new Map<number, Hearing>();
+  readonly #events = new Map<number, PushSetup>();
   /** Clients whose command has waited for its feed. */
   readonly #haveWaited = new WeakSet<Session>();
 
@@ -47,14 +47,14 @@ export class Feeds {
   /** Whether the command may execute now. If not, it is blocked until its feed is connected. */
   isHeard(call: Call, handling: FeedHandling): boolean {
     const { session } = call;
-    const hearing = this.#hearingFor(call, handling);
-    if (hearing === undefined) return true;
-    hearing.listeners.add(session);
+    const pushSetup = this.#pushSetupFor(call, handling);
+    if (pushSetup === undefined) return true;
+    pushSetup.listeners.add(session);
     // Always clear the mark, so that its next command waits for its own feed.
     const hasWaited = this.#haveWaited.delete(session);
-    if (hasWaited || hearing.feed.isWhole) return true;
+    if (hasWaited || pushSetup.feed.isWhole) return true;
     session.block({ reason: 'feed', request: call.keep() });
-    hearing.feed.whenWhole(() => {
+    pushSetup.feed.whenWhole(() => {
       this.#haveWaited.add(session);
       session.resume('feed');
     });
@@ -62,19 +62,19 @@ export class Feeds {
   }
 
   /** To be called with each map, and several times a second. */
-  look(): void {
+  tick(): void {
     for (const all of [this.#changes, this.#events, this.#commands]) {
-      for (const [key, { feed, listeners, isFor }] of all as Map<unknown, Hearing>) {
+      for (const [key, { feed, listeners, isFor }] of all as Map<unknown, PushSetup>) {
         for (const session of listeners) {
-          const isToCome = session.isHeldBack || session.transaction !== undefined;
+          const isToCome = session.isBlocked || session.transaction !== undefined;
           if (session.closed || !(isToCome || isFor(session))) listeners.delete(session);
         }
         if (listeners.size > 0) {
-          feed.look();
+          feed.tick();
           continue;
         }
         feed.close();
-        (all as Map<unknown, Hearing>).delete(key);
+        (all as Map<unknown, PushSetup>).delete(key);
       }
     }
   }
@@ -85,7 +85,7 @@ export class Feeds {
     }
   }
 
-  #hearingFor(call: Call, handling: FeedHandling): Hearing | undefined {
+  #pushSetupFor(call: Call, handling: FeedHandling): PushSetup | undefined {
     const { session } = call;
     switch (handling) {
       case 'tracking':
@@ -97,10 +97,10 @@ export class Feeds {
     }
   }
 
-  #changesFor(session: Session): Hearing {
+  #changesFor(session: Session): PushSetup {
     const { domain } = session;
-    let hearing = this.#changes.get(domain);
-    if (hearing === undefined) {
+    let pushSetup = this.#changes.get(domain);
+    if (pushSetup === undefined) {
       const { tracking } = this.#node;
       const isFor = (it: Session): boolean =>
         it.domain === domain && tracking.modeOf(it)?.broadcast === true;
@@ -111,15 +111,15 @@ export class Feeds {
           if (key instanceof Uint8Array) tracking.invalidate(domain, key, 0, key.length, undefined);
         }
       });
-      hearing = { feed, listeners: new Set(), isFor };
-      this.#changes.set(domain, hearing);
+      pushSetup = { feed, listeners: new Set(), isFor };
+      this.#changes.set(domain, pushSetup);
     }
-    return hearing;
+    return pushSetup;
   }
 
-  #commandsFor(session: Session): Hearing {
-    let hearing = this.#commands.get('all');
-    if (hearing === undefined) {
+  #commandsFor(session: Session): PushSetup {
+    let pushSetup = this.#commands.get('all');
+    if (pushSetup === undefined) {
       const listeners = new Set<Session>();
       const isFor = (it: Session): boolean => this.#node.monitors.has(it);
       const feed = new Feed({
@@ -133,10 +133,10 @@ export class Feeds {
         },
         onDeaf: () => {},
       });
-      hearing = { feed, listeners, isFor };
-      this.#commands.set('all', hearing);
+      pushSetup = { feed, listeners, isFor };
+      this.#commands.set('all', pushSetup);
     }
-    return hearing;
+    return pushSetup;
   }
 
   #destination(node: MapNode, domain: Domain, orders: Destination['greeting']): Destination {
@@ -144,10 +144,10 @@ export class Feeds {
     return { ...destination, greeting: [...destination.greeting, ...orders] };
   }
 
-  #eventsFor(session: Session): Hearing {
+  #eventsFor(session: Session): PushSetup {
     const tenant = session.namespace?.tenant.record.number ?? 0;
-    let hearing = this.#events.get(tenant);
-    if (hearing === undefined) {
+    let pushSetup = this.#events.get(tenant);
+    if (pushSetup === undefined) {
       const isFor = ({ subscriptions }: Session): boolean =>
         subscriptions !== undefined &&
         [...subscriptions.names.channel, ...subscriptions.names.pattern].some(mayBeOfEvents);
@@ -156,12 +156,12 @@ export class Feeds {
         if (!(channel instanceof Uint8Array) || !(text instanceof Uint8Array)) return;
         // Users get events only for keys that they may see.
         const key = isOfKeyspace(channel) ? channel.subarray(channel.indexOf(COLON) + 1) : text;
-        this.#node.pubSub.tell(tenant, 'channel', channel, text, key);
+        this.#node.pubSub.deliver(tenant, 'channel', channel, text, key);
       });
-      hearing = { feed, listeners: new Set(), isFor };
-      this.#events.set(tenant, hearing);
+      pushSetup = { feed, listeners: new Set(), isFor };
+      this.#events.set(tenant, pushSetup);
     }
-    return hearing;
+    return pushSetup;
   }
 
   #open(

@@ -1,7 +1,7 @@
 /**
  * The proxy: one address for clients that do not support Redis Cluster.
  *
- * A proxy is a node without shards (`../node/front.ts`): clients connect, log in and subscribe as
+ * A proxy is a node without shards (`../node/proxy-hook.ts`): clients connect, log in and subscribe as
  * at any node. Keyed requests are forwarded to the primaries, and replies are relayed without being
  * decoded. Commands for several shards or nodes are fanned out and their replies merged. Blocking
  * commands and `WATCH` use dedicated connections. Hot keys are served from a near cache.
@@ -14,8 +14,8 @@
  * Start with `cluster-proxy.ts`, which dispatches on the `proxy` field of each command's spec, and
  * `key-space.ts`.
  */
-import type { MakeFront } from '../node/index.ts';
+import type { MakeProxyHook } from '../node/index.ts';
 import { ClusterProxy } from './cluster-proxy.ts';
 
-/** To be given to a node as its `front`. */
-export const makeProxy: MakeFront = (node) => new ClusterProxy(node);
+/** To be given to a node as its `proxyHook`. */
+export const makeProxy: MakeProxyHook = (node) => new ClusterProxy(node);

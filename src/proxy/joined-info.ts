@@ -47,7 +47,7 @@ export function joinInfo(
   };
   for (const text of nodes) add(text, SUMMED);
   for (const text of [own, ...siblings]) add(text, OF_CLIENTS);
-  const told = own.replaceAll(/^(\w+):(.*?)\r$/gm, (line, name: string) => {
+  const received = own.replaceAll(/^(\w+):(.*?)\r$/gm, (line, name: string) => {
     const [part, whole] = RATIOS.get(name)?.map((field) => sums.get(field)) ?? [];
     if (part !== undefined && whole !== undefined && whole > 0) {
       const isPercent = name.endsWith('_perc');
@@ -58,7 +58,7 @@ export function joinInfo(
     if (sum === undefined) return line;
     return `${name}:${human === null ? sum : humanSize(sum)}\r`;
   });
-  return told.includes(KEYSPACE) ? told.trimEnd() + '\r\n' + databasesOf(nodes) : told;
+  return received.includes(KEYSPACE) ? received.trimEnd() + '\r\n' + databasesOf(nodes) : received;
 }
 
 function databasesOf(nodes: readonly string[]): string {

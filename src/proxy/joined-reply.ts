@@ -2,7 +2,7 @@
 import { ReplySkimmer, writeArrayHeader, writeInteger } from '../base/resp/index.ts';
 import { copyBytes, invariant, newBytes, OutputBuffer } from '../base/runtime/index.ts';
 import { HELD_IN_VAIN } from './held-shard.ts';
-import { clientsOf, giveError, type ReplyTaker } from './request.ts';
+import { clientsOf, giveError, type ReplyReceiver } from './request.ts';
 
 /** Writes the merged reply. It gets no errors unless `takesErrors` is set. */
 export type Join = (out: OutputBuffer, replies: readonly Uint8Array[]) => void;
@@ -20,7 +20,7 @@ const ARRAY_MARK = 0x2a;
 class UnexpectedReply extends Error {}
 
 export interface JoinOptions {
-  readonly taker: ReplyTaker;
+  readonly receiver: ReplyReceiver;
   readonly number: number;
   readonly parts: number;
   readonly join: Join;
@@ -37,7 +37,7 @@ export interface JoinOptions {
   readonly askAgain?: ((replies: readonly Uint8Array[]) => boolean) | undefined;
 }
 
-export class JoinedReply implements ReplyTaker {
+export class JoinedReply implements ReplyReceiver {
   readonly #options: JoinOptions;
   readonly #begun: Array<OutputBuffer | undefined> = [];
   readonly #replies: Uint8Array[] = [];
@@ -49,8 +49,8 @@ export class JoinedReply implements ReplyTaker {
     this.#left = options.parts;
   }
 
-  get clients(): readonly ReplyTaker[] {
-    return clientsOf(this.#options.taker);
+  get clients(): readonly ReplyReceiver[] {
+    return clientsOf(this.#options.receiver);
   }
 
   giveReply(part: number, bytes: Uint8Array, start: number, end: number, isWhole: boolean): void {
@@ -71,11 +71,11 @@ export class JoinedReply implements ReplyTaker {
 
   loseReply(): void {
     this.#isLost = true;
-    this.#options.taker.loseReply();
+    this.#options.receiver.loseReply();
   }
 
   #finish(): void {
-    const { taker, number, parts, join, changes, takesErrors = false, askAgain } = this.#options;
+    const { receiver, number, parts, join, changes, takesErrors = false, askAgain } = this.#options;
     const errors = this.#replies.filter(isError);
     if (errors.length === 0 || takesErrors) {
       const out = OutputBuffer.borrowing(0);
@@ -84,22 +84,22 @@ export class JoinedReply implements ReplyTaker {
         join(out, this.#replies);
       } catch (error) {
         // A malformed reply must not crash the proxy.
-        const words = error instanceof UnexpectedReply ? `: ${error.message}` : '';
-        giveError({ taker, number }, `ERR a node sent an unexpected reply${words}`);
+        const message = error instanceof UnexpectedReply ? `: ${error.message}` : '';
+        giveError({ receiver, number }, `ERR a node sent an unexpected reply${message}`);
         return;
       }
-      taker.giveReply(number, out.bytes, 0, out.length, true);
+      receiver.giveReply(number, out.bytes, 0, out.length, true);
       out.clear();
       return;
     }
     const text = Buffer.from(errors[0]).toString('latin1', 1).trimEnd();
     if (askAgain !== undefined && NOT_SERVED.test(text)) {
-      if (!askAgain(this.#replies)) giveError({ taker, number }, text + HELD_IN_VAIN);
+      if (!askAgain(this.#replies)) giveError({ receiver, number }, text + HELD_IN_VAIN);
       return;
     }
     const done = parts - errors.length;
     const rest = changes && done > 0 ? ` (${done} of ${parts} parts were executed)` : '';
-    giveError({ taker, number }, text + rest);
+    giveError({ receiver, number }, text + rest);
   }
 }
 

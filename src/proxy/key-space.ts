@@ -15,9 +15,9 @@ import { encodeRequest } from '../base/resp/index.ts';
 import { HeldShard, HOLD_MS, type HoldBudget } from './held-shard.ts';
 import { UpstreamLink, type Destination, type LinkOwner, type LostRequests } from './link.ts';
 import { livingAmong } from './node-links.ts';
-import type { ProxyRuntime } from './outlive.ts';
-import { giveError, isAbandoned, NO_SHARD, NOBODY, READS, type Request } from './request.ts';
-import type { UnderWay } from './sent-requests.ts';
+import type { ProxyRuntime } from './request-errors.ts';
+import { giveError, isAbandoned, NO_SHARD, DISCARD_REPLY, READS, type Request } from './request.ts';
+import type { InFlight } from './sent-requests.ts';
 import { Stalls } from './stalls.ts';
 
 /** Retry delays after a primary has refused a request, and after its connection was lost. */
@@ -33,12 +33,12 @@ export interface KeySpaceHost {
   readonly routing: Pick<Routing, 'map' | 'nodes'>;
   readonly busyNodes: { sinceBusyUs(node: NodeId | null | undefined): number };
   readonly budget: HoldBudget;
-  readonly underWay: UnderWay;
+  readonly inFlight: InFlight;
   /** For connections in this database. */
   destinationOf(node: MapNode): Destination;
   /** The link has output, and must be flushed at the end of this turn of the event loop. */
   onWritten(link: UpstreamLink): void;
-  /** Requests are held: `look` is to be called until none are. */
+  /** Requests are held: `tick` is to be called until none are. */
   onHeld(): void;
   /** A request has failed because its node did not serve it. */
   onFailed(waitedUs?: number): void;
@@ -70,15 +70,15 @@ export class KeySpace implements LinkOwner {
     },
     resend: (request) => this.#resend(request),
   });
-  #lookedUs = 0;
+  #tickedUs = 0;
 
   constructor(host: KeySpaceHost, id: number) {
     this.#host = host;
     this.id = id;
   }
 
-  get underWay(): UnderWay {
-    return this.#host.underWay;
+  get inFlight(): InFlight {
+    return this.#host.inFlight;
   }
 
   /** The time of the last request. */
@@ -134,7 +134,7 @@ export class KeySpace implements LinkOwner {
       if (node === undefined || node.state === 'down') continue;
       const link = this.#linkTo(node);
       encodeRequest(link.out, ['PING']);
-      link.add(NOBODY, 0, NO_SHARD, READS, 1, nowUs);
+      link.add(DISCARD_REPLY, 0, NO_SHARD, READS, 1, nowUs);
     }
   }
 
@@ -148,14 +148,14 @@ export class KeySpace implements LinkOwner {
   }
 
   /** To be called several times a second, and more often while it holds requests. */
-  look(nowUs: number): void {
-    const lookedUs = this.#lookedUs;
-    this.#lookedUs = nowUs;
-    for (const link of this.#links.values()) link.look(nowUs);
-    this.#stalls.look(this.#links, nowUs);
+  tick(nowUs: number): void {
+    const tickedUs = this.#tickedUs;
+    this.#tickedUs = nowUs;
+    for (const link of this.#links.values()) link.tick(nowUs);
+    this.#stalls.tick(this.#links, nowUs);
     for (const [shard, held] of this.#held) {
       // Expire by the previous tick's time, so that a stalled proxy retries once more.
-      held.expire(lookedUs, () => this.#host.onFailed(HOLD_MS * 1000));
+      held.expire(tickedUs, () => this.#host.onFailed(HOLD_MS * 1000));
       if (nowUs >= held.againAtUs) this.#tryAgain(shard, held);
     }
   }
@@ -192,13 +192,13 @@ export class KeySpace implements LinkOwner {
   }
 
   onLost(link: UpstreamLink, { sent, unsent }: LostRequests, reason: string): void {
-    const words = `${link.name}: ${reason}`;
+    const message = `${link.name}: ${reason}`;
     this.#host.onDeaf?.();
     this.#routes = this.#routes.map((route) => (route === link ? undefined : route));
     const againAtUs = this.#host.runtime.clock.monotonicUs() + LOST_AGAIN_US;
     const keep = (request: Request): void => {
       if (request.shard === NO_SHARD || isAbandoned(request)) return;
-      const held = this.#heldShard(request.shard, words);
+      const held = this.#heldShard(request.shard, message);
       held.againAtUs = againAtUs;
       held.add(request, true);
     };
@@ -207,7 +207,7 @@ export class KeySpace implements LinkOwner {
       else {
         this.#host.budget.failed++;
         this.#host.onFailed();
-        giveError(request, `ERR ${words}: outcome unknown, the command may have been executed`);
+        giveError(request, `ERR ${message}: outcome unknown, the command may have been executed`);
       }
     }
     for (const request of unsent) keep(request);
@@ -243,7 +243,7 @@ export class KeySpace implements LinkOwner {
     this.#routes[shard] = link;
     if (link === from) {
       encodeRequest(link.out, [CARRY_AGAIN, String(shard)]);
-      link.add(NOBODY, 0, shard, READS, 1, nowUs);
+      link.add(DISCARD_REPLY, 0, shard, READS, 1, nowUs);
     }
     for (const request of held.take()) link.submit(request);
   }

@@ -8,7 +8,7 @@ import { contentOf, elementsOf } from './joined-reply.ts';
 import { KeySpace } from './key-space.ts';
 import type { Destination, UpstreamLink } from './link.ts';
 import { NodeLinks } from './node-links.ts';
-import type { UnderWay } from './sent-requests.ts';
+import type { InFlight } from './sent-requests.ts';
 
 const UNUSED_US = 60_000_000;
 const VERSIONS = 2;
@@ -20,15 +20,15 @@ export const TRACKING = ['CLIENT', 'TRACKING', 'ON'];
 
 export interface KeySpacesHost {
   readonly node: NodeParts;
-  readonly underWay: UnderWay;
+  readonly inFlight: InFlight;
   /** The link has output, and must be flushed at the end of this turn of the event loop. */
   onWritten(link: UpstreamLink): void;
-  /** Requests are held: `look` is to be called more often. */
+  /** Requests are held: `tick` is to be called more often. */
   onHeld(): void;
 }
 
 /** The commands that enable pushes on a key space's connections, and their handlers. */
-export interface Hearing {
+export interface PushSetup {
   readonly orders: ReadonlyArray<readonly string[]>;
   onPush(bootId: string, push: Uint8Array): void;
   /** A connection was lost, so pushes may have been missed. */
@@ -36,12 +36,12 @@ export interface Hearing {
 }
 
 /** A database of a namespace, and the user who accesses it (undefined: the tenant itself). */
-export interface Sight {
+export interface KeySpaceView {
   readonly domain: Domain;
   readonly user: string | undefined;
 }
 
-interface Database extends Sight {
+interface Database extends KeySpaceView {
   /** By protocol version, then again for tracking clients, then all again for `NO-TOUCH`. */
   readonly spaces: Array<KeySpace | undefined>;
   /** Indexed by protocol version minus 2. */
@@ -86,7 +86,7 @@ export class KeySpaces {
     return new NodeLinks(
       {
         runtime: this.#host.node.runtime,
-        underWay: this.#host.underWay,
+        inFlight: this.#host.inFlight,
         onWritten: (link) => this.#host.onWritten(link),
       },
       (node) => this.destinationIn(node, database, version),
@@ -98,7 +98,7 @@ export class KeySpaces {
     return this.destinationIn(node, this.#databaseOf(session), session.version);
   }
 
-  destinationIn(node: MapNode, { domain, user }: Sight, version: RespVersion): Destination {
+  destinationIn(node: MapNode, { domain, user }: KeySpaceView, version: RespVersion): Destination {
     const { tenants, routing, busyNodes } = this.#cluster();
     const space = String(tenants.numberOf(domain));
     const greeting = [CARRY, node.bootId, space, String(version), 'PROXY'];
@@ -128,8 +128,8 @@ export class KeySpaces {
   }
 
   /** Opens a key space for the proxy's own use. */
-  openOwn(domain: Domain, hearing: Hearing): KeySpace {
-    return this.#open({ domain, user: undefined }, 3, hearing);
+  openOwn(domain: Domain, pushSetup: PushSetup): KeySpace {
+    return this.#open({ domain, user: undefined }, 3, pushSetup);
   }
 
   get isBusy(): boolean {
@@ -141,8 +141,8 @@ export class KeySpaces {
   }
 
   /** To be called several times a second, and more often while requests are held. */
-  look(nowUs: number): void {
-    for (const space of this.#spaces()) space.look(nowUs);
+  tick(nowUs: number): void {
+    for (const space of this.#spaces()) space.tick(nowUs);
   }
 
   /** Closes unused key spaces. To be called periodically. */
@@ -203,7 +203,7 @@ export class KeySpaces {
   }
 
   /** Relays invalidations to tracking clients. */
-  #trackingIn(domain: Domain): Hearing {
+  #trackingIn(domain: Domain): PushSetup {
     const { tracking } = this.#host.node;
     const forget = (): void => tracking.forgetAll((session) => session.domain === domain);
     return {
@@ -218,31 +218,31 @@ export class KeySpaces {
   }
 
   #open(
-    sight: Sight,
+    view: KeySpaceView,
     version: RespVersion,
-    hearing: Hearing | undefined,
+    pushSetup: PushSetup | undefined,
     noTouch = false,
   ): KeySpace {
     const { node } = this.#host;
     const host = {
-      ...(hearing === undefined ? {} : { onDeaf: () => hearing.onDeaf() }),
+      ...(pushSetup === undefined ? {} : { onDeaf: () => pushSetup.onDeaf() }),
       runtime: node.runtime,
       routing: this.#cluster().routing,
       busyNodes: this.#cluster().busyNodes,
       budget: this.budget,
-      underWay: this.#host.underWay,
+      inFlight: this.#host.inFlight,
       destinationOf: (it: MapNode): Destination => {
-        const plain = this.destinationIn(it, sight, version);
+        const plain = this.destinationIn(it, view, version);
         const destination = noTouch ? { ...plain, greeting: [...plain.greeting, NO_TOUCH] } : plain;
-        if (hearing === undefined) return destination;
-        const greeting = [...destination.greeting, ...hearing.orders];
-        return { ...destination, greeting, onPush: (push) => hearing.onPush(it.bootId, push) };
+        if (pushSetup === undefined) return destination;
+        const greeting = [...destination.greeting, ...pushSetup.orders];
+        return { ...destination, greeting, onPush: (push) => pushSetup.onPush(it.bootId, push) };
       },
       onWritten: (link: UpstreamLink) => this.#host.onWritten(link),
       onHeld: () => this.#host.onHeld(),
       onFailed: (waitedUs?: number) => {
         const { dataPath, tenants } = this.#cluster();
-        const { domain } = sight;
+        const { domain } = view;
         if (!tenants.hasDomain(domain.id)) return;
         dataPath.refused('unreachable', tenants.namespaceOf(domain).tenant, waitedUs);
       },

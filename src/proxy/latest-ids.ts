@@ -16,7 +16,7 @@ interface Asking {
   /** Sends a request about a stream of the client's. */
   ask(request: Uint8Array, done: (reply: Uint8Array) => void): void;
   /** Continues with the request in which all ids are resolved. */
-  goOn(request: Uint8Array): void;
+  proceed(request: Uint8Array): void;
   /** A node has replied with this error. */
   fail(reply: Uint8Array): void;
 }
@@ -33,7 +33,7 @@ export function nameLatestIds(call: Call, command: Command, asking: Asking): boo
   const next = (): void => {
     const key = unnamed.pop();
     if (key === undefined) {
-      asking.goOn(encoded(words));
+      asking.proceed(encoded(words));
       return;
     }
     const request = encoded(['XREVRANGE', words[key], '+', '-', 'COUNT', '1']);

@@ -20,10 +20,17 @@ import {
   type Security,
 } from '../base/runtime/index.ts';
 import { Dialer } from '../sdk/nodes/index.ts';
-import { outlive, type ProxyRuntime } from './outlive.ts';
-import { CHANGES, NOBODY, READS, type Effect, type ReplyTaker, type Request } from './request.ts';
+import { logRequestError, type ProxyRuntime } from './request-errors.ts';
+import {
+  CHANGES,
+  DISCARD_REPLY,
+  READS,
+  type Effect,
+  type ReplyReceiver,
+  type Request,
+} from './request.ts';
 import type { Script } from './script-texts.ts';
-import { SentRequests, type UnderWay } from './sent-requests.ts';
+import { SentRequests, type InFlight } from './sent-requests.ts';
 
 /** The unanswered requests of a lost connection, in order. */
 export interface LostRequests {
@@ -48,7 +55,7 @@ export interface Destination {
 
 /** The owner of a link. */
 export interface LinkOwner {
-  readonly underWay: UnderWay;
+  readonly inFlight: InFlight;
   /** The link has output to `flush`. */
   onWritten(link: UpstreamLink): void;
   /** The node returned a request unexecuted, with the error `refusal`. */
@@ -107,7 +114,7 @@ export class UpstreamLink implements ConnectionHandler {
     this.#owner = owner;
     this.#onPush = onPush;
     this.#sinceBusyUs = sinceBusyUs;
-    this.#sent = new SentRequests(owner.underWay);
+    this.#sent = new SentRequests(owner.inFlight);
     const network: Pick<ProxyRuntime['network'], 'connect'> = {
       connect: (to, handler) => runtime.network.connect(to, handler, security),
     };
@@ -125,8 +132,8 @@ export class UpstreamLink implements ConnectionHandler {
   get isFull(): boolean {
     const { count, bytes } = this.#sent;
     if (bytes < BYTES_FREE) return count >= REQUESTS_MAX;
-    const { underWay } = this.#owner;
-    return count >= REQUESTS_MAX || underWay.bytes >= underWay.bytesMax;
+    const { inFlight } = this.#owner;
+    return count >= REQUESTS_MAX || inFlight.bytes >= inFlight.bytesMax;
   }
 
   /** Whether it is unused and outdated: a node's TLS port is learned after its address. */
@@ -144,9 +151,9 @@ export class UpstreamLink implements ConnectionHandler {
     return this.#sent.out;
   }
 
-  /** Registers the bytes just written as a request; see `Errand`. */
+  /** Registers the bytes just written as a request; see `RequestInfo`. */
   add(
-    taker: ReplyTaker,
+    receiver: ReplyReceiver,
     number: number,
     shard: number,
     effect: Effect,
@@ -157,17 +164,17 @@ export class UpstreamLink implements ConnectionHandler {
     // Start the silence timeout now: `sinceUs` includes any time that the request was held.
     if (this.#sent.count === 0) this.#heardUs = this.#runtime.clock.monotonicUs();
     this.usedUs = sinceUs;
-    this.#sent.add(taker, number, shard, effect, replies, sinceUs);
+    this.#sent.add(receiver, number, shard, effect, replies, sinceUs);
     if (this.#isFlushDue) return;
     this.#isFlushDue = true;
     this.#owner.onWritten(this);
   }
 
   /** Sends a request that was written elsewhere. */
-  submit({ bytes, taker, number, shard, effect, replies, sinceUs }: Request): void {
-    if (taker.scripts !== undefined) this.load(taker.scripts, shard, sinceUs);
+  submit({ bytes, receiver, number, shard, effect, replies, sinceUs }: Request): void {
+    if (receiver.scripts !== undefined) this.load(receiver.scripts, shard, sinceUs);
     this.out.append(bytes);
-    this.add(taker, number, shard, effect, replies, sinceUs);
+    this.add(receiver, number, shard, effect, replies, sinceUs);
   }
 
   /** Sends the scripts that the node may not know. */
@@ -176,7 +183,7 @@ export class UpstreamLink implements ConnectionHandler {
       if (this.#scripts.has(script)) continue;
       this.#scripts.add(script);
       encodeRequest(this.out, ['SCRIPT', 'LOAD', script.text]);
-      this.add(NOBODY, 0, shard, READS, 1, nowUs);
+      this.add(DISCARD_REPLY, 0, shard, READS, 1, nowUs);
     }
   }
 
@@ -212,7 +219,7 @@ export class UpstreamLink implements ConnectionHandler {
   }
 
   /** To be called several times a second. */
-  look(nowUs: number): void {
+  tick(nowUs: number): void {
     if (this.#connection === undefined || this.#sent.count === 0) return;
     const silentUs = Math.min(nowUs - this.#heardUs, this.#sinceBusyUs());
     if (silentUs > SILENCE_US) this.lose('stopped responding');
@@ -235,7 +242,7 @@ export class UpstreamLink implements ConnectionHandler {
     const [first, ...others] = requests.sent;
     const hasBegun = this.#isInParts;
     this.#isInParts = false;
-    if (hasBegun) first.taker.loseReply();
+    if (hasBegun) first.receiver.loseReply();
     this.#owner.onLost(this, hasBegun ? { ...requests, sent: others } : requests, reason);
   }
 
@@ -243,7 +250,7 @@ export class UpstreamLink implements ConnectionHandler {
     try {
       this.#read(bytes, start, end);
     } catch (error) {
-      outlive(this.#runtime, error, `a reply of ${this.name}`);
+      logRequestError(this.#runtime, error, `a reply of ${this.name}`);
       this.lose('sent a reply that could not be processed');
     }
     if (this.#isDetached && this.isIdle && this.#connection !== undefined) this.lose('is done');
@@ -261,7 +268,7 @@ export class UpstreamLink implements ConnectionHandler {
         from = to;
         continue;
       }
-      if (this.#sent.taker === undefined) {
+      if (this.#sent.receiver === undefined) {
         this.lose('sent an unexpected reply');
         return;
       }
@@ -305,7 +312,7 @@ export class UpstreamLink implements ConnectionHandler {
 
   /** Delivers a reply, or a part of one, to its taker. */
   #give(
-    taker: ReplyTaker | undefined,
+    receiver: ReplyReceiver | undefined,
     number: number,
     bytes: Uint8Array,
     start: number,
@@ -313,10 +320,10 @@ export class UpstreamLink implements ConnectionHandler {
     isWhole: boolean,
   ): void {
     try {
-      taker?.giveReply(number, bytes, start, end, isWhole);
+      receiver?.giveReply(number, bytes, start, end, isWhole);
     } catch (error) {
-      outlive(this.#runtime, error, `a reply of ${this.name}`);
-      taker?.loseReply();
+      logRequestError(this.#runtime, error, `a reply of ${this.name}`);
+      receiver?.loseReply();
     }
   }
 
@@ -340,9 +347,9 @@ export class UpstreamLink implements ConnectionHandler {
       this.#refused(bytes, start, end);
       return;
     }
-    const { taker, number } = sent;
+    const { receiver, number } = sent;
     sent.drop();
-    this.#give(taker, number, bytes, start, end, true);
+    this.#give(receiver, number, bytes, start, end, true);
   }
 
   #refused(bytes: Uint8Array, start: number, end: number): void {
@@ -354,37 +361,37 @@ export class UpstreamLink implements ConnectionHandler {
       this.#owner.onSentBack(this, sent.take(), refusal);
       return;
     }
-    const { taker, number } = sent;
+    const { receiver, number } = sent;
     sent.drop();
     if (isOfTransaction) {
-      const words = `-EXECABORT Transaction discarded because of: ${refusal}\r\n`;
-      const reply = Buffer.from(words, 'latin1');
-      this.#give(taker, number, reply, 0, reply.length, true);
+      const message = `-EXECABORT Transaction discarded because of: ${refusal}\r\n`;
+      const reply = Buffer.from(message, 'latin1');
+      this.#give(receiver, number, reply, 0, reply.length, true);
     } else {
-      this.#give(taker, number, bytes, start, end, true);
+      this.#give(receiver, number, bytes, start, end, true);
     }
   }
 
   /** Buffers an incomplete reply, or relays it in parts if it is long. */
   #begin(bytes: Uint8Array, start: number, end: number): void {
     const begun = this.#begun;
-    const { taker, number } = this.#sent;
+    const { receiver, number } = this.#sent;
     if (this.#isInParts) {
-      this.#give(taker, number, bytes, start, end, false);
+      this.#give(receiver, number, bytes, start, end, false);
       return;
     }
     begun.append(bytes, start, end);
     const [mark] = begun.bytes;
-    if (taker === undefined && mark !== PUSH_MARK) {
+    if (receiver === undefined && mark !== PUSH_MARK) {
       // It would be delivered for the next request.
       this.lose('started an unexpected reply');
       return;
     }
     const isLong = begun.length >= PART_BYTES && mark !== ERROR_MARK && mark !== PUSH_MARK;
-    if (!isLong || taker === undefined || this.#sent.repliesLeft > 1 || this.#refusal !== '')
+    if (!isLong || receiver === undefined || this.#sent.repliesLeft > 1 || this.#refusal !== '')
       return;
     this.#isInParts = true;
-    this.#give(taker, number, begun.bytes, 0, begun.length, false);
+    this.#give(receiver, number, begun.bytes, 0, begun.length, false);
     begun.clear();
   }
 

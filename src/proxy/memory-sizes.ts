@@ -6,7 +6,7 @@
 import type { MapNode } from '../model/index.ts';
 import { parseMemory } from '../node/index.ts';
 import { REPLIES } from '../base/resp/index.ts';
-import type { SurveyOptions } from './everywhere.ts';
+import type { FanOutOptions } from './fan-outs.ts';
 import { contentOf, elementsOf, isError } from './joined-reply.ts';
 import { encoded } from './request.ts';
 
@@ -14,7 +14,7 @@ export class MemorySizes {
   #asked: readonly MapNode[] = [];
   readonly #bytes = new Map<MapNode['id'], number>();
 
-  readonly question: NonNullable<SurveyOptions['first']> = {
+  readonly question: NonNullable<FanOutOptions['first']> = {
     requestsFor: (_, nodes) => {
       this.#asked = nodes;
       return [encoded(['CONFIG', 'GET', 'maxmemory'])];

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { slotOfKey } from '../model/index.ts';
 import { NearCache } from './near-cache.ts';
-import type { ReplyTaker } from './request.ts';
+import type { ReplyReceiver } from './request.ts';
 
 const KEY = Buffer.from('key');
 const SLOT = slotOfKey(KEY, 0, KEY.length);
@@ -27,7 +27,7 @@ class World {
   /** When each write past the proxy was carried out. */
   readonly foreignMs: number[] = [];
   readonly cache = new NearCache(
-    (_, __, taker) => this.#ask(taker),
+    (_, __, receiver) => this.#ask(receiver),
     () => SLOT,
   );
   readonly #later: Array<{ readonly atMs: number; readonly run: () => void }> = [];
@@ -84,24 +84,24 @@ class World {
     this.#later.push({ atMs, run });
   }
 
-  #tell(run: () => void, lost?: () => void): void {
+  #notify(run: () => void, lost?: () => void): void {
     const life = this.#life;
     this.#by('pushes', () => (life === this.#life ? run() : lost?.()));
   }
 
   #change(value: Value): void {
     this.value = value;
-    this.#tell(() => this.cache.changed(KEY));
+    this.#notify(() => this.cache.changed(KEY));
   }
 
-  #ask(taker: ReplyTaker): void {
+  #ask(receiver: ReplyReceiver): void {
     this.#by('cache', () => {
       const text = `${this.value.own} ${this.value.foreign}`;
       const replies = [`$${text.length}\r\n${text}\r\n`, ':-1\r\n'].map((one) => Buffer.from(one));
       for (const [number, reply] of replies.entries()) {
-        this.#tell(
-          () => taker.giveReply(number, reply, 0, reply.length, true),
-          () => taker.loseReply(),
+        this.#notify(
+          () => receiver.giveReply(number, reply, 0, reply.length, true),
+          () => receiver.loseReply(),
         );
       }
     });

@@ -10,7 +10,7 @@
  */
 import { SLOT_COUNT } from '../model/index.ts';
 import type { Call } from '../node/index.ts';
-import type { ReplyTaker } from './request.ts';
+import type { ReplyReceiver } from './request.ts';
 
 const AGE_MS_MAX = 1000;
 /** How long a write blocks fills. Longer than the reply to an earlier read can take. */
@@ -43,10 +43,10 @@ interface HotKey {
 }
 
 /** Requests a key's value and then its TTL, on a connection that receives invalidations. */
-export type AskForKey = (key: Uint8Array, slot: number, taker: ReplyTaker) => void;
+export type AskForKey = (key: Uint8Array, slot: number, receiver: ReplyReceiver) => void;
 
 /** A cache fill in flight. */
-class Fill implements ReplyTaker {
+class Fill implements ReplyReceiver {
   /** The key has changed since the fill began. */
   isOld = false;
   /** The end of a value that comes in parts could be mistaken for a whole reply. */
@@ -79,23 +79,23 @@ class Fill implements ReplyTaker {
 }
 
 /** One read that is coalesced for several clients. */
-export class SharedRead implements ReplyTaker {
-  readonly clients: ReplyTaker[] = [];
+export class SharedRead implements ReplyReceiver {
+  readonly clients: ReplyReceiver[] = [];
   readonly #numbers: number[] = [];
 
-  join(taker: ReplyTaker, number: number): void {
-    this.clients.push(taker);
+  join(receiver: ReplyReceiver, number: number): void {
+    this.clients.push(receiver);
     this.#numbers.push(number);
   }
 
   giveReply(_: number, bytes: Uint8Array, start: number, end: number, isWhole: boolean): void {
-    for (const [index, taker] of this.clients.entries()) {
-      taker.giveReply(this.#numbers[index], bytes, start, end, isWhole);
+    for (const [index, receiver] of this.clients.entries()) {
+      receiver.giveReply(this.#numbers[index], bytes, start, end, isWhole);
     }
   }
 
   loseReply(): void {
-    for (const taker of this.clients) taker.loseReply();
+    for (const receiver of this.clients) receiver.loseReply();
   }
 }
 
@@ -140,7 +140,7 @@ export class NearCache {
   }
 
   /** To be called several times a second. */
-  look(): void {
+  tick(): void {
     if (this.#keys.size === 0) return;
     for (const key of this.#keys.values()) {
       key.isBusy = key.reads >= BUSY_READS;
@@ -191,13 +191,13 @@ export class NearCache {
   share(
     call: Call,
     space: number,
-    taker: ReplyTaker,
+    receiver: ReplyReceiver,
     number: number,
   ): { readonly read: SharedRead; readonly isOnItsWay: boolean } {
     const name = `${space} ${call.text(1)}`;
     const known = this.#reads.get(name);
     const read = known ?? new SharedRead();
-    read.join(taker, number);
+    read.join(receiver, number);
     if (known === undefined) this.#reads.set(name, read);
     else this.joined++;
     return { read, isOnItsWay: known !== undefined };

@@ -6,18 +6,18 @@ import { OutputBuffer } from '../base/runtime/index.ts';
 import type { KeySpace } from './key-space.ts';
 import { listIn, TRACKING, type KeySpaces } from './key-spaces.ts';
 import { NearCache } from './near-cache.ts';
-import { READS, type ReplyTaker } from './request.ts';
+import { READS, type ReplyReceiver } from './request.ts';
 
 /** Requests per tick that open a cache, and the quiet ticks after which it is closed. */
 const BUSY_REQUESTS = 250;
-const QUIET_LOOKS_MAX = 240;
+const QUIET_TICKS_MAX = 240;
 /** Ticks between pings to the nodes. */
-const TOUCH_LOOKS = 4;
+const TOUCH_TICKS = 4;
 
 interface Near {
   readonly cache: NearCache;
   readonly space: KeySpace;
-  quietLooks: number;
+  quietTicks: number;
 }
 
 export class NearCaches {
@@ -25,7 +25,7 @@ export class NearCaches {
   readonly #spaces: KeySpaces;
   readonly #nears = new Map<Domain, Near>();
   readonly #requests = new Map<Domain, number>();
-  #looks = 0;
+  #checks = 0;
   /** Hits of closed caches, so that the total never decreases. */
   #closedHits = 0;
 
@@ -76,8 +76,8 @@ export class NearCaches {
   }
 
   /** To be called four times a second. */
-  look(nowUs: number): void {
-    this.#looks++;
+  tick(nowUs: number): void {
+    this.#checks++;
     const present = new Set<Domain>();
     for (const [domain, requests] of this.#spaces.requests()) {
       present.add(domain);
@@ -85,15 +85,15 @@ export class NearCaches {
       this.#requests.set(domain, requests);
       const near = this.#nears.get(domain) ?? (isBusy ? this.#open(domain) : undefined);
       if (near === undefined) continue;
-      near.quietLooks = isBusy ? 0 : near.quietLooks + 1;
-      near.cache.look();
-      near.space.look(nowUs);
-      if (this.#looks % TOUCH_LOOKS === 0) near.space.touch(nowUs);
+      near.quietTicks = isBusy ? 0 : near.quietTicks + 1;
+      near.cache.tick();
+      near.space.tick(nowUs);
+      if (this.#checks % TOUCH_TICKS === 0) near.space.touch(nowUs);
     }
     for (const domain of this.#requests.keys())
       if (!present.has(domain)) this.#requests.delete(domain);
-    for (const [domain, { cache, space, quietLooks }] of this.#nears) {
-      if (present.has(domain) && quietLooks < QUIET_LOOKS_MAX) continue;
+    for (const [domain, { cache, space, quietTicks }] of this.#nears) {
+      if (present.has(domain) && quietTicks < QUIET_TICKS_MAX) continue;
       this.#nears.delete(domain);
       this.#closedHits += cache.hits + cache.joined;
       space.close();
@@ -116,7 +116,7 @@ export class NearCaches {
 
   #open(domain: Domain): Near {
     const cache = new NearCache(
-      (key, slot, taker) => this.#ask(space, key, slot, taker),
+      (key, slot, receiver) => this.#ask(space, key, slot, receiver),
       (key) => slotIn(domain, key, 0, key.length),
     );
     const space = this.#spaces.openOwn(domain, {
@@ -131,21 +131,21 @@ export class NearCaches {
         } else for (const key of names) cache.changed(key);
       },
     });
-    const near = { cache, space, quietLooks: 0 };
+    const near = { cache, space, quietTicks: 0 };
     this.#nears.set(domain, near);
     space.touch(this.#node.runtime.clock.monotonicUs());
     return near;
   }
 
   /** Requests a value and then its TTL. */
-  #ask(space: KeySpace, key: Uint8Array, slot: number, taker: ReplyTaker): void {
+  #ask(space: KeySpace, key: Uint8Array, slot: number, receiver: ReplyReceiver): void {
     const shard = this.#node.cluster?.routing.shardBySlot[slot] ?? 0;
     const sinceUs = this.#node.runtime.clock.monotonicUs();
     for (const [number, name] of ['GET', 'PTTL'].entries()) {
       const out = new OutputBuffer(key.length + 64);
       encodeRequest(out, [name, key]);
       const bytes = out.bytes.slice(0, out.length);
-      space.submit({ taker, number, shard, effect: READS, replies: 1, sinceUs, bytes });
+      space.submit({ receiver, number, shard, effect: READS, replies: 1, sinceUs, bytes });
     }
   }
 }

@@ -5,13 +5,20 @@
 import type { MapNode } from '../model/index.ts';
 import type { OutputBuffer } from '../base/runtime/index.ts';
 import { UpstreamLink, type Destination, type LinkOwner, type LostRequests } from './link.ts';
-import type { ProxyRuntime } from './outlive.ts';
-import { CHANGES, giveError, NO_SHARD, READS, type ReplyTaker, type Request } from './request.ts';
-import type { UnderWay } from './sent-requests.ts';
+import type { ProxyRuntime } from './request-errors.ts';
+import {
+  CHANGES,
+  giveError,
+  NO_SHARD,
+  READS,
+  type ReplyReceiver,
+  type Request,
+} from './request.ts';
+import type { InFlight } from './sent-requests.ts';
 
 export interface NodeLinksHost {
   readonly runtime: ProxyRuntime;
-  readonly underWay: UnderWay;
+  readonly inFlight: InFlight;
   onWritten(link: UpstreamLink): void;
 }
 
@@ -35,8 +42,8 @@ export class NodeLinks implements LinkOwner {
     this.#destinationOf = destinationOf;
   }
 
-  get underWay(): UnderWay {
-    return this.#host.underWay;
+  get inFlight(): InFlight {
+    return this.#host.inFlight;
   }
 
   /** Whether the node is too far behind to take more requests. */
@@ -61,14 +68,14 @@ export class NodeLinks implements LinkOwner {
   ask(
     node: MapNode,
     write: (out: OutputBuffer) => void,
-    taker: ReplyTaker,
+    receiver: ReplyReceiver,
     number: number,
     isRead = true,
   ): void {
     const link = this.#linkTo(node);
     write(link.out);
     link.add(
-      taker,
+      receiver,
       number,
       NO_SHARD,
       isRead ? READS : CHANGES,

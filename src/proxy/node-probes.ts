@@ -7,13 +7,13 @@ import type { Routing } from '../node/index.ts';
 import { encodeRequest } from '../base/resp/index.ts';
 import { HOLD_MS } from './held-shard.ts';
 import { UpstreamLink, type Destination, type LinkOwner } from './link.ts';
-import type { ProxyRuntime } from './outlive.ts';
-import { NO_SHARD, NOBODY, READS, whenWhole } from './request.ts';
-import type { UnderWay } from './sent-requests.ts';
+import type { ProxyRuntime } from './request-errors.ts';
+import { NO_SHARD, DISCARD_REPLY, READS, whenWhole } from './request.ts';
+import type { InFlight } from './sent-requests.ts';
 
 export interface NodeProbesHost {
   readonly runtime: ProxyRuntime;
-  readonly underWay: UnderWay;
+  readonly inFlight: InFlight;
   readonly routing: Pick<Routing, 'map' | 'nodes'>;
   destinationOf(node: MapNode): Destination;
 }
@@ -33,7 +33,7 @@ const SILENT_US = 1_000_000;
 const RECOVERY_US = 2_000_000;
 
 class Probe implements LinkOwner {
-  readonly underWay: UnderWay;
+  readonly inFlight: InFlight;
   /** Infinity: all shards of the node. */
   #unserved = 0;
   /** When the outage began. A node that has never served gets no grace period. */
@@ -47,7 +47,7 @@ class Probe implements LinkOwner {
 
   constructor(host: NodeProbesHost) {
     this.#host = host;
-    this.underWay = host.underWay;
+    this.inFlight = host.inFlight;
   }
 
   unservedAt(nowUs: number): number {
@@ -66,8 +66,8 @@ class Probe implements LinkOwner {
     return Math.min(nowUs - this.#unansweredSinceUs, this.#host.destinationOf(node).sinceBusyUs());
   }
 
-  look(node: MapNode, nowUs: number, everyUs: number): void {
-    this.#link?.look(nowUs);
+  tick(node: MapNode, nowUs: number, everyUs: number): void {
+    this.#link?.tick(nowUs);
     const isDue = nowUs >= this.#askedAtUs + (this.#unserved > 0 ? EVERY_US : everyUs);
     if (node.state === 'down') this.#found(Infinity, nowUs);
     else if (isDue && this.#link?.isIdle !== false) this.#ask(node, nowUs);
@@ -82,7 +82,7 @@ class Probe implements LinkOwner {
       this,
     ));
     // A node of an earlier release answers with an error: it is reachable, and no more is known.
-    const taker = whenWhole(NOBODY, (reply) => {
+    const receiver = whenWhole(DISCARD_REPLY, (reply) => {
       const endedAtUs = this.#host.runtime.clock.monotonicUs();
       const forUs = this.#unansweredUs(node, endedAtUs);
       if (forUs > RECOVERY_US) this.#lastOutage = { forUs, endedAtUs };
@@ -90,7 +90,7 @@ class Probe implements LinkOwner {
       this.#found(parseHealth(Buffer.from(reply).toString())?.shardsUnserved ?? 0, nowUs);
     });
     encodeRequest(link.out, [HEALTH_COMMAND]);
-    link.add(taker, 0, NO_SHARD, READS, 1, nowUs);
+    link.add(receiver, 0, NO_SHARD, READS, 1, nowUs);
     link.flush();
   }
 
@@ -141,7 +141,7 @@ export class NodeProbes {
   }
 
   /** To be called several times a second. */
-  look(nowUs: number): void {
+  tick(nowUs: number): void {
     const primaries = this.#primaries();
     const everyUs = EVERY_US * Math.max(1, primaries.length / PROBES_PER_SECOND);
     const probes = new Map<string, Probe>();
@@ -150,7 +150,7 @@ export class NodeProbes {
       const probe = this.#probes.get(node.bootId) ?? new Probe(this.#host);
       this.#probes.delete(node.bootId);
       probes.set(node.bootId, probe);
-      probe.look(node, nowUs, everyUs);
+      probe.tick(node, nowUs, everyUs);
     }
     this.close();
     this.#probes = probes;

@@ -15,7 +15,7 @@ import { OutputBuffer } from '../base/runtime/index.ts';
 import { answerHere } from './answer-here.ts';
 import { contentOf, integerIn, isError, JoinedReply } from './joined-reply.ts';
 import type { KeySpaces } from './key-spaces.ts';
-import { bytesOf, encoded, give, NOBODY, takerFor, whenWhole } from './request.ts';
+import { bytesOf, encoded, give, DISCARD_REPLY, receiverFor, whenWhole } from './request.ts';
 
 /** Replaces a key space id while the client awaits only the replies to its publishes. */
 export const PUBLISHING = -1;
@@ -62,7 +62,10 @@ export class OtherProxies {
     let replies: readonly Uint8Array[] = [];
     const joined = new JoinedReply({
       ...{ number: 0, parts: proxies.length, changes: false, takesErrors: true },
-      taker: { ...whenWhole(NOBODY, () => done(replies)), loseReply: () => session.loseReply() },
+      receiver: {
+        ...whenWhole(DISCARD_REPLY, () => done(replies)),
+        loseReply: () => session.loseReply(),
+      },
       join: (_, all) => (replies = all),
     });
     const links = this.#spaces.nodeLinksOf(session);
@@ -75,7 +78,7 @@ export class OtherProxies {
   askAboutClients(call: Call, command: Command): void {
     const { session, version } = call;
     const own = answerHere(call, command);
-    const client = { taker: takerFor(session), number: session.expectReply(true) };
+    const client = { receiver: receiverFor(session), number: session.expectReply(true) };
     this.ask(session, this.siblings, bytesOf(call), (others) => {
       const replies = [own, ...others].filter((reply) => !isError(reply));
       const out = new OutputBuffer(256);
@@ -95,7 +98,7 @@ export class OtherProxies {
       call.out.append(own);
       return;
     }
-    const client = { taker: takerFor(session), number: session.expectReply() };
+    const client = { receiver: receiverFor(session), number: session.expectReply() };
     session.askedSpace = PUBLISHING;
     this.countListeners(session, command.isOfChannels, call.copy(1), (count) => {
       const out = new OutputBuffer(32);

@@ -20,12 +20,12 @@ import {
   encoded,
   give,
   giveError,
-  NOBODY,
+  DISCARD_REPLY,
   whenWhole,
-  type ReplyTaker,
+  type ReplyReceiver,
   type Request,
 } from './request.ts';
-import type { UnderWay } from './sent-requests.ts';
+import type { InFlight } from './sent-requests.ts';
 
 const SPARE_MAX = 64;
 /** A request that stayed at a node this long is assumed to have blocked there. */
@@ -64,15 +64,15 @@ export interface OwnLink {
 }
 
 /** A request's taker, and a callback for each outcome. */
-interface Errand {
-  readonly taker: ReplyTaker;
+interface RequestInfo {
+  readonly receiver: ReplyReceiver;
   readonly number: number;
   /** The whole reply has come; `isRefused`: it is an error. */
   onAnswered?(isRefused: boolean): void;
   /** The node did not execute it. */
   onRefused(bytes: Uint8Array): void;
   /** The outcome is unknown. */
-  onLost(words: string): void;
+  onLost(message: string): void;
 }
 
 /** A request that may block at the node, or a transaction that leaves state at its connection. */
@@ -84,7 +84,7 @@ export interface LongRequest {
   readonly replies: number;
   readonly isRead: boolean;
   readonly mayBlock: boolean;
-  readonly taker: ReplyTaker;
+  readonly receiver: ReplyReceiver;
   readonly number: number;
 }
 
@@ -93,26 +93,26 @@ interface Waiting {
   readonly session: Session;
   readonly slot: number;
   readonly untilUs: number;
-  readonly giveUp: (words: string) => void;
+  readonly giveUp: (message: string) => void;
 }
 
-class OwnReply implements ReplyTaker {
-  readonly errand: Errand;
+class OwnReply implements ReplyReceiver {
+  readonly info: RequestInfo;
   #isInParts = false;
 
-  constructor(errand: Errand) {
-    this.errand = errand;
+  constructor(info: RequestInfo) {
+    this.info = info;
   }
 
   giveReply(_: number, bytes: Uint8Array, start: number, end: number, isWhole: boolean): void {
-    const { taker, number } = this.errand;
-    if (isWhole) this.errand.onAnswered?.(!this.#isInParts && isError(bytes.subarray(start, end)));
+    const { receiver, number } = this.info;
+    if (isWhole) this.info.onAnswered?.(!this.#isInParts && isError(bytes.subarray(start, end)));
     this.#isInParts = true;
-    taker.giveReply(number, bytes, start, end, isWhole);
+    receiver.giveReply(number, bytes, start, end, isWhole);
   }
 
   loseReply(): void {
-    this.errand.taker.loseReply();
+    this.info.receiver.loseReply();
   }
 }
 
@@ -130,8 +130,8 @@ export class OwnLinks implements LinkOwner {
     this.#host = host;
   }
 
-  get underWay(): UnderWay {
-    return this.#host.underWay;
+  get inFlight(): InFlight {
+    return this.#host.inFlight;
   }
 
   /** How many clients wait for the reply to a command that may block. */
@@ -149,24 +149,24 @@ export class OwnLinks implements LinkOwner {
   }
 
   /** Watches keys of this slot, on a connection that the client then keeps. */
-  watch(session: Session, slot: number, call: Call, taker: ReplyTaker, number: number): void {
+  watch(session: Session, slot: number, call: Call, receiver: ReplyReceiver, number: number): void {
     const login = { namespace: session.namespace, user: session.user };
     const own = this.of(session) ?? { link: undefined, slot, isLost: false, login, greeting: '' };
     this.#bySession.set(session, own);
     const onLost = (): void => {
       own.isLost = true;
-      give({ taker, number }, REPLIES.ok);
+      give({ receiver, number }, REPLIES.ok);
     };
-    const errand: Errand = { taker, number, onRefused: onLost, onLost };
+    const info: RequestInfo = { receiver, number, onRefused: onLost, onLost };
     const bytes = bytesOf(call);
     if (own.link !== undefined) {
-      this.#sendWatching(session, own, bytes, errand);
+      this.#sendWatching(session, own, bytes, info);
       return;
     }
-    this.#whenServed({ session, slot, untilUs: this.#patienceUs(), giveUp: onLost }, (node) => {
+    this.#whenServed({ session, slot, untilUs: this.#waitLimitUs(), giveUp: onLost }, (node) => {
       own.link = this.#linkTo(node, session);
       own.greeting = this.#kinds.get(own.link)?.key ?? '';
-      this.#send(own.link, bytes, errand);
+      this.#send(own.link, bytes, info);
     });
   }
 
@@ -175,14 +175,14 @@ export class OwnLinks implements LinkOwner {
    * outcome is unknown, only a read is retried.
    */
   askOnce(long: LongRequest): void {
-    const { session, slot, taker, number } = long;
-    const giveUp = (words: string): void => giveError({ taker, number }, words);
-    this.#askOnce({ session, slot, untilUs: this.#patienceUs(), giveUp }, long);
+    const { session, slot, receiver, number } = long;
+    const giveUp = (message: string): void => giveError({ receiver, number }, message);
+    this.#askOnce({ session, slot, untilUs: this.#waitLimitUs(), giveUp }, long);
   }
 
   #askOnce(waiting: Waiting, long: LongRequest): void {
     const { session, giveUp } = waiting;
-    const { request, replies, isRead, mayBlock, taker, number } = long;
+    const { request, replies, isRead, mayBlock, receiver, number } = long;
     this.#whenServed(waiting, (node) => {
       const sinceUs = this.#nowUs();
       const link = this.#linkTo(node, session);
@@ -192,7 +192,7 @@ export class OwnLinks implements LinkOwner {
         this.#once.delete(session);
         // Time spent blocked at the node does not count toward the timeout.
         const wasThere = this.#nowUs() - sinceUs > BLOCKED_MS * 1000;
-        const untilUs = wasThere ? this.#patienceUs() : waiting.untilUs;
+        const untilUs = wasThere ? this.#waitLimitUs() : waiting.untilUs;
         const again = { ...waiting, untilUs };
         this.#later(again, () => this.#askOnce(again, long));
       };
@@ -200,7 +200,7 @@ export class OwnLinks implements LinkOwner {
         link,
         request,
         {
-          taker,
+          receiver,
           number,
           onAnswered: () => {
             session.whenEnded = undefined;
@@ -222,18 +222,18 @@ export class OwnLinks implements LinkOwner {
     const { link } = own;
     const onAnswered = (isRefused: boolean): void =>
       this.#release(link, !isRefused && this.#isAsOpened(own));
-    const errand = { taker: NOBODY, number: 0, onAnswered, onRefused() {}, onLost() {} };
-    this.#send(link, encoded(['UNWATCH']), errand);
+    const info = { receiver: DISCARD_REPLY, number: 0, onAnswered, onRefused() {}, onLost() {} };
+    this.#send(link, encoded(['UNWATCH']), info);
   }
 
   /** Sends the transaction of a client that watches keys; then the connection is free. */
-  exec({ session, request, replies, taker, number }: LongRequest, isStateless: boolean): void {
+  exec({ session, request, replies, receiver, number }: LongRequest, isStateless: boolean): void {
     const own = this.#bySession.get(session);
     invariant(own?.link !== undefined, 'a watching client has no connection');
     const { link } = own;
     this.#bySession.delete(session);
-    const errand: Errand = {
-      taker,
+    const info: RequestInfo = {
+      receiver,
       number,
       onAnswered: (isRefused) =>
         this.#release(link, !isRefused && isStateless && this.#isAsOpened(own)),
@@ -241,11 +241,11 @@ export class OwnLinks implements LinkOwner {
       onRefused: () => {
         const out = new OutputBuffer(16);
         writeNullArray(out, session.version);
-        give({ taker, number }, out.view());
+        give({ receiver, number }, out.view());
       },
-      onLost: (words) => giveError({ taker, number }, words),
+      onLost: (message) => giveError({ receiver, number }, message),
     };
-    this.#sendWatching(session, own, request, errand, replies);
+    this.#sendWatching(session, own, request, info, replies);
   }
 
   #isAsOpened({ link, greeting }: OwnLink): boolean {
@@ -275,7 +275,7 @@ export class OwnLinks implements LinkOwner {
       if (session.hasEnded) leaveIfBlocked();
     };
     link.out.append(MARKER);
-    link.add({ ...NOBODY, giveReply: onRead }, 0, 0, CHANGES, 1, this.#nowUs());
+    link.add({ ...DISCARD_REPLY, giveReply: onRead }, 0, 0, CHANGES, 1, this.#nowUs());
   }
 
   /** Closes a disconnected client's connections, which cancels its state at the node. */
@@ -314,9 +314,9 @@ export class OwnLinks implements LinkOwner {
   }
 
   /** The shard has moved. Later requests would be returned too, so the link is closed. */
-  onSentBack(link: UpstreamLink, { taker, bytes }: Request): void {
+  onSentBack(link: UpstreamLink, { receiver, bytes }: Request): void {
     link.lose('no longer serves the shard');
-    errandOf(taker)?.onRefused(bytes);
+    infoOf(receiver)?.onRefused(bytes);
   }
 
   onLost(link: UpstreamLink, { sent, unsent }: LostRequests, reason: string): void {
@@ -326,18 +326,18 @@ export class OwnLinks implements LinkOwner {
       const at = list.indexOf(link);
       if (at >= 0) list.splice(at, 1);
     }
-    for (const { taker } of sent) {
-      const words = `CLUSTERDOWN ${link.name}: ${reason}: outcome unknown, the command may have been executed`;
-      errandOf(taker)?.onLost(words);
+    for (const { receiver } of sent) {
+      const message = `CLUSTERDOWN ${link.name}: ${reason}: outcome unknown, the command may have been executed`;
+      infoOf(receiver)?.onLost(message);
     }
-    for (const { taker, bytes } of unsent) errandOf(taker)?.onRefused(bytes);
+    for (const { receiver, bytes } of unsent) infoOf(receiver)?.onRefused(bytes);
   }
 
-  #send(link: UpstreamLink, bytes: Uint8Array, errand: Errand, replies = 1): void {
+  #send(link: UpstreamLink, bytes: Uint8Array, info: RequestInfo, replies = 1): void {
     const nowUs = this.#nowUs();
-    link.load(errand.taker.scripts ?? [], 0, nowUs);
+    link.load(info.receiver.scripts ?? [], 0, nowUs);
     link.out.append(bytes);
-    link.add(new OwnReply(errand), 0, 0, CHANGES, replies, nowUs);
+    link.add(new OwnReply(info), 0, 0, CHANGES, replies, nowUs);
   }
 
   /**
@@ -347,31 +347,31 @@ export class OwnLinks implements LinkOwner {
     session: Session,
     own: OwnLink,
     bytes: Uint8Array,
-    errand: Errand,
+    info: RequestInfo,
     replies = 1,
   ): void {
     const { link } = own;
     const node = link && this.#kinds.get(link)?.node;
     if (link === undefined || node === undefined) {
-      errand.onRefused(bytes);
+      info.onRefused(bytes);
       return;
     }
     const { greeting } = this.#host.destinationOf(node, session);
     if (greeting.join(' ') === own.greeting) {
-      this.#send(link, bytes, errand, replies);
+      this.#send(link, bytes, info, replies);
       return;
     }
-    const onRefused = (): void => errand.onRefused(bytes);
-    const taker = whenWhole(errand.taker, (reply) => {
+    const onRefused = (): void => info.onRefused(bytes);
+    const receiver = whenWhole(info.receiver, (reply) => {
       if (isError(reply)) {
         link.lose('rejected the database');
         onRefused();
         return;
       }
       own.greeting = greeting.join(' ');
-      this.#send(link, bytes, errand, replies);
+      this.#send(link, bytes, info, replies);
     });
-    this.#send(link, encoded(greeting[0]), { taker, number: 0, onRefused, onLost: onRefused });
+    this.#send(link, encoded(greeting[0]), { receiver, number: 0, onRefused, onLost: onRefused });
   }
 
   #whenServed(waiting: Waiting, send: (node: MapNode) => void): void {
@@ -380,18 +380,18 @@ export class OwnLinks implements LinkOwner {
     else this.#later(waiting, () => this.#whenServed(waiting, send));
   }
 
-  #later({ session, untilUs, giveUp }: Waiting, goOn: () => void): void {
+  #later({ session, untilUs, giveUp }: Waiting, proceed: () => void): void {
     // Check before the delay, so that a stalled proxy retries once more.
     const isOver = this.#nowUs() >= untilUs;
     this.#host.runtime.timers.after(AGAIN_MS, () => {
       if (session.closed || this.#isClosed) return;
       if (isOver) giveUp(ERRORS.down);
-      else goOn();
+      else proceed();
     });
   }
 
   /** The deadline of a keyed request that arrives now. */
-  #patienceUs(): number {
+  #waitLimitUs(): number {
     return this.#nowUs() + HOLD_MS * 1000;
   }
 
@@ -420,6 +420,6 @@ export class OwnLinks implements LinkOwner {
   }
 }
 
-function errandOf(taker: ReplyTaker): Errand | undefined {
-  return taker instanceof OwnReply ? taker.errand : undefined;
+function infoOf(receiver: ReplyReceiver): RequestInfo | undefined {
+  return receiver instanceof OwnReply ? receiver.info : undefined;
 }

@@ -67,10 +67,10 @@ export class Redirects {
       [owner],
       encoded([CARRY_INVALIDATE, String(id), ...words]),
       ([reply]) => {
-        const told = integerIn(reply);
-        if (told === 0) this.#node.tracking.breakRedirect(session);
+        const received = integerIn(reply);
+        if (received === 0) this.#node.tracking.breakRedirect(session);
         // The invalidation may be lost, and a client drops its cache when it is disconnected.
-        else if (told === undefined) session.destroy();
+        else if (received === undefined) session.destroy();
       },
     );
     return true;

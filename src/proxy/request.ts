@@ -7,13 +7,13 @@ import type { Script } from './script-texts.ts';
  * Receives a reply: a client, or an object that merges replies for one. A taker is never reused for
  * another client, so a late reply cannot reach the wrong one.
  */
-export interface ReplyTaker {
+export interface ReplyReceiver {
   /** `bytes[start, end)` is a reply or a part of it, and is valid only during the call. */
   giveReply(number: number, bytes: Uint8Array, start: number, end: number, isWhole: boolean): void;
   /** A partly delivered reply will not be completed. */
   loseReply(): void;
   /** The clients on whose behalf it waits; absent: it is a client itself. */
-  readonly clients?: readonly ReplyTaker[];
+  readonly clients?: readonly ReplyReceiver[];
   /** For a client: whether it has disconnected. */
   readonly closed?: boolean;
   /** Scripts that the request calls by digest. Whichever node gets it is sent them first. */
@@ -21,17 +21,21 @@ export interface ReplyTaker {
 }
 
 /** Discards the reply. */
-export const NOBODY: ReplyTaker = { giveReply() {}, loseReply() {}, clients: [] };
+export const DISCARD_REPLY: ReplyReceiver = { giveReply() {}, loseReply() {}, clients: [] };
 
-export const clientsOf = (taker: ReplyTaker): readonly ReplyTaker[] => taker.clients ?? [taker];
+export const clientsOf = (receiver: ReplyReceiver): readonly ReplyReceiver[] =>
+  receiver.clients ?? [receiver];
 
 /** Whether it only reads, and every client that waited for it has disconnected. */
-export function isAbandoned({ taker, effect }: Pick<Errand, 'taker' | 'effect'>): boolean {
-  return effect === READS && clientsOf(taker).every(({ closed }) => closed === true);
+export function isAbandoned({
+  receiver,
+  effect,
+}: Pick<RequestInfo, 'receiver' | 'effect'>): boolean {
+  return effect === READS && clientsOf(receiver).every(({ closed }) => closed === true);
 }
 
 /** Collects a reply that may come in parts, and calls `done` with all of it. */
-export function whenWhole(client: ReplyTaker, done: (reply: Uint8Array) => void): ReplyTaker {
+export function whenWhole(client: ReplyReceiver, done: (reply: Uint8Array) => void): ReplyReceiver {
   const parts = new OutputBuffer(256);
   return {
     clients: clientsOf(client),
@@ -53,14 +57,14 @@ export function encoded(words: ReadonlyArray<string | Uint8Array>): Uint8Array {
 const NOTHING = new Uint8Array(0);
 
 /** Drops the replies of a client that has turned them off, but keeps its requests in order. */
-class Unheard implements ReplyTaker {
-  readonly #client: ReplyTaker;
+class Unheard implements ReplyReceiver {
+  readonly #client: ReplyReceiver;
 
-  constructor(client: ReplyTaker) {
+  constructor(client: ReplyReceiver) {
     this.#client = client;
   }
 
-  get clients(): readonly ReplyTaker[] {
+  get clients(): readonly ReplyReceiver[] {
     return [this.#client];
   }
 
@@ -74,7 +78,7 @@ class Unheard implements ReplyTaker {
 }
 
 /** The taker for the client's current request. */
-export function takerFor(client: ReplyTaker & { readonly replyMode: string }): ReplyTaker {
+export function receiverFor(client: ReplyReceiver & { readonly replyMode: string }): ReplyReceiver {
   return client.replyMode === 'on' ? client : new Unheard(client);
 }
 
@@ -88,8 +92,8 @@ export const READS = 1;
 export const NO_SHARD = -1;
 
 /** A request's metadata. */
-export interface Errand {
-  readonly taker: ReplyTaker;
+export interface RequestInfo {
+  readonly receiver: ReplyReceiver;
   /** Identifies the request to its taker. */
   readonly number: number;
   readonly shard: number;
@@ -101,17 +105,20 @@ export interface Errand {
 }
 
 /** A request with its bytes, so that it can be held or sent again. */
-export interface Request extends Errand {
+export interface Request extends RequestInfo {
   readonly bytes: Uint8Array;
 }
 
 /** Answers with a whole reply. */
-export function give({ taker, number }: Pick<Errand, 'taker' | 'number'>, reply: Uint8Array): void {
-  taker.giveReply(number, reply, 0, reply.length, true);
+export function give(
+  { receiver, number }: Pick<RequestInfo, 'receiver' | 'number'>,
+  reply: Uint8Array,
+): void {
+  receiver.giveReply(number, reply, 0, reply.length, true);
 }
 
 /** Answers with an error, whose text begins with its code. */
-export function giveError(to: Pick<Errand, 'taker' | 'number'>, text: string): void {
+export function giveError(to: Pick<RequestInfo, 'receiver' | 'number'>, text: string): void {
   give(to, Buffer.from(`-${text.replaceAll(/[\r\n]/g, ' ')}\r\n`, 'latin1'));
 }
 

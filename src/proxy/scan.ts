@@ -4,7 +4,7 @@ import { writeArrayHeader, writeBulkText } from '../base/resp/index.ts';
 import { OutputBuffer } from '../base/runtime/index.ts';
 import { elementsOf, headerEnd, isError } from './joined-reply.ts';
 import type { KeySpace } from './key-space.ts';
-import { encoded, give, giveError, READS, whenWhole, type ReplyTaker } from './request.ts';
+import { encoded, give, giveError, READS, whenWhole, type ReplyReceiver } from './request.ts';
 import {
   FIRST_SHARD,
   markOf,
@@ -31,7 +31,7 @@ export interface ScanRequest {
   /** The arguments after the cursor, and their `COUNT`. */
   readonly options: readonly Uint8Array[];
   readonly count: number;
-  readonly taker: ReplyTaker;
+  readonly receiver: ReplyReceiver;
   readonly number: number;
 }
 
@@ -105,7 +105,7 @@ export class Scan {
   ): void {
     const { space, shardOf, options, nowUs } = this.#request;
     this.#steps++;
-    const taker = whenWhole(this.#request.taker, (reply) => {
+    const receiver = whenWhole(this.#request.receiver, (reply) => {
       if (isError(reply)) {
         onError(reply);
         return;
@@ -115,8 +115,8 @@ export class Scan {
       else onNext(readClusterCursor(cursor));
     });
     const bytes = encoded(['CLUSTERSCAN', ...words, ...options]);
-    const errand = { taker, number: 0, shard: shardOf(slot), effect: READS, replies: 1 } as const;
-    space.submit({ ...errand, sinceUs: nowUs(), bytes });
+    const info = { receiver, number: 0, shard: shardOf(slot), effect: READS, replies: 1 } as const;
+    space.submit({ ...info, sinceUs: nowUs(), bytes });
   }
 
   /** Collects the keys and returns the cursor, or undefined if the reply is malformed. */

@@ -4,7 +4,7 @@
  */
 import type { Arguments, Call, Command, ProxyHandling, Session } from '../node/index.ts';
 import { writeArrayHeader, writeInteger } from '../base/resp/index.ts';
-import type { Everywhere } from './everywhere.ts';
+import type { FanOuts } from './fan-outs.ts';
 import { elementsOf, integerIn, type Join } from './joined-reply.ts';
 import type { OtherProxies } from './other-proxies.ts';
 import { bytesOf, encoded } from './request.ts';
@@ -14,11 +14,11 @@ const tenantOf = ({ namespace }: Session): number => namespace?.tenant.record.nu
 
 export class Scripts {
   readonly #texts = new ScriptTexts();
-  readonly #everywhere: Everywhere;
+  readonly #fanOuts: FanOuts;
   readonly #proxies: OtherProxies;
 
-  constructor(everywhere: Everywhere, proxies: OtherProxies) {
-    this.#everywhere = everywhere;
+  constructor(fanOuts: FanOuts, proxies: OtherProxies) {
+    this.#fanOuts = fanOuts;
     this.#proxies = proxies;
   }
 
@@ -45,7 +45,7 @@ export class Scripts {
       this.#learn(session, text);
       done();
     };
-    this.#everywhere.askAll(call, command, { onSuccess });
+    this.#fanOuts.askAll(call, command, { onSuccess });
   }
 
   flush(call: Call, command: Command): void {
@@ -55,11 +55,11 @@ export class Scripts {
       this.#texts.forget(tenantOf(session));
       this.#proxies.ask(session, this.#proxies.all, request, () => done());
     };
-    this.#everywhere.askAll(call, command, { onSuccess });
+    this.#fanOuts.askAll(call, command, { onSuccess });
   }
 
   exists(call: Call, command: Command): void {
-    this.#everywhere.askAll(call, command, { join: this.#joinExists(call) });
+    this.#fanOuts.askAll(call, command, { join: this.#joinExists(call) });
   }
 
   /** Answers another proxy's report of a script or a flush. Returns false for other requests. */

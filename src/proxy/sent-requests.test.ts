@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Connection, OutputBuffer } from '../base/runtime/index.ts';
-import { CHANGES, NOBODY, READS } from './request.ts';
+import { CHANGES, DISCARD_REPLY, READS } from './request.ts';
 import { SentRequests } from './sent-requests.ts';
 
 const step = fc.oneof(
@@ -49,7 +49,14 @@ test('each request is given back once, in order, with the bytes that it had', ()
         } else {
           const text = `${number}:`.repeat(one).slice(0, one);
           requests.out.append(Buffer.from(text));
-          requests.add(NOBODY, number, number % 7, number % 2 === 0 ? READS : CHANGES, 1, number);
+          requests.add(
+            DISCARD_REPLY,
+            number,
+            number % 7,
+            number % 2 === 0 ? READS : CHANGES,
+            1,
+            number,
+          );
           wanted.push({ number, text, isSent: false });
           written += text;
         }

@@ -6,7 +6,7 @@
  * that they were written to: an array per write would make V8 collect garbage ten times a second.
  */
 import { invariant, OutputBuffer, SharedOutput, type Connection } from '../base/runtime/index.ts';
-import { CHANGES, READS, type Effect, type ReplyTaker, type Request } from './request.ts';
+import { CHANGES, READS, type Effect, type ReplyReceiver, type Request } from './request.ts';
 
 const REQUESTS_INITIAL = 64;
 const BYTES_INITIAL = 4 * 1024;
@@ -16,7 +16,7 @@ const BYTES_KEPT = 1024 * 1024;
 const view = new SharedOutput();
 
 /** The bytes in flight on all of a proxy's connections. */
-export interface UnderWay {
+export interface InFlight {
   bytes: number;
   /** Beyond it, only connections with few bytes in flight accept requests. */
   readonly bytesMax: number;
@@ -36,7 +36,7 @@ export class SentRequests {
   /** The number of the first unsent request. */
   #sentEnd = 0;
   #size = REQUESTS_INITIAL;
-  #takers: Array<ReplyTaker | undefined> = Array.from({ length: REQUESTS_INITIAL });
+  #receivers: Array<ReplyReceiver | undefined> = Array.from({ length: REQUESTS_INITIAL });
   #numbers = new Int32Array(REQUESTS_INITIAL);
   #shards = new Int32Array(REQUESTS_INITIAL);
   #effects = new Uint8Array(REQUESTS_INITIAL);
@@ -47,10 +47,10 @@ export class SentRequests {
   #ends = new Float64Array(REQUESTS_INITIAL);
   /** The total bytes of answered requests. */
   #answeredBytes = 0;
-  readonly #underWay: UnderWay;
+  readonly #inFlight: InFlight;
 
-  constructor(underWay: UnderWay) {
-    this.#underWay = underWay;
+  constructor(inFlight: InFlight) {
+    this.#inFlight = inFlight;
   }
 
   get count(): number {
@@ -63,7 +63,7 @@ export class SentRequests {
 
   /** Registers the bytes written since the last request as a new one. */
   add(
-    taker: ReplyTaker,
+    receiver: ReplyReceiver,
     number: number,
     shard: number,
     effect: Effect,
@@ -75,7 +75,7 @@ export class SentRequests {
       this.count === 0 ? this.#answeredBytes : this.#ends[(this.#end - 1) & (this.#size - 1)];
     invariant(this.#answeredBytes + this.bytes > last, 'a request was added without any bytes');
     const at = this.#end++ & (this.#size - 1);
-    this.#takers[at] = taker;
+    this.#receivers[at] = receiver;
     this.#numbers[at] = number;
     this.#shards[at] = shard;
     this.#effects[at] = effect;
@@ -95,7 +95,7 @@ export class SentRequests {
   }
 
   #countSent(): void {
-    this.#underWay.bytes += this.out.length - this.#sentLength;
+    this.#inFlight.bytes += this.out.length - this.#sentLength;
     this.#sentLength = this.out.length;
   }
 
@@ -138,18 +138,18 @@ export class SentRequests {
     const taken: Request[] = [];
     for (let request = cut; request < this.#end; request++) taken.push(this.#copyOf(request));
     const length = this.#startOf(cut);
-    this.#underWay.bytes -= this.out.length - length;
+    this.#inFlight.bytes -= this.out.length - length;
     this.out.length = this.#sentLength = length;
     this.#end = this.#sentEnd = cut;
     return taken;
   }
 
   /** The taker of each request, in order. */
-  *waiting(): Iterable<Pick<Request, 'taker' | 'effect'>> {
+  *waiting(): Iterable<Pick<Request, 'receiver' | 'effect'>> {
     for (let request = this.#first; request < this.#end; request++) {
       const at = request & (this.#size - 1);
-      const taker = this.#takers[at];
-      if (taker !== undefined) yield { taker, effect: effectOf(this.#effects[at]) };
+      const receiver = this.#receivers[at];
+      if (receiver !== undefined) yield { receiver, effect: effectOf(this.#effects[at]) };
     }
   }
 
@@ -162,8 +162,10 @@ export class SentRequests {
   }
 
   /** The taker of the next reply, or undefined if no reply is expected. */
-  get taker(): ReplyTaker | undefined {
-    return this.#first < this.#sentEnd ? this.#takers[this.#first & (this.#size - 1)] : undefined;
+  get receiver(): ReplyReceiver | undefined {
+    return this.#first < this.#sentEnd
+      ? this.#receivers[this.#first & (this.#size - 1)]
+      : undefined;
   }
 
   get number(): number {
@@ -193,12 +195,12 @@ export class SentRequests {
   /** Forgets the first request. */
   drop(): void {
     const at = this.#first++ & (this.#size - 1);
-    this.#takers[at] = undefined;
+    this.#receivers[at] = undefined;
     const end = this.#ends[at];
     const bytes = end - this.#answeredBytes;
     this.#start += bytes;
     this.#answeredBytes = end;
-    this.#underWay.bytes -= bytes;
+    this.#inFlight.bytes -= bytes;
     if (this.#start < this.out.length) return;
     this.#start = this.#sentLength = 0;
     if (this.#isBeingRead) this.out.release();
@@ -220,10 +222,10 @@ export class SentRequests {
 
   #copyOf(request: number): Request {
     const at = request & (this.#size - 1);
-    const taker = this.#takers[at];
-    invariant(taker !== undefined, 'a request was taken out twice');
+    const receiver = this.#receivers[at];
+    invariant(receiver !== undefined, 'a request was taken out twice');
     return {
-      taker,
+      receiver,
       number: this.#numbers[at],
       shard: this.#shards[at],
       effect: effectOf(this.#effects[at]),
@@ -244,7 +246,10 @@ export class SentRequests {
       return to;
     };
     this.#size = before * 2;
-    this.#takers = Array.from({ length: this.#size }, (_, index) => this.#takers[order[index]]);
+    this.#receivers = Array.from(
+      { length: this.#size },
+      (_, index) => this.#receivers[order[index]],
+    );
     this.#numbers = larger(this.#numbers, new Int32Array(this.#size));
     this.#shards = larger(this.#shards, new Int32Array(this.#size));
     this.#effects = larger(this.#effects, new Uint8Array(this.#size));

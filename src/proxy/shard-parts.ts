@@ -4,7 +4,7 @@ import { writeArrayHeader, writeBulk } from '../base/resp/index.ts';
 import { OutputBuffer } from '../base/runtime/index.ts';
 import { joinBy, joinInPlaces, JoinedReply, joinLists } from './joined-reply.ts';
 import type { KeySpace } from './key-space.ts';
-import { CHANGES, READS, type Effect, type ReplyTaker } from './request.ts';
+import { CHANGES, READS, type Effect, type ReplyReceiver } from './request.ts';
 
 /** The arguments that are keys of one shard, and their places among all keys. */
 interface Part {
@@ -37,7 +37,7 @@ export interface PartsRequest {
   readonly call: Call;
   readonly command: Command;
   readonly parts: ReadonlyMap<number, Part>;
-  readonly taker: ReplyTaker;
+  readonly receiver: ReplyReceiver;
   readonly number: number;
   readonly nowUs: number;
   /** Called for each key that was read, as soon as its value has arrived. */
@@ -49,7 +49,7 @@ const out = new OutputBuffer(1024);
 /** Asks each shard for its keys. */
 export function askParts(
   space: KeySpace,
-  { call, command, parts, taker, number, nowUs, onRead }: PartsRequest,
+  { call, command, parts, receiver, number, nowUs, onRead }: PartsRequest,
 ): void {
   const joinTips = joinBy(command.spec.tips);
   const join =
@@ -62,7 +62,7 @@ export function askParts(
   const keysOf = ({ keys }: Part): Uint8Array[] => keys.map((key) => call.copy(key));
   const read = onRead === undefined ? [] : [...parts.values()].map(keysOf);
   const onPart = onRead && ((part: number) => read[part].forEach(onRead));
-  const joined = new JoinedReply({ taker, number, parts: parts.size, join, changes, onPart });
+  const joined = new JoinedReply({ receiver, number, parts: parts.size, join, changes, onPart });
   let index = 0;
   for (const [shard, { keys }] of parts) {
     writeArrayHeader(out, 1 + keys.length * step);
@@ -75,7 +75,7 @@ export function askParts(
     const request = out.bytes.slice(0, out.length);
     out.clear();
     const effect: Effect = changes ? CHANGES : READS;
-    const errand = { shard, effect, replies: 1, sinceUs: nowUs };
-    space.submit({ ...errand, taker: joined, number: index++, bytes: request });
+    const info = { shard, effect, replies: 1, sinceUs: nowUs };
+    space.submit({ ...info, receiver: joined, number: index++, bytes: request });
   }
 }

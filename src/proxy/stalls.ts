@@ -18,10 +18,10 @@ import {
   encoded,
   isAbandoned,
   NO_SHARD,
-  NOBODY,
+  DISCARD_REPLY,
   READS,
   whenWhole,
-  type ReplyTaker,
+  type ReplyReceiver,
   type Request,
 } from './request.ts';
 
@@ -69,7 +69,7 @@ export class Stalls {
   }
 
   /** @param links the connections in use, by the node's boot id */
-  look(links: ReadonlyMap<string, UpstreamLink>, nowUs: number): void {
+  tick(links: ReadonlyMap<string, UpstreamLink>, nowUs: number): void {
     for (const [bootId, link] of links) {
       if (this.#isDue(link, nowUs)) this.#ask(bootId, link, nowUs);
     }
@@ -117,7 +117,7 @@ export class Stalls {
     if (spare === undefined) return;
     this.#spares.set(bootId, spare);
     const { clientId } = link;
-    const taker = whenWhole(NOBODY, (reply) => {
+    const receiver = whenWhole(DISCARD_REPLY, (reply) => {
       const count = integerIn(reply);
       const isCurrent = link.clientId === clientId && this.#spares.get(bootId) === spare;
       if (count !== undefined && isCurrent) this.#detach(bootId, link, spare, count);
@@ -125,7 +125,7 @@ export class Stalls {
     const bytes = encoded([CARRY_DETACH, String(clientId)]);
     spare.submit({
       bytes,
-      taker,
+      receiver,
       number: 0,
       shard: NO_SHARD,
       effect: READS,
@@ -140,9 +140,9 @@ export class Stalls {
     this.#spares.delete(bootId);
     this.#detached.set(link, { bootId, later });
     this.#host.replace(bootId, spare);
-    const waiting = new Set([...link.waiting()].flatMap(({ taker }) => clientsOf(taker)));
+    const waiting = new Set([...link.waiting()].flatMap(({ receiver }) => clientsOf(receiver)));
     for (const request of unread) {
-      const clients = clientsOf(request.taker);
+      const clients = clientsOf(request.receiver);
       if (!clients.some((client) => waiting.has(client))) {
         this.#host.resend(request);
         continue;
@@ -157,9 +157,9 @@ export class Stalls {
 
 /** Whether several clients wait for it, or the node works for one that has disconnected. */
 function harmsOthers(link: UpstreamLink): boolean {
-  let first: ReplyTaker | undefined;
-  for (const { taker } of link.waiting()) {
-    for (const client of clientsOf(taker)) {
+  let first: ReplyReceiver | undefined;
+  for (const { receiver } of link.waiting()) {
+    for (const client of clientsOf(receiver)) {
       first ??= client;
       if (client !== first || client.closed === true) return true;
     }

@@ -15,7 +15,7 @@ import { OutputBuffer } from '../base/runtime/index.ts';
 import { Batches, isPlainBatch } from './batches.ts';
 import {
   invalidateOnReply,
-  takerWith,
+  receiverWith,
   trackedKeys,
   trackOnReply,
   type ReplyWork,
@@ -29,7 +29,15 @@ import { nameLatestIds } from './latest-ids.ts';
 import type { NearCaches } from './near-caches.ts';
 import type { OtherProxies } from './other-proxies.ts';
 import type { OwnLinks } from './own-links.ts';
-import { bytesOf, CHANGES, give, READS, takerFor, whenWhole, type ReplyTaker } from './request.ts';
+import {
+  bytesOf,
+  CHANGES,
+  give,
+  READS,
+  receiverFor,
+  whenWhole,
+  type ReplyReceiver,
+} from './request.ts';
 import type { Scripts } from './scripts.ts';
 import {
   connectionCommandIn,
@@ -148,19 +156,19 @@ export class Transactions {
     const number = session.expectReply(!isShared, transaction.bytes);
     session.askedSpace = space.id;
     const track = isShared ? trackOnReply : invalidateOnReply;
-    const taker = takerWith(session, number, {
+    const receiver = receiverWith(session, number, {
       scripts: plan.scripts,
       onReply: isTracked ? track(node, session, plan.trackedKeys) : undefined,
       onWhole: this.#completion(session, plan),
     });
     const { request } = plan;
     const replies = transaction.count + 2;
-    const long = { session, slot, request, replies, isRead, mayBlock: false, taker, number };
+    const long = { session, slot, request, replies, isRead, mayBlock: false, receiver, number };
     if (isWatching) ownLinks.exec(long, plan.isStateless);
     else if (!isShared) ownLinks.askOnce(long);
     else
       space.submit({
-        taker,
+        receiver,
         number,
         shard,
         effect: isRead ? READS : CHANGES,
@@ -241,7 +249,13 @@ export class Transactions {
       call.failCrossSlot(ERRORS.apart, command.fullName);
     else if (before?.isLost === true) writeEncoded(call.out, REPLIES.ok);
     else
-      this.#host.ownLinks.watch(session, slot, call, takerFor(session), session.expectReply(true));
+      this.#host.ownLinks.watch(
+        session,
+        slot,
+        call,
+        receiverFor(session),
+        session.expectReply(true),
+      );
   }
 
   /** Sends a command that may block, on a connection that the client holds until the reply. */
@@ -260,9 +274,9 @@ export class Transactions {
     const onReply = isTracked
       ? invalidateOnReply(node, session, trackedKeys(call, command))
       : undefined;
-    const taker = takerWith(session, number, { onReply });
+    const receiver = receiverWith(session, number, { onReply });
     const isRead = !command.isWrite;
-    const askFor = (request: Uint8Array, its: ReplyTaker): void =>
+    const askFor = (request: Uint8Array, its: ReplyReceiver): void =>
       ownLinks.askOnce({
         session,
         slot,
@@ -270,15 +284,15 @@ export class Transactions {
         replies: 1,
         isRead,
         mayBlock: true,
-        taker: its,
+        receiver: its,
         number,
       });
     const isAsked = nameLatestIds(call, command, {
-      ask: (request, done) => askFor(request, whenWhole(taker, done)),
-      goOn: (request) => askFor(request, taker),
-      fail: (reply) => give({ taker, number }, reply),
+      ask: (request, done) => askFor(request, whenWhole(receiver, done)),
+      proceed: (request) => askFor(request, receiver),
+      fail: (reply) => give({ receiver, number }, reply),
     });
-    if (!isAsked) askFor(bytesOf(call), taker);
+    if (!isAsked) askFor(bytesOf(call), receiver);
   }
 }
 

@@ -17,7 +17,7 @@ import {
   makeConfiguration,
   membersOf,
 } from '../base/wal/configuration.ts';
-import { quorumsIntersect } from './judge/promises.ts';
+import { quorumsIntersect } from './checker/properties.ts';
 import { addressesOf, configurationOf } from './testing/solo.ts';
 import { asPeerId } from './types.ts';
 import type { Configuration, PeerId } from './types.ts';

@@ -7,10 +7,10 @@
  */
 import { invariant } from '../base/runtime/invariant.ts';
 import type { Random } from '../base/runtime/ports.ts';
-import { answerPreVote, answerVote, Candidacy, isLoyal, mayStand } from './election.ts';
+import { answerPreVote, answerVote, Candidacy, hasLiveLeader, mayStand } from './election.ts';
 import type { AdministrationOutcome, Effects, Input, Role } from './effects.ts';
 import { Follower } from './follower.ts';
-import { foundGroup } from './founding.ts';
+import { bootstrapGroup } from './bootstrap.ts';
 import { ForwardedReads } from './forwarded-reads.ts';
 import { isSilent } from './leader-probe.ts';
 import { Leader } from './leader.ts';
@@ -136,7 +136,7 @@ export class RaftCore {
         this.#tick();
         break;
       case 'patience':
-        this.#state.patienceUs = input.patienceUs;
+        this.#state.waitLimitUs = input.waitLimitUs;
         break;
       case 'message':
         this.#receive(input.message);
@@ -154,7 +154,7 @@ export class RaftCore {
         this.#read(input.read);
         break;
       case 'found': {
-        const outcome = foundGroup(this.#state, input.voters);
+        const outcome = bootstrapGroup(this.#state, input.voters);
         outbox.administration(outcome);
         if (outcome.accepted) this.#preVote();
         break;
@@ -195,7 +195,7 @@ export class RaftCore {
     const state = this.#state;
     if (message.cluster !== state.cluster || message.to !== state.id) return;
     if (message.term > state.term) {
-      if (message.kind === 'vote' && !message.transfer && this.#isLoyal()) return;
+      if (message.kind === 'vote' && !message.transfer && this.#hasLiveLeader()) return;
       if (state.rules.adoptsTermOf(message)) this.#follow(message.term);
     } else if (message.term < state.term && !this.#answerEarlierTerm(message)) return;
     this.#dispatch(message);
@@ -223,7 +223,7 @@ export class RaftCore {
     const state = this.#state;
     switch (message.kind) {
       case 'preVote':
-        answerPreVote(state, message, this.#isLoyal());
+        answerPreVote(state, message, this.#hasLiveLeader());
         break;
       case 'preVoteResponse':
         if (this.#candidacy?.isAnsweredBy(message) === true) {
@@ -340,12 +340,12 @@ export class RaftCore {
 
   #notLeader(): AdministrationOutcome {
     const { leader } = this.#state;
-    const words = leader === undefined ? 'no leader is known' : `the leader is ${leader}`;
-    return { accepted: false, refused: 'notLeader', words };
+    const message = leader === undefined ? 'no leader is known' : `the leader is ${leader}`;
+    return { accepted: false, refused: 'notLeader', words: message };
   }
 
-  #isLoyal(): boolean {
-    return isLoyal(this.#state, this.#leader !== undefined);
+  #hasLiveLeader(): boolean {
+    return hasLiveLeader(this.#state, this.#leader !== undefined);
   }
 
   #preVote(): void {

@@ -126,7 +126,7 @@ export type Input =
   /** Time has passed. */
   | { readonly kind: 'tick' }
   /** Extends the election timeout by this much while the machine is busy; 0 otherwise. */
-  | { readonly kind: 'patience'; readonly patienceUs: number }
+  | { readonly kind: 'patience'; readonly waitLimitUs: number }
   | { readonly kind: 'message'; readonly message: Message }
   /** All `Persist`s through `sequence` are durable. */
   | { readonly kind: 'persisted'; readonly sequence: number }

@@ -99,11 +99,12 @@ export function mayStand(state: RaftState): boolean {
 }
 
 /** Leader stickiness: whether this peer has a live leader and so refuses to elect another. */
-export function isLoyal(state: RaftState, isLeader: boolean): boolean {
+export function hasLiveLeader(state: RaftState, isLeader: boolean): boolean {
   if (isLeader) return true;
   const { leaderHeardAtUs, nowUs, electionTimeoutUs } = state;
   return (
-    state.leader !== undefined && state.rules.isLoyal(leaderHeardAtUs, nowUs, electionTimeoutUs)
+    state.leader !== undefined &&
+    state.rules.hasLiveLeader(leaderHeardAtUs, nowUs, electionTimeoutUs)
   );
 }
 

@@ -10,10 +10,10 @@
  */
 import type { Address } from '../base/runtime/index.ts';
 import { EMPTY_CONFIGURATION, initialConfiguration } from '../base/wal/configuration.ts';
-import { HANDED_OVER_INDEX, PREPARED_INDEX } from './founding.ts';
+import { HANDED_OVER_INDEX, PREPARED_INDEX } from './bootstrap.ts';
 import { openLogOf, openSnapshots } from './peer-open.ts';
 import { refuseUsed, runSeeding, writeState, type SeedOptions } from './seed.ts';
-import { waitFor, type Steps } from '../base/runtime/steps.ts';
+import { waitFor, type Coroutine } from '../base/runtime/coroutine.ts';
 import type { PeerId } from './types.ts';
 import { StorageError } from '../base/wal/storage-error.ts';
 import { ownerSteps } from './log-owner.ts';
@@ -34,7 +34,7 @@ export function handOverTo(
   runSeeding(handOverSteps(options, members), options.directory, done);
 }
 
-function* prepareSteps(options: SeedOptions, peer: PeerId): Steps<void> {
+function* prepareSteps(options: SeedOptions, peer: PeerId): Coroutine<void> {
   yield* refuseUsed(options);
   const snapshots = yield* openSnapshots({ ...options, peer });
   try {
@@ -46,7 +46,10 @@ function* prepareSteps(options: SeedOptions, peer: PeerId): Steps<void> {
   }
 }
 
-function* handOverSteps(options: SeedOptions, members: ReadonlyMap<PeerId, Address>): Steps<void> {
+function* handOverSteps(
+  options: SeedOptions,
+  members: ReadonlyMap<PeerId, Address>,
+): Coroutine<void> {
   const { directory, runtime } = options;
   const peer = (yield* ownerSteps(runtime.disk, directory))?.peer;
   if (peer === undefined || !members.has(peer)) {

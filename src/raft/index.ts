@@ -10,7 +10,7 @@
  * in the same order; an acknowledged command is never lost; a command retried in its session is
  * applied once; a read sees every command that was acknowledged before it began.
  *
- * `judge/` checks these properties in the simulator and in the test worlds of `testing/`.
+ * `checker/` checks these properties in the simulator and in the test worlds of `testing/`.
  *
  * Start with `rules.ts` (the safety rules on one page), then `core.ts` and `peer.ts`.
  */
@@ -23,7 +23,7 @@ export type { SessionAnswer, SessionCommand } from './sessions.ts';
 export type { AdministrationOutcome, ConfigurationChange, RaftEvent, Role } from './effects.ts';
 export { seedPeer } from './seed.ts';
 export { handOverTo, preparePeer } from './handover.ts';
-export { HANDED_OVER_INDEX, SEED_INDEX } from './founding.ts';
+export { HANDED_OVER_INDEX, SEED_INDEX } from './bootstrap.ts';
 export { readStoppedPeer } from './peer-read.ts';
 export { readLogOwner } from './log-owner.ts';
 export { RAFT_LIMITS } from './options.ts';

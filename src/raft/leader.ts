@@ -107,8 +107,8 @@ export class Leader {
 
   change(change: ConfigurationChange): AdministrationOutcome {
     if (this.#transfer !== undefined) {
-      const words = `leadership is being handed over to ${this.#transfer.to}`;
-      return { accepted: false, refused: 'transferring', words };
+      const message = `leadership is being handed over to ${this.#transfer.to}`;
+      return { accepted: false, refused: 'transferring', words: message };
     }
     const outcome = this.#membership.change(change);
     this.#settle();
@@ -119,8 +119,8 @@ export class Leader {
     const { configuration, id, nowUs, electionTimeoutUs } = this.#state;
     const to = wanted ?? this.replication.furthestVoter();
     if (to === undefined || to === id || !isVoter(configuration, to)) {
-      const words = to === undefined ? 'there is no other voter' : `${to} is not another voter`;
-      return { accepted: false, refused: 'notMember', words };
+      const message = to === undefined ? 'there is no other voter' : `${to} is not another voter`;
+      return { accepted: false, refused: 'notMember', words: message };
     }
     if (this.#transfer?.to !== to) this.#transfer = { to, untilUs: nowUs + electionTimeoutUs };
     this.replication.broadcast(false);
@@ -136,8 +136,8 @@ export class Leader {
   accepted(message: AppendAccepted): void {
     const progress = this.#heardFrom(message.from);
     if (progress === undefined) return;
-    const isNews = this.replication.accepted(message, progress);
-    if (!isNews) return;
+    const hasChanged = this.replication.accepted(message, progress);
+    if (!hasChanged) return;
     this.#advanceCommit();
     this.#settle();
     this.#completeTransfer();

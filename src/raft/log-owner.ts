@@ -1,7 +1,7 @@
 /** Reads which peer owns a log directory, without opening the log. */
 import { SystemError } from '../base/runtime/index.ts';
 import type { Disk } from '../base/runtime/index.ts';
-import { runSteps, type Steps, waitFor } from '../base/runtime/steps.ts';
+import { runCoroutine, type Coroutine, waitFor } from '../base/runtime/coroutine.ts';
 import { asClusterId, asPeerId, type ClusterId, type PeerId } from './types.ts';
 import { readSegmentHeader, SEGMENT_HEADER_BYTES_MAX } from '../base/wal/format.ts';
 
@@ -17,7 +17,7 @@ type LogOwner =
 
 /** @param directory as in `PeerOptions` */
 export function readLogOwner(disk: Disk, directory: string, done: (owner: LogOwner) => void): void {
-  runSteps(ownerSteps(disk, directory), (outcome) => {
+  runCoroutine(ownerSteps(disk, directory), (outcome) => {
     if ('value' in outcome) done({ error: undefined, peer: outcome.value?.peer });
     else if (outcome.thrown instanceof SystemError) done({ error: outcome.thrown });
     else throw outcome.thrown;
@@ -25,7 +25,7 @@ export function readLogOwner(disk: Disk, directory: string, done: (owner: LogOwn
 }
 
 /** @param parent as `PeerOptions.directory` */
-export function* ownerSteps(disk: Disk, parent: string): Steps<Owner | undefined> {
+export function* ownerSteps(disk: Disk, parent: string): Coroutine<Owner | undefined> {
   const directory = `${parent}/log`;
   const names = yield* waitFor<readonly string[]>((done) =>
     disk.list(directory, (error, found) => {

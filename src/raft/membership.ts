@@ -42,8 +42,8 @@ export class Membership {
   change(change: ConfigurationChange): AdministrationOutcome {
     const { configuration, log, rules, term } = this.#state;
     if (!rules.mayChange(log, log.termAt(log.commit), term)) {
-      const words = 'an earlier change, or the start of this term, is not committed yet';
-      return { accepted: false, refused: 'changePending', words };
+      const message = 'an earlier change, or the start of this term, is not committed yet';
+      return { accepted: false, refused: 'changePending', words: message };
     }
     const problem = changeProblem(configuration, change);
     if (problem !== undefined) {

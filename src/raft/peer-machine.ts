@@ -8,8 +8,8 @@
 import { crc32 } from 'node:zlib';
 import { invariant, SystemError } from '../base/runtime/index.ts';
 import type { SessionAnswer, SessionStateMachine } from './sessions.ts';
-import { runSteps, waitFor } from '../base/runtime/steps.ts';
-import type { Steps } from '../base/runtime/steps.ts';
+import { runCoroutine, waitFor } from '../base/runtime/coroutine.ts';
+import type { Coroutine } from '../base/runtime/coroutine.ts';
 import type { SnapshotStore } from './stores.ts';
 import type { Entry, Index, SnapshotMetadata } from './types.ts';
 
@@ -80,7 +80,7 @@ export class PeerMachine {
     this.#bytesSinceSnapshot = 0;
     // Capture the state now, before anything else is applied.
     const pieces = this.#machine.snapshot();
-    runSteps(this.#saveSteps(pieces, about), (outcome) => {
+    runCoroutine(this.#saveSteps(pieces, about), (outcome) => {
       this.#isSaving = false;
       if ('value' in outcome) this.#handler.onSnapshot(outcome.value);
       else this.#fail(outcome.thrown);
@@ -113,7 +113,7 @@ export class PeerMachine {
 
   #beginRestore(snapshot: SnapshotMetadata): void {
     this.#isRestoring = true;
-    runSteps(restoreSteps(this.#machine, this.#snapshots, snapshot), (outcome) => {
+    runCoroutine(restoreSteps(this.#machine, this.#snapshots, snapshot), (outcome) => {
       if ('thrown' in outcome) {
         this.#fail(outcome.thrown);
         return;
@@ -132,7 +132,7 @@ export class PeerMachine {
   *#saveSteps(
     pieces: Iterable<Uint8Array>,
     about: Pick<SnapshotMetadata, 'index' | 'term' | 'configuration'>,
-  ): Steps<SnapshotMetadata> {
+  ): Coroutine<SnapshotMetadata> {
     const sink = this.#snapshots.create();
     let sizeBytes = 0;
     let checksum = 0;
@@ -160,7 +160,7 @@ export function* restoreSteps(
   machine: SessionStateMachine,
   snapshots: SnapshotStore,
   snapshot: SnapshotMetadata,
-): Steps<boolean> {
+): Coroutine<boolean> {
   const pieces: Uint8Array[] = [];
   for (let offset = 0; offset < snapshot.sizeBytes;) {
     const from = offset;

@@ -17,8 +17,8 @@ import { SESSION_LIMITS, SESSION_RULES, SessionStateMachine } from './sessions.t
 import type { SessionLimits, SessionRules } from './sessions.ts';
 import { openSnapshotStore } from './snapshot-store.ts';
 import type { FileSnapshotStore, SnapshotStoreOpening } from './snapshot-store.ts';
-import { runSteps, waitFor } from '../base/runtime/steps.ts';
-import type { Steps } from '../base/runtime/steps.ts';
+import { runCoroutine, waitFor } from '../base/runtime/coroutine.ts';
+import type { Coroutine } from '../base/runtime/coroutine.ts';
 import type { LogBatch, LogContents, StateMachine, Transport } from './stores.ts';
 import { asIndex, asTerm } from './types.ts';
 import type { ClusterId, PeerId } from './types.ts';
@@ -76,7 +76,7 @@ const SNAPSHOT_DEFAULTS = Object.freeze({
 });
 
 export function openPeer(options: PeerOptions, done: (opening: PeerOpening) => void): void {
-  runSteps(openSteps(options), (outcome) => {
+  runCoroutine(openSteps(options), (outcome) => {
     if ('value' in outcome) {
       done({ error: undefined, peer: outcome.value });
       return;
@@ -94,7 +94,7 @@ export function openPeer(options: PeerOptions, done: (opening: PeerOpening) => v
   });
 }
 
-function* openSteps(options: PeerOptions): Steps<RaftPeer> {
+function* openSteps(options: PeerOptions): Coroutine<RaftPeer> {
   const snapshots = yield* openSnapshots(options);
   try {
     const opened = yield* openLogOf(options, snapshots);
@@ -116,7 +116,7 @@ type DataOptions = Pick<
   'runtime' | 'cluster' | 'peer' | 'directory' | 'onDamage' | 'segmentBytesMax' | 'onSync'
 >;
 
-export function* openSnapshots(options: DataOptions): Steps<FileSnapshotStore> {
+export function* openSnapshots(options: DataOptions): Coroutine<FileSnapshotStore> {
   const { runtime, cluster, onDamage = 'refuse' } = options;
   const directory = `${options.directory}/snapshots`;
   const opening = yield* waitFor<SnapshotStoreOpening>((done) =>
@@ -128,7 +128,10 @@ export function* openSnapshots(options: DataOptions): Steps<FileSnapshotStore> {
   return opening.store;
 }
 
-export function* openLogOf(options: DataOptions, snapshots: FileSnapshotStore): Steps<OpenedLog> {
+export function* openLogOf(
+  options: DataOptions,
+  snapshots: FileSnapshotStore,
+): Coroutine<OpenedLog> {
   const { runtime, cluster, peer, onDamage = 'refuse', segmentBytesMax, onSync } = options;
   const opening = yield* waitFor<LogOpening>((done) =>
     openLog(
@@ -153,7 +156,7 @@ function* begin(
   options: PeerOptions,
   snapshots: FileSnapshotStore,
   { log, store, contents: found }: OpenedLog,
-): Steps<RaftPeer> {
+): Coroutine<RaftPeer> {
   const { runtime, cluster, peer, observer = {} } = options;
   const { snapshotEntries, snapshotBytes } = { ...SNAPSHOT_DEFAULTS, ...options };
   const { contents: reconciled, repair } = reconcile(found, snapshots.latest);

@@ -10,7 +10,7 @@ import { restoreSteps } from './peer-machine.ts';
 import { openLogOf, openSnapshots } from './peer-open.ts';
 import { reconcile } from './recovery.ts';
 import { SESSION_LIMITS, SESSION_RULES, SessionStateMachine } from './sessions.ts';
-import { runSteps, waitFor, type Steps } from '../base/runtime/steps.ts';
+import { runCoroutine, waitFor, type Coroutine } from '../base/runtime/coroutine.ts';
 import type { StateMachine } from './stores.ts';
 import { StorageError } from '../base/wal/storage-error.ts';
 import { ownerSteps } from './log-owner.ts';
@@ -28,7 +28,7 @@ export function readStoppedPeer(
   peer: StoppedPeer,
   done: (error: StorageError | undefined) => void,
 ): void {
-  runSteps(readSteps(peer), (outcome) => {
+  runCoroutine(readSteps(peer), (outcome) => {
     if ('value' in outcome) done(undefined);
     else if (outcome.thrown instanceof StorageError) done(outcome.thrown);
     else if (outcome.thrown instanceof SystemError) {
@@ -39,7 +39,7 @@ export function readStoppedPeer(
   });
 }
 
-function* readSteps({ runtime, directory, stateMachine }: StoppedPeer): Steps<void> {
+function* readSteps({ runtime, directory, stateMachine }: StoppedPeer): Coroutine<void> {
   const owner = yield* ownerSteps(runtime.disk, directory);
   if (owner === undefined) {
     const message = `${directory} contains no peer data: pass the --data-dir of a meta peer`;

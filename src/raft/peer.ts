@@ -108,7 +108,7 @@ export class RaftPeer {
   #isStepping = false;
   #isStopped = false;
   /** The value last passed to the core. */
-  #patienceUs = 0;
+  #waitLimitUs = 0;
   #wake: { readonly atUs: number; readonly timer: Timer } | undefined;
   /** This event loop turn's commands, batched to save steps and messages. */
   #batches: Batch[] = [];
@@ -395,12 +395,12 @@ export class RaftPeer {
     const { core, runtime } = this.#parts;
     const nowUs = runtime.clock.monotonicUs();
     this.#proposals.expire(nowUs);
-    const patienceUs = adaptiveTimeouts(localLagUs(runtime.timers)).electionUs;
-    if (patienceUs !== this.#patienceUs) {
-      this.#patienceUs = patienceUs;
-      this.#step({ kind: 'patience', patienceUs });
+    const waitLimitUs = adaptiveTimeouts(localLagUs(runtime.timers)).electionUs;
+    if (waitLimitUs !== this.#waitLimitUs) {
+      this.#waitLimitUs = waitLimitUs;
+      this.#step({ kind: 'patience', waitLimitUs });
     }
-    if (patienceUs > 0 && core.isLeaderSilent(nowUs)) this.#probeLeader();
+    if (waitLimitUs > 0 && core.isLeaderSilent(nowUs)) this.#probeLeader();
     if (core.wakeAtUs <= nowUs) this.#step({ kind: 'tick' });
     else this.#armTimer();
   }

@@ -91,7 +91,7 @@ export class Progress {
    */
   accepted(match: Index, firstHeld: Index): boolean {
     invariant(match >= this.#match, 'a response lowered the match index');
-    const isNews = match > this.#match;
+    const hasChanged = match > this.#match;
     this.#match = match;
     if (this.#next <= match) this.#next = asIndex(match + 1);
     this.inflights.freeThrough(match);
@@ -99,7 +99,7 @@ export class Progress {
     // A snapshot is over as soon as entries can take up from `match`, installed or not.
     const isThere = sending.mode !== 'snapshot' || match >= sending.snapshot.index;
     if (isThere || match + 1 >= firstHeld) this.replicate();
-    return isNews;
+    return hasChanged;
   }
 
   replicate(): void {

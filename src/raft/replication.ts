@@ -77,9 +77,9 @@ export class Replication {
     const { log, rules } = this.#state;
     invariant(message.match <= log.lastIndex, 'a follower acknowledged an entry beyond the log');
     const match = rules.matchAfter(progress.match, message.match);
-    const isNews = progress.accepted(match, asIndex(log.base.index + 1));
+    const hasChanged = progress.accepted(match, asIndex(log.base.index + 1));
     this.#sendEntries(message.from, progress, false);
-    return isNews;
+    return hasChanged;
   }
 
   rejected(message: AppendRejected, progress: Progress): void {

@@ -60,10 +60,10 @@ export interface Rules {
   /** §5.2: each voter's answer counts once, and only voters' answers count. */
   countVote(tally: Tally, configuration: Configuration, from: PeerId, granted: boolean): void;
   /** §6, thesis 4.2.3: who hears from a leader does not help to depose it. */
-  isLoyal(heardAtUs: number, nowUs: number, electionTimeoutUs: number): boolean;
+  hasLiveLeader(heardAtUs: number, nowUs: number, electionTimeoutUs: number): boolean;
   /**
    * Thesis 6.2: a leader that hears from no majority for an election timeout stands down. Either
-   * this rule or `isLoyal` alone can leave a group that elects leaders for ever.
+   * this rule or `hasLiveLeader` alone can leave a group that elects leaders for ever.
    */
   mustStandDown(hasQuorum: boolean): boolean;
   /** Numbers are compared as numbers. */
@@ -132,7 +132,7 @@ export const RAFT_RULES: Rules = Object.freeze({
   countVote(tally: Tally, configuration: Configuration, from: PeerId, granted: boolean): void {
     if (isVoter(configuration, from) && !tally.has(from)) tally.set(from, granted);
   },
-  isLoyal: (heardAtUs: number, nowUs: number, electionTimeoutUs: number) =>
+  hasLiveLeader: (heardAtUs: number, nowUs: number, electionTimeoutUs: number) =>
     nowUs - heardAtUs < electionTimeoutUs,
   mustStandDown: (hasQuorum: boolean) => !hasQuorum,
   sortNumbers: (values: number[]) => {

@@ -8,14 +8,14 @@ import { crc32 } from 'node:zlib';
 import type { Runtime } from '../base/runtime/index.ts';
 import { SystemError } from '../base/runtime/index.ts';
 import { EMPTY_CONFIGURATION } from '../base/wal/configuration.ts';
-import { SEED_INDEX } from './founding.ts';
+import { SEED_INDEX } from './bootstrap.ts';
 import { SESSION_LIMITS, SESSION_RULES, SessionStateMachine } from './sessions.ts';
 import {
   openSnapshotStore,
   type FileSnapshotStore,
   type SnapshotStoreOpening,
 } from './snapshot-store.ts';
-import { runSteps, waitFor, type Steps } from '../base/runtime/steps.ts';
+import { runCoroutine, waitFor, type Coroutine } from '../base/runtime/coroutine.ts';
 import type { StateMachine } from './stores.ts';
 import { asIndex, asTerm, type ClusterId, type Configuration } from './types.ts';
 import { StorageError } from '../base/wal/storage-error.ts';
@@ -38,11 +38,11 @@ export function seedPeer(
 }
 
 export function runSeeding(
-  steps: Steps<void>,
+  steps: Coroutine<void>,
   directory: string,
   done: (error: StorageError | undefined) => void,
 ): void {
-  runSteps(steps, (outcome) => {
+  runCoroutine(steps, (outcome) => {
     if ('value' in outcome) done(undefined);
     else if (outcome.thrown instanceof StorageError) done(outcome.thrown);
     else if (outcome.thrown instanceof SystemError) {
@@ -52,7 +52,7 @@ export function runSeeding(
   });
 }
 
-function* seedSteps(options: SeedOptions): Steps<void> {
+function* seedSteps(options: SeedOptions): Coroutine<void> {
   const { runtime, cluster } = options;
   yield* refuseUsed(options);
   const directory = `${options.directory}/snapshots`;
@@ -65,7 +65,7 @@ function* seedSteps(options: SeedOptions): Steps<void> {
   yield* waitFor((done) => opening.store.close(done));
 }
 
-export function* refuseUsed({ runtime, directory }: SeedOptions): Steps<void> {
+export function* refuseUsed({ runtime, directory }: SeedOptions): Coroutine<void> {
   const names = yield* waitFor<readonly string[]>((done) =>
     runtime.disk.list(directory, (error, found) => {
       if (error?.code === 'ENOENT') done(undefined, []);
@@ -83,7 +83,7 @@ export function* writeState(
   stateMachine: StateMachine,
   index: number,
   configuration: Configuration,
-): Steps<void> {
+): Coroutine<void> {
   const machine = new SessionStateMachine(stateMachine, SESSION_LIMITS, SESSION_RULES);
   const sink = store.create();
   let sizeBytes = 0;

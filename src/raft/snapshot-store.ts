@@ -12,7 +12,7 @@ import { crc32 } from 'node:zlib';
 import { invariant, SystemError } from '../base/runtime/index.ts';
 import type { AppendFile, FileLock } from '../base/runtime/index.ts';
 import { ByteReader, ByteWriter } from '../base/runtime/byte-codec.ts';
-import { runSteps, type Steps, waitFor } from '../base/runtime/steps.ts';
+import { runCoroutine, type Coroutine, waitFor } from '../base/runtime/coroutine.ts';
 import type { SnapshotSink, SnapshotStore } from './stores.ts';
 import type { ClusterId, SnapshotMetadata } from './types.ts';
 import type { LogRuntime } from '../base/wal/log.ts';
@@ -41,7 +41,7 @@ export function openSnapshotStore(
   options: SnapshotStoreOptions,
   done: (opening: SnapshotStoreOpening) => void,
 ): void {
-  runSteps(new Opening(runtime, options).steps(), (outcome) => {
+  runCoroutine(new Opening(runtime, options).steps(), (outcome) => {
     if ('value' in outcome) {
       done({ error: undefined, store: outcome.value });
       return;
@@ -158,7 +158,7 @@ export class FileSnapshotStore implements SnapshotStore {
   }
 
   /** Makes the durable file at `path` the current snapshot. */
-  *#take(path: string, snapshot: SnapshotMetadata): Steps<void> {
+  *#take(path: string, snapshot: SnapshotMetadata): Coroutine<void> {
     const { disk } = this.#runtime;
     const { directory } = this.#options;
     const { latest } = this;
@@ -181,7 +181,7 @@ export class FileSnapshotStore implements SnapshotStore {
 
 interface SinkHandler {
   /** Makes the durable file the current snapshot. */
-  readonly take: (snapshot: SnapshotMetadata) => Steps<void>;
+  readonly take: (snapshot: SnapshotMetadata) => Coroutine<void>;
   readonly onEnd: () => void;
 }
 
@@ -191,7 +191,7 @@ class FileSink implements SnapshotSink {
   readonly #cluster: ClusterId;
   readonly #handler: SinkHandler;
   /** Queued calls. The first is in progress. */
-  readonly #calls: Array<{ readonly steps: () => Steps<void>; readonly done: Finish }> = [];
+  readonly #calls: Array<{ readonly steps: () => Coroutine<void>; readonly done: Finish }> = [];
   #file: AppendFile | undefined;
   #failure: SystemError | undefined;
   #hasEnded = false;
@@ -217,7 +217,7 @@ class FileSink implements SnapshotSink {
     this.#call(() => this.#cancel(), done);
   }
 
-  #call(steps: () => Steps<void>, done: Finish): void {
+  #call(steps: () => Coroutine<void>, done: Finish): void {
     this.#calls.push({ steps, done });
     if (this.#calls.length === 1) this.#runFirst();
   }
@@ -225,7 +225,7 @@ class FileSink implements SnapshotSink {
   #runFirst(): void {
     const [call] = this.#calls;
     if (call === undefined) return;
-    runSteps(call.steps(), (outcome) => {
+    runCoroutine(call.steps(), (outcome) => {
       let error: SystemError | undefined;
       if ('thrown' in outcome) {
         if (!(outcome.thrown instanceof SystemError)) throw outcome.thrown;
@@ -238,7 +238,7 @@ class FileSink implements SnapshotSink {
     });
   }
 
-  *#open(): Steps<AppendFile> {
+  *#open(): Coroutine<AppendFile> {
     if (this.#failure !== undefined) throw this.#failure;
     this.#file ??= yield* waitFor<AppendFile>((done) =>
       this.#runtime.disk.openAppend(this.#path, done),
@@ -246,14 +246,14 @@ class FileSink implements SnapshotSink {
     return this.#file;
   }
 
-  *#write(bytes: Uint8Array): Steps<void> {
+  *#write(bytes: Uint8Array): Coroutine<void> {
     const file = yield* this.#open();
     this.#sizeBytes += bytes.length;
     this.#checksum = crc32(bytes, this.#checksum);
     yield* waitFor((done) => file.append(bytes, done));
   }
 
-  *#finish(snapshot: SnapshotMetadata): Steps<void> {
+  *#finish(snapshot: SnapshotMetadata): Coroutine<void> {
     const file = yield* this.#open();
     invariant(this.#sizeBytes === snapshot.sizeBytes, 'the snapshot has the wrong size');
     invariant(this.#checksum === snapshot.checksum, 'the snapshot has the wrong checksum');
@@ -264,7 +264,7 @@ class FileSink implements SnapshotSink {
     this.#end('was finished');
   }
 
-  *#cancel(): Steps<void> {
+  *#cancel(): Coroutine<void> {
     const file = this.#file;
     if (this.#hasEnded) return;
     this.#end('was cancelled');
@@ -307,7 +307,7 @@ class Opening {
     this.#directory = options.directory;
   }
 
-  *steps(): Steps<FileSnapshotStore> {
+  *steps(): Coroutine<FileSnapshotStore> {
     const { disk } = this.#runtime;
     yield* waitFor((done) => disk.makeDirectory(this.#directory, done));
     const lock = yield* lockDirectory(disk, this.#directory);
@@ -320,7 +320,7 @@ class Opening {
     }
   }
 
-  *#readAll(): Steps<SnapshotMetadata[]> {
+  *#readAll(): Coroutine<SnapshotMetadata[]> {
     const { disk } = this.#runtime;
     const names = yield* waitFor<readonly string[]>((done) => disk.list(this.#directory, done));
     const held: SnapshotMetadata[] = [];
@@ -343,7 +343,7 @@ class Opening {
   }
 
   /** Verifies a snapshot and adds it to `held`, or returns a description of the damage. */
-  *#read(path: string, name: string, held: SnapshotMetadata[]): Steps<string | undefined> {
+  *#read(path: string, name: string, held: SnapshotMetadata[]): Coroutine<string | undefined> {
     const { disk } = this.#runtime;
     const size = yield* waitFor<number>((done) => disk.size(path, done));
     const start = Math.max(0, size - FOOTER_BYTES - DESCRIPTION_BYTES_MAX);
@@ -375,7 +375,7 @@ class Opening {
     return undefined;
   }
 
-  *#setAside(path: string, damage: string): Steps<void> {
+  *#setAside(path: string, damage: string): Coroutine<void> {
     if (this.#options.onDamage !== 'repair') {
       const message = `${path} is damaged: ${damage}. Restore the file, or remove this peer from the cluster, start it with an empty data directory, and add it again.`;
       throw new StorageError('damaged', path, message);

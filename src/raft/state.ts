@@ -50,8 +50,8 @@ export class RaftState {
    * When this peer last heard from a leader or stopped being one. Undefined: not since it started.
    */
   leaderContactAtUs: number | undefined;
-  /** The adaptive addition to the election timeout, from the last `patience` input. */
-  patienceUs = 0;
+  /** The adaptive addition to the election timeout, from the last `timeouts` input. */
+  waitLimitUs = 0;
   /**
    * The last leader has been unreachable since its last message, so it is more likely dead than
    * late.
@@ -97,7 +97,7 @@ export class RaftState {
 
   get electionTimeoutUs(): number {
     const isUrgent = this.isLeaderUnreachable && this.elections <= URGENT_ELECTIONS_MAX;
-    return this.limits.electionTimeoutMs * 1000 + (isUrgent ? 0 : this.patienceUs);
+    return this.limits.electionTimeoutMs * 1000 + (isUrgent ? 0 : this.waitLimitUs);
   }
 
   get heartbeatIntervalUs(): number {

@@ -49,7 +49,7 @@ class Cluster extends SimWorld {
       const runtime: Runtime = {
         ...given,
         log: {
-          write: (_level, words, fields) => warnings.push(`${words}: ${fields?.['reason']}`),
+          write: (_level, text, fields) => warnings.push(`${text}: ${fields?.['reason']}`),
         },
       };
       const transport = new PeerTransport(runtime, {

@@ -6,7 +6,7 @@ import { CachectlError } from '../model/errors.ts';
 import type { Reply } from '../base/resp/index.ts';
 import type { ClientRuntime } from '../base/runtime/index.ts';
 import { type CallSettings, type Key, NO_SETTINGS } from './call-options.ts';
-import { CHANNELS, tellCall } from './channels.ts';
+import { CHANNELS, traceCall } from './channels.ts';
 import { type ClientEvent, Events } from './events.ts';
 import {
   type Argument,
@@ -54,11 +54,11 @@ export class Calls {
     this.router = new Router(runtime, settings, {
       onLost: (node) => {
         this.near?.clear();
-        this.#tell('lost', node);
+        this.#notify('lost', node);
       },
       onRegained: (node) => {
         listener.onRegained(node);
-        this.#tell('regained', node);
+        this.#notify('regained', node);
       },
       onMapChanged: () => this.near?.clear(),
       onPush: (push) => {
@@ -130,16 +130,16 @@ export class Calls {
     const caller =
       signal === undefined ? { resolve, reject } : untilAborted(signal, { resolve, reject });
     const { start, asyncEnd } = CHANNELS.call;
-    const told =
+    const notified =
       start.hasSubscribers || asyncEnd.hasSubscribers
-        ? tellCall(
+        ? traceCall(
             { command: String(args[0]), key, node: this.router.ownerOf(key) },
             this.#runtime.clock,
           )
         : undefined;
     const onError = (error: CachectlError): void => {
       this.failures++;
-      told?.end(error);
+      notified?.end(error);
       caller.reject(error);
     };
     const { near } = this;
@@ -154,14 +154,14 @@ export class Calls {
         onError(value);
         return;
       }
-      told?.end(undefined);
+      notified?.end(undefined);
       caller.resolve(value);
     };
     this.count++;
     const traced =
-      told?.traceParent === undefined
+      notified?.traceParent === undefined
         ? args
-        : Object.assign([...args], { traceParent: told.traceParent });
+        : Object.assign([...args], { traceParent: notified.traceParent });
     this.#attempts.call({ key, args: traced, timeoutMs, isRead }, onReply, onError);
   }
 
@@ -175,7 +175,7 @@ export class Calls {
     this.events.clear();
   }
 
-  #tell(state: ClientEvent, node: string): void {
+  #notify(state: ClientEvent, node: string): void {
     if (CHANNELS.node.hasSubscribers) CHANNELS.node.publish({ node, state });
     this.events.emit(state, node);
   }

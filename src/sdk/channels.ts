@@ -53,7 +53,7 @@ export const CHANNELS = Object.freeze({
 });
 
 /** Publishes the start of a call. @returns its trace context, and a function to call at its end */
-export function tellCall(
+export function traceCall(
   { command, key, node }: Pick<Messages['call'], 'command' | 'key' | 'node'>,
   clock: Clock,
 ): { readonly traceParent?: string; readonly end: (error: unknown) => void } {

@@ -175,11 +175,11 @@ describe.each(SERVERS)('a client of %s', (_, start) => {
     [{ EX: 5 }, "set has no option 'EX'; it has ttl, onlyIf, timeout, signal"],
     [60, 'the argument of set is 60'],
     [null, 'the argument of set is null'],
-  ])('refuses options that would do nothing: %j', async (options, words) => {
+  ])('refuses options that would do nothing: %j', async (options, message) => {
     const call = cache.set('unstored', 'x', options as object);
     await expect(call).rejects.toMatchObject({
       code: 'ERR_CACHECTL_VALUE',
-      message: expect.stringContaining(words),
+      message: expect.stringContaining(message),
     });
     expect(await cache.get('unstored')).toBeUndefined();
   });
@@ -294,10 +294,10 @@ describe('cache trouble', () => {
     [{ seeds: ['h:1'], timeout: '5 parsecs' }, "timeout is '5 parsecs'"],
     [{ seeds: ['h:1'], tenant: 'shop' }, "tenant 'shop' is given without its secret"],
     [{ seeds: ['h:1'], callsPerNodeMax: 0 }, 'callsPerNodeMax is 0'],
-  ])('of its own making is refused: %j', async (options, words) => {
+  ])('of its own making is refused: %j', async (options, message) => {
     await expect(connect(options as CacheOptions)).rejects.toMatchObject({
       code: 'ERR_CACHECTL_VALUE',
-      message: expect.stringContaining(words),
+      message: expect.stringContaining(message),
     });
   });
 });

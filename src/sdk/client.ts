@@ -313,7 +313,7 @@ export class CacheClient implements AsyncDisposable {
     options: ReadThroughOptions<unknown>,
   ): Promise<ReadFacts & { readonly value: unknown }> {
     let facts: ReadFacts = { from: 'source', isStale: false, freshMs: undefined };
-    const value = await this.#read('read', options, (told) => (facts = told));
+    const value = await this.#read('read', options, (notified) => (facts = notified));
     return { value, ...facts };
   }
 

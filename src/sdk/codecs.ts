@@ -74,9 +74,10 @@ function writtenBy<Written>(write: (value: unknown) => Written, value: unknown):
   } catch (cause) {
     const field = write === JSON.stringify ? findUnsupported(value, 'BigInt') : undefined;
     const thrown = cause instanceof Error ? cause.message : String(cause);
-    const words = field === undefined ? thrown : `${field}, which JSON cannot represent; ${USE_V8}`;
+    const description =
+      field === undefined ? thrown : `${field}, which JSON cannot represent; ${USE_V8}`;
     const hint = 'Store a value that the codec supports, or use another codec.';
-    const message = `the value cannot be encoded: ${words}`;
+    const message = `the value cannot be encoded: ${description}`;
     throw new CachectlError('ERR_CACHECTL_VALUE', message, { cause, hint });
   }
 }

@@ -10,7 +10,7 @@ export type ClientEvent = 'lost' | 'regained';
 export type Listener = (node: string) => Promise<void> | void;
 
 /** Runs a user's callback. Its errors are published on the trouble channel, and never thrown. */
-export async function tellListener(key: string, listener: () => unknown): Promise<void> {
+export async function notifyListener(key: string, listener: () => unknown): Promise<void> {
   try {
     await listener();
   } catch (error) {
@@ -32,7 +32,7 @@ export class Events {
   emit(name: ClientEvent, node: string): void {
     for (const listener of this.#listeners.get(name) ?? []) {
       // Deferred, since the listener may call the client, which is not reentrant here.
-      void Promise.resolve().then(() => void tellListener(node, () => listener(node)));
+      void Promise.resolve().then(() => void notifyListener(node, () => listener(node)));
     }
   }
 

@@ -70,7 +70,7 @@ interface Answer {
 type Found = ReadFacts & { readonly value: Answer };
 
 /** Takes the payload of a request that runs the handler for others. */
-type PayloadTaker = (payload: unknown) => void;
+type PayloadReceiver = (payload: unknown) => void;
 
 const codec = codecs.v8<Answer>();
 const NOT_SHARED = 'the response is not cacheable';
@@ -86,7 +86,7 @@ const schema: StandardSchema = {
   },
 };
 
-const payloadTakers = new WeakMap<FastifyRequest, PayloadTaker>();
+const payloadReceivers = new WeakMap<FastifyRequest, PayloadReceiver>();
 
 async function plugin(app: FastifyInstance, options: CachePluginOptions): Promise<void> {
   const { cache } = options;
@@ -125,7 +125,7 @@ async function plugin(app: FastifyInstance, options: CachePluginOptions): Promis
     done();
   });
   app.addHook('onSend', async (request, _reply, payload) => {
-    payloadTakers.get(request)?.(payload);
+    payloadReceivers.get(request)?.(payload);
   });
 }
 
@@ -224,8 +224,8 @@ function record(reply: FastifyReply, scope: string): Promise<Answer> {
   const { promise, resolve, reject } = withResolvers<Answer>();
   const fromHooks = structuredClone(reply.getHeaders());
   let made: Pick<Answer, 'status' | 'headers' | 'payload'> | undefined;
-  payloadTakers.set(request, (payload) => {
-    payloadTakers.delete(request);
+  payloadReceivers.set(request, (payload) => {
+    payloadReceivers.delete(request);
     if (typeof payload !== 'string' && !(payload instanceof Uint8Array)) return;
     const headers = changedHeaders(fromHooks, reply.getHeaders());
     made = { status: reply.statusCode, headers, payload };

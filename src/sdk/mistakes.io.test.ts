@@ -111,7 +111,7 @@ const STORE = {
 /** They give no promise, and throw. */
 const THROWING = new Set(['wrap', 'namespace', 'store', 'on']);
 
-function isTold(error: unknown): boolean {
+function isPublished(error: unknown): boolean {
   return error === OWN || error instanceof CachectlError;
 }
 
@@ -128,13 +128,13 @@ async function outcomeOf(target: object, name: string, args: readonly unknown[])
   try {
     answer = callOf(target, name, args);
   } catch (error) {
-    if (THROWING.has(name) && isTold(error)) return undefined;
+    if (THROWING.has(name) && isPublished(error)) return undefined;
     throw new Error(`${name} has thrown`, { cause: error });
   }
   try {
     return await answer;
   } catch (error) {
-    if (isTold(error)) return undefined;
+    if (isPublished(error)) return undefined;
     throw new Error(`${name} has rejected with an error of nobody's`, { cause: error });
   }
 }
@@ -197,7 +197,7 @@ describe('what is wrong is named, with what is right', () => {
     cache.store({ ...source, write: 'through', codec: { encode, decode: Number } });
   const wrapped = (): object => ({ call: cache.wrap(load, { key: 'wrapped' }) });
 
-  test.each<[words: string, target: () => object, name: string, args: () => unknown[]]>([
+  test.each<[message: string, target: () => object, name: string, args: () => unknown[]]>([
     ['argument of get is null, which is not an object with', cached, 'get', () => ['k', null]],
     ["get has no option 'ttl'; it has timeout, signal", cached, 'get', () => ['k', { ttl: 5 }]],
     ["delete has no option 'ttl'", cached, 'delete', () => ['k', { ttl: '5s' }]],
@@ -232,18 +232,18 @@ describe('what is wrong is named, with what is right', () => {
     ['the argument of store is undefined', within, 'store', () => []],
     ['name is 5, which is not text', within, 'store', () => [{ ...source, name: 5 }]],
     ["ttl is 'soon'", within, 'namespace', () => ['n', { ttl: 'soon' }]],
-  ])('%s', async (words, target, name, args) => {
+  ])('%s', async (message, target, name, args) => {
     const answer = (async () => callOf(target(), name, args()))();
     await expect(answer).rejects.toMatchObject({
       code: 'ERR_CACHECTL_VALUE',
-      message: expect.stringContaining(words),
+      message: expect.stringContaining(message),
     });
   });
 });
 
 test('what a listener fails with is told as trouble', async () => {
-  const told: unknown[] = [];
-  const onTrouble = (message: unknown): void => void told.push(message);
+  const notified: unknown[] = [];
+  const onTrouble = (message: unknown): void => void notified.push(message);
   subscribe('cachectl:trouble', onTrouble);
   const fail = (): Promise<never> => Promise.reject(OWN);
   const store = cache.store<number>({
@@ -255,7 +255,7 @@ test('what a listener fails with is told as trouble', async () => {
   await store.set('given up', 1);
   await store.flush();
   const trouble = { key: 'given up', during: 'listener', error: OWN };
-  await expect.poll(() => told).toContainEqual(trouble);
+  await expect.poll(() => notified).toContainEqual(trouble);
 
   await using server = startCachectl(['node', 'start', '--listen', '127.0.0.1:0']);
   const [, port] = await server.line(/serves .*:(\d+)/);
@@ -263,7 +263,7 @@ test('what a listener fails with is told as trouble', async () => {
   client.on('lost', fail);
   await server[Symbol.asyncDispose]();
   const lost = { key: `127.0.0.1:${port}`, during: 'listener', error: OWN };
-  await expect.poll(() => told).toContainEqual(lost);
+  await expect.poll(() => notified).toContainEqual(lost);
   unsubscribe('cachectl:trouble', onTrouble);
   expect(unheard).toEqual([]);
 });

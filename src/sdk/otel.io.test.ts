@@ -135,9 +135,9 @@ test('calls and loads are spans of whoever makes them, and all are counted', asy
 });
 
 test('a provider that fails costs its spans, and neither the call nor the process', async () => {
-  const told: unknown[] = [];
-  const tell = (...words: unknown[]): void => void told.push(...words.map(String));
-  diag.setLogger({ error: tell, warn: tell, info() {}, debug() {}, verbose() {} });
+  const notified: unknown[] = [];
+  const notify = (...words: unknown[]): void => void notified.push(...words.map(String));
+  diag.setLogger({ error: notify, warn: notify, info() {}, debug() {}, verbose() {} });
   const end = instrument();
   await trace.getTracer('test').startActiveSpan('request', async () => {
     isBroken = true;
@@ -148,5 +148,5 @@ test('a provider that fails costs its spans, and neither the call nor the proces
   end();
   diag.disable();
   const words = ['cachectl: failed to record a span or metric', 'Error: no room for spans'];
-  expect(told).toEqual([...words, ...words]);
+  expect(notified).toEqual([...words, ...words]);
 });

@@ -47,7 +47,10 @@ const request: fc.Arbitrary<readonly Argument[]> = fc.oneof(
 const steps = fc.array(fc.tuple(fc.nat(CLIENTS - 1), request), { minLength: 1, maxLength: 30 });
 
 /** What a monitor is told while clients send this: each line without its time and port. */
-async function told(port: number, given: ReadonlyArray<readonly [number, readonly Argument[]]>) {
+async function reported(
+  port: number,
+  given: ReadonlyArray<readonly [number, readonly Argument[]]>,
+) {
   await using stack = new AsyncDisposableStack();
   const monitor = stack.use(await WireClient.to(port));
   const clients: WireClient[] = [];
@@ -70,8 +73,8 @@ test.skipIf(redisServerIsMissing())('a monitor is told what redis-server tells',
   await using pair = await Pair.start();
   await fc.assert(
     fc.asyncProperty(steps, async (given) => {
-      const redis = await told(pair.redis.port, given);
-      expect(await told(pair.node.port, given)).toEqual(redis);
+      const redis = await reported(pair.redis.port, given);
+      expect(await reported(pair.node.port, given)).toEqual(redis);
     }),
     { numRuns: 100 },
   );

@@ -14,7 +14,7 @@ const SCRIPT_MS_MAX = 200;
 /** For which a node may do nothing else beyond that. */
 const SILENT_MS_MAX = 50;
 /** Redis is given up then. */
-const PATIENCE_MS = 3000;
+const TIMEOUT_MS = 3000;
 const NS_PER_MS = 1e6;
 
 const ENDED = /^-ERR (the script (took longer|is nested|has used)|not enough memory)/;
@@ -112,7 +112,7 @@ export class ScriptServers implements AsyncDisposable {
   /** Undefined: it takes for ever, or has crashed. */
   async #askRedis(request: readonly string[]): Promise<string | undefined> {
     const asked = this.#redis.ask(...request).then(String);
-    const reply = await Promise.race([asked, sleep(PATIENCE_MS, undefined, { ref: false })]);
+    const reply = await Promise.race([asked, sleep(TIMEOUT_MS, undefined, { ref: false })]);
     if (reply !== undefined && reply !== '(closed)') return reply;
     await this.#server.stop();
     this.#server = await startRedisServer();

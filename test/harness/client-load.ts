@@ -5,7 +5,7 @@
  * not known whether it was carried out is the last one to its key: it may still be under way.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { judgeKey, type KeyRead, type KeyWrite } from '../../src/sim/worlds/cluster/key-history.ts';
+import { checkKey, type KeyRead, type KeyWrite } from '../../src/sim/worlds/cluster/key-history.ts';
 
 /** What is used of a client. */
 export interface LoadClient {
@@ -80,7 +80,7 @@ export class ClientLoad implements AsyncDisposable {
   /** The first sentence for each key that a promise about it was broken. */
   faults(windows: readonly LossWindow[]): string[] {
     return this.#keys.flatMap(({ name, owner, writes, reads }) => {
-      const fault = judgeKey(name, writes, reads, (write, read) =>
+      const fault = checkKey(name, writes, reads, (write, read) =>
         owner.isQuorum ? 'a majority had it' : whyKept(write, read, windows),
       );
       return fault === undefined ? [] : [fault.sentence];
@@ -88,7 +88,7 @@ export class ClientLoad implements AsyncDisposable {
   }
 
   /** What clients were told, and how often. */
-  get errorWords(): Record<string, number> {
+  get errorMessages(): Record<string, number> {
     const counts: Record<string, number> = {};
     for (const { client, operation, words } of this.errors) {
       const what = `${client} ${operation}: ${words}`;

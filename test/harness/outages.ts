@@ -103,7 +103,7 @@ export async function survive(outage: Outage, options: OutageOptions): Promise<S
   const { receipts } = await cluster.ask('receipt.list', {});
   return {
     calls: took.length,
-    errors: { ...before.errorWords, ...during.errorWords },
+    errors: { ...before.errorMessages, ...during.errorMessages },
     faults: loads.flatMap((load) => load.faults([])),
     failovers: receipts.length,
     longestMs: Math.round(took.reduce((most, { ms }) => Math.max(most, ms), 0)),

@@ -81,7 +81,7 @@ export async function startProxiedCluster(
   await untilServing(cluster.nodes, 2);
   await until(
     'the proxy is ready',
-    () => node.front?.isReady === true && node.cluster?.isOpenNow() === true,
+    () => node.proxyHook?.isReady === true && node.cluster?.isOpenNow() === true,
   );
   return {
     port: node.address.port,

@@ -182,7 +182,7 @@ describe('under the load of stock clients: nothing is noticed @all', () => {
       await cluster.untilHealthy();
       return [];
     });
-    expect(load.errorWords).toEqual({});
+    expect(load.errorMessages).toEqual({});
   });
 
   test('but that it stops for a moment, when the leader is killed while shards move', async () => {
@@ -195,7 +195,7 @@ describe('under the load of stock clients: nothing is noticed @all', () => {
       return [];
     });
     // On a machine that has no time for an election, leases may run out before there is a leader.
-    const words = Object.keys(load.errorWords);
+    const words = Object.keys(load.errorMessages);
     expect(words.filter((text) => !text.includes('CLUSTERDOWN'))).toEqual([]);
     const { nodes: views } = await cluster.ask('node.list', {});
     expect(views.every(({ isAlive, primaries }) => isAlive && primaries > 0)).toBe(true);

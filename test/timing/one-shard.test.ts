@@ -131,8 +131,8 @@ test('transactions stay whole, and jobs are taken once, while the shard changes 
         if (job === undefined) faults.add('a job is not there');
       } catch (error) {
         // What a killed node had not answered.
-        const isDoubtful = /outcome unknown|has been lost/.test(String(error));
-        if (!isDoubtful) faults.add(String(error));
+        const isUnconfirmed = /outcome unknown|has been lost/.test(String(error));
+        if (!isUnconfirmed) faults.add(String(error));
         await client.del(later).catch(() => 0);
       }
     }

@@ -49,7 +49,7 @@ test('a cluster goes on when none of its first meta peers is left @all', async (
     await sleep(LEASE_MS);
     await load.stop();
     // On a machine that has no time for an election, leases may run out before there is a leader.
-    const words = Object.keys(load.errorWords);
+    const words = Object.keys(load.errorMessages);
     expect(words.filter((text) => !text.includes('CLUSTERDOWN'))).toEqual([]);
     expect(load.faults([])).toEqual([]);
     await cluster.untilHealthy();

@@ -34,15 +34,15 @@ test('programs call as many functions of ours as there are', () => {
 
 /** How often a program that does the same so many times is looked at. */
 function looksIn(rounds: number, call: string): number {
-  let looks = 0;
-  const { lua } = new Sandbox({ memoryBytesMax: 64 * MIB, onSteps: () => looks++ }, () => ({}));
+  let checks = 0;
+  const { lua } = new Sandbox({ memoryBytesMax: 64 * MIB, onSteps: () => checks++ }, () => ({}));
   const program = `local text, packed = ... for _ = 1, ${rounds} do pcall(${call}) end`;
   expect(lua.load(Buffer.from(program), '@test')).toBe(true);
   lua.pushBytes(Buffer.alloc(10 * MIB, 'z'));
   lua.pushText(`\xdb\0\xa0\0\0${'z'.repeat(10 * MIB)}`);
-  looks = 0;
+  checks = 0;
   expect(lua.call(2, 0)).toBe(true);
-  return looks;
+  return checks;
 }
 
 test.each(['cmsgpack.unpack, packed', 'tonumber, text, 16', 'cmsgpack.unpack_limit, packed, 0'])(

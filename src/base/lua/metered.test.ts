@@ -14,16 +14,16 @@ const ENDLESS = [
 ];
 
 test.each([1, 63, 64, 10_000])('a loop is ended after a number of rounds: %i', (stepsBetween) => {
-  const looks: number[] = [];
-  const look = (): number => {
-    looks.push(looks.length);
-    if (looks.length === 3) throw new Error('enough');
+  const checks: number[] = [];
+  const poll = (): number => {
+    checks.push(checks.length);
+    if (checks.length === 3) throw new Error('enough');
     return 0;
   };
   const module = new Module(metered(Uint8Array.from(ENDLESS), stepsBetween, 'look'));
-  const { exports } = new Instance<{ f(): void }>(module, { e: { look } });
+  const { exports } = new Instance<{ f(): void }>(module, { e: { poll } });
   expect(() => exports.f()).toThrow('enough');
-  expect(looks).toEqual([0, 1, 2]);
+  expect(checks).toEqual([0, 1, 2]);
 });
 
 test('a module that cannot be asked to look is refused', () => {

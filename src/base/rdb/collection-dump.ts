@@ -18,7 +18,7 @@ const PIECE_BYTES = 16 * 1024;
 const PIECE_ITEMS = 128;
 const SCORE_BYTES = 8;
 
-type Steps<Result> = Generator<undefined, Result>;
+type Coroutine<Result> = Generator<undefined, Result>;
 /** Why a payload is invalid; undefined if it is valid. */
 type Problem = Extract<Restored, { kind: 'damaged' | 'unknown' | 'too long' }> | undefined;
 
@@ -49,7 +49,7 @@ export class CollectionDump {
     this.#reader.begin(payload, 1, payload.length - FOOTER_BYTES, lengthMax);
   }
 
-  *measure(): Steps<Problem> {
+  *measure(): Coroutine<Problem> {
     if (!(yield* this.#hasChecksum())) return { kind: 'damaged' };
     const { form } = this;
     const reader = this.#reader;
@@ -86,7 +86,7 @@ export class CollectionDump {
    *
    * @param visit called whenever `parts` holds more whole elements; false stops decoding
    */
-  *decode(parts: Parts, visit: () => boolean): Steps<Problem> {
+  *decode(parts: Parts, visit: () => boolean): Coroutine<Problem> {
     const { form } = this;
     const reader = this.#reader;
     if (form === undefined) return MALFORMED;
@@ -113,7 +113,7 @@ export class CollectionDump {
     return undefined;
   }
 
-  *#hasChecksum(): Steps<boolean> {
+  *#hasChecksum(): Coroutine<boolean> {
     const payload = this.#payload;
     if (payload.length <= FOOTER_BYTES) return false;
     const end = payload.length - FOOTER_BYTES + VERSION_BYTES;
@@ -129,7 +129,7 @@ export class CollectionDump {
     return viewOf(this.#payload).getFloat64(position - SCORE_BYTES, true);
   }
 
-  *#expandItem({ fields }: Form, start: number): Steps<boolean> {
+  *#expandItem({ fields }: Form, start: number): Coroutine<boolean> {
     const reader = this.#reader;
     reader.seek(start);
     for (const field of fields) {
@@ -139,7 +139,7 @@ export class CollectionDump {
     return true;
   }
 
-  *#unpackUntil(form: Form, parts: Parts, end: number, flush: () => boolean): Steps<boolean> {
+  *#unpackUntil(form: Form, parts: Parts, end: number, flush: () => boolean): Coroutine<boolean> {
     const reader = this.#reader;
     const list = new Span();
     while (reader.position < end) {

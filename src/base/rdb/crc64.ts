@@ -2,7 +2,7 @@
  * The CRC-64 of `DUMP` payloads and RDB files, as in Redis: polynomial 0xad93d23594c935a9,
  * reflected. The check value of "123456789" is e9c6d914c4b8d9ca.
  */
-import { carriedView, viewOf } from '../runtime/index.ts';
+import { cachedView, viewOf } from '../runtime/index.ts';
 
 const POLYNOMIAL_REFLECTED = 0x95ac_9329_ac4b_c9b5n;
 
@@ -66,7 +66,7 @@ export function crc64(bytes: Uint8Array, start: number, end: number, before = 0n
   whole.setBigUint64(0, before, true);
   sum[0] = whole.getInt32(0, true);
   sum[1] = whole.getInt32(4, true);
-  add(carriedView(bytes) ?? new DataView(bytes.buffer, bytes.byteOffset, bytes.length), start, end);
+  add(cachedView(bytes) ?? new DataView(bytes.buffer, bytes.byteOffset, bytes.length), start, end);
   whole.setInt32(0, sum[0], true);
   whole.setInt32(4, sum[1], true);
   return whole.getBigUint64(0, true);

@@ -36,7 +36,7 @@ export { type ReplyCode, PUSH, REPLY, ReplyParser } from './reply-parser.ts';
 export { type Reply, ReplyError, ReplyMap, ReplySet, replyText, VerbatimText } from './reply.ts';
 export { ReplySkimmer, SKIMMED_ERROR, SKIMMED_NULL, SKIMMED_VALUE } from './reply-skimmer.ts';
 export { encodeRequest } from './request-encoder.ts';
-export { RequestReader, type RequestScout } from './request-reader.ts';
+export { RequestReader, type RequestPrefetcher } from './request-reader.ts';
 export { RequestSkimmer } from './request-skimmer.ts';
 export {
   doubleText,

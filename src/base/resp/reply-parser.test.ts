@@ -257,7 +257,7 @@ describe('a reply parser', () => {
   });
 
   test('refuses what no server sends, and stays refused', () => {
-    const refused: ReadonlyArray<readonly [bytes: string, words: string]> = [
+    const refused: ReadonlyArray<readonly [bytes: string, message: string]> = [
       ['HTTP/1.1 400\r\n', 'not a reply: "HTTP/1.1 400"'],
       ['+OK\n', 'line does not end with CRLF'],
       ['\r\n', 'line does not end with CRLF'],
@@ -284,7 +284,9 @@ describe('a reply parser', () => {
       ['=3\r\ntxt\r\n', 'invalid verbatim text'],
     ];
     const found = refused.map(([bytes]) => [bytes, read(`${bytes}+OK\r\n`, SMALL_LIMITS)]);
-    expect(found).toEqual(refused.map(([bytes, words]) => [bytes, [`!Protocol error: ${words}`]]));
+    expect(found).toEqual(
+      refused.map(([bytes, message]) => [bytes, [`!Protocol error: ${message}`]]),
+    );
   });
 
   test('takes the next reply afresh after one at the limit', () => {

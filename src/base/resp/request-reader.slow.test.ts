@@ -235,8 +235,8 @@ test('a scout sees waiting requests, and is told before their memory changes', (
     fc.property(fc.array(turn, { minLength: 5, maxLength: 12 }), (turns) => {
       const reader = new RequestReader();
       let seen: { view: Uint8Array; copy: Uint8Array } | undefined;
-      const scout = {
-        scout(bytes: Uint8Array, start: number, end: number) {
+      const prefetcher = {
+        prefetcher(bytes: Uint8Array, start: number, end: number) {
           const isBacklog = bytes !== requests;
           if (isBacklog) backlogsSeen++;
           const view = bytes.subarray(start, end);
@@ -251,7 +251,7 @@ test('a scout sees waiting requests, and is told before their memory changes', (
         if (!isWaiting) reader.push(requests, sent, (sent += added));
         for (let left = executed; left > 0 && reader.next() === REQUEST; left--) {
           checkUnchanged();
-          reader.lookAhead(scout);
+          reader.lookAhead(prefetcher);
         }
         checkUnchanged();
         reader.finish();

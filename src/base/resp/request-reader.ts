@@ -26,9 +26,9 @@ const LONG_BYTES = 64 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
 /** Previews upcoming requests, to prefetch their keys. */
-export interface RequestScout {
-  scout(bytes: Uint8Array, start: number, end: number): number;
-  /** The carry buffer that `scout` was shown is about to change. */
+export interface RequestPrefetcher {
+  prefetcher(bytes: Uint8Array, start: number, end: number): number;
+  /** The carry buffer that `prefetcher` was shown is about to change. */
   forget(): void;
 }
 
@@ -48,7 +48,7 @@ export class RequestReader {
   /** Bytes at the carry's end that were copied from the current chunk. */
   #borrowed = 0;
   /** The scout that has seen the carry since the last `finish`. */
-  #scoutOfCarry: RequestScout | undefined;
+  #carryPrefetcher: RequestPrefetcher | undefined;
 
   readonly #bytesKept: number;
 
@@ -99,20 +99,20 @@ export class RequestReader {
   }
 
   /** Shows the scout the upcoming requests and returns its result; 0 if there are none. */
-  lookAhead(scout: RequestScout): number {
+  lookAhead(prefetcher: RequestPrefetcher): number {
     const hasPiece = this.#position < this.#end;
     // With both, `next` moves bytes from the piece to the carry.
     if (hasPiece === (this.#carryEnd !== 0)) return 0;
-    if (hasPiece) return scout.scout(this.#piece, this.#position, this.#end);
-    this.#scoutOfCarry = scout;
-    return scout.scout(this.#carry, this.#carryStart, this.#carryEnd);
+    if (hasPiece) return prefetcher.prefetcher(this.#piece, this.#position, this.#end);
+    this.#carryPrefetcher = prefetcher;
+    return prefetcher.prefetcher(this.#carry, this.#carryStart, this.#carryEnd);
   }
 
   /** Releases the chunk, after copying its unparsed bytes to the carry. */
   finish(): void {
-    if (this.#scoutOfCarry !== undefined) {
-      this.#scoutOfCarry.forget();
-      this.#scoutOfCarry = undefined;
+    if (this.#carryPrefetcher !== undefined) {
+      this.#carryPrefetcher.forget();
+      this.#carryPrefetcher = undefined;
     }
     if (this.#position < this.#end) this.#append(this.#end - this.#position);
     this.#piece = NO_BYTES;

@@ -7,13 +7,7 @@
  * Reference: "Redis serialization protocol specification"; for RESP2, `addReply*` as observed.
  */
 
-import {
-  carriedView,
-  copyBytes,
-  invariant,
-  withView,
-  type OutputBuffer,
-} from '../runtime/index.ts';
+import { cachedView, copyBytes, invariant, withView, type OutputBuffer } from '../runtime/index.ts';
 import { CR, LF, MINUS, SPACE, ZERO } from './characters.ts';
 import * as type from './reply-types.ts';
 import { LINE_END } from './short-header.ts';
@@ -99,7 +93,7 @@ export function writeBulk(
   out.reserve(HEADER_BYTES_MAX + length + 2);
   const to = out.words;
   const at = putHeader(to, out.length, type.BULK_STRING, length);
-  const from = carriedView(bytes);
+  const from = cachedView(bytes);
   if (length <= WORD_BYTES * 2 && from !== undefined && start + WORD_BYTES * 2 <= from.byteLength) {
     // Always copy two words. The excess stays within the reserve and is never sent.
     to.setBigInt64(at, from.getBigInt64(start, true), true);

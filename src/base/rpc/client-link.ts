@@ -273,10 +273,10 @@ export class ClientLink implements ConnectionHandler {
     );
   }
 
-  #lose(code: 'ERR_CACHECTL_AUTH' | 'ERR_CACHECTL_CONNECT', words: string, cause?: Error): void {
+  #lose(code: 'ERR_CACHECTL_AUTH' | 'ERR_CACHECTL_CONNECT', message: string, cause?: Error): void {
     if (this.#isOver) return;
     this.close();
     const options = cause === undefined ? {} : { cause };
-    this.#handler.onLost(new CachectlError(code, `${this.name}: ${words}`, options), false);
+    this.#handler.onLost(new CachectlError(code, `${this.name}: ${message}`, options), false);
   }
 }

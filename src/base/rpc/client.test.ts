@@ -48,10 +48,10 @@ describe('a call', () => {
           world.run(20);
         }
         world.run(500);
-        const carriedOut = echoes.flatMap(({ calls }) => calls.map(({ body }) => body));
+        const executed = echoes.flatMap(({ calls }) => calls.map(({ body }) => body));
         for (const [index, { all, error }] of outcomes.entries()) {
           expect(all).toHaveLength(1);
-          const times = carriedOut.filter((body) => body === index).length;
+          const times = executed.filter((body) => body === index).length;
           if (!idempotent[index]) expect(times).toBeLessThanOrEqual(1);
           if (error === undefined) expect(times).toBeGreaterThan(0);
           else if (times > 0) expect(error.details?.['maybeApplied']).toBe(true);

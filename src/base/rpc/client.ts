@@ -129,7 +129,7 @@ export class RpcClient {
   }
 
   /** Rejects the connected server and tries the next address. */
-  passOver(error: CachectlError): void {
+  skipUnknown(error: CachectlError): void {
     const link = this.#link;
     if (link === undefined) return;
     this.#isServed = false;
@@ -240,7 +240,7 @@ export class RpcClient {
     if (group === undefined) return;
     if (this.#options.isMeant?.(group.id) === false) {
       const message = `${name}: the servers belong to another group, ${group.id}`;
-      this.passOver(new CachectlError('ERR_CACHECTL_CONNECT', message));
+      this.skipUnknown(new CachectlError('ERR_CACHECTL_CONNECT', message));
     } else {
       this.#book.learn(group.addresses);
     }

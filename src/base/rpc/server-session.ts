@@ -89,7 +89,7 @@ export class ServerSession implements RpcSession, ConnectionHandler {
   #holder: AdminToken | undefined;
   #heardAtUs: number;
   /** Calls without an answer. */
-  readonly #underWay = new Set<number>();
+  readonly #inFlight = new Set<number>();
   #willFlush = false;
   /** Accepts no more requests, and closes once the calls in flight are answered. */
   #isEnding = false;
@@ -228,7 +228,7 @@ export class ServerSession implements RpcSession, ConnectionHandler {
       this.#refuse('CALL takes a number, the name of a method, and JSON', false);
       return;
     }
-    if (this.#underWay.has(id)) {
+    if (this.#inFlight.has(id)) {
       this.#refuse(`call ${id} is already in flight`, false);
       return;
     }
@@ -238,9 +238,9 @@ export class ServerSession implements RpcSession, ConnectionHandler {
       this.#answer(id, { ok: false, error: fault });
       return;
     }
-    this.#underWay.add(id);
+    this.#inFlight.add(id);
     this.#owner.onCall(this, method, body, (outcome) => {
-      if (!this.#underWay.delete(id) || this.#isClosed) return;
+      if (!this.#inFlight.delete(id) || this.#isClosed) return;
       this.#answer(id, outcome);
       if (this.#isEnding) this.#closeWhenAnswered();
     });
@@ -256,17 +256,19 @@ export class ServerSession implements RpcSession, ConnectionHandler {
       return new CachectlError('ERR_CACHECTL_VALUE', `the body of '${method}' is not JSON`);
     }
     const { callsMax } = this.#owner.limits;
-    if (this.#underWay.size < callsMax) return undefined;
-    const words = `${callsMax} calls are in flight on this connection, the most allowed`;
-    return new CachectlError('ERR_CACHECTL_OVERLOADED', words);
+    if (this.#inFlight.size < callsMax) return undefined;
+    const message = `${callsMax} calls are in flight on this connection, the most allowed`;
+    return new CachectlError('ERR_CACHECTL_OVERLOADED', message);
   }
 
   #answer(id: number, outcome: RpcOutcome): void {
     const { status, text } = encodeOutcome(outcome);
     const { messageBytesMax } = this.#owner.limits;
     if (text.length > messageBytesMax) {
-      const words = `the response exceeds ${messageBytesMax} bytes`;
-      const error = new CachectlError('ERR_CACHECTL_FAILED', words, { hint: 'Request less data.' });
+      const message = `the response exceeds ${messageBytesMax} bytes`;
+      const error = new CachectlError('ERR_CACHECTL_FAILED', message, {
+        hint: 'Request less data.',
+      });
       this.#answer(id, { ok: false, error });
       return;
     }
@@ -309,24 +311,24 @@ export class ServerSession implements RpcSession, ConnectionHandler {
   }
 
   /** Sends an error and closes the session, unless `livesOn` (for an oversized request). */
-  #refuse(words: string, livesOn: boolean): void {
-    this.#write((out) => writeError(out, `ERR ${words}`));
+  #refuse(message: string, livesOn: boolean): void {
+    this.#write((out) => writeError(out, `ERR ${message}`));
     if (livesOn) return;
     const { host, port } = this.remote;
-    this.#runtime.log.write('warn', 'connection rejected', { host, port, reason: words });
+    this.#runtime.log.write('warn', 'connection rejected', { host, port, reason: message });
     this.close();
   }
 
   #closeWhenAnswered(): void {
-    if (this.#underWay.size === 0) this.close();
+    if (this.#inFlight.size === 0) this.close();
   }
 
-  #end(words: string | undefined): void {
+  #end(message: string | undefined): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#underWay.clear();
-    if (words !== undefined) {
-      this.#runtime.log.write('debug', 'session ended', { session: this.id, reason: words });
+    this.#inFlight.clear();
+    if (message !== undefined) {
+      this.#runtime.log.write('debug', 'session ended', { session: this.id, reason: message });
     }
     this.#owner.onClose(this);
   }

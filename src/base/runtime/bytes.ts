@@ -37,7 +37,7 @@ function addView(bytes: ViewedBytes): DataView {
 }
 
 /** The array's cached view, if it has one. */
-export function carriedView(bytes: Uint8Array): DataView | undefined {
+export function cachedView(bytes: Uint8Array): DataView | undefined {
   const { view }: ViewedBytes = bytes;
   return view;
 }
@@ -154,8 +154,8 @@ export function compareBytes(
   bLength: number,
 ): number {
   const common = Math.min(aLength, bLength);
-  const aView = carriedView(a);
-  const bView = carriedView(b);
+  const aView = cachedView(a);
+  const bView = cachedView(b);
   let at = 0;
   if (aView !== undefined && bView !== undefined) {
     while (

@@ -23,7 +23,7 @@ class Machine {
     wallUs: () => Math.floor(this.wall / 1000) * 1000,
   });
 
-  goOn({ awakeMs, asleepMs, stepMs }: Span): void {
+  proceed({ awakeMs, asleepMs, stepMs }: Span): void {
     this.monotonic += awakeMs * 1000 + 7;
     this.wall += (awakeMs + asleepMs + stepMs) * 1000 + 7;
   }
@@ -36,7 +36,7 @@ test('counts what the machine was awake and asleep, to the reading of its wall c
       const beganUs = machine.clock.monotonicUs();
       let trueUs = 0;
       for (const each of spans) {
-        machine.goOn(each);
+        machine.proceed(each);
         trueUs += (each.awakeMs + each.asleepMs) * 1000 + 7;
         const countedUs = machine.clock.monotonicUs() - beganUs;
         expect(Math.abs(countedUs - trueUs)).toBeLessThanOrEqual(1000);
@@ -52,10 +52,10 @@ test('never counts too little, nor goes back, however the wall clock is set whil
       const machine = new Machine();
       let beforeUs = machine.clock.monotonicUs();
       for (const { awakeMs, asleepMs, stepMs } of spans) {
-        machine.goOn({ awakeMs: 0, asleepMs: 0, stepMs });
+        machine.proceed({ awakeMs: 0, asleepMs: 0, stepMs });
         const setUs = machine.clock.monotonicUs();
         expect(setUs).toBeGreaterThanOrEqual(beforeUs);
-        machine.goOn({ awakeMs, asleepMs, stepMs: 0 });
+        machine.proceed({ awakeMs, asleepMs, stepMs: 0 });
         const nowUs = machine.clock.monotonicUs();
         // What it may be short by: steps back that are too small to be seen, and whole milliseconds.
         expect(nowUs - setUs).toBeGreaterThanOrEqual((awakeMs + asleepMs) * 1000 - 6000);
@@ -68,7 +68,7 @@ test('never counts too little, nor goes back, however the wall clock is set whil
 test('does not run on while the wall clock is set back', () => {
   const machine = new Machine();
   const beganUs = machine.clock.monotonicUs();
-  machine.goOn({ awakeMs: 10, asleepMs: 0, stepMs: -3_600_000 });
+  machine.proceed({ awakeMs: 10, asleepMs: 0, stepMs: -3_600_000 });
   expect(machine.clock.monotonicUs() - beganUs).toBe(10_007);
 });
 

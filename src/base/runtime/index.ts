@@ -12,7 +12,7 @@ export { ContinuousClock, withContinuousClock } from './continuous-clock.ts';
 export { invariant, InvariantError, isRecoverable, markFatal } from './invariant.ts';
 export { adaptiveTimeouts, Lag, LAG_WINDOW_MS, localLagUs } from './lag.ts';
 export {
-  carriedView,
+  cachedView,
   compareBytes,
   copyBytes,
   haveSameBytes,

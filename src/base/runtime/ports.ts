@@ -267,7 +267,7 @@ export interface Crypto {
   ): void;
 }
 
-export interface Processor {
+export interface Cpu {
   /**
    * CPU time used, in whole microseconds from an arbitrary zero. It advances no faster than the
    * monotonic clock, and costs 30 times as much to read.
@@ -291,7 +291,7 @@ export interface Runtime extends ClientRuntime {
   readonly network: Network;
   readonly disk: Disk;
   readonly crypto: Crypto;
-  readonly processor: Processor;
+  readonly processor: Cpu;
   readonly log: Log;
 }
 

@@ -1,7 +1,7 @@
 /** Locks a directory for one process. */
 import { SystemError } from '../runtime/index.ts';
 import type { Disk, FileLock } from '../runtime/index.ts';
-import { type Steps, waitFor } from '../runtime/steps.ts';
+import { type Coroutine, waitFor } from '../runtime/coroutine.ts';
 import { StorageError } from './storage-error.ts';
 
 const LOCK_NAME = 'LOCK';
@@ -12,7 +12,7 @@ export function isDirectoryFixture(name: string): boolean {
 }
 
 /** @throws {StorageError} `locked` if a running process holds the lock. */
-export function* lockDirectory(disk: Disk, directory: string): Steps<FileLock> {
+export function* lockDirectory(disk: Disk, directory: string): Coroutine<FileLock> {
   const path = `${directory}/${LOCK_NAME}`;
   try {
     return yield* waitFor<FileLock>((done) => disk.lock(path, done));

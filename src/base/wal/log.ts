@@ -14,7 +14,7 @@
  */
 import { invariant, SystemError } from '../runtime/index.ts';
 import type { AppendFile, FileLock, Runtime } from '../runtime/index.ts';
-import { runSteps, type Steps, waitFor } from '../runtime/steps.ts';
+import { runCoroutine, type Coroutine, waitFor } from '../runtime/coroutine.ts';
 import type {
   LogBatch,
   LogStore,
@@ -187,7 +187,7 @@ export class WriteAheadLog implements LogStore {
     resetsLog: boolean,
     state: LogState,
     records: readonly WalRecord[],
-  ): Steps<number> {
+  ): Coroutine<number> {
     const { disk } = this.#runtime;
     const path = `${this.#settings.directory}/${segmentName(number)}`;
     const header = encodeSegmentHeader({
@@ -233,7 +233,7 @@ export class WriteAheadLog implements LogStore {
     this.#isWriting = true;
     const group = this.#takeGroup();
     const startedAtUs = this.#runtime.clock.monotonicUs();
-    runSteps(this.#writeGroup(group), (outcome) => {
+    runCoroutine(this.#writeGroup(group), (outcome) => {
       if ('thrown' in outcome) {
         this.#fail(outcome.thrown, group);
         return;
@@ -259,7 +259,7 @@ export class WriteAheadLog implements LogStore {
     return this.#queue.splice(0, count);
   }
 
-  *#writeGroup(group: readonly Waiting[]): Steps<number> {
+  *#writeGroup(group: readonly Waiting[]): Coroutine<number> {
     const segment = this.#segment;
     const state = group.at(-1);
     invariant(
@@ -317,7 +317,7 @@ export class WriteAheadLog implements LogStore {
   #removeOld(): void {
     if (this.#isRemoving) return;
     this.#isRemoving = true;
-    runSteps(this.#removeOldSegments(), (outcome) => {
+    runCoroutine(this.#removeOldSegments(), (outcome) => {
       this.#isRemoving = false;
       if ('thrown' in outcome) {
         const { thrown } = outcome;
@@ -331,7 +331,7 @@ export class WriteAheadLog implements LogStore {
     });
   }
 
-  *#removeOldSegments(): Steps<void> {
+  *#removeOldSegments(): Coroutine<void> {
     const { disk } = this.#runtime;
     const { directory } = this.#settings;
     for (const [number, highestIndex] of this.#highestIndexes) {

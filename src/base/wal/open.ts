@@ -7,7 +7,7 @@
  */
 import { SystemError } from '../runtime/index.ts';
 import type { FileLock } from '../runtime/index.ts';
-import { inPortions, runSteps, type Steps, waitFor } from '../runtime/steps.ts';
+import { inPortions, runCoroutine, type Coroutine, waitFor } from '../runtime/coroutine.ts';
 import {
   type LogContents,
   asTerm,
@@ -57,7 +57,7 @@ export function openLog(
   options: LogOptions,
   done: (opening: LogOpening) => void,
 ): void {
-  runSteps(new Opening(runtime, options).steps(), (outcome) => {
+  runCoroutine(new Opening(runtime, options).steps(), (outcome) => {
     if ('value' in outcome) {
       done({ ...outcome.value, error: undefined });
       return;
@@ -81,7 +81,7 @@ class Opening {
     this.#directory = options.directory;
   }
 
-  *steps(): Steps<OpenedLog> {
+  *steps(): Coroutine<OpenedLog> {
     const { disk } = this.#runtime;
     yield* waitFor((done) => disk.makeDirectory(this.#directory, done));
     const lock = yield* lockDirectory(disk, this.#directory);
@@ -96,7 +96,7 @@ class Opening {
     }
   }
 
-  *#readSegments(): Steps<Segment[]> {
+  *#readSegments(): Coroutine<Segment[]> {
     const { disk } = this.#runtime;
     const names = yield* waitFor<readonly string[]>((done) => disk.list(this.#directory, done));
     const segments: Segment[] = [];
@@ -116,7 +116,7 @@ class Opening {
     return segments.sort((a, b) => a.number - b.number);
   }
 
-  *#readSegment(path: string, number: number): Steps<Segment> {
+  *#readSegment(path: string, number: number): Coroutine<Segment> {
     const { disk } = this.#runtime;
     const size = yield* waitFor<number>((done) => disk.size(path, done));
     const bytes = yield* waitFor<Uint8Array>((done) => disk.read(path, 0, size, done));
@@ -149,7 +149,7 @@ class Opening {
     throw new StorageError('foreign', path, message);
   }
 
-  *#create(lock: FileLock): Steps<OpenedLog> {
+  *#create(lock: FileLock): Coroutine<OpenedLog> {
     const store = this.#runtime.random.bytes(STORE_ID_BYTES);
     const contents: LogContents = {
       hardState: { term: asTerm(0), vote: undefined },
@@ -164,7 +164,7 @@ class Opening {
     });
   }
 
-  *#continue(lock: FileLock, segments: readonly Segment[]): Steps<OpenedLog> {
+  *#continue(lock: FileLock, segments: readonly Segment[]): Coroutine<OpenedLog> {
     const store = this.#storeOf(segments);
     const reading = recoverLog(segments, store, this.#options.snapshotHeld);
     const recovery = yield* inPortions(this.#runtime.timers, reading);
@@ -206,7 +206,7 @@ class Opening {
     store: Uint8Array,
     contents: LogContents,
     how: Pick<Recovery, 'next' | 'highestIndexes'> & { readonly number: number },
-  ): Steps<OpenedLog> {
+  ): Coroutine<OpenedLog> {
     const { cluster, peer, directory } = this.#options;
     const { hardState, snapshot, entries, lostThrough } = contents;
     const { next, number } = how;
@@ -232,7 +232,7 @@ class Opening {
   }
 
   /** Removes an obsolete segment, or renames it for inspection if the log was damaged. */
-  *#leave({ path, number }: Segment, isEvidence: boolean): Steps<void> {
+  *#leave({ path, number }: Segment, isEvidence: boolean): Coroutine<void> {
     const { disk } = this.#runtime;
     const aside = `${this.#directory}/${segmentName(number)}.damaged`;
     if (isEvidence) yield* waitFor((done) => disk.rename(path, aside, done));

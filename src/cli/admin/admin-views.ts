@@ -15,12 +15,12 @@ import type {
 import { formatAddress, formatDuration, formatSize } from '../../model/quantities.ts';
 import {
   copyState,
-  giverOf,
+  moveSourceOf,
   lagOf,
   roughSize,
   roughTime,
   stateOf,
-} from '../../meta/admin/words.ts';
+} from '../../meta/admin/format.ts';
 import type { Report } from '../output/output.ts';
 import { wholeName } from '../processes/whole-name.ts';
 import type { VersionedPeer } from './versions.ts';
@@ -242,7 +242,7 @@ export function moveReport(moves: readonly MoveView[]): Report {
         { title: 'error', wide: true },
       ],
       rows: moves.map((move) => [
-        ...[move.id, move.shard, move.reason, giverOf(move), move.toName ?? undefined],
+        ...[move.id, move.shard, move.reason, moveSourceOf(move), move.toName ?? undefined],
         move.isPaused ? `${move.phase}, paused` : move.phase,
         move.totalBytes === 0
           ? undefined
@@ -275,7 +275,7 @@ export function planReport(plan: Plan): Report {
               { title: 'pause', align: right },
             ],
             rows: plan.moves.map((move) => [
-              ...[move.shard, move.reason, giverOf(move), move.toName ?? undefined],
+              ...[move.shard, move.reason, moveSourceOf(move), move.toName ?? undefined],
               move.to === null ? undefined : move.toPrimary ? 'primary' : 'replica',
               roughSize(move.bytes),
               move.expectedPauseMs === 0 ? undefined : roughTime(move.expectedPauseMs),
@@ -391,7 +391,7 @@ function formatSettings(values: Readonly<Record<string, unknown>>): string {
     .join(' ');
 }
 
-export function changesInWords(changes: readonly ConfigChange[]): string {
+export function describeChanges(changes: readonly ConfigChange[]): string {
   if (changes.length === 0) return 'No changes.';
   return changes
     .map(({ setting, from, to }) => {
@@ -448,8 +448,8 @@ export function eventReport(events: readonly EventView[]): Report {
         { title: 'revision', align: right, wide: true },
         { title: 'details' },
       ],
-      rows: events.map(({ number, atMs, who, operation, subject, revision, words }) => [
-        ...[number, when(atMs), who, operation, subject, revision, words],
+      rows: events.map(({ number, atMs, who, operation, subject, revision, words: message }) => [
+        ...[number, when(atMs), who, operation, subject, revision, message],
       ]),
     },
     names: events.map(({ number }) => String(number)),

@@ -5,7 +5,7 @@ import type { ConfigValues } from '../../model/config-document.ts';
 import { BAKE_MS_MAX, ROLLOUT_GATES, type RolloutGate } from '../../model/rollout-gates.ts';
 import type { OperationOutput } from '../../meta/admin/index.ts';
 import { parse } from 'yaml';
-import { changesInWords } from './admin-views.ts';
+import { describeChanges } from './admin-views.ts';
 import { durationFlag } from '../input/flags.ts';
 import { readInput } from '../input/input.ts';
 import type { Report } from '../output/output.ts';
@@ -105,7 +105,7 @@ function gateOf(word: string): RolloutGate {
 export function configWrittenReport(done: OperationOutput<'config.set'>): Report {
   const { config, changes, isChanged } = done;
   const words = isChanged
-    ? `Rolling out version ${config.version} of '${config.name}':\n${changesInWords(changes)}`
+    ? `Rolling out version ${config.version} of '${config.name}':\n${describeChanges(changes)}`
     : `Nothing to change. '${config.name}' stays at version ${config.version}.`;
   return { kind: 'ConfigWritten', data: done, view: words, names: [config.name] };
 }

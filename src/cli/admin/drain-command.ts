@@ -9,7 +9,7 @@ import { AdminCommand } from './admin-command.ts';
 import { MoveProgress } from './move-progress.ts';
 import { pause } from '../output/pause.ts';
 import { withProgress } from '../output/progress.ts';
-import { meantBy } from '../processes/whole-name.ts';
+import { nodesNamed } from '../processes/whole-name.ts';
 
 /** How long to wait without progress. A failed move is retried sooner than this. */
 const STALLED_MS_MAX = 5000;
@@ -18,12 +18,12 @@ const DEAD_MS_MAX = 15_000;
 
 export abstract class DrainCommand extends AdminCommand {
   /** The ids of the named node or of all its processes; the text itself if nothing matches. */
-  protected async meantBy(
+  protected async nodesNamed(
     flags: Readonly<Record<string, unknown>>,
     text: string,
   ): Promise<readonly string[]> {
     const { nodes } = await this.ask(flags, 'node.list', {});
-    const meant = meantBy(text, nodes).map(({ id }) => id);
+    const meant = nodesNamed(text, nodes).map(({ id }) => id);
     return meant.length === 0 ? [text] : meant;
   }
 
@@ -46,11 +46,11 @@ export abstract class DrainCommand extends AdminCommand {
     let node = begun;
     let movedAtMs = nowMs();
     const endMs = movedAtMs + limitMs;
-    const words = () =>
+    const message = () =>
       `${progress.words}, ${plural(shardsOn(node), 'shard')} left on ${node.name}`;
-    return withProgress(words, async () => {
+    return withProgress(message, async () => {
       while (shardsOn(node) > 0) {
-        await pause(progress.lookAgainMs);
+        await pause(progress.nextPollMs);
         const before = shardsOn(node);
         ({ node } = await this.ask(flags, 'node.show', { node: begun.id }));
         const moves = (await listMoves()).filter(({ id }) => !isEarlier.has(id));
@@ -81,7 +81,7 @@ function shardsOn({ primaries, replicas, learners }: NodeView): number {
 /** @param problems the cluster's problems, which may explain it */
 function stuck(node: NodeView, problems: readonly string[]): CachectlError {
   const why = problems.length === 0 ? '' : ` (${problems.join('; ')})`;
-  const words = `no other node can take the ${plural(shardsOn(node), 'shard')} of ${node.name}${why}`;
+  const message = `no other node can take the ${plural(shardsOn(node), 'shard')} of ${node.name}${why}`;
   const hint = `Start another node in a separate zone, or keep this one: cachectl node undrain ${node.name}`;
-  return new CachectlError('ERR_CACHECTL_FAILED', words, { hint });
+  return new CachectlError('ERR_CACHECTL_FAILED', message, { hint });
 }

@@ -23,14 +23,14 @@ test('counts bytes over all moves, those that have ended and those to come among
   );
   progress.saw([move(1, 'done'), move(2, 'dropping')], 5000);
   expect(progress.words).toBe('████████████████████ 100% 80mb of 80mb, 1 of 2 moves finished');
-  expect(progress.lookAgainMs).toBe(30);
+  expect(progress.nextPollMs).toBe(30);
 });
 
 test('says only what it knows where nothing is copied', () => {
   const progress = new MoveProgress(0);
   progress.saw([move(1, 'switching'), move(2, 'done')], 10);
   expect(progress.words).toBe('1 of 2 moves finished');
-  expect(progress.lookAgainMs).toBe(250);
+  expect(progress.nextPollMs).toBe(250);
 });
 
 test('is never beyond its end, and looks again in time, whatever nodes say', () => {
@@ -39,15 +39,15 @@ test('is never beyond its end, and looks again in time, whatever nodes say', () 
   );
   const shown = fc.record({ phase: phases, copied: fc.nat(1000), total: fc.nat(1000) });
   fc.assert(
-    fc.property(fc.array(fc.array(shown, { minLength: 3, maxLength: 3 })), (looks) => {
+    fc.property(fc.array(fc.array(shown, { minLength: 3, maxLength: 3 })), (checks) => {
       const progress = new MoveProgress(0);
-      for (const [at, moves] of looks.entries()) {
+      for (const [at, moves] of checks.entries()) {
         const views = moves.map(({ phase, copied, total }, id) => move(id, phase, copied, total));
         progress.saw(views, at * 100);
         const share = Number(/ (\d+)%/.exec(progress.words)?.[1] ?? 0);
         expect(share).toBeLessThanOrEqual(100);
-        expect(progress.lookAgainMs).toBeGreaterThanOrEqual(30);
-        expect(progress.lookAgainMs).toBeLessThanOrEqual(250);
+        expect(progress.nextPollMs).toBeGreaterThanOrEqual(30);
+        expect(progress.nextPollMs).toBeLessThanOrEqual(250);
       }
     }),
   );

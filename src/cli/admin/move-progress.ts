@@ -49,7 +49,7 @@ export class MoveProgress {
   }
 
   /** The delay until the next poll, which shrinks towards the end. */
-  get lookAgainMs(): number {
+  get nextPollMs(): number {
     if (this.#copiedBytes > 0 && this.#copiedBytes >= this.totalBytes) return POLL_MS_MIN;
     return Math.min(POLL_MS_MAX, Math.max(POLL_MS_MIN, (this.etaMs ?? Infinity) / 2));
   }

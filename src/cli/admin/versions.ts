@@ -112,7 +112,7 @@ export function versionsOf(
 }
 
 /** `0.1.0+a0fac94`, or `4 of 6 run 0.1.0+a0fac94; 0.1.0 at n2, n3`. */
-export function versionsInWords(found: VersionsFound): string {
+export function describeVersions(found: VersionsFound): string {
   const [first, ...others] = found;
   if (first === undefined) return 'no running processes';
   const [version, names] = first;

@@ -24,7 +24,7 @@ export async function untilOver(
     () => progress.words,
     async () => {
       while (!moves.every(isMoveOver)) {
-        await pause(progress.lookAgainMs);
+        await pause(progress.nextPollMs);
         moves = (await listMoves()).filter(({ id }) => ids.has(id));
         progress.saw(moves, nowMs());
       }

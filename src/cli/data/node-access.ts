@@ -19,8 +19,8 @@ export function clientAddressOf(
 export async function clientRuntimeFor(tlsCa: string | undefined): Promise<ClientRuntime> {
   if (tlsCa === undefined) return (await import('../../base/runtime/node/client.ts')).clientRuntime;
   const { secureClientRuntime } = await import('../../base/runtime/node/tls/secure-client.ts');
-  const { authoritiesOf } = await import('../tls/running-tls.ts');
-  return secureClientRuntime({ ca: authoritiesOf(tlsCa) });
+  const { caCertificatesOf } = await import('../tls/running-tls.ts');
+  return secureClientRuntime({ ca: caCertificatesOf(tlsCa) });
 }
 
 /**

@@ -14,7 +14,7 @@ const WRITE_MS = 5000;
 const RECEIPTS = 256;
 const EVENTS = 50;
 
-export interface Sight {
+export interface ClusterView {
   readonly status: OperationOutput<'cluster.status'>;
   readonly shards: OperationOutput<'shard.list'>['shards'];
   readonly moves: OperationOutput<'move.list'>['moves'];
@@ -32,7 +32,7 @@ export class AdminLine {
   }
 
   /** @throws {CachectlError} */
-  async look(): Promise<Sight> {
+  async poll(): Promise<ClusterView> {
     const [status, shards, moves, receipts, events] = await Promise.all([
       this.#ask('cluster.status', {}, READ_MS),
       this.#ask('shard.list', {}, READ_MS),

@@ -6,16 +6,16 @@ import { chalk } from '../output/colours.ts';
 import type { LocalPart } from '../processes/local-part.ts';
 import { HEALTH_COLOURS } from '../output/paint.ts';
 import { table } from '../output/output.ts';
-import type { Sight } from './admin-line.ts';
+import type { ClusterView } from './admin-line.ts';
 import { wrap } from '../output/wrap.ts';
 import type { TrafficRates } from './sample-traffic.ts';
 import type { StoryLine } from './story.ts';
 
-export interface Scene {
+export interface Frame {
   readonly metas: readonly LocalPart[];
   readonly nodes: readonly LocalPart[];
   /** Undefined until the first successful poll. */
-  readonly sight: Sight | undefined;
+  readonly view: ClusterView | undefined;
   /** False during start-up, when missing replicas are not shown as a problem. */
   readonly hasStarted: boolean;
   /** Why the last poll failed. */
@@ -32,20 +32,20 @@ const STORY_INDENT = 10;
 
 /** The event log is cut to the rows that the rest leaves free. */
 export function picture(
-  scene: Scene,
+  frame: Frame,
   { rows, columns }: { readonly rows: number; readonly columns: number },
 ): string[] {
-  const { sight, trouble, story } = scene;
+  const { view, trouble, story } = frame;
   const cluster = [
     '',
     ...(trouble === undefined ? [] : [chalk.red(`! ${trouble}`)]),
-    ...(sight === undefined ? ['waiting for the cluster'] : clusterLines(sight, scene.hasStarted)),
-    metaLine(scene.metas, sight),
-    trafficLine(scene.traffic),
+    ...(view === undefined ? ['waiting for the cluster'] : clusterLines(view, frame.hasStarted)),
+    metaLine(frame.metas, view),
+    trafficLine(frame.traffic),
     '',
-    ...nodeLines(scene.nodes, sight),
+    ...nodeLines(frame.nodes, view),
     '',
-    ...(sight === undefined ? [] : moveLines(sight.moves)),
+    ...(view === undefined ? [] : moveLines(view.moves)),
   ];
   const end = ['', keysLine()];
   const rowsLeft = Math.max(1, rows - cluster.length - end.length);
@@ -59,7 +59,7 @@ export function picture(
   return [...cluster, ...happened, ...end];
 }
 
-function clusterLines({ status, moves }: Sight, hasStarted: boolean): string[] {
+function clusterLines({ status, moves }: ClusterView, hasStarted: boolean): string[] {
   const { health, shards, epoch } = status;
   if (!hasStarted)
     return [`cluster  starting, epoch ${epoch}`, `shards   ${shards.total}: syncing`];
@@ -76,8 +76,8 @@ function clusterLines({ status, moves }: Sight, hasStarted: boolean): string[] {
   ];
 }
 
-function metaLine(metas: readonly LocalPart[], sight: Sight | undefined): string {
-  const leader = sight?.status.leader;
+function metaLine(metas: readonly LocalPart[], view: ClusterView | undefined): string {
+  const leader = view?.status.leader;
   const words = metas.map(({ name, state }) => {
     if (name === leader) return `${name} leads`;
     return state === 'running' ? name : chalk.red(`${name} ${state}`);
@@ -94,8 +94,8 @@ function trafficLine(rates: TrafficRates | undefined): string {
   return `traffic  ${opsPerSecond}/s done, ${bad}`;
 }
 
-function nodeLines(parts: readonly LocalPart[], sight: Sight | undefined): string[] {
-  const seen = new Map(sight?.status.nodes.map((node) => [node.name, node]));
+function nodeLines(parts: readonly LocalPart[], view: ClusterView | undefined): string[] {
+  const seen = new Map(view?.status.nodes.map((node) => [node.name, node]));
   const rows = parts.map((part) => {
     const node = seen.get(part.name);
     const state = nodeState(part, node);
@@ -104,7 +104,7 @@ function nodeLines(parts: readonly LocalPart[], sight: Sight | undefined): strin
     const known = [part.name, state, port, node.primaries, node.replicas];
     // The last report of a dead node is stale.
     if (!node.isAlive) return [...known, '', '', '', part.pid === 0 ? '' : part.pid];
-    const lagMs = sight === undefined ? undefined : longestLag(part.name, sight);
+    const lagMs = view === undefined ? undefined : longestLag(part.name, view);
     return [
       ...known,
       `${roughSize(node.usedBytes)}/${roughSize(node.memoryBytes)}`,
@@ -133,7 +133,7 @@ function nodeState(part: LocalPart, node: NodeView | undefined): string {
 }
 
 /** The largest lag among the node's replicas. */
-function longestLag(name: string, { shards }: Sight): number | undefined {
+function longestLag(name: string, { shards }: ClusterView): number | undefined {
   const lags = shards
     .flatMap(({ copies }) => copies)
     .flatMap((copy) => (copy.name === name ? (lagOf(copy) ?? []) : []));

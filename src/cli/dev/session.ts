@@ -11,7 +11,7 @@ import { addresses } from '../input/kinds.ts';
 import { LOCAL_NODES_MAX, type LocalCluster } from './local-cluster.ts';
 import type { LocalPart } from '../processes/local-part.ts';
 import { pause } from '../output/pause.ts';
-import { AdminLine, reasonOf, type Sight } from './admin-line.ts';
+import { AdminLine, reasonOf, type ClusterView } from './admin-line.ts';
 import { LiveRegion } from './live-region.ts';
 import { picture } from './picture.ts';
 import { SampleTraffic } from './sample-traffic.ts';
@@ -32,7 +32,7 @@ export class DevSession {
   /** Processes killed with a key, whose exit has not been seen yet. */
   readonly #killed = new Set<string>();
   #region: LiveRegion | undefined;
-  #sight: Sight | undefined;
+  #view: ClusterView | undefined;
   /** Whether the cluster has been healthy once, or its start-up time has passed. */
   #hasStarted = false;
   #firstSeenUs: number | undefined;
@@ -82,14 +82,14 @@ export class DevSession {
 
   async #poll(): Promise<void> {
     try {
-      this.#sight = await this.#admin.look();
+      this.#view = await this.#admin.poll();
       this.#firstSeenUs ??= clock.monotonicUs();
       this.#hasStarted ||=
-        this.#sight.status.health === 'healthy' ||
+        this.#view.status.health === 'healthy' ||
         clock.monotonicUs() - this.#firstSeenUs > STARTS_US_MAX;
       this.#trouble = undefined;
-      this.#story.see(this.#sight);
-      if (this.#isToRebalance) await this.#rebalance(this.#sight);
+      this.#story.see(this.#view);
+      if (this.#isToRebalance) await this.#rebalance(this.#view);
     } catch (error) {
       this.#trouble = reasonOf(error);
     }
@@ -102,7 +102,7 @@ export class DevSession {
         {
           metas,
           nodes,
-          sight: this.#sight,
+          view: this.#view,
           hasStarted: this.#hasStarted,
           trouble: this.#trouble,
           traffic: this.#traffic?.rates(),
@@ -132,7 +132,7 @@ export class DevSession {
       try {
         await action();
       } catch (error) {
-        this.#story.tell(reasonOf(error));
+        this.#story.announce(reasonOf(error));
       }
       this.#draw();
     })();
@@ -140,8 +140,8 @@ export class DevSession {
   }
 
   /** Adds a message to the event log, such as the output of a child process. */
-  tell(message: string): void {
-    for (const line of message.split('\n')) this.#story.tell(line);
+  announce(message: string): void {
+    for (const line of message.split('\n')) this.#story.announce(line);
     this.#draw();
   }
 
@@ -165,7 +165,7 @@ export class DevSession {
     part.cutOff(PARTITION_MS);
     this.#story.hurt(part.name, 'was cut off');
     const message = `  from the others, for ${PARTITION_MS / 1000} s; clients still reach it`;
-    this.#story.tell(message);
+    this.#story.announce(message);
     this.#isToRebalance = true;
   }
 
@@ -179,40 +179,40 @@ export class DevSession {
 
   /** A random node that has primaries and no injected fault. */
   #primary(): LocalPart | undefined {
-    const serving = this.#sight?.status.nodes.filter((node) => node.isAlive && node.primaries > 0);
+    const serving = this.#view?.status.nodes.filter((node) => node.isAlive && node.primaries > 0);
     const names = new Set(serving?.map(({ name }) => name));
     const parts = this.#cluster.nodes.filter(
       ({ name, state }) => names.has(name) && state === 'running',
     );
-    if (parts.length === 0) this.#story.tell('no node is a primary: nothing to do');
+    if (parts.length === 0) this.#story.announce('no node is a primary: nothing to do');
     return parts[random.uint32() % parts.length];
   }
 
   async #add(): Promise<void> {
     if (this.#cluster.nodes.length >= LOCAL_NODES_MAX) {
-      this.#story.tell(`cannot add a node: the limit is ${LOCAL_NODES_MAX}`);
+      this.#story.announce(`cannot add a node: the limit is ${LOCAL_NODES_MAX}`);
       return;
     }
-    this.#story.tell('adding a node');
+    this.#story.announce('adding a node');
     const { name } = await this.#cluster.addNode();
-    this.#story.tell(`${name} started; shards move to it once the cluster is healthy`);
+    this.#story.announce(`${name} started; shards move to it once the cluster is healthy`);
     this.#isToRebalance = true;
   }
 
   async #restart(): Promise<void> {
     const { metas, nodes } = this.#cluster;
     const ended = [...metas, ...nodes].filter(({ state }) => state === 'ended');
-    if (ended.length === 0) this.#story.tell('no killed process to restart');
+    if (ended.length === 0) this.#story.announce('no killed process to restart');
     await Promise.all(
       ended.map(async (part) => {
         await part.start();
-        this.#story.tell(`${part.name} restarted with empty memory`);
+        this.#story.announce(`${part.name} restarted with empty memory`);
         if (part.plan.role === 'node') this.#isToRebalance = true;
       }),
     );
   }
 
-  async #rebalance({ status }: Sight): Promise<void> {
+  async #rebalance({ status }: ClusterView): Promise<void> {
     const started = this.#cluster.nodes.filter(({ state }) => state !== 'ended');
     if (!started.every(({ state }) => state === 'running')) return;
     const up = new Set(status.nodes.filter(({ isAlive }) => isAlive).map(({ name }) => name));
@@ -221,7 +221,7 @@ export class DevSession {
     try {
       const begun = await this.#admin.rebalance();
       this.#isToRebalance = false;
-      if (begun > 0) this.#story.tell(`rebalancing: ${plural(begun, 'move')}`);
+      if (begun > 0) this.#story.announce(`rebalancing: ${plural(begun, 'move')}`);
     } catch (error) {
       // The cluster changed after the plan was made; the next poll plans again.
       if (!(error instanceof CachectlError && error.code === 'ERR_CACHECTL_CONFLICT')) throw error;
@@ -238,7 +238,7 @@ export class DevSession {
     const seeds = this.#cluster.nodes.map(({ plan }) => plan.address);
     const traffic = await SampleTraffic.start(seeds, (writes, longestMs, reason) => {
       const message = `traffic: ${plural(writes, 'write')} waited, ${inSeconds(longestMs)} at most (${reason})`;
-      this.#story.tell(message);
+      this.#story.announce(message);
     });
     if (this.#traffic === undefined) this.#traffic = traffic;
     else await traffic.stop();

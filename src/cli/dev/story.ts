@@ -3,16 +3,16 @@
  * from the same poll share a line, and a failover is described from its receipts.
  */
 import { plural } from '../../model/few.ts';
-import { lossOfReceipts, mayHaveLost } from '../../meta/admin/receipt-words.ts';
+import { lossOfReceipts, mayHaveLost } from '../../meta/admin/receipt-text.ts';
 import { clock } from '../../base/runtime/node/clock.ts';
-import type { Sight } from './admin-line.ts';
+import type { ClusterView } from './admin-line.ts';
 
 export interface StoryLine {
   readonly atMs: number;
   readonly words: string;
 }
 
-type Receipt = Sight['receipts'][number];
+type Receipt = ClusterView['receipts'][number];
 
 const wallMs = (): number => Math.floor(clock.wallUs() / 1000);
 
@@ -36,8 +36,8 @@ export class Story {
     return this.#lines.slice(-count);
   }
 
-  tell(words: string, atMs = wallMs()): void {
-    const lines = [...this.#lines, { atMs, words }];
+  announce(message: string, atMs = wallMs()): void {
+    const lines = [...this.#lines, { atMs, words: message }];
     // Sorted, because the cluster's events arrive late.
     this.#lines = lines.toSorted((one, other) => one.atMs - other.atMs).slice(-LINES_MAX);
   }
@@ -45,11 +45,11 @@ export class Story {
   /** @param how completes "after it …" */
   hurt(node: string, how: string): void {
     this.#hurtAtMs.set(node, { atMs: wallMs(), how });
-    this.tell(`${node} ${how}`);
+    this.announce(`${node} ${how}`);
   }
 
   /** Logs the new events and failovers. The first call only sets the baseline. */
-  see({ events, receipts }: Pick<Sight, 'events' | 'receipts'>): void {
+  see({ events, receipts }: Pick<ClusterView, 'events' | 'receipts'>): void {
     const epoch = Math.max(this.#lastEpoch, ...receipts.map((receipt) => receipt.epoch));
     if (this.#lastEvent !== undefined) {
       this.#logEvents(events.filter(({ number }) => number > (this.#lastEvent ?? 0)).toReversed());
@@ -59,12 +59,12 @@ export class Story {
     this.#lastEvent = Math.max(this.#lastEvent ?? 0, ...events.map(({ number }) => number));
   }
 
-  #logEvents(events: Sight['events']): void {
+  #logEvents(events: ClusterView['events']): void {
     const shown = events.filter(({ operation }) => !OMITTED.has(operation));
     for (const [operation, same] of Map.groupBy(shown, (event) => event.operation)) {
-      const [{ atMs, subject, words }] = same;
-      const only = words === '' ? subject : `${subject}: ${words}`;
-      this.tell(`${operation} ${same.length === 1 ? only : `×${same.length}`}`, atMs);
+      const [{ atMs, subject, words: message }] = same;
+      const only = message === '' ? subject : `${subject}: ${message}`;
+      this.announce(`${operation} ${same.length === 1 ? only : `×${same.length}`}`, atMs);
     }
   }
 
@@ -80,7 +80,10 @@ export class Story {
       const risk = group.some(mayHaveLost)
         ? `at risk: ${lossOfReceipts(group)}`
         : 'no write was lost';
-      this.tell(`${plural(group.length, 'shard')} of ${name} failed over${since}; ${risk}`, atMs);
+      this.announce(
+        `${plural(group.length, 'shard')} of ${name} failed over${since}; ${risk}`,
+        atMs,
+      );
     }
   }
 }

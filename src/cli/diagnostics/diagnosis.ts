@@ -23,11 +23,11 @@ import {
   unwritableProblems,
 } from '../../meta/admin/data-path-problems.ts';
 import { ackProblem, servingProblems, type ServingProblem } from '../../meta/admin/serving.ts';
-import { refusalOf } from '../../meta/admin/words.ts';
+import { refusalOf } from '../../meta/admin/format.ts';
 import { lagOf, roughSize, roughTime } from '../admin/admin-views.ts';
 import { crossSlotAdvice } from './cross-slot-advice.ts';
 import type { Probe } from './node-probe.ts';
-import { versionsInWords, type VersionsFound } from '../admin/versions.ts';
+import { describeVersions, type VersionsFound } from '../admin/versions.ts';
 import { describeRefusals } from '../tenants/quota-refusals.ts';
 
 export interface Check {
@@ -354,7 +354,7 @@ function quotas({ status, tenants, usage }: Facts): Check {
     .toSorted((one, other) => other.part - one.part);
   const [worst] = near;
   if (worst === undefined) return okIfReported(check, 'no tenant is near a quota', status);
-  const finding = few(near.map(({ tenant, words }) => `${tenant} ${words}`));
+  const finding = few(near.map(({ tenant, words: message }) => `${tenant} ${message}`));
   const remedy = `Raise the limit: cachectl tenant update ${worst.tenant}`;
   const isOver = near.some(({ refuses, part }) => refuses && part > 1);
   return (isOver ? failure : warning)(check, finding, remedy);
@@ -370,14 +370,14 @@ function quotasOf(tenant: TenantView, usage: TenantLoadView | undefined): Quota[
     format: (value: number) => string = String,
   ): Quota[] => {
     if (max === undefined) return [];
-    const words = `uses ${format(used)} of ${format(max)} ${what}`;
+    const message = `uses ${format(used)} of ${format(max)} ${what}`;
     const refuses = what !== 'memory';
-    return [{ tenant: tenant.name, part: max === 0 ? 0 : used / max, words, refuses }];
+    return [{ tenant: tenant.name, part: max === 0 ? 0 : used / max, words: message, refuses }];
   };
   // A burst at one node is refused although the totals are below the quota.
   const refusals = (usage.refused === undefined ? [] : [usage.refused]).map((refused): Quota => {
-    const words = `had requests refused: ${describeRefusals(refused)}`;
-    return { tenant: tenant.name, part: QUOTA_WARNING, words, refuses: true };
+    const message = `had requests refused: ${describeRefusals(refused)}`;
+    return { tenant: tenant.name, part: QUOTA_WARNING, words: message, refuses: true };
   });
   return [
     ...refusals,
@@ -411,7 +411,7 @@ function versions({ status, versions: found }: Facts): Check {
     const remedy = 'Upgrade the node, or undo the change: see "Downgrade" in docs/production.md.';
     return failure(check, few(refusals), remedy);
   }
-  const finding = versionsInWords(found);
+  const finding = describeVersions(found);
   if (found.size > 1) {
     return warning(check, finding, 'Upgrade the remaining processes one at a time.');
   }

@@ -1,11 +1,11 @@
 /** The text report of `why`. */
 import { formatAddress } from '../../model/quantities.ts';
 import type { CopyView, NodeView, ReceiptView, ShardView } from '../../meta/admin/index.ts';
-import { lossOfShard, reasonsFor } from '../../meta/admin/key-words.ts';
+import { lossOfShard, reasonsFor } from '../../meta/admin/key-text.ts';
 import { copyState, lagOf, roughSize, roughTime, when } from '../admin/admin-views.ts';
 import type { Answer, Losses } from './key-facts.ts';
 
-export interface Whereabouts {
+export interface KeyLocation {
   readonly key: string;
   readonly slot: number;
   readonly shard: ShardView;
@@ -13,7 +13,7 @@ export interface Whereabouts {
   readonly owner: NodeView | null;
 }
 
-export function keyInWords(found: Whereabouts, answer: Answer | null, reasons: readonly string[]) {
+export function describeKey(found: KeyLocation, answer: Answer | null, reasons: readonly string[]) {
   const { key, slot, shard, owner } = found;
   const facts = answer?.key ?? null;
   const state = answer === null ? 'unknown' : facts === null ? 'missing' : 'there';
@@ -51,7 +51,7 @@ function describeReplica(copy: CopyView): string {
 
 /** @param receipts those of the key's shard, newest first */
 export function reasonsWhy(
-  { owner }: Whereabouts,
+  { owner }: KeyLocation,
   { evicted, expired, uptimeSeconds }: Losses,
   receipts: readonly ReceiptView[],
 ): string[] {

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { asRevision } from '../../model/index.ts';
-import { pictureOf, type Look } from './load-picture.ts';
+import { pictureOf, type Sample } from './load-picture.ts';
 
 interface Counters {
   readonly hits: number;
@@ -9,7 +9,7 @@ interface Counters {
 }
 
 /** What two nodes tell that serve one tenant. */
-function look(atMs: number, one: Counters, other: Counters): Look {
+function poll(atMs: number, one: Counters, other: Counters): Sample {
   const sum = { hits: one.hits + other.hits, misses: one.misses + other.misses };
   const load = { opsPerSecond: 0, connections: 0, evicted: 0 };
   const node = { ...load, isAlive: true, usedBytes: 0, memoryBytes: 1 };
@@ -38,7 +38,7 @@ test('a hit rate is that of the reads between two looks, and unknown where a nod
       const went = { hits: before.hits + reads.hits, misses: before.misses + reads.misses };
       // It has served less than before, which only a new process can say.
       const now = isNew ? { hits: before.hits - 1, misses: before.misses + reads.misses } : went;
-      const { nodes, tenants } = pictureOf(look(0, before, other), look(1000, now, other), 5);
+      const { nodes, tenants } = pictureOf(poll(0, before, other), poll(1000, now, other), 5);
       const total = reads.hits + reads.misses;
       const expected = isNew || total === 0 ? null : reads.hits / total;
       expect(nodes.find(({ name }) => name === 'n1')?.hitRate).toBe(expected);

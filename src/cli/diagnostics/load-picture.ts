@@ -7,11 +7,11 @@ import type {
   ShardView,
   TenantLoadView,
 } from '../../meta/admin/index.ts';
-import { roughLatency } from '../../meta/admin/words.ts';
+import { roughLatency } from '../../meta/admin/format.ts';
 import { roughSize } from '../admin/admin-views.ts';
 import type { Report } from '../output/output.ts';
 
-export interface Look {
+export interface Sample {
   readonly atMs: number;
   readonly usage: OperationOutput<'cluster.usage'>;
   readonly shards: readonly ShardView[];
@@ -51,7 +51,7 @@ const UNKNOWN: Rates = { hitRate: null, evictedPerSecond: null };
  *
  * @param before undefined for the first sample
  */
-export function pictureOf(before: Look | undefined, now: Look, limit: number): LoadPicture {
+export function pictureOf(before: Sample | undefined, now: Sample, limit: number): LoadPicture {
   const seconds = before === undefined ? 0 : (now.atMs - before.atMs) / 1000;
   const nodesBefore = new Map(before?.usage.nodes.map((node) => [node.name, node]));
   const tenantsBefore = new Map(before?.usage.tenants.map((one) => [one.tenant, one]));

@@ -14,7 +14,7 @@ export async function stoppedProxies(
   const wanted = { operation: 'node.remove', sinceMs: nowMs - RECENT_MS, limit: EVENTS_MAX };
   const { events } = await ask('event.list', wanted);
   const removed = events
-    .filter(({ words }) => words.startsWith('a proxy '))
+    .filter(({ words: message }) => message.startsWith('a proxy '))
     .map(({ subject }) => subject.replace(/^node /, ''));
   const names = new Set(removed);
   for (const { name, isAlive } of proxies) {

@@ -79,7 +79,7 @@ export class LiveCluster {
     if (this.#isClosed) throw new CachectlError('ERR_CACHECTL_CLOSED', 'the run has ended');
     let log = '';
     const part = new LocalPart(this.#planOf(name), {
-      onWords: (_part, output) => (log = output.trim()),
+      onMessage: (_part, output) => (log = output.trim()),
       onEnded: (_part, how) => {
         guardian.forget(pid);
         if (this.#running.get(name)?.part !== part) return;

@@ -3,11 +3,11 @@ import { expect, test } from 'vitest';
 import { wrap } from './wrap.ts';
 
 test('text is broken at spaces, loses nothing, and fits where its words do', () => {
-  const words = fc.array(
+  const message = fc.array(
     fc.string({ minLength: 1, maxLength: 12, unit: fc.constantFrom('a', 'ß') }),
   );
   fc.assert(
-    fc.property(words, fc.integer({ min: 12, max: 40 }), (all, columns) => {
+    fc.property(message, fc.integer({ min: 12, max: 40 }), (all, columns) => {
       const text = all.join(' ');
       const lines = wrap(text, columns);
       expect(lines.join(' ')).toBe(text);

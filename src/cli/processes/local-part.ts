@@ -32,7 +32,7 @@ type PartState = 'starting' | 'running' | 'frozen' | 'cut off' | 'ended';
 
 export interface PartListener {
   /** Receives its stderr output once it serves. */
-  onWords(part: LocalPart, output: string): void;
+  onMessage(part: LocalPart, output: string): void;
   /** It exited unexpectedly, after it had started to serve. */
   onEnded(part: LocalPart, how: string): void;
   /** It received `SHUTDOWN` or `cluster stop`, which applies to all processes of its node. */
@@ -107,7 +107,7 @@ export class LocalPart {
     let output = '';
     child.stderr?.on('data', (chunk) => {
       if (this.#state === 'starting') output = (output + String(chunk)).slice(-OUTPUT_LENGTH_MAX);
-      else this.#listener.onWords(this, String(chunk));
+      else this.#listener.onMessage(this, String(chunk));
     });
     child.on('message', (message) => {
       const { save, noSave } = SHUTDOWN_MESSAGES;
@@ -127,7 +127,7 @@ export class LocalPart {
       throw new CachectlError('ERR_CACHECTL_FAILED', `${this.name} did not start: ${reason}`, hint);
     }
     this.#state = 'running';
-    if (output !== '') this.#listener.onWords(this, output);
+    if (output !== '') this.#listener.onMessage(this, output);
   }
 
   /** Sends SIGTERM, and SIGKILL after a timeout. */

@@ -5,7 +5,7 @@ import type { Address, Log } from '../../base/runtime/index.ts';
 import { AdminClient } from '../admin/admin-client.ts';
 import type { ClusterTarget } from '../admin/cluster-target.ts';
 import { pause } from '../output/pause.ts';
-import { ownMetaAddress } from './alone-plans.ts';
+import { ownMetaAddress } from './standalone-plans.ts';
 import type { GroupHooks } from './process-group.ts';
 
 const START_TIMEOUT_MS = 30_000;

@@ -80,7 +80,7 @@ export class ProcessGroup implements PartListener {
     this.#shutdown.resolve(isSaveWanted);
   }
 
-  onWords(_: LocalPart, output: string): void {
+  onMessage(_: LocalPart, output: string): void {
     process.stderr.write(output);
   }
 

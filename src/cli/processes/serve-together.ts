@@ -7,7 +7,7 @@ import { rmSync } from 'node:fs';
 import { CachectlError } from '../../model/errors.ts';
 import type { Address } from '../../base/runtime/index.ts';
 import { createLog } from '../../base/runtime/node/log.ts';
-import { alonePlans } from './alone-plans.ts';
+import { standalonePlans } from './standalone-plans.ts';
 import { flagsFor } from './flags-for.ts';
 import { address } from '../input/kinds.ts';
 import type { PartPlan } from './local-part.ts';
@@ -57,7 +57,7 @@ export async function serveTogether(given: NodeSettingValues, processes: number)
   try {
     const stages =
       values.meta === undefined
-        ? alonePlans({ ...values, listen }, processes, directory, token)
+        ? standalonePlans({ ...values, listen }, processes, directory, token)
         : [processPlans(values, processes).map(planOf)];
     const secrets = secretsOf(values);
     const group = new ProcessGroup(

@@ -9,7 +9,7 @@ export const partName = (whole: string, number: number): string => `${whole}-p${
 export const wholeName = (name: string): string => PART.exec(name)?.[1] ?? name;
 
 /** The nodes that a name or id refers to: one node, or all processes of one. */
-export function meantBy<Node extends { readonly name: string; readonly id: string }>(
+export function nodesNamed<Node extends { readonly name: string; readonly id: string }>(
   text: string,
   nodes: readonly Node[],
 ): readonly Node[] {

@@ -20,7 +20,7 @@ export function joinedByEnvironment(
 }
 
 /** Calls `use`, and adds `reason` to its error, which the unintended join may have caused. */
-export function sayingWhy<T>(reason: string | undefined, use: () => T): T {
+export function withReason<T>(reason: string | undefined, use: () => T): T {
   try {
     return use();
   } catch (error) {

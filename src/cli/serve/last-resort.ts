@@ -17,7 +17,7 @@ const STREAM_CODES: ReadonlySet<unknown> = new Set([
   'ERR_STREAM_PREMATURE_CLOSE',
 ]);
 
-export function outliveStreamErrors(log: Log): void {
+export function ignoreStreamErrors(log: Log): void {
   // The environment holds secrets, and Node's diagnostic reports get shared.
   process.report.excludeEnv = true;
   process.on('uncaughtException', (error) => {

@@ -23,10 +23,10 @@ test('what was given stays', () => {
 });
 
 test('memory that cannot fit is named with what it takes, and what would fit', () => {
-  const words = memoryFault(256 * MIB, 200 * MIB);
-  expect(words).toContain('--memory 256mb needs up to 395mb');
-  expect(words).toContain('the limit here is 200mb');
-  expect(words).toMatch(/--memory 46mb$/);
+  const message = memoryFault(256 * MIB, 200 * MIB);
+  expect(message).toContain('--memory 256mb needs up to 395mb');
+  expect(message).toContain('the limit here is 200mb');
+  expect(message).toMatch(/--memory 46mb$/);
 });
 
 test('files are left for other things than clients, and one client is always taken', () => {

@@ -4,7 +4,7 @@ import {
   NODE_SETTINGS,
   NodeMetrics,
   WarmUp,
-  type MakeFront,
+  type MakeProxyHook,
   type MakeNode,
   type NodeOptions,
   type ProcessFacts,
@@ -65,14 +65,14 @@ function finished(step: (done: (error: Error | undefined) => void) => void): Pro
 const CLIENTS_EXPECTED = 10_000;
 
 /**
- * @param makeFront makes it a proxy
+ * @param makeProxyHook makes it a proxy
  * @param beforeStart runs once the node has its address, and before it loads data or joins a cluster
  * @throws {CachectlError} `ERR_CACHECTL_LISTEN`
  */
 export async function runNode(
   options: NodeOptions,
   runtimeOptions: NodeRuntimeOptions,
-  makeFront?: MakeFront,
+  makeProxyHook?: MakeProxyHook,
   beforeStart?: () => Promise<void>,
 ): Promise<RunningNode> {
   const runtime = await holdAddress(createRuntime(runtimeOptions), options);
@@ -92,7 +92,7 @@ export async function runNode(
     dismissal.resolve({ by: 'cluster', isSaveWanted: true, keepsRunning });
   // A proxy of `node start --processes` never outlives its meta peer.
   const isPart = process.connected && options.sharesPorts === true;
-  const needsNodes = makeFront !== undefined && !isPart;
+  const needsNodes = makeProxyHook !== undefined && !isPart;
   const cluster = options.cluster && {
     ...options.cluster,
     knownNodes: needsNodes ? await openKnownNodes(options.cluster.meta, runtime.log) : undefined,
@@ -108,7 +108,7 @@ export async function runNode(
       onShutdown,
     },
     processFacts,
-    makeFront,
+    makeProxyHook,
   );
   const { warmRestart } = node;
   if (warmRestart !== undefined) await finished((done) => warmRestart.open(done));
@@ -132,7 +132,11 @@ export async function runNode(
   }
   // Released when it ends, so that the memory of its scratch nodes is freed.
   let warmUp: WarmUp | undefined;
-  if (options.cluster !== undefined && makeFront === undefined && options.skipsWarmUp !== true) {
+  if (
+    options.cluster !== undefined &&
+    makeProxyHook === undefined &&
+    options.skipsWarmUp !== true
+  ) {
     const makeNode: MakeNode = (...given) => new CacheNode(...given);
     warmUp = new WarmUp(runtime, makeNode, () => (warmUp = undefined));
   }
@@ -166,7 +170,7 @@ export async function runNodeHttp(
   // The first scrape is the slowest, so do it now instead of while clients wait.
   await metrics.answer(undefined);
   http.serve({ metrics, source });
-  node.cluster?.tellDetails({ httpPort: http.address.port });
+  node.cluster?.reportDetails({ httpPort: http.address.port });
   const stopBoth = async () => {
     await http.close();
     try {

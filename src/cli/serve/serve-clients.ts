@@ -8,7 +8,7 @@ import type { Log, Network } from '../../base/runtime/index.ts';
 import { address } from '../input/kinds.ts';
 import { SAVES_VARIABLE, SHUTDOWN_MESSAGES } from '../processes/local-part.ts';
 import { DATA_FILE_MODE } from './data-directory.ts';
-import { outliveStreamErrors } from './last-resort.ts';
+import { ignoreStreamErrors } from './last-resort.ts';
 import { nodeSettings, type NodeSettingValues } from './node-settings.ts';
 import type { RunningNode } from './running-node.ts';
 import type { RunningNodeHttp } from '../../observe/http/node-server.ts';
@@ -37,7 +37,8 @@ export async function serveClients(served: Served): Promise<void> {
   };
   keepCompiledCode();
   const { listen: main, tlsListen = main } = options;
-  const makeFront = kind === 'proxy' ? (await import('../../proxy/index.ts')).makeProxy : undefined;
+  const makeProxyHook =
+    kind === 'proxy' ? (await import('../../proxy/index.ts')).makeProxy : undefined;
   const { 'data-dir': dataDirectory } = values;
   const runtimeOptions: NodeRuntimeOptions = {
     log,
@@ -60,11 +61,16 @@ export async function serveClients(served: Served): Promise<void> {
   let alone: RunningNode | undefined;
   let running: RunningNode;
   try {
-    alone = await runNode({ ...options, savesAtShutdown }, runtimeOptions, makeFront, async () => {
-      if (listen === undefined) return;
-      const { startNodeHttp } = await import('../../observe/http/node-server.ts');
-      server = await startNodeHttp({ listen, secure: tls?.http });
-    });
+    alone = await runNode(
+      { ...options, savesAtShutdown },
+      runtimeOptions,
+      makeProxyHook,
+      async () => {
+        if (listen === undefined) return;
+        const { startNodeHttp } = await import('../../observe/http/node-server.ts');
+        server = await startNodeHttp({ listen, secure: tls?.http });
+      },
+    );
     running = await exportTraces(alone, {
       endpoint: values['otlp-endpoint'],
       url: values['otlp-traces-endpoint'],
@@ -80,7 +86,7 @@ export async function serveClients(served: Served): Promise<void> {
   }
   const { node, failed, dismissed, http, stop } = running;
   keepHeapSmall();
-  outliveStreamErrors(node.runtime.log);
+  ignoreStreamErrors(node.runtime.log);
   const at = address.format(node.address);
   const byTls = node.tlsAddress === undefined ? '' : `, TLS at ${address.format(node.tlsAddress)}`;
   const byHttp = http === undefined ? '' : `, and HTTP at ${address.format(http)}`;
@@ -130,6 +136,6 @@ function forClientsOnly(secure: Network, plain: Network): Network {
 
 const READY_POLL_MS = 20;
 
-async function untilReady({ front }: Pick<NodeParts, 'front'>): Promise<void> {
-  while (front?.isReady === false) await sleep(READY_POLL_MS, undefined, { ref: false });
+async function untilReady({ proxyHook }: Pick<NodeParts, 'proxyHook'>): Promise<void> {
+  while (proxyHook?.isReady === false) await sleep(READY_POLL_MS, undefined, { ref: false });
 }

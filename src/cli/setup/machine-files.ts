@@ -68,7 +68,7 @@ function configOf(machine: Machine, role: ProcessRole, layout: ClusterLayout): s
     meta: {
       listen,
       'data-dir': '/var/lib/cachectl',
-      ...(layout.isNew && foundingSettings(layout)),
+      ...(layout.isNew && bootstrapSettings(layout)),
     },
     node: { ...member, memory: machine.memory, machine: host, zone: machine.zone },
     proxy: member,
@@ -92,7 +92,7 @@ const WARM_RESTART = `# To keep the data over a planned restart:
 # data-dir: /var/lib/cachectl-node
 `;
 
-function foundingSettings({ machines }: ClusterLayout): object {
+function bootstrapSettings({ machines }: ClusterLayout): object {
   const peers = machines.filter(({ meta }) => meta !== undefined);
   const nodes = machines.filter(({ node }) => node !== undefined).length;
   return {

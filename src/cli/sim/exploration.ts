@@ -48,8 +48,14 @@ export async function explainFile(file: string, seed: number): Promise<Report> {
 }
 
 function formatExplanation({ failure, causes, harmless, consequences }: Explained): string {
-  const line = ({ timeUs, words }: { readonly timeUs: number; readonly words: string }): string =>
-    `  ${String(Math.round(timeUs / 1000)).padStart(7)} ms  ${words.replace(/^fault \d+: /, '')}`;
+  const line = ({
+    timeUs,
+    words: message,
+  }: {
+    readonly timeUs: number;
+    readonly words: string;
+  }): string =>
+    `  ${String(Math.round(timeUs / 1000)).padStart(7)} ms  ${message.replace(/^fault \d+: /, '')}`;
   const others = harmless === 0 ? '' : ` (${plural(harmless, 'other fault')} made no difference)`;
   return [
     `${failure.oracle}: ${failure.sentence}`,

@@ -1,7 +1,7 @@
 /** Plots a tenant's hit rate by memory size on a terminal, and reports sizing advice. */
 import { hitRateAt, plottedRates } from '../../model/hit-curve.ts';
 import type { AdviceView, CurveView } from '../../meta/admin/index.ts';
-import { adviceInWords, roughSize } from '../../meta/admin/words.ts';
+import { describeAdvice, roughSize } from '../../meta/admin/format.ts';
 import type { Report } from '../output/output.ts';
 
 const WIDTH = 48;
@@ -12,7 +12,7 @@ type Curve = NonNullable<CurveView>;
 const percent = (share: number): string => `${(100 * share).toFixed(1)} %`;
 
 /** The memory axis is logarithmic; `●` marks the tenant's current size. */
-export function curveInWords(name: string, curve: CurveView): string {
+export function describeCurve(name: string, curve: CurveView): string {
   if (curve === null) return `Tenant '${name}' had no reads in the last 30 seconds.`;
   const { capacityBytes, points, policies } = curve;
   const now = hitRateAt(curve, capacityBytes);
@@ -60,7 +60,7 @@ export function adviceReport(advice: readonly AdviceView[]): Report {
     view:
       advice.length === 0
         ? 'No tenant could release memory or would gain much from more.'
-        : advice.map(adviceInWords).join('\n'),
+        : advice.map(describeAdvice).join('\n'),
     names: [...new Set(advice.map(({ tenant }) => tenant))],
   };
 }

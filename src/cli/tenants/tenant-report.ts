@@ -4,7 +4,7 @@ import { formatDuration, formatSize } from '../../model/quantities.ts';
 import { roughSize, when } from '../admin/admin-views.ts';
 
 /** The text of `tenant show`: a tenant's limits and usage. */
-export function tenantInWords({
+export function describeTenant({
   tenant,
   namespaces,
   usage,
@@ -49,11 +49,13 @@ export function tenantInWords({
     ['priority', tenant.priority ?? 'normal'],
     ['unreplicated', risk.length === 0 ? 'no limit' : `at most ${risk.join(' or ')}`],
     ['hits', `${ratio}, ${usage.evicted} evicted`],
-    ...losses.map(({ sinceMs, words }) => ['lost', `since ${when(sinceMs)}: ${words}`] as const),
+    ...losses.map(
+      ({ sinceMs, words: message }) => ['lost', `since ${when(sinceMs)}: ${message}`] as const,
+    ),
     ['secret', tenant.hasSecret ? 'yes' : 'no'],
     ['namespaces', namespaces.map(({ name }) => name).join(', ')],
     ['revision', String(tenant.revision)],
   ];
   const width = Math.max(...lines.map(([title]) => title.length));
-  return lines.map(([title, words]) => `${title.padEnd(width)}  ${words}`).join('\n');
+  return lines.map(([title, message]) => `${title.padEnd(width)}  ${message}`).join('\n');
 }

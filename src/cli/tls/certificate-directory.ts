@@ -16,7 +16,7 @@ import {
   nameOf,
 } from '../../base/runtime/node/tls/certificate-files.ts';
 import {
-  makeAuthority,
+  makeCa,
   makeCertificate,
   makeRevocations,
   type Pair,
@@ -57,14 +57,14 @@ export async function createCertificate(order: CertificateOrder): Promise<Writte
   const written: WrittenFile[] = [];
   if (!existsSync(join(directory, `${AUTHORITY}.crt`))) {
     written.push(
-      ...writePair(directory, AUTHORITY, await makeAuthority('cachectl'), {
+      ...writePair(directory, AUTHORITY, await makeCa('cachectl'), {
         certificate: 'CA certificate: for all processes and clients',
         key: 'CA private key: store it elsewhere',
       }),
     );
   }
   const all = isOfClient ? hosts : [...new Set([...hosts, ...LOCAL_HOSTS, MEMBER_NAME])];
-  const made = await makeCertificate(authorityIn(directory), { name, hosts: all, days });
+  const made = await makeCertificate(caIn(directory), { name, hosts: all, days });
   const whose = isOfClient ? 'the client' : 'all cluster members';
   return [
     ...written,
@@ -93,7 +93,7 @@ export async function renewCertificate(
   const given = order.hosts.map(checkedHost);
   const own = isMember(before) ? [...LOCAL_HOSTS, MEMBER_NAME] : [];
   const hosts = given.length === 0 ? hostsOf(before) : [...new Set([...given, ...own])];
-  const made = await makeCertificate(authorityIn(directory), { name, hosts, days });
+  const made = await makeCertificate(caIn(directory), { name, hosts, days });
   return writePair(directory, name, made, {
     certificate: 'running processes reload it within ten seconds, or immediately on SIGHUP',
     key: 'private key',
@@ -105,12 +105,12 @@ export async function revokeCertificate(directory: string, file: string): Promis
   const [certificate] = certificatesOf(file);
   const path = join(directory, `${AUTHORITY}.crl`);
   const before = existsSync(path) ? blocksOf(path).map(({ text }) => text) : [];
-  const list = await makeRevocations(authorityIn(directory), certificate.serialNumber, before[0]);
+  const list = await makeRevocations(caIn(directory), certificate.serialNumber, before[0]);
   replace(path, list, 0o644);
   return { path, meaning: `revokes '${nameOf(certificate.subject)}': pass it as --tls-crl` };
 }
 
-function authorityIn(directory: string): Pair {
+function caIn(directory: string): Pair {
   const certificate = join(directory, `${AUTHORITY}.crt`);
   const key = join(directory, `${AUTHORITY}.key`);
   if (existsSync(key) && existsSync(certificate)) {

@@ -99,8 +99,8 @@ function faultOf(
   const when = dateFault(certificate, Date.now());
   if (when !== undefined) return `it ${when}`;
   if (certificate.ca) return undefined;
-  const authorities = certificates.filter(({ ca }) => ca);
-  if (authorities.length > 0 && !isIssuedBy([certificate], authorities)) {
+  const caCertificates = certificates.filter(({ ca }) => ca);
+  if (caCertificates.length > 0 && !isIssuedBy([certificate], caCertificates)) {
     return `it was issued by '${nameOf(certificate.issuer)}', which is not among these CAs`;
   }
   if (keys.length > 0 && !keys.some((key) => certificate.checkPrivateKey(key))) {

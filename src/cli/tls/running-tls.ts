@@ -39,10 +39,10 @@ export function runTls(files: CallerFiles, mode: TlsSettingValues['tls-mode']): 
       const renewal = new Renewal(credentials, log);
       const timer = setInterval(() => {
         refusals = 0;
-        renewal.look(false);
+        renewal.poll(false);
       }, POLL_MS);
       timer.unref();
-      process.on('SIGHUP', () => renewal.look(true));
+      process.on('SIGHUP', () => renewal.poll(true));
       return new SecureNetwork(plain, credentials, {
         allowsPlain,
         onRefused: (from, reason) => {
@@ -61,7 +61,7 @@ export function callerNetwork(files: CallerFiles): Network {
 }
 
 /** The CA certificates in a file, as PEM text. */
-export function authoritiesOf(path: string): string {
+export function caCertificatesOf(path: string): string {
   return withCachectlErrors(() => certificatesOf(path).map(String).join('\n'));
 }
 
@@ -87,9 +87,9 @@ class Renewal {
   }
 
   /** @param isAsked whether SIGHUP requested the reload; the outcome is then always logged */
-  look(isAsked: boolean): void {
+  poll(isAsked: boolean): void {
     try {
-      if (this.#credentials.look()) {
+      if (this.#credentials.poll()) {
         const { expiresAtMs } = this.#credentials;
         const until = expiresAtMs === undefined ? '' : new Date(expiresAtMs).toISOString();
         this.#log.write('info', 'certificates reloaded', { until });

@@ -134,8 +134,8 @@ async function tlsOf(files: TlsFiles): Promise<ClientTls> {
     throw new CachectlError('ERR_CACHECTL_USAGE', '--redis-cert and --redis-key need each other');
   }
   const { createSecureContext } = await import('node:tls');
-  const { authoritiesOf } = await import('../tls/running-tls.ts');
-  const trust = ca === undefined ? {} : { ca: authoritiesOf(ca) };
+  const { caCertificatesOf } = await import('../tls/running-tls.ts');
+  const trust = ca === undefined ? {} : { ca: caCertificatesOf(ca) };
   if (cert === undefined || key === undefined) return trust;
   try {
     const identity = { cert: readFileSync(cert), key: readFileSync(key) };

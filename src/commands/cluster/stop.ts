@@ -58,19 +58,21 @@ export default class ClusterStop extends AdminCommand {
     const results = await this.#results(flags, new Set(saving), event);
     const silent = saving.filter((name) => !results.some((result) => result.name === name));
     const problems = [
-      ...results.filter(({ isSaved }) => !isSaved).map(({ name, words }) => `${name}: ${words}`),
+      ...results
+        .filter(({ isSaved }) => !isSaved)
+        .map(({ name, words: message }) => `${name}: ${message}`),
       ...(silent.length === 0
         ? []
         : [`no result from ${few(silent)} after ${formatDuration(flags.limit)}`]),
     ];
     if (problems.length > 0) {
       const saved = results.filter(({ isSaved }) => isSaved).length;
-      const words = `the cluster is stopped, but only ${saved} of ${plural(saving.length, 'node')} confirmed a save. ${problems.join('; ')}`;
+      const message = `the cluster is stopped, but only ${saved} of ${plural(saving.length, 'node')} confirmed a save. ${problems.join('; ')}`;
       const hint =
         "Check those nodes' logs. The shards of a node without saved data restart empty.";
-      throw new CachectlError('ERR_CACHECTL_DATA_DIR', words, { hint });
+      throw new CachectlError('ERR_CACHECTL_DATA_DIR', message, { hint });
     }
-    const lines = results.map(({ name, words }) => `${name}: ${words}`);
+    const lines = results.map(({ name, words: message }) => `${name}: ${message}`);
     const view = [...lines, `Stopped ${plural(nodes.length, 'node')}.`].join('\n');
     const names = nodes.map(({ name }) => name);
     await this.print({ kind: 'ClusterStopped', data: { nodes: names, results }, view, names });
@@ -93,10 +95,10 @@ export default class ClusterStop extends AdminCommand {
           const wanted = { operation: 'warm-restart', after, limit: EVENTS_MAX };
           const { events, newest } = await this.ask(flags, 'event.list', wanted);
           after = newest;
-          for (const { operation, subject, words } of events) {
+          for (const { operation, subject, words: message } of events) {
             const name = subject.slice('node '.length);
             if (!operation.startsWith('warm-restart.save') || !awaited.delete(name)) continue;
-            results.push({ name, isSaved: operation === 'warm-restart.save', words });
+            results.push({ name, isSaved: operation === 'warm-restart.save', words: message });
           }
         }
       },

@@ -1,6 +1,6 @@
 import { Args } from '@oclif/core';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
-import { changesInWords } from '../../cli/admin/admin-views.ts';
+import { describeChanges } from '../../cli/admin/admin-views.ts';
 import { countFlag } from '../../cli/input/flags.ts';
 
 export default class ConfigDiff extends AdminCommand {
@@ -25,7 +25,7 @@ export default class ConfigDiff extends AdminCommand {
     const from = flags.from === undefined ? {} : { from: flags.from };
     const to = flags.to === undefined ? {} : { to: flags.to };
     const diff = await this.ask(flags, 'config.diff', { name: args.name, ...from, ...to });
-    const view = changesInWords(diff.changes);
+    const view = describeChanges(diff.changes);
     await this.print({ kind: 'ConfigDiff', data: diff, view, names: [diff.name] });
   }
 }

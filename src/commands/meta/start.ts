@@ -3,7 +3,7 @@ import { CachectlError } from '../../model/index.ts';
 import { keepCompiledCode } from '../../base/runtime/node/compiled-code.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { address } from '../../cli/input/kinds.ts';
-import { outliveStreamErrors } from '../../cli/serve/last-resort.ts';
+import { ignoreStreamErrors } from '../../cli/serve/last-resort.ts';
 import { metaSettings } from '../../cli/serve/meta-settings.ts';
 import type { MetaPlace, RunningMeta } from '../../cli/serve/running-meta.ts';
 import { fileOf, flagsOf, readSettings } from '../../cli/input/settings.ts';
@@ -63,7 +63,7 @@ export default class MetaStart extends BaseCommand {
     };
     let running = await run({ directory, store });
     const { peer, http } = running;
-    outliveStreamErrors(peer.runtime.log);
+    ignoreStreamErrors(peer.runtime.log);
     const served = http === undefined ? '' : `, and HTTP at ${address.format(http)}`;
     // Listen for signals first: a caller may send one as soon as it reads the "serves" line.
     const stopped = untilServerStopped();

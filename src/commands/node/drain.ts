@@ -47,7 +47,7 @@ export default class NodeDrain extends DrainCommand {
     const options = { ...(flags.leave ? { isLeaving: true } : {}), ...guardOf(flags) };
     const begun: NodeView[] = [];
     // Drain all processes before waiting, so that shards do not move from one to the next.
-    for (const node of await this.meantBy(flags, args.node)) {
+    for (const node of await this.nodesNamed(flags, args.node)) {
       begun.push((await this.ask(flags, 'node.drain', { node, ...options })).node);
     }
     const nodes = flags.wait

@@ -4,7 +4,7 @@ import { adminFlags } from '../../cli/admin/admin-command.ts';
 import { DrainCommand } from '../../cli/admin/drain-command.ts';
 import { durationFlag } from '../../cli/input/flags.ts';
 import { firstToGo, podOf } from '../../cli/admin/stateful-set.ts';
-import { meantBy, wholeName } from '../../cli/processes/whole-name.ts';
+import { nodesNamed, wholeName } from '../../cli/processes/whole-name.ts';
 
 const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
 /** Less than the one-hour termination grace period in deploy/kubernetes. */
@@ -51,7 +51,7 @@ export default class NodeLeave extends DrainCommand {
       return;
     }
     const { nodes } = await this.ask(flags, 'node.list', {});
-    if (meantBy(name, nodes).some(({ isStopped }) => isStopped === true)) {
+    if (nodesNamed(name, nodes).some(({ isStopped }) => isStopped === true)) {
       this.say(`${name} was stopped with its cluster and keeps its shards.`);
       return;
     }
@@ -62,7 +62,7 @@ export default class NodeLeave extends DrainCommand {
     // Drain all leaving nodes at once, so that shards do not move from one to the next.
     for (const { id } of leaving)
       await this.ask(flags, 'node.drain', { node: id, isLeaving: true });
-    const own = meantBy(name, leaving);
+    const own = nodesNamed(name, leaving);
     await Promise.all(
       own.map(async (node) => this.untilEmpty(flags, node, flags.limit ?? LIMIT_MS)),
     );

@@ -1,6 +1,6 @@
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { nodeReport } from '../../cli/admin/admin-views.ts';
-import { versionsInWords, versionsOf } from '../../cli/admin/versions.ts';
+import { describeVersions, versionsOf } from '../../cli/admin/versions.ts';
 
 export default class NodeList extends AdminCommand {
   static override summary = 'List the nodes.';
@@ -11,7 +11,7 @@ export default class NodeList extends AdminCommand {
     const { flags } = await this.parse(NodeList);
     const { nodes } = await this.ask(flags, 'node.list', {});
     const versions = versionsOf(nodes, this.config.version);
-    const words = versions.size > 1 ? [versionsInWords(versions)] : [];
-    await this.print({ ...nodeReport(nodes), above: () => words });
+    const message = versions.size > 1 ? [describeVersions(versions)] : [];
+    await this.print({ ...nodeReport(nodes), above: () => message });
   }
 }

@@ -40,7 +40,7 @@ export default class NodeRemove extends DrainCommand {
       : `Remove node '${args.node}'?`;
     await confirmOrRefuse(question, flags);
     const done: Array<OperationOutput<'node.remove'>> = [];
-    for (const node of await this.meantBy(flags, args.node)) {
+    for (const node of await this.nodesNamed(flags, args.node)) {
       done.push(await this.ask(flags, 'node.remove', { node, force, ...guardOf(flags) }));
     }
     const names = done.map(({ name }) => name);

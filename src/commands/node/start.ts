@@ -1,7 +1,7 @@
 import { Flags } from '@oclif/core';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { refuseStranded } from '../../cli/serve/announced-host.ts';
-import { joinedByEnvironment, sayingWhy } from '../../cli/serve/joining.ts';
+import { joinedByEnvironment, withReason } from '../../cli/serve/joining.ts';
 import { nodeOptionsOf, nodeSettings } from '../../cli/serve/node-settings.ts';
 import { serveClients } from '../../cli/serve/serve-clients.ts';
 import { fileOf, flagsOf, readSettings } from '../../cli/input/settings.ts';
@@ -41,7 +41,7 @@ export default class NodeStart extends BaseCommand {
     }
     const values = fitToMachine(given, allowedBytes);
     const reason = joinedByEnvironment(flags, given);
-    const options = sayingWhy(reason, () => nodeOptionsOf(values, this.config.version));
+    const options = withReason(reason, () => nodeOptionsOf(values, this.config.version));
     const { cluster } = options;
     if (cluster !== undefined) await refuseStranded(cluster.announceHost, cluster.meta);
     const { 'data-dir': directory } = values;

@@ -20,7 +20,7 @@ export default class NodeUndrain extends DrainCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(NodeUndrain);
     const nodes: NodeView[] = [];
-    for (const node of await this.meantBy(flags, args.node)) {
+    for (const node of await this.nodesNamed(flags, args.node)) {
       const input = { node, ...guardOf(flags) };
       nodes.push((await this.ask(flags, 'node.undrain', input)).node);
     }

@@ -66,7 +66,7 @@ export default class SimRun extends BaseCommand {
       wantsPage: flags.report !== undefined,
       isSeedGiven: this.argv.some((word) => word === '--seed' || word.startsWith('--seed=')),
       signal: controller.signal,
-      say: (words) => this.say(words),
+      say: (text) => this.say(text),
       warn: (message) => this.warn(message),
     });
     // From here on, the signal ends the process.

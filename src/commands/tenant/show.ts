@@ -1,7 +1,7 @@
 import { Args, Flags } from '@oclif/core';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
-import { curveInWords } from '../../cli/tenants/curve-report.ts';
-import { tenantInWords } from '../../cli/tenants/tenant-report.ts';
+import { describeCurve } from '../../cli/tenants/curve-report.ts';
+import { describeTenant } from '../../cli/tenants/tenant-report.ts';
 
 export default class TenantShow extends AdminCommand {
   static override summary = 'Show a tenant: quotas, usage and namespaces.';
@@ -24,7 +24,7 @@ export default class TenantShow extends AdminCommand {
     const { name } = args;
     if (flags.curve) {
       const { curve } = await this.ask(flags, 'tenant.curve', { name });
-      const view = curveInWords(name, curve);
+      const view = describeCurve(name, curve);
       await this.print({ kind: 'TenantCurve', data: curve, view, names: [name] });
       return;
     }
@@ -32,7 +32,7 @@ export default class TenantShow extends AdminCommand {
     await this.print({
       kind: 'Tenant',
       data: shown,
-      view: tenantInWords(shown),
+      view: describeTenant(shown),
       names: [args.name],
     });
   }

@@ -25,7 +25,7 @@ export default class UserCreate extends AdminCommand {
     const { args, flags } = await this.parse(UserCreate);
     const { rules, exact: isExact } = flags;
     const done = await this.ask(flags, 'user.create', { ...args, rules, isExact });
-    for (const words of await unknownNames(rules)) this.warn(words);
+    for (const message of await unknownNames(rules)) this.warn(message);
     const { tenant, name } = done.user;
     const login = tenant === 'default' ? name : `${tenant}:${name}`;
     const secret = done.secret === null ? '' : `\nsecret  ${done.secret}`;

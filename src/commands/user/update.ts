@@ -24,7 +24,7 @@ export default class UserUpdate extends AdminCommand {
     const { args, flags } = await this.parse(UserUpdate);
     const { rules } = flags;
     const { user } = await this.ask(flags, 'user.update', { ...args, rules, ...guardOf(flags) });
-    for (const words of await unknownNames(rules)) this.warn(words);
+    for (const message of await unknownNames(rules)) this.warn(message);
     await this.print(userReport([user]));
   }
 }

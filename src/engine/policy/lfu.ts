@@ -156,12 +156,12 @@ export class LfuPolicy implements EvictionPolicy {
   /** The first non-empty rank after the current minute's, or -1. */
   #lowestRank(): number {
     const start = (this.#minute + 1) & RING_MASK;
-    const words = this.#occupied.length;
+    const message = this.#occupied.length;
     let word = start >>> 5;
     let bits = this.#occupied[word] & (-1 << (start & 31));
-    for (let step = 0; step <= words; step++) {
+    for (let step = 0; step <= message; step++) {
       if (bits !== 0) return (word << 5) + 31 - Math.clz32(bits & -bits);
-      word = (word + 1) % words;
+      word = (word + 1) % message;
       bits = this.#occupied[word];
     }
     return -1;

@@ -8,7 +8,7 @@ const logOf = (world: AdminWorld): string[] =>
   world
     .call('event.list', {})
     .events.filter(({ who }) => who === 'ann')
-    .map(({ operation, subject, words }) => `${operation}: ${subject}: ${words}`)
+    .map(({ operation, subject, words: message }) => `${operation}: ${subject}: ${message}`)
     .toReversed();
 
 test('every change of the meta peers is in the audit log', () => {

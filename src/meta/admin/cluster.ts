@@ -33,15 +33,15 @@ import { isUneven } from './rebalance.ts';
 import {
   epochOf,
   isReplicated,
-  readSurroundings,
+  readViewInputs,
   shardView,
   unreachedBy,
-  type Surroundings,
+  type ShardViewInputs,
 } from './shard-views.ts';
 import type { OperationInput } from './schemas.ts';
 import { ackProblem, servingProblems } from './serving.ts';
 import { upgradeWarnings } from './upgrade.ts';
-import { refusalOf } from './words.ts';
+import { refusalOf } from './format.ts';
 import type { ClusterStatus, EventView, NodeView, PeerView, ShardView } from './views.ts';
 
 export const clusterReads = {
@@ -91,7 +91,7 @@ function isWanted(
 function status(context: Reading): ClusterStatus {
   const { draft, host, revision } = context;
   const settings = draft.read(METADATA_KEYS.settings, storedSettingsSchema)?.value;
-  const surroundings = readSurroundings(context);
+  const inputs = readViewInputs(context);
   const members = nodeViews(context);
   const proxies = members.filter(isProxy);
   const nodes = members.filter((member) => !isProxy(member));
@@ -99,7 +99,7 @@ function status(context: Reading): ClusterStatus {
   const certificates = certificatesOf(context, members);
   const shards = draft
     .readAll(METADATA_KEYS.shards, shardSchema)
-    .map((shard) => shardView(context, shard, surroundings));
+    .map((shard) => shardView(context, shard, inputs));
   const moves = draft
     .readAll(METADATA_KEYS.moves, moveSchema)
     .filter(({ value }) => !isMoveOver(value));
@@ -125,9 +125,9 @@ function status(context: Reading): ClusterStatus {
   ];
   const problems = [
     ...(ofGroup === undefined ? [] : [ofGroup]),
-    ...problemsOf(peers, nodes, shards, surroundings),
+    ...problemsOf(peers, nodes, shards, inputs),
     ...serving.map(({ finding, remedy }) => `${finding}. ${remedy}`),
-    ...apart.map(unreachedWords),
+    ...apart.map(describeUnreached),
   ];
   const isDown = counts.down > 0 || shards.length === 0;
   return {
@@ -144,9 +144,9 @@ function status(context: Reading): ClusterStatus {
       ...guardrailWarnings(context),
       ...dataPath.warnings,
       ...openNodes(context, members),
-      ...(moves.length === 0 ? idleNodes(context, nodes, surroundings) : []),
+      ...(moves.length === 0 ? idleNodes(context, nodes, inputs) : []),
       ...burningBudgets(context),
-      ...members.flatMap(passedOverWords),
+      ...members.flatMap(describeIgnored),
       ...upgradeWarnings(context),
       ...Array.from(
         certificateProblems(certificates ?? [], context.nowMs),
@@ -192,7 +192,7 @@ function* problemsOf(
   peers: readonly PeerView[],
   nodes: readonly NodeView[],
   shards: readonly ShardView[],
-  { replicas }: Surroundings,
+  { replicas }: ShardViewInputs,
 ): Iterable<string> {
   if (nodes.length === 0) yield 'no node has joined yet';
   else if (shards.length === 0) yield 'no shard has been assigned to a node yet';
@@ -202,8 +202,8 @@ function* problemsOf(
   const dead = nodes.filter(({ isAlive }) => !isAlive).map(({ name }) => name);
   if (dead.length > 0) yield `${countOf(dead.length, 'node')} down: ${few(dead)}`;
   for (const node of nodes) {
-    const words = refusalOf(node);
-    if (words !== undefined) yield `${words}. Upgrade it, or revert the change: ${GO_BACK}`;
+    const message = refusalOf(node);
+    if (message !== undefined) yield `${message}. Upgrade it, or revert the change: ${GO_BACK}`;
   }
   const named = (health: ShardView['health']) =>
     shards.filter((shard) => shard.health === health).map(({ id }) => String(id));
@@ -218,7 +218,7 @@ function* problemsOf(
   }
 }
 
-function unreachedWords({ name, host, replicationPort }: NodeView): string {
+function describeUnreached({ name, host, replicationPort }: NodeView): string {
   const place = formatAddress({ host, port: replicationPort });
   return (
     `other nodes cannot reach ${name} at ${place}, so it gets no new shards. Open that port to the other ` +
@@ -226,9 +226,9 @@ function unreachedWords({ name, host, replicationPort }: NodeView): string {
   );
 }
 
-function passedOverWords({ name, version, passedOver = [] }: NodeView): string[] {
-  if (passedOver.length === 0) return [];
-  return [`${name} ignores what its release ${version} does not support: ${few(passedOver)}`];
+function describeIgnored({ name, version, passedOver: ignored = [] }: NodeView): string[] {
+  if (ignored.length === 0) return [];
+  return [`${name} ignores what its release ${version} does not support: ${few(ignored)}`];
 }
 
 /** Warns if the default tenant has no secret. A node's own CACHECTL_SECRET is not visible here. */
@@ -276,14 +276,14 @@ function certificatesOf(
 function* idleNodes(
   context: Reading,
   nodes: readonly NodeView[],
-  surroundings: Surroundings,
+  inputs: ShardViewInputs,
 ): Iterable<string> {
   const idle = nodes
     .filter(({ isAlive, state, weight, primaries }) => {
       return isAlive && state === 'up' && weight > 0 && primaries === 0;
     })
     .map(({ name }) => name);
-  if (idle.length === 0 || !isUneven(context, surroundings)) return;
+  if (idle.length === 0 || !isUneven(context, inputs)) return;
   const [subject, verb] = idle.length === 1 ? ['node', 'is'] : ['nodes', 'are'];
   const { state } = context.fleet;
   const isReturned = ({ id, name }: NodeView): boolean =>

@@ -24,7 +24,7 @@ import {
 } from './handlers.ts';
 import { putRolloutPlan, shownPlan } from './rollout-plans.ts';
 import type { CheckedInput } from './schemas.ts';
-import { isUnderWay, readTenantRollout, tenantRolloutView } from './tenant-rollouts.ts';
+import { isInProgress, readTenantRollout, tenantRolloutView } from './tenant-rollouts.ts';
 import type { ConfigChange, ConfigView } from './views.ts';
 
 /** Versions kept per document. */
@@ -112,8 +112,8 @@ export const configWrites = {
     const plan = METADATA_KEYS.rolloutPlan(name);
     if (draft.get(plan) !== undefined) draft.delete(plan);
     const settings = Object.keys(inForce(draft, found).value.values);
-    const words = settings.length === 0 ? 'without settings' : `${settings.join(', ')} unset`;
-    context.draft.event({ operation: 'config.delete', subject: `config ${name}`, words });
+    const text = settings.length === 0 ? 'without settings' : `${settings.join(', ')} unset`;
+    context.draft.event({ operation: 'config.delete', subject: `config ${name}`, words: text });
     return () => ({ name });
   },
   'rollout.pause': (context, input) => setPaused(context, 'rollout.pause', input, true),
@@ -138,9 +138,9 @@ export const configWrites = {
     const error = `rolled back by ${context.who}`.slice(0, 500);
     const rolledBack: Rollout = { ...rollout, phase: 'rolled-back', isPaused: false, error };
     draft.put(METADATA_KEYS.rollout(document), rolledBack);
-    const words = `from version ${rollout.version} to ${rollout.versionBefore}`;
+    const text = `from version ${rollout.version} to ${rollout.versionBefore}`;
     const subject = `config ${document}`;
-    context.draft.event({ operation: 'rollout.rollback', subject, words });
+    context.draft.event({ operation: 'rollout.rollback', subject, words: text });
     return (revision) => ({ rollout: { ...rolledBack, revision } });
   },
 } satisfies Partial<WriteHandlers>;
@@ -219,8 +219,8 @@ function writeConfig(
   };
   draft.put(METADATA_KEYS.rollout(name), rollout);
   putRolloutPlan(context, rollout, input);
-  const words = `version ${version}: ${changes.map(changeInWords).join(', ')}`;
-  context.draft.event({ operation, subject: `config ${name}`, words });
+  const text = `version ${version}: ${changes.map(describeChange).join(', ')}`;
+  context.draft.event({ operation, subject: `config ${name}`, words: text });
   return (revision) => ({ config: { ...document, revision }, changes, isChanged: true });
 }
 
@@ -286,11 +286,11 @@ function holds(draft: Draft, document: ConfigDocument, setting: string): boolean
 function refuseWhileRolling(draft: Draft, name: string): number {
   const rollout = draft.read(METADATA_KEYS.rollout(name), rolloutSchema)?.value;
   if (rollout === undefined) return 0;
-  if (!isUnderWay(rollout)) {
+  if (!isInProgress(rollout)) {
     return rollout.phase === 'done' ? rollout.version : rollout.versionBefore;
   }
-  const words = `version ${rollout.version} of config '${name}' is still being rolled out`;
-  throw conflict(words, `Wait for it, or: cachectl rollout rollback ${name}`);
+  const text = `version ${rollout.version} of config '${name}' is still being rolled out`;
+  throw conflict(text, `Wait for it, or: cachectl rollout rollback ${name}`);
 }
 
 function setPaused(
@@ -302,15 +302,15 @@ function setPaused(
   if (isTenant === true) return steerTenant(context, { document, ifRevision }, operation);
   const found = readRollout(context.draft, document);
   checkRevision(`the rollout of '${document}'`, found, ifRevision);
-  if (!isUnderWay(found.value)) {
+  if (!isInProgress(found.value)) {
     throw conflict(`the rollout of '${document}' has already ended: ${found.value.phase}`);
   }
   if (found.value.isPaused === isPaused)
     return (revision) => ({ rollout: view(settled(found, revision)) });
   const rollout: Rollout = { ...found.value, isPaused, waveSinceMs: context.nowMs };
   context.draft.put(METADATA_KEYS.rollout(document), rollout);
-  const words = `version ${rollout.version}, ${rollout.phase}`;
-  context.draft.event({ operation, subject: `config ${document}`, words });
+  const text = `version ${rollout.version}, ${rollout.phase}`;
+  context.draft.event({ operation, subject: `config ${document}`, words: text });
   return (revision) => ({ rollout: { ...rollout, revision } });
 }
 
@@ -325,7 +325,7 @@ function steerTenant(
   const found = readTenantRollout(context.draft, tenant);
   const { value: rollout } = found;
   checkRevision(`the rollout of tenant '${tenant}'`, found, ifRevision);
-  if (!isUnderWay(rollout))
+  if (!isInProgress(rollout))
     throw conflict(`the rollout of '${tenant}' has already ended: ${rollout.phase}`);
   const steered: TenantRollout =
     operation === 'rollout.rollback'
@@ -337,8 +337,8 @@ function steerTenant(
         }
       : { ...rollout, isPaused: operation === 'rollout.pause', waveSinceMs: context.nowMs };
   context.draft.put(METADATA_KEYS.tenantRollout(tenant), steered);
-  const words = `version ${rollout.version}, ${rollout.phase}`;
-  context.draft.event({ operation, subject: `tenant ${tenant}`, words });
+  const text = `version ${rollout.version}, ${rollout.phase}`;
+  context.draft.event({ operation, subject: `tenant ${tenant}`, words: text });
   return (revision) => ({ rollout: tenantRolloutView({ value: steered, revision }) });
 }
 
@@ -353,7 +353,7 @@ function changesBetween(before: ConfigValues, after: ConfigValues): ConfigChange
     .filter(({ from, to }) => from !== to);
 }
 
-function changeInWords({ setting, from, to }: ConfigChange): string {
+function describeChange({ setting, from, to }: ConfigChange): string {
   if (to === null) return `${setting} is unset`;
   return from === null ? `${setting}=${to}` : `${setting} ${from} → ${to}`;
 }

@@ -7,7 +7,7 @@ import {
   tenantSchema,
   withinQuota,
   type HitCurve,
-  type ToldCurve,
+  type ReportedCurve,
 } from '../../model/index.ts';
 import type { AdviceView, CurveView } from './curve-operations.ts';
 import type { Reading, ReadHandlers } from './handlers.ts';
@@ -17,11 +17,14 @@ export const curveReads = {
   'tenant.curve': (context, { name }) => {
     readTenant(context.draft, name);
     const { revision } = context;
-    return { curve: viewOf(curveOf(context, name, toldCurves(context).get(name) ?? [])), revision };
+    return {
+      curve: viewOf(curveOf(context, name, reportedCurves(context).get(name) ?? [])),
+      revision,
+    };
   },
   'tenant.advice': (context) => {
-    const advice = [...toldCurves(context)].flatMap(([tenant, told]): AdviceView[] => {
-      const curve = curveOf(context, tenant, told);
+    const advice = [...reportedCurves(context)].flatMap(([tenant, reported]): AdviceView[] => {
+      const curve = curveOf(context, tenant, reported);
       return curve === undefined ? [] : adviceFor(curve).map((one) => ({ tenant, ...one }));
     });
     const { revision } = context;
@@ -33,15 +36,15 @@ export const curveReads = {
 function curveOf(
   { draft }: Reading,
   name: string,
-  told: readonly ToldCurve[],
+  reported: readonly ReportedCurve[],
 ): HitCurve | undefined {
   const tenant = draft.read(METADATA_KEYS.tenant(name), tenantSchema)?.value;
-  const curve = mergeCurves(told);
+  const curve = mergeCurves(reported);
   return tenant && curve && withinQuota(curve, tenant.maxMemoryBytes ?? Infinity);
 }
 
-function toldCurves({ draft, host }: Reading): Map<string, ToldCurve[]> {
-  const byTenant = new Map<string, ToldCurve[]>();
+function reportedCurves({ draft, host }: Reading): Map<string, ReportedCurve[]> {
+  const byTenant = new Map<string, ReportedCurve[]>();
   for (const { value: node } of draft.readAll(METADATA_KEYS.nodes, nodeRecordSchema)) {
     for (const curve of host.accountOf(node.id)?.curves?.curves ?? []) {
       byTenant.set(curve.tenant, [...(byTenant.get(curve.tenant) ?? []), curve]);

@@ -2,7 +2,7 @@
 import { few, plural } from '../../model/few.ts';
 import type { ServingProblem } from './serving.ts';
 import type { ClusterStatus } from './views.ts';
-import { roughTime } from './words.ts';
+import { roughTime } from './format.ts';
 
 type Link = NonNullable<ClusterStatus['links']>[number];
 type Refusal = NonNullable<ClusterStatus['refusals']>[number];
@@ -10,14 +10,14 @@ type Refusal = NonNullable<ClusterStatus['refusals']>[number];
 const LINKS_NAMED_MAX = 10;
 const OWN_QUOTA = 'memory-quota';
 
-const LINK_WORDS: Readonly<Record<string, { purpose: string; port: string; effect: string }>> = {
+const LINK_MESSAGES: Readonly<Record<string, { purpose: string; port: string; effect: string }>> = {
   replication: { purpose: 'replication', port: 'replication', effect: 'writes fail' },
   forwarding: { purpose: 'forwarding', port: 'client', effect: 'requests fail' },
   proxy: { purpose: 'proxy', port: 'client', effect: 'requests fail' },
   pubsub: { purpose: 'Pub/Sub', port: 'client', effect: 'messages are lost' },
 };
 
-const REFUSAL_WORDS: Readonly<Record<string, { what: string; remedy: string }>> = {
+const REFUSAL_MESSAGES: Readonly<Record<string, { what: string; remedy: string }>> = {
   NOREPLICAS: {
     what: 'writes are refused with NOREPLICAS',
     remedy: "Restore the replicas, or relax the tenant's --ack or --max-unreplicated limits.",
@@ -44,7 +44,7 @@ const REFUSAL_WORDS: Readonly<Record<string, { what: string; remedy: string }>> 
   },
 };
 
-const tenantsInWords = (names: readonly string[]): string =>
+const describeTenants = (names: readonly string[]): string =>
   `${names.length === 1 ? 'tenant' : 'tenants'} ${few(names.toSorted())}`;
 
 export function linkProblems(links: readonly Link[] = []): ServingProblem[] {
@@ -58,12 +58,15 @@ export function linkProblems(links: readonly Link[] = []): ServingProblem[] {
 }
 
 function linkProblem({ kind, from, to, forMs, tenants }: Link): ServingProblem {
-  const { purpose, port, effect } = LINK_WORDS[kind] ?? { ...LINK_WORDS['proxy'], purpose: kind };
+  const { purpose, port, effect } = LINK_MESSAGES[kind] ?? {
+    ...LINK_MESSAGES['proxy'],
+    purpose: kind,
+  };
   const isReplication = kind === 'replication';
   const state = isReplication ? 'is down or stalled' : 'is down';
   const time = forMs === null ? '' : ` (${roughTime(forMs)})`;
   const effects = [
-    ...(tenants.length === 0 ? [] : [`${effect} for ${tenantsInWords(tenants)}`]),
+    ...(tenants.length === 0 ? [] : [`${effect} for ${describeTenants(tenants)}`]),
     ...(isReplication ? [`${from} lacks the recent writes of ${to}`] : []),
   ];
   const consequence = effects.length === 0 ? '' : `: ${effects.join(', and ')}`;
@@ -76,7 +79,7 @@ function linkProblem({ kind, from, to, forMs, tenants }: Link): ServingProblem {
 export function unwritableProblems(unwritable: ClusterStatus['unwritable'] = []): ServingProblem[] {
   if (unwritable.length === 0) return [];
   const shards = plural(Math.max(...unwritable.map((one) => one.shards)), 'shard');
-  const tenants = tenantsInWords(unwritable.map(({ tenant }) => tenant));
+  const tenants = describeTenants(unwritable.map(({ tenant }) => tenant));
   return [
     {
       finding: `too few replicas are in sync in ${shards}, so writes fail there for ${tenants}`,
@@ -90,13 +93,13 @@ export function refusalProblems(refusals: readonly Refusal[] = []): ServingProbl
   const faults = refusals.filter(({ reason }) => reason !== OWN_QUOTA);
   return Array.from(new Set(faults.map(({ reason }) => reason)), (reason) => {
     const own = faults.filter((refusal) => refusal.reason === reason);
-    const { what, remedy } = REFUSAL_WORDS[reason] ?? {
+    const { what, remedy } = REFUSAL_MESSAGES[reason] ?? {
       what: `requests are refused (${reason})`,
       remedy: 'Check their logs.',
     };
     const members = few([...new Set(own.map(({ member }) => member))].toSorted());
     const tenants = [...new Set(own.flatMap(({ tenant }) => tenant ?? []))];
-    const whose = tenants.length === 0 ? '' : ` for ${tenantsInWords(tenants)}`;
+    const whose = tenants.length === 0 ? '' : ` for ${describeTenants(tenants)}`;
     const count = own.reduce((sum, refusal) => sum + refusal.count, 0);
     return { finding: `${what} on ${members}${whose} (${count} so far)`, remedy };
   });
@@ -113,5 +116,5 @@ export function quotaWarnings(
   const names = [...new Set([...full, ...rateLimited])].toSorted();
   if (names.length === 0) return [];
   const remedy = `See: cachectl tenant show ${names[0]}`;
-  return [`quotas have recently refused requests of ${tenantsInWords(names)}. ${remedy}`];
+  return [`quotas have recently refused requests of ${describeTenants(names)}. ${remedy}`];
 }

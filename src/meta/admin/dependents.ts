@@ -17,8 +17,8 @@ export function deleteRecordsOfTenant(draft: Draft, tenant: string): void {
   for (const { value: token } of draft.readAll(METADATA_KEYS.adminTokens, adminTokenSchema)) {
     if (token.tenant !== tenant) continue;
     draft.delete(METADATA_KEYS.adminToken(token.name));
-    const words = `${token.id}, with its tenant`;
-    draft.event({ operation: 'token.delete', subject: `token ${token.name}`, words });
+    const message = `${token.id}, with its tenant`;
+    draft.event({ operation: 'token.delete', subject: `token ${token.name}`, words: message });
   }
 }
 

@@ -34,9 +34,9 @@ describe('a rule that makes no sense is named when it is set', () => {
       'default-ttl (2h) is longer than max-ttl (1h)',
     ],
     [{ 'max-ttl': null }, "no guardrail 'max-ttl' of tenant shop"],
-  ] satisfies Array<[Rules, string]>)('%o', (rules, words) => {
+  ] satisfies Array<[Rules, string]>)('%o', (rules, message) => {
     const world = shopWorld();
-    expect(problemOf(world, rules)).toContain(words);
+    expect(problemOf(world, rules)).toContain(message);
     expect(world.call('guardrail.list', { tenant: 'shop' }).guardrails).toEqual([]);
   });
 
@@ -70,7 +70,7 @@ test('a rule gets another mode and keeps its value, and goes with its tenant', (
   });
   expect(guardrails).toMatchObject([{ value: '1mb', mode: 'enforce', met: null }]);
   const { events } = world.call('event.list', { operation: 'guardrail' });
-  expect(events.map(({ words }) => words)).toEqual([
+  expect(events.map(({ words: message }) => message)).toEqual([
     'max-value-size=1mb (enforce)',
     'max-value-size=1mb (observe)',
   ]);
@@ -84,7 +84,7 @@ test('who met a rule is in the list, in an event, and in the status where it is 
   world.until('it registers', () => node.registered !== undefined);
   const rules: Rules = { 'max-value-size': { value: '1mb', mode: 'warn' } };
   world.call('guardrail.set', { tenant: 'shop', rules });
-  const tell = (count: number): void => {
+  const report = (count: number): void => {
     const example = { atMs: 1, client: '10.0.0.7:5123', command: 'set', key: 'img:1' };
     const rule = { tenant: 'shop', namespace: 'carts', rule: 'max-value-size' };
     const call: GuardrailsCall = {
@@ -100,15 +100,15 @@ test('who met a rule is in the list, in an event, and in the status where it is 
     send();
     world.until('the leader has it', () => isTaken);
   };
-  tell(12);
+  report(12);
   const metOf = () => world.call('guardrail.list', {}).guardrails[0].met;
   world.until('it is written down', () => metOf() !== null);
   expect(metOf()).toMatchObject({ count: 12, nodes: ['n1'], example: { client: '10.0.0.7:5123' } });
-  const words =
+  const message =
     'max-value-size was violated by 12 requests to namespace carts, allowed; for example SET img:1 with 2000000 bytes from 10.0.0.7:5123';
   const { events } = world.call('event.list', { operation: 'guardrail.warn' });
-  expect(events.map((event) => event.words)).toEqual([words]);
-  expect(world.call('cluster.status', {}).warnings).toContain(`tenant shop: ${words}`);
+  expect(events.map((event) => event.words)).toEqual([message]);
+  expect(world.call('cluster.status', {}).warnings).toContain(`tenant shop: ${message}`);
   // With another mode it is counted anew.
   world.call('guardrail.set', { tenant: 'shop', rules: { 'max-value-size': { mode: 'observe' } } });
   expect(metOf()).toBeNull();

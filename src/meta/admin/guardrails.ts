@@ -6,7 +6,7 @@ import {
   contradictionIn,
   GUARDRAIL_MODES,
   guardrailHitsSchema,
-  guardrailInWords,
+  describeGuardrail,
   GUARDRAILS_MAX,
   guardrailsSchema,
   limitIn,
@@ -184,7 +184,7 @@ export function* guardrailWarnings({ draft, nowMs }: Reading): Generator<string>
     .filter(({ mode, lastMs }) => mode === 'warn' && nowMs - lastMs < RECENT_MS)
     .toSorted((one, other) => other.lastMs - one.lastMs);
   for (const hits of met.slice(0, WARNINGS_SHOWN)) {
-    yield `tenant ${hits.tenant}: ${guardrailInWords(hits)}`;
+    yield `tenant ${hits.tenant}: ${describeGuardrail(hits)}`;
   }
   const more = met.length - WARNINGS_SHOWN;
   if (more > 0) yield `${more} more guardrails were violated. See: cachectl tenant guardrail list`;

@@ -61,8 +61,8 @@ export function exists(what: string): CachectlError {
   return new CachectlError('ERR_CACHECTL_EXISTS', `${what} exists already`);
 }
 
-export function conflict(words: string, hint?: string): CachectlError {
-  return new CachectlError('ERR_CACHECTL_CONFLICT', words, hint === undefined ? {} : { hint });
+export function conflict(message: string, hint?: string): CachectlError {
+  return new CachectlError('ERR_CACHECTL_CONFLICT', message, hint === undefined ? {} : { hint });
 }
 
 /** @throws {CachectlError} `ERR_CACHECTL_CONFLICT` if `ifRevision` is given and differs */

@@ -4,7 +4,7 @@ import type {
   CertificateDates,
   Epoch,
   LoadSample,
-  ToldKey,
+  ReportedKey,
   NodeId,
   ObjectiveKind,
   PlannedMove,
@@ -28,7 +28,7 @@ export type FeatureVersions = ReadonlyMap<string, number | undefined>;
 export interface ShownPlan {
   readonly epoch: Epoch;
   /** A fingerprint of the nodes, settings and moves, which can change without the epoch. */
-  readonly surroundings: string;
+  readonly inputs: string;
   readonly moves: readonly PlannedMove[];
   readonly madeAtMs: number;
 }
@@ -48,7 +48,7 @@ export interface AdminHost {
   /** The status of a tenant's objectives; undefined if not known yet. */
   objectivesOf(tenant: string): ReadonlyMap<ObjectiveKind, ObjectiveStatus> | undefined;
   /** The node's hot keys; empty on a follower. */
-  hotKeysOf(node: NodeId): readonly ToldKey[];
+  hotKeysOf(node: NodeId): readonly ReportedKey[];
   /** Load samples of the last few minutes; empty on a follower. */
   recentLoad(): readonly LoadSample[];
   /** The members of the group, as this peer knows them. */

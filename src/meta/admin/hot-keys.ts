@@ -11,9 +11,9 @@ export const hotKeyReads = {
     const hotKeys = draft
       .readAll(METADATA_KEYS.nodes, nodeRecordSchema)
       .flatMap(({ value: { id, name } }) =>
-        host.hotKeysOf(id).map(({ minute, ...told }) => {
+        host.hotKeysOf(id).map(({ minute, ...reported }) => {
           const rates = window === 'minute' ? minute : {};
-          return { ...told, ...rates, node: name };
+          return { ...reported, ...rates, node: name };
         }),
       )
       .filter((one) => tenant === undefined || one.tenant === tenant)

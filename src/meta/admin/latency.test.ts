@@ -18,12 +18,12 @@ test('nodes and their load are shown with the request times that they tell, whil
 
   const times = { get: { p50Us: 90, p99Us: 4200 }, set: null };
   let isTaken = false;
-  const tell = () =>
+  const report = () =>
     telling.client?.call('node.request-times', { id: idOf('a'), ...times }, 1000, ({ ok }) => {
       if (ok) isTaken = true;
-      else tell();
+      else report();
     });
-  tell();
+  report();
   world.until('the leader has them', () => isTaken);
   expect(latencies()).toEqual({ a: times, b: nothing });
   world.run(36_000);

@@ -1,8 +1,8 @@
 /** Reports of unexpected data loss: the tenant, the amount, the time and a remedy. */
-import { LOSS_OVER_MS, lossInWords, lossRecordSchema, METADATA_KEYS } from '../../model/index.ts';
+import { LOSS_OVER_MS, describeLoss, lossRecordSchema, METADATA_KEYS } from '../../model/index.ts';
 import type { Reading } from './handlers.ts';
 import type { LossView } from './views.ts';
-import { roughTime } from './words.ts';
+import { roughTime } from './format.ts';
 
 const SHOWN = 5;
 const MINUTE_MS = 60_000;
@@ -11,7 +11,10 @@ const MINUTE_MS = 60_000;
 export function readLosses({ draft }: Pick<Reading, 'draft'>): LossView[] {
   return draft
     .readAll(METADATA_KEYS.losses, lossRecordSchema)
-    .map(({ value: { toldMs: _toldMs, ...record } }) => ({ ...record, words: lossInWords(record) }))
+    .map(({ value: { toldMs: _reportedMs, ...record } }) => ({
+      ...record,
+      words: describeLoss(record),
+    }))
     .toSorted((one, other) => other.lastMs - one.lastMs);
 }
 
@@ -19,8 +22,8 @@ export function readLosses({ draft }: Pick<Reading, 'draft'>): LossView[] {
 export function* lossWarnings(context: Reading): Generator<string> {
   const { nowMs } = context;
   const recent = readLosses(context).filter(({ lastMs }) => nowMs - lastMs < LOSS_OVER_MS);
-  for (const { tenant, sinceMs, words } of recent.slice(0, SHOWN)) {
-    yield `tenant ${tenant}, in the last ${timeSince(sinceMs, nowMs)}: ${words}`;
+  for (const { tenant, sinceMs, words: message } of recent.slice(0, SHOWN)) {
+    yield `tenant ${tenant}, in the last ${timeSince(sinceMs, nowMs)}: ${message}`;
   }
   const more = recent.length - SHOWN;
   if (more > 0) yield `${more} more tenants lost data. See: cachectl event list --operation loss`;

@@ -15,11 +15,11 @@ export function lostProxyProblems({ draft, fleet, nowMs }: Reading): ServingProb
   for (const { value } of draft.list(METADATA_KEYS.events).slice(-EVENTS_READ_MAX).toReversed()) {
     const read = readKnown(auditEventSchema, JSON.parse(value));
     if (!read.success) continue;
-    const { atMs, operation, subject, words } = read.data;
+    const { atMs, operation, subject, words: message } = read.data;
     if (nowMs - atMs > REPORTED_MS) break;
     if (operation !== 'node.remove') continue;
     const name = subject.replace(/^node /, '');
-    if (!isLost.has(name)) isLost.set(name, words === LOST_PROXY);
+    if (!isLost.has(name)) isLost.set(name, message === LOST_PROXY);
   }
   for (const { record } of fleet.leaseholders) isLost.delete(record.name);
   const names = [...isLost.keys()].filter((name) => isLost.get(name));

@@ -22,32 +22,32 @@ import {
   type Writing,
 } from './handlers.ts';
 import { readNode } from './nodes.ts';
-import { epochOf, moveView, readMap, readSurroundings, shardView } from './shard-views.ts';
+import { epochOf, moveView, readMap, readViewInputs, shardView } from './shard-views.ts';
 
 export const moveReads = {
   'shard.list': (context) => {
     const { draft, revision } = context;
-    const surroundings = readSurroundings(context);
+    const inputs = readViewInputs(context);
     const shards = draft.readAll(METADATA_KEYS.shards, shardSchema);
     return {
       epoch: epochOf(draft),
-      shards: shards.map((shard) => shardView(context, shard, surroundings)),
+      shards: shards.map((shard) => shardView(context, shard, inputs)),
       revision,
     };
   },
   'shard.show': (context, { shard: id }) => {
-    const surroundings = readSurroundings(context);
+    const inputs = readViewInputs(context);
     const shard = readShard(context.draft, id);
     const moves = context.draft
       .readAll(METADATA_KEYS.moves, moveSchema)
       .filter(({ value }) => value.shard === id && !isMoveOver(value));
     return {
-      shard: shardView(context, shard, surroundings),
-      moves: moves.map((move) => moveView(context, move, surroundings.nodes)),
+      shard: shardView(context, shard, inputs),
+      moves: moves.map((move) => moveView(context, move, inputs.nodes)),
     };
   },
   'move.list': (context, { all }) => {
-    const { nodes } = readSurroundings(context);
+    const { nodes } = readViewInputs(context);
     const moves = context.draft.readAll(METADATA_KEYS.moves, moveSchema);
     const shown = moves.filter(({ value }) => all || !isMoveOver(value));
     const views = shown.map((move) => moveView(context, move, nodes));
@@ -85,8 +85,8 @@ export const moveWrites = {
     const { draft, who } = context;
     const { value: move } = readActive(draft, id);
     if (move.phase === 'dropping') {
-      const words = `move ${id} is almost complete and cannot be aborted`;
-      throw conflict(words, 'Wait for it to finish, then move the shard back.');
+      const message = `move ${id} is almost complete and cannot be aborted`;
+      throw conflict(message, 'Wait for it to finish, then move the shard back.');
     }
     const error = `aborted by ${who}`.slice(0, 500);
     return changeMove(context, 'move.abort', { ...move, phase: 'aborted', error });
@@ -135,17 +135,17 @@ export function beginMoves(context: Writing, beginning: Beginning): Answer<'shar
   for (const { shard } of moves) {
     const other = busy.get(shard);
     if (other === undefined) continue;
-    const words = `move ${other} of shard ${shard} is still in progress`;
-    throw conflict(words, `Wait for it, or: cachectl move abort ${other}`);
+    const message = `move ${other} of shard ${shard} is still in progress`;
+    throw conflict(message, `Wait for it, or: cachectl move abort ${other}`);
   }
   const begun = draft.begin(readMap(draft), moves, { plan, throttleBytes });
-  const words = begun.length === 1 ? `move ${begun[0].id}` : `${begun.length} moves`;
-  if (begun.length > 0) draft.event({ operation, subject, words });
+  const message = begun.length === 1 ? `move ${begun[0].id}` : `${begun.length} moves`;
+  if (begun.length > 0) draft.event({ operation, subject, words: message });
   return answerWith(context, begun);
 }
 
 function answerWith(context: Writing, moves: readonly Move[]): Answer<'shard.failover'> {
-  const { nodes } = readSurroundings(context);
+  const { nodes } = readViewInputs(context);
   return (revision) => ({
     moves: moves.map((move) => moveView(context, { value: move, revision }, nodes)),
   });
@@ -165,8 +165,8 @@ function setPaused(
 function changeMove(context: Writing, operation: string, move: Move): Answer<'move.pause'> {
   const changed = { ...move, updatedAtMs: context.nowMs };
   context.draft.put(METADATA_KEYS.move(move.id), changed);
-  const words = `shard ${move.shard}, ${move.phase}`;
-  context.draft.event({ operation, subject: `move ${move.id}`, words });
+  const message = `shard ${move.shard}, ${move.phase}`;
+  context.draft.event({ operation, subject: `move ${move.id}`, words: message });
   return answerWith(context, [changed]);
 }
 

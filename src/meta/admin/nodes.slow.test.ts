@@ -163,7 +163,7 @@ describe('a node of another release', () => {
   test('keeps a namespace from being created in one shard, until it knows how', () => {
     const { world, stubs } = worldOf({ a: {}, b: {} });
     const jobs = { tenant: 'default', name: 'jobs', oneShard: true };
-    const tell = (stub: StubNode, id: NodeId): void =>
+    const report = (stub: StubNode, id: NodeId): void =>
       stub.client?.call('node.details', { id, takesOneShard: true }, 1000, () => {});
     const refusal = (): string => {
       const [outcome] = world.callAll([['namespace.create', jobs]]);
@@ -173,9 +173,9 @@ describe('a node of another release', () => {
       world.call('node.list', {}).nodes.every(({ heardAgoMs }) => heardAgoMs !== null);
     world.until('they are heard', areHeard);
     expect(refusal()).toContain('one-shard namespaces: a, b');
-    tell(stubs[0], a);
+    report(stubs[0], a);
     world.until('a has told', () => refusal().endsWith('one-shard namespaces: b'));
-    tell(stubs[1], b);
+    report(stubs[1], b);
     world.until('b has told', () => refusal() === '');
     const { namespace } = world.call('namespace.show', { tenant: 'default', name: 'jobs' });
     expect(namespace.slot).toBe(slotOfKey(Buffer.from('default/jobs'), 0, 12));
@@ -204,10 +204,15 @@ describe('a node of another release', () => {
     expect(nodes()[0]).toMatchObject({ name: 'a', replicaPort: 7450 });
     expect(nodes()[0].httpPort).toBeUndefined();
     world.until('it is heard', () => nodes()[0].heardAgoMs !== null);
-    const passedOver = ["shop: policy 'lirs' is unknown; using tinylfu instead"];
-    stubs[0].client?.call('node.details', { id: a, httpPort: 7480, passedOver }, 1000, () => {});
+    const ignored = ["shop: policy 'lirs' is unknown; using tinylfu instead"];
+    stubs[0].client?.call(
+      'node.details',
+      { id: a, httpPort: 7480, passedOver: ignored },
+      1000,
+      () => {},
+    );
     world.until('it is told', () => nodes()[0].httpPort === 7480);
-    expect(world.call('cluster.status', {}).warnings.join()).toContain(passedOver[0]);
+    expect(world.call('cluster.status', {}).warnings.join()).toContain(ignored[0]);
   });
 });
 

@@ -27,7 +27,7 @@ import {
 } from './handlers.ts';
 import { opsOf } from './node-load.ts';
 import type { CheckedInput } from './schemas.ts';
-import { readMap, readSurroundings, shardView, unreachedBy } from './shard-views.ts';
+import { readMap, readViewInputs, shardView, unreachedBy } from './shard-views.ts';
 import { Proofs } from '../controller/failover/index.ts';
 import type { NodeAccount } from '../controller/index.ts';
 import type { LatencyView, NodeView } from './views.ts';
@@ -40,14 +40,14 @@ export const nodeReads = {
     const { id } = found.value;
     const shards = draft.readAll(METADATA_KEYS.shards, shardSchema);
     const own = shards.filter(({ value }) => roleOf(value, id) !== undefined);
-    const surroundings = readSurroundings(context);
+    const inputs = readViewInputs(context);
     return {
       node: nodeView(
         context,
         found,
         own.map(({ value }) => value),
       ),
-      shards: own.map((shard) => shardView(context, shard, surroundings)),
+      shards: own.map((shard) => shardView(context, shard, inputs)),
     };
   },
 } satisfies Partial<ReadHandlers>;
@@ -71,9 +71,9 @@ export const nodeWrites = {
       .map(({ value }) => value)
       .filter((shard) => roleOf(shard, id) !== undefined);
     if (held.length > 0 && !force) {
-      const words = `node '${name}' still holds ${counted(held.length, 'shard')}`;
+      const message = `node '${name}' still holds ${counted(held.length, 'shard')}`;
       const forced = 'or, if the node is permanently lost, discard them with --force';
-      throw conflict(words, `Move them away first: cachectl node drain ${name}; ${forced}.`);
+      throw conflict(message, `Move them away first: cachectl node drain ${name}; ${forced}.`);
     }
     if (fleet.mayHoldLease(id)) {
       throw conflict(`node '${name}' is running`, 'Stop it first: it would register again.');
@@ -82,9 +82,9 @@ export const nodeWrites = {
     draft.delete(METADATA_KEYS.node(id));
     draft.delete(METADATA_KEYS.failback(id));
     forgetDeparture(draft, id);
-    const words =
+    const message =
       held.length === 0 ? '' : `${held.length} copies discarded, ${lost} of them the last`;
-    context.draft.event({ operation: 'node.remove', subject: `node ${name}`, words });
+    context.draft.event({ operation: 'node.remove', subject: `node ${name}`, words: message });
     return () => ({ name });
   },
 } satisfies Partial<WriteHandlers>;
@@ -107,11 +107,11 @@ function giveUp(context: Writing, node: NodeRecord, held: readonly Shard[]): num
     node.state !== 'down' || (isFenced ? waiting > 0 : fleet.fences.canBeFenced(node));
   // Until a restore is complete, no node is declared dead or fenced.
   if (isEarly && !fleet.state.isRestoring) {
-    const words =
+    const message =
       node.state === 'down' && isFenced
         ? `${counted(waiting, 'shard')} of node '${name}' are failing over to their replicas`
         : `node '${name}' is being declared dead`;
-    throw conflict(words, 'Try again in a moment.');
+    throw conflict(message, 'Try again in a moment.');
   }
   if (!isFenced) {
     warnings.push(
@@ -199,7 +199,7 @@ function nodeView(
     if (role !== undefined) roles[role]++;
   }
   const { httpPort: replicaPort, ...record } = value;
-  const { httpPort, secure, certificateEndsMs, passedOver = [] } = account?.details ?? {};
+  const { httpPort, secure, certificateEndsMs, passedOver: ignored = [] } = account?.details ?? {};
   const refused = account?.refused ?? [];
   const isUnfenced =
     fleet.isDown(value.id) && !fleet.isStopped(value.id) && !fleet.fences.canBeFenced(value);
@@ -214,7 +214,7 @@ function nodeView(
     ...(secure?.port === undefined ? {} : { tlsPort: secure.port }),
     ...(certificateEndsMs === undefined ? {} : { certificateEndsMs }),
     ...(refused.length === 0 ? {} : { refused: [...refused] }),
-    ...(passedOver.length === 0 ? {} : { passedOver: [...passedOver] }),
+    ...(ignored.length === 0 ? {} : { passedOver: [...ignored] }),
     isAlive,
     ...(isAlive && heartbeat?.hasNoLease === true ? { hasNoLease: true } : {}),
     ...(isAlive && heartbeat?.isLoading === true ? { isLoading: true } : {}),
@@ -271,8 +271,8 @@ function setDraining(
   const state = before.state === 'down' ? 'down' : isDraining ? 'draining' : 'up';
   const record: NodeRecord = { ...before, isDraining, state };
   draft.put(METADATA_KEYS.node(before.id), record);
-  const words = isDraining ? `${shards.length} shards to move` : '';
-  context.draft.event({ operation, subject: `node ${before.name}`, words });
+  const message = isDraining ? `${shards.length} shards to move` : '';
+  context.draft.event({ operation, subject: `node ${before.name}`, words: message });
   if (isDraining) warnOfNowhereToGo(context, before, shards);
   return (revision) => ({ node: nodeView(context, { value: record, revision }, shards) });
 }
@@ -284,7 +284,7 @@ export function warnOfNowhereToGo(
   shards: readonly Shard[],
 ): void {
   if (shards.length === 0) return;
-  const { nodes } = readSurroundings({ draft });
+  const { nodes } = readViewInputs({ draft });
   const unreached = unreachedBy({ fleet, nowMs });
   const others = [...nodes.values()].filter(
     (other) => other.id !== node.id && takesShards(other) && !unreached.has(other.id),

@@ -49,8 +49,12 @@ export const objectiveWrites = {
       });
     }
     draft.put(key, record);
-    const words = objectives.map(inWords).join(', ');
-    context.draft.event({ operation: 'objective.set', subject: `tenant ${tenant}`, words });
+    const message = objectives.map(toText).join(', ');
+    context.draft.event({
+      operation: 'objective.set',
+      subject: `tenant ${tenant}`,
+      words: message,
+    });
     return (revision) => ({ objectives: viewsOf(context, record, revision) });
   },
   'objective.delete': (context, { tenant, ifRevision }) => {
@@ -96,7 +100,7 @@ const UNSPENT: ObjectiveStatus = {
   isIdle: true,
 };
 
-function inWords({ kind, target, thresholdMs, periodMs }: Objective): string {
+function toText({ kind, target, thresholdMs, periodMs }: Objective): string {
   const bound = thresholdMs === undefined ? '' : ` within ${thresholdMs}ms`;
   return `${kind} ${formatShare(target)}${bound} over ${formatDuration(periodMs)}`;
 }

@@ -14,7 +14,7 @@ import type { CheckedInput } from './schemas.ts';
 type PeerChange = 'meta.add' | 'meta.remove' | 'meta.transfer-leader' | 'meta.migrate';
 
 /** Commits the event, and then calls `proceed`. */
-type Audit = (subject: string, words: string, proceed: () => void) => void;
+type Audit = (subject: string, message: string, proceed: () => void) => void;
 
 type PeerChanges = {
   readonly [Name in PeerChange]: (
@@ -29,8 +29,8 @@ export const PEER_CHANGES: PeerChanges = {
   'meta.add': (host, { name, address: text }, audit, done) => {
     const address = parseAddress(text);
     if (address === undefined || address.port === 0) {
-      const words = `address is '${text}', which is not ${ADDRESS_FORM}`;
-      done(new CachectlError('ERR_CACHECTL_VALUE', words));
+      const message = `address is '${text}', which is not ${ADDRESS_FORM}`;
+      done(new CachectlError('ERR_CACHECTL_VALUE', message));
     } else if (findPeer(host, name) !== undefined) {
       done(exists(`meta peer '${name}'`));
     } else {
@@ -54,8 +54,8 @@ export const PEER_CHANGES: PeerChanges = {
     if (to !== undefined && target === undefined) done(noPeer(to));
     else if (target?.role === 'leader') done(conflict(`meta peer '${target.name}' leads already`));
     else {
-      const words = `from ${leader} to ${to ?? 'the peer with the most complete log'}`;
-      audit(`meta ${to ?? leader}`, words, () => host.transferLeader(to, done));
+      const message = `from ${leader} to ${to ?? 'the peer with the most complete log'}`;
+      audit(`meta ${to ?? leader}`, message, () => host.transferLeader(to, done));
     }
   },
   'meta.migrate': (host, { to }, audit, done) =>
@@ -78,8 +78,8 @@ export function changePeers(
   answer: (outcome: RpcOutcome) => void,
 ): void {
   let recorded: NewEvent | undefined;
-  const audit: Audit = (subject, words, proceed) => {
-    recorded = { operation, subject, words };
+  const audit: Audit = (subject, message, proceed) => {
+    recorded = { operation, subject, words: message };
     record(recorded, (outcome) => (outcome.ok ? proceed() : answer(outcome)));
   };
   const done: Settled = (error) => {

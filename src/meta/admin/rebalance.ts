@@ -23,9 +23,9 @@ import {
   epochOf,
   nameOf,
   readMap,
-  readSurroundings,
+  readViewInputs,
   unreachedBy,
-  type Surroundings,
+  type ShardViewInputs,
 } from './shard-views.ts';
 import type { Plan } from './views.ts';
 
@@ -38,18 +38,18 @@ const PLAN_KEPT_MS = 5 * 60_000;
 
 export const rebalanceReads = {
   'rebalance.plan': (context) => {
-    const surroundings = readSurroundings(context);
+    const inputs = readViewInputs(context);
     const map = readMap(context.draft);
-    return planView(context, map, surroundings, shownMoves(context, map, surroundings));
+    return planView(context, map, inputs, shownMoves(context, map, inputs));
   },
   /** Predicts the moves that the controller would start if the node were drained now. */
   'node.plan-drain': (context, { node }) => {
     const { value: drained, revision } = readNode(context.draft, node);
-    const surroundings = readSurroundings(context);
-    const { nodes, replicas } = surroundings;
+    const inputs = readViewInputs(context);
+    const { nodes, replicas } = inputs;
     const map = readMap(context.draft);
     const { moves } = planMoves({
-      map: mapAfter(map, underWay(context.draft)),
+      map: mapAfter(map, inFlight(context.draft)),
       nodes: [...nodes.values()].map((one) =>
         one.id === drained.id && one.state === 'up' ? { ...one, state: 'draining' as const } : one,
       ),
@@ -62,14 +62,14 @@ export const rebalanceReads = {
     warnOfNowhereToGo({ ...context, warnings }, drained, held);
     const ids = new Set(held.map(({ id }) => id));
     const own = moves.filter(({ shard }) => ids.has(shard));
-    return { ...planView(context, map, surroundings, own), warnings, revision };
+    return { ...planView(context, map, inputs, own), warnings, revision };
   },
 } satisfies Partial<ReadHandlers>;
 
 export const rebalanceWrites = {
   'rebalance.apply': (context, { plan, throttleBytes }) => {
-    const refuse = (words: string) =>
-      conflict(words, 'Make a new plan: cachectl rebalance --dry-run');
+    const refuse = (message: string) =>
+      conflict(message, 'Make a new plan: cachectl rebalance --dry-run');
     const epoch = epochOf(context.draft);
     if (epoch !== plan) {
       throw refuse(
@@ -80,7 +80,7 @@ export const rebalanceWrites = {
     if (shown?.epoch !== plan) {
       throw refuse(`plan ${plan} was not created by the current leader`);
     }
-    if (shown.surroundings !== textOf(context, readSurroundings(context))) {
+    if (shown.inputs !== textOf(context, readViewInputs(context))) {
       throw refuse(`nodes, settings or moves have changed since plan ${plan} was shown`);
     }
     const { moves } = shown;
@@ -97,7 +97,7 @@ export const rebalanceWrites = {
 function planView(
   context: Reading,
   map: ShardMap,
-  { nodes }: Surroundings,
+  { nodes }: ShardViewInputs,
   moves: readonly PlannedMove[],
 ): Plan {
   const loads = loadsOf(context, map);
@@ -119,17 +119,17 @@ function planView(
 }
 
 /** Whether a rebalance would move anything. */
-export function isUneven(context: Reading, surroundings: Surroundings): boolean {
-  return plannedMoves(context, readMap(context.draft), surroundings).length > 0;
+export function isUneven(context: Reading, inputs: ShardViewInputs): boolean {
+  return plannedMoves(context, readMap(context.draft), inputs).length > 0;
 }
 
 /** A fingerprint of a plan's inputs, other than the map and the loads. */
-function textOf({ draft }: Reading, { nodes, replicas }: Surroundings): string {
-  const moves = underWay(draft).map(({ id }) => id);
+function textOf({ draft }: Reading, { nodes, replicas }: ShardViewInputs): string {
+  const moves = inFlight(draft).map(({ id }) => id);
   return JSON.stringify([replicas, moves, ...nodes.values()]);
 }
 
-const underWay = (draft: Reading['draft']): readonly Move[] =>
+const inFlight = (draft: Reading['draft']): readonly Move[] =>
   draft
     .readAll(METADATA_KEYS.moves, moveSchema)
     .map(({ value }) => value)
@@ -139,25 +139,25 @@ const underWay = (draft: Reading['draft']): readonly Move[] =>
 function shownMoves(
   context: Reading,
   map: ShardMap,
-  surroundings: Surroundings,
+  inputs: ShardViewInputs,
 ): readonly PlannedMove[] {
   const { host, nowMs } = context;
   const { shownPlan } = host;
-  const text = textOf(context, surroundings);
-  const isSame = shownPlan?.epoch === map.epoch && shownPlan.surroundings === text;
+  const text = textOf(context, inputs);
+  const isSame = shownPlan?.epoch === map.epoch && shownPlan.inputs === text;
   if (isSame && nowMs - shownPlan.madeAtMs < PLAN_KEPT_MS) return shownPlan.moves;
-  const moves = plannedMoves(context, map, surroundings);
-  host.shownPlan = { epoch: map.epoch, surroundings: text, moves, madeAtMs: nowMs };
+  const moves = plannedMoves(context, map, inputs);
+  host.shownPlan = { epoch: map.epoch, inputs: text, moves, madeAtMs: nowMs };
   return moves;
 }
 
 function plannedMoves(
   context: Reading,
   map: ShardMap,
-  { nodes, replicas }: Surroundings,
+  { nodes, replicas }: ShardViewInputs,
 ): readonly PlannedMove[] {
   if (map.shards.length === 0) return [];
-  const moves = underWay(context.draft);
+  const moves = inFlight(context.draft);
   return planMoves({
     map: moves.length === 0 ? map : mapAfter(map, moves),
     nodes: nodes.values(),

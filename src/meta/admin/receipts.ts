@@ -10,10 +10,10 @@ import {
 } from '../../model/index.ts';
 import type { Reading, ReadHandlers } from './handlers.ts';
 import { readShard } from './moves.ts';
-import { lossOfReceipts, mayHaveLost } from './receipt-words.ts';
-import { nameOf, readSurroundings, type Nodes } from './shard-views.ts';
+import { lossOfReceipts, mayHaveLost } from './receipt-text.ts';
+import { nameOf, readViewInputs, type Nodes } from './shard-views.ts';
 import type { ReceiptView } from './views.ts';
-import { roughTime } from './words.ts';
+import { roughTime } from './format.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -63,7 +63,7 @@ export function* receiptWarnings(context: Reading): Generator<string> {
 
 /** There may be thousands, so they are parsed on demand. */
 function* newestReceipts(context: Reading, shard?: number): Generator<ReceiptView> {
-  const { nodes } = readSurroundings(context);
+  const { nodes } = readViewInputs(context);
   for (const { key, value } of context.draft.list(METADATA_KEYS.receipts).toReversed()) {
     if (shard !== undefined && Number(key.slice(key.lastIndexOf('/') + 1)) !== shard) continue;
     const read = readKnown(receiptSchema, JSON.parse(value));

@@ -29,15 +29,15 @@ export function putRolloutPlan(
 /** @throws {CachectlError} `ERR_CACHECTL_CONFLICT` that names the gate */
 export function refuseUnreported({ fleet }: Reading, gate: RolloutGate): void {
   if (gate === 'restarts') return;
-  const told = fleet.leaseholders.flatMap(({ heartbeat }) => heartbeat?.measures ?? []);
-  if (told.length === 0) {
+  const reported = fleet.leaseholders.flatMap(({ heartbeat }) => heartbeat?.measures ?? []);
+  if (reported.length === 0) {
     const hint = 'Upgrade the nodes first, or omit the gate: --gates restarts';
     throw conflict(
       `no node reports ${gate}: none is up, or their release does not report it`,
       hint,
     );
   }
-  if (gate !== 'p99' || told.some(({ p99Us }) => p99Us !== null)) return;
+  if (gate !== 'p99' || reported.some(({ p99Us }) => p99Us !== null)) return;
   const hint = 'Omit the gate, or start the rollout while there is traffic.';
   throw conflict('no node reports p99: there was no GET or SET in the last second', hint);
 }

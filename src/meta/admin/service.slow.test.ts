@@ -409,11 +409,11 @@ describe('settings that a cluster cannot change, and bad values of those that it
     [{ 'max-clients': 7, 'max-value-size': '64mbb' }, "max-value-size is '64mbb', which is not a"],
     [{ 'max-clients': 0 }, "max-clients is '0', which is not a whole number from 1"],
     [{ 'idle-timeout': 5 }, "idle-timeout is '5', which is not a duration"],
-  ])('%j are refused, and nothing is begun', (set, words) => {
+  ])('%j are refused, and nothing is begun', (set, message) => {
     const world = new AdminWorld();
     const before = world.leader.store.view().revision;
-    expect(() => world.call('config.set', { name: 'limits', set })).toThrow(words);
-    expect(() => world.call('config.apply', { name: 'limits', values: set })).toThrow(words);
+    expect(() => world.call('config.set', { name: 'limits', set })).toThrow(message);
+    expect(() => world.call('config.apply', { name: 'limits', values: set })).toThrow(message);
     expect(world.codeOf('config.set', { name: 'limits', set })).toBe('ERR_CACHECTL_VALUE');
     expect(world.leader.store.view().revision).toBe(before);
   });

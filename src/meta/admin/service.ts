@@ -123,7 +123,7 @@ export class AdminService {
   readonly #host: AdminHost;
   #waiting: PendingWrite[] = [];
   #isCommitting = false;
-  #callsUnderWay = 0;
+  #callsInFlight = 0;
   readonly #secrets: SecretMaker;
 
   constructor(host: AdminHost) {
@@ -142,7 +142,7 @@ export class AdminService {
       answer(failed('ERR_CACHECTL_NOT_FOUND', `no operation '${name}'`));
       return;
     }
-    if (this.#callsUnderWay > CALLS_MAX) {
+    if (this.#callsInFlight > CALLS_MAX) {
       answer(failed('ERR_CACHECTL_OVERLOADED', `${CALLS_MAX} admin calls are in progress`));
       return;
     }
@@ -200,14 +200,14 @@ export class AdminService {
     const finish = (outcome: RpcOutcome) => {
       if (isAnswered) return;
       isAnswered = true;
-      this.#callsUnderWay--;
+      this.#callsInFlight--;
       timer.cancel();
       timers.defer(() => done(outcome));
     };
     const timer = timers.after(ADMIN_TIMEOUT_MS, () => {
       finish({ ok: false, error: this.#noQuorum(`'${name}' timed out`, true) });
     });
-    this.#callsUnderWay++;
+    this.#callsInFlight++;
     return finish;
   }
 

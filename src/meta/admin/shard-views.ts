@@ -32,13 +32,13 @@ export function nameOf(nodes: Nodes, node: NodeId | null): string | null {
 }
 
 /** Shared inputs of shard views, read once for all of them. */
-export interface Surroundings {
+export interface ShardViewInputs {
   readonly nodes: Nodes;
   /** Desired replicas per shard. */
   readonly replicas: number;
 }
 
-export function readSurroundings({ draft }: Pick<Reading, 'draft'>): Surroundings {
+export function readViewInputs({ draft }: Pick<Reading, 'draft'>): ShardViewInputs {
   const nodes = draft.readAll(METADATA_KEYS.nodes, nodeRecordSchema);
   const settings = draft.read(METADATA_KEYS.settings, storedSettingsSchema);
   return {
@@ -69,7 +69,7 @@ export function unreachedBy({
 export function shardView(
   context: Reading,
   { value: shard, revision }: Stored<Shard>,
-  { nodes, replicas }: Surroundings,
+  { nodes, replicas }: ShardViewInputs,
 ): ShardView {
   const copies = holders(shard).map((node) => copyView(context, shard, node, nodes));
   const report = shard.primary === null ? undefined : context.fleet.copyOf(shard.primary, shard.id);

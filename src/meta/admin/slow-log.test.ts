@@ -22,16 +22,16 @@ class World extends AdminWorld {
     this.until('all register', () => [...this.nodes.values()].every((node) => node.registered));
   }
 
-  tell(name: string, work: Partial<WorkCall>): void {
+  report(name: string, work: Partial<WorkCall>): void {
     const clients = { connected: 1, max: 9, refused: 0, endedUnread: 0 };
     const call = { id: idOf(name), slowCommands: [], errors: [], clients, ...work };
     let isTaken = false;
-    const tell = () =>
+    const report = () =>
       this.nodes.get(name)?.client?.call('node.work', call, 1000, ({ ok }) => {
         if (ok) isTaken = true;
-        else tell();
+        else report();
       });
-    tell();
+    report();
     this.until('the leader has it', () => isTaken);
   }
 
@@ -45,8 +45,8 @@ test('slow commands of all nodes are one list, which knows of whom it knows noth
   const world = new World();
   const { createdAtMs } = world.call('tenant.create', { name: 'shop' }).tenant;
   world.startMs = createdAtMs;
-  world.tell('a', { slowCommands: [9, 2].map((ms) => ({ ...COMMAND, atMs: createdAtMs + ms })) });
-  world.tell('b', {
+  world.report('a', { slowCommands: [9, 2].map((ms) => ({ ...COMMAND, atMs: createdAtMs + ms })) });
+  world.report('b', {
     slowCommands: [{ ...COMMAND, atMs: createdAtMs + 5, tenant: 'shop', key: null }],
   });
   expect(world.commands()).toEqual(['a 9', 'b 5', 'a 2']);
@@ -64,7 +64,7 @@ test('slow commands of all nodes are one list, which knows of whom it knows noth
 test('a tenant is not shown the slow commands of a deleted tenant of its name', () => {
   const world = new World();
   const { createdAtMs } = world.call('tenant.create', { name: 'shop' }).tenant;
-  world.tell('a', { slowCommands: [{ ...COMMAND, atMs: createdAtMs, tenant: 'shop' }] });
+  world.report('a', { slowCommands: [{ ...COMMAND, atMs: createdAtMs, tenant: 'shop' }] });
   expect(world.commands({ tenant: 'shop' })).toHaveLength(1);
   world.call('tenant.delete', { name: 'shop' });
   world.run(1000);
@@ -75,7 +75,7 @@ test('a tenant is not shown the slow commands of a deleted tenant of its name', 
 test('a node is shown with its clients and errors, and without where it does not tell', () => {
   const world = new World();
   const errors = [{ code: 'OOM', count: 3, lastMs: 7 }];
-  world.tell('a', { errors });
+  world.report('a', { errors });
   const clients = { connected: 1, max: 9, refused: 0, endedUnread: 0 };
   expect(world.call('node.show', { node: 'a' }).node).toMatchObject({ clients, errors });
   const { node } = world.call('node.show', { node: 'b' });

@@ -13,8 +13,11 @@ export const slowLogReads = {
       node === undefined
         ? draft.readAll(METADATA_KEYS.nodes, nodeRecordSchema)
         : [readNode(draft, node)];
-    const told = nodes.map(({ value: { id, name } }) => ({ name, work: host.accountOf(id)?.work }));
-    const slowCommands = told
+    const reported = nodes.map(({ value: { id, name } }) => ({
+      name,
+      work: host.accountOf(id)?.work,
+    }));
+    const slowCommands = reported
       .flatMap(({ name, work }) =>
         (work?.slowCommands ?? []).map((command) => ({ ...command, node: name })),
       )
@@ -23,7 +26,7 @@ export const slowLogReads = {
       )
       .sort((one, other) => other.atMs - one.atMs)
       .slice(0, limit);
-    const silentNodes = told.filter(({ work }) => work === undefined).map(({ name }) => name);
+    const silentNodes = reported.filter(({ work }) => work === undefined).map(({ name }) => name);
     return { slowCommands, silentNodes, revision };
   },
 } satisfies Partial<ReadHandlers>;

@@ -41,7 +41,7 @@ export const stopWrites = {
     }
     warnings.push(...losses);
     for (const { id, bootId } of nodes) {
-      draft.restsOn(METADATA_KEYS.node(id));
+      draft.dependsOn(METADATA_KEYS.node(id));
       draft.put(METADATA_KEYS.stop(id), { id, bootId, waitMs, keepsRunning } satisfies StopOrder);
     }
     const map = readMap(draft);

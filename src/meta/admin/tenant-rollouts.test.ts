@@ -16,11 +16,11 @@ class World extends AdminWorld {
   /** How many nodes know the tenant with this policy. */
   having(policy: string): number {
     return this.nodes.filter((node) => {
-      const told = node.pushes
+      const reported = node.pushes
         .filter(({ topic }) => topic === 'tenants')
         .flatMap(({ body }) => PUSHES.tenants.parse(body).tenants)
         .filter(({ name }) => name === 'shop');
-      return told.at(-1)?.policy === policy;
+      return reported.at(-1)?.policy === policy;
     }).length;
   }
 

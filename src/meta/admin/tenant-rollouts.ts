@@ -14,12 +14,12 @@ import { conflict, notFound, type Writing } from './handlers.ts';
 import { refuseUnreported } from './rollout-plans.ts';
 import type { RolloutView } from './views.ts';
 
-export interface RolloutWishes {
+export interface RolloutOptions {
   readonly gates?: readonly RolloutGate[] | undefined;
   readonly bakeMs?: number | undefined;
 }
 
-export const isUnderWay = ({ phase }: Pick<TenantRollout, 'phase'>): boolean =>
+export const isInProgress = ({ phase }: Pick<TenantRollout, 'phase'>): boolean =>
   phase !== 'done' && phase !== 'rolled-back';
 
 /** Starts a rollout of the settings that differ between `before` and `after`. */
@@ -27,13 +27,13 @@ export function putTenantRollout(
   context: Writing,
   before: Tenant,
   after: Tenant,
-  { gates = ROLLOUT_GATES, bakeMs = BAKE_MS_DEFAULT }: RolloutWishes,
+  { gates = ROLLOUT_GATES, bakeMs = BAKE_MS_DEFAULT }: RolloutOptions,
 ): void {
   const { draft, nowMs } = context;
   if (before.replicas !== after.replicas) {
-    const words =
+    const message =
       'the replica count is shared by all tenants and cannot be rolled out in waves: omit it';
-    throw new CachectlError('ERR_CACHECTL_VALUE', words);
+    throw new CachectlError('ERR_CACHECTL_VALUE', message);
   }
   for (const gate of gates) if (gates !== ROLLOUT_GATES) refuseUnreported(context, gate);
   const key = METADATA_KEYS.tenantRollout(before.name);
@@ -61,7 +61,7 @@ export function putTenantRollout(
 /** @throws {CachectlError} `ERR_CACHECTL_CONFLICT` if the tenant has a rollout in progress */
 export function refuseWhileRolling(draft: Draft, tenant: string): void {
   const rollout = draft.read(METADATA_KEYS.tenantRollout(tenant), tenantRolloutSchema)?.value;
-  if (rollout === undefined || !isUnderWay(rollout)) return;
+  if (rollout === undefined || !isInProgress(rollout)) return;
   const hint = `Wait for it, or: cachectl rollout rollback ${tenant} --tenant`;
   throw conflict(`settings of tenant '${tenant}' are still being rolled out`, hint);
 }

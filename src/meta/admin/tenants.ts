@@ -78,10 +78,10 @@ export const tenantWrites = {
     const key = METADATA_KEYS.tenant(input.name);
     if (draft.get(key) !== undefined) throw exists(`tenant '${input.name}'`);
     if (draft.get(METADATA_KEYS.user(DEFAULT_TENANT, input.name)) !== undefined) {
-      const words = `there is a user '${input.name}' of the tenant '${DEFAULT_TENANT}'`;
+      const text = `there is a user '${input.name}' of the tenant '${DEFAULT_TENANT}'`;
       throw new CachectlError(
         'ERR_CACHECTL_VALUE',
-        `${words}: AUTH ${input.name} would be ambiguous`,
+        `${text}: AUTH ${input.name} would be ambiguous`,
       );
     }
     refuseCpuLimitsBeforeUpgrade(context, input);
@@ -93,8 +93,8 @@ export const tenantWrites = {
     draft.put(key, tenant);
     putNamespace(context, { tenant: input.name, name: DEFAULT_NAMESPACE });
     putPriority(draft, input.name, priority);
-    const words = settingsInWords({ ...input, ...(priority === undefined ? {} : { priority }) });
-    recordTenantEvent(context, 'tenant.create', input.name, words);
+    const text = describeSettings({ ...input, ...(priority === undefined ? {} : { priority }) });
+    recordTenantEvent(context, 'tenant.create', input.name, text);
     warnOfCapacity(context, input.maxMemoryBytes);
     return (revision) => ({ tenant: tenantView(draft, tenant, revision), secret });
   },
@@ -125,8 +125,8 @@ export const tenantWrites = {
     const isRolledOut = inWaves === true && !isSame;
     if (isRolledOut) putTenantRollout(context, before, tenant, { gates, bakeMs });
     else draft.put(METADATA_KEYS.tenant(name), tenant);
-    const words = { ...Object.fromEntries(given), ...(isOtherPriority ? { priority } : {}) };
-    recordTenantEvent(context, 'tenant.update', name, settingsInWords(words));
+    const text = { ...Object.fromEntries(given), ...(isOtherPriority ? { priority } : {}) };
+    recordTenantEvent(context, 'tenant.update', name, describeSettings(text));
     warnOfCapacity(context, changes.maxMemoryBytes);
     const shown = isRolledOut ? before : tenant;
     return (revision) => ({ tenant: tenantView(draft, shown, revision) });
@@ -161,8 +161,8 @@ export const tenantWrites = {
     const home = oneShard ? { slot: homeOf(tenant, name) } : {};
     const namespace = putNamespace(context, { tenant, name, ...limit, ...home });
     const subject = `namespace ${tenant}/${name}`;
-    const words = settingsInWords({ ...limit, ...home });
-    context.draft.event({ operation: 'namespace.create', subject, words });
+    const text = describeSettings({ ...limit, ...home });
+    context.draft.event({ operation: 'namespace.create', subject, words: text });
     return (revision) => ({ namespace: { ...namespace, revision } });
   },
   'namespace.delete': (context, { tenant, name, ifRevision }) => {
@@ -278,19 +278,19 @@ function refuseWithOlderNodes({ fleet, host }: Writing): void {
     .filter(({ id }) => host.accountOf(id)?.details?.takesOneShard !== true);
   if (older.length === 0) return;
   const names = few(older.map(({ name }) => name));
-  const words = `not all nodes are known to support one-shard namespaces: ${names}`;
-  throw conflict(words, 'Upgrade them first. If they have only just started, try again.');
+  const text = `not all nodes are known to support one-shard namespaces: ${names}`;
+  throw conflict(text, 'Upgrade them first. If they have only just started, try again.');
 }
 
 function alwaysThere(what: string): CachectlError {
   return new CachectlError('ERR_CACHECTL_VALUE', `${what} is built in and cannot be deleted`);
 }
 
-function recordTenantEvent(context: Writing, operation: string, name: string, words: string): void {
-  context.draft.event({ operation, subject: `tenant ${name}`, words });
+function recordTenantEvent(context: Writing, operation: string, name: string, text: string): void {
+  context.draft.event({ operation, subject: `tenant ${name}`, words: text });
 }
 
-function settingsInWords(settings: Readonly<Record<string, unknown>>): string {
+function describeSettings(settings: Readonly<Record<string, unknown>>): string {
   return Object.entries(settings)
     .filter(([name]) => name !== 'name')
     .map(([name, value]) => `${name}=${JSON.stringify(value)}`)
@@ -319,12 +319,12 @@ function refuseBelowUse(context: Reading, tenant: Tenant, limits: Limits): void 
     );
   }
   if (typeof maxMemoryBytes === 'number' && maxMemoryBytes < bytes) {
-    const words = `tenant '${name}' has ${bytes} bytes in use, more than ${formatSize(maxMemoryBytes)}`;
-    throw conflict(words, 'Delete some of its keys first, or choose a limit above what is in use.');
+    const text = `tenant '${name}' has ${bytes} bytes in use, more than ${formatSize(maxMemoryBytes)}`;
+    throw conflict(text, 'Delete some of its keys first, or choose a limit above what is in use.');
   }
   if (typeof maxConnections === 'number' && maxConnections < connections) {
-    const words = `tenant '${name}' has ${connections} connections, more than ${maxConnections}`;
-    throw conflict(words, 'Close some of them first, or choose a limit above what is in use.');
+    const text = `tenant '${name}' has ${connections} connections, more than ${maxConnections}`;
+    throw conflict(text, 'Close some of them first, or choose a limit above what is in use.');
   }
 }
 
@@ -339,8 +339,8 @@ function refuseAbove(tenant: Tenant, name: string, maxMemoryBytes: number | unde
   if (maxMemoryBytes === undefined || tenant.maxMemoryBytes === undefined) return;
   if (maxMemoryBytes <= tenant.maxMemoryBytes) return;
   const own = formatSize(maxMemoryBytes);
-  const words = `namespace '${tenant.name}/${name}' would have ${own}, more than its tenant's ${formatSize(tenant.maxMemoryBytes)}`;
-  throw new CachectlError('ERR_CACHECTL_VALUE', words);
+  const text = `namespace '${tenant.name}/${name}' would have ${own}, more than its tenant's ${formatSize(tenant.maxMemoryBytes)}`;
+  throw new CachectlError('ERR_CACHECTL_VALUE', text);
 }
 
 /** Warns of a memory limit above the cluster's capacity. */
@@ -376,16 +376,16 @@ function keepCopies(context: Writing, replicas: number): void {
   const missing = nodesMissing(draft, replicas);
   if (settings !== undefined && replicas > settings.replicas) {
     if (missing > 0 && replicas > REPLICAS_ANYWAY_MAX) {
-      const words = `${replicas} replicas need ${replicas + 1} nodes that take shards`;
+      const text = `${replicas} replicas need ${replicas + 1} nodes that take shards`;
       throw conflict(
-        `${words}: ${missing} more than are available`,
+        `${text}: ${missing} more than are available`,
         'Add nodes, or request fewer replicas.',
       );
     }
     draft.put(METADATA_KEYS.settings, storedSettings({ ...settings, replicas }));
     if (missing <= 0) {
-      const words = `tenants share the shards: all tenants now have ${replicas} replicas`;
-      warnings.push(`${words}, not ${settings.replicas}, which uses more memory`);
+      const text = `tenants share the shards: all tenants now have ${replicas} replicas`;
+      warnings.push(`${text}, not ${settings.replicas}, which uses more memory`);
     }
   }
   warnOfMissingNodes(context, replicas);

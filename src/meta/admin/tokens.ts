@@ -49,8 +49,8 @@ export const tokenWrites = {
       ...(lifetimeMs === undefined ? {} : { endsAtMs: nowMs + lifetimeMs }),
     };
     draft.put(key, token);
-    const words = `${token.id}, ${role}${tenant === undefined ? '' : ` of tenant ${tenant}`}`;
-    draft.event({ operation: 'token.create', subject: `token ${name}`, words });
+    const text = `${token.id}, ${role}${tenant === undefined ? '' : ` of tenant ${tenant}`}`;
+    draft.event({ operation: 'token.create', subject: `token ${name}`, words: text });
     return () => ({ token: tokenView(token), secret });
   },
   'token.delete': ({ draft }, { name }) => {
@@ -58,8 +58,8 @@ export const tokenWrites = {
     const found = draft.read(key, adminTokenSchema);
     if (found === undefined) throw notFound(`token '${name}'`, 'See: cachectl token list');
     draft.delete(key);
-    const words = found.value.id;
-    draft.event({ operation: 'token.delete', subject: `token ${name}`, words });
+    const text = found.value.id;
+    draft.event({ operation: 'token.delete', subject: `token ${name}`, words: text });
     return () => ({ name });
   },
 } satisfies Partial<WriteHandlers>;

@@ -82,11 +82,11 @@ function readUsage({ draft, fleet, host }: Reading) {
     const heartbeat = isAlive ? fleet.members.get(node.id)?.heartbeat : undefined;
     const own = nothing();
     // Deduplicate: a node of an earlier release lists a tenant twice when it has just gone idle.
-    const tenants = new Map(heartbeat?.tenants.map((told) => [told.tenant, told]));
-    for (const told of tenants.values()) {
-      const keys = told.keys ?? keysIn(heartbeat?.shards ?? [], told);
-      const processorUsPerSecond = told.used?.processorUsPerSecond ?? 0;
-      const usage = { ...told, keys, processorUsPerSecond };
+    const tenants = new Map(heartbeat?.tenants.map((reported) => [reported.tenant, reported]));
+    for (const reported of tenants.values()) {
+      const keys = reported.keys ?? keysIn(heartbeat?.shards ?? [], reported);
+      const cpuUsPerSecond = reported.used?.processorUsPerSecond ?? 0;
+      const usage = { ...reported, keys, processorUsPerSecond: cpuUsPerSecond };
       const sum = byTenant.get(usage.tenant) ?? nothing();
       byTenant.set(usage.tenant, sum);
       add(sum, usage);

@@ -71,8 +71,8 @@ test('a user of an earlier release loses the dangerous commands that were added 
 test.each([
   ['nopass +get', /^on nopass .*\+get/],
   ['off >hunter2 +get', /^off (?!.*(hunter2|nopass)).*\+get/],
-])("the audit log shows how a user of '%s' can log in", (rules, words) => {
+])("the audit log shows how a user of '%s' can log in", (rules, message) => {
   stored(rules, []);
   const [event] = world.call('event.list', { operation: 'user.create', limit: 1 }).events;
-  expect(event.words).toMatch(words);
+  expect(event.words).toMatch(message);
 });

@@ -70,8 +70,8 @@ export const userWrites = {
     const key = METADATA_KEYS.user(tenant, name);
     if (draft.get(key) !== undefined) throw exists(`user '${tenant}:${name}'`);
     if (tenant === DEFAULT_TENANT && draft.get(METADATA_KEYS.tenant(name)) !== undefined) {
-      const words = `there is a tenant '${name}': AUTH ${name} would be ambiguous`;
-      throw new CachectlError('ERR_CACHECTL_VALUE', words);
+      const message = `there is a tenant '${name}': AUTH ${name} would be ambiguous`;
+      throw new CachectlError('ERR_CACHECTL_VALUE', message);
     }
     if (draft.list(METADATA_KEYS.users).length >= USERS_MAX) {
       throw new CachectlError(
@@ -216,6 +216,6 @@ function accessOf({ isOn, isOpen, rules }: User): string {
   return [isOn ? 'on' : 'off', ...(isOpen === true ? ['nopass'] : []), rules].join(' ');
 }
 
-function note(context: Writing, operation: string, { tenant, name }: User, words: string): void {
-  context.draft.event({ operation, subject: `user ${tenant}:${name}`, words });
+function note(context: Writing, operation: string, { tenant, name }: User, message: string): void {
+  context.draft.event({ operation, subject: `user ${tenant}:${name}`, words: message });
 }

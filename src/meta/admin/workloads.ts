@@ -15,9 +15,9 @@ export const workloadReads = {
     const proxied = new Map<string, number>();
     for (const { value: node } of draft.readAll(METADATA_KEYS.nodes, nodeRecordSchema)) {
       if (!isProxy(node)) {
-        const told = host.accountOf(node.id)?.workloads;
-        if (told === undefined) silentNodes.push(node.name);
-        else parts.push(...told.tenants);
+        const reported = host.accountOf(node.id)?.workloads;
+        if (reported === undefined) silentNodes.push(node.name);
+        else parts.push(...reported.tenants);
       } else if (fleet.mayHoldLease(node.id)) {
         const { tenants = [] } = fleet.members.get(node.id)?.heartbeat ?? {};
         for (const { tenant, opsPerSecond } of tenants) {

@@ -62,9 +62,9 @@ describe('an event', () => {
   test('says no more than its record can hold', () => {
     const change = new Change(basisOf(), 0);
     change.event({ operation: 'x', subject: 's'.repeat(300), words: 'w'.repeat(2000) });
-    expect(change.events.map(({ subject, words }) => [subject.length, words.length])).toEqual([
-      [255, 1000],
-    ]);
+    expect(
+      change.events.map(({ subject, words: message }) => [subject.length, message.length]),
+    ).toEqual([[255, 1000]]);
   });
 });
 
@@ -88,7 +88,7 @@ test('a shard whose primary has lost its memory begins an epoch of its own', () 
 
 test('a change has a length as soon as it changes anything', () => {
   const change = new Change(basisOf(), 0);
-  change.restsOn('read');
+  change.dependsOn('read');
   expect([change.isEmpty, change.length]).toEqual([true, 0]);
   change.put('written', [1, 2]);
   expect([change.isEmpty, change.length]).toEqual([false, 5]);
@@ -117,7 +117,7 @@ describe('a decision on top of another', () => {
     const [lost, kept] = [change.fork('x'), change.fork('y')];
     lost.event(EVENT);
     kept.event(EVENT);
-    kept.restsOn('own');
+    kept.dependsOn('own');
     change.merge(kept);
     expect(change.events.map(({ number, who }) => [number, who])).toEqual([
       [1, 'controller'],
@@ -133,7 +133,7 @@ describe('a decision on top of another', () => {
     const change = new Change(basisOf(), 0);
     change.put('written', 1);
     const fork = change.fork();
-    fork.restsOn('written');
+    fork.dependsOn('written');
     fork.put('written', 2);
     change.merge(fork);
     expect(change.transaction()).toEqual({ compares: [], changes: [put('written', 2)] });
@@ -141,7 +141,7 @@ describe('a decision on top of another', () => {
 
   test('is entangled with it where one changes what the other rests on', () => {
     const change = new Change(basisOf(), 0);
-    change.restsOn('read');
+    change.dependsOn('read');
     change.put('written', 1);
     change.event(EVENT);
     const isEntangled = (edit: (fork: Change) => void): boolean => {
@@ -149,9 +149,9 @@ describe('a decision on top of another', () => {
       edit(fork);
       return change.isEntangledWith(fork);
     };
-    expect(isEntangled((fork) => fork.restsOn('written'))).toBe(true);
+    expect(isEntangled((fork) => fork.dependsOn('written'))).toBe(true);
     expect(isEntangled((fork) => fork.put('read', 1))).toBe(true);
-    expect(isEntangled((fork) => fork.restsOn('read'))).toBe(false);
+    expect(isEntangled((fork) => fork.dependsOn('read'))).toBe(false);
     expect(isEntangled((fork) => fork.event(EVENT))).toBe(false);
   });
 });

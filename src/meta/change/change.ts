@@ -62,7 +62,7 @@ export class Change implements Basis {
   readonly #basis: Basis;
   readonly #atMs: number;
   readonly #who: string;
-  readonly #restsOn = new Map<string, Revision>();
+  readonly #dependsOn = new Map<string, Revision>();
   #counters: Counters | undefined;
   #length = 0;
 
@@ -92,9 +92,9 @@ export class Change implements Basis {
   }
 
   /** Makes the commit conditional on these keys being unchanged. */
-  restsOn(...keys: readonly string[]): void {
+  dependsOn(...keys: readonly string[]): void {
     for (const key of keys) {
-      if (!this.#restsOn.has(key)) this.#restsOn.set(key, this.#basis.revisionOf(key));
+      if (!this.#dependsOn.has(key)) this.#dependsOn.set(key, this.#basis.revisionOf(key));
     }
   }
 
@@ -110,7 +110,7 @@ export class Change implements Basis {
 
   /** Allocates the next number from a counter. */
   takeNumber(kind: keyof Counters): number {
-    this.restsOn(METADATA_KEYS.counters);
+    this.dependsOn(METADATA_KEYS.counters);
     const { counters } = this;
     this.#counters = { ...counters, [kind]: counters[kind] + 1 };
     this.put(METADATA_KEYS.counters, this.#counters);
@@ -118,7 +118,7 @@ export class Change implements Basis {
   }
 
   /** Appends an audit event, and deletes the oldest if the log is full. */
-  event({ operation, subject, words }: NewEvent): void {
+  event({ operation, subject, words: message }: NewEvent): void {
     const number = this.takeNumber('event');
     const event: AuditEvent = {
       number,
@@ -126,7 +126,7 @@ export class Change implements Basis {
       who: this.#who,
       operation,
       subject: subject.slice(0, SUBJECT_MAX),
-      words: words.slice(0, WORDS_MAX),
+      words: message.slice(0, WORDS_MAX),
     };
     this.events.push(event);
     this.put(METADATA_KEYS.event(number), event);
@@ -159,7 +159,7 @@ export class Change implements Basis {
   /** Writes the epoch and the shards that differ from `before`. */
   map({ epoch, shards }: ShardMap, before: readonly Shard[] = []): void {
     invariant(epoch > Number(this.written.get(METADATA_KEYS.epoch) ?? -1), 'an epoch is reused');
-    this.restsOn(METADATA_KEYS.epoch);
+    this.dependsOn(METADATA_KEYS.epoch);
     this.put(METADATA_KEYS.epoch, epoch);
     for (const [index, shard] of shards.entries()) {
       const earlier = before.at(index);
@@ -179,7 +179,7 @@ export class Change implements Basis {
     { plan = asEpoch(0), throttleBytes }: MoveTerms = {},
   ): Move[] {
     // Any change of a shard changes the epoch too.
-    this.restsOn(METADATA_KEYS.epoch);
+    this.dependsOn(METADATA_KEYS.epoch);
     return planned.map((one): Move => {
       const oldPrimary = oldPrimaryOf(one, shards[one.shard]);
       const move: Move = {
@@ -204,9 +204,9 @@ export class Change implements Basis {
   }
 
   merge(fork: Change): void {
-    for (const [key, revision] of fork.#restsOn) {
+    for (const [key, revision] of fork.#dependsOn) {
       // A key that this change wrote is already covered by this change's conditions.
-      if (revision !== THIS_COMMIT && !this.#restsOn.has(key)) this.#restsOn.set(key, revision);
+      if (revision !== THIS_COMMIT && !this.#dependsOn.has(key)) this.#dependsOn.set(key, revision);
     }
     for (const [key, value] of fork.written) this.written.set(key, value);
     this.events.push(...fork.events);
@@ -221,20 +221,20 @@ export class Change implements Basis {
   isEntangledWith(fork: Change): boolean {
     const isShared = (key: string): boolean => key === METADATA_KEYS.counters;
     return (
-      [...fork.#restsOn.keys()].some((key) => this.written.has(key) && !isShared(key)) ||
-      [...fork.written.keys()].some((key) => this.#restsOn.has(key) && !isShared(key))
+      [...fork.#dependsOn.keys()].some((key) => this.written.has(key) && !isShared(key)) ||
+      [...fork.written.keys()].some((key) => this.#dependsOn.has(key) && !isShared(key))
     );
   }
 
   transaction(): Transaction {
     for (const key of [METADATA_KEYS.epoch, METADATA_KEYS.counters]) {
       invariant(
-        !this.written.has(key) || this.#restsOn.has(key),
+        !this.written.has(key) || this.#dependsOn.has(key),
         `${key} is written without a compare`,
       );
     }
     return {
-      compares: Array.from(this.#restsOn, ([key, modRevision]) => ({ key, modRevision })),
+      compares: Array.from(this.#dependsOn, ([key, modRevision]) => ({ key, modRevision })),
       changes: Array.from(this.written, ([key, value]) =>
         value === undefined ? { kind: 'delete', key } : { kind: 'put', key, value },
       ),

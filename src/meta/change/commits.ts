@@ -32,7 +32,7 @@ const READ_AGAIN_MS = 200;
 export class Commits {
   readonly #host: Host;
   readonly #waiting = new Set<{ readonly revision: Revision; readonly run: () => void }>();
-  readonly #underWay = new Set<(outcome: Committed) => void>();
+  readonly #inFlight = new Set<(outcome: Committed) => void>();
 
   constructor(host: Host) {
     this.#host = host;
@@ -40,9 +40,9 @@ export class Commits {
 
   /** @param done called once, asynchronously */
   commit(change: Change, done: (outcome: Committed) => void): void {
-    this.#underWay.add(done);
+    this.#inFlight.add(done);
     const finish = (outcome: Committed): void => {
-      if (this.#underWay.delete(done)) done(outcome);
+      if (this.#inFlight.delete(done)) done(outcome);
     };
     this.#host.store.commit(change.transaction(), TIMEOUT_MS, (outcome) => {
       switch (outcome.kind) {
@@ -75,8 +75,8 @@ export class Commits {
   }
 
   stop(): void {
-    const ended = [...this.#underWay];
-    this.#underWay.clear();
+    const ended = [...this.#inFlight];
+    this.#inFlight.clear();
     this.#waiting.clear();
     this.#host.runtime.timers.defer(() => {
       for (const done of ended) done('stopped');
@@ -97,8 +97,11 @@ export class Commits {
   }
 
   #log({ events }: Change, revision: Revision): void {
-    for (const { operation, subject, words } of events) {
-      this.#host.runtime.log.write('info', `${operation}: ${subject}`, { words, revision });
+    for (const { operation, subject, words: message } of events) {
+      this.#host.runtime.log.write('info', `${operation}: ${subject}`, {
+        words: message,
+        revision,
+      });
     }
   }
 }

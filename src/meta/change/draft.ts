@@ -73,7 +73,7 @@ export class Draft extends Change {
       const value = this.written.get(key);
       return value === undefined ? undefined : { key, value, modRevision: THIS_COMMIT };
     }
-    this.restsOn(key);
+    this.dependsOn(key);
     return this.#source.get(key);
   }
 
@@ -128,8 +128,8 @@ function decode<Schema extends z.ZodType>(entry: Found, schema: Schema): z.outpu
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- made by this very schema
   if (known?.schema === schema) return known.value as z.output<Schema>;
   const parsed = readKnown(schema, JSON.parse(entry.value));
-  const words = parsed.success ? '' : parsed.error.message;
-  invariant(parsed.success, `the record at ${entry.key} is malformed: ${words}`);
+  const message = parsed.success ? '' : parsed.error.message;
+  invariant(parsed.success, `the record at ${entry.key} is malformed: ${message}`);
   decoded.set(entry, { schema, value: parsed.data });
   return parsed.data;
 }

@@ -35,7 +35,7 @@ import {
   type HeartbeatAnswer,
   type HeartbeatCall,
   type RequestTimesCall,
-  type ToldKey,
+  type ReportedKey,
   type LeaseTimes,
   type LoadSample,
   type NodeDetailsCall,
@@ -57,11 +57,11 @@ import {
   FleetWatch,
   Leases,
   longestLease,
-  LOOK_MS,
+  TICK_MS,
   HotKeyReports,
-  LastTold,
+  LatestReports,
   Answers,
-  ToldTenants,
+  ReportedTenants,
 } from '../fleet/index.ts';
 import { Commits, type ControllerLoop, type LoopTime, type NodePush } from '../change/index.ts';
 import { Confirmations } from './confirmations.ts';
@@ -148,7 +148,7 @@ export class Controller {
   readonly #functions: FunctionChanges;
   readonly #restore: RestoreLoop;
   readonly #answers = new Answers();
-  readonly #toldTenants = new ToldTenants();
+  readonly #reportedTenants = new ReportedTenants();
   readonly objectives: ObjectiveLoop;
   readonly #history = new HistoryLoop();
   readonly #usage = new UsageLoop();
@@ -156,11 +156,11 @@ export class Controller {
   readonly #losses = new LossLoop();
   readonly #interruptions = new InterruptionLoop();
   readonly #guardrails = new GuardrailLoop();
-  readonly #requestTimes = new LastTold<RequestTimesCall>(REQUEST_TIMES_KEPT_MS);
-  readonly #work = new LastTold<WorkCall>(WORK_KEPT_MS);
-  readonly #workloads = new LastTold<WorkloadCall>(WORK_KEPT_MS);
-  readonly #curves = new LastTold<CurvesCall>(CURVES_KEPT_MS);
-  readonly #refusals = new LastTold<RefusalsCall>(REFUSALS_KEPT_MS);
+  readonly #requestTimes = new LatestReports<RequestTimesCall>(REQUEST_TIMES_KEPT_MS);
+  readonly #work = new LatestReports<WorkCall>(WORK_KEPT_MS);
+  readonly #workloads = new LatestReports<WorkloadCall>(WORK_KEPT_MS);
+  readonly #curves = new LatestReports<CurvesCall>(CURVES_KEPT_MS);
+  readonly #refusals = new LatestReports<RefusalsCall>(REFUSALS_KEPT_MS);
   readonly #securePorts: SecurePorts;
   readonly #slots: readonly Slot[];
   readonly #maps = new EncodedMaps();
@@ -183,7 +183,7 @@ export class Controller {
     this.#securePorts = new SecurePorts(options.electedAtUs);
     this.#fleet = new FleetWatch(host.state, leases, this.#answers, {
       rules: options.rules,
-      promiseMs: () => options.rules.outlivedMs(times),
+      promiseMs: () => options.rules.promiseLifetimeMs(times),
     });
     this.#commits = new Commits(host);
     this.#confirmations = new Confirmations(host);
@@ -212,15 +212,15 @@ export class Controller {
       if (state === 'down') this.#down.add(id);
       else leases.inherited(id, bootId, machine);
     }
-    this.#look();
+    this.#tick();
   }
 
   /** A current snapshot of the cluster. */
   get fleet(): Fleet {
-    return this.#fleet.look(this.#nowUs());
+    return this.#fleet.tick(this.#nowUs());
   }
 
-  hotKeysOf(node: NodeId): readonly ToldKey[] {
+  hotKeysOf(node: NodeId): readonly ReportedKey[] {
     return this.#hotKeys.of(node, this.#nowUs());
   }
 
@@ -319,15 +319,15 @@ export class Controller {
    */
   #refusesForRestore(answer: Answer): boolean {
     if (!this.#host.state.isRestoring) return false;
-    const words = 'the restore is not complete; see cachectl status';
-    answer({ ok: false, error: new CachectlError('ERR_CACHECTL_UNHEALTHY', words) });
+    const message = 'the restore is not complete; see cachectl status';
+    answer({ ok: false, error: new CachectlError('ERR_CACHECTL_UNHEALTHY', message) });
     return true;
   }
 
   #heartbeat(session: RpcSession, body: unknown, answer: Answer): void {
-    const told = parsed(heartbeatCallSchema, body, answer);
-    if (told === undefined || this.#refusesForRestore(answer)) return;
-    const heartbeat = this.#toldTenants.complete(told, this.#host.state.tenants.size);
+    const reported = parsed(heartbeatCallSchema, body, answer);
+    if (reported === undefined || this.#refusesForRestore(answer)) return;
+    const heartbeat = this.#reportedTenants.complete(reported, this.#host.state.tenants.size);
     if (!this.#leases.heard(heartbeat, this.#nowUs())) {
       answer({ ok: false, error: unknownNode(heartbeat.id) });
       return;
@@ -420,7 +420,7 @@ export class Controller {
 
   #takeDetails(call: NodeDetailsCall): void {
     const feed = this.#feeds.get(call.id);
-    feed?.told(call);
+    feed?.onDetails(call);
     // Push before replying: until it has the access settings, the node serves only local clients.
     feed?.feed(this.#host.state, this.#nowUs());
     this.#securePorts.take(call);
@@ -467,8 +467,8 @@ export class Controller {
   #register(call: RegisterCall, answer: Answer): void {
     const { settings } = this.#host.state;
     if (settings === undefined) {
-      const words = 'the cluster is being created';
-      answer({ ok: false, error: new CachectlError('ERR_CACHECTL_UNHEALTHY', words) });
+      const message = 'the cluster is being created';
+      answer({ ok: false, error: new CachectlError('ERR_CACHECTL_UNHEALTHY', message) });
       return;
     }
     const { rules, times } = this.#options;
@@ -520,7 +520,7 @@ export class Controller {
       if (!this.#leases.isAlive(id)) this.#leases.forget(id);
       this.#down.delete(id);
       this.#feeds.delete(id);
-      this.#toldTenants.forget(id);
+      this.#reportedTenants.forget(id);
       this.#hotKeys.forget(id);
       this.#requestTimes.forget(id);
       this.#work.forget(id);
@@ -531,14 +531,14 @@ export class Controller {
     }
   }
 
-  #look(): void {
-    this.#leases.look(this.#nowUs(), localLagUs(this.#host.runtime.timers));
+  #tick(): void {
+    this.#leases.tick(this.#nowUs(), localLagUs(this.#host.runtime.timers));
     this.#probes.tick(this.#nowUs());
     this.#feed();
-    this.#securePorts.tell(this.#feeds.values(), this.#leases, this.#nowUs());
+    this.#securePorts.notify(this.#feeds.values(), this.#leases, this.#nowUs());
     this.#due();
-    const waitMs = this.#leases.nextLookMs(this.#nowUs());
-    this.#timer = this.#host.runtime.timers.after(waitMs, () => this.#look());
+    const waitMs = this.#leases.nextTickMs(this.#nowUs());
+    this.#timer = this.#host.runtime.timers.after(waitMs, () => this.#tick());
   }
 
   /** Schedules a step of all loops. Calls within one event loop turn are coalesced. */
@@ -567,7 +567,7 @@ export class Controller {
     for (const push of step.pushes ?? []) this.#push(push);
     // Loops are stepped every LOOK_MS anyway, so only an earlier wake-up needs a timer.
     const { wakeAtUs } = step;
-    if (wakeAtUs !== undefined && wakeAtUs < nowUs + LOOK_MS * 1000 && wakeAtUs !== slot.wakeAtUs) {
+    if (wakeAtUs !== undefined && wakeAtUs < nowUs + TICK_MS * 1000 && wakeAtUs !== slot.wakeAtUs) {
       slot.wakeAtUs = wakeAtUs;
       timers.after(Math.max(0, (wakeAtUs - nowUs) / 1000), () => this.#due());
     }
@@ -576,12 +576,12 @@ export class Controller {
     slot.isCommitting = true;
     this.#commits.commit(step.commit, (outcome) => {
       if (outcome === 'stopped') return;
-      const goOn = (): void => {
+      const proceed = (): void => {
         slot.isCommitting = false;
         this.#due();
       };
-      if (outcome === 'failed') timers.after(RETRY_MS, goOn);
-      else goOn();
+      if (outcome === 'failed') timers.after(RETRY_MS, proceed);
+      else proceed();
     });
   }
 

@@ -3,12 +3,12 @@
  * event when violations start and hourly while they continue.
  */
 import {
-  guardrailInWords,
+  describeGuardrail,
   METADATA_KEYS,
   type GuardrailHits,
   type GuardrailsCall,
   type NodeId,
-  type ToldGuardrailHits,
+  type ReportedGuardrailHits,
 } from '../../model/index.ts';
 import {
   Change,
@@ -34,7 +34,7 @@ const EVENTS_MAX = 8;
 const NODES_NAMED = 5;
 
 interface Met {
-  told: ToldGuardrailHits;
+  told: ReportedGuardrailHits;
   count: number;
   readonly nodes: Set<NodeId>;
 }
@@ -43,39 +43,39 @@ export class GuardrailLoop implements ControllerLoop {
   readonly name = 'guardrails';
   /** Violations that were reported but not yet stored, by store key. */
   readonly #met = new Map<string, Met>();
-  #lookUs = -Infinity;
+  #tickUs = -Infinity;
 
   take({ id, hits }: GuardrailsCall): void {
-    for (const told of hits) {
-      const key = METADATA_KEYS.guardrailHit(told.tenant, told.namespace, told.rule);
-      const met = this.#met.get(key) ?? { told, count: 0, nodes: new Set() };
-      met.count += told.count;
-      if (told.example.atMs >= met.told.example.atMs) met.told = told;
+    for (const reported of hits) {
+      const key = METADATA_KEYS.guardrailHit(reported.tenant, reported.namespace, reported.rule);
+      const met = this.#met.get(key) ?? { told: reported, count: 0, nodes: new Set() };
+      met.count += reported.count;
+      if (reported.example.atMs >= met.told.example.atMs) met.told = reported;
       met.nodes.add(id);
       this.#met.set(key, met);
     }
   }
 
   step(fleet: Fleet, { nowUs, wallMs }: LoopTime): LoopStep {
-    if (nowUs < this.#lookUs + GATHERED_US) return NO_STEP;
-    this.#lookUs = nowUs;
+    if (nowUs < this.#tickUs + GATHERED_US) return NO_STEP;
+    this.#tickUs = nowUs;
     const { state } = fleet;
     const change = new Change(state, wallMs);
     const written = new Set<string>();
-    for (const [key, { told, count, nodes }] of this.#met) {
+    for (const [key, { told: reported, count, nodes }] of this.#met) {
       if (written.size === RECORDS_MAX) break;
       // Discard violations of a rule that has since been removed or changed its mode.
-      if (!isInForce(state, told)) {
+      if (!isInForce(state, reported)) {
         this.#met.delete(key);
         continue;
       }
       const before = state.guardrailHits.get(key);
       const goesOn =
-        before !== undefined && before.mode === told.mode && wallMs - before.lastMs < OVER_MS;
+        before !== undefined && before.mode === reported.mode && wallMs - before.lastMs < OVER_MS;
       if (goesOn && wallMs - before.lastMs < UPDATED_MS) continue;
       const isEvent = !goesOn || wallMs - before.toldMs >= EVENT_EVERY_MS;
       const record: GuardrailHits = {
-        ...told,
+        ...reported,
         count: count + (goesOn ? before.count : 0),
         sinceMs: goesOn ? before.sinceMs : wallMs,
         lastMs: wallMs,
@@ -85,21 +85,21 @@ export class GuardrailLoop implements ControllerLoop {
           .slice(0, NODES_NAMED),
       };
       written.add(key);
-      change.restsOn(key);
+      change.dependsOn(key);
       change.put(key, record);
       this.#met.delete(key);
       if (!isEvent || change.events.length === EVENTS_MAX) continue;
-      const words = guardrailInWords(record);
+      const message = describeGuardrail(record);
       change.event({
-        operation: `guardrail.${told.mode}`,
-        subject: `tenant ${told.tenant}`,
-        words,
+        operation: `guardrail.${reported.mode}`,
+        subject: `tenant ${reported.tenant}`,
+        words: message,
       });
     }
     for (const [key, hits] of state.guardrailHits) {
       const isOver = wallMs - hits.lastMs >= KEPT_MS || !isInForce(state, hits);
       if (!isOver || written.has(key)) continue;
-      change.restsOn(key);
+      change.dependsOn(key);
       change.delete(key);
     }
     return change.isEmpty ? NO_STEP : { commit: change };

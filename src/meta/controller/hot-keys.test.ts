@@ -1,6 +1,6 @@
 /** Which hot keys the leader writes down, and with how many events. */
 import { expect, test } from 'vitest';
-import { toldKeySchema, nodeIdOfName, type ToldKey } from '../../model/index.ts';
+import { reportedKeySchema, nodeIdOfName, type ReportedKey } from '../../model/index.ts';
 import { ClusterState, HotKeyReports } from '../fleet/index.ts';
 import { watchOf, putNode, applyTo } from '../fleet/test-support.ts';
 import type { NewEvent } from '../change/index.ts';
@@ -29,12 +29,12 @@ class World {
   run(seconds: number, hot: readonly string[]): void {
     for (let second = 0; second < seconds; second++) {
       this.nowUs += 1_000_000;
-      const keys = hot.map((key): ToldKey => ({ ...HOT, key }));
+      const keys = hot.map((key): ReportedKey => ({ ...HOT, key }));
       this.#reports.take(
         { id: node, keys: [...keys, { ...HOT, key: 'warm', isSpread: false }] },
         this.nowUs,
       );
-      const fleet = watchOf(this.state).look(this.nowUs);
+      const fleet = watchOf(this.state).tick(this.nowUs);
       const { commit } = this.#loop.step(fleet, { nowUs: this.nowUs, wallMs: this.nowUs / 1000 });
       this.events.push(...(commit?.events ?? []));
       applyTo(this.state, commit?.transaction().changes ?? []);
@@ -46,7 +46,7 @@ class World {
   }
 }
 
-const HOT = toldKeySchema.parse({
+const HOT = reportedKeySchema.parse({
   key: '',
   isCut: false,
   tenant: 'shop',
@@ -77,10 +77,10 @@ test('keys that come and go all day leave few events, and each that began has it
   for (let round = 0; round < 4000; round++)
     world.run(20, round % 2 === 0 ? [`k${round % 50}`] : []);
   world.run(20, []);
-  const told = world.told();
-  expect(told.length).toBeGreaterThan(30);
+  const reported = world.told();
+  expect(reported.length).toBeGreaterThan(30);
   // 16 at first and one each five minutes, with two events each.
-  expect(told.length).toBeLessThan(2 * (16 + (4001 * 20) / 300 + 1));
-  const begun = told.filter((event) => event.startsWith('hotkey.spread')).length;
-  expect(begun * 2).toBe(told.length);
+  expect(reported.length).toBeLessThan(2 * (16 + (4001 * 20) / 300 + 1));
+  const begun = reported.filter((event) => event.startsWith('hotkey.spread')).length;
+  expect(begun * 2).toBe(reported.length);
 });

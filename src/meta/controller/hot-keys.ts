@@ -5,7 +5,7 @@
  * Events are rate-limited: a key is recorded only if the budget allows both of its events. A key
  * that is not recorded is still treated as hot.
  */
-import { METADATA_KEYS, type ToldKey, type HotKeyRecord } from '../../model/index.ts';
+import { METADATA_KEYS, type ReportedKey, type HotKeyRecord } from '../../model/index.ts';
 import type { HotKeyReports, Fleet } from '../fleet/index.ts';
 import {
   Change,
@@ -15,14 +15,14 @@ import {
   NO_STEP,
 } from '../change/index.ts';
 
-const LOOK_US = 1_000_000;
+const TICK_US = 1_000_000;
 /** Allows for the gap in reports after a change of the key's node or of the leader. */
 const COOLED_US = 10_000_000;
 /** Token bucket for recorded keys: the burst size, and the time to earn one more. */
 const BUDGET = 16;
 const EARNED_US = 300_000_000;
 
-interface Seen extends ToldKey {
+interface Seen extends ReportedKey {
   readonly node: string;
 }
 
@@ -31,7 +31,7 @@ export class HotKeyLoop implements ControllerLoop {
   readonly #reports: HotKeyReports;
   /** When each recorded key was last hot, by store key. */
   readonly #hotUs = new Map<string, number>();
-  #lookUs = -Infinity;
+  #tickUs = -Infinity;
   #budget = BUDGET;
   #earnedUs = -Infinity;
 
@@ -40,8 +40,8 @@ export class HotKeyLoop implements ControllerLoop {
   }
 
   step({ state }: Fleet, { nowUs, wallMs }: LoopTime): LoopStep {
-    if (nowUs < this.#lookUs + LOOK_US) return NO_STEP;
-    this.#lookUs = nowUs;
+    if (nowUs < this.#tickUs + TICK_US) return NO_STEP;
+    this.#tickUs = nowUs;
     this.#earn(nowUs);
     const hot = new Map<string, Seen>();
     for (const { id, name } of state.nodes.values()) {
@@ -57,17 +57,17 @@ export class HotKeyLoop implements ControllerLoop {
     this.#budget -= begun.length;
     const change = new Change(state, wallMs);
     for (const [storeKey, { tenant, key, sinceMs }] of cooled) {
-      const words = `of tenant ${tenant}: no longer hot after ${Math.round((wallMs - sinceMs) / 1000)} s`;
-      change.restsOn(storeKey);
+      const message = `of tenant ${tenant}: no longer hot after ${Math.round((wallMs - sinceMs) / 1000)} s`;
+      change.dependsOn(storeKey);
       change.delete(storeKey);
-      change.event({ operation: 'hotkey.release', subject: `key ${key}`, words });
+      change.event({ operation: 'hotkey.release', subject: `key ${key}`, words: message });
     }
     for (const [storeKey, { tenant, key, node, opsPerSecond }] of begun) {
       const record: HotKeyRecord = { tenant, key, sinceMs: wallMs };
-      const words = `of tenant ${tenant}: ${opsPerSecond} operations per second on ${node}; clients may cache it and read it from replicas`;
-      change.restsOn(storeKey);
+      const message = `of tenant ${tenant}: ${opsPerSecond} operations per second on ${node}; clients may cache it and read it from replicas`;
+      change.dependsOn(storeKey);
       change.put(storeKey, record);
-      change.event({ operation: 'hotkey.spread', subject: `key ${key}`, words });
+      change.event({ operation: 'hotkey.spread', subject: `key ${key}`, words: message });
     }
     return { commit: change };
   }

@@ -11,7 +11,7 @@ test('the first interruption is an event at once, and later ones are summed up e
     const interruptions = [{ tenant: 'shop', cause: 'time', count }] as const;
     if (count > 0) loop.take({ id: nodeIdOfName('n1'), interruptions: [...interruptions] });
     const nowUs = second * 1e6;
-    const { commit } = loop.step(watch.look(nowUs), { nowUs, wallMs: second * 1000 });
+    const { commit } = loop.step(watch.tick(nowUs), { nowUs, wallMs: second * 1000 });
     return (commit?.events ?? []).map((it) => `${it.operation} ${it.subject}: ${it.words}`);
   };
   expect(eventsAt(1, 1)).toEqual([

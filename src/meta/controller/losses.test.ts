@@ -38,7 +38,7 @@ class Scene extends TestStore {
   pass(minutes: number): void {
     this.nowMs += minutes * MINUTE_MS;
     const { commit } = this.loop.step(
-      watchOf(this.state, { heartbeatOf: () => this.#heartbeat() }).look(this.nowMs * 1000),
+      watchOf(this.state, { heartbeatOf: () => this.#heartbeat() }).tick(this.nowMs * 1000),
       { nowUs: this.nowMs * 1000, wallMs: this.nowMs },
     );
     if (commit === undefined) return;

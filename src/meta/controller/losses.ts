@@ -9,7 +9,7 @@ import {
   type LossKind,
   type LossRecord,
   type NodeId,
-  lossInWords,
+  describeLoss,
 } from '../../model/index.ts';
 import {
   Change,
@@ -45,7 +45,7 @@ export class LossLoop implements ControllerLoop {
   readonly name = 'losses';
   /** Losses that were reported but not yet stored, by store key. */
   readonly #lost = new Map<string, Lost>();
-  #lookUs = -Infinity;
+  #tickUs = -Infinity;
 
   take({ id, losses }: LossesCall): void {
     for (const { tenant, crowdedOut, overShare, messages } of losses) {
@@ -65,8 +65,8 @@ export class LossLoop implements ControllerLoop {
   }
 
   step(fleet: Fleet, { nowUs, wallMs }: LoopTime): LoopStep {
-    if (nowUs < this.#lookUs + GATHERED_US) return NO_STEP;
-    this.#lookUs = nowUs;
+    if (nowUs < this.#tickUs + GATHERED_US) return NO_STEP;
+    this.#tickUs = nowUs;
     const { state } = fleet;
     const change = new Change(state, wallMs);
     const written = new Set<string>();
@@ -94,17 +94,21 @@ export class LossLoop implements ControllerLoop {
         nodes: names.toSorted().slice(0, NODES_NAMED),
       };
       written.add(key);
-      change.restsOn(key);
+      change.dependsOn(key);
       change.put(key, record);
       this.#lost.delete(key);
       if (!isEvent || change.events.length === EVENTS_MAX) continue;
-      const words = lossInWords(record);
-      change.event({ operation: `loss.${lost.kind}`, subject: `tenant ${lost.tenant}`, words });
+      const message = describeLoss(record);
+      change.event({
+        operation: `loss.${lost.kind}`,
+        subject: `tenant ${lost.tenant}`,
+        words: message,
+      });
     }
     for (const [key, { lastMs, tenant }] of state.losses) {
       const isOver = wallMs - lastMs >= KEPT_MS || !state.tenants.has(tenant);
       if (!isOver || written.has(key)) continue;
-      change.restsOn(key);
+      change.dependsOn(key);
       change.delete(key);
     }
     return change.isEmpty ? NO_STEP : { commit: change };

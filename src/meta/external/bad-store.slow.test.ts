@@ -145,7 +145,7 @@ function startOthers(world: MetaWorld, names: readonly string[]): readonly SimPr
 test.each([
   ['the same names', ['m1', 'm2', 'm3'], /another peer named m\d is active at m\d:7500/],
   ['other names', ['fra', 'ams'], /holds the metadata of m1, m2, m3, and fra is not a member/],
-])('peers of a second cluster with %s take no part in the first', (_what, names, words) => {
+])('peers of a second cluster with %s take no part in the first', (_what, names, message) => {
   const { world } = served();
   const { leader } = world;
   const members = leader.peers().map(({ name, address }) => `${name} at ${address}`);
@@ -159,7 +159,7 @@ test.each([
     expect(peer?.problem).toBeDefined();
     expect(peer?.leaderAddress).toBeUndefined();
   }
-  expect(world.peers.get('x0')?.problem).toMatch(words);
+  expect(world.peers.get('x0')?.problem).toMatch(message);
   // Nor do they take over what nobody leads.
   for (const process of world.processes) process.kill();
   world.run(10_000);

@@ -141,12 +141,12 @@ function outcomeOf(
   const errors = bodyOf(response, STATUS.rolledBack, rolledBackSchema)?.Errors;
   const isDenied = errors?.some(({ What }) => /permission denied/i.test(What)) === true;
   if (isDenied || response.status === STATUS.forbidden) {
-    const words = `permission denied: the ACL token needs write access to the prefix`;
-    return { kind: 'refused', reason: 'forbidden', words };
+    const message = `permission denied: the ACL token needs write access to the prefix`;
+    return { kind: 'refused', reason: 'forbidden', words: message };
   }
   if (response.status === STATUS.tooLarge) {
-    const words = 'the request is too large: raise txn_max_req_len and kv_max_value_size';
-    return { kind: 'refused', reason: 'full', words };
+    const message = 'the request is too large: raise txn_max_req_len and kv_max_value_size';
+    return { kind: 'refused', reason: 'full', words: message };
   }
   return errors?.every(({ OpIndex }) => OpIndex < checks) ? CONFLICT : errorOf(response);
 }

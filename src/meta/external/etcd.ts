@@ -148,7 +148,7 @@ export class EtcdStore implements ExternalStore {
   }
 
   #endWrite(
-    { code, words }: Fault,
+    { code, words: message }: Fault,
     { key, bytes }: Pick<ExternalWrite, 'key' | 'bytes'>,
     done: Done<WriteOutcome>,
   ): void {
@@ -162,11 +162,15 @@ export class EtcdStore implements ExternalStore {
         if (error !== undefined) done(error, CONFLICT);
         else if (isMade) done(undefined, { kind: 'written', version: value?.version ?? '0' });
         else
-          done(undefined, { kind: 'refused', reason: 'full', words: `${words}${wayOut(words)}` });
+          done(undefined, {
+            kind: 'refused',
+            reason: 'full',
+            words: `${message}${wayOut(message)}`,
+          });
       });
     } else if (isForbidden(code)) {
-      done(undefined, { kind: 'refused', reason: 'forbidden', words });
-    } else done(new SystemError('EIO', words), CONFLICT);
+      done(undefined, { kind: 'refused', reason: 'forbidden', words: message });
+    } else done(new SystemError('EIO', message), CONFLICT);
   }
 
   /**
@@ -220,15 +224,15 @@ export class EtcdStore implements ExternalStore {
 const isForbidden = (code: number): boolean =>
   [PERMISSION_DENIED, UNAUTHENTICATED, INVALID_ARGUMENT].includes(code);
 
-const errorOf = ({ code, words }: Fault): SystemError =>
-  new SystemError(isForbidden(code) ? 'EACCES' : 'EIO', words);
+const errorOf = ({ code, words: message }: Fault): SystemError =>
+  new SystemError(isForbidden(code) ? 'EACCES' : 'EIO', message);
 
 /** Whether the token has expired, or was invalidated by a change of users. */
-const isOfToken = ({ code, words }: Fault): boolean =>
-  code === UNAUTHENTICATED || /auth store is old|user name is empty/.test(words);
+const isOfToken = ({ code, words: message }: Fault): boolean =>
+  code === UNAUTHENTICATED || /auth store is old|user name is empty/.test(message);
 
-const wayOut = (words: string): string =>
-  words.includes('space exceeded')
+const wayOut = (message: string): string =>
+  message.includes('space exceeded')
     ? '. Compact the etcd history, then run "etcdctl defrag" and "etcdctl alarm disarm"'
     : '';
 
@@ -254,8 +258,8 @@ function answerOf({ status, body }: HttpResponse): Answer {
   }
   if (status === 200) return { kind: 'answer', body: parsed };
   const { data } = errorSchema.safeParse(parsed);
-  const words = data?.message ?? data?.error ?? `etcd returned ${status}`;
-  return { kind: 'fault', code: data?.code ?? 0, words };
+  const message = data?.message ?? data?.error ?? `etcd returned ${status}`;
+  return { kind: 'fault', code: data?.code ?? 0, words: message };
 }
 
 /** The gateway's own refusals are plain text. */

@@ -38,7 +38,7 @@ import {
   type SessionCommand,
 } from '../../raft/sessions.ts';
 import type { MessageBody } from '../../raft/state.ts';
-import { runSteps, waitFor, type Steps } from '../../base/runtime/steps.ts';
+import { runCoroutine, waitFor, type Coroutine } from '../../base/runtime/coroutine.ts';
 import {
   adaptiveTimeouts,
   invariant,
@@ -54,7 +54,7 @@ import { Rounds } from './rounds.ts';
 import { EXTERNAL_RULES, type ExternalRules } from './rules.ts';
 import { Succession } from './succession.ts';
 import { replaceLeader } from './takeover.ts';
-import { Troubles } from './troubles.ts';
+import { StoreProblems } from './store-problems.ts';
 
 /** Limit on pending proposals. */
 const PROPOSALS_MAX = 16_384;
@@ -67,7 +67,7 @@ export class ExternalPeer implements Host {
   readonly rules: ExternalRules;
   readonly log: LogFollower;
   readonly machine: SessionStateMachine;
-  readonly troubles: Troubles;
+  readonly problems: StoreProblems;
   readonly #succession: Succession;
   readonly #leaderProbe: LeaderProbe;
   readonly #proposals = new PendingProposals();
@@ -91,7 +91,7 @@ export class ExternalPeer implements Host {
     this.limits = { ...RAFT_LIMITS, ...options.limits };
     this.rules = { ...EXTERNAL_RULES, ...options.rules };
     const { electionTimeoutMs, heartbeatIntervalMs } = this.limits;
-    this.troubles = new Troubles(runtime.log);
+    this.problems = new StoreProblems(runtime.log);
     this.#lastNumber = runtime.random.uint32() * NUMBERS_PER_LIFE;
     this.machine = new SessionStateMachine(stateMachine, SESSION_LIMITS, SESSION_RULES);
     this.log = new LogFollower(store, this.machine, {
@@ -138,7 +138,7 @@ export class ExternalPeer implements Host {
 
   /** The most important current problem of this peer or its group. */
   get problem(): string | undefined {
-    return this.troubles.first;
+    return this.problems.first;
   }
 
   propose(command: Uint8Array, timeoutMs: number, done: (outcome: ProposeOutcome) => void): void {
@@ -257,12 +257,12 @@ export class ExternalPeer implements Host {
     transport.send({ cluster, from: this.id, to, term: this.term, ...body });
   }
 
-  *catchUp(): Steps<void> {
+  *catchUp(): Coroutine<void> {
     yield* waitFor((done) => this.#reading.ask((error) => done(error)));
   }
 
-  run(steps: Steps<void>, done: (error: SystemError | undefined) => void): void {
-    runSteps(steps, (outcome) => {
+  run(steps: Coroutine<void>, done: (error: SystemError | undefined) => void): void {
+    runCoroutine(steps, (outcome) => {
       if (this.#isStopped) return;
       if ('value' in outcome) done(undefined);
       else if (outcome.thrown instanceof SystemError) done(outcome.thrown);
@@ -275,10 +275,10 @@ export class ExternalPeer implements Host {
     if (!(error instanceof Error)) throw error;
     if (this.#isStopped) return;
     const { runtime, store, transport, onFailure } = this.options;
-    const words = `the store at ${store.place} cannot be used: ${error.message}`;
-    runtime.log.write('error', 'meta peer is stopping', { peer: this.id, reason: words });
+    const message = `the store at ${store.place} cannot be used: ${error.message}`;
+    runtime.log.write('error', 'meta peer is stopping', { peer: this.id, reason: message });
     this.#silence();
-    transport.stop(() => onFailure(new Error(words, { cause: error })));
+    transport.stop(() => onFailure(new Error(message, { cause: error })));
   }
 
   #silence(): void {
@@ -299,8 +299,8 @@ export class ExternalPeer implements Host {
     this.#probeLeader();
     if (this.#lead === undefined) this.#succession.tick();
     else this.#lead.tick();
-    const patienceMs = this.#lead === undefined ? this.#succession.patienceMs : undefined;
-    const delayMs = Math.min(heartbeatIntervalMs, patienceMs ?? Infinity);
+    const waitLimitMs = this.#lead === undefined ? this.#succession.waitLimitMs : undefined;
+    const delayMs = Math.min(heartbeatIntervalMs, waitLimitMs ?? Infinity);
     this.#timer = this.options.runtime.timers.after(delayMs, () => this.#tick());
   }
 
@@ -355,14 +355,14 @@ export class ExternalPeer implements Host {
   }
 
   #takeHeartbeat(from: PeerId, term: Term, commit: Index): void {
-    const isNews = from !== this.#succession.leader || term !== this.term;
+    const hasChanged = from !== this.#succession.leader || term !== this.term;
     if (this.#lead !== undefined && term <= this.term) return;
     if (!this.#succession.heard(from, term)) return;
     this.#unreachableLeader = undefined;
     if (this.#lead !== undefined) this.#end(this.#lead);
-    if (isNews) {
+    if (hasChanged) {
       this.#proposals.leaderChanged(from);
-      this.#tellOfChange();
+      this.#notifyOfChange();
     }
     const respond = (): void =>
       this.send(from, { kind: 'appendAccepted', match: this.log.place.index });
@@ -377,16 +377,16 @@ export class ExternalPeer implements Host {
       if (this.#lead !== lead) return;
       this.#succession.follow(lead.isWriting);
       this.#end(lead);
-      this.#tellOfChange();
+      this.#notifyOfChange();
     });
     this.#lead = lead;
     this.#proposals.leaderChanged(this.id);
-    lead.tellOthers();
+    lead.notifyOthers();
     if (!this.#succession.isSettled) {
       const { addresses } = this.log.configuration;
       lead.setMembers(new Map([...addresses, [this.id, this.options.address]]));
     }
-    this.#tellOfChange();
+    this.#notifyOfChange();
   }
 
   #end(lead: Lead): void {
@@ -440,7 +440,7 @@ export class ExternalPeer implements Host {
     }
   }
 
-  #tellOfChange(): void {
+  #notifyOfChange(): void {
     this.options.onChange(this.role, this.term);
   }
 
@@ -449,8 +449,8 @@ export class ExternalPeer implements Host {
   }
 }
 
-function refusal(refused: RefusalReason, words: string): AdministrationOutcome {
-  return { accepted: false, refused, words };
+function refusal(refused: RefusalReason, message: string): AdministrationOutcome {
+  return { accepted: false, refused, words: message };
 }
 
 const NOT_LEADING = refusal('notLeader', 'this peer is not the leader');

@@ -10,12 +10,12 @@ import type {
 } from '../../raft/index.ts';
 import type { SessionStateMachine } from '../../raft/sessions.ts';
 import type { MessageBody } from '../../raft/state.ts';
-import type { Steps } from '../../base/runtime/steps.ts';
+import type { Coroutine } from '../../base/runtime/coroutine.ts';
 import type { Address, Runtime, SystemError } from '../../base/runtime/index.ts';
 import type { ExternalStore } from './external-store.ts';
 import type { LogFollower } from './log-follower.ts';
 import type { ExternalRules } from './rules.ts';
-import type { Troubles } from './troubles.ts';
+import type { StoreProblems } from './store-problems.ts';
 
 export interface ExternalPeerOptions {
   readonly runtime: Runtime;
@@ -44,15 +44,15 @@ export interface Host {
   readonly rules: ExternalRules;
   readonly log: LogFollower;
   readonly machine: SessionStateMachine;
-  readonly troubles: Troubles;
+  readonly problems: StoreProblems;
   readonly term: number;
   /** The configured timeout, extended while this peer's machine is overloaded. */
   readonly electionTimeoutUs: number;
   /** Reads the log to its current end. Concurrent callers share one pass. */
-  catchUp(): Steps<void>;
+  catchUp(): Coroutine<void>;
   send(to: PeerId, body: MessageBody): void;
   /** Runs the steps. Store errors go to `done`; any other exception stops the peer. */
-  run(steps: Steps<void>, done: (error: SystemError | undefined) => void): void;
+  run(steps: Coroutine<void>, done: (error: SystemError | undefined) => void): void;
   fail(error: unknown): void;
 }
 

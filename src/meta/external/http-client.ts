@@ -129,13 +129,13 @@ class Exchange {
     });
   }
 
-  fail(code: string, words: string): void {
+  fail(code: string, message: string): void {
     if (this.#isSettled) return;
     this.#isSettled = true;
     this.#timer.cancel();
     this.#attempt?.cancel();
     this.#connection?.destroy();
-    this.#settle(new SystemError(code, words), NOTHING, undefined);
+    this.#settle(new SystemError(code, message), NOTHING, undefined);
   }
 
   #send(connection: Connection): void {

@@ -9,9 +9,9 @@ import { encodeConfiguration, initialConfiguration } from '../../base/wal/config
 import type { Index, PeerId, Term } from '../../raft/index.ts';
 import { keyOfCommand } from '../../raft/peer-requests.ts';
 import { decodeCommand } from '../../raft/sessions.ts';
-import { waitFor, type Steps } from '../../base/runtime/steps.ts';
+import { waitFor, type Coroutine } from '../../base/runtime/coroutine.ts';
 import type { Address } from '../../base/runtime/index.ts';
-import { SIGN_MS } from './canvass.ts';
+import { SIGN_MS } from './leader-check.ts';
 import type { Version, WriteOutcome } from './external-store.ts';
 import { nowUsOf, othersOf, type Host } from './host.ts';
 import { read } from './log-follower.ts';
@@ -19,9 +19,9 @@ import { LogWriter, type AppendOutcome, type Leadership } from './log-writer.ts'
 import { KEYS } from './records.ts';
 import { Rounds } from './rounds.ts';
 import { SnapshotWriter } from './snapshot-writer.ts';
-import { refusedChanges } from './troubles.ts';
+import { refusedChanges } from './store-problems.ts';
 
-type Look = 'leads' | 'replaced' | 'unanswered';
+type LeadCheck = 'leads' | 'replaced' | 'unanswered';
 
 interface Heard {
   readonly atUs: number;
@@ -29,8 +29,8 @@ interface Heard {
 }
 
 const SNAPSHOT_RECORDS = 1000;
-const LOOK_INTERVAL_MS = 25;
-const LOOKS_MISSED_MAX = 4;
+const TICK_MS = 25;
+const TICKS_MISSED_MAX = 4;
 /** A slower read uses up too much of the nodes' leases. */
 const SLOW_US = 100_000;
 /** A leader that cannot confirm its leadership for this long steps down. */
@@ -44,14 +44,14 @@ export class Lead {
   readonly #onOver: () => void;
   readonly #writer: LogWriter;
   readonly #snapshots: SnapshotWriter;
-  readonly #looks: Rounds<Look>;
+  readonly #checks: Rounds<LeadCheck>;
   /** The callbacks of each command that is not written yet. */
   readonly #unwritten = new Map<string, Array<(outcome: AppendOutcome) => void>>();
   /** When the last read that confirmed this peer's leadership started. */
   #seenAtUs: number;
   /** The duration of the last answered read. */
-  #lookUs = 0;
-  #lookedAroundAtUs = -Infinity;
+  #tickUs = 0;
+  #probedAtUs = -Infinity;
   #isLookingAround = false;
   #soughtBefore: Version | undefined;
   #isChangingMembers = false;
@@ -70,11 +70,11 @@ export class Lead {
     this.#writer = new LogWriter(runtime, store, host.log, leadership, rules, {
       onWritten: (durationUs) => {
         host.options.onWrite(durationUs);
-        host.troubles.clear('refusal');
+        host.problems.clear('refusal');
         this.#snapshots.writeIfDue();
-        this.tellOthers();
+        this.notifyOthers();
       },
-      onRefused: (words) => host.troubles.set('refusal', refusedChanges(store, words)),
+      onRefused: (message) => host.problems.set('refusal', refusedChanges(store, message)),
       onReplaced: () => this.#end(),
       onFailure,
     });
@@ -85,12 +85,7 @@ export class Lead {
       snapshotRecords,
       onFailure,
     );
-    this.#looks = new Rounds(
-      runtime,
-      LOOK_INTERVAL_MS,
-      (done) => this.#look(done),
-      rules.looksAnew(),
-    );
+    this.#checks = new Rounds(runtime, TICK_MS, (done) => this.#tick(done), rules.needsFreshRead());
   }
 
   /** Whether a write is in flight, so that the log may have a record that is not applied here. */
@@ -105,8 +100,8 @@ export class Lead {
   /** Whether leadership was confirmed recently, so that no takeover is needed. */
   get isSeen(): boolean {
     // A store that is always slow is no reason for a takeover: another peer would do no better.
-    const patienceUs = Math.max(this.#host.electionTimeoutUs, LOOKS_MISSED_MAX * this.#lookUs);
-    return nowUsOf(this.#host) - this.#seenAtUs < patienceUs;
+    const waitLimitUs = Math.max(this.#host.electionTimeoutUs, TICKS_MISSED_MAX * this.#tickUs);
+    return nowUsOf(this.#host) - this.#seenAtUs < waitLimitUs;
   }
 
   /**
@@ -120,7 +115,7 @@ export class Lead {
     this.#unwritten.set(key, waiting);
     this.#writer.append([{ kind: 'data', bytes: command }], (outcome) => {
       this.#unwritten.delete(key);
-      for (const tell of waiting) tell(outcome);
+      for (const notify of waiting) notify(outcome);
     });
   }
 
@@ -131,7 +126,7 @@ export class Lead {
   /** Confirms leadership with a read of the store that starts after this call. */
   confirm(done: (leads: boolean) => void): void {
     if (this.#isOver) done(false);
-    else this.#looks.ask((look) => done(look === 'leads' && !this.#isOver));
+    else this.#checks.ask((tick) => done(tick === 'leads' && !this.#isOver));
   }
 
   setMembers(members: ReadonlyMap<PeerId, Address>): void {
@@ -161,14 +156,14 @@ export class Lead {
   /** Must be called periodically. */
   tick(): void {
     this.confirm(() => undefined);
-    this.tellOthers();
-    this.#lookAround();
+    this.notifyOthers();
+    this.#probePeers();
     const isUnseen = nowUsOf(this.#host) - this.#seenAtUs >= UNSEEN_US;
     // No peer can take over while the store rejects writes.
-    if (isUnseen && !this.#host.troubles.has('refusal')) this.#end();
+    if (isUnseen && !this.#host.problems.has('refusal')) this.#end();
   }
 
-  tellOthers(): void {
+  notifyOthers(): void {
     if (!this.isSeen) return;
     const { place } = this.#host.log;
     for (const peer of othersOf(this.#host).keys()) {
@@ -187,26 +182,26 @@ export class Lead {
     this.#onOver();
   }
 
-  #look(done: (look: Look) => void): void {
-    const { options, troubles } = this.#host;
+  #tick(done: (tick: LeadCheck) => void): void {
+    const { options, problems } = this.#host;
     const begunAtUs = nowUsOf(this.#host);
     options.store.read(KEYS.leader, (error, value) => {
       const tookUs = nowUsOf(this.#host) - begunAtUs;
       if (error !== undefined) {
-        troubles.set(
+        problems.set(
           'silence',
           `the store at ${options.store.place} does not answer: ${error.message}`,
         );
         done('unanswered');
         return;
       }
-      troubles.clear('silence');
-      if (tookUs < SLOW_US) troubles.clear('slowness');
+      problems.clear('silence');
+      if (tookUs < SLOW_US) problems.clear('slowness');
       else {
-        const words = `the store at ${options.store.place} took ${Math.round(tookUs / 1000)} ms for a read: if reads take longer than half a second, the leader cannot renew leases or fail over`;
-        troubles.set('slowness', words);
+        const message = `the store at ${options.store.place} took ${Math.round(tookUs / 1000)} ms for a read: if reads take longer than half a second, the leader cannot renew leases or fail over`;
+        problems.set('slowness', message);
       }
-      this.#lookUs = tookUs;
+      this.#tickUs = tookUs;
       const leads = value?.version === this.#version;
       if (leads) this.#seenAtUs = begunAtUs;
       done(leads ? 'leads' : 'replaced');
@@ -215,17 +210,17 @@ export class Lead {
   }
 
   /** Periodically responds to peers that look for a leader, and checks that the log is intact. */
-  #lookAround(): void {
+  #probePeers(): void {
     const nowUs = nowUsOf(this.#host);
-    if (this.#isLookingAround || nowUs - this.#lookedAroundAtUs < SIGN_MS * 1000) return;
+    if (this.#isLookingAround || nowUs - this.#probedAtUs < SIGN_MS * 1000) return;
     this.#isLookingAround = true;
-    this.#lookedAroundAtUs = nowUs;
-    this.#host.run(this.#lookAroundSteps(), () => {
+    this.#probedAtUs = nowUs;
+    this.#host.run(this.#probeSteps(), () => {
       this.#isLookingAround = false;
     });
   }
 
-  *#lookAroundSteps(): Steps<void> {
+  *#probeSteps(): Coroutine<void> {
     const { options, log } = this.#host;
     const { store } = options;
     const sought = (yield* read(store, KEYS.seek))?.version;

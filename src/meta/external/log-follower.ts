@@ -8,7 +8,7 @@ import { crc32 } from 'node:zlib';
 import { decodeConfiguration, EMPTY_CONFIGURATION } from '../../base/wal/configuration.ts';
 import { asIndex, asTerm, type Configuration, type Index, type Term } from '../../raft/index.ts';
 import type { SessionAnswer, SessionStateMachine } from '../../raft/sessions.ts';
-import { waitFor, type Steps } from '../../base/runtime/steps.ts';
+import { waitFor, type Coroutine } from '../../base/runtime/coroutine.ts';
 import { invariant, SystemError, type Done } from '../../base/runtime/index.ts';
 import type { Demand, ExternalStore, StoredValue, Version } from './external-store.ts';
 import {
@@ -89,7 +89,7 @@ export class LogFollower {
   }
 
   /** Reads the log to its end. Not reentrant. Throws a `SystemError` if the store fails. */
-  *catchUp(): Steps<void> {
+  *catchUp(): Coroutine<void> {
     for (let count = 1; ; count = Math.min(count * 2, READS_MAX)) {
       if (yield* this.#readNext(count)) continue;
       const base = yield* this.readBase();
@@ -99,7 +99,7 @@ export class LogFollower {
   }
 
   /** Whether the log still has what this peer has read. */
-  *isWhole(): Steps<boolean> {
+  *isWhole(): Coroutine<boolean> {
     // Both advance when a write is answered during the read.
     const [record, checksum] = [this.#lastRecord, this.#lastChecksum];
     if (record === 0) return true;
@@ -109,18 +109,18 @@ export class LogFollower {
     return base !== undefined && base.record >= record;
   }
 
-  *readBase(): Steps<Base | undefined> {
+  *readBase(): Coroutine<Base | undefined> {
     return (yield* this.readBaseValue())?.base;
   }
 
-  *readBaseValue(): Steps<{ readonly base: Base; readonly version: Version } | undefined> {
+  *readBaseValue(): Coroutine<{ readonly base: Base; readonly version: Version } | undefined> {
     const value = yield* this.read(KEYS.base);
     const base = value && decodeBase(value.bytes);
     this.#base = base;
     return value && base && { base, version: value.version };
   }
 
-  read(key: string): Steps<StoredValue | undefined> {
+  read(key: string): Coroutine<StoredValue | undefined> {
     return read(this.#store, key);
   }
 
@@ -129,8 +129,8 @@ export class LogFollower {
     if (number !== this.#lastRecord + 1) return;
     const record = decodeRecord(number, bytes);
     if (record.after !== this.#lastChecksum) {
-      const words = `record ${number} does not follow the last one that this peer read, because an old backup was restored: restart this peer to continue from the backup`;
-      throw new ForeignRecordError(words);
+      const message = `record ${number} does not follow the last one that this peer read, because an old backup was restored: restart this peer to continue from the backup`;
+      throw new ForeignRecordError(message);
     }
     invariant(record.term >= this.#place.term, 'a log record has an older term than the last');
     this.#lastRecord = number;
@@ -151,7 +151,7 @@ export class LogFollower {
   }
 
   /** @returns whether all of the next `count` records were there */
-  *#readNext(count: number): Steps<boolean> {
+  *#readNext(count: number): Coroutine<boolean> {
     const from = this.#lastRecord + 1;
     const keys = Array.from({ length: count }, (_, i) => KEYS.record(from + i));
     const values = yield* readAll(this.#store, keys);
@@ -162,7 +162,7 @@ export class LogFollower {
     return true;
   }
 
-  *#restore(base: Base): Steps<void> {
+  *#restore(base: Base): Coroutine<void> {
     const count = Math.ceil(base.sizeBytes / PIECE_BYTES);
     const pieces: Uint8Array[] = [];
     while (pieces.length < count) {
@@ -191,11 +191,11 @@ export class LogFollower {
   }
 }
 
-export const read = (store: ExternalStore, key: string): Steps<StoredValue | undefined> =>
+export const read = (store: ExternalStore, key: string): Coroutine<StoredValue | undefined> =>
   waitFor<StoredValue | undefined>((done) => store.read(key, done));
 
 /** Throws if the store's release is too old or known to lose data. */
-export function* refuseUnfit(store: ExternalStore): Steps<void> {
+export function* refuseUnfit(store: ExternalStore): Coroutine<void> {
   const fault = yield* waitFor<string | undefined>((done) =>
     store.examine((found) => done(undefined, found)),
   );
@@ -206,7 +206,7 @@ export function* refuseUnfit(store: ExternalStore): Steps<void> {
 function readAll(
   store: ExternalStore,
   keys: readonly string[],
-): Steps<ReadonlyArray<StoredValue | undefined>> {
+): Coroutine<ReadonlyArray<StoredValue | undefined>> {
   return waitFor((done: Done<ReadonlyArray<StoredValue | undefined>>) => {
     const values: Array<StoredValue | undefined> = keys.map(() => undefined);
     let left = keys.length;

@@ -6,7 +6,7 @@
  * outcome is known. The key is the same, so the record is stored only once.
  */
 import { invariant, SystemError, type Runtime } from '../../base/runtime/index.ts';
-import { runSteps, waitFor, type Steps } from '../../base/runtime/steps.ts';
+import { runCoroutine, waitFor, type Coroutine } from '../../base/runtime/coroutine.ts';
 import type { Term } from '../../raft/index.ts';
 import type {
   Demand,
@@ -42,7 +42,7 @@ export interface WriterHandler {
   /** Called after a batch was written, with the time that it took. */
   onWritten(durationUs: number): void;
   onReplaced(): void;
-  onRefused(words: string): void;
+  onRefused(message: string): void;
   onFailure(error: unknown): void;
 }
 
@@ -106,8 +106,8 @@ export class LogWriter {
   append(entries: readonly LogEntry[], done: (outcome: AppendOutcome) => void): void {
     const bytes = entries.reduce((sum, entry) => sum + entry.bytes.length, 0);
     if (this.#waitingBytes > WAITING_BYTES_MAX) {
-      const words = 'too many writes are pending';
-      this.#runtime.timers.defer(() => done({ kind: 'refused', words }));
+      const message = 'too many writes are pending';
+      this.#runtime.timers.defer(() => done({ kind: 'refused', words: message }));
       return;
     }
     this.#waitingBytes += bytes;
@@ -126,7 +126,7 @@ export class LogWriter {
    *
    * @returns `conflict` if a condition failed although this peer still leads
    */
-  *write(change: LeaderWrite): Steps<WriteOutcome | Replaced> {
+  *write(change: LeaderWrite): Coroutine<WriteOutcome | Replaced> {
     const { version } = this.#leadership;
     const demands: Demand[] = this.#rules.demandsLead() ? [{ key: KEYS.leader, version }] : [];
     if (change.after !== undefined) demands.push(change.after);
@@ -163,7 +163,7 @@ export class LogWriter {
     const entries = batch.flatMap((one) => one.entries);
     const { clock } = this.#runtime;
     const begunAtUs = clock.monotonicUs();
-    runSteps(this.#writeBatch(entries), (outcome) => {
+    runCoroutine(this.#writeBatch(entries), (outcome) => {
       this.#isWriting = false;
       if ('thrown' in outcome) {
         this.#handler.onFailure(outcome.thrown);
@@ -193,7 +193,7 @@ export class LogWriter {
     return batch;
   }
 
-  *#writeBatch(entries: readonly LogEntry[]): Steps<AppendOutcome> {
+  *#writeBatch(entries: readonly LogEntry[]): Coroutine<AppendOutcome> {
     const batch = encodeBatch(entries);
     const { term, attempt } = this.#leadership;
     for (let piece = 0; piece * PIECE_BYTES < batch.length; piece++) {
@@ -214,7 +214,7 @@ export class LogWriter {
   *#create(
     number: number,
     bytes: Uint8Array,
-  ): Steps<Exclude<WriteOutcome, { kind: 'conflict' }> | Replaced> {
+  ): Coroutine<Exclude<WriteOutcome, { kind: 'conflict' }> | Replaced> {
     const key = KEYS.record(number);
     const after = this.#log.lastDemand;
     const outcome = yield* this.write({ key, bytes, expected: 'absent', after });
@@ -225,11 +225,11 @@ export class LogWriter {
     // An earlier attempt succeeded, but its response was lost.
     if (Buffer.compare(there.bytes, bytes) === 0)
       return { kind: 'written', version: there.version };
-    const words = `its key '${key}' was written by another client: give the cluster a prefix of its own`;
-    throw new ForeignRecordError(words);
+    const message = `its key '${key}' was written by another client: give the cluster a prefix of its own`;
+    throw new ForeignRecordError(message);
   }
 
-  *#readSurely(key: string): Steps<StoredValue | undefined> {
+  *#readSurely(key: string): Coroutine<StoredValue | undefined> {
     for (;;) {
       try {
         return yield* read(this.#store, key);

@@ -2,7 +2,7 @@
  * Opens a peer on an external store: checks that the store is usable, and waits while it is
  * unreachable.
  */
-import { runSteps, waitFor, type Steps } from '../../base/runtime/steps.ts';
+import { runCoroutine, waitFor, type Coroutine } from '../../base/runtime/coroutine.ts';
 import { SystemError } from '../../base/runtime/index.ts';
 import { ExternalPeer } from './external-peer.ts';
 import type { ExternalStore, ExternalWrite, WriteOutcome } from './external-store.ts';
@@ -26,7 +26,7 @@ export function openExternalPeer(
   const peer = new ExternalPeer(options);
   let hasWarned = false;
   const attempt = (): void => {
-    runSteps(openSteps(options, peer), (outcome) => {
+    runCoroutine(openSteps(options, peer), (outcome) => {
       if ('value' in outcome) {
         peer.start();
         done({ error: undefined, peer });
@@ -36,8 +36,8 @@ export function openExternalPeer(
       if (!(thrown instanceof SystemError) || thrown.code === 'EACCES') {
         const reason = thrown instanceof Error ? thrown.message : String(thrown);
         const way = 'Start this peer with --store and a user that has read and write access';
-        const words = thrown instanceof SystemError ? `${reason}. ${way}` : reason;
-        done({ error: new Error(`the store at ${store.place} cannot be used: ${words}`) });
+        const message = thrown instanceof SystemError ? `${reason}. ${way}` : reason;
+        done({ error: new Error(`the store at ${store.place} cannot be used: ${message}`) });
         return;
       }
       if (!hasWarned) {
@@ -54,14 +54,14 @@ export function openExternalPeer(
 function* openSteps(
   { store, cluster, runtime }: ExternalPeerOptions,
   peer: ExternalPeer,
-): Steps<void> {
+): Coroutine<void> {
   yield* refuseUnfit(store);
   yield* identify(store, cluster, Math.floor(runtime.clock.wallUs() / 1000));
   yield* peer.log.catchUp();
 }
 
 /** Claims the prefix for this cluster. Fails without a write if it belongs to another one. */
-function* identify(store: ExternalStore, cluster: string, nowMs: number): Steps<void> {
+function* identify(store: ExternalStore, cluster: string, nowMs: number): Coroutine<void> {
   let found = yield* read(store, KEYS.identity);
   if (found === undefined) {
     yield* demand(store, {
@@ -75,8 +75,8 @@ function* identify(store: ExternalStore, cluster: string, nowMs: number): Steps<
   }
   const identity = found && decodeIdentity(found.bytes);
   if (identity !== undefined && identity.cluster !== cluster) {
-    const words = `it holds the metadata of cluster '${identity.cluster}', not '${cluster}': correct --cluster, or give this cluster a prefix of its own`;
-    throw new Error(words);
+    const message = `it holds the metadata of cluster '${identity.cluster}', not '${cluster}': correct --cluster, or give this cluster a prefix of its own`;
+    throw new Error(message);
   }
   if (identity?.isWhole === false) {
     throw new SystemError('EAGAIN', 'the metadata is still being copied to it');
@@ -86,7 +86,7 @@ function* identify(store: ExternalStore, cluster: string, nowMs: number): Steps<
 }
 
 /** A required write. A full store is tolerated, because it is readable and may get space again. */
-function* demand(store: ExternalStore, write: ExternalWrite): Steps<void> {
+function* demand(store: ExternalStore, write: ExternalWrite): Coroutine<void> {
   const outcome = yield* waitFor<WriteOutcome>((done) => store.write(write, done));
   if (outcome.kind !== 'refused') return;
   if (outcome.reason === 'forbidden') throw new Error(outcome.words);

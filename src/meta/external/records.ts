@@ -231,14 +231,14 @@ function unsealed<T>(key: string, bytes: Uint8Array, read: (reader: ByteReader) 
   const content = bytes.subarray(4);
   const isWhole = bytes.length > 5 && new ByteReader(bytes).uint32() === crc32(content);
   if (!isWhole) {
-    const words = `its key '${key}' was not written by cachectl: give the cluster a prefix of its own`;
-    throw new ForeignRecordError(words);
+    const message = `its key '${key}' was not written by cachectl: give the cluster a prefix of its own`;
+    throw new ForeignRecordError(message);
   }
   const reader = new ByteReader(content);
   const format = reader.uint8();
   if (format !== FORMAT) {
-    const words = `its key '${key}' has format ${format}, written by a later release of cachectl: start this peer with that release`;
-    throw new ForeignRecordError(words);
+    const message = `its key '${key}' has format ${format}, written by a later release of cachectl: start this peer with that release`;
+    throw new ForeignRecordError(message);
   }
   return read(reader);
 }

@@ -8,25 +8,25 @@ export class Rounds<T> {
   readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;
   readonly #intervalUs: number;
   readonly #run: (done: (outcome: T) => void) => void;
-  readonly #beginsAnew: boolean;
+  readonly #startsFresh: boolean;
   #waiting: Array<(outcome: T) => void> = [];
-  #isUnderWay = false;
+  #isInProgress = false;
   #begunAtUs = -Infinity;
 
   /**
    * @param intervalMs minimum time between the starts of two rounds
-   * @param beginsAnew false only in a test's mutant
+   * @param startsFresh false only in a test's mutant
    */
   constructor(
     runtime: Pick<Runtime, 'clock' | 'timers'>,
     intervalMs: number,
     run: (done: (outcome: T) => void) => void,
-    beginsAnew = true,
+    startsFresh = true,
   ) {
     this.#runtime = runtime;
     this.#intervalUs = intervalMs * 1000;
     this.#run = run;
-    this.#beginsAnew = beginsAnew;
+    this.#startsFresh = startsFresh;
   }
 
   ask(done: (outcome: T) => void): void {
@@ -35,8 +35,8 @@ export class Rounds<T> {
   }
 
   #beginNext(): void {
-    if (this.#isUnderWay || this.#waiting.length === 0) return;
-    this.#isUnderWay = true;
+    if (this.#isInProgress || this.#waiting.length === 0) return;
+    this.#isInProgress = true;
     const { clock, timers } = this.#runtime;
     const waitUs = this.#begunAtUs + this.#intervalUs - clock.monotonicUs();
     if (waitUs > 0) timers.after(Math.ceil(waitUs / 1000), () => this.#begin());
@@ -47,8 +47,8 @@ export class Rounds<T> {
     this.#begunAtUs = this.#runtime.clock.monotonicUs();
     const asked = this.#waiting.splice(0);
     this.#run((outcome) => {
-      this.#isUnderWay = false;
-      if (!this.#beginsAnew) asked.push(...this.#waiting.splice(0));
+      this.#isInProgress = false;
+      if (!this.#startsFresh) asked.push(...this.#waiting.splice(0));
       for (const done of asked) done(outcome);
       this.#beginNext();
     });

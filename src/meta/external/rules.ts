@@ -5,10 +5,10 @@ export interface ExternalRules {
   /** A leader's writes are conditional on its version of the leader record. */
   demandsLead(): boolean;
   /** Leadership is confirmed only by a read that started after the request. */
-  looksAnew(): boolean;
+  needsFreshRead(): boolean;
 }
 
 export const EXTERNAL_RULES: ExternalRules = Object.freeze({
   demandsLead: () => true,
-  looksAnew: () => true,
+  needsFreshRead: () => true,
 });

@@ -9,7 +9,7 @@ import { crc32 } from 'node:zlib';
 import { EMPTY_CONFIGURATION } from '../../base/wal/configuration.ts';
 import { asIndex, asTerm, type StateMachine } from '../../raft/index.ts';
 import { SESSION_LIMITS, SESSION_RULES, SessionStateMachine } from '../../raft/sessions.ts';
-import { runSteps, waitFor, type Steps } from '../../base/runtime/steps.ts';
+import { runCoroutine, waitFor, type Coroutine } from '../../base/runtime/coroutine.ts';
 import { SystemError } from '../../base/runtime/index.ts';
 import type { ExternalStore, ExternalWrite, Version, WriteOutcome } from './external-store.ts';
 import { read, refuseUnfit } from './log-follower.ts';
@@ -30,20 +30,20 @@ export interface StoreSeed {
   /** Wall-clock time. */
   readonly nowMs: number;
   /** A dry run: writes everything, but does not mark the state as complete. */
-  readonly isRehearsal?: boolean;
+  readonly isDryRun?: boolean;
 }
 
 export function seedStore(seed: StoreSeed, done: (error: Error | undefined) => void): void {
-  runSteps(seedSteps(seed), (outcome) => {
+  runCoroutine(seedSteps(seed), (outcome) => {
     if ('value' in outcome) done(undefined);
     else if (outcome.thrown instanceof Error) done(outcome.thrown);
     else throw outcome.thrown;
   });
 }
 
-function* seedSteps(seed: StoreSeed): Steps<void> {
+function* seedSteps(seed: StoreSeed): Coroutine<void> {
   yield* refuseUnfit(seed.store);
-  const { cluster, origin, stateMachine, nowMs: foundedAtMs, isRehearsal = false } = seed;
+  const { cluster, origin, stateMachine, nowMs: foundedAtMs, isDryRun = false } = seed;
   const version = yield* claim(seed);
   if (version === undefined) return;
   const demands = [{ key: KEYS.identity, version }];
@@ -66,7 +66,7 @@ function* seedSteps(seed: StoreSeed): Steps<void> {
     oldest: SEED_RECORD,
   });
   changes.push({ key: KEYS.base, bytes: base, expected: 'any', demands });
-  if (!isRehearsal) {
+  if (!isDryRun) {
     const bytes = encodeIdentity({ cluster, origin, isWhole: true, foundedAtMs });
     changes.push({ key: KEYS.identity, bytes, expected: { version }, demands: [] });
   }
@@ -87,15 +87,15 @@ function* claim({
   cluster,
   origin,
   nowMs: foundedAtMs,
-}: StoreSeed): Steps<Version | undefined> {
+}: StoreSeed): Coroutine<Version | undefined> {
   for (;;) {
     const found = yield* read(store, KEYS.identity);
     const owner = found && decodeIdentity(found.bytes);
     const isOwn = owner?.origin === origin && owner.cluster === cluster;
     if (found !== undefined && isOwn) return owner.isWhole ? undefined : found.version;
     if (owner?.isWhole === true) {
-      const words = `${store.place} already holds the metadata of a cluster: use another prefix`;
-      throw new Error(words);
+      const message = `${store.place} already holds the metadata of a cluster: use another prefix`;
+      throw new Error(message);
     }
     const outcome = yield* write(store, {
       key: KEYS.identity,
@@ -109,9 +109,9 @@ function* claim({
 
 type Written = Exclude<WriteOutcome, { readonly kind: 'refused' }>;
 
-function* write(store: ExternalStore, change: ExternalWrite): Steps<Written> {
+function* write(store: ExternalStore, change: ExternalWrite): Coroutine<Written> {
   const outcome = yield* waitFor<WriteOutcome>((done) => store.write(change, done));
   if (outcome.kind !== 'refused') return outcome;
-  const words = `cannot write to ${store.place}: ${outcome.words}`;
-  throw new SystemError(outcome.reason === 'forbidden' ? 'EACCES' : 'ENOSPC', words);
+  const message = `cannot write to ${store.place}: ${outcome.words}`;
+  throw new SystemError(outcome.reason === 'forbidden' ? 'EACCES' : 'ENOSPC', message);
 }

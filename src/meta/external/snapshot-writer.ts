@@ -7,7 +7,7 @@
  * next leader can clean it up.
  */
 import { crc32 } from 'node:zlib';
-import { runSteps, type Steps } from '../../base/runtime/steps.ts';
+import { runCoroutine, type Coroutine } from '../../base/runtime/coroutine.ts';
 import type { SessionStateMachine } from '../../raft/sessions.ts';
 import { SystemError } from '../../base/runtime/index.ts';
 import type { LogFollower } from './log-follower.ts';
@@ -49,7 +49,7 @@ export class SnapshotWriter {
     const { place, base } = this.#log;
     if (this.#isWriting || place.record <= (base?.record ?? 0)) return;
     this.#isWriting = true;
-    runSteps(this.#steps(), (outcome) => {
+    runCoroutine(this.#steps(), (outcome) => {
       this.#isWriting = false;
       // After a store error, the next record triggers a retry.
       const isFault = 'thrown' in outcome && !(outcome.thrown instanceof SystemError);
@@ -57,7 +57,7 @@ export class SnapshotWriter {
     });
   }
 
-  *#steps(): Steps<void> {
+  *#steps(): Coroutine<void> {
     const { place, configuration, lastRecord, lastChecksum } = this.#log;
     // A snapshot cannot be taken in the middle of a batch.
     if (place.record !== lastRecord) return;
@@ -89,7 +89,7 @@ export class SnapshotWriter {
   }
 
   /** Records which snapshot is in progress, and deletes an earlier unfinished one. */
-  *#clearDraft(record: number, inForce: number | undefined): Steps<void> {
+  *#clearDraft(record: number, inForce: number | undefined): Coroutine<void> {
     const draft = yield* this.#log.read(KEYS.draft);
     const left = draft === undefined ? undefined : Number(Buffer.from(draft.bytes).toString());
     if (left !== undefined && left !== inForce && left !== record)
@@ -97,7 +97,7 @@ export class SnapshotWriter {
     yield* this.#put(KEYS.draft, Buffer.from(String(record)));
   }
 
-  *#forgetSnapshot(record: number): Steps<void> {
+  *#forgetSnapshot(record: number): Coroutine<void> {
     for (let piece = 0; ; piece++) {
       const key = KEYS.piece(record, piece);
       if ((yield* this.#log.read(key)) === undefined) return;
@@ -105,13 +105,13 @@ export class SnapshotWriter {
     }
   }
 
-  *#put(key: string, bytes: Uint8Array | undefined): Steps<boolean> {
+  *#put(key: string, bytes: Uint8Array | undefined): Coroutine<boolean> {
     const outcome = yield* this.#writer.write({ key, bytes, expected: 'any' });
     return outcome.kind === 'written';
   }
 
   /** Deletes records in order, so that the remaining log has no gaps. */
-  *#forget(from: number, through: number): Steps<void> {
+  *#forget(from: number, through: number): Coroutine<void> {
     for (let number = from; number <= through; number++) {
       if (!(yield* this.#put(KEYS.record(number), undefined))) return;
       this.#oldest = number + 1;

@@ -1,7 +1,7 @@
 /**
  * The follower role: tracks the leader, and decides when to take over.
  *
- * When the leader's heartbeats stop, the follower polls the other peers (`canvass.ts`), and claims
+ * When the leader's heartbeats stop, the follower polls the other peers (`leader-check.ts`), and claims
  * the leader record if a majority hears no leader. A peer that is not a member yet finds the leader
  * in that record, and asks to join.
  *
@@ -10,8 +10,8 @@
  */
 import { formatAddress } from '../../model/index.ts';
 import { asTerm, isSilent, type PeerId, type Term } from '../../raft/index.ts';
-import { waitFor, type Steps } from '../../base/runtime/steps.ts';
-import { Canvass, Signs } from './canvass.ts';
+import { waitFor, type Coroutine } from '../../base/runtime/coroutine.ts';
+import { LeaderCheck, Signs } from './leader-check.ts';
 import type { StoredValue, WriteOutcome } from './external-store.ts';
 import { nowUsOf, othersOf, type Host } from './host.ts';
 import { read } from './log-follower.ts';
@@ -19,7 +19,7 @@ import type { Leadership } from './log-writer.ts';
 import { mayJoin } from './newcomers.ts';
 import { decodeIdentity, KEYS } from './records.ts';
 import { ownLeadership, recordOf, takeOver } from './takeover.ts';
-import { refusedChanges } from './troubles.ts';
+import { refusedChanges } from './store-problems.ts';
 
 const ATTEMPT_BYTES = 8;
 const OWN_ATTEMPTS_MAX = 16;
@@ -38,7 +38,7 @@ export class Succession {
   #waitsSinceUs = -Infinity;
   /** The randomized wait, between one and two election timeouts. */
   #waitsTimeouts = 0;
-  #canvass: Canvass | undefined;
+  #leaderCheck: LeaderCheck | undefined;
   /** A store query or a takeover is in progress. */
   #isBusy = false;
   #wasMember = false;
@@ -65,7 +65,7 @@ export class Succession {
   }
 
   get isTakingOver(): boolean {
-    return this.#isBusy && this.#canvass !== undefined;
+    return this.#isBusy && this.#leaderCheck !== undefined;
   }
 
   /** Whether this peer is a member at its current address. */
@@ -92,7 +92,7 @@ export class Succession {
   beginWaiting(): void {
     this.#waitsSinceUs = nowUsOf(this.#host);
     this.#waitsTimeouts = 1 + this.#host.options.runtime.random.uint32() / 2 ** 32;
-    this.#canvass = undefined;
+    this.#leaderCheck = undefined;
   }
 
   /** Records a leader's heartbeat. Returns false if its term is outdated. */
@@ -113,43 +113,43 @@ export class Succession {
   }
 
   /** Milliseconds until the election timer expires; undefined if it has. */
-  get patienceMs(): number | undefined {
-    const leftUs = this.#waitsSinceUs + this.#patienceUs - nowUsOf(this.#host);
+  get waitLimitMs(): number | undefined {
+    const leftUs = this.#waitsSinceUs + this.#waitLimitUs - nowUsOf(this.#host);
     return leftUs > 0 ? Math.ceil(leftUs / 1000) : undefined;
   }
 
-  get #patienceUs(): number {
+  get #waitLimitUs(): number {
     return this.#waitsTimeouts * this.#host.electionTimeoutUs;
   }
 
   /** Must be called periodically while this peer does not lead. */
   tick(): void {
-    const { log, options, troubles } = this.#host;
+    const { log, options, problems } = this.#host;
     const isMember = log.configuration.voters.includes(options.peer);
     this.#wasMember ||= isMember;
-    if (this.isSettled) troubles.clear('membership');
+    if (this.isSettled) problems.clear('membership');
     if (this.#wasMember && !isMember) {
-      const words = `${options.peer} was removed from the group: stop it, or restart it to rejoin`;
-      troubles.set('membership', words);
+      const message = `${options.peer} was removed from the group: stop it, or restart it to rejoin`;
+      problems.set('membership', message);
       return;
     }
     if (this.#isBusy) return;
     const nowUs = nowUsOf(this.#host);
-    if (!this.isSettled) this.#lookForSigns();
-    else if (nowUs - this.#waitsSinceUs < this.#patienceUs) return;
-    else if (this.#canvass === undefined) this.#ask(nowUs);
-    else if (nowUs < this.#canvass.endsAtUs) return;
-    else if (this.#canvass.isRefused) this.beginWaiting();
-    else this.#lookForSigns();
+    if (!this.isSettled) this.#checkForSigns();
+    else if (nowUs - this.#waitsSinceUs < this.#waitLimitUs) return;
+    else if (this.#leaderCheck === undefined) this.#ask(nowUs);
+    else if (nowUs < this.#leaderCheck.endsAtUs) return;
+    else if (this.#leaderCheck.isRefused) this.beginWaiting();
+    else this.#checkForSigns();
   }
 
   /** Handles another peer's pre-vote response. */
   answered(peer: PeerId, term: Term, agrees: boolean): void {
-    const canvass = this.#canvass;
-    if (canvass?.nextTerm !== term || this.#isBusy) return;
-    if (agrees) canvass.agrees(peer);
-    else canvass.isRefused = true;
-    if (canvass.hasMajority) this.takeOver();
+    const leaderCheck = this.#leaderCheck;
+    if (leaderCheck?.nextTerm !== term || this.#isBusy) return;
+    if (agrees) leaderCheck.agrees(peer);
+    else leaderCheck.isRefused = true;
+    if (leaderCheck.hasMajority) this.takeOver();
   }
 
   takeOver(): void {
@@ -161,20 +161,20 @@ export class Succession {
     const { log, options, limits } = this.#host;
     const endsAtUs = nowUs + 2 * limits.heartbeatIntervalMs * 1000;
     const nextTerm = asTerm(this.#term + 1);
-    this.#canvass = new Canvass(log.configuration, options.peer, nextTerm, endsAtUs);
+    this.#leaderCheck = new LeaderCheck(log.configuration, options.peer, nextTerm, endsAtUs);
     const { index: lastIndex, term: lastTerm } = log.place;
     for (const peer of othersOf(this.#host).keys()) {
       this.#host.send(peer, { kind: 'preVote', nextTerm, lastIndex, lastTerm });
     }
-    if (this.#canvass.hasMajority) this.takeOver();
+    if (this.#leaderCheck.hasMajority) this.takeOver();
   }
 
-  #lookForSigns(): void {
+  #checkForSigns(): void {
     this.#do(this.#signSteps());
   }
 
-  *#signSteps(): Steps<void> {
-    const { log, options, troubles } = this.#host;
+  *#signSteps(): Coroutine<void> {
+    const { log, options, problems } = this.#host;
     const { store, transport, peer } = options;
     yield* this.#host.catchUp();
     if (yield* this.#isStranger()) return;
@@ -183,11 +183,11 @@ export class Succession {
     const record = recordOf(value);
     const isNew = record === undefined && this.#term === 0;
     const sign = `${value?.version} ${alive?.version}`;
-    if (isNew || this.#signs.look(sign, nowUsOf(this.#host))) {
+    if (isNew || this.#signs.tick(sign, nowUsOf(this.#host))) {
       yield* this.#takeOver(value);
       return;
     }
-    this.#canvass = undefined;
+    this.#leaderCheck = undefined;
     if (this.#signs.seeks(nowUsOf(this.#host))) {
       const bytes = new Uint8Array(1);
       yield* waitFor<WriteOutcome>((done) =>
@@ -200,8 +200,8 @@ export class Succession {
     const known = isLeader ? record.address : log.configuration.addresses.get(peer);
     if (known !== undefined && (isLeader || isLeftOut)) {
       this.#isDouble = isLeftOut;
-      const words = `another peer named ${peer} is active at ${formatAddress(known)}: stop one and restart the other, or give each cluster a prefix of its own`;
-      troubles.set('membership', words);
+      const message = `another peer named ${peer} is active at ${formatAddress(known)}: stop one and restart the other, or give each cluster a prefix of its own`;
+      problems.set('membership', message);
     }
     if (isLeader) return;
     transport.setPeers(new Map([...othersOf(this.#host), [record.peer, record.address]]));
@@ -209,8 +209,8 @@ export class Succession {
   }
 
   /** Whether this peer must stay out, so that one with another cluster's prefix changes nothing. */
-  *#isStranger(): Steps<boolean> {
-    const { log, options, troubles } = this.#host;
+  *#isStranger(): Coroutine<boolean> {
+    const { log, options, problems } = this.#host;
     const { store, peer, address, runtime } = options;
     const { voters } = log.configuration;
     if (this.isSettled) return false;
@@ -219,17 +219,17 @@ export class Succession {
     const found = yield* read(store, KEYS.identity);
     const foundedAtMs = found === undefined ? 0 : decodeIdentity(found.bytes).foundedAtMs;
     if (mayJoin(peer, voters, runtime.clock.wallUs() / 1000 - foundedAtMs)) return false;
-    const words = `the store holds the metadata of ${voters.join(', ')}, and ${peer} is not a member. To add it: cachectl meta add ${peer} ${formatAddress(address)}. Another cluster needs a prefix of its own`;
-    troubles.set('membership', words);
+    const message = `the store holds the metadata of ${voters.join(', ')}, and ${peer} is not a member. To add it: cachectl meta add ${peer} ${formatAddress(address)}. Another cluster needs a prefix of its own`;
+    problems.set('membership', message);
     return true;
   }
 
-  *#takeOverNow(): Steps<void> {
+  *#takeOverNow(): Coroutine<void> {
     yield* this.#takeOver(yield* read(this.#host.options.store, KEYS.leader));
   }
 
-  *#takeOver(before: StoredValue | undefined): Steps<void> {
-    const { log, options, troubles } = this.#host;
+  *#takeOver(before: StoredValue | undefined): Coroutine<void> {
+    const { log, options, problems } = this.#host;
     const { store, peer, address, runtime } = options;
     const attempt = Buffer.from(runtime.random.bytes(ATTEMPT_BYTES)).toString('hex');
     const isWhole = yield* log.isWhole();
@@ -238,13 +238,13 @@ export class Succession {
     const outcome = isWhole
       ? yield* takeOver(store, before, { peer, address, attempt, term: this.#term })
       : ({ kind: 'lostHistory' } as const);
-    if (outcome.kind !== 'lostHistory') troubles.clear('history');
+    if (outcome.kind !== 'lostHistory') problems.clear('history');
     if (outcome.kind === 'refused') this.#ownAttempts = earlier;
     const resumed = outcome.kind === 'refused' ? ownLeadership(before, earlier) : undefined;
     const leadership = outcome.kind === 'leads' ? outcome.leadership : resumed;
     if (leadership !== undefined) {
-      if (outcome.kind === 'refused') troubles.set('refusal', refusedChanges(store, outcome.words));
-      else troubles.clear('refusal');
+      if (outcome.kind === 'refused') problems.set('refusal', refusedChanges(store, outcome.words));
+      else problems.clear('refusal');
       this.#term = leadership.term;
       this.#leader = undefined;
       // Earlier leaders are fenced now, so this reads all that they wrote.
@@ -257,25 +257,25 @@ export class Succession {
     }
     this.beginWaiting();
     if (outcome.kind === 'refused') {
-      const words = `the store at ${store.place} rejects writes, so no leader can be elected: ${outcome.words}`;
-      troubles.set('refusal', words);
+      const message = `the store at ${store.place} rejects writes, so no leader can be elected: ${outcome.words}`;
+      problems.set('refusal', message);
     } else if (outcome.kind === 'lostHistory') {
       const { index, term } = log.place;
-      const words = `the store at ${store.place} has lost data: this peer has already read entry ${index} of term ${Math.max(term, this.#term)}. No leader can be elected without it. Restore a backup of the store that contains it`;
-      troubles.set('history', words);
+      const message = `the store at ${store.place} has lost data: this peer has already read entry ${index} of term ${Math.max(term, this.#term)}. No leader can be elected without it. Restore a backup of the store that contains it`;
+      problems.set('history', message);
     }
   }
 
-  #do(steps: Steps<void>): void {
-    const { troubles, options } = this.#host;
+  #do(steps: Coroutine<void>): void {
+    const { problems, options } = this.#host;
     this.#isBusy = true;
     this.#host.run(steps, (error) => {
       this.#isBusy = false;
       if (error === undefined) {
-        troubles.clear('silence');
+        problems.clear('silence');
         return;
       }
-      troubles.set(
+      problems.set(
         'silence',
         `the store at ${options.store.place} does not answer: ${error.message}`,
       );

@@ -6,7 +6,7 @@
  * the same peer leads again.
  */
 import { asTerm, type PeerId, type Term } from '../../raft/index.ts';
-import { waitFor, type Steps } from '../../base/runtime/steps.ts';
+import { waitFor, type Coroutine } from '../../base/runtime/coroutine.ts';
 import { SystemError, type Address } from '../../base/runtime/index.ts';
 import type { ExternalStore, StoredValue, WriteOutcome } from './external-store.ts';
 import { read } from './log-follower.ts';
@@ -37,7 +37,7 @@ export function* takeOver(
   store: ExternalStore,
   before: StoredValue | undefined,
   candidate: Candidate,
-): Steps<Takeover> {
+): Coroutine<Takeover> {
   const { peer, address, attempt } = candidate;
   const last = recordOf(before)?.term ?? 0;
   if (last < candidate.term) return { kind: 'lostHistory' };
@@ -70,7 +70,10 @@ export function* takeOver(
  * Deposes the leader by giving its record a new version. Losing the race has the same effect.
  * Throws a `SystemError` if the outcome is uncertain.
  */
-export function* replaceLeader(store: ExternalStore, by: Omit<LeaderRecord, 'term'>): Steps<void> {
+export function* replaceLeader(
+  store: ExternalStore,
+  by: Omit<LeaderRecord, 'term'>,
+): Coroutine<void> {
   const before = yield* read(store, KEYS.leader);
   const term = asTerm((recordOf(before)?.term ?? 0) + 1);
   const outcome = yield* waitFor<WriteOutcome>((done) =>

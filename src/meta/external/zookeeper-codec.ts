@@ -27,7 +27,7 @@ export const FAULTS = Object.freeze({
   /** The operation was not attempted, or was rolled back. */
   undone: -2,
   noNode: -101,
-  noAuthority: -102,
+  noCa: -102,
   badVersion: -103,
   nodeExists: -110,
   quotaExceeded: -125,

@@ -89,7 +89,7 @@ export class ZooKeeperSession {
     this.end('ECANCELED', 'the client was closed');
   }
 
-  end(code: string, words: string): void {
+  end(code: string, message: string): void {
     if (this.#isEnded) return;
     this.#isEnded = true;
     this.#attempt.cancel();
@@ -98,7 +98,7 @@ export class ZooKeeperSession {
     this.#onEnd();
     for (const { done, timer } of this.#waiting.splice(0)) {
       timer.cancel();
-      done(new SystemError(code, words), NO_REPLY);
+      done(new SystemError(code, message), NO_REPLY);
     }
   }
 

@@ -11,7 +11,7 @@ export function askZooKeeperVersion(
   { network, timers }: Pick<ClientRuntime, 'network' | 'timers'>,
   address: Address,
   timeoutMs: number,
-  done: (words: string) => void,
+  done: (message: string) => void,
 ): void {
   let answer = '';
   let isOver = false;

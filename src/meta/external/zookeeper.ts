@@ -67,8 +67,8 @@ export class ZooKeeperStore implements ExternalStore {
     const { members } = this.#options;
     const faults: Array<string | undefined> = [];
     for (const member of members) {
-      askZooKeeperVersion(this.#runtime, member, EXAMINE_MS, (words) => {
-        faults.push(faultOfVersion('ZooKeeper', words));
+      askZooKeeperVersion(this.#runtime, member, EXAMINE_MS, (message) => {
+        faults.push(faultOfVersion('ZooKeeper', message));
         if (faults.length === members.length) done(faults.find((fault) => fault !== undefined));
       });
     }
@@ -154,12 +154,12 @@ export class ZooKeeperStore implements ExternalStore {
       const fault = results.at(at)?.fault ?? FAULTS.none;
       if (at < 0) {
         done(undefined, { kind: 'written', version: String(results.at(-1)?.version ?? 0) });
-      } else if (fault === FAULTS.noAuthority || fault === FAULTS.readOnly) {
-        const words = fault === FAULTS.readOnly ? 'the server is read-only' : 'no permission';
-        done(undefined, { kind: 'refused', reason: 'forbidden', words });
+      } else if (fault === FAULTS.noCa || fault === FAULTS.readOnly) {
+        const message = fault === FAULTS.readOnly ? 'the server is read-only' : 'no permission';
+        done(undefined, { kind: 'refused', reason: 'forbidden', words: message });
       } else if (fault === FAULTS.quotaExceeded) {
-        const words = 'a hard quota is exceeded: raise it with setquota';
-        done(undefined, { kind: 'refused', reason: 'full', words });
+        const message = 'a hard quota is exceeded: raise it with setquota';
+        done(undefined, { kind: 'refused', reason: 'full', words: message });
       } else if (at < checks.length) done(undefined, CONFLICT);
       else this.#afterFault(fault, write, creates, mayMakeParents, done);
     });
@@ -181,8 +181,8 @@ export class ZooKeeperStore implements ExternalStore {
         else this.#write(write, true, false, done);
       });
     } else if (isAbsent && creates) {
-      const words = `no permission to create ${this.#pathOf(write.key)}: check the ACLs of its parents`;
-      done(undefined, { kind: 'refused', reason: 'forbidden', words });
+      const message = `no permission to create ${this.#pathOf(write.key)}: check the ACLs of its parents`;
+      done(undefined, { kind: 'refused', reason: 'forbidden', words: message });
     } else if (write.expected === 'any' && (isAbsent || fault === FAULTS.nodeExists)) {
       this.#write(write, isAbsent, mayMakeParents, done);
     } else if (isAbsent || fault === FAULTS.nodeExists || fault === FAULTS.badVersion) {
@@ -252,6 +252,6 @@ export class ZooKeeperStore implements ExternalStore {
 const CONFLICT: WriteOutcome = { kind: 'conflict' };
 
 const faultOf = (fault: number): SystemError =>
-  fault === FAULTS.noAuthority
+  fault === FAULTS.noCa
     ? new SystemError('EACCES', 'no permission')
     : new SystemError('EIO', `ZooKeeper returned error ${fault}`);

@@ -21,8 +21,8 @@ export class Answers {
       if (this.#byId.size > IDS_MAX) this.#dropOldest();
     }
     const before = reports.get(report.nodeId)?.positions ?? [];
-    const told = new Set(report.positions.map(({ shard }) => shard));
-    const positions = [...before.filter(({ shard }) => !told.has(shard)), ...report.positions];
+    const reported = new Set(report.positions.map(({ shard }) => shard));
+    const positions = [...before.filter(({ shard }) => !reported.has(shard)), ...report.positions];
     reports.set(report.nodeId, { ...report, positions });
   }
 

@@ -392,16 +392,16 @@ export class ClusterState {
     this.#revisions.set(key, modRevision);
     const table = this.#tableOf(key);
     if (table !== undefined) {
-      const passedOver = table.put(key, value);
-      if (passedOver === undefined) this.#unreadable(key, value);
-      else if (passedOver.length > 0) {
-        const words = `a newer release has written ${key}`;
-        this.#log?.write('warn', words, { passedOver: passedOver.join('; ') });
+      const ignored = table.put(key, value);
+      if (ignored === undefined) this.#unreadable(key, value);
+      else if (ignored.length > 0) {
+        const message = `a newer release has written ${key}`;
+        this.#log?.write('warn', message, { passedOver: ignored.join('; ') });
       }
     } else if (key === METADATA_KEYS.settings) {
       this.#settings = read(storedSettingsSchema, key, value);
-      const words = `the cluster has feature version ${this.featureVersion}, and this release supports up to ${FEATURE_VERSION}: upgrade this meta peer`;
-      invariant(this.featureVersion <= FEATURE_VERSION, words);
+      const message = `the cluster has feature version ${this.featureVersion}, and this release supports up to ${FEATURE_VERSION}: upgrade this meta peer`;
+      invariant(this.featureVersion <= FEATURE_VERSION, message);
       // The replica count is pushed with the map.
       this.changes.map++;
     } else if (key === METADATA_KEYS.witnesses) {

@@ -48,7 +48,7 @@ export class Fences {
   readonly #fencings = new Map<NodeId, Fencing>();
   /** When this leader learned that a witness's process had ended, by boot ID. */
   #endedAtUs = new Map<string, number>();
-  #lookedAtUs = 0;
+  #tickedAtUs = 0;
 
   constructor(host: FencesHost) {
     this.#host = host;
@@ -65,9 +65,9 @@ export class Fences {
   }
 
   /** Must be called before the queries below, in the same event loop turn. */
-  look(nowUs: number): void {
+  tick(nowUs: number): void {
     const { state, leases } = this.#host;
-    this.#lookedAtUs = nowUs;
+    this.#tickedAtUs = nowUs;
     this.#findEnded(nowUs);
     for (const [id, { revision }] of this.#fencings) {
       if (state.revisionOf(METADATA_KEYS.node(id)) !== revision) this.#fencings.delete(id);
@@ -94,7 +94,7 @@ export class Fences {
   /** A lower bound on the time since a fenced node's last promise expired. */
   promisedAgoMs(node: NodeId): number {
     const untilUs = this.#fencings.get(node)?.promisedUntilUs ?? -Infinity;
-    return Math.max(0, Math.floor((this.#lookedAtUs - untilUs) / 1000));
+    return Math.max(0, Math.floor((this.#tickedAtUs - untilUs) / 1000));
   }
 
   /** False for a node that is not down. A node with no primary shard needs no fence. */

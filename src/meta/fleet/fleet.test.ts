@@ -25,7 +25,7 @@ test.each([
   ['down', true, 'expiring'],
   ['down', false, 'dead'],
 ])('a node that is %s, and may hold a lease: %s, is %s', (nodeState, isAlive, life) => {
-  const fleet = watchOf(stateOf({ a: nodeState }), { isAlive: () => isAlive }).look(0);
+  const fleet = watchOf(stateOf({ a: nodeState }), { isAlive: () => isAlive }).tick(0);
   expect([fleet.members.get(a)?.life, fleet.lifeOf(a)]).toEqual([life, life]);
   expect([fleet.mayHoldLease(a), fleet.leaseholders.length]).toEqual([isAlive, Number(isAlive)]);
   expect([fleet.isDown(a), fleet.isLive(a)]).toEqual([nodeState === 'down', life === 'live']);
@@ -34,15 +34,15 @@ test.each([
 test('a node that was removed may hold a lease until that has run out', () => {
   const alive = new Set<NodeId>([b]);
   const watch = watchOf(stateOf({ a: 'up' }), { isAlive: (node) => alive.has(node) });
-  expect(watch.look(0).lifeOf(b)).toBe('expiring');
+  expect(watch.tick(0).lifeOf(b)).toBe('expiring');
   alive.clear();
-  expect(watch.look(0).lifeOf(b)).toBe('dead');
-  expect(watch.look(0).isGone(b)).toBe(true);
+  expect(watch.tick(0).lifeOf(b)).toBe('dead');
+  expect(watch.tick(0).isGone(b)).toBe(true);
 });
 
 describe('a node that is down', () => {
   const isGoneAt = (watch: ReturnType<typeof watchOf>, seconds: number): boolean =>
-    watch.look(seconds * SECOND_US).isGone(a);
+    watch.tick(seconds * SECOND_US).isGone(a);
 
   test('is waited for ten seconds, and anew each time', () => {
     const state = stateOf({ a: 'down', b: 'up' });
@@ -66,7 +66,7 @@ describe('a node that is down', () => {
 test('clients may not have found a node yet that is back for less than it was away, or than 3 s', () => {
   const state = stateOf({ a: 'up', b: 'up' });
   const watch = watchOf(state);
-  const isJustBackAt = (seconds: number): boolean => watch.look(seconds * SECOND_US).isJustBack(a);
+  const isJustBackAt = (seconds: number): boolean => watch.tick(seconds * SECOND_US).isJustBack(a);
   expect(isJustBackAt(0)).toBe(false);
   put(state, 'a', 'down');
   isJustBackAt(10);
@@ -83,9 +83,9 @@ test('it is known for how long nobody has reached a node', () => {
   const heartbeatOf = (id: NodeId) => heartbeatFrom(id, id === a ? said : {});
   const watch = watchOf(stateOf({ a: 'up', b: 'up' }), { heartbeatOf });
   const unreachedMs = (seconds: number) =>
-    watch.look(seconds * SECOND_US).members.get(b)?.unreachedMs;
+    watch.tick(seconds * SECOND_US).members.get(b)?.unreachedMs;
   expect([unreachedMs(1), unreachedMs(4)]).toEqual([1, 3000]);
-  expect([...watch.look(0).unreached]).toEqual([b]);
+  expect([...watch.tick(0).unreached]).toEqual([b]);
   said = {};
   expect(unreachedMs(5)).toBe(0);
   said = { unreached: [b] };
@@ -95,7 +95,7 @@ test('it is known for how long nobody has reached a node', () => {
 test('what a node says of a copy does not count by a map from before the copy was made', () => {
   const shards = [shardReport({ shard: 3, epoch: 2, offset: 7 })];
   const heartbeat = heartbeatFrom(a, { mapEpoch: 5, shards });
-  const fleet = watchOf(stateOf({ a: 'up' }), { heartbeatOf: () => heartbeat }).look(0);
+  const fleet = watchOf(stateOf({ a: 'up' }), { heartbeatOf: () => heartbeat }).tick(0);
   const offsetAt = (epoch: number) => fleet.copyOf(a, asShardId(3), asEpoch(epoch))?.offset;
   expect([offsetAt(0), offsetAt(5), offsetAt(6)]).toEqual([7, 7, undefined]);
   expect(fleet.copyOf(a, asShardId(4))).toBeUndefined();

@@ -247,7 +247,7 @@ const HOLDS_LEASE: Readonly<Record<Life, boolean>> = {
 
 const DEFAULT_TERMS = {
   rules: CONTROLLER_RULES,
-  promiseMs: () => CONTROLLER_RULES.outlivedMs(LEASE_TIMES),
+  promiseMs: () => CONTROLLER_RULES.promiseLifetimeMs(LEASE_TIMES),
 };
 
 /**
@@ -279,7 +279,7 @@ export class FleetWatch {
     this.#answers = answers;
   }
 
-  look(nowUs: number): Fleet {
+  tick(nowUs: number): Fleet {
     const heard = this.#heard;
     const { nodes } = this.#state;
     this.#sinceUs ??= nowUs;
@@ -310,9 +310,9 @@ export class FleetWatch {
       });
     }
     const { fences } = this;
-    fences.look(nowUs);
+    fences.tick(nowUs);
     const links = this.#links;
-    links.look(this.#state.map, nodes.keys(), heard, nowUs);
+    links.tick(this.#state.map, nodes.keys(), heard, nowUs);
     const sources = {
       heard,
       answers: this.#answers,
@@ -346,7 +346,7 @@ export function unheardFleet(state: ClusterState): Fleet {
     heartbeatOf: () => undefined,
     heardAgoMs: () => undefined,
   };
-  return new FleetWatch(state, unheard, { to: () => new Map() }).look(0);
+  return new FleetWatch(state, unheard, { to: () => new Map() }).tick(0);
 }
 
 function lifeOf({ state }: NodeRecord, mayHoldLease: boolean): Life {

@@ -1,23 +1,23 @@
 /** The hot keys from each node's latest report. */
-import type { ToldKey, HotKeysCall, NodeId } from '../../model/index.ts';
-import { LastTold } from './last-told.ts';
+import type { ReportedKey, HotKeysCall, NodeId } from '../../model/index.ts';
+import { LatestReports } from './latest-reports.ts';
 
 /** Nodes report hot keys about once per second. */
 const KEPT_MS = 5000;
-const NONE: readonly ToldKey[] = [];
+const NONE: readonly ReportedKey[] = [];
 
 export class HotKeyReports {
-  readonly #told = new LastTold<readonly ToldKey[]>(KEPT_MS);
+  readonly #reported = new LatestReports<readonly ReportedKey[]>(KEPT_MS);
 
   take({ id, keys }: HotKeysCall, nowUs: number): void {
-    this.#told.take(id, keys, nowUs);
+    this.#reported.take(id, keys, nowUs);
   }
 
-  of(node: NodeId, nowUs: number): readonly ToldKey[] {
-    return this.#told.of(node, nowUs) ?? NONE;
+  of(node: NodeId, nowUs: number): readonly ReportedKey[] {
+    return this.#reported.of(node, nowUs) ?? NONE;
   }
 
   forget(node: NodeId): void {
-    this.#told.forget(node);
+    this.#reported.forget(node);
   }
 }

@@ -14,7 +14,7 @@ export { brokenLinks, isReporting, isStale, refusals, unwritableShards } from '.
 export { type Fleet, FleetWatch, keepTime, type Life, type Member, unheardFleet } from './fleet.ts';
 export { HotKeyReports } from './hot-key-reports.ts';
 export { longestLease } from './longest-lease.ts';
-export { LastTold } from './last-told.ts';
-export { Leases, LOOK_MS } from './leases.ts';
+export { LatestReports } from './latest-reports.ts';
+export { Leases, TICK_MS } from './leases.ts';
 export { configOf } from './node-config.ts';
-export { ToldTenants } from './told-tenants.ts';
+export { ReportedTenants } from './reported-tenants.ts';

@@ -9,7 +9,7 @@ import { heartbeatFrom } from './test-support.ts';
 const node = nodeIdOfName('a');
 const HELD_US = (LEASE_TIMES.leaseMs + LEASE_TIMES.marginMs) * 1000;
 const PATIENCE_US_MAX = 8_000_000;
-const LOOK_US = 50_000;
+const TICK_US = 50_000;
 
 const heartbeat = (bootId: string) => heartbeatFrom(node, { bootId });
 
@@ -25,8 +25,8 @@ describe('a node', () => {
         let nowUs = 0;
         for (const gapMs of gapsMs) {
           const nextUs = nowUs + gapMs * 1000;
-          for (; nowUs + LOOK_US <= nextUs; nowUs += LOOK_US) {
-            leases.look(nowUs);
+          for (; nowUs + TICK_US <= nextUs; nowUs += TICK_US) {
+            leases.tick(nowUs);
             isDead ||= nowUs >= heardUs + HELD_US;
             expect(leases.isAlive(node)).toBe(!isDead);
           }
@@ -40,13 +40,13 @@ describe('a node', () => {
 
   test('is found dead in the millisecond in which its lease ends', () => {
     fc.assert(
-      fc.property(fc.integer({ min: 0, max: LOOK_US }), (heardUs) => {
+      fc.property(fc.integer({ min: 0, max: TICK_US }), (heardUs) => {
         const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
         leases.registered(node, 'one', heardUs, 'a');
-        let nowUs = LOOK_US;
+        let nowUs = TICK_US;
         while (leases.isAlive(node)) {
-          nowUs += leases.nextLookMs(nowUs) * 1000;
-          leases.look(nowUs);
+          nowUs += leases.nextTickMs(nowUs) * 1000;
+          leases.tick(nowUs);
         }
         expect(Math.floor((nowUs - heardUs - HELD_US) / 1000)).toBe(0);
       }),
@@ -55,9 +55,9 @@ describe('a node', () => {
 
   /** Alive at each look until `untilUs`, and dead from then on. */
   function expectDeathAt(leases: Leases, fromUs: number, untilUs: number, lagUs = 0): void {
-    for (let us = fromUs; us < untilUs; us += LOOK_US) leases.look(us, lagUs);
+    for (let us = fromUs; us < untilUs; us += TICK_US) leases.tick(us, lagUs);
     expect(leases.isAlive(node)).toBe(true);
-    leases.look(untilUs, lagUs);
+    leases.tick(untilUs, lagUs);
     expect(leases.isAlive(node)).toBe(false);
   }
 
@@ -66,7 +66,7 @@ describe('a node', () => {
       const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
       leases.registered(node, 'one', 0, 'a');
       leases.heard(heartbeat('one'), 0);
-      for (let us = 0; us < 600_000; us += LOOK_US) leases.look(us);
+      for (let us = 0; us < 600_000; us += TICK_US) leases.tick(us);
       leases.heard(heartbeat('one'), 600_000);
       return leases;
     };
@@ -76,8 +76,8 @@ describe('a node', () => {
     expectDeathAt(closed, 600_000, 600_000 + HELD_US);
     const calm = late();
     const longAfterUs = 600_000 + LAG_WINDOW_MS * 1000;
-    for (let us = 600_000; us <= longAfterUs; us += LOOK_US) {
-      calm.look(us);
+    for (let us = 600_000; us <= longAfterUs; us += TICK_US) {
+      calm.tick(us);
       if (us % 250_000 === 0) calm.heard(heartbeat('one'), us);
     }
     calm.heard(heartbeat('one'), longAfterUs);
@@ -88,7 +88,7 @@ describe('a node', () => {
     const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
     leases.registered(node, 'one', 0, 'a');
     leases.heard(heartbeat('one'), 0);
-    for (let us = 0; us < 600_000; us += LOOK_US) leases.look(us);
+    for (let us = 0; us < 600_000; us += TICK_US) leases.tick(us);
     leases.busy({ id: node, forMs: 10_000 }, 600_000);
     leases.heard(heartbeat('one'), 600_000);
     expectDeathAt(leases, 600_000, 600_000 + HELD_US + 3 * 350_000);
@@ -102,10 +102,10 @@ describe('a node', () => {
   ): Leases {
     const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, atUs, leaderlessSinceUs);
     leases.inherited(node, 'one', 'a');
-    for (const [index, heldUpMs] of lagsMs.entries()) {
+    for (const [index, stalledMs] of lagsMs.entries()) {
       const id = nodeIdOfName(`other${index}`);
       leases.inherited(id, 'one', id);
-      leases.heard({ ...heartbeat('one'), id, heldUpMs }, atUs);
+      leases.heard({ ...heartbeat('one'), id, heldUpMs: stalledMs }, atUs);
     }
     return leases;
   }
@@ -128,7 +128,7 @@ describe('a node', () => {
     const leases = elected(0, []);
     const others = ['b', 'c'].map(nodeIdOfName);
     for (const id of others) leases.inherited(id, 'one', id);
-    for (let us = 0; us < 900_000; us += LOOK_US) leases.look(us);
+    for (let us = 0; us < 900_000; us += TICK_US) leases.tick(us);
     for (const id of others) leases.heard({ ...heartbeat('one'), id }, 900_000);
     expectDeathAt(leases, 900_000, HELD_US);
   });
@@ -156,15 +156,15 @@ describe('a node', () => {
 
   test('that was heard during a probe is not taken for unreachable', () => {
     const leases = elected(0);
-    leases.heard(heartbeat('one'), LOOK_US);
+    leases.heard(heartbeat('one'), TICK_US);
     leases.probed(node, true, 0);
-    expectDeathAt(leases, LOOK_US, LOOK_US + HELD_US + 3 * 500_000, 500_000);
+    expectDeathAt(leases, TICK_US, TICK_US + HELD_US + 3 * 500_000, 500_000);
   });
 
   test('is not given more for what a node reports to a leader that has led for long', () => {
     const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
     const nowUs = LAG_WINDOW_MS * 1000;
-    for (let us = 0; us <= nowUs; us += LOOK_US) leases.look(us);
+    for (let us = 0; us <= nowUs; us += TICK_US) leases.tick(us);
     leases.registered(node, 'one', nowUs, 'a');
     leases.heard({ ...heartbeat('one'), heldUpMs: 5000 }, nowUs);
     expectDeathAt(leases, nowUs, nowUs + HELD_US);
@@ -202,9 +202,9 @@ describe('a node', () => {
 
   test('that a predecessor has let in is given the whole grace', () => {
     const leases = elected(5_000_000);
-    for (let us = 5_000_000; us < 5_000_000 + HELD_US; us += LOOK_US) leases.look(us);
+    for (let us = 5_000_000; us < 5_000_000 + HELD_US; us += TICK_US) leases.tick(us);
     expect(leases.isAlive(node)).toBe(true);
-    leases.look(5_000_000 + HELD_US);
+    leases.tick(5_000_000 + HELD_US);
     expect(leases.isAlive(node)).toBe(false);
   });
 
@@ -232,9 +232,9 @@ describe('a node', () => {
     leases.heard(heartbeat('one'), 100_000);
     leases.expire(node);
     expect(leases.heard(heartbeat('one'), 200_000)).toBe(false);
-    for (let us = 0; us < 100_000 + HELD_US; us += LOOK_US) leases.look(us);
+    for (let us = 0; us < 100_000 + HELD_US; us += TICK_US) leases.tick(us);
     expect(leases.isAlive(node)).toBe(true);
-    leases.look(100_000 + HELD_US);
+    leases.tick(100_000 + HELD_US);
     expect(leases.isAlive(node)).toBe(false);
   });
 
@@ -250,8 +250,8 @@ describe('a node', () => {
   test('is not judged by a leader that was stopped itself', () => {
     const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
     leases.registered(node, 'one', 0, 'a');
-    leases.look(LOOK_US);
-    leases.look(10_000_000);
+    leases.tick(TICK_US);
+    leases.tick(10_000_000);
     expect(leases.isAlive(node)).toBe(true);
     expect(leases.heard(heartbeat('one'), 10_000_000)).toBe(true);
     expectDeathAt(leases, 10_000_000, 10_000_000 + HELD_US + PATIENCE_US_MAX);

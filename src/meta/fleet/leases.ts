@@ -24,13 +24,13 @@ import { invariant, Lag } from '../../base/runtime/index.ts';
 import type { ControllerRules } from '../rules.ts';
 
 /** How often leases are checked for expiry. */
-export const LOOK_MS = 50;
+export const TICK_MS = 50;
 /** A heartbeat is late this many intervals after the last one. */
 const LATE_HEARTBEATS = 2;
 /** Nodes that were waiting for the election have reached the new leader by then. */
 const ARRIVAL_US = 100_000;
 
-interface Life {
+interface NodeLiveness {
   readonly bootId: string;
   /** Its host address. */
   readonly machine: string;
@@ -66,8 +66,8 @@ const UNHEARD = Object.freeze({
   hasLeft: false,
 });
 
-const isLost = (life: Life): boolean => life.isDisconnected || life.isUnreachable;
-const isAwaited = (life: Life): boolean => life.isInherited && life.heardAtUs === undefined;
+const isLost = (life: NodeLiveness): boolean => life.isDisconnected || life.isUnreachable;
+const isAwaited = (life: NodeLiveness): boolean => life.isInherited && life.heardAtUs === undefined;
 
 export class Leases {
   readonly #times: LeaseTimes;
@@ -75,10 +75,10 @@ export class Leases {
   readonly #electedAtUs: number;
   /** A lower bound on the time between the last lease of an earlier leader and the election. */
   readonly #leaderlessUs: number;
-  readonly #lives = new Map<NodeId, Life>();
-  #lookedAtUs: number;
+  readonly #lives = new Map<NodeId, NodeLiveness>();
+  #tickedAtUs: number;
   /** When this leader last resumed after a stall. */
-  #heldUpAtUs = -Infinity;
+  #stalledAtUs = -Infinity;
   /** Nodes that have announced a long script or transaction since their last heartbeat. */
   readonly #busyUntilUs = new Map<NodeId, number>();
   readonly #lags = new MachineLags();
@@ -94,7 +94,7 @@ export class Leases {
     this.#times = times;
     this.#rules = rules;
     this.#electedAtUs = electedAtUs;
-    this.#lookedAtUs = electedAtUs;
+    this.#tickedAtUs = electedAtUs;
   }
 
   /** Adds a node from before the election, which may hold a lease from an earlier leader. */
@@ -145,7 +145,7 @@ export class Leases {
     const life = this.#lives.get(heartbeat.id);
     if (life === undefined || life.bootId !== heartbeat.bootId) return false;
     if (life.isDead || life.isExpiring) return false;
-    this.#noteHoldUp(nowUs);
+    this.#detectStall(nowUs);
     // Time spent finding a new leader is not lag, so use the lag that the node reports.
     if (isAwaited(life))
       this.#lags.note(life.machine, nowUs - (heartbeat.heldUpMs ?? 0) * 1000, nowUs);
@@ -181,7 +181,7 @@ export class Leases {
    * nodes disconnect from a silent leader.
    */
   disconnected(node: NodeId, nowUs: number): void {
-    this.#noteHoldUp(nowUs);
+    this.#detectStall(nowUs);
     this.#busyUntilUs.delete(node);
     const life = this.#lives.get(node);
     if (life !== undefined && !this.#isCatchingUp(nowUs)) life.isDisconnected = true;
@@ -234,22 +234,22 @@ export class Leases {
   }
 
   /**
-   * The time until the next `look`: `LOOK_MS`, or less if leases end before that. It is the last of
+   * The time until the next `tick`: `TICK_MS`, or less if leases end before that. It is the last of
    * those ends, so that nodes which fail together are declared dead in one commit.
    */
-  nextLookMs(nowUs: number): number {
+  nextTickMs(nowUs: number): number {
     let waitUs = 0;
     for (const life of this.#lives.values()) {
       const untilUs = this.#untilUs(life);
-      if (!life.isDead && untilUs <= nowUs + LOOK_MS * 1000)
+      if (!life.isDead && untilUs <= nowUs + TICK_MS * 1000)
         waitUs = Math.max(waitUs, untilUs - nowUs);
     }
-    return waitUs > 0 ? Math.ceil(waitUs / 1000) : LOOK_MS;
+    return waitUs > 0 ? Math.ceil(waitUs / 1000) : TICK_MS;
   }
 
   /** Marks the nodes whose leases and extra waits have expired as dead. */
-  look(nowUs: number, localLagUs = 0): void {
-    this.#noteHoldUp(nowUs);
+  tick(nowUs: number, localLagUs = 0): void {
+    this.#detectStall(nowUs);
     const lagUsOf = this.#lags.expected(nowUs);
     for (const life of this.#lives.values()) {
       const adaptiveUs = this.#rules.adaptiveUs(localLagUs, lagUsOf(life.machine));
@@ -302,23 +302,23 @@ export class Leases {
       : Math.max(0, Math.round((nowUs - heardAtUs) / 1000));
   }
 
-  #noteHoldUp(nowUs: number): void {
-    if (nowUs - this.#lookedAtUs > this.#lateUs()) {
-      this.#heldUpAtUs = nowUs;
+  #detectStall(nowUs: number): void {
+    if (nowUs - this.#tickedAtUs > this.#lateUs()) {
+      this.#stalledAtUs = nowUs;
     }
-    this.#lookedAtUs = nowUs;
+    this.#tickedAtUs = nowUs;
   }
 
   #isCatchingUp(nowUs: number): boolean {
-    return nowUs < this.#heldUpAtUs + this.#lateUs();
+    return nowUs < this.#stalledAtUs + this.#lateUs();
   }
 
   /** A node that may still be looking for this leader gets the whole grace period to find it. */
-  #untilUs(life: Life): number {
+  #untilUs(life: NodeLiveness): number {
     return isAwaited(life) && isLost(life) ? life.untilUs - this.#leaderlessUs : life.untilUs;
   }
 
-  #noteSilence(life: Life, nowUs: number): void {
+  #noteSilence(life: NodeLiveness, nowUs: number): void {
     if (isAwaited(life)) return;
     const lastUs = life.heardAtUs ?? life.sinceUs;
     const dueAtUs = lastUs + this.#times.heartbeatMs * 1000;

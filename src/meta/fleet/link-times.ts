@@ -10,7 +10,7 @@ export class LinkTimes {
   readonly #switchedAtUs = new Map<ShardId, number>();
   #map: ShardMap | undefined;
 
-  look(map: ShardMap, nodes: Iterable<NodeId>, heard: Heard, nowUs: number): void {
+  tick(map: ShardMap, nodes: Iterable<NodeId>, heard: Heard, nowUs: number): void {
     // A node that is silent toward the leader too is down or stalled: the link is not the fault.
     const isHeard = (node: NodeId): boolean =>
       heard.isAlive(node) && (heard.heardAgoMs(node, nowUs) ?? Infinity) <= STALE_AFTER_MS;

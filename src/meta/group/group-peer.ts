@@ -4,7 +4,7 @@
  */
 import type { PeerId, RaftPeer } from '../../raft/index.ts';
 import type { Identity } from './identity.ts';
-import type { Moved } from './whereabouts.ts';
+import type { Moved } from './moved-members.ts';
 
 export type GroupPeer = Pick<
   RaftPeer,

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { SimProcess } from '../../sim/index.ts';
 import { put } from '../store/test-support.ts';
-import { FOUNDING_RULES, type FoundingRules } from './founding.ts';
+import { BOOTSTRAP_RULES, type BootstrapRules } from './bootstrap.ts';
 import type { MetaPeer } from '../index.ts';
 import { MetaWorld } from '../../../test/harness/simulated/meta.ts';
 
@@ -18,8 +18,8 @@ class Story {
   #informed = new Set<SimProcess>();
   #writes = 0;
 
-  constructor(foundingRules: Partial<FoundingRules> = {}) {
-    this.world = new MetaWorld({ options: { foundingRules } });
+  constructor(bootstrapRules: Partial<BootstrapRules> = {}) {
+    this.world = new MetaWorld({ options: { bootstrapRules } });
     this.write();
     this.check();
   }
@@ -211,13 +211,13 @@ describe('a lost disk', () => {
     expect(story.leader?.peers().every(({ isVoter }) => isVoter)).toBe(true);
   });
 
-  test.each<[string, Partial<FoundingRules>, (story: Story) => void]>([
+  test.each<[string, Partial<BootstrapRules>, (story: Story) => void]>([
     ['does not hear all before it founds', { mustHear: () => false }, loseTwoDisks],
     [
       'takes a name for an identity',
       {
         newPeerId: (name) =>
-          FOUNDING_RULES.newPeerId(name, { uint32: () => 0, bytes: (n) => new Uint8Array(n) }),
+          BOOTSTRAP_RULES.newPeerId(name, { uint32: () => 0, bytes: (n) => new Uint8Array(n) }),
       },
       loseTheMajorityThatKnew,
     ],

@@ -5,9 +5,9 @@
  * cannot vote as its former self. A group is bootstrapped only when all its peers confirm that none
  * has one already.
  *
- * Start with `identity.ts`, `founding.ts` and `membership.ts`.
+ * Start with `identity.ts`, `bootstrap.ts` and `membership.ts`.
  */
-export { FOUNDING_RULES, type FoundingRules } from './founding.ts';
+export { BOOTSTRAP_RULES, type BootstrapRules } from './bootstrap.ts';
 export {
   askIdentity,
   IDENTITY_METHOD,

@@ -9,7 +9,7 @@ import type { PeerGroup } from './peer-group.ts';
 export class Introductions {
   readonly #group: Pick<PeerGroup, 'voterAddresses'>;
   /** The addresses last sent to each session. */
-  readonly #told = new WeakMap<RpcSession, ServerGroup['addresses']>();
+  readonly #notified = new WeakMap<RpcSession, ServerGroup['addresses']>();
 
   constructor(group: Pick<PeerGroup, 'voterAddresses'>) {
     this.#group = group;
@@ -18,8 +18,8 @@ export class Introductions {
   /** @param cluster the cluster's ID; undefined while it is being created */
   introduce(session: RpcSession, cluster: string | undefined): void {
     const { voterAddresses: addresses } = this.#group;
-    if (cluster === undefined || this.#told.get(session) === addresses) return;
-    this.#told.set(session, addresses);
+    if (cluster === undefined || this.#notified.get(session) === addresses) return;
+    this.#notified.set(session, addresses);
     const group: ServerGroup = { id: cluster, addresses };
     session.push(GROUP_TOPIC, group);
   }

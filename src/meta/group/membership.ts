@@ -2,8 +2,8 @@
  * Monitors this peer's membership, and diagnoses why it has no working group.
  *
  * It checks periodically. A non-member queries the others in `--peers`, and bootstraps the group if
- * it may (`founding.ts`). A member without a leader asks the members for their identities, in case
- * their disks were replaced or their addresses changed (`whereabouts.ts`). A leader does so when a
+ * it may (`bootstrap.ts`). A member without a leader asks the members for their identities, in case
+ * their disks were replaced or their addresses changed (`moved-members.ts`). A leader does so when a
  * silent member may have moved.
  */
 import { formatAddress } from '../../model/index.ts';
@@ -17,15 +17,15 @@ import {
 } from '../../raft/index.ts';
 import type { Address, Runtime, Timer } from '../../base/runtime/index.ts';
 import {
-  FOUNDING_RULES,
-  judgeFounding,
+  BOOTSTRAP_RULES,
+  decideBootstrap,
   wayBack,
   WITHOUT_MAJORITY,
-  type FoundingRules,
+  type BootstrapRules,
   type Other,
-} from './founding.ts';
+} from './bootstrap.ts';
 import { askIdentity, nameOf, type Identity } from './identity.ts';
-import { findMoved, isSamePlace, type Moved } from './whereabouts.ts';
+import { findMoved, isSamePlace, type Moved } from './moved-members.ts';
 
 export interface MembershipOptions {
   readonly name: string;
@@ -35,7 +35,7 @@ export interface MembershipOptions {
   /** The peers in `--peers`; empty if it was not given. */
   readonly founders: ReadonlyMap<string, Address>;
   readonly token: string | undefined;
-  readonly rules: Partial<FoundingRules>;
+  readonly rules: Partial<BootstrapRules>;
   /** Called when the other members have migrated the metadata to this store. */
   readonly onMoved: (store: string) => void;
   /** The ID of the cluster whose metadata this peer has. */
@@ -45,7 +45,7 @@ export interface MembershipOptions {
 
 const ANSWER_MS = 1000;
 const SOON_MS = 200;
-const LOOK_MS = 1000;
+const TICK_MS = 1000;
 const STAND_MS = 50;
 /** Longer than an election takes. */
 const LEADERLESS_US = 3_000_000;
@@ -54,7 +54,7 @@ export class Membership {
   readonly #runtime: Runtime;
   readonly #raft: RaftPeer;
   readonly #options: MembershipOptions;
-  readonly #rules: FoundingRules;
+  readonly #rules: BootstrapRules;
   #problem: string | undefined;
   #moved: ReadonlyMap<PeerId, Moved> = new Map();
   #leaderSeenAtUs: number;
@@ -65,10 +65,10 @@ export class Membership {
     this.#runtime = runtime;
     this.#raft = raft;
     this.#options = options;
-    this.#rules = { ...FOUNDING_RULES, ...options.rules };
+    this.#rules = { ...BOOTSTRAP_RULES, ...options.rules };
     this.#leaderSeenAtUs = runtime.clock.monotonicUs();
     this.#warnOfOtherPeers(raft.status());
-    this.#look();
+    this.#tick();
   }
 
   /** Why this peer is not part of a working group, and how to fix that. */
@@ -114,15 +114,15 @@ export class Membership {
     this.#timer?.cancel();
   }
 
-  #look(): void {
+  #tick(): void {
     const status = this.#raft.status();
     if (this.#isStopped || status.isStopped) return;
     const nowUs = this.#runtime.clock.monotonicUs();
     if (status.leader !== undefined) {
       this.#leaderSeenAtUs = nowUs;
-      this.#tell(undefined);
+      this.#report(undefined);
       if (this.#missesMoved(status)) this.#seekMembers(status);
-      else this.#later(LOOK_MS);
+      else this.#later(TICK_MS);
     } else if (!isMember(status)) {
       this.#seekGroup(status);
     } else if (nowUs - this.#leaderSeenAtUs >= LEADERLESS_US) {
@@ -132,24 +132,24 @@ export class Membership {
       this.#raft.stand();
       this.#later(STAND_MS + (this.#runtime.random.uint32() % STAND_MS));
     } else {
-      this.#later(LOOK_MS);
+      this.#later(TICK_MS);
     }
   }
 
   #seekGroup({ id }: PeerStatus): void {
     const { name, address, founders } = this.#options;
     if (!founders.has(name)) {
-      this.#tell(
+      this.#report(
         `${name} is waiting to be added: cachectl meta add ${name} ${formatAddress(address)}`,
       );
-      this.#later(LOOK_MS);
+      this.#later(TICK_MS);
       return;
     }
     const others = [...founders].filter(([other]) => other !== name);
     this.#ask(others, (answers) => {
-      const verdict = judgeFounding(this.identity(), address, answers, this.#rules);
+      const verdict = decideBootstrap(this.identity(), address, answers, this.#rules);
       if (verdict.kind === 'wait') {
-        this.#tell(verdict.problem);
+        this.#report(verdict.problem);
       } else {
         this.#runtime.log.write('info', `peer ${name} is bootstrapping a group`, { peer: id });
         this.#raft.found(verdict.voters, () => {});
@@ -206,9 +206,9 @@ export class Membership {
             : [],
         );
         if (gone.length > 0) this.#options.onMoved(gone[0]);
-        else this.#tell(this.#problemWith(lost, configuration.voters.length));
+        else this.#report(this.#problemWith(lost, configuration.voters.length));
       }
-      this.#later(LOOK_MS);
+      this.#later(TICK_MS);
     });
   }
 
@@ -251,13 +251,13 @@ export class Membership {
     const members = [...status.configuration.addresses];
     const known = listed(members.map(([peer, address]) => [nameOf(peer), address] as const));
     if (given === known) return;
-    const words = "--peers differs from the group's members: it is used only for discovery";
+    const message = "--peers differs from the group's members: it is used only for discovery";
     const hint = 'cachectl meta add and meta remove change the group';
-    this.#runtime.log.write('warn', words, { given, known, hint });
+    this.#runtime.log.write('warn', message, { given, known, hint });
   }
 
   /** Logs each problem once, and its resolution. */
-  #tell(problem: string | undefined): void {
+  #report(problem: string | undefined): void {
     if (problem === this.#problem) return;
     this.#problem = problem;
     if (problem !== undefined) this.#runtime.log.write('warn', problem);
@@ -265,7 +265,7 @@ export class Membership {
   }
 
   #later(delayMs: number): void {
-    this.#timer = this.#runtime.timers.after(delayMs, () => this.#look());
+    this.#timer = this.#runtime.timers.after(delayMs, () => this.#tick());
   }
 }
 

@@ -16,7 +16,7 @@ import type { Address } from '../../base/runtime/index.ts';
 import type { GroupPeer } from './group-peer.ts';
 import { nameOf, type Identity, type IdentityAnswer } from './identity.ts';
 import { PeerCertificates } from './peer-certificates.ts';
-import type { Moved } from './whereabouts.ts';
+import type { Moved } from './moved-members.ts';
 
 export interface MetaPeerView {
   readonly name: string;
@@ -140,15 +140,15 @@ export class PeerGroup {
     beforeChange = (proceed: () => void): void => proceed(),
   ): void {
     if (this.#idOf(name) !== undefined) {
-      const words = `a meta peer named '${name}' already exists`;
-      done(new CachectlError('ERR_CACHECTL_EXISTS', words));
+      const message = `a meta peer named '${name}' already exists`;
+      done(new CachectlError('ERR_CACHECTL_EXISTS', message));
       return;
     }
     this.#host.ask(address, (answer) => {
       const fault = faultOf(answer, name, this.#host.identity());
       if (fault !== undefined) {
-        const words = `cannot add '${name}': ${formatAddress(address)} ${fault}`;
-        done(new CachectlError('ERR_CACHECTL_CONFLICT', words));
+        const message = `cannot add '${name}': ${formatAddress(address)} ${fault}`;
+        done(new CachectlError('ERR_CACHECTL_CONFLICT', message));
         return;
       }
       // A peer of an earlier release uses its name as its ID.
@@ -178,8 +178,8 @@ export class PeerGroup {
       voters.delete(peer);
       learners.delete(peer);
       if (voters.size > 0) return undefined;
-      const words = `'${name}' is the last meta peer and cannot be removed`;
-      return new CachectlError('ERR_CACHECTL_VALUE', words);
+      const message = `'${name}' is the last meta peer and cannot be removed`;
+      return new CachectlError('ERR_CACHECTL_VALUE', message);
     };
     this.#change(edit, done);
   }
@@ -253,10 +253,10 @@ function unknownPeer(name: string): CachectlError {
 
 function errorOf(outcome: AdministrationOutcome): CachectlError | undefined {
   if (outcome.accepted) return undefined;
-  const words = `the membership is unchanged: ${outcome.words}`;
+  const message = `the membership is unchanged: ${outcome.words}`;
   // This error makes the caller retry at the next leader.
   const isForAnother = outcome.refused === 'notLeader' || outcome.refused === 'transferring';
   return isForAnother
-    ? new CachectlError('ERR_CACHECTL_NOT_LEADER', words, { details: { leader: null } })
-    : new CachectlError('ERR_CACHECTL_CONFLICT', words);
+    ? new CachectlError('ERR_CACHECTL_NOT_LEADER', message, { details: { leader: null } })
+    : new CachectlError('ERR_CACHECTL_CONFLICT', message);
 }

@@ -52,7 +52,7 @@ export class HistoryLoop implements ControllerLoop {
     this.#unwritten = this.#unwritten.filter((sample) => spanOf(sample) !== spanOf(first));
     const samples = [...known, merged(over)].slice(-SPANS_MAX);
     const change = new Change(state, wallMs);
-    change.restsOn(METADATA_KEYS.loadHistory);
+    change.dependsOn(METADATA_KEYS.loadHistory);
     change.put(METADATA_KEYS.loadHistory, { samples });
     return change;
   }

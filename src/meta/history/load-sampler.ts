@@ -5,7 +5,7 @@ import {
   type LoadSample,
   type NodeId,
 } from '../../model/index.ts';
-import { lagOf } from '../admin/words.ts';
+import { lagOf } from '../admin/format.ts';
 
 const COUNTED = ['hits', 'misses', 'evicted'] as const;
 

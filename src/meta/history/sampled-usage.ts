@@ -49,8 +49,8 @@ export class SampledUsage {
   }
 
   #growthOf(tenant: string, seen: Seen, used: NonNullable<TenantUsage['used']>): Counts {
-    const { operations, processorMs, movedBytes } = used;
-    const now = { operations, processorMs, movedBytes };
+    const { operations, processorMs: cpuMs, movedBytes } = used;
+    const now = { operations, processorMs: cpuMs, movedBytes };
     const before = seen.counts.get(tenant);
     seen.counts.set(tenant, now);
     if (before === undefined) return this.#inherited?.has(seen.bootId) === true ? NOTHING : now;

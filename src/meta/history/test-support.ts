@@ -40,7 +40,7 @@ export class LeaderWorld<Loop extends ControllerLoop> {
       this.hits += hitsAStep;
       const heartbeat = this.#heartbeat();
       const nowUs = this.wallMs * 1000;
-      const fleet = watchOf(this.state, { heartbeatOf: () => heartbeat }).look(nowUs);
+      const fleet = watchOf(this.state, { heartbeatOf: () => heartbeat }).tick(nowUs);
       const { commit } = this.loop.step(fleet, { nowUs, wallMs: this.wallMs });
       this.apply(commit?.transaction().changes ?? []);
     }

@@ -166,7 +166,7 @@ export class UsageLoop implements ControllerLoop {
       const isSame = batch === (stored?.batch ?? 0) && isEnded === (stored?.isEnded ?? false);
       const isOld = stored !== undefined && atMs - stored.atMs >= HOUR_MS;
       if (isSame && !isOld && !isMissing) continue;
-      change.restsOn(key);
+      change.dependsOn(key);
       if (isSame && isEnded && !this.#running.has(boot)) {
         change.delete(key);
         this.#sources.delete(boot);

@@ -69,7 +69,7 @@ export class UsageTotals {
         const tenants = Array.from(own.tenants.values(), rounded);
         const marks = this.#isExact ? { missing: number === 0 ? [...missing] : [] } : {};
         const key = METADATA_KEYS.usagePart(day, part);
-        change.restsOn(key);
+        change.dependsOn(key);
         change.put(key, { day, part, tenants, ...marks } satisfies UsagePart);
         written.push([own, own.version]);
       }

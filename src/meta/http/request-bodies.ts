@@ -20,6 +20,6 @@ export function takeJsonBodies(server: FastifyInstance): void {
 function unsupported(type: string | undefined): Error {
   // A common mistake: `curl -d` sends a form content type by default.
   const given = type === undefined ? 'has no content-type' : `has content-type ${type}`;
-  const words = `the body ${given}; send it with the header 'content-type: ${JSON_TYPE}'`;
-  return Object.assign(new Error(words), { statusCode: UNSUPPORTED });
+  const message = `the body ${given}; send it with the header 'content-type: ${JSON_TYPE}'`;
+  return Object.assign(new Error(message), { statusCode: UNSUPPORTED });
 }

@@ -64,8 +64,8 @@ export interface RunningHttp {
 export async function startHttp(peer: HttpPeer, options: HttpOptions): Promise<RunningHttp> {
   const { listen, token, metrics } = options;
   if (token === undefined && !isLoopback(listen.host)) {
-    const words = `without a token, the HTTP API listens on loopback addresses only, and not on ${listen.host}`;
-    throw new CachectlError('ERR_CACHECTL_LISTEN', words, {
+    const message = `without a token, the HTTP API listens on loopback addresses only, and not on ${listen.host}`;
+    throw new CachectlError('ERR_CACHECTL_LISTEN', message, {
       hint: 'Set a token (CACHECTL_ADMIN_TOKEN), or listen on 127.0.0.1.',
     });
   }
@@ -110,8 +110,8 @@ export async function startHttp(peer: HttpPeer, options: HttpOptions): Promise<R
     await server.listen({ host: bindHostOf(listen.host), port: listen.port });
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
-    const words = `cannot listen on ${formatAddress(listen)}: ${reason}`;
-    throw new CachectlError('ERR_CACHECTL_LISTEN', words, { cause });
+    const message = `cannot listen on ${formatAddress(listen)}: ${reason}`;
+    throw new CachectlError('ERR_CACHECTL_LISTEN', message, { cause });
   }
   server.server.on('error', (error) => {
     peer.runtime.log.write('error', `cannot accept HTTP connections: ${error.message}`);
@@ -186,9 +186,9 @@ function parsed(name: string, text: string): unknown {
   throw badValue(`${name} is '${text}', which is not an integer, true or false`);
 }
 
-function badValue(words: string): CachectlError {
+function badValue(message: string): CachectlError {
   const hint = 'GET /openapi.json describes what each operation takes.';
-  return new CachectlError('ERR_CACHECTL_VALUE', words, { hint });
+  return new CachectlError('ERR_CACHECTL_VALUE', message, { hint });
 }
 
 /** Answers 405 if the path exists for another method, and otherwise 404. */
@@ -207,9 +207,9 @@ async function refuseUnknown(
     const error = new CachectlError('ERR_CACHECTL_NOT_FOUND', `no path ${path}`, { hint });
     return answerError(reply, error);
   }
-  const words = `${path} does not support ${request.method}; use ${allowed.join(', ')}`;
+  const message = `${path} does not support ${request.method}; use ${allowed.join(', ')}`;
   void reply.header('allow', allowed.join(', '));
-  return answerError(reply, new CachectlError('ERR_CACHECTL_USAGE', words), 405);
+  return answerError(reply, new CachectlError('ERR_CACHECTL_USAGE', message), 405);
 }
 
 const METHODS = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE'] as const;

@@ -89,8 +89,8 @@ function startOf(
   const given: ReadonlyArray<[string, unknown]> = Object.entries(query ?? {});
   for (const [name, value] of given) {
     if ((name !== 'prefix' && name !== 'from') || typeof value !== 'string') {
-      const words = `the query takes prefix and from, each once, and not ${name}`;
-      throw new CachectlError('ERR_CACHECTL_VALUE', words);
+      const message = `the query takes prefix and from, each once, and not ${name}`;
+      throw new CachectlError('ERR_CACHECTL_VALUE', message);
     }
     fields.set(name, value);
   }

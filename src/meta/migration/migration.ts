@@ -74,7 +74,7 @@ export class Migration {
   }
 
   /** Must be called after each change of the metadata. */
-  look(): void {
+  tick(): void {
     const to = movedTo(this.#host.store.view());
     if (to !== undefined) this.#leaveFor(to);
   }
@@ -102,8 +102,8 @@ export class Migration {
     const { keptIn } = this.#host;
     const address = parseStoreAddress(to);
     if (address === undefined && to !== EMBEDDED) {
-      const words = `to is '${to}', which is neither '${EMBEDDED}' nor ${STORE_FORM}`;
-      done(new CachectlError('ERR_CACHECTL_VALUE', words));
+      const message = `to is '${to}', which is neither '${EMBEDDED}' nor ${STORE_FORM}`;
+      done(new CachectlError('ERR_CACHECTL_VALUE', message));
       return;
     }
     if (address === undefined ? keptIn === undefined : formatStoreAddress(address) === keptIn) {
@@ -130,7 +130,7 @@ export class Migration {
     const address = parseStoreAddress(to);
     if (address !== undefined) {
       this.#stores.set(formatStoreAddress(address), address);
-      tryStore(this.#host, address, (words) => done({ reach: words }));
+      tryStore(this.#host, address, (message) => done({ reach: message }));
       return;
     }
     const from = keptIn === undefined ? undefined : parseStoreAddress(keptIn);
@@ -221,12 +221,12 @@ export class Migration {
       else if (outcome.kind === 'unknown') {
         done(conflict('the outcome of the migration is not known yet: see cachectl meta peers'));
       } else {
-        const words = 'the metadata was not migrated, because nothing can be committed now';
-        done(conflict(words));
+        const message = 'the metadata was not migrated, because nothing can be committed now';
+        done(conflict(message));
       }
     });
   }
 }
 
-const conflict = (words: string): CachectlError =>
-  new CachectlError('ERR_CACHECTL_CONFLICT', words);
+const conflict = (message: string): CachectlError =>
+  new CachectlError('ERR_CACHECTL_CONFLICT', message);

@@ -41,7 +41,7 @@ export interface Origin {
 export function tryStore(
   { runtime: { timers }, storeNetwork: network }: Origin,
   address: StoreAddress,
-  done: (words: string) => void,
+  done: (message: string) => void,
 ): void {
   const store = connectStore({ timers, network }, address);
   // Any answer is enough, even that the key is absent.
@@ -51,29 +51,29 @@ export function tryStore(
   });
 }
 
-/** @param isRehearsal a dry run before the cutover, while the state may still change */
+/** @param isDryRun a dry run before the cutover, while the state may still change */
 export function bringToStore(
   origin: Origin,
   address: StoreAddress,
-  isRehearsal: boolean,
+  isDryRun: boolean,
   done: Written,
 ): void {
   const { runtime, storeNetwork: network, cluster, store } = origin;
   const view = store.view();
   const settings = view.get(METADATA_KEYS.settings)?.value ?? '';
-  const name = isRehearsal ? `rehearsal ${settings}` : `revision ${view.revision} of ${settings}`;
+  const name = isDryRun ? `rehearsal ${settings}` : `revision ${view.revision} of ${settings}`;
   const target = connectStore({ timers: runtime.timers, network }, address);
   const stateMachine = stateOf(origin, undefined);
   const nowMs = Math.floor(runtime.clock.wallUs() / 1000);
-  const seed = { store: target, cluster, origin: name, stateMachine, nowMs, isRehearsal };
+  const seed = { store: target, cluster, origin: name, stateMachine, nowMs, isDryRun };
   seedStore(seed, (error) => {
     target.close();
     const isRefused = error instanceof SystemError && error.code === 'EACCES';
-    if (!isRefused || isRehearsal) done(error);
+    if (!isRefused || isDryRun) done(error);
     else {
-      const words = `the metadata has moved to ${formatStoreAddress(address)}, which rejects this peer: ${error.message}`;
+      const message = `the metadata has moved to ${formatStoreAddress(address)}, which rejects this peer: ${error.message}`;
       const hint = 'Start it with --store and the user of that store.';
-      done(new CachectlError('ERR_CACHECTL_FAILED', words, { hint }));
+      done(new CachectlError('ERR_CACHECTL_FAILED', message, { hint }));
     }
   });
 }
@@ -91,8 +91,8 @@ export function prepareDirectory(
 ): void {
   const { runtime, name, cluster, directory } = origin;
   if (directory === undefined) {
-    const words = `${name} has no data directory: restart the peers one at a time with both --data-dir and --store`;
-    runtime.timers.defer(() => done(new Error(words)));
+    const message = `${name} has no data directory: restart the peers one at a time with both --data-dir and --store`;
+    runtime.timers.defer(() => done(new Error(message)));
     return;
   }
   nextDirectory(runtime.disk, directory, (error, next) => {
@@ -115,8 +115,8 @@ export function bringToDirectory(
 ): void {
   const { runtime, name, cluster, directory } = origin;
   const refuse = (reason: string, hint: string): void => {
-    const words = `the metadata has moved to the peers' data directories, and ${reason}`;
-    done(new CachectlError('ERR_CACHECTL_FAILED', words, { hint }));
+    const message = `the metadata has moved to the peers' data directories, and ${reason}`;
+    done(new CachectlError('ERR_CACHECTL_FAILED', message, { hint }));
   };
   if (directory === undefined) {
     const hint =

@@ -1,7 +1,7 @@
 /** The start or end of an alert, as sent to the sink and recorded in the audit log. */
 import { formatDuration, formatShare, type Objective } from '../../model/index.ts';
 import type { NewEvent } from '../change/index.ts';
-import type { ObjectiveStatus } from './tenant-book.ts';
+import type { ObjectiveStatus } from './tenant-budgets.ts';
 
 /** `isAlerting` is true at the start of an alert, and false at its end. */
 export interface Alert extends Objective, ObjectiveStatus {

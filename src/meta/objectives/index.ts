@@ -5,9 +5,9 @@
  * leader sums their counters, and adds an estimate for outages that nodes cannot see. Budgets are
  * stored, so they survive a change of leader.
  *
- * Start with `objective-loop.ts`, then `tenant-book.ts` and `budget.ts`.
+ * Start with `objective-loop.ts`, then `tenant-budgets.ts` and `budget.ts`.
  */
 export { WINDOWS_MS } from './budget.ts';
 export type { Alert, AlertSink } from './alert.ts';
 export { ObjectiveLoop } from './objective-loop.ts';
-export type { ObjectiveStatus } from './tenant-book.ts';
+export type { ObjectiveStatus } from './tenant-budgets.ts';

@@ -16,7 +16,7 @@ import { ObjectiveLoop, WINDOWS_MS, type Alert } from './index.ts';
 
 const NODES = ['a', 'b'];
 const DAY_MS = 86_400_000;
-const LOOK_MS = 250;
+const TICK_MS = 250;
 const OBJECTIVES: Objective[] = [
   { kind: 'availability', target: 0.999, periodMs: 2 * DAY_MS },
   { kind: 'latency', target: 0.99, thresholdMs: 5, periodMs: 2 * DAY_MS },
@@ -61,8 +61,8 @@ class Scene {
   readonly #boots = new Map(NODES.map((name) => [name, 0]));
   /** What the audit log has of alerts, and what others were told: in their order. */
   readonly events: string[] = [];
-  readonly told: boolean[] = [];
-  readonly #sink = { send: ({ isAlerting }: Alert) => void this.told.push(isAlerting) };
+  readonly reported: boolean[] = [];
+  readonly #sink = { send: ({ isAlerting }: Alert) => void this.reported.push(isAlerting) };
   loop = new ObjectiveLoop(this.#sink);
   nowUs = 0;
 
@@ -99,7 +99,7 @@ class Scene {
   /** @returns whether the loop had something written, and it was */
   pass(ms: number, wallMs: number, isCommitted: boolean): boolean {
     this.nowUs += ms * 1000;
-    const fleet = watchOf(this.state).look(this.nowUs);
+    const fleet = watchOf(this.state).tick(this.nowUs);
     const { commit } = this.loop.step(fleet, { nowUs: this.nowUs, wallMs });
     if (commit === undefined || !isCommitted) return false;
     const { changes, compares } = commit.transaction();
@@ -201,7 +201,7 @@ test('sums are those of a simple model, whatever comes of reports, leaders and c
       const scene = new Scene();
       let model = new Model();
       let written = new Model();
-      let lookedUs = scene.nowUs;
+      let tickedUs = scene.nowUs;
       for (const step of steps) {
         switch (step.kind) {
           case 'count':
@@ -223,16 +223,16 @@ test('sums are those of a simple model, whatever comes of reports, leaders and c
             break;
           case 'leader':
             scene.changeLeader();
-            lookedUs = scene.nowUs;
+            tickedUs = scene.nowUs;
             model = written.copy();
             break;
           case 'pass':
             for (let time = 0; time < step.times; time++) {
               const isWritten = scene.pass(step.ms, step.wallMs, step.isCommitted);
-              const sinceMs = (scene.nowUs - lookedUs) / 1000;
-              if (sinceMs >= LOOK_MS) {
+              const sinceMs = (scene.nowUs - tickedUs) / 1000;
+              if (sinceMs >= TICK_MS) {
                 model.elapsedMs += Math.min(5000, sinceMs);
-                lookedUs = scene.nowUs;
+                tickedUs = scene.nowUs;
               }
               if (isWritten) written = model.copy();
             }
@@ -286,15 +286,15 @@ test('an alert begins once and ends once, in the audit log and for others, whoev
     scene.pass(1000, 0, true);
   };
   for (let seconds = 0; seconds < 10; seconds++) second(100);
-  expect([scene.events, scene.told]).toEqual([['objective.alert'], [true]]);
+  expect([scene.events, scene.reported]).toEqual([['objective.alert'], [true]]);
   scene.changeLeader();
   for (let seconds = 0; seconds < 10; seconds++) second(100);
-  expect([scene.events, scene.told]).toEqual([['objective.alert'], [true]]);
+  expect([scene.events, scene.reported]).toEqual([['objective.alert'], [true]]);
   // In the last minutes nothing has failed any more.
   for (let seconds = 0; seconds < 400; seconds++) second(0);
   expect(scene.events).toEqual(['objective.alert']);
   for (let seconds = 0; seconds < 1800; seconds++) second(0);
-  expect([scene.events, scene.told]).toEqual([
+  expect([scene.events, scene.reported]).toEqual([
     ['objective.alert', 'objective.alert-end'],
     [true, false],
   ]);

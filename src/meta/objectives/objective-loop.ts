@@ -22,11 +22,11 @@ import {
   type NodePush,
 } from '../change/index.ts';
 import { alertEvent, type AlertSink } from './alert.ts';
-import { Asking } from './asking.ts';
+import { ObjectiveSync } from './objective-sync.ts';
 import { Outages } from './outages.ts';
-import { TenantBook, type ObjectiveStatus } from './tenant-book.ts';
+import { TenantBudgets, type ObjectiveStatus } from './tenant-budgets.ts';
 
-const LOOK_US = 250_000;
+const TICK_US = 250_000;
 /** Limits the time counted per tick: unobserved time is neither good nor bad. */
 const PASSED_MS_MAX = 5000;
 const WRITE_US = 60_000_000;
@@ -37,20 +37,20 @@ const WRITTEN_LENGTH_MAX = 512 * 1024;
 /** A record that is to be written. */
 interface Entry {
   readonly tenant: string;
-  readonly book: TenantBook;
+  readonly budgets: TenantBudgets;
   readonly alerting: ReadonlySet<ObjectiveKind>;
   readonly events: readonly NewEvent[];
 }
 
 export class ObjectiveLoop implements ControllerLoop {
   readonly name = 'objectives';
-  readonly #books = new Map<string, TenantBook>();
-  readonly #asking = new Asking();
+  readonly #byTenant = new Map<string, TenantBudgets>();
+  readonly #sync = new ObjectiveSync();
   readonly #alerts: Pick<AlertSink, 'send'> | undefined;
   /** By tenant: the active alerts that were sent, or that this leader inherited. */
-  readonly #told = new Map<string, ReadonlySet<ObjectiveKind>>();
+  readonly #reported = new Map<string, ReadonlySet<ObjectiveKind>>();
   #outages: Outages | undefined;
-  #lookedUs: number | undefined;
+  #tickedUs: number | undefined;
   #wroteUs = -Infinity;
   /** When each tenant's last alert started. */
   readonly #begunUs = new Map<string, number>();
@@ -65,68 +65,71 @@ export class ObjectiveLoop implements ControllerLoop {
     const isKnown = this.#outages?.isRecent(nowUs) === true;
     let taken = 0;
     for (const { tenant, since, counts } of levels) {
-      const book = this.#books.get(tenant);
-      if (book?.createdAtMs !== since) continue;
-      book.take(id, { bootId, counts }, isKnown);
+      const tenantBudgets = this.#byTenant.get(tenant);
+      if (tenantBudgets?.createdAtMs !== since) continue;
+      tenantBudgets.take(id, { bootId, counts }, isKnown);
       taken++;
     }
-    const isRight = taken === levels.length && taken === this.#books.size;
-    this.#asking.heard(id, isRight, nowUs);
+    const isRight = taken === levels.length && taken === this.#byTenant.size;
+    this.#sync.heard(id, isRight, nowUs);
   }
 
   /** Undefined if this leader does not track the tenant yet. */
   statusesOf(state: ClusterState, tenant: string): Map<ObjectiveKind, ObjectiveStatus> | undefined {
     // The loop is not stepped during a restore, and a stored budget must not look unspent.
-    if (!this.#books.has(tenant)) this.#follow(state);
-    return this.#books.get(tenant)?.statuses(alertingOf(state, tenant));
+    if (!this.#byTenant.has(tenant)) this.#follow(state);
+    return this.#byTenant.get(tenant)?.statuses(alertingOf(state, tenant));
   }
 
   step(fleet: Fleet, time: LoopTime): LoopStep {
     const { nowUs, wallMs } = time;
     const { state } = fleet;
-    const passedUs = this.#lookedUs === undefined ? 0 : nowUs - this.#lookedUs;
-    if (this.#lookedUs !== undefined && passedUs < LOOK_US) return NO_STEP;
-    this.#lookedUs = nowUs;
+    const passedUs = this.#tickedUs === undefined ? 0 : nowUs - this.#tickedUs;
+    if (this.#tickedUs !== undefined && passedUs < TICK_US) return NO_STEP;
+    this.#tickedUs = nowUs;
     const passedMs = Math.min(PASSED_MS_MAX, Math.round(passedUs / 1000));
     this.#follow(state);
-    this.#tell(state, wallMs);
+    this.#notify(state, wallMs);
     const alive = new Set(fleet.leaseholders.map(({ record }) => record.id));
     const pushes = this.#ask(alive, nowUs);
-    if (this.#books.size === 0) {
+    if (this.#byTenant.size === 0) {
       this.#outages = undefined;
       return { pushes };
     }
     this.#outages ??= new Outages(nowUs);
-    const lostMs = this.#outages.look(state.map, fleet, nowUs);
-    for (const book of this.#books.values()) {
-      book.pass(passedMs);
-      book.lose(lostMs);
+    const lostMs = this.#outages.tick(state.map, fleet, nowUs);
+    for (const tenantBudgets of this.#byTenant.values()) {
+      tenantBudgets.pass(passedMs);
+      tenantBudgets.lose(lostMs);
     }
     return { pushes, commit: this.#changedAlerts(state, time) ?? this.#sums(state, time) };
   }
 
   #follow({ objectives, budgets }: ClusterState): void {
-    for (const [tenant, { createdAtMs }] of this.#books) {
+    for (const [tenant, { createdAtMs }] of this.#byTenant) {
       if (objectives.get(tenant)?.createdAtMs === createdAtMs) continue;
-      for (const map of [this.#books, this.#told, this.#begunUs]) map.delete(tenant);
+      for (const map of [this.#byTenant, this.#reported, this.#begunUs]) map.delete(tenant);
     }
     for (const [tenant, record] of objectives) {
-      const book = this.#books.get(tenant) ?? new TenantBook(record, budgets.get(tenant));
-      this.#books.set(tenant, book);
-      book.promise(record.objectives);
+      const tenantBudgets =
+        this.#byTenant.get(tenant) ?? new TenantBudgets(record, budgets.get(tenant));
+      this.#byTenant.set(tenant, tenantBudgets);
+      tenantBudgets.promise(record.objectives);
     }
   }
 
-  #tell(state: ClusterState, atMs: number): void {
+  #notify(state: ClusterState, atMs: number): void {
     const clusterId = state.settings?.id ?? '';
-    for (const [tenant, book] of this.#books) {
+    for (const [tenant, tenantBudgets] of this.#byTenant) {
       const alerting = alertingOf(state, tenant);
-      const told = this.#told.get(tenant) ?? alerting;
-      this.#told.set(tenant, alerting);
-      const news = book.objectives.filter(({ kind }) => alerting.has(kind) !== told.has(kind));
-      if (news.length === 0) continue;
-      const statuses = book.statuses(alerting);
-      for (const objective of news) {
+      const reported = this.#reported.get(tenant) ?? alerting;
+      this.#reported.set(tenant, alerting);
+      const changes = tenantBudgets.objectives.filter(
+        ({ kind }) => alerting.has(kind) !== reported.has(kind),
+      );
+      if (changes.length === 0) continue;
+      const statuses = tenantBudgets.statuses(alerting);
+      for (const objective of changes) {
         const status = statuses.get(objective.kind);
         if (status === undefined) continue;
         this.#alerts?.send({ clusterId, tenant, atMs, ...objective, ...status });
@@ -135,11 +138,11 @@ export class ObjectiveLoop implements ControllerLoop {
   }
 
   #ask(alive: ReadonlySet<NodeId>, nowUs: number): NodePush[] {
-    const tenants = [...this.#books].map(([tenant, { createdAtMs }]) => {
+    const tenants = [...this.#byTenant].map(([tenant, { createdAtMs }]) => {
       return { tenant, since: createdAtMs };
     });
     const wanted = tenants.map(({ tenant, since }) => `${tenant}/${since}`).join(' ');
-    return this.#asking.due(alive, wanted, nowUs).map((node): NodePush => {
+    return this.#sync.due(alive, wanted, nowUs).map((node): NodePush => {
       return { node, topic: 'objectives', body: { tenants } };
     });
   }
@@ -147,30 +150,35 @@ export class ObjectiveLoop implements ControllerLoop {
   /** Stores the alerts that start or end, in one commit with their events. */
   #changedAlerts(state: ClusterState, { nowUs, wallMs }: LoopTime): Change | undefined {
     // Without reports the burn rate falls, but that is no evidence of recovery.
-    const isUnknown = !this.#asking.areCurrent(nowUs);
-    const entries = [...this.#books].flatMap(([tenant, book]): Entry[] => {
+    const isUnknown = !this.#sync.areCurrent(nowUs);
+    const entries = [...this.#byTenant].flatMap(([tenant, tenantBudgets]): Entry[] => {
       const before = alertingOf(state, tenant);
       // An alert stays on for a minimum time, to avoid flapping.
       const isFresh = nowUs - (this.#begunUs.get(tenant) ?? -Infinity) < ALERT_US_MIN;
-      const alerting = new Set([...book.burning(), ...(isFresh || isUnknown ? before : [])]);
-      const news = book.objectives.filter(({ kind }) => before.has(kind) !== alerting.has(kind));
-      if (news.length === 0) return [];
-      if (news.some(({ kind }) => alerting.has(kind))) this.#begunUs.set(tenant, nowUs);
-      const statuses = book.statuses(alerting);
-      const events = news.flatMap((objective) => {
+      const alerting = new Set([
+        ...tenantBudgets.burning(),
+        ...(isFresh || isUnknown ? before : []),
+      ]);
+      const changes = tenantBudgets.objectives.filter(
+        ({ kind }) => before.has(kind) !== alerting.has(kind),
+      );
+      if (changes.length === 0) return [];
+      if (changes.some(({ kind }) => alerting.has(kind))) this.#begunUs.set(tenant, nowUs);
+      const statuses = tenantBudgets.statuses(alerting);
+      const events = changes.flatMap((objective) => {
         const status = statuses.get(objective.kind);
         return status === undefined ? [] : [alertEvent(tenant, objective, status)];
       });
-      return [{ tenant, book, alerting, events }];
+      return [{ tenant, budgets: tenantBudgets, alerting, events }];
     });
     return this.#changeOf(state, wallMs, entries);
   }
 
   #sums(state: ClusterState, { nowUs, wallMs }: LoopTime): Change | undefined {
     if (nowUs - this.#wroteUs < WRITE_US) return undefined;
-    const entries = [...this.#books].flatMap(([tenant, book]): Entry[] => {
-      if (!book.isNewerThan(state.budgets.get(tenant))) return [];
-      return [{ tenant, book, alerting: alertingOf(state, tenant), events: [] }];
+    const entries = [...this.#byTenant].flatMap(([tenant, tenantBudgets]): Entry[] => {
+      if (!tenantBudgets.isNewerThan(state.budgets.get(tenant))) return [];
+      return [{ tenant, budgets: tenantBudgets, alerting: alertingOf(state, tenant), events: [] }];
     });
     if (entries.length > 0) this.#wroteUs = nowUs;
     // Least recently stored first.
@@ -184,13 +192,13 @@ export class ObjectiveLoop implements ControllerLoop {
 
   #changeOf(state: ClusterState, wallMs: number, entries: readonly Entry[]): Change | undefined {
     const change = new Change(state, wallMs);
-    for (const { tenant, book, alerting, events } of entries) {
+    for (const { tenant, budgets: tenantBudgets, alerting, events } of entries) {
       if (change.length > WRITTEN_LENGTH_MAX) break;
-      book.forgetOthers(state.nodes);
+      tenantBudgets.forgetOthers(state.nodes);
       const key = METADATA_KEYS.budget(tenant);
       // Do not recreate a budget that was deleted together with its objectives.
-      change.restsOn(key, METADATA_KEYS.objectivesOf(tenant));
-      change.put(key, book.record(tenant, alerting));
+      change.dependsOn(key, METADATA_KEYS.objectivesOf(tenant));
+      change.put(key, tenantBudgets.record(tenant, alerting));
       for (const event of events) change.event(event);
     }
     return change.isEmpty ? undefined : change;

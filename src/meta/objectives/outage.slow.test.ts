@@ -58,8 +58,8 @@ test('an outage burns the budget that it takes by arithmetic, and an alert says 
   const isClose = (figure: number) => Math.abs(figure / burnt - 1) < 0.05;
   expect([1 - budgetLeft, ...burnRates.map(({ rate }) => rate)].every(isClose)).toBe(true);
   expect(isAlerting).toBe(true);
-  const words = 'error budgets are burning too fast: availability of default. See: cachectl slo';
-  expect(world.call('cluster.status', {}).warnings).toContain(words);
+  const message = 'error budgets are burning too fast: availability of default. See: cachectl slo';
+  expect(world.call('cluster.status', {}).warnings).toContain(message);
   const { events } = world.call('event.list', { operation: 'objective.alert' });
   expect(events).toMatchObject([{ who: 'controller', subject: 'tenant default' }]);
 });

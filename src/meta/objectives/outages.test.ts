@@ -15,7 +15,7 @@ const SHARDS = 4;
 const HEARTBEAT_MS = 250;
 /** After so long a silence a node is found dead. */
 const DEAD_MS = 1100;
-const LOOK_MS = 50;
+const TICK_MS = 50;
 
 function mapOf(primaries: ReadonlyArray<NodeId | null>): ShardMap {
   const slots = shardSlots(primaries.length);
@@ -34,7 +34,7 @@ function mapOf(primaries: ReadonlyArray<NodeId | null>): ShardMap {
 const deathArbitrary = fc.record({
   node: fc.nat(2),
   afterMs: fc.integer({ min: 0, max: 5000 }),
-  replacedAfterMs: fc.array(fc.integer({ min: DEAD_MS + LOOK_MS, max: 4000 }), {
+  replacedAfterMs: fc.array(fc.integer({ min: DEAD_MS + TICK_MS, max: 4000 }), {
     minLength: SHARDS,
     maxLength: SHARDS,
   }),
@@ -52,7 +52,7 @@ test('what is lost is the time without a living primary, by its share of the slo
         const successor = NODES[(node + 1) % 3];
         const outages = new Outages(startMs * 1000);
         let lostMs = 0;
-        for (let nowMs = startMs; nowMs < diedMs + 6000; nowMs += LOOK_MS) {
+        for (let nowMs = startMs; nowMs < diedMs + 6000; nowMs += TICK_MS) {
           const isDead = nowMs - diedMs > DEAD_MS;
           const fleet = {
             mayHoldLease: (id: NodeId) => id !== dead || !isDead,
@@ -64,11 +64,11 @@ test('what is lost is the time without a living primary, by its share of the slo
           const primaries = places.map((place, shard) =>
             place === node && nowMs >= diedMs + replacedAfterMs[shard] ? successor : NODES[place],
           );
-          lostMs += outages.look(mapOf(primaries), fleet, nowMs * 1000);
+          lostMs += outages.tick(mapOf(primaries), fleet, nowMs * 1000);
         }
         const own = replacedAfterMs.filter((_, shard) => places[shard] === node);
         const expectedMs = own.reduce((sum, ms) => sum + ms, 0) / SHARDS;
-        const slackMs = (own.length * (HEARTBEAT_MS + LOOK_MS)) / SHARDS;
+        const slackMs = (own.length * (HEARTBEAT_MS + TICK_MS)) / SHARDS;
         expect(Math.abs(lostMs - expectedMs)).toBeLessThanOrEqual(slackMs);
       },
     ),
@@ -81,16 +81,16 @@ test('a primary that is replaced while it lives costs nothing, and nor does one 
     mayHoldLease: () => true,
     heardAgoMs: (id: NodeId) => (id === NODES[0] ? 10 : undefined),
   };
-  expect(outages.look(mapOf([NODES[0]]), fleet, 2_000_000)).toBe(0);
-  expect(outages.look(mapOf([NODES[1]]), fleet, 3_000_000)).toBe(0);
+  expect(outages.tick(mapOf([NODES[0]]), fleet, 2_000_000)).toBe(0);
+  expect(outages.tick(mapOf([NODES[1]]), fleet, 3_000_000)).toBe(0);
   expect(outages.isRecent(3_000_000)).toBe(false);
 });
 
 test('what nobody looked at costs a few seconds at most', () => {
   const outages = new Outages(0);
   const fleet = { mayHoldLease: () => false, heardAgoMs: () => undefined };
-  expect(outages.look(mapOf([null]), fleet, 1_000_000)).toBe(1000);
-  expect(outages.look(mapOf([null]), fleet, 3_600_000_000)).toBe(5000);
-  expect(outages.look(mapOf([NODES[0]]), fleet, 3_601_000_000)).toBe(1000);
+  expect(outages.tick(mapOf([null]), fleet, 1_000_000)).toBe(1000);
+  expect(outages.tick(mapOf([null]), fleet, 3_600_000_000)).toBe(5000);
+  expect(outages.tick(mapOf([NODES[0]]), fleet, 3_601_000_000)).toBe(1000);
   expect([outages.isRecent(3_605_000_000), outages.isRecent(3_607_000_000)]).toEqual([true, false]);
 });

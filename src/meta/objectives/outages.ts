@@ -8,7 +8,7 @@ import { SLOT_COUNT, type NodeId, type Shard, type ShardMap } from '../../model/
 import type { Fleet } from '../fleet/index.ts';
 
 /** Longer than it normally takes to detect a dead node. */
-const LOOK_MS_MAX = 5000;
+const POLL_MS_MAX = 5000;
 /** Requests refused during an outage are reported up to this long after it. */
 const REPORTED_MS = 5000;
 
@@ -40,23 +40,23 @@ export class Outages {
    *
    * @returns the downtime since the last call, weighted by the fraction of slots affected
    */
-  look({ shards }: ShardMap, fleet: Nodes, nowUs: number): number {
+  tick({ shards }: ShardMap, fleet: Nodes, nowUs: number): number {
     let lostMs = 0;
     for (const shard of shards) {
       const before = this.#seen.get(shard.id);
-      const seen = this.#lookAt(shard, before, fleet, nowUs);
+      const seen = this.#inspect(shard, before, fleet, nowUs);
       this.#seen.set(shard.id, seen);
       const wasLost = before?.isServed === false || wasFailedOver(before, shard, fleet);
       if (seen.isServed && !wasLost) continue;
       const sinceUs = before?.untilUs ?? this.#startedUs;
-      const spanMs = Math.min(LOOK_MS_MAX, Math.max(0, nowUs - sinceUs) / 1000);
+      const spanMs = Math.min(POLL_MS_MAX, Math.max(0, nowUs - sinceUs) / 1000);
       lostMs += (spanMs * (shard.slotLast - shard.slotFirst + 1)) / SLOT_COUNT;
     }
     if (lostMs > 0) this.#lastUs = nowUs;
     return lostMs;
   }
 
-  #lookAt({ primary }: Shard, before: Seen | undefined, fleet: Nodes, nowUs: number): Seen {
+  #inspect({ primary }: Shard, before: Seen | undefined, fleet: Nodes, nowUs: number): Seen {
     const isServed = primary !== null && fleet.mayHoldLease(primary);
     if (!isServed) return { primary, isServed, untilUs: nowUs };
     const heardAgoMs = fleet.heardAgoMs(primary);

@@ -110,7 +110,7 @@ export class Keyspace {
       .filter((compare) => !this.#holds(compare))
       .map(({ key }) => ({ key, current: this.get(key) }));
     if (failed.length > 0) return { kind: 'conflict', revision: this.#revision, failed };
-    const changed = this.#carryOut(changes);
+    const changed = this.#execute(changes);
     if (changed.length > 0) {
       this.#revision = this.#next;
       this.#remember(changed);
@@ -167,7 +167,7 @@ export class Keyspace {
   }
 
   /** @returns the net changes, one per key, in the order in which the keys were first touched */
-  #carryOut(changes: readonly KeyChange[]): Changed[] {
+  #execute(changes: readonly KeyChange[]): Changed[] {
     const before = new Map<string, Entry | undefined>();
     for (const change of changes) {
       if (change.kind === 'put') {

@@ -133,24 +133,24 @@ describe('a watch', () => {
   test('that is cancelled by another one’s handler is told nothing more', () => {
     const turn = new Turn();
     const machine = new StoreMachine(turn);
-    const told: string[] = [];
+    const reported: string[] = [];
     const onCompacted = (): void => {
-      told.push('compacted');
+      reported.push('compacted');
     };
     machine.watches.add('', asRevision(0), {
       onEvents: () => {
-        told.push('first');
+        reported.push('first');
         second.cancel();
       },
       onCompacted,
     });
     const second = machine.watches.add('', asRevision(0), {
-      onEvents: () => told.push('second'),
+      onEvents: () => reported.push('second'),
       onCompacted,
     });
     commit(machine, { compares: [], changes: [{ kind: 'put', key: 'a', value: '1' }] });
     turn.end();
-    expect(told).toEqual(['first']);
+    expect(reported).toEqual(['first']);
   });
 
   test('of far more changes than one turn tells comes to its end', () => {

@@ -45,28 +45,28 @@ export class Watches {
   changed(): void {
     if (this.#isDue || this.#watchers.size === 0) return;
     this.#isDue = true;
-    this.#timers.defer(() => this.#tellAll());
+    this.#timers.defer(() => this.#notifyAll());
   }
 
-  #tellAll(): void {
+  #notifyAll(): void {
     this.#isDue = false;
-    for (const watcher of [...this.#watchers]) if (!watcher.isOver) this.#tell(watcher);
+    for (const watcher of [...this.#watchers]) if (!watcher.isOver) this.#notify(watcher);
   }
 
-  #tell(watcher: Watcher): void {
-    const { prefix, handler, told } = watcher;
-    const commits = this.#keyspace.since(told);
+  #notify(watcher: Watcher): void {
+    const { prefix, handler, told: notified } = watcher;
+    const commits = this.#keyspace.since(notified);
     if (commits === undefined) {
       this.#end(watcher);
       handler.onCompacted(this.#keyspace.compactRevision);
       return;
     }
     const events: WatchEvent[] = [];
-    let last = told;
-    let looked = 0;
+    let last = notified;
+    let scanned = 0;
     for (const { revision, changes } of commits) {
-      if (looked === COMMITS_MAX || events.length >= EVENTS_MAX) break;
-      looked++;
+      if (scanned === COMMITS_MAX || events.length >= EVENTS_MAX) break;
+      scanned++;
       for (const change of changes) {
         if (!change.key.startsWith(prefix)) continue;
         events.push(eventOf(change, revision));

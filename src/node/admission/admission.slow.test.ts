@@ -251,7 +251,7 @@ test('an exception outside a command closes its connection, and no other', () =>
 });
 
 test('a user that logs in before the node has heard of it waits, and is not told WRONGPASS', () => {
-  const world = new TenantWorld({ hearsDetails: false });
+  const world = new TenantWorld({ receivesDetails: false });
   world.leader.push('access', { users: [], formerSecrets: [] });
   const client = world.client();
   expect(client.ask(['AUTH', 'shop:app', 'any'])).toBe('');

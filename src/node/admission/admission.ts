@@ -18,7 +18,7 @@ import type { AtomicExecution } from '../exec/atomic-execution.ts';
 import type { KeyLocks } from '../exec/key-locks.ts';
 import type { Suspensions } from '../exec/suspensions.ts';
 import type { Pause } from '../connection/pause.ts';
-import type { Front } from '../front.ts';
+import type { ProxyHook } from '../proxy-hook.ts';
 import type { Tracking } from '../notifications/tracking.ts';
 import { fitsSubscriber, isIdentified, isPermitted, mayAdminister } from './rights.ts';
 import type { Way } from './ways.ts';
@@ -35,7 +35,7 @@ export interface AdmissionHost {
   /** Undefined on a standalone node. */
   readonly cluster: Pick<Cluster, 'auth' | 'router' | 'limits'> | undefined;
   /** Undefined unless the node is a proxy. */
-  readonly front: Front | undefined;
+  readonly proxyHook: ProxyHook | undefined;
 }
 
 export class Admission {
@@ -48,7 +48,7 @@ export class Admission {
   /** Whether this node executes the command now, or queues it after `MULTI`. */
   admit(call: Call, command: Command, way: Way): boolean {
     const { session } = call;
-    const { cluster, front, atomic } = this.#node;
+    const { cluster, proxyHook, atomic } = this.#node;
     if (!session.isFree) {
       // Suspended work goes on after its client has been logged out or disconnected.
       if (!way.isAtomic && !isIdentified(call, command)) return false;
@@ -68,7 +68,7 @@ export class Admission {
     const isGuarded = rules !== undefined;
     if (isGuarded && way.isNew && !limits.allowsTraffic(call, command, rules)) return false;
     if (!way.isAtomic && this.#isBlocked(call, command)) return false;
-    if (way.isRouted && !(front?.isTurnOf(call, command) ?? router.isHere(call, command)))
+    if (way.isRouted && !(proxyHook?.isTurnOf(call, command) ?? router.isHere(call, command)))
       return false;
     if (isGuarded && !limits.allowsRequest(call, command, rules, way)) return false;
     const mayRefuse = !way.isAtomic || atomic.memory.isUndecided;
@@ -80,7 +80,7 @@ export class Admission {
       if (tenant.isLimited && !limits.isWithinQuota(call, command, tenant)) return false;
       if (command.isOperation) limits.charge(call, command, tenant);
     }
-    if (way.isRouted && front?.admits(call, command) === false) return false;
+    if (way.isRouted && proxyHook?.admits(call, command) === false) return false;
     return true;
   }
 

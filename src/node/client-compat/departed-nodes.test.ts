@@ -118,8 +118,8 @@ describe('CLUSTER SLOTS', () => {
           before = topology;
           const leaving = [...endedUs].filter(([, atUs]) => nowUs - atUs < NAMED_US);
           const right = bySlot(slotRanges(topology, []));
-          const told = bySlot(slotRanges(topology, departed.next(nowUs)));
-          const wrong = told.flatMap((ids, slot) =>
+          const reported = bySlot(slotRanges(topology, departed.next(nowUs)));
+          const wrong = reported.flatMap((ids, slot) =>
             isSame(ids, right[slot]) ? [] : { ids, slot },
           );
           const added = wrong.flatMap(({ ids, slot }) =>
@@ -148,10 +148,10 @@ describe('CLUSTER SLOTS', () => {
     const departed = new DepartedNodes();
     departed.mapChanged(mapOf(1, [a, b], [c]), topology, 0);
     const slots = Array.from({ length: 200 }, () => {
-      const told = bySlot(slotRanges(topology, departed.next(SECOND_US)));
-      const slot = told.findIndex(([id]) => id === a);
+      const reported = bySlot(slotRanges(topology, departed.next(SECOND_US)));
+      const slot = reported.findIndex(([id]) => id === a);
       // As a replica the true primary would be passed over by whoever asks all primaries.
-      expect(told[slot]).toEqual([a]);
+      expect(reported[slot]).toEqual([a]);
       return slot;
     });
     expect(new Set(slots).size).toBe(200);

@@ -20,9 +20,9 @@ export class BusyNotice {
    */
   sendBrief(
     { timers }: Pick<Runtime, 'timers'>,
-    link: { readonly reports: { tellBusy(forMs: number): void } } | undefined,
+    link: { readonly reports: { reportBusy(forMs: number): void } } | undefined,
   ): void {
-    timers.defer(() => link?.reports.tellBusy(0));
+    timers.defer(() => link?.reports.reportBusy(0));
   }
 
   /** True at most once after each heartbeat. */

@@ -7,7 +7,7 @@ import type { Interruptions } from '../exec/interruptions.ts';
 import type { BlockedClients } from '../connection/blocked-clients.ts';
 import type { Session } from '../connection/session.ts';
 import type { Suspensions } from '../exec/suspensions.ts';
-import type { Front } from '../front.ts';
+import type { ProxyHook } from '../proxy-hook.ts';
 import type { ReportedHotKeys } from '../observability/reports/hot-key-reports.ts';
 import type { WorkloadSample } from '../observability/hot-keys/workload-sample.ts';
 import type { RequestTimes } from '../observability/request-times.ts';
@@ -37,7 +37,7 @@ export interface AuthNode {
 /** What replication needs from the node. */
 export interface ReplicatingNode {
   readonly engine: Engine;
-  readonly turn: { afterReplies(callback: () => void): void; readonly isPressed: boolean };
+  readonly turn: { afterReplies(callback: () => void): void; readonly isOverloaded: boolean };
   readonly suspensions: Pick<
     Suspensions,
     'isUsed' | 'isHalfWritten' | 'whenIdle' | 'finishOn' | 'abort' | 'stop'
@@ -55,7 +55,7 @@ export interface ClusterHost extends AuthNode, ReplicatingNode {
     waitingTenants(): Iterable<WaitingTenant>;
   };
   /** Undefined unless the node is a proxy. */
-  readonly front: Front | undefined;
+  readonly proxyHook: ProxyHook | undefined;
   /** Undefined without warm restarts. */
   readonly warmRestart:
     | {

@@ -103,16 +103,16 @@ export function nodeFacts(
 interface Holder {
   readonly engine: { readonly memoryBytes: number; readonly usedBytes: number };
   /** Set for a proxy, which reports no memory. */
-  readonly front: unknown;
+  readonly proxyHook: unknown;
 }
 
 /** Memory for shards, as reported to the leader. */
 export function memoryOf({
   engine,
-  front,
+  proxyHook,
 }: Holder): Pick<HeartbeatCall, 'memoryBytes' | 'usedBytes'> {
   const { memoryBytes, usedBytes } = engine;
-  return front === undefined ? { memoryBytes, usedBytes } : { memoryBytes: 0, usedBytes: 0 };
+  return proxyHook === undefined ? { memoryBytes, usedBytes } : { memoryBytes: 0, usedBytes: 0 };
 }
 
 /**
@@ -131,7 +131,7 @@ export function factsAsTheyAre(
       return memoryOf(node).memoryBytes;
     },
     get weight(): number {
-      return isEmptying() || node.front !== undefined ? 0 : known.weight;
+      return isEmptying() || node.proxyHook !== undefined ? 0 : known.weight;
     },
   };
 }

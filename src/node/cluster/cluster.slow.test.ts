@@ -70,11 +70,11 @@ test('one that does not look at its lease would', () => {
 });
 
 test('a node that has just started serves no other machine before it may have heard who may', () => {
-  const world = new NodeWorld({ hearsDetails: false });
+  const world = new NodeWorld({ receivesDetails: false });
   world.request('SET', 'key', 'value');
   world.run(5);
   expect(world.received).toEqual([expect.stringMatching(/^-LOADING .* not loaded its users/)]);
-  world.leader.hearsDetails = true;
+  world.leader.receivesDetails = true;
   world.run(2500);
   world.request('SET', 'key', 'value');
   world.run(5);
@@ -82,7 +82,7 @@ test('a node that has just started serves no other machine before it may have he
 });
 
 test('until then clients may say how they want their replies, as while Redis loads', () => {
-  const world = new NodeWorld({ hearsDetails: false });
+  const world = new NodeWorld({ receivesDetails: false });
   const ask = (...args: string[]): string => {
     const before = world.received.length;
     world.request(...args);

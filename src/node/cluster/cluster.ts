@@ -46,17 +46,17 @@ import { Promises, Witness, WITNESS_RULES } from '../witness/index.ts';
 import { topologyFor } from './client-topology.ts';
 import type { ClusterHost } from './cluster-host.ts';
 import { factsAsTheyAre, type ClusterOptions } from './cluster-options.ts';
-import { Earshot, isAmong } from './earshot.ts';
+import { TrackingCoverage, isAmong } from './tracking-coverage.ts';
 import { Freezes } from './freezes.ts';
-import { HeldBack } from './held-back.ts';
+import { ShardWaiters } from './shard-waiters.ts';
 import { listenAndJoin } from './listen.ts';
 import { MemoryForCopies } from './memory-for-copies.ts';
 import { MetaLink } from './meta-link.ts';
 import type { MetaLinkHandler } from './meta-link-handler.ts';
 import type { ConfirmFences, ReportPositions } from './push-answers.ts';
-import { DoubtfulReplies } from './doubtful-replies.ts';
-import { Durability, isMissed } from './durability.ts';
-import { Parting } from './parting.ts';
+import { UnconfirmedReplies } from './unconfirmed-replies.ts';
+import { Durability, mustStay } from './durability.ts';
+import { GracefulShutdown } from './graceful-shutdown.ts';
 import { Publications } from './publications.ts';
 import { PushedSettings } from './pushed-settings.ts';
 import { replicationOptionsOf } from './replication-options.ts';
@@ -68,7 +68,7 @@ import { shardsLost } from './shards-lost.ts';
 import type { ShardSizes } from './shard-sizes.ts';
 import { isResuming, Stopping } from './stopping.ts';
 import type { Topology } from './topology.ts';
-import { WholeCopies } from './whole-copies.ts';
+import { FullReplication } from './full-replication.ts';
 
 export class Cluster implements MetaLinkHandler {
   readonly options: ClusterOptions;
@@ -81,7 +81,7 @@ export class Cluster implements MetaLinkHandler {
   readonly states: ReplicatedShards;
   readonly durability: Durability;
   readonly departed = new DepartedNodes();
-  readonly copies = new WholeCopies();
+  readonly copies = new FullReplication();
   readonly users: Users;
   readonly auth: Auth;
   readonly publications: Publications;
@@ -99,11 +99,11 @@ export class Cluster implements MetaLinkHandler {
   readonly #runtime: Runtime & { readonly clock: ContinuousClock };
   readonly #freezes = new Freezes();
   readonly #busyNotice = new BusyNotice();
-  readonly #earshot: Earshot;
+  readonly #coverage: TrackingCoverage;
   readonly #forwarders: Forwarders;
   bootId: string | undefined;
-  readonly #heldBack: HeldBack;
-  readonly #doubtful: DoubtfulReplies;
+  readonly #waiters: ShardWaiters;
+  readonly #unconfirmed: UnconfirmedReplies;
   readonly #shedding: Shedding;
   readonly #memoryForCopies: MemoryForCopies;
   readonly #regularReports: RegularReports;
@@ -132,8 +132,8 @@ export class Cluster implements MetaLinkHandler {
     this.#node = node;
     this.#runtime = withContinuousClock(node.runtime);
     this.self = nodeIdOfName(options.name);
-    this.stopping = new Stopping(node, () => this.#beginParting());
-    this.outage = new Outage(this, this.#runtime, () => node.front !== undefined);
+    this.stopping = new Stopping(node, () => this.#beginShutdown());
+    this.outage = new Outage(this, this.#runtime, () => node.proxyHook !== undefined);
     this.busyNodes = new BusyNodes(node.runtime.clock);
     this.dataPath = new DataPath(this, node);
     this.#witness = new Witness(node.runtime, options.witnessRules ?? WITNESS_RULES);
@@ -142,7 +142,7 @@ export class Cluster implements MetaLinkHandler {
     this.guardrails = new Guardrails(this.tenants, node.engine, node.runtime.random);
     this.replication = new Replication(replicationOptionsOf(this, node, this.#runtime, sizes));
     this.replication.onCleared = (held) => this.#shardReady(held.id);
-    this.replication.onProgress = () => this.link?.hasNews();
+    this.replication.onProgress = () => this.link?.hasChanges();
     this.states = new ReplicatedShards(this.replication, () => this.clockUs());
     this.durability = new Durability(this.replication, this.#runtime.timers, () => this.nowUs);
     this.users = new Users(node);
@@ -152,12 +152,12 @@ export class Cluster implements MetaLinkHandler {
       users: this.users,
       timers: this.#runtime.timers,
       hasTenants: () => this.hasTenants,
-      knowsGuard: () => this.link?.hasTold === true || this.outage.clusterId !== undefined,
+      knowsGuard: () => this.link?.hasReported === true || this.outage.clusterId !== undefined,
       nowUs: () => this.nowUs,
       bootId: () => this.bootId,
     });
-    this.#heldBack = new HeldBack(node.blocked, this);
-    this.#doubtful = new DoubtfulReplies(this.#runtime.timers);
+    this.#waiters = new ShardWaiters(node.blocked, this);
+    this.#unconfirmed = new UnconfirmedReplies(this.#runtime.timers);
     this.limits = new TenantLimits(this, node.turn.cpu);
     this.#shedding = new Shedding();
     this.#memoryForCopies = new MemoryForCopies(node.engine);
@@ -171,7 +171,7 @@ export class Cluster implements MetaLinkHandler {
     this.#forwarders = new Forwarders(this.#runtime, this, node.scripts);
     this.publications = new Publications(this.#runtime, this);
     this.#regularReports = new RegularReports(this, node, this.clockUs());
-    this.#earshot = new Earshot({
+    this.#coverage = new TrackingCoverage({
       self: this.self,
       isOpenAt: (atUs) => this.#isOpenAt(atUs),
       leaseUntilUs: () => this.link?.lease.untilUs ?? 0,
@@ -180,8 +180,8 @@ export class Cluster implements MetaLinkHandler {
     });
     this.router = new Router(this, {
       forwarders: this.#forwarders,
-      heldBack: this.#heldBack,
-      staleMs: (shard, role) => this.#earshot.staleMs(shard, role, this.nowUs),
+      waiters: this.#waiters,
+      staleMs: (shard, role) => this.#coverage.staleMs(shard, role, this.nowUs),
     });
   }
 
@@ -205,7 +205,7 @@ export class Cluster implements MetaLinkHandler {
     const rules = leaseRules === undefined ? {} : { leaseRules };
     const options = { addresses: meta, token, facts, secure, onRefused, ...rules };
     this.link = new MetaLink(this.#runtime, options, this);
-    if (this.#node.front === undefined) {
+    if (this.#node.proxyHook === undefined) {
       this.#promises = new Promises({
         runtime: this.#runtime,
         rules: this.options.witnessRules ?? WITNESS_RULES,
@@ -223,7 +223,7 @@ export class Cluster implements MetaLinkHandler {
   }
 
   onLeaderLate(leaseMs: number): void {
-    const isProxy = this.#node.front !== undefined;
+    const isProxy = this.#node.proxyHook !== undefined;
     invariant(isProxy || this.#promises !== undefined, 'a node renews its lease without promises');
     if (this.#promises !== undefined) this.#promises.ask(leaseMs);
     else if (this.#hasWitnesses) this.extendLease(this.clockUs() + leaseMs * 1000);
@@ -261,17 +261,17 @@ export class Cluster implements MetaLinkHandler {
     else this.stopping.stop(() => this.#node.suspensions.stop(() => this.#end(done)));
   }
 
-  #beginParting(): Parting | undefined {
+  #beginShutdown(): GracefulShutdown | undefined {
     if (this.link === undefined) return undefined;
-    return new Parting({
+    return new GracefulShutdown({
       timers: this.#runtime.timers,
       routing: this.routing,
       link: this.link,
       clients: new LastClients(this.#node, this.#forwarders, this.clockUs()),
       // Only a leader can hand shards over.
       isOpen: this.isOpenNow() && this.hasLeader(),
-      isMissed: () =>
-        !isResuming(this.routing) && isMissed(this, this.#sizes, this.link?.lease.untilUs),
+      mustStay: () =>
+        !isResuming(this.routing) && mustStay(this, this.#sizes, this.link?.lease.untilUs),
       giveCopiesAway: () => {
         this.#isEmptying = true;
         this.link?.factsChanged();
@@ -280,12 +280,12 @@ export class Cluster implements MetaLinkHandler {
   }
 
   #end(done: () => void): void {
-    this.#heldBack.releaseAll();
-    this.#regularReports.tellLast(this.link?.reports, this.clockUs(), this.#runtime.clock.wallUs());
+    this.#waiters.releaseAll();
+    this.#regularReports.flush(this.link?.reports, this.clockUs(), this.#runtime.clock.wallUs());
     this.#witness.stop();
     this.outage.close();
     this.#promises?.close();
-    this.#node.front?.close();
+    this.#node.proxyHook?.close();
     this.#forwarders.close();
     this.publications.close();
     const end = (): void => this.#replicaEndpoint.stop(() => this.replication.stop(done));
@@ -294,8 +294,8 @@ export class Cluster implements MetaLinkHandler {
   }
 
   /** Adds to the details that are reported to the leader. */
-  tellDetails(details: Parameters<MetaLink['tellDetails']>[0]): void {
-    this.link?.tellDetails(details);
+  reportDetails(details: Parameters<MetaLink['reportDetails']>[0]): void {
+    this.link?.reportDetails(details);
   }
 
   /** Undefined until the node has been registered. */
@@ -345,14 +345,14 @@ export class Cluster implements MetaLinkHandler {
    * `limitMs`.
    */
   atomicContinues(nowUs: number, limitMs: number): void {
-    if (this.#busyNotice.takeIfDue(nowUs)) this.link?.reports.tellBusy(limitMs);
+    if (this.#busyNotice.takeIfDue(nowUs)) this.link?.reports.reportBusy(limitMs);
   }
 
   /** Checks the lease again before the session's replies are sent. If false, they are held. */
-  mayTell(session: SessionOutput): boolean {
-    if (this.options.leaseRules?.looksAgain() === false) return true;
+  maySendReplies(session: SessionOutput): boolean {
+    if (this.options.leaseRules?.rechecksLease() === false) return true;
     this.beginBatch();
-    return session.closed || !this.#doubtful.holdsBack(session, this.isOpen);
+    return session.closed || !this.#unconfirmed.holdsBack(session, this.isOpen);
   }
 
   /** Appends a transaction's or script's changes to the streams, as writes of `writer`. */
@@ -390,7 +390,7 @@ export class Cluster implements MetaLinkHandler {
   }
 
   closed(session: Session): void {
-    this.#doubtful.forget(session);
+    this.#unconfirmed.forget(session);
     this.auth.leave(session);
   }
 
@@ -398,21 +398,21 @@ export class Cluster implements MetaLinkHandler {
   tick(): void {
     this.tenants.tick(this.nowUs);
     this.outage.tick();
-    this.#shedding.look(this.#node.turn.waitingTenants(), this.#node.runtime.clock.monotonicUs());
-    this.#warnMisled();
-    this.#regularReports.tell(this.link?.reports, this.clockUs(), this.#runtime.clock.wallUs());
+    this.#shedding.tick(this.#node.turn.waitingTenants(), this.#node.runtime.clock.monotonicUs());
+    this.#invalidateStaleClients();
+    this.#regularReports.report(this.link?.reports, this.clockUs(), this.#runtime.clock.wallUs());
   }
 
   /** Reports the hot keys to the leader. To be called about once a second. */
-  tellHotKeys(): void {
-    this.#hotKeyReports.tell(this.#node.hotKeys, this.link?.reports);
+  reportHotKeys(): void {
+    this.#hotKeyReports.report(this.#node.hotKeys, this.link?.reports);
   }
 
   /** Flushes the client-side caches whose invalidations this node can no longer guarantee. */
-  #warnMisled(): void {
-    const misled = this.#earshot.look(this.routing.map.shards, this.#runtime.clock.monotonicUs());
-    if (misled === 'nobody' || this.options.routingRules?.warnsReaders() === false) return;
-    this.#node.tracking.forgetAll((session) => isAmong(misled, session));
+  #invalidateStaleClients(): void {
+    const stale = this.#coverage.tick(this.routing.map.shards, this.#runtime.clock.monotonicUs());
+    if (stale === 'nobody' || this.options.routingRules?.warnsReaders() === false) return;
+    this.#node.tracking.forgetAll((session) => isAmong(stale, session));
   }
 
   report(): NodeReport {
@@ -434,7 +434,7 @@ export class Cluster implements MetaLinkHandler {
     this.#node.turn.skip();
   }
 
-  onTold(): void {
+  onReported(): void {
     this.auth.usersLearnt();
   }
 
@@ -453,21 +453,21 @@ export class Cluster implements MetaLinkHandler {
     this.#promises?.mapChanged(push);
     const mapBefore = this.routing.map;
     // Check under the old map first, to cover reads since the last tick.
-    this.#warnMisled();
+    this.#invalidateStaleClients();
     this.routing.apply(map, nodes);
     const nowUs = this.#runtime.clock.monotonicUs();
     this.departed.mapChanged(mapBefore, this.routing, nowUs);
     this.#forwarders.mapChanged(mapBefore, map, nowUs);
-    if (this.#node.front === undefined) {
+    if (this.#node.proxyHook === undefined) {
       this.#node.pubSub.endShardChannels((slot, session) => this.routing.shows(slot, session));
     }
     this.#sizes.divide(this.routing.shardBySlot, map.shards.length);
-    this.#node.front?.mapChanged();
+    this.#node.proxyHook?.mapChanged();
     this.tenants.mapChanged(nodes.length, this.#sizes.lead(map, this.self), nowUs);
     this.#freezes.mapChanged(map);
     this.states.mapChanged(map, this.routing.nodes);
     this.#node.warmRestart?.mapChanged();
-    this.#warnMisled();
+    this.#invalidateStaleClients();
     for (const { id } of map.shards) {
       if (!this.#mayServe(id)) this.routing.setFrozen(id, true);
     }
@@ -491,7 +491,7 @@ export class Cluster implements MetaLinkHandler {
     this.hasTenants = true;
     if (isFirst) this.auth.tenantsLearnt();
     this.auth.keepOut();
-    if (isFirst) this.#node.front?.mapChanged();
+    if (isFirst) this.#node.proxyHook?.mapChanged();
     if (isFirst) this.#node.warnIfOpen('one: cachectl tenant rotate-secret default');
   }
 
@@ -530,7 +530,7 @@ export class Cluster implements MetaLinkHandler {
     this.outage.note({ config: { version, values } });
     const { settings, problems } = this.options.settingsOf(values);
     for (const text of problems) this.#runtime.log.write('warn', `config ${version}: ${text}`);
-    this.link?.passOver('config', problems);
+    this.link?.skipUnknown('config', problems);
     this.#pushedSettings.replace(this.#node.settings, settings);
     this.#node.settingsChanged();
   }
@@ -594,7 +594,7 @@ export class Cluster implements MetaLinkHandler {
       this.#runtime.timers.defer(() => this.#releaseHeld());
       return;
     }
-    this.#doubtful.look(this.isOpenNow());
-    this.#heldBack.release((shard) => this.#mayServe(shard));
+    this.#unconfirmed.tick(this.isOpenNow());
+    this.#waiters.release((shard) => this.#mayServe(shard));
   }
 }

@@ -27,7 +27,7 @@ describe('a write of a tenant that asks for a replica', () => {
     world.run(500);
     expect(world.received).toEqual([]);
     world.follow([0], FIRST_EPOCH);
-    const [data] = world.told('DATA', 0);
+    const [data] = world.sent('DATA', 0);
     expect(world.received).toEqual([]);
     world.ack(data);
     world.run(1);
@@ -39,7 +39,7 @@ describe('a write of a tenant that asks for a replica', () => {
     world.follow([0], FIRST_EPOCH);
     world.request('SET', 'key', 'value');
     world.run(5);
-    const [name, shard, epoch, ...rest] = world.told('DATA', 0)[0];
+    const [name, shard, epoch, ...rest] = world.sent('DATA', 0)[0];
     world.ack([name, shard, `${Number(epoch) - 1}`, ...rest]);
     world.run(5);
     expect(world.received).toEqual([]);

@@ -25,7 +25,7 @@ export type Writes = ReadonlyMap<HeldShard, number>;
 const NO_REPLICAS = 'NOREPLICAS Not enough good replicas to write.';
 /** How long a new primary counts the map's replicas as good, while they connect. */
 const ARRIVAL_US = TIMING.failoverMs * 1000;
-/** The state that `isMissed` reads. */
+/** The state that `isNeeded` reads. */
 interface EndingNode {
   readonly routing: Pick<Routing, 'map' | 'nodes' | 'self'>;
   readonly replication: Pick<Replication, 'held'>;
@@ -41,7 +41,7 @@ interface EndingNode {
  *
  * @param leasedUntilUs the expiry of its last lease
  */
-export function isMissed(
+export function mustStay(
   node: EndingNode,
   sizes: { items(shard: ShardId): number },
   leasedUntilUs = 0,

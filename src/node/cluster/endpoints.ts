@@ -36,7 +36,7 @@ export class EndpointBook {
 
   takeNodes(nodes: readonly MapNode[]): void {
     this.#nodes = nodes;
-    this.#look();
+    this.#tick();
   }
 
   /** Sets this node's TLS ports, which it knows before the leader pushes them. */
@@ -49,7 +49,7 @@ export class EndpointBook {
   takePorts(ports: readonly SecurePort[]): void {
     const all = this.#own === undefined ? ports : [...ports, this.#own];
     this.#ports = new Map(all.map((port) => [port.id, port]));
-    this.#look();
+    this.#tick();
   }
 
   for(isSecure: boolean): Endpoints {
@@ -63,7 +63,7 @@ export class EndpointBook {
     return isSecure ? [{ host, port: secure }, 'members'] : [{ host, port }, 'plain'];
   }
 
-  #look(): void {
+  #tick(): void {
     this.#plain = this.#endpoints((node) => {
       const secure = this.#ports.get(node.id);
       return secure?.isOnly === true ? {} : { port: node.port, replicaPort: node.httpPort };

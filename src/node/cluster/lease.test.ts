@@ -117,7 +117,7 @@ describe('a lease', () => {
   ])('is waited for $dueMs ms after a stall, with a lag of $lagUs', ({ lagUs, dueMs }) => {
     const lease = new Lease();
     lease.answered(heartbeat);
-    lease.look(6000);
+    lease.tick(6000);
     expect(lease.dueMs(20_000_000, lagUs)).toBe(dueMs);
     expect(lease.dueMs(20_100_000, lagUs)).toBe(dueMs - 100);
   });
@@ -128,7 +128,7 @@ describe('a lease', () => {
       lease.answered(heartbeat);
       let nowUs = 20_000_000;
       const endUs = nowUs + Math.round(lease.dueMs(nowUs, lagUs) * 1000);
-      for (; nowUs < endUs; nowUs += 100_000) lease.look(nowUs);
+      for (; nowUs < endUs; nowUs += 100_000) lease.tick(nowUs);
       expect(lease.dueMs(endUs, lagUs), `a lag of ${lagUs}`).toBe(0);
     }
   });

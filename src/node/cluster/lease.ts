@@ -33,20 +33,20 @@ export interface LeaseRules {
   /** Whether the lease that ends at `untilUs` is held now. */
   isHeld(untilUs: number, nowUs: number): boolean;
   /** Whether to check the lease again before sending replies, since commands may outlast it. */
-  looksAgain(): boolean;
+  rechecksLease(): boolean;
 }
 
 export const LEASE_RULES: LeaseRules = Object.freeze({
   countsFromUs: ({ sentAtUs }: AnsweredHeartbeat) => sentAtUs,
   renews: ({ answerEpoch, ownEpoch }: AnsweredHeartbeat) => answerEpoch <= ownEpoch,
   isHeld: (untilUs: number, nowUs: number) => nowUs < untilUs,
-  looksAgain: () => true,
+  rechecksLease: () => true,
 });
 
 /** The base wait for a renewal. A new leader is usually elected before expiry, or soon after. */
 const DUE_MS = TIMING.leaseDueMs;
-/** `look` runs with each heartbeat, so a longer gap means that the node was stalled. */
-const LOOKS_APART_US_MAX = 1.2 * LEASE_TIMES.heartbeatMs * 1000;
+/** `tick` runs with each heartbeat, so a longer gap means that the node was stalled. */
+const TICK_GAP_US_MAX = 1.2 * LEASE_TIMES.heartbeatMs * 1000;
 
 export class Lease {
   readonly #rules: LeaseRules;
@@ -54,7 +54,7 @@ export class Lease {
   /** The expiry according to the leader's replies alone, without witnesses. */
   #grantedUntilUs = 0;
   #isGivenUp = false;
-  #lookedAtUs = 0;
+  #tickedAtUs = 0;
   /** Whether it has stalled since the last renewal. Unlike the lag, this includes suspension. */
   #hasStalled = false;
   /** Time spent waiting for a renewal since the expiry, excluding stalls. */
@@ -94,12 +94,12 @@ export class Lease {
   }
 
   /** Detects stalls and counts the time since expiry. To be called with each heartbeat. */
-  look(nowUs: number): void {
-    const sinceUs = nowUs - Math.max(this.#lookedAtUs, this.#untilUs);
-    const wasStalled = nowUs - this.#lookedAtUs > LOOKS_APART_US_MAX;
+  tick(nowUs: number): void {
+    const sinceUs = nowUs - Math.max(this.#tickedAtUs, this.#untilUs);
+    const wasStalled = nowUs - this.#tickedAtUs > TICK_GAP_US_MAX;
     this.#hasStalled ||= wasStalled;
     if (!wasStalled && sinceUs > 0) this.#listenedUs += sinceUs;
-    this.#lookedAtUs = Math.max(this.#lookedAtUs, nowUs);
+    this.#tickedAtUs = Math.max(this.#tickedAtUs, nowUs);
   }
 
   isHeld(nowUs: number): boolean {
@@ -109,7 +109,7 @@ export class Lease {
   /** How much longer clients should wait for a renewal after expiry. Stalls do not count. */
   dueMs(nowUs: number, localLagUs: number): number {
     if (this.#untilUs === 0) return 0;
-    this.look(nowUs);
+    this.tick(nowUs);
     const reconnectUs = this.#hasStalled ? busyMs(LEASE_TIMES) * 1000 : 0;
     const moreUs = Math.max(reconnectUs, adaptiveTimeouts(localLagUs).nodeUs);
     // Use microseconds: milliseconds could leave a rounding error too short for a timer.

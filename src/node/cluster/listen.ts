@@ -14,7 +14,7 @@ interface Parts {
     readonly options: { readonly listen: Address };
     readonly settings: { readonly memoryBytes: number };
     /** Undefined unless it is a proxy. */
-    readonly front: unknown;
+    readonly proxyHook: unknown;
   };
   readonly options: ClusterOptions;
   readonly replication: Replication;
@@ -34,7 +34,7 @@ export function listenAndJoin(
   const { port } = ports.address;
   const facts = nodeFacts(options, { port, memoryBytes }, node.runtime.random);
   const address = { host, port: facts.replicationPort };
-  if (node.front !== undefined) {
+  if (node.proxyHook !== undefined) {
     const own = { ...facts, port: ports.exclusive.address.port };
     join(
       announced(options, own, port),

@@ -12,8 +12,8 @@ export interface MetaLinkHandler {
   onBusyNodes?(busy: HeartbeatAnswer['busy']): void;
   /** See `RpcClientOptions`. */
   onTlsWrite?(): void;
-  /** See `hasTold`. */
-  onTold?(): void;
+  /** See `hasReported`. */
+  onReported?(): void;
   /** A newer map, or the same with other nodes. */
   onMap(push: Push<'map'>): void;
   /** A full set of tenants, or a delta that follows the previous push without a gap. */

@@ -127,8 +127,8 @@ describe('the line to the meta leader', () => {
       tenantOf('shop', 1, { policy: 'tinylfu' }),
       tenantOf('blog', 2),
     ]);
-    const [, told] = world.leader.details;
-    expect(told.passedOver?.toSorted()).toEqual([
+    const [, reported] = world.leader.details;
+    expect(reported.passedOver?.toSorted()).toEqual([
       'shop: colour is unknown',
       "shop: policy 'lirs' is unknown; using tinylfu instead",
     ]);
@@ -136,7 +136,7 @@ describe('the line to the meta leader', () => {
     const since = { since: asRevision(9) };
     world.leader.push('tenants', { ...tenantsPush(10, [tenantOf('blog', 2)], []), ...since });
     world.run(500);
-    expect(world.leader.details.at(-1)).toEqual(told);
+    expect(world.leader.details.at(-1)).toEqual(reported);
     const mended = { ...tenantsPush(11, [tenantOf('shop', 1)], []), since: asRevision(10) };
     world.leader.push('tenants', mended);
     world.run(500);
@@ -185,11 +185,11 @@ describe('the line to the meta leader', () => {
     const world = new World();
     world.run(500);
     const { answerHeartbeat } = world.leader;
-    const told: unknown[] = [];
+    const reported: unknown[] = [];
     const error = new CachectlError('ERR_CACHECTL_VALUE', 'Unrecognized key: "unreached"');
     world.leader.answerHeartbeat = (call) => {
       if (call.unreached === undefined) return answerHeartbeat(call);
-      told.push(call.unreached);
+      reported.push(call.unreached);
       return { ok: false, error };
     };
     world.unreached = [OTHER];
@@ -197,7 +197,7 @@ describe('the line to the meta leader', () => {
       world.run(50);
       expect(world.isHeld).toBe(true);
     }
-    expect(told).toEqual([[OTHER]]);
+    expect(reported).toEqual([[OTHER]]);
   });
 
   test('gets no lease by an answer that speaks of a map it does not have', () => {
@@ -322,7 +322,7 @@ function twoPrimaries(seed: number, rules: LeaseRules, { nodePpm, leaderPpm }: C
     rules,
   );
   const { simulation, meta, node } = world;
-  const patienceUs = (LEASE_TIMES.leaseMs + LEASE_TIMES.marginMs) * 1000;
+  const waitLimitUs = (LEASE_TIMES.leaseMs + LEASE_TIMES.marginMs) * 1000;
   let epoch = 1;
   let isDead = false;
   let heardAtUs = 0;
@@ -351,7 +351,7 @@ function twoPrimaries(seed: number, rules: LeaseRules, { nodePpm, leaderPpm }: C
     if (draw > 385) node.resume();
     if (tick % 100 === 0) world.leader.pushMap(world.leader.map);
     const holder = world.leader.map.shards[0].primary;
-    const isLost = meta.clock.monotonicUs() - heardAtUs >= patienceUs;
+    const isLost = meta.clock.monotonicUs() - heardAtUs >= waitLimitUs;
     if (holder === SELF && isLost && heardAtUs > 0) {
       isDead = true;
       epoch++;

@@ -79,7 +79,7 @@ const REPORT_TIMEOUT_MS = 2000;
 const LEAVE_TIMEOUT_MS = 500;
 const SWITCH_TIMEOUT_MS = 10_000;
 /** Delay of an early heartbeat, so that changes are batched. */
-const NEWS_MS = 5;
+const CHANGES_MS = 5;
 /** The limit on heartbeats in flight. Replies to more would arrive too late to be useful. */
 const HEARTBEATS_MAX = 4;
 /** Errors of a leader that answers and does not know the node. */
@@ -88,7 +88,7 @@ const UNKNOWN_CODES: ReadonlySet<string> = new Set([
   'ERR_CACHECTL_CONFLICT',
 ]);
 /** The limit on distinct log messages during one outage. */
-const SAID_MAX = 20;
+const LOGGED_MAX = 20;
 
 /** The error's message. For a refused token it names the setting of nodes, not of clients. */
 function wordsOf({ code, message }: CachectlError): string {
@@ -124,8 +124,8 @@ export class MetaLink {
   #refusedSinceUs: number | undefined;
   #registerTimer: Timer | undefined;
   #heartbeatTimer: Timer | undefined;
-  #newsTimer: Timer | undefined;
-  #heartbeatsUnderWay = 0;
+  #changesTimer: Timer | undefined;
+  #heartbeatsInFlight = 0;
   /** The length of the last lease that was granted. */
   #leaseMs = 0;
   #mapEpoch: Epoch = asEpoch(0);
@@ -137,9 +137,9 @@ export class MetaLink {
   readonly #rejoin: Rejoin;
   readonly #answers: PushAnswers;
   readonly #details: OwnDetails;
-  #hasTold = false;
+  #hasReported = false;
   /** Messages logged since the last heartbeat reply. */
-  readonly #said = new Set<string>();
+  readonly #logged = new Set<string>();
 
   constructor(runtime: Runtime, options: MetaLinkOptions, handler: MetaLinkHandler) {
     this.#runtime = runtime;
@@ -175,8 +175,8 @@ export class MetaLink {
    * Whether a leader has answered `node.details`. By then the node has received the access rules,
    * unless the leader's release does not support them.
    */
-  get hasTold(): boolean {
-    return this.#hasTold;
+  get hasReported(): boolean {
+    return this.#hasReported;
   }
 
   /** @param reached where the leader was last seen */
@@ -216,7 +216,7 @@ export class MetaLink {
     this.lease.giveUp();
     this.#rejoin.cancel();
     this.#heartbeatTimer?.cancel();
-    this.#newsTimer?.cancel();
+    this.#changesTimer?.cancel();
     this.#registerTimer?.cancel();
     const client = this.#client;
     if (client === undefined || this.#registration === undefined) {
@@ -242,7 +242,7 @@ export class MetaLink {
   #stateChanged(state: RpcClientState): void {
     if (state.kind === 'disconnected') {
       if (state.error !== undefined) this.#note('warn', wordsOf(state.error));
-      this.#tellLeaderLate();
+      this.#reportLeaderLate();
       return;
     }
     this.#connections++;
@@ -326,7 +326,7 @@ export class MetaLink {
     this.#isWary = !this.#isOwn(clusterId);
     if (this.#isWary) {
       const words = `the meta peers belong to cluster ${clusterId}`;
-      this.#client?.passOver(new CachectlError('ERR_CACHECTL_CONNECT', words));
+      this.#client?.skipUnknown(new CachectlError('ERR_CACHECTL_CONNECT', words));
       return;
     }
     const isFirst = this.#registration === undefined;
@@ -342,13 +342,13 @@ export class MetaLink {
     const { heartbeatMs = 0 } = this.#registration ?? {};
     this.#heartbeatTimer = this.#runtime.timers.after(heartbeatMs, () => this.#heartbeat());
     const nowUs = this.#runtime.clock.monotonicUs();
-    this.lease.look(nowUs);
+    this.lease.tick(nowUs);
     this.#beat();
     // The previous heartbeat has not been answered.
-    if (this.lease.grantedMs(nowUs) < this.#leaseMs - 1.5 * heartbeatMs) this.#tellLeaderLate();
+    if (this.lease.grantedMs(nowUs) < this.#leaseMs - 1.5 * heartbeatMs) this.#reportLeaderLate();
   }
 
-  #tellLeaderLate(): void {
+  #reportLeaderLate(): void {
     if (this.#registration === undefined || this.#isSuperseded) return;
     const { leaseMs } = this.#mapTaken?.witnesses ?? {};
     this.#handler.onLeaderLate?.(
@@ -359,34 +359,36 @@ export class MetaLink {
   }
 
   /** Adds to the details that are reported to the leader. */
-  tellDetails(details: Pick<NodeDetailsCall, 'httpPort' | 'savesData'>): void {
+  reportDetails(details: Pick<NodeDetailsCall, 'httpPort' | 'savesData'>): void {
     this.#details.add(details);
   }
 
   /** Reports to the leader the parts of the topic's last push that this node ignored. */
-  passOver(topic: PushTopic, words: readonly string[]): void {
-    this.#details.passOver(topic, words);
+  skipUnknown(topic: PushTopic, words: readonly string[]): void {
+    this.#details.skipUnknown(topic, words);
   }
 
-  #tellDetails(): void {
+  #reportDetails(): void {
     const details = this.#details.due(this.#connections, this.#runtime.network.tls);
     if (details === undefined) return;
     const call: NodeDetailsCall = { id: this.#options.facts.id, ...details };
-    const told = (outcome: RpcOutcome): void => {
+    const reported = (outcome: RpcOutcome): void => {
       // Retry only after a timeout: a refusal would be repeated.
       const isLost = !outcome.ok && outcome.error.code === 'ERR_CACHECTL_TIMEOUT';
       if (isLost) this.#details.lost();
-      if (isLost || this.#hasTold) return;
-      this.#hasTold = true;
-      this.#handler.onTold?.();
+      if (isLost || this.#hasReported) return;
+      this.#hasReported = true;
+      this.#handler.onReported?.();
     };
-    this.#ownLeader?.call('node.details', call, REPORT_TIMEOUT_MS, told, { isIdempotent: true });
+    this.#ownLeader?.call('node.details', call, REPORT_TIMEOUT_MS, reported, {
+      isIdempotent: true,
+    });
   }
 
   /** Sends an early heartbeat, for a change that the leader is waiting for. */
-  hasNews(): void {
-    this.#newsTimer ??= this.#runtime.timers.after(NEWS_MS, () => {
-      this.#newsTimer = undefined;
+  hasChanges(): void {
+    this.#changesTimer ??= this.#runtime.timers.after(CHANGES_MS, () => {
+      this.#changesTimer = undefined;
       this.#beat();
     });
   }
@@ -394,11 +396,11 @@ export class MetaLink {
   #beat(): void {
     const registration = this.#registration;
     if (this.#client === undefined || registration === undefined || this.#isWary) return;
-    if (this.#heartbeatsUnderWay >= HEARTBEATS_MAX) return;
+    if (this.#heartbeatsInFlight >= HEARTBEATS_MAX) return;
     const { id, bootId } = this.#options.facts;
     const isOlder = this.#isOlderIn === this.#connections;
-    const told = this.#handler.report();
-    const report = isOlder ? forOlderLeader(told) : told;
+    const reported = this.#handler.report();
+    const report = isOlder ? forOlderLeader(reported) : reported;
     const witnessVersion = this.#mapTaken?.witnesses?.version;
     const call: HeartbeatCall = {
       id,
@@ -412,9 +414,9 @@ export class MetaLink {
     };
     const sentAtUs = this.#runtime.clock.monotonicUs();
     const connection = this.#connections;
-    this.#heartbeatsUnderWay++;
+    this.#heartbeatsInFlight++;
     this.#client.call('node.heartbeat', call, this.#leaseMs, (outcome) => {
-      this.#heartbeatsUnderWay--;
+      this.#heartbeatsInFlight--;
       if (!isOlder && !outcome.ok && outcome.error.code === 'ERR_CACHECTL_VALUE') {
         this.#isOlderIn = this.#connections;
         this.#beat();
@@ -432,8 +434,8 @@ export class MetaLink {
   /** Extra fields for the first heartbeats on a connection, whose leader may be new. */
   #firstWords(): Pick<HeartbeatCall, 'nodesDigest' | 'heldUpMs'> {
     if (this.#mapTaken === undefined) return {};
-    const heldUpMs = Math.round(localLagUs(this.#runtime.timers) / 1000);
-    return { nodesDigest: nodesDigest(this.#mapTaken), heldUpMs };
+    const stalledMs = Math.round(localLagUs(this.#runtime.timers) / 1000);
+    return { nodesDigest: nodesDigest(this.#mapTaken), heldUpMs: stalledMs };
   }
 
   #answered(outcome: RpcOutcome, sentAtUs: number, defaultLeaseMs: number): void {
@@ -442,10 +444,10 @@ export class MetaLink {
       if (!answer.success) return;
       const { leaseMs = defaultLeaseMs } = answer.data;
       this.#leaseMs = leaseMs;
-      this.#said.clear();
+      this.#logged.clear();
       this.#isSuperseded = false;
       this.#rejoin.cancel();
-      this.#tellDetails();
+      this.#reportDetails();
       this.#handler.onBusyNodes?.(answer.data.busy);
       const nowUs = this.#runtime.clock.monotonicUs();
       const wasLeased = this.lease.isHeld(nowUs);
@@ -475,8 +477,8 @@ export class MetaLink {
         });
         break;
       case 'tenants':
-        this.#parse(topic, PUSHES.tenants, body, (push, passedOver) =>
-          this.#takeTenants(push, passedOver),
+        this.#parse(topic, PUSHES.tenants, body, (push, ignored) =>
+          this.#takeTenants(push, ignored),
         );
         break;
       case 'config':
@@ -493,7 +495,7 @@ export class MetaLink {
         break;
       case 'functions':
         this.#parse(topic, PUSHES[topic], body, (push) => handler.onFunctions?.(push));
-        this.hasNews();
+        this.hasChanges();
         break;
       case 'secure-ports':
         this.#parse(topic, PUSHES[topic], body, (push) => handler.onSecurePorts?.(push));
@@ -539,7 +541,7 @@ export class MetaLink {
     this.#mapEpoch = push.map.epoch;
     this.#mapTaken = push;
     this.#handler.onMap(push);
-    if (given > known) this.hasNews();
+    if (given > known) this.hasChanges();
   }
 
   #fence(push: Push<'fence'>): void {
@@ -548,17 +550,17 @@ export class MetaLink {
     else this.#handler.onFence(push, confirm);
   }
 
-  #takeTenants(push: Push<'tenants'>, passedOver: readonly string[]): void {
+  #takeTenants(push: Push<'tenants'>, ignored: readonly string[]): void {
     if (push.revision <= this.#tenantsRevision) return;
     // A delta was missed. The next heartbeat shows the gap, and the leader resends it.
     if (push.since > this.#tenantsRevision) return;
     this.#tenantsRevision = push.revision;
     this.#namespaceNext = push.namespaceNext;
-    const told = [...push.tenants.map(({ name }) => name), ...push.removedTenants];
+    const reported = [...push.tenants.map(({ name }) => name), ...push.removedTenants];
     const isLeft = (words: string) =>
-      push.since > 0 && !told.some((name) => words.startsWith(`${name}: `));
-    const before = this.#details.passedOverOf('tenants');
-    this.passOver('tenants', [...before.filter(isLeft), ...passedOver]);
+      push.since > 0 && !reported.some((name) => words.startsWith(`${name}: `));
+    const before = this.#details.ignoredFieldsOf('tenants');
+    this.skipUnknown('tenants', [...before.filter(isLeft), ...ignored]);
     this.#handler.onTenants(push);
   }
 
@@ -572,23 +574,23 @@ export class MetaLink {
     topic: PushTopic,
     schema: Schema,
     body: unknown,
-    take: (push: z.output<Schema>, passedOver: readonly string[]) => void,
+    take: (push: z.output<Schema>, ignored: readonly string[]) => void,
   ): void {
     const parsed = readKnown(schema, body);
     if (parsed.success) {
-      const { passedOver } = parsed;
-      for (const words of passedOver) {
+      const { passedOver: ignored } = parsed;
+      for (const words of ignored) {
         this.#note('warn', `${topic}: ${words}; a newer release has written it`);
       }
-      if (topic !== 'tenants') this.passOver(topic, passedOver);
-      take(parsed.data, passedOver);
+      if (topic !== 'tenants') this.skipUnknown(topic, ignored);
+      take(parsed.data, ignored);
     } else this.#note('error', `invalid push of ${topic}: ${parsed.error.message}`);
   }
 
   /** Logs each message at most once until the next heartbeat reply. */
   #note(level: 'info' | 'warn' | 'error', words: string): void {
-    if (this.#said.has(words) || this.#said.size >= SAID_MAX) return;
-    this.#said.add(words);
+    if (this.#logged.has(words) || this.#logged.size >= LOGGED_MAX) return;
+    this.#logged.add(words);
     this.#runtime.log.write(level, `meta: ${words}`);
   }
 }

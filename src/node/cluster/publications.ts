@@ -161,8 +161,8 @@ export class Publications {
     this.#lostOf.set(tenant, this.lostOf(tenant) + 1);
     if (this.#lost++ > 0) return;
     this.#runtime.timers.after(1000, () => {
-      const words = 'published messages could not be delivered to another node';
-      this.#runtime.log.write('warn', words, { messages: this.#lost });
+      const message = 'published messages could not be delivered to another node';
+      this.#runtime.log.write('warn', message, { messages: this.#lost });
       this.#lost = 0;
     });
   }

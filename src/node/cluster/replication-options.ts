@@ -64,7 +64,7 @@ export function replicationOptionsOf(
     standIn: (call) => cluster.outage.answer(call),
     onBatch: () => node.beginBatch(),
     afterReplies: (callback) => node.turn.afterReplies(callback),
-    isPressed: () => node.turn.isPressed,
+    isOverloaded: () => node.turn.isOverloaded,
     isHalfWritten: (shard) => node.suspensions.isHalfWritten(shard),
     onApplied: (domain, bytes, start, end) => node.keyInvalidated(domain, bytes, start, end),
     ...(options.replicationRules === undefined ? {} : { rules: options.replicationRules }),

@@ -11,10 +11,10 @@ import type { Forwarders } from '../client-compat/index.ts';
 import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import type { DataPath } from '../observability/reports/data-path.ts';
-import type { HeldBack } from './held-back.ts';
+import type { ShardWaiters } from './shard-waiters.ts';
 import { redirect, redirectionFor, sharesShard, sharesSlot, slotAt } from './key-slots.ts';
 import { sendBack } from './proxied.ts';
-import { CLUSTER_ERRORS, DUTY, type Routing, type ServingConditions } from './routing.ts';
+import { CLUSTER_ERRORS, SHARD_ROLE, type Routing, type ServingConditions } from './routing.ts';
 
 export interface RouterHost {
   /** The cluster's clock at the current batch. */
@@ -29,7 +29,7 @@ export interface RouterHost {
 
 export interface RouterParts {
   readonly forwarders: Forwarders;
-  readonly heldBack: HeldBack;
+  readonly waiters: ShardWaiters;
   readonly staleMs: ServingConditions['staleMs'];
 }
 
@@ -37,14 +37,14 @@ export class Router {
   readonly #host: RouterHost;
   readonly #routing: Routing;
   readonly #forwarders: Forwarders;
-  readonly #heldBack: HeldBack;
+  readonly #waiters: ShardWaiters;
   readonly #staleMs: ServingConditions['staleMs'];
 
-  constructor(host: RouterHost, { forwarders, heldBack, staleMs }: RouterParts) {
+  constructor(host: RouterHost, { forwarders, waiters, staleMs }: RouterParts) {
     this.#host = host;
     this.#routing = host.routing;
     this.#forwarders = forwarders;
-    this.#heldBack = heldBack;
+    this.#waiters = waiters;
     this.#staleMs = staleMs;
   }
 
@@ -95,7 +95,7 @@ export class Router {
   }
 
   #isServed({ session }: Call, shard: number): boolean {
-    const isHere = this.#host.isOpen && this.#routing.duties[shard] === DUTY.primary;
+    const isHere = this.#host.isOpen && this.#routing.shardRoles[shard] === SHARD_ROLE.primary;
     return isHere && !session.isToReplica && session.sentBack?.has(shard) !== true;
   }
 
@@ -138,7 +138,7 @@ export class Router {
         const redirection = redirectionFor(call, command, verdict.text);
         if (this.#forwarders.takeOver(call, command, { slot, redirection, isWhole })) return false;
         const coming = this.#forwarders.comingShard(call, slot);
-        const isKept = coming !== undefined && this.#heldBack.add(call, command, coming, !isOpen);
+        const isKept = coming !== undefined && this.#waiters.add(call, command, coming, !isOpen);
         if (isKept) return false;
         if (verdict.text.startsWith('CLUSTERDOWN')) this.#countDown(call);
         return refuse(call, command, redirection);
@@ -151,7 +151,7 @@ export class Router {
     const { isOpen, nowUs } = this.#host;
     const isHopeless = !isOpen && this.#host.leaseDueMs(nowUs) === 0;
     const mayWait = !isHopeless && !call.session.origin.routesItself;
-    if (!mayWait || !this.#heldBack.add(call, command, shard, !isOpen)) {
+    if (!mayWait || !this.#waiters.add(call, command, shard, !isOpen)) {
       this.#countDown(call);
       call.fail(CLUSTER_ERRORS.down);
     }

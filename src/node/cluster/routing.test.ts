@@ -12,7 +12,7 @@ import {
   type Shard,
   type ShardMap,
 } from '../../model/index.ts';
-import { DUTY, Routing } from './routing.ts';
+import { SHARD_ROLE, Routing } from './routing.ts';
 
 const IDS = ['a', 'b', 'c', 'd'].map((digit) => asNodeId(digit.repeat(40)));
 const [SELF] = IDS;
@@ -122,7 +122,7 @@ describe('routing', () => {
             const text = role === 'primary' ? 'CLUSTERDOWN The cluster is down' : moved;
             expect(verdict).toEqual({ kind: 'refuse', text });
           }
-          expect(routing.duties[routing.shardBySlot[at]] === DUTY.primary).toBe(
+          expect(routing.shardRoles[routing.shardBySlot[at]] === SHARD_ROLE.primary).toBe(
             role === 'primary' && !isFrozen,
           );
           expect(routing.isPrimaryOf(at)).toBe(role === 'primary');

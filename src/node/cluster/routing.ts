@@ -1,7 +1,7 @@
 /**
  * Slot → shard → what this node may do with it. Pure.
  *
- * The hot path reads only two typed arrays, `shardBySlot` and `duties`. Any request that this node
+ * The hot path reads only two typed arrays, `shardBySlot` and `shardRoles`. Any request that this node
  * cannot simply serve as the primary goes through `decide`, which may allocate.
  */
 import {
@@ -18,7 +18,7 @@ import { invariant } from '../../base/runtime/index.ts';
 import { EndpointBook } from './endpoints.ts';
 
 /** A node's role for a shard. */
-export const DUTY = Object.freeze({ none: 0, primary: 1, frozen: 2, replica: 3 });
+export const SHARD_ROLE = Object.freeze({ none: 0, primary: 1, frozen: 2, replica: 3 });
 
 /** The properties of a request that affect routing. */
 export interface Access {
@@ -85,7 +85,7 @@ export class Routing {
   /** All 0 before the first map, when no shard has a duty either. */
   readonly shardBySlot = new Int16Array(SLOT_COUNT);
   /** By shard. */
-  duties = new Uint8Array(1);
+  shardRoles = new Uint8Array(1);
   /** Operations served since the start, by shard. */
   operations = new Float64Array(1);
 
@@ -106,10 +106,10 @@ export class Routing {
     const operations = new Float64Array(shards);
     operations.set(this.operations.subarray(0, shards));
     this.operations = operations;
-    this.duties = new Uint8Array(shards);
+    this.shardRoles = new Uint8Array(shards);
     for (const shard of map.shards) {
       this.shardBySlot.fill(shard.id, shard.slotFirst, shard.slotLast + 1);
-      this.duties[shard.id] = dutyOf(shard, this.self);
+      this.shardRoles[shard.id] = shardRoleOf(shard, this.self);
     }
   }
 
@@ -123,31 +123,33 @@ export class Routing {
   }
 
   setFrozen(shard: ShardId, isFrozen: boolean): void {
-    const duty = this.duties.at(shard);
-    const isHeldBack = isFrozen && this.#rules.holdsBack(shard);
-    if (duty === DUTY.primary && isHeldBack) this.duties[shard] = DUTY.frozen;
-    else if (duty === DUTY.frozen && !isFrozen) this.duties[shard] = DUTY.primary;
+    const shardRole = this.shardRoles.at(shard);
+    const isBlocked = isFrozen && this.#rules.holdsBack(shard);
+    if (shardRole === SHARD_ROLE.primary && isBlocked) this.shardRoles[shard] = SHARD_ROLE.frozen;
+    else if (shardRole === SHARD_ROLE.frozen && !isFrozen)
+      this.shardRoles[shard] = SHARD_ROLE.primary;
   }
 
   /** The node's role for the shard of a slot. */
-  dutyOf(slot: number): number {
-    return this.duties[this.shardBySlot[slot]];
+  shardRoleOf(slot: number): number {
+    return this.shardRoles[this.shardBySlot[slot]];
   }
 
   /** Whether the node is the primary of a slot, frozen or not. */
   isPrimaryOf(slot: number): boolean {
-    const duty = this.dutyOf(slot);
-    return duty === DUTY.primary || duty === DUTY.frozen;
+    const shardRole = this.shardRoleOf(slot);
+    return shardRole === SHARD_ROLE.primary || shardRole === SHARD_ROLE.frozen;
   }
 
   /** Whether the topology assigns a slot to the endpoint that the client connected to. */
   isShownTo({ isToReplica }: Pick<Access, 'isToReplica'>, slot: number): boolean {
-    return isToReplica ? this.dutyOf(slot) === DUTY.replica : this.isPrimaryOf(slot);
+    return isToReplica ? this.shardRoleOf(slot) === SHARD_ROLE.replica : this.isPrimaryOf(slot);
   }
 
   /** Whether a client may use this node for a slot, regardless of staleness. */
   shows(slot: number, client: Pick<Access, 'isToReplica'> & { readonly readonlyMode: boolean }) {
-    if (this.dutyOf(slot) === DUTY.replica) return client.isToReplica || client.readonlyMode;
+    if (this.shardRoleOf(slot) === SHARD_ROLE.replica)
+      return client.isToReplica || client.readonlyMode;
     return this.isShownTo(client, slot);
   }
 
@@ -155,11 +157,12 @@ export class Routing {
   decide(slot: number, access: Access, conditions: ServingConditions): Verdict {
     const shard = this.map.shards.at(this.shardBySlot[slot]);
     if (shard === undefined) return DOWN;
-    const duty = this.duties[shard.id];
-    if (duty === DUTY.none) return this.#elsewhere(shard, slot, access);
+    const shardRole = this.shardRoles[shard.id];
+    if (shardRole === SHARD_ROLE.none) return this.#elsewhere(shard, slot, access);
     const takesStale = access.takesStale && !access.isWrite;
-    if (access.isToReplica && duty !== DUTY.replica) return this.#elsewhere(shard, slot, access);
-    if (duty === DUTY.replica) {
+    if (access.isToReplica && shardRole !== SHARD_ROLE.replica)
+      return this.#elsewhere(shard, slot, access);
+    if (shardRole === SHARD_ROLE.replica) {
       if (access.isToReplica && access.isOfChannels) return SERVE;
       const isFresh =
         takesStale && conditions.staleMs(shard.id, 'replica') <= conditions.staleMsMax;
@@ -171,7 +174,7 @@ export class Routing {
       if (isFresh) return SERVE;
       return conditions.isLeaseDue ? { kind: 'hold', shard: shard.id } : DOWN;
     }
-    if (duty === DUTY.frozen && !takesStale) return { kind: 'hold', shard: shard.id };
+    if (shardRole === SHARD_ROLE.frozen && !takesStale) return { kind: 'hold', shard: shard.id };
     return SERVE;
   }
 
@@ -194,14 +197,14 @@ export class Routing {
   }
 }
 
-function dutyOf(shard: Shard, self: NodeId): number {
+function shardRoleOf(shard: Shard, self: NodeId): number {
   switch (roleOf(shard, self)) {
     case 'primary':
-      return DUTY.primary;
+      return SHARD_ROLE.primary;
     case 'replica':
-      return DUTY.replica;
+      return SHARD_ROLE.replica;
     case 'learner':
     case undefined:
-      return DUTY.none;
+      return SHARD_ROLE.none;
   }
 }

@@ -1,9 +1,9 @@
 /**
  * Chooses what precedes the end of a process. A proxy drains, and a node hands its shards over
- * (`parting.ts`), unless the whole cluster stops.
+ * (`graceful-shutdown.ts`), unless the whole cluster stops.
  */
 import type { Push } from '../../model/index.ts';
-import type { Parting } from './parting.ts';
+import type { GracefulShutdown } from './graceful-shutdown.ts';
 import type { Routing } from './routing.ts';
 
 /**
@@ -21,7 +21,7 @@ export function isResuming({ map, nodes, self }: Pick<Routing, 'map' | 'nodes' |
 }
 
 export interface StoppingHost {
-  readonly front: { drain(done: () => void): void } | undefined;
+  readonly proxyHook: { drain(done: () => void): void } | undefined;
   readonly warmRestart: { whenLoaded(callback: () => void): void } | undefined;
 }
 
@@ -29,38 +29,38 @@ export class Stopping {
   /** Whether the node stops with the whole cluster, and so keeps its shards. */
   isOrdered = false;
   readonly #node: StoppingHost;
-  readonly #beginParting: () => Parting | undefined;
-  #parting: Parting | undefined;
+  readonly #beginShutdown: () => GracefulShutdown | undefined;
+  #gracefulShutdown: GracefulShutdown | undefined;
 
-  /** @param beginParting gives undefined if the node has not started */
-  constructor(node: StoppingHost, beginParting: () => Parting | undefined) {
+  /** @param beginShutdown gives undefined if the node has not started */
+  constructor(node: StoppingHost, beginShutdown: () => GracefulShutdown | undefined) {
     this.#node = node;
-    this.#beginParting = beginParting;
+    this.#beginShutdown = beginShutdown;
   }
 
   /** Calls `end` once the process may leave the cluster. */
   stop(end: () => void): void {
-    const { front, warmRestart } = this.#node;
-    if (front !== undefined) front.drain(end);
+    const { proxyHook, warmRestart } = this.#node;
+    if (proxyHook !== undefined) proxyHook.drain(end);
     else if (warmRestart === undefined) this.#part(end);
     else warmRestart.whenLoaded(() => this.#part(end));
   }
 
   #part(end: () => void): void {
-    if (!this.isOrdered) this.#parting ??= this.#beginParting();
-    if (this.#parting === undefined) end();
-    else this.#parting.whenOver(end);
+    if (!this.isOrdered) this.#gracefulShutdown ??= this.#beginShutdown();
+    if (this.#gracefulShutdown === undefined) end();
+    else this.#gracefulShutdown.whenOver(end);
   }
 
   /** @returns whether the order takes effect now */
   order({ mapEpoch }: Push<'stop'>, ownMapEpoch: number): boolean {
     if (this.isOrdered || ownMapEpoch < mapEpoch) return false;
     this.isOrdered = true;
-    this.#parting?.cutShort();
+    this.#gracefulShutdown?.cutShort();
     return true;
   }
 
   mapChanged(): void {
-    this.#parting?.mapChanged();
+    this.#gracefulShutdown?.mapChanged();
   }
 }

@@ -38,7 +38,7 @@ export class TestLeader extends TableLeader {
   switches = 0;
   beginsSwitches = false;
   /** Whether it answers `node.details`. */
-  hearsDetails = true;
+  receivesDetails = true;
   readonly serviceLevels: Array<ServiceLevelsCall['levels']> = [];
   readonly details: NodeDetailsCall[] = [];
   readonly guardrailHits: Array<GuardrailsCall['hits'][number]> = [];
@@ -70,7 +70,7 @@ export class TestLeader extends TableLeader {
       return { ok: true, body: null };
     }
     if (method === 'node.details') {
-      if (!this.hearsDetails) return undefined;
+      if (!this.receivesDetails) return undefined;
       this.details.push(nodeDetailsCallSchema.parse(body));
       return { ok: true, body: null };
     }

@@ -105,13 +105,13 @@ describe('the topology', () => {
     fc.assert(
       fc.property(maps, maps, fc.nat(SLOT_COUNT - 1), (map, other, turn) => {
         const ranges = slotRanges(topologyOf(map), []);
-        const told = apart(ranges);
-        expect(told.map(({ nodes }) => [...new Set(nodes)])).toEqual(
+        const reported = apart(ranges);
+        expect(reported.map(({ nodes }) => [...new Set(nodes)])).toEqual(
           ranges.map(({ nodes }) => nodes),
         );
-        expect(new Set(told.map(listOf)).size).toBe(ranges.length);
+        expect(new Set(reported.map(listOf)).size).toBe(ranges.length);
         // What waits to be sent was sorted by the map before.
-        const shardOf = new Map(told.map((range) => [listOf(range), range.shard.id]));
+        const shardOf = new Map(reported.map((range) => [listOf(range), range.shard.id]));
         for (const range of apart(slotRanges(topologyOf(other), []))) {
           expect(shardOf.get(listOf(range)) ?? range.shard.id).toBe(range.shard.id);
         }

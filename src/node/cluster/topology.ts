@@ -298,13 +298,13 @@ export function infoFields({
   const primaries = new Set(map.shards.map(({ primary }) => primary).filter((id) => id !== null));
   const own = map.shards.filter(({ primary }) => primary === self);
   // Another node may be about to take them over.
-  const doubtful = isOpen ? 0 : slotsOf(own.filter((shard) => !isDown(shard)));
-  const served = assigned - failed - doubtful;
+  const unconfirmed = isOpen ? 0 : slotsOf(own.filter((shard) => !isDown(shard)));
+  const served = assigned - failed - unconfirmed;
   return [
     ['cluster_state', isOpen && served === SLOT_COUNT ? 'ok' : 'fail'],
     ['cluster_slots_assigned', assigned],
     ['cluster_slots_ok', served],
-    ['cluster_slots_pfail', doubtful],
+    ['cluster_slots_pfail', unconfirmed],
     ['cluster_slots_fail', failed],
     ['cluster_known_nodes', nodes.size + replicas.size],
     ['cluster_size', primaries.size],

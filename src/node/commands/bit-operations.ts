@@ -122,7 +122,7 @@ function storeResult(call: Call, result: Uint8Array, length: number): void {
   } else {
     if (!call.fitsLimits(2, length)) return;
     if (!call.store(2, result, 0, length, 0)) {
-      call.fail(ERRORS.noRoom);
+      call.fail(ERRORS.outOfMemory);
       return;
     }
   }
@@ -144,7 +144,7 @@ export const BIT_OPERATION_COMMANDS: readonly NodeCommand[] = [
     since: '2.6.0',
     complexity: 'O(N) with N the length of the longest value',
     syntax: '<AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE> destkey key [key ...]',
-    maySlow: true,
+    mayBeSlow: true,
     extraBytesOf: (call) => combinedSize(call, 'max', 3),
     run: bitop,
   },

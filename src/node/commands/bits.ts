@@ -239,7 +239,7 @@ export const BIT_COMMANDS: readonly NodeCommand[] = [
     since: '2.6.0',
     complexity: 'O(N) with N the length of the part',
     syntax: 'key [start end [BYTE | BIT]]',
-    maySlow: true,
+    mayBeSlow: true,
     run: bitcount,
   },
   {
@@ -253,7 +253,7 @@ export const BIT_COMMANDS: readonly NodeCommand[] = [
     since: '2.8.7',
     complexity: 'O(N) with N the length of the part',
     syntax: 'key bit [start [end [BYTE | BIT]]]',
-    maySlow: true,
+    mayBeSlow: true,
     run: bitpos,
   },
 ];

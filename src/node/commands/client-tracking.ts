@@ -80,7 +80,7 @@ function parseRedirect(call: Call, node: NodeParts, index: number, mode: Trackin
   const listener = node.sessions.get(mode.redirect);
   const isKnown =
     node.tracking.canListen(listener, call.session) ||
-    node.front?.redirects.isFound(call.session, mode.redirect) === true;
+    node.proxyHook?.redirects.isFound(call.session, mode.redirect) === true;
   if (!isKnown) call.fail('ERR The client ID you want redirect to does not exist');
   return isKnown;
 }

@@ -133,7 +133,7 @@ export const CLUSTER_SCAN_COMMANDS: readonly NodeCommand[] = [
     summary: "Returns a batch of the cluster's keys, and the cursor for the next call.",
     complexity: 'O(1) per call, O(N) for all N keys of each shard',
     syntax: 'cursor [MATCH pattern] [COUNT count] [TYPE type] [SLOT slot]',
-    maySlow: true,
+    mayBeSlow: true,
     proxy: 'refused',
     needsAllKeys: false,
     isSentByProxy: true,

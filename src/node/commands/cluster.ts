@@ -28,7 +28,7 @@ import {
   type Topology,
   type TopologyNode,
 } from '../cluster/topology.ts';
-import { writeOnce } from '../cluster/told-slots.ts';
+import { writeOnce } from '../cluster/encoded-slots.ts';
 import { ORIGINS } from '../connection/origin.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { slotForClients } from '../slots.ts';

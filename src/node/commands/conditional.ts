@@ -59,7 +59,7 @@ export const CONDITIONAL_COMMANDS: readonly NodeCommand[] = [
     since: '8.4.0',
     complexity: 'O(N) with N the length of the value',
     syntax: 'key',
-    maySlow: true,
+    mayBeSlow: true,
     run: digest,
   },
   {

@@ -17,7 +17,7 @@ const SIZE = 6000;
 const VISITS_A_TURN_MAX = SIZE / 2;
 const LIMITED_BYTES_MAX = 320 * 1024;
 /** With this cost for reading the clock, a step ends after two pieces of work. */
-const LOOK_US = 250;
+const TICK_US = 250;
 
 /** Commands that visit a whole value in one turn. `RENAME` does so only up to 64 KiB. */
 const AT_ONCE = /^(linsert|lpos|lrem|move|rename|xreadgroup),/;
@@ -28,7 +28,7 @@ class CostWorld extends NodeWorld {
   #visits = 0;
 
   constructor() {
-    super({ lookUs: LOOK_US });
+    super({ tickUs: TICK_US });
     const node = this.cacheNode;
     const beginBatch = node.beginBatch.bind(node);
     node.beginBatch = () => {

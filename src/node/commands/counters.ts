@@ -87,7 +87,7 @@ function storeDigits(call: Call, ref: number, start: number): boolean {
   if (!call.fitsLimits(1, digits.length - start)) return false;
   const deadlineMs = ref === 0 ? 0 : call.engine.arena.deadline(ref);
   if (!call.store(1, digits, start, digits.length, deadlineMs)) {
-    call.fail(ERRORS.noRoom);
+    call.fail(ERRORS.outOfMemory);
     return false;
   }
   return true;
@@ -115,7 +115,7 @@ function incrbyfloat(call: Call): void {
   if (!call.fitsLimits(1, text.length)) return;
   const deadlineMs = ref === 0 ? 0 : arena.deadline(ref);
   if (!call.store(1, text, 0, text.length, deadlineMs)) {
-    call.fail(ERRORS.noRoom);
+    call.fail(ERRORS.outOfMemory);
     return;
   }
   writeBulk(call.out, text);

@@ -118,7 +118,7 @@ export const DATABASE_COMMANDS: readonly NodeCommand[] = [
     summary: 'Moves a key, with its TTL, to another database that does not have it.',
     since: '1.0.0',
     complexity: 'O(N) with N the size of the value',
-    maySlow: true,
+    mayBeSlow: true,
     syntax: 'key db',
     event: 'move_to',
     writesOtherDatabase: true,

@@ -138,7 +138,7 @@ function problemOf(
     bytes > SMALL_BYTES &&
     !allocator[atomic.isRunning ? 'canFinish' : 'canHold'](call.domain, bytes)
   ) {
-    return ERRORS.noRoom;
+    return ERRORS.outOfMemory;
   }
   return longCommands.memory.refusalOf(isStream ? workingBytesOf(size) : size.allocatedBytes);
 }
@@ -161,7 +161,7 @@ function restoreString(call: Call, deadlineMs: number): void {
   } else if (restored.kind === 'string' && call.fitsLimits(1, restored.bytes.length)) {
     const { bytes } = restored;
     if (call.store(1, bytes, 0, bytes.length, deadlineMs)) call.ok();
-    else call.fail(ERRORS.noRoom);
+    else call.fail(ERRORS.outOfMemory);
   }
 }
 
@@ -187,7 +187,7 @@ function restoring(name: string, flags: NodeCommand['flags'], since: string): No
     since,
     complexity: 'O(N) with N the length of the value',
     syntax: 'key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]',
-    maySlow: true,
+    mayBeSlow: true,
     event: 'restore',
     extraBytesOf: (call) => call.length(3) * (DUMP_EXPANSION - 1),
     run: restore,
@@ -207,7 +207,7 @@ export const DUMP_COMMANDS: readonly NodeCommand[] = [
     since: '2.6.0',
     complexity: 'O(N) with N the length of the value',
     syntax: 'key',
-    maySlow: true,
+    mayBeSlow: true,
     run: dump,
   },
   restoring('restore', [], '2.6.0'),

@@ -219,7 +219,7 @@ const changing = subcommandsWith({
   tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
   // Library code is exempt from value size limits.
   longestValueOf: () => 0,
-  maySlow: true,
+  mayBeSlow: true,
 });
 
 const SUBCOMMANDS: readonly NodeCommand[] = [

@@ -205,12 +205,12 @@ function store(
   const value = Buffer.from(text, 'latin1');
   if (!call.fitsLimits(1, value.length)) return false;
   if (!call.store(1, value, 0, value.length, keepsDeadline ? before : deadlineMs)) {
-    call.fail(ERRORS.noRoom);
+    call.fail(ERRORS.outOfMemory);
     return false;
   }
   if (keepsDeadline) return true;
-  if (deadlineMs !== 0) call.alsoDone(1, 'expire');
-  else if (before !== 0) call.alsoDone(1, 'persist');
+  if (deadlineMs !== 0) call.emitEvent(1, 'expire');
+  else if (before !== 0) call.emitEvent(1, 'persist');
   return true;
 }
 

@@ -13,7 +13,7 @@ import type { Domain } from '../../engine/index.ts';
 import { copyBytes, giveBytes, type OutputBuffer, takeAtLeast } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { DUTY } from '../cluster/routing.ts';
+import { SHARD_ROLE } from '../cluster/routing.ts';
 import { ERRORS } from '../exec/errors.ts';
 import type { LongCommand } from '../exec/long-commands.ts';
 import { INT32_MAX, INT32_MIN } from '../exec/numbers.ts';
@@ -93,7 +93,7 @@ export function duplicate(call: Call, node: NodeParts, ref: number, to = 2): boo
   copyBytes(arena.octets(ref), arena.valueStart(ref), value, 0, length);
   const isStored = call.store(to, value, 0, length, arena.deadline(ref));
   giveBytes(value);
-  if (!isStored) call.fail(ERRORS.noRoom);
+  if (!isStored) call.fail(ERRORS.outOfMemory);
   return isStored;
 }
 
@@ -250,7 +250,7 @@ class ServedKeysRemoval implements LongCommand {
       return;
     }
     // The error already reports the outcome of these writes.
-    this.#session.noted.told();
+    this.#session.noted.repliesSent();
     writeError(out, SHARD_MOVES);
   }
 
@@ -267,9 +267,9 @@ class ServedKeysRemoval implements LongCommand {
     const start = arena.keyStart(ref);
     const end = start + arena.keyLength(ref);
     const slot = slotIn(domain, octets, start, end);
-    const duty = this.#cluster.routing.dutyOf(slot);
-    if (duty === DUTY.frozen) this.#hasLeftSome = true;
-    if (duty !== DUTY.primary) return;
+    const shardRole = this.#cluster.routing.shardRoleOf(slot);
+    if (shardRole === SHARD_ROLE.frozen) this.#hasLeftSome = true;
+    if (shardRole !== SHARD_ROLE.primary) return;
     const key = octets.slice(start, end);
     engine.remove(domain, ref);
     this.#node.keyChanged(domain, key, 0, key.length, slot, 0, undefined);
@@ -295,7 +295,7 @@ export const KEY_COMMANDS: readonly NodeCommand[] = [
     since: '1.0.0',
     complexity: 'O(N) with N keys',
     syntax: 'key [key ...]',
-    maySlow: true,
+    mayBeSlow: true,
     proxy: 'shards',
     isBatchable: () => true,
     run: del,
@@ -312,7 +312,7 @@ export const KEY_COMMANDS: readonly NodeCommand[] = [
     since: '4.0.0',
     complexity: 'O(N) with N keys',
     syntax: 'key [key ...]',
-    maySlow: true,
+    mayBeSlow: true,
     proxy: 'shards',
     isBatchable: () => true,
     run: del,
@@ -460,7 +460,7 @@ export const KEY_COMMANDS: readonly NodeCommand[] = [
     since: '1.0.0',
     complexity: 'O(N) with N MiB of memory',
     syntax: '[ASYNC | SYNC]',
-    maySlow: true,
+    mayBeSlow: true,
     proxy: 'fan-out',
     run: (call, node) => {
       const { databases } = node;

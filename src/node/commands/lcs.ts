@@ -141,7 +141,7 @@ export const LCS_COMMANDS: readonly NodeCommand[] = [
     since: '7.0.0',
     complexity: 'O(N*M) with N and M the lengths of the values',
     syntax: 'key1 key2 [LEN] [IDX] [MINMATCHLEN min-match-len] [WITHMATCHLEN]',
-    maySlow: true,
+    mayBeSlow: true,
     run: lcs,
   },
 ];

@@ -20,9 +20,9 @@ class MeteredWorld extends NodeWorld {
   bufferBytesMax = 0;
   #accesses = 0;
 
-  /** @param lookUs see `NodeWorldOptions`: with it, steps end by time */
-  constructor(lookUs = 0) {
-    super({ lookUs });
+  /** @param tickUs see `NodeWorldOptions`: with it, steps end by time */
+  constructor(tickUs = 0) {
+    super({ tickUs });
     const node = this.cacheNode;
     const { arena } = node.engine;
     const [octets, beginBatch] = [arena.octets.bind(arena), node.beginBatch.bind(node)];
@@ -242,7 +242,7 @@ test.each([
   ['SORT k BY w* LIMIT 0 1', /^-ERR the command would block other clients for more than 250 ms/],
   ['XAUTOCLAIM x g d 0 0 COUNT 2000 JUSTID', /^\*3\r\n\$\d+\r\n1-[1-9]/],
 ])('%s stops before the lease is at risk', (request, reply) => {
-  const world = new NodeWorld({ lookUs: 3000 });
+  const world = new NodeWorld({ tickUs: 3000 });
   world.cacheNode.defaultDomain.slot = 0;
   const entries = numbers(1000).map((at) => ['XADD', 'x', `1-${at}`, 'f', 'v']);
   const group = OF_GROUP.map((words) => words.map((word) => (word === 'k' ? 'x' : word)));

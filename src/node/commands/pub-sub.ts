@@ -105,7 +105,7 @@ function deliver(call: Call, node: NodeParts): void {
     return;
   }
   const kind = call.is(2, 'shard') ? 'shardChannel' : 'channel';
-  const receivers = node.pubSub.tell(Number(call.text(1)), kind, call.copy(3), call.copy(4));
+  const receivers = node.pubSub.deliver(Number(call.text(1)), kind, call.copy(3), call.copy(4));
   writeInteger(call.out, receivers);
 }
 

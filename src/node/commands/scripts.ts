@@ -55,7 +55,7 @@ export function runScript(
   const hasSlot = node.cluster !== undefined && (keysEnd > KEYS_START || call.domain.slot >= 0);
   const slot = hasSlot ? call.slot : undefined;
   // Monitors see the script before the commands that it calls.
-  if (node.monitors.isUsed) node.monitors.tell(call);
+  if (node.monitors.isUsed) node.monitors.notify(call);
   node.scripts.run(call, { script, mayWrite, keysStart: KEYS_START, keysEnd, slot });
 }
 
@@ -93,7 +93,7 @@ export function scriptCommand(
 ): NodeCommand {
   const mayWrite = !name.endsWith('_ro');
   return {
-    ...{ name, arity: -3, group, summary, since, maySlow: true, isStateless: true },
+    ...{ name, arity: -3, group, summary, since, mayBeSlow: true, isStateless: true },
     proxy: 'script',
     flags: mayWrite ? flags : ['readonly', ...flags],
     counted: { at: 2, access: mayWrite ? 'RW access update' : 'RO access', subject },

@@ -107,7 +107,7 @@ function storePairs(
     bytes += Arena.bytesFor(call.length(i), call.length(i + 1));
   }
   const { allocator } = call.engine;
-  if (!allocator.mayUseHeadroom && !call.hasRoomFor(bytes)) return false;
+  if (!allocator.mayUseHeadroom && !call.hasMemoryFor(bytes)) return false;
   // The index may grow meanwhile, taking memory that was counted for the records.
   allocator.mayUseHeadroom = true;
   for (let i = from; i < end; i += 2) {
@@ -161,7 +161,7 @@ export const STRING_BATCH_COMMANDS: readonly NodeCommand[] = [
     since: '1.0.0',
     complexity: 'O(N) with N keys',
     syntax: 'key [key ...]',
-    maySlow: true,
+    mayBeSlow: true,
     proxy: 'shards',
     run: mget,
   },
@@ -177,7 +177,7 @@ export const STRING_BATCH_COMMANDS: readonly NodeCommand[] = [
     since: '1.0.1',
     complexity: 'O(N) with N keys',
     syntax: 'key value [key value ...]',
-    maySlow: true,
+    mayBeSlow: true,
     proxy: 'shards',
     isBatchable: ({ count }) => count % 2 === 1,
     run: mset,
@@ -194,7 +194,7 @@ export const STRING_BATCH_COMMANDS: readonly NodeCommand[] = [
     since: '1.0.1',
     complexity: 'O(N) with N keys',
     syntax: 'key value [key value ...]',
-    maySlow: true,
+    mayBeSlow: true,
     run: msetnx,
   },
   {
@@ -211,7 +211,7 @@ export const STRING_BATCH_COMMANDS: readonly NodeCommand[] = [
     syntax:
       'numkeys key value [key value ...] [NX | XX] [EX seconds | PX milliseconds | ' +
       'EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]',
-    maySlow: true,
+    mayBeSlow: true,
     setsExpiry: (call) => isUnit(parseValueOptions(call, 2 + call.integer(1) * 2, 'msetex')?.ttl),
     run: msetex,
   },

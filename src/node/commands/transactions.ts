@@ -36,7 +36,7 @@ function exec(call: Call, node: NodeParts): void {
     return;
   }
   if (!transaction.isBroken && !mayBegin(call, node, transaction)) {
-    if (!session.isHeldBack) session.endTransaction();
+    if (!session.isBlocked) session.endTransaction();
     return;
   }
   const hasChanged = node.watches.haveChanged(session);
@@ -124,7 +124,7 @@ export const TRANSACTION_COMMANDS: readonly NodeCommand[] = [
     complexity: 'The sum of its commands.',
     syntax: '',
     isAtOnce: true,
-    maySlow: true,
+    mayBeSlow: true,
     proxy: 'exec',
     isSentByProxy: true,
     run: exec,

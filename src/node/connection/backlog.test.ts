@@ -7,13 +7,13 @@ import { NodeWorld } from '../../../test/harness/simulated/node.ts';
 const KEYS = 30_000;
 const CLIENTS = 3;
 /** A turn ends after about 25 commands. */
-const LOOK_US = 200;
+const TICK_US = 200;
 
 const keyOf = (number: number): string => `key:${String(number).padStart(5, '0')}`;
 const valueOf = (number: number): string => `${number}`.padEnd(80, '.');
 
 test('clients with a backlog read the values of their own keys', () => {
-  const world = new NodeWorld({ lookUs: LOOK_US });
+  const world = new NodeWorld({ tickUs: TICK_US });
   world.request('CONFIG', 'SET', 'latency-monitor-threshold', '1000');
   world.run(50);
   const { engine, defaultDomain, turn } = world.cacheNode;
@@ -39,7 +39,7 @@ test('clients with a backlog read the values of their own keys', () => {
         expected[client] += numbers.map((number) => `$80\r\n${valueOf(number)}\r\n`).join('');
         clients[client].send(...numbers.map((number) => ['GET', keyOf(number)]));
         world.run(pauseMs);
-        wasPressed ||= turn.isPressed;
+        wasPressed ||= turn.isOverloaded;
       }
       world.run(4000);
       expect(clients.map((client) => client.take(0))).toEqual(expected);

@@ -41,7 +41,7 @@ test('a client is not late whose requests wait for replicas', () => {
   world.request('GET', 'k');
   world.run(1500);
   expect(world.received.splice(0)).toEqual(['+OK\r\n']);
-  for (const data of world.told('DATA')) world.ack(data);
+  for (const data of world.sent('DATA')) world.ack(data);
   world.run(50);
   expect(world.received.join('')).toBe('+OK\r\n$1\r\nv\r\n');
 });

@@ -18,7 +18,7 @@ import type { Durability } from '../cluster/durability.ts';
 import type { NamespaceState } from '../tenants/tenants.ts';
 import type { NodeStats } from '../observability/stats.ts';
 import type { NodeSettings } from '../settings.ts';
-import { NotedWrites } from './noted-writes.ts';
+import { SessionWrites } from './session-writes.ts';
 import { ORIGINS, type Origin } from './origin.ts';
 import type { Outputs } from './outputs.ts';
 import { ParkedOutput } from './parked-output.ts';
@@ -53,7 +53,7 @@ export interface OutputHost {
     | {
         readonly nowUs: number;
         readonly durability: Pick<Durability, 'areAcked' | 'await'>;
-        mayTell(output: SessionOutput): boolean;
+        maySendReplies(output: SessionOutput): boolean;
       }
     | undefined;
 }
@@ -85,7 +85,7 @@ export abstract class SessionOutput {
   readonly #parked: ParkedOutput;
   /** Pending replies from other nodes; undefined if there are none. */
   #forwarded: ForwardedReplies | undefined;
-  readonly noted = new NotedWrites();
+  readonly noted = new SessionWrites();
   /** Messages that wait for the end of a reply which is sent in parts. */
   #betweenParts: OutputBuffer | undefined;
   /** Messages that arrived during its own batch. They follow the replies. */
@@ -233,7 +233,7 @@ export abstract class SessionOutput {
 
   /** Sends the in-order part of long replies, unless it depends on unconfirmed writes. */
   #sendReady({ ready }: ForwardedReplies): void {
-    if (!this.noted.needsReplicas && !this.noted.isUntold) this.#send(ready);
+    if (!this.noted.needsReplicas && !this.noted.isUnreported) this.#send(ready);
     this.unreadGrew();
   }
 
@@ -249,15 +249,16 @@ export abstract class SessionOutput {
   }
 
   /** Whether replies must wait because the node may have been failed over while it was busy. */
-  #isDoubtful(): boolean {
-    return this.noted.isUntold && this.#node.cluster?.mayTell(this) === false;
+  #isUnconfirmed(): boolean {
+    return this.noted.isUnreported && this.#node.cluster?.maySendReplies(this) === false;
   }
 
   /** Sends the kept replies once they are confirmed. If that failed, disconnects the client. */
   acked(isAcked: boolean): void {
     const kept = this.#keptOutput();
     // A multi-turn command may have written more since.
-    if (isAcked && (kept === undefined || this.#mustAwaitReplicas() || this.#isDoubtful())) return;
+    if (isAcked && (kept === undefined || this.#mustAwaitReplicas() || this.#isUnconfirmed()))
+      return;
     if (!isAcked) this.#forwarded = undefined;
     if (kept !== undefined) {
       this.#open = undefined;
@@ -378,7 +379,7 @@ export abstract class SessionOutput {
   sendParked(): void {
     const parked = this.#parked;
     if (parked.bytes === 0) return;
-    if (this.#isDoubtful()) {
+    if (this.#isUnconfirmed()) {
       this.#open = this.#node.outputs.take();
       parked.moveTo(this.#open);
       return;
@@ -389,7 +390,7 @@ export abstract class SessionOutput {
   /** Sends the batch's output so far, or keeps it if the lease is in doubt. */
   protected flush(): void {
     const { out, outputs } = this.#node;
-    if (this.#isDoubtful()) this.#keepWritten();
+    if (this.#isUnconfirmed()) this.#keepWritten();
     else this.#send(outputs.fitted(out));
   }
 

@@ -353,7 +353,7 @@ export class Session extends SessionOutput implements ConnectionHandler {
     this.#unblock();
     if (request !== undefined) {
       this.#continue(blocked);
-      if (!this.isHeldBack) this.#node.longCommands.settled(this);
+      if (!this.isBlocked) this.#node.longCommands.settled(this);
     } else if (!this.#isWaiting()) {
       this.#continue();
     }
@@ -370,7 +370,7 @@ export class Session extends SessionOutput implements ConnectionHandler {
   answer(reason: BlockReason, write: (out: OutputBuffer) => void): void {
     if (this.blocked?.reason !== reason || this.isDestroyed) return;
     // `CLIENT REPLY SKIP` applied to this request, not to the next.
-    if (this.isHeldBack && this.replyMode === 'skip-this') this.replyMode = 'on';
+    if (this.isBlocked && this.replyMode === 'skip-this') this.replyMode = 'on';
     this.#unblock();
     this.respond(write);
     if (!this.closed && !this.#isWaiting()) this.#continue();
@@ -433,7 +433,7 @@ export class Session extends SessionOutput implements ConnectionHandler {
   }
 
   /** Whether it is blocked with a request that is still to be executed. */
-  get isHeldBack(): boolean {
+  get isBlocked(): boolean {
     return this.blocked?.block.request !== undefined;
   }
 

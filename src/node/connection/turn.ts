@@ -12,7 +12,7 @@
  * While several tenants are active, turns are short and scheduled fairly: see `tenant-turns.ts`.
  */
 import { PREFETCHED_MAX, type Domain, type Engine } from '../../engine/index.ts';
-import { RequestSkimmer, type RequestScout } from '../../base/resp/index.ts';
+import { RequestSkimmer, type RequestPrefetcher } from '../../base/resp/index.ts';
 import { copyBytes, Queue, withView, type Runtime } from '../../base/runtime/index.ts';
 import { CpuMeter } from '../tenants/cpu-meter.ts';
 import { TenantState } from '../tenants/tenant-state.ts';
@@ -38,13 +38,13 @@ const SHARED_TURNS = 1000;
  * The node is overloaded once clients have been deferred continuously for this long. It is less
  * than the delay after which tenants are shed: see `tenants/shedding.ts`.
  */
-const PRESSED_US = 20_000;
+const OVERLOADED_US = 20_000;
 /** The owner of clients without a tenant, as on a standalone node. */
 const NO_TENANT: Owner = { priority: 'normal', weight: 1, busyUs: 0, isShed: false };
 
 type Task = Pick<Session, 'takeTurn'>;
 
-export class Turn implements RequestScout {
+export class Turn implements RequestPrefetcher {
   readonly cpu: CpuMeter;
   readonly #engine: Engine;
   readonly #timers: Runtime['timers'];
@@ -116,9 +116,9 @@ export class Turn implements RequestScout {
   }
 
   /** Whether the node is overloaded, so that background work should yield. */
-  get isPressed(): boolean {
+  get isOverloaded(): boolean {
     const sinceUs = this.#behindSinceUs;
-    return sinceUs !== undefined && this.#clock.monotonicUs() - sinceUs >= PRESSED_US;
+    return sinceUs !== undefined && this.#clock.monotonicUs() - sinceUs >= OVERLOADED_US;
   }
 
   /** Buffers a client's input until the end of the turn; false if the caller must handle it now. */
@@ -160,7 +160,7 @@ export class Turn implements RequestScout {
       this.#pieceEnd = end;
       if (this.#prefetched === 0 && this.#engine.isLarge) {
         this.#domain = session.domain;
-        this.#prefetched = this.scout(this.#bytes, start, end);
+        this.#prefetched = this.prefetcher(this.#bytes, start, end);
       }
       if (this.#sharedTurns === 0) session.takeGathered(this.#bytes, start, end);
       else this.#takeShared(session, start, end);
@@ -344,7 +344,7 @@ export class Turn implements RequestScout {
    * With a million keys of 100 bytes, four fifths of a GET's time went to cache misses in the
    * lookup.
    */
-  scout(bytes: Uint8Array, start: number, end: number): number {
+  prefetcher(bytes: Uint8Array, start: number, end: number): number {
     const { prefetched } = this.#engine;
     prefetched.begin(bytes);
     let seen = this.#skim(bytes, start, end, this.#domain, PREFETCHED_MAX);

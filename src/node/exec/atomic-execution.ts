@@ -204,7 +204,7 @@ export class AtomicExecution {
   execute(call: Call, transaction: Transaction): void {
     if (!this.memory.admitsTransaction(call, transaction)) {
       call.refusedForMemory();
-      call.fail(abortedBy(ERRORS.noRoom));
+      call.fail(abortedBy(ERRORS.outOfMemory));
       this.recycle(transaction);
       return;
     }
@@ -262,7 +262,7 @@ export class AtomicExecution {
         return;
       }
       const refusal =
-        progress.overrun ?? this.exceeded ?? (this.isOutOfMemory ? ERRORS.noRoom : undefined);
+        progress.overrun ?? this.exceeded ?? (this.isOutOfMemory ? ERRORS.outOfMemory : undefined);
       if (refusal !== undefined && !this.budget.hasWritten) {
         if (progress.isDiscardable) {
           progress.outcome = { refusal };

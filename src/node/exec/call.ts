@@ -37,7 +37,7 @@ export interface CallHost {
   readonly fills: {
     changed(domain: Domain, bytes: Uint8Array, start: number, end: number): void;
   };
-  readonly observers: { alsoDone(call: Call, index: number, event: string): void };
+  readonly observers: { emitEvent(call: Call, index: number, event: string): void };
   keyChanged(
     domain: Domain,
     bytes: Uint8Array,
@@ -158,7 +158,7 @@ export class Call extends Arguments {
     }
     if (this.store(key, this.bytes, start, end, deadlineMs)) return true;
     this.out.length = replyStart;
-    this.fail(ERRORS.noRoom);
+    this.fail(ERRORS.outOfMemory);
     return false;
   }
 
@@ -180,9 +180,9 @@ export class Call extends Arguments {
   }
 
   /** Whether this many bytes of keys and values can fit; otherwise replies with an error. */
-  hasRoomFor(bytes: number): boolean {
-    if (this.engine.hasRoomFor(this.domain, bytes)) return true;
-    this.fail(ERRORS.noRoom);
+  hasMemoryFor(bytes: number): boolean {
+    if (this.engine.hasMemoryFor(this.domain, bytes)) return true;
+    this.fail(ERRORS.outOfMemory);
     return false;
   }
 
@@ -200,7 +200,7 @@ export class Call extends Arguments {
     }
     if (ref !== 0 && fitsInPlace(this.engine.arena, ref, valueLength)) return true;
     if (this.engine.reserve(this.domain, this.length(index), valueLength, ref)) return true;
-    this.fail(ERRORS.noRoom);
+    this.fail(ERRORS.outOfMemory);
     return false;
   }
 
@@ -255,7 +255,7 @@ export class Call extends Arguments {
   }
 
   /** Replicates a change of the key in this argument without notifying clients. */
-  noted(index: number, ref: number): void {
+  replicateOnly(index: number, ref: number): void {
     const { domain, bytes, starts, ends, slot, session, engine } = this;
     this.#node.changes++;
     this.#node.cluster?.changed(domain, bytes, starts[index], ends[index], slot, ref, session);
@@ -270,8 +270,8 @@ export class Call extends Arguments {
   }
 
   /** Emits an additional keyspace event for the key in this argument. */
-  alsoDone(index: number, event: string): void {
-    this.#node.observers.alsoDone(this, index, event);
+  emitEvent(index: number, event: string): void {
+    this.#node.observers.emitEvent(this, index, event);
   }
 
   /**
@@ -279,7 +279,7 @@ export class Call extends Arguments {
    * result of `text()`. Trailing line breaks are removed, and others become spaces.
    */
   fail(text: string): void {
-    if (text === ERRORS.noRoom) this.refusedForMemory();
+    if (text === ERRORS.outOfMemory) this.refusedForMemory();
     this.failAsScript(text);
   }
 

@@ -127,5 +127,5 @@ export interface CommandFields<Node> extends KeySpec {
   /** Whether each tenant may run this admin command, since it concerns only that tenant. */
   readonly isPerTenant?: boolean;
   /** Whether it may be slow enough to time every call; see `Node` on the slow log. */
-  readonly maySlow?: boolean;
+  readonly mayBeSlow?: boolean;
 }

@@ -41,7 +41,7 @@ export class Command {
   readonly needsAuth: boolean;
   /** Whether it administers the node, which only the tenant `default` may do. */
   readonly isAdmin: boolean;
-  readonly maySlow: boolean;
+  readonly mayBeSlow: boolean;
   /** Whether it can have keys or shard channels; `keysOf` finds them. */
   readonly hasKeys: boolean;
   /** Whether each request has exactly one key. */
@@ -103,7 +103,7 @@ export class Command {
     this.needsAuth = !spec.flags.includes('no_auth');
     this.isAdmin =
       spec.flags.includes('admin') && spec.group !== 'cluster' && spec.isPerTenant !== true;
-    this.maySlow = spec.maySlow ?? false;
+    this.mayBeSlow = spec.mayBeSlow ?? false;
     this.family = COMMAND_GROUPS.indexOf(spec.group);
     this.isOfConnection = spec.isOfConnection ?? (!this.needsAuth || isOfConnection(spec));
     this.isAtOnce = spec.isAtOnce ?? false;

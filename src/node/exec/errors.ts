@@ -15,7 +15,7 @@ export const ERRORS = Object.freeze({
   notDigest: 'ERR must be exactly 16 hexadecimal characters',
   wrongType: 'WRONGTYPE Operation against a key holding the wrong kind of value',
   noSuchKey: 'ERR no such key',
-  noRoom: "OOM command not allowed when used memory > 'maxmemory'.",
+  outOfMemory: "OOM command not allowed when used memory > 'maxmemory'.",
   /** `CONFIG GET proto-max-bulk-len` shows the limit; the setting is `valueBytesMax`. */
   valueTooLong: 'ERR string exceeds maximum allowed size (proto-max-bulk-len)',
 });

@@ -4,7 +4,7 @@
  */
 import {
   INTERRUPTION_CAUSES,
-  INTERRUPTIONS_TOLD_MAX,
+  INTERRUPTIONS_REPORTED_MAX,
   type Interruption,
   type InterruptionCause,
 } from '../../model/index.ts';
@@ -41,12 +41,15 @@ export class Interruptions {
     if (nowUs < this.#dueAtUs) return undefined;
     const open = [...this.#counts.values()]
       .filter(({ count, reported }) => count > reported)
-      .slice(0, INTERRUPTIONS_TOLD_MAX);
+      .slice(0, INTERRUPTIONS_REPORTED_MAX);
     if (open.length === 0) return undefined;
     this.#dueAtUs = nowUs + REPORT_PERIOD_US;
-    const news = open.map(({ tenant, cause, count, reported }) => {
+    const changes = open.map(({ tenant, cause, count, reported }) => {
       return { tenant, cause, count: count - reported };
     });
-    return { news, taken: () => open.forEach((one, at) => (one.reported += news[at].count)) };
+    return {
+      news: changes,
+      taken: () => open.forEach((one, at) => (one.reported += changes[at].count)),
+    };
   }
 }

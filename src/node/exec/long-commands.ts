@@ -46,7 +46,7 @@ export interface LongCommand {
 /** What long commands need of the node. */
 export interface LongCommandsHost {
   readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'log'>;
-  readonly turn: Pick<Turn, 'isPressed' | 'isShared' | 'cpu'>;
+  readonly turn: Pick<Turn, 'isOverloaded' | 'isShared' | 'cpu'>;
   readonly atomic: AtomicExecution;
   readonly suspensions: { readonly isUsed: boolean; locks(session: Session): boolean };
   beginBatch(): void;
@@ -71,7 +71,7 @@ interface Running {
 
 const CONCURRENT_MAX = 4;
 /** The pause after each half-millisecond step while the node is overloaded. */
-const REST_PRESSED_MS = 10;
+const REST_OVERLOADED_MS = 10;
 /** After a long turn: one step for each millisecond of it, up to this many. */
 const STEPS_A_TURN_MAX = 10;
 /** The pause while all commands wait for working memory. */
@@ -208,8 +208,8 @@ export class LongCommands {
     this.#scheduledAtUs = runtime.clock.monotonicUs();
     if (this.#running.every(({ work }) => work.isWaiting))
       runtime.timers.after(RETRY_MS, this.#runTurn);
-    else if (turn.isPressed && turn.isShared && !this.#areOthersWaiting())
-      runtime.timers.after(REST_PRESSED_MS, this.#runTurn);
+    else if (turn.isOverloaded && turn.isShared && !this.#areOthersWaiting())
+      runtime.timers.after(REST_OVERLOADED_MS, this.#runTurn);
     else runtime.timers.defer(this.#runTurn);
   }
 
@@ -269,7 +269,7 @@ export class LongCommands {
 
   /** Unblocks the client. A request that was kept runs again, now that its result is ready. */
   #end({ session, failure }: Running): void {
-    if (!session.isHeldBack || failure === undefined) {
+    if (!session.isBlocked || failure === undefined) {
       session.resume('steps');
     } else {
       this.stores.forget(session);
@@ -288,7 +288,7 @@ export class LongCommands {
     }
     const { failure } = running;
     if (failure !== undefined) this.#node.countError(failure);
-    if (session.isHeldBack) return true;
+    if (session.isBlocked) return true;
     if (failure !== undefined) {
       session.respond((out) => writeError(out, failure));
       return true;

@@ -104,7 +104,7 @@ test('a script that outlasts the lease is answered no sooner because a replica h
   world.run(1);
   world.leader.answerHeartbeat = () => undefined;
   world.run(2100);
-  world.ack(world.told('DATA', 0)[0]);
+  world.ack(world.sent('DATA', 0)[0]);
   world.run(10);
   expect(world.received).toEqual([]);
   world.leader.answerHeartbeat = answer;

@@ -234,7 +234,7 @@ test('a write of any size is applied whole or not at all, however much memory is
 
 test("a tenant's quota is treated like the node's memory", () => {
   const world = new NodeWorld({ knowsTenants: false });
-  world.tellTenants({ policy: 'noeviction', maxMemoryBytes: MIB });
+  world.reportTenants({ policy: 'noeviction', maxMemoryBytes: MIB });
   world.run(1000);
   const ask = (...request: string[]): string => {
     world.request(...request);

@@ -54,7 +54,7 @@ export class MemoryCheck {
     if (!isAdmitted) {
       this.#wasRefused = true;
       command.rejected++;
-      call.fail(ERRORS.noRoom);
+      call.fail(ERRORS.outOfMemory);
       return false;
     }
     allocator.mayUseHeadroom = !isSingle || !command.deniesOom;

@@ -14,7 +14,7 @@ import {
   type Domain,
 } from '../../engine/index.ts';
 import { OutputBuffer } from '../../base/runtime/index.ts';
-import { DUTY } from '../cluster/routing.ts';
+import { SHARD_ROLE } from '../cluster/routing.ts';
 import type { Session } from '../connection/session.ts';
 import type { NodeParts } from '../node-parts.ts';
 import { slotIn } from '../slots.ts';
@@ -158,11 +158,11 @@ export class StoresInSteps {
       step: () => {
         const outcome = this.#storePiece(hidden, plan.type);
         this.#scratch.clear();
-        if (outcome !== 'stored') work.failure = ERRORS.noRoom;
+        if (outcome !== 'stored') work.failure = ERRORS.outOfMemory;
         return outcome !== 'stored' || !maker.hasPieces;
       },
       reply: () => {
-        if (!this.#finish(call, plan, hidden) && !call.failed) call.fail(ERRORS.noRoom);
+        if (!this.#finish(call, plan, hidden) && !call.failed) call.fail(ERRORS.outOfMemory);
       },
     };
     const cleanUp = (): void => {
@@ -207,7 +207,7 @@ export class StoresInSteps {
     let heldBytes = 0;
     while (made.next().done !== true) {
       if (maker.bytes > this.#node.engine.memoryBytes || !this.#hasRoom(session, maker, work)) {
-        reply.failure = ERRORS.noRoom;
+        reply.failure = ERRORS.outOfMemory;
         return;
       }
       // Work that cannot pause holds its whole result until it ends.
@@ -236,7 +236,7 @@ export class StoresInSteps {
     if (bytes === 0) return true;
     maker.expectedBytes = 0;
     if (atomic.isRunning) return work.aside(() => engine.allocator.canFinish(domain, bytes));
-    return work.aside(() => engine.hasRoomFor(domain, bytes));
+    return work.aside(() => engine.hasMemoryFor(domain, bytes));
   }
 
   /** Stores the pieces collected so far; false if the command must fail or restart. */
@@ -249,12 +249,12 @@ export class StoresInSteps {
     const making = this.#makings.get(session);
     if (making === undefined) return false;
     while (making.maker.hasPieces) {
-      const duty = this.#dutyOf(making.slot);
-      if (duty !== DUTY.primary && duty !== DUTY.frozen) return false;
-      if (duty === DUTY.primary) {
+      const shardRole = this.#shardRoleOf(making.slot);
+      if (shardRole !== SHARD_ROLE.primary && shardRole !== SHARD_ROLE.frozen) return false;
+      if (shardRole === SHARD_ROLE.primary) {
         const outcome = work.aside(() => this.#storePiece(making, type));
         this.#scratch.clear();
-        if (outcome === 'oom') reply.failure = ERRORS.noRoom;
+        if (outcome === 'oom') reply.failure = ERRORS.outOfMemory;
         if (outcome !== 'stored') return false;
       } else {
         work.giveWay();
@@ -265,12 +265,12 @@ export class StoresInSteps {
   }
 
   /** Without a lease the slot counts as frozen, or as not served if no lease is expected soon. */
-  #dutyOf(slot: number): number {
+  #shardRoleOf(slot: number): number {
     const { cluster } = this.#node;
-    if (cluster === undefined) return DUTY.primary;
-    if (!cluster.isOpen && cluster.leaseDueMs() === 0) return DUTY.none;
-    const duty = cluster.routing.dutyOf(slot);
-    return duty === DUTY.primary && !cluster.isOpen ? DUTY.frozen : duty;
+    if (cluster === undefined) return SHARD_ROLE.primary;
+    if (!cluster.isOpen && cluster.leaseDueMs() === 0) return SHARD_ROLE.none;
+    const shardRole = cluster.routing.shardRoleOf(slot);
+    return shardRole === SHARD_ROLE.primary && !cluster.isOpen ? SHARD_ROLE.frozen : shardRole;
   }
 
   /**
@@ -325,7 +325,7 @@ export class StoresInSteps {
     if (!call.fitsLimits(index, 0)) return false;
     const hasRoom = engine.reserve(domain, call.length(index), OVERHEAD_BYTES);
     const made = engine.findCopy(domain, key, 0, key.length);
-    if (!hasRoom) call.fail(ERRORS.noRoom);
+    if (!hasRoom) call.fail(ERRORS.outOfMemory);
     if (!hasRoom || made === 0) return false;
     const to = collections.rename(domain, made, bytes, starts[index], call.length(index));
     if (arena.deadline(to) !== deadlineMs) engine.setDeadline(domain, to, deadlineMs);
@@ -407,7 +407,7 @@ export class StoresInSteps {
 export function removeOld(call: Call, { key, event, isChange = false }: Plan): void {
   const old = call.find(key);
   if (old === 0) return;
-  if (isChange && event !== undefined) call.alsoDone(key, event);
+  if (isChange && event !== undefined) call.emitEvent(key, event);
   call.remove(key, old);
 }
 

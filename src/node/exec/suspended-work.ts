@@ -31,7 +31,7 @@ export interface SuspendedWorkHost {
   readonly cluster:
     | {
         isOpen: boolean;
-        readonly routing: Pick<Routing, 'dutyOf' | 'shardBySlot'>;
+        readonly routing: Pick<Routing, 'shardRoleOf' | 'shardBySlot'>;
         readonly replication: { readonly writer: Pick<StreamWriter, 'exchangeBlock' | 'pump'> };
       }
     | undefined;

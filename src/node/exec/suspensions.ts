@@ -30,7 +30,7 @@
  * on a replica, whose data the stream changes.
  */
 import type { ShardId } from '../../model/index.ts';
-import { DUTY } from '../cluster/routing.ts';
+import { SHARD_ROLE } from '../cluster/routing.ts';
 import type { Session } from '../connection/session.ts';
 import type { NamespaceState } from '../tenants/tenants.ts';
 import type { Call } from './call.ts';
@@ -43,7 +43,7 @@ const SUSPENDED_PER_TENANT_MAX = 2;
 const DELETED = 'ERR the tenant or namespace of this connection was deleted';
 
 export interface SuspensionsHost extends SuspendedWorkHost {
-  readonly front: unknown;
+  readonly proxyHook: unknown;
   readonly rules: { locksNamespace(): boolean };
   readonly turn: {
     schedule(namespace: NamespaceState, task: () => void): void;
@@ -82,10 +82,10 @@ export class Suspensions {
    * @param slot the slot of its keys; undefined: it may use any that this node serves
    */
   allows({ namespace }: Session, slot: number | undefined): boolean {
-    const { cluster, front } = this.#node;
-    if (cluster === undefined || front !== undefined || this.#isStopped) return false;
+    const { cluster, proxyHook } = this.#node;
+    if (cluster === undefined || proxyHook !== undefined || this.#isStopped) return false;
     if (namespace === undefined || this.#works.has(namespace)) return false;
-    return slot === undefined || cluster.routing.dutyOf(slot) === DUTY.primary;
+    return slot === undefined || cluster.routing.shardRoleOf(slot) === SHARD_ROLE.primary;
   }
 
   /**

@@ -14,7 +14,7 @@ const times = (count: number, request: string[]): string[][] =>
 /** Each look at the clock takes 100 µs, so that plain commands take time too. */
 class TimedWorld extends NodeWorld {
   constructor() {
-    super({ lookUs: 100 });
+    super({ tickUs: 100 });
     Object.assign(this.cacheNode.settings, { scriptMsMax: 100, scriptHardMsMax: 600 });
   }
 

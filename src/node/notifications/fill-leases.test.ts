@@ -22,8 +22,8 @@ describe('fill leases', () => {
   test('let a value in by the last token alone, and only if nothing has happened since', () => {
     fc.assert(
       fc.property(steps, (list) => {
-        const told: string[] = [];
-        const leases = new FillLeases<string>((client, name) => told.push(`${client} ${name}`));
+        const reported: string[] = [];
+        const leases = new FillLeases<string>((client, name) => reported.push(`${client} ${name}`));
         /** What each token was won for, and whether anything has ended it. */
         const tokens: Array<{ key: string; untilMs: number; isOver: boolean }> = [];
         const waiting = new Set<string>();
@@ -69,7 +69,7 @@ describe('fill leases', () => {
         }
         // Whoever waits hears of it once nothing is known of the key any more.
         for (const name of KEYS) leases.end(name);
-        expect(new Set(told)).toEqual(new Set([...waiting].map((name) => `client ${name}`)));
+        expect(new Set(reported)).toEqual(new Set([...waiting].map((name) => `client ${name}`)));
         expect(leases.isUsed).toBe(false);
       }),
     );
@@ -77,8 +77,8 @@ describe('fill leases', () => {
 
   test('end the oldest past their limits', () => {
     const limits = { keysMax: 3, bytesMax: 100, waitersMax: 1 };
-    const told: string[] = [];
-    const leases = new FillLeases<string>((_client, name) => told.push(name), limits);
+    const reported: string[] = [];
+    const leases = new FillLeases<string>((_client, name) => reported.push(name), limits);
     for (const name of ['a', 'b', 'c', 'd']) leases.grant(name, 't', 0, 100);
     expect([leases.keys, leases.isHeldBy('a', 't', 0, 0), leases.isHeldBy('d', 't', 0, 0)]).toEqual(
       [3, false, true],
@@ -87,7 +87,7 @@ describe('fill leases', () => {
     leases.wait('c', 'two');
     leases.grant('x'.repeat(99), 't', 0, 100);
     expect(leases.keys).toBe(2);
-    expect(told).toEqual(['c']);
+    expect(reported).toEqual(['c']);
   });
 
   test('are free for others soon after a disconnect, and stay valid until then', () => {

@@ -56,7 +56,7 @@ export class KeyObservers {
   }
 
   /** Emits an additional event for the key in an argument. */
-  alsoDone({ domain, bytes, starts, ends }: Call, index: number, event: string): void {
+  emitEvent({ domain, bytes, starts, ends }: Call, index: number, event: string): void {
     if (this.#hasEvents) this.#events.emit(domain, bytes.slice(starts[index], ends[index]), event);
   }
 

@@ -132,7 +132,7 @@ export class PubSub {
    * @param key the key that the message reveals: only users who may see it get the message
    * @returns the number of deliveries: a client may match by name and by patterns
    */
-  tell(
+  deliver(
     tenant: number,
     kind: ChannelKind,
     channel: Uint8Array,
@@ -172,7 +172,7 @@ export class PubSub {
     const tenant = tenantOf(session);
     const publish = (): number => {
       this.#node.cluster?.publications.spread({ tenant, kind, channel, message });
-      return this.tell(tenant, kind, channel, message);
+      return this.deliver(tenant, kind, channel, message);
     };
     if (!this.#isHolding()) return publish();
     this.#node.atomic.messages.add(channel.length + message.length, publish);
@@ -182,12 +182,12 @@ export class PubSub {
   /** Delivers a keyspace event about `key` to the subscribers on this node. */
   notify(tenant: number, channel: Uint8Array, message: Uint8Array, key: Uint8Array): void {
     if (!this.#isHolding()) {
-      this.tell(tenant, 'channel', channel, message, key);
+      this.deliver(tenant, 'channel', channel, message, key);
       return;
     }
     const [ownMessage, ownKey] = [Uint8Array.from(message), Uint8Array.from(key)];
     this.#node.atomic.messages.add(channel.length + message.length + key.length, () =>
-      this.tell(tenant, 'channel', channel, ownMessage, ownKey),
+      this.deliver(tenant, 'channel', channel, ownMessage, ownKey),
     );
   }
 

@@ -59,7 +59,7 @@ export class TrackingPage {
     return 0;
   }
 
-  hasRoomFor(words: number): boolean {
+  hasMemoryFor(words: number): boolean {
     return this.#end + words <= CHUNK_WORDS;
   }
 

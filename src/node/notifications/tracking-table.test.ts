@@ -21,11 +21,11 @@ class World {
   readonly #readers = new Map<Client, Reader<Client>>();
 
   constructor(limits: TrackingLimits, hash: Pick<Engine['hash'], 'of'> = engine.hash) {
-    this.table = new TrackingTable(hash, new OtherTables(engine), () => limits, this.#told);
+    this.table = new TrackingTable(hash, new OtherTables(engine), () => limits, this.#reported);
   }
 
   /** Fails where a client is told of what it has not read, or has been told of. */
-  readonly #told = (key: Uint8Array, clients: readonly Client[]): void => {
+  readonly #reported = (key: Uint8Array, clients: readonly Client[]): void => {
     const name = Buffer.from(key).toString('latin1');
     for (const client of clients) strictEqual(this.#known.get(client)?.delete(name), true);
   };
@@ -45,7 +45,7 @@ class World {
       .map(([client]) => client);
     const clients = this.table.take(domains[domain], Buffer.from(key), 0, key.length);
     deepStrictEqual(clients.toSorted(), expected.toSorted());
-    this.#told(Buffer.from(key), clients);
+    this.#reported(Buffer.from(key), clients);
   }
 
   leave(client: Client): void {
@@ -149,11 +149,11 @@ it('has those make room that have read most', () => {
   const world = new World({ keysMax: 1e6, bytesMax: 10 * CHUNK_BYTES });
   for (let i = 0; i < 100; i++) world.read('1 a', keyOf(i));
   for (let i = 0; i < 20_000; i++) world.read('0 a', keyOf(i));
-  let told = 0;
+  let reported = 0;
   for (let i = 0; i < 100; i++) {
-    told += world.table.take(domains[1], Buffer.from(keyOf(i)), 0, 16).length;
+    reported += world.table.take(domains[1], Buffer.from(keyOf(i)), 0, 16).length;
   }
-  expect(told).toBe(100);
+  expect(reported).toBe(100);
 });
 
 it('forgets clients that have gone, also of a key that is only read', () => {

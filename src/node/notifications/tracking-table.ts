@@ -227,7 +227,7 @@ export class TrackingTable<Client> {
   #pageFor(hash: number, words: number): TrackingPage | undefined {
     for (;;) {
       const page = this.#pages.of(hash);
-      if (page?.hasRoomFor(words) === true) return page;
+      if (page?.hasMemoryFor(words) === true) return page;
       const isDense = page === undefined || page.wordsLive + words > WORDS_SPLIT;
       if (isDense && this.#pages.grow(hash)) continue;
       if (page === undefined) return undefined;

@@ -21,7 +21,7 @@ import { latin1, type Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import { countLabels } from '../connection/client-labels.ts';
 import type { Session } from '../connection/session.ts';
-import type { Front } from '../front.ts';
+import type { ProxyHook } from '../proxy-hook.ts';
 import type { NodeSettings } from '../settings.ts';
 import type { TrackingMode } from './tracking-mode.ts';
 import { TrackingTable, type Reader, type TrackingLimits } from './tracking-table.ts';
@@ -36,7 +36,7 @@ export interface TrackingHost {
   readonly engine: Engine;
   readonly settings: Pick<NodeSettings, 'trackingKeysMax'>;
   readonly sessions: ReadonlyMap<number, Session>;
-  readonly front: Pick<Front, 'redirects'> | undefined;
+  readonly proxyHook: Pick<ProxyHook, 'redirects'> | undefined;
   readonly observers: { update(): void };
   readonly databases: { namespaceOf(domain: Domain): Session['namespace'] };
   readonly turn: { afterReplies(callback: () => void): void };
@@ -138,7 +138,7 @@ export class Tracking {
     // `CLIENT CACHING` applies to one command, or to a whole transaction.
     const mode = this.#modes.get(session);
     if (mode?.caching === undefined || session.lastCommand.startsWith('client|')) return;
-    if (session.transaction === undefined && !session.isHeldBack) mode.caching = undefined;
+    if (session.transaction === undefined && !session.isBlocked) mode.caching = undefined;
   }
 
   /** Records the keys that a tracking client's command has read. */
@@ -244,7 +244,7 @@ export class Tracking {
       if (takesPushes(session)) this.deliver(session, keys);
     } else if (this.canListen(listener, session)) {
       this.deliver(listener, keys);
-    } else if (this.#node.front?.redirects.invalidate(session, redirect, keys) !== true) {
+    } else if (this.#node.proxyHook?.redirects.invalidate(session, redirect, keys) !== true) {
       this.breakRedirect(session);
     }
   }

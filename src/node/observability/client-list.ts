@@ -96,9 +96,9 @@ function parseType(call: Call, index: number): string | undefined {
 }
 
 /** A proxy is a single server to its clients, so it hides the connections of cluster members. */
-export function clientsOf({ sessions, front }: NodeParts): Session[] {
+export function clientsOf({ sessions, proxyHook }: NodeParts): Session[] {
   return [...sessions.values()].filter(
-    ({ origin }) => front === undefined || origin.kind === 'client',
+    ({ origin }) => proxyHook === undefined || origin.kind === 'client',
   );
 }
 

@@ -27,8 +27,8 @@ interface Section {
  * The mode reported to clients. A standalone node still answers `CLUSTER`, as the owner of all
  * slots, but a client that took it for a cluster would itself refuse cross-slot requests.
  */
-export function modeOf({ cluster, front }: NodeParts): 'standalone' | 'cluster' {
-  return cluster === undefined || front !== undefined ? 'standalone' : 'cluster';
+export function modeOf({ cluster, proxyHook }: NodeParts): 'standalone' | 'cluster' {
+  return cluster === undefined || proxyHook !== undefined ? 'standalone' : 'cluster';
 }
 
 const SECTIONS: readonly Section[] = [
@@ -48,7 +48,7 @@ const SECTIONS: readonly Section[] = [
     name: 'cluster',
     title: 'Cluster',
     isDefault: true,
-    fields: ({ front }) => [['cluster_enabled', front === undefined ? 1 : 0]],
+    fields: ({ proxyHook }) => [['cluster_enabled', proxyHook === undefined ? 1 : 0]],
   },
   { name: 'keyspace', title: 'Keyspace', isDefault: true, fields: keyspace },
   { name: 'namespaces', title: 'Namespaces', isDefault: false, fields: namespaces },
@@ -114,7 +114,7 @@ function clients(node: NodeParts): readonly Field[] {
     ['connected_clients', connected.length],
     ['cluster_connections', 0],
     ['maxclients', node.settings.clientsMax],
-    ['blocked_clients', node.front?.counts.blockedClients ?? blockedHere],
+    ['blocked_clients', node.proxyHook?.counts.blockedClients ?? blockedHere],
     ['total_blocking_keys', all],
     ['total_blocking_keys_on_nokey', wokenByRemoval],
     ['tracking_clients', node.tracking.clients],

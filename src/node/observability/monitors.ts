@@ -62,16 +62,16 @@ export class Monitors {
     if (flags.includes('admin') || flags.includes('skip_monitor')) return;
     // The `EXEC` was blocked, and will run again.
     if (name === 'exec' && call.session.transaction !== undefined) return;
-    this.tell(call);
+    this.notify(call);
   }
 
-  tell(call: Call): void {
+  notify(call: Call): void {
     const { runtime, scripts } = this.#node;
     const seconds = (runtime.clock.wallUs() / 1_000_000).toFixed(6);
     const { session } = call;
     const from = scripts.isRunning ? 'lua' : formatAddress(session.connection.remote);
-    const words = Array.from({ length: call.count }, (_, index) => quote(call, index)).join(' ');
-    const line = Buffer.from(`+${seconds} [${session.database} ${from}] ${words}\r\n`, 'latin1');
+    const message = Array.from({ length: call.count }, (_, index) => quote(call, index)).join(' ');
+    const line = Buffer.from(`+${seconds} [${session.database} ${from}] ${message}\r\n`, 'latin1');
     for (const monitor of this.#sessions) monitor.push((out) => out.append(line));
   }
 }

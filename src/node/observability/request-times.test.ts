@@ -19,7 +19,7 @@ describe('the time of a request', () => {
     world.run(500);
     world.follow([0], FIRST_EPOCH);
     expect(world.received).toEqual([]);
-    world.ack(world.told('DATA', 0)[0]);
+    world.ack(world.sent('DATA', 0)[0]);
     world.run(1);
     world.request('INFO', 'latencystats');
     world.run(1);
@@ -76,25 +76,25 @@ test('one read in eight is timed, whichever of the clients that take turns it is
 test('the leader is told of the last half minute, and once that there was nothing', () => {
   const reads = new Reads();
   const recent = new RecentTimes(reads.times, 0);
-  const tell = () => {
+  const report = () => {
     reads.nowUs += 15_000_000;
     return recent.due(reads.nowUs);
   };
-  expect(tell()).toBeUndefined();
+  expect(report()).toBeUndefined();
   reads.add(800, 100, [GET]);
   expect(recent.due(reads.nowUs)).toBeUndefined();
-  expect(tell()).toMatchObject({ get: { p50Us: expect.closeTo(100, -1) as number }, set: null });
+  expect(report()).toMatchObject({ get: { p50Us: expect.closeTo(100, -1) as number }, set: null });
   reads.add(80, 5000, [GET]);
   // One in eleven is slow.
-  expect(tell()?.get?.p50Us).toBeLessThan(110);
+  expect(report()?.get?.p50Us).toBeLessThan(110);
   reads.add(80, 5000, [GET]);
-  const { p50Us = 0, p99Us = 0 } = tell()?.get ?? {};
+  const { p50Us = 0, p99Us = 0 } = report()?.get ?? {};
   expect(p50Us).toBeGreaterThan(4700);
   expect(p99Us).toBeLessThan(5300);
-  const idle = Array.from({ length: 4 }, tell);
+  const idle = Array.from({ length: 4 }, report);
   expect(idle.slice(1)).toEqual([{ get: null, set: null }, undefined, undefined]);
   reads.add(800, 100, [GET]);
   reads.times.reset();
   reads.add(800, 900, [GET]);
-  expect(tell()?.get?.p50Us).toBeGreaterThan(850);
+  expect(report()?.get?.p50Us).toBeGreaterThan(850);
 });

@@ -100,9 +100,9 @@ export class Outage {
     if (pushes.map === undefined || clusterId === undefined) return;
     if (this.clusterId !== undefined && this.clusterId !== clusterId) {
       link?.lease.giveUp();
-      const words = `this proxy has served cluster ${this.clusterId}, and the meta peers now serve ${clusterId}`;
+      const message = `this proxy has served cluster ${this.clusterId}, and the meta peers now serve ${clusterId}`;
       options.onRefused?.(
-        new CachectlError('ERR_CACHECTL_CONFLICT', words, { hint: 'Start it again.' }),
+        new CachectlError('ERR_CACHECTL_CONFLICT', message, { hint: 'Start it again.' }),
       );
     }
     if (options.knownNodes === undefined) return;

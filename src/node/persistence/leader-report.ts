@@ -13,7 +13,7 @@ const WORDS_MAX = 1000;
 export function reportToLeader(
   runtime: Runtime,
   { self: id, bootId = '', featureVersion, options: { meta: addresses, token } }: Cluster,
-  { outcome, words }: Pick<WarmRestartCall, 'outcome' | 'words'>,
+  { outcome, words: message }: Pick<WarmRestartCall, 'outcome' | 'words'>,
   done: () => void = () => {},
 ): void {
   if (!hasFeature(featureVersion, 'warmRestart')) {
@@ -21,7 +21,7 @@ export function reportToLeader(
     return;
   }
   const client = new RpcClient(runtime, { addresses, token, connectTimeoutMs: CONNECT_TIMEOUT_MS });
-  const call: WarmRestartCall = { id, bootId, outcome, words: words.slice(0, WORDS_MAX) };
+  const call: WarmRestartCall = { id, bootId, outcome, words: message.slice(0, WORDS_MAX) };
   const answered = (): void => {
     client.close();
     done();

@@ -49,8 +49,8 @@ export function loadStandalone(
     const fault = loader.load(payload);
     if (fault !== undefined) return fault;
     if (missingDatabase !== undefined) {
-      const words = `it has keys in database ${missingDatabase}, and --databases is ${databases.count}`;
-      return new SystemError(DOES_NOT_FIT, words);
+      const message = `it has keys in database ${missingDatabase}, and --databases is ${databases.count}`;
+      return new SystemError(DOES_NOT_FIT, message);
     }
     if (loader.withoutRoom === 0 || mayDrop) return undefined;
     const sizes = `it was saved with --memory ${formatSize(head.memoryBytes)} and does not fit in ${formatSize(memoryBytes)}`;

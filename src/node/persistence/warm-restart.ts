@@ -90,7 +90,7 @@ export class WarmRestart {
   mapChanged(): void {
     const { cluster } = this.#node;
     if (cluster !== undefined && hasFeature(cluster.featureVersion, 'warmRestart')) {
-      cluster.tellDetails({ savesData: true });
+      cluster.reportDetails({ savesData: true });
     }
     this.#unreported?.();
     this.#unreported = undefined;
@@ -146,8 +146,8 @@ export class WarmRestart {
     const { unevictableBytes, ...saved } = head.cluster;
     const { memoryBytes } = this.#node.engine;
     if (memoryBytes < Math.min(head.memoryBytes, unevictableBytes)) {
-      const words = `${formatSize(unevictableBytes)} of it cannot be evicted, and --memory is ${formatSize(memoryBytes)}`;
-      done(cannotLoad(words));
+      const message = `${formatSize(unevictableBytes)} of it cannot be evicted, and --memory is ${formatSize(memoryBytes)}`;
+      done(cannotLoad(message));
       return;
     }
     this.#shards = this.#shardLoadOf(cluster, head, saved, reader);
@@ -204,27 +204,28 @@ export class WarmRestart {
   #loaded(head: Head, keys: number, dropped: ReadonlyMap<string, number>): void {
     this.#load = { head, endedAtMs: this.#nowMs() };
     this.keys.loaded = keys;
-    this.#tell('load', `loaded ${plural(keys, 'key')}`);
+    this.#report('load', `loaded ${plural(keys, 'key')}`);
     for (const [reason, count] of dropped) {
       this.keys.dropped += count;
-      if (count > 0) this.#tell('drop', `dropped ${plural(count, 'saved key')}: ${reason}`);
+      if (count > 0) this.#report('drop', `dropped ${plural(count, 'saved key')}: ${reason}`);
     }
   }
 
   #discarded(keys: number, reason: string): void {
     this.keys.dropped = keys;
-    this.#tell('drop', `the saved data is not used: ${reason}`);
+    this.#report('drop', `the saved data is not used: ${reason}`);
   }
 
   /** Logs an outcome, and reports it as a cluster event. */
-  #tell(outcome: WarmRestartCall['outcome'], words: string, done = (): void => {}): void {
+  #report(outcome: WarmRestartCall['outcome'], message: string, done = (): void => {}): void {
     const { runtime, cluster } = this.#node;
-    runtime.log.write(LOG_LEVELS[outcome], `warm restart: ${words}`);
+    runtime.log.write(LOG_LEVELS[outcome], `warm restart: ${message}`);
     if (cluster?.clusterId !== undefined) {
-      reportToLeader(runtime, cluster, { outcome, words }, done);
+      reportToLeader(runtime, cluster, { outcome, words: message }, done);
       return;
     }
-    this.#unreported = cluster && (() => reportToLeader(runtime, cluster, { outcome, words }));
+    this.#unreported =
+      cluster && (() => reportToLeader(runtime, cluster, { outcome, words: message }));
     done();
   }
 
@@ -237,7 +238,7 @@ export class WarmRestart {
       cluster === undefined ? ofDatabases(engine, databases.default) : ofShards(engine, cluster);
     if (contents === undefined) {
       if (cluster?.stopping.isOrdered === true)
-        this.#tell('save', 'no shard to save', () => done(undefined));
+        this.#report('save', 'no shard to save', () => done(undefined));
       else done(undefined);
       return;
     }
@@ -253,12 +254,12 @@ export class WarmRestart {
     runtime.log.write('info', 'warm restart: saving', { keys: keysOf(head) });
     writeDataFile(runtime.disk, payloads(), (error) => {
       if (error === undefined) {
-        this.#tell('save', `saved ${plural(saver.keys, 'key')}`, () => done(undefined));
+        this.#report('save', `saved ${plural(saver.keys, 'key')}`, () => done(undefined));
         return;
       }
-      const words = `the data was not saved: ${error.message}`;
-      this.#tell('save-failed', words, () =>
-        done(new CachectlError('ERR_CACHECTL_DATA_DIR', words)),
+      const message = `the data was not saved: ${error.message}`;
+      this.#report('save-failed', message, () =>
+        done(new CachectlError('ERR_CACHECTL_DATA_DIR', message)),
       );
     });
   }

@@ -44,9 +44,9 @@ test('after a switch a client is told that replicas have its write if, and only 
     fc.property(offsets, waits, successors, (applied, asked, successor) => {
       const held = shardWith(applied);
       const ackWaits = new AckWaits();
-      const told: boolean[] = [];
+      const reported: boolean[] = [];
       for (const [index, wait] of asked.entries()) {
-        ackWaits.add(held, wait.offset, wait.count, (isAcked) => (told[index] = isAcked));
+        ackWaits.add(held, wait.offset, wait.count, (isAcked) => (reported[index] = isAcked));
       }
       ackWaits.end(held, successor)?.();
       const right = asked.map((wait) => {
@@ -56,7 +56,7 @@ test('after a switch a client is told that replicas have its write if, and only 
         );
         return others.length + 1 >= wait.count;
       });
-      expect(told).toEqual(right);
+      expect(reported).toEqual(right);
     }),
   );
 });
@@ -69,9 +69,9 @@ test('each client is told once, as replicas get further, and at the end', () => 
       // Nobody waits yet.
       ackWaits.acked(held);
       expect(ackWaits.end(held, undefined)).toBeUndefined();
-      const told = asked.map((): boolean[] => []);
+      const reported = asked.map((): boolean[] => []);
       for (const [index, wait] of asked.entries()) {
-        ackWaits.add(held, wait.offset, wait.count, (isAcked) => told[index].push(isAcked));
+        ackWaits.add(held, wait.offset, wait.count, (isAcked) => reported[index].push(isAcked));
       }
       const reached = [0, 0, 0];
       for (const step of steps) {
@@ -84,7 +84,7 @@ test('each client is told once, as replicas get further, and at the end', () => 
       ackWaits.end(held, undefined)?.();
       expect(ackWaits.end(held, undefined)).toBeUndefined();
       const having = (at: number) => reached.filter((each) => each >= at).length;
-      expect(told).toEqual(asked.map((wait) => [having(wait.offset) >= wait.count]));
+      expect(reported).toEqual(asked.map((wait) => [having(wait.offset) >= wait.count]));
     }),
   );
 });
@@ -94,13 +94,13 @@ test('a client goes on when enough replicas have its write, and not before', () 
     fc.property(offsets, waits, (applied, asked) => {
       const held = shardWith(applied);
       const ackWaits = new AckWaits();
-      const told = asked.map(() => false);
+      const reported = asked.map(() => false);
       for (const [index, wait] of asked.entries()) {
-        ackWaits.add(held, wait.offset, wait.count, (isAcked) => (told[index] = isAcked));
+        ackWaits.add(held, wait.offset, wait.count, (isAcked) => (reported[index] = isAcked));
       }
       ackWaits.acked(held);
       const having = (at: number) => applied.filter((reached) => reached >= at).length;
-      expect(told).toEqual(asked.map((wait) => having(wait.offset) >= wait.count));
+      expect(reported).toEqual(asked.map((wait) => having(wait.offset) >= wait.count));
     }),
   );
 });

@@ -60,7 +60,7 @@ test('a follower has the same keys after any transaction, which it gets in one p
   fc.assert(
     fc.property(fc.array(request, { minLength: 1, maxLength: 12 }), (requests) => {
       ask(primary, ['MULTI'], ...requests, ['EXEC']);
-      const pieces = primary.told('DATA', 0);
+      const pieces = primary.sent('DATA', 0);
       primary.heard.length = 0;
       expect(pieces.length).toBeLessThanOrEqual(1);
       for (const piece of pieces) {
@@ -82,5 +82,5 @@ test('a large collection is renamed in a transaction without being sent again', 
   world.heard.length = 0;
   const reply = ask(world, ['MULTI'], ['DEL', KEYS[1]], ['RENAME', KEYS[0], KEYS[1]], ['EXEC']);
   expect(reply).toContain('*2\r\n:0\r\n+OK\r\n');
-  expect(world.told('DATA', 0)[0][4].length).toBeLessThan(200);
+  expect(world.sent('DATA', 0)[0][4].length).toBeLessThan(200);
 });

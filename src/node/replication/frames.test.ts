@@ -32,8 +32,8 @@ function read(bytes: Uint8Array, cuts: readonly number[] = []) {
   const ends = [...cuts, bytes.length].map((cut) => Math.min(cut, bytes.length));
   let start = 0;
   for (const end of ends.toSorted((a, b) => a - b)) {
-    const words = reader.push(Buffer.from(bytes.subarray(start, end)), 0, end - start);
-    if (words !== undefined) return { frames, words };
+    const message = reader.push(Buffer.from(bytes.subarray(start, end)), 0, end - start);
+    if (message !== undefined) return { frames, words: message };
     start = end;
   }
   return { frames, words: undefined };

@@ -42,7 +42,7 @@ async function taken(name: string, isCutOff = false): Promise<readonly number[][
         turns.at(-1)?.push(frame.number(1));
         return undefined;
       },
-      lose: (words) => reject(new Error(words)),
+      lose: (message) => reject(new Error(message)),
       fail: reject,
     });
     connection.start({

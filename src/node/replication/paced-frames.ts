@@ -11,7 +11,7 @@ const TURN_US = 500;
 /** The limit if the clock stands still, as in the simulator. */
 const FRAMES_A_TURN = 64;
 
-export interface FrameTaker {
+export interface FrameReceiver {
   /** Whether the connection's frames are still wanted. */
   isOpen(): boolean;
   /** Returns an error message if the frame is invalid. */
@@ -25,7 +25,7 @@ export interface FrameTaker {
 export class PacedFrames {
   readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;
   readonly #connection: Connection;
-  readonly #taker: FrameTaker;
+  readonly #taker: FrameReceiver;
   readonly #reader: FrameReader;
   /** Whether this turn has handled a full sync frame. */
   #isCounting = false;
@@ -38,7 +38,7 @@ export class PacedFrames {
   constructor(
     runtime: Pick<Runtime, 'clock' | 'timers'>,
     connection: Connection,
-    taker: FrameTaker,
+    taker: FrameReceiver,
   ) {
     this.#runtime = runtime;
     this.#connection = connection;

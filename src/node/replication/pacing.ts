@@ -7,7 +7,7 @@ const REST_US_MIN = 1000;
 const REST_US_MAX = 1_000_000;
 
 /** The pause between steps of background work while the node is overloaded. */
-export const REST_US_PRESSED = 50_000;
+export const REST_US_OVERLOADED = 50_000;
 
 /** Computes pauses between steps. Short ones accumulate until a timer can honor them. Pure. */
 export class Pacer {

@@ -18,7 +18,7 @@ export interface ReachHost {
   readonly links: ReadonlyMap<NodeId, FollowerLink>;
   connect(node: NodeId, address: Address): FollowerLink;
   /** Called when a probe starts, so that its node now counts as unreached. */
-  onNews(): void;
+  onChanges(): void;
 }
 
 /** Connections break and recover, so a reached node is only lost after this long without one. */
@@ -55,7 +55,7 @@ export class Reach {
       const isKnown = links.has(node) || this.#reached.has(node) || this.#attempts.has(node);
       if (node === nodeId || isKnown) continue;
       this.#attempts.set(node, this.#host.connect(node, address));
-      this.#host.onNews();
+      this.#host.onChanges();
     }
   }
 

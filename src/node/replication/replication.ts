@@ -83,7 +83,7 @@ export interface ReplicationOptions extends ApplierOptions {
   /** Calls back at the end of the current event loop turn. */
   readonly afterReplies: (callback: () => void) => void;
   /** Whether the node is overloaded, so that full syncs and background work must yield. */
-  readonly isPressed: () => boolean;
+  readonly isOverloaded: () => boolean;
   /** See `SourceHost`. Absent: no work is ever suspended. */
   readonly isHalfWritten?: SourceHost['isHalfWritten'];
   readonly rules?: Partial<ReplicationRules>;
@@ -176,7 +176,7 @@ export class Replication {
         const isOver = throttle === undefined || runtime.clock.monotonicUs() >= throttle.untilUs;
         return isOver ? undefined : throttle.bytesPerSecond;
       },
-      isPressed: options.isPressed,
+      isOverloaded: options.isOverloaded,
       isHalfWritten: (shard) =>
         options.isHalfWritten?.(shard) === true && this.#rules.awaitsSuspended(),
       promise: options.promise ?? (() => false),
@@ -205,7 +205,7 @@ export class Replication {
       nodeId,
       links: this.#links,
       nowUs: () => runtime.clock.monotonicUs(),
-      onNews: () => this.onProgress?.(),
+      onChanges: () => this.onProgress?.(),
       connect: (node, address) => new FollowerLink(this.#followerHost, node, address),
     });
   }

@@ -32,7 +32,7 @@ export class ShardData {
     this.#options = options;
     this.#host = host;
     this.#applier = new EffectApplier(options);
-    const { runtime, spaces, itemsOf, isPressed, walkBuckets = WALK_BUCKETS } = options;
+    const { runtime, spaces, itemsOf, isOverloaded, walkBuckets = WALK_BUCKETS } = options;
     this.#tasks = new ShardTasks({
       runtime,
       spaces,
@@ -40,7 +40,7 @@ export class ShardData {
       itemsOf,
       isPrimary: host.isPrimary,
       isMemoryShort: () => isMemoryShort(spaces),
-      isPressed,
+      isOverloaded,
       onPruned: options.onApplied,
     });
   }

@@ -40,7 +40,7 @@ class World extends SimWorld {
         return true;
       },
       isMemoryShort: () => false,
-      isPressed: () => false,
+      isOverloaded: () => false,
       onPruned: () => {},
     });
     this.tasks.shardBySlot = new Int16Array(SLOT_COUNT);

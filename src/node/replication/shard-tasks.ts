@@ -11,7 +11,7 @@ import {
   type Engine,
 } from '../../engine/index.ts';
 import type { Runtime, Timer } from '../../base/runtime/index.ts';
-import { Pacer, REST_US_PRESSED } from './pacing.ts';
+import { Pacer, REST_US_OVERLOADED } from './pacing.ts';
 import { RESTS_A_STEP, ShardWalk, type KeySpaces } from './shard-records.ts';
 
 export interface ShardTask {
@@ -48,8 +48,8 @@ export interface ShardTasksOptions {
   readonly onPruned: (domain: Domain, key: Uint8Array, start: number, end: number) => void;
   /** Whether cleared memory may be needed soon, or assigned records may have to be evicted. */
   readonly isMemoryShort: () => boolean;
-  /** Whether the node is overloaded; see `Turn.isPressed`. */
-  readonly isPressed: () => boolean;
+  /** Whether the node is overloaded; see `Turn.isOverloaded`. */
+  readonly isOverloaded: () => boolean;
 }
 
 export class ShardTasks {
@@ -116,8 +116,8 @@ export class ShardTasks {
     const isAwaited = this.#isAwaited();
     const rests = isAwaited ? RESTS_A_STEP : RESTS_LOW_PRIORITY;
     const restUs = this.#pacer.after(nowUs - beganAtUs, rests);
-    const givesWay = !isAwaited && this.#options.isPressed();
-    this.#stepAt(nowUs + (givesWay ? Math.max(restUs, REST_US_PRESSED) : restUs));
+    const givesWay = !isAwaited && this.#options.isOverloaded();
+    this.#stepAt(nowUs + (givesWay ? Math.max(restUs, REST_US_OVERLOADED) : restUs));
   }
 
   #isUrgent(): boolean {

@@ -21,20 +21,20 @@ function worldToCopy(): NodeWorld {
   for (const key of [...keysOf(0, 20), ...keysOf(1, 20)]) world.request('SET', key, 'value');
   world.run(5);
   world.follow([0, 1], 0);
-  expect(world.told('COPY').map(([, shard]) => shard)).toEqual(['0', '1']);
+  expect(world.sent('COPY').map(([, shard]) => shard)).toEqual(['0', '1']);
   return world;
 }
 
 /** The follower has made room for the copy of a shard. */
 function cleared(world: NodeWorld, shard: number): void {
-  const [[, , , copy]] = world.told('COPY', shard);
+  const [[, , , copy]] = world.sent('COPY', shard);
   world.say('READY', shard, copy, 1);
 }
 
 /** How many of these keys a follower was sent in copies, each time that it was. */
 function copied(world: NodeWorld, keys: readonly string[]): number {
   const items = world
-    .told('ITEMS')
+    .sent('ITEMS')
     .map((heard) => heard[3])
     .join('');
   return keys.reduce((sum, key) => sum + items.split(`${key}value`).length - 1, 0);
@@ -46,7 +46,7 @@ describe('a follower that does not know namespaces with all keys in one shard', 
     ...(oneShard.length === 0 ? {} : { oneShard: [...oneShard] }),
   });
   const jobs = { ...namespaceOf('default', 'jobs', 1), slot: SLOT_COUNT - 1 };
-  const refused = (world: NodeWorld): unknown[] => world.told('REFUSED').map(([, shard]) => shard);
+  const refused = (world: NodeWorld): unknown[] => world.sent('REFUSED').map(([, shard]) => shard);
 
   test('gets no copy of such a shard', () => {
     const world = new NodeWorld({ shards: 2, isReplicated: true });
@@ -75,11 +75,11 @@ describe('the stream', () => {
       world.run(0.15);
     }
     expect(world.received).toHaveLength(3);
-    expect(world.told('DATA')).toEqual([]);
+    expect(world.sent('DATA')).toEqual([]);
     world.run(3);
     expect(world.received).toHaveLength(4);
-    expect(world.told('DATA')).toHaveLength(1);
-    expect(world.told('ASK')).toEqual([]);
+    expect(world.sent('DATA')).toHaveLength(1);
+    expect(world.sent('ASK')).toEqual([]);
   });
 
   test('of several shards comes in one frame', () => {
@@ -89,7 +89,7 @@ describe('the stream', () => {
     const [second] = keysOf(1, 1);
     for (const key of [first, second]) world.request('SET', key, 'value');
     world.run(3);
-    expect(world.told('DATA').map(([, shard]) => shard)).toEqual(['0', '1']);
+    expect(world.sent('DATA').map(([, shard]) => shard)).toEqual(['0', '1']);
     expect(world.dataFrames).toBe(1);
   });
 
@@ -98,7 +98,7 @@ describe('the stream', () => {
     const world = new NodeWorld({ isReplicated: true, ack: 'replica' });
     world.follow([0], FIRST_EPOCH);
     const ackAll = (): void => {
-      const last = world.told('DATA').at(-1);
+      const last = world.sent('DATA').at(-1);
       if (last === undefined) throw new Error('nothing was sent');
       world.ack(last);
       world.run(5);
@@ -109,10 +109,10 @@ describe('the stream', () => {
       ackAll();
     }
     expect(world.received).toHaveLength(keys);
-    const before = world.told('DATA').length;
+    const before = world.sent('DATA').length;
     world.request('FLUSHALL');
     world.run(200);
-    const removals = world.told('DATA').slice(before);
+    const removals = world.sent('DATA').slice(before);
     for (const removal of removals.slice(0, -1)) {
       world.ack(removal);
       world.run(5);
@@ -128,9 +128,9 @@ describe('the stream', () => {
     for (const value of ['a', 'b', 'c', 'd']) {
       world.request('SET', `key:${value}`, value);
       world.run(0.25);
-      const data = world.told('DATA');
+      const data = world.sent('DATA');
       expect(data).toHaveLength(world.received.length + 1);
-      expect(world.told('ASK')).toHaveLength(data.length);
+      expect(world.sent('ASK')).toHaveLength(data.length);
       world.ack(data[data.length - 1]);
       world.run(0.25);
     }
@@ -144,7 +144,7 @@ describe('a link', () => {
     world.follow([0, 1], FIRST_EPOCH);
     const [key] = keysOf(0, 1);
     const shardsTold = (): string[] => {
-      const ticks = world.told('TICK');
+      const ticks = world.sent('TICK');
       world.heard.length = 0;
       return [...new Set(ticks.flatMap((tick) => tick.filter((_, at) => at % 5 === 2)))].sort();
     };
@@ -154,7 +154,7 @@ describe('a link', () => {
       world.request('SET', key, 'value');
       world.run(5);
     }
-    expect(world.told('DATA', 0).length).toBeGreaterThan(30);
+    expect(world.sent('DATA', 0).length).toBeGreaterThan(30);
     expect(shardsTold()).toEqual(['1']);
     world.run(300);
     expect(shardsTold()).toEqual(['0', '1']);
@@ -166,13 +166,13 @@ describe('copies', () => {
     const world = worldToCopy();
     cleared(world, 0);
     world.run(500);
-    expect(world.told('ITEMS')).toEqual([]);
+    expect(world.sent('ITEMS')).toEqual([]);
     cleared(world, 1);
     world.run(500);
-    expect(world.told('COPIED')).toHaveLength(2);
+    expect(world.sent('COPIED')).toHaveLength(2);
     for (const shard of [0, 1] as const) expect(copied(world, keysOf(shard, 20))).toBe(20);
     // One walk: the second is not begun when the first is whole.
-    const [firstWhole] = world.told('COPIED');
+    const [firstWhole] = world.sent('COPIED');
     const atFirstWhole = world.heard.indexOf(firstWhole);
     const lastItems = world.heard.findLastIndex(([name]) => name === 'ITEMS');
     expect(lastItems).toBeLessThan(atFirstWhole);
@@ -184,10 +184,10 @@ describe('copies', () => {
     for (let number = 0; number < 30; number++) world.request('SET', `key:${number}`, value);
     world.run(100);
     world.follow([0], 0);
-    const [[, , , copy]] = world.told('COPY', 0);
+    const [[, , , copy]] = world.sent('COPY', 0);
     world.say('READY', 0, copy, 1);
     world.run(2000);
-    const sizes = world.told('ITEMS').map((heard) => heard[3]?.length ?? 0);
+    const sizes = world.sent('ITEMS').map((heard) => heard[3]?.length ?? 0);
     expect(sizes.length).toBeGreaterThan(4);
     expect(Math.max(...sizes)).toBeLessThan(8 * 300_000);
   });
@@ -218,11 +218,11 @@ describe('copies', () => {
     // Its messages have not arrived: the walk has not begun.
     world.leader.push('throttle', { shard: asShardId(0), bytesPerSecond: 0 });
     world.run(500);
-    expect(world.told('COPIED').map(([, shard]) => shard)).toEqual(['1']);
+    expect(world.sent('COPIED').map(([, shard]) => shard)).toEqual(['1']);
     expect(copied(world, keysOf(1, 20))).toBe(20);
     world.leader.push('throttle', { shard: asShardId(0) });
     world.run(500);
-    expect(world.told('COPIED').map(([, shard]) => shard)).toEqual(['1', '0']);
+    expect(world.sent('COPIED').map(([, shard]) => shard)).toEqual(['1', '0']);
     expect(copied(world, keysOf(0, 20))).toBe(20);
   });
 
@@ -233,14 +233,14 @@ describe('copies', () => {
     world.run(1);
     cleared(world, 0);
     cleared(world, 1);
-    while (world.told('ITEMS', 0).length === 0) world.run(1);
-    expect(world.told('COPIED')).toEqual([]);
+    while (world.sent('ITEMS', 0).length === 0) world.run(1);
+    expect(world.sent('COPIED')).toEqual([]);
     world.leader.push('throttle', { shard: asShardId(0), bytesPerSecond: 0 });
     world.run(2000);
-    expect(world.told('COPIED').map(([, shard]) => shard)).toEqual(['1']);
+    expect(world.sent('COPIED').map(([, shard]) => shard)).toEqual(['1']);
     world.leader.push('throttle', { shard: asShardId(0) });
     world.run(500);
-    expect(world.told('COPIED').map(([, shard]) => shard)).toEqual(['1', '0']);
+    expect(world.sent('COPIED').map(([, shard]) => shard)).toEqual(['1', '0']);
     expect(copied(world, keysOf(0, 20))).toBeGreaterThan(20);
   });
 });

@@ -34,7 +34,7 @@ import type { Following } from './following.ts';
 import { DataFrames } from './data-frames.ts';
 import { answerCall, isCall, refusalOf } from './greeting.ts';
 import type { LinkFacts } from './link-facts.ts';
-import { LoadBackoff, Pacer, REST_US_PRESSED, StepSize } from './pacing.ts';
+import { LoadBackoff, Pacer, REST_US_OVERLOADED, StepSize } from './pacing.ts';
 import { RowReader } from './rows.ts';
 import type { SourceHost } from './source-rules.ts';
 import { ELEMENTS_PRICE, RESTS_A_STEP, shardsBySlot, ShardWalk } from './shard-records.ts';
@@ -527,7 +527,7 @@ export class SourceLink {
 
   /** Pauses the walk after a step, or after its `STEPPED`. */
   #rest(wantedUs: number): void {
-    const restUs = this.#host.isPressed() ? Math.max(wantedUs, REST_US_PRESSED) : wantedUs;
+    const restUs = this.#host.isOverloaded() ? Math.max(wantedUs, REST_US_OVERLOADED) : wantedUs;
     if (restUs === 0) return;
     const { clock, timers } = this.#host.runtime;
     this.#restUntilUs = clock.monotonicUs() + restUs;

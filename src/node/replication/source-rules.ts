@@ -37,8 +37,8 @@ export interface SourceHost extends GreetingHost {
   isHome(shard: ShardId): boolean;
   /** The rate limit of this shard's full syncs in bytes a second; undefined: none. 0: paused. */
   throttleOf(shard: ShardId): number | undefined;
-  /** Whether the node is overloaded; see `Turn.isPressed`. */
-  isPressed(): boolean;
+  /** Whether the node is overloaded; see `Turn.isOverloaded`. */
+  isOverloaded(): boolean;
   /** Whether suspended work may have changed records of the shard. A full sync must then wait. */
   isHalfWritten(shard: ShardId): boolean;
   /** Whether no other node can be writing to the shards that this node leads. */

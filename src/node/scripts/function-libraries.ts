@@ -40,7 +40,7 @@ export interface LibraryChange {
 export interface FunctionLibrariesHost {
   readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
   readonly scripts: { forgetLibrary(tenant: number, library: FunctionLibrary): void };
-  readonly front: object | undefined;
+  readonly proxyHook: object | undefined;
   readonly cluster:
     | {
         readonly featureVersion: number;
@@ -139,7 +139,7 @@ export class FunctionLibraries {
 
   #noteEcho(tenant: number, name: string): void {
     // A proxy looks like a single server, so clients send each change only once.
-    if (this.#node.front !== undefined) return;
+    if (this.#node.proxyHook !== undefined) return;
     this.#echoes.delete(echoOf(tenant, name));
     this.#echoes.add(echoOf(tenant, name));
     const [oldest] = this.#echoes;

@@ -2,7 +2,7 @@
 import type { Domain } from '../../engine/index.ts';
 import type { LuaMachine } from '../../base/lua/index.ts';
 import { invariant, OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
-import { DUTY, type Routing } from '../cluster/routing.ts';
+import { SHARD_ROLE, type Routing } from '../cluster/routing.ts';
 import type { Call } from '../exec/call.ts';
 import type { CommandTable } from '../exec/command-table.ts';
 import type { Command } from '../exec/command.ts';
@@ -52,7 +52,7 @@ export interface ScriptsHost {
   readonly cluster:
     | {
         readonly isOpen: boolean;
-        readonly routing: Pick<Routing, 'duties' | 'shardBySlot'>;
+        readonly routing: Pick<Routing, 'shardRoles' | 'shardBySlot'>;
       }
     | undefined;
 }
@@ -192,7 +192,7 @@ export class NodeHost implements ScriptHost {
 
   /** A node without primaries has no share of a memory quota, and nothing to write to. */
   #ownsKeys(): boolean {
-    return this.#node.cluster?.routing.duties.includes(DUTY.primary) ?? true;
+    return this.#node.cluster?.routing.shardRoles.includes(SHARD_ROLE.primary) ?? true;
   }
 
   /**
@@ -309,8 +309,8 @@ export class NodeHost implements ScriptHost {
       if (call.slotOf(keys.at(key)) !== slot) return OTHER_SLOT;
     }
     if (this.#slot !== undefined && slot !== this.#slot) return OTHER_SLOT;
-    const { duties, shardBySlot } = cluster.routing;
-    const isHere = cluster.isOpen && duties[shardBySlot[slot]] === DUTY.primary;
+    const { shardRoles, shardBySlot } = cluster.routing;
+    const isHere = cluster.isOpen && shardRoles[shardBySlot[slot]] === SHARD_ROLE.primary;
     if (isHere || (!command.isWrite && this.#slot !== undefined)) return undefined;
     return 'ERR Script attempted to access a non local key in a cluster node';
   }

@@ -207,7 +207,7 @@ export class Scripts {
     } else if (outcome === 'suspended') {
       this.#continueLater(call, machine, script);
     } else if (outcome === 'refused') {
-      call.fail(ERRORS.noRoom);
+      call.fail(ERRORS.outOfMemory);
     } else {
       if (sandbox.lua.isSpent) host.outOfMemory(call);
       writeFailure(call, problemOf(sandbox, 'sha' in script ? script.sha : script.name));

@@ -23,7 +23,7 @@ export interface AuthHost {
   readonly timers: Runtime['timers'];
   /** Whether the node has received the tenants. */
   hasTenants(): boolean;
-  /** Whether it has received the access rules, if there are any: see `MetaLink.hasTold`. */
+  /** Whether it has received the access rules, if there are any: see `MetaLink.hasReported`. */
   knowsGuard(): boolean;
   nowUs(): number;
   /** The node's internal credential. Undefined before the node serves. */
@@ -430,8 +430,8 @@ export class Auth {
   endNamespaces(gone: ReadonlySet<NamespaceState>): void {
     for (const session of [...this.#host.node.sessions.values()]) {
       if (session.namespace === undefined || !gone.has(session.namespace)) continue;
-      const words = 'ERR the tenant or namespace of this connection was deleted';
-      this.#host.node.clients.end(session, words);
+      const message = 'ERR the tenant or namespace of this connection was deleted';
+      this.#host.node.clients.end(session, message);
     }
   }
 }

@@ -13,7 +13,7 @@ test.each([[['AUTH', 'sesame']], [['AUTH', 'default', 'sesame']]])(
     world.request('SET', 'key', 'value');
     world.run(1000);
     expect(world.received).toEqual([]);
-    world.tellTenants({ secretHash });
+    world.reportTenants({ secretHash });
     world.run(300);
     expect(world.received.join('')).toBe('+OK\r\n+OK\r\n');
   },
@@ -23,7 +23,7 @@ test('a wrong one is refused then, and lets nobody in', () => {
   const world = new NodeWorld({ knowsTenants: false });
   world.request('AUTH', 'default', 'open');
   world.request('GET', 'key');
-  world.tellTenants({ secretHash });
+  world.reportTenants({ secretHash });
   world.run(300);
   expect(world.received.join('')).toMatch(/^-WRONGPASS [^\n]*\n-NOAUTH [^\n]*\n$/);
 });

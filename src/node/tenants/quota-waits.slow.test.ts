@@ -29,10 +29,10 @@ test('a flood is refused no more often than its quota allows, and gets what is i
   for (let request = 0; request < 2.2 * QUOTA * SECONDS; request++) world.request('GET', 'key');
   world.run(1000 * SECONDS);
   const refused = count(world, /-QUOTA ops retry-after-ms=\d+\r\n/g);
-  const carriedOut = count(world, /\$-1\r\n/g);
+  const executed = count(world, /\$-1\r\n/g);
   expect(refused).toBeLessThanOrEqual(QUOTA * SECONDS * 1.06);
-  expect(carriedOut).toBeGreaterThanOrEqual(QUOTA * SECONDS * 0.95);
-  expect(carriedOut).toBeLessThanOrEqual(QUOTA * SECONDS * 1.06);
+  expect(executed).toBeGreaterThanOrEqual(QUOTA * SECONDS * 0.95);
+  expect(executed).toBeLessThanOrEqual(QUOTA * SECONDS * 1.06);
 });
 
 test('a flood of large values gets the traffic that is its due, whatever is refused', () => {
@@ -42,9 +42,9 @@ test('a flood of large values gets the traffic that is its due, whatever is refu
   for (let request = 0; request < 10 * due; request++) world.request('SET', 'key', value);
   world.run(1000 * SECONDS);
   expect(count(world, /-QUOTA bandwidth/g)).toBeGreaterThan(0);
-  const carriedOut = count(world, /\+OK\r\n/g);
-  expect(carriedOut).toBeGreaterThanOrEqual(due * 0.95);
-  expect(carriedOut).toBeLessThanOrEqual(due * 1.06);
+  const executed = count(world, /\+OK\r\n/g);
+  expect(executed).toBeGreaterThanOrEqual(due * 0.95);
+  expect(executed).toBeLessThanOrEqual(due * 1.06);
 });
 
 test('all that it has sent is answered in the end', () => {

@@ -104,9 +104,9 @@ export class Secrets {
       return;
     }
     const name = nameOf(hash, digest);
-    const underWay = this.#checks.get(name);
-    if (underWay !== undefined) {
-      underWay.waiting.push(done);
+    const inFlight = this.#checks.get(name);
+    if (inFlight !== undefined) {
+      inFlight.waiting.push(done);
       return;
     }
     const parsed = parseHash(hash);

@@ -106,7 +106,7 @@ describe('a request takes until its reply is sent', () => {
     for (let round = 0; round < 16; round++) {
       world.send(['SET', 'a', '1'], ...Array.from({ length: 15 }, () => ['GET', 'a']));
       world.run(50);
-      world.ack(world.told('DATA', 0)[round]);
+      world.ack(world.sent('DATA', 0)[round]);
       world.run(1);
     }
     expect(slowShare(world)).toBe(1);

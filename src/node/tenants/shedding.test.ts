@@ -19,21 +19,21 @@ test('whoever is below and waits as well is refused, and let in again for a look
   const waiting = (...tenants: TenantState[]) => tenants.map((owner) => ({ owner, sinceUs: 0 }));
   const refused = () => [low, normal, high].filter((tenant) => isRefused(tenant));
 
-  shedding.look(waiting(low, high), 50_000);
+  shedding.tick(waiting(low, high), 50_000);
   expect(refused()).toEqual([]);
-  shedding.look(waiting(low, high), 150_000);
+  shedding.tick(waiting(low, high), 150_000);
   expect(refused()).toEqual([low]);
   expect(low.isLimited).toBe(true);
-  shedding.look([], 1_000_000);
+  shedding.tick([], 1_000_000);
   expect(refused()).toEqual([low]);
-  shedding.look([], 1_200_000);
+  shedding.tick([], 1_200_000);
   expect(refused()).toEqual([]);
   expect(low.isLimited).toBe(false);
 
   // A flood is no reason to refuse those who ask for little, nor an equal.
-  shedding.look(waiting(high), 3_000_000);
-  shedding.look(waiting(low, stateOf('other', 'low')), 3_000_000);
+  shedding.tick(waiting(high), 3_000_000);
+  shedding.tick(waiting(low, stateOf('other', 'low')), 3_000_000);
   expect(refused()).toEqual([]);
-  shedding.look(waiting(low, normal, high), 3_000_000);
+  shedding.tick(waiting(low, normal, high), 3_000_000);
   expect(refused()).toEqual([low, normal]);
 });

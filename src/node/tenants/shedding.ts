@@ -26,16 +26,17 @@ export class Shedding {
   readonly #shed = new Map<Tenant, number>();
 
   /** To be called about ten times a second. */
-  look(waiting: Iterable<WaitingTenant>, nowUs: number): void {
+  tick(waiting: Iterable<WaitingTenant>, nowUs: number): void {
     for (const [tenant, untilUs] of this.#shed) {
       if (nowUs < untilUs) continue;
       tenant.isShed = false;
       this.#shed.delete(tenant);
     }
-    const pressed: Tenant[] = [];
-    for (const { owner, sinceUs } of waiting) if (nowUs - sinceUs >= WAITED_US) pressed.push(owner);
-    for (const tenant of pressed) {
-      if (!pressed.some((other) => isBelow(tenant.priority, other.priority))) continue;
+    const overloaded: Tenant[] = [];
+    for (const { owner, sinceUs } of waiting)
+      if (nowUs - sinceUs >= WAITED_US) overloaded.push(owner);
+    for (const tenant of overloaded) {
+      if (!overloaded.some((other) => isBelow(tenant.priority, other.priority))) continue;
       tenant.isShed = true;
       this.#shed.set(tenant, nowUs + SHED_US);
     }

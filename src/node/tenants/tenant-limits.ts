@@ -118,7 +118,7 @@ export class TenantLimits {
     const { isShared } = session.origin;
     if (!command.isWork && !command.isExec) return true;
     const cpu = this.#cpu;
-    const isSlow = command.maySlow || !command.isOperation;
+    const isSlow = command.mayBeSlow || !command.isOperation;
     if (!tenant.isActive) this.#host.tenants.wake(tenant, this.#host.nowUs);
     cpu.enter(tenant);
     if (isSlow) cpu.flush();

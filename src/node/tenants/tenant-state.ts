@@ -30,14 +30,14 @@ const UNLIMITED = 2 ** 50;
  * the whole quota. Requests come in bursts, which the leader learns of only later. If other nodes
  * use up the quota, both the share and the allowance are small.
  */
-const LENT_SECONDS = 4;
+const BURST_SECONDS = 4;
 /**
  * The minimum allowance, as a fraction of that equal part: clients also use nodes that lead no
  * shards yet.
  */
-const LENT_MIN = 0.4;
+const BURST_MIN = 0.4;
 /** A node with most of the quota allows this many seconds of its share, even above the cap. */
-const LENT_SECONDS_MIN = 0.45;
+const BURST_SECONDS_MIN = 0.45;
 
 /** Bandwidth debt is limited to this many seconds, so that no reply locks a tenant out for long. */
 const DEBT_SECONDS_MAX = 30;
@@ -100,7 +100,7 @@ export class TenantState {
   /** Its measured execution time while it shared the node with others; see `TenantTurns`. */
   busyUs = 0;
   /** Its part of this process's CPU time. */
-  processorUs = 0;
+  cpuUs = 0;
   connections = 0;
   /** Whether its rates are sampled: from its first activity until it has been idle for a while. */
   isActive = false;
@@ -124,7 +124,7 @@ export class TenantState {
   /** The node has just taken over shards: see `Tenants.mapChanged`. */
   #isSettling = false;
   /** The share predates the takeover, when the node may have led no shards. */
-  #isShareOfBefore = false;
+  #isShareStale = false;
   #shareEndsUs = Infinity;
   #operationsAllowed: TokenBucket | undefined;
   #bytesAllowed: TokenBucket | undefined;
@@ -136,7 +136,7 @@ export class TenantState {
   readonly #operationsRate = new RecentRate();
   readonly #demandRate = new RecentRate();
   readonly #bytesRate = new RecentRate();
-  readonly #processorRate = new RecentRate();
+  readonly #cpuRate = new RecentRate();
 
   constructor(record: Tenant, account = new DomainAccount()) {
     this.record = record;
@@ -174,7 +174,7 @@ export class TenantState {
   /** Whether some other tenant has a higher priority. */
   set isOutranked(isOutranked: boolean) {
     this.#isOutranked = isOutranked;
-    this.#lookLimited();
+    this.#updateIsLimited();
   }
 
   get isShed(): boolean {
@@ -184,10 +184,10 @@ export class TenantState {
   /** Whether it is refused for now, because tenants of a higher priority are waiting. */
   set isShed(isShed: boolean) {
     this.#isShed = isShed;
-    this.#lookLimited();
+    this.#updateIsLimited();
   }
 
-  #lookLimited(): void {
+  #updateIsLimited(): void {
     const quotas = [this.#operationsAllowed, this.#bytesAllowed];
     this.isLimited = this.#isShed || quotas.some((quota) => quota !== undefined);
     this.isMetered = this.#isOutranked || this.cpuQuota !== undefined;
@@ -203,7 +203,7 @@ export class TenantState {
     this.#share = share;
     if (!this.#isSettling) this.#memoryShares = share;
     this.#shareEndsUs = endsUs;
-    this.#isShareOfBefore = false;
+    this.#isShareStale = false;
   }
 
   /** Call `limit` afterwards. */
@@ -216,14 +216,14 @@ export class TenantState {
     this.#isSettling = isSettling;
     if (!isSettling) return;
     this.#memoryShares = undefined;
-    this.#isShareOfBefore = true;
+    this.#isShareStale = true;
   }
 
   /**
    * Returns whether the share has just expired; call `limit` if so. The leader does not renew an
    * idle tenant's share, so it restarts with an equal part of each rate, like a new tenant.
    */
-  ages(nowUs: number): boolean {
+  expireShare(nowUs: number): boolean {
     if (this.#share === undefined || nowUs < this.#shareEndsUs) return false;
     this.#shareEndsUs = Infinity;
     const { opsPerSecond: _ops, bandwidthBytes: _bytes, cpuUs: _cpu, ...held } = this.#share;
@@ -251,10 +251,10 @@ export class TenantState {
     ): TokenBucket | undefined => {
       if (quota === undefined) return undefined;
       const equal = quota / nodes;
-      const own = Math.max(given ?? equal, this.#isShareOfBefore ? equal : 0);
+      const own = Math.max(given ?? equal, this.#isShareStale ? equal : 0);
       const rate = this.#isSettling ? quota : own;
-      const forBursts = Math.min(equal, Math.max(rate * LENT_SECONDS, equal * LENT_MIN));
-      const lent = Math.max(forBursts, own * LENT_SECONDS_MIN);
+      const forBursts = Math.min(equal, Math.max(rate * BURST_SECONDS, equal * BURST_MIN));
+      const lent = Math.max(forBursts, own * BURST_SECONDS_MIN);
       if (bucket === undefined) return new TokenBucket(rate, nowUs, lent);
       bucket.setRate(rate, nowUs, lent);
       return bucket;
@@ -279,7 +279,7 @@ export class TenantState {
     const { ack, maxUnreplicated: bound } = this.record;
     this.hasDurabilityRules =
       ack !== 'primary' || bound.ms !== undefined || bound.bytes !== undefined;
-    this.#lookLimited();
+    this.#updateIsLimited();
   }
 
   /** @param equalBytes the node's equal part of the bandwidth quota */
@@ -309,7 +309,7 @@ export class TenantState {
     this.#operationsRate.restart(this.operations, nowUs);
     this.#demandRate.restart(this.operations + this.refused, nowUs);
     this.#bytesRate.restart(this.bytesMoved, nowUs);
-    this.#processorRate.restart(this.processorUs, nowUs);
+    this.#cpuRate.restart(this.cpuUs, nowUs);
     this.cpuQuota?.restart(nowUs);
   }
 
@@ -392,7 +392,7 @@ export class TenantState {
     this.#operationsRate.sample(this.operations, nowUs);
     this.#demandRate.sample(this.operations + this.refused, nowUs);
     this.#bytesRate.sample(this.bytesMoved, nowUs);
-    this.#processorRate.sample(this.processorUs, nowUs);
+    this.#cpuRate.sample(this.cpuUs, nowUs);
     this.cpuQuota?.sample(nowUs);
   }
 
@@ -417,8 +417,8 @@ export class TenantState {
       used: {
         operations: this.operations,
         movedBytes: this.bytesMoved,
-        processorMs: Math.round(this.processorUs / 1000),
-        processorUsPerSecond: this.#processorRate.perSecond,
+        processorMs: Math.round(this.cpuUs / 1000),
+        processorUsPerSecond: this.#cpuRate.perSecond,
       },
       hits,
       misses,

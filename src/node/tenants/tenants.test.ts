@@ -335,7 +335,7 @@ describe('tenants', () => {
     );
     const shop = tenants.named('shop');
     if (shop === undefined) throw new Error('the tenant was pushed');
-    const tell = (memoryBytes: number, nowUs: number): void => {
+    const report = (memoryBytes: number, nowUs: number): void => {
       const share = { tenant: 'shop', opsPerSecond: 10, connections: 1, memoryBytes };
       tenants.applyQuotas({ ttlMs: 15_000, shares: [share] }, nowUs);
     };
@@ -343,11 +343,11 @@ describe('tenants', () => {
       const calls = Array.from({ length: 900 }, (_, call) => fromUs + call * 1000);
       return calls.filter((nowUs) => shop.refusal(nowUs) === undefined).length;
     };
-    tell(MIB, 0);
+    report(MIB, 0);
     expect([shop.account.bytesMax, shop.connectionsMax]).toEqual([MIB, 1]);
     tenants.mapChanged(2, true, 1_000_000);
     // By what the node held before.
-    tell(MIB, 1_500_000);
+    report(MIB, 1_500_000);
     expect([shop.account.bytesMax, shop.connectionsMax]).toEqual([8 * MIB, 10]);
     expect(admitted(2_000_000)).toBeGreaterThan(890);
     tenants.tick(4_100_000);
@@ -355,7 +355,7 @@ describe('tenants', () => {
     // A burst is lent once, whatever the share is.
     expect(admitted(4_200_000)).toBeLessThan(260);
     expect(admitted(5_100_000)).toBeLessThan(60);
-    tell(5 * MIB, 6_000_000);
+    report(5 * MIB, 6_000_000);
     expect(shop.account.bytesMax).toBe(5 * MIB);
   });
 
@@ -370,7 +370,7 @@ describe('tenants', () => {
       tenants.apply(tenantsPush(2, [record], [namespaceOf('shop', 'default', 1)]), 0);
       const shop = tenants.named('shop');
       if (shop === undefined) throw new Error('the tenant was pushed');
-      const tell = (nowUs: number): void => {
+      const report = (nowUs: number): void => {
         const shares = [{ tenant: 'shop', opsPerSecond: given }];
         tenants.applyQuotas({ ttlMs: 60_000, shares }, nowUs);
       };
@@ -380,11 +380,11 @@ describe('tenants', () => {
         const refusals = calls.map((nowUs) => shop.refusal(nowUs));
         return refusals.slice(-1000).filter((refusal) => refusal === undefined).length;
       };
-      tell(0);
+      report(0);
       tenants.mapChanged(4, true, 1_000_000);
       tenants.tick(4_100_000);
       expect(admitted(5_000_000)).toBeCloseTo(rate, -1);
-      tell(25_000_000);
+      report(25_000_000);
       expect(admitted(25_000_000)).toBeLessThanOrEqual(given + 1);
     },
   );

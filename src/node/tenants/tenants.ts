@@ -174,8 +174,8 @@ export class Tenants {
    *
    * @returns the deleted namespaces, whose connections the caller must close
    */
-  apply(told: Push<'tenants'>, nowUs: number): readonly NamespaceState[] {
-    const { oneShard = [], ...rest } = told;
+  apply(reported: Push<'tenants'>, nowUs: number): readonly NamespaceState[] {
+    const { oneShard = [], ...rest } = reported;
     const push = { ...rest, namespaces: [...rest.namespaces, ...oneShard] };
     const gone = this.#goneWith(push);
     this.#numberNext = Math.max(this.#numberNext, push.namespaceNext);
@@ -251,7 +251,7 @@ export class Tenants {
     if (nowUs < this.#sharesEndUs) return;
     this.#sharesEndUs = Infinity;
     for (const tenant of this.#byName.values()) {
-      if (tenant.ages(nowUs)) this.#limit(tenant, nowUs);
+      if (tenant.expireShare(nowUs)) this.#limit(tenant, nowUs);
       this.#sharesEndUs = Math.min(this.#sharesEndUs, tenant.shareEndsUs);
     }
   }

@@ -114,6 +114,6 @@ export function findDisagreement(seed: number, rules: Partial<Rules>): string | 
   }
 }
 
-function violation(words: string): Violation {
-  return new Violation('log-matching', `a follower ${words}`);
+function violation(message: string): Violation {
+  return new Violation('log-matching', `a follower ${message}`);
 }

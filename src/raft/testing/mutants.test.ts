@@ -36,12 +36,12 @@ function afterCommand({ sessionRules }: Mistakes) {
 }
 
 /** By mutant: a script, and its result without and with the mutant. */
-const SCRIPTS: Record<string, readonly [(mistakes: Mistakes) => unknown, unknown, unknown]> = {
+const SCRIPTS: Record<string, readonly [(bugs: Mistakes) => unknown, unknown, unknown]> = {
   'acknowledges-whole-log': [(it) => afterAppend(it).sentOf('appendAccepted')[0].match, 1, 3],
   'commits-unverified-entries': [(it) => afterAppend(it).core.log.commit, 1, 3],
   'applies-retries': [
-    (mistakes) => {
-      const { list, machine } = afterCommand(mistakes);
+    (bugs) => {
+      const { list, machine } = afterCommand(bugs);
       machine.apply(command, asIndex(3));
       return list.commands;
     },
@@ -49,9 +49,9 @@ const SCRIPTS: Record<string, readonly [(mistakes: Mistakes) => unknown, unknown
     ['x', 'x'],
   ],
   'snapshot-without-sessions': [
-    (mistakes) => {
+    (bugs) => {
       const copy = new SessionStateMachine(new ListMachine(), SESSION_LIMITS, SESSION_RULES);
-      copy.restore([concat(afterCommand(mistakes).machine.snapshot())]);
+      copy.restore([concat(afterCommand(bugs).machine.snapshot())]);
       return copy.apply(command, asIndex(3)).kind;
     },
     'answered',

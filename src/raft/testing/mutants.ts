@@ -157,7 +157,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'no-loyalty',
     mistake: 'peers that hear from a leader help to depose it',
     seenIn: 'etcd#8334',
-    rules: { isLoyal: () => false },
+    rules: { hasLiveLeader: () => false },
   },
   {
     name: 'counts-every-vote',

@@ -9,7 +9,7 @@ import { RaftCore } from '../core.ts';
 import type { Effects, Input, Persist, ProposalOutcome, ReadOutcome } from '../effects.ts';
 import type { RaftIdentity, RaftLimits } from '../options.ts';
 import { reconcile } from '../recovery.ts';
-import type { RaftJudge } from '../judge/judge.ts';
+import type { RaftChecker } from '../checker/checker.ts';
 import type { Rules } from '../rules.ts';
 import { SessionStateMachine, SESSION_LIMITS } from '../sessions.ts';
 import type { SessionAnswer, SessionRules } from '../sessions.ts';
@@ -62,7 +62,7 @@ export interface TestPeerOptions {
   readonly sessionRules: SessionRules | undefined;
   readonly random: { uint32(): number };
   /** The checker, which sees everything that the peer does. */
-  readonly judge: RaftJudge;
+  readonly checker: RaftChecker;
   /** Called for every step, before its effects are performed. */
   readonly observe: (peer: TestPeer, effects: Effects) => void;
 }
@@ -111,7 +111,7 @@ export class TestPeer {
     if (repair !== 'none') this.disk.repair(contents);
     this.machine = this.#newMachine();
     if (latest !== undefined) (this.#sessions ?? this.machine).restore([latest.bytes]);
-    this.#options.judge.opened(this.id, contents);
+    this.#options.checker.opened(this.id, contents);
     this.#core = new RaftCore({ identity, limits, rules, random, contents, nowUs });
   }
 
@@ -127,13 +127,13 @@ export class TestPeer {
     this.proposals = [];
     this.answers = [];
     this.#core = undefined;
-    this.#options.judge.ended(this.id);
+    this.#options.checker.ended(this.id);
   }
 
   step(input: Input, nowUs: number): Effects {
     const effects = this.core.step(input, nowUs);
     this.lastEffects = effects;
-    this.#options.judge.stepped(this.id, this.core, input, effects, nowUs);
+    this.#options.checker.stepped(this.id, this.core, input, effects, nowUs);
     this.#options.observe(this, effects);
     if (effects.persist !== undefined) this.writes.push(effects.persist);
     this.reads.push(...effects.reads);
@@ -164,7 +164,7 @@ export class TestPeer {
       sizeBytes: bytes.length,
       checksum: crc32(bytes),
     };
-    this.#options.judge.saved(this.id, log.applied, this.machine.digest);
+    this.#options.checker.saved(this.id, log.applied, this.machine.digest);
     this.disk.addSnapshot({ metadata, bytes });
     this.step({ kind: 'snapshotSaved', snapshot: metadata }, nowUs);
   }
@@ -189,9 +189,9 @@ export class TestPeer {
   }
 
   #newMachine(): ListMachine {
-    const { sessionRules, judge } = this.#options;
+    const { sessionRules, checker } = this.#options;
     const machine = new ListMachine((index, digest, command) =>
-      judge.applied(this.id, index, digest, command),
+      checker.applied(this.id, index, digest, command),
     );
     this.#sessions = sessionRules && new SessionStateMachine(machine, SESSION_LIMITS, sessionRules);
     return machine;

@@ -40,7 +40,7 @@ import type { Message, PeerId } from '../types.ts';
 import { MUTANTS } from './mutants.ts';
 import { TestPeer } from './peer.ts';
 import { addressesOf, configurationOf, entriesOf } from './solo.ts';
-import { newJudge } from './violation.ts';
+import { newChecker } from './violation.ts';
 
 /** @throws with the line that failed, and why. */
 export function play(script: string): void {
@@ -126,7 +126,7 @@ class Stage {
         this.#nowUs += Number(who) * 1000;
         return this.#pass(STEP_US / 1000);
       case 'patience':
-        return void this.#step(who, { kind: 'patience', patienceUs: Number(rest[0]) * 1000 });
+        return void this.#step(who, { kind: 'patience', waitLimitUs: Number(rest[0]) * 1000 });
       case 'deliver':
         return this.#deliver(who, rest[0], false);
       case 'repeat':
@@ -191,7 +191,7 @@ class Stage {
   #begin(): void {
     this.#started = true;
     const configuration = configurationOf(this.#voters, this.#learners);
-    const judge = newJudge(this.#limits.electionTimeoutMs);
+    const checker = newChecker(this.#limits.electionTimeoutMs);
     for (const [name, terms] of this.#logs) {
       const peer = new TestPeer({
         identity: { cluster: asClusterId('test'), id: asPeerId(name) },
@@ -199,7 +199,7 @@ class Stage {
         rules: { ...RAFT_RULES, ...this.#rules },
         sessionRules: undefined,
         random: { uint32: () => name.charCodeAt(0) * 7919 },
-        judge,
+        checker,
         observe: (from, effects) => this.#observe(from, effects),
       });
       peer.disk.entries = entriesOf(terms, 1, configuration);

@@ -1,18 +1,18 @@
 /** The error that the core's test worlds throw when an invariant is violated. */
-import { RaftJudge } from '../judge/judge.ts';
-import type { RaftPromise } from '../judge/promises.ts';
+import { RaftChecker } from '../checker/checker.ts';
+import type { RaftProperty } from '../checker/properties.ts';
 
 export class Violation extends Error {
   override readonly name = 'Violation';
 
   /** @param promise `convergence` is the liveness of the whole group, as in the simulator */
-  constructor(promise: RaftPromise | 'convergence', words: string) {
-    super(`${promise}: ${words}`);
+  constructor(promise: RaftProperty | 'convergence', message: string) {
+    super(`${promise}: ${message}`);
   }
 }
 
-export function newJudge(electionTimeoutMs: number): RaftJudge {
-  return new RaftJudge(electionTimeoutMs, (promise, words) => {
-    throw new Violation(promise, words);
+export function newChecker(electionTimeoutMs: number): RaftChecker {
+  return new RaftChecker(electionTimeoutMs, (promise, message) => {
+    throw new Violation(promise, message);
   });
 }

@@ -9,7 +9,7 @@ import { InvariantError } from '../../base/runtime/invariant.ts';
 import { encodeCommand, SESSION_RULES } from '../sessions.ts';
 import type { SessionRules } from '../sessions.ts';
 import type { Effects, Input } from '../effects.ts';
-import type { RaftJudge } from '../judge/judge.ts';
+import type { RaftChecker } from '../checker/checker.ts';
 import { RAFT_LIMITS } from '../options.ts';
 import type { RaftLimits } from '../options.ts';
 import { RAFT_RULES } from '../rules.ts';
@@ -18,7 +18,7 @@ import { asClusterId, asIndex, asPeerId } from '../types.ts';
 import type { Configuration, Message, PeerId } from '../types.ts';
 import { Dice } from './dice.ts';
 import { TestPeer } from './peer.ts';
-import { newJudge, Violation } from './violation.ts';
+import { newChecker, Violation } from './violation.ts';
 
 /** Fault probabilities for each turn, in thousandths. */
 export interface Roughness {
@@ -133,7 +133,7 @@ const RETRY_US = 400_000;
 export class World {
   nowUs = 1_000_000;
   readonly peers: readonly TestPeer[];
-  readonly #judge: RaftJudge;
+  readonly #checker: RaftChecker;
   roughness: Roughness;
   messages: Message[] = [];
   /** Links that are cut, as `from>to`. */
@@ -156,7 +156,7 @@ export class World {
     const ids = Array.from({ length: options.peers }, (_, at) => asPeerId(`p${at + 1}`));
     this.#addresses = new Map(ids.map((id, at) => [id, { host: 'test', port: at + 1 }]));
     const limits = { ...RAFT_LIMITS, ...limitsFor(options.seed), ...options.limits };
-    this.#judge = newJudge(limits.electionTimeoutMs);
+    this.#checker = newChecker(limits.electionTimeoutMs);
     this.peers = ids.map((id) => this.#newPeer(id, limits));
     const voters = new Map([...this.#addresses].slice(0, options.voters));
     for (const peer of this.peers.slice(0, options.voters)) peer.bootstrap(voters);
@@ -258,7 +258,7 @@ export class World {
       rules: { ...RAFT_RULES, ...rules },
       sessionRules: { ...SESSION_RULES, ...sessionRules },
       random: { uint32: () => this.pick(2 ** 32) },
-      judge: this.#judge,
+      checker: this.#checker,
       observe: (peer, effects) => this.#observe(peer, effects),
     });
   }
@@ -275,7 +275,7 @@ export class World {
         ({ peer: at, read }) => at === peer.id && read === outcome.read,
       );
       if (pending !== undefined && 'index' in outcome) {
-        this.#judge.read(peer.id, pending.commitAtStart, outcome.index);
+        this.#checker.read(peer.id, pending.commitAtStart, outcome.index);
       }
       this.#pendingReads = this.#pendingReads.filter((read) => read !== pending);
     }
@@ -432,7 +432,7 @@ export class World {
 
   #read(peer: TestPeer): void {
     const read = this.#nextRead++;
-    this.#pendingReads.push({ peer: peer.id, read, commitAtStart: this.#judge.commit });
+    this.#pendingReads.push({ peer: peer.id, read, commitAtStart: this.#checker.commit });
     this.step(peer, { kind: 'read', read });
   }
 
@@ -453,10 +453,10 @@ export class World {
 
   /** Checks that all members catch up, and that the cluster still commits. */
   #converge(when: string): void {
-    const before = this.#judge.commit;
+    const before = this.#checker.commit;
     const isDone = this.runUntil(() => {
       const { leader } = this;
-      if (leader === undefined || this.#judge.commit <= before + 3) return false;
+      if (leader === undefined || this.#checker.commit <= before + 3) return false;
       const { configuration, commit } = leader.core.log;
       return [...configuration.addresses.keys()].every(
         (id) => commit - this.peer(id).core.log.applied <= 5,
@@ -464,7 +464,7 @@ export class World {
     }, 60_000);
     if (!isDone) throw new Violation('convergence', `nothing is agreed on any more ${when}`);
     for (const { id, core, machine } of this.up) {
-      this.#judge.rests(id, core.log.applied, machine.digest);
+      this.#checker.rests(id, core.log.applied, machine.digest);
     }
   }
 
@@ -492,8 +492,8 @@ export class World {
     const { leader } = this;
     if (leader === undefined || leader.core.log.configuration.voters.length < 3) return;
     for (const { id } of this.peers) this.cuts.add(`${id}>${leader.id}`);
-    const before = this.#judge.commit;
-    const isReplaced = this.runUntil(() => this.#judge.commit > before + 2, 30_000);
+    const before = this.#checker.commit;
+    const isReplaced = this.runUntil(() => this.#checker.commit > before + 2, 30_000);
     this.cuts.clear();
     if (!isReplaced)
       throw new Violation('convergence', `${leader.id} hears nothing and still leads`);

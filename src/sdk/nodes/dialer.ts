@@ -141,8 +141,8 @@ export class Dialer {
       onDrain() {},
       onEnd: () => this.#fail('ERR_CACHECTL_CONNECT', 'the connection was closed immediately'),
       onClose: (error) => {
-        const words = `the connection failed immediately (${error?.code ?? 'closed'})`;
-        if (this.#connection === connection) this.#fail('ERR_CACHECTL_CONNECT', words, error);
+        const text = `the connection failed immediately (${error?.code ?? 'closed'})`;
+        if (this.#connection === connection) this.#fail('ERR_CACHECTL_CONNECT', text, error);
       },
     });
     if (this.#greeting.length === 0) {
@@ -168,14 +168,14 @@ export class Dialer {
     handler?.onReady(connection, replies);
   }
 
-  #fail(code: 'ERR_CACHECTL_CONNECT' | 'ERR_CACHECTL_AUTH', words: string, cause?: Error): void {
+  #fail(code: 'ERR_CACHECTL_CONNECT' | 'ERR_CACHECTL_AUTH', text: string, cause?: Error): void {
     const handler = this.#handler;
     this.cancel();
     const spanMs = Math.min(SPAN_MS_MAX, SPAN_MS_MIN * 2 ** this.#failures);
     const delayUs = (this.#runtime.random.uint32() % spanMs) * 1000;
     this.#failures++;
     this.#retryUs = this.#runtime.clock.monotonicUs() + delayUs;
-    const message = `${this.#address.host}:${this.#address.port}: ${words}`;
+    const message = `${this.#address.host}:${this.#address.port}: ${text}`;
     this.lastError = new CachectlError(code, message, cause === undefined ? {} : { cause });
     handler?.onFailed(this.lastError);
   }

@@ -62,7 +62,7 @@ export class Gates {
 
 class Gate {
   readonly #max: number;
-  #underWay = 0;
+  #inFlight = 0;
   #isLetting = false;
   readonly #urgent = new Queue<() => void>();
   readonly #waiting = new Queue<() => void>();
@@ -72,8 +72,8 @@ class Gate {
   }
 
   readonly enter = (start: () => void, isUrgent: boolean): void => {
-    if (this.#underWay < this.#max) {
-      this.#underWay++;
+    if (this.#inFlight < this.#max) {
+      this.#inFlight++;
       start();
     } else {
       (isUrgent ? this.#urgent : this.#waiting).push(start);
@@ -81,14 +81,14 @@ class Gate {
   };
 
   readonly leave = (): void => {
-    this.#underWay--;
+    this.#inFlight--;
     // A call may settle synchronously. Do not start the following ones recursively.
     if (this.#isLetting) return;
     this.#isLetting = true;
-    while (this.#underWay < this.#max) {
+    while (this.#inFlight < this.#max) {
       const next = this.#urgent.take() ?? this.#waiting.take();
       if (next === undefined) break;
-      this.#underWay++;
+      this.#inFlight++;
       next();
     }
     this.#isLetting = false;

@@ -124,7 +124,7 @@ describe('a router that lets hot keys be behind, in a simulated world', () => {
       { ports: [7400, 7401, 7402], delayMs: () => 2 },
     );
     const world = new SdkWorld({ program });
-    const { router, told } = new Caller(world, { hotLag: '100ms' });
+    const { router, told: notified } = new Caller(world, { hotLag: '100ms' });
     const askOften = (key = 'k') => {
       const results: unknown[] = [];
       const settle = (result: unknown) => results.push(result);
@@ -137,7 +137,7 @@ describe('a router that lets hot keys be behind, in a simulated world', () => {
       return results;
     };
     world.run(50);
-    expect(told).toEqual(['map', 'push']);
+    expect(notified).toEqual(['map', 'push']);
     expect(router.hot?.isHot('k')).toBe(true);
     // It may have been written a moment ago.
     expect(askOften()).toEqual([]);

@@ -1,6 +1,6 @@
 /** The 95th percentile of recent read latencies. Pure. */
 const KEPT = 512;
-const LOOKED_AT_EACH = 64;
+const SCANNED_PER_STEP = 64;
 const SHARE = 0.95;
 
 export class Latencies {
@@ -12,7 +12,7 @@ export class Latencies {
   add(latencyMs: number): void {
     this.#kept[this.#count % KEPT] = latencyMs;
     this.#count++;
-    if (this.#count % LOOKED_AT_EACH !== 0) return;
+    if (this.#count % SCANNED_PER_STEP !== 0) return;
     const known = this.#kept.slice(0, Math.min(this.#count, KEPT)).sort();
     this.p95Ms = known[Math.floor(known.length * SHARE)];
   }

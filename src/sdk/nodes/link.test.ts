@@ -267,7 +267,7 @@ describe('a link, in a simulated world', () => {
   test.each([
     ['HTTP/1.1 400 Bad Request\r\n\r\n', 'node:7400: Protocol error: not a reply'],
     [':1\r\n:2\r\n', undefined],
-  ])('is not confused by %j', (answer, words) => {
+  ])('is not confused by %j', (answer, text) => {
     const { program } = scripted(answering(answer));
     const world = new SdkWorld({ program });
     const caller = new Caller(world);
@@ -275,8 +275,8 @@ describe('a link, in a simulated world', () => {
     const [one, other] = [caller.call(['GET', 'a']), caller.call(['GET', 'b'])];
     world.run(300);
     expect([one.count, other.count]).toEqual([1, 1]);
-    if (words === undefined) expect(one.result).toBe(1);
-    else expect(one.result).toMatchObject({ message: expect.stringContaining(words) });
+    if (text === undefined) expect(one.result).toBe(1);
+    else expect(one.result).toMatchObject({ message: expect.stringContaining(text) });
   });
 
   test('says how the connection has ended', () => {
@@ -335,11 +335,11 @@ describe('a link, in a simulated world', () => {
   });
 
   test('tells each connection of traces until the node knows nothing of them', () => {
-    const told: string[] = [];
+    const notified: string[] = [];
     const { program } = scripted(([name, parent]) => {
       if (name === 'CLUSTER') return allSlotsAt(7400);
       if (name !== 'TRACE.PARENT') return ':7\r\n';
-      told.push(parent);
+      notified.push(parent);
       return parent === 'c' ? '-ERR unknown command\r\n' : ':1\r\n';
     });
     const world = new SdkWorld({ program });
@@ -354,7 +354,7 @@ describe('a link, in a simulated world', () => {
     world.simulation.network.resetConnections(world.client, world.node);
     world.run(300);
     callIn('e');
-    expect(told).toEqual(['a', 'b', 'c', 'e']);
+    expect(notified).toEqual(['a', 'b', 'c', 'e']);
   });
 
   test('is kept while the node answers, however slowly, and however long it was idle', () => {

@@ -75,7 +75,7 @@ export class NodeLink implements ConnectionHandler {
   #parser = new ReplyParser();
   #connection: Connection | undefined;
   /** Whether to send trace context. False once the node turns out not to export spans. */
-  #tellsTraces = true;
+  #sendsTraces = true;
   #timer: Timer | undefined;
   #timerUs = Infinity;
   /** Since when the node has sent nothing although replies are outstanding. */
@@ -95,13 +95,13 @@ export class NodeLink implements ConnectionHandler {
     return this.#connection !== undefined;
   }
 
-  get callsUnderWay(): number {
+  get callsInFlight(): number {
     return this.#unsent.length + this.#sent.length;
   }
 
   submit(call: Call): void {
-    if (this.callsUnderWay >= this.#settings.callsMax) {
-      const message = `${this.name}: ${this.callsUnderWay} calls are in flight, the most allowed`;
+    if (this.callsInFlight >= this.#settings.callsMax) {
+      const message = `${this.name}: ${this.callsInFlight} calls are in flight, the most allowed`;
       call.fail(new CachectlError('ERR_CACHECTL_OVERLOADED', message));
       return;
     }
@@ -178,7 +178,7 @@ export class NodeLink implements ConnectionHandler {
     return this.#dialer.dial({
       onReady: (connection) => {
         this.#connection = connection;
-        this.#tellsTraces = true;
+        this.#sendsTraces = true;
         this.#parser = new ReplyParser();
         connection.start(this);
         this.#owner.onConnected();
@@ -200,7 +200,7 @@ export class NodeLink implements ConnectionHandler {
         if (call.isSettled) continue;
         call.wasSent = true;
         call.allowedUs = call.deadlineUs - nowUs;
-        if (call.args.traceParent !== undefined) this.#tellTrace(call.args.traceParent, call);
+        if (call.args.traceParent !== undefined) this.#sendTrace(call.args.traceParent, call);
         encodeRequest(output, call.args);
         this.#sent.push(call);
       }
@@ -209,11 +209,11 @@ export class NodeLink implements ConnectionHandler {
   }
 
   /** Sends the parent span of the next request. */
-  #tellTrace(traceParent: string, { deadlineUs }: Call): void {
-    if (!this.#tellsTraces) return;
+  #sendTrace(traceParent: string, { deadlineUs }: Call): void {
+    if (!this.#sendsTraces) return;
     const args = ['TRACE.PARENT', traceParent];
     const onReply = (reply: Reply): void => {
-      if (reply !== 1) this.#tellsTraces = false;
+      if (reply !== 1) this.#sendsTraces = false;
     };
     encodeRequest(output, args);
     this.#sent.push(new Call(args, deadlineUs, onReply, () => undefined));
@@ -276,9 +276,9 @@ export class NodeLink implements ConnectionHandler {
     return new CachectlError('ERR_CACHECTL_TIMEOUT', `${this.name} ${state} in time`);
   }
 
-  #broken(words: string, cause?: Error): CachectlError {
+  #broken(message: string, cause?: Error): CachectlError {
     const options = cause === undefined ? {} : { cause };
-    return new CachectlError('ERR_CACHECTL_CONNECT', `${this.name}: ${words}`, options);
+    return new CachectlError('ERR_CACHECTL_CONNECT', `${this.name}: ${message}`, options);
   }
 
   /** Notifies the owner before failing the calls, since their retries depend on its state. */

@@ -169,8 +169,8 @@ describe('a router, in a simulated world', () => {
 
   test.each(['-ERR This instance has cluster support disabled', "-ERR unknown command 'CLUSTER'"])(
     'takes a server for the only one that answers: %s',
-    (words) => {
-      const { program } = scripted(([name]) => (name === 'CLUSTER' ? `${words}\r\n` : ':7\r\n'));
+    (message) => {
+      const { program } = scripted(([name]) => (name === 'CLUSTER' ? `${message}\r\n` : ':7\r\n'));
       const world = new SdkWorld({ program });
       const caller = new Caller(world);
       world.run(50);
@@ -287,12 +287,12 @@ describe('a router, in a simulated world', () => {
   test.each([
     ['says that it serves nothing now', '-CLUSTERDOWN The cluster is down\r\n'],
     ['does not answer', ''],
-  ])('learns from others who has taken over for a node that %s', (_, words) => {
+  ])('learns from others who has taken over for a node that %s', (_, message) => {
     let isCutOff = false;
     const { program } = scripted(
       ([name], port) => {
         if (name === 'CLUSTER') return allSlotsAt(port === 7400 || !isCutOff ? 7400 : 7401);
-        return port === 7400 && isCutOff ? words : `:${port}\r\n`;
+        return port === 7400 && isCutOff ? message : `:${port}\r\n`;
       },
       { ports: [7400, 7401] },
     );
@@ -372,34 +372,37 @@ describe('a router, in a simulated world', () => {
     ['tells an old map late', 100, OLD_MAP],
     ['refuses to tell it late', 100, '-CLUSTERDOWN The cluster is down\r\n'],
     ['refuses to tell it', 0, '-CLUSTERDOWN The cluster is down\r\n'],
-  ])('asks others for the map where a node %s, and no more than it takes', (_, takesMs, words) => {
-    const ports = [7400, 7401, 7402, 7403, 7404];
-    let asked = 0;
-    let hasMoved = false;
-    const { program } = scripted(
-      ([name], port) => {
-        if (name !== 'CLUSTER') return port === 7404 ? '-MOVED 1 node:7401\r\n' : '+OK\r\n';
-        asked++;
-        if (!hasMoved) return OLD_MAP;
-        return port === 7400 ? words : allSlotsAt(7401);
-      },
-      { ports, delayMs: (port) => (hasMoved && port === 7400 ? takesMs : 0) },
-    );
-    for (let seed = 1; seed <= 20; seed++) {
-      hasMoved = false;
-      const world = new SdkWorld({ program, seed });
-      const caller = new Caller(world, { seeds: ports.map((port) => `node:${port}`) });
-      world.run(50);
-      hasMoved = true;
-      caller.call(['GET', 'k']);
-      world.run(takesMs === 0 ? 20 : 80);
-      expect(caller.router.ownerOf('another')).toBe('node:7401');
-      const before = asked;
-      world.run(300);
-      expect(caller.router.ownerOf('another')).toBe('node:7401');
-      expect(asked).toBe(before);
-    }
-  });
+  ])(
+    'asks others for the map where a node %s, and no more than it takes',
+    (_, takesMs, message) => {
+      const ports = [7400, 7401, 7402, 7403, 7404];
+      let asked = 0;
+      let hasMoved = false;
+      const { program } = scripted(
+        ([name], port) => {
+          if (name !== 'CLUSTER') return port === 7404 ? '-MOVED 1 node:7401\r\n' : '+OK\r\n';
+          asked++;
+          if (!hasMoved) return OLD_MAP;
+          return port === 7400 ? message : allSlotsAt(7401);
+        },
+        { ports, delayMs: (port) => (hasMoved && port === 7400 ? takesMs : 0) },
+      );
+      for (let seed = 1; seed <= 20; seed++) {
+        hasMoved = false;
+        const world = new SdkWorld({ program, seed });
+        const caller = new Caller(world, { seeds: ports.map((port) => `node:${port}`) });
+        world.run(50);
+        hasMoved = true;
+        caller.call(['GET', 'k']);
+        world.run(takesMs === 0 ? 20 : 80);
+        expect(caller.router.ownerOf('another')).toBe('node:7401');
+        const before = asked;
+        world.run(300);
+        expect(caller.router.ownerOf('another')).toBe('node:7401');
+        expect(asked).toBe(before);
+      }
+    },
+  );
 
   test('finds the owner in the end whatever its nodes did before, and closes whatever they do', () => {
     const ports = [7400, 7401, 7402];
@@ -524,11 +527,11 @@ describe('a router, in a simulated world', () => {
     [{ near: { maxBytes: '1mb' } }, ['HELLO 3', 'CLIENT TRACKING ON'], ['READONLY']],
     [{ hotLag: '1s' }, ['HELLO 3', 'HOTKEYS FOLLOW'], ['READONLY']],
   ])('with %j, tells nodes no more than they need to know', (options, toPrimary, toCopy) => {
-    const told = new Map<number, string[]>([7400, 7401].map((port) => [port, []]));
+    const notified = new Map<number, string[]>([7400, 7401].map((port) => [port, []]));
     const { program } = scripted(
       (args, port) => {
         if (args[0] === 'CLUSTER') return withCopies(7401);
-        told.get(port)?.push(args.join(' '));
+        notified.get(port)?.push(args.join(' '));
         return args[0] === 'GET' && port === 7400 ? '-MOVED 1 node:7401\r\n' : '+OK\r\n';
       },
       { ports: [7400, 7401] },
@@ -539,16 +542,16 @@ describe('a router, in a simulated world', () => {
     const ignore = () => {};
     caller.router.callReplica('replica', 'k', ['GET', 'k'], 250, ignore, ignore);
     world.run(50);
-    expect([...told.values()]).toEqual([toPrimary, [...toCopy, 'GET k']]);
+    expect([...notified.values()]).toEqual([toPrimary, [...toCopy, 'GET k']]);
     // The copy takes over, and hears as a primary on a connection of its own.
     caller.call(['GET', 'k']);
     world.run(50);
-    const toHeir = told.get(7401)?.slice(toCopy.length + 1);
+    const toHeir = notified.get(7401)?.slice(toCopy.length + 1);
     expect(new Set(toHeir)).toEqual(new Set([...toPrimary, 'GET k']));
     // Meanwhile the map was read anew, which has left the connection for copies alone.
     caller.router.callReplica('replica', 'k', ['GET', 'k'], 250, ignore, ignore);
     world.run(50);
-    expect(told.get(7401)?.filter((words) => words === 'READONLY').length).toBe(1);
+    expect(notified.get(7401)?.filter((message) => message === 'READONLY').length).toBe(1);
   });
 
   test('says so where no node serves a slot, and asks again', () => {

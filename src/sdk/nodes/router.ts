@@ -399,7 +399,7 @@ export class Router {
       for (const role of ['replica', 'bounded']) inUse.add(`${role} ${nameOf(node)}`);
     }
     for (const [name, link] of this.#links) {
-      if (inUse.has(name) || link.callsUnderWay > 0) continue;
+      if (inUse.has(name) || link.callsInFlight > 0) continue;
       link.close();
       this.#links.delete(name);
       this.#lost.delete(name);

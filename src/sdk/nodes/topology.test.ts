@@ -7,7 +7,7 @@ import { Topology, readMoved } from './topology.ts';
 
 const ASKED = { host: '10.0.0.1', port: 7400 };
 
-const text = (words: string) => new Uint8Array(Buffer.from(words));
+const text = (message: string) => new Uint8Array(Buffer.from(message));
 
 const ranges = fc.array(
   fc.record({
@@ -104,8 +104,8 @@ describe('a redirection', () => {
     ['MOVED 0 cache-1.internal:1', { slot: 0, node: { host: 'cache-1.internal', port: 1 } }],
     ['MOVED 16383 ::1:6381', { slot: 16_383, node: { host: '::1', port: 6381 } }],
     ['MOVED 5 :6381', { slot: 5, node: { host: '10.0.0.1', port: 6381 } }],
-  ])('is read from %j', (words, redirection) => {
-    expect(readMoved(new ReplyError(words), ASKED)).toEqual(redirection);
+  ])('is read from %j', (message, redirection) => {
+    expect(readMoved(new ReplyError(message), ASKED)).toEqual(redirection);
   });
 
   test.each([
@@ -118,7 +118,7 @@ describe('a redirection', () => {
     'MOVED 1 a:0',
     'MOVED 1 a:65536',
     'MOVED 1 a:b',
-  ])('is not read from %j', (words) => {
-    expect(readMoved(new ReplyError(words), ASKED)).toBeUndefined();
+  ])('is not read from %j', (message) => {
+    expect(readMoved(new ReplyError(message), ASKED)).toBeUndefined();
   });
 });

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Fill, type FillEffect, type FillInput, type FillRules } from './fill.ts';
 
-const RULES: FillRules = { graceMs: 100, softTimeoutMs: 20, patienceMs: 1_000 };
+const RULES: FillRules = { graceMs: 100, softTimeoutMs: 20, waitLimitMs: 1_000 };
 
 const token = fc.constantFrom('t1', 't2');
 const inputs: fc.Arbitrary<FillInput<string>> = fc.oneof(
@@ -109,7 +109,7 @@ describe('a read through to the source', () => {
       nowMs += effect.afterMs;
       expect(fill.step({ kind: 'woken', by: 'pause' }, nowMs)).toEqual([{ kind: 'ask' }]);
     }
-    expect(nowMs).toBe(RULES.patienceMs);
+    expect(nowMs).toBe(RULES.waitLimitMs);
     expect(pauses[0]).toBe(5);
     expect(Math.max(...pauses)).toBe(100);
   });
@@ -122,7 +122,7 @@ describe('a read through to the source', () => {
         found: { state: 'miss-wait', leftMs: ms },
       });
       const woken = { kind: 'woken', by: 'pause' } as const;
-      const fill = new Fill<string>({ ...RULES, patienceMs: 20_000 }, 0);
+      const fill = new Fill<string>({ ...RULES, waitLimitMs: 20_000 }, 0);
       expect(kinds(fill.step(waits(10_000), 100))).toEqual(['wake']);
       fill.step(woken, 200);
       // The same token, whose answer was on its way for 100 ms.
@@ -139,7 +139,7 @@ describe('a read through to the source', () => {
       found: { state: 'miss-wait', leftMs },
     });
     const woken = { kind: 'woken', by: 'pause' } as const;
-    const fill = new Fill<string>({ ...RULES, patienceMs: 20_000 }, 0);
+    const fill = new Fill<string>({ ...RULES, waitLimitMs: 20_000 }, 0);
     fill.step(waits(5000), 1);
     fill.step(woken, 5001);
     expect(kinds(fill.step(waits(4999), 5002))).toEqual(['wake']);

@@ -62,7 +62,7 @@ export interface FillRules {
   /** How long a caller waits for a fresh value if there is a stale one. */
   readonly softTimeoutMs: number;
   /** Total time to wait for other clients' loads, before loading without a token. */
-  readonly patienceMs: number;
+  readonly waitLimitMs: number;
 }
 
 const PAUSE_MS_FIRST = 5;
@@ -148,10 +148,10 @@ export class Fill<Value> {
       }
       case 'miss-wait': {
         if (this.#isAnotherLoad(found.leftMs, nowMs)) return this.#load();
-        const patienceMs = this.#startedMs + this.#rules.patienceMs - nowMs;
-        if (patienceMs <= 0) return this.#load();
+        const waitLimitMs = this.#startedMs + this.#rules.waitLimitMs - nowMs;
+        if (waitLimitMs <= 0) return this.#load();
         this.#state = 'waiting';
-        const afterMs = Math.max(1, Math.min(this.#pauseMs, found.leftMs, patienceMs));
+        const afterMs = Math.max(1, Math.min(this.#pauseMs, found.leftMs, waitLimitMs));
         this.#pauseMs = Math.min(PAUSE_MS_MAX, this.#pauseMs * PAUSE_GROWTH);
         return [{ kind: 'wake', afterMs, by: 'pause' }];
       }

@@ -88,7 +88,7 @@ export class Flight {
     this.#kept = settings;
     this.codec = options.codec ?? codecs.json<unknown>();
     const { graceMs, softTimeoutMs, loadTimeoutMs } = settings;
-    const rules = { graceMs, softTimeoutMs, patienceMs: loadTimeoutMs * 2 };
+    const rules = { graceMs, softTimeoutMs, waitLimitMs: loadTimeoutMs * 2 };
     this.#startedMs = this.#nowMs();
     this.#fill = new Fill<Payload>(rules, this.#startedMs);
     // All of its callers may have aborted.
@@ -293,8 +293,8 @@ export class Flight {
     // Otherwise callers with different tags would keep discarding each other's values.
     this.#foreignTags = Object.fromEntries(others.slice(0, FOREIGN_TAGS_MAX));
     this.#host.stats.valuesUnusable++;
-    const words = `the cached value of '${this.key}' lacks the requested tag '${missing[0]}'`;
-    this.#trouble('read', new TypeError(words));
+    const message = `the cached value of '${this.key}' lacks the requested tag '${missing[0]}'`;
+    this.#trouble('read', new TypeError(message));
     return false;
   }
 

@@ -20,7 +20,7 @@ export type FoundPacked =
   | { readonly state: 'negative'; readonly packed: Uint8Array };
 
 /** The parameters of a read. */
-export interface Wish {
+export interface LeaseRequest {
   /** How long after its TTL the reader accepts a value. */
   readonly graceMs: number;
   /** A value with a lower TTL, grace included, must be reloaded. */
@@ -58,19 +58,19 @@ export class LeaseProtocol {
   }
 
   /** Returns the key's state, and whether this client should load it. */
-  async get(key: string, wish: Wish): Promise<FoundPacked> {
-    const answer = await this.#answer(key, wish, wish.windowMs);
-    const found = this.#judge(key, answer, wish);
+  async get(key: string, request: LeaseRequest): Promise<FoundPacked> {
+    const answer = await this.#answer(key, request, request.windowMs);
+    const found = this.#judge(key, answer, request);
     if (found !== undefined) return found;
     // The value is stale, but the node cannot tell: its grace is longer than the reader's.
-    const next = await this.#answer(key, wish, Math.ceil(answer.leftMs));
-    return this.#judge(key, next, wish) ?? foundIn({ ...next, state: 'hit' }, wish);
+    const next = await this.#answer(key, request, Math.ceil(answer.leftMs));
+    return this.#judge(key, next, request) ?? foundIn({ ...next, state: 'hit' }, request);
   }
 
   /** Reads the value as if it were stale, so that one of the callers gets a token. */
   async claim(key: string, loadMs: number): Promise<FoundPacked> {
-    const wish = { graceMs: 0, windowMs: 0, loadMs, isLoading: false };
-    return foundIn(await this.#answer(key, wish, CLAIM_WINDOW_MS), wish);
+    const request = { graceMs: 0, windowMs: 0, loadMs, isLoading: false };
+    return foundIn(await this.#answer(key, request, CLAIM_WINDOW_MS), request);
   }
 
   /** @returns whether it was stored; false if the key was written since the token was issued */
@@ -97,7 +97,11 @@ export class LeaseProtocol {
   }
 
   /** Classifies a reply by the value's own grace, if marked. Undefined: read it again. */
-  #judge(key: string, answer: Answer, { graceMs, windowMs }: Wish): FoundPacked | undefined {
+  #judge(
+    key: string,
+    answer: Answer,
+    { graceMs, windowMs }: LeaseRequest,
+  ): FoundPacked | undefined {
     const { state, value, leftMs, token } = answer;
     const ownGraceMs = value === undefined ? undefined : markedGraceMs(value);
     if (value === undefined || ownGraceMs === undefined || state === 'negative') {
@@ -116,22 +120,22 @@ export class LeaseProtocol {
       : { state: 'miss-won', token, isReplacing: true };
   }
 
-  async #answer(key: string, wish: Wish, windowMs: number): Promise<Answer> {
+  async #answer(key: string, request: LeaseRequest, windowMs: number): Promise<Answer> {
     if (this.#clock.monotonicUs() < this.#plainUntilUs) {
-      return this.#plainAnswer(key, wish, windowMs);
+      return this.#plainAnswer(key, request, windowMs);
     }
-    const forMs = Math.min(wish.loadMs, LEASE_MS_MAX);
+    const forMs = Math.min(request.loadMs, LEASE_MS_MAX);
     try {
       const args = ['LEASE.GET', key, 'GRACE', `${windowMs}`, 'FOR', `${forMs}`];
       return readAnswer(await this.#ask(key, args));
     } catch (error) {
       if (!(error instanceof CachectlError && /unknown command/i.test(error.message))) throw error;
       this.#plainUntilUs = this.#clock.monotonicUs() + PLAIN_US;
-      return this.#plainAnswer(key, wish, windowMs);
+      return this.#plainAnswer(key, request, windowMs);
     }
   }
 
-  async #plainAnswer(key: string, { isLoading }: Wish, windowMs: number): Promise<Answer> {
+  async #plainAnswer(key: string, { isLoading }: LeaseRequest, windowMs: number): Promise<Answer> {
     const [value, ttlMs] = await Promise.all([
       this.#ask(key, ['GET', key]),
       this.#ask(key, ['PTTL', key]),
@@ -187,7 +191,7 @@ function freshMsOf(leftMs: number, graceMs: number): number | undefined {
 
 function foundIn(
   { state, value, leftMs, token }: Answer,
-  { graceMs }: Pick<Wish, 'graceMs'>,
+  { graceMs }: Pick<LeaseRequest, 'graceMs'>,
 ): FoundPacked {
   if (value !== undefined) {
     if (state === 'hit') return { state, value, freshMs: freshMsOf(leftMs, graceMs) };

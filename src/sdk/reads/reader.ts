@@ -205,9 +205,9 @@ export class Reader {
   /** Returns a key's cached state without loading it. A cache failure is a miss. */
   async lookup(key: string, graceMs: number): Promise<Lookup> {
     if (this.#isClosed) throw closedError();
-    const wish = { graceMs, windowMs: graceMs, loadMs: 0, isLoading: false };
+    const request = { graceMs, windowMs: graceMs, loadMs: 0, isLoading: false };
     try {
-      const found = await this.#values.leases.get(key, wish);
+      const found = await this.#values.leases.get(key, request);
       const isThere = found.state === 'hit' || found.state === 'stale';
       if (!isThere && found.state !== 'negative') return MISS;
       const { bytes, tags } = unpack(isThere ? found.value : found.packed);

@@ -488,10 +488,10 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
     [{ key: 'k', load: one, ttl: 'soon' }, "ttl is 'soon'"],
     [{ key: 'k', load: one, jitter: 2 }, 'jitter is 2'],
     [{ key: 'k', load: one, tll: 5 }, "getOrSet has no option 'tll'"],
-  ])('refuse %j', async (options, words) => {
+  ])('refuse %j', async (options, description) => {
     await expect(cache.getOrSet(options as never)).rejects.toMatchObject({
       code: 'ERR_CACHECTL_VALUE',
-      message: expect.stringContaining(words),
+      message: expect.stringContaining(description),
     });
   });
 

@@ -82,7 +82,7 @@ export class CacheWrites {
 
   /** Like `remove`, after a save: its error tells the caller not to repeat the write. */
   async removeSaved(key: string): Promise<void> {
-    await this.remove(key).catch(untold);
+    await this.remove(key).catch(failAfterSave);
   }
 
   /** Deletes the key again after a delay, to drop values loaded from a lagging source. */
@@ -171,8 +171,8 @@ export class CacheWrites {
     try {
       await this.remove(key);
       tags = await values.tags.versions(settings.tags, settings);
-      const wish = { graceMs: 0, windowMs: 0, loadMs: settings.loadTimeoutMs, isLoading: false };
-      const found = await values.leases.get(key, wish);
+      const request = { graceMs: 0, windowMs: 0, loadMs: settings.loadTimeoutMs, isLoading: false };
+      const found = await values.leases.get(key, request);
       if (found.state === 'miss-won') token = found.token;
     } catch (error) {
       values.trouble(key, 'store', error);
@@ -205,7 +205,7 @@ export class CacheWrites {
 }
 
 /** @throws the cache's error, reworded to say that the write was saved */
-export function untold(error: unknown): never {
+export function failAfterSave(error: unknown): never {
   if (!(error instanceof CachectlError)) throw error;
   throw new CachectlError(
     error.code,

@@ -73,7 +73,7 @@ export class EarlyValues<Value> {
    * Caches the key's latest pending write. Updates of one key are serialized, so that the cache
    * sees them in the same order as the source.
    */
-  tell(key: string): Promise<void> {
+  publish(key: string): Promise<void> {
     const waiting = this.#tellings.get(key);
     if (waiting !== undefined) return waiting;
     const { promise, resolve, reject } = withResolvers<void>();
@@ -98,21 +98,21 @@ export class EarlyValues<Value> {
       if (this.#tellings.get(key) !== promise) return;
       timer?.cancel();
       const kept = begin();
-      if (kept !== undefined) await this.#tellOf(key, kept, untilUs);
+      if (kept !== undefined) await this.#reportOn(key, kept, untilUs);
     }).then(resolve, reject);
     return promise;
   }
 
   /** Caches writes restored from the journal, unless other processes have superseded them. */
-  async tellRestored(keys: readonly string[]): Promise<void> {
+  async reportRestored(keys: readonly string[]): Promise<void> {
     await inPortions(keys, PORTION_MAX, async (key) => {
       await this.#inTurn(key, async () => {
         const kept = this.#options.find(key);
         if (kept === undefined) return;
         await this.#isOvertaken(key, kept);
-        if (kept.isTold) return;
+        if (kept.isPublished) return;
         await this.#cache.put(this.#options.named(key), kept.bytes, this.#options.settings);
-        kept.isTold = true;
+        kept.isPublished = true;
       }).catch((error: unknown) => this.#options.onTrouble(key, error));
     });
   }
@@ -174,7 +174,7 @@ export class EarlyValues<Value> {
   }
 
   /** @param untilUs the deadline for retries of the note */
-  async #tellOf(key: string, kept: KeptValue<Value>, untilUs: number): Promise<void> {
+  async #reportOn(key: string, kept: KeptValue<Value>, untilUs: number): Promise<void> {
     const { named, settings, onTrouble } = this.#options;
     const name = named(key);
     const isLate = (): boolean => this.#clock.monotonicUs() > untilUs;
@@ -184,7 +184,9 @@ export class EarlyValues<Value> {
       (count) => (kept.count = count),
       (error: unknown) => onTrouble(key, error),
     );
-    const putting = this.#cache.put(name, kept.bytes, settings).then(() => (kept.isTold = true));
+    const putting = this.#cache
+      .put(name, kept.bytes, settings)
+      .then(() => (kept.isPublished = true));
     // No call may be in flight when the next write starts, possibly in another process.
     await Promise.allSettled([noting, putting]);
     await putting;
@@ -202,7 +204,7 @@ export class EarlyValues<Value> {
       // A newer write is cached and confirmed separately.
       if ((this.#options.find(key) ?? kept) !== kept) return false;
       // Others may have updated the source and deleted the key before this value was cached.
-      const bytes = kept.wasToldBefore ? kept.bytes : undefined;
+      const bytes = kept.wasReportedBefore ? kept.bytes : undefined;
       const isOvertaken = await this.#isOvertaken(key, kept);
       if (!isOvertaken) await this.#cache.confirm(this.#options.named(key), bytes);
       return isOvertaken;

@@ -246,8 +246,8 @@ export class Journal {
 
   /** @param cause a disk error, or Node's error for a denied permission */
   #unusable(cause: unknown): CachectlError {
-    const words = cause instanceof Error ? cause.message : String(cause);
-    const message = `the journal ${this.path} cannot be used: ${words}`;
+    const text = cause instanceof Error ? cause.message : String(cause);
+    const message = `the journal ${this.path} cannot be used: ${text}`;
     return new CachectlError('ERR_CACHECTL_FAILED', message, { cause });
   }
 }

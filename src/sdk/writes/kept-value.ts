@@ -17,9 +17,9 @@ export class KeptValue<Value> {
   /** Ids of older notes: those seen before this value was cached, or made for earlier writes. */
   seen: readonly number[] = [];
   /** Whether it has been cached. */
-  isTold = false;
+  isPublished = false;
   /** Whether it was cached before the latest save began. */
-  wasToldBefore = false;
+  wasReportedBefore = false;
   /** Whether it was retried or restored, so that others may have written since it was cached. */
   isLate = false;
   #offered: Value | undefined;
@@ -48,14 +48,14 @@ export class KeptValue<Value> {
     if (haveSameContent(this.bytes, newest)) return false;
     const value = newest === undefined ? undefined : await decodeCopy(codec, newest);
     this.bytes = newest;
-    this.isTold = true;
+    this.isPublished = true;
     this.#offered = value;
     return true;
   }
 
   /** Returns the value to save: the original object, or a decoded copy if it was mutated. */
   async forSource(codec: Codec<Value>): Promise<Value | undefined> {
-    this.wasToldBefore = this.isTold;
+    this.wasReportedBefore = this.isPublished;
     this.isLate = true;
     if (this.bytes !== undefined && this.#isChanged(codec)) {
       this.#offered = await decodeCopy(codec, this.bytes);

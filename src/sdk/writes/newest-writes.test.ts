@@ -18,10 +18,10 @@ function connect(world: SdkWorld): NewestWrites {
   return new NewestWrites(world.runtime, new LeaseProtocol(world.runtime.clock, ask));
 }
 
-function writeOf(world: SdkWorld, words: string): OwnWrite {
+function writeOf(world: SdkWorld, message: string): OwnWrite {
   const sinceUs = world.runtime.clock.monotonicUs();
   const ageMs = (): number => (world.runtime.clock.monotonicUs() - sinceUs) / 1000;
-  return { bytes: Buffer.from(words), count: undefined, seen: [], ageMs };
+  return { bytes: Buffer.from(message), count: undefined, seen: [], ageMs };
 }
 
 const wordsOf = ({ bytes }: NewestWrite): string => Buffer.from(bytes ?? '').toString();

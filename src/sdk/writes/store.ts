@@ -13,7 +13,7 @@ import { CachectlError } from '../../model/errors.ts';
 import type { ClientRuntime } from '../../base/runtime/index.ts';
 import { CHANNELS } from '../channels.ts';
 import { type Codec, codecs } from '../codecs.ts';
-import { tellListener } from '../events.ts';
+import { notifyListener } from '../events.ts';
 import type { LoadMany } from '../reads/load-many.ts';
 import type { FillOptions, FillSettings, LoadContext } from '../reads/read-options.ts';
 import type { Reader } from '../reads/reader.ts';
@@ -30,7 +30,7 @@ import {
   readDuration,
   refuse,
 } from '../values.ts';
-import { type CacheWrites, untold } from './cache-writes.ts';
+import { type CacheWrites, failAfterSave } from './cache-writes.ts';
 import { EarlyValues } from './early-values.ts';
 import type { KeptValue } from './kept-value.ts';
 import { WriteBehind, type WriteBehindSettings } from './write-behind.ts';
@@ -128,7 +128,7 @@ export class CacheStore<Value> {
       encode: (kept) => kept.bytes,
       decode: (bytes, writtenUs) => this.#early.restore(bytes, writtenUs),
       save: async (writes) => options.save(await this.#early.forSource(writes)),
-      onRestored: (keys) => void this.#early.tellRestored(keys),
+      onRestored: (keys) => void this.#early.reportRestored(keys),
       onSaved: (writes) => this.#early.confirm(writes),
       onGivenUp: (writes, error) => this.#onGivenUp(writes, error),
     });
@@ -249,8 +249,10 @@ export class CacheStore<Value> {
       const onError = (error: unknown): void => {
         CHANNELS.trouble.publish({ key, during: 'store', error });
       };
-      const telling = this.#early.tell(key);
-      await (behind?.journal === undefined ? telling.catch(untold) : telling.catch(onError));
+      const publishing = this.#early.publish(key);
+      await (behind?.journal === undefined
+        ? publishing.catch(failAfterSave)
+        : publishing.catch(onError));
     } else if (write === 'through' && value !== undefined) {
       await this.#cache.putAfter(this.#named(key), value, this.#codec, this.#settings, async () =>
         save([[key, value]]),
@@ -264,7 +266,7 @@ export class CacheStore<Value> {
   #onGivenUp(writes: ReadonlyArray<Write<KeptValue<Value>>>, error: unknown): void {
     this.#early.giveUp(writes);
     const lost = writes.map(([key, kept]) => [key, kept?.offered] as const);
-    void tellListener(writes[0][0], () => this.#options.behind?.onGivenUp?.(lost, error));
+    void notifyListener(writes[0][0], () => this.#options.behind?.onGivenUp?.(lost, error));
   }
 
   /** Maps a store's key to its cache key. */

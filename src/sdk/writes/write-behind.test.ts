@@ -197,8 +197,8 @@ test('a write that its codec refuses stays in the journal as it was', async () =
   await settle(journal.open());
   await settle(journal.append('old', Buffer.from('1'), () => {}));
   for (let round = 0; round < 3; round++) {
-    const news = Array.from({ length: 500 }, () => journal.append('new', undefined, () => {}));
-    await settle(Promise.all(news));
+    const changes = Array.from({ length: 500 }, () => journal.append('new', undefined, () => {}));
+    await settle(Promise.all(changes));
   }
   expect(words.map(({ message }) => message)).toContainEqual(
     "'old' cannot be written again: Error: a value of today",

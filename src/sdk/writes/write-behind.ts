@@ -36,7 +36,7 @@ export interface WriteBehindOwner<Value> {
 const DRAIN_MS_MAX = 10_000;
 /** Minimum delay between attempts to open the journal. */
 const REOPEN_US = 1_000_000;
-const CLOSED_WORDS = 'the client was closed before the source accepted the write';
+const CLOSED_MESSAGE = 'the client was closed before the source accepted the write';
 
 export class WriteBehind<Value> {
   readonly #runtime: ClientRuntime;
@@ -108,7 +108,7 @@ export class WriteBehind<Value> {
   async add(key: string, value: Value | undefined): Promise<void> {
     const journal = this.#journal;
     if (journal !== undefined && !this.#accepts(journal)) await this.#open(journal);
-    if (!this.#queue.hasRoomFor(key, this.#accepting.size)) {
+    if (!this.#queue.hasMemoryFor(key, this.#accepting.size)) {
       const message = `${this.#queueMax} writes are queued for the source, the most allowed`;
       throw new CachectlError('ERR_CACHECTL_OVERLOADED', message);
     }
@@ -164,7 +164,7 @@ export class WriteBehind<Value> {
     late.cancel();
     this.#timer?.cancel();
     if (this.#journal?.isOpen !== true) {
-      const error = this.#lastError ?? new CachectlError('ERR_CACHECTL_CLOSED', CLOSED_WORDS);
+      const error = this.#lastError ?? new CachectlError('ERR_CACHECTL_CLOSED', CLOSED_MESSAGE);
       this.#giveUp(this.#queue.giveUp(), error);
     }
     await this.#journal?.close();

@@ -6,7 +6,7 @@ const SETTINGS = { queueMax: 5, batchMax: 3, everyMs: 10, attemptsMax: 3 };
 
 /** Adds a write where there is room for it. */
 function isAdded(queue: WriteQueue<number>, key: string, value: number, nowMs: number): boolean {
-  if (!queue.hasRoomFor(key)) return false;
+  if (!queue.hasMemoryFor(key)) return false;
   queue.add(key, value, nowMs);
   return true;
 }
@@ -76,7 +76,7 @@ test('a full queue takes no more keys, but new values of those that wait', () =>
   expect([queue.length, add('f')]).toEqual([SETTINGS.queueMax, false]);
   queue.saved(10);
   expect([queue.length, add('f')]).toEqual([2, true]);
-  expect([1, 2].map((reserved) => queue.hasRoomFor('g', reserved))).toEqual([true, false]);
+  expect([1, 2].map((reserved) => queue.hasMemoryFor('g', reserved))).toEqual([true, false]);
   expect([queue.giveUp().length, queue.length]).toEqual([3, 0]);
   add('a');
   queue.next(100);

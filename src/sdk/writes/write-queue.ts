@@ -107,7 +107,7 @@ export class WriteQueue<Value> {
   }
 
   /** @param reserved capacity held for writes that are about to be added */
-  hasRoomFor(key: string, reserved = 0): boolean {
+  hasMemoryFor(key: string, reserved = 0): boolean {
     const isWaiting = this.#lanes.some(({ entries }) => entries.has(key));
     return isWaiting || this.length + reserved < this.#settings.queueMax;
   }

@@ -80,7 +80,7 @@ interface Draft {
 }
 
 /** Carries the drafts out one at a time, each at its instant. */
-function carryOut(drafts: readonly Draft[], key = 'k'): RegisterOperation[] {
+function execute(drafts: readonly Draft[], key = 'k'): RegisterOperation[] {
   let state: string | undefined;
   const byInstant = [...drafts].sort((a, b) => a.calledAt + a.delay - (b.calledAt + b.delay));
   return byInstant.map(({ input, calledAt, delay, rest, fate }, index) => {
@@ -122,7 +122,7 @@ const history: fc.Arbitrary<RegisterOperation[]> = fc
     }),
   })
   .map(({ drafts, lies }) => {
-    const operations = carryOut(drafts);
+    const operations = execute(drafts);
     for (const { at, state, shift } of lies) {
       const index = at % operations.length;
       const { returned, ...operation } = operations[index];
@@ -183,7 +183,7 @@ describe('against brute force', () => {
   test('an order that is found keeps to real time and to the model', () => {
     fc.assert(
       fc.property(fc.array(draft, { maxLength: 30 }), (drafts) => {
-        const operations = carryOut(drafts);
+        const operations = execute(drafts);
         const { verdict, order, state } = searchOrder(operations, registerModel);
         expect(verdict).toBe('linearizable');
         let last: string | undefined;
@@ -379,7 +379,7 @@ const mixed = (n: number): RegisterInput => {
 
 describe('long histories of one key', () => {
   test('thousands of operations, far past any bit mask', () => {
-    const operations = carryOut(load(8, 1000, mixed));
+    const operations = execute(load(8, 1000, mixed));
     const { verdict, steps } = searchOrder(operations, registerModel);
     expect(verdict).toBe('linearizable');
     expect(steps).toBeLessThan(operations.length * 40);
@@ -387,7 +387,7 @@ describe('long histories of one key', () => {
 
   test('one operation that stays open all the time', () => {
     const drafts = load(4, 500, mixed);
-    const open = carryOut([
+    const open = execute([
       { ...drafts[0], calledAt: 0, delay: 99_999, rest: 1 },
       ...drafts.slice(1),
     ]);
@@ -399,7 +399,7 @@ describe('long histories of one key', () => {
     for (let n = 7; n < drafts.length; n += 100) {
       drafts[n] = { ...drafts[n], fate: n % 200 === 7 ? 'lost call' : 'lost answer' };
     }
-    const operations = carryOut(drafts);
+    const operations = execute(drafts);
     expect(searchOrder(operations, registerModel).verdict).toBe('linearizable');
     const end = 1_000_000;
     operations.push(
@@ -409,7 +409,7 @@ describe('long histories of one key', () => {
   });
 
   test('the budget ends the search, at the same step every time', () => {
-    const operations = carryOut(load(8, 100, mixed));
+    const operations = execute(load(8, 100, mixed));
     const needed = searchOrder(operations, registerModel).steps;
     expect(searchOrder(operations, registerModel, needed).verdict).toBe('linearizable');
     expect(searchOrder(operations, registerModel, needed >> 1).verdict).toBe('unknown');
@@ -436,7 +436,7 @@ describe('the explanation of a violation', () => {
   };
 
   test('of a stale read among thousands: the write, the one after it, and the read', () => {
-    const operations = carryOut(load(4, 500, mixed));
+    const operations = execute(load(4, 500, mixed));
     const seen = operations.filter(({ input: each }) => each.kind === 'write')[100];
     if (seen.input.kind !== 'write') throw new Error('expected a write');
     operations.push({
@@ -454,7 +454,7 @@ describe('the explanation of a violation', () => {
   });
 
   test('in words', () => {
-    const { words } = explained(
+    const { words: message } = explained(
       byHand(
         [0, 1, write('1'), wrote],
         [1, 3, read, saw('1')],
@@ -463,7 +463,7 @@ describe('the explanation of a violation', () => {
         [8, 12, read, saw('1')],
       ),
     );
-    expect(words).toBe(
+    expect(message).toBe(
       [
         'Key "k" is not linearizable. No order of these operations, each at one instant from its call to its return, gives these answers',
         '(the fewest that show it, of 5 on the key):',
@@ -524,12 +524,16 @@ describe('the explanation of a violation', () => {
         const verdict = checkLinearizable(operations, registerModel);
         if (verdict.verdict !== 'violation') return;
         checked++;
-        const { operations: few, culprit, words } = explainViolation(verdict, registerModel);
+        const {
+          operations: few,
+          culprit,
+          words: message,
+        } = explainViolation(verdict, registerModel);
         expect(isLinearizableByForce(few, registerModel)).toBe(false);
         const { returned: _answer, ...weak } = culprit;
         const others = few.map((each) => (each === culprit ? weak : each));
         expect(isLinearizableByForce(others, registerModel)).toBe(true);
-        expect(words).toContain('cannot have answered');
+        expect(message).toContain('cannot have answered');
         const reason = reasonByForce(few, culprit);
         for (const dropped of few) {
           if (dropped === culprit) continue;

@@ -51,8 +51,8 @@ export function readText(path: string): string {
   try {
     return decodeText(readFileSync(shippedPath(path) ?? path));
   } catch (error) {
-    const words = error instanceof Error ? error.message : String(error);
-    throw new ScenarioFileError(path, undefined, '', `cannot be read: ${words}`);
+    const message = error instanceof Error ? error.message : String(error);
+    throw new ScenarioFileError(path, undefined, '', `cannot be read: ${message}`);
   }
 }
 

@@ -17,17 +17,17 @@ test('no sleep and no new rate takes back the time that a long callback was told
       const clock = new SimClock(queue, { offsetUs: 0, driftPpm: 0, wallUs: 0 });
       let isAsleep = false;
       let busyUntilUs = 0;
-      let toldUs = 0;
+      let reportedUs = 0;
       for (const { afterUs, kind, workUs, driftPpm, wallRuns } of steps) {
         queue.runUntil(queue.nowUs + afterUs);
         if (kind === 'drift') clock.setDrift(driftPpm);
         if (kind === 'sleep' && !isAsleep) clock.stop(wallRuns);
-        if (kind === 'wake') clock.goOn();
+        if (kind === 'wake') clock.proceed();
         if (kind === 'sleep' || kind === 'wake') isAsleep = kind === 'sleep';
         if (kind !== 'work' || isAsleep || queue.nowUs < busyUntilUs) continue;
-        expect(clock.monotonicUs()).toBeGreaterThanOrEqual(toldUs);
+        expect(clock.monotonicUs()).toBeGreaterThanOrEqual(reportedUs);
         clock.aheadUs = workUs;
-        toldUs = clock.monotonicUs();
+        reportedUs = clock.monotonicUs();
         busyUntilUs = queue.nowUs + clock.endWork();
       }
     }),

@@ -83,7 +83,7 @@ export class SimClock implements Clock {
   }
 
   /** Resumes the machine. Does nothing if it is not suspended. */
-  goOn(): void {
+  proceed(): void {
     if (this.#sleep === undefined) return;
     const { sinceUs, wallRuns } = this.#sleep;
     const untilUs = this.#queue.nowUs;
@@ -109,7 +109,7 @@ export class SimClock implements Clock {
    * Whether a lapse ended less than `forUs` before `atUs`. If so, an interval of `forUs` measured
    * on this clock may already have ended in real time.
    */
-  wasMisled(atUs: number, forUs: number): boolean {
+  wasCoverageLost(atUs: number, forUs: number): boolean {
     return this.lapses.some(({ untilUs }) => atUs >= untilUs && atUs < untilUs + forUs);
   }
 

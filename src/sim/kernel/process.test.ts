@@ -70,7 +70,7 @@ describe('a machine that sleeps', () => {
     expect(fired).toEqual([]);
     simulation.queue.runUntil(1_000_000);
     expect(fired).toEqual([300_000, wallMs * 1000]);
-    expect(process.clock.wasMisled(800_000, 1)).toBe(!wallRuns);
+    expect(process.clock.wasCoverageLost(800_000, 1)).toBe(!wallRuns);
   });
 
   test('knows the time again when it is started after a loss of power', () => {
@@ -233,13 +233,13 @@ describe('a process', () => {
     const works = fc.array(fc.nat(50_000), { minLength: 3 });
     fc.assert(
       fc.property(works, fc.array(step), (worksUs, steps) => {
-        const told: number[] = [];
+        const reported: number[] = [];
         const { process, run } = makeProcess(({ timers, clock }) => {
           for (const workUs of worksUs) {
             timers.after(1, () => {
-              told.push(clock.monotonicUs());
+              reported.push(clock.monotonicUs());
               process.work(workUs);
-              told.push(clock.monotonicUs());
+              reported.push(clock.monotonicUs());
             });
           }
         });
@@ -250,8 +250,8 @@ describe('a process', () => {
         }
         process.resume();
         run(10_000);
-        expect(told).toHaveLength(2 * worksUs.length);
-        expect(told).toEqual(told.toSorted((one, other) => one - other));
+        expect(reported).toHaveLength(2 * worksUs.length);
+        expect(reported).toEqual(reported.toSorted((one, other) => one - other));
       }),
     );
   });

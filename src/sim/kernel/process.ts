@@ -207,7 +207,7 @@ export class SimProcess {
   wake(): void {
     if (!this.#isAsleep) return;
     this.#isAsleep = false;
-    this.clock.goOn();
+    this.clock.proceed();
     this.resume();
   }
 
@@ -245,7 +245,7 @@ export class SimProcess {
   show(): void {
     if (this.#isObserved) return;
     this.#isObserved = true;
-    this.#simulation.lookWithin(this);
+    this.#simulation.tickWithin(this);
     this.#isObserved = false;
   }
 
@@ -315,7 +315,7 @@ export class SimProcess {
     this.#status = 'down';
     this.#isAsleep = false;
     this.#isStarved = false;
-    this.clock.goOn();
+    this.clock.proceed();
     this.#backlog = [];
     this.#deathByEffect = undefined;
     this.callbackUs = 0;

@@ -138,7 +138,7 @@ export class Simulation {
   }
 
   /** Shows a process to the observer during a callback. A violation is not thrown into its code. */
-  lookWithin(process: SimProcess): void {
+  tickWithin(process: SimProcess): void {
     this.#aheadUs = process.clock.aheadUs;
     try {
       this.#show(process, process.life);
@@ -201,8 +201,8 @@ export class Simulation {
   }
 
   /** Records a transition for failure reports. */
-  note(process: SimProcess | undefined, words: string): void {
-    this.#transitions.push({ timeUs: this.queue.nowUs, process: process?.name, words });
+  note(process: SimProcess | undefined, message: string): void {
+    this.#transitions.push({ timeUs: this.queue.nowUs, process: process?.name, words: message });
     if (this.#transitions.length >= this.#transitionsMax * 2) {
       this.#transitions = this.#transitions.slice(-this.#transitionsMax);
     }
@@ -216,8 +216,8 @@ export class Simulation {
 function asViolation(error: unknown, process: SimProcess): unknown {
   if (error instanceof OracleViolation) return error;
   if (error instanceof Error && error.name === 'Divergence') return error;
-  const words = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
-  const violation = new OracleViolation(EXCEPTION_ORACLE, `${process.name} threw ${words}`);
+  const message = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
+  const violation = new OracleViolation(EXCEPTION_ORACLE, `${process.name} threw ${message}`);
   if (error instanceof Error) violation.cause = error;
   return violation;
 }

@@ -13,10 +13,10 @@ export interface TlsSide {
 }
 
 /** The outcome of the negotiation. `late`: plain text, after a failed TLS attempt. */
-export type Meeting = 'plain' | 'late' | 'tls' | 'refused';
+export type TlsOutcome = 'plain' | 'late' | 'tls' | 'refused';
 
 /** A client port is either plain or TLS. A member port accepts both, unless TLS is required. */
-export function meet(caller: TlsSide, listener: TlsSide): Meeting {
+export function meet(caller: TlsSide, listener: TlsSide): TlsOutcome {
   const isForMembers = listener.security === 'members' || listener.security === 'everybody';
   const takesTls = listener.security === 'clients' || (isForMembers && listener.tls !== 'none');
   const takesPlain = listener.security === 'plain' || (isForMembers && listener.tls !== 'require');

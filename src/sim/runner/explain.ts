@@ -38,13 +38,19 @@ export async function explainScenario(
     if (isSame(without, failure)) harmless += 1;
     else
       causes.push(
-        ...result.transitions.filter(({ words }) => words.startsWith(`fault ${fault.id}: `)),
+        ...result.transitions.filter(({ words: message }) =>
+          message.startsWith(`fault ${fault.id}: `),
+        ),
       );
   }
   const sinceUs = causes.at(0)?.timeUs ?? 0;
-  const healedAt = result.transitions.findIndex(({ words }) => words.startsWith('healed: '));
+  const healedAt = result.transitions.findIndex(({ words: message }) =>
+    message.startsWith('healed: '),
+  );
   const before = healedAt === -1 ? result.transitions : result.transitions.slice(0, healedAt);
-  const followed = before.filter(({ timeUs, words }) => timeUs >= sinceUs && isDecision(words));
+  const followed = before.filter(
+    ({ timeUs, words: message }) => timeUs >= sinceUs && isDecision(message),
+  );
   return { failure, causes, harmless, consequences: shortened(followed) };
 }
 
@@ -52,8 +58,8 @@ const isSame = (result: RunResult, failure: Failure): boolean =>
   result.failure?.oracle === failure.oracle;
 
 /** Whether a transition affects other processes: leadership, liveness or shard ownership. */
-const isDecision = (words: string): boolean =>
-  /^(?:leads|leader of|shard \d+: |\S+ is (?:up|down)$|stops: )/.test(words);
+const isDecision = (message: string): boolean =>
+  /^(?:leads|leader of|shard \d+: |\S+ is (?:up|down)$|stops: )/.test(message);
 
 function shortened(all: readonly Transition[]): Transition[] {
   if (all.length <= CONSEQUENCES_MAX) return [...all];

@@ -10,9 +10,9 @@ function complaint(text: string): string {
   try {
     parseScenarioFile(text, 'f.yaml', worlds);
   } catch (error) {
-    const words = error instanceof Error ? `${error.name}: ${error.message}` : 'something else';
+    const message = error instanceof Error ? `${error.name}: ${error.message}` : 'something else';
     // Columns have a test of their own.
-    return words.replace(/(:\d+):\d+:/, '$1:');
+    return message.replace(/(:\d+):\d+:/, '$1:');
   }
   return 'none';
 }
@@ -92,11 +92,11 @@ operations: [{ client: 0, value: 7, thinkMs: 1 }]
     [`${HEAD}network: [\n`, 'f.yaml:'],
     ['- 1\n- 2\n', 'f.yaml:1: is not a mapping'],
     ['', 'f.yaml: is not a mapping'],
-  ])('%j is refused with file, line and field', (text, words) => {
+  ])('%j is refused with file, line and field', (text, message) => {
     expect(complaint(text)).toContain(
-      `ScenarioFileError: ${words.startsWith('f.yaml') ? words : 'f.yaml'}`,
+      `ScenarioFileError: ${message.startsWith('f.yaml') ? message : 'f.yaml'}`,
     );
-    expect(complaint(text)).toContain(words);
+    expect(complaint(text)).toContain(message);
   });
 });
 
@@ -128,10 +128,10 @@ describe('a failure file', () => {
     ['"world": "copy"', '"world": "kopie"', ': scenario.world: no such world'],
     ['"oracle": "kept",', '', 'oracle: '],
     ['{', '{{', ': Flow map must end with a }'],
-  ])('with %j as %j is refused with file, line and field', (from, to, words) => {
+  ])('with %j as %j is refused with file, line and field', (from, to, message) => {
     expect(text).toContain(from);
     const parse = (): unknown => parseFailureFile(text.replace(from, to), 'x.json', worlds);
-    expect(parse).toThrow(words);
+    expect(parse).toThrow(message);
     expect(parse).toThrow('x.json:');
   });
 });

@@ -9,9 +9,9 @@ export class ScenarioFileError extends Error {
   override readonly name = 'ScenarioFileError';
 
   /** @param place line and column, from 1; `undefined` if the error has no location */
-  constructor(file: string, place: Place | undefined, field: string, words: string) {
+  constructor(file: string, place: Place | undefined, field: string, description: string) {
     const where = place === undefined ? file : `${file}:${place.line}:${place.col}`;
-    super(field === '' ? `${where}: ${words}` : `${where}: ${field}: ${words}`);
+    super(field === '' ? `${where}: ${description}` : `${where}: ${field}: ${description}`);
   }
 }
 
@@ -47,8 +47,8 @@ export class Source {
     const [error] = this.#document.errors;
     if (error !== undefined) {
       const place = this.#lines.linePos(error.pos[0]);
-      const words = yamlErrorText(error.message).replace(/ at line[\s\S]*$/, '');
-      throw new ScenarioFileError(file, place, '', withTabHint(words));
+      const description = yamlErrorText(error.message).replace(/ at line[\s\S]*$/, '');
+      throw new ScenarioFileError(file, place, '', withTabHint(description));
     }
   }
 
@@ -65,15 +65,17 @@ export class Source {
     return value;
   }
 
-  fail(path: readonly PropertyKey[], words: string): never {
-    throw new ScenarioFileError(this.#file, this.#placeOf(path), path.join('.'), words);
+  fail(path: readonly PropertyKey[], description: string): never {
+    throw new ScenarioFileError(this.#file, this.#placeOf(path), path.join('.'), description);
   }
 
   /** Reports the problems together, one per line. There must be at least one. */
   failAll(problems: readonly Problem[]): never {
-    const [first, ...others] = problems.slice(0, PROBLEMS_SHOWN_MAX).map(({ path, words }) => {
-      return new ScenarioFileError(this.#file, this.#placeOf(path), path.join('.'), words);
-    });
+    const [first, ...others] = problems
+      .slice(0, PROBLEMS_SHOWN_MAX)
+      .map(({ path, words: description }) => {
+        return new ScenarioFileError(this.#file, this.#placeOf(path), path.join('.'), description);
+      });
     const lines = [...new Set([first, ...others].map(({ message }) => message))];
     if (problems.length > PROBLEMS_SHOWN_MAX) lines.push('… and more');
     first.message = lines.join('\n  ');
@@ -174,6 +176,6 @@ function valueAt(root: unknown, path: readonly PropertyKey[]): unknown {
   return value;
 }
 
-function withTabHint(words: string): string {
-  return /tab/i.test(words) ? `${words}: indent with spaces` : words;
+function withTabHint(description: string): string {
+  return /tab/i.test(description) ? `${description}: indent with spaces` : description;
 }

@@ -65,14 +65,14 @@ export class Overwrites {
       }
       for await (const page of scan(target.server, database)) {
         const keys = source.selection.filter(page);
-        const doubtful = new Map<string, Doubt>();
+        const unconfirmed = new Map<string, Doubt>();
         await reader.read(database, keys, (index, entry): undefined => {
           if (entry === undefined) return;
           const reason = whyNot(entry, entry.type === 'string' ? Infinity : LARGE_BYTES);
           if (reason === undefined) return;
           const whyIfLarge = whyNot(entry, Infinity);
           const key = keys[index];
-          doubtful.set(nameOf(database, key), {
+          unconfirmed.set(nameOf(database, key), {
             key,
             value: fingerprintOf(entry),
             why: reason,
@@ -80,7 +80,7 @@ export class Overwrites {
           });
         });
         const put = (own: RdbEntry): void => {
-          const found = doubtful.get(nameOf(database, own.keyBytes()));
+          const found = unconfirmed.get(nameOf(database, own.keyBytes()));
           const fingerprint = fingerprintOf(own);
           if (found === undefined || found.value === fingerprint) return;
           // A large value on the source shows that it accepts one under this name.
@@ -88,7 +88,7 @@ export class Overwrites {
           if (reason !== undefined) this.#protect(own, fingerprint, reason);
         };
         const sink = { put, remove() {}, backPressure(): undefined {}, async flush() {} };
-        const names = [...doubtful.values()].map(({ key }) => key);
+        const names = [...unconfirmed.values()].map(({ key }) => key);
         await source.readAgain(sink, database, names);
         stop.throwIfAborted();
       }

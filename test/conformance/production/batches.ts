@@ -52,7 +52,7 @@ test('batches are split by slot for nodes of an earlier feature version', async 
   Object.assign(proxy.node.cluster.options, { splitBatches: ['default/default'] });
   await using client = await WireClient.to(proxy.port);
   await checkBatches(client);
-  expect(proxy.node.front?.counts.splitBatches).toBeGreaterThan(10);
+  expect(proxy.node.proxyHook?.counts.splitBatches).toBeGreaterThan(10);
 });
 
 test('a standalone node with several processes splits them @all', async () => {

@@ -304,8 +304,8 @@ test('whatever is thrown while a script runs is its error, and the next gets a f
     ...[broken, '+OK\r\n', '+QUEUED\r\n', '+QUEUED\r\n', `*2\r\n:1\r\n${broken}`],
     ':2\r\n',
   ]);
-  const told = 'a script crashed the Lua interpreter: TypeError: the log is full';
-  expect(logged.map((words) => words.split('\n')[0])).toEqual([told, told]);
+  const reported = 'a script crashed the Lua interpreter: TypeError: the log is full';
+  expect(logged.map((words) => words.split('\n')[0])).toEqual([reported, reported]);
 });
 
 test('`server` is another name for `redis`, in scripts and in functions', async () => {

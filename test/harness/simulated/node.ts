@@ -52,9 +52,9 @@ export interface NodeWorldOptions {
   readonly ack?: Ack;
   readonly processFacts?: () => ProcessFacts;
   /** The simulated cost of reading the clock, so that timed work takes time. Default: 0. */
-  readonly lookUs?: number;
+  readonly tickUs?: number;
   /** Whether the leader initially answers `node.details`. Default: true. */
-  readonly hearsDetails?: boolean;
+  readonly receivesDetails?: boolean;
   /** Whether the tenants are pushed before the first client connects. Default: true. */
   readonly knowsTenants?: boolean;
 }
@@ -87,11 +87,11 @@ function streamsIn(frame: Frame): Heard[] {
   return pieces;
 }
 
-function withSlowClock(runtime: Runtime, process: SimProcess, lookUs: number): Runtime {
-  if (lookUs === 0) return runtime;
+function withSlowClock(runtime: Runtime, process: SimProcess, tickUs: number): Runtime {
+  if (tickUs === 0) return runtime;
   const { clock } = runtime;
   const monotonicUs = (): number => {
-    process.work(lookUs);
+    process.work(tickUs);
     return clock.monotonicUs();
   };
   return { ...runtime, clock: { wallUs: () => clock.wallUs(), monotonicUs } };
@@ -114,12 +114,12 @@ export class NodeWorld extends SimWorld {
     super({ wallUs: 1_000_000 });
     this.#options = options;
     this.leader = this.spawn('meta', (runtime) => new TestLeader(runtime, META));
-    this.leader.hearsDetails = options.hearsDetails !== false;
+    this.leader.receivesDetails = options.receivesDetails !== false;
     this.run(1);
     this.add('node', (runtime) => this.#start(runtime));
     this.#followerNetwork = this.spawn('follower', ({ network }) => network);
     this.run(303);
-    if (options.knowsTenants !== false) this.tellTenants();
+    if (options.knowsTenants !== false) this.reportTenants();
     this.lead(FIRST_EPOCH);
     this.run(600);
     this.mainClient = this.connect('node');
@@ -127,7 +127,7 @@ export class NodeWorld extends SimWorld {
   }
 
   /** Pushes `default` as the only tenant, with these settings. */
-  tellTenants(settings: Partial<Tenant> = {}): void {
+  reportTenants(settings: Partial<Tenant> = {}): void {
     const { ack = 'primary' } = this.#options;
     this.pushTenants(1, [tenantOf('default', 0, { ack, ...settings })]);
   }
@@ -223,20 +223,20 @@ export class NodeWorld extends SimWorld {
   }
 
   /** The frames of this name that the follower has received, optionally for one shard. */
-  told(name: string, shard?: number): Heard[] {
+  sent(name: string, shard?: number): Heard[] {
     const isMeant = (heard: Heard): boolean =>
       heard[0] === name && (shard === undefined || heard[1] === `${shard}`);
     return this.heard.filter(isMeant);
   }
 
   #start(runtime: Runtime): void {
-    const { leaseRules, walkBuckets, processFacts, lookUs = 0 } = this.#options;
+    const { leaseRules, walkBuckets, processFacts, tickUs = 0 } = this.#options;
     const options = nodeOptions('node', {
       ...{ meta: [META], name: 'n1', zone: 'z1', machine: 'm1' },
       ...(leaseRules === undefined ? {} : { leaseRules }),
       ...(walkBuckets === undefined ? {} : { walkBuckets }),
     });
-    const timed = withSlowClock(runtime, this.node, lookUs);
+    const timed = withSlowClock(runtime, this.node, tickUs);
     this.runNode('node', timed, options, { hasScriptTime: true, processFacts });
   }
 }

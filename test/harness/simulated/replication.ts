@@ -102,7 +102,7 @@ export class TestNode {
       nowUs: () => runtime.clock.monotonicUs(),
       hasLease: () => true,
       afterReplies: (callback) => runtime.timers.defer(callback),
-      isPressed: () => false,
+      isOverloaded: () => false,
       onBatch: () => {
         engine.nowMs = now();
       },

@@ -213,7 +213,7 @@ test('who is not told yet that it is the primary has what is carried to it wait 
   let hasAnswered = false;
   const replies = old.exchange([incr, ['MULTI'], incr, ['EXEC'], incr]);
   void replies.then(() => (hasAnswered = true));
-  const isWaiting = (): boolean => [...second.sessions.values()].some((it) => it.isHeldBack);
+  const isWaiting = (): boolean => [...second.sessions.values()].some((it) => it.isBlocked);
   await until('the request waits or is answered', () => isWaiting() || hasAnswered);
   await push(map);
   expect((await replies).map(String)).toEqual([

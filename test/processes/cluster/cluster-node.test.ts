@@ -108,12 +108,12 @@ describe('a node of a cluster', () => {
   it('has clients forget what they cache when it is cut off, or gives a shard away', async () => {
     await using bed = await Bed.open();
     await using caching = await bed.connect();
-    const isTold = () => caching.pushes.length > 0;
+    const isPublished = () => caching.pushes.length > 0;
     await caching.ask('HELLO', '3');
     await caching.ask('CLIENT', 'TRACKING', 'ON');
     await caching.ask('GET', HERE);
     bed.map(3, OTHER, OTHER);
-    await until('the client is invalidated', isTold);
+    await until('the client is invalidated', isPublished);
     expect(caching.pushes.splice(0).map(String)).toEqual(['>2\r\n$10\r\ninvalidate\r\n_\r\n']);
 
     bed.map(4, bed.self, OTHER);
@@ -121,7 +121,7 @@ describe('a node of a cluster', () => {
     await caching.ask('GET', HERE);
     caching.pushes.splice(0);
     bed.cluster.leader.answerHeartbeat = () => undefined;
-    await until('the client is invalidated', isTold);
+    await until('the client is invalidated', isPublished);
     expect(String(caching.pushes[0])).toBe('>2\r\n$10\r\ninvalidate\r\n_\r\n');
   });
 

@@ -5,7 +5,7 @@
 import { describe, expect, test } from 'vitest';
 import { Forwarder } from '../../../src/node/client-compat/forwarder.ts';
 import { UpstreamLink } from '../../../src/proxy/link.ts';
-import { CHANGES, NOBODY } from '../../../src/proxy/request.ts';
+import { CHANGES, DISCARD_REPLY } from '../../../src/proxy/request.ts';
 import { encodeRequest } from '../../../src/base/resp/index.ts';
 import { RpcWorld } from '../../harness/simulated/rpc.ts';
 import { OutputBuffer, type Connection, type Runtime } from '../../../src/base/runtime/index.ts';
@@ -27,20 +27,20 @@ const proxy: Sender = (runtime, sinceBusyUs, onGivenUp) => {
     runtime,
     { way: WAY, greeting: [['PING']], sinceBusyUs },
     {
-      underWay: { bytes: 0, bytesMax: 1024 },
+      inFlight: { bytes: 0, bytesMax: 1024 },
       onWritten: () => runtime.timers.defer(() => link.flush()),
       onSentBack() {},
       onLost: onGivenUp,
     },
   );
-  const look = (): void => {
-    link.look(runtime.clock.monotonicUs());
-    runtime.timers.after(100, look);
+  const tick = (): void => {
+    link.tick(runtime.clock.monotonicUs());
+    runtime.timers.after(100, tick);
   };
-  look();
+  tick();
   return (value) => {
     encodeRequest(link.out, ['SET', 'key', value]);
-    link.add(NOBODY, 0, 0, CHANGES, 1, runtime.clock.monotonicUs());
+    link.add(DISCARD_REPLY, 0, 0, CHANGES, 1, runtime.clock.monotonicUs());
   };
 };
 

@@ -89,9 +89,9 @@ describe.each(['embedded', ...KINDS] as const)('metadata, %s', (kind) => {
       ),
     );
     const { events } = await cluster.ask('event.list', { limit: 100 });
-    const told = events.flatMap(({ subject }) => all.filter((name) => subject.includes(name)));
-    expect(told.toSorted()).toEqual(all);
-    const revisions = told.map((name) => new Map(written).get(name) ?? 0);
+    const reported = events.flatMap(({ subject }) => all.filter((name) => subject.includes(name)));
+    expect(reported.toSorted()).toEqual(all);
+    const revisions = reported.map((name) => new Map(written).get(name) ?? 0);
     expect(revisions).toEqual(revisions.toSorted((one, other) => other - one));
   });
 

@@ -56,8 +56,8 @@ describe('KEYS with a reply of many parts', () => {
     expect(new Set(keys).size).toBe(KEYS);
     expect(keys.every((key) => key.startsWith('$'))).toBe(true);
     expect((await client.ask('PING')).toString()).toBe('+PONG\r\n');
-    const told = client.pushes.flatMap((push) => elementsOf(elementsOf(push)[1]));
-    expect(new Set(told.map(String)).size).toBe(writes);
+    const reported = client.pushes.flatMap((push) => elementsOf(elementsOf(push)[1]));
+    expect(new Set(reported.map(String)).size).toBe(writes);
     await client.exchange([
       ['CLIENT', 'TRACKING', 'OFF'],
       ['HELLO', '2'],

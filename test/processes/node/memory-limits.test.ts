@@ -5,14 +5,14 @@ import { startCacheNode } from '../../harness/cache-node.ts';
 import { WireClient } from '../../harness/wire-client.ts';
 
 const MIB = 1024 * 1024;
-const NO_ROOM = "-OOM command not allowed when used memory > 'maxmemory'.\r\n";
+const NO_MEMORY = "-OOM command not allowed when used memory > 'maxmemory'.\r\n";
 
 const text = async (client: WireClient, ...request: string[]): Promise<string> =>
   (await client.ask(...request)).toString('latin1');
 
 async function fill(client: WireClient): Promise<void> {
   for (let i = 0; ; i++) {
-    if ((await text(client, 'SET', `filler:${i}`, 'x'.repeat(2000))) === NO_ROOM) return;
+    if ((await text(client, 'SET', `filler:${i}`, 'x'.repeat(2000))) === NO_MEMORY) return;
   }
 }
 
@@ -38,7 +38,7 @@ describe('with noeviction and no room', () => {
     await fill(client);
     const keys = await text(client, 'DBSIZE');
     const deadline = await text(client, 'PEXPIRETIME', 'old');
-    expect(await text(client, ...request)).toBe(NO_ROOM);
+    expect(await text(client, ...request)).toBe(NO_MEMORY);
     expect(await text(client, 'GET', 'old')).toBe('$5\r\nvalue\r\n');
     expect(await text(client, 'STRLEN', 'large')).toBe(':20000\r\n');
     expect(await text(client, 'PEXPIRETIME', 'old')).toBe(deadline);

@@ -349,14 +349,14 @@ async function check(effect: Effect, set: (world: World) => Promise<void>): Prom
   const wallUs = () => (Date.now() + aheadMs) * 1000;
   await using running = await startCacheNode({ memoryBytes: 64 * MIB }, { wallUs });
   await using client = await WireClient.to(running.port);
-  let patienceMs = 200;
+  let waitLimitMs = 200;
   const world: World = {
     running,
     client,
     ask: async (...request) => String(await client.ask(...request)),
     advance: (milliseconds) => (aheadMs += milliseconds),
     soon: async (isSo, meanwhile) => {
-      for (let waitedMs = 0; waitedMs < patienceMs && !isSo(); waitedMs += 10) {
+      for (let waitedMs = 0; waitedMs < waitLimitMs && !isSo(); waitedMs += 10) {
         await meanwhile?.();
         await sleep(10);
       }
@@ -366,7 +366,7 @@ async function check(effect: Effect, set: (world: World) => Promise<void>): Prom
   if (effect.before === undefined) expect(await effect.shows(world)).toBe(false);
   else await effect.before(world);
   await set(world);
-  patienceMs = 20_000;
+  waitLimitMs = 20_000;
   expect(await effect.shows(world)).toBe(true);
 }
 

@@ -29,7 +29,7 @@ async function tracker(...options: Argument[]): Promise<WireClient> {
 }
 
 /** What the client was told since it was last asked, after a round trip on its connection. */
-async function told(client: WireClient): Promise<string[]> {
+async function reported(client: WireClient): Promise<string[]> {
   await client.ask('PING');
   return client.pushes.splice(0).map(keyOf);
 }
@@ -68,11 +68,11 @@ describe('tracking by what was read', () => {
         ['SET', 'k', 'v'],
         ['SET', 'source', 's'],
       ]);
-      await told(reader);
+      await reported(reader);
       await reader.ask('GET', 'k');
       await writer.ask(...change);
       await writer.ask('SET', 'k', 'again');
-      expect([change, await told(reader)]).toEqual([change, ['k']]);
+      expect([change, await reported(reader)]).toEqual([change, ['k']]);
     }
   });
 
@@ -86,21 +86,21 @@ describe('tracking by what was read', () => {
       ['SET', 'x', '1'],
       ['SET', 'c', '1'],
     ]);
-    expect(await told(reader)).toEqual(['c']);
+    expect(await reported(reader)).toEqual(['c']);
     await reader.ask('CLIENT', 'TRACKING', 'OFF');
     await writer.ask('SET', 'a', '1');
-    expect(await told(reader)).toEqual([]);
+    expect(await reported(reader)).toEqual([]);
   });
 
   it('tells the writer itself, after its reply, unless it said NOLOOP', async () => {
     await using own = await tracker();
     await own.ask('GET', 'k');
     expect(String(await own.ask('SET', 'k', '1'))).toBe('+OK\r\n');
-    expect(await told(own)).toEqual(['k']);
+    expect(await reported(own)).toEqual(['k']);
     await using quiet = await tracker('NOLOOP');
     await quiet.ask('GET', 'k');
     await quiet.ask('SET', 'k', '2');
-    expect(await told(quiet)).toEqual([]);
+    expect(await reported(quiet)).toEqual([]);
   });
 
   it('tells of keys that expire or are flushed', async () => {
@@ -111,19 +111,19 @@ describe('tracking by what was read', () => {
       short = `for ${ms} ms`;
       await writer.ask('SET', short, 'v', 'PX', `${ms}`);
       isRead = String(await reader.ask('GET', short)) === '$1\r\nv\r\n';
-      if (!isRead) await told(reader);
+      if (!isRead) await reported(reader);
     }
     for (let i = 0; i < 100 && reader.pushes.length === 0; i++) {
       await sleep(10);
       await reader.ask('PING');
     }
-    expect(await told(reader)).toEqual([short]);
+    expect(await reported(reader)).toEqual([short]);
     await reader.ask('GET', 'k');
     await writer.ask('FLUSHALL');
-    expect(await told(reader)).toEqual(['(all)']);
+    expect(await reported(reader)).toEqual(['(all)']);
     await using quiet = await tracker('NOLOOP');
     await quiet.ask('FLUSHALL');
-    expect(await told(quiet)).toEqual(['(all)']);
+    expect(await reported(quiet)).toEqual(['(all)']);
   });
 
   it('OPTIN tracks the command after CLIENT CACHING YES alone', async () => {
@@ -135,7 +135,7 @@ describe('tracking by what was read', () => {
       ['GET', 'c'],
     ]);
     await writer.ask('MSET', 'a', '1', 'b', '1', 'c', '1');
-    expect(await told(reader)).toEqual(['b']);
+    expect(await reported(reader)).toEqual(['b']);
   });
 
   it('OPTOUT leaves out the command after CLIENT CACHING NO alone', async () => {
@@ -146,14 +146,14 @@ describe('tracking by what was read', () => {
       ['GET', 'b'],
     ]);
     await writer.ask('MSET', 'a', '1', 'b', '1');
-    expect(await told(reader)).toEqual(['b']);
+    expect(await reported(reader)).toEqual(['b']);
   });
 
   it('keeps its table bounded, by telling of keys as if they had changed', async () => {
     await using reader = await tracker();
     for (let i = 0; i < 300; i++) await reader.ask('GET', `key:${i}`);
     expect(running.node.tracking.keys).toBeLessThanOrEqual(100);
-    expect((await told(reader)).length).toBe(200);
+    expect((await reported(reader)).length).toBe(200);
   });
 
   it('tells of keys that leave its table also who does not hear of its own changes', async () => {
@@ -161,18 +161,18 @@ describe('tracking by what was read', () => {
     const keys = Array.from({ length: 150 }, (_, i) => `key:${i}`);
     for (const key of keys) await reader.ask('GET', key);
     for (const key of keys) await writer.ask('SET', key, 'v');
-    expect((await told(reader)).toSorted()).toEqual(keys.toSorted());
+    expect((await reported(reader)).toSorted()).toEqual(keys.toSorted());
   });
 
   it('tells of a key that is too long to be kept as soon as it is read', async () => {
     await using reader = await tracker();
     const keys = Array.from({ length: 20 }, (_, i) => 'k'.repeat(20_000) + String(i));
     await reader.ask('GET', keys[0]);
-    expect(await told(reader)).toEqual([keys[0]]);
+    expect(await reported(reader)).toEqual([keys[0]]);
     const shorter = keys.map((key) => key.slice(-1100));
     for (const key of shorter) await reader.ask('GET', key);
     for (const key of shorter) await writer.ask('SET', key, 'v');
-    expect((await told(reader)).toSorted()).toEqual(shorter.toSorted());
+    expect((await reported(reader)).toSorted()).toEqual(shorter.toSorted());
   });
 
   it('forgets clients that have gone', async () => {
@@ -193,13 +193,13 @@ describe('tracking by prefix', () => {
       ['SET', 'item:9', 'a'],
       ['SET', 'user:1', 'b'],
     ]);
-    expect(await told(reader)).toEqual(['user:1', 'item:9', 'user:1']);
+    expect(await reported(reader)).toEqual(['user:1', 'item:9', 'user:1']);
   });
 
   it('tells of every key where no prefix was given', async () => {
     await using reader = await tracker('BCAST');
     await writer.ask('SET', 'anything', 'a');
-    expect(await told(reader)).toEqual(['anything']);
+    expect(await reported(reader)).toEqual(['anything']);
   });
 });
 

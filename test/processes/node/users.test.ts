@@ -151,8 +151,8 @@ it.each(['a node', 'a proxy'])(
     const property = fc.asyncProperty(requests, async (all) => {
       const asked = all.map((one) => one.join(' ')).join('; ');
       const replies = [...(await client.askSeveral(all)), ...client.pushes.splice(0)];
-      const told = Buffer.concat(replies).toString('latin1');
-      assert(!told.includes(VALUE) && !told.includes(HIDDEN), `${asked}: ${told}`);
+      const reported = Buffer.concat(replies).toString('latin1');
+      assert(!reported.includes(VALUE) && !reported.includes(HIDDEN), `${asked}: ${reported}`);
       assert.equal(await foreignState(), before, asked);
       if (client.isClosed) client = await loggedIn('bob', port);
     });
@@ -195,9 +195,9 @@ describe('a user', () => {
       ['CLUSTER', 'GETKEYSINSLOT', slot, '100'],
       ...Array.from({ length: 50 }, () => ['RANDOMKEY']),
     ]);
-    const told = Buffer.concat(replies).toString();
-    expect(told).toContain(OWN[0]);
-    expect(told).not.toContain('no:');
+    const reported = Buffer.concat(replies).toString();
+    expect(reported).toContain(OWN[0]);
+    expect(reported).not.toContain('no:');
   });
 
   it('may not have its result stored elsewhere, however it says so', async () => {
@@ -237,11 +237,11 @@ describe('a user', () => {
       ['DEL', 'x:1'],
       ['DEL', 'd:1'],
     ]);
-    const told = (): string => Buffer.concat(dan.pushes).toString();
-    await expect.poll(told).toContain('d:1');
+    const reported = (): string => Buffer.concat(dan.pushes).toString();
+    await expect.poll(reported).toContain('d:1');
     // Events and tracked keys come by ways of their own.
     await new Promise((resolve) => setTimeout(resolve, 200));
-    expect(told()).not.toContain('x:1');
+    expect(reported()).not.toContain('x:1');
   });
 
   it('is told to tools as Redis does', async () => {

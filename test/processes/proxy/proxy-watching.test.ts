@@ -89,7 +89,7 @@ test('PUBSUB counts the subscribers of nodes and proxies', async () => {
 test('a key that many read is answered from memory, and never older than its client knows', async () => {
   await using client = await WireClient.to(proxied.port);
   await using other = await WireClient.to(proxied.port);
-  const nearReads = (): number => proxied.node.front?.counts.nearReads ?? 0;
+  const nearReads = (): number => proxied.node.proxyHook?.counts.nearReads ?? 0;
   const read = async (): Promise<string> => {
     const replies = await client.exchange(Array.from({ length: 200 }, () => ['GET', 'hot']));
     const different = new Set(replies.map(String));
@@ -120,7 +120,7 @@ test.each<[string, Request[], string]>([
   ['DEL', [['DEL', 'o12', 'hot']], '$-1\r\n'],
 ])('a client reads its own write to a hot key by %s', async (_, writes, expected) => {
   await using client = await WireClient.to(proxied.port);
-  const nearReads = (): number => proxied.node.front?.counts.nearReads ?? 0;
+  const nearReads = (): number => proxied.node.proxyHook?.counts.nearReads ?? 0;
   const isKept = async (): Promise<boolean> => {
     await client.exchange(Array.from({ length: 200 }, () => ['GET', 'hot']));
     const before = nearReads();
@@ -148,9 +148,9 @@ test('what is changed past the proxy is seen a moment later', async () => {
   await write('0');
   const until = Date.now() + 3000;
   while (Date.now() < until) expect(await read()).toBe('0');
-  const before = proxied.node.front?.counts.nearReads ?? 0;
+  const before = proxied.node.proxyHook?.counts.nearReads ?? 0;
   await read();
-  expect(proxied.node.front?.counts.nearReads).toBeGreaterThan(before);
+  expect(proxied.node.proxyHook?.counts.nearReads).toBeGreaterThan(before);
   for (let round = 1; round <= 30; round++) {
     await write(`${round}`);
     await expect.poll(read, { interval: 5, timeout: 900 }).toBe(`${round}`);
@@ -163,8 +163,8 @@ test('a proxy that ends answers what was asked, and lets go of its clients', asy
   await using patient = await WireClient.to(proxied.port);
   const counted = patient.ask('WAIT', '9', '500');
   await client.ask('PING');
-  const drained = new Promise<void>((resolve) => proxied.node.front?.drain(resolve));
-  expect(proxied.node.front?.isReady).toBe(false);
+  const drained = new Promise<void>((resolve) => proxied.node.proxyHook?.drain(resolve));
+  expect(proxied.node.proxyHook?.isReady).toBe(false);
   const replies = await client.exchange(KEYS.map((key) => ['SET', key, 'last']));
   expect(replies.map(String)).toEqual(KEYS.map(() => '+OK\r\n'));
   expect(String(await counted)).toBe(':0\r\n');

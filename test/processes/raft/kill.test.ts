@@ -27,7 +27,7 @@ const SECONDS = Number(process.env['CACHECTL_KILL_SECONDS'] ?? 8);
 const NAMES = ['a', 'b', 'c'];
 const CLIENTS = 12;
 const KEYS = 6;
-const PATIENCE_MS = 2000;
+const TIMEOUT_MS = 2000;
 
 type Ask = Request extends infer One ? (One extends Request ? Omit<One, 'id'> : never) : never;
 
@@ -72,7 +72,7 @@ class Peers {
         this.#waiting.delete(id);
         resolve(reply);
       };
-      const timer = setTimeout(end, PATIENCE_MS, undefined);
+      const timer = setTimeout(end, TIMEOUT_MS, undefined);
       this.#waiting.set(id, end);
       if (child?.connected === true) child.send({ ...ask, id }, () => undefined);
       else end({ id, kind: 'failed' });
@@ -109,7 +109,7 @@ class Client {
       const key = `key ${Math.floor(Math.random() * KEYS)}`;
       const calledAt = performance.now();
       const input = this.#nextInput(key);
-      const output = await this.#carryOut(key, input, untilMs);
+      const output = await this.#execute(key, input, untilMs);
       const at = performance.now();
       const returned = output === undefined ? {} : { returned: { at, output } };
       if (output !== undefined) this.latenciesMs.push(at - calledAt);
@@ -133,7 +133,7 @@ class Client {
     }
   }
 
-  async #carryOut(
+  async #execute(
     key: string,
     input: RegisterInput,
     untilMs: number,

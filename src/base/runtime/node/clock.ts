@@ -1,6 +1,6 @@
 import { uptime } from 'node:os';
 import { Lag } from '../lag.ts';
-import type { Clock, Processor, Timer, Timers } from '../ports.ts';
+import type { Clock, Cpu, Timer, Timers } from '../ports.ts';
 import { Queue } from '../queue.ts';
 import { coalescing } from './coalescing.ts';
 import { sleepCounter } from './sleep.ts';
@@ -19,7 +19,7 @@ export const clock: Clock = {
 };
 
 /** The calling thread's CPU time, which excludes V8's compiler and GC threads. */
-export const processor: Processor = {
+export const processor: Cpu = {
   usedUs: () => {
     const { user, system } = process.threadCpuUsage();
     return user + system;

@@ -221,8 +221,8 @@ describe('a lock', () => {
     const flags = ['--expose-gc', '--input-type=module', '-e', program];
     const holder = spawn(process.execPath, flags, { stdio: ['ignore', 'pipe', 'inherit'] });
     try {
-      const [words] = await once(holder.stdout, 'data');
-      expect(String(words).trim()).toBe('held');
+      const [message] = await once(holder.stdout, 'data');
+      expect(String(message).trim()).toBe('held');
       expect((await failure(locked())).code).toBe('EBUSY');
     } finally {
       holder.kill('SIGKILL');

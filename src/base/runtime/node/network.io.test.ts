@@ -258,18 +258,18 @@ describe.each([
     await closed(listener);
     await new Promise((resolve) => setTimeout(resolve, 20));
     const calls: string[] = [];
-    const told = Promise.withResolvers<void>();
+    const reported = Promise.withResolvers<void>();
     client.start({
       onData: () => calls.push('data'),
       onDrain: () => calls.push('drain'),
       onEnd: () => calls.push('end'),
       onClose() {
         calls.push('close');
-        told.resolve();
+        reported.resolve();
       },
     });
     expect(calls).toEqual([]);
-    await told.promise;
+    await reported.promise;
     await new Promise((resolve) => setImmediate(resolve));
     expect(calls).toEqual(['close']);
   });

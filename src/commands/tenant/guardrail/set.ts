@@ -47,8 +47,8 @@ export default class TenantGuardrailSet extends AdminCommand {
     const { guardrails } = await this.ask(flags, 'guardrail.set', input);
     const denied =
       guardrails.find(({ rule }) => rule === 'denied-commands')?.value.split(',') ?? [];
-    for (const words of await unknownNames(denied.map((name) => `-${name}`).join(' '))) {
-      this.warn(words);
+    for (const message of await unknownNames(denied.map((name) => `-${name}`).join(' '))) {
+      this.warn(message);
     }
     await this.print(guardrailReport(guardrails));
   }

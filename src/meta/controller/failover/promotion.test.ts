@@ -144,7 +144,7 @@ class Failover {
   step(afterMs = 0): LoopStep {
     this.nowMs += afterMs;
     const nowUs = this.nowMs * 1000;
-    const step = this.loop.step(this.#fleet.look(nowUs), { nowUs, wallMs: this.nowMs });
+    const step = this.loop.step(this.#fleet.tick(nowUs), { nowUs, wallMs: this.nowMs });
     for (const push of step.pushes ?? []) if (push.topic === 'seal') this.sealId = push.body.id;
     return step;
   }

@@ -54,7 +54,7 @@ const REPEAT_SEAL_US = 500_000;
 const LOST_US = GONE_AFTER_MS * 1000;
 
 /** The failover state of a shard that needs a new primary. */
-interface Asked {
+interface FailoverState {
   readonly shard: Shard;
   readonly candidates: readonly NodeId[];
   /** The positions of the candidates that have answered. */
@@ -177,7 +177,7 @@ export class PromotionLoop implements ControllerLoop {
   }
 
   /** The best complete copy. Undefined if there is none, or an answer is still awaited. */
-  #bestOf(fleet: Fleet, asked: Asked, seal: Seal, nowUs: number): Promotion | undefined {
+  #bestOf(fleet: Fleet, asked: FailoverState, seal: Seal, nowUs: number): Promotion | undefined {
     const { shard, candidates, positions, isProven } = asked;
     const isLate = (node: NodeId): boolean => fleet.isLive(node) && !positions.has(node);
     if (!isTimeUp(seal, nowUs) && candidates.some(isLate)) return undefined;
@@ -188,7 +188,7 @@ export class PromotionLoop implements ControllerLoop {
         best = { node, candidate };
       }
     }
-    if (best === undefined || this.#isOutdone(fleet, asked, best.candidate, nowUs))
+    if (best === undefined || this.#mayHaveBetterCopy(fleet, asked, best.candidate, nowUs))
       return undefined;
     const { epoch, offset, lagMs } = best.candidate;
     // The answer is at most this old.
@@ -208,18 +208,20 @@ export class PromotionLoop implements ControllerLoop {
    * Whether a node that has not answered may have a better copy: its last heartbeat showed one, is
    * too old to rule it out, or was sent during a full sync, which hides the old copy's position.
    */
-  #isOutdone(fleet: Fleet, asked: Asked, best: Candidate, nowUs: number): boolean {
-    const toldMs = heldMs(this.#times) + busyMs(this.#times);
+  #mayHaveBetterCopy(fleet: Fleet, asked: FailoverState, best: Candidate, nowUs: number): boolean {
+    const reportedMs = heldMs(this.#times) + busyMs(this.#times);
     return asked.candidates.some((node) => {
       if (!this.#owesAnswer(fleet, asked, node, nowUs)) return false;
-      if ((fleet.heardAgoMs(node) ?? Infinity) > toldMs) return true;
-      const told = fleet.copyOf(node, asked.shard.id);
-      return told !== undefined && (!told.isCaughtUp || this.#rules.isBetter(told, best));
+      if ((fleet.heardAgoMs(node) ?? Infinity) > reportedMs) return true;
+      const reported = fleet.copyOf(node, asked.shard.id);
+      return (
+        reported !== undefined && (!reported.isCaughtUp || this.#rules.isBetter(reported, best))
+      );
     });
   }
 
   /** Whether the node was not declared dead, has not answered, and still has time to. */
-  #owesAnswer(fleet: Fleet, { positions }: Asked, node: NodeId, nowUs: number): boolean {
+  #owesAnswer(fleet: Fleet, { positions }: FailoverState, node: NodeId, nowUs: number): boolean {
     const sinceUs = Math.max(
       this.#livingSinceUs.get(node) ?? nowUs,
       this.#seal?.askedAtUs ?? nowUs,
@@ -230,7 +232,7 @@ export class PromotionLoop implements ControllerLoop {
   #empty(
     fleet: Fleet,
     emptiest: EmptiestNodes,
-    asked: Asked,
+    asked: FailoverState,
     nowUs: number,
   ): Promotion | undefined {
     const { shard, candidates } = asked;
@@ -282,7 +284,7 @@ export class PromotionLoop implements ControllerLoop {
       const { id, primary, replicas } = shard;
       // Conflict if one of these nodes changes: a dead one may be returning with a better copy.
       const nodes = [...(primary === null ? [] : [primary]), to, ...replicas];
-      change.restsOn(...nodes.map((node) => METADATA_KEYS.node(node)));
+      change.dependsOn(...nodes.map((node) => METADATA_KEYS.node(node)));
       const receipt = receiptOf(
         { fleet, rules: this.#rules, times: this.#times, wallMs },
         promotion,

@@ -62,8 +62,8 @@ export class CutReplicaLoop implements ControllerLoop {
     if (moves.length === 0) return NO_STEP;
     const change = new Change(state, wallMs);
     change.begin(state.map, moves);
-    const words = `repair: ${few([...links])}`;
-    change.event({ operation: 'move.begin', subject: `${moves.length} shards`, words });
+    const message = `repair: ${few([...links])}`;
+    change.event({ operation: 'move.begin', subject: `${moves.length} shards`, words: message });
     return { commit: change };
   }
 }

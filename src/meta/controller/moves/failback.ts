@@ -62,14 +62,18 @@ export class FailbackLoop implements ControllerLoop {
     const moves = state.settings?.failback === false ? [] : plan(fleet, returned, wallMs);
     const change = new Change(state, wallMs);
     for (const { id } of moves.length > MOVES_MAX ? [] : returned) {
-      change.restsOn(METADATA_KEYS.failback(id));
+      change.dependsOn(METADATA_KEYS.failback(id));
       change.delete(METADATA_KEYS.failback(id));
     }
     if (moves.length === 0) return { commit: change };
     if (moves.length > MOVES_MAX) this.#stableSinceUs = nowUs;
     const begun = change.begin(state.map, moves.slice(0, MOVES_MAX));
-    const words = `failback after the return of ${returned.map(({ name }) => name).join(', ')}`;
-    change.event({ operation: 'move.begin', subject: plural(begun.length, 'shard'), words });
+    const message = `failback after the return of ${returned.map(({ name }) => name).join(', ')}`;
+    change.event({
+      operation: 'move.begin',
+      subject: plural(begun.length, 'shard'),
+      words: message,
+    });
     return { commit: change };
   }
 }

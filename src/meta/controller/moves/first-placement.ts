@@ -35,7 +35,7 @@ export class PlacingLoop implements ControllerLoop {
     const { shardCount, replicas } = settings;
     const placed = placeShards({ shardCount, replicas, nodes, epoch });
     const change = new Change(state, wallMs);
-    change.restsOn(...nodes.map(({ id }) => METADATA_KEYS.node(id)));
+    change.dependsOn(...nodes.map(({ id }) => METADATA_KEYS.node(id)));
     change.map(placed);
     change.event({
       operation: 'cluster.place',

@@ -20,7 +20,7 @@ import {
 } from '../../fleet/test-support.ts';
 import type { LoopStep } from '../../change/index.ts';
 import { put } from '../../store/test-support.ts';
-import { NO_ROOM } from './move-decision.ts';
+import { NO_MEMORY } from './move-decision.ts';
 import { CapacityLoop } from '../nodes/index.ts';
 import { RepairLoop } from './repair.ts';
 
@@ -95,7 +95,7 @@ const FAILED = {
   plan: 0,
   createdAtMs: 0,
   updatedAtMs: 0,
-  error: NO_ROOM,
+  error: NO_MEMORY,
 };
 
 /** From whom to whom copies are begun, by a loop that has looked before. */
@@ -103,7 +103,7 @@ function begunAt(seconds: number, facts: Facts): Array<readonly [NodeId | null, 
   const loop = new RepairLoop();
   const fleet = watch(facts);
   const stepAt = (at: number): LoopStep =>
-    loop.step(fleet.look(at * 1_000_000), { nowUs: at * 1_000_000, wallMs: at * 1000 });
+    loop.step(fleet.tick(at * 1_000_000), { nowUs: at * 1_000_000, wallMs: at * 1000 });
   stepAt(0);
   return (stepAt(seconds).commit?.transaction().changes ?? []).flatMap((change) => {
     if (change.kind !== 'put' || !change.key.startsWith(METADATA_KEYS.moves)) return [];
@@ -165,8 +165,8 @@ describe('a replica that has no room for long', () => {
 test('what memory a node has is written down once that was changed', () => {
   const loop = new CapacityLoop();
   const time = { nowUs: 0, wallMs: 0 };
-  expect(loop.step(watch({}).look(0), time)).toEqual({});
-  const { commit } = loop.step(watch({ smaller: b }).look(0), time);
+  expect(loop.step(watch({}).tick(0), time)).toEqual({});
+  const { commit } = loop.step(watch({ smaller: b }).tick(0), time);
   const record = nodeRecord('b', { memoryBytes: 32 * MIB });
   expect(commit?.transaction().changes).toContainEqual(put(METADATA_KEYS.node(b), record));
 });

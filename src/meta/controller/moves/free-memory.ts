@@ -1,6 +1,6 @@
 /** Tracks how much free memory nodes have for new copies, based on their heartbeats. */
 import {
-  ROOM_AFTER_MS,
+  MEMORY_RETRY_MS,
   STALE_AFTER_MS,
   holders,
   takesShards,
@@ -10,7 +10,7 @@ import {
   type ShardId,
 } from '../../../model/index.ts';
 import type { Fleet } from '../../fleet/index.ts';
-import { NO_ROOM } from './move-decision.ts';
+import { NO_MEMORY } from './move-decision.ts';
 import type { Shortage } from './shortages.ts';
 
 export class FreeMemory {
@@ -25,7 +25,7 @@ export class FreeMemory {
     this.#fleet = fleet;
     for (const { node } of short) this.#short.add(node);
     for (const { to, error, updatedAtMs } of fleet.state.moves.values()) {
-      if (to !== null && error === NO_ROOM && wallMs - updatedAtMs < ROOM_AFTER_MS)
+      if (to !== null && error === NO_MEMORY && wallMs - updatedAtMs < MEMORY_RETRY_MS)
         this.#short.add(to);
     }
   }

@@ -16,7 +16,7 @@ export class JointHandover {
   }
 
   /** Must be called before each pass over the moves. */
-  lookAgain(): void {
+  pollAgain(): void {
     this.#readyAtUs = this.#readyNow;
     this.#readyNow = new Map();
   }

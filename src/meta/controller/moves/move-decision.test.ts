@@ -7,7 +7,7 @@ import {
   type Move,
   type NodeId,
 } from '../../../model/index.ts';
-import { decideMove, NO_ROOM, type MoveView } from './move-decision.ts';
+import { decideMove, NO_MEMORY, type MoveView } from './move-decision.ts';
 import { CONTROLLER_RULES } from '../../rules.ts';
 import { shardReport } from '../../fleet/test-support.ts';
 
@@ -76,7 +76,7 @@ test.each([
 
 describe('a move to a node without room ends', () => {
   const reports = new Map([[ahead, reportOf(100, true)]]);
-  const error = NO_ROOM;
+  const error = NO_MEMORY;
 
   test.each(['pending', 'copying'] as const)('which is to become the primary (%s)', (phase) => {
     const move = moveOf({ phase, toPrimary: true, reason: 'switch' });

@@ -94,7 +94,7 @@ const SWITCH_AGAIN_MS = 2000;
 const WAIT: MoveDecision = { kind: 'wait' };
 
 /** An abort reason. `FreeMemory` matches it to avoid further moves to the same node. */
-export const NO_ROOM = 'the target does not have enough free memory';
+export const NO_MEMORY = 'the target does not have enough free memory';
 const UNREACHED =
   'other nodes cannot reach the target at its announced address, or it cannot reach the primary';
 
@@ -138,7 +138,7 @@ function begin(move: Move, view: MoveView): MoveDecision {
     return abort(move, view, 'the node no longer has a replica');
   if (isMember) {
     if (!changesPrimary(move, view)) return { kind: 'step', phase: 'dropping' };
-    if (view.reportOf(to)?.isLacking === true) return abort(move, view, NO_ROOM);
+    if (view.reportOf(to)?.isLacking === true) return abort(move, view, NO_MEMORY);
     return mayBeginSwitch(to, view) ? { kind: 'step', phase: 'switching' } : wait(move, view);
   }
   if (view.isGone(to) || (view.isLive(to) && !view.takesShards(to))) {
@@ -191,7 +191,7 @@ function copy(move: Move, view: MoveView): MoveDecision {
   }
   if (move.isPaused || !hasLivePrimary(view) || !view.isLive(to)) return WAIT;
   const report = view.reportOf(to);
-  if (report?.isLacking === true) return abort(move, view, NO_ROOM);
+  if (report?.isLacking === true) return abort(move, view, NO_MEMORY);
   if (report === undefined || !rules.mayJoin(report, shard, 0)) return WAIT;
   if (changesPrimary(move, view)) {
     return mayBeginSwitch(to, view) ? { kind: 'step', phase: 'switching' } : WAIT;

@@ -40,7 +40,7 @@ const acts: fc.Arbitrary<Act> = fc.oneof(
           model.deliver(at, isLost && at % 3 === 0),
     ),
   },
-  { weight: 6, arbitrary: pick.map<Act>((at) => (model) => model.tellMap(at)) },
+  { weight: 6, arbitrary: pick.map<Act>((at) => (model) => model.pushMap(at)) },
   { weight: 8, arbitrary: pick.map<Act>((at) => (model) => model.heartbeat(at)) },
   {
     weight: 8,
@@ -88,7 +88,7 @@ const roundWithout = (deaf: number) => (model: MoveModel) => {
   model.step('now');
   for (const [index, node] of model.nodes.entries()) {
     model.deliver(index, false);
-    if (index !== deaf) model.tellMap(index);
+    if (index !== deaf) model.pushMap(index);
     for (const { id } of node.map.shards) {
       if (model.nowUs % 3 === 0) model.follow(index, id);
       model.write(index, id);
@@ -148,7 +148,7 @@ function property(rules: ControllerRules): fc.IProperty<unknown> {
     for (const shard of model.state.map.shards) {
       expect(shard.learners).toEqual([]);
       expect(replicaSet(shard).length).toBeGreaterThanOrEqual(Math.min(replicas + 1, nodes));
-      expect(model.wholeCopies(shard)).toBe(replicaSet(shard).length);
+      expect(model.fullReplication(shard)).toBe(replicaSet(shard).length);
     }
   });
 }
@@ -230,7 +230,7 @@ describe('moves', () => {
       expect(phases).not.toEqual(new Set(['done', 'pending']));
       for (const [index, node] of model.nodes.entries()) {
         while (node.inbox.length > 0) model.deliver(index, false);
-        model.tellMap(index);
+        model.pushMap(index);
         for (const { id } of node.map.shards) model.follow(index, id);
         model.heartbeat(index);
       }
@@ -249,7 +249,7 @@ describe('moves', () => {
       model.nowUs += 20_000;
       model.step('now');
       for (const [index] of model.nodes.entries()) {
-        model.tellMap(index);
+        model.pushMap(index);
         for (const { id } of shards) if (id !== hanging) model.follow(index, id);
         model.heartbeat(index);
       }
@@ -325,7 +325,7 @@ describe('moves', () => {
       model.step('now');
       for (const [index] of model.nodes.entries()) {
         model.deliver(index, false);
-        model.tellMap(index);
+        model.pushMap(index);
         if (index === left) continue;
         model.follow(index, 0);
         model.heartbeat(index);

@@ -134,7 +134,7 @@ export class MoveLoop implements ControllerLoop {
         pushes.push(...(decision.pushes ?? []).filter((push) => this.#isDue(push, nowUs)));
       }
     };
-    this.#handover.lookAgain();
+    this.#handover.pollAgain();
     const moves = [...first.values()];
     const isReady = (move: Move): boolean => this.#handover.isReady(move);
     const all = new Counts(fleet, openMoves, isReady);
@@ -294,7 +294,7 @@ export class MoveLoop implements ControllerLoop {
     const strays = strayLearners(state.map.shards, first);
     if (taken.length === 0 && strays.length === 0) return undefined;
     const change = new Change(state, wallMs);
-    change.restsOn(METADATA_KEYS.epoch);
+    change.dependsOn(METADATA_KEYS.epoch);
     const shardChanges = [
       ...strays,
       ...taken.flatMap(({ shard, step }): ShardChange[] =>
@@ -315,10 +315,10 @@ export class MoveLoop implements ControllerLoop {
         ...(leavesAt === undefined ? {} : { leavesAt }),
         ...(joinsAt === undefined ? {} : { joinsAt }),
       };
-      change.restsOn(key);
+      change.dependsOn(key);
       change.put(key, next);
       // Conflict if the target's record has changed since the decision.
-      if (move.to !== null && phase !== 'aborted') change.restsOn(METADATA_KEYS.node(move.to));
+      if (move.to !== null && phase !== 'aborted') change.dependsOn(METADATA_KEYS.node(move.to));
       if (receipt !== undefined) {
         if (move.to !== null) this.#settlesUntilUs.set(move.to, nowUs + SETTLE_US);
         const record: Receipt = {
@@ -468,8 +468,8 @@ function eventsOf(fleet: Fleet, move: Move, step: Step): NewEvent[] {
   const events: NewEvent[] = [];
   if (step.receipt !== undefined) {
     const { oldPrimary, newPrimary } = step.receipt;
-    const words = `from ${nameOf(oldPrimary)} to ${nameOf(newPrimary)}, nothing lost`;
-    events.push({ operation: 'shard.switch', subject, words });
+    const message = `from ${nameOf(oldPrimary)} to ${nameOf(newPrimary)}, nothing lost`;
+    events.push({ operation: 'shard.switch', subject, words: message });
   }
   if (step.phase === 'done') events.push({ operation: 'move.done', subject, words: way });
   if (step.phase === 'aborted') {

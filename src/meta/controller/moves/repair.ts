@@ -7,7 +7,7 @@
  * repair.
  */
 import {
-  ROOM_AFTER_MS,
+  MEMORY_RETRY_MS,
   mapAfter,
   planMoves,
   replicaSet,
@@ -33,7 +33,7 @@ const MOVES_MAX = 256;
 /** Pause after each plan, so that infeasible moves are not retried in a tight loop. */
 const PAUSE_US = 1_000_000;
 /** Retry interval when no target has free memory. */
-const NO_ROOM_US = ROOM_AFTER_MS * 1000;
+const NO_MEMORY_US = MEMORY_RETRY_MS * 1000;
 /** Weight factor for a node that ran out of memory for a copy, so that others are preferred. */
 const SHORT_WEIGHT = 0.001;
 
@@ -50,7 +50,7 @@ export class RepairLoop implements ControllerLoop {
     if (settings === undefined || map.shards.length === 0) return NO_STEP;
     // After `cluster stop`, the first nodes to come back would get all the replicas.
     if (state.isResuming) return NO_STEP;
-    this.#shortages.look(fleet, nowUs);
+    this.#shortages.tick(fleet, nowUs);
     const short = this.#shortages.lasting(nowUs);
     const { unreached } = fleet;
     const awaited = awaitedNodes(fleet);
@@ -81,7 +81,7 @@ export class RepairLoop implements ControllerLoop {
       .slice(0, MOVES_MAX);
     if (begun.length === 0 && wanted.length + short.length === 0) return this.#rest(seen);
     if (begun.length === 0) {
-      this.#notBeforeUs = nowUs + NO_ROOM_US;
+      this.#notBeforeUs = nowUs + NO_MEMORY_US;
       return { wakeAtUs: this.#notBeforeUs };
     }
     this.#notBeforeUs = nowUs + PAUSE_US;

@@ -1,9 +1,9 @@
 /** Tracks replicas that have been out of memory for a while, by this leader's clock. */
-import { ROOM_AFTER_MS, type NodeId, type ShardId } from '../../../model/index.ts';
+import { MEMORY_RETRY_MS, type NodeId, type ShardId } from '../../../model/index.ts';
 import type { Fleet } from '../../fleet/index.ts';
 
 /** A brief shortage needs no move: the replica resyncs by itself when memory is free again. */
-const SHORT_FOR_US = ROOM_AFTER_MS * 1000;
+const SHORT_FOR_US = MEMORY_RETRY_MS * 1000;
 
 export interface Shortage {
   readonly shard: ShardId;
@@ -13,7 +13,7 @@ export interface Shortage {
 export class Shortages {
   #sinceUs = new Map<string, { readonly shortage: Shortage; readonly sinceUs: number }>();
 
-  look({ state, members }: Fleet, nowUs: number): void {
+  tick({ state, members }: Fleet, nowUs: number): void {
     const before = this.#sinceUs;
     this.#sinceUs = new Map();
     for (const [node, { heartbeat }] of members) {

@@ -188,7 +188,7 @@ export class MoveModel {
   /** Steps the loops. `fate` says when their commits are applied. */
   step(fate: 'now' | 'late' | 'never'): void {
     for (const loop of this.#loops) {
-      const fleet = this.#fleet.look(this.nowUs);
+      const fleet = this.#fleet.tick(this.nowUs);
       const { commit, pushes } = loop.step(fleet, { nowUs: this.nowUs, wallMs: 0 });
       for (const push of pushes ?? []) {
         const node = this.#node(push.node);
@@ -213,7 +213,7 @@ export class MoveModel {
     if (push !== undefined && !isLost && node.isAlive) this.#take(node, push);
   }
 
-  tellMap(pick: number): void {
+  pushMap(pick: number): void {
     const node = this.nodes[pick % this.nodes.length];
     if (!node.isAlive || node.map.epoch === this.state.map.epoch) return;
     const before = node.map;
@@ -281,7 +281,7 @@ export class MoveModel {
       this.step('now');
       for (const [index, node] of this.nodes.entries()) {
         while (node.inbox.length > 0) this.deliver(index, false);
-        this.tellMap(index);
+        this.pushMap(index);
         for (const { id } of node.map.shards) {
           this.write(index, id);
           // Followers usually lag, even while writes are blocked.
@@ -301,7 +301,7 @@ export class MoveModel {
   }
 
   /** The number of live nodes in the replica set that have a complete copy. */
-  wholeCopies(shard: Shard): number {
+  fullReplication(shard: Shard): number {
     return replicaSet(shard).filter((id) => {
       const node = this.#node(id);
       return node.isAlive && node.copyOf(shard.id).toCopy === 0;
@@ -346,9 +346,9 @@ export class MoveModel {
     const { changes, compares } = change.transaction();
     this.#store.commit(changes, compares);
     for (const shard of this.state.map.shards) {
-      const had = this.wholeCopies(before.shards[shard.id]);
+      const had = this.fullReplication(before.shards[shard.id]);
       const floor = Math.min(had, (this.state.settings?.replicas ?? 0) + 1);
-      invariant(this.wholeCopies(shard) >= floor, `shard ${shard.id} has a copy less`);
+      invariant(this.fullReplication(shard) >= floor, `shard ${shard.id} has a copy less`);
       this.#checkCounted(shard);
     }
   }

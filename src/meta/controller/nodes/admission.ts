@@ -55,8 +55,8 @@ export function admit(
   const { state } = fleet;
   const { id, name, bootId } = facts;
   if (id !== nodeIdOfName(name)) {
-    const words = `the id ${id} does not belong to a node named '${name}'`;
-    return new CachectlError('ERR_CACHECTL_VALUE', words);
+    const message = `the id ${id} does not belong to a node named '${name}'`;
+    return new CachectlError('ERR_CACHECTL_VALUE', message);
   }
   const record = state.nodes.get(id);
   const twin = addressTwin(fleet, facts);
@@ -100,8 +100,8 @@ export function admit(
     }
     return undefined;
   }
-  const words = `shards of '${name}', such as ${waiting.id}, are failing over to their replicas`;
-  return new CachectlError('ERR_CACHECTL_UNHEALTHY', words);
+  const message = `shards of '${name}', such as ${waiting.id}, are failing over to their replicas`;
+  return new CachectlError('ERR_CACHECTL_UNHEALTHY', message);
 }
 
 /**
@@ -123,22 +123,22 @@ function addressTwin(fleet: Fleet, facts: NodeFacts): CachectlError | undefined 
   for (const { record } of fleet.leaseholders) {
     const { id, name, host, port } = record;
     if (id === facts.id || host !== facts.host || port !== facts.port) continue;
-    const words = `${formatAddress(facts)} is the address of node '${name}'`;
-    return new CachectlError('ERR_CACHECTL_CONFLICT', words);
+    const message = `${formatAddress(facts)} is the address of node '${name}'`;
+    return new CachectlError('ERR_CACHECTL_CONFLICT', message);
   }
   return undefined;
 }
 
 function twice(node: NodeRecord): CachectlError {
-  const words = `a process named '${node.name}' is already in the cluster, at ${formatAddress(node)}`;
+  const message = `a process named '${node.name}' is already in the cluster, at ${formatAddress(node)}`;
   const hint = 'Stop it, or choose another --name. If it has just exited, wait a moment.';
-  return new CachectlError('ERR_CACHECTL_CONFLICT', words, { hint });
+  return new CachectlError('ERR_CACHECTL_CONFLICT', message, { hint });
 }
 
 /** The error for a node whose death was detected but is not committed yet. */
 function foundDead(name: string): CachectlError {
-  const words = `node '${name}' is being declared dead: register again in a moment`;
-  return new CachectlError('ERR_CACHECTL_UNHEALTHY', words);
+  const message = `node '${name}' is being declared dead: register again in a moment`;
+  return new CachectlError('ERR_CACHECTL_UNHEALTHY', message);
 }
 
 function update(change: Change, state: ClusterState, record: NodeRecord, facts: NodeFacts): void {
@@ -190,16 +190,16 @@ function replace(
     resumed.size === 0 ? 'empty memory' : `the saved data of ${plural(resumed.size, 'shard')}`;
   const emptied = renewed.length - resumed.size;
   const lost = emptied === 0 ? '' : `; all keys of ${plural(emptied, 'shard')} are lost`;
-  const words = `restarted with ${memory}${lost}${waiting}`;
+  const message = `restarted with ${memory}${lost}${waiting}`;
   const departure = METADATA_KEYS.departure(id);
   const hasComeBack = state.revisionOf(departure) > 0;
   if (hasComeBack) {
-    change.restsOn(departure);
+    change.dependsOn(departure);
     change.delete(departure);
   }
   const isDraining = record.isDraining && !hasComeBack;
   const next = alive({ ...record, isDraining }, facts);
-  write(change, state, next, 'node.restart', words, { changes, renewed });
+  write(change, state, next, 'node.restart', message, { changes, renewed });
 }
 
 function alive(record: NodeRecord, facts: NodeFacts): NodeRecord {
@@ -212,7 +212,7 @@ function write(
   state: ClusterState,
   record: NodeRecord,
   operation: string,
-  words: string,
+  message: string,
   map: { readonly changes?: readonly ShardChange[]; readonly renewed?: readonly Shard[] } = {},
 ): void {
   const { changes = [], renewed = [] } = map;
@@ -221,9 +221,9 @@ function write(
   const isResumed = before?.state === 'down' && before.bootId === record.bootId;
   // Depend on the epoch even if the map is unchanged: no copy may be assigned to the node
   // meanwhile.
-  change.restsOn(key, METADATA_KEYS.epoch);
+  change.dependsOn(key, METADATA_KEYS.epoch);
   // A dead replica that this decision ignored may be returning concurrently.
-  change.restsOn(...renewed.flatMap(({ replicas }) => replicas.map(METADATA_KEYS.node)));
+  change.dependsOn(...renewed.flatMap(({ replicas }) => replicas.map(METADATA_KEYS.node)));
   change.put(key, record);
   if (before?.state === 'down' && hasFeature(state.featureVersion, 'failoverSettings')) {
     change.put(METADATA_KEYS.failback(record.id), {});
@@ -233,5 +233,5 @@ function write(
   if (changes.length + renewed.length > 0 || isFenceLifted) {
     change.shards(state.map, changes, new Set(renewed.map(({ id }) => id)));
   }
-  change.event({ operation, subject: `node ${record.name}`, words });
+  change.event({ operation, subject: `node ${record.name}`, words: message });
 }

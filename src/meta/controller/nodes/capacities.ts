@@ -22,10 +22,10 @@ export class CapacityLoop implements ControllerLoop {
       const memoryBytes = heartbeat?.memoryBytes ?? record.memoryBytes;
       if (memoryBytes === record.memoryBytes) continue;
       const resized: NodeRecord = { ...record, memoryBytes };
-      change.restsOn(METADATA_KEYS.node(id));
+      change.dependsOn(METADATA_KEYS.node(id));
       change.put(METADATA_KEYS.node(id), resized);
-      const words = `to ${memoryBytes} bytes of memory`;
-      change.event({ operation: 'node.resize', subject: `node ${name}`, words });
+      const message = `to ${memoryBytes} bytes of memory`;
+      change.event({ operation: 'node.resize', subject: `node ${name}`, words: message });
     }
     return change.isEmpty ? NO_STEP : { commit: change };
   }

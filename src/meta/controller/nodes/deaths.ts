@@ -39,15 +39,15 @@ export class DeathLoop implements ControllerLoop {
       const subject = `node ${record.name}`;
       if (isProxy(record)) {
         // A proxy has no data to return with, and may be replaced permanently.
-        change.restsOn(key);
+        change.dependsOn(key);
         change.delete(key);
-        const words = hasShutDown ? 'a proxy that has stopped' : LOST_PROXY;
-        change.event({ operation: 'node.remove', subject, words });
+        const message = hasShutDown ? 'a proxy that has stopped' : LOST_PROXY;
+        change.event({ operation: 'node.remove', subject, words: message });
         continue;
       }
       if (hasLeft(state, record.id)) {
         const departure = METADATA_KEYS.departure(record.id);
-        for (const one of [key, departure, METADATA_KEYS.epoch]) change.restsOn(one);
+        for (const one of [key, departure, METADATA_KEYS.epoch]) change.dependsOn(one);
         change.delete(key);
         change.delete(departure);
         change.delete(METADATA_KEYS.failback(record.id));
@@ -55,13 +55,13 @@ export class DeathLoop implements ControllerLoop {
         continue;
       }
       const down: NodeRecord = { ...record, state: 'down', downSinceMs: wallMs };
-      const words =
+      const message =
         heardAgoMs === undefined
           ? 'this leader received no heartbeat from it'
           : `last heartbeat ${heardAgoMs} ms ago`;
-      change.restsOn(key);
+      change.dependsOn(key);
       change.put(key, down);
-      change.event({ operation: 'node.down', subject, words });
+      change.event({ operation: 'node.down', subject, words: message });
     }
     return { commit: change };
   }

@@ -81,16 +81,16 @@ export class FunctionChanges {
     else if (this.#waiting.size < WAITING_MAX) {
       this.#waiting.set(call.number, { call, answer, others: [] });
     } else answer(failed('ERR_CACHECTL_OVERLOADED', 'too many changes are pending'));
-    this.#goOn();
+    this.#proceed();
   }
 
   /** Nodes resubmit their pending changes to the next leader. */
   stop(): void {
     this.#isStopped = true;
-    this.#goOn();
+    this.#proceed();
   }
 
-  #goOn(): void {
+  #proceed(): void {
     for (const waiting of this.#waiting.values()) {
       if (this.#isBusy) return;
       const { tenant, number, libraries } = waiting.call;
@@ -125,7 +125,7 @@ export class FunctionChanges {
     const { state, runtime } = this.#host;
     const key = METADATA_KEYS.functionsOf(record.tenant);
     const change = new Change(state, Math.floor(runtime.clock.wallUs() / 1000));
-    change.restsOn(key, METADATA_KEYS.tenant(record.tenant));
+    change.dependsOn(key, METADATA_KEYS.tenant(record.tenant));
     if (record.libraries.length === 0) change.delete(key);
     else change.put(key, record);
     const begunAtUs = runtime.clock.monotonicUs();
@@ -136,7 +136,7 @@ export class FunctionChanges {
       const pauseMs = record.bytes / STORED_BYTES_PER_MS + sentBytes / SENT_BYTES_PER_MS;
       runtime.timers.after(Math.max(pauseMs, PAUSE_PER_COMMIT * commitMs), () => {
         this.#isBusy = false;
-        this.#goOn();
+        this.#proceed();
       });
     };
     this.#isBusy = true;

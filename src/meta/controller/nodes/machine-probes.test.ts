@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { LEASE_TIMES, nodeIdOfName } from '../../../model/index.ts';
 import type { Runtime } from '../../../base/runtime/index.ts';
-import { Leases, LOOK_MS } from '../../fleet/index.ts';
+import { Leases, TICK_MS } from '../../fleet/index.ts';
 import { CONTROLLER_RULES } from '../../rules.ts';
 import { MachineProbes } from './machine-probes.ts';
 import { heartbeatFrom } from '../../fleet/test-support.ts';
@@ -25,9 +25,9 @@ function lead(runtime: Runtime, leases: Leases): void {
   const tick = (): void => {
     const nowUs = runtime.clock.monotonicUs();
     leases.heard(heartbeat, nowUs);
-    leases.look(nowUs, LAG_US);
+    leases.tick(nowUs, LAG_US);
     probes.tick(nowUs);
-    runtime.timers.after(LOOK_MS, tick);
+    runtime.timers.after(TICK_MS, tick);
   };
   tick();
 }

@@ -22,8 +22,8 @@ export function parsed<Schema extends z.ZodType>(
   const result = readKnown(schema, body);
   if (result.success) return result.data;
   const [issue] = result.error.issues;
-  const words = `${issue.path.join('.') || 'the body'}: ${issue.message}`;
-  answer({ ok: false, error: new CachectlError('ERR_CACHECTL_VALUE', words) });
+  const message = `${issue.path.join('.') || 'the body'}: ${issue.message}`;
+  answer({ ok: false, error: new CachectlError('ERR_CACHECTL_VALUE', message) });
   return undefined;
 }
 

@@ -112,7 +112,7 @@ export function firstToHear({ epoch, shards }: ShardMap): Iterable<NodeId> {
 function mapPush(state: ClusterState): Push<'map'> {
   const nodes = [...state.nodes.values()].map(mapNodeOf);
   const { epoch, shards } = state.map;
-  return { map: { epoch, shards: shards.map(told) }, nodes, ...besideMap(state) };
+  return { map: { epoch, shards: shards.map(notified) }, nodes, ...besideMap(state) };
 }
 
 function besideMap(state: ClusterState): Omit<Push<'map'>, 'map' | 'nodes'> {
@@ -131,14 +131,14 @@ function changesPush(state: ClusterState, before: MapVersion): Push<'map-changes
   return {
     since: before.map.epoch,
     epoch,
-    shards: shards.filter((shard) => before.map.shards[shard.id] !== shard).map(told),
+    shards: shards.filter((shard) => before.map.shards[shard.id] !== shard).map(notified),
     nodes: nodes.map(mapNodeOf),
     removedNodes: [...before.nodes.keys()].filter((id) => !state.nodes.has(id)),
     ...besideMap(state),
   };
 }
 
-const told = (shard: Shard): Push<'map'>['map']['shards'][number] => ({
+const notified = (shard: Shard): Push<'map'>['map']['shards'][number] => ({
   ...shard,
   replicas: [...shard.replicas],
   learners: [...shard.learners],
@@ -158,7 +158,7 @@ function mapNodeOf(record: NodeRecord): MapNode {
 }
 
 /** Details are sent once per session, which can outlive a controller or a registration. */
-const toldIn = new WeakMap<RpcSession, NodeDetailsCall>();
+const reportedIn = new WeakMap<RpcSession, NodeDetailsCall>();
 
 export class NodeFeed {
   readonly session: RpcSession;
@@ -188,11 +188,11 @@ export class NodeFeed {
 
   /** The details that the node has reported in this session. */
   get details(): NodeDetailsCall | undefined {
-    return toldIn.get(this.session);
+    return reportedIn.get(this.session);
   }
 
-  told(details: NodeDetailsCall): void {
-    toldIn.set(this.session, details);
+  onDetails(details: NodeDetailsCall): void {
+    reportedIn.set(this.session, details);
   }
 
   heard(heartbeat: HeartbeatCall): void {

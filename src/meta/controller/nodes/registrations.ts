@@ -38,17 +38,17 @@ export class Registrations {
   /** @param settle called once, asynchronously */
   add(call: RegisterCall, settle: Settle): void {
     if (this.#waiting.length >= WAITING_MAX) {
-      const words = `${WAITING_MAX} registrations are pending, the most allowed`;
+      const message = `${WAITING_MAX} registrations are pending, the most allowed`;
       this.#host.runtime.timers.defer(() => {
-        settle(new CachectlError('ERR_CACHECTL_OVERLOADED', words));
+        settle(new CachectlError('ERR_CACHECTL_OVERLOADED', message));
       });
       return;
     }
     this.#waiting.push({ ...call, settle });
-    this.#goOn();
+    this.#proceed();
   }
 
-  #goOn(): void {
+  #proceed(): void {
     if (this.#isBusy || this.#waiting.length === 0) return;
     this.#isBusy = true;
     // Defer, so that registrations from the same event loop turn share a commit.
@@ -59,13 +59,13 @@ export class Registrations {
     const { batch, change } = this.#takeBatch();
     if (batch.length === 0) {
       this.#isBusy = false;
-      this.#goOn();
+      this.#proceed();
       return;
     }
     this.#commits.commit(change, (outcome) => {
       this.#isBusy = false;
       this.#finish(batch, outcome);
-      if (outcome !== 'stopped') this.#goOn();
+      if (outcome !== 'stopped') this.#proceed();
     });
   }
 
@@ -115,6 +115,6 @@ export class Registrations {
 }
 
 function noMajority(): CachectlError {
-  const words = 'no quorum of meta peers accepted the registration';
-  return new CachectlError('ERR_CACHECTL_NO_QUORUM', words);
+  const message = 'no quorum of meta peers accepted the registration';
+  return new CachectlError('ERR_CACHECTL_NO_QUORUM', message);
 }

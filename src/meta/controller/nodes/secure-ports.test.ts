@@ -20,7 +20,7 @@ test('a new leader sends no list of TLS ports that lacks a node which is late', 
   arrive(early, 0);
   for (let nowUs = 0; nowUs <= 8_000_000; nowUs += 50_000) {
     if (nowUs === 5_000_000) arrive(late, nowUs);
-    ports.tell(feeds, leases, nowUs);
+    ports.notify(feeds, leases, nowUs);
   }
   expect(pushed).toEqual([{ nodes: [early.secure, late.secure] }]);
 });

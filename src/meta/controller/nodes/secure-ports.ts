@@ -9,7 +9,7 @@ import type { NodeFeed } from './node-feed.ts';
 /** Time for all nodes to report to a new leader. A partial list would show nodes without a port. */
 const SETTLED_US = 2_000_000;
 /** A node reports its ports within this time of its first heartbeat. */
-const TELLING_US = 1_000_000;
+const REPORTING_US = 1_000_000;
 
 interface Feed extends Pick<NodeFeed, 'details'> {
   readonly session: Pick<NodeFeed['session'], 'push'>;
@@ -21,7 +21,7 @@ export class SecurePorts {
   readonly #ports = new Map<NodeId, SecurePort>();
   /** Incremented on each change. */
   #version = 0;
-  readonly #told = new WeakMap<Feed, number>();
+  readonly #notified = new WeakMap<Feed, number>();
 
   constructor(electedAtUs: number) {
     this.#settledAtUs = electedAtUs + SETTLED_US;
@@ -40,17 +40,17 @@ export class SecurePorts {
   }
 
   /** Pushes the full list to members that have a certificate, once after each change. */
-  tell(feeds: Iterable<Feed>, leases: Pick<Leases, 'isAnyUnheard'>, nowUs: number): void {
+  notify(feeds: Iterable<Feed>, leases: Pick<Leases, 'isAnyUnheard'>, nowUs: number): void {
     if (!this.#isSettled) {
       if (leases.isAnyUnheard())
-        this.#settledAtUs = Math.max(this.#settledAtUs, nowUs + TELLING_US);
+        this.#settledAtUs = Math.max(this.#settledAtUs, nowUs + REPORTING_US);
       if (nowUs < this.#settledAtUs) return;
       this.#isSettled = true;
     }
     for (const feed of feeds) {
       const speaksTls = (feed.details?.secure ?? feed.details?.certificateEndsMs) !== undefined;
-      if (!speaksTls || this.#told.get(feed) === this.#version) continue;
-      this.#told.set(feed, this.#version);
+      if (!speaksTls || this.#notified.get(feed) === this.#version) continue;
+      this.#notified.set(feed, this.#version);
       feed.session.push('secure-ports', { nodes: [...this.#ports.values()] });
     }
   }

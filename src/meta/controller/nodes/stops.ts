@@ -115,7 +115,7 @@ function mayReturnWithData(state: ClusterState, { record, hasLeft, heardAgoMs }:
 
 function write(change: Change, id: NodeId, order: StopOrder | undefined): void {
   const key = METADATA_KEYS.stop(id);
-  change.restsOn(key, METADATA_KEYS.node(id));
+  change.dependsOn(key, METADATA_KEYS.node(id));
   if (order === undefined) change.delete(key);
   else change.put(key, order);
 }
@@ -134,14 +134,18 @@ export function recordOutcome(
 ): void {
   const call = parsed(warmRestartCallSchema, body, answer);
   if (call === undefined) return;
-  const { id, bootId, outcome, words } = call;
+  const { id, bootId, outcome, words: message } = call;
   const node = host.state.nodes.get(id);
   if (node?.bootId !== bootId) {
     answer({ ok: false, error: unknownNode(id) });
     return;
   }
   const change = new Change(host.state, Math.floor(host.runtime.clock.wallUs() / 1000));
-  change.event({ operation: `warm-restart.${outcome}`, subject: `node ${node.name}`, words });
+  change.event({
+    operation: `warm-restart.${outcome}`,
+    subject: `node ${node.name}`,
+    words: message,
+  });
   commits.commit(change, (committed) => {
     // Another event took the same sequence number, so retry.
     if (committed === 'conflict') recordOutcome(host, commits, body, answer);

@@ -12,7 +12,7 @@ const BURST_US = 8000;
 /** Maximum number of sessions with a full map still in their send buffer. */
 const UNSENT_MAX = 32;
 /** A session counts toward that limit only this long: a partitioned one can stall for a minute. */
-const PATIENCE_US = 1_000_000;
+const TIMEOUT_US = 1_000_000;
 
 type Receiver = Pick<RpcSession, 'unsentBytes'>;
 
@@ -28,7 +28,7 @@ export class WholeMaps {
     let waitedFor = 0;
     for (const [one, sinceUs] of this.#unsent) {
       if (one.unsentBytes === 0) this.#unsent.delete(one);
-      else if (nowUs < sinceUs + PATIENCE_US) waitedFor++;
+      else if (nowUs < sinceUs + TIMEOUT_US) waitedFor++;
     }
     // A session that has not drained its last map gets no other.
     if (waitedFor >= UNSENT_MAX || this.#unsent.has(session)) return false;

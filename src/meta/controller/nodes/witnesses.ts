@@ -76,7 +76,7 @@ export class WitnessLoop implements ControllerLoop {
       invariant(next.current.members.length > 0, 'the new witness set is empty');
     }
     const change = new Change(state, wallMs);
-    change.restsOn(METADATA_KEYS.witnesses, METADATA_KEYS.settings);
+    change.dependsOn(METADATA_KEYS.witnesses, METADATA_KEYS.settings);
     change.put(METADATA_KEYS.witnesses, next);
     return { commit: change };
   }

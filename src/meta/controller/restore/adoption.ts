@@ -56,7 +56,7 @@ export function complete(
     return isSame ? { ...stored, bootId: offer.bootId } : stored;
   };
   for (const record of state.nodes.values()) {
-    change.restsOn(METADATA_KEYS.node(record.id));
+    change.dependsOn(METADATA_KEYS.node(record.id));
     if (offers.has(record.id)) change.put(METADATA_KEYS.node(record.id), withBootId(record));
   }
   const withBootIds = (set: WitnessSet) => ({ ...set, members: set.members.map(withBootId) });
@@ -74,7 +74,7 @@ export function complete(
   // The lease may have been lengthened since the snapshot.
   const { settings } = state;
   if (settings !== undefined && offers.size > 0 && settings.leaseMs !== LEASE_RANGE_MS.max) {
-    change.restsOn(METADATA_KEYS.settings);
+    change.dependsOn(METADATA_KEYS.settings);
     const longest = { ...settings, previousLeaseMs: LEASE_RANGE_MS.max };
     change.put(METADATA_KEYS.settings, storedSettings(longest));
   }

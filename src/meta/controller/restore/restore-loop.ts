@@ -88,7 +88,7 @@ export class RestoreLoop implements ControllerLoop {
     if (restore?.pending === undefined) return this.#logDrops(restore, wallMs);
     const { pending, ...done } = restore;
     const change = new Change(this.#state, wallMs);
-    change.restsOn(METADATA_KEYS.restore);
+    change.dependsOn(METADATA_KEYS.restore);
     const put = (record: RestoreRecord): LoopStep => {
       change.put(METADATA_KEYS.restore, record);
       return { commit: change };
@@ -154,8 +154,8 @@ export class RestoreLoop implements ControllerLoop {
         (shard) => shard >= shards.length || roleOf(shards[shard], id) === undefined,
       );
       if (dropped.length === 0) continue;
-      const words = `drops ${plural(dropped.length, 'shard')} that the restored map does not give it: ${dropped.join(', ')}`;
-      change.event({ operation: 'node.rejoin', subject: `node ${name}`, words });
+      const message = `drops ${plural(dropped.length, 'shard')} that the restored map does not give it: ${dropped.join(', ')}`;
+      change.event({ operation: 'node.rejoin', subject: `node ${name}`, words: message });
     }
     if (change.isEmpty) this.#joining = [];
     this.#logging = { count: this.#joining.length, revision };
@@ -165,6 +165,6 @@ export class RestoreLoop implements ControllerLoop {
   }
 }
 
-function refusal(words: string): CachectlError {
-  return new CachectlError('ERR_CACHECTL_CONFLICT', words);
+function refusal(message: string): CachectlError {
+  return new CachectlError('ERR_CACHECTL_CONFLICT', message);
 }

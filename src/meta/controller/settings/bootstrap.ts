@@ -52,14 +52,18 @@ export class BootstrapLoop implements ControllerLoop {
       number: 0,
       createdAtMs,
     };
-    const words = `${settings.shardCount} shards, ${settings.replicas} ${settings.replicas === 1 ? 'replica' : 'replicas'} each`;
+    const message = `${settings.shardCount} shards, ${settings.replicas} ${settings.replicas === 1 ? 'replica' : 'replicas'} each`;
     const change = new Change(state, createdAtMs);
-    change.restsOn(METADATA_KEYS.settings);
+    change.dependsOn(METADATA_KEYS.settings);
     change.put(METADATA_KEYS.settings, storedSettings(settings));
     if (isGuarded === true) change.put(METADATA_KEYS.guard, { createdAtMs });
     change.put(METADATA_KEYS.tenant(DEFAULT_TENANT), tenant);
     change.put(METADATA_KEYS.namespace(DEFAULT_TENANT, DEFAULT_NAMESPACE), namespace);
-    change.event({ operation: 'cluster.create', subject: `cluster ${settings.id}`, words });
+    change.event({
+      operation: 'cluster.create',
+      subject: `cluster ${settings.id}`,
+      words: message,
+    });
     return { commit: change };
   }
 }

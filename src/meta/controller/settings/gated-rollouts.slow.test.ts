@@ -127,11 +127,11 @@ class World extends TestStore {
     }
     for (const id of this.unheard) this.#heartbeats.delete(id);
     const nowUs = this.#seconds * SECOND_US;
-    const fleet = watchOf(this.state, { heartbeatOf: (id) => this.#heartbeats.get(id) }).look(
+    const fleet = watchOf(this.state, { heartbeatOf: (id) => this.#heartbeats.get(id) }).tick(
       nowUs,
     );
     const { commit } = this.loop.step(fleet, { nowUs, wallMs: nowUs / 1000 });
-    this.events.push(...(commit?.events ?? []).map(({ words }) => words));
+    this.events.push(...(commit?.events ?? []).map(({ words: message }) => message));
     if (commit !== undefined) this.commit(commit.transaction().changes);
   }
 

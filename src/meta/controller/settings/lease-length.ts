@@ -41,7 +41,7 @@ export class LeaseLengthLoop implements ControllerLoop {
     if (nowUs < this.#since.atUs + this.#rules.heldMs(this.#longest) * 1000) return NO_STEP;
     const { previousLeaseMs: _previous, ...rest } = settings;
     const change = new Change(state, wallMs);
-    change.restsOn(METADATA_KEYS.settings, METADATA_KEYS.witnesses);
+    change.dependsOn(METADATA_KEYS.settings, METADATA_KEYS.witnesses);
     change.put(METADATA_KEYS.settings, storedSettings(rest));
     return { commit: change };
   }

@@ -28,12 +28,12 @@ interface Followed {
 
 export class NodeHealths {
   readonly #byNode = new Map<NodeId, Followed>();
-  #lookedAtUs = -Infinity;
+  #tickedAtUs = -Infinity;
 
   /** @returns whether a second has passed, so that new samples were taken */
-  look({ members, leaseholders }: Fleet, nowUs: number): boolean {
-    if (nowUs < this.#lookedAtUs + EVERY_US) return false;
-    this.#lookedAtUs = nowUs;
+  tick({ members, leaseholders }: Fleet, nowUs: number): boolean {
+    if (nowUs < this.#tickedAtUs + EVERY_US) return false;
+    this.#tickedAtUs = nowUs;
     for (const node of this.#byNode.keys()) if (!members.has(node)) this.#byNode.delete(node);
     for (const { record, heartbeat } of leaseholders) {
       const { measures, bootId = '', usedBytes = 0, memoryBytes = 0 } = heartbeat ?? {};

@@ -63,7 +63,7 @@ class Scene extends TestStore {
       hasLeft: (node) => this.left.has(node),
       heartbeatOf: (node) => this.heartbeats.get(node),
       heardAgoMs: (node) => (this.silent.has(node) ? 1100 : 0),
-    }).look(this.nowUs);
+    }).tick(this.nowUs);
     const { commit, pushes = [] } = loop.step(fleet, { nowUs: this.nowUs, wallMs: 0 });
     if (commit !== undefined) {
       const { changes, compares } = commit.transaction();
@@ -92,16 +92,16 @@ describe('the quotas of a tenant', () => {
     const made = scene();
     const loop = new QuotaLoop(LEASE_TIMES);
     made.change('a', { tenants: [tenantUsage({ demandPerSecond: 5000, connections: 3 })] });
-    let told = made.step(loop);
+    let reported = made.step(loop);
     for (let second = 0; second < 4; second++) {
       made.nowUs += 1_000_000;
-      told = made.step(loop);
+      reported = made.step(loop);
     }
-    const [share] = told.get(nodeIdOfName('a')) ?? [];
+    const [share] = reported.get(nodeIdOfName('a')) ?? [];
     expect(share.tenant).toBe('shop');
     expect(share.opsPerSecond).toBeGreaterThanOrEqual(950);
     expect(share.connections).toBeGreaterThanOrEqual(3);
-    const together = [...told.values()].flat();
+    const together = [...reported.values()].flat();
     expect(
       together.reduce((sum, { opsPerSecond = 0 }) => sum + opsPerSecond, 0),
     ).toBeLessThanOrEqual(1000);
@@ -116,9 +116,9 @@ describe('the quotas of a tenant', () => {
     const shareOf = (opsPerSecond: number) => [{ tenant: 'shop', opsPerSecond }];
     made.change('a', { tenants, quotaShares: shareOf(970) });
     for (const name of ['b', 'c', 'd']) made.change(name, { quotaShares: shareOf(10) });
-    const told = made.step(new QuotaLoop(LEASE_TIMES));
-    expect(told.get(nodeIdOfName('a'))?.[0].opsPerSecond).toBeGreaterThanOrEqual(960);
-    expect(told.get(nodeIdOfName('b'))?.[0].opsPerSecond).toBeLessThanOrEqual(10);
+    const reported = made.step(new QuotaLoop(LEASE_TIMES));
+    expect(reported.get(nodeIdOfName('a'))?.[0].opsPerSecond).toBeGreaterThanOrEqual(960);
+    expect(reported.get(nodeIdOfName('b'))?.[0].opsPerSecond).toBeLessThanOrEqual(10);
   });
 
   it('are not divided while nobody uses them', () => {
@@ -173,8 +173,8 @@ describe('what a tenant may hold', () => {
     made.put(METADATA_KEYS.epoch, epoch);
   }
 
-  const shareOf = (told: ReturnType<Scene['step']>, name: string): number =>
-    told.get(nodeIdOfName(name))?.[0]?.memoryBytes ?? 0;
+  const shareOf = (reported: ReturnType<Scene['step']>, name: string): number =>
+    reported.get(nodeIdOfName(name))?.[0]?.memoryBytes ?? 0;
 
   it.each([true, false])(
     'comes with a shard, before its new primary has counted it',
@@ -216,11 +216,11 @@ describe('what a tenant may hold', () => {
       const namespaces = [{ name: 'carts', bytes }];
       made.change(name, { tenants: [tenantUsage({ bytes, keys: 3, items: 3, namespaces })] });
     }
-    const told = made.step(new QuotaLoop(LEASE_TIMES));
-    const [ofA] = told.get(nodeIdOfName('a')) ?? [];
+    const reported = made.step(new QuotaLoop(LEASE_TIMES));
+    const [ofA] = reported.get(nodeIdOfName('a')) ?? [];
     expect(ofA.namespaces).toEqual([{ name: 'carts', bytes: 4 * MIB }]);
-    expect(told.get(nodeIdOfName('b'))?.[0]?.namespaces?.[0]?.bytes).toBeGreaterThan(0.7 * MIB);
-    expect(told.get(nodeIdOfName('c'))?.[0]?.namespaces).toBeUndefined();
+    expect(reported.get(nodeIdOfName('b'))?.[0]?.namespaces?.[0]?.bytes).toBeGreaterThan(0.7 * MIB);
+    expect(reported.get(nodeIdOfName('c'))?.[0]?.namespaces).toBeUndefined();
   });
 });
 

@@ -8,7 +8,7 @@
  */
 import {
   divideMemory,
-  IDLE_TENANTS_TOLD,
+  IDLE_TENANTS_REPORTED,
   isOutgrown,
   QuotaDivision,
   type Epoch,
@@ -178,8 +178,8 @@ export class QuotaLoop implements ControllerLoop {
       else idle.push([name, byNode]);
     }
     if (this.#idleNext >= idle.length) this.#idleNext = 0;
-    yield* idle.slice(this.#idleNext, this.#idleNext + IDLE_TENANTS_TOLD);
-    this.#idleNext += IDLE_TENANTS_TOLD;
+    yield* idle.slice(this.#idleNext, this.#idleNext + IDLE_TENANTS_REPORTED);
+    this.#idleNext += IDLE_TENANTS_REPORTED;
   }
 
   #divide(
@@ -248,12 +248,14 @@ function divideNamespaces(
   usages: Usages,
 ): ReadonlyMap<NodeId, NamespaceShares> {
   const held = new Map(
-    [...usages].flatMap(([node, { namespaces: told }]) =>
-      told === undefined ? [] : [[node, new Map(told.map(({ name, bytes }) => [name, bytes]))]],
+    [...usages].flatMap(([node, { namespaces: reported }]) =>
+      reported === undefined
+        ? []
+        : [[node, new Map(reported.map(({ name, bytes }) => [name, bytes]))]],
     ),
   );
   const shares = new Map<NodeId, NamespaceShares>();
-  for (const name of new Set([...held.values()].flatMap((told) => [...told.keys()]))) {
+  for (const name of new Set([...held.values()].flatMap((reported) => [...reported.keys()]))) {
     const limitBytes = namespaces.get(`${tenant}/${name}`)?.maxMemoryBytes;
     if (limitBytes === undefined) continue;
     const heldOf = (node: NodeId) => held.get(node)?.get(name);

@@ -67,7 +67,7 @@ function ofTenant(state: ClusterState, record: TenantRollout): RolloutSubject {
       change.put(key, { ...record, phase, nodes, isPaused, waveSinceMs, ...usual, ...why });
       const current = state.tenants.get(tenant);
       if (phase !== 'done' || current === undefined) return;
-      change.restsOn(METADATA_KEYS.tenant(tenant));
+      change.dependsOn(METADATA_KEYS.tenant(tenant));
       change.put(METADATA_KEYS.tenant(tenant), changedTenant(current, changes));
     },
   };

@@ -58,7 +58,7 @@ export class RolloutLoop implements ControllerLoop {
 
   step(fleet: Fleet, time: LoopTime): LoopStep {
     const { state } = fleet;
-    const isLook = this.#healths.look(fleet, time.nowUs);
+    const isLook = this.#healths.tick(fleet, time.nowUs);
     for (const subject of rolloutSubjects(state)) {
       const { key, rollout, plan } = subject;
       if (rollout.phase === 'done' || rollout.phase === 'rolled-back') {
@@ -102,14 +102,14 @@ export class RolloutLoop implements ControllerLoop {
         unmeasured.length === 0
           ? ''
           : `; not checked, because traffic has stopped: ${few(unmeasured)}`;
-      const words =
+      const message =
         error ??
         `version ${rollout.version}: ${reached}, ${having.length} ${having.length === 1 ? 'node' : 'nodes'}${caveat}`;
       const operation = error === undefined ? 'rollout.wave' : 'rollout.rollback';
       const change = new Change(state, time.wallMs);
-      change.restsOn(key);
+      change.dependsOn(key);
       subject.write(change, next, isFirst ? this.#begun(plan, nodes) : plan);
-      change.event({ operation, subject: subject.name, words });
+      change.event({ operation, subject: subject.name, words: message });
       return { commit: change };
     }
     return NO_STEP;
@@ -186,7 +186,7 @@ export class RolloutLoop implements ControllerLoop {
       });
     const isIn = ({ id }: GatedNode): boolean => rollout.nodes.includes(id);
     const others = gated.filter((node) => !isIn(node));
-    watched.verdict = watched.gates.look(gates, gated.filter(isIn), others);
+    watched.verdict = watched.gates.tick(gates, gated.filter(isIn), others);
   }
 }
 

@@ -122,9 +122,9 @@ describe('a request that meets a rule', () => {
       if (mode === 'enforce') expect(answer).toContain(`GUARD ${name}: `);
       else expect(answer).not.toContain('GUARD');
       world.run(6000);
-      const told =
+      const reported =
         mode === undefined ? [] : [expect.objectContaining({ rule: name, mode, count: 1 })];
-      expect(world.leader.guardrailHits).toEqual(told);
+      expect(world.leader.guardrailHits).toEqual(reported);
     }
   });
 

@@ -5,13 +5,13 @@
  * A namespace without rules has no state here, and its requests pay for one check.
  */
 import {
-  GUARDRAIL_HITS_TOLD_MAX,
+  GUARDRAIL_HITS_REPORTED_MAX,
   type GuardrailMode,
   type GuardrailName,
   type GuardrailSettings,
   type GuardrailsRecord,
   type Push,
-  type ToldGuardrailHits,
+  type ReportedGuardrailHits,
 } from '../../../model/index.ts';
 import { Xorshift, type Domain, type Engine } from '../../../engine/index.ts';
 import type { Random } from '../../../base/runtime/index.ts';
@@ -153,19 +153,19 @@ export class Guardrails {
   /** The violations to report now, if any. Call `taken` once a leader has accepted them. */
   due(
     nowUs: number,
-  ): { readonly hits: ToldGuardrailHits[]; readonly taken: () => void } | undefined {
+  ): { readonly hits: ReportedGuardrailHits[]; readonly taken: () => void } | undefined {
     if (nowUs < this.#dueAtUs) return undefined;
     this.#dueAtUs = nowUs + PERIOD_US;
-    const hits: ToldGuardrailHits[] = [];
+    const hits: ReportedGuardrailHits[] = [];
     const seen: Array<() => void> = [];
     for (const [{ tenant, record }, { rules, taken }] of this.#guarded) {
       for (const rule of rules) {
         const { name, mode, count, example } = rule;
-        const news = count - (taken.get(rule) ?? 0);
-        if (news === 0 || example === undefined) continue;
-        if (hits.length === GUARDRAIL_HITS_TOLD_MAX) break;
+        const changes = count - (taken.get(rule) ?? 0);
+        if (changes === 0 || example === undefined) continue;
+        if (hits.length === GUARDRAIL_HITS_REPORTED_MAX) break;
         const place = { tenant: tenant.record.name, namespace: record.name };
-        hits.push({ ...place, rule: name, mode, count: news, example });
+        hits.push({ ...place, rule: name, mode, count: changes, example });
         seen.push(() => taken.set(rule, count));
       }
     }

@@ -104,7 +104,7 @@ export function reserveElements(
   if (!call.fitsLimits(index, 0)) return false;
   const bytes = Math.ceil(elementBytes * (1 + SPARE_SHARE)) + elements * ELEMENT_BYTES;
   if (call.engine.reserveParts(call.domain, bytes + CHANGE_BYTES)) return true;
-  call.fail(ERRORS.noRoom);
+  call.fail(ERRORS.outOfMemory);
   return false;
 }
 
@@ -133,7 +133,7 @@ export function create(
   if (engine.collections.create(domain, bytes, starts[index], call.length(index), collection)) {
     return true;
   }
-  call.fail(ERRORS.noRoom);
+  call.fail(ERRORS.outOfMemory);
   return false;
 }
 
@@ -144,7 +144,7 @@ export function finish(call: Call, index: number, collection: Collection, event:
     call.changedBy(index, ref, event);
     return;
   }
-  call.alsoDone(index, event);
+  call.emitEvent(index, event);
   call.remove(index, ref);
 }
 
@@ -156,7 +156,7 @@ export function removeWhole(
   event: string,
 ): void {
   const ref = collection.close();
-  call.alsoDone(index, event);
+  call.emitEvent(index, event);
   call.remove(index, ref);
 }
 

@@ -20,13 +20,13 @@ function ask(world: NodeWorld, ...words: string[]): string {
 /** The requests of a run, with the answers that were wanted: for who reads why it has failed. */
 class Story {
   readonly world = new NodeWorld();
-  readonly #told: string[] = [];
+  readonly #reported: string[] = [];
 
   expect(words: readonly string[], wanted: string | RegExp): void {
     const reply = ask(this.world, ...words);
-    this.#told.push(`${nowOf(this.world)} ${words.join(' ')} => ${String(wanted)}`);
+    this.#reported.push(`${nowOf(this.world)} ${words.join(' ')} => ${String(wanted)}`);
     const isWanted = wanted instanceof RegExp ? wanted.test(reply) : reply === wanted;
-    if (!isWanted) throw new Error(`${this.#told.join('\n')}\nbut came ${reply}`);
+    if (!isWanted) throw new Error(`${this.#reported.join('\n')}\nbut came ${reply}`);
   }
 }
 
@@ -332,16 +332,16 @@ test('a field that expires is told to subscribers, to who watches the key, and t
   ask(world, 'HPEXPIRE', 'key', '900', 'FIELDS', '1', 'g');
   ask(world, 'HPERSIST', 'key', 'FIELDS', '1', 'g');
   ask(world, 'WATCH', 'key');
-  const before = world.told('DATA').length;
+  const before = world.sent('DATA').length;
   world.run(500);
-  expect(world.told('DATA').length).toBe(before + 1);
+  expect(world.sent('DATA').length).toBe(before + 1);
   ask(world, 'MULTI');
   ask(world, 'PING');
   expect(ask(world, 'EXEC')).toBe('*-1\r\n');
   ask(world, 'HPEXPIRE', 'key', '300', 'FIELDS', '1', 'g');
   world.run(500);
-  const told = events.join('').match(/(?<=__keyevent@0__:)\w+(?=\r\n\$3)/g);
-  expect(told).toEqual([
+  const reported = events.join('').match(/(?<=__keyevent@0__:)\w+(?=\r\n\$3)/g);
+  expect(reported).toEqual([
     ...['hset', 'hexpire', 'hexpire', 'hpersist', 'hexpired'],
     ...['hexpire', 'hexpired', 'del'],
   ]);

@@ -173,7 +173,7 @@ function hsetex(call: Call, node: NodeParts): void {
   if (deadlineMs === 0) {
     finish(call, 1, hash, 'hset');
   } else {
-    call.alsoDone(1, 'hset');
+    call.emitEvent(1, 'hset');
     finish(call, 1, hash, isOver ? 'hdel' : 'hexpire');
   }
   writeEncoded(call.out, REPLIES.one);

@@ -222,7 +222,7 @@ export const HASH_COMMANDS: readonly NodeCommand[] = [
     since: '2.0.0',
     complexity: EACH,
     syntax: 'key',
-    maySlow: true,
+    mayBeSlow: true,
     run: (call: Call, node: NodeParts) => replyFields(call, node, FIELDS),
   },
   {
@@ -236,7 +236,7 @@ export const HASH_COMMANDS: readonly NodeCommand[] = [
     since: '2.0.0',
     complexity: EACH,
     syntax: 'key',
-    maySlow: true,
+    mayBeSlow: true,
     run: (call: Call, node: NodeParts) => replyFields(call, node, NAMES),
   },
   {
@@ -250,7 +250,7 @@ export const HASH_COMMANDS: readonly NodeCommand[] = [
     since: '2.0.0',
     complexity: EACH,
     syntax: 'key',
-    maySlow: true,
+    mayBeSlow: true,
     run: (call: Call, node: NodeParts) => replyFields(call, node, VALUES),
   },
   {

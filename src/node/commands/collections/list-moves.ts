@@ -58,7 +58,7 @@ function turn(call: Call, list: List, from: End, to: End): boolean {
   if (!editOpened(call, 1, list, moved.length)) return false;
   removeAt(list, from);
   insertAt(list, to);
-  call.alsoDone(1, pushEvent(to));
+  call.emitEvent(1, pushEvent(to));
   finish(call, 1, list, popEvent(from));
   return true;
 }

@@ -421,7 +421,7 @@ export const LIST_COMMANDS: readonly NodeCommand[] = [
       since: '1.0.0',
       complexity: 'O(log(N)+M) with N elements in the list and M in the range',
       syntax: 'key start stop',
-      maySlow: true,
+      mayBeSlow: true,
       run: lrange,
     },
     {
@@ -455,7 +455,7 @@ export const LIST_COMMANDS: readonly NodeCommand[] = [
       since: '1.0.0',
       complexity: WALKED,
       syntax: 'key count element',
-      maySlow: true,
+      mayBeSlow: true,
       run: lrem,
     },
     {
@@ -467,7 +467,7 @@ export const LIST_COMMANDS: readonly NodeCommand[] = [
       since: '1.0.0',
       complexity: 'O(N) with N elements removed',
       syntax: 'key start stop',
-      maySlow: true,
+      mayBeSlow: true,
       run: ltrim,
     },
     {
@@ -479,7 +479,7 @@ export const LIST_COMMANDS: readonly NodeCommand[] = [
       since: '2.2.0',
       complexity: 'O(N) with N elements before the pivot',
       syntax: 'key <BEFORE | AFTER> pivot element',
-      maySlow: true,
+      mayBeSlow: true,
       run: linsert,
     },
     {
@@ -491,7 +491,7 @@ export const LIST_COMMANDS: readonly NodeCommand[] = [
       since: '6.0.6',
       complexity: WALKED,
       syntax: 'key element [RANK rank] [COUNT num-matches] [MAXLEN len]',
-      maySlow: true,
+      mayBeSlow: true,
       run: lpos,
     },
   ].map(ofList),

@@ -94,7 +94,7 @@ test('nothing is kept for a client that leaves before it has taken earlier repli
 });
 
 test('a pipeline of long reads leaves as much room for others as one of them', () => {
-  const world = new Readers((number) => ['SADD', 'key', number], { lookUs: 20 });
+  const world = new Readers((number) => ['SADD', 'key', number], { tickUs: 20 });
   world.send(...Array.from({ length: 40 }, () => ['SMEMBERS', 'key']));
   const waits: number[] = [];
   for (let asked = 0; asked < 20; asked++) {

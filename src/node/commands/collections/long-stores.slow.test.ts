@@ -106,7 +106,7 @@ test('a follower is told of pieces, and then of the name that they have together
   world.run(2000);
   world.heard.length = 0;
   expect(world.reply('SUNIONSTORE', '{key}2', 'key')).toBe(`:${ELEMENTS}\r\n`);
-  const effects = world.told('DATA', 0).map(([, , , , bytes]) => bytes);
+  const effects = world.sent('DATA', 0).map(([, , , , bytes]) => bytes);
   expect(effects.length).toBeGreaterThan(3);
   expect(Math.max(...effects.map(({ length }) => length))).toBeLessThan(100_000);
 });
@@ -115,7 +115,7 @@ const clientOf = (world: NodeWorld, ...requests: string[][]): string[] =>
   world.connect('node', ...requests).received;
 
 test('transactions on other keys go on, though somebody stores all the time', () => {
-  const world = new Writers(ofSet, { lookUs: 20 });
+  const world = new Writers(ofSet, { tickUs: 20 });
   world.reply('SUNIONSTORE', '{key}2', 'key');
   const stores = ['key', '{key}2'].map((key) => {
     const store = ['SUNIONSTORE', `{key} of ${key}`, key];
@@ -129,7 +129,7 @@ test('transactions on other keys go on, though somebody stores all the time', ()
 });
 
 test('keys of another tenant are others, whatever they are called', () => {
-  const world = new Writers(ofSet, { lookUs: 100 });
+  const world = new Writers(ofSet, { tickUs: 100 });
   const tenants = ['default', 'shop'].map((name, number) => tenantOf(name, number));
   world.pushTenants(2, tenants);
   world.run(50);
@@ -144,27 +144,27 @@ test('keys of another tenant are others, whatever they are called', () => {
 test('a follower that is copied meanwhile gets the elements that were there before', () => {
   const world = new Writers((number) => ['SADD', 'key', `member ${number}.`], {
     isReplicated: true,
-    lookUs: 300,
+    tickUs: 300,
   });
   world.request('SUNIONSTORE', '{key}2', 'key');
   world.run(20);
   expect(world.isHeld).toBe(true);
   world.follow([0], 0);
-  for (let ms = 0; ms < 100 && world.told('COPY').length === 0; ms++) world.run(1);
-  const [[, , , copy]] = world.told('COPY', 0);
+  for (let ms = 0; ms < 100 && world.sent('COPY').length === 0; ms++) world.run(1);
+  const [[, , , copy]] = world.sent('COPY', 0);
   world.say('READY', 0, copy, 1);
-  for (let ms = 0; ms < 300 && world.told('COPIED').length === 0; ms++) world.run(1);
-  expect(world.told('COPIED')).toHaveLength(1);
+  for (let ms = 0; ms < 300 && world.sent('COPIED').length === 0; ms++) world.run(1);
+  expect(world.sent('COPIED')).toHaveLength(1);
   expect(world.isHeld).toBe(true);
   world.run(3000);
   expect(world.isHeld).toBe(false);
-  const told = world.heard.map((frame) => frame.at(-1)).join('');
+  const reported = world.heard.map((frame) => frame.at(-1)).join('');
   // Once at the key that is read, and once at that which is stored.
-  expect(told.split('member ').length - 1).toBeGreaterThanOrEqual(ELEMENTS * 2);
+  expect(reported.split('member ').length - 1).toBeGreaterThanOrEqual(ELEMENTS * 2);
 });
 
 test('who stores, and who waits for its keys, are told when the node has lost its lease', () => {
-  const world = new Writers(ofSet, { lookUs: 300 });
+  const world = new Writers(ofSet, { tickUs: 300 });
   world.run(100);
   world.received.length = 0;
   world.leader.answerHeartbeat = () => undefined;
@@ -181,7 +181,7 @@ test('who stores, and who waits for its keys, are told when the node has lost it
 });
 
 test('a node that has just become the primary again stores as before', () => {
-  const world = new Writers(ofSet, { isReplicated: true, lookUs: 300 });
+  const world = new Writers(ofSet, { isReplicated: true, tickUs: 300 });
   const more = Array.from({ length: ELEMENTS }, (_, number) => `more ${number}`);
   for (let from = 0; from < ELEMENTS; from += TOGETHER) {
     world.request('SADD', 'key', ...more.slice(from, from + TOGETHER));
@@ -203,7 +203,7 @@ test('a node that has just become the primary again stores as before', () => {
 });
 
 test('the stream of a shard that is held back stays where it is, though a client leaves that stores', () => {
-  const world = new Writers(ofSet, { isReplicated: true, lookUs: 300 });
+  const world = new Writers(ofSet, { isReplicated: true, tickUs: 300 });
   world.follow([0], FIRST_EPOCH);
   world.run(3000);
   world.received.length = 0;

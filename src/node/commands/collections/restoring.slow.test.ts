@@ -95,7 +95,7 @@ test('a replica gets the elements and the deadline of a restored collection', ()
       world.follow([0], FIRST_EPOCH);
       const few = all.slice(0, 20);
       world.mainClient.asker(5)('RESTORE', 'copy', '4102444800000', dumpOf(kind, few), 'ABSTTL');
-      const effects = world.told('DATA').map((heard) => heard[4]);
+      const effects = world.sent('DATA').map((heard) => heard[4]);
       const bytes = withView(Buffer.from(effects.join(''), 'latin1'));
       const effect = new EffectReader();
       expect(effect.next(bytes, 0, bytes.length)).toBe(bytes.length);

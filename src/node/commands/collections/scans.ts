@@ -138,7 +138,7 @@ export const SCAN_COMMANDS: readonly NodeCommand[] = [
     since: '2.8.0',
     complexity: 'O(1) per call, O(N) for all N members',
     syntax: 'key cursor [MATCH pattern] [COUNT count]',
-    maySlow: true,
+    mayBeSlow: true,
     run: zscan,
   }),
   ofSet({
@@ -152,7 +152,7 @@ export const SCAN_COMMANDS: readonly NodeCommand[] = [
     since: '2.8.0',
     complexity: 'O(1) per call, O(N) for all N members',
     syntax: 'key cursor [MATCH pattern] [COUNT count]',
-    maySlow: true,
+    mayBeSlow: true,
     run: sscan,
   }),
   ofHash({
@@ -166,7 +166,7 @@ export const SCAN_COMMANDS: readonly NodeCommand[] = [
     since: '2.8.0',
     complexity: 'O(1) per call, O(N) for all N fields',
     syntax: 'key cursor [MATCH pattern] [COUNT count] [NOVALUES]',
-    maySlow: true,
+    mayBeSlow: true,
     run: hscan,
   }),
 ];

@@ -262,7 +262,7 @@ function replying(operation: Operation, summary: string): NodeCommand {
     since: '1.0.0',
     complexity: COST,
     syntax: 'key [key ...]',
-    maySlow: true,
+    mayBeSlow: true,
     run: (call, node) => reply(call, node, operation),
   };
 }
@@ -283,7 +283,7 @@ function storing(operation: Operation, summary: string): NodeCommand {
     since: '1.0.0',
     complexity: COST,
     syntax: 'destination key [key ...]',
-    maySlow: true,
+    mayBeSlow: true,
     extraBytesOf: (call) => combinedSize(call, operation, 2),
     run: (call, node) => store(call, node, operation),
   };
@@ -308,7 +308,7 @@ export const SET_OPERATION_COMMANDS: readonly NodeCommand[] = [
     since: '7.0.0',
     complexity: COST,
     syntax: 'numkeys key [key ...] [LIMIT limit]',
-    maySlow: true,
+    mayBeSlow: true,
     run: sintercard,
   },
 ];

@@ -178,7 +178,7 @@ export const SET_COMMANDS: readonly NodeCommand[] = [
       since: '1.0.0',
       complexity: EACH,
       syntax: 'key',
-      maySlow: true,
+      mayBeSlow: true,
       run: smembers,
     },
   ].map(ofSet),

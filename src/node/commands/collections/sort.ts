@@ -394,7 +394,7 @@ export const SORT_COMMANDS: readonly NodeCommand[] = [
     since: '1.0.0',
     complexity: COST,
     syntax: `key ${OPTIONS} [STORE destination]`,
-    maySlow: true,
+    mayBeSlow: true,
     needsAllKeys: hasKeyPattern,
     extraBytesOf: (call) =>
       call.hasOption('store') && !call.hasOption('limit') ? sizeAt(call, 1) : 0,
@@ -413,7 +413,7 @@ export const SORT_COMMANDS: readonly NodeCommand[] = [
     since: '7.0.0',
     complexity: COST,
     syntax: `key ${OPTIONS}`,
-    maySlow: true,
+    mayBeSlow: true,
     needsAllKeys: hasKeyPattern,
     run: (call, node) => sort(call, node, false),
   },

@@ -339,7 +339,7 @@ function replying(operation: Operation, summary: string): NodeCommand {
     since: '6.2.0',
     complexity: COST,
     syntax: `${SYNTAX[operation]} [WITHSCORES]`,
-    maySlow: true,
+    mayBeSlow: true,
     run: (call, node) => reply(call, node, operation),
   };
 }
@@ -360,7 +360,7 @@ function storing(operation: Operation, since: string, summary: string): NodeComm
     since,
     complexity: COST,
     syntax: `destination ${SYNTAX[operation]}`,
-    maySlow: true,
+    mayBeSlow: true,
     extraBytesOf: (call) => combinedSize(call, operation, 3, 3 + numberAt(call, 2)),
     run: (call, node) => store(call, node, operation),
   };
@@ -389,7 +389,7 @@ export const SORTED_SET_OPERATION_COMMANDS: readonly NodeCommand[] = [
     since: '7.0.0',
     complexity: COST,
     syntax: 'numkeys key [key ...] [LIMIT limit]',
-    maySlow: true,
+    mayBeSlow: true,
     run: zintercard,
   },
 ];

@@ -272,7 +272,7 @@ function reading(
     since,
     complexity: COST,
     syntax,
-    maySlow: true,
+    mayBeSlow: true,
     scans: (call) => sizeOfRange(call, 1, given),
     run: (call, node) => reply(call, node, given),
   });
@@ -302,7 +302,7 @@ function removing(name: string, since: string, summary: string, by: By): NodeCom
     since,
     complexity: 'O(M*log(N)) with N members in the set and M in the range',
     syntax: by === 'rank' ? 'key start stop' : 'key min max',
-    maySlow: true,
+    mayBeSlow: true,
     run: (call, node) => remove(call, node, by, name),
   });
 }
@@ -366,7 +366,7 @@ export const SORTED_SET_RANGE_COMMANDS: readonly NodeCommand[] = [
     since: '6.2.0',
     complexity: COST,
     syntax: `dst src min max [BYSCORE | BYLEX] [REV] ${LIMIT}`,
-    maySlow: true,
+    mayBeSlow: true,
     scans: (call) => sizeOfRange(call, 2, { by: undefined, isReverse: undefined }),
     extraBytesOf: rangeBytes,
     run: zrangestore,

@@ -147,7 +147,7 @@ function copyParts(call: Call, node: NodeParts, ref: number): boolean {
   // Freeing memory may have moved or evicted the source.
   const from = call.find(1);
   if (from === 0) {
-    call.fail(ERRORS.noRoom);
+    call.fail(ERRORS.outOfMemory);
     return false;
   }
   const { journal } = collections.store;
@@ -167,7 +167,7 @@ export function renameCollection(call: Call, node: NodeParts): boolean {
   // Freeing memory may have moved or evicted the source.
   const from = engine.reserve(domain, call.length(2), RECORD_BYTES) ? call.find(1) : 0;
   if (from === 0) {
-    call.fail(ERRORS.noRoom);
+    call.fail(ERRORS.outOfMemory);
     return false;
   }
   const { journal } = collections.store;

@@ -107,7 +107,7 @@ function searching(form: QueryForm) {
   return {
     ...reading,
     complexity: 'O(log(N)+M*log(M)) with N members in the set and M near the area',
-    maySlow: true,
+    mayBeSlow: true,
     scans: (call: Call) => sizeOfSearch(call, form),
     run: (call: Call, node: NodeParts) => runSearch(call, node, form),
   };

@@ -1,6 +1,6 @@
 /** HyperLogLogs: strings that estimate cardinality, with a standard error of 0.81%. */
 import { copyBytes } from '../../../base/runtime/index.ts';
-import { DUTY } from '../../cluster/routing.ts';
+import { SHARD_ROLE } from '../../cluster/routing.ts';
 import type { Call } from '../../exec/call.ts';
 import type { LongReply } from '../../exec/long-reply.ts';
 import { WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
@@ -165,7 +165,8 @@ function pfcount(call: Call, node: NodeParts): void {
 function remember(call: Call, { cluster }: NodeParts, ref: number, count: number): void {
   const { engine, domain, bytes, starts, ends, slot } = call;
   const mayWrite =
-    cluster === undefined || (cluster.isOpen && cluster.routing.dutyOf(slot) === DUTY.primary);
+    cluster === undefined ||
+    (cluster.isOpen && cluster.routing.shardRoleOf(slot) === SHARD_ROLE.primary);
   if (!mayWrite) return;
   const { arena } = engine;
   cacheCount(arena.octets(ref), arena.valueStart(ref), count);
@@ -210,7 +211,7 @@ export const HYPERLOGLOG_COMMANDS: readonly NodeCommand[] = [
     summary: 'Estimates the number of distinct elements in the union of HyperLogLogs.',
     complexity: 'O(N) with N keys',
     syntax: 'key [key ...]',
-    maySlow: true,
+    mayBeSlow: true,
     run: pfcount,
   },
   {
@@ -225,7 +226,7 @@ export const HYPERLOGLOG_COMMANDS: readonly NodeCommand[] = [
     summary: 'Adds the elements of HyperLogLogs to another.',
     complexity: 'O(N) with N keys',
     syntax: 'destination [source [source ...]]',
-    maySlow: true,
+    mayBeSlow: true,
     event: 'pfadd',
     extraBytesOf: () => DENSE_ESTIMATE_BYTES,
     run: pfmerge,

@@ -70,10 +70,10 @@ export class Draft {
 
   /** @param registers one per byte, none lower than the draft's */
   raiseAll(registers: Uint8Array): void {
-    const words = viewOf(registers);
+    const message = viewOf(registers);
     for (let index = 0; index < REGISTERS; index++) {
       // Most registers of a sparse one are empty, and are skipped four at a time.
-      if ((index & 3) === 0 && words.getInt32(index, true) === 0) index += 3;
+      if ((index & 3) === 0 && message.getInt32(index, true) === 0) index += 3;
       else if (this.#isDense()) break;
       else if (registers[index] > 0) this.raise(index, registers[index]);
     }

@@ -80,7 +80,7 @@ function xadd(call: Call, node: NodeParts): void {
   const removed = trim === undefined ? 0 : surplusOf(stream, trim);
   if (removed > 0) removeEntries(stream, 0, removed);
   finish(call, 1, stream, 'xadd');
-  if (removed > 0) call.alsoDone(1, 'xtrim');
+  if (removed > 0) call.emitEvent(1, 'xtrim');
   writeId(call.out, id);
 }
 
@@ -260,7 +260,7 @@ export const STREAM_COMMANDS: readonly NodeCommand[] = [
     since: '5.0.0',
     complexity: REMOVED,
     syntax: `key ${BOUND}`,
-    maySlow: true,
+    mayBeSlow: true,
     run: xtrim,
   }),
   ofStream({

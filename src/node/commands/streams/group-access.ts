@@ -39,7 +39,7 @@ export function editGroup(call: Call, key: number, group: number): GroupEdit | u
 /** Saves the group and ends the edit. The change is replicated, but no client is notified. */
 export function finishGroup(call: Call, key: number, edit: GroupEdit): void {
   edit.save();
-  call.noted(key, call.engine.collections.stream.close());
+  call.replicateOnly(key, call.engine.collections.stream.close());
 }
 
 /** Finds or creates the consumer, and updates its seen time. */
@@ -47,7 +47,7 @@ export function consumerOf(call: Call, key: number, edit: GroupEdit, name: Uint8
   let consumer = edit.consumer(name);
   if (consumer === undefined) {
     consumer = edit.makeConsumer(name, call.nowMs);
-    call.alsoDone(key, 'xgroup-createconsumer');
+    call.emitEvent(key, 'xgroup-createconsumer');
   }
   consumer.seenMs = call.nowMs;
   return consumer;

@@ -271,7 +271,7 @@ export const GROUP_READ_COMMANDS: readonly NodeCommand[] = [
     syntax:
       'GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] ' +
       'id [id ...]',
-    maySlow: true,
+    mayBeSlow: true,
     proxy: 'blocking',
     run: xreadgroup,
   },

@@ -96,8 +96,8 @@ function createGroup(call: Call, node: NodeParts): void {
   if (!isEdited && !create(call, node, KEY, stream)) return;
   GroupEdit.make(stream, name, id, options.entriesRead);
   if (isEdited) {
-    call.noted(KEY, stream.close());
-    call.alsoDone(KEY, 'xgroup-create');
+    call.replicateOnly(KEY, stream.close());
+    call.emitEvent(KEY, 'xgroup-create');
   } else {
     call.changedBy(KEY, stream.close(), 'xgroup-create');
   }
@@ -118,7 +118,7 @@ function setGroupId(call: Call): void {
   edit.group.lastId.set(id);
   edit.group.entriesRead = options.entriesRead;
   finishGroup(call, KEY, edit);
-  call.alsoDone(KEY, 'xgroup-setid');
+  call.emitEvent(KEY, 'xgroup-setid');
   call.ok();
 }
 
@@ -128,8 +128,8 @@ function destroyGroup(call: Call, { waiting }: NodeParts): void {
   const edit = editGroup(call, KEY, NAME);
   if (edit !== undefined) {
     edit.destroy();
-    call.noted(KEY, stream.close());
-    call.alsoDone(KEY, 'xgroup-destroy');
+    call.replicateOnly(KEY, stream.close());
+    call.emitEvent(KEY, 'xgroup-destroy');
     // Wake the clients that are blocked on this group.
     const { domain, bytes, starts, ends } = call;
     if (waiting.isUsed) waiting.changed(domain, bytes, starts[KEY], ends[KEY], true);
@@ -157,7 +157,7 @@ function createConsumer(call: Call): void {
     const name = call.copy(4);
     if (edit.consumer(name) !== undefined) return 0;
     edit.makeConsumer(name, call.nowMs);
-    call.alsoDone(KEY, 'xgroup-createconsumer');
+    call.emitEvent(KEY, 'xgroup-createconsumer');
     return 1;
   });
 }
@@ -167,7 +167,7 @@ function removeConsumer(call: Call): void {
     const consumer = edit.consumer(call.copy(4));
     if (consumer === undefined) return 0;
     const pending = edit.removeConsumer(consumer);
-    call.alsoDone(KEY, 'xgroup-delconsumer');
+    call.emitEvent(KEY, 'xgroup-delconsumer');
     return pending;
   });
 }

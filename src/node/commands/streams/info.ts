@@ -280,7 +280,7 @@ export const STREAM_INFO_COMMANDS: readonly NodeCommand[] = [
         summary: 'Describes a stream; with FULL, also its consumer groups.',
         since: '5.0.0',
         syntax: 'key [FULL [COUNT count]]',
-        maySlow: true,
+        mayBeSlow: true,
         run: info,
       }),
       SUBCOMMAND({

@@ -214,7 +214,7 @@ export const PENDING_COMMANDS: readonly NodeCommand[] = [
     since: '5.0.0',
     complexity: 'O(log(N)+M) with N pending entries and M examined',
     syntax: 'key group [[IDLE min-idle-time] start end count [consumer]]',
-    maySlow: true,
+    mayBeSlow: true,
     run: xpending,
   }),
 ];

@@ -77,7 +77,7 @@ function ranging(name: string, isReverse: boolean, syntax: string): NodeCommand 
     since: '5.0.0',
     complexity: 'O(log(N)+M) with N entries in the stream and M returned',
     syntax,
-    maySlow: true,
+    mayBeSlow: true,
     isSentByProxy: isReverse,
     scans: (call) => sizeOfRange(call, isReverse),
     run: (call, node) => range(call, node, isReverse),

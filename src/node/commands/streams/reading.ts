@@ -189,7 +189,7 @@ export const STREAM_READ_COMMANDS: readonly NodeCommand[] = [
     since: '5.0.0',
     complexity: 'O(log(N)+M) with N entries in a stream and M returned, for each',
     syntax: '[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]',
-    maySlow: true,
+    mayBeSlow: true,
     proxy: 'blocking',
     run: xread,
   },

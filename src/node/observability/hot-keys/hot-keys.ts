@@ -16,7 +16,7 @@ import type { NodeSettings } from '../../settings.ts';
 import { HotKeyFollowers } from './followers.ts';
 import { HotSet, WARM_SHARE } from './hot-set.ts';
 import { newCounter, type Uses } from './key-counters.ts';
-import { NotedUses } from './noted-uses.ts';
+import { SampleBuffer } from './sample-buffer.ts';
 import { MINUTE_MS, RECENT_MS } from './recent-keys.ts';
 import { Sampler } from './sampler.ts';
 import { HotKeySession, type SessionOptions } from './session.ts';
@@ -42,22 +42,22 @@ export interface HotKeysHost {
   readonly nowMs: number;
   readonly processFacts: () => ProcessFacts;
   /** Undefined: the node is standalone. */
-  readonly cluster: { tellHotKeys(): void } | undefined;
+  readonly cluster: { reportHotKeys(): void } | undefined;
 }
 
 export class HotKeys {
   /** Operations until the next one for which `begin` and `end` must be called. */
-  untilLook = 1;
+  untilTick = 1;
   readonly #node: HotKeysHost;
   readonly #random: () => number;
   readonly #sampler: Sampler;
-  readonly #noted = new NotedUses();
+  readonly #noted = new SampleBuffer();
   readonly #tracker: HotKeyTracker;
   readonly #hot = new HotSet();
   readonly followers = new HotKeyFollowers();
   readonly workload = new WorkloadSample();
   #session: HotKeySession | undefined;
-  /** Operations until the next sample, as of when `untilLook` was last set. */
+  /** Operations until the next sample, as of when `untilTick` was last set. */
   #untilSample = 1;
   #aimedAt = 1;
   /** How many operations the next sample stands for. */
@@ -120,7 +120,7 @@ export class HotKeys {
     const rates = isAnyWarm ? this.#tracker.rates(nowMs, 'operations', RECENT_MS, CANDIDATES) : [];
     this.#hot.tick(rates, settings.hotKeyRate);
     this.followers.update(this.#hot.keys());
-    this.#node.cluster?.tellHotKeys();
+    this.#node.cluster?.reportHotKeys();
   }
 
   /**
@@ -226,10 +226,10 @@ export class HotKeys {
     return (id ^ Math.imul(session.domain.id, MIXER)) >>> 2;
   }
 
-  /** Accounts for the operations since `untilLook` was set. */
+  /** Accounts for the operations since `untilTick` was set. */
   #passed(): void {
-    this.#untilSample -= this.#aimedAt - this.untilLook;
-    this.#aimedAt = this.untilLook;
+    this.#untilSample -= this.#aimedAt - this.untilTick;
+    this.#aimedAt = this.untilTick;
   }
 
   #drawNext(): void {
@@ -241,7 +241,7 @@ export class HotKeys {
   #aim(): void {
     const isMeasuring = this.#session?.isActive(this.#node.nowMs) === true;
     this.#aimedAt = isMeasuring ? 1 : this.#untilSample;
-    this.untilLook = this.#aimedAt;
+    this.untilTick = this.#aimedAt;
   }
 }
 

@@ -110,15 +110,15 @@ describe('the tracker', () => {
     for (const opsPerSecond of [1000, 30_000, 1_000_000]) {
       const load = new Load(randomOf(3), 2000);
       load.run(1, opsPerSecond, () => 1);
-      let looks = 0;
+      let checks = 0;
       const { next } = load.sampler;
       load.sampler.next = function counted() {
-        looks++;
+        checks++;
         return next.call(this);
       };
       load.run(2, opsPerSecond, () => 1);
-      expect(looks / 2).toBeLessThan(3000);
-      expect(looks / 2).toBeGreaterThanOrEqual(Math.min(opsPerSecond, 1300));
+      expect(checks / 2).toBeLessThan(3000);
+      expect(checks / 2).toBeGreaterThanOrEqual(Math.min(opsPerSecond, 1300));
     }
   });
 
@@ -131,9 +131,9 @@ describe('the tracker', () => {
       if (tenant % 100 === 0) load.run(0.1, 100, () => 77, 'quiet');
       load.nowMs -= 99;
     }
-    const told = load.tracker.leading(load.nowMs);
-    expect(told.length).toBeLessThanOrEqual(128);
-    expect(told.map(({ key }) => key.tenant)).toContain('quiet');
+    const reported = load.tracker.leading(load.nowMs);
+    expect(reported.length).toBeLessThanOrEqual(128);
+    expect(reported.map(({ key }) => key.tenant)).toContain('quiet');
   });
 });
 

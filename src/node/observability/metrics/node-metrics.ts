@@ -170,8 +170,7 @@ export const NODE_METRICS: readonly Row[] = [
   counter(
     'processor_seconds_total',
     'CPU time of the node, by tenant.',
-    ({ tenants }) =>
-      [...tenants].map(([tenant, { processorUs }]) => sample(processorUs / 1e6, { tenant })),
+    ({ tenants }) => [...tenants].map(([tenant, { cpuUs }]) => sample(cpuUs / 1e6, { tenant })),
     BY_TENANT,
   ),
   gauge('keys', 'Keys stored, including replicas.', ofTenants('items'), BY_TENANT),
@@ -280,22 +279,22 @@ export const NODE_METRICS: readonly Row[] = [
   gauge(
     'proxy_held_requests',
     'Requests queued in a proxy for an unavailable shard.',
-    ({ node: { front } }) => front?.counts.held,
+    ({ node: { proxyHook } }) => proxyHook?.counts.held,
   ),
   counter(
     'proxy_near_reads_total',
     'Hot-key reads that a proxy served from memory or coalesced with another read.',
-    ({ node: { front } }) => front?.counts.nearReads,
+    ({ node: { proxyHook } }) => proxyHook?.counts.nearReads,
   ),
   counter(
     'proxy_split_batches_total',
     'Transactions that a proxy split by shard, as --split-batches allows.',
-    ({ node: { front } }) => front?.counts.splitBatches,
+    ({ node: { proxyHook } }) => proxyHook?.counts.splitBatches,
   ),
   counter(
     'proxy_node_errors_total',
     'Requests that a proxy failed because their node was lost or their shard was unavailable.',
-    ({ node: { front } }) => front?.counts.nodeErrors,
+    ({ node: { proxyHook } }) => proxyHook?.counts.nodeErrors,
   ),
   gauge(
     'lease_held',
@@ -375,8 +374,8 @@ export class NodeMetrics {
 
   /** Whether the shards have been fully replicated at some point since the node started. */
   get hasHadCopies(): boolean {
-    const { cluster, front } = this.#node;
-    return front !== undefined || cluster?.copies.haveBeen !== false;
+    const { cluster, proxyHook } = this.#node;
+    return proxyHook !== undefined || cluster?.copies.haveBeen !== false;
   }
 }
 

@@ -14,7 +14,7 @@ export const TENANTS_NAMED = 100;
 /** Tenants read between two yields. */
 const STEP_TENANTS = 200;
 
-const COUNTERS = [...KEY_COUNTERS, 'bytesMoved', 'processorUs'] as const;
+const COUNTERS = [...KEY_COUNTERS, 'bytesMoved', 'cpuUs'] as const;
 const GAUGES = ['items', 'bytes', 'connections'] as const;
 const BY_FAMILY = ['operations', 'errors', 'refused'] as const;
 
@@ -28,7 +28,7 @@ export interface TenantCounts extends Record<
 const none = (byFamily = familyCounts()): TenantCounts => ({
   ...NO_KEY_COUNTS,
   bytesMoved: 0,
-  processorUs: 0,
+  cpuUs: 0,
   items: 0,
   bytes: 0,
   connections: 0,
@@ -101,7 +101,7 @@ function growth(now: number, before = 0): number {
 }
 
 function countsOf(tenant: TenantState): TenantCounts {
-  const { byFamily, bytesMoved, processorUs, connections, account } = tenant;
+  const { byFamily, bytesMoved, cpuUs, connections, account } = tenant;
   const { operations, errors, refused } = byFamily;
   const counts = none({
     operations: operations.slice(),
@@ -109,7 +109,7 @@ function countsOf(tenant: TenantState): TenantCounts {
     refused: refused.slice(),
   });
   counts.items = itemsOf(tenant.domains());
-  const usage = { bytesMoved, processorUs, connections, bytes: account.bytes };
+  const usage = { bytesMoved, cpuUs, connections, bytes: account.bytes };
   return Object.assign(counts, tenant.keyCounts(), usage);
 }
 
@@ -131,7 +131,7 @@ export function standaloneCounts({
   }
   counts.bytesMoved = stats.inputBytes + stats.outputBytes;
   const { userCpuUs, systemCpuUs } = processFacts();
-  counts.processorUs = userCpuUs + systemCpuUs;
+  counts.cpuUs = userCpuUs + systemCpuUs;
   counts.connections = sessions.size;
   counts.bytes = defaultDomain.account.bytes;
   return counts;

@@ -2,7 +2,7 @@
  * Reports tenants' hit rate curves to the leader every 15 seconds, as estimated by the ghost caches
  * of their databases. Pure.
  */
-import { CURVES_TOLD_MAX, type ToldCurve } from '../../../model/index.ts';
+import { CURVES_REPORTED_MAX, type ReportedCurve } from '../../../model/index.ts';
 import type { Domain } from '../../../engine/index.ts';
 import type { TenantState } from '../../tenants/tenant-state.ts';
 
@@ -14,7 +14,7 @@ export class Curves {
   /** Each domain's read count at the last report. */
   readonly #read = new WeakMap<Domain, number>();
   #dueAtUs = PERIOD_US;
-  #hasTold = false;
+  #hasReported = false;
 
   /** @param memoryBytes the node's memory limit */
   constructor(tenants: () => Iterable<TenantState>, memoryBytes: () => number) {
@@ -23,30 +23,30 @@ export class Curves {
   }
 
   /** The report that is due now, if any. An empty one is sent only once. */
-  due(nowUs: number): ToldCurve[] | undefined {
+  due(nowUs: number): ReportedCurve[] | undefined {
     if (nowUs < this.#dueAtUs) return undefined;
     this.#dueAtUs = nowUs + PERIOD_US;
-    const curves: ToldCurve[] = [];
+    const curves: ReportedCurve[] = [];
     for (const tenant of this.#tenants()) {
       const curve = this.#curveOf(tenant);
       if (curve !== undefined) curves.push(curve);
     }
-    const isNews = curves.length > 0 || this.#hasTold;
-    this.#hasTold = curves.length > 0;
-    if (!isNews) return undefined;
+    const hasChanged = curves.length > 0 || this.#hasReported;
+    this.#hasReported = curves.length > 0;
+    if (!hasChanged) return undefined;
     return curves
       .toSorted((one, other) => other.readsPerSecond - one.readsPerSecond)
-      .slice(0, CURVES_TOLD_MAX);
+      .slice(0, CURVES_REPORTED_MAX);
   }
 
   /** Undefined if the tenant had no recent reads. */
-  #curveOf({ record, account, namespaces }: TenantState): ToldCurve | undefined {
+  #curveOf({ record, account, namespaces }: TenantState): ReportedCurve | undefined {
     const domains = [...namespaces.values()].flatMap(({ databases }) => [...databases.values()]);
     const read = domains.map((domain) => ({ domain, reads: this.#newReads(domain) }));
     const reads = read.reduce((sum, one) => sum + one.reads, 0);
     if (reads === 0) return undefined;
     const points = new Map<number, Mean>();
-    const policies = new Map<ToldCurve['policies'][number]['policy'], Mean>();
+    const policies = new Map<ReportedCurve['policies'][number]['policy'], Mean>();
     for (const { domain, reads: weight } of read) {
       for (const { capacityFactor, hitRate } of domain.ghost.estimates()) {
         add(points, capacityFactor, hitRate, weight);

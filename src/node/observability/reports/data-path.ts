@@ -36,7 +36,7 @@ export interface SilentNode {
 interface ReportingNode {
   readonly runtime: { readonly clock: Clock };
   readonly engine: { readonly usedBytes: number; readonly memoryBytes: number };
-  readonly front: { readonly silentNodes: readonly SilentNode[] } | undefined;
+  readonly proxyHook: { readonly silentNodes: readonly SilentNode[] } | undefined;
 }
 
 /** Above this share of its memory, a node refuses writes whatever the tenant's quota is. */
@@ -88,7 +88,7 @@ export class DataPath {
 
   /** A link of a proxy affects every tenant that is connected to the proxy. */
   #ofProxy(): ReportedLink[] {
-    const silent = this.#node.front?.silentNodes ?? [];
+    const silent = this.#node.proxyHook?.silentNodes ?? [];
     if (silent.length === 0) return [];
     const tenants = [...this.#cluster.tenants.all()]
       .filter(({ connections }) => connections > 0)

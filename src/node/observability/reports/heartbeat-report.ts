@@ -6,7 +6,7 @@ import { evictableBytesOf } from '../../replication/index.ts';
 import { memoryOf } from '../../cluster/cluster-options.ts';
 import type { NodeReport } from './node-report.ts';
 import { OwnMeasures, type MeasuredNode } from './own-measures.ts';
-import { ProcessorTimes } from './processor-times.ts';
+import { CpuTimes } from './cpu-times.ts';
 import { ShardReports, type ReportedParts } from './shard-reports.ts';
 import type { Tenants } from '../../tenants/tenants.ts';
 import { UsageReports } from './usage-reports.ts';
@@ -23,7 +23,7 @@ export class HeartbeatReport {
   readonly #shards: ShardReports;
   readonly #usage: UsageReports;
   readonly #measures: OwnMeasures;
-  readonly #processor: ProcessorTimes;
+  readonly #processor: CpuTimes;
 
   constructor(parts: ReportingParts) {
     const { node, tenants, sizes } = parts;
@@ -31,13 +31,13 @@ export class HeartbeatReport {
     this.#shards = new ShardReports(parts);
     this.#usage = new UsageReports(tenants, (domain) => sizes.itemsLed(domain));
     this.#measures = new OwnMeasures(node);
-    this.#processor = new ProcessorTimes(tenants.active, node.processFacts);
+    this.#processor = new CpuTimes(tenants.active, node.processFacts);
   }
 
   next(featureVersion: number): NodeReport {
     const { clock, node, states, tenants } = this.#parts;
     const nowUs = clock.monotonicUs();
-    this.#processor.look(nowUs);
+    this.#processor.tick(nowUs);
     const unreached = states.replication.unreached();
     const deposed = states.replication.deposed.recent(nowUs);
     return {

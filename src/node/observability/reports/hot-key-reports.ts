@@ -1,6 +1,6 @@
 /** Reports the hot keys to the leader. An empty list is sent only once. */
 import type { Routing } from '../../cluster/routing.ts';
-import { toldKeys } from '../hot-keys/told-keys.ts';
+import { reportedKeys } from '../hot-keys/reported-keys.ts';
 import type { KeyRate } from '../hot-keys/tracker.ts';
 import type { Tenants } from '../../tenants/tenants.ts';
 import type { LeaderReports } from './leader-reports.ts';
@@ -13,23 +13,23 @@ export interface ReportedHotKeys {
 
 export class HotKeyReports {
   readonly #cluster: { readonly routing: Routing; readonly tenants: Tenants };
-  #hasTold = false;
+  #hasReported = false;
 
   constructor(cluster: { readonly routing: Routing; readonly tenants: Tenants }) {
     this.#cluster = cluster;
   }
 
-  tell(hotKeys: ReportedHotKeys, leader: LeaderReports | undefined): void {
+  report(hotKeys: ReportedHotKeys, leader: LeaderReports | undefined): void {
     const { routing, tenants } = this.#cluster;
     const { map, shardBySlot } = routing;
-    const keys = toldKeys(
+    const keys = reportedKeys(
       // The name of a deleted tenant may have a new owner, who must not see its keys.
       hotKeys.leading().filter(({ key }) => tenants.hasDomain(key.domain)),
       hotKeys.leadingOfMinute().filter(({ key }) => tenants.hasDomain(key.domain)),
       (slot) => map.shards.at(shardBySlot[slot])?.id,
       (rate) => hotKeys.isHot(rate),
     );
-    if (keys.length > 0 || this.#hasTold) leader?.tellHotKeys(keys);
-    this.#hasTold = keys.length > 0;
+    if (keys.length > 0 || this.#hasReported) leader?.reportHotKeys(keys);
+    this.#hasReported = keys.length > 0;
   }
 }

@@ -16,7 +16,7 @@ import {
   type RefusalsCall,
   type RequestTimesCall,
   type ServiceLevelsCall,
-  type ToldKey,
+  type ReportedKey,
   type WorkCall,
   type WorkloadCall,
 } from '../../../model/index.ts';
@@ -37,54 +37,54 @@ export class LeaderReports {
     this.#leader = leader;
   }
 
-  tellServiceLevels(levels: ServiceLevelsCall['levels']): void {
+  reportServiceLevels(levels: ServiceLevelsCall['levels']): void {
     const { id, bootId } = this.#facts;
-    this.#tell('node.service-levels', { id, bootId, levels } satisfies ServiceLevelsCall);
+    this.#report('node.service-levels', { id, bootId, levels } satisfies ServiceLevelsCall);
   }
 
   /** Reaches the socket before it returns. */
-  tellBusy(forMs: number): void {
-    this.#tell('node.busy', { id: this.#facts.id, forMs } satisfies BusyCall);
+  reportBusy(forMs: number): void {
+    this.#report('node.busy', { id: this.#facts.id, forMs } satisfies BusyCall);
     this.#leader()?.flush();
   }
 
-  tellRequestTimes(times: Omit<RequestTimesCall, 'id'>): void {
-    this.#tell('node.request-times', { id: this.#facts.id, ...times } satisfies RequestTimesCall);
+  reportRequestTimes(times: Omit<RequestTimesCall, 'id'>): void {
+    this.#report('node.request-times', { id: this.#facts.id, ...times } satisfies RequestTimesCall);
   }
 
-  tellWork(work: Omit<WorkCall, 'id'>): void {
-    this.#tell('node.work', { id: this.#facts.id, ...work } satisfies WorkCall);
+  reportWork(work: Omit<WorkCall, 'id'>): void {
+    this.#report('node.work', { id: this.#facts.id, ...work } satisfies WorkCall);
   }
 
-  tellRefusals(tenants: RefusalsCall['tenants']): void {
-    this.#tell('node.refusals', { id: this.#facts.id, tenants } satisfies RefusalsCall);
+  reportRefusals(tenants: RefusalsCall['tenants']): void {
+    this.#report('node.refusals', { id: this.#facts.id, tenants } satisfies RefusalsCall);
   }
 
-  tellWorkloads(tenants: WorkloadCall['tenants']): void {
-    this.#tell('node.workloads', { id: this.#facts.id, tenants } satisfies WorkloadCall);
+  reportWorkloads(tenants: WorkloadCall['tenants']): void {
+    this.#report('node.workloads', { id: this.#facts.id, tenants } satisfies WorkloadCall);
   }
 
-  tellCurves(curves: CurvesCall['curves']): void {
-    this.#tell('node.curves', { id: this.#facts.id, curves } satisfies CurvesCall);
+  reportCurves(curves: CurvesCall['curves']): void {
+    this.#report('node.curves', { id: this.#facts.id, curves } satisfies CurvesCall);
   }
 
   /** @param taken called once a leader has accepted them, which an earlier release does not */
-  tellLosses(losses: LossesCall['losses'], taken: () => void): void {
-    this.#tell('node.losses', { id: this.#facts.id, losses } satisfies LossesCall, taken);
+  reportLosses(losses: LossesCall['losses'], taken: () => void): void {
+    this.#report('node.losses', { id: this.#facts.id, losses } satisfies LossesCall, taken);
   }
 
-  /** `taken` is as in `tellLosses`. */
-  tellGuardrailHits(hits: GuardrailsCall['hits'], taken: () => void): void {
-    this.#tell('node.guardrails', { id: this.#facts.id, hits } satisfies GuardrailsCall, taken);
+  /** `taken` is as in `reportLosses`. */
+  reportGuardrailHits(hits: GuardrailsCall['hits'], taken: () => void): void {
+    this.#report('node.guardrails', { id: this.#facts.id, hits } satisfies GuardrailsCall, taken);
   }
 
-  /** `taken` is as in `tellLosses`. */
-  tellInterruptions(interruptions: InterruptionsCall['interruptions'], taken: () => void): void {
+  /** `taken` is as in `reportLosses`. */
+  reportInterruptions(interruptions: InterruptionsCall['interruptions'], taken: () => void): void {
     const call: InterruptionsCall = { id: this.#facts.id, interruptions };
-    this.#tell('node.interruptions', call, taken);
+    this.#report('node.interruptions', call, taken);
   }
 
-  tellUsage(batch: Omit<UsageCall, 'id' | 'bootId'>, done: (answer: UsageAnswer) => void): void {
+  reportUsage(batch: Omit<UsageCall, 'id' | 'bootId'>, done: (answer: UsageAnswer) => void): void {
     const call: UsageCall = { id: this.#facts.id, bootId: this.#facts.bootId, ...batch };
     this.#leader()?.call('node.usage', call, TIMEOUT_MS, (outcome) => {
       const answer = outcome.ok ? readKnown(usageAnswerSchema, outcome.body) : undefined;
@@ -92,7 +92,7 @@ export class LeaderReports {
     });
   }
 
-  tellHotKeys(keys: readonly ToldKey[]): void {
+  reportHotKeys(keys: readonly ReportedKey[]): void {
     const call: HotKeysCall = { id: this.#facts.id, keys: [...keys] };
     this.#leader()?.call('node.hot-keys', call, HOT_KEYS_TIMEOUT_MS, () => {});
   }
@@ -103,10 +103,10 @@ export class LeaderReports {
     else done({ ok: false, error: new CachectlError('ERR_CACHECTL_CONNECT', 'no meta leader') });
   }
 
-  #tell(method: string, call: unknown, taken?: () => void): void {
-    const told = ({ ok }: RpcOutcome): void => {
+  #report(method: string, call: unknown, taken?: () => void): void {
+    const reported = ({ ok }: RpcOutcome): void => {
       if (ok) taken?.();
     };
-    this.#leader()?.call(method, call, TIMEOUT_MS, told);
+    this.#leader()?.call(method, call, TIMEOUT_MS, reported);
   }
 }

@@ -2,12 +2,12 @@
  * Counts unintended data loss at this node, and reports it every few seconds. Counts that a leader
  * has not acknowledged are sent again. Pure.
  */
-import { LOSSES_TOLD_MAX, type ToldLoss } from '../../../model/index.ts';
+import { LOSSES_REPORTED_MAX, type ReportedLoss } from '../../../model/index.ts';
 import type { TenantState } from '../../tenants/tenant-state.ts';
 
 const PERIOD_US = 5_000_000;
 
-type Counts = Omit<ToldLoss, 'tenant'>;
+type Counts = Omit<ReportedLoss, 'tenant'>;
 
 const NONE: Counts = { crowdedOut: 0, overShare: 0, messages: 0 };
 
@@ -25,23 +25,23 @@ export class Losses {
   }
 
   /** The report that is due now, if any. Call `taken` once a leader has acknowledged it. */
-  due(nowUs: number): { readonly losses: ToldLoss[]; readonly taken: () => void } | undefined {
+  due(nowUs: number): { readonly losses: ReportedLoss[]; readonly taken: () => void } | undefined {
     if (nowUs < this.#dueAtUs) return undefined;
     this.#dueAtUs = nowUs + PERIOD_US;
-    const losses: ToldLoss[] = [];
+    const losses: ReportedLoss[] = [];
     const seen: Array<readonly [TenantState, Counts]> = [];
     for (const tenant of this.#tenants()) {
-      if (losses.length === LOSSES_TOLD_MAX) break;
+      if (losses.length === LOSSES_REPORTED_MAX) break;
       const counts = this.countsOf(tenant);
       const taken = lowerOf(this.#taken.get(tenant) ?? NONE, counts);
       this.#taken.set(tenant, taken);
-      const news = {
+      const changes = {
         crowdedOut: counts.crowdedOut - taken.crowdedOut,
         overShare: counts.overShare - taken.overShare,
         messages: counts.messages - taken.messages,
       };
-      if (news.crowdedOut + news.overShare + news.messages === 0) continue;
-      losses.push({ tenant: tenant.record.name, ...news });
+      if (changes.crowdedOut + changes.overShare + changes.messages === 0) continue;
+      losses.push({ tenant: tenant.record.name, ...changes });
       seen.push([tenant, counts]);
     }
     if (losses.length === 0) return undefined;

@@ -10,14 +10,14 @@ import {
 } from '../../../model/index.ts';
 
 /** Limits on the reported messages about ignored data. */
-const PASSED_OVER_MAX = 20;
+const IGNORED_FIELDS_MAX = 20;
 const WORDS_LENGTH_MAX = 500;
 
 export class OwnDetails {
   #details: Omit<NodeDetailsCall, 'id'>;
-  #told: { readonly details: unknown; readonly connection: number } | undefined;
+  #reported: { readonly details: unknown; readonly connection: number } | undefined;
   /** By topic: the pushed data of a newer release that was ignored. */
-  readonly #passedOver = new Map<PushTopic, readonly string[]>();
+  readonly #ignored = new Map<PushTopic, readonly string[]>();
 
   constructor(secure: SecurePort | undefined) {
     const takes = {
@@ -33,17 +33,17 @@ export class OwnDetails {
     if (!isDeepStrictEqual(next, this.#details)) this.#details = next;
   }
 
-  passedOverOf(topic: PushTopic): readonly string[] {
-    return this.#passedOver.get(topic) ?? [];
+  ignoredFieldsOf(topic: PushTopic): readonly string[] {
+    return this.#ignored.get(topic) ?? [];
   }
 
-  passOver(topic: PushTopic, words: readonly string[]): void {
-    if (words.length === 0 && !this.#passedOver.has(topic)) return;
-    this.#passedOver.set(topic, words);
-    const all = [...this.#passedOver.values()].flat();
+  skipUnknown(topic: PushTopic, words: readonly string[]): void {
+    if (words.length === 0 && !this.#ignored.has(topic)) return;
+    this.#ignored.set(topic, words);
+    const all = [...this.#ignored.values()].flat();
     this.#details = {
       ...this.#details,
-      passedOver: all.slice(0, PASSED_OVER_MAX).map((one) => one.slice(0, WORDS_LENGTH_MAX)),
+      passedOver: all.slice(0, IGNORED_FIELDS_MAX).map((one) => one.slice(0, WORDS_LENGTH_MAX)),
     };
   }
 
@@ -57,14 +57,14 @@ export class OwnDetails {
     certificate: CertificateDates | undefined,
   ): Omit<NodeDetailsCall, 'id'> | undefined {
     this.add(certificateDatesOf(certificate));
-    const { details, connection: last } = this.#told ?? {};
+    const { details, connection: last } = this.#reported ?? {};
     if (details === this.#details && last === connection) return undefined;
-    this.#told = { details: this.#details, connection };
+    this.#reported = { details: this.#details, connection };
     return this.#details;
   }
 
   /** Marks the last report as lost, so that it is sent again. */
   lost(): void {
-    this.#told = undefined;
+    this.#reported = undefined;
   }
 }

@@ -5,13 +5,13 @@ import type { RequestTime, RequestTimes } from '../request-times.ts';
 
 const PERIOD_US = 15_000_000;
 
-type Told = Pick<RequestTimesCall, 'get' | 'set'>;
+type Report = Pick<RequestTimesCall, 'get' | 'set'>;
 
 export class RecentTimes {
   readonly #get: RecentTime;
   readonly #set: RecentTime;
   #dueAtUs: number;
-  #hasTold = false;
+  #hasReported = false;
 
   constructor({ get, set }: RequestTimes, nowUs: number) {
     this.#get = new RecentTime(get);
@@ -20,14 +20,14 @@ export class RecentTimes {
   }
 
   /** The report that is due now, if any. An empty one is sent only once. */
-  due(nowUs: number): Told | undefined {
+  due(nowUs: number): Report | undefined {
     if (nowUs < this.#dueAtUs) return undefined;
     this.#dueAtUs = nowUs + PERIOD_US;
-    const told = { get: this.#get.endPeriod(), set: this.#set.endPeriod() };
-    const hasAny = told.get !== null || told.set !== null;
-    const isNews = hasAny || this.#hasTold;
-    this.#hasTold = hasAny;
-    return isNews ? told : undefined;
+    const reported = { get: this.#get.endPeriod(), set: this.#set.endPeriod() };
+    const hasAny = reported.get !== null || reported.set !== null;
+    const hasChanged = hasAny || this.#hasReported;
+    this.#hasReported = hasAny;
+    return hasChanged ? reported : undefined;
   }
 }
 
@@ -43,7 +43,7 @@ class RecentTime {
   }
 
   /** Gives the percentiles of this period and the one before. */
-  endPeriod(): Told['get'] {
+  endPeriod(): Report['get'] {
     const { timings } = this.#time;
     // A reset replaces the histogram.
     if (timings !== this.#timings) this.#then = this.#before = new LatencyHistogram();

@@ -1,5 +1,5 @@
 /** Reports which tenants were refused by a quota within the last minute. Pure. */
-import { REFUSALS_TOLD_MAX, type RefusalsCall } from '../../../model/index.ts';
+import { REFUSALS_REPORTED_MAX, type RefusalsCall } from '../../../model/index.ts';
 import type { TenantState } from '../../tenants/tenant-state.ts';
 
 const PERIOD_US = 1_000_000;
@@ -20,7 +20,7 @@ export class Refusals {
     for (const tenant of this.#tenants()) {
       const refused = tenant.quotaRefusals?.recent(nowUs);
       if (refused !== undefined) tenants.push({ tenant: tenant.record.name, refused });
-      if (tenants.length === REFUSALS_TOLD_MAX) break;
+      if (tenants.length === REFUSALS_REPORTED_MAX) break;
     }
     return tenants.length === 0 ? undefined : tenants;
   }

@@ -34,13 +34,13 @@ export interface ReportedNode extends WorkingNode {
 /** Sends one kind of report if it is due. */
 type Report = (leader: LeaderReports | undefined, nowUs: number, wallUs: number) => void;
 
-function report<News>(
-  source: { due(nowUs: number, wallUs: number): News | undefined },
-  send: (leader: LeaderReports, news: News) => void,
+function report<Changes>(
+  source: { due(nowUs: number, wallUs: number): Changes | undefined },
+  send: (leader: LeaderReports, changes: Changes) => void,
 ): Report {
   return (leader, nowUs, wallUs) => {
-    const news = source.due(nowUs, wallUs);
-    if (news !== undefined && leader !== undefined) send(leader, news);
+    const changes = source.due(nowUs, wallUs);
+    if (changes !== undefined && leader !== undefined) send(leader, changes);
   };
 }
 
@@ -57,31 +57,36 @@ export class RegularReports {
     this.#serviceLevels = new ServiceLevels(tenants);
     this.#usage = new UsageBatches(sources, nowUs);
     this.#reports = [
-      report(this.#usage, (to, batches) => this.#tellUsage(to, batches)),
-      report(this.#serviceLevels, (to, levels) => to.tellServiceLevels(levels)),
-      report(new RecentTimes(node.requestTimes, nowUs), (to, times) => to.tellRequestTimes(times)),
-      report(new WorkReports(node, sources), (to, work) => to.tellWork(work)),
-      report(losses, (to, lost) => to.tellLosses(lost.losses, lost.taken)),
-      report(node.atomic.interruptions, (to, it) => to.tellInterruptions(it.news, it.taken)),
-      report(new Curves(all, () => node.engine.memoryBytes), (to, curves) => to.tellCurves(curves)),
-      report(new Refusals(all), (to, refusals) => to.tellRefusals(refusals)),
-      report(workloads, (to, sampled) => to.tellWorkloads(sampled)),
-      report(guardrails, (to, { hits, taken }) => to.tellGuardrailHits(hits, taken)),
+      report(this.#usage, (to, batches) => this.#reportUsage(to, batches)),
+      report(this.#serviceLevels, (to, levels) => to.reportServiceLevels(levels)),
+      report(new RecentTimes(node.requestTimes, nowUs), (to, times) =>
+        to.reportRequestTimes(times),
+      ),
+      report(new WorkReports(node, sources), (to, work) => to.reportWork(work)),
+      report(losses, (to, lost) => to.reportLosses(lost.losses, lost.taken)),
+      report(node.atomic.interruptions, (to, it) => to.reportInterruptions(it.news, it.taken)),
+      report(new Curves(all, () => node.engine.memoryBytes), (to, curves) =>
+        to.reportCurves(curves),
+      ),
+      report(new Refusals(all), (to, refusals) => to.reportRefusals(refusals)),
+      report(workloads, (to, sampled) => to.reportWorkloads(sampled)),
+      report(guardrails, (to, { hits, taken }) => to.reportGuardrailHits(hits, taken)),
     ];
   }
 
   /** To be called about ten times a second. */
-  tell(leader: LeaderReports | undefined, nowUs: number, wallUs: number): void {
+  report(leader: LeaderReports | undefined, nowUs: number, wallUs: number): void {
     for (const send of this.#reports) send(leader, nowUs, wallUs);
   }
 
   /** The process has stopped serving. */
-  tellLast(leader: LeaderReports | undefined, nowUs: number, wallUs: number): void {
-    if (leader !== undefined) this.#tellUsage(leader, this.#usage.final(nowUs, wallUs));
+  flush(leader: LeaderReports | undefined, nowUs: number, wallUs: number): void {
+    if (leader !== undefined) this.#reportUsage(leader, this.#usage.final(nowUs, wallUs));
   }
 
-  #tellUsage(leader: LeaderReports, batches: readonly UsageBatch[]): void {
-    for (const batch of batches) leader.tellUsage(batch, (answer) => this.#usage.answered(answer));
+  #reportUsage(leader: LeaderReports, batches: readonly UsageBatch[]): void {
+    for (const batch of batches)
+      leader.reportUsage(batch, (answer) => this.#usage.answered(answer));
   }
 
   /** Sets the tenants whose service levels are reported. */

@@ -22,10 +22,10 @@ const IDLE_PERIOD_US = 60_000_000;
 const BATCHES_MAX = 100;
 
 type Usage = UsageCall['usage'][number];
-type Counts = Pick<TenantState, 'operations' | 'bytesMoved' | 'processorUs'>;
+type Counts = Pick<TenantState, 'operations' | 'bytesMoved' | 'cpuUs'>;
 export type UsageBatch = Omit<UsageCall, 'id' | 'bootId'>;
 
-const NOTHING: Counts = { operations: 0, bytesMoved: 0, processorUs: 0 };
+const NOTHING: Counts = { operations: 0, bytesMoved: 0, cpuUs: 0 };
 
 export interface MeteredCluster {
   readonly tenants: Pick<Tenants, 'all' | 'active'>;
@@ -94,18 +94,18 @@ export class UsageBatches {
     this.#readAtUs = nowUs;
     for (const tenant of tenants.all()) this.#active.add(tenant);
     for (const tenant of this.#active) {
-      const { operations, bytesMoved, processorUs, account, record } = tenant;
+      const { operations, bytesMoved, cpuUs, account, record } = tenant;
       const before = this.#metered.get(tenant) ?? NOTHING;
       const isIdle = operations === before.operations && bytesMoved === before.bytesMoved;
       if (isIdle && account.ownBytes <= 0) continue;
-      this.#metered.set(tenant, { operations, bytesMoved, processorUs });
+      this.#metered.set(tenant, { operations, bytesMoved, cpuUs });
       if (!isWanted) continue;
       const usage: Usage = {
         day,
         tenant: record.name,
         operations: Math.max(0, operations - before.operations),
         movedBytes: Math.max(0, bytesMoved - before.bytesMoved),
-        processorMs: Math.max(0, processorUs - before.processorUs) / 1000,
+        processorMs: Math.max(0, cpuUs - before.cpuUs) / 1000,
         byteHours: Math.max(0, account.ownBytes) * hours,
       };
       const key = `${day} ${record.name}`;

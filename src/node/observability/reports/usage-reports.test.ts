@@ -69,7 +69,7 @@ describe('reports of usage', () => {
     const reports = new UsageReports(tenants, keysOf);
     const busy = tenants.find('t3', 'default')?.tenant;
     if (busy === undefined) throw new Error('the tenant was pushed');
-    const told: number[] = [];
+    const reported: number[] = [];
     for (let beat = 1; beat <= 20; beat++) {
       const nowUs = beat * BEAT_US;
       if (beat <= 8) {
@@ -80,14 +80,14 @@ describe('reports of usage', () => {
       const own = reports.next(nowUs).tenants.filter(({ tenant }) => tenant === 't3');
       expect(own.length).toBeLessThanOrEqual(1);
       for (const { opsPerSecond, demandPerSecond } of own) {
-        told.push(opsPerSecond);
+        reported.push(opsPerSecond);
         expect(demandPerSecond).toBe(opsPerSecond * 4);
       }
     }
-    expect(told.slice(0, 8)).toContain(100);
-    expect(told.slice(3, 8)).toEqual([100, 100, 100, 100, 100]);
-    expect(told.at(-1)).toBe(0);
-    expect(told.filter((rate) => rate === 0)).toHaveLength(1);
+    expect(reported.slice(0, 8)).toContain(100);
+    expect(reported.slice(3, 8)).toEqual([100, 100, 100, 100, 100]);
+    expect(reported.at(-1)).toBe(0);
+    expect(reported.filter((rate) => rate === 0)).toHaveLength(1);
   });
 
   test('name a tenant once that holds something and has just come to rest', () => {
@@ -99,8 +99,8 @@ describe('reports of usage', () => {
     engine.set(domain, OWN, 0, 1, OWN, 0, 1, 0);
     tenants.wake(shop.tenant, 0);
     for (let beat = 1; beat < 12; beat++) {
-      const told = reports.next(beat * BEAT_US).tenants.map(({ tenant }) => tenant);
-      expect(told).toEqual(['t1']);
+      const reported = reports.next(beat * BEAT_US).tenants.map(({ tenant }) => tenant);
+      expect(reported).toEqual(['t1']);
     }
   });
 
@@ -114,14 +114,14 @@ describe('reports of usage', () => {
       if (domain === undefined) throw new Error('the tenant was pushed');
       engine.set(domain, Buffer.from('k'), 0, 1, Buffer.from('v'), 0, 1, 0);
     }
-    const told = new Set<string>();
+    const reported = new Set<string>();
     for (let beat = 1; beat <= 6; beat++) {
       for (const { tenant, items } of reports.next(beat * BEAT_US).tenants) {
-        told.add(tenant);
+        reported.add(tenant);
         expect(items).toBe(1);
       }
     }
-    expect([...told].toSorted()).toEqual(holders);
+    expect([...reported].toSorted()).toEqual(holders);
   });
 
   test('tell what the leader gave of each quota, so that the next one divides from there', () => {

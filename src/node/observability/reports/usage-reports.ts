@@ -6,7 +6,7 @@
 import {
   FEATURE_VERSION,
   hasFeature,
-  IDLE_TENANTS_TOLD,
+  IDLE_TENANTS_REPORTED,
   type QuotaShare,
   type TenantUsage,
 } from '../../../model/index.ts';
@@ -39,20 +39,20 @@ export class UsageReports {
     const { active } = this.#tenants;
     const tenants: TenantUsage[] = [];
     const quotaShares: QuotaShare[] = [];
-    const told = new Set<TenantState>();
-    const tell = (tenant: TenantState): TenantUsage => {
-      told.add(tenant);
+    const reported = new Set<TenantState>();
+    const report = (tenant: TenantState): TenantUsage => {
+      reported.add(tenant);
       const usage = tenant.usage(this.#keysOf);
       const { connectionsWanted, record } = tenant;
-      const tellsWanted =
+      const reportsWanted =
         record.maxConnections !== undefined && hasFeature(featureVersion, 'wantedConnections');
-      tenants.push(tellsWanted ? { ...usage, connectionsWanted } : usage);
+      tenants.push(reportsWanted ? { ...usage, connectionsWanted } : usage);
       if (tenant.share !== undefined) quotaShares.push(tenant.share);
       return usage;
     };
     for (const tenant of [...active].slice(0, ACTIVE_MAX)) {
       tenant.sample(nowUs);
-      const usage = tell(tenant);
+      const usage = report(tenant);
       active.delete(tenant);
       // A tenant becomes inactive only after a report that shows it idle.
       const { demandPerSecond, bandwidthPerSecond, cpuDemandUs = 0 } = usage;
@@ -60,11 +60,11 @@ export class UsageReports {
       tenant.isActive = wanted > 0;
       if (tenant.isActive) active.add(tenant);
     }
-    for (let looked = 0; looked < IDLE_TENANTS_TOLD; looked++) {
+    for (let scanned = 0; scanned < IDLE_TENANTS_REPORTED; scanned++) {
       const tenant = this.#nextInTurn();
       if (tenant === undefined) break;
       const holdsAny = tenant.account.bytes > 0 || tenant.connections > 0;
-      if (holdsAny && !tenant.isActive && !told.has(tenant)) tell(tenant);
+      if (holdsAny && !tenant.isActive && !reported.has(tenant)) report(tenant);
     }
     return { tenants, quotaShares };
   }

@@ -8,10 +8,10 @@ class World extends NodeWorld {
   constructor() {
     super();
     // Nothing takes time in the simulator: so every command is slow.
-    this.carryOut('CONFIG', 'SET', 'slowlog-log-slower-than', '0');
+    this.execute('CONFIG', 'SET', 'slowlog-log-slower-than', '0');
   }
 
-  carryOut(...words: string[]): void {
+  execute(...words: string[]): void {
     this.request(...words);
     this.run(1);
   }
@@ -30,13 +30,13 @@ class World extends NodeWorld {
 
 test('the leader hears of the last slow commands with their first key, and of no value', () => {
   const world = new World();
-  world.carryOut('SET', 'one', SECRET);
-  world.carryOut('MSET', '{a}two', SECRET, '{a}three', SECRET);
-  world.carryOut('OBJECT', 'FREQ', 'four');
-  world.carryOut('EVAL', 'return ARGV[1]', '1', 'five', SECRET);
-  world.carryOut('EVAL', 'return ARGV[1]', '0', SECRET);
-  world.carryOut('SPUBLISH', 'channel', SECRET);
-  world.carryOut('GET', `${'k'.repeat(63)}\u0007${'k'.repeat(99)}`);
+  world.execute('SET', 'one', SECRET);
+  world.execute('MSET', '{a}two', SECRET, '{a}three', SECRET);
+  world.execute('OBJECT', 'FREQ', 'four');
+  world.execute('EVAL', 'return ARGV[1]', '1', 'five', SECRET);
+  world.execute('EVAL', 'return ARGV[1]', '0', SECRET);
+  world.execute('SPUBLISH', 'channel', SECRET);
+  world.execute('GET', `${'k'.repeat(63)}\u0007${'k'.repeat(99)}`);
   const work = world.lastWork();
   expect(JSON.stringify(work)).not.toContain(SECRET);
   expect(work.slowCommands.map(({ command, key }) => [command, key])).toEqual([
@@ -55,19 +55,19 @@ test('the leader hears of the last slow commands with their first key, and of no
 
 test('however many there are, the last 20 are told, until the log is cleared', () => {
   const world = new World();
-  for (let at = 0; at < 50; at++) world.carryOut('GET', `${at}`);
+  for (let at = 0; at < 50; at++) world.execute('GET', `${at}`);
   expect(world.commands()).toEqual(Array.from({ length: 20 }, (_, at) => ['get', `${49 - at}`]));
-  world.carryOut('CONFIG', 'SET', 'slowlog-log-slower-than', '-1');
-  world.carryOut('SLOWLOG', 'RESET');
+  world.execute('CONFIG', 'SET', 'slowlog-log-slower-than', '-1');
+  world.execute('SLOWLOG', 'RESET');
   expect(world.commands()).toEqual([]);
 });
 
 test('errors are told by their kind, and words that a script makes up are none', () => {
   const world = new World();
   const fail = (code: string) =>
-    world.carryOut('EVAL', `return redis.error_reply('${code} what else')`, '0');
-  world.carryOut('INCR', 'one', 'two');
-  world.carryOut('EVAL', 'nonsense', '0');
+    world.execute('EVAL', `return redis.error_reply('${code} what else')`, '0');
+  world.execute('INCR', 'one', 'two');
+  world.execute('EVAL', 'nonsense', '0');
   fail(SECRET);
   fail('ALSO');
   const kinds = () =>

@@ -4,7 +4,7 @@
  */
 import {
   hasFeature,
-  SLOW_COMMANDS_TOLD_MAX,
+  SLOW_COMMANDS_REPORTED_MAX,
   type SlowCommand,
   type WorkCall,
 } from '../../../model/index.ts';
@@ -64,7 +64,7 @@ export class WorkReports {
     const crossSlots = isKnown ? stats.crossSlots.all : [];
     this.#countErrors(Math.floor(wallUs / 1000));
     return {
-      slowCommands: slowLog.entries.slice(0, SLOW_COMMANDS_TOLD_MAX).map(slowCommand),
+      slowCommands: slowLog.entries.slice(0, SLOW_COMMANDS_REPORTED_MAX).map(slowCommand),
       errors: [...this.#errors.values()],
       ...(crossSlots.length === 0 ? {} : { crossSlots }),
       clients: {
@@ -85,8 +85,8 @@ export class WorkReports {
     const before = this.#errors;
     this.#errors = new Map(
       [...counts].map(([code, count]) => {
-        const told = before.get(code);
-        return [code, told?.count === count ? told : { code, count, lastMs: wallMs }];
+        const reported = before.get(code);
+        return [code, reported?.count === count ? reported : { code, count, lastMs: wallMs }];
       }),
     );
   }

@@ -60,7 +60,7 @@ export class Database {
       history.answer(history.add(sandbox.name, 'origin', request, [key]), text);
     let outcome: Outcome<T> | undefined;
     await origin.request(sandbox.process, {
-      carryOut: () =>
+      execute: () =>
         this.#host.transact(() => {
           try {
             const value = execute();

@@ -109,7 +109,7 @@ function eventsOf({ steps, subject }: ServiceRun, lastsMs: number): Event[] {
     ...[...decisions].map(([atUs, together]) => ({
       atUs,
       text: together
-        .map(({ words }) => words.replace(/, epoch \d+$/, '').replace(':', ''))
+        .map(({ words: message }) => message.replace(/, epoch \d+$/, '').replace(':', ''))
         .join(', '),
     })),
     { atUs: lastsMs * 1000, text: 'the scenario ends: faults are healed, and `signal` is aborted' },

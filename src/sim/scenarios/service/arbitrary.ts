@@ -183,13 +183,13 @@ function unawarePrimary(fc: typeof FastCheck, cluster: Topology): Arbitrary<Raw[
       isApart: mostly(fc),
       isStalling: mostly(fc),
       isSlow: mostly(fc),
-      isUntold: mostly(fc),
+      isUnreported: mostly(fc),
     })
-    .map(({ nodes: [node, other], at, isApart, isStalling, isSlow, isUntold }) => {
+    .map(({ nodes: [node, other], at, isApart, isStalling, isSlow, isUnreported }) => {
       const others = names.filter((name) => name !== node);
       const apart = { between: node, and: 'peers', for: '3500ms' };
       const slow = { between: others, and: 'peers', oneWay: true, by: '400ms', for: '3500ms' };
-      const untold = { between: 'peers', and: other, oneWay: true, for: '2s' };
+      const unreported = { between: 'peers', and: other, oneWay: true, for: '2s' };
       const stalls = Array.from({ length: STALLS }, (_, i) => ({
         at: ms(at + i * STALL_EVERY_MS),
         do: 'sleep',
@@ -201,7 +201,7 @@ function unawarePrimary(fc: typeof FastCheck, cluster: Topology): Arbitrary<Raw[
         ...(isApart ? [{ at: ms(at), do: 'partition', ...apart }] : []),
         ...(isSlow ? [{ at: ms(at), do: 'slow-network', ...slow }] : []),
         ...(isStalling ? stalls : []),
-        ...(isUntold ? [{ at: ms(at + REPLACED_MS), do: 'partition', ...untold }] : []),
+        ...(isUnreported ? [{ at: ms(at + REPLACED_MS), do: 'partition', ...unreported }] : []),
       ];
     });
 }

@@ -8,7 +8,7 @@ import {
   type Namespace,
 } from '../../../model/index.ts';
 import { CLUSTER_MUTANTS } from '../../worlds/cluster/mutants.ts';
-import type { ClusterMistakes } from '../../worlds/cluster/parts.ts';
+import type { ClusterBugs } from '../../worlds/cluster/parts.ts';
 import {
   isMetaPeer,
   isNode,
@@ -104,8 +104,8 @@ export function homeSlotOf(service: ServiceFile, space: KeySpace): number | unde
   return slotOfKey(bytes, 0, bytes.length);
 }
 
-export function mistakesOf({ cluster }: ServiceFile): ClusterMistakes {
-  const all: ClusterMistakes = {};
+export function mistakesOf({ cluster }: ServiceFile): ClusterBugs {
+  const all: ClusterBugs = {};
   for (const { name, mistakes } of CLUSTER_MUTANTS) {
     if (cluster.mistakes.includes(name)) Object.assign(all, mistakes);
   }

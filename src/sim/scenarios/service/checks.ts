@@ -25,8 +25,8 @@ export function* problemsOf(service: ServiceFile): Generator<Problem> {
   for (const [name, tenant] of Object.entries(service.tenants)) yield* tenantProblems(name, tenant);
   yield* trafficProblems(service);
   for (const [i, step] of service.timeline.entries()) {
-    for (const { path, words } of stepProblems(service, step))
-      yield { path: ['timeline', i, ...path], words };
+    for (const { path, words: message } of stepProblems(service, step))
+      yield { path: ['timeline', i, ...path], words: message };
   }
   yield* contradictions(service);
   yield* expectationProblems(service);
@@ -63,8 +63,8 @@ function* placementProblems(service: ServiceFile): Generator<Problem> {
     yield* unknown([...path, 'zone'], 'zone', zone, zones);
     const first = all.find((other) => other.machine === machine);
     if (first === undefined || first.zone === zone) continue;
-    const words = `is in zone ${zone}, but shares its machine with ${first.name} in zone ${first.zone}`;
-    yield { path, words };
+    const message = `is in zone ${zone}, but shares its machine with ${first.name} in zone ${first.zone}`;
+    yield { path, words: message };
   }
   if (lease === undefined) return;
   const path = ['cluster', 'lease'];
@@ -77,14 +77,14 @@ function* placementProblems(service: ServiceFile): Generator<Problem> {
 }
 
 function* tenantProblems(name: string, tenant: ServiceFile['tenants'][string]): Generator<Problem> {
-  const at = (words: string, ...path: string[]): Problem => ({
+  const at = (message: string, ...path: string[]): Problem => ({
     path: ['tenants', name, ...path],
-    words,
+    words: message,
   });
   const { maxMemory = Infinity, maxBandwidth = Infinity, guardrails, namespaces } = tenant;
   for (const [rule, value] of Object.entries(guardrails)) {
-    const words = guardrailFault(rule, value);
-    if (words !== undefined) yield at(words, 'guardrails', rule);
+    const message = guardrailFault(rule, value);
+    if (message !== undefined) yield at(message, 'guardrails', rule);
   }
   if (maxMemory < MIB) yield at('must be at least 1mb', 'maxMemory');
   const { scriptTimeout: softMs = 1, scriptHardTimeout: hardMs = 1 } = tenant;

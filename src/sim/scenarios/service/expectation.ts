@@ -87,7 +87,7 @@ const isOperator = (text: string | undefined): text is keyof typeof HOLDS =>
   text !== undefined && Object.hasOwn(HOLDS, text);
 
 /** Describes a failed expectation and its measured value. */
-export function inWords({ phase, text, measured }: Verdict): string {
+export function toText({ phase, text, measured }: Verdict): string {
   const where = phase === WHOLE ? '' : ` in phase ${phase}`;
   const what =
     measured === undefined ? 'there was nothing to measure' : `it was ${rounded(measured)}`;

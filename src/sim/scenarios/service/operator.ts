@@ -91,8 +91,8 @@ export class Operator {
     onAnswer?: (body: unknown) => void,
   ): void {
     this.#client?.call(method, body, TIMEOUT_MS, (outcome) => {
-      const words = outcome.ok ? 'done' : outcome.error.message;
-      this.#simulation.note(undefined, `${method} ${JSON.stringify(body)}: ${words}`);
+      const message = outcome.ok ? 'done' : outcome.error.message;
+      this.#simulation.note(undefined, `${method} ${JSON.stringify(body)}: ${message}`);
       if (outcome.ok) onAnswer?.(outcome.body);
       else onError();
     });

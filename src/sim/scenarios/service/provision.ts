@@ -8,7 +8,7 @@ import type { Simulation } from '../../kernel/simulation.ts';
 import type { Cast } from './cast.ts';
 import type { Proxies } from './proxies.ts';
 
-const LOOK_US = 50_000;
+const TICK_US = 50_000;
 const COMMIT_TIMEOUT_MS = 2000;
 
 export class Provision {
@@ -28,7 +28,7 @@ export class Provision {
   }
 
   start(): void {
-    this.#simulation.schedule(LOOK_US, 'provision', () => {
+    this.#simulation.schedule(TICK_US, 'provision', () => {
       if (this.#state === 'missing') this.#commit();
       else if (this.#state === 'stored') this.isDone = this.#isKnownEverywhere();
       if (!this.isDone) this.start();

@@ -7,7 +7,7 @@ import type { SimProcess } from '../../kernel/process.ts';
 import type { Simulation } from '../../kernel/simulation.ts';
 import type { BuildHooks } from '../../runner/world.ts';
 
-interface RunningProxy extends Pick<NodeParts, 'cluster' | 'front'> {
+interface RunningProxy extends Pick<NodeParts, 'cluster' | 'proxyHook'> {
   stop(done: () => void): void;
 }
 
@@ -36,8 +36,8 @@ export class Proxies {
   }
 
   isServing(process: SimProcess): boolean {
-    const front = this.running.get(process)?.front;
-    return front?.isReady === true && !front.isDraining;
+    const proxyHook = this.running.get(process)?.proxyHook;
+    return proxyHook?.isReady === true && !proxyHook.isDraining;
   }
 
   /** Shuts a proxy down as `SIGTERM` does, and starts it again. */

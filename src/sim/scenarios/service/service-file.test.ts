@@ -168,8 +168,8 @@ test.each([
     `${HEAD}cluster:\n\tnodes: 3\n`,
     'f.yaml:7:1: Tabs are not allowed as indentation: indent with spaces',
   ],
-])('%j is refused with its place', (text, words) => {
-  expect(complaint(text)).toContain(words);
+])('%j is refused with its place', (text, message) => {
+  expect(complaint(text)).toContain(message);
 });
 
 test('all typos are reported at once, and nothing that is only their consequence', () => {

@@ -56,8 +56,8 @@ function* workloadProblems(
     yield { path: [...path, 'via'], words: 'there are no proxies: set cluster.proxies' };
   }
   if (size.to > LIMITS.memoryBytesMax) {
-    const words = `exceeds the limit of a scenario: at most ${formatSize(LIMITS.memoryBytesMax)}`;
-    yield { path: [...path, 'size'], words };
+    const message = `exceeds the limit of a scenario: at most ${formatSize(LIMITS.memoryBytesMax)}`;
+    yield { path: [...path, 'size'], words: message };
   }
   yield* rateProblems([...path, 'rate'], workload.rate, lasts);
 }
@@ -80,7 +80,10 @@ function* rateProblems(path: Path, rate: Workload['rate'], lastsMs: number): Gen
 }
 
 function* groupProblems(path: Path, group: Group): Generator<Problem> {
-  const at = (field: keyof Group, words: string): Problem => ({ path: [...path, field], words });
+  const at = (field: keyof Group, message: string): Problem => ({
+    path: [...path, field],
+    words: message,
+  });
   if (group.skew !== undefined && group.pick === 'uniform') {
     yield at('skew', "applies only to 'pick: zipf'");
   }
@@ -105,7 +108,10 @@ function* groupProblems(path: Path, group: Group): Generator<Problem> {
 }
 
 function* overloadProblems(path: Path, group: Group): Generator<Problem> {
-  const at = (field: keyof Group, words: string): Problem => ({ path: [...path, field], words });
+  const at = (field: keyof Group, message: string): Problem => ({
+    path: [...path, field],
+    words: message,
+  });
   const { client, loads, loadTimeout, loadsMax, loadQueueMax, fanOut, deleteOnError } = group;
   if (client === 'plain' && loads !== true) {
     const needsOrigin = "needs 'loads: true': this group has no origin";
@@ -130,8 +136,8 @@ function* overloadProblems(path: Path, group: Group): Generator<Problem> {
 
 function* queueProblems(path: Path, { take, redeliver, work }: Queue): Generator<Problem> {
   if (work > LIMITS.workMs) {
-    const words = `exceeds the limit of a scenario: at most ${formatDuration(LIMITS.workMs)}`;
-    yield { path: [...path, 'work'], words };
+    const message = `exceeds the limit of a scenario: at most ${formatDuration(LIMITS.workMs)}`;
+    yield { path: [...path, 'work'], words: message };
   }
   if (redeliver === undefined) return;
   const field = [...path, 'redeliver'];
@@ -144,8 +150,8 @@ function* totalProblems(service: ServiceFile): Generator<Problem> {
   const own = members(service).length + watchedTenants(service).length + 1;
   const processes = own + clientsOf(service).length;
   if (processes > LIMITS.processes) {
-    const words = `makes ${processes} processes including the cluster's, and the limit is ${LIMITS.processes}`;
-    yield { path, words };
+    const message = `makes ${processes} processes including the cluster's, and the limit is ${LIMITS.processes}`;
+    yield { path, words: message };
   }
   const calls = totalCalls(service);
   if (calls > LIMITS.calls) {

@@ -7,9 +7,9 @@
  * exactly, whatever happens to the service's own keys.
  */
 import fc from 'fast-check';
-import { DUTY } from '../../../node/index.ts';
+import { SHARD_ROLE } from '../../../node/index.ts';
 import type { Decision } from '../../worlds/cluster/chronicle.ts';
-import type { JudgedNode } from '../../worlds/cluster/judged-node.ts';
+import type { ObservedNode } from '../../worlds/cluster/observed-node.ts';
 import { metaAddresses, nodeAddress } from '../../worlds/cluster/parts.ts';
 import { isMetaPeer, isNode, isProxy } from '../../worlds/cluster/scenario.ts';
 import { ClusterSubject, clusterWorld } from '../../worlds/cluster/world.ts';
@@ -30,7 +30,7 @@ import {
   type ServiceScenario,
 } from './compile.ts';
 import { serviceOperation, type ServiceOperation } from './operation.ts';
-import { inWords, judge, parseExpectation, WHOLE } from './expectation.ts';
+import { toText, judge, parseExpectation, WHOLE } from './expectation.ts';
 import { Operator } from './operator.ts';
 import { Provision } from './provision.ts';
 import { Proxies } from './proxies.ts';
@@ -177,7 +177,7 @@ export class ServiceSubject implements Subject {
     this.#clients.recordJobs();
     this.#verdicts = this.#judge();
     const failed = this.#verdicts.filter(({ holds }) => !holds);
-    if (failed.length > 0) throw new OracleViolation('expectation', failed.map(inWords).join('; '));
+    if (failed.length > 0) throw new OracleViolation('expectation', failed.map(toText).join('; '));
   }
 
   get verdicts(): readonly Verdict[] {
@@ -248,19 +248,19 @@ export class ServiceSubject implements Subject {
     process?.enter(process.life, 'operator', run);
   }
 
-  #happens({ kind, node, words }: Decision): void {
+  #happens({ kind, node, words: message }: Decision): void {
     if (this.#beganUs === undefined || this.#isOver) return;
     const atUs = this.#simulation.queue.nowUs - this.#beganUs;
-    this.#recorder.happenings.push({ atUs, kind, who: node, words });
+    this.#recorder.happenings.push({ atUs, kind, who: node, words: message });
   }
 
   #sample(): void {
     if (this.#beganUs === undefined || this.#isOver) return;
-    this.#recorder.samples.push(this.#look(this.#beganUs));
+    this.#recorder.samples.push(this.#tick(this.#beganUs));
     this.#simulation.schedule(SAMPLE_US, 'sample', () => this.#sample());
   }
 
-  #look(beganUs: number): ClusterSample {
+  #tick(beganUs: number): ClusterSample {
     const samples = new Map<string, MemberSample>();
     const leader = this.#cluster.leader();
     for (const process of this.#simulation.processes) {
@@ -306,7 +306,7 @@ function sampleOf(process: SimProcess, isServing: boolean): MemberSample {
   return { status: statusOf(process), isServing, primaries: 0, usedBytes: 0, lagMs: undefined };
 }
 
-function nodeSample(process: SimProcess, node: JudgedNode | undefined): MemberSample {
+function nodeSample(process: SimProcess, node: ObservedNode | undefined): MemberSample {
   const status = statusOf(process);
   const cluster = node?.cluster;
   if (node === undefined || cluster === undefined) {
@@ -320,7 +320,7 @@ function nodeSample(process: SimProcess, node: JudgedNode | undefined): MemberSa
   return {
     status,
     isServing: cluster.isOpenNow(),
-    primaries: routing.duties.filter((duty) => duty === DUTY.primary).length,
+    primaries: routing.shardRoles.filter((shardRole) => shardRole === SHARD_ROLE.primary).length,
     usedBytes: node.engine.usedBytes,
     lagMs: behindUs.length === 0 ? undefined : Math.max(0, ...behindUs) / 1000,
   };

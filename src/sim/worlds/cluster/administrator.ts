@@ -41,7 +41,7 @@ export class Administrator {
   }
 
   /** Stops issuing operations, resumes paused moves, and undrains nodes if `undrains` is set. */
-  tidyUp(): void {
+  cleanUp(): void {
     this.#isCleaningUp = true;
   }
 

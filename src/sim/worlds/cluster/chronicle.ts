@@ -18,7 +18,7 @@ import type { MetaPeer } from '../../../meta/index.ts';
 import type { SimProcess } from '../../kernel/process.ts';
 import type { Simulation } from '../../kernel/simulation.ts';
 import type { Ledger } from './ledger.ts';
-import type { Handover } from './shard-judge.ts';
+import type { Handover } from './shard-checker.ts';
 
 /** A decision committed by the meta group. */
 export interface Decision {
@@ -79,9 +79,9 @@ export class Chronicle {
       if (before?.isDown === isDown && before.bootId === bootId) continue;
       this.#nodes.set(id, { isDown, bootId });
       this.#ledger.nodeDown(id, isDown);
-      const words = `${name} is ${now}`;
-      simulation.note(process, words);
-      this.#onDecision({ kind: isDown ? 'down' : 'up', node: name, words });
+      const message = `${name} is ${now}`;
+      simulation.note(process, message);
+      this.#onDecision({ kind: isDown ? 'down' : 'up', node: name, words: message });
       simulation.sometimes(isDown, 'cluster: a node is declared dead');
       simulation.sometimes(
         before?.isDown === true && !isDown && before.bootId === bootId,
@@ -98,20 +98,20 @@ export class Chronicle {
     for (const shard of peer.state.map.shards) {
       const before = this.#shards.get(shard.id);
       this.#shards.set(shard.id, shard);
-      const judge = this.#ledger.judgeOf(shard.id);
-      if (before === undefined) judge.membersChanged(shard);
+      const checker = this.#ledger.checkerOf(shard.id);
+      if (before === undefined) checker.membersChanged(shard);
       if (before === undefined || shard === before) continue;
       const bootId = shard.primary === null ? undefined : this.#nodes.get(shard.primary)?.bootId;
       const handovers = shard.epoch === before.epoch ? [] : handoversOf(peer, before, shard);
-      for (const handover of handovers) judge.handedOver({ ...handover, bootId });
+      for (const handover of handovers) checker.handedOver({ ...handover, bootId });
       if (holders(before).join() !== holders(shard).join()) {
-        judge.membersChanged(shard);
+        checker.membersChanged(shard);
       }
       for (const { kind, epoch } of handovers) {
         const name = this.#processOf(shard.primary)?.name ?? 'nobody';
-        const words = `shard ${shard.id}: ${kind} to ${name}, epoch ${epoch}`;
-        simulation.note(process, words);
-        this.#onDecision({ kind, node: name, words });
+        const message = `shard ${shard.id}: ${kind} to ${name}, epoch ${epoch}`;
+        simulation.note(process, message);
+        this.#onDecision({ kind, node: name, words: message });
         simulation.sometimes(kind === 'failover', 'cluster: a shard fails over');
         simulation.sometimes(kind === 'switch', 'cluster: a switch is planned and done');
         if (kind === 'failover') losers.add(before.primary);
@@ -135,9 +135,9 @@ export class Chronicle {
     const simulation = this.#simulation;
     const [source, target] = [from, to].map((node) => this.#processOf(node));
     const route = `${source?.name ?? 'nobody'} to ${target?.name ?? 'nobody'}`;
-    const words = `move ${id} (${reason}) of shard ${shard} from ${route}: ${phase} ${error}`;
-    simulation.note(process, words.trim());
-    this.#onDecision({ kind: 'move', node: target?.name, words: words.trim() });
+    const message = `move ${id} (${reason}) of shard ${shard} from ${route}: ${phase} ${error}`;
+    simulation.note(process, message.trim());
+    this.#onDecision({ kind: 'move', node: target?.name, words: message.trim() });
     simulation.sometimes(phase === 'aborted', 'cluster: a move is aborted');
     simulation.sometimes(phase === 'done', 'cluster: a move is done');
     simulation.sometimes(

@@ -12,10 +12,10 @@ import { Router } from '../../../sdk/nodes/router.ts';
 import type { Simulation } from '../../kernel/simulation.ts';
 import { readingOf, typeOf, valueIn, writingOf, type KeyType } from './key-commands.ts';
 import type { KeyRead } from './key-history.ts';
-import type { QuotaJudge } from './quota-judge.ts';
+import type { QuotaChecker } from './quota-checker.ts';
 import type { DataOperation } from './scenario.ts';
 import { SCRIPT_STEPS_A_MS } from '../../kernel/script-time.ts';
-import type { TrackedWrite } from './shard-judge.ts';
+import type { TrackedWrite } from './shard-checker.ts';
 import type { Account } from './tenants.ts';
 
 /** Deleting a missing key waits for no replica, so its success says nothing about writes. */
@@ -45,7 +45,7 @@ export interface ClientOptions {
     error: string | undefined;
   }): void;
   /** Notified of each call, and of connections refused by a quota. */
-  readonly quotas: Pick<QuotaJudge, 'called' | 'refusedConnection'> | undefined;
+  readonly quotas: Pick<QuotaChecker, 'called' | 'refusedConnection'> | undefined;
 }
 
 /** The history of one key. */

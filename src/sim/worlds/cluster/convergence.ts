@@ -13,9 +13,9 @@ import {
   type ShardId,
 } from '../../../model/index.ts';
 import type { MetaPeer } from '../../../meta/index.ts';
-import { DUTY } from '../../../node/index.ts';
+import { SHARD_ROLE } from '../../../node/index.ts';
 import { digestShards, shardsBySlot } from '../../../node/replication/index.ts';
-import type { JudgedNode } from './judged-node.ts';
+import type { ObservedNode } from './observed-node.ts';
 import type { SimProcess } from '../../kernel/process.ts';
 
 interface Hosts {
@@ -25,11 +25,11 @@ interface Hosts {
 }
 
 export class Convergence {
-  readonly #nodes: ReadonlyMap<SimProcess, JudgedNode>;
+  readonly #nodes: ReadonlyMap<SimProcess, ObservedNode>;
   readonly #byId: ReadonlyMap<NodeId | null, SimProcess>;
 
   constructor(
-    nodes: ReadonlyMap<SimProcess, JudgedNode>,
+    nodes: ReadonlyMap<SimProcess, ObservedNode>,
     byId: ReadonlyMap<NodeId | null, SimProcess>,
   ) {
     this.#nodes = nodes;
@@ -90,7 +90,8 @@ export class Convergence {
       const held = cluster?.replication.held(shard.id);
       if (held?.isWhole !== true || held.isClearing) return `is not whole at ${process.name}`;
       if (held.backlog.end !== atPrimary?.backlog.end) return `is behind at ${process.name}`;
-      if (held.isFrozen || cluster?.routing.duties[shard.id] === DUTY.frozen) return 'is frozen';
+      if (held.isFrozen || cluster?.routing.shardRoles[shard.id] === SHARD_ROLE.frozen)
+        return 'is frozen';
     }
     return undefined;
   }

@@ -22,7 +22,7 @@ import type { MetaPeer } from '../../../meta/index.ts';
 import type { SimProcess } from '../../kernel/process.ts';
 import type { Scenario } from '../../runner/scenario.ts';
 import { OracleViolation, type Simulation } from '../../kernel/simulation.ts';
-import type { JudgedNode } from './judged-node.ts';
+import type { ObservedNode } from './observed-node.ts';
 import { isProxy } from './scenario.ts';
 
 export interface ObservedCall {
@@ -39,7 +39,7 @@ export interface ObservedCall {
   readonly error: string | undefined;
 }
 
-interface CheckedNode extends Pick<JudgedNode, 'cluster'> {
+interface CheckedNode extends Pick<ObservedNode, 'cluster'> {
   readonly scripts: { readonly isRunning: boolean };
   readonly stats: {
     readonly connectionsBeyondMax: number;

@@ -8,7 +8,7 @@
  * guarantee. `mutants.ts` injects known bugs to show that the checkers catch them.
  *
  * Start with `world.ts` (the wiring), `scenario.ts` (the operations and faults of a run) and
- * `shard-judge.ts` (when a write may be lost).
+ * `shard-checker.ts` (when a write may be lost).
  */
 export { CLUSTER_MUTANTS } from './mutants.ts';
 export { clusterWorld } from './world.ts';

@@ -9,8 +9,8 @@ import { Router } from '../../../sdk/nodes/router.ts';
 import type { Simulation } from '../../kernel/simulation.ts';
 import { isRefused } from './client.ts';
 import type { KeyRead } from './key-history.ts';
-import type { QuotaJudge } from './quota-judge.ts';
-import type { TrackedWrite } from './shard-judge.ts';
+import type { QuotaChecker } from './quota-checker.ts';
+import type { TrackedWrite } from './shard-checker.ts';
 import type { Account } from './tenants.ts';
 
 export interface JobOptions {
@@ -19,7 +19,7 @@ export interface JobOptions {
   readonly account: Account;
   readonly seeds: readonly Address[];
   readonly timeoutMs: number;
-  readonly quotas: Pick<QuotaJudge, 'called'> | undefined;
+  readonly quotas: Pick<QuotaChecker, 'called'> | undefined;
   /** Whether jobs may be added now. */
   isOpen(): boolean;
   /** Whether no more jobs will be added. */

@@ -37,7 +37,7 @@ export interface KeyFault {
  * @param whyKept why this read must see this write, or undefined if the loss was allowed
  * @returns the first violation, or undefined if there is none
  */
-export function judgeKey<Write extends KeyWrite>(
+export function checkKey<Write extends KeyWrite>(
   key: string,
   writes: readonly Write[],
   reads: readonly KeyRead[],

@@ -8,10 +8,10 @@ import { invariant } from '../../../base/runtime/index.ts';
 import type { SimProcess } from '../../kernel/process.ts';
 import { OracleViolation, type Simulation } from '../../kernel/simulation.ts';
 import { extentOf, type Copy, type Extent, type NodesView } from './copies.ts';
-import { misledUntilUs } from './misled.ts';
+import { uncoveredUntilUs } from './suspended-clocks.ts';
 import { DRIFT_PPM_MAX } from './scenario.ts';
-import type { JudgedNode } from './judged-node.ts';
-import { ShardJudge, type Lead } from './shard-judge.ts';
+import type { ObservedNode } from './observed-node.ts';
+import { ShardChecker, type Lead } from './shard-checker.ts';
 
 /** The last observed state of a shard on a node. */
 interface Seen {
@@ -30,17 +30,17 @@ interface Seen {
 export class Ledger implements NodesView {
   readonly #simulation: Simulation;
   /** By shard. */
-  readonly #judges: Array<ShardJudge | undefined> = [];
+  readonly #checkers: Array<ShardChecker | undefined> = [];
   /** By process and shard. */
   readonly #seen: Array<Array<Seen | undefined> | undefined> = [];
-  readonly #nodes: ReadonlyMap<SimProcess, JudgedNode>;
+  readonly #nodes: ReadonlyMap<SimProcess, ObservedNode>;
   readonly #ids: ReadonlyMap<SimProcess, NodeId>;
   readonly #down = new Set<NodeId>();
   readonly #stopping = new Set<SimProcess>();
 
   constructor(
     simulation: Simulation,
-    nodes: ReadonlyMap<SimProcess, JudgedNode>,
+    nodes: ReadonlyMap<SimProcess, ObservedNode>,
     ids: ReadonlyMap<SimProcess, NodeId>,
   ) {
     this.#simulation = simulation;
@@ -48,8 +48,8 @@ export class Ledger implements NodesView {
     this.#ids = ids;
   }
 
-  judgeOf(shard: ShardId): ShardJudge {
-    return (this.#judges[shard] ??= new ShardJudge(shard, this));
+  checkerOf(shard: ShardId): ShardChecker {
+    return (this.#checkers[shard] ??= new ShardChecker(shard, this));
   }
 
   nowUs(): number {
@@ -92,11 +92,11 @@ export class Ledger implements NodesView {
       return;
     }
     this.#down.add(node);
-    for (const judge of this.#judges) judge?.declaredDead(node);
+    for (const checker of this.#checkers) checker?.declaredDead(node);
   }
 
   /** Called after each step of a node. */
-  stepped(process: SimProcess, node: JudgedNode, isOpen: boolean): void {
+  stepped(process: SimProcess, node: ObservedNode, isOpen: boolean): void {
     const { cluster } = node;
     if (cluster === undefined) return;
     const seen = (this.#seen[process.id] ??= []);
@@ -118,7 +118,7 @@ export class Ledger implements NodesView {
           kept: keptOf(held, known),
         };
       }
-      if (isOpen && lead !== undefined) this.judgeOf(held.id).served(lead);
+      if (isOpen && lead !== undefined) this.checkerOf(held.id).served(lead);
     }
   }
 
@@ -130,14 +130,14 @@ export class Ledger implements NodesView {
     this.#seen[process.id] = undefined;
     this.#stopping.delete(process);
     for (const held of node?.cluster?.replication.shards ?? []) {
-      if (held.isWhole) this.judgeOf(held.id).lookAt(this.#copyOf(process, held));
+      if (held.isWhole) this.checkerOf(held.id).inspect(this.#copyOf(process, held));
     }
   }
 
   /** @returns the node's lead, if it is the shard's primary */
   #observe(process: SimProcess, held: HeldShard, known: Seen | undefined): Lead | undefined {
     const { id, epoch, history } = held;
-    const { streams } = this.judgeOf(id);
+    const { streams } = this.checkerOf(id);
     if (known !== undefined) this.#reportCoverage(held, known);
     if (held.role === 'replica' && held.isWhole) this.#checkFreshness(process, held);
     let lead: Lead | undefined;
@@ -157,7 +157,7 @@ export class Ledger implements NodesView {
     const extents = [{ parts, end: parts.at(-1)?.offset ?? 0 }];
     if (known?.kept !== undefined && !isClearing) extents.push({ ...known.kept });
     const lead: Lead = { process, epoch, extents, servedAtUs: undefined };
-    this.judgeOf(id).began(lead);
+    this.checkerOf(id).began(lead);
     return lead;
   }
 
@@ -167,9 +167,9 @@ export class Ledger implements NodesView {
     const clockUs = this.#nodes.get(process)?.cluster?.clockUs() ?? 0;
     const staleUs = clockUs - freshAtUs;
     const freshUs = this.nowUs() - staleUs / (1 - DRIFT_PPM_MAX / 1_000_000);
-    const lacked = this.judgeOf(id).streams.lackedAt(position, freshUs);
+    const lacked = this.checkerOf(id).streams.lackedAt(position, freshUs);
     // A clock that stood still, here or on a replaced primary, excuses the wrong report.
-    if (lacked === undefined || misledUntilUs(this.#simulation.processes) > freshUs) return;
+    if (lacked === undefined || uncoveredUntilUs(this.#simulation.processes) > freshUs) return;
     const [behind, reported] = [this.nowUs() - lacked.atUs, staleUs].map((us) =>
       Math.round(us / 1000),
     );

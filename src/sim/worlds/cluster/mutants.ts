@@ -5,7 +5,7 @@
 import { asEpoch } from '../../../model/index.ts';
 import type { HeldShard } from '../../../node/replication/index.ts';
 import type { Clock } from '../../../base/runtime/index.ts';
-import type { ClusterMistakes } from './parts.ts';
+import type { ClusterBugs } from './parts.ts';
 
 interface ClusterMutant<Name extends string = string> {
   readonly name: Name;
@@ -13,7 +13,7 @@ interface ClusterMutant<Name extends string = string> {
   readonly mistake: string;
   /** Where this bug has occurred, or its common name. */
   readonly seenIn: string;
-  readonly mistakes: ClusterMistakes;
+  readonly mistakes: ClusterBugs;
 }
 
 const MUTANTS = [
@@ -44,7 +44,7 @@ const MUTANTS = [
     name: 'answers-after-its-lease',
     mistake: 'a primary acknowledges a command that outlasted its lease',
     seenIn: 'leases that are looked at once, before the work; Kleppmann on Redlock (2016)',
-    mistakes: { leaseRules: { looksAgain: () => false } },
+    mistakes: { leaseRules: { rechecksLease: () => false } },
   },
   {
     name: 'takes-any-epoch',
@@ -115,7 +115,7 @@ const MUTANTS = [
     name: 'fresh-when-heard',
     mistake: 'a replica says how far it is behind by when it heard of the stream’s end',
     seenIn: 'MySQL’s Seconds_Behind_Master, which is 0 while the network is the one that is behind',
-    mistakes: { replicationRules: { freshAtUs: (_toldOfUs: number, nowUs: number) => nowUs } },
+    mistakes: { replicationRules: { freshAtUs: (_reportedUs: number, nowUs: number) => nowUs } },
   },
   {
     name: 'serves-while-frozen',
@@ -169,7 +169,7 @@ const MUTANTS = [
     name: 'promises-die-with-the-witness',
     mistake: 'a restarted witness counts as fenced before the promises of its old process expire',
     seenIn: 'lease servers that restart without a grace period',
-    mistakes: { rules: { outlivedMs: () => 0 } },
+    mistakes: { rules: { promiseLifetimeMs: () => 0 } },
   },
   {
     name: 'no-spare-quota-for-proxies',

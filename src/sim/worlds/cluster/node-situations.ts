@@ -1,5 +1,5 @@
 /** Watches the nodes, and emits coverage points and the signals that trigger faults. */
-import { DUTY, type Cluster } from '../../../node/index.ts';
+import { SHARD_ROLE, type Cluster } from '../../../node/index.ts';
 import type { SimProcess } from '../../kernel/process.ts';
 import type { Simulation } from '../../kernel/simulation.ts';
 
@@ -42,10 +42,10 @@ export class NodeSituations {
     this.#observeRefusals(seen, node);
     const wasOpen = seen.isOpen;
     seen.isOpen = isOpen;
-    if (wasOpen && !isOpen && cluster.routing.duties.includes(DUTY.primary)) {
+    if (wasOpen && !isOpen && cluster.routing.shardRoles.includes(SHARD_ROLE.primary)) {
       this.#simulation.reachable('cluster: a primary’s lease runs out');
     }
-    if (isOpen && !cluster.hasLeader() && cluster.routing.duties.includes(DUTY.primary)) {
+    if (isOpen && !cluster.hasLeader() && cluster.routing.shardRoles.includes(SHARD_ROLE.primary)) {
       this.#simulation.reachable('cluster: a primary serves without a leader');
     }
     this.#observeSleep(seen, process, cluster, isOpen);
@@ -71,7 +71,7 @@ export class NodeSituations {
   #observeSleep(seen: Seen, { clock }: SimProcess, { routing }: Cluster, isOpen: boolean): void {
     if (clock.stoodStillUs === seen.stoodStillUs) return;
     seen.stoodStillUs = clock.stoodStillUs;
-    if (!routing.duties.includes(DUTY.primary)) return;
+    if (!routing.shardRoles.includes(SHARD_ROLE.primary)) return;
     const point = isOpen ? 'and does not know that it slept' : 'and its lease is over';
     this.#simulation.reachable(`cluster: a primary wakes, ${point}`);
   }
@@ -103,7 +103,7 @@ export class NodeSituations {
     }
     const unfrozen = before.split(' ').find((id) => id !== '' && !frozen.includes(`${id} `));
     this.#simulation.sometimes(
-      unfrozen !== undefined && routing.duties[Number(unfrozen)] === DUTY.primary,
+      unfrozen !== undefined && routing.shardRoles[Number(unfrozen)] === SHARD_ROLE.primary,
       'cluster: a shard is let go on',
     );
   }

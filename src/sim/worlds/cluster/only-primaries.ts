@@ -4,19 +4,19 @@
  * An overlap can only begin with a step in which one of them starts serving the shard. So a node is
  * compared with the others only when it starts serving.
  */
-import { DUTY, type Cluster } from '../../../node/index.ts';
+import { SHARD_ROLE, type Cluster } from '../../../node/index.ts';
 import type { SimProcess } from '../../kernel/process.ts';
 import { OracleViolation, type Simulation } from '../../kernel/simulation.ts';
-import type { JudgedNode } from './judged-node.ts';
+import type { ObservedNode } from './observed-node.ts';
 import { LEASE_US_MAX } from './scenario.ts';
 
 export class OnlyPrimaries {
   readonly #simulation: Simulation;
-  readonly #nodes: ReadonlyMap<SimProcess, JudgedNode>;
+  readonly #nodes: ReadonlyMap<SimProcess, ObservedNode>;
   /** By process and shard: 1 if the node serves the shard and no other did when it started. */
   readonly #compared: Array<Uint8Array | undefined> = [];
 
-  constructor(simulation: Simulation, nodes: ReadonlyMap<SimProcess, JudgedNode>) {
+  constructor(simulation: Simulation, nodes: ReadonlyMap<SimProcess, ObservedNode>) {
     this.#simulation = simulation;
     this.#nodes = nodes;
   }
@@ -27,14 +27,14 @@ export class OnlyPrimaries {
       this.forget(process);
       return;
     }
-    const { duties } = cluster.routing;
+    const { shardRoles } = cluster.routing;
     let compared = this.#compared[process.id];
-    if (compared?.length !== duties.length) {
-      compared = new Uint8Array(duties.length);
+    if (compared?.length !== shardRoles.length) {
+      compared = new Uint8Array(shardRoles.length);
       this.#compared[process.id] = compared;
     }
-    for (let shard = 0; shard < duties.length; shard += 1) {
-      if (duties[shard] !== DUTY.primary) compared[shard] = 0;
+    for (let shard = 0; shard < shardRoles.length; shard += 1) {
+      if (shardRoles[shard] !== SHARD_ROLE.primary) compared[shard] = 0;
       else if (compared[shard] === 0) compared[shard] = this.#compare(process, cluster, shard);
     }
   }
@@ -48,7 +48,7 @@ export class OnlyPrimaries {
   #compare(process: SimProcess, { routing }: Cluster, shard: number): 0 | 1 {
     let compared: 0 | 1 = 1;
     for (const [other, { cluster }] of this.#nodes) {
-      if (other === process || cluster?.routing.duties[shard] !== DUTY.primary) continue;
+      if (other === process || cluster?.routing.shardRoles[shard] !== SHARD_ROLE.primary) continue;
       if (this.#isMisled(other)) {
         compared = 0;
         this.forget(other);
@@ -67,6 +67,6 @@ export class OnlyPrimaries {
    * Whether the process is suspended, or cannot know its lease expired because its clocks stopped.
    */
   #isMisled({ isAsleep, clock }: SimProcess): boolean {
-    return isAsleep || clock.wasMisled(this.#simulation.queue.nowUs, LEASE_US_MAX);
+    return isAsleep || clock.wasCoverageLost(this.#simulation.queue.nowUs, LEASE_US_MAX);
   }
 }

@@ -26,7 +26,7 @@ import type { SimProcess } from '../../kernel/process.ts';
 import { isMetaPeer, isNode, type ClusterScenario } from './scenario.ts';
 
 /** Injected bugs: rules that replace the correct ones, to test the oracles. */
-export interface ClusterMistakes {
+export interface ClusterBugs {
   readonly rules?: Partial<ControllerRules>;
   readonly leaseRules?: Partial<LeaseRules>;
   readonly witnessRules?: Partial<WitnessRules>;
@@ -56,7 +56,7 @@ export const metaAddresses = ({ peers }: Pick<ClusterScenario, 'peers'>): Addres
 export function metaPeerOptions(
   name: string,
   { options, peers }: ClusterScenario,
-  { rules = {} }: ClusterMistakes,
+  { rules = {} }: ClusterBugs,
 ): MetaPeerOptions {
   const nodes = peers.filter((peer) => isNode(peer.name)).length;
   return {
@@ -83,7 +83,7 @@ export function metaPeerOptions(
   };
 }
 
-export function nodeRuntime(runtime: Runtime, { clockOf }: ClusterMistakes): Runtime {
+export function nodeRuntime(runtime: Runtime, { clockOf }: ClusterBugs): Runtime {
   return clockOf === undefined ? runtime : { ...runtime, clock: clockOf(runtime.clock) };
 }
 
@@ -104,13 +104,7 @@ export function expectStarted(error?: Error): void {
 export function cacheNodeOptions(
   { name, zone }: SimProcess,
   { options, peers }: ClusterScenario,
-  {
-    leaseRules,
-    witnessRules,
-    replicationRules = {},
-    routingRules,
-    nodeRules = {},
-  }: ClusterMistakes,
+  { leaseRules, witnessRules, replicationRules = {}, routingRules, nodeRules = {} }: ClusterBugs,
   extraBytes = 0,
 ): NodeOptions {
   const { memoryBytes, backlogBytes: backlogBytesMax, walkBuckets, replicaPort } = options;

@@ -11,7 +11,7 @@ import type { Router } from '../../../sdk/nodes/router.ts';
 import { JobClient, PACE_MS, type JobOptions } from './job-client.ts';
 import { isList, valueIn } from './key-commands.ts';
 import type { KeyRead } from './key-history.ts';
-import type { TrackedWrite } from './shard-judge.ts';
+import type { TrackedWrite } from './shard-checker.ts';
 
 /** The `BLPOP` timeout, in seconds. */
 const WAIT = '0.1';

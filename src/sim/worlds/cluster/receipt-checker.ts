@@ -7,7 +7,7 @@ import { receiptView, type ReceiptView } from '../../../meta/admin/index.ts';
 import type { MetaPeer } from '../../../meta/index.ts';
 import { OracleViolation } from '../../kernel/simulation.ts';
 import type { Ledger } from './ledger.ts';
-import type { TrackedWrite } from './shard-judge.ts';
+import type { TrackedWrite } from './shard-checker.ts';
 
 /** @throws {OracleViolation} */
 export function checkReceipts({ state, store }: MetaPeer, ledger: Ledger): void {
@@ -18,7 +18,7 @@ export function checkReceipts({ state, store }: MetaPeer, ledger: Ledger): void 
   const areFlagged = hasFeature(state.featureVersion, 'countedReceipts');
   for (const { id } of state.map.shards) {
     // A write that found nothing to change has no effect of its own to lose.
-    const lost = ledger.judgeOf(id).lost.filter(({ place }) => place?.kind === 'own');
+    const lost = ledger.checkerOf(id).lost.filter(({ place }) => place?.kind === 'own');
     for (const [epoch = 0, writes] of Map.groupBy(lost, ({ place }) => place?.epoch)) {
       const lastEpoch = Math.max(...writes.map(({ loss }) => loss?.epoch ?? 0));
       const covering = receipts.filter(

@@ -353,13 +353,13 @@ describe('copies of a shard', () => {
     if (replica === undefined || held === undefined) throw new Error('both are there');
     world.write('key:1', 'a value', 0);
     const position = { ...held.position };
-    const told: number[] = [];
-    replica.whenAt(id, position, ({ offset }) => told.push(offset));
-    expect(told).toEqual([]);
+    const reported: number[] = [];
+    replica.whenAt(id, position, ({ offset }) => reported.push(offset));
+    expect(reported).toEqual([]);
     world.run(100);
-    expect(told).toEqual([position.offset]);
-    replica.whenAt(id, position, ({ offset }) => told.push(offset));
-    expect(told).toHaveLength(2);
+    expect(reported).toEqual([position.offset]);
+    replica.whenAt(id, position, ({ offset }) => reported.push(offset));
+    expect(reported).toHaveLength(2);
   });
 
   test('are cleared of what a deposed primary had not passed on', () => {
@@ -459,12 +459,12 @@ test('a replica acknowledges within milliseconds, and at once where somebody wai
   world.run(12);
   expect(isAcked()).toBe(true);
   world.write('key:1', 'second', 0);
-  let isTold = false;
+  let isPublished = false;
   world.simulation.step(process, 'wait', () =>
-    replication?.whenAcked(held, held.backlog.end, 1, (isGood) => (isTold = isGood)),
+    replication?.whenAcked(held, held.backlog.end, 1, (isGood) => (isPublished = isGood)),
   );
   world.run(2);
-  expect(isTold).toBe(true);
+  expect(isPublished).toBe(true);
 });
 
 test('a primary keeps of its past what a replica lacks, and hardly more', () => {
@@ -504,17 +504,17 @@ test.each([
   }
   world.cutOff(source.name, [copy.name]);
   world.write('key:1', 'second', 0);
-  const told: boolean[] = [];
+  const reported: boolean[] = [];
   world.simulation.step(source.process, 'wait', () =>
-    source.replication?.whenAcked(held, held.backlog.end, 1, (isAcked) => told.push(isAcked)),
+    source.replication?.whenAcked(held, held.backlog.end, 1, (isAcked) => reported.push(isAcked)),
   );
   held.setFrozen(true);
   world.run(1500);
-  expect(told).toEqual([]);
+  expect(reported).toEqual([]);
   const handedOver = isHandedOver ? { handedOver: target.epoch } : {};
   world.change(target, { primary: idOf(copy.name), replicas: [idOf(source.name)], ...handedOver });
   world.run(10);
-  expect(told).toEqual([isHandedOver]);
+  expect(reported).toEqual([isHandedOver]);
 });
 
 test.each([
@@ -529,15 +529,15 @@ test.each([
   const { replication, process } = world.running('a');
   const held = replication.held(world.map.shards[0].id);
   if (held === undefined) throw new Error('it leads the shard');
-  const told: boolean[] = [];
+  const reported: boolean[] = [];
   world.simulation.step(process, 'wait', () =>
-    replication.whenAcked(held, held.backlog.end, count, (isAcked) => told.push(isAcked)),
+    replication.whenAcked(held, held.backlog.end, count, (isAcked) => reported.push(isAcked)),
   );
   world.run(1000);
-  expect(told).toEqual([]);
+  expect(reported).toEqual([]);
   world.change(world.map.shards[0], { replicas, learners: [] });
   world.run(1);
-  expect(told).toEqual([true]);
+  expect(reported).toEqual([true]);
 });
 
 test('what expires is gone at its copies, and where those become primaries', () => {

@@ -170,10 +170,10 @@ export const LEASE_US_MAX =
  * Some runs have long scripts, and others have key tracking. Tracking runs have no faults, because
  * an unreachable node cannot send invalidations.
  *
- * @param peersWished the total number of meta peers and nodes
+ * @param peerCount the total number of meta peers and nodes
  */
-export function drawClusterScenario(seed: number, peersWished?: number): ClusterScenario {
-  const scenario = drawCommonScenario(seed, peersWished);
+export function drawClusterScenario(seed: number, peerCount?: number): ClusterScenario {
+  const scenario = drawCommonScenario(seed, peerCount);
   const { network, operations } = scenario;
   const isOneShard = new Stream(seed, 'cluster: one shard').chance([1, 3], 0);
   const options = { ...scenario.options, ...(isOneShard ? { oneShard: true as const } : {}) };
@@ -211,8 +211,8 @@ function withOutages(scenario: ClusterScenario): ClusterScenario {
 }
 
 /** The base scenario, which other worlds build on too. */
-export function drawCommonScenario(seed: number, peersWished?: number): ClusterScenario {
-  const nodes = drawNodeCount(seed, peersWished);
+export function drawCommonScenario(seed: number, peerCount?: number): ClusterScenario {
+  const nodes = drawNodeCount(seed, peerCount);
   const numbered = (letter: string, many: number): string[] =>
     Array.from({ length: many }, (_, i) => `${letter}${i + 1}`);
   const nodeNames = numbered('n', nodes);
@@ -248,8 +248,8 @@ export function drawCommonScenario(seed: number, peersWished?: number): ClusterS
   };
 }
 
-function drawNodeCount(seed: number, peersWished: number | undefined): number {
-  if (peersWished !== undefined) return Math.max(1, peersWished - META_PEERS.length);
+function drawNodeCount(seed: number, peerCount: number | undefined): number {
+  if (peerCount !== undefined) return Math.max(1, peerCount - META_PEERS.length);
   const stream = new Stream(seed, 'cluster: nodes');
   return stream.chance([1, 8], 0)
     ? stream.between(NODES_MIN, NODES_MAX, 1)
@@ -338,7 +338,7 @@ function drawUnaware(seed: number, nodes: readonly string[]): Fault[] {
   const atMs = draws.between(0, isAlone ? 600 : TIMING.faultsMs - 3500);
   const lateMs = isAlone ? draws.between(50, 200) : draws.between(100, 450);
   const unheard = META_PEERS.map((name) => `${peer}~${name}`);
-  const untold = META_PEERS.map((name) => `${name}>${replica}`);
+  const unreported = META_PEERS.map((name) => `${name}>${replica}`);
   const answers = others.flatMap((name) => META_PEERS.map((to) => `${name}>${to}`));
   const cut = { id: 0, kind: 'cut', forMs: 3500 } as const;
   const late = { id: 0, kind: 'slowLinks', extraUs: lateMs * 1000, bytesPerMs: 0 } as const;
@@ -346,7 +346,7 @@ function drawUnaware(seed: number, nodes: readonly string[]): Fault[] {
   const faults: Fault[] = [
     { ...cut, atMs, links: unheard },
     { ...late, atMs, links: answers, forMs: 3500 },
-    { ...cut, on: 'nodeDown', atMs: draws.between(5, lateMs), links: untold },
+    { ...cut, on: 'nodeDown', atMs: draws.between(5, lateMs), links: unreported },
     ...Array.from({ length: STALLS }, (_, i) => ({ ...stall, atMs: atMs + i * STALL_EVERY_MS })),
   ];
   return faults.map((fault, i) => ({ ...fault, id: UNAWARE_ID + i }));

@@ -9,7 +9,7 @@ import {
   ReplicationWorld,
 } from '../../../../test/harness/simulated/replication.ts';
 
-const LOOK_US = 100;
+const TICK_US = 100;
 
 const step = fc.oneof(
   {
@@ -59,8 +59,8 @@ function property(isTogether: boolean): fc.IProperty<unknown> {
           if (isTogether) world.writeTogether(keys[of.shard], value);
           else for (const key of keys[of.shard]) world.write(key, value, 0);
         } else if (of.kind === 'wait') {
-          for (let looks = 0; looks < (of.ms * 1000) / LOOK_US; looks++) {
-            queue.runUntil(queue.nowUs + LOOK_US);
+          for (let checks = 0; checks < (of.ms * 1000) / TICK_US; checks++) {
+            queue.runUntil(queue.nowUs + TICK_US);
             expect(torn(world, keys)).toBeUndefined();
           }
         } else {

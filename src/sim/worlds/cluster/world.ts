@@ -4,7 +4,7 @@
  */
 import { nodeIdOfName, type NodeId } from '../../../model/index.ts';
 import { openMetaPeer, type MetaPeer } from '../../../meta/index.ts';
-import { CacheNode, DUTY, type NodeOptions } from '../../../node/index.ts';
+import { CacheNode, SHARD_ROLE, type NodeOptions } from '../../../node/index.ts';
 import { makeProxy } from '../../../proxy/index.ts';
 import type { RaftCore } from '../../../raft/core.ts';
 import type { Effects } from '../../../raft/effects.ts';
@@ -19,7 +19,7 @@ import { Chronicle, type Decision } from './chronicle.ts';
 import { DataClient } from './client.ts';
 import { Convergence } from './convergence.ts';
 import { HealthChecker } from './health-checker.ts';
-import { judgeKey } from './key-history.ts';
+import { checkKey } from './key-history.ts';
 import { Ledger } from './ledger.ts';
 import { NodeSituations } from './node-situations.ts';
 import { OnlyPrimaries } from './only-primaries.ts';
@@ -33,10 +33,10 @@ import {
   nodeRuntime,
   PROCESS_FACTS,
   shardOfKey,
-  type ClusterMistakes,
+  type ClusterBugs,
 } from './parts.ts';
 import { CLUSTER_POINTS } from './points.ts';
-import { QuotaJudge } from './quota-judge.ts';
+import { QuotaChecker } from './quota-checker.ts';
 import {
   clientNumber,
   CLUSTER_FAULTS,
@@ -63,7 +63,7 @@ import { checkReceipts } from './receipt-checker.ts';
 import { conversationsOf } from './replies/conversation.ts';
 import { withoutPeer } from './without-peer.ts';
 import { trackedKeysOf } from './tracked-keys.ts';
-import type { ShardJudge, TrackedWrite } from './shard-judge.ts';
+import type { ShardChecker, TrackedWrite } from './shard-checker.ts';
 import type { Effect } from './streams.ts';
 import { accountsOf, createTenants, type Account } from './tenants.ts';
 import { withWorkloads, workloadAccounts, workloadBytes, Workloads } from './workloads/index.ts';
@@ -98,7 +98,7 @@ export interface ClusterExtras {
 export class ClusterSubject implements Subject {
   readonly #simulation: Simulation;
   readonly #scenario: ClusterScenario;
-  readonly #mistakes: ClusterMistakes;
+  readonly #bugs: ClusterBugs;
   readonly #running = new Map<SimProcess, Running>();
   /** The running nodes. */
   readonly nodes = new Map<SimProcess, CacheNode>();
@@ -115,7 +115,7 @@ export class ClusterSubject implements Subject {
   readonly #chronicle: Chronicle;
   readonly #convergence: Convergence;
   readonly #onlyPrimaries: OnlyPrimaries;
-  readonly #quotas: QuotaJudge | undefined;
+  readonly #quotas: QuotaChecker | undefined;
   readonly #situations: NodeSituations;
   readonly health: HealthChecker;
   /** Acknowledged writes that a failover has lost, known once the run is over. */
@@ -131,7 +131,7 @@ export class ClusterSubject implements Subject {
   constructor(
     simulation: Simulation,
     scenario: ClusterScenario,
-    mistakes: ClusterMistakes,
+    bugs: ClusterBugs,
     { addPeer }: BuildHooks,
     extras: ClusterExtras = {},
   ) {
@@ -142,14 +142,14 @@ export class ClusterSubject implements Subject {
     this.#simulation = simulation;
     this.#supervisor = new Supervisor(simulation, 'cluster');
     this.#scenario = scenario;
-    this.#mistakes = mistakes;
+    this.#bugs = bugs;
     this.#ledger = new Ledger(simulation, this.nodes, this.#ids);
     this.#convergence = new Convergence(this.nodes, this.#byId);
     this.#onlyPrimaries = new OnlyPrimaries(simulation, this.nodes);
     this.#situations = new NodeSituations(simulation, () => this.leader());
     this.health = new HealthChecker(simulation, this);
     const { quotas } = scenario.options;
-    this.#quotas = quotas === undefined ? undefined : new QuotaJudge(simulation, this.nodes);
+    this.#quotas = quotas === undefined ? undefined : new QuotaChecker(simulation, this.nodes);
     this.#chronicle = new Chronicle(
       simulation,
       this.#ledger,
@@ -165,7 +165,9 @@ export class ClusterSubject implements Subject {
       perform: (operation) => this.perform(operation),
     });
     const isOver = (): boolean => this.#supervisor.isHealed;
-    this.#workloads = new Workloads(simulation, scenario, isOver, (...of) => this.#judgeOf(...of));
+    this.#workloads = new Workloads(simulation, scenario, isOver, (...of) =>
+      this.#checkerOf(...of),
+    );
     for (const { name } of scenario.peers) {
       if (isMetaPeer(name)) {
         const process = addPeer(name, (runtime) => this.#openPeer(process, runtime));
@@ -175,7 +177,7 @@ export class ClusterSubject implements Subject {
         this.#byId.set(nodeIdOfName(name), process);
       } else if (isProxy(name)) {
         const process = addPeer(name, (runtime) => {
-          const options = cacheNodeOptions(process, scenario, { nodeRules: mistakes.nodeRules });
+          const options = cacheNodeOptions(process, scenario, { nodeRules: bugs.nodeRules });
           startProxy(runtime, options);
         });
       } else if (isClient(name)) {
@@ -246,7 +248,7 @@ export class ClusterSubject implements Subject {
   healed(core: readonly SimProcess[]): void {
     this.#supervisor.healed(core);
     this.health.disturb();
-    this.#administrator.tidyUp();
+    this.#administrator.cleanUp();
     // Each client must complete new operations, so that earlier successes cannot hide an outage.
     this.clients.forEach((client, number) => {
       for (const probe of probes(number)) client.insist(probe);
@@ -325,7 +327,9 @@ export class ClusterSubject implements Subject {
     const node = this.nodes.get(process);
     if (node?.cluster !== undefined) {
       const { routing } = node.cluster;
-      const own = routing.map.shards.filter(({ id }) => routing.duties[id] === DUTY.primary);
+      const own = routing.map.shards.filter(
+        ({ id }) => routing.shardRoles[id] === SHARD_ROLE.primary,
+      );
       const isOpen = node.cluster.isOpenNow();
       const leased = isOpen ? 'leased' : 'no lease';
       return `${leased} map ${routing.map.epoch} primary of ${own.map(({ id }) => id).join(' ')}`;
@@ -348,15 +352,15 @@ export class ClusterSubject implements Subject {
   effectsOf(tenant: string, key: string): readonly Effect[] {
     const account = this.#accounts.find(({ name }) => name === tenant);
     if (account === undefined) return [];
-    return this.#judgeOf(key, account).streams.effectsOf(`${account.number}/${key}`);
+    return this.#checkerOf(key, account).streams.effectsOf(`${account.number}/${key}`);
   }
 
   #checkHistories(): void {
     for (const client of this.clients) {
       for (const { key, writes, reads } of client.records) {
-        const judge = this.#judgeOf(key, client.account);
-        const fault = judgeKey(key, writes, reads, (write, read) => {
-          const why = judge.faultOfMiss(write, read);
+        const checker = this.#checkerOf(key, client.account);
+        const fault = checkKey(key, writes, reads, (write, read) => {
+          const why = checker.faultOfMiss(write, read);
           if (why === undefined) this.lostWrites.set(write, client.account);
           this.#simulation.sometimes(
             why === undefined,
@@ -369,8 +373,8 @@ export class ClusterSubject implements Subject {
       }
     }
     for (const queue of this.#queues) {
-      const judge = this.#judgeOf(queue.key, queue.account);
-      const fault = queue.fault((...missed) => judge.faultOfMiss(...missed));
+      const checker = this.#checkerOf(queue.key, queue.account);
+      const fault = queue.fault((...missed) => checker.faultOfMiss(...missed));
       if (fault !== undefined) throw new OracleViolation('no-loss', fault);
     }
   }
@@ -440,11 +444,11 @@ export class ClusterSubject implements Subject {
   }
 
   #acknowledged(write: TrackedWrite, key: string, account: Account): void {
-    this.#judgeOf(key, account).acknowledged(write, this.#scenario.options.replicas + 1);
+    this.#checkerOf(key, account).acknowledged(write, this.#scenario.options.replicas + 1);
   }
 
-  #judgeOf(key: string, { slot }: Account): ShardJudge {
-    return this.#ledger.judgeOf(shardOfKey(key, this.#scenario.options.shards, slot));
+  #checkerOf(key: string, { slot }: Account): ShardChecker {
+    return this.#ledger.checkerOf(shardOfKey(key, this.#scenario.options.shards, slot));
   }
 
   /** Creates the tenants as soon as there is a leader. */
@@ -487,10 +491,10 @@ export class ClusterSubject implements Subject {
   #startNode(process: SimProcess, runtime: Runtime): void {
     if (process.life > 1) this.#simulation.signal('restart', process);
     const scenario = this.#scenario;
-    const options = cacheNodeOptions(process, scenario, this.#mistakes, workloadBytes(scenario));
+    const options = cacheNodeOptions(process, scenario, this.#bugs, workloadBytes(scenario));
     let isInScript = (): boolean => false;
     const own = withScriptTime(
-      nodeRuntime(runtime, this.#mistakes),
+      nodeRuntime(runtime, this.#bugs),
       process,
       () => isInScript(),
       this.#scriptClockReadUs,
@@ -507,7 +511,7 @@ export class ClusterSubject implements Subject {
     openMetaPeer(
       runtime,
       {
-        ...metaPeerOptions(process.name, this.#scenario, this.#mistakes),
+        ...metaPeerOptions(process.name, this.#scenario, this.#bugs),
         observer: {
           onStep: (core, _input, effects) => {
             running.core = core;
@@ -550,7 +554,7 @@ const isAdministration = (operation: ClusterOperation): operation is AdminOperat
 
 export const clusterWorld = clusterWorldWith({});
 
-function clusterWorldWith(mistakes: ClusterMistakes): World<ClusterOptions, ClusterOperation> {
+function clusterWorldWith(bugs: ClusterBugs): World<ClusterOptions, ClusterOperation> {
   return {
     name: 'cluster',
     summary: 'three meta peers, cache nodes with replication, moves and failover, and clients',
@@ -561,7 +565,6 @@ function clusterWorldWith(mistakes: ClusterMistakes): World<ClusterOptions, Clus
     operation: clusterOperation,
     draw: (seed, peers) => withWorkloads(drawClusterScenario(seed, peers)),
     withoutPeer,
-    build: (simulation, scenario, hooks) =>
-      new ClusterSubject(simulation, scenario, mistakes, hooks),
+    build: (simulation, scenario, hooks) => new ClusterSubject(simulation, scenario, bugs, hooks),
   };
 }

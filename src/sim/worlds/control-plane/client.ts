@@ -152,6 +152,6 @@ export class StoreClient extends SequentialClient<StoreRequest, StoreInput, Stor
 
   #see(key: string, entry: Pick<Entry, 'value' | 'modRevision'> | undefined): void {
     this.#seen.set(key, entry ?? ABSENT);
-    if (entry !== undefined) this.options.revisions.told(entry.value, entry.modRevision);
+    if (entry !== undefined) this.options.revisions.observed(entry.value, entry.modRevision);
   }
 }

@@ -12,5 +12,5 @@ export {
   controlPlaneWorld,
   controlPlaneWorldWith,
   externalStoreWorld,
-  type ControlMistakes,
+  type ControlBugs,
 } from './world.ts';

@@ -37,7 +37,7 @@ export class Revisions {
   }
 
   /** Records that a client saw `value`, which is written only once, at `revision`. */
-  told(value: string, revision: number): void {
+  observed(value: string, revision: number): void {
     const known = this.#putAt.get(value) ?? revision;
     this.#putAt.set(value, known);
     if (known !== revision) {
@@ -49,7 +49,7 @@ export class Revisions {
   committed(acknowledged: Acknowledged): void {
     this.acknowledged.push(acknowledged);
     for (const change of acknowledged.changes) {
-      if (change.kind === 'put') this.told(change.value, acknowledged.revision);
+      if (change.kind === 'put') this.observed(change.value, acknowledged.revision);
     }
   }
 

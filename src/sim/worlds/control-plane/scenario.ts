@@ -130,13 +130,13 @@ export const EXTERNAL_FAULTS = {
   kinds: CONTROL_FAULTS.kinds.filter((kind) => !isOfDisk(kind)),
 };
 
-/** @param peersWished the total number of meta peers and nodes */
+/** @param peerCount the total number of meta peers and nodes */
 export function drawControlScenario(
   seed: number,
-  peersWished?: number,
+  peerCount?: number,
   keeper: Keeper = 'peers',
 ): ControlScenario {
-  const nodes = Math.max(1, (peersWished ?? META_PEERS.length + NODES_DEFAULT) - META_PEERS.length);
+  const nodes = Math.max(1, (peerCount ?? META_PEERS.length + NODES_DEFAULT) - META_PEERS.length);
   const numbered = (letter: string, many: number): string[] =>
     Array.from({ length: many }, (_, i) => `${letter}${i + 1}`);
   const names = [

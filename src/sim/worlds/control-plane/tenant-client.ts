@@ -103,7 +103,7 @@ export class TenantClient extends SequentialClient<TenantRequest, TenantInput, T
   #done(tenant: string, input: TenantInput, body: unknown): TenantOutput {
     if (input.kind === 'delete') return { kind: 'done' };
     const { maxQps, revision } = shownAnswer.parse(body).tenant;
-    this.options.revisions.told(`a tenant's quota of ${maxQps}`, revision);
+    this.options.revisions.observed(`a tenant's quota of ${maxQps}`, revision);
     this.#seen.set(tenant, { maxQps, revision });
     return input.kind === 'show' ? { kind: 'shown', maxQps } : { kind: 'done' };
   }

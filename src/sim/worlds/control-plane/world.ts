@@ -13,7 +13,7 @@ import { adminCalls } from '../../../meta/admin/index.ts';
 import {
   openMetaPeer,
   type ControllerRules,
-  type FoundingRules,
+  type BootstrapRules,
   type MetaPeer,
 } from '../../../meta/index.ts';
 import type { ExternalRules } from '../../../meta/external/index.ts';
@@ -29,7 +29,7 @@ import type { BuildHooks, Subject, World } from '../../runner/world.ts';
 import { storeCalls } from './calls.ts';
 import { StoreClient, type StoreRequest } from './client.ts';
 import type { SequentialClientOptions } from './sequential-client.ts';
-import { judge } from './judge.ts';
+import { checker } from './checker.ts';
 import { LostDisk } from './lost-disk.ts';
 import { SimNode } from './node.ts';
 import { ORACLES, pointsOf, SUMMARIES } from './promises.ts';
@@ -83,7 +83,7 @@ interface Running {
 class ControlPlaneSubject implements Subject {
   readonly #simulation: Simulation;
   readonly #scenario: ControlScenario;
-  readonly #mistakes: ControlMistakes;
+  readonly #bugs: ControlBugs;
   readonly #revisions = new Revisions();
   readonly #running = new Map<SimProcess, Running>();
   readonly #nodes = new Map<SimProcess, SimNode>();
@@ -105,7 +105,7 @@ class ControlPlaneSubject implements Subject {
   constructor(
     simulation: Simulation,
     scenario: ControlScenario,
-    mistakes: ControlMistakes,
+    bugs: ControlBugs,
     keeper: Keeper,
     { addPeer }: BuildHooks,
   ) {
@@ -114,7 +114,7 @@ class ControlPlaneSubject implements Subject {
     this.#store = new SimulatedStore(scenario.seed);
     this.#supervisor = new Supervisor(simulation, 'control');
     this.#scenario = scenario;
-    this.#mistakes = mistakes;
+    this.#bugs = bugs;
     this.#bootstrap = new Map(META_PEERS.map((name) => [name, { host: name, port: PORT }]));
     this.#addresses = [...this.#bootstrap.values()];
     this.#lostDisk = new LostDisk({
@@ -229,11 +229,11 @@ class ControlPlaneSubject implements Subject {
   finalChecks(): void {
     this.#revisions.checkOrder();
     for (const watcher of this.#watchers) watcher.checkComplete();
-    judge(
+    checker(
       this.#clients.flatMap((client) => client.history),
       storeModel,
     );
-    judge(
+    checker(
       this.#tenantClients.flatMap((client) => client.history),
       tenantModel,
     );
@@ -354,7 +354,7 @@ class ControlPlaneSubject implements Subject {
   #isMisled({ isAsleep, clock }: SimProcess): boolean {
     const { leaseMs, marginMs } = this.#scenario.options;
     const leaseUs = ((leaseMs - marginMs) * 1000) / (1 - DRIFT_PPM_MAX / 1_000_000);
-    return isAsleep || clock.wasMisled(this.#simulation.queue.nowUs, leaseUs);
+    return isAsleep || clock.wasCoverageLost(this.#simulation.queue.nowUs, leaseUs);
   }
 
   #client(name: string, requests: readonly StoreRequest[]): StoreClient {
@@ -396,7 +396,7 @@ class ControlPlaneSubject implements Subject {
   }
 
   #startNode(process: SimProcess, runtime: Runtime): void {
-    const rules = { ...LEASE_RULES, ...this.#mistakes.leaseRules };
+    const rules = { ...LEASE_RULES, ...this.#bugs.leaseRules };
     if (process.life > 1) this.#simulation.signal('restart', process);
     const onFrozen = (): void =>
       this.#simulation.reachable('control: a primary holds back for a move');
@@ -426,7 +426,7 @@ class ControlPlaneSubject implements Subject {
         directory: 'meta',
         external:
           this.#keeper === 'store'
-            ? this.#store.keeping(runtime, options, this.#mistakes.externalRules)
+            ? this.#store.keeping(runtime, options, this.#bugs.externalRules)
             : undefined,
         shardCount: options.shards,
         replicas: options.replicas,
@@ -451,9 +451,9 @@ class ControlPlaneSubject implements Subject {
         storeOptions: { historyRevisionsMax: options.historyRevisionsMax },
         rules: {
           ...(options.isImpatient === true ? { adaptiveUs: () => 0 } : {}),
-          ...this.#mistakes.rules,
+          ...this.#bugs.rules,
         },
-        foundingRules: this.#mistakes.foundingRules ?? {},
+        bootstrapRules: this.#bugs.bootstrapRules ?? {},
         observer: {
           onStep: (core, _input, effects) => {
             running.core = core;
@@ -553,10 +553,10 @@ function setDraining(peer: MetaPeer, node: string, kind: 'drain' | 'undrain'): v
 }
 
 /** Injected bugs: rules that replace the correct ones, to test the oracles. */
-export interface ControlMistakes {
+export interface ControlBugs {
   readonly rules?: Partial<ControllerRules>;
   readonly leaseRules?: Partial<LeaseRules>;
-  readonly foundingRules?: Partial<FoundingRules>;
+  readonly bootstrapRules?: Partial<BootstrapRules>;
   readonly externalRules?: Partial<ExternalRules>;
 }
 
@@ -565,7 +565,7 @@ export const controlPlaneWorld = controlPlaneWorldWith({});
 export const externalStoreWorld = controlPlaneWorldWith({}, 'store');
 
 export function controlPlaneWorldWith(
-  mistakes: ControlMistakes,
+  bugs: ControlBugs,
   keeper: Keeper = 'peers',
 ): World<ControlOptions, ControlOperation> {
   return {
@@ -589,6 +589,6 @@ export function controlPlaneWorldWith(
       return { ...scenario, peers, options };
     },
     build: (simulation, scenario, hooks) =>
-      new ControlPlaneSubject(simulation, scenario, mistakes, keeper, hooks),
+      new ControlPlaneSubject(simulation, scenario, bugs, keeper, hooks),
   };
 }

@@ -5,7 +5,7 @@ import { BacklogPool } from '../../../node/replication/backlog.ts';
 import { bytesOfDel, writeDel } from '../../../node/replication/effects.ts';
 import { HeldShard } from '../../../node/replication/held-shard.ts';
 import { Ledger } from '../cluster/ledger.ts';
-import { ShardJudge } from '../cluster/shard-judge.ts';
+import { ShardChecker } from '../cluster/shard-checker.ts';
 import { ShardStreams } from '../cluster/streams.ts';
 import {
   assertCatches,
@@ -43,10 +43,10 @@ test('a shard may restart empty while the node with its last copy is stopping', 
 });
 
 test('a shard may restart empty while a primary that was replaced still runs', async () => {
-  const { handedOver } = ShardJudge.prototype;
+  const { handedOver } = ShardChecker.prototype;
   const mutate = () =>
-    vi.spyOn(ShardJudge.prototype, 'handedOver').mockImplementation(function (
-      this: ShardJudge,
+    vi.spyOn(ShardChecker.prototype, 'handedOver').mockImplementation(function (
+      this: ShardChecker,
       handover,
     ) {
       handedOver.call(this, { ...handover, oldPrimary: null });

@@ -353,9 +353,9 @@ const SCRIPTS: Readonly<Record<ClusterMutantName, readonly [ClusterScript, RegEx
   'keeps-revoked-listeners': [permissionIsRevoked, /^revoked-rights: /],
 };
 
-test.each(CLUSTER_MUTANTS)('$name is caught: $mistake', async ({ name, mistakes }) => {
+test.each(CLUSTER_MUTANTS)('$name is caught: $mistake', async ({ name, mistakes: bugs }) => {
   const [script, violation] = SCRIPTS[name];
   await assertCatches(violation, (seed, isMutated) =>
-    runClusterScript(script, seed, isMutated ? mistakes : {}),
+    runClusterScript(script, seed, isMutated ? bugs : {}),
   );
 });

@@ -2,7 +2,7 @@
 import { test } from 'vitest';
 import type { LeaseTimes } from '../../../model/index.ts';
 import { asPeerId } from '../../../raft/index.ts';
-import { controlPlaneWorldWith, type ControlMistakes } from '../control-plane/index.ts';
+import { controlPlaneWorldWith, type ControlBugs } from '../control-plane/index.ts';
 import {
   DRIFT_PPM_MAX,
   STORE_MEMBERS,
@@ -37,7 +37,7 @@ const withoutMargin = ({ leaseMs }: LeaseTimes): number => leaseMs;
 const TAKEOVER_MS = 500;
 
 interface Case {
-  readonly mistakes: ControlMistakes;
+  readonly mistakes: ControlBugs;
   readonly violation: RegExp;
   /** Default: the peers' disks. */
   readonly keeper?: Keeper;
@@ -70,7 +70,7 @@ const CASES: Readonly<Record<string, Case>> = {
     },
   },
   'an empty disk has the identity of the lost one': {
-    mistakes: { foundingRules: { newPeerId: (name) => asPeerId(name) } },
+    mistakes: { bootstrapRules: { newPeerId: (name) => asPeerId(name) } },
     violation: /^no-exception: .* its disk was replaced/,
     *play(world) {
       const process = world.process(world.leader === 'm1' ? 'm2' : 'm1');
@@ -119,10 +119,10 @@ const CASES: Readonly<Record<string, Case>> = {
 };
 
 test.each(Object.entries(CASES))('a checker notices if %s', async (_name, mutant) => {
-  const { mistakes, violation, keeper = 'peers', operations, play } = mutant;
+  const { mistakes: bugs, violation, keeper = 'peers', operations, play } = mutant;
   const names = [...META_PEERS, ...(keeper === 'store' ? STORE_MEMBERS : []), ...NODES, 'c1'];
   await assertCatches(violation, (seed, isMutated) => {
-    const world = controlPlaneWorldWith(isMutated ? mistakes : {}, keeper);
+    const world = controlPlaneWorldWith(isMutated ? bugs : {}, keeper);
     const scenario = calmScenario(world, seed, names, OPTIONS, operations);
     return runScript(world, scenario, function* (simulation, subject) {
       const director = new Director(simulation, subject);

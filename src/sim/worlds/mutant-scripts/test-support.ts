@@ -10,7 +10,7 @@ import { EFFORT } from '../../../../test/harness/effort.ts';
 import { asShardId, LEASE_TIMES, nodeIdOfName, type Shard } from '../../../model/index.ts';
 import type { Cluster } from '../../../node/index.ts';
 import type { HeldShard } from '../../../node/replication/index.ts';
-import type { ClusterMistakes } from '../cluster/parts.ts';
+import type { ClusterBugs } from '../cluster/parts.ts';
 import {
   isNode,
   type ClusterOperation,
@@ -219,14 +219,14 @@ export interface ClusterScript {
 export function runClusterScript(
   { members = ['n1', 'n2', 'n3'], options, operations, play }: ClusterScript,
   seed: number,
-  mistakes: ClusterMistakes = {},
+  bugs: ClusterBugs = {},
 ): Promise<RunResult> {
   const names = [...META_PEERS, ...members, 'c1'];
   return runScript(
     {
       ...clusterWorld,
       build: (simulation, scenario, hooks) =>
-        new ClusterSubject(simulation, scenario, mistakes, hooks, { isQuiet: true }),
+        new ClusterSubject(simulation, scenario, bugs, hooks, { isQuiet: true }),
     },
     calmScenario(clusterWorld, seed, names, { ...SMALL_CLUSTER, ...options }, operations),
     function* (simulation, subject) {

@@ -99,9 +99,9 @@ const KEYS = ['a', 'b', 'c', 'd'] as const;
 const ADMINISTRATOR = CLIENTS;
 const ADMINISTRATION_MAX = 10;
 
-export function drawRaftScenario(seed: number, peersWished: number | undefined): RaftScenario {
+export function drawRaftScenario(seed: number, peerCount: number | undefined): RaftScenario {
   const draws = new Stream(seed, 'raft: shape').sequence(0);
-  const members = peersWished ?? draws.pick([3, 3, 3, 5]);
+  const members = peerCount ?? draws.pick([3, 3, 3, 5]);
   const isChanging = draws.chance([1, 2]);
   const voters = isChanging && members === 5 ? 3 : members;
   const peerNames = Array.from({ length: members }, (_, i) => `m${i + 1}`);

@@ -6,8 +6,8 @@ import type { RaftCore } from '../../../raft/core.ts';
 import type { Effects, Input, RaftEvent } from '../../../raft/effects.ts';
 import { asClusterId, asPeerId, openPeer } from '../../../raft/index.ts';
 import type { Configuration, PeerId, RaftPeer } from '../../../raft/index.ts';
-import { RaftJudge } from '../../../raft/judge/judge.ts';
-import { decides, RAFT_PROMISES } from '../../../raft/judge/promises.ts';
+import { RaftChecker } from '../../../raft/checker/checker.ts';
+import { decides, RAFT_PROPERTIES } from '../../../raft/checker/properties.ts';
 import type { Rules } from '../../../raft/rules.ts';
 import type { SessionRules } from '../../../raft/sessions.ts';
 import { PeerTransport } from '../../../raft/transport.ts';
@@ -44,7 +44,7 @@ const UNDISTURBED = {
 } as const;
 
 const ORACLES: readonly Oracle[] = [
-  ...RAFT_PROMISES,
+  ...RAFT_PROPERTIES,
   { name: 'linearizability', promise: 'the results that clients see are linearizable' },
 ];
 
@@ -59,8 +59,8 @@ interface Running {
 class RaftSubject implements Subject {
   readonly #simulation: Simulation;
   readonly #scenario: RaftScenario;
-  readonly #mistakes: RaftMistakes;
-  readonly #judge: RaftJudge;
+  readonly #bugs: RaftBugs;
+  readonly #checker: RaftChecker;
   readonly #running = new Map<SimProcess, Running>();
   readonly #clients: RaftClient[];
   readonly #addresses: ReadonlyMap<PeerId, Address>;
@@ -76,15 +76,15 @@ class RaftSubject implements Subject {
   constructor(
     simulation: Simulation,
     scenario: RaftScenario,
-    mistakes: RaftMistakes,
+    bugs: RaftBugs,
     { addPeer }: BuildHooks,
   ) {
     this.#simulation = simulation;
     this.#supervisor = new Supervisor(simulation, 'raft');
-    this.#mistakes = mistakes;
+    this.#bugs = bugs;
     this.#scenario = scenario;
-    this.#judge = new RaftJudge(scenario.options.electionTimeoutMs, (promise, words) => {
-      throw new OracleViolation(promise, words);
+    this.#checker = new RaftChecker(scenario.options.electionTimeoutMs, (promise, message) => {
+      throw new OracleViolation(promise, message);
     });
     this.#addresses = new Map(
       scenario.peers.map(({ name }) => [asPeerId(name), { host: name, port: PORT }]),
@@ -176,7 +176,7 @@ class RaftSubject implements Subject {
 
   ended(process: SimProcess): void {
     this.#running.delete(process);
-    this.#judge.ended(asPeerId(process.name));
+    this.#checker.ended(asPeerId(process.name));
     this.#simulation.note(process, process.hasPower ? 'killed' : 'power lost');
   }
 
@@ -204,13 +204,13 @@ class RaftSubject implements Subject {
 
   finalChecks(): void {
     for (const [process, { core, machine }] of this.#running) {
-      this.#judge.rests(asPeerId(process.name), core?.log.applied ?? 0, machine.digest);
+      this.#checker.rests(asPeerId(process.name), core?.log.applied ?? 0, machine.digest);
     }
     const history = this.#clients.flatMap((client) => client.wholeHistory);
     const verdict = checkLinearizable(history, registerModel);
     if (verdict.verdict === 'violation') {
-      const { words } = explainViolation(verdict, registerModel);
-      throw new OracleViolation('linearizability', words);
+      const { words: message } = explainViolation(verdict, registerModel);
+      throw new OracleViolation('linearizability', message);
     }
     if (verdict.verdict === 'unknown') {
       throw new OracleViolation(
@@ -255,13 +255,13 @@ class RaftSubject implements Subject {
         );
       },
       read: (key, done) => {
-        const { commit } = this.#judge;
+        const { commit } = this.#checker;
         peer.read((outcome) => {
           if (outcome.kind === 'refused') {
             done(false);
             return;
           }
-          this.#judge.read(asPeerId(process.name), commit, running.core?.log.applied ?? 0);
+          this.#checker.read(asPeerId(process.name), commit, running.core?.log.applied ?? 0);
           done({ value: running.machine.read(key) });
         });
       },
@@ -291,7 +291,7 @@ class RaftSubject implements Subject {
     const id = asPeerId(process.name);
     const { options } = this.#scenario;
     const machine = new RegisterMachine((index, digest, tag) =>
-      this.#judge.applied(id, index, digest, tag),
+      this.#checker.applied(id, index, digest, tag),
     );
     const running: Running = { machine, peer: undefined, core: undefined };
     this.#running.set(process, running);
@@ -317,21 +317,21 @@ class RaftSubject implements Subject {
         segmentBytesMax: options.segmentBytesMax,
         onDamage: 'repair',
         onRecovered: (contents) => {
-          this.#judge.opened(id, contents);
+          this.#checker.opened(id, contents);
           if (contents.lostThrough !== undefined) this.#damaged(process);
         },
         observer: {
           onStep: (core, input, effects) => {
             running.core = core;
             if (input.kind === 'snapshotSaved') {
-              this.#judge.saved(id, input.snapshot.index, machine.digestSaved);
+              this.#checker.saved(id, input.snapshot.index, machine.digestSaved);
             }
             this.#stepped(process, core, input, effects);
           },
           onFailure: (error) => this.#supervisor.gaveUp(process, error),
         },
-        rules: this.#mistakes.rules ?? {},
-        sessionRules: this.#mistakes.sessionRules ?? {},
+        rules: this.#bugs.rules ?? {},
+        sessionRules: this.#bugs.sessionRules ?? {},
       },
       (opening) => {
         if (opening.error === undefined) running.peer = opening.peer;
@@ -358,7 +358,7 @@ class RaftSubject implements Subject {
 
   #stepped(process: SimProcess, core: RaftCore, input: Input, effects: Effects): void {
     const { nowUs } = this.#simulation.queue;
-    this.#judge.stepped(asPeerId(process.name), core, input, effects, nowUs);
+    this.#checker.stepped(asPeerId(process.name), core, input, effects, nowUs);
     for (const message of effects.messages) {
       if (message.kind === 'timeoutNow') this.#handedTo.add(message.to);
     }
@@ -441,8 +441,8 @@ class RaftSubject implements Subject {
   #checkStable(process: SimProcess, role: RaftCore['role'], term: number): void {
     if (this.#stable === undefined || term <= this.#stable.term) return;
     const { leader, term: before } = this.#stable;
-    const words = `${process.name} is ${role} of term ${term}, though ${leader.name} leads`;
-    throw new OracleViolation('stable-leadership', `${words} ${before} with a quorum`);
+    const message = `${process.name} is ${role} of term ${term}, though ${leader.name} leads`;
+    throw new OracleViolation('stable-leadership', `${message} ${before} with a quorum`);
   }
 
   #administer(operations: readonly RaftOperation[]): void {
@@ -529,14 +529,14 @@ function probes(client: number): RegisterRequest[] {
 }
 
 /** Injected bugs: rules that replace the correct ones with historical bugs, to test the oracles. */
-export interface RaftMistakes {
+export interface RaftBugs {
   readonly rules?: Partial<Rules>;
   readonly sessionRules?: Partial<SessionRules>;
 }
 
 export const raftWorld = raftWorldWith({});
 
-export function raftWorldWith(mistakes: RaftMistakes): World<RaftOptions, RaftOperation> {
+export function raftWorldWith(bugs: RaftBugs): World<RaftOptions, RaftOperation> {
   return {
     name: 'raft',
     summary: 'a Raft group with clients, membership changes, snapshots and failing disks',
@@ -553,6 +553,6 @@ export function raftWorldWith(mistakes: RaftMistakes): World<RaftOptions, RaftOp
       const voters = Math.min(scenario.options.voters, peers.length);
       return { ...scenario, peers, options: { ...scenario.options, voters } };
     },
-    build: (simulation, scenario, hooks) => new RaftSubject(simulation, scenario, mistakes, hooks),
+    build: (simulation, scenario, hooks) => new RaftSubject(simulation, scenario, bugs, hooks),
   };
 }

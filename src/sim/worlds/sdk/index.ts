@@ -5,7 +5,7 @@
  * Every value carries the id of its write, so the checker can compare each read with the origin's
  * history. It checks for stale and expired values, timeouts, retry budgets and write-behind.
  *
- * Start with `process.ts`, `judge.ts` and `world.ts`.
+ * Start with `process.ts`, `checker.ts` and `world.ts`.
  */
 export { sdkWorld } from './world.ts';
 export { Origin } from './origin.ts';

@@ -78,16 +78,16 @@ export class Origin {
       service: process.name,
       key,
       beganUs: queue.nowUs,
-      lookedUs: Infinity,
+      tickedUs: Infinity,
       endedUs: Infinity,
       write: undefined,
       hasFailed: false,
     };
     this.#listener.onLoad?.(load);
     return this.request(process, {
-      carryOut: () => {
+      execute: () => {
         const value = this.history(key).at(-1)?.value;
-        load.lookedUs = queue.nowUs;
+        load.tickedUs = queue.nowUs;
         load.write = value?.write;
         return this.#loaded(process, value, load.load);
       },
@@ -101,7 +101,7 @@ export class Origin {
   /** Applies the writes atomically. They may have been applied even if it rejects. */
   save(process: Requester, writes: readonly OriginWrite[]): Promise<void> {
     return this.request(process, {
-      carryOut: () => {
+      execute: () => {
         const atUs = this.#simulation.queue.nowUs;
         for (const { write, key, value } of writes) {
           const history = this.#applied.get(key) ?? [...this.history(key)];
@@ -138,10 +138,10 @@ export class Origin {
     return { ...value, padding, load };
   }
 
-  /** Queues any request. `carryOut` runs at the moment at which it takes effect. */
+  /** Queues any request. `execute` runs at the moment at which it takes effect. */
   request<Result>(
     process: Requester,
-    request: { carryOut(): Result; ended(hasFailed: boolean): void },
+    request: { execute(): Result; ended(hasFailed: boolean): void },
   ): Promise<Result> {
     const { life } = process;
     return new Promise((resolve, reject) => {
@@ -152,7 +152,7 @@ export class Origin {
           else resolve(result.value);
         });
       };
-      const serve = (): void => this.#serve(request.carryOut, end);
+      const serve = (): void => this.#serve(request.execute, end);
       this.#waiting.add(serve);
       this.#next();
       const { timeoutMs } = this.settings;
@@ -174,7 +174,7 @@ export class Origin {
 
   /** @param done receives undefined if the request failed */
   #serve<Result>(
-    carryOut: () => Result,
+    execute: () => Result,
     done: (result: { readonly value: Result } | undefined) => void,
   ): void {
     const { latencyMs, failures, capacity, slowdown = 1 } = this.settings;
@@ -186,7 +186,7 @@ export class Origin {
     // A quarter of the failures lose the response instead of the request.
     const isDone = !hasFailed || draws.chance([1, 4]);
     this.#simulation.schedule(beforeUs, 'origin', () => {
-      const value = isDone ? { value: carryOut() } : undefined;
+      const value = isDone ? { value: execute() } : undefined;
       this.#simulation.schedule(latencyUs - beforeUs, 'origin', () => {
         this.#busy -= 1;
         done(hasFailed ? undefined : value);

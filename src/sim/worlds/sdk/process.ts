@@ -91,7 +91,7 @@ export class ServiceProcess {
     if (this.#life !== undefined) this.#next(this.#life);
   }
 
-  get callsUnderWay(): number {
+  get callsInFlight(): number {
     return this.#life?.calls.size ?? 0;
   }
 

@@ -125,8 +125,8 @@ const SERVICE_FAULTS = [
 ];
 
 /** The cluster scenario of the same seed, with only one of its clients, plus services. */
-export function drawSdkScenario(seed: number, peersWished?: number): SdkScenario {
-  const cluster = drawCommonScenario(seed, peersWished);
+export function drawSdkScenario(seed: number, peerCount?: number): SdkScenario {
+  const cluster = drawCommonScenario(seed, peerCount);
   const stream = new Stream(seed, 'sdk: services');
   const many = stream.between(1, SERVICES_MAX, 0);
   const others = cluster.peers.filter(({ name }) => !isClient(name) || name === 'c1');

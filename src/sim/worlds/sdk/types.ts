@@ -112,7 +112,7 @@ export interface LoadRecord {
   readonly key: string;
   readonly beganUs: number;
   /** When the origin read the key; Infinity until then. */
-  readonly lookedUs: number;
+  readonly tickedUs: number;
   /** Infinity while it is in progress. */
   readonly endedUs: number;
   /** The write that it read; undefined if the key was absent. */

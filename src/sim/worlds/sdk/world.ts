@@ -9,7 +9,7 @@ import type { BuildHooks, Oracle, Subject, World } from '../../runner/world.ts';
 import { nodeAddress } from '../cluster/parts.ts';
 import { isNode } from '../cluster/scenario.ts';
 import { ClusterSubject, clusterWorld } from '../cluster/world.ts';
-import { Judge } from './judge.ts';
+import { Checker } from './checker.ts';
 import { Origin } from './origin.ts';
 import { ServiceProcess } from './process.ts';
 import {
@@ -103,7 +103,7 @@ export class SdkSubject implements Subject {
   readonly #scenario: SdkScenario;
   readonly #cluster: ClusterSubject;
   readonly #origin: Origin;
-  readonly #judge: Judge;
+  readonly #checker: Checker;
   readonly #services = new Map<SimProcess, Service>();
   #core: readonly SimProcess[] = [];
   #isReadingAll = false;
@@ -113,14 +113,14 @@ export class SdkSubject implements Subject {
     this.#scenario = scenario;
     this.#cluster = new ClusterSubject(simulation, clusterPart(scenario), {}, hooks, {
       onDecision: ({ kind }) => {
-        if (kind === 'failover') this.#judge.failedOver();
+        if (kind === 'failover') this.#checker.failedOver();
       },
     });
     const nodes = simulation.processes.filter(({ name }) => isNode(name));
     const { service: settings, origin } = scenario.options;
     const { faults, network } = scenario;
     const isQuick = network.loss[0] === 0 && faults.every(({ kind }) => kind === 'crash');
-    this.#judge = new Judge({
+    this.#checker = new Checker({
       simulation,
       settings,
       nodes,
@@ -128,7 +128,7 @@ export class SdkSubject implements Subject {
       effectsOf: (key) => this.#cluster.effectsOf(settings.tenant, key),
       writesApartMs: isQuick ? 0 : SLOW_MS,
     });
-    this.#origin = new Origin(simulation, origin, this.#judge);
+    this.#origin = new Origin(simulation, origin, this.#checker);
     const seeds = nodes.map(({ name }) => nodeAddress(name));
     for (const { name } of scenario.peers.filter((peer) => isService(peer.name))) {
       const traffic = new DrawnTraffic(scenario, name);
@@ -138,7 +138,7 @@ export class SdkSubject implements Subject {
         settings,
         traffic,
         seeds,
-        listener: this.#judge,
+        listener: this.#checker,
       });
       const process = hooks.addPeer(name, (runtime) => service.run(process, runtime));
       this.#services.set(process, { service, traffic });
@@ -195,8 +195,8 @@ export class SdkSubject implements Subject {
     for (const [{ name }, { service, traffic }] of this.#living) {
       if (!service.isReady) return `${name} is not connected`;
       if (traffic.left > 0) return `${traffic.left} calls of ${name} have not begun`;
-      if (service.callsUnderWay > 0)
-        return `${service.callsUnderWay} calls of ${name} are in flight`;
+      if (service.callsInFlight > 0)
+        return `${service.callsInFlight} calls of ${name} are in flight`;
       if (service.waiting > 0) return `${service.waiting} writes of ${name} wait for the origin`;
     }
     if (this.#isReadingAll) return undefined;
@@ -213,7 +213,7 @@ export class SdkSubject implements Subject {
     }
     const stats = service.cache?.stats();
     if (stats !== undefined) {
-      this.#judge.judgeBudgets(process.name, stats);
+      this.#checker.checkBudgets(process.name, stats);
       const simulation = this.#simulation;
       simulation.sometimes(stats.retries > 0, 'sdk: a call is tried again');
       simulation.sometimes(stats.hedges > 0, 'sdk: a replica is asked, too');
@@ -227,7 +227,7 @@ export class SdkSubject implements Subject {
 
   ended(process: SimProcess): void {
     this.#cluster.ended(process);
-    this.#judge.ended(process.name);
+    this.#checker.ended(process.name);
   }
 
   settle(): number {
@@ -239,7 +239,7 @@ export class SdkSubject implements Subject {
   }
 
   finalChecks(): void {
-    this.#judge.judgeWritesBehind();
+    this.#checker.checkWritesBehind();
     this.#throwViolation();
     this.#cluster.finalChecks();
   }
@@ -247,7 +247,7 @@ export class SdkSubject implements Subject {
   describe(process: SimProcess): string {
     const service = this.#services.get(process)?.service;
     if (service === undefined) return this.#cluster.describe(process);
-    return service.isReady ? `${service.callsUnderWay} calls` : process.status;
+    return service.isReady ? `${service.callsInFlight} calls` : process.status;
   }
 
   get #living(): Array<readonly [SimProcess, Service]> {
@@ -255,7 +255,7 @@ export class SdkSubject implements Subject {
   }
 
   #throwViolation(): void {
-    if (this.#judge.violation !== undefined) throw this.#judge.violation;
+    if (this.#checker.violation !== undefined) throw this.#checker.violation;
   }
 
   #readAll(): void {
@@ -265,7 +265,7 @@ export class SdkSubject implements Subject {
   #readBehind(): void {
     for (const [process, { service }] of this.#living) {
       process.enter(process.life, 'read', () => {
-        for (const key of this.#judge.keysBehind)
+        for (const key of this.#checker.keysBehind)
           void service.call({ kind: 'read', key, bytes: 0 });
       });
     }

@@ -49,8 +49,8 @@ class Run extends WarmWorld {
   }
 
   untilHealthy(): void {
-    for (let look = 0; !this.answer('cluster.status').includes('"health":"healthy"'); look++) {
-      assert(look < 200, this.answer('cluster.status'));
+    for (let tick = 0; !this.answer('cluster.status').includes('"health":"healthy"'); tick++) {
+      assert(tick < 200, this.answer('cluster.status'));
       this.cluster.run(500);
     }
     // Proxies reconnect.
@@ -151,7 +151,7 @@ function writeDuringLoad(run: Run): void {
 describe.for<[string, Partial<WarmRestartRules>, (run: Run) => void]>([
   ['compares epochs', { isResumed: ({ primary }, self) => primary === self }, startFromOldFile],
   ['serves nobody during the load', { blocksClients: () => false }, writeDuringLoad],
-])('a node %s', ([, mistake, script]) => {
+])('a node %s', ([, bug, script]) => {
   const check = (rules: Partial<WarmRestartRules>): void => {
     const run = new Run({ rules });
     script(run);
@@ -161,11 +161,11 @@ describe.for<[string, Partial<WarmRestartRules>, (run: Run) => void]>([
 
   test('or an old value would come back', () => {
     expect(() => check({})).not.toThrow();
-    expect(() => check(mistake)).toThrow(STALE);
+    expect(() => check(bug)).toThrow(STALE);
   });
 
   test.runIf(IS_CAMPAIGN)('or the seeded runs would fail', () => {
-    expect(() => runSeeds(20, (seed) => restartOften(seed, mistake))).toThrow(STALE);
+    expect(() => runSeeds(20, (seed) => restartOften(seed, bug))).toThrow(STALE);
   });
 });
 

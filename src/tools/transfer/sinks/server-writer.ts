@@ -16,7 +16,7 @@ import { InFlight } from '../in-flight.ts';
 import { Batch, HISTOGRAM_BYTES, libraryName, loadLibrary, type Server } from '../servers/index.ts';
 import { NO_DATABASE, type Tally } from '../tally.ts';
 import { writeInPieces } from './large-values.ts';
-import { NO_ROOM, WriteBudget, writeCostOf } from './write-budget.ts';
+import { NO_MEMORY, WriteBudget, writeCostOf } from './write-budget.ts';
 
 /** Larger collections are written in pieces, so that no single command stalls the server. */
 export const LARGE_BYTES = 1024 * 1024;
@@ -154,7 +154,7 @@ export class ServerWriter implements Sink {
 
   /** Returns the reason, if the value could not be written. */
   async #writePieces(entry: RdbEntry): Promise<string | undefined> {
-    let refusal: string | undefined = NO_ROOM;
+    let refusal: string | undefined = NO_MEMORY;
     await this.#budget.spend([writeCostOf(entry) + PIECES_COST_BYTES], async () => {
       refusal = await writeInPieces(this.#server, entry);
     });
@@ -182,7 +182,7 @@ export class ServerWriter implements Sink {
     const refused = await this.#budget.spend(costs, (first, count) =>
       this.#run(batch.slice(first, count)),
     );
-    for (const at of refused) this.#tally.skipped.add(NO_ROOM, batch.database, batch.keyAt(at));
+    for (const at of refused) this.#tally.skipped.add(NO_MEMORY, batch.database, batch.keyAt(at));
   }
 
   async #run(batch: Batch): Promise<void> {

@@ -9,7 +9,7 @@ import { CachectlError } from '../../../model/index.ts';
 import type { RdbEntry } from '../../../base/rdb/index.ts';
 import { readInfos, type Info, type Server } from '../servers/index.ts';
 
-export const NO_ROOM =
+export const NO_MEMORY =
   'too large to write without evicting keys (raise maxmemory, or pass --allow-eviction)';
 
 /** For a query buffer that grows, and a block of replies. */

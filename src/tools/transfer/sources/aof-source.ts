@@ -66,14 +66,14 @@ export async function openFiles(
   for (const { file, start } of parts) {
     const cut = await replay(node, file, start, tally, selection);
     if (cut === undefined) continue;
-    const words = `ends within a command or transaction, which starts at byte ${cut}`;
+    const message = `ends within a command or transaction, which starts at byte ${cut}`;
     if (file !== parts.at(-1)?.file) {
       throw new CachectlError(
         'ERR_CACHECTL_FAILED',
-        `${file.name}: the file is truncated: it ${words}`,
+        `${file.name}: the file is truncated: it ${message}`,
       );
     }
-    tally.skipped.add(`truncated: the file ${words}`, NO_DATABASE, Buffer.from(file.name));
+    tally.skipped.add(`truncated: the file ${message}`, NO_DATABASE, Buffer.from(file.name));
   }
   return replayed(first.name, await ServerSource.open(node, tally, selection), tally, runtime);
 }
@@ -134,12 +134,12 @@ async function replay(
         if (isSelect) database = Number(key.toString('latin1'));
         continue;
       }
-      const words = `${keyText(name).toUpperCase()} failed: ${reply.text.replace(/, with args .*/s, '')}`;
+      const message = `${keyText(name).toUpperCase()} failed: ${reply.text.replace(/, with args .*/s, '')}`;
       if (isSelect || reply.code === 'OOM' || reply === link.failure) {
-        throw new CachectlError('ERR_CACHECTL_FAILED', `${file.name}: ${words}`);
+        throw new CachectlError('ERR_CACHECTL_FAILED', `${file.name}: ${message}`);
       }
       if (key !== name && !selection.has(database, key)) continue;
-      tally.skipped.add(`the AOF command ${words}`, database, Buffer.from(key));
+      tally.skipped.add(`the AOF command ${message}`, database, Buffer.from(key));
     }
     if (done) return value;
     batch = [];

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { readCertificates } from './certificate-files.ts';
-import { makeAuthority, makeCertificate } from './certificate-maker.ts';
+import { makeCa, makeCertificate } from './certificate-maker.ts';
 import { testFiles, type TestFiles } from './test-support.ts';
 
 const DAY_MS = 86_400_000;
@@ -49,7 +49,7 @@ describe('files as people save them', () => {
   it('are refused with the file and the cause', async () => {
     const cert = readFileSync(files.cert, 'utf8');
     const key = readFileSync(files.key, 'utf8');
-    const foreign = await makeAuthority('foreign');
+    const foreign = await makeCa('foreign');
     const wanted = { name: 'other', hosts: ['127.0.0.1'], days: 1 };
     const other = await makeCertificate(files.authority, wanted);
     const locked = createPrivateKey(key).export({

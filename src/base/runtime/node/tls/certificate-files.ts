@@ -153,14 +153,14 @@ export function readCertificates(files: CertificateFiles, nowMs: number): Certif
       MAKE,
     );
   }
-  const authorities = files.ca === undefined ? [] : certificatesOf(files.ca);
-  if (files.ca !== undefined && !isIssuedBy(chain, authorities)) {
+  const caCertificates = files.ca === undefined ? [] : certificatesOf(files.ca);
+  if (files.ca !== undefined && !isIssuedBy(chain, caCertificates)) {
     const message = `${files.cert} was issued by '${nameOf(chain.at(-1)?.issuer)}', which is not in ${files.ca}`;
     throw new CertificateError(message, MAKE);
   }
   const crl = files.crl === undefined ? undefined : revocationsOf(files.crl);
   const keyText = key.export({ type: 'pkcs8', format: 'pem' });
-  return { chain, key: keyText, authorities, crl };
+  return { chain, key: keyText, authorities: caCertificates, crl };
 }
 
 function revocationsOf(path: string): string {
@@ -207,13 +207,13 @@ function chainOf(
 /** Whether any certificate of the chain is one of the CAs, or was issued by one. */
 export function isIssuedBy(
   chain: readonly X509Certificate[],
-  authorities: readonly X509Certificate[],
+  caCertificates: readonly X509Certificate[],
 ): boolean {
   return chain.some((certificate) =>
-    authorities.some(
-      (authority) =>
-        authority.fingerprint256 === certificate.fingerprint256 ||
-        (certificate.checkIssued(authority) && certificate.verify(authority.publicKey)),
+    caCertificates.some(
+      (ca) =>
+        ca.fingerprint256 === certificate.fingerprint256 ||
+        (certificate.checkIssued(ca) && certificate.verify(ca.publicKey)),
     ),
   );
 }

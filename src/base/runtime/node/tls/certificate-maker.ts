@@ -29,7 +29,7 @@ import {
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
-const AUTHORITY_DAYS = 3650;
+const CA_DAYS = 3650;
 
 /** Both in PEM format. */
 export interface Pair {
@@ -54,7 +54,7 @@ function readKey(text: string): Promise<CryptoKey> {
 }
 
 /** @param name the CA's common name, such as `shop` */
-export async function makeAuthority(name: string): Promise<Pair> {
+export async function makeCa(name: string): Promise<Pair> {
   const keys = await makeKeys();
   const nowMs = Date.now();
   const certificate = await X509CertificateGenerator.createSelfSigned({
@@ -62,7 +62,7 @@ export async function makeAuthority(name: string): Promise<Pair> {
     keys,
     signingAlgorithm: ALGORITHM,
     notBefore: new Date(nowMs - HOUR_MS),
-    notAfter: new Date(nowMs + AUTHORITY_DAYS * DAY_MS),
+    notAfter: new Date(nowMs + CA_DAYS * DAY_MS),
     extensions: [
       new BasicConstraintsExtension(true, 0, true),
       new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign, true),
@@ -80,11 +80,8 @@ export interface Wanted {
 }
 
 /** Valid for both server and client authentication, since members connect to each other. */
-export async function makeCertificate(
-  authority: Pair,
-  { name, hosts, days }: Wanted,
-): Promise<Pair> {
-  const issuer = new X509Certificate(authority.certificate);
+export async function makeCertificate(ca: Pair, { name, hosts, days }: Wanted): Promise<Pair> {
+  const issuer = new X509Certificate(ca.certificate);
   const keys = await makeKeys();
   const nowMs = Date.now();
   const names = hosts.map((host) => ({
@@ -103,7 +100,7 @@ export async function makeCertificate(
     subject: [{ CN: [name] }],
     issuer: issuer.subjectName.toJSON(),
     publicKey: keys.publicKey,
-    signingKey: await readKey(authority.key),
+    signingKey: await readKey(ca.key),
     signingAlgorithm: ALGORITHM,
     notBefore: new Date(nowMs - HOUR_MS),
     // A certificate cannot outlive its CA.
@@ -120,11 +117,11 @@ export async function makeCertificate(
  * @param before the previous CRL
  */
 export async function makeRevocations(
-  authority: Pair,
+  ca: Pair,
   serial: string,
   before: string | undefined,
 ): Promise<string> {
-  const issuer = new X509Certificate(authority.certificate);
+  const issuer = new X509Certificate(ca.certificate);
   const now = new Date();
   const known = before === undefined ? [] : new X509Crl(PemConverter.decode(before)[0]).entries;
   const others = known.filter((entry) => entry.serialNumber.toLowerCase() !== serial.toLowerCase());
@@ -136,7 +133,7 @@ export async function makeRevocations(
       ...others.map(({ serialNumber, revocationDate }) => ({ serialNumber, revocationDate })),
       { serialNumber: serial, revocationDate: now },
     ],
-    signingKey: await readKey(authority.key),
+    signingKey: await readKey(ca.key),
     signingAlgorithm: ALGORITHM,
   });
   // The PEM label that OpenSSL expects.

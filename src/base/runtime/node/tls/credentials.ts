@@ -67,8 +67,8 @@ export class Credentials {
 
   /** The same for CAs and intermediates only. */
   get caExpiresAtMs(): number | undefined {
-    const { chain = [], authorities = [] } = this.#found;
-    return firstExpiryMs([...chain.slice(1), ...authorities]);
+    const { chain = [], authorities: caCertificates = [] } = this.#found;
+    return firstExpiryMs([...chain.slice(1), ...caCertificates]);
   }
 
   /** @param callback called after each renewal */
@@ -82,7 +82,7 @@ export class Credentials {
    * @returns whether they changed
    * @throws {CertificateError} if they are invalid; the old credentials stay in use
    */
-  look(): boolean {
+  poll(): boolean {
     const found = readFiles(this.files);
     if (textOf(found) === textOf(this.#found)) return false;
     // A resumed session skips verification, so invalidate the tickets if the CAs or CRLs change.
@@ -117,21 +117,26 @@ export class Credentials {
 
   /** Whether a previously accepted certificate is still trusted. */
   accepts(certificate: X509Certificate): boolean {
-    const { authorities = [], crl = '' } = this.#found;
+    const { authorities: caCertificates = [], crl = '' } = this.#found;
     const chain = [certificate];
     for (let next = certificate.issuerCertificate; next !== undefined;) {
       if (chain.length > 8) break;
       chain.push(next);
       next = next.issuerCertificate === next ? undefined : next.issuerCertificate;
     }
-    return isIssuedBy(chain, authorities) && !chain.some((one) => isListed(one, crl));
+    return isIssuedBy(chain, caCertificates) && !chain.some((one) => isListed(one, crl));
   }
 
-  #optionsOf({ chain, key, authorities = [], crl }: Partial<Certificates>): SecureContextOptions {
+  #optionsOf({
+    chain,
+    key,
+    authorities: caCertificates = [],
+    crl,
+  }: Partial<Certificates>): SecureContextOptions {
     return {
       ...(chain === undefined ? {} : { cert: chain.map(String).join('\n') }),
       ...(key === undefined ? {} : { key }),
-      ...(authorities.length === 0 ? {} : { ca: trustAnchorsOf(authorities) }),
+      ...(caCertificates.length === 0 ? {} : { ca: trustAnchorsOf(caCertificates) }),
       ...(crl === undefined ? {} : { crl }),
       ticketKeys: this.#ticketKeys,
       sessionIdContext: SESSIONS_OF,
@@ -151,11 +156,11 @@ const TRUST_FOR_TLS = Buffer.from('3016301406082b0601050507030106082b06010505070
  * OpenSSL ends a chain only at a root, or at a certificate with trust settings. So an intermediate
  * CA whose issuer is not listed gets those. TLS servers do not take `allowPartialTrustChain`.
  */
-function trustAnchorsOf(authorities: readonly X509Certificate[]): string[] {
-  return authorities.map((authority) => {
-    const isIntermediate = authority.ca && !authorities.some((one) => authority.checkIssued(one));
-    if (!isIntermediate) return String(authority);
-    const lines = Buffer.concat([authority.raw, TRUST_FOR_TLS])
+function trustAnchorsOf(caCertificates: readonly X509Certificate[]): string[] {
+  return caCertificates.map((ca) => {
+    const isIntermediate = ca.ca && !caCertificates.some((one) => ca.checkIssued(one));
+    if (!isIntermediate) return String(ca);
+    const lines = Buffer.concat([ca.raw, TRUST_FOR_TLS])
       .toString('base64')
       .match(/.{1,64}/g);
     return `-----BEGIN TRUSTED CERTIFICATE-----\n${lines?.join('\n')}\n-----END TRUSTED CERTIFICATE-----\n`;
@@ -177,8 +182,8 @@ function readFiles(files: CallerFiles): Partial<Certificates> {
 const textOf = (found: Partial<Certificates>): string =>
   [...(found.chain ?? []).map(String), found.key ?? '', trustOf(found)].join('\n');
 
-const trustOf = ({ authorities = [], crl = '' }: Partial<Certificates>): string =>
-  [...authorities.map(String), crl].join('\n');
+const trustOf = ({ authorities: caCertificates = [], crl = '' }: Partial<Certificates>): string =>
+  [...caCertificates.map(String), crl].join('\n');
 
 export function notOfMember(certificate: X509Certificate): string {
   return (

@@ -3,7 +3,7 @@ import { SystemError } from '../../ports.ts';
 
 /** OpenSSL's errors for a plaintext response. */
 const IN_PLAIN_TEXT = /WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|HTTP_REQUEST/;
-const OF_UNKNOWN_AUTHORITY = /SELF_SIGNED_CERT|UNABLE_TO_(?:VERIFY_LEAF|GET_ISSUER)/;
+const UNKNOWN_CA_CODES = /SELF_SIGNED_CERT|UNABLE_TO_(?:VERIFY_LEAF|GET_ISSUER)/;
 
 export function isInPlainText({ code = '' }: NodeJS.ErrnoException): boolean {
   return IN_PLAIN_TEXT.test(code);
@@ -21,7 +21,7 @@ export function handshakeError(error: NodeJS.ErrnoException): SystemError {
 
 function explain(code: string, message: string): string | undefined {
   if (IN_PLAIN_TEXT.test(code)) return NOT_TLS;
-  if (OF_UNKNOWN_AUTHORITY.test(code)) {
+  if (UNKNOWN_CA_CODES.test(code)) {
     return 'the server certificate was issued by an unknown CA';
   }
   if (code === 'CERT_HAS_EXPIRED') {

@@ -15,7 +15,7 @@ import {
   type SystemError,
 } from '../../ports.ts';
 import { network as plain } from '../network.ts';
-import { makeAuthority, makeCertificate, makeRevocations } from './certificate-maker.ts';
+import { makeCa, makeCertificate, makeRevocations } from './certificate-maker.ts';
 import { Credentials } from './credentials.ts';
 import { SecureNetwork } from './secure-network.ts';
 import { secureNetwork, testFiles, type TestFiles } from './test-support.ts';
@@ -120,7 +120,7 @@ describe('who calls', () => {
       const { network } = await secureNetwork({}, files);
       const port = await echo(network, security);
       const wanted = { name: 'n9', hosts: ['node.cachectl.internal'], days: 1 };
-      const foreign = await makeCertificate(await makeAuthority('foreign'), wanted);
+      const foreign = await makeCertificate(await makeCa('foreign'), wanted);
       expect(await saySecurely(port, { cert: foreign.certificate, key: foreign.key })).toBe(
         `-ERR the certificate 'CN=n9' was issued by 'CN=foreign', which is not in ${files.ca}\r\n`,
       );
@@ -184,14 +184,14 @@ describe('new certificates', () => {
     };
     const before = credentials.own?.serialNumber;
     expect(await serialShown()).toBe(before);
-    expect(credentials.look()).toBe(false);
+    expect(credentials.poll()).toBe(false);
     await own.renew();
-    expect(credentials.look()).toBe(true);
+    expect(credentials.poll()).toBe(true);
     expect(await serialShown()).toBe(credentials.own?.serialNumber);
     expect(credentials.own?.serialNumber).not.toBe(before);
 
     writeFileSync(own.key, 'damaged');
-    expect(() => credentials.look()).toThrow(/own\.key has no certificate and no key/);
+    expect(() => credentials.poll()).toThrow(/own\.key has no certificate and no key/);
     expect(await serialShown()).toBe(credentials.own?.serialNumber);
   });
 
@@ -207,25 +207,25 @@ describe('new certificates', () => {
     });
     const onClose = (): void => closed.resolve();
     connection.start({ onData() {}, onDrain() {}, onEnd: onClose, onClose });
-    const next = await makeAuthority('next');
+    const next = await makeCa('next');
     writeFileSync(own.ca, next.certificate);
     await own.renew({}, next);
-    credentials.look();
+    credentials.poll();
     await closed.promise;
     expect(await say(caller.network, port)).toMatch(/was issued by 'CN=next'/);
   });
 
   it('end the connection of a certificate that is withdrawn, and no other', async () => {
     const own = await testFiles();
-    const { ca, directory, authority } = own;
+    const { ca, directory, authority: issuer } = own;
     const crl = join(directory, 'ca.crl');
-    writeFileSync(crl, await makeRevocations(authority, '1234', undefined));
+    writeFileSync(crl, await makeRevocations(issuer, '1234', undefined));
     const credentials = new Credentials({ ...own, crl });
     const settings = { allowsPlain: false, onRefused: () => {} };
     const port = await echo(new SecureNetwork(plain, credentials, settings), 'clients');
     const callers = await Promise.all(
       ['shop', 'cart'].map(async (name) => {
-        const pair = await makeCertificate(authority, {
+        const pair = await makeCertificate(issuer, {
           name,
           hosts: [],
           days: 1,
@@ -240,8 +240,8 @@ describe('new certificates', () => {
     );
     const [shop, cart] = callers;
     const closed = once(shop.socket, 'close');
-    writeFileSync(crl, await makeRevocations(authority, shop.serial, readFileSync(crl, 'utf8')));
-    expect(credentials.look()).toBe(true);
+    writeFileSync(crl, await makeRevocations(issuer, shop.serial, readFileSync(crl, 'utf8')));
+    expect(credentials.poll()).toBe(true);
     await closed;
     cart.socket.write('again');
     expect(String(await once(cart.socket, 'data'))).toBe('again');

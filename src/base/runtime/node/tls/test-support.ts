@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { network } from '../network.ts';
-import { makeAuthority, makeCertificate, type Pair, type Wanted } from './certificate-maker.ts';
+import { makeCa, makeCertificate, type Pair, type Wanted } from './certificate-maker.ts';
 import { MEMBER_NAME, type CertificateFiles } from './certificate-files.ts';
 import { Credentials } from './credentials.ts';
 import { SecureNetwork, type SecureNetworkOptions } from './secure-network.ts';
@@ -16,19 +16,19 @@ export interface TestFiles extends CertificateFiles {
   readonly directory: string;
   readonly authority: Pair;
   /** Replaces the certificate and its key. */
-  renew(wanted?: Partial<Wanted>, authority?: Pair): Promise<void>;
+  renew(wanted?: Partial<Wanted>, issuer?: Pair): Promise<void>;
 }
 
 export async function testFiles(wanted: Partial<Wanted> = {}): Promise<TestFiles> {
   const directory = mkdtempSync(join(tmpdir(), 'cachectl-tls-'));
   process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
-  const authority = await makeAuthority('test');
+  const issuer = await makeCa('test');
   const cert = join(directory, 'own.crt');
   const key = join(directory, 'own.key');
   const ca = join(directory, 'ca.crt');
-  writeFileSync(ca, authority.certificate);
-  const files = { directory, authority, cert, key, ca };
-  const renew: TestFiles['renew'] = async (next, by = authority) => {
+  writeFileSync(ca, issuer.certificate);
+  const files = { directory, authority: issuer, cert, key, ca };
+  const renew: TestFiles['renew'] = async (next, by = issuer) => {
     const made = await makeCertificate(by, { name: 'n1', hosts: HOSTS, days: 30, ...next });
     writeFileSync(cert, made.certificate);
     writeFileSync(key, made.key);

@@ -70,8 +70,8 @@ export function members(
       ({ state, fromMs }) =>
         markup`<text class="count" x="${scale.x(fromMs) + 3}" y="${y + 13}">${state}</text>`,
     )}${own.map(
-      ({ atUs, kind, words }) =>
-        markup`<circle class="${kind}" cx="${scale.x(atUs / 1000)}" cy="${y + LANE - 9}" r="3.5"><title>${round(atUs / 1000)} ms: ${words}</title></circle>`,
+      ({ atUs, kind, words: message }) =>
+        markup`<circle class="${kind}" cx="${scale.x(atUs / 1000)}" cy="${y + LANE - 9}" r="3.5"><title>${round(atUs / 1000)} ms: ${message}</title></circle>`,
     )}</g>`;
   });
   const y = names.length * LANE + 14;

@@ -101,6 +101,8 @@ function failure({ result }: Shown): Markup | undefined {
 function happenings({ recorder }: Shown): Markup | undefined {
   if (recorder.happenings.length === 0) return undefined;
   return markup`<details><summary>What the cluster decided (${recorder.happenings.length})</summary><pre>${recorder.happenings
-    .map(({ atUs, words }) => `${String(Math.round(atUs / 1000)).padStart(7)} ms  ${words}`)
+    .map(
+      ({ atUs, words: message }) => `${String(Math.round(atUs / 1000)).padStart(7)} ms  ${message}`,
+    )
     .join('\n')}</pre></details>`;
 }

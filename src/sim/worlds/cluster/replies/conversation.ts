@@ -6,7 +6,7 @@
 import type { Address, Runtime } from '../../../../base/runtime/index.ts';
 import type { DataClient } from '../client.ts';
 import { nodeAddress } from '../parts.ts';
-import type { QuotaJudge } from '../quota-judge.ts';
+import type { QuotaChecker } from '../quota-checker.ts';
 import { clientNumber, isNode, isProxy, type ClusterScenario } from '../scenario.ts';
 import type { Account } from '../tenants.ts';
 import { Line } from './line.ts';
@@ -33,7 +33,7 @@ export interface ConversationOptions {
   /** Whether it may send requests now. */
   isReady(): boolean;
   /** Notified of each call. */
-  readonly quotas: Pick<QuotaJudge, 'called'> | undefined;
+  readonly quotas: Pick<QuotaChecker, 'called'> | undefined;
 }
 
 const PACE_MS = 50;
@@ -184,7 +184,7 @@ export function conversationsOf(
   { peers }: ClusterScenario,
   client: DataClient,
   isOver: () => boolean,
-  quotas: QuotaJudge | undefined,
+  quotas: QuotaChecker | undefined,
 ): readonly Conversation[] {
   const { name, account } = client;
   const common = {

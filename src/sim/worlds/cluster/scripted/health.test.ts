@@ -105,7 +105,7 @@ describe('a cut between a primary and its replica', () => {
     cluster.cutOff(cluster.nodeOf(KEY), [cluster.nodeOf(KEY, 'replica')]);
     cluster.run(2500);
     cluster.call('meta.transfer-leader', {});
-    for (let look = 0; look < 100; look++) {
+    for (let tick = 0; tick < 100; tick++) {
       cluster.until(() => cluster.hasLeader);
       expect(JSON.stringify(cluster.call('cluster.status', {}))).not.toContain(
         '"health":"healthy"',
@@ -204,6 +204,6 @@ test('planned switches raise no alarm', () => {
   const cluster = new ScriptedCluster({ ack: 'quorum' });
   const { id, primary } = cluster.shardOf(KEY);
   expect(cluster.call('shard.failover', { shard: id })?.ok).toBe(true);
-  for (let look = 0; look < 300; look++) expect(statusOf(cluster).problems).toEqual([]);
+  for (let tick = 0; tick < 300; tick++) expect(statusOf(cluster).problems).toEqual([]);
   expect(cluster.shardOf(KEY).primary).not.toBe(primary);
 });

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { EFFORT } from '../../../../../test/harness/effort.ts';
 import { heldMs, LEASE_TIMES } from '../../../../model/index.ts';
-import { DUTY } from '../../../../node/index.ts';
+import { SHARD_ROLE } from '../../../../node/index.ts';
 import { META_PEERS } from '../../../../../test/harness/simulated/world.ts';
 import { NODES, ScriptedCluster } from '../../../../../test/harness/simulated/cluster.ts';
 
@@ -26,8 +26,8 @@ function hasTwoPrimaries(cluster: ScriptedCluster, forMs: number): boolean {
     const served = NODES.flatMap((name) => {
       const node = cluster.nodes.get(name)?.cluster;
       if (cluster.process(name).status === 'down' || node?.isOpenNow() !== true) return [];
-      const { map, duties } = node.routing;
-      return map.shards.flatMap(({ id }) => (duties[id] === DUTY.primary ? [id] : []));
+      const { map, shardRoles } = node.routing;
+      return map.shards.flatMap(({ id }) => (shardRoles[id] === SHARD_ROLE.primary ? [id] : []));
     });
     if (new Set(served).size < served.length) return true;
   }

@@ -11,11 +11,11 @@ import type { Fault } from '../../../faults/index.ts';
 import type { Draws } from '../../../kernel/keyed-random.ts';
 import type { SimProcess } from '../../../kernel/process.ts';
 import { JobClient, PACE_MS, type WhyKept } from '../job-client.ts';
-import type { JudgedNode } from '../judged-node.ts';
+import type { ObservedNode } from '../observed-node.ts';
 import { isList, valueIn } from '../key-commands.ts';
 import type { KeyRead } from '../key-history.ts';
 import { nodeAddress, shardOfKey } from '../parts.ts';
-import type { TrackedWrite } from '../shard-judge.ts';
+import type { TrackedWrite } from '../shard-checker.ts';
 import {
   duringFaults,
   nodesOf,
@@ -111,7 +111,7 @@ class LargeCollection extends JobClient implements Workload {
         ...{ name: 'large', simulation, account, quotas: undefined, isOpen: hasBegun, isOver },
         seeds: nodesOf(scenario).map(nodeAddress),
         timeoutMs: callTimeoutMs,
-        onAcknowledged: (write, key) => host.judgeOf(key).acknowledged(write, replicas + 1),
+        onAcknowledged: (write, key) => host.checkerOf(key).acknowledged(write, replicas + 1),
       },
       'collection',
     );
@@ -167,7 +167,7 @@ class LargeCollection extends JobClient implements Workload {
     });
   }
 
-  stepped(process: SimProcess, { cluster }: JudgedNode): void {
+  stepped(process: SimProcess, { cluster }: ObservedNode): void {
     const { simulation } = this.#host;
     const held = cluster?.replication.held(this.#shard);
     if (held?.role === 'primary') {
@@ -190,7 +190,7 @@ class LargeCollection extends JobClient implements Workload {
   }
 
   lostWrite(): string | undefined {
-    return this.fault((...missed) => this.#host.judgeOf(this.key).faultOfMiss(...missed));
+    return this.fault((...missed) => this.#host.checkerOf(this.key).faultOfMiss(...missed));
   }
 
   fault(whyKept: WhyKept): string | undefined {

@@ -3,9 +3,9 @@ import type { Runtime } from '../../../../base/runtime/index.ts';
 import type { Draws } from '../../../kernel/keyed-random.ts';
 import type { SimProcess } from '../../../kernel/process.ts';
 import type { Simulation } from '../../../kernel/simulation.ts';
-import type { JudgedNode } from '../judged-node.ts';
+import type { ObservedNode } from '../observed-node.ts';
 import { isNode, isProxy, type ClusterScenario } from '../scenario.ts';
-import type { ShardJudge } from '../shard-judge.ts';
+import type { ShardChecker } from '../shard-checker.ts';
 import type { Account } from '../tenants.ts';
 
 export interface WorkloadHost {
@@ -16,14 +16,14 @@ export interface WorkloadHost {
   readonly hasBegun: () => boolean;
   /** Whether it has ended. */
   readonly isOver: () => boolean;
-  readonly judgeOf: (key: string) => ShardJudge;
+  readonly checkerOf: (key: string) => ShardChecker;
 }
 
 export interface Workload {
   /** Runs in a client's process, again after each restart. */
   run(runtime: Runtime): void;
   /** Called after each step of a node. */
-  stepped?(process: SimProcess, node: JudgedNode): void;
+  stepped?(process: SimProcess, node: ObservedNode): void;
   /** What it still has to do after the faults. */
   readonly pending?: string | undefined;
   /** The acknowledged write that is missing at the end and must not be. */

@@ -3,9 +3,9 @@ import type { Runtime } from '../../../../base/runtime/index.ts';
 import { Stream } from '../../../kernel/keyed-random.ts';
 import type { SimProcess } from '../../../kernel/process.ts';
 import { OracleViolation, type Simulation } from '../../../kernel/simulation.ts';
-import type { JudgedNode } from '../judged-node.ts';
+import type { ObservedNode } from '../observed-node.ts';
 import { WORKLOAD_NAMES, type ClusterScenario, type WorkloadName } from '../scenario.ts';
-import type { ShardJudge } from '../shard-judge.ts';
+import type { ShardChecker } from '../shard-checker.ts';
 import type { Account } from '../tenants.ts';
 import { aclChanges } from './acl-changes.ts';
 import { fullMemory } from './full-memory.ts';
@@ -60,13 +60,13 @@ export class Workloads {
     simulation: Simulation,
     scenario: ClusterScenario,
     isOver: () => boolean,
-    judgeOf: (key: string, account: Account) => ShardJudge,
+    checkerOf: (key: string, account: Account) => ShardChecker,
   ) {
     const hasBegun = (): boolean => this.hasBegun;
     this.#all = namesIn(scenario).map((name) => {
       const account = accountOf(name, scenario);
       const host = { simulation, scenario, account, hasBegun, isOver };
-      return KINDS[name].create({ ...host, judgeOf: (key) => judgeOf(key, account) });
+      return KINDS[name].create({ ...host, checkerOf: (key) => checkerOf(key, account) });
     });
   }
 
@@ -74,7 +74,7 @@ export class Workloads {
     for (const workload of this.#all) workload.run(runtime);
   }
 
-  stepped(process: SimProcess, node: JudgedNode): void {
+  stepped(process: SimProcess, node: ObservedNode): void {
     for (const workload of this.#all) workload.stepped?.(process, node);
   }
 

@@ -1,0 +1,86 @@
+import { beforeEach, expect, test } from 'vitest';
+import type { NodeId, ShardId } from '../../model/index.ts';
+import { EventQueue } from '../../sim/kernel/event-queue.ts';
+import { GracefulShutdown } from './graceful-shutdown.ts';
+import { idOf, mapOf } from './test-support.ts';
+
+const [self, other] = [idOf('a'), idOf('b')];
+
+let queue: EventQueue;
+let asked: ShardId[];
+let redirectedAtMs: number | undefined;
+let endedAtMs: number | undefined;
+let mustStay: boolean;
+let givesAwayAtMs: number | undefined;
+/** The next map has come, with these primaries. */
+let learn: (...primaries: readonly NodeId[]) => void;
+
+beforeEach(() => {
+  queue = new EventQueue();
+  asked = [];
+  redirectedAtMs = undefined;
+  endedAtMs = undefined;
+  mustStay = false;
+  givesAwayAtMs = undefined;
+  const routing = { self, map: mapOf(1, [self, self, self], [self, other]) };
+  const gracefulShutdown = new GracefulShutdown({
+    timers: {
+      after: (delayMs, callback) => {
+        const event = queue.schedule(delayMs * 1000, callback);
+        return { cancel: () => void (event.run = undefined) };
+      },
+      defer: (callback) => void queue.schedule(0, callback),
+    },
+    routing,
+    link: { switchAway: (shard) => void asked.push(shard) },
+    clients: {
+      redirect: () => (redirectedAtMs = queue.nowUs / 1000),
+      sendAway: () => {},
+      haveLeft: () => true,
+    },
+    isOpen: true,
+    mustStay: () => mustStay,
+    giveCopiesAway: () => (givesAwayAtMs = queue.nowUs / 1000),
+  });
+  gracefulShutdown.whenOver(() => (endedAtMs = queue.nowUs / 1000));
+  learn = (...primaries) => {
+    routing.map = mapOf(routing.map.epoch + 1, primaries, [self, other]);
+    gracefulShutdown.mapChanged();
+  };
+});
+
+test('a node waits for a late leader as long as shards leave, and not for ever', () => {
+  expect(asked).toHaveLength(3);
+  queue.runUntil(2_000_000);
+  learn(other, self, self);
+  queue.runUntil(4_000_000);
+  expect(endedAtMs).toBeUndefined();
+  learn(other, other, self);
+  queue.runUntil(9_000_000);
+  expect(endedAtMs).toBe(7000);
+});
+
+test('its clients learn the map once all shards have left, and then it stays for a moment', () => {
+  queue.runUntil(1_000_000);
+  learn(other, other, self);
+  queue.runUntil(2_000_000);
+  expect(redirectedAtMs).toBeUndefined();
+  learn(other, other, other);
+  queue.runUntil(9_000_000);
+  expect([redirectedAtMs, endedAtMs]).toEqual([2000, 2500]);
+});
+
+test('a node that nobody has taken over from stays until others have what it holds', () => {
+  mustStay = true;
+  queue.runUntil(10_000_000);
+  expect([givesAwayAtMs, endedAtMs]).toEqual([3000, undefined]);
+  mustStay = false;
+  queue.runUntil(12_000_000);
+  expect(endedAtMs).toBeGreaterThan(10_000);
+});
+
+test('a node does not stay for ever, though nobody takes what it holds', () => {
+  mustStay = true;
+  queue.runUntil(30_000_000);
+  expect(endedAtMs).toBe(23_000);
+});

@@ -1,0 +1,138 @@
+/**
+ * A node's graceful shutdown. It hands each of its primary shards to a replica, which loses no
+ * writes. If it has the last copy of a shard, or a tenant's writes would have too few replicas
+ * without it, it waits until other nodes have copied its data. It then keeps redirecting briefly so
+ * that clients move away, and finally sends away those that use only pipelines.
+ *
+ * If all nodes stop together, soon none can take a shard over. So it waits only briefly after each
+ * handover, and only for the shards that it had at the start.
+ */
+import type { ShardId } from '../../model/index.ts';
+import type { Timer, Timers } from '../../base/runtime/index.ts';
+import type { LastClients } from '../client-compat/last-clients.ts';
+import type { MetaLink } from './meta-link.ts';
+import type { Routing } from './routing.ts';
+
+/** How long to wait for the next handover. All of them take less, except on a busy machine. */
+const HAND_OVER_MS = 3000;
+/** Limits the copying, so that the whole shutdown fits in a service manager's stop timeout. */
+const COPY_MS = 20_000;
+/** Time for active clients to be redirected. */
+const STAY_MS = 500;
+/** The longest wait for the remaining clients to leave. */
+const SEND_AWAY_MS = 4000;
+const TICK_MS = 100;
+/** The number of polls before it stops waiting for copies. */
+const COPY_TICKS = COPY_MS / TICK_MS;
+
+export interface ShutdownHost {
+  readonly timers: Timers;
+  readonly routing: Pick<Routing, 'self' | 'map'>;
+  readonly link: Pick<MetaLink, 'switchAway'>;
+  readonly clients: Pick<LastClients, 'redirect' | 'sendAway' | 'haveLeft'>;
+  /** Whether it can hand shards over. If not, other nodes may have them already. */
+  readonly isOpen: boolean;
+  /** Whether other nodes must, and can, copy its data first. */
+  mustStay(): boolean;
+  /** Asks the leader to move all copies off this node. */
+  giveCopiesAway(): void;
+}
+
+export class GracefulShutdown {
+  readonly #host: ShutdownHost;
+  readonly #shards = new Set<ShardId>();
+  readonly #waiting: Array<() => void> = [];
+  #phase: 'switching' | 'copying' | 'staying' | 'over' = 'switching';
+  #timer: Timer | undefined;
+
+  /** Starts the handovers. */
+  constructor(host: ShutdownHost) {
+    this.#host = host;
+    const { routing, link, isOpen } = host;
+    this.#timer = this.#awaitNext();
+    const own = routing.map.shards.filter(
+      ({ primary, replicas }) => isOpen && primary === routing.self && replicas.length > 0,
+    );
+    for (const { id } of own) this.#shards.add(id);
+    if (own.length === 0) this.#switched(0);
+    for (const { id } of own) {
+      link.switchAway(id, (hasBegun) => {
+        if (!hasBegun) this.#left(id);
+      });
+    }
+  }
+
+  /** Calls back when the node may exit. */
+  whenOver(callback: () => void): void {
+    if (this.#phase === 'over') callback();
+    else this.#waiting.push(callback);
+  }
+
+  /** Ends the wait, because the whole cluster is stopping and no node will take over. */
+  cutShort(): void {
+    this.#timer?.cancel();
+    this.#part();
+  }
+
+  /** To be called with each map. */
+  mapChanged(): void {
+    const { map, self } = this.#host.routing;
+    for (const { id, primary } of map.shards) if (primary !== self) this.#left(id);
+  }
+
+  #left(shard: ShardId): void {
+    if (!this.#shards.delete(shard)) return;
+    if (this.#shards.size === 0) this.#switched(STAY_MS);
+    else if (this.#phase === 'switching') this.#timer = this.#awaitNext();
+  }
+
+  /** A new time limit for the next shard to leave. */
+  #awaitNext(): Timer {
+    this.#timer?.cancel();
+    return this.#host.timers.after(HAND_OVER_MS, () => {
+      if (this.#host.mustStay()) this.#switched(0);
+      else this.#part();
+    });
+  }
+
+  /** @param stayMs how long to keep redirecting clients */
+  #switched(stayMs: number): void {
+    if (this.#phase !== 'switching') return;
+    this.#host.clients.redirect();
+    if (!this.#host.mustStay()) {
+      this.#stay(stayMs);
+      return;
+    }
+    this.#phase = 'copying';
+    this.#host.giveCopiesAway();
+    this.#stayOnceCopied(COPY_TICKS);
+  }
+
+  #stayOnceCopied(checks: number): void {
+    this.#timer?.cancel();
+    if (!this.#host.mustStay()) this.#stay(STAY_MS);
+    else if (checks === 0) this.#part();
+    else this.#timer = this.#host.timers.after(TICK_MS, () => this.#stayOnceCopied(checks - 1));
+  }
+
+  #stay(forMs: number): void {
+    this.#phase = 'staying';
+    this.#timer?.cancel();
+    this.#timer = this.#host.timers.after(forMs, () => {
+      this.#host.clients.sendAway();
+      this.#partOnceLeft(SEND_AWAY_MS / TICK_MS);
+    });
+  }
+
+  #partOnceLeft(checks: number): void {
+    const { timers, clients } = this.#host;
+    if (checks === 0 || clients.haveLeft()) this.#part();
+    else this.#timer = timers.after(TICK_MS, () => this.#partOnceLeft(checks - 1));
+  }
+
+  #part(): void {
+    this.#shards.clear();
+    this.#phase = 'over';
+    for (const callback of this.#waiting.splice(0)) callback();
+  }
+}

@@ -1,0 +1,68 @@
+/**
+ * Holds replies whose commands outlasted the lease. They are sent if the lease is renewed and no
+ * other node has led their shards meanwhile. If another node has, the outcome of the writes is
+ * unknown, and the client is disconnected without a reply.
+ */
+import type { Runtime, Timer } from '../../base/runtime/index.ts';
+import type { SessionWrites } from '../connection/session-writes.ts';
+import type { SessionOutput } from '../connection/session-output.ts';
+
+/** Limits the wait when no leader can be reached. */
+const TIMEOUT_MS = 5000;
+
+export class UnconfirmedReplies {
+  readonly #timers: Runtime['timers'];
+  readonly #waiting = new Map<SessionOutput, Timer>();
+
+  constructor(timers: Runtime['timers']) {
+    this.#timers = timers;
+  }
+
+  /** @returns whether the session's replies are now held */
+  holdsBack(session: SessionOutput, isOpen: boolean): boolean {
+    const fate = fateOf(session.noted, isOpen);
+    if (fate === 'told') {
+      session.noted.repliesSent();
+      return false;
+    }
+    this.forget(session);
+    const waitMs = fate === 'unknown' ? 0 : TIMEOUT_MS;
+    this.#waiting.set(
+      session,
+      this.#timers.after(waitMs, () => this.#end(session, false)),
+    );
+    return true;
+  }
+
+  forget(session: SessionOutput): void {
+    this.#waiting.get(session)?.cancel();
+    this.#waiting.delete(session);
+  }
+
+  /** To be called when the lease is held again, and with each map. */
+  tick(isOpen: boolean): void {
+    for (const session of [...this.#waiting.keys()]) {
+      const fate = fateOf(session.noted, isOpen);
+      if (fate !== 'open') this.#end(session, fate === 'told');
+    }
+  }
+
+  #end(session: SessionOutput, isKept: boolean): void {
+    this.forget(session);
+    session.noted.repliesSent();
+    session.acked(isKept);
+  }
+}
+
+/** @param isOpen whether this node may act as a primary now */
+function fateOf(
+  { unreported, unreportedSinceUs }: SessionWrites,
+  isOpen: boolean,
+): 'told' | 'unknown' | 'open' {
+  let fate: 'told' | 'open' = 'told';
+  for (const { supersededAtUs, role } of unreported) {
+    if (supersededAtUs >= unreportedSinceUs) return 'unknown';
+    if (role === 'primary' && !isOpen) fate = 'open';
+  }
+  return fate;
+}

@@ -1,0 +1,36 @@
+import { expect, test } from 'vitest';
+import { CpuTimes } from './cpu-times.ts';
+import { TenantState } from '../../tenants/tenant-state.ts';
+import { tenantOf } from '../../cluster/test-support.ts';
+
+const SECOND_US = 1_000_000;
+
+test('what the process takes is divided among those who asked, and idle time is nobody’s', () => {
+  const [one, other] = ['one', 'other'].map((name, at) => new TenantState(tenantOf(name, at + 1)));
+  let userCpuUs = 0;
+  const times = new CpuTimes(new Set([one, other]), () => ({ userCpuUs, systemCpuUs: 0 }));
+  let nowUs = 0;
+  const second = (tookUs: number): void => {
+    nowUs += SECOND_US;
+    userCpuUs += tookUs;
+    times.tick(nowUs);
+  };
+  for (let at = 0; at < 60; at++) second(10_000);
+  expect(one.cpuUs).toBe(0);
+
+  // By their number, while nothing was seen to take longer.
+  one.operations += 3000;
+  other.operations += 1000;
+  second(410_000);
+  expect(one.cpuUs).toBeCloseTo(300_000, -2);
+  expect(other.cpuUs).toBeCloseTo(100_000, -2);
+
+  // By the time that they took, once both came at once.
+  one.operations += 10;
+  one.busyUs += 90_000;
+  other.operations += 1000;
+  other.busyUs += 10_000;
+  second(110_000);
+  expect(one.cpuUs).toBeCloseTo(390_000, -2);
+  expect(other.cpuUs).toBeCloseTo(110_000, -2);
+});

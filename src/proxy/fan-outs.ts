@@ -1,0 +1,356 @@
+/** Fans commands out to all nodes, and merges their replies into one. */
+import { isProxy, type MapNode } from '../model/index.ts';
+import {
+  describeNode,
+  parseScanOptions,
+  type Call,
+  type Command,
+  type NodeParts,
+  type Session,
+} from '../node/index.ts';
+import { writeNull, writeVerbatim } from '../base/resp/index.ts';
+import { answerHere } from './answer-here.ts';
+import { joinInfo } from './joined-info.ts';
+import { HELD_IN_VAIN, HOLD_MS } from './held-shard.ts';
+import {
+  integerIn,
+  joinBy,
+  joinChannels,
+  isError,
+  JoinedReply,
+  joinSlowLogs,
+  type Join,
+} from './joined-reply.ts';
+import type { KeySpaces } from './key-spaces.ts';
+import type { NodeLinks } from './node-links.ts';
+import {
+  bytesOf,
+  encoded,
+  give,
+  giveError,
+  receiverFor,
+  whenWhole,
+  writeRequest,
+  type ReplyReceiver,
+} from './request.ts';
+import { readCursor, stopsOf } from './scan-cursor.ts';
+import { Scan } from './scan.ts';
+
+const DOWN = 'CLUSTERDOWN a shard has no primary: not all keys can be reached';
+/** The retry delay after a node was unavailable. */
+const AGAIN_MS = 20;
+const SLOW_LOG_COUNT_DEFAULT = 10;
+const NULL = /^(?:_|\$-1)\r\n/;
+
+/** Overrides the fan-out that the command's tips describe. */
+export interface FanOutOptions {
+  readonly links?: NodeLinks;
+  /** Whether to include nodes that lead no shard. */
+  readonly isOfNodes?: boolean;
+  readonly join?: Join;
+  readonly requestFor?: (node: MapNode, nodes: readonly MapNode[]) => Uint8Array;
+  /** A request sent to the same nodes first. Its merged reply is dropped, even an error. */
+  readonly first?: Pick<FanOut, 'requestsFor' | 'join'>;
+  /** Runs after all have succeeded. The client gets its reply, or a failure, on `done`. */
+  readonly onSuccess?: (done: (failure?: Uint8Array) => void) => void;
+}
+
+/** A request to several nodes, whose replies are merged. */
+interface FanOut {
+  readonly receiver: ReplyReceiver;
+  readonly number: number;
+  /** The nodes to ask now. Empty if they are not known yet. */
+  readonly nodes: () => readonly MapNode[];
+  readonly links: NodeLinks;
+  /** The requests for one node. */
+  readonly requestsFor: (node: MapNode, nodes: readonly MapNode[]) => readonly Uint8Array[];
+  readonly join: Join;
+  /** Whether it writes. Then it is not retried, since it may have partly executed. */
+  readonly changes: boolean;
+  readonly isWanted: () => boolean;
+  /** It is retried until this monotonic time, and once more afterwards. */
+  readonly untilUs: number;
+}
+
+/** Replies already collected while another node was unavailable. */
+interface Heard {
+  /** The map's epoch. Keys may have moved in another one. */
+  readonly epoch: number;
+  /** By boot id, with one reply for each request. */
+  readonly replies: ReadonlyMap<string, readonly Uint8Array[]>;
+}
+
+export class FanOuts {
+  readonly #node: NodeParts;
+  readonly #spaces: KeySpaces;
+  /** The connections of each client's current or last `WAIT`. */
+  readonly #waits = new Map<Session, NodeLinks>();
+
+  constructor(node: NodeParts, spaces: KeySpaces) {
+    this.#node = node;
+    this.#spaces = spaces;
+  }
+
+  /** Fans out `WAIT` on dedicated connections, because it may block indefinitely. */
+  wait(call: Call, command: Command): void {
+    const { session } = call;
+    this.forget(session);
+    const links = this.#spaces.newNodeLinks(session);
+    this.#waits.set(session, links);
+    this.askAll(call, command, { links });
+  }
+
+  /** Abandons a client's `WAIT`, when it disconnects or sends another. */
+  forget(session: Session): void {
+    this.#waits.get(session)?.close();
+    this.#waits.delete(session);
+  }
+
+  /** Sends the command to all relevant nodes. The client's next requests wait for the reply. */
+  askAll(call: Call, command: Command, options: FanOutOptions = {}): void {
+    const { session } = call;
+    const { tips = [] } = command.spec;
+    const request = bytesOf(call);
+    const {
+      links = this.#spaces.nodeLinksOf(session),
+      isOfNodes = tips.includes('request_policy:all_nodes'),
+      join = joinBy(tips),
+      requestFor = () => request,
+    } = options;
+    const nodes = (): MapNode[] => (isOfNodes ? this.#living() : this.#primaries(session));
+    const requestsFor: FanOut['requestsFor'] = (node, all) => [requestFor(node, all)];
+    this.#fanOut(call, { nodes, links, join, changes: command.isWrite, requestsFor }, options);
+  }
+
+  slowLog(call: Call, command: Command): void {
+    const count = call.count > 2 ? Number(call.text(2)) : SLOW_LOG_COUNT_DEFAULT;
+    this.askAll(call, command, { join: joinSlowLogs(count) });
+  }
+
+  /** Starts a fan-out, and retries it for as long as a keyed request would be held. */
+  #fanOut(
+    call: Call,
+    question: Omit<FanOut, 'receiver' | 'number' | 'isWanted' | 'untilUs'>,
+    { first, onSuccess }: Pick<FanOutOptions, 'first' | 'onSuccess'> = {},
+  ): void {
+    const { session } = call;
+    const { clock } = this.#node.runtime;
+    if (question.nodes().some((node) => question.links.isFull(node))) {
+      call.fail('ERR too many requests to a node are in flight');
+      return;
+    }
+    const untilUs = clock.monotonicUs() + HOLD_MS * 1000;
+    const isWanted = (): boolean => !session.closed;
+    const client = this.#expect(call);
+    const receiver =
+      onSuccess === undefined
+        ? client.receiver
+        : whenWhole(client.receiver, (reply) => {
+            if (isError(reply)) give(client, reply);
+            else onSuccess((failure) => give(client, failure ?? reply));
+          });
+    const fanOut = { ...question, ...client, receiver, isWanted, untilUs };
+    if (first === undefined) this.#tick(fanOut);
+    else
+      this.#tick({ ...fanOut, ...first, receiver: whenWhole(receiver, () => this.#tick(fanOut)) });
+  }
+
+  /**
+   * Asks only the nodes that have not replied: on a busy machine they may never all serve at once.
+   */
+  #tick(fanOut: FanOut, heard?: Heard): void {
+    const { links, join, changes, requestsFor, receiver, number } = fanOut;
+    const { clock, timers } = this.#node.runtime;
+    const isLast = clock.monotonicUs() >= fanOut.untilUs;
+    const nodes = fanOut.nodes();
+    const wasBusy = ({ id }: MapNode): boolean =>
+      this.#cluster.busyNodes.sinceBusyUs(id) < HOLD_MS * 1000;
+    const proceed = (next?: Heard): boolean => {
+      if (!fanOut.isWanted() || (isLast && !nodes.some(wasBusy))) return false;
+      timers.after(AGAIN_MS, () => this.#tick(fanOut, next));
+      return true;
+    };
+    if (nodes.length === 0) {
+      if (!proceed()) giveError(fanOut, DOWN + HELD_IN_VAIN);
+      return;
+    }
+    const { epoch } = this.#cluster.routing.map;
+    const askAgain = (replies: readonly Uint8Array[]): boolean =>
+      proceed({ epoch, replies: repliesByNode(nodes, replies) });
+    const requests = nodes.map((node) => requestsFor(node, nodes));
+    const parts = requests.flat().length;
+    const again = changes ? {} : { askAgain };
+    const joined = new JoinedReply({ receiver, number, parts, join, changes, ...again });
+    const known = heard?.epoch === epoch ? heard.replies : undefined;
+    let part = 0;
+    for (const [at, node] of nodes.entries()) {
+      const replies = known?.get(node.bootId);
+      for (const [index, bytes] of requests[at].entries()) {
+        const reply = replies?.[index];
+        if (reply === undefined) {
+          links.ask(node, (out) => out.append(bytes), joined, part, !changes);
+        } else {
+          joined.giveReply(part, reply, 0, reply.length, true);
+        }
+        part++;
+      }
+    }
+  }
+
+  /** Merges the proxy's own `INFO` with that of the nodes that answer. */
+  info(call: Call, siblings: readonly MapNode[]): void {
+    const { session, version } = call;
+    const asked = Array.from({ length: call.count - 1 }, (_, index) => call.word(index + 1));
+    const own = describeNode(this.#node, session, asked);
+    const nodes = [...siblings, ...this.#living()];
+    if (nodes.length === 0) {
+      writeVerbatim(call.out, 'txt', own, version);
+      return;
+    }
+    const join: Join = (out, replies) => {
+      const texts = replies.map((reply) => Buffer.from(reply).toString('latin1'));
+      writeVerbatim(
+        out,
+        'txt',
+        joinInfo(own, texts.slice(siblings.length), texts.slice(0, siblings.length)),
+        version,
+      );
+    };
+    const { receiver, number } = this.#expect(call);
+    const options = {
+      receiver,
+      number,
+      parts: nodes.length,
+      join,
+      changes: false,
+      takesErrors: true,
+    };
+    const joined = new JoinedReply(options);
+    const links = this.#spaces.nodeLinksOf(session);
+    for (const [part, node] of nodes.entries()) {
+      links.ask(node, (out) => writeRequest(out, call), joined, part);
+    }
+  }
+
+  /** Merges `PUBSUB` replies of this proxy and all reachable proxies and nodes. */
+  channels(call: Call, command: Command): void {
+    const own = answerHere(call, command);
+    const { self, nodes } = this.#cluster.routing;
+    const others = [...nodes.values()].filter(({ id, state }) => id !== self && state !== 'down');
+    if (isError(own) || others.length === 0) {
+      call.out.append(own);
+      return;
+    }
+    const join: Join = (out, replies) => {
+      joinChannels(out, [own, ...replies.filter((reply) => reply[0] === own[0])]);
+    };
+    const { receiver, number } = this.#expect(call);
+    const options = {
+      receiver,
+      number,
+      parts: others.length,
+      join,
+      changes: false,
+      takesErrors: true,
+    };
+    const joined = new JoinedReply(options);
+    const links = this.#spaces.nodeLinksOf(call.session);
+    for (const [part, node] of others.entries()) {
+      links.ask(node, (out) => writeRequest(out, call), joined, part);
+    }
+  }
+
+  /** Picks one node's random key, weighted by the nodes' key counts. */
+  randomKey(call: Call): void {
+    const { version } = call;
+    const { random } = this.#node.runtime;
+    const join: Join = (out, replies) => {
+      // A node may have keys, but none that the user may see.
+      const sizes = replies.map((reply, at) =>
+        at % 2 === 1 || isNull(replies[at + 1]) ? 0 : Math.max(1, integerIn(reply) ?? 0),
+      );
+      const sum = sizes.reduce((total, size) => total + size, 0);
+      let place = sum === 0 ? 0 : random.uint32() % sum;
+      const chosen = sizes.findIndex((size) => (place -= size) < 0);
+      if (chosen < 0) writeNull(out, version);
+      else out.append(replies[chosen + 1]);
+    };
+    const requests = [encoded(['DBSIZE']), encoded(['RANDOMKEY'])];
+    const links = this.#spaces.nodeLinksOf(call.session);
+    const { session } = call;
+    const nodes = (): MapNode[] => this.#primaries(session);
+    this.#fanOut(call, { nodes, links, join, changes: false, requestsFor: () => requests });
+  }
+
+  scan(call: Call): void {
+    const { map, nodes } = this.#cluster.routing;
+    const { slot: home } = call.domain;
+    // A namespace with one shard is walked once in any case.
+    const place = readCursor(call.text(1), home < 0 ? stopsOf(map.shards, nodes) : undefined);
+    if (place === undefined) {
+      call.fail('ERR invalid cursor');
+      return;
+    }
+    const { count } = parseScanOptions(call) ?? {};
+    if (count === undefined) return;
+    const space = this.#spaces.of(call.session);
+    const shardOf = (slot: number): number =>
+      this.#cluster.routing.shardBySlot[home < 0 ? slot : home];
+    const nowUs = (): number => this.#node.runtime.clock.monotonicUs();
+    const refusal = space.refusalOf(
+      shardOf('stops' in place ? place.stops[0].slot : place.slot),
+      nowUs(),
+    );
+    if (refusal !== undefined) {
+      call.fail(refusal);
+      return;
+    }
+    const options = Array.from({ length: call.count - 2 }, (_, index) => call.copy(index + 2));
+    const { epoch } = map;
+    new Scan({ space, shardOf, epoch, nowUs, options, count, ...this.#expect(call) }).start(place);
+  }
+
+  get #cluster() {
+    const { cluster } = this.#node;
+    if (cluster === undefined) throw new Error('a proxy is a node of a cluster');
+    return cluster;
+  }
+
+  #expect({ session }: Call): { readonly receiver: ReplyReceiver; readonly number: number } {
+    return { receiver: receiverFor(session), number: session.expectReply(true) };
+  }
+
+  /** All nodes that hold shards, or may be about to. */
+  #living(): MapNode[] {
+    return [...this.#cluster.routing.nodes.values()].filter(
+      (node) => node.state !== 'down' && !isProxy(node),
+    );
+  }
+
+  /** The primaries that cover the client's keys. Empty if any shard has none. */
+  #primaries({ domain }: Session): MapNode[] {
+    const { routing } = this.#cluster;
+    const { nodes } = routing;
+    const { shards } = routing.mapOfSlot(domain.slot);
+    const primaries = new Set<MapNode | undefined>(
+      shards.map(({ primary }) => (primary === null ? undefined : nodes.get(primary))),
+    );
+    const found = [...primaries].filter((node) => node !== undefined);
+    return found.length === primaries.size ? found : [];
+  }
+}
+
+/** The replies of the nodes that answered without error. Each got the same number of requests. */
+function repliesByNode(
+  nodes: readonly MapNode[],
+  replies: readonly Uint8Array[],
+): ReadonlyMap<string, readonly Uint8Array[]> {
+  const each = replies.length / nodes.length;
+  const all = nodes.map(
+    ({ bootId }, at) => [bootId, replies.slice(at * each, (at + 1) * each)] as const,
+  );
+  return new Map(all.filter(([, its]) => !its.some(isError)));
+}
+
+const isNull = (reply: Uint8Array): boolean =>
+  NULL.test(Buffer.from(reply.subarray(0, 5)).toString('latin1'));
