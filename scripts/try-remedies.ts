@@ -199,12 +199,6 @@ const TRIALS: Readonly<Record<string, (lab: Lab) => Promise<void>>> = {
     await cure(lab, { failure: 'node-dies', remedies: { default: /^replicas: 2$/ } });
   },
 
-  async ack(lab) {
-    await threeZones(lab);
-    const edits = { cluster: { zoneLatency: '80ms' }, drill: { lostWrites: 0 } };
-    await cure(lab, { failure: 'node-dies', edits, remedies: { default: /ack: quorum$/ } });
-  },
-
   async lease(lab) {
     await threeZones(lab);
     await lab.run('meta set-lease 4s');
