@@ -318,7 +318,7 @@ export class StoresInSteps {
     const { maker, key } = making;
     const { key: index, event, deadlineMs = 0 } = plan;
     if (maker.elements === 0) {
-      removeOld(call, plan);
+      if (!maker.keepsOld) removeOld(call, plan);
       writeReply(call, maker);
       return true;
     }

@@ -9,6 +9,7 @@ import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { bytesFrom, edit, editExisting, finish, leave, open, openToWrite } from './access.ts';
+import { addInSteps, isBulk } from './bulk-additions.ts';
 import { parseScore, scoreIn } from './scores.ts';
 
 /** `ZADD` options, as bit flags. */
@@ -46,8 +47,19 @@ function zadd(call: Call, node: NodeParts): void {
   }
   const left = call.count - first;
   const problem = left === 0 || left % 2 !== 0 ? ERRORS.syntax : contradictionIn(given, left / 2);
-  if (problem === undefined) add(call, node, given, first);
-  else call.fail(problem);
+  if (problem !== undefined) call.fail(problem);
+  else if (!isBulk(call, first, 2) || !addMany(call, node, given, first))
+    add(call, node, given, first);
+}
+
+function addMany(call: Call, node: NodeParts, given: number, first: number): boolean {
+  return addInSteps(call, node, {
+    first,
+    step: 2,
+    countsChanges: (given & OPTION.ch) !== 0,
+    scoreAt: scoreIn,
+    isAllowed: (isThere, before, score) => isAllowed(given, isThere, before, score),
+  });
 }
 
 function zincrby(call: Call, node: NodeParts): void {

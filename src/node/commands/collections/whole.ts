@@ -49,7 +49,7 @@ function storeAtOnce(call: Call, node: NodeParts, plan: Plan, maker: Maker): boo
   const { collections } = call.engine;
   const { key, type, event, deadlineMs = 0 } = plan;
   if (maker.elements === 0) {
-    removeOld(call, plan);
+    if (!maker.keepsOld) removeOld(call, plan);
     return true;
   }
   const collection = collections.of(type);

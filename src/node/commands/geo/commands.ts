@@ -5,6 +5,7 @@ import { ERRORS } from '../../exec/errors.ts';
 import type { Arguments } from '../../exec/request.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { bytesFrom, edit, finish, leave, open, openToWrite } from '../collections/access.ts';
+import { addInSteps, isBulk } from '../collections/bulk-additions.ts';
 import { geohashOf, metersBetween, positionOf, scoreOf, type Position } from './geohash.ts';
 import { positionIn, unitMetersIn, writeDistance, writePosition } from './notation.ts';
 import { destinationOfRadius, type QueryForm } from './queries.ts';
@@ -23,6 +24,7 @@ function geoadd(call: Call, node: NodeParts): void {
     call.fail(ERRORS.syntax);
     return;
   }
+  if (isBulk(call, first, 3) && addMany(call, node, first, options)) return;
   const scores: number[] = [];
   for (let at = first; at < call.count; at += 3) {
     const position = positionIn(call, at);
@@ -47,6 +49,19 @@ function geoadd(call: Call, node: NodeParts): void {
   if (added + moved > 0) finish(call, 1, set, 'zadd');
   else leave(call, set);
   call.replyInteger(options.has('ch') ? added + moved : added);
+}
+
+function addMany(call: Call, node: NodeParts, first: number, options: Set<string>): boolean {
+  return addInSteps(call, node, {
+    first,
+    step: 3,
+    countsChanges: options.has('ch'),
+    scoreAt: (request, at) => {
+      const position = positionIn(request, at);
+      return position === undefined ? NaN : scoreOf(position);
+    },
+    isAllowed: (isThere) => !options.has(isThere ? 'nx' : 'xx'),
+  });
 }
 
 /** The positions of the members in the arguments from 2 to `end`. */

@@ -2,7 +2,7 @@
 import { writeArrayHeader, writeBulkText, type RespVersion } from '../../../base/resp/index.ts';
 import type { OutputBuffer } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
-import { parseScore, scoreIn } from '../collections/scores.ts';
+import { parseScore, scoreIn, type ScoreSource } from '../collections/scores.ts';
 import type { Shape } from './areas.ts';
 import { LATITUDE_MAX, LONGITUDE_MAX, type Position } from './geohash.ts';
 
@@ -13,7 +13,7 @@ export interface MeasuredShape extends Shape {
   readonly unitMeters: number;
 }
 
-export function positionIn(call: Call, at: number): Position | undefined {
+export function positionIn(call: ScoreSource, at: number): Position | undefined {
   const longitude = scoreIn(call, at);
   const latitude = Number.isNaN(longitude) ? NaN : scoreIn(call, at + 1);
   if (Number.isNaN(latitude)) return undefined;
