@@ -149,6 +149,13 @@ describe('on a list of 3 MB', () => {
     expect(world.memory.bytesUsed).toBe(0);
   });
 
+  test('past the budget, MOVE is refused and changes nothing', () => {
+    const space = world.leave(2 * MB);
+    expect(world.reply('MOVE', '{a}list', '1')).toContain('working memory');
+    space.end();
+    expect(world.reply('LLEN', '{a}list')).toBe('300');
+  });
+
   test('commands wait for claimed memory, and small ones pass them', () => {
     const holder = new Workspace(world.memory);
     holder.expect(world.memory.bytesMax);

@@ -106,6 +106,11 @@ export function copyCollection(call: Call, node: NodeParts, ref: number, to: num
   const { engine } = call;
   if (engine.arena.domain(ref) === call.domain.number) return copyParts(call, node, ref);
   const { collections } = engine;
+  const refusal = node.longCommands.memory.refusalOf(engine.arena.partBytes(ref));
+  if (refusal !== undefined) {
+    call.fail(refusal);
+    return false;
+  }
   const journal = new Journal();
   journal.isOn = true;
   collections.describe(ref, journal);
