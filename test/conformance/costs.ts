@@ -28,7 +28,7 @@ const TYPES_OF_ANY_KEY = ['string', 'hash', 'set', 'sorted-set', 'list', 'stream
 
 const range = <Item>(length: number, itemOf: (at: number) => Item): Item[] =>
   Array.from({ length }, (_, at) => itemOf(at));
-/** In no order. As positions, all are within 1,000 km of the examples' center. */
+/** In no order. As positions, all are within 1,000 m of the examples' center. */
 const scoreOf = (at: number): string => `${((at * 7919) % 1_000_003) + 1}`;
 const keptKeyOf = (type: string): string => `${TAG}:kept:${type}`;
 
@@ -45,6 +45,8 @@ export function* loadRequests(type: string, size: number): Generator<Words> {
   const key = keptKeyOf(type);
   yield ['FLUSHALL'];
   if (type === 'string') yield ['SET', key, '1'.repeat(size)];
+  // The examples search around this member.
+  if (type === 'sorted-set') yield ['ZADD', key, '1', 'a'];
   if (type === 'stream') {
     for (let at = 1; at <= size; at++) yield ['XADD', key, `1-${at}`, 'a', '1'];
     yield ['XGROUP', 'CREATE', key, 'group', '0'];

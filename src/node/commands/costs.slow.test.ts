@@ -85,7 +85,9 @@ test.each([...costCases(SIZE)])(
         const reply = world.execute(requestsOf(each.words(), each.keys));
         const { visitsMax, memory } = world;
         const report = (what: string): void => void excesses.push(`${each.title}, ${way}: ${what}`);
-        if (/no reply|^OOM|failed in the server|wrong number|syntax/.test(reply.slice(0, 80)))
+        if (
+          /no reply|^OOM|failed in the server|wrong number|syntax|decode/.test(reply.slice(0, 80))
+        )
           report(reply);
         if (memory.bytesUsed !== 0) report(`${memory.bytesUsed} bytes are still reserved`);
         if (each.shape === 'limited' && memory.bytesPeak > LIMITED_BYTES_MAX)
