@@ -25,7 +25,7 @@ export type Writes = ReadonlyMap<HeldShard, number>;
 const NO_REPLICAS = 'NOREPLICAS Not enough good replicas to write.';
 /** How long a new primary counts the map's replicas as good, while they connect. */
 const ARRIVAL_US = TIMING.failoverMs * 1000;
-/** The state that `isNeeded` reads. */
+/** The state that `mustStay` reads. */
 interface EndingNode {
   readonly routing: Pick<Routing, 'map' | 'nodes' | 'self'>;
   readonly replication: Pick<Replication, 'held'>;

@@ -55,7 +55,7 @@ export function addInSteps(call: Call, node: NodeParts, addition: Addition): boo
   const workingBytes = ownBytes + count * (MEMBER_BYTES + INDEXED_BYTES);
   if (!stores.isStoring(session)) {
     const oldBytes = ref === 0 ? 0 : engine.arena.recordBytes(ref);
-    const hasRoom = engine.hasRoomFor(domain, (oldBytes + ownBytes) * MEMORY_FACTOR);
+    const hasRoom = engine.hasMemoryFor(domain, (oldBytes + ownBytes) * MEMORY_FACTOR);
     if (!hasRoom || workingBytes > memory.bytesMax) return false;
     if (openToWrite(call, 1, set) && set.count > count * COPIED_FACTOR_MAX) return false;
   }
