@@ -216,7 +216,7 @@ export class LongCommands {
   readonly #runTurn = (): void => {
     const { runtime, turn } = this.#node;
     const waitedMs = (runtime.clock.monotonicUs() - this.#scheduledAtUs) / US_PER_MS;
-    let steps = turn.isShared ? 1 : Math.min(STEPS_A_TURN_MAX, waitedMs);
+    let steps = turn.isOverloaded && !turn.isShared ? Math.min(STEPS_A_TURN_MAX, waitedMs) : 1;
     try {
       do this.#runNext();
       while (--steps >= 1);
