@@ -49,7 +49,7 @@ describe.skipIf(missing.length > 0)('the policies on published traces', () => {
     expect(misses(trace, 'lfu')).toEqual(published?.['lfu']);
   });
 
-  test('tinylfu hits no less than published W-TinyLFU - 0.5 points on GLI, however it hashes', () => {
+  test('tinylfu is at most 0.5 points below published W-TinyLFU on GLI, for any hash', () => {
     const trace = load('gli');
     const published = PUBLISHED['gli'].hitPercents?.['tinylfu'] ?? [];
     expect(published).toHaveLength(8);
@@ -61,7 +61,7 @@ describe.skipIf(missing.length > 0)('the policies on published traces', () => {
     }
   });
 
-  test('tinylfu holds on to a part of a loop that does not fit, where lru hits nothing @all', () => {
+  test('tinylfu retains part of a loop that does not fit, where lru never hits @all', () => {
     const trace = load('loop');
     const share = (amount: number): number =>
       1 - missesOf(trace, 'tinylfu', { amount, unit: 'entries' }, 1) / trace.hashes.length;
@@ -126,7 +126,7 @@ describe('bench traces', () => {
     [['--capacity', '5'], '--trace is missing'],
     [['--trcae', 'plain.txt'], '--trcae'],
     [['plain.txt'], 'plain.txt'],
-  ])('refuses the flags %j', (args, message) => {
+  ])('rejects the flags %j', (args, message) => {
     expect(() => parseOptions(args)).toThrow(UsageError);
     expect(() => parseOptions(args)).toThrow(message);
   });
@@ -136,7 +136,7 @@ describe('bench traces', () => {
     ['broken.txt', 'line 2 is neither KEY nor KEY BYTES'],
     ['empty.txt', 'has no requests'],
     ['torn.txt.gz', "torn.txt.gz' cannot be read"],
-  ])('refuses the trace %s', (name, message) => {
+  ])('rejects the trace %s', (name, message) => {
     expect(() => readTrace(file(name))).toThrow(UsageError);
     expect(() => readTrace(file(name))).toThrow(message);
   });
@@ -144,7 +144,7 @@ describe('bench traces', () => {
   test.each([
     [['--capacity', '5mb'], "--capacity '5mb' is in bytes, and 'plain' has no sizes"],
     [[], "--capacity is missing, and nothing is published for 'plain'"],
-  ])('says what is wrong, how to use it, and exits with 2: %j', (args, message) => {
+  ])('prints the error and the usage, and exits with 2: %j', (args, message) => {
     const { stdout, stderr, status } = run('--trace', file('plain.txt'), ...args);
     expect(stderr).toContain(`bench traces: ${message}\nusage: npm run bench -- traces`);
     expect([status, stdout]).toEqual([2, '']);

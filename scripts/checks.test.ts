@@ -1,4 +1,4 @@
-/** The static checks. As tests they take a worker of the compute phase, and end before the next phase. */
+/** Static checks. As tests, they use a compute-phase worker and finish before the next phase. */
 import { expect, test } from 'vitest';
 import { CHECKS, runCheck } from './checks.ts';
 

@@ -5,7 +5,7 @@ import { generatedPages } from './docs.ts';
 
 const root = join(import.meta.dirname, '..');
 
-test('the generated pages are as `npm run docs` writes them', async () => {
+test('the generated pages match the output of `npm run docs`', async () => {
   for (const [path, text] of await generatedPages()) {
     expect(readFileSync(join(root, path), 'utf8'), path).toBe(text);
   }
@@ -43,7 +43,7 @@ test('ARCHITECTURE.md links to every layer of src, and names only files that exi
   expect(named.filter((name) => !exists(name))).toEqual([]);
 });
 
-/** As GitHub names a heading in links. */
+/** The anchor that GitHub generates for a heading. */
 const anchorOf = (heading: string): string =>
   heading
     .toLowerCase()
@@ -51,7 +51,7 @@ const anchorOf = (heading: string): string =>
     .trim()
     .replaceAll(' ', '-');
 
-test('the links between pages lead to a page, and to a heading of it', () => {
+test('links between pages point to existing pages and headings', () => {
   const pages = ['.', 'docs'].flatMap((folder) =>
     readdirSync(join(root, folder))
       .filter((name) => name.endsWith('.md'))

@@ -11,16 +11,16 @@ test.each([
   ['const a = b.some(c);', ['const a = b.every(c);']],
   ['const a = true;', ['const a = false;']],
   ['this.#timer?.cancel();', [';']],
-])('%s has its mistakes', (text, mistakes) => {
+])('generates the mutants of %s', (text, mistakes) => {
   expect(changed(text)).toEqual(mistakes);
 });
 
-test('types, checks and words for a log have none', () => {
+test('types, invariants and log messages are not mutated', () => {
   const text =
     '"use strict";\ntype A = true;\ninvariant(a, "words");\nthis.#log.info({}, "words");';
   expect(changed(text)).toEqual([]);
 });
 
-test('a mistake is named by its line', () => {
+test('a mutation records its line number', () => {
   expect(mutationsOf('let a = 1;\n\na = 2;\n').map(({ line }) => line)).toEqual([3]);
 });

@@ -41,6 +41,6 @@ test('`npx cachectl` in a checkout builds nothing', () => {
   expect(out).not.toContain('building');
 });
 
-test('packing, which an install from git does, builds the package', () => {
+test('`npm pack`, which an install from git runs, builds the package', () => {
   expect(npm('pack')).toContain('building');
 });

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { collect } from './collect.ts';
 import { RespFuzzer } from './resp-fuzzer.ts';
 
-/** `npm run bench -- fuzz-resp` does a hundred times as many. */
+/** `npm run bench -- fuzz-resp` runs 100 times as many. */
 const INPUTS = 10_000;
 
 function bytesHeld(): number {
@@ -11,7 +11,7 @@ function bytesHeld(): number {
   return heapUsed + arrayBuffers;
 }
 
-test('random and mutated inputs crash nothing, depend on no cut, and leave nothing behind @all', () => {
+test('random and mutated inputs never crash, leak, or parse differently when split @all', () => {
   const fuzzer = new RespFuzzer(1);
   fuzzer.run(INPUTS);
   const { counts } = fuzzer;
@@ -21,7 +21,7 @@ test('random and mutated inputs crash nothing, depend on no cut, and leave nothi
   expect(counts.protocolErrors).toBeGreaterThan(INPUTS / 10);
   expect(counts.replies).toBeGreaterThan(INPUTS);
   expect(counts.carryBytesMax).toBeLessThan(32 * 1024);
-  // What is left behind is so each time; what else this process does is not.
+  // A leak shows in every run, while unrelated heap growth does not.
   const grownBytes = [2, 3, 4].map((seed) => {
     const before = bytesHeld();
     new RespFuzzer(seed).run(INPUTS / 2);

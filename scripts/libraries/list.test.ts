@@ -15,7 +15,7 @@ test('each library has a program, and each program a library', () => {
   expect(found.filter((path) => !programs.includes(path))).toEqual([]);
 });
 
-test('each library from npm is among the packages, in one exact version', () => {
+test('each npm library is a dependency pinned to an exact version', () => {
   const { dependencies } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
   const names = LIBRARIES.filter((library) => !isOfDebian(library)).map(
     ({ package: name }) => name,

@@ -8,9 +8,9 @@ const root = join(import.meta.dirname, '../..');
 let project: string;
 
 /**
- * Lints planted files, one a source, with the project's own rules.
+ * Lints one generated file per source with the project's own rules.
  *
- * @returns for each source, the architecture rules that refused it.
+ * @returns for each source, the architecture rules that it violates.
  */
 function lint(files: ReadonlyArray<readonly [folder: string, source: string, name?: string]>) {
   const paths = files.map(([folder, source, name = 'planted.ts'], index) => {
@@ -89,13 +89,13 @@ const WORLDLY = [
 ];
 
 describe('the seam', () => {
-  test('refuses every way to the world in a core', () => {
+  test('rejects all direct I/O, clocks and randomness in a core', () => {
     const refusals = lint(WORLDLY.map((source) => ['src/raft', source]));
     const letThrough = WORLDLY.filter((_, at) => !refusals[at].includes('architecture(seam)'));
     expect(letThrough).toEqual([]);
   });
 
-  test('leaves adapters, commands, tests, benchmarks and scripts free', () => {
+  test('exempts adapters, commands, tests, benchmarks and scripts', () => {
     const source = "import { connect } from 'node:net';\nconnect(Math.random() * Date.now());";
     const folders = ['src/base/runtime/node', 'src/commands', 'bench', 'scripts', 'test'];
     const refusals = lint([
@@ -105,7 +105,7 @@ describe('the seam', () => {
     expect(refusals).toEqual(refusals.map(() => []));
   });
 
-  test('lets a core compute', () => {
+  test('allows pure computation in a core', () => {
     const source = `
       import { createHash } from 'node:crypto';
       import type { Runtime } from '../base/runtime/index.ts';
@@ -120,7 +120,7 @@ describe('the seam', () => {
   });
 });
 
-describe('the floors', () => {
+describe('the layer rules', () => {
   const up = (folder: string) => '../'.repeat(folder.split('/').length);
   const above: ReadonlyArray<readonly [floor: string, above: readonly string[]]> = [
     ['base/runtime', ['base/resp', 'engine', 'model', 'node']],
@@ -136,7 +136,7 @@ describe('the floors', () => {
     ['console', ['base/runtime', 'node', 'sdk', 'commands']],
   ];
 
-  test('none may import what is above it, in any way', () => {
+  test('reject every form of import from a higher layer', () => {
     const planted = above.flatMap(([from, targets]) =>
       targets
         .flatMap((to) => [
@@ -151,7 +151,7 @@ describe('the floors', () => {
     expect(planted.filter((_, at) => !refusals[at].includes('architecture(floors)'))).toEqual([]);
   });
 
-  test('imports run down', () => {
+  test('allow imports from lower layers', () => {
     const down = [
       ['base/resp', 'base/runtime'],
       ['raft', 'base/resp'],
@@ -170,12 +170,12 @@ describe('the floors', () => {
     expect(refusals).toEqual(down.map(() => []));
   });
 
-  test('a folder inside another may bear the name of a floor', () => {
+  test('allow a nested folder to have the name of a layer', () => {
     const source = "import { a } from './node/a.ts';\nexport const b = a;";
     expect(lint([['src/raft', source]])).toEqual([[]]);
   });
 
-  test('test support imports only downwards too, even through other test support', () => {
+  test('also apply to test support, including imports of other test support', () => {
     const targets = [
       ['../../model/placement/test-support.ts', true],
       ['../../../test/harness/effort.ts', true],
@@ -190,7 +190,7 @@ describe('the floors', () => {
     expect(refusals).toEqual(targets.map(([, isOk]) => (isOk ? [] : ['architecture(floors)'])));
   });
 
-  test('refuse folders without a floor, and imports that no floor has', () => {
+  test('reject folders outside any layer, and imports that no layer allows', () => {
     const refused = [
       ['src/misc', 'export const a = 1;'],
       ['src/node', "export * from '../../bench/a.ts';"],

@@ -12,7 +12,7 @@ function outputOf(files: Iterable<readonly [string, string]>): string {
   return execFileSync(process.execPath, [join(folder.path, 'main.mjs')], { encoding: 'utf8' });
 }
 
-test('private members of related and nested classes stay apart', () => {
+test('private members of related and nested classes do not collide', () => {
   const code = `
     // µ and 😀 shift the positions of bytes.
     class Base {
@@ -37,7 +37,7 @@ test('private members of related and nested classes stay apart', () => {
   expect(plain).toMatch(/class Base \{\s+maybe\$Base;\s+static/);
 });
 
-test('what cannot be rewritten fails the build', () => {
+test('code that cannot be rewritten fails the build', () => {
   expect(() => withPlainFields('class A { #a; has = #a in this; }')).toThrow('not supported');
   expect(() => withPlainFields('new (class { #a; })()')).toThrow('needs a name');
 });

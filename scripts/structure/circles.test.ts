@@ -4,8 +4,8 @@ import { arrowsToRemove, cyclesOf, type Imports } from './circles.ts';
 const importsOf = (files: Record<string, string>): Imports =>
   new Map(Object.entries(files).map(([file, imported]) => [file, imported.split('')]));
 
-describe('circles of imports', () => {
-  it('are found whole, however their arrows cross', () => {
+describe('import cycles', () => {
+  it('are found in full, even when connected to each other', () => {
     const imports = importsOf({ a: 'bd', b: 'c', c: 'ad', d: 'e', e: 'd', f: 'ae', g: '' });
     expect(cyclesOf(imports)).toEqual([
       ['a', 'b', 'c'],
@@ -13,7 +13,7 @@ describe('circles of imports', () => {
     ]);
   });
 
-  it('are none where each path ends', () => {
+  it('are not reported in an acyclic graph', () => {
     expect(cyclesOf(importsOf({ a: 'bc', b: 'd', c: 'd', d: '' }))).toEqual([]);
   });
 
@@ -25,7 +25,7 @@ describe('circles of imports', () => {
     expect(arrowsToRemove(imports, circle, 6)).toEqual([]);
   });
 
-  it('are broken at several where one is not enough', () => {
+  it('are broken at several imports if one is not enough', () => {
     const imports = importsOf({ a: 'bc', b: 'a', c: 'a' });
     expect(arrowsToRemove(imports, ['a', 'b', 'c'], 1)).toHaveLength(2);
     expect(arrowsToRemove(imports, ['a', 'b', 'c'], 2)).toHaveLength(1);

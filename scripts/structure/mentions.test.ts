@@ -5,7 +5,7 @@ import { parseSource } from './sources.ts';
 const sourcesOf = (files: Record<string, string>) =>
   new Map(Object.entries(files).map(([path, text]) => [path, parseSource(path, text)]));
 
-it('a file that a comment names is there, as seen from the folder or one above', () => {
+it('a file named in a comment must exist relative to its folder or an ancestor', () => {
   const there = ['src/cluster/wire.ts', 'src/node/lease.ts', 'docs/errors.md'];
   const text = '// `lease.ts`, `cluster/wire.ts`, `docs/errors.md`, `wire.ts`, `settings.yaml:`';
   const sources = sourcesOf({ 'src/node/pause.ts': text });

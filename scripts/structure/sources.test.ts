@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { parseSource } from './sources.ts';
 
-it('knows all that a file takes from others, in whatever form', () => {
+it('extracts imports, re-exports and mentioned paths in every form', () => {
   const { imports, exports, names, mentions } = parseSource(
     'src/node/pause.ts',
     `import { readFileSync } from 'node:fs';

@@ -55,14 +55,14 @@ describe('the data', () => {
     expect(rulesBroken(keyOf(true, (atMs) => atMs > 5000))).toEqual([]);
   });
 
-  test('may lack a durable write only if every complete copy stayed away', () => {
+  test('may lack a durable write only if every complete copy was unavailable', () => {
     const receipts = [receipt({})];
     const key = losing(keyOf(true), 1);
     expect(rulesBroken(key, { receipts })).toEqual(['lost write']);
     expect(rulesBroken(key, { receipts, mayLoseDurableWrites: true })).toEqual([]);
   });
 
-  test('must not have a value twice', () => {
+  test('must not contain a value twice', () => {
     const key = keyOf(false);
     expect(rulesBroken({ ...key, final: key.final?.concat('3') })).toEqual(['double apply']);
   });
@@ -107,7 +107,7 @@ test.each([
   { atMs: 5500, health: 'healthy', expected: ['false health'] },
   { atMs: 5500, health: 'degraded', expected: [] },
   { atMs: 8500, health: 'healthy', expected: [] },
-])('the health while writes fail from 2 to 8 s: %j', ({ atMs, health, expected }) => {
+])('checks health reports while writes fail from 2 to 8 s: %j', ({ atMs, health, expected }) => {
   const key = keyOf(true, (ms) => ms >= 2000 && ms < 8000);
   expect(rulesBroken(key, { health: [sample(atMs, health)] })).toEqual(expected);
 });

@@ -9,7 +9,7 @@ test('a seed determines the episodes', () => {
   expect(episodesOf(1)).not.toEqual(episodesOf(2));
 });
 
-test('episodes have every kind of fault, and few excuse a loss', () => {
+test('episodes cover every kind of fault, and few permit data loss', () => {
   const episodes = episodesOf(1);
   const kinds = new Set(episodes.flat().map(({ kind }) => kind));
   expect(kinds).toEqual(new Set(['power loss', 'kill', 'pause', 'partition']));
@@ -39,6 +39,6 @@ test.each([
   { faults: [powerLoss(0, 14_000)], mayLose: false },
   { faults: [halves(12_000)], mayLose: true },
   { faults: [powerLoss(0, 500), powerLoss(1, 500)], mayLose: true },
-])('a loss is excused only if all complete copies may stay away (%#)', ({ faults, mayLose }) => {
+])('loss is permitted only if all complete copies may be down (%#)', ({ faults, mayLose }) => {
   expect(mayLoseDurableWrites(faults)).toBe(mayLose);
 });

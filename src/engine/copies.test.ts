@@ -10,7 +10,7 @@ import {
   type PolicyName,
 } from './index.ts';
 
-/** Keys that end in an even digit are this node's own, until it is said otherwise. */
+/** The node is primary for keys that end in an even digit, and for all keys if `ownsOdd`. */
 class TwoHalves {
   readonly evicted: string[] = [];
   ownsOdd = false;
@@ -59,8 +59,8 @@ class TwoHalves {
   }
 }
 
-describe('copies', () => {
-  test.each(POLICY_NAMES)('are never evicted to make room (%s)', (policy) => {
+describe('replica records', () => {
+  test.each(POLICY_NAMES)('are never evicted (%s)', (policy) => {
     const { engine, evicted, ...halves } = make(policy);
     for (let i = 1; i < 200; i += 2) expect(halves.set(`key:${i}`, 1000)).toBe(true);
     for (let i = 0; i < 4000; i += 2) halves.set(`key:${i}`, 1000);
@@ -78,7 +78,7 @@ describe('copies', () => {
     };
   }
 
-  test('go like any other once they were adopted', () => {
+  test('are evicted like any other once adopted', () => {
     const halves = new TwoHalves('lru');
     for (let i = 1; i < 200; i += 2) halves.set(`key:${i}`, 1000);
     halves.ownsOdd = true;
@@ -89,7 +89,7 @@ describe('copies', () => {
     expect(halves.engine.arena.bytesOfCopies).toBe(0);
   });
 
-  test('do not count in a bound for its own while a domain gets another policy', () => {
+  test('do not count toward the primary memory limit during a policy change', () => {
     const halves = new TwoHalves('lru', 16 * 1024 * 1024);
     halves.domain.account.bytesMax = 1024 * 1024;
     for (let i = 0; i < 1800; i++) expect(halves.set(`key:${i}`, 1000)).toBe(true);
@@ -98,7 +98,7 @@ describe('copies', () => {
     expect(halves.evicted).toEqual([]);
   });
 
-  test('are counted exactly, whatever happens to them', () => {
+  test('are accounted exactly after any sequence of operations', () => {
     const step = fc.record({
       kind: fc.constantFrom(
         ...([
@@ -157,14 +157,14 @@ describe('copies', () => {
     );
   });
 
-  test('may be larger than what their domain may have', () => {
+  test('may exceed the memory limit of their domain', () => {
     const halves = new TwoHalves('lru');
     halves.domain.account.bytesMax = 10_000;
     expect(halves.set('own:2', 20_000)).toBe(false);
     expect(halves.set('copy:1', 20_000)).toBe(true);
   });
 
-  test('have a part of the memory to themselves', () => {
+  test('have a reserved share of the memory', () => {
     const halves = new TwoHalves('lru');
     halves.engine.ownShare = 0.5;
     for (let i = 0; i < 4000; i += 2) halves.set(`key:${i}`, 1000);

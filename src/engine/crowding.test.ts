@@ -14,7 +14,7 @@ function engineOf(): Engine {
   });
 }
 
-/** @returns how many of them found room */
+/** @returns the number of keys stored */
 function write(engine: Engine, domain: Domain, from: number, count: number): number {
   const value = Buffer.alloc(1000);
   let stored = 0;
@@ -25,7 +25,7 @@ function write(engine: Engine, domain: Domain, from: number, count: number): num
   return stored;
 }
 
-test('on a full node keys go of whoever holds too much, not of whoever writes', () => {
+test('a full node evicts from the domain above its share, not from the writer', () => {
   const engine = engineOf();
   const [small, large] = [0, 1].map((id) => engine.addDomain(id, 'lru'));
   write(engine, small, 0, 500);
@@ -36,7 +36,7 @@ test('on a full node keys go of whoever holds too much, not of whoever writes', 
   expect(large.crowdedOut).toBeGreaterThan(15_000);
 });
 
-test('what a bound promises is a share, and two without one have the rest in equal parts', () => {
+test("a memory limit sets a domain's share, and unlimited domains split the rest", () => {
   const engine = engineOf();
   const bounded = engine.addDomain(0, 'lru', new DomainAccount(2 * MIB));
   const [one, other] = [1, 2].map((id) => engine.addDomain(id, 'lru'));
@@ -48,7 +48,7 @@ test('what a bound promises is a share, and two without one have the rest in equ
   expect(one.bytes / other.bytes).toBeLessThan(1.25);
 });
 
-test('what is kept free for copies is no part of anybody', () => {
+test("memory reserved for replicas is not part of any domain's share", () => {
   const engine = engineOf();
   engine.ownShare = 0.5;
   const bounded = engine.addDomain(0, 'lru', new DomainAccount(MIB));
@@ -58,7 +58,7 @@ test('what is kept free for copies is no part of anybody', () => {
   expect([bounded.evicted, bounded.items]).toEqual([0, 850]);
 });
 
-test('one that may evict nothing is given room by others, and none beyond its share', () => {
+test('other domains evict for a noeviction domain, but only up to its share', () => {
   const engine = engineOf();
   const [strict, large] = [engine.addDomain(0, 'noeviction'), engine.addDomain(1, 'lru')];
   write(engine, large, 0, 10_000);

@@ -64,7 +64,7 @@ const step = fc.oneof(
 );
 
 describe('domains that share an account', () => {
-  it('never hold more than it allows together, nor one more than its own bound', () => {
+  it('stay within the shared limit and within their own limits', () => {
     fc.assert(
       fc.property(
         fc.constantFrom('lru' as const, 'lfu' as const, 'tinylfu' as const),
@@ -80,7 +80,7 @@ describe('domains that share an account', () => {
           const own = bounds.map(
             (bound, at) => new DomainAccount(bound ?? Infinity, accounts[at % 2]),
           );
-          // Each second one shares its own bound with the one before.
+          // The second domain of each account shares its own limit with the first.
           const add = (at: number): Domain =>
             engine.addDomain(nextId++, policy, own[at - ((at % 4) >> 1) * 2]);
           const domains = Array.from({ length: 6 }, (_, at) => add(at));
@@ -111,7 +111,7 @@ describe('domains that share an account', () => {
     );
   });
 
-  it('gives way itself where its own bound is reached, and refuses where nothing may go', () => {
+  it('evict their own keys at their own limit, and reject writes if they cannot', () => {
     const engine = newEngine();
     const account = new DomainAccount(64 * 1024);
     const bounded = engine.addDomain(0, 'lru', new DomainAccount(2000, account));
@@ -128,7 +128,7 @@ describe('domains that share an account', () => {
     expect(set(engine, bounded, 1001, 1000)).toBe(false);
   });
 
-  it('lets one without records in, at the cost of the one that holds most', () => {
+  it('admit a write to an empty domain by evicting from the largest', () => {
     const engine = newEngine();
     const account = new DomainAccount(64 * 1024);
     const large = engine.addDomain(0, 'lru', account);
@@ -144,7 +144,7 @@ describe('domains that share an account', () => {
 });
 
 describe('a removed domain', () => {
-  it.each(POLICY_NAMES)('goes in steps, touches no other, and frees its number (%s)', (policy) => {
+  it.each(POLICY_NAMES)('is freed in steps, alone, with its ID (%s)', (policy) => {
     const engine = newEngine(4 * MIB);
     const account = new DomainAccount();
     const stays = engine.addDomain(0, policy, account);
@@ -169,7 +169,7 @@ describe('a removed domain', () => {
     }
   });
 
-  it('leaves nothing behind: memory in use is what it was', () => {
+  it('leaks no memory', () => {
     const engine = newEngine(16 * MIB);
     const before = engine.report().usedBytes;
     const domain = engine.addDomain(7, 'tinylfu');
@@ -177,12 +177,12 @@ describe('a removed domain', () => {
     engine.removeDomain(domain);
     maintainUntilFree(engine, 7);
     for (let turn = 0; turn < 200; turn++) engine.maintain(MIB);
-    // Two segments may be open, half filled; the arena's tables stay as large as they were.
+    // Two half-filled segments may remain open, and the arena's tables do not shrink.
     expect(engine.report().usedBytes - before).toBeLessThan(3 * engine.arena.segmentBytes);
   });
 });
 
-it('keeps 16,000 domains, which cost little while they are empty, and finds each one its records', () => {
+it('supports 16,000 domains, which are cheap while empty and keep their records apart', () => {
   const engine = newEngine(256 * MIB);
   const before = engine.report().usedBytes;
   const domains = Array.from({ length: 16_000 }, (_, id) => engine.addDomain(id, 'tinylfu'));

@@ -10,7 +10,7 @@ import { POLICY_NAMES, type PolicyName } from './policy/index.ts';
 
 const MIB = 1024 * 1024;
 
-/** A fixed sequence of numbers: the engine's only source of chance. */
+/** A deterministic sequence: the engine's only source of randomness. */
 function sequence(seed: number): Random {
   let state = seed | 0;
   const uint32 = (): number => {
@@ -37,7 +37,7 @@ type Step =
   | { do: 'limit'; mib: number }
   | { do: 'policy'; name: PolicyName };
 
-/** What the engine should hold, told of evictions and expiries by the engine itself. */
+/** The expected contents. The engine reports its evictions and expiries to the model. */
 class Model {
   readonly items = new Map<string, ModelItem>();
   nowMs = 1_700_000_000_000;
@@ -131,7 +131,7 @@ class Model {
     }
   }
 
-  /** Only what is too large for the memory, or for what `noeviction` has left, may be refused. */
+  /** A write may be rejected only if it is too large, or the policy cannot evict enough. */
   #mayRefuse(bytes: number): void {
     const { engine, domain } = this;
     const share = (engine.arena.bytesLive + bytes) / engine.memoryBytes;
@@ -151,7 +151,7 @@ class Model {
     notStrictEqual(ref, 0);
     const value = Buffer.alloc(length);
     before?.value.copy(value);
-    // A long string that needs another record gets room to grow: up to the next eighth of a power of two.
+    // A long string that is reallocated is rounded up to the next eighth of a power of two.
     const exact = exactBytes(name, length);
     const isOverallocated =
       before !== undefined && length >= 512 && exact !== bytesOf(name, before);
@@ -198,7 +198,7 @@ class Model {
     expect([...seen].sort()).toEqual(live.sort());
   }
 
-  /** The accounts, which hold after every call. */
+  /** Checks the accounting invariants, which hold after every call. */
   check(): void {
     const { engine, domain } = this;
     let payloadBytes = 0;
@@ -257,8 +257,8 @@ function runAll(model: Model, sequenceOfSteps: readonly Step[]): void {
   model.run({ do: 'scan' });
 }
 
-describe('the engine against a plain model', () => {
-  it('holds the same values, deadlines and accounts after any sequence', () => {
+describe('the engine against a reference model', () => {
+  it('has the same values, TTLs and accounting after any sequence', () => {
     fc.assert(
       fc.property(
         fc.constantFrom(...POLICY_NAMES),
@@ -269,7 +269,7 @@ describe('the engine against a plain model', () => {
     );
   });
 
-  it('never exceeds its memory, and never answers wrongly, while it evicts and cleans', () => {
+  it('stays within its memory limit and correct while it evicts and compacts', () => {
     fc.assert(
       fc.property(
         fc.constantFrom(...POLICY_NAMES),
@@ -280,7 +280,7 @@ describe('the engine against a plain model', () => {
     );
   });
 
-  it('cleans under long mixed churn, and what it moves keeps value, deadline and order', () => {
+  it('compacts under long mixed churn, and moved records keep their values and TTLs', () => {
     let relocations = 0;
     fc.assert(
       fc.property(fc.constantFrom(...POLICY_NAMES), fc.nat(), (policy, seed) => {
@@ -321,7 +321,7 @@ describe('the engine against a plain model', () => {
     expect(relocations).toBeGreaterThan(0);
   });
 
-  it('moves no large record, though its segment be as large as those of small ones', () => {
+  it('does not move a large record, even if its segment has the standard size', () => {
     const model = new Model('lru', MIB);
     for (let key = 0; key < 600; key++) {
       const length = key % 3 === 0 ? 100 : 12_000 + ((key * 37) % 4500);
@@ -332,7 +332,7 @@ describe('the engine against a plain model', () => {
     for (let key = 0; key < 90; key++) model.run({ do: 'find', key });
   });
 
-  it('stays within a limit that was lowered, once it has been maintained', () => {
+  it('shrinks to a lowered limit after maintenance', () => {
     const model = new Model('lru', 2 * MIB);
     for (let key = 0; key < 15_000; key++) {
       model.run({ do: 'set', key, length: 60, fill: 1, ttl: 0 });
@@ -356,7 +356,7 @@ describe('the engine against a plain model', () => {
     expect(kept.length).toBe(30_000 - oldest + 1);
   });
 
-  it('stays within its memory while records become ever smaller and ever more', () => {
+  it('stays within its memory limit as records get smaller and more numerous', () => {
     const model = new Model('tinylfu', 2 * MIB);
     const { engine } = model;
     for (const length of [20_000, 4000, 900, 200, 40, 0]) {
@@ -370,7 +370,7 @@ describe('the engine against a plain model', () => {
     expect(engine.report().policyBytes).toBeGreaterThan(75 * 1024);
   });
 
-  it('gives memory back after deletes', () => {
+  it('releases memory after deletes', () => {
     const model = new Model('tinylfu', 16 * MIB);
     for (let key = 0; key < 25_000; key++) {
       model.run({ do: 'set', key, length: 200, fill: 1, ttl: 0 });
@@ -385,7 +385,7 @@ describe('the engine against a plain model', () => {
     model.run({ do: 'scan' });
   });
 
-  it('reclaims expired records without being asked for them', () => {
+  it('reclaims expired records that are never accessed', () => {
     const model = new Model('tinylfu', 4 * MIB);
     for (let key = 0; key < 10_000; key++) {
       model.run({ do: 'set', key, length: 100, fill: 1, ttl: key % 2 === 0 ? 1000 : 0 });
@@ -396,7 +396,7 @@ describe('the engine against a plain model', () => {
     model.check();
   });
 
-  it('keeps domains apart: one that floods evicts only its own records', () => {
+  it('isolates domains: a flooding domain evicts only its own records', () => {
     const engine = new Engine({ memoryBytes: 4 * MIB, random: sequence(3) });
     const small = engine.addDomain(0, 'lru');
     const flooding = engine.addDomain(1, 'tinylfu');
@@ -422,7 +422,7 @@ describe('the engine against a plain model', () => {
     }
   });
 
-  it('returns every key that stays, while a scan runs and the table grows and shrinks', () => {
+  it('scans every key that stays present while the table grows and shrinks', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 2000 }), fc.array(fc.nat(3000)), (count, churn) => {
         const model = new Model('noeviction', 4 * MIB);

@@ -1,4 +1,4 @@
-/** What has expired goes before anything that lives, and before a write is refused. */
+/** Expired keys are reclaimed before any live key is evicted or any write is rejected. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { EFFORT } from '../../test/harness/effort.ts';
@@ -8,11 +8,11 @@ import { sequence } from './test-support.ts';
 
 const MIB = 1024 * 1024;
 
-/** An engine with a few domains, and a plain list of what is in it. */
+/** An engine with a few domains, and a reference model of its contents. */
 class Model {
   readonly engine: Engine;
   readonly domains: readonly Domain[];
-  /** By domain and key: when it expires; 0: never. */
+  /** Expiry time by domain and key. 0 means no expiry. */
   readonly deadlines = new Map<string, number>();
 
   constructor(policy: PolicyName, memoryBytes: number) {
@@ -57,7 +57,7 @@ class Model {
 }
 
 describe.each(POLICY_NAMES)('with %s', (policy) => {
-  test('nothing that lives goes, and nothing is refused, while anything has expired', () => {
+  test('no live key is evicted and no write is rejected while expired keys remain', () => {
     const ttl = fc.oneof(fc.constant(0), fc.integer({ min: 1, max: 3000 }), fc.constant(10 ** 9));
     const step = fc.record({
       do: fc.constantFrom(...(['set', 'set', 'set', 'set', 'expire', 'wait', 'maintain'] as const)),
@@ -83,11 +83,11 @@ describe.each(POLICY_NAMES)('with %s', (policy) => {
   });
 });
 
-test('few that have expired are found among many that live', () => {
+test('finds a few expired keys among many live ones', () => {
   const model = new Model('lru', 4 * MIB);
   const { engine } = model;
   let count = 0;
-  // One in a thousand, all over the memory.
+  // One key in 300, spread over the whole memory.
   while (engine.arena.bytesLive < 3 * MIB) {
     model.set(count % 3, `key:${count}`, 100, count % 300 === 0 ? 1000 : 10 ** 6);
     count++;
@@ -101,8 +101,8 @@ test('few that have expired are found among many that live', () => {
   expect(turns).toBeLessThan(expired / 20);
 });
 
-describe('while it is paused', () => {
-  test('nothing goes by itself, and what has expired is not returned', () => {
+describe('while expiry is paused', () => {
+  test('expired keys are not reclaimed, but are not returned either', () => {
     const model = new Model('lru', 4 * MIB);
     const { engine, domains } = model;
     for (let i = 0; i < 100; i++) model.set(0, `key:${i}`, 100, i < 50 ? 1000 : 0);
@@ -115,7 +115,7 @@ describe('while it is paused', () => {
     expect(find('key:70')).not.toBe(0);
     expect(engine.arena.isExpired(engine.randomRecord(domains[0]), engine.nowMs)).toBe(false);
     expect([domains[0].items, domains[0].expired]).toEqual([100, 0]);
-    // Who writes to a key that has expired begins anew.
+    // A write to an expired key replaces it with a new key.
     model.set(0, 'key:7', 10, 0);
     expect([domains[0].items, domains[0].expired]).toEqual([100, 1]);
     engine.sweep.isPaused = false;
@@ -123,7 +123,7 @@ describe('while it is paused', () => {
     expect([domains[0].items, domains[0].expired]).toEqual([51, 50]);
   });
 
-  test('a database of which all has expired has no random key', () => {
+  test('a database with only expired keys has no random key', () => {
     const model = new Model('lru', MIB);
     for (let i = 0; i < 9; i++) model.set(0, `key:${i}`, 100, 1);
     model.engine.sweep.isPaused = true;
@@ -146,7 +146,7 @@ test('the work of freeing a record does not grow with its size', () => {
   expect(turnsFor(20_000)).toBeLessThanOrEqual(turnsFor(100) * 3);
 });
 
-test('an index of deadlines finds each page that is due, as a plain list would', () => {
+test('the expiry index finds each due page, as a reference model does', () => {
   const step = fc.record({
     do: fc.constantFrom(...(['lower', 'lower', 'lower', 'sweep', 'empty'] as const)),
     segment: fc.oneof(fc.nat(3), fc.nat(500)),

@@ -28,7 +28,7 @@ interface Held {
   readonly deadlineMs: number;
 }
 
-/** Several domains, and for each of them what it should hold. */
+/** Several domains, each with its expected contents. */
 class Model {
   readonly engine: Engine;
   readonly domains: Domain[] = [];
@@ -111,7 +111,7 @@ class Model {
     }
   }
 
-  /** Looks at every key of every domain: nothing that was flushed or removed comes back. */
+  /** Checks every key of every domain: no flushed or removed key reappears. */
   checkAll(): void {
     const { arena } = this.engine;
     const wrong: string[] = [];
@@ -170,8 +170,8 @@ function steps(lengthMax: number): fc.Arbitrary<Step[]> {
   );
 }
 
-describe('flushing domains and changing policies in steps', () => {
-  it('shows at once, brings nothing back, and keeps the accounts exact', () => {
+describe('incremental flushes and policy changes', () => {
+  it('take effect immediately, resurrect no key, and keep the accounting exact', () => {
     fc.assert(
       fc.property(fc.constantFrom(...POLICY_NAMES), steps(300), (policy, sequenceOfSteps) => {
         const model = new Model(4 * MIB, policy);
@@ -188,7 +188,7 @@ describe('flushing domains and changing policies in steps', () => {
     );
   });
 
-  it('the same where memory is short, and what was flushed makes way first', () => {
+  it('stay correct under memory pressure', () => {
     fc.assert(
       fc.property(
         fc.constantFrom('lru' as const, 'tinylfu' as const),
@@ -206,7 +206,7 @@ describe('flushing domains and changing policies in steps', () => {
     );
   });
 
-  it('refuses no write for the sake of what was flushed, even where nothing may be evicted', () => {
+  it('reclaim flushed memory instead of rejecting writes, even with noeviction', () => {
     const engine = new Engine({ memoryBytes: 2 * MIB, random: sequence(3) });
     const other = engine.addDomain(0, 'noeviction');
     const domain = engine.addDomain(1, 'noeviction');
@@ -228,7 +228,7 @@ describe('flushing domains and changing policies in steps', () => {
     expect(other.items).toBe(1);
   });
 
-  it('flushes more often than there are numbers to spare @all', () => {
+  it('allow more flushes than there are spare domain IDs @all', () => {
     const engine = new Engine({ memoryBytes: 2 * MIB, random: sequence(3) });
     const value = Buffer.alloc(10, 'v');
     const kept = engine.addDomain(0, 'lru');
@@ -248,7 +248,7 @@ describe('flushing domains and changing policies in steps', () => {
     expect(engine.arena.bytesLive).toBe(kept.bytes);
   });
 
-  it.each(POLICY_NAMES)('evicts by the new policy at once, and hands all over (%s)', (policy) => {
+  it.each(POLICY_NAMES)('apply the new policy at once, to all records (%s)', (policy) => {
     const engine = new Engine({ memoryBytes: MIB, random: sequence(9) });
     const domain = engine.addDomain(0, policy === 'lru' ? 'lfu' : 'lru');
     const value = Buffer.alloc(100, 'v');
@@ -271,7 +271,7 @@ describe('flushing domains and changing policies in steps', () => {
     expect(stored).toBe(policy === 'noeviction' ? 0 : 10_000);
   });
 
-  it('goes through many changes of policy, one within the other, and loses no record', () => {
+  it('lose no record when many policy changes overlap', () => {
     const engine = new Engine({ memoryBytes: 8 * MIB, random: sequence(9) });
     const domain = engine.addDomain(0, 'lru');
     const value = Buffer.alloc(100, 'v');
@@ -286,7 +286,7 @@ describe('flushing domains and changing policies in steps', () => {
     engine.setPolicy(domain, 'lru');
     expect(domain.items).toBe(5000);
     while (engine.maintain(TURN_BYTES) === 'behind');
-    // Every record is the policy's: all of them can be evicted.
+    // The policy tracks every record, so all can be evicted.
     engine.setMemoryBytes(MIB);
     while (engine.maintain(TURN_BYTES) === 'behind');
     expect(domain.items).toBeLessThan(5000);

@@ -7,10 +7,10 @@ import { hashOf } from './policy/test-support.ts';
 const FACTORS = [0.25, 0.5, 1, 2, 4];
 const REQUESTS = 400_000;
 const ADJUST_EVERY = 2000;
-/** About as far as an estimate's memory goes, for the caches below. */
+/** Roughly the window of reads that an estimate covers, for the caches below. */
 const READS_OF_LATE = 200_000;
 
-/** Keys from 0, of which the k-th is asked for in proportion to 1 / (k + 1) ** exponent. */
+/** Keys from 0, where key k is requested in proportion to 1 / (k + 1) ** exponent. */
 function zipf(keys: number, exponent: number, requests: number): Int32Array {
   const cumulative = new Float64Array(keys);
   let sum = 0;
@@ -41,7 +41,7 @@ function cacheOf(policyName: PolicyName, capacity: number, records: number): Min
   return cache;
 }
 
-/** What the ghost of a cache says, and what caches of those sizes have really hit of late. */
+/** The ghost's estimates, and the recent hit rates of real caches of those sizes. */
 function estimateAndTruth(
   policyName: PolicyName,
   capacity: number,
@@ -68,7 +68,7 @@ const ghostOf = (policyName: PolicyName = 'lru'): Ghost =>
 const hitRates = (ghost: Ghost): Array<number | undefined> =>
   ghost.estimates().map(({ hitRate }) => hitRate);
 
-/** Where the miniature for a cache of half the size is among the estimates, and that for twice the size. */
+/** The indexes of the estimates for half and twice the capacity. */
 const [HALF, DOUBLE] = [1, 3];
 
 /** A capacity for which a ghost samples one key in 16 at every size. */
@@ -87,7 +87,7 @@ function sampledKeys(count: number): number[] {
   return keys;
 }
 
-/** Reads a sampled key, and as many others as are read besides when all are read as often. */
+/** Reads a sampled key and 15 unsampled ones, as a uniform workload would. */
 function readAmongOthers(ghost: Ghost, key: number, recordBytes: number): void {
   ghost.read(hashOf(key), recordBytes);
   for (let other = 0; other < 15; other++) ghost.read(unsampledHash, recordBytes);
@@ -100,7 +100,7 @@ function unsampled(): number {
   for (let key = 0; ; key++) if (!sampled.has(key)) return hashOf(key);
 }
 
-/** By size: hits of miniatures, reckoned back from what the ghost tells. */
+/** The hits of each miniature cache, derived from the ghost's estimates. */
 function hitsOf(ghost: Ghost): number[] {
   return ghost
     .estimates()
@@ -108,11 +108,11 @@ function hitsOf(ghost: Ghost): number[] {
     .map(({ hitRate = 0, readsSampled }) => Math.round(hitRate * readsSampled));
 }
 
-describe('a ghost', () => {
+describe('a ghost cache', () => {
   const requests = zipf(300_000, 0.9, REQUESTS);
 
   test.each(['lru', 'lfu', 'tinylfu'] as const)(
-    'tells the hit rates of other sizes under %s within 3 points, and 1.5 on average @all',
+    'estimates hit rates at other sizes under %s within 3 points, 1.5 on average @all',
     (policyName) => {
       const { estimates, truth } = estimateAndTruth(policyName, 10_000 * SIZE_MEAN, requests);
       expect(estimates.map(({ capacityFactor }) => capacityFactor)).toEqual(FACTORS);
@@ -122,7 +122,7 @@ describe('a ghost', () => {
     },
   );
 
-  test('knows nothing before a sampled key was read', () => {
+  test('has no estimate until a sampled key is read', () => {
     const ghost = ghostOf();
     expect(hitRates(ghost)).toEqual(FACTORS.map(() => undefined));
     ghost.adjust(1e6, SIZE_MEAN, 0);
@@ -130,7 +130,7 @@ describe('a ghost', () => {
     expect(hitRates(ghost)).toEqual(FACTORS.map((factor) => (factor === 1 ? 1 : undefined)));
   });
 
-  test('takes no more memory, whatever it is shown', () => {
+  test('uses bounded memory under any workload', () => {
     const ghost = ghostOf('tinylfu');
     for (let round = 0; round < 40; round++) {
       ghost.adjust(10_000 * 1.4 ** round, round % 7 === 0 ? 1 : SIZE_MEAN, round);
@@ -147,7 +147,7 @@ describe('a ghost', () => {
     }
   });
 
-  test('goes on when the cache has grown a hundred times, and when it has shrunk again', () => {
+  test('stays accurate after the cache grows 100-fold and shrinks again', () => {
     const ghost = ghostOf();
     const steady = zipf(20_000, 1, 200_000);
     for (const items of [1000, 100_000, 1000]) {
@@ -163,10 +163,10 @@ describe('a ghost', () => {
     }
   });
 
-  test('lets what it has counted weigh no more where it goes on with fewer keys', () => {
+  test('does not overweight old counts when the sampling rate drops', () => {
     const ghost = ghostOf();
     const capacity = 100_000 * SIZE_MEAN;
-    // The larger the records, the fewer there are, and the more of their keys are sampled.
+    // Larger records mean fewer keys, so a larger fraction of them is sampled.
     for (const recordBytes of [16 * SIZE_MEAN, SIZE_MEAN]) {
       ghost.adjust(capacity, recordBytes, 0);
       for (let key = 0; key < 20_000; key++) {
@@ -178,7 +178,7 @@ describe('a ghost', () => {
     expect(Math.abs((hitRates(ghost)[DOUBLE] ?? -1) - 0.5)).toBeLessThan(0.05);
   });
 
-  test('keeps what it has learnt where records become larger', () => {
+  test('keeps its history when records become larger', () => {
     const ghost = ghostOf();
     const capacity = 1_000_000 * SIZE_MEAN;
     const seen = new Set<number>();
@@ -189,7 +189,7 @@ describe('a ghost', () => {
       if (!seen.has(key)) ghost.wrote(hashOf(key), SIZE_MEAN, 0);
       seen.add(key);
     }
-    // All keys have room, here as there: each has missed once.
+    // All keys fit at both sizes, so each has missed once.
     const [own, twice] = [hitRates(ghost)[2] ?? -1, hitRates(ghost)[DOUBLE] ?? -1];
     expect(Math.abs(own - twice)).toBeLessThan(0.02);
   });
@@ -211,7 +211,7 @@ describe('a ghost', () => {
     expect(hitsOf(ghost)).toEqual([12, 12, 12, 12]);
   });
 
-  test('takes all keys of a cache that is read seldom, until that is over', () => {
+  test('samples every key of a rarely read cache, until reads become frequent', () => {
     const ghost = ghostOf();
     const capacity = 100 * SIZE_MEAN;
     for (let second = 0; second <= 60; second++) ghost.adjust(capacity, SIZE_MEAN, second);
@@ -243,7 +243,7 @@ describe('a ghost', () => {
     expect(hitsOf(ghost)).toEqual([7, 7, 7, 7]);
   });
 
-  test('counts a key that is read over and over at each read', () => {
+  test('counts every read of a hot key', () => {
     const [key, other] = sampledKeys(2);
     const ghost = ghostOf();
     ghost.adjust(SMALL, SIZE_MEAN, 0);
@@ -258,10 +258,10 @@ describe('a ghost', () => {
     expect(hitsOf(ghost)).toEqual([310, 310, 310, 310]);
   });
 
-  test('sees no fill of the real cache as a use where its own read has hit', () => {
+  test("does not count the real cache's fill as an access after a ghost hit", () => {
     const [key, other] = sampledKeys(2);
     const ghost = ghostOf();
-    // Twice that holds two of them.
+    // Twice this capacity holds two sampled keys.
     ghost.adjust(16 * SIZE_MEAN, SIZE_MEAN, 0);
     for (const each of [key, other]) ghost.wrote(hashOf(each), SIZE_MEAN, 0);
     ghost.read(hashOf(key), 0);

@@ -11,7 +11,7 @@ import { Slabs } from './slabs.ts';
 
 const DOMAIN = 0;
 
-/** An index over keys that are numbers. */
+/** An index of numeric keys. */
 class NumberIndex {
   readonly #arena = new Arena(new Slabs(64 * 1024, 1024 * 1024));
   readonly #hash = new KeyHash(1, 2);
@@ -44,7 +44,7 @@ class NumberIndex {
   }
 }
 
-it('visits every key that stays once, while the table grows and shrinks', () => {
+it('visits each key that stays present once, while the table grows and shrinks', () => {
   const sizes = fc.tuple(
     fc.integer({ min: 1, max: 200 }),
     fc.nat(1000),
@@ -74,7 +74,7 @@ it('visits every key that stays once, while the table grows and shrinks', () => 
   );
 });
 
-it('gathers what a scan visits, also from within a bucket that was joined', () => {
+it('gathers the same records as a scan, even from a cursor in a merged bucket', () => {
   const turns = fc.tuple(fc.nat(3000), fc.nat(3000), fc.integer({ min: 1, max: 70 }), fc.nat(40));
   fc.assert(
     fc.property(turns, ([keys, extras, bucketsMax, skipped]) => {

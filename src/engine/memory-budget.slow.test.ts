@@ -56,7 +56,7 @@ const EXAMPLES = [
   { memoryBytes: 3_839_219, valueBytes: 20 },
 ].map((sizes): [Full] => [{ seed: 0, policy: 'noeviction', ...sizes }]);
 
-/** Each makes a table grow, without adding a record. The index may have grown with the last write. */
+/** Each grows a table without adding a record. The last write may have grown the index. */
 const GROWTH: Record<string, (engine: Engine, domain: Domain) => void> = {
   'the key index': () => {},
   'the hit rate estimates': (engine, domain) => {
@@ -103,7 +103,7 @@ test('a limit that is lowered by less than the tolerated growth still applies', 
   expect(writeNext()).toBe(false);
 });
 
-test('a node that evicts makes room for its tables, and keeps its reserve', () => {
+test('a node that evicts frees memory for its tables, and keeps its reserve', () => {
   const { engine, domain, writeNext } = filled('lru');
   const before = domain.bytes;
   new OtherTables(engine).take();

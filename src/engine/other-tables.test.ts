@@ -7,7 +7,7 @@ import { sequence } from './test-support.ts';
 
 const MEMORY_BYTES = 8 * 1024 ** 2;
 
-it('has records make way for other tables, and come back', () => {
+it('evicts records for other tables, and reuses the memory once they release it', () => {
   const engine = new Engine({ memoryBytes: MEMORY_BYTES, random: sequence(1) });
   const domain = engine.addDomain(0, 'lru');
   const value = new Uint8Array(100);

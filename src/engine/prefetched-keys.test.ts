@@ -19,7 +19,7 @@ function prefetchedIn(bytes: Uint8Array, ranges: ReadonlyArray<readonly [number,
 }
 
 describe('prefetched keys', () => {
-  it('have the hash that they have, in whatever order they are asked for', () => {
+  it('return the correct hash in any lookup order', () => {
     fc.assert(
       fc.property(
         fc.uint8Array({ minLength: 84, maxLength: 84 }),
@@ -35,8 +35,8 @@ describe('prefetched keys', () => {
     );
   });
 
-  it('are found as they are now, whatever was written, removed or flushed in between', () => {
-    // Few keys, at many places: so what is done at one changes what is found at others.
+  it('reflect writes, removals and flushes made after the prefetch', () => {
+    // Few distinct keys at many offsets, so a change at one affects lookups at others.
     const bytes = Uint8Array.from({ length: 84 }, (_, at) => (at % 5 === 0 ? 1 : 0));
     const spaces = [domain, engine.addDomain(1, 'lru')];
     const key = fc.record({
@@ -48,7 +48,7 @@ describe('prefetched keys', () => {
       key,
       what: fc.constantFrom('none', 'none', 'set', 'grow', 'remove', 'flush'),
     });
-    // A client may change its tenant in between: then it is asked elsewhere than it was told.
+    // A client may switch tenants in between, so the lookup and prefetch domains can differ.
     const reported = fc.array(fc.record({ key, asked: fc.constantFrom(undefined, 0, 1), change }), {
       maxLength: PREFETCHED_MAX,
     });
@@ -91,7 +91,7 @@ describe('prefetched keys', () => {
     );
   });
 
-  it('have no records before they are looked up, though others had', () => {
+  it('do not reuse the records of an earlier prefetch', () => {
     const bytes = Uint8Array.from([1, 1, 1, 2, 2, 2]);
     engine.set(domain, bytes, 0, 3, bytes, 0, 3, 0);
     const { prefetched } = engine;
@@ -102,7 +102,7 @@ describe('prefetched keys', () => {
     expect(engine.find(domain, bytes, 3, 3)).toBe(0);
   });
 
-  it('are those of their bytes alone, and until they are forgotten', () => {
+  it('apply only to their own buffer, and only until they are forgotten', () => {
     const bytes = Uint8Array.from({ length: 64 }, (_, index) => index);
     const others = bytes.map((byte) => byte ^ 1);
     const prefetched = prefetchedIn(bytes, [[8, 16]]);

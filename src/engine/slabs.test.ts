@@ -11,7 +11,7 @@ const BLOCK = 16 * 1024;
 const wordsOf = ({ slab, offset, bytes }: Span): Uint32Array =>
   new Uint32Array(slab.buffer, offset, bytes / 4);
 
-it('keeps what is written to a span, whatever is taken, given, moved and reserved', () => {
+it('preserves span contents through any allocations, frees, moves and reservations', () => {
   const step = fc.oneof(
     {
       arbitrary: fc.record({
@@ -84,7 +84,7 @@ it('keeps what is written to a span, whatever is taken, given, moved and reserve
   expect(moves).toBeGreaterThan(0);
 });
 
-it('stays within what is reserved, of which a fifth is free, while spans of all sizes come and go', () => {
+it('stays within its reservation at 80% utilization while span sizes change', () => {
   const space = 4 * 64 * BLOCK;
   const slabs = new Slabs(BLOCK, space);
   slabs.onMoved = () => {};
@@ -96,7 +96,7 @@ it('stays within what is reserved, of which a fifth is free, while spans of all 
     return (state >>> 8) % below;
   };
   for (let turn = 0; turn < 20_000; turn++) {
-    // Sizes change with time, so that what is given back never fits.
+    // Sizes change over time, so that freed spans never fit.
     const span = slabs.take(BLOCK * (1 + (Math.floor(turn / 1000) % 7)) + random(BLOCK), turn);
     held.push(span);
     bytesHeld += span.bytes;
@@ -109,7 +109,7 @@ it('stays within what is reserved, of which a fifth is free, while spans of all 
   }
 });
 
-it('gives back what has been empty for a while, and not what was used since', () => {
+it('releases slabs that have been idle for a while, but not recently used ones', () => {
   const slabs = new Slabs(BLOCK, 4 * 64 * BLOCK);
   const blocks = Array.from({ length: 2 * 64 }, () => slabs.take());
   expect(slabs.bytesTouched).toBe(2 * 64 * BLOCK);
@@ -124,7 +124,7 @@ it('gives back what has been empty for a while, and not what was used since', ()
   expect(slabs.bytesTouched).toBe(0);
 });
 
-it('makes memory ready in steps, up to what was asked for, and hands that out first', () => {
+it('prefaults memory in steps up to the requested size, and allocates it first', () => {
   const slabs = new Slabs(BLOCK, 2 * 64 * BLOCK);
   const pages = BLOCK / 4096;
   expect(slabs.makeReady(70 * BLOCK, 10)).toBe(10);
@@ -134,7 +134,7 @@ it('makes memory ready in steps, up to what was asked for, and hands that out fi
   for (let count = 0; count < 70; count++) slabs.take();
   expect(slabs.bytesTouched).toBe(70 * BLOCK);
   expect(slabs.makeReady(2 * BLOCK, 100)).toBe(2 * pages);
-  // No more than there is, and what has come back counts.
+  // Prefaulting stops at the reservation, and freed blocks count as ready.
   expect(slabs.makeReady(1000 * BLOCK, 10_000)).toBe((2 * 64 - 72) * pages);
   const blocks = Array.from({ length: 58 }, () => slabs.take());
   for (const block of blocks) slabs.give(block);
@@ -142,7 +142,7 @@ it('makes memory ready in steps, up to what was asked for, and hands that out fi
   expect(slabs.bytesTouched).toBe(2 * 64 * BLOCK);
 });
 
-it('holds all that an engine has, within its limit and little more, whatever sizes follow', () => {
+it('keeps an engine close to its memory limit as value sizes change', () => {
   const memoryBytes = 16 * 1024 * 1024;
   const engine = new Engine({ memoryBytes, random: sequence(1) });
   const domain = engine.addDomain(0, 'lru');

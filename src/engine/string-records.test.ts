@@ -4,7 +4,7 @@ import { Engine } from './index.ts';
 
 const random = { uint32: () => 7, bytes: (count: number) => new Uint8Array(count) };
 
-test('a growing string is copied a bounded number of times, and keeps its bytes and accounts', () => {
+test('a growing string has bounded copying, and keeps its bytes and accounting', () => {
   const sizes = fc.record({
     step: fc.integer({ min: 1, max: 3000 }),
     keyLength: fc.integer({ min: 1, max: 40 }),

@@ -15,7 +15,7 @@ function reported(readsPerSecond: number, ...hitRates: number[]): ReportedCurve 
   };
 }
 
-test('nodes count by what is read there, and more memory never hits less', () => {
+test('merging weights nodes by read rate, and more memory never lowers the hit rate', () => {
   const curve = mergeCurves([
     reported(300, 0.4, 0.6, 0.8, 0.79, 0.9),
     reported(100, 0, 0.2, 0.4, 0.4, 0.5),
@@ -27,7 +27,7 @@ test('nodes count by what is read there, and more memory never hits less', () =>
   expect(mergeCurves([reported(0, 1)])).toBeUndefined();
 });
 
-test('between two sizes the hit rate grows with each doubling alike', () => {
+test('the hit rate is interpolated logarithmically between two sizes', () => {
   const curve = mergeCurves([reported(1, 0.1, 0.2, 0.4, 0.5, 0.6)]) ?? { points: [] };
   expect(hitRateAt(curve, Math.SQRT2 * GIB)).toBeCloseTo(0.3);
   expect(hitRateAt(curve, 2 * GIB)).toBeCloseTo(0.4);
@@ -35,14 +35,14 @@ test('between two sizes the hit rate grows with each doubling alike', () => {
   expect(hitRateAt(curve, 1)).toBeCloseTo(0.1);
 });
 
-test('a tenant that hardly needs its memory could give most of it back', () => {
+test('a tenant that barely needs its memory is advised to give most of it back', () => {
   const curve = mergeCurves([reported(1, 0.899, 0.9, 0.9, 0.9, 0.9)]);
   expect(curve && adviceFor(curve)).toEqual([
     { kind: 'give-back', bytes: 1.5 * GIB, points: -0.1 },
   ]);
 });
 
-test('one that misses much is told what more memory and another policy would bring', () => {
+test('a tenant with many misses is shown the gain from more memory or another policy', () => {
   const curve = mergeCurves([reported(1, 0.1, 0.2, 0.4, 0.55, 0.6)]);
   expect(curve && adviceFor(curve)).toEqual([
     { kind: 'grow', bytes: 2 * GIB, points: 15 },
@@ -50,7 +50,7 @@ test('one that misses much is told what more memory and another policy would bri
   ]);
 });
 
-test('a tenant has its quota now, however much its nodes may each grow into', () => {
+test("a tenant's capacity is its quota, even if its nodes' limits sum to more", () => {
   const node = reported(1, 0.9, 0.9, 0.9, 0.9, 0.9);
   const merged = mergeCurves([node, node, node]);
   const curve = merged && withinQuota(merged, 2 * GIB);

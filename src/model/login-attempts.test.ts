@@ -7,7 +7,7 @@ interface Login {
   readonly isRight?: boolean;
 }
 
-/** How long each waits for its answer, if one comes each `gapMs`. */
+/** The reply delay of each login, with one login every `gapMs`. */
 function delays(gapMs: number, logins: readonly Login[]): number[] {
   let nowMs = 0;
   const attempts = new LoginAttempts({
@@ -35,15 +35,15 @@ function delays(gapMs: number, logins: readonly Login[]): number[] {
 const wrong = (count: number, hostOf: (index: number) => string = () => '10.0.0.1'): Login[] =>
   Array.from({ length: count }, (_, index) => ({ host: hostOf(index) }));
 
-describe('wrong logins', () => {
-  it('are answered later and later once there are many, up to a bound', () => {
+describe('failed logins', () => {
+  it('are increasingly delayed once there are many, up to a limit', () => {
     const found = delays(0, wrong(30));
     expect(found.slice(0, 10)).toEqual(Array.from({ length: 10 }, () => 0));
     expect(found.slice(10, 13)).toEqual([1000, 2000, 3000]);
     expect(found.at(-1)).toBe(3000);
   });
 
-  it('cost nothing where they come one a second, or from different addresses', () => {
+  it('are not delayed at one per second, or from different addresses', () => {
     expect(Math.max(...delays(1000, wrong(100)))).toBe(0);
     expect(
       Math.max(
@@ -55,7 +55,7 @@ describe('wrong logins', () => {
     ).toBe(0);
   });
 
-  it('of one network of IPv6 count together', () => {
+  it('from one IPv6 network are counted together', () => {
     expect(
       Math.max(
         ...delays(
@@ -66,7 +66,7 @@ describe('wrong logins', () => {
     ).toBe(3000);
   });
 
-  it('hold up a right one as long, unless that user has been there before', () => {
+  it('also delay a valid login from that address, unless the user logged in before', () => {
     const right = { user: 'cart', isRight: true };
     expect(delays(0, [...wrong(30), right]).at(-1)).toBe(3000);
     expect(delays(0, [right, ...wrong(30), right]).at(-1)).toBe(0);

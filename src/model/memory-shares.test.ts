@@ -4,7 +4,7 @@ import { divideMemory, type Holding } from './memory-shares.ts';
 
 const LIMIT = 1_000_000;
 
-/** Nodes that hold so much of a tenant, and lead so many shards. */
+/** Nodes, each with the bytes it holds for a tenant and the number of shards it leads. */
 const holdings = fc
   .array(fc.record({ heldBytes: fc.nat(LIMIT), shards: fc.nat(9) }), {
     minLength: 1,
@@ -16,8 +16,8 @@ const sum = (numbers: Iterable<number>): number => [...numbers].reduce((all, one
 const heldBy = (nodes: ReadonlyArray<Holding<number>>): number =>
   sum(nodes.map(({ heldBytes }) => heldBytes));
 
-describe('shares of memory', () => {
-  it('have nobody evict while the tenant as a whole is inside its quota', () => {
+describe('memory shares', () => {
+  it('cause no eviction while the tenant as a whole is within its quota', () => {
     const written = fc.array(fc.nat(LIMIT), { minLength: 9, maxLength: 9 });
     fc.assert(
       fc.property(holdings, written, written, fc.boolean(), (drawn, writes, coming, isSettled) => {
@@ -28,7 +28,7 @@ describe('shares of memory', () => {
         fc.pre(heldBy(nodes) <= 0.9 * LIMIT);
         const shares = divideMemory(LIMIT, nodes, isSettled);
         const room = 0.95 * LIMIT - heldBy(nodes);
-        // Whoever writes, and wherever: all that there is room for is taken.
+        // Any one node may use all of the remaining quota.
         const one = writes.findIndex((bytes, node) => bytes > 0 && node < nodes.length);
         for (const { node, heldBytes } of nodes) {
           const grown = heldBytes + (node === one ? room : 0);
@@ -38,7 +38,7 @@ describe('shares of memory', () => {
     );
   });
 
-  it('take nothing from any node of a tenant that is inside its quota, however nearly', () => {
+  it('never shrink a node of a tenant that is within its quota, even barely', () => {
     fc.assert(
       fc.property(holdings, fc.integer({ min: 950, max: 1000 }), (drawn, permille) => {
         const scale = (LIMIT * permille) / 1000 / Math.max(1, heldBy(drawn));
@@ -54,11 +54,11 @@ describe('shares of memory', () => {
     );
   });
 
-  it('bring a tenant that writes without end to its quota, and keep it there', () => {
+  it('bring a tenant that keeps writing to its quota, and keep it there', () => {
     fc.assert(
       fc.property(holdings, fc.nat(8), (drawn, busy) => {
         let nodes = drawn;
-        // One node alone is written to, or all are.
+        // Writes go to one node or to all.
         const isWritten = (node: number): boolean => busy >= nodes.length || node === busy;
         for (let round = 0; round < 200; round++) {
           const shares = divideMemory(LIMIT, nodes, true);
@@ -77,7 +77,7 @@ describe('shares of memory', () => {
     );
   });
 
-  it('take nothing back while it is not certain what moved, and little at a time after that', () => {
+  it('do not shrink until moves have settled, and then only gradually', () => {
     const moved = [0, 1].map((node): Holding<number> => {
       return { node, heldBytes: 0.7 * LIMIT, comingBytes: 0, shards: 1 };
     });
@@ -85,7 +85,7 @@ describe('shares of memory', () => {
     expect([...divideMemory(LIMIT, moved, true).values()]).toEqual([665_000, 665_000]);
   });
 
-  it('have room for the shards that a node is about to lead', () => {
+  it('allow for the shards that a node is about to lead', () => {
     const full = [
       { node: 0, heldBytes: LIMIT, comingBytes: 0, shards: 0 },
       { node: 1, heldBytes: 0, comingBytes: LIMIT, shards: 1 },
@@ -93,7 +93,7 @@ describe('shares of memory', () => {
     expect(divideMemory(LIMIT, full, false).get(1)).toBe(LIMIT);
   });
 
-  it('let shards that began empty come to hold what the others do', () => {
+  it('let initially empty shards grow to the size of the others', () => {
     let nodes = [0, 1].map((node): Holding<number> => {
       return { node, heldBytes: node === 0 ? LIMIT : 0, comingBytes: 0, shards: 4 };
     });

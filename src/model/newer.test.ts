@@ -14,11 +14,11 @@ const shop = {
 };
 const list = z.strictObject({ tenants: z.array(tenantSchema) });
 
-test('what is known is read as it is', () => {
+test('known fields are read unchanged', () => {
   expect(readKnown(tenantSchema, shop)).toEqual({ success: true, data: shop, passedOver: [] });
 });
 
-test('fields of a newer release are passed over at any depth, and said', () => {
+test('fields from a newer release are ignored at any depth, and reported', () => {
   const given = {
     tenants: [{ ...shop, colour: 'red', maxUnreplicated: { ms: 5, hops: 2 } }],
     page: 1,
@@ -34,7 +34,7 @@ test('fields of a newer release are passed over at any depth, and said', () => {
   expect(given).toEqual(before);
 });
 
-test('a choice that is unknown is replaced by one that promises no less', () => {
+test('an unknown enum value falls back to one with guarantees at least as strong', () => {
   const read = readKnown(list, { tenants: [{ ...shop, policy: 'lirs', ack: 'all' }] });
   expect(read).toMatchObject({ data: { tenants: [{ policy: 'tinylfu', ack: 'quorum' }] } });
   expect(read.success && read.passedOver).toContain(
@@ -48,6 +48,6 @@ test.each([
   ['a choice that is no text', { ...shop, policy: 7 }],
   ['a wrong field beside an unknown one', { ...shop, colour: 'red', number: -1 }],
   ['nothing', null],
-])('%s is refused', (_, given) => {
+])('%s is rejected', (_, given) => {
   expect(readKnown(tenantSchema, given).success).toBe(false);
 });

@@ -12,7 +12,7 @@ import {
 } from './quantities.ts';
 
 describe('sizes', () => {
-  test('read back as they are written', () => {
+  test('round-trip through formatting and parsing', () => {
     fc.assert(
       fc.property(fc.nat({ max: Number.MAX_SAFE_INTEGER }), (bytes) => {
         expect(parseSize(formatSize(bytes))).toBe(bytes);
@@ -51,18 +51,18 @@ describe('sizes', () => {
     'NaN',
     '9007199254740993tb',
     '64mb; rm',
-  ])('refuses %j', (text) => {
+  ])('rejects %j', (text) => {
     expect(parseSize(text)).toBeUndefined();
   });
 
-  test('take no property of objects for a unit', () => {
+  test('do not accept Object.prototype properties as units', () => {
     expect(parseSize('1constructor')).toBeUndefined();
     expect(parseSize('1toString')).toBeUndefined();
   });
 });
 
 describe('durations', () => {
-  test('read back as they are written', () => {
+  test('round-trip through formatting and parsing', () => {
     fc.assert(
       fc.property(fc.nat({ max: Number.MAX_SAFE_INTEGER }), (durationMs) => {
         expect(parseDurationMs(formatDuration(durationMs))).toBe(durationMs);
@@ -84,7 +84,7 @@ describe('durations', () => {
     expect(parseDurationMs(text)).toBe(durationMs);
   });
 
-  test.each(['250', '', 'ms', '-1s', '1 week', '10 mi', 'forever'])('refuses %j', (text) => {
+  test.each(['250', '', 'ms', '-1s', '1 week', '10 mi', 'forever'])('rejects %j', (text) => {
     expect(parseDurationMs(text)).toBeUndefined();
   });
 });
@@ -110,12 +110,12 @@ describe('addresses', () => {
     'h:-1',
     'h:1:2',
     'http://h:1',
-  ])('refuses %j', (text) => {
+  ])('rejects %j', (text) => {
     expect(parseAddress(text)).toBeUndefined();
   });
 });
 
-test('shares of a whole read back as they are written', () => {
+test('percentages round-trip through formatting and parsing', () => {
   fc.assert(
     fc.property(fc.nat({ max: 1e8 }), (parts) => {
       expect(parseShare(formatShare(parts / 1e8))).toBe(parts / 1e8);

@@ -5,7 +5,7 @@ import { QuotaDivision } from './quota-shares.ts';
 const HANDOVER_MS = 1100;
 const ROUND_MS = 1000;
 
-/** A node that hears of its share late, by less than the hand-over takes. */
+/** A node that learns its share late, but within the handover time. */
 class Hearer {
   inForce: number;
   readonly #heard: Array<{ readonly share: number; readonly atMs: number }> = [];
@@ -14,7 +14,7 @@ class Hearer {
     this.inForce = share;
   }
 
-  /** Pushes of one connection come in order. */
+  /** Pushes on one connection arrive in order. */
   report(share: number, atMs: number): void {
     this.#heard.push({ share, atMs: Math.max(atMs, this.#heard.at(-1)?.atMs ?? 0) });
   }
@@ -43,8 +43,8 @@ const worlds = fc
     });
   });
 
-describe('shares of a quota', () => {
-  it('are together never above it, whenever nodes hear of them', () => {
+describe('quota shares', () => {
+  it('never sum to more than the quota, even if nodes learn of them late', () => {
     fc.assert(
       fc.property(worlds, ({ limit, nodes, rounds }) => {
         const division = new QuotaDivision<number>(HANDOVER_MS);
@@ -66,10 +66,10 @@ describe('shares of a quota', () => {
     );
   });
 
-  it('let 95 % of it be used, or all that is asked for, once demand has been the same a while', () => {
+  it('admit 95% of the quota or of the demand, once demand is stable', () => {
     const skewed = fc.record({
       limit: fc.integer({ min: 1000, max: 1_000_000 }),
-      /** In parts of the limit. */
+      /** As fractions of the limit. */
       before: fc.array(fc.constantFrom(0, 0.2, 1, 5), { minLength: 1, maxLength: 12 }),
       after: fc.array(fc.constantFrom(0, 0, 0.01, 0.3, 3), { minLength: 12, maxLength: 12 }),
     });
@@ -100,7 +100,7 @@ describe('shares of a quota', () => {
     );
   });
 
-  it('are equal where all ask for more than there is', () => {
+  it('are equal if every node demands more than its share', () => {
     const division = new QuotaDivision<number>(HANDOVER_MS);
     const asked = [0, 1, 2, 3].map((node) => ({
       node,
@@ -112,7 +112,7 @@ describe('shares of a quota', () => {
     expect([...division.divide(1000, asked, 2000).values()]).toEqual([250, 250, 250, 250]);
   });
 
-  it('take nothing from what is held and cannot be given back at once', () => {
+  it('do not reassign capacity that a node still holds', () => {
     const division = new QuotaDivision<string>(HANDOVER_MS);
     const idle = { node: 'b', demand: 0, held: 0, weight: 1 };
     division.divide(100, [{ node: 'a', demand: 90, held: 0, weight: 1 }, idle], 0);
@@ -127,7 +127,7 @@ describe('shares of a quota', () => {
     expect(shares.get('a')).toBeGreaterThanOrEqual(90);
   });
 
-  it('go over to those who stay when a node is gone', () => {
+  it('pass to the remaining nodes when a node leaves', () => {
     const division = new QuotaDivision<string>(HANDOVER_MS);
     const stays = { node: 'a', demand: 1000, held: 0, weight: 1 };
     division.divide(100, [stays, { node: 'b', demand: 1000, held: 0, weight: 1 }], 0);

@@ -9,7 +9,7 @@ const node = (name: string, now: Partial<Health> = {}, before: Health = WELL): G
   return { id: nodeIdOfName(name), name, now: { ...WELL, ...now }, before };
 };
 
-/** After how many looks there is a fault, if there is any. */
+/** The number of checks until the gate fails, or Infinity. */
 function looksUntilFault(wave: readonly GatedNode[], others: readonly GatedNode[]): number {
   const watch = new GateWatch();
   for (let checks = 1; checks <= 60; checks++) {
@@ -22,7 +22,7 @@ test.each([{ errors: 0.3 }, { p99: 40 }, { evictions: 0.5 }, { memory: 0.95 }] s
   Partial<Health>
 >)('a node that does worse with the change fails the gate: %o', (worse) => {
   expect(looksUntilFault([node('a', worse)], [node('b'), node('c')])).toBe(8);
-  // So do all others: it is not the change.
+  // If the unchanged nodes are as bad, the change is not the cause.
   expect(looksUntilFault([node('a', worse)], [node('b', worse), node('c', worse)])).toBe(Infinity);
 });
 
@@ -31,7 +31,7 @@ test('a node that was always worse than others does not fail', () => {
   expect(looksUntilFault([node('a', slow, slow)], [node('b'), node('c')])).toBe(Infinity);
 });
 
-test('the reason names the node, the measure, and what it was before and elsewhere', () => {
+test('the reason gives the node, the metric, and its earlier and baseline values', () => {
   const watch = new GateWatch();
   let fault: string | undefined;
   while (fault === undefined) {
@@ -40,7 +40,7 @@ test('the reason names the node, the measure, and what it was before and elsewhe
   expect(fault).toBe('node a: error rate is 31 %, before: 0.1 %, on unchanged nodes: 0.1 %');
 });
 
-test('a burst holds the next wave up and is no reason to go back', () => {
+test('a short spike delays the next wave but causes no rollback', () => {
   const bursts = fc.array(fc.integer({ min: 1, max: 7 }), { minLength: 1, maxLength: 10 });
   fc.assert(
     fc.property(bursts, (lengths) => {
@@ -59,7 +59,7 @@ test('a burst holds the next wave up and is no reason to go back', () => {
   );
 });
 
-test('a few that do badly among many do not hold the next wave up either', () => {
+test('one degraded node among many does not delay the next wave', () => {
   const wave = Array.from({ length: 20 }, (_, at) => node(`n${at}`, at === 0 ? { p99: 500 } : {}));
   const watch = new GateWatch();
   for (let second = 0; second < 60; second++) {
@@ -70,7 +70,7 @@ test('a few that do badly among many do not hold the next wave up either', () =>
   }
 });
 
-test('among many nodes, a few that do badly are no reason', () => {
+test('a large wave fails only if more than a few nodes are degraded', () => {
   const waveOf = (bad: number) =>
     Array.from({ length: 20 }, (_, at) => node(`n${at}`, at < bad ? { p99: 500 } : {}));
   expect(looksUntilFault(waveOf(2), [])).toBe(Infinity);

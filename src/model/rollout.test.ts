@@ -21,7 +21,7 @@ function nodesOf(count: number): RolloutNode[] {
   });
 }
 
-/** Takes a step, if there is one. */
+/** Advances the rollout by one step, if possible. */
 function next(rollout: Rollout, nodes: readonly RolloutNode[], waveMs: number): Rollout {
   const wave = nodes.filter(({ id }) => rollout.nodes.includes(id));
   const applied = wave.every(({ hasApplied }) => hasApplied) ? waveMs : undefined;
@@ -32,7 +32,7 @@ function next(rollout: Rollout, nodes: readonly RolloutNode[], waveMs: number): 
 }
 
 describe('a rollout', () => {
-  it('goes from one node to a quarter to all, and no node loses the version on the way', () => {
+  it('goes from one node to a quarter to all, and each wave includes the previous one', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 40 }), (count) => {
         const nodes = nodesOf(count);
@@ -51,7 +51,7 @@ describe('a rollout', () => {
     );
   });
 
-  it('waits until a wave has been well for a while, and while it is paused', () => {
+  it('waits until a wave has been healthy for a while, and while it is paused', () => {
     const nodes = nodesOf(8);
     const canary = next(NEW, nodes, 0);
     expect(canary.nodes).toHaveLength(1);
@@ -63,7 +63,7 @@ describe('a rollout', () => {
     expect(next(canary, behind, 29_000)).toBe(canary);
   });
 
-  it('is taken back where a node of the wave dies or does not take it, even while paused', () => {
+  it('rolls back if a node in the wave dies or does not apply it, even while paused', () => {
     const nodes = nodesOf(8);
     const canary = { ...next(NEW, nodes, 0), isPaused: true };
     const isCanary = ({ id }: RolloutNode): boolean => canary.nodes.includes(id);
@@ -79,7 +79,7 @@ describe('a rollout', () => {
     expect(next(canary, others, 100).phase).toBe('canary');
   });
 
-  it('lets one of many nodes die in the last wave', () => {
+  it('tolerates a few dead nodes among many in the last wave', () => {
     const nodes = nodesOf(20);
     const all: Rollout = { ...NEW, phase: 'all', nodes: nodes.map(({ id }) => id) };
     const without = (count: number): RolloutNode[] =>

@@ -52,7 +52,7 @@ describe('the shards of a map', () => {
 });
 
 describe('a changed map', () => {
-  it('is one epoch later, which only shards with another primary carry', () => {
+  it('advances its epoch, and that of shards whose primary changed', () => {
     const map = changeShards(mapOf(4), [
       { id: asShardId(1), primary: NODES[1], replicas: [NODES[2]] },
       { id: asShardId(2), learners: [NODES[3]] },
@@ -62,14 +62,14 @@ describe('a changed map', () => {
     expect(roleOf(map.shards[2], NODES[3])).toBe('learner');
   });
 
-  it('is refused where a node would be in a shard twice', () => {
+  it('is rejected if a shard would list a node twice', () => {
     const twice = { id: asShardId(0), replicas: [NODES[0]] };
     expect(() => changeShards(mapOf(4), [twice])).toThrow('lists a node twice');
   });
 });
 
-describe('what is wrong with a map', () => {
-  it('is said of each kind of fault', () => {
+describe('map validation', () => {
+  it('describes each kind of fault', () => {
     const { epoch, shards } = mapOf(4);
     const faults: Array<[ShardMap, RegExp]> = [
       [{ epoch, shards: shards.slice(1) }, /shard 1 is at the position of shard 0/],

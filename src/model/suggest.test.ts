@@ -9,11 +9,11 @@ test.each([
   ['polcy', 'policy'],
   ['zzz', undefined],
   ['', undefined],
-])('%j means %j', (typed, meant) => {
+])('for %j suggests %j', (typed, meant) => {
   expect(suggest(typed, ['memory', 'listen', 'policy', 'data-dir'])).toBe(meant);
 });
 
-test('one slip is one step, whatever it is', () => {
+test('a deletion, insertion or transposition has distance 1', () => {
   const word = fc.string({ minLength: 2, maxLength: 12 });
   fc.assert(
     fc.property(word, fc.nat(), fc.string({ minLength: 1, maxLength: 1 }), (text, draw, letter) => {
@@ -32,7 +32,7 @@ test('one slip is one step, whatever it is', () => {
   );
 });
 
-test('distance is the same both ways, and no more than the longer word', () => {
+test('distance is symmetric and at most the length of the longer word', () => {
   fc.assert(
     fc.property(fc.string(), fc.string(), (one, other) => {
       expect(editDistance(one, other)).toBe(editDistance(other, one));

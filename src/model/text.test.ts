@@ -11,7 +11,7 @@ function utf16(text: string, isBigEndian: boolean): Buffer {
   return isBigEndian ? bytes.swap16() : bytes;
 }
 
-test('is the same however it was saved', () => {
+test('decodes to the same text for any encoding, BOM and line ending', () => {
   fc.assert(
     fc.property(plain, fc.constantFrom('\n', '\r\n', '\r'), (text, end) => {
       const saved = text.replaceAll('\n', end);
@@ -23,19 +23,19 @@ test('is the same however it was saved', () => {
   );
 });
 
-test('is known for UTF-16 without a mark, too', () => {
+test('detects UTF-16 without a BOM', () => {
   expect(decodeText(Buffer.from('memory: 64mb\r\n', 'utf16le'))).toBe('memory: 64mb\n');
 });
 
-test('names the line that is in another encoding', () => {
+test('reports the line that is not valid UTF-8', () => {
   const latin1 = Buffer.from('name: a\r\nzone: Zürich\r\n', 'latin1');
   expect(() => decodeText(latin1)).toThrow(/^line 2 is not valid UTF-8 \(byte 0xfc\)/);
 });
 
-test('has plain spaces where a web page had others', () => {
+test('replaces non-breaking spaces with plain ones', () => {
   expect(decodeText(Buffer.from('memory:\u00A064mb\n'))).toBe('memory: 64mb\n');
 });
 
-test('refuses what is no text', () => {
+test('rejects a binary file', () => {
   expect(() => decodeText(Buffer.from([80, 75, 3, 4, 0, 0, 0]))).toThrow('not a text file');
 });

@@ -2,22 +2,22 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { grantedMs, heldMs, LEASE_TIMES, timingOf, TIMING, type LeaseTimes } from './timing.ts';
 
-/** From leases that are as short as may be to long ones, with heartbeats enough in each. */
+/** Leases from the minimum to long ones, each with enough heartbeats. */
 const times: fc.Arbitrary<LeaseTimes> = fc.integer({ min: 500, max: 60_000 }).map((leaseMs) => ({
   leaseMs,
   marginMs: leaseMs / 10,
   heartbeatMs: leaseMs / 4,
 }));
 
-test('waits keep their order, however long a lease is', () => {
+test('timeouts keep their relative order for any lease duration', () => {
   fc.assert(
     fc.property(times, (of) => {
       const timing = timingOf(of);
-      // Another meta leader stands before the leases of the one before end.
+      // A new meta leader is elected before the previous leader's leases expire.
       const electedMs = 2 * timing.electionTimeoutMs;
       expect(of.heartbeatMs + electedMs).toBeLessThan(grantedMs(of));
       expect(timing.raftHeartbeatMs * 3).toBeLessThan(timing.electionTimeoutMs);
-      // Whoever waits for a failover waits until the old primary is surely over, and longer.
+      // The failover timeout is longer than the old primary's lease can last.
       expect(timing.failoverMs).toBeGreaterThan(heldMs(of));
       expect(timing.leaderlessMs).toBeGreaterThan(electedMs + heldMs(of));
       expect(timing.leaseDueMs).toBeGreaterThanOrEqual(of.heartbeatMs);

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { dayOf } from './usage-record.ts';
 
-test('a day is named as the calendar has it', () => {
+test('dayOf returns the UTC calendar date', () => {
   const DAYS = fc.integer({ min: 0, max: 80_000 });
   fc.assert(
     fc.property(DAYS, fc.integer({ min: 0, max: 86_399_999 }), (day, ms) => {

@@ -46,8 +46,8 @@ function describeConfiguration(configuration: Configuration): string {
   return parts.join(' | ');
 }
 
-describe('the bytes of a configuration', () => {
-  test('say all of it', () => {
+describe('an encoded configuration', () => {
+  test('round-trips', () => {
     fc.assert(
       fc.property(settled, settled, (current, wanted) => {
         for (const each of [current, enterJoint(current, changeTo(wanted))]) {
@@ -57,7 +57,7 @@ describe('the bytes of a configuration', () => {
     );
   });
 
-  test('are refused when they are cut short, longer, or of another version', () => {
+  test('is rejected if it is truncated, has trailing bytes or has another version', () => {
     const bytes = encodeConfiguration(configurationOf('a b', 'c'));
     for (let length = 0; length < bytes.length; length++) {
       expect(() => decodeConfiguration(bytes.subarray(0, length))).toThrow('cut short');
@@ -67,7 +67,7 @@ describe('the bytes of a configuration', () => {
   });
 });
 
-test('a configuration is sorted, and knows the addresses of its members and of no others', () => {
+test('a configuration is sorted, and keeps only the addresses of its members', () => {
   const made = makeConfiguration(
     { voters: ['c', 'a', 'c'].map(asPeerId), learners: [asPeerId('b')] },
     ADDRESSES,
@@ -93,7 +93,7 @@ describe('a change', () => {
     expect(describeConfiguration(enterJoint(current, change))).toBe(row.joint);
   });
 
-  test('that makes no sense is refused in words', () => {
+  test('that is invalid is rejected with a reason', () => {
     const current = configurationOf('a b c');
     const none = addressesOf('');
     expect(changeProblem(current, { voters: none, learners: none })).toMatch('at least one voter');
@@ -104,7 +104,7 @@ describe('a change', () => {
     expect(changeProblem(current, changeTo(configurationOf('d')))).toBeUndefined();
   });
 
-  test('ends where it was to end, and each step has a majority in common with the next', () => {
+  test('reaches its target, and the quorums of consecutive steps intersect', () => {
     fc.assert(
       fc.property(settled, settled, (current, wanted) => {
         const change = changeTo(wanted);
@@ -118,7 +118,7 @@ describe('a change', () => {
         expect(keepsVoters(current, change)).toBe(String(current.voters) === String(wanted.voters));
         expect(quorumsIntersect(learning, joint)).toBe(true);
         expect(quorumsIntersect(joint, left)).toBe(true);
-        // Nobody votes and learns at once, and nobody who votes is left out of either half.
+        // No peer is both voter and learner, and every old voter is in the outgoing half.
         for (const peer of joint.learners) expect(isVoter(joint, peer)).toBe(false);
         for (const peer of joint.learnersNext) expect(joint.votersOutgoing).toContain(peer);
         expect(joint.votersOutgoing).toEqual(current.voters);

@@ -10,7 +10,7 @@ const operation = fc.oneof(
   fc.record({ kind: fc.constant('clear' as const) }),
 );
 
-test('a window holds what was added and not freed, and is full by count or by bytes', () => {
+test('a window tracks in-flight messages, and is full by count or by bytes', () => {
   fc.assert(
     fc.property(fc.array(operation, { maxLength: 60 }), (operations) => {
       const inflights = new Inflights(4, 100);

@@ -28,7 +28,7 @@ const rising = fc
     steps.map((_, at) => 1 + steps.slice(0, at).reduce((sum, step) => sum + step, 0)),
   );
 
-/** Two logs as Raft makes them: equal up to some place, and of different terms from there on. */
+/** Two valid Raft logs: a common prefix, then entries of different terms. */
 const twoLogs = fc
   .tuple(rising, rising, rising)
   .map(([shared, a, b]): readonly [number[], number[], number] => {
@@ -41,7 +41,7 @@ const twoLogs = fc
 
 interface Model {
   terms: number[];
-  /** What each write under way was given, and what is on the disk. */
+  /** The entries of each in-flight write, and the contents of the disk. */
   writes: Array<{ sequence: number; entries: readonly Entry[] }>;
   disk: number[];
   commit: number;
@@ -58,7 +58,7 @@ const operation = fc.oneof(
 );
 
 describe('a log', () => {
-  test('knows at all times what of it is durable, whatever is cut and written meanwhile', () => {
+  test('tracks its durable prefix through any truncations and writes', () => {
     fc.assert(
       fc.property(fc.array(operation, { maxLength: 60 }), (operations) => {
         const log = logOf([1]);
@@ -72,7 +72,7 @@ describe('a log', () => {
             log.append(entriesOf(terms, log.lastIndex + 1));
             model.terms.push(...terms);
           } else if (step.kind === 'cut') {
-            // Cutting is what a new leader does, so what follows is of a new term.
+            // Only a new leader truncates, so later entries have a new term.
             term++;
             const from = Math.max(model.commit + 1, model.terms.length - step.back);
             log.truncateFrom(asIndex(from));
@@ -106,7 +106,7 @@ describe('a log', () => {
             }
           }
           expect(termsOf(log)).toEqual(model.terms.slice(log.base.index));
-          // All that it calls durable is on the disk, and is what it holds now.
+          // The durable prefix is on disk and matches the current log.
           const durable = model.terms.slice(0, log.stable);
           expect(model.disk.slice(0, log.stable)).toEqual(durable);
           expect(applied.at(-1) ?? 0).toBeLessThanOrEqual(Math.min(log.commit, log.stable));
@@ -122,7 +122,7 @@ describe('a log', () => {
     );
   });
 
-  test('never takes back what is committed', () => {
+  test('never rolls back committed entries', () => {
     const log = logOf([1, 1, 1]);
     log.commitThrough(asIndex(2));
     expect(log.commitThrough(asIndex(1))).toBe(false);
@@ -132,14 +132,14 @@ describe('a log', () => {
     expect(() => log.commitThrough(asIndex(4))).toThrow('beyond the log');
   });
 
-  test('takes entries only without a gap, and with terms that do not fall', () => {
+  test('accepts only contiguous entries with non-decreasing terms', () => {
     const log = logOf([1, 2]);
     expect(() => log.append(entriesOf([2], 4))).toThrow('does not follow');
     expect(() => log.append(entriesOf([1], 3))).toThrow('lower term');
     expect(() => logOf([1, 1]).append(entriesOf([1], 2))).toThrow('does not follow');
   });
 
-  test('has the configuration of its last configuration entry in force, cut or not', () => {
+  test('uses its last configuration entry, also after truncation', () => {
     const log = logOf([1]);
     expect(log.configuration).toEqual(EMPTY_CONFIGURATION);
     const [two, three] = ['a b', 'a b c'].map((names, at): Entry => {
@@ -156,7 +156,7 @@ describe('a log', () => {
     expect(log.configuration).toEqual(EMPTY_CONFIGURATION);
   });
 
-  test('hands out at least one entry, and no more than the bytes asked for', () => {
+  test('returns at least one entry, and otherwise respects the byte limit', () => {
     const log = logOf([1, 1, 1, 1]);
     const all = log.slice(asIndex(1), log.lastIndex, Infinity);
     expect(all.length).toBe(4);
@@ -166,7 +166,7 @@ describe('a log', () => {
     expect(log.slice(asIndex(1), log.lastIndex, bytesOfTwo).length).toBe(2);
   });
 
-  test('after a snapshot begins anew, and is durable once that is written', () => {
+  test('restarts at a restored snapshot, which is durable once written', () => {
     const log = logOf([1, 1]);
     log.restore(snapshotAt(9, 4), 7);
     expect([log.base.index, log.lastIndex, log.commit, log.stable]).toEqual([9, 9, 9, 0]);
@@ -181,7 +181,7 @@ describe('a log', () => {
     expect(log.takeCommitted(1000).map(({ index }) => index)).toEqual([10]);
   });
 
-  test('opened with entries that trail behind its snapshot, keeps them for others', () => {
+  test('keeps the entries that precede its snapshot when opened, for followers', () => {
     const log = new RaftLog(snapshotAt(3, 1), entriesOf([1, 1, 1, 2], 2), RAFT_RULES.storedThrough);
     expect([log.base.index, log.lastIndex, log.commit, log.applied]).toEqual([2, 5, 3, 3]);
     expect(log.configuration.voters.length).toBe(3);
@@ -191,8 +191,8 @@ describe('a log', () => {
   });
 });
 
-describe('looking for the place where two logs part', () => {
-  test('finds it by the hints alone, and in no more steps than there are terms', () => {
+describe('the search for the point where two logs diverge', () => {
+  test('needs only the hints, and at most one step per term', () => {
     fc.assert(
       fc.property(twoLogs, ([leaderTerms, followerTerms, shared]) => {
         const leader = logOf(leaderTerms);
@@ -206,7 +206,7 @@ describe('looking for the place where two logs part', () => {
           expect(++steps).toBeLessThanOrEqual(new Set([...leaderTerms, ...followerTerms]).size + 1);
         }
         expect(previous.index).toBeLessThanOrEqual(shared);
-        // It never goes back further than to the first entry of the term in which they part.
+        // It never backs up past the first entry of the term in which they diverge.
         const termThere = leaderTerms[shared - 1] ?? 0;
         const firstOfTerm = leaderTerms.indexOf(termThere);
         expect(previous.index).toBeGreaterThanOrEqual(Math.max(0, firstOfTerm));

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { PendingProposals } from './peer-requests.ts';
 import { asIndex } from './types.ts';
 
-test('who proposes anew, told that a snapshot has taken the place of its answer, is told once', () => {
+test('a proposal made from the callback of one that a snapshot failed stays pending', () => {
   const proposals = new PendingProposals();
   const outcomes: string[] = [];
   const propose = (nonce: number): void => {

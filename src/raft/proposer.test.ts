@@ -10,10 +10,10 @@ import { encodeCommand, SESSION_RULES, SessionStateMachine } from './sessions.ts
 import { ListMachine } from './testing/peer.ts';
 import { asIndex, asPeerId, asTerm } from './types.ts';
 
-/** Far more than there is to do at one moment. */
+/** Far more callbacks than any one instant needs. */
 const CALLBACKS_MAX = 10_000;
 
-/** Time that passes only when told, in steps of a millisecond. */
+/** A manual clock that advances in steps of a millisecond. */
 class Schedule {
   nowUs = 0;
   #queue: Array<{ readonly atUs: number; readonly callback: () => void }> = [];
@@ -44,13 +44,13 @@ class Schedule {
   }
 }
 
-/** What becomes of one attempt: whether it gets into the log, when, and what is told of it. */
+/** The fate of one attempt: whether and when it is appended, and whether that is reported. */
 const fate = fc.record({
   isAppended: fc.boolean(),
   isTwice: fc.boolean(),
   delayMs: fc.nat(60),
   isToldOf: fc.boolean(),
-  /** Whether an attempt that is not appended is said to be refused; else nothing is heard. */
+  /** Whether an attempt that is not appended gets a refusal, rather than no reply. */
   isRefused: fc.boolean(),
   reason: fc.constantFrom('noLeader' as const, 'notLeader' as const, 'overloaded' as const),
 });
@@ -67,7 +67,7 @@ const SESSION_OPENED_TWICE = [
   reason: 'noLeader' as const,
 }));
 
-/** Whoever opens a session is thrown out at once by the same entry, which comes again. */
+/** Every entry is applied twice, so a duplicate open evicts the new session at once. */
 const ALWAYS_TWICE = {
   isAppended: true,
   isTwice: true,
@@ -77,7 +77,7 @@ const ALWAYS_TWICE = {
   reason: 'noLeader' as const,
 };
 
-test('what is said of a proposal is true, whatever becomes of its attempts', () => {
+test("a proposal's reported outcome is correct, whatever happens to its attempts", () => {
   const fates = fc.array(fate, { minLength: 1, maxLength: 40 });
   const intruders = fc.subarray(Array.from({ length: 24 }, (_, at) => at));
   fc.assert(
@@ -123,7 +123,7 @@ test('what is said of a proposal is true, whatever becomes of its attempts', () 
             expect(outcomes.has(command)).toBe(false);
             outcomes.set(command, outcome);
           });
-          // Sessions of others, which push this one out of the table.
+          // Other clients' sessions evict this one from the table.
           if (intrusions.includes(number))
             apply(encodeCommand({ kind: 'open', nonce: 1000 + number }));
           schedule.pass(11);
@@ -139,18 +139,18 @@ test('what is said of a proposal is true, whatever becomes of its attempts', () 
     ),
     {
       numRuns: 100 * EFFORT,
-      // Once, sessions were opened twice, and what was still under way in the first was lost sight of.
+      // Regression: a session was opened twice, and the first one's pending proposals were lost.
       examples: [
         [SESSION_OPENED_TWICE, 1, []],
         [SESSION_OPENED_TWICE, 1, [0]],
-        // A session that is lost as soon as it is opened was opened again without a pause.
+        // Regression: a session evicted right after opening was reopened without a delay.
         [[ALWAYS_TWICE], 1, [2, 4, 6, 7, 10, 11, 12, 13, 14, 16, 17, 18, 19, 20, 21, 23]],
       ],
     },
   );
 });
 
-test('no more is under way than the session can answer for', () => {
+test('proposals above the pending limit are refused as overloaded', () => {
   const schedule = new Schedule();
   const settings = { pendingMax: 2, pauseMs: 5, attemptMs: 30 };
   const proposer = new Proposer(schedule.runtime, settings, () => undefined);
@@ -185,7 +185,7 @@ class Waiting {
   }
 }
 
-test('of entries that another leader has overwritten it is said that they left no trace', () => {
+test('proposals overwritten by another leader are reported as refused', () => {
   const waiting = new Waiting();
   for (const serial of [1, 2, 3]) waiting.add(serial, 7, 'a');
   waiting.proposals.proposed({ proposal: 7, index: asIndex(5), term: asTerm(2) });
@@ -201,7 +201,7 @@ test('of entries that another leader has overwritten it is said that they left n
   expect(waiting.proposals.size).toBe(0);
 });
 
-test('of what a restored snapshot may hold nothing can be told', () => {
+test('a proposal that a restored snapshot may contain has an unknown outcome', () => {
   const waiting = new Waiting();
   waiting.add(1, 7, 'a');
   waiting.proposals.proposed({ proposal: 7, index: asIndex(5), term: asTerm(2) });
@@ -209,7 +209,7 @@ test('of what a restored snapshot may hold nothing can be told', () => {
   expect(waiting.outcomes.get(1)).toEqual({ kind: 'unknown' });
 });
 
-test('what was sent to a leader is unknown when there is another, or when time is up', () => {
+test('a forwarded proposal has an unknown outcome after a leader change or a timeout', () => {
   const waiting = new Waiting();
   waiting.add(1, 7, 'a');
   waiting.add(2, 8, 'b');

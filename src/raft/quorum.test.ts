@@ -23,7 +23,7 @@ function byPeer<T>(values: readonly T[]): (peer: PeerId) => T {
   return (peer) => values[PEERS.indexOf(peer)];
 }
 
-/** The definition itself: the highest number that more than half have reached. */
+/** By definition: the highest index that more than half have reached. */
 function bruteReached(set: readonly PeerId[], of: (peer: PeerId) => number): number {
   if (set.length === 0) return UNBOUNDED;
   const candidates = [0, ...set.map(of)];
@@ -33,7 +33,7 @@ function bruteReached(set: readonly PeerId[], of: (peer: PeerId) => number): num
   return Math.max(...agreed);
 }
 
-/** The definition itself: tries every way in which the missing answers may still come. */
+/** By definition: tries every combination of the missing votes. */
 function bruteVote(
   sets: ReadonlyArray<readonly PeerId[]>,
   of: (peer: PeerId) => boolean | undefined,
@@ -51,7 +51,7 @@ function bruteVote(
   return outcomes.has(true) ? 'won' : 'lost';
 }
 
-describe('what a majority has reached', () => {
+describe('the majority index', () => {
   test.each([
     { voters: '', reached: '', is: UNBOUNDED },
     { voters: 'a', reached: '12', is: 12 },
@@ -72,7 +72,7 @@ describe('what a majority has reached', () => {
     expect(majorityReached(set, (peer) => values[set.indexOf(peer)], sort)).toBe(is);
   });
 
-  test('is the definition, for every set and every state of it', () => {
+  test('matches the definition for any voters and indexes', () => {
     fc.assert(
       fc.property(voters, reached, (set, values) => {
         const of = byPeer(values);
@@ -126,7 +126,7 @@ describe('a vote', () => {
     expect(majorityVote(set, (peer) => given[set.indexOf(peer)])).toBe(is);
   });
 
-  test('is the definition, in single and in joint configurations', () => {
+  test('matches the definition in simple and joint configurations', () => {
     fc.assert(
       fc.property(voters, voters, votes, (a, b, answers) => {
         const of = byPeer(answers);

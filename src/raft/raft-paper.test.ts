@@ -1,8 +1,8 @@
 /**
- * The Raft paper (Ongaro and Ousterhout, 2014, extended version), sentence by sentence.
+ * Checks the Raft paper (Ongaro and Ousterhout, 2014, extended version), sentence by sentence.
  *
- * Where this implementation asks first (pre-vote), the sentence about elections is checked from the
- * moment at which the peers have agreed to be asked.
+ * This implementation uses pre-vote, so statements about elections are checked from the point at
+ * which the pre-vote has succeeded.
  */
 import { describe, expect, test } from 'vitest';
 import { RAFT_LIMITS } from './options.ts';
@@ -42,7 +42,7 @@ function leaderOf(voters: string, log?: readonly number[]): Solo {
 }
 
 describe('§5.1: terms', () => {
-  test('a follower whose term is smaller takes over the larger one', () => {
+  test('a follower with a lower term adopts the higher one', () => {
     const solo = new Solo();
     solo.receive('b', append(1, 1, []), 2);
     expect(solo.core.term).toBe(2);
@@ -77,7 +77,7 @@ describe('§5.2: elections', () => {
     expect(new Solo().core.role).toBe('follower');
   });
 
-  test('a leader sends heartbeats to all followers, time after time', () => {
+  test('a leader sends periodic heartbeats to all followers', () => {
     const solo = leaderOf('a b c');
     for (let beat = 0; beat < 3; beat++) {
       solo.timeOut();
@@ -86,7 +86,7 @@ describe('§5.2: elections', () => {
   });
 
   test.each(['follower', 'candidate'] as const)(
-    'a %s that hears nothing over the election timeout increments its term, votes for itself and asks all others',
+    'on election timeout a %s increments its term, votes for itself and requests votes',
     (role) => {
       const solo = new Solo();
       if (role === 'candidate') solo.becomeCandidate();
@@ -161,7 +161,7 @@ describe('§5.2: elections', () => {
   );
 
   test.each(['follower', 'candidate'] as const)(
-    'the election timeout of a %s is drawn anew each time from a fixed interval',
+    'the election timeout of a %s is randomized each time within a fixed interval',
     (role) => {
       let draw = 0;
       const solo = new Solo({ random: () => draw });
@@ -181,7 +181,7 @@ describe('§5.2: elections', () => {
   );
 
   test.each(['followers', 'candidates'] as const)(
-    'with timeouts drawn so, only rarely do two of five %s time out together',
+    'with randomized timeouts, two of five %s rarely time out together',
     (role) => {
       let state = 1;
       const random = (): number => {
@@ -218,7 +218,7 @@ describe('§5.3: log replication', () => {
     ]);
   });
 
-  test('an entry is committed and applied once a majority has it, and followers are told', () => {
+  test('an entry is committed and applied once a majority has it, and followers learn it', () => {
     const solo = leaderOf('a b c');
     solo.receive('b', accepted(2));
     solo.sent.length = 0;
@@ -249,7 +249,7 @@ describe('§5.3: log replication', () => {
   );
 
   test.each([[[1]], [[1, 2]], [[1, 1, 2]], [[1, 2, 2, 3]]])(
-    'with its own entry a leader commits all entries before it, of other leaders too (%j)',
+    "committing its own entry commits all earlier ones, including other leaders' (%j)",
     (log) => {
       const solo = leaderOf('a b c', log);
       solo.receive('b', accepted(log.length + 1));
@@ -259,7 +259,7 @@ describe('§5.3: log replication', () => {
     },
   );
 
-  test('a follower that learns that an entry is committed applies it, in the order of the log', () => {
+  test('a follower applies committed entries in log order', () => {
     const solo = new Solo();
     solo.receive('b', append(1, 1, [2, 2, 2], 3), 2);
     expect(solo.applied.map(({ index }) => index)).toEqual([1, 2, 3]);
@@ -274,7 +274,7 @@ describe('§5.3: log replication', () => {
     { previous: [9, 2], hint: { hintIndex: 3, hintTerm: 2 } },
     { previous: [9, 1], hint: { hintIndex: 2, hintTerm: 1 } },
   ])(
-    'a follower refuses entries unless it has the one before them ($previous), and says where to look',
+    'a follower rejects entries with a hint unless it has the previous one ($previous)',
     ({ previous: [index, term], hint }) => {
       const solo = new Solo({ log: [1, 1, 2], term: 3 });
       solo.receive('b', append(index, term, []), 3);
@@ -294,7 +294,7 @@ describe('§5.3: log replication', () => {
     { log: [1, 2, 2], previous: [1, 1], entries: [3], becomes: [1, 3] },
     { log: [1, 2, 2, 2], previous: [2, 2], entries: [2, 4], becomes: [1, 2, 2, 4] },
   ])(
-    'the log $log, sent $entries after $previous, becomes $becomes: cut only where it conflicts',
+    'the log $log, sent $entries after $previous, becomes $becomes: only conflicts truncate',
     ({ log, previous: [index, term], entries, becomes }) => {
       const solo = new Solo({ log, term: 4 });
       solo.receive('b', append(index, term, entries), 4);
@@ -311,7 +311,7 @@ describe('§5.3: log replication', () => {
     { name: 'd', log: [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 7, 7] },
     { name: 'e', log: [1, 1, 1, 4, 4, 4, 4] },
     { name: 'f', log: [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3] },
-  ])('a leader brings follower ($name) of figure 7 to its own log', ({ log }) => {
+  ])('a leader repairs the log of follower ($name) in figure 7', ({ log }) => {
     const leaderLog = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6];
     const leader = new Solo({ voters: 'a b c', log: leaderLog, term: 7 });
     const follower = new Solo({ voters: 'a b c', log, term: 7 });
@@ -329,7 +329,7 @@ describe('§5.3: log replication', () => {
 
 describe('§5.4: safety', () => {
   test.each([{ log: [1] }, { log: [1, 1] }, { log: [1, 2, 2] }])(
-    'a request for votes tells how the log $log ends',
+    'a vote request carries the last index and term of the log $log',
     ({ log }) => {
       const solo = new Solo({ log });
       solo.becomeCandidate();

@@ -47,7 +47,7 @@ describe('a session', () => {
     expect(bench.inner.commands).toEqual([`${session}/1`, `${session}/2`]);
   });
 
-  test('takes serials in any order, since proposals may overtake each other', () => {
+  test('accepts serials in any order, since proposals may be reordered', () => {
     const bench = new Bench();
     const session = bench.open(1);
     bench.command(session, 2);
@@ -55,7 +55,7 @@ describe('a session', () => {
     expect(bench.inner.commands.length).toBe(2);
   });
 
-  test('forgets an answer that the client has, and still does not apply the command again', () => {
+  test('discards an acknowledged answer, and still does not apply the command again', () => {
     const bench = new Bench();
     const session = bench.open(1);
     bench.command(session, 1);
@@ -64,7 +64,7 @@ describe('a session', () => {
     expect(bench.inner.commands.length).toBe(2);
   });
 
-  test('that was never opened, or closed for want of use, applies nothing', () => {
+  test('that was never opened, or was evicted as idle, applies nothing', () => {
     const bench = new Bench({ sessionsMax: 2, answersMax: 9 });
     expect(bench.command(99, 1).kind).toBe('sessionUnknown');
     const [first, second] = [bench.open(1), bench.open(2)];
@@ -76,7 +76,7 @@ describe('a session', () => {
     expect(bench.inner.commands).toEqual([`${first}/1`, `${third}/1`]);
   });
 
-  test('keeps a bounded number of answers, the latest', () => {
+  test('keeps only a bounded number of recent answers', () => {
     const bench = new Bench({ sessionsMax: 2, answersMax: 3 });
     const session = bench.open(1);
     for (let serial = 1; serial <= 5; serial++) bench.command(session, serial);
@@ -92,7 +92,7 @@ const step = fc.record({
   acknowledges: fc.integer({ min: 0, max: 3 }),
 });
 
-test('a snapshot in pieces cut anywhere, taken at any time, goes on exactly as the original', () => {
+test('a machine restored from a snapshot in any chunks behaves like the original', () => {
   fc.assert(
     fc.property(
       fc.array(step),
@@ -110,7 +110,7 @@ test('a snapshot in pieces cut anywhere, taken at any time, goes on exactly as t
         const pieces = original.machine.snapshot();
         const copy = new Bench(limits);
         copy.index = original.index;
-        // What is applied after the snapshot was taken must not show in it.
+        // Commands applied after the snapshot was taken must not appear in it.
         const bytes = concat(pieces);
         const parts = Array.from({ length: Math.ceil(bytes.length / cut) }, (_, at) =>
           bytes.subarray(at * cut, (at + 1) * cut),
@@ -125,7 +125,7 @@ test('a snapshot in pieces cut anywhere, taken at any time, goes on exactly as t
   );
 });
 
-test('what is applied after a snapshot was taken does not show in it', () => {
+test('commands applied after a snapshot was taken do not appear in it', () => {
   const bench = new Bench();
   const session = bench.open(1);
   bench.command(session, 1);

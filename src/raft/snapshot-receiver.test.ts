@@ -28,8 +28,8 @@ function chunk(snapshot: SnapshotMetadata, offset: number, bytes: Uint8Array): S
 
 const content = fc.uint8Array({ maxLength: 60 });
 
-describe('a snapshot that comes in pieces', () => {
-  test('is complete when all its bytes have come, whatever came late, twice or not at all', () => {
+describe('a snapshot received in chunks', () => {
+  test('completes despite late, duplicated or lost chunks', () => {
     fc.assert(
       fc.property(
         content,
@@ -40,7 +40,7 @@ describe('a snapshot that comes in pieces', () => {
           const snapshot = describeBytes(bytes);
           const written: number[] = [];
           let wanted = 0;
-          // First pieces of any offset, then always the one that was asked for.
+          // Send chunks at arbitrary offsets first, then always the requested one.
           for (let turn = 0; turn < jumps.length + 100; turn++) {
             const offset = Math.min(jumps[turn] ?? wanted, bytes.length);
             const result = receiver.take(
@@ -63,7 +63,7 @@ describe('a snapshot that comes in pieces', () => {
     );
   });
 
-  test('is asked for anew when its checksum does not come out', () => {
+  test('is requested again from the start if its checksum does not match', () => {
     const bytes = new Uint8Array([1, 2, 3, 4]);
     const snapshot = describeBytes(bytes);
     const receiver = new SnapshotReceiver();
@@ -73,7 +73,7 @@ describe('a snapshot that comes in pieces', () => {
     expect(receiver.take(chunk(snapshot, 0, bytes)).kind).toBe('complete');
   });
 
-  test('goes on with another leader that has the same bytes', () => {
+  test('resumes from another leader that has the same snapshot', () => {
     const bytes = new Uint8Array([1, 2, 3, 4]);
     const receiver = new SnapshotReceiver();
     receiver.take(chunk(describeBytes(bytes), 0, bytes.subarray(0, 3)));
@@ -82,7 +82,7 @@ describe('a snapshot that comes in pieces', () => {
     expect(receiver.take(chunk(describeBytes(bytes), 3, bytes.subarray(3))).kind).toBe('complete');
   });
 
-  test('is not undone by a late piece of another', () => {
+  test('is not reset by a late chunk of another snapshot', () => {
     const bytes = new Uint8Array([1, 2, 3, 4]);
     const receiver = new SnapshotReceiver();
     receiver.take(chunk(describeBytes(bytes), 0, bytes.subarray(0, 3)));
@@ -91,7 +91,7 @@ describe('a snapshot that comes in pieces', () => {
     expect(receiver.take(chunk(describeBytes(bytes), 3, bytes.subarray(3))).kind).toBe('complete');
   });
 
-  test('may be empty, and is never longer than it says', () => {
+  test('may be empty, and never exceeds its declared size', () => {
     const nothing = new Uint8Array(0);
     expect(new SnapshotReceiver().take(chunk(describeBytes(nothing), 0, nothing)).kind).toBe(
       'complete',

@@ -40,7 +40,7 @@ function open(machine: Machine, options: Partial<SnapshotStoreOptions> = {}): Fi
   return opened.store;
 }
 
-/** Bytes that tell which snapshot they are of, and where. */
+/** Bytes that depend on the snapshot and the offset. */
 function contentOf(index: number, length: number): Uint8Array {
   return Uint8Array.from({ length }, (_, at) => (index * 31 + at * 7 + (at >> 8)) & 0xff);
 }
@@ -49,7 +49,7 @@ function describing(index: number, term: number, length = 100 + index): Snapshot
   return snapshotAt(index, term, length, crc32(contentOf(index, length)));
 }
 
-/** In pieces, all handed over at once. */
+/** Writes the snapshot in chunks, without waiting between them. */
 function write(
   sink: SnapshotSink,
   snapshot: SnapshotMetadata,
@@ -95,8 +95,8 @@ function expectHolds(machine: Machine, store: FileSnapshotStore, snapshot: Snaps
 const filesOf = (machine: Machine): string[] =>
   [...machine.disk.image().files.keys()].filter((path) => !path.endsWith('LOCK'));
 
-describe('a snapshot that was finished', () => {
-  test('is the current one, and is read from any offset', () => {
+describe('a finished snapshot', () => {
+  test('becomes the latest, and is readable from any offset', () => {
     const machine = makeMachine();
     const store = open(machine);
     expect(store.latest).toBeUndefined();
@@ -120,7 +120,7 @@ describe('a snapshot that was finished', () => {
     expectHolds(machine, open(machine), empty);
   });
 
-  test('leaves the one before it to whoever still reads that, and no older one', () => {
+  test('keeps the previous one for its readers, but no older one', () => {
     const machine = makeMachine();
     const store = open(machine);
     const [first, second, third] = [describing(1, 1), describing(2, 1), describing(300, 2)];
@@ -131,7 +131,7 @@ describe('a snapshot that was finished', () => {
     expect(filesOf(machine)).toHaveLength(2);
   });
 
-  test('does not take the place of a newer one', () => {
+  test('does not replace a newer one', () => {
     const machine = makeMachine();
     const store = open(machine);
     const slow = store.create();
@@ -144,7 +144,7 @@ describe('a snapshot that was finished', () => {
     expect(filesOf(machine)).toHaveLength(1);
   });
 
-  test('takes the place of one with its position', () => {
+  test('replaces one with the same index and term', () => {
     const machine = makeMachine();
     const store = open(machine);
     save(machine, store, describing(8, 2, 50));
@@ -153,7 +153,7 @@ describe('a snapshot that was finished', () => {
     expect(filesOf(machine)).toHaveLength(1);
   });
 
-  test('must be what it says', () => {
+  test('must match its checksum', () => {
     const machine = makeMachine();
     const sink = open(machine).create();
     sink.write(contentOf(3, 103), () => undefined);
@@ -163,8 +163,8 @@ describe('a snapshot that was finished', () => {
   });
 });
 
-describe('a snapshot that was not finished', () => {
-  test('is thrown away when it is cancelled, and when another process starts', () => {
+describe('an unfinished snapshot', () => {
+  test('is discarded when it is cancelled, or on restart', () => {
     const machine = makeMachine();
     const store = open(machine);
     const [first, second] = [store.create(), store.create()];
@@ -179,13 +179,13 @@ describe('a snapshot that was not finished', () => {
   });
 
   test.each(['openAppend', 'append', 'sync', 'rename', 'syncDirectory'])(
-    'because of an error of %s leaves the one before it',
+    'that fails in %s leaves the previous one in place',
     (kind) => {
       let fails = false;
       const machine = makeMachine({
         decide: (call) => {
           const error = fails && call.kind === kind;
-          // Once: whatever comes after it would succeed.
+          // Fail only once: later calls would succeed.
           if (error) fails = false;
           return error ? { delayUs: 1, error: 'ENOSPC' } : { delayUs: 1 };
         },
@@ -202,7 +202,7 @@ describe('a snapshot that was not finished', () => {
   );
 });
 
-test('a snapshot that a new process has found is not lost any more', () => {
+test('a snapshot found on restart is made durable', () => {
   let fails = false;
   const machine = makeMachine({
     decide: ({ kind }) =>
@@ -219,8 +219,8 @@ test('a snapshot that a new process has found is not lost any more', () => {
   expectHolds(machine, open(machine), describing(2, 1));
 });
 
-/** Every state after a failure at any call, while three snapshots are made. */
-test('after a failure at any call the newest finished one is there, whole', () => {
+/** Checks every crash state at every call while three snapshots are saved. */
+test('after a crash at any call, the newest finished snapshot is intact', () => {
   const snapshots = [describing(1, 1, 700), describing(20, 2, 900), describing(30, 2, 300)];
   let finished = 0;
   let images = 0;
@@ -234,7 +234,7 @@ test('after a failure at any call the newest finished one is there, whole', () =
     expect(place).toBeLessThanOrEqual(finished + 1);
     if (latest === undefined) return;
     expectHolds(next, store, snapshots[place - 1]);
-    // What was shown stays, and nothing is in the way of the next one.
+    // The recovered snapshot survives another crash, and a new one can be saved.
     next.disk.crash(() => 0);
     const again = open(next);
     expectHolds(next, again, snapshots[place - 1]);
@@ -253,7 +253,7 @@ test('after a failure at any call the newest finished one is there, whole', () =
   expect(images).toBeGreaterThan(500);
 });
 
-describe('a byte that has decayed', () => {
+describe('a corrupted byte', () => {
   const machine = makeMachine();
   const store = open(machine);
   save(machine, store, describing(4, 1));
@@ -266,7 +266,7 @@ describe('a byte that has decayed', () => {
     return { ...image, files: new Map([...image.files, [path, bytes]]) };
   };
 
-  test('is noticed wherever it is, and refused with the file and the way out', () => {
+  test('is detected at any offset, and reported with the file and the remedy', () => {
     expect(content.length).toBeGreaterThan(150);
     for (let offset = 0; offset < content.length; offset++) {
       const { error } = opening(makeMachine({ image: flipped(offset) }));
@@ -275,22 +275,22 @@ describe('a byte that has decayed', () => {
     }
   });
 
-  test('makes the snapshot before it the current one, where that is wanted', () => {
+  test('falls back to the previous snapshot in repair mode', () => {
     for (let offset = 0; offset < content.length; offset += 7) {
       const broken = makeMachine({ image: flipped(offset) });
       const opened = open(broken, { onDamage: 'repair' });
       expectHolds(broken, opened, describing(4, 1));
       expect(filesOf(broken)).toContain(`${path}.damaged`);
-      // Also for the next process, which need not repair anything any more.
+      // The next process opens it too, without a repair.
       broken.disk.kill();
       expectHolds(broken, open(broken), describing(4, 1));
     }
   });
 });
 
-describe('a store that is closed', () => {
+describe('closing a store', () => {
   test.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12])(
-    'finishes what it was called for before another opens, %i events after the call',
+    'finishes a pending write before another store opens, %i events after the write',
     (events) => {
       const machine = makeMachine();
       const store = open(machine);
@@ -310,7 +310,7 @@ describe('a store that is closed', () => {
     },
   );
 
-  test('throws away what was not finished, and takes nothing more', () => {
+  test('discards unfinished snapshots and rejects further writes', () => {
     const machine = makeMachine();
     const store = open(machine);
     const begun = store.create();
@@ -329,7 +329,7 @@ describe('a store that is closed', () => {
   });
 });
 
-describe('a directory that is not this peer’s to use is refused', () => {
+describe('opening an unusable directory fails', () => {
   const saved = (): Machine => {
     const machine = makeMachine();
     const store = open(machine);
@@ -344,7 +344,7 @@ describe('a directory that is not this peer’s to use is refused', () => {
     expect(opening(machine).error).toMatchObject({ code: 'locked', path: 'snapshots/LOCK' });
   });
 
-  test('another cluster, somebody else’s files, a wrong name', () => {
+  test('another cluster, unrelated files, a wrong file name', () => {
     const machine = saved();
     const other = opening(machine, { cluster: asClusterId('blue') }).error;
     expect(other?.code).toBe('foreign');

@@ -74,7 +74,7 @@ const refusal = fc.constantFrom<RefusalReason | undefined>(
   'stopped',
 );
 
-/** One for each kind of message: a kind that is missing does not compile. */
+/** One arbitrary per message kind. A missing kind is a compile error. */
 const byKind: { [Kind in Message['kind']]: fc.Arbitrary<Extract<Message, { kind: Kind }>> } = {
   preVote: fc.record({
     kind: fc.constant('preVote'),
@@ -167,7 +167,7 @@ const message: fc.Arbitrary<Message> = fc.oneof(...Object.values<fc.Arbitrary<Me
 
 describe('a message', () => {
   test.each(Object.entries<fc.Arbitrary<Message>>(byKind))(
-    'of kind %s comes out as it went in',
+    'of kind %s round-trips',
     (_kind, each) => {
       fc.assert(
         fc.property(each, (original) => {
@@ -178,7 +178,7 @@ describe('a message', () => {
     },
   );
 
-  test('comes from whom the connection is with, whatever else', () => {
+  test('takes its cluster, sender and recipient from the connection', () => {
     const other: Route = { cluster: asClusterId('blue'), from: asPeerId('m8'), to: asPeerId('m9') };
     fc.assert(
       fc.property(message, (original) => {
@@ -187,7 +187,7 @@ describe('a message', () => {
     );
   });
 
-  test('that is cut short or goes on too long is none', () => {
+  test('that is truncated or has trailing bytes is rejected', () => {
     fc.assert(
       fc.property(message, fc.nat(), bytes, (original, cut, more) => {
         const encoded = encodeMessage(original);
@@ -198,7 +198,7 @@ describe('a message', () => {
     );
   });
 
-  test('made of any bytes is a message that can be sent, or none; never an exception', () => {
+  test('of arbitrary bytes is either valid or rejected, and never throws', () => {
     const mutation = fc.record({
       at: fc.nat(),
       byte: fc.nat(255),
@@ -229,7 +229,7 @@ describe('a message', () => {
     expect(decodedCount).toBeGreaterThan(200);
   });
 
-  test('that declares more than it has takes no memory for it', () => {
+  test('that declares more items than it has is rejected without allocating them', () => {
     const huge = encodeMessage({
       kind: 'propose',
       ...ROUTE,
@@ -242,7 +242,7 @@ describe('a message', () => {
   });
 });
 
-/** The second argument of the only request there. */
+/** The second argument of the only request in the buffer. */
 function framedIn(output: OutputBuffer): Uint8Array {
   const reader = new RequestReader();
   reader.push(output.bytes, 0, output.length);
@@ -255,7 +255,7 @@ describe('a frame', () => {
   const number = fc.nat(1_000_000);
   const nonce = fc.nat(2 ** 32 - 1);
 
-  test('holds the message, for its place on its connection alone', () => {
+  test('is valid only at its own sequence number on its own connection', () => {
     fc.assert(
       fc.property(
         bytes,
@@ -275,7 +275,7 @@ describe('a frame', () => {
     );
   });
 
-  test('shows that any bit of it was altered', () => {
+  test('is rejected if any bit is flipped', () => {
     fc.assert(
       fc.property(bytes, nonce, fc.nat(), (original, own, bit) => {
         const output = new OutputBuffer(64);
@@ -289,7 +289,7 @@ describe('a frame', () => {
   });
 });
 
-describe('a greeting', () => {
+describe('a handshake', () => {
   const store = '0123456789abcdef0123456789abcdef';
   const hello = {
     ...ROUTE,
@@ -310,14 +310,14 @@ describe('a greeting', () => {
     );
   };
 
-  test('is understood, also where a later version adds to it', () => {
+  test('is parsed, even with extra arguments from a later version', () => {
     expect(parseHello(args())).toEqual(hello);
     const proof = 'of the admin token';
     expect(parseHello([...args(), proof])).toEqual({ ...hello, proof });
     expect(parseHello([...args(), proof, 'more'])).toEqual({ ...hello, proof });
   });
 
-  test('with anything else in a place is none', () => {
+  test('with an invalid or missing argument is rejected', () => {
     for (const place of args().keys()) {
       const wrong = place === 7 ? [] : [args().with(place, ''), args().with(place, '\u0000')];
       if ([1, 2, 8].includes(place)) wrong.push(args().with(place, '-1'), args().with(place, 'x'));

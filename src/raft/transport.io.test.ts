@@ -19,7 +19,7 @@ const START_MS = 10;
 const GREEN = asClusterId('green');
 const addressOf = (name: string): Address => ({ host: name, port: 7 });
 
-/** One peer in one life. */
+/** A simulated peer process. */
 interface Peer {
   readonly process: SimProcess;
   transport: PeerTransport;
@@ -66,7 +66,7 @@ class Cluster extends SimWorld {
       transport.listen(addressOf(name), (error) => {
         if (error !== undefined) throw error;
       });
-      // By then all others listen, too.
+      // By then all other peers are listening.
       const known = new Map(peers.map((each) => [asPeerId(each), addressOf(each)]));
       runtime.timers.after(START_MS, () => transport.setPeers(known));
       const peer = this.peers.get(name);
@@ -103,7 +103,7 @@ function message(from: string, to: string, number: number, length = 10): Message
   };
 }
 
-/** How often the peer tries to connect from now on. */
+/** Counts the peer's connection attempts from now on. */
 function countAttempts({ runtime: { network } }: Peer): () => number {
   let count = 0;
   const connect = network.connect.bind(network);
@@ -118,14 +118,14 @@ const numbersOf = (received: readonly Message[]): number[] =>
   received.map((each) => (each.kind === 'append' ? each.previousIndex : -1));
 
 describe('between two peers', () => {
-  test('messages arrive as they were sent, in order, both ways', () => {
+  test('messages arrive unchanged and in order, both ways', () => {
     const { cluster, a, b } = makePair();
     const [there, back] = [
       [0, 1, 2],
       [7, 8],
     ];
     cluster.run(START_MS);
-    // Also those that were sent before there was a connection.
+    // This includes messages sent before the connection exists.
     for (const number of there) a.transport.send(message('a', 'b', number));
     cluster.run(100);
     for (const number of back) b.transport.send(message('b', 'a', number));
@@ -135,7 +135,7 @@ describe('between two peers', () => {
     expect([...a.unreachable, ...b.unreachable, ...a.warnings, ...b.warnings]).toEqual([]);
   });
 
-  test('nothing is called back within a call', () => {
+  test('callbacks are never invoked synchronously', () => {
     const { cluster, a } = makePair();
     cluster.run(100);
     a.transport.send(message('a', 'nobody', 1));
@@ -144,7 +144,7 @@ describe('between two peers', () => {
     expect(a.unreachable).toEqual(['nobody']);
   });
 
-  test('a peer that is down is said to be, and found again when it is back', () => {
+  test('a peer that is down is reported unreachable, and reconnected when it returns', () => {
     const { cluster, a, b } = makePair();
     cluster.run(100);
     a.transport.send(message('a', 'b', 999));
@@ -157,7 +157,7 @@ describe('between two peers', () => {
       cluster.run(100);
     }
     expect(new Set(a.unreachable)).toEqual(new Set(['b']));
-    // Said once, however often it was tried.
+    // The failure is not logged again on each retry.
     expect(a.warnings.length).toBeLessThanOrEqual(2);
     b.process.start();
     cluster.run(TRANSPORT_LIMITS.retryMaxMs + 100);
@@ -167,7 +167,7 @@ describe('between two peers', () => {
     expect(numbersOf(b.received)).not.toContain(3);
   });
 
-  test('what waited for a connection that was not made is not sent later', () => {
+  test('messages queued for a failed connection attempt are dropped', () => {
     const { cluster, a, b } = makePair();
     const link = cluster.simulation.network.link(a.process, b.process);
     cluster.simulation.network.cut(link);
@@ -182,7 +182,7 @@ describe('between two peers', () => {
     expect(numbersOf(b.received)).toEqual([2]);
   });
 
-  test('attempts to connect grow rare, and do not go together', () => {
+  test('connection attempts back off, with jitter', () => {
     const attempts: number[] = [];
     const times: number[][] = [];
     for (const seed of [1, 2]) {
@@ -206,7 +206,7 @@ describe('between two peers', () => {
     expect(times[0]).not.toEqual(times[1]);
   });
 
-  test('a connection that swallows all is given up, long before the kernel would', () => {
+  test('a black-holed connection is dropped long before the TCP timeout', () => {
     const { cluster, a, b } = makePair();
     cluster.run(100);
     cluster.simulation.network.loseConnections(a.process, b.process);
@@ -221,7 +221,7 @@ describe('between two peers', () => {
     expect(numbersOf(a.received)).toEqual([6]);
   });
 
-  test('what waits is bounded; what is too much is dropped and said to be', () => {
+  test('the send queue is bounded, and overflow is dropped and reported', () => {
     const queueBytesMax = 1024 * 1024;
     const cluster = new Cluster();
     const a = cluster.addPeer('a', { limits: { queueBytesMax } }, ['b']);
@@ -243,7 +243,7 @@ describe('between two peers', () => {
     expect(numbers).toEqual(numbers.map((_, number) => number));
   });
 
-  test('a message that is larger than the bound for waiting goes out all the same', () => {
+  test('a single message larger than the queue limit is still sent', () => {
     const cluster = new Cluster();
     const a = cluster.addPeer('a', { limits: { queueBytesMax: 100 } }, ['b']);
     const b = cluster.addPeer('b');
@@ -259,7 +259,7 @@ describe('between two peers', () => {
 const RUNS = 15 * EFFORT;
 const GREETING_ALTERED = { seed: 362_712_395, reset: 0 };
 
-test('whatever the network does, each message arrives at most once, unaltered and in order', () => {
+test('under network faults, each message arrives at most once and unaltered', () => {
   const settings = fc.record({
     seed: fc.nat(),
     loss: fc.nat(30),
@@ -294,14 +294,14 @@ test('whatever the network does, each message arrives at most once, unaltered an
         expect(each).toEqual(message('a', 'b', number, (number * 97) % 3000));
       }
       const numbers = numbersOf(b.received);
-      // Two connections may overlap for a moment, so order holds on each of them.
+      // Two connections may briefly overlap, so order holds only per connection.
       expect(new Set(numbers).size).toBe(numbers.length);
       delivered += numbers.length;
       if (b.warnings.join().includes('is corrupt')) altered += 1;
     }),
     {
       numRuns: RUNS,
-      // Once, a bit that flipped in a greeting made messages those of another peer.
+      // Regression: a bit flip in a handshake attributed messages to another peer.
       examples: [
         [{ ...GREETING_ALTERED, loss: 7, split: 54, bitFlip: 2, replay: 17, spreadUs: 23_229 }],
         [{ ...GREETING_ALTERED, loss: 0, split: 31, bitFlip: 1, replay: 0, spreadUs: 0 }],
@@ -312,7 +312,7 @@ test('whatever the network does, each message arrives at most once, unaltered an
   expect(altered).toBeGreaterThan(RUNS / 12);
 });
 
-describe('a greeting is refused in words, on both sides', () => {
+describe('a handshake is rejected with a reason on both sides', () => {
   const refusal = (options: Partial<TransportOptions>, dialled = 'b'): { a: Peer; b: Peer } => {
     const cluster = new Cluster();
     const b = cluster.addPeer('b', {}, []);
@@ -328,7 +328,7 @@ describe('a greeting is refused in words, on both sides', () => {
     return { a, b };
   };
 
-  test('of another cluster', () => {
+  test('from another cluster', () => {
     const { a } = refusal({ cluster: asClusterId('blue') });
     expect(a.warnings[0]).toContain('this is a peer of cluster green, and not of blue');
   });
@@ -338,7 +338,7 @@ describe('a greeting is refused in words, on both sides', () => {
     expect(a.warnings[0]).toContain('this is peer b, and not c: correct the address of c');
   });
 
-  test('of a second peer with one name, while the first is there', () => {
+  test('from a second peer with the same name, while the first is connected', () => {
     const cluster = new Cluster();
     cluster.addPeer('b', {}, []);
     const first = cluster.addPeer('a', {}, ['b']);
@@ -347,7 +347,7 @@ describe('a greeting is refused in words, on both sides', () => {
     cluster.run(3000);
     expect(second.warnings[0]).toContain('another peer named a is connected, with other data');
     expect(first.warnings).toEqual([]);
-    // Once that one has gone for good, it is the peer.
+    // Once the first is gone, the second is accepted.
     first.process.kill();
     cluster.run(TRANSPORT_LIMITS.retryMaxMs + 100);
     second.transport.send(message('a', 'b', 4));
@@ -355,7 +355,7 @@ describe('a greeting is refused in words, on both sides', () => {
     expect(numbersOf(cluster.peers.get('b')?.received ?? [])).toEqual([4]);
   });
 
-  test('but not on account of one that has vanished', () => {
+  test('but not because of a peer that has lost power', () => {
     const cluster = new Cluster();
     const b = cluster.addPeer('b', {}, []);
     const first = cluster.addPeer('a', {}, ['b']);
@@ -368,7 +368,7 @@ describe('a greeting is refused in words, on both sides', () => {
     expect(numbersOf(b.received)).toEqual([4]);
   });
 
-  test('of a version that is not known, or what is no greeting at all', () => {
+  test('with an unsupported version or malformed input', () => {
     const cluster = new Cluster();
     const b = cluster.addPeer('b', {}, []);
     const stranger = cluster.addPeer('a', {}, []);
@@ -412,14 +412,14 @@ describe('a greeting is refused in words, on both sides', () => {
       '-REFUSED a message is corrupt',
     );
     expect(answerTo(`${hello('1', '1')}*1\r\n$4\r\nQUIT\r\n`)).toContain('-REFUSED not a request');
-    // Half a greeting, then silence.
+    // Half a handshake, then silence.
     answerTo('*9\r\n');
     cluster.run(TRANSPORT_LIMITS.greetingTimeoutMs);
     expect(b.warnings.join()).toContain('the handshake timed out');
     expect(b.received).toEqual([]);
   });
 
-  test('when there are too many, by a connection that ends', () => {
+  test('above the connection limit, by closing the connection', () => {
     const cluster = new Cluster();
     cluster.addPeer('b', { limits: { inboundMax: 2, greetingTimeoutMs: 60_000 } }, []);
     const stranger = cluster.addPeer('a', {}, []);
@@ -441,8 +441,8 @@ describe('a greeting is refused in words, on both sides', () => {
   });
 });
 
-describe('whom a peer talks to', () => {
-  test('one that joins answers peers of which it has not heard', () => {
+describe('a transport', () => {
+  test('of a joining peer replies to peers that it does not know yet', () => {
     const cluster = new Cluster();
     const leader = cluster.addPeer('leader', {}, ['joiner']);
     const joiner = cluster.addPeer('joiner', {}, []);
@@ -464,7 +464,7 @@ describe('whom a peer talks to', () => {
     expect(joiner.unreachable).toEqual(['leader']);
   });
 
-  test('follows the configuration: a new address is used, a removed peer is left', () => {
+  test('follows the configuration: it uses a new address and drops a removed peer', () => {
     const { cluster, a, b } = makePair();
     const c = cluster.addPeer('c', { peer: asPeerId('b'), store: new Uint8Array(16) }, []);
     cluster.run(100);
@@ -483,7 +483,7 @@ describe('whom a peer talks to', () => {
     expect(a.unreachable).toContain('b');
   });
 
-  test('speaks for itself only', () => {
+  test('refuses to send as another peer, or to itself', () => {
     const { a } = makePair();
     expect(() => a.transport.send(message('b', 'a', 1))).toThrow('another sender');
     expect(() => a.transport.send({ ...message('a', 'b', 1), cluster: asClusterId('x') })).toThrow(
@@ -492,7 +492,7 @@ describe('whom a peer talks to', () => {
     expect(() => a.transport.send(message('a', 'a', 1))).toThrow('addressed to its sender');
   });
 
-  test('nobody any more, once it is stopped', () => {
+  test('neither sends nor receives once it is stopped', () => {
     const { cluster, a, b } = makePair();
     cluster.run(100);
     let isStopped = false;
@@ -509,7 +509,7 @@ describe('whom a peer talks to', () => {
   });
 });
 
-test('over real sockets', async () => {
+test('delivers messages in order over real sockets', async () => {
   const runtime = createRuntime({ log: { level: 'error' } });
   const names = ['a', 'b'] as const;
   const transports = names.map(

@@ -4,7 +4,7 @@ import { Sandbox } from './sandbox.ts';
 
 const MIB = 1024 * 1024;
 
-test('a machine begins with little memory, and gets what its programs need up to its limit', () => {
+test('a VM starts with little memory and grows on demand up to its limit', () => {
   const lua = new LuaMachine({ memoryBytesMax: 64 * MIB, onSteps: () => undefined });
   const run = (program: string): boolean =>
     lua.load(Buffer.from(program), '@test') && lua.call(0, 1);
@@ -17,7 +17,7 @@ test('a machine begins with little memory, and gets what its programs need up to
   expect(lua.isSpent).toBe(true);
 });
 
-test('programs call as many functions of ours as there are', () => {
+test('a program can call hundreds of host functions', () => {
   const lua = new LuaMachine({ memoryBytesMax: 32 * MIB, onSteps: () => undefined });
   const names = Array.from({ length: 200 }, (_, number) => `f${number}`);
   for (const [number, name] of names.entries()) {
@@ -32,7 +32,7 @@ test('programs call as many functions of ours as there are', () => {
   expect(lua.number(-1)).toBe((200 * 199) / 2);
 });
 
-/** How often a program that does the same so many times is looked at. */
+/** Counts the time checks in a program that repeats `call` for `rounds` iterations. */
 function looksIn(rounds: number, call: string): number {
   let checks = 0;
   const { lua } = new Sandbox({ memoryBytesMax: 64 * MIB, onSteps: () => checks++ }, () => ({}));
@@ -46,14 +46,14 @@ function looksIn(rounds: number, call: string): number {
 }
 
 test.each(['cmsgpack.unpack, packed', 'tonumber, text, 16', 'cmsgpack.unpack_limit, packed, 0'])(
-  'a program is looked at for each copy of a long string: %s',
+  'each copy of a long string triggers a time check: %s',
   (call) => {
     expect(looksIn(10, call)).toBeGreaterThanOrEqual(10);
   },
 );
 
 test.each(['cmsgpack.unpack_one, text, 5', 'struct.unpack, "c3", text, 5'])(
-  'to read a part of a long string is no more work than the part: %s',
+  'reading part of a long string is charged only for that part: %s',
   (call) => {
     expect(looksIn(100, call)).toBeLessThanOrEqual(2);
   },
@@ -68,7 +68,7 @@ test.each([
     'unpack((select(2, cmsgpack.unpack_one(...))))',
     `\x93${LONG.map((text) => `\xdb\0\x30\0\0${text}`).join('')}\x07`,
   ],
-])('%s reads the parts of a string right while the memory grows', (_, call, packed) => {
+])('%s unpacks a string correctly while memory grows', (_, call, packed) => {
   const { lua } = new Sandbox({ memoryBytesMax: 64 * MIB, onSteps: () => undefined }, () => ({}));
   const program = `local a, b, c = ${call} return table.concat({#a, a:sub(-1), #b, b:sub(-1), c}, ' ')`;
   expect(lua.load(Buffer.from(program), '@test')).toBe(true);
@@ -79,7 +79,7 @@ test.each([
   expect(lua.text(-1)).toBe(`${3 * MIB} a ${3 * MIB} b 7`);
 });
 
-test('a machine in the memory of another finds nothing of that one, and is as a new one', () => {
+test('a VM that reuses memory sees no old data and behaves like a new one', () => {
   const limits = { memoryBytesMax: 64 * MIB, onSteps: () => undefined };
   const resultOf = (lua: LuaMachine, program: string): string => {
     expect(lua.load(Buffer.from(program), '@test') && lua.call(0, 1)).toBe(true);

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { metered } from './metered.ts';
 import { Instance, Module } from './web-assembly.ts';
 
-/** `f` goes round for ever. */
+/** `f` loops forever. */
 const ENDLESS = [
   ...[0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0],
   ...[1, 8, 2, 0x60, 0, 1, 0x7f, 0x60, 0, 0],
@@ -13,7 +13,7 @@ const ENDLESS = [
   ...[10, 9, 1, 7, 0, 0x03, 0x40, 0x0c, 0, 0x0b, 0x0b],
 ];
 
-test.each([1, 63, 64, 10_000])('a loop is ended after a number of rounds: %i', (stepsBetween) => {
+test.each([1, 63, 64, 10_000])('an endless loop is aborted at interval %i', (stepsBetween) => {
   const checks: number[] = [];
   const poll = (): number => {
     checks.push(checks.length);
@@ -26,7 +26,7 @@ test.each([1, 63, 64, 10_000])('a loop is ended after a number of rounds: %i', (
   expect(checks).toEqual([0, 1, 2]);
 });
 
-test('a module that cannot be asked to look is refused', () => {
+test('rejects a module that does not import the poll function', () => {
   expect(() => metered(Uint8Array.from(ENDLESS), 10, 'peek')).toThrow(
     'the module does not import peek',
   );

@@ -3,11 +3,11 @@ import { expect, test } from 'vitest';
 import { crc64 } from './crc64.ts';
 import { dumpString, readDump } from './dump-format.ts';
 
-test('the checksum is the one that Redis names', () => {
+test('the checksum matches the CRC64 test vector of Redis', () => {
   expect(crc64(Buffer.from('123456789'), 0, 9)).toBe(0xe9c6_d914_c4b8_d9can);
 });
 
-test('whatever the bytes, a dump gives them back, and nothing else that is whole', () => {
+test('any string round-trips through a dump, and any corrupted byte is detected', () => {
   const bytes = fc.oneof(
     fc.uint8Array({ maxLength: 100 }),
     fc.integer().map((number) => Buffer.from(`${number}`)),
@@ -24,7 +24,7 @@ test('whatever the bytes, a dump gives them back, and nothing else that is whole
   );
 });
 
-test('what claims to be a string and is none is refused, however its checksum is', () => {
+test('a malformed string payload is rejected even if its checksum is valid', () => {
   fc.assert(
     fc.property(fc.uint8Array({ minLength: 1, maxLength: 40 }), (bytes) => {
       const dump = Buffer.concat([Buffer.from([0]), bytes, Buffer.from([10, 0]), Buffer.alloc(8)]);

@@ -73,7 +73,7 @@ function fileOf(keys: ReadonlyArray<Key & { readonly type: DumpedType }>): Buffe
 const text = fc.oneof(
   { weight: 20, arbitrary: fc.uint8Array().map((bytes) => Buffer.from(bytes).toString('latin1')) },
   { weight: 20, arbitrary: fc.integer().map(String) },
-  // Up to more than the reader's window.
+  // Can exceed the reader's window.
   { weight: 1, arbitrary: fc.nat(300_000).map((length) => 'x'.repeat(length)) },
 );
 const keys = fc.array(
@@ -91,7 +91,7 @@ const keys = fc.array(
     })),
 );
 
-test('a file that was written is read back, and is refused if it is cut off or a byte changes', () => {
+test('a file round-trips, and is rejected if it is truncated or a byte changes', () => {
   fc.assert(
     fc.property(keys, fc.nat(), fc.integer({ min: 1, max: 255 }), (written, position, change) => {
       const file = fileOf(written);
@@ -185,7 +185,7 @@ test('no mutated file makes the reader hang, crash or trust a length', () => {
   expect(Math.min(outcomes.read, outcomes.refused)).toBeGreaterThan(250);
 });
 
-test('what follows the entries of a stream is skipped to where it is decoded to', () => {
+test('skipping the state of a stream ends at the same offset as decoding it', () => {
   const oldGroup = (entriesRead: string) =>
     `01 0167 0100 ${entriesRead} 01 ${ID} ${TIME} 01 01 0163 ${TIME} 01 ${ID}`;
   const counts = '01 81000001a2bbf60fc4 00 0100 0000 01';

@@ -1,9 +1,9 @@
 /**
- * The parser against a real `redis-server`: what Redis takes for a request and its arguments, we
- * take for the same; where it speaks of a protocol error and closes, we use the same words.
+ * Differential test of the parser against a real `redis-server`: both must parse the same requests
+ * and arguments, and report protocol errors with the same message.
  *
- * Each request is an `EVAL` that answers its arguments, so that Redis tells how it read them.
- * Where the two are meant to differ is in the last group of tests, a difference each.
+ * Each request is an `EVAL` that returns its arguments, which shows how Redis parsed them. The last
+ * group of tests covers the intentional differences, one per test.
  */
 
 import { once } from 'node:events';
@@ -23,7 +23,7 @@ import { argument, latin1, multibulk, transcriptOf } from './test-support.ts';
 const SCRIPT = ['EVAL', 'return ARGV', '0'];
 const INLINE_SCRIPT = 'EVAL "return ARGV" 0';
 
-/** Sends all of it and then its end; returns what came back until the server closed. */
+/** Sends the bytes and half-closes. Returns everything received until the server closes. */
 async function replyOf(server: RedisServer, bytes: Uint8Array): Promise<string> {
   const socket = connect(server.port, '127.0.0.1');
   const chunks: Buffer[] = [];
@@ -34,7 +34,7 @@ async function replyOf(server: RedisServer, bytes: Uint8Array): Promise<string> 
   return Buffer.concat(chunks).toString('latin1');
 }
 
-/** What Redis is to answer if it reads the stream as we do. */
+/** The reply expected from Redis if it parses the stream as we do. */
 function expectedReply(bytes: Uint8Array, isAuthenticated = true): string {
   const out = new OutputBuffer();
   for (const event of transcriptOf([bytes], REQUEST_LIMITS, Infinity, isAuthenticated)) {
@@ -74,7 +74,7 @@ const invalidNumber = fc.constantFrom(
   '99999999999999999999',
 );
 
-/** Streams end where Redis closes, and some end in the middle of something. */
+/** Stream endings: errors on which Redis closes, and truncated requests. */
 const ending = fc.oneof(
   fc.constant(''),
   invalidNumber.map((count) => `*${count}\r\n`),
@@ -105,7 +105,7 @@ describe.skipIf(redisServerIsMissing())('redis-server', () => {
   });
   afterAll(() => server.stop());
 
-  test('reads the same requests and says the same of broken ones', async () => {
+  test('parses the same requests and reports the same protocol errors', async () => {
     await fc.assert(
       fc.asyncProperty(requestStream, async (bytes) => {
         expect(await replyOf(server, bytes)).toBe(expectedReply(bytes));
@@ -118,7 +118,7 @@ describe.skipIf(redisServerIsMissing())('redis-server', () => {
     ['an inline request', 'a'.repeat(64 * 1024 + 1)],
     ['an argument count', `*${'1'.repeat(64 * 1024)}`],
     ['an argument length', `*1\r\n$${'1'.repeat(64 * 1024)}`],
-  ])('gives up at the same byte where %s never ends', async (_, text) => {
+  ])('fails at the same byte if %s is unterminated', async (_, text) => {
     for (const bytes of [latin1(text), latin1(text.slice(0, -1))]) {
       expect(await replyOf(server, bytes)).toBe(expectedReply(bytes));
     }
@@ -126,7 +126,7 @@ describe.skipIf(redisServerIsMissing())('redis-server', () => {
     expect(expectedReply(latin1(text.slice(0, -1)))).toBe('');
   });
 
-  test('limits a client that has not authenticated in the same words', async () => {
+  test('limits an unauthenticated client with the same errors', async () => {
     await using guarded = await startRedisServer('--requirepass', 'secret');
     const header = '*1\r\n$';
     for (const text of ['*11\r\n', '*10\r\n', `${header}16385\r\n`, `${header}16384\r\n`]) {
@@ -137,7 +137,7 @@ describe.skipIf(redisServerIsMissing())('redis-server', () => {
     expect(expectedReply(latin1(`${header}16385\r\n`), false)).toContain('unauthenticated bulk');
   });
 
-  describe('differs where it is meant to:', () => {
+  describe('differs intentionally:', () => {
     const echo = multibulk('ECHO', 'next');
     const answered = '$4\r\nnext\r\n';
 

@@ -35,7 +35,7 @@ import {
 } from './index.ts';
 import { cut, cuts, latin1, textOfAny } from './test-support.ts';
 
-/** Takes the pieces from one array that is overwritten after each, as a transport gives them. */
+/** Feeds the chunks through one array that is overwritten after each, as a transport does. */
 function replyStream(pieces: readonly Uint8Array[], limits: ReplyLimits = REPLY_LIMITS): string[] {
   const parser = new ReplyParser(limits);
   const shared = new Uint8Array(Math.max(0, ...pieces.map((piece) => piece.length)) + 16);
@@ -60,7 +60,7 @@ function replyStream(pieces: readonly Uint8Array[], limits: ReplyLimits = REPLY_
   return error === undefined ? found : [...found, error];
 }
 
-/** One line of text that tells any two replies apart. */
+/** Formats a reply as one line that differs for any two distinct replies. */
 function show(reply: Reply): string {
   if (reply instanceof Uint8Array) return `bytes ${Buffer.from(reply).toString('hex')}`;
   if (reply instanceof ReplyError) return `error ${JSON.stringify(reply.text)}`;
@@ -133,7 +133,7 @@ function encode(replies: readonly Reply[]): Uint8Array {
 
 const telling = fc.constantFrom(...'+-:$*_#,(!=%~|>0123456789\r\ntfinOK.e'.split(''));
 
-/** Replies with a few bytes changed, dropped or doubled, and noise in the protocol's own letters. */
+/** Replies with a byte changed, dropped or doubled, and random RESP characters. */
 const noise = fc.oneof(
   fc.string({ unit: telling, maxLength: 60 }).map(latin1),
   fc
@@ -157,7 +157,7 @@ const SMALL_LIMITS: ReplyLimits = {
 };
 
 describe('replies', () => {
-  test('that were written are read as what they were, however they are cut', () => {
+  test('round-trip however the stream is split', () => {
     fc.assert(
       fc.property(fc.array(reply, { maxLength: 6 }), cuts, (replies, fractions) => {
         expect(replyStream(cut(encode(replies), fractions))).toEqual(replies.map(show));
@@ -166,7 +166,7 @@ describe('replies', () => {
     );
   });
 
-  test('that are noise give the same values and errors, however they are cut', () => {
+  test('that are malformed give the same values and errors however they are split', () => {
     fc.assert(
       fc.property(noise, cuts, (bytes, fractions) => {
         const whole = replyStream([bytes], SMALL_LIMITS);
@@ -178,7 +178,7 @@ describe('replies', () => {
     );
   });
 
-  test('are skimmed as they are parsed, with their errors and nulls, however they are cut', () => {
+  test('are skimmed with the same errors and nulls as when parsed, however split', () => {
     fc.assert(
       fc.property(fc.array(reply, { maxLength: 6 }), cuts, (replies, fractions) => {
         const pieces = cut(encode(replies), fractions);
@@ -216,11 +216,11 @@ function read(text: string, limits: ReplyLimits = REPLY_LIMITS): string[] {
 }
 
 describe('a reply parser', () => {
-  test('takes what RESP2 has for null', () => {
+  test('parses the RESP2 nulls', () => {
     expect(read('$-1\r\n*-1\r\n*2\r\n$-1\r\n:1\r\n')).toEqual(['null', 'null', '[null, 1]']);
   });
 
-  test('keeps integers of 64 bits exact', () => {
+  test('keeps 64-bit integers exact', () => {
     expect(read(':9223372036854775807\r\n:-9223372036854775808\r\n:9007199254740991\r\n')).toEqual([
       '9223372036854775807n',
       '-9223372036854775808n',
@@ -231,7 +231,7 @@ describe('a reply parser', () => {
     expect(Buffer.from(out.view()).toString()).toBe(':9223372036854775807\r\n');
   });
 
-  test('gives push messages apart from replies', () => {
+  test('distinguishes push messages from replies', () => {
     const out = new OutputBuffer(16);
     writePushHeader(out, 2, 3);
     writeSimpleString(out, 'invalidate');
@@ -240,7 +240,7 @@ describe('a reply parser', () => {
     expect(replyStream([out.view().slice()])).toEqual(['!push ["invalidate", null]', '7']);
   });
 
-  test('passes over attributes, wherever they are', () => {
+  test('skips attributes in any position', () => {
     const attribute = '|1\r\n+ttl\r\n*2\r\n:1\r\n_\r\n';
     const stream = `${attribute}*2\r\n${attribute}:1\r\n|0\r\n:2\r\n${attribute}>1\r\n:3\r\n`;
     expect(read(stream)).toEqual(['[1, 2]', '!push [3]']);
@@ -249,14 +249,14 @@ describe('a reply parser', () => {
     expect(skim([latin1(null3)])).toEqual(['null', 'ERR no', 'value']);
   });
 
-  test('takes errors and text in blocks', () => {
+  test('parses blob errors and verbatim strings', () => {
     expect(read('!8\r\nERR a\r\nb\r\n=5\r\ntxt:A\r\n')).toEqual([
       'error "ERR a\\r\\nb"',
       'txt "A"',
     ]);
   });
 
-  test('refuses what no server sends, and stays refused', () => {
+  test('rejects malformed replies and parses nothing after them', () => {
     const refused: ReadonlyArray<readonly [bytes: string, message: string]> = [
       ['HTTP/1.1 400\r\n', 'not a reply: "HTTP/1.1 400"'],
       ['+OK\n', 'line does not end with CRLF'],
@@ -289,7 +289,7 @@ describe('a reply parser', () => {
     );
   });
 
-  test('takes the next reply afresh after one at the limit', () => {
+  test('applies the size limit to each reply separately', () => {
     const large = `$192\r\n${'a'.repeat(192)}\r\n`;
     expect(large).toHaveLength(SMALL_LIMITS.replyBytesMax);
     expect(read(large + large, SMALL_LIMITS)).toHaveLength(2);
@@ -298,7 +298,7 @@ describe('a reply parser', () => {
     ]);
   });
 
-  test('opens a hundred thousand arrays inside each other without a stack', () => {
+  test('parses 100,000 nested arrays without overflowing the stack', () => {
     const depth = 100_000;
     const limits = { ...REPLY_LIMITS, depthMax: depth };
     const parser = new ReplyParser(limits);
@@ -308,12 +308,12 @@ describe('a reply parser', () => {
   });
 });
 
-test('an error tells its code', () => {
+test('an error exposes its code', () => {
   expect(new ReplyError('MOVED 3999 127.0.0.1:6381').code).toBe('MOVED');
   expect(new ReplyError('OOM').code).toBe('OOM');
 });
 
-test('a map finds the value of a name, whatever kind of string it is', () => {
+test('a map looks up both simple and bulk string keys', () => {
   const map = new ReplyMap([
     [1, 'one'],
     [latin1('role'), 'primary'],

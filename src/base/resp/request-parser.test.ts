@@ -28,7 +28,7 @@ function parse(
 }
 
 describe('a request parser', () => {
-  test('goes on where it stopped, wherever the bytes lie by then', () => {
+  test('resumes where it stopped, even if the bytes have moved', () => {
     const steps = fc.infiniteStream(fc.tuple(fc.nat(40), fc.nat(200)));
     fc.assert(
       fc.property(fc.oneof(stream, mutatedStream), steps, (bytes, moves) => {
@@ -57,7 +57,7 @@ describe('a request parser', () => {
     );
   });
 
-  test('needs as many bytes as it says, at the least', () => {
+  test('reports a valid lower bound in bytesNeeded', () => {
     fc.assert(
       fc.property(stream, (bytes) => {
         const parser = new RequestParser(SMALL_LIMITS);
@@ -81,7 +81,7 @@ describe('a request parser', () => {
     );
   });
 
-  test('knows the rest of a long argument at once', () => {
+  test('includes the whole rest of a long argument in bytesNeeded', () => {
     const parser = new RequestParser();
     const bytes = latin1('*2\r\n$3\r\nGET\r\n$500000\r\nabc');
     expect(parser.parse(bytes, 0, bytes.length)).toBe(INCOMPLETE);
@@ -94,7 +94,7 @@ describe('a request parser', () => {
     ['many arguments', multibulk(...new Array<string>(6000).fill('a'))],
     ['a long argument', multibulk('SET', 'key', 'v'.repeat(60_000))],
     ['an argument that is passed over', multibulk('SET', 'k', 'v'.repeat(60_000))],
-  ])('looks at each byte a few times only, as %s comes byte by byte', (name, text) => {
+  ])('reads each byte only a few times when %s arrives byte by byte', (name, text) => {
     const limits = { ...REQUEST_LIMITS, argumentBytesMax: name.includes('over') ? 1024 : 2 ** 20 };
     const bytes = latin1(text);
     let reads = 0;
@@ -114,7 +114,7 @@ describe('a request parser', () => {
     expect(reads / bytes.length).toBeLessThan(20);
   });
 
-  test('takes any bytes as an argument', () => {
+  test('accepts binary arguments', () => {
     const bytes = String.fromCharCode(...Array.from({ length: 256 }, (_, byte) => byte));
     expect(parse(multibulk('SET', 'a\0b\u00ff\u00c0', bytes))).toEqual([
       ['SET', 'a\0b\u00ff\u00c0', bytes],
@@ -122,12 +122,12 @@ describe('a request parser', () => {
     expect(parse(multibulk('', ''))).toEqual([['', '']]);
   });
 
-  test('passes over requests without arguments', () => {
+  test('skips requests without arguments', () => {
     expect(parse(`\r\n*0\r\n*-1\r\n \t \r\n\n${multibulk('PING')}\r\n`)).toEqual([['PING']]);
     expect(parse('*0\r\n'.repeat(100_000))).toEqual([]);
   });
 
-  test('takes inline requests, quoted as in redis-cli', () => {
+  test('parses inline requests, quoted as in redis-cli', () => {
     const lines: ReadonlyArray<readonly [line: string, words: readonly string[]]> = [
       ['PING', ['PING']],
       ['  SET  a\tb ', ['SET', 'a', 'b']],
@@ -146,7 +146,7 @@ describe('a request parser', () => {
   });
 
   test.each(['"', "'", '"a', "a'b", '"a"b', `'a'b`, `"a"'b'`, String.raw`"a\"`, String.raw`'a\'`])(
-    'refuses unbalanced quotes: %s',
+    'rejects unbalanced quotes: %s',
     (line) => {
       expect(parse(`${line}\r\nPING\r\n`)).toEqual([
         '!error: Protocol error: unbalanced quotes in request',
@@ -164,13 +164,13 @@ describe('a request parser', () => {
     'Host: cache\r\n',
     'host:\r\n',
     `CONNECT ${'a'.repeat(40)} HTTP/1.1\r\n`,
-  ])('tells HTTP what this port speaks: %j', (text) => {
+  ])('rejects HTTP with an error that names the protocol: %j', (text) => {
     expect(parse(text)).toEqual([
       '!error: Protocol error: this port speaks RESP (the Redis protocol), not HTTP',
     ]);
   });
 
-  test('refuses numbers in any form but the canonical one', () => {
+  test('rejects non-canonical numbers', () => {
     const numbers = ['', '-', '+1', '01', '-0', ' 1', '1 ', '1.0', '1e1', '0x1', 'a', '\0'];
     const counts = numbers.map((number) => parse(`*${number}\r\n`));
     const content = `${'x'.repeat(300)}\r\n`;
@@ -181,7 +181,7 @@ describe('a request parser', () => {
     expect(lengths).toEqual(lengths.map(() => ['!error: Protocol error: invalid bulk length']));
   });
 
-  test('refuses a header whose CR has no LF', () => {
+  test('rejects a header with CR but no LF', () => {
     for (const length of ['4', '04', '11', '111', '1111']) {
       expect(parse(`*1\r\n$${length}\rX${'a'.repeat(Number(length))}\r\n`)).toEqual([
         '!error: Protocol error: invalid bulk length',
@@ -192,7 +192,7 @@ describe('a request parser', () => {
     }
   });
 
-  test('forgets how far it looked once a request is whole', () => {
+  test('resets its scan position after a complete request', () => {
     const pieces = ['*', '1', `\r\n$1\r\na\r\n`, `*\r\n`].map(latin1);
     expect(transcriptOf(pieces)).toEqual([
       ['a'],
@@ -200,7 +200,7 @@ describe('a request parser', () => {
     ]);
   });
 
-  test('refuses negative lengths, and lengths beyond the ceiling', () => {
+  test('rejects negative lengths and lengths above the maximum', () => {
     for (const length of ['-1', '-9223372036854775808', '536870913', '9223372036854775808']) {
       expect(parse(`*1\r\n$${length}\r\n`)).toEqual([
         '!error: Protocol error: invalid bulk length',
@@ -209,7 +209,7 @@ describe('a request parser', () => {
     expect(parse('*1\r\n$536870912\r\n')).toEqual([]);
   });
 
-  test('refuses headers that never end', () => {
+  test('rejects headers and inline requests above the line limit', () => {
     expect(parse(`*${'1'.repeat(63)}`)).toEqual([]);
     expect(parse(`*${'1'.repeat(64)}`)).toEqual([
       '!error: Protocol error: too big mbulk count string',
@@ -225,14 +225,14 @@ describe('a request parser', () => {
     ]);
   });
 
-  test('has nesting for nothing but an error', () => {
+  test('rejects nested arrays', () => {
     expect(parse('*1\r\n*1\r\n$4\r\nPING\r\n')).toEqual([
       "!error: Protocol error: expected '$', got '*'",
     ]);
     expect(parse('*1\r\n'.repeat(100_000))).toHaveLength(1);
   });
 
-  test('keeps to its limit of arguments', () => {
+  test('enforces the argument count limit', () => {
     const most = new Array<string>(SMALL_LIMITS.argumentCountMax).fill('a');
     expect(parse(multibulk(...most))).toEqual([most]);
     expect(parse(multibulk(...most, 'a'))).toEqual([
@@ -240,7 +240,7 @@ describe('a request parser', () => {
     ]);
   });
 
-  test('passes over requests with an argument over the limit, and lives on', () => {
+  test('skips a request with an oversized argument and continues', () => {
     const most = 'v'.repeat(1024);
     const over = multibulk('SET', 'k', `${most}v`, '', `${most}${most}`);
     expect(parse(multibulk('SET', 'k', most) + over + multibulk('PING'))).toEqual([
@@ -250,7 +250,7 @@ describe('a request parser', () => {
     ]);
   });
 
-  test('passes over requests that are over the limit as a whole', () => {
+  test('skips a request whose total size exceeds the limit', () => {
     const [a, b] = ['a'.repeat(1000), 'b'.repeat(1019)];
     const largest = multibulk('G', a, b);
     expect(largest).toHaveLength(SMALL_LIMITS.requestBytesMax);
@@ -263,7 +263,7 @@ describe('a request parser', () => {
     ]);
   });
 
-  test('refuses a broken request also while it passes over it', () => {
+  test('detects protocol errors while skipping an oversized request', () => {
     const over = '*3\r\n$3\r\nSET\r\n$1025\r\n';
     expect(parse(`${over}${'v'.repeat(1025)}XX`)).toEqual([
       '!error: Protocol error: expected CRLF after bulk argument',
@@ -277,7 +277,7 @@ describe('a request parser', () => {
     ]);
   });
 
-  test('says the same again after an error, whatever comes', () => {
+  test('keeps returning the same error after a protocol error', () => {
     const parser = new RequestParser();
     const bytes = latin1(`*x\r\n${multibulk('PING')}`);
     expect(parser.parse(bytes, 0, bytes.length)).toBe(PROTOCOL_ERROR);
@@ -285,7 +285,7 @@ describe('a request parser', () => {
     expect(parser.errorText).toBe('Protocol error: invalid multibulk length');
   });
 
-  test('lets a client that has not authenticated do no more than that', () => {
+  test('applies stricter limits to an unauthenticated client', () => {
     const auth = multibulk('AUTH', 'tenant', 's'.repeat(16 * 1024));
     const largest = `*10\r\n${'$1\r\na\r\n'.repeat(10)}`;
     const unauthenticated = (text: string): unknown =>
@@ -310,7 +310,7 @@ describe('a request parser', () => {
     expect(parser.parse(eleven, 0, eleven.length)).toBe(REQUEST);
   });
 
-  test('gives back what a request with many arguments took', () => {
+  test('frees memory after a request with many arguments', () => {
     const parser = new RequestParser();
     const bytes = latin1(multibulk(...new Array<string>(100_000).fill('a')));
     expect(parser.parse(bytes, 0, bytes.length)).toBe(REQUEST);
@@ -319,7 +319,7 @@ describe('a request parser', () => {
     expect(parser.starts.length + parser.ends.length).toBeLessThan(100);
   });
 
-  test('keeps what it has found of a request that is not whole yet', () => {
+  test('keeps the state of an incomplete request when trimmed', () => {
     const parser = new RequestParser();
     const args = Array.from({ length: 5000 }, (_, index) => `${index}`);
     const bytes = latin1(multibulk(...args));
@@ -337,7 +337,7 @@ describe('a request parser', () => {
     [{ requestBytesMax: 1024.5 }, 'requestBytesMax'],
     [{ requestBytesMax: 1024 ** 3 + 1 }, 'requestBytesMax'],
     [{ lineBytesMax: NaN }, 'lineBytesMax'],
-  ])('refuses the impossible limit %j', (limit, name) => {
+  ])('rejects the invalid limit %j', (limit, name) => {
     expect(() => new RequestParser({ ...REQUEST_LIMITS, ...limit })).toThrow(name);
   });
 });

@@ -25,7 +25,7 @@ import {
 } from './test-support.ts';
 
 describe('a stream of bytes', () => {
-  test('gives the same requests and errors, however it is cut', () => {
+  test('gives the same requests and errors however it is split', () => {
     fc.assert(
       fc.property(fc.oneof(stream, mutatedStream), cuts, (bytes, fractions) => {
         const whole = transcriptOf([bytes], SMALL_LIMITS);
@@ -45,7 +45,7 @@ describe('a stream of bytes', () => {
     );
   });
 
-  test('gives the same requests where the connection takes only some of each piece', () => {
+  test('gives the same requests if each chunk is only partly consumed', () => {
     fc.assert(
       fc.property(stream, cuts, fc.integer({ min: 0, max: 3 }), (bytes, fractions, most) => {
         const whole = transcriptOf([bytes], SMALL_LIMITS);
@@ -55,7 +55,7 @@ describe('a stream of bytes', () => {
     );
   });
 
-  test('gives the same requests where much is left over from piece to piece', () => {
+  test('gives the same requests if a large backlog carries over between chunks', () => {
     const long = fc.array(binaryRequest, { minLength: 20, maxLength: 60 });
     fc.assert(
       fc.property(long, cuts, fc.integer({ min: 1, max: 6 }), (requests, fractions, most) => {
@@ -67,7 +67,7 @@ describe('a stream of bytes', () => {
     );
   });
 
-  test('of whole requests gives exactly those', () => {
+  test('of valid requests gives exactly those requests', () => {
     fc.assert(
       fc.property(
         fc.array(fc.array(fc.string({ maxLength: 30 }), { minLength: 1 })),
@@ -106,7 +106,7 @@ test.each([16_384, 65_536])('a value of any size arrives intact in pieces of %i 
   }
 });
 
-/** Gives the reader a stream in pieces of a transport's size; tells the most memory it held. */
+/** Feeds the chunks to the reader and returns its peak allocation. */
 function mostAllocated(reader: RequestReader, pieces: Iterable<Uint8Array>): number {
   let most = 0;
   for (const piece of pieces) {
@@ -119,7 +119,7 @@ function mostAllocated(reader: RequestReader, pieces: Iterable<Uint8Array>): num
   return most;
 }
 
-/** `text`, again and again, in pieces of 64 KiB. */
+/** Repeats `text`, in chunks of 64 KiB. */
 function* repeated(text: string, times: number): Iterable<Uint8Array> {
   const period = latin1(text.repeat(Math.ceil((128 * 1024) / text.length)));
   let left = text.length * times;
@@ -138,7 +138,7 @@ describe('memory', () => {
     expect(reader.bytesCarried).toBe(0);
   });
 
-  test('is what has arrived, not what was declared', () => {
+  test('depends on the bytes received, not on the declared length', () => {
     const reader = new RequestReader({ ...REQUEST_LIMITS, argumentBytesMax: 512 * 1024 * 1024 });
     const header = latin1('*1000000\r\n$60000000\r\n');
     expect(mostAllocated(reader, [header])).toBe(512);
@@ -152,7 +152,7 @@ describe('memory', () => {
     expect(reader.request.starts.length).toBe(16);
   });
 
-  test.each([9, 13, 17, 21, 33, 40])('is no more than a request of %i MiB takes', (mebibytes) => {
+  test.each([9, 13, 17, 21, 33, 40])('does not exceed a request of %i MiB', (mebibytes) => {
     const reader = new RequestReader({ ...REQUEST_LIMITS, argumentBytesMax: 64 * 1024 ** 2 });
     const request = latin1(multibulk('SET', 'k', 'v'.repeat(mebibytes * 1024 ** 2)));
     const pieces = Array.from({ length: Math.ceil(request.length / 65_536) }, (_, at) =>
@@ -161,7 +161,7 @@ describe('memory', () => {
     expect(mostAllocated(reader, pieces)).toBeLessThanOrEqual(request.length);
   });
 
-  test('stays small while a request that is too large goes by', () => {
+  test('stays small while an oversized request is skipped', () => {
     const reader = new RequestReader();
     const size = 200 * 1024 * 1024;
     const filler = new Uint8Array(64 * 1024);
@@ -177,7 +177,7 @@ describe('memory', () => {
     expect(argumentsOf(reader.request)).toEqual(['PING']);
   });
 
-  test('is given back after a large request', () => {
+  test('is freed after a large request', () => {
     const reader = new RequestReader();
     const request = latin1(multibulk('SET', 'k', 'v'.repeat(1_000_000)) + multibulk('GET', 'k'));
     const beforeEnd = request.length - 10;
@@ -189,7 +189,7 @@ describe('memory', () => {
     expect(reader.bytesCarried).toBe(0);
   });
 
-  test('is bounded by what a paused connection has left', () => {
+  test('is bounded by the unprocessed input of a paused connection', () => {
     const reader = new RequestReader();
     const piece = latin1(multibulk('PING').repeat(4000));
     reader.push(piece, 0, piece.length);
@@ -204,7 +204,7 @@ describe('memory', () => {
   });
 });
 
-test('a request is unfinished from its first byte to its last, kept or passed over', () => {
+test('a request is unfinished from its first byte to its last, even if skipped', () => {
   const limits = { ...REQUEST_LIMITS, argumentBytesMax: 1024 };
   for (const text of [multibulk('GET', 'k'), multibulk('SET', 'v'.repeat(5000), 'k'), 'PING\r\n']) {
     const reader = new RequestReader(limits);
@@ -219,13 +219,13 @@ test('a request is unfinished from its first byte to its last, kept or passed ov
   }
 });
 
-test('a piece is finished before the next one comes', () => {
+test('push throws if the previous chunk was not finished', () => {
   const reader = new RequestReader();
   reader.push(latin1('*1\r\n'), 0, 4);
   expect(() => reader.push(latin1('$4\r\n'), 0, 4)).toThrow('finished');
 });
 
-test('a scout sees waiting requests, and is told before their memory changes', () => {
+test('a prefetcher sees queued requests and is notified before their memory changes', () => {
   const turn = fc.record({ added: fc.nat(3000), executed: fc.nat(100), isWaiting: fc.boolean() });
   const requests = latin1(
     Array.from({ length: 3000 }, (_, at) => multibulk('GET', `key:${at}`)).join(''),

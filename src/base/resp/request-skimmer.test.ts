@@ -30,7 +30,7 @@ describe('a request skimmer', () => {
     );
   });
 
-  it('goes on or gives up, whatever the bytes are, and stays in them', () => {
+  it('advances or stops on arbitrary bytes, and stays in bounds', () => {
     const byte = fc.constantFrom(...Buffer.from('*$\r\n0123459-:a'), 0, 255);
     const piece = fc.oneof(
       fc.constantFrom(

@@ -5,7 +5,7 @@ import { viewOf } from '../runtime/index.ts';
 import { DOLLAR } from './characters.ts';
 import { NO_HEADER, numberOf, shortHeaderAt, sizeOf } from './short-header.ts';
 
-test('a header is read exactly if it is well-formed and complete, whichever byte is changed', () => {
+test('a header is parsed if and only if it is valid and complete, for any changed byte', () => {
   fc.assert(
     fc.property(fc.stringMatching(/^\d{1,9}$/), fc.nat(14), (digits, end) => {
       const whole = Buffer.from(`$${digits}\r\nxy`).subarray(0, end);

@@ -27,7 +27,7 @@ import {
 } from './index.ts';
 import { cut, cuts, textOfAny, transcriptOf } from './test-support.ts';
 
-/** What a function writes, after bytes that were there before, into a buffer that is too small. */
+/** Returns what `write` appends to a non-empty buffer that has to grow. */
 function written(write: (out: OutputBuffer) => void): string {
   const out = new OutputBuffer(3);
   out.append(Uint8Array.of(0x21));
@@ -37,7 +37,7 @@ function written(write: (out: OutputBuffer) => void): string {
   return text.slice(1);
 }
 
-/** What it writes in RESP2 and in RESP3. */
+/** Returns the output in RESP2 and in RESP3. */
 function inBoth(write: (out: OutputBuffer, version: RespVersion) => void): [string, string] {
   return [written((out) => write(out, 2)), written((out) => write(out, 3))];
 }
@@ -57,7 +57,7 @@ describe('a writer', () => {
     );
   });
 
-  test('refuses an integer that a number does not hold exactly', () => {
+  test('rejects a number that is not a safe integer', () => {
     for (const value of [2 ** 53, 1.5, NaN, Infinity]) {
       expect(() => written((out) => writeInteger(out, value))).toThrow('exact');
     }
@@ -91,7 +91,7 @@ describe('a writer', () => {
     );
   });
 
-  test('keeps a reply of one line on one line, whatever is in its text', () => {
+  test('replaces line breaks in simple strings and errors', () => {
     expect(written((out) => writeError(out, "ERR unknown command 'a\r\n+OK\r\nb'"))).toBe(
       "-ERR unknown command 'a  +OK  b'\r\n",
     );
@@ -105,7 +105,7 @@ describe('a writer', () => {
     );
   });
 
-  test('writes for RESP2 what Redis has in the place of types of RESP3', () => {
+  test('writes RESP3 types with the same RESP2 fallbacks as Redis', () => {
     expect(inBoth((out, version) => writeNull(out, version))).toEqual(['$-1\r\n', '_\r\n']);
     expect(inBoth((out, version) => writeNullArray(out, version))).toEqual(['*-1\r\n', '_\r\n']);
     expect(inBoth((out, version) => writeMapHeader(out, 2, version))).toEqual(['*4\r\n', '%2\r\n']);
@@ -133,7 +133,7 @@ describe('a writer', () => {
     expect(written((out) => writeArrayHeader(out, 1_000_000))).toBe('*1000000\r\n');
   });
 
-  test('writes whole doubles with all digits, others with the fewest that read back', () => {
+  test('writes integral doubles in full, and others in the shortest exact form', () => {
     const texts: ReadonlyArray<readonly [number, string]> = [
       [0.1, '0.1'],
       [-0.001_25, '-0.00125'],
@@ -162,7 +162,7 @@ describe('a writer', () => {
     }
   });
 
-  test('writes each fraction as doubleText has it', () => {
+  test('formats fractions as doubleText does', () => {
     const fraction = fc
       .tuple(fc.maxSafeInteger(), fc.nat(15), fc.nat(12))
       .map(([digits, dropped, power]) => Math.trunc(digits / 10 ** dropped) / 10 ** power);
@@ -174,12 +174,12 @@ describe('a writer', () => {
     );
   });
 
-  test('refuses a verbatim format that is not three letters', () => {
+  test('rejects a verbatim format that is not three letters', () => {
     expect(() => written((out) => writeVerbatim(out, 'text', '', 3))).toThrow('format');
     expect(() => written((out) => writeVerbatim(out, 't\r\n', '', 3))).toThrow('format');
   });
 
-  test('has the frequent replies ready', () => {
+  test('has pre-encoded common replies', () => {
     const texts = Object.values(REPLIES).map((reply) => written((out) => writeEncoded(out, reply)));
     expect(texts).toEqual([
       '+OK\r\n',
@@ -193,7 +193,7 @@ describe('a writer', () => {
   });
 });
 
-test('an encoded request is read as what it was', () => {
+test('an encoded request round-trips through the parser', () => {
   const arg = fc.oneof(textOfAny(60), fc.uint8Array());
   fc.assert(
     fc.property(fc.array(fc.array(arg, { minLength: 1 })), cuts, (requests, fractions) => {
@@ -208,7 +208,7 @@ test('an encoded request is read as what it was', () => {
   );
 });
 
-test('every group of four digits is written right, in each position', () => {
+test('every group of four digits is written correctly in each position', () => {
   const values = [1, -1, 10_001, 100_000_000, -900_000_000_001].flatMap((factor) =>
     Array.from({ length: 10_002 }, (_, group) => group * factor + 0),
   );

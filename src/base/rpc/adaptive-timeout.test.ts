@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { Echo, Outcomes } from './test-support.ts';
 import { RpcWorld } from '../../../test/harness/simulated/rpc.ts';
 
-/** A client that has been served. */
+/** A client that has completed one call. */
 function served({ handshakeMs = 0, token }: { handshakeMs?: number; token?: string } = {}) {
   const world = new RpcWorld();
   const server = world.serve('m1', new Echo(), { token }, handshakeMs);
@@ -12,7 +12,7 @@ function served({ handshakeMs = 0, token }: { handshakeMs?: number; token?: stri
     client.call('a', 1, 10_000, outcomes.take);
     return outcomes;
   };
-  /** Whether a call outlasts a silence of the server. */
+  /** Whether a call succeeds although the server pauses for `silenceMs`. */
   const outlasts = (silenceMs: number): boolean => {
     server.pause();
     const outcomes = ask();
@@ -32,7 +32,7 @@ function served({ handshakeMs = 0, token }: { handshakeMs?: number; token?: stri
       world.run(10);
     }
   };
-  /** It answers signs of life late, and in time. */
+  /** The server answers pings late, but within the timeout. */
   const slowServer = (): void => {
     for (let round = 0; round < 16; round++) {
       server.pause();
@@ -46,26 +46,26 @@ function served({ handshakeMs = 0, token }: { handshakeMs?: number; token?: stri
 }
 
 describe('a client', () => {
-  test('leaves a slow server as soon as any, where its own machine is not busy', () => {
+  test('keeps the normal timeout for a slow server if it is not lagging itself', () => {
     const { outlasts, slowServer } = served();
     slowServer();
     expect(outlasts(900)).toBe(false);
   });
 
-  test('on a busy machine leaves a server at once that has been quick', () => {
+  test('keeps the normal timeout for a fast server even if it is lagging itself', () => {
     const { outlasts, holdUpClient } = served();
     holdUpClient();
     expect(outlasts(1200)).toBe(false);
   });
 
-  test('waits longer where both are late, but not without end', () => {
+  test('extends the timeout, up to a limit, if both sides are lagging', () => {
     const { outlasts, slowServer, holdUpClient } = served();
     holdUpClient();
     slowServer();
     expect([outlasts(1800), outlasts(3500)]).toEqual([true, false]);
   });
 
-  test('connects to a server that needs two turns on the CPU for a handshake, where both are late', () => {
+  test('completes a handshake that takes two time slices if both sides are lagging', () => {
     const { world, server, ask, slowServer, holdUpClient } = served({
       handshakeMs: 10,
       token: 'secret',
@@ -85,7 +85,7 @@ describe('a client', () => {
     expect(outcomes.last?.ok).toBe(true);
   });
 
-  test('is as before once both have been on time for a while', () => {
+  test('restores the normal timeout after a period without lag', () => {
     const { world, outlasts, slowServer, holdUpClient } = served();
     holdUpClient();
     slowServer();

@@ -8,7 +8,7 @@ import { PORT, RpcWorld } from '../../../test/harness/simulated/rpc.ts';
 const json = fc.jsonValue({ maxDepth: 4 });
 
 describe('a call', () => {
-  test('brings any JSON there and back, however the bytes are cut', () => {
+  test('round-trips any JSON however the bytes are split', () => {
     fc.assert(
       fc.property(fc.array(json, { maxLength: 8 }), fc.nat(), (bodies, seed) => {
         const world = new RpcWorld({ seed, network: { split: [1, 2] } });
@@ -29,7 +29,7 @@ describe('a call', () => {
     );
   });
 
-  test('has one outcome by its deadline, whatever the network does', () => {
+  test('has exactly one outcome by its deadline under network faults', () => {
     fc.assert(
       fc.property(fc.nat(), fc.array(fc.boolean(), { maxLength: 30 }), (seed, idempotent) => {
         const faults = { split: [1, 3], reset: [1, 40], loss: [1, 20] } as const;
@@ -62,7 +62,7 @@ describe('a call', () => {
     );
   });
 
-  test('follows the servers to the one that leads', () => {
+  test('follows redirects to the leader', () => {
     const world = new RpcWorld();
     const echo = new Echo();
     world.serve(
@@ -83,7 +83,7 @@ describe('a call', () => {
     expect(echo.calls.map(({ method }) => method).sort()).toEqual(['a', 'b']);
   });
 
-  test('names who answered where its time is up while a server without a leader keeps it', () => {
+  test('lists the servers that answered if it times out at a leaderless server', () => {
     const world = new RpcWorld();
     let calls = 0;
     world.serve('m1', {
@@ -103,7 +103,7 @@ describe('a call', () => {
     });
   });
 
-  test('waits for a leader, and names who answered when there is none', () => {
+  test('waits for a leader, and lists the servers that answered if there is none', () => {
     const world = new RpcWorld();
     let leader: string | null = null;
     const echo = new Echo();
@@ -133,7 +133,7 @@ describe('a call', () => {
   });
 
   test.each([false, true])(
-    'is made again where a server finds no majority, unless it may be applied: %s',
+    'is retried after a no-quorum error, unless it may have been applied: %s',
     (maybeApplied) => {
       const world = new RpcWorld();
       let calls = 0;
@@ -155,7 +155,7 @@ describe('a call', () => {
     },
   );
 
-  test('servers that name each other are not asked without end', () => {
+  test('is not redirected endlessly between servers that point to each other', () => {
     const world = new RpcWorld();
     let asked = 0;
     const name = (other: string) => () => {
@@ -172,7 +172,7 @@ describe('a call', () => {
     expect(asked).toBeLessThan(100);
   });
 
-  test('whose server dies is said to be possible, or made again', () => {
+  test('whose server dies is reported as maybe applied, or retried if idempotent', () => {
     for (const isIdempotent of [false, true]) {
       const world = new RpcWorld({ seed: 3 });
       const echo = new Echo();
@@ -182,7 +182,7 @@ describe('a call', () => {
       world.serve('m2', echo);
       const client = world.client(names);
       const outcomes = new Outcomes();
-      // Whichever server comes first: the silent one is met in one of two calls.
+      // Regardless of the server order, one of two calls reaches the silent server.
       for (let call = 0; call < 2; call++) {
         client.call('a', 1, 1000, outcomes.take, { isIdempotent });
         world.run(1100);
@@ -195,7 +195,7 @@ describe('a call', () => {
     }
   });
 
-  test('leaves a server that takes connections and has stopped', () => {
+  test('fails if the server keeps the connection open but stops responding', () => {
     const world = new RpcWorld();
     const first = world.serve('m1', new Echo());
     const client = world.client(['m1']);
@@ -210,7 +210,7 @@ describe('a call', () => {
     expect(outcomes.error?.message).toContain('stopped responding');
   });
 
-  test('beyond the limit fails at once, and after close too', () => {
+  test('fails immediately above the in-flight limit, and after close', () => {
     const world = new RpcWorld();
     const client = world.client(['nobody'], { limits: { callsMax: 2 } });
     const outcomes = new Outcomes();
@@ -228,7 +228,7 @@ describe('a call', () => {
     expect(outcomes.all).toHaveLength(5);
   });
 
-  test('with a wrong token, or none, is refused as such', () => {
+  test('with a wrong or missing token fails with an authentication error', () => {
     const world = new RpcWorld();
     const echo = new Echo();
     world.serve('m1', echo, { token: 'sesame' });
@@ -246,7 +246,7 @@ describe('a call', () => {
 });
 
 describe('pushes', () => {
-  test('arrive in order while a session lasts, and a new session is said to be one', () => {
+  test('arrive in order within a session, and a reconnect is reported', () => {
     const world = new RpcWorld({ network: { split: [1, 2] } });
     const sessions: RpcSession[] = [];
     const closed: number[] = [];

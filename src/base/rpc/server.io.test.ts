@@ -15,7 +15,7 @@ import {
 import { Echo, follower, Outcomes } from './test-support.ts';
 import { PORT, RpcWorld } from '../../../test/harness/simulated/rpc.ts';
 
-/** A client that sends bytes as they are, and keeps what comes. */
+/** A client that sends raw bytes and records what it receives. */
 class RawClient {
   text = '';
   isClosed = false;
@@ -66,7 +66,7 @@ class RawClient {
 const bytesOf = (text: string) => new TextEncoder().encode(text);
 
 describe('a server', () => {
-  test('outlives any bytes, and serves others meanwhile', () => {
+  test('survives arbitrary input and keeps serving other clients', () => {
     const word = fc.constantFrom(
       'CALL',
       'AUTH',
@@ -111,7 +111,7 @@ describe('a server', () => {
     ['*1\r\n$3\r\nGET\r\n', 'this port is for CALL, AUTH and PING'],
     ['*4\r\n$4\r\nCALL\r\n$2\r\n-1\r\n$1\r\na\r\n$2\r\n{}\r\n', 'CALL takes a number'],
     ['*4\r\n$4\r\nCALL\r\n$1\r\n1\r\n$3\r\n../\r\n$2\r\n{}\r\n', 'CALL takes a number'],
-  ])('says what is wrong with %j, and closes', (bytes, words) => {
+  ])('replies to %j with an error and closes', (bytes, words) => {
     const world = new RpcWorld();
     world.serve('m1', new Echo());
     const raw = new RawClient(world, 'm1');
@@ -121,7 +121,7 @@ describe('a server', () => {
     expect(raw.isClosed).toBe(true);
   });
 
-  test('answers a person who types', () => {
+  test('answers an inline PING, and stays open after invalid JSON', () => {
     const world = new RpcWorld();
     world.serve('m1', new Echo());
     const raw = new RawClient(world, 'm1');
@@ -133,7 +133,7 @@ describe('a server', () => {
     expect(raw.isClosed).toBe(false);
   });
 
-  test('lets one guess at the token a connection', () => {
+  test('allows one authentication attempt per connection', () => {
     const world = new RpcWorld();
     const echo = new Echo();
     world.serve('m1', echo, { token: 'sesame' });
@@ -148,7 +148,7 @@ describe('a server', () => {
     expect(echo.calls).toEqual([]);
   });
 
-  test('answers whoever guesses later and later, and others at once', () => {
+  test('increasingly delays failed logins without delaying other clients', () => {
     const world = new RpcWorld();
     world.serve('m1', new Echo(), { token: 'sesame' });
     let answered = 0;
@@ -177,7 +177,7 @@ describe('a server', () => {
     expect(answered).toBe(guesses);
   });
 
-  test('refuses more calls under way than it takes, and a number that is used', () => {
+  test('rejects calls above the in-flight limit, and a duplicate call ID', () => {
     const world = new RpcWorld();
     const answers: Array<() => void> = [];
     const slow: RpcHandler = {
@@ -192,7 +192,7 @@ describe('a server', () => {
     expect(raw.text).toContain('ERR_CACHECTL_OVERLOADED');
     raw.request('CALL', '2', 'a', '2');
     expect(raw.text).toContain('call 2 is already in flight');
-    // Answers that come after the end do nothing.
+    // Replies after the close are ignored.
     for (const answer of answers) answer();
     expect(raw.isClosed).toBe(true);
   });
@@ -222,7 +222,7 @@ describe('a server', () => {
     sessions[0].push('flood', 1);
   });
 
-  test('closes a session that is silent, and keeps one that gives signs of life', () => {
+  test('closes an idle session and keeps one that sends pings', () => {
     const world = new RpcWorld();
     const closed: number[] = [];
     const onClose = ({ id }: RpcSession) => closed.push(id);
@@ -237,7 +237,7 @@ describe('a server', () => {
     client.close();
   });
 
-  test('turns an answer that is too long into an error', () => {
+  test('replaces an oversized reply with an error', () => {
     const world = new RpcWorld();
     const body = 'x'.repeat(5000);
     world.serve(
@@ -253,7 +253,7 @@ describe('a server', () => {
     client.close();
   });
 
-  test('tells the one client too many, and takes a next one later', () => {
+  test('rejects a client above the session limit, and accepts one once there is space', () => {
     const world = new RpcWorld();
     world.serve('m1', new Echo(), { limits: { sessionsMax: 1 } });
     const first = new RawClient(world, 'm1');
@@ -343,7 +343,7 @@ describe('over the real network', () => {
     other.server.close();
   });
 
-  test('a client that has finished sending is answered what is under way', async () => {
+  test('a client that half-closes still gets replies to in-flight calls', async () => {
     let answerNow = (): void => {};
     const asked = Promise.withResolvers<void>();
     const { port, server } = await serve({

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { compareBytes, copyBytes, haveSameBytes, moveBytes, withView } from './bytes.ts';
 
-/** Few different bytes, so that ranges are often the same. */
+/** Few distinct byte values, so that ranges are often equal. */
 const someBytes = fc.uint8Array({ minLength: 320, maxLength: 400, max: 1 });
 const range = fc.record({ at: fc.nat(20), to: fc.nat(20), count: fc.nat(300) });
 const views = fc.constantFrom<readonly [boolean, boolean]>(
@@ -19,7 +19,7 @@ function placed(bytes: Uint8Array, isViewed: boolean): Uint8Array {
   return isViewed ? withView(copy) : copy;
 }
 
-test('copies just these bytes, whatever arrays carry a view', () => {
+test('copies exactly the given range, with or without attached views', () => {
   fc.assert(
     fc.property(fc.uint8Array({ minLength: 320 }), range, views, (given, { at, to, count }, is) => {
       const source = placed(given, is[0]);

@@ -2,19 +2,19 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ContinuousClock } from './continuous-clock.ts';
 
-/** What a machine goes through between two looks at the clock, in milliseconds. */
+/** What happens to a machine between two clock readings, in milliseconds. */
 interface Span {
   readonly awakeMs: number;
-  /** Both clocks run, or the wall clock alone. */
+  /** Time suspended, during which only the wall clock advances. */
   readonly asleepMs: number;
-  /** By which the wall clock is set. */
+  /** The step applied to the wall clock. */
   readonly stepMs: number;
 }
 
 const span = (stepMs: fc.Arbitrary<number>): fc.Arbitrary<Span> =>
   fc.record({ awakeMs: fc.nat(2000), asleepMs: fc.nat(5000), stepMs });
 
-/** A machine whose clocks are read as those of Node: the wall clock in whole milliseconds. */
+/** A machine whose clocks behave like Node's: the wall clock has millisecond resolution. */
 class Machine {
   monotonic = 12_345;
   wall = 1_700_000_000_000_999;
@@ -29,7 +29,7 @@ class Machine {
   }
 }
 
-test('counts what the machine was awake and asleep, to the reading of its wall clock', () => {
+test('counts time awake and suspended, to the resolution of the wall clock', () => {
   fc.assert(
     fc.property(fc.array(span(fc.constant(0))), (spans) => {
       const machine = new Machine();
@@ -45,7 +45,7 @@ test('counts what the machine was awake and asleep, to the reading of its wall c
   );
 });
 
-test('never counts too little, nor goes back, however the wall clock is set while it is watched', () => {
+test('never undercounts or goes backwards when it observes wall clock steps', () => {
   const steps = span(fc.integer({ min: -100_000, max: 100_000 }));
   fc.assert(
     fc.property(fc.array(steps), (spans) => {
@@ -57,7 +57,7 @@ test('never counts too little, nor goes back, however the wall clock is set whil
         expect(setUs).toBeGreaterThanOrEqual(beforeUs);
         machine.proceed({ awakeMs, asleepMs, stepMs: 0 });
         const nowUs = machine.clock.monotonicUs();
-        // What it may be short by: steps back that are too small to be seen, and whole milliseconds.
+        // The tolerance covers undetectably small backward steps and millisecond rounding.
         expect(nowUs - setUs).toBeGreaterThanOrEqual((awakeMs + asleepMs) * 1000 - 6000);
         beforeUs = nowUs;
       }
@@ -65,14 +65,14 @@ test('never counts too little, nor goes back, however the wall clock is set whil
   );
 });
 
-test('does not run on while the wall clock is set back', () => {
+test('does not jump when the wall clock is set back', () => {
   const machine = new Machine();
   const beganUs = machine.clock.monotonicUs();
   machine.proceed({ awakeMs: 10, asleepMs: 0, stepMs: -3_600_000 });
   expect(machine.clock.monotonicUs() - beganUs).toBe(10_007);
 });
 
-test('is read by the wall clock alone as long as that says the same', () => {
+test('returns the cached time while the wall clock reading is unchanged', () => {
   const machine = new Machine();
   const wallUs = machine.clock.wallUs();
   const nowUs = machine.clock.at(wallUs);

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { adaptiveTimeouts, Lag, LAG_WINDOW_MS, RECURRENCE_MS } from './lag.ts';
 
-/** Timers that are due one after another, each so many milliseconds late. */
+/** Records consecutive timers that fire late by the given delays. */
 function after(delaysMs: readonly number[]) {
   const lag = new Lag();
   let nowUs = 0;
@@ -14,7 +14,7 @@ function after(delaysMs: readonly number[]) {
   return { lag, nowUs, lagMs: lag.us(nowUs) / 1000 };
 }
 
-test('short delays are no lag, however many', () => {
+test('short delays never count as lag', () => {
   fc.assert(
     fc.property(fc.array(fc.nat(50), { maxLength: 100 }), (delaysMs) => {
       expect(after(delaysMs).lagMs).toBe(0);
@@ -22,7 +22,7 @@ test('short delays are no lag, however many', () => {
   );
 });
 
-test('the eight longest count', () => {
+test('lag is the sum of the eight longest delays', () => {
   expect(after([100, ...Array.from({ length: 20 }, () => 60), 200]).lagMs).toBe(660);
 });
 

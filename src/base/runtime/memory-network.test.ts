@@ -19,7 +19,7 @@ function settle(): void {
   for (let next = deferred.shift(); next !== undefined; next = deferred.shift()) next();
 }
 
-/** One end of a connection, and what it has heard. */
+/** One end of a connection, with the events it has received. */
 class End {
   readonly connection: Connection;
   readonly heard: string[] = [];
@@ -70,7 +70,7 @@ function pair(): [End, End] {
   return [near, server.ends[0]];
 }
 
-test('carries bytes both ways, in order, and never at once', () => {
+test('delivers bytes both ways, in order and asynchronously', () => {
   const [near, far] = pair();
   near.send('one');
   near.send('two');
@@ -83,7 +83,7 @@ test('carries bytes both ways, in order, and never at once', () => {
   expect(far.connection.local).toEqual(SERVER);
 });
 
-test('gives nothing to one that is paused, and all of it later', () => {
+test('buffers data for a paused connection until it resumes', () => {
   const [near, far] = pair();
   far.connection.pause();
   near.send('one');
@@ -94,7 +94,7 @@ test('gives nothing to one that is paused, and all of it later', () => {
   expect(far.heard).toEqual(['one']);
 });
 
-test('closes in order where both sides do, after what was sent', () => {
+test('closes gracefully after delivering pending data', () => {
   const [near, far] = pair();
   near.send('last words');
   near.connection.close();
@@ -109,7 +109,7 @@ test('closes in order where both sides do, after what was sent', () => {
   settle();
 });
 
-test('is broken where one side destroys it', () => {
+test('resets the peer when one side destroys the connection', () => {
   const [near, far] = pair();
   near.send('lost');
   near.connection.destroy();
@@ -119,7 +119,7 @@ test('is broken where one side destroys it', () => {
   expect(far.heard).toEqual(['closed ECONNRESET']);
 });
 
-test('a cut resets connections, and refuses new ones until it ends', () => {
+test('a partition resets connections and refuses new ones until it heals', () => {
   const [, far] = pair();
   network.cut(true);
   expect(connect().errors).toEqual(['ECONNREFUSED']);
@@ -128,7 +128,7 @@ test('a cut resets connections, and refuses new ones until it ends', () => {
   expect(connect().ends).toHaveLength(1);
 });
 
-test('refuses where nobody listens, or somebody does already', () => {
+test('fails to connect without a listener, and to listen on a port in use', () => {
   expect(connect().errors).toEqual(['ECONNREFUSED']);
   const { listener } = listen();
   expect(listen().errors).toEqual(['EADDRINUSE']);
@@ -139,7 +139,7 @@ test('refuses where nobody listens, or somebody does already', () => {
   expect(connect().errors).toEqual(['ECONNREFUSED']);
 });
 
-test('gives ports where none is asked for, and forgets attempts that are given up', () => {
+test('assigns ephemeral ports, and drops cancelled connection attempts', () => {
   const one = listen({ host: 'a', port: 0 });
   const other = listen({ host: 'a', port: 0 });
   expect(one.listener?.address.port).not.toBe(other.listener?.address.port);

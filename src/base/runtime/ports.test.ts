@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { OutputBuffer } from './ports.ts';
 
-test('a large value is not copied again for the little that follows it', () => {
+test('small appends after a large value do not copy it again', () => {
   const out = new OutputBuffer();
   const value = new Uint8Array(5_000_000).fill(7);
   out.append(value);

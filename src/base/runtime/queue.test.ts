@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Queue } from './queue.ts';
 
-test('a queue gives what an array would', () => {
+test('a queue behaves like an array', () => {
   const step = fc.oneof(fc.record({ push: fc.integer({ min: 1, max: 40 }) }), fc.constant('take'));
   fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {

@@ -3,7 +3,7 @@ import { sizeSweep } from '../../../test/harness/size-sweep.ts';
 import { giveBytes, takeBytes } from './spare-bytes.ts';
 
 test.each([4096, 64 * 1024, 1024 * 1024, 8 * 1024 * 1024])(
-  'arrays of %i bytes are used again, or empty at once',
+  'arrays of %i bytes are reused or freed immediately',
   (length) => {
     const taken = Array.from({ length: 100 }, () => takeBytes(length, length));
     for (const bytes of taken) giveBytes(bytes);

@@ -1,10 +1,9 @@
 /**
- * What the log holds after a power failure at any moment, and after any byte has decayed.
+ * Tests the log's contents after a power failure at any point, and after corruption of any byte.
  *
- * A script of batches is carried out on the simulated disk. After each of its calls, each state
- * that a failure may leave then (which of the unsynced sectors and directory entries are there, and
- * how long files are) is recovered from. The log must be as it was after one of the batches, not
- * earlier than the last that was acknowledged.
+ * A script of batches runs on the simulated disk. After each disk call, the log is recovered from
+ * every possible crash state (which unsynced sectors and directory entries survive, and the file
+ * lengths). It must match the state after some batch, no earlier than the last acknowledged one.
  */
 import { ok, strictEqual } from 'node:assert/strict';
 import fc from 'fast-check';
@@ -49,7 +48,7 @@ type Step =
 
 const long = 'x'.repeat(700);
 
-/** Steps between two waits are taken on together: a group commit. */
+/** Steps between two waits are submitted together, as a group commit. */
 const SCRIPT: readonly Step[] = [
   { hardState: hardState(1, 'm1'), entries: [entry(1, 1)] },
   'wait',
@@ -58,7 +57,7 @@ const SCRIPT: readonly Step[] = [
   { hardState: hardState(2, 'm2') },
   { entries: [entry(5, 2, 'x'.repeat(300))] },
   'wait',
-  // Another leader takes back what was not committed.
+  // A new leader overwrites uncommitted entries.
   { hardState: hardState(3), entries: [entry(4, 3), entry(5, 3), entry(6, 3, long)] },
   'wait',
   { entries: [entry(7, 3, long)] },
@@ -84,7 +83,7 @@ const SCRIPT: readonly Step[] = [
   'wait',
 ];
 
-/** How the log stands after a batch. */
+/** The state of the log after a batch. */
 interface State {
   readonly hardState: HardState;
   readonly snapshot: SnapshotMetadata | undefined;
@@ -103,7 +102,7 @@ function after(state: State, step: Exclude<Step, string>): State {
   };
 }
 
-/** Whether these are the contents in that state, but for entries that a snapshot covers. */
+/** Whether the contents match the state, ignoring entries that a snapshot covers. */
 function isIn(state: State, contents: LogContents): boolean {
   const snapshotIndex = state.snapshot?.index ?? 0;
   const first = contents.entries[0]?.index ?? snapshotIndex + 1;
@@ -135,12 +134,12 @@ function open(machine: Machine, options: Partial<LogOptions> = {}): OpenedLog {
 }
 
 interface Progress {
-  /** One after each batch, from before the first. */
+  /** The initial state, then the state after each batch. */
   readonly states: State[];
   acknowledged: number;
 }
 
-/** Carries the script out. */
+/** Runs the script. */
 function play(machine: Machine, progress: Progress): void {
   let { log } = open(machine);
   let waiting = 0;
@@ -172,7 +171,7 @@ const newProgress = (): Progress => ({
   acknowledged: 0,
 });
 
-/** The state of the script that the contents are in. */
+/** The index of the script state that matches the contents. */
 function placeOf(contents: LogContents, states: readonly State[], from: number): number {
   const place = states.findIndex((state, index) => index >= from && isIn(state, contents));
   if (place === -1) {
@@ -181,7 +180,7 @@ function placeOf(contents: LogContents, states: readonly State[], from: number):
   return place;
 }
 
-/** All states a failure may leave, or where they are very many, a spread of them. */
+/** All possible crash states, or a sample if there are too many. */
 function* crashStates(machine: Machine, limit: number): Generator<DiskImage> {
   let count = 0;
   for (const image of machine.disk.crashStates(limit)) {
@@ -207,7 +206,7 @@ function imageKey(image: DiskImage): string {
 const LIMIT = 120 * EFFORT;
 const SECOND_LIMIT = 24;
 
-test('after a failure at any call, recovery gives all that was acknowledged, and that for good', () => {
+test('after a crash at any call, recovery durably restores all acknowledged writes', () => {
   const progress = newProgress();
   const seen = new Set<string>();
   const counts = { calls: 0, images: 0, secondFailures: 0 };
@@ -222,8 +221,8 @@ test('after a failure at any call, recovery gives all that was acknowledged, and
     });
     const place = placeOf(open(second).contents, progress.states, from);
     expect(second.words.filter(({ level }) => level !== 'info')).toEqual([]);
-    // What recovery has shown must outlast another failure right after it, and one during it must
-    // lose nothing that was acknowledged.
+    // The recovered state must survive a second crash right after recovery, and a crash during
+    // recovery must lose no acknowledged write.
     second.disk.crash(() => 0);
     expect(placeOf(open(second).contents, progress.states, place)).toBe(place);
     for (const again of secondImages) {
@@ -251,7 +250,7 @@ test('after a failure at any call, recovery gives all that was acknowledged, and
   expect(counts.secondFailures).toBeGreaterThan(500);
 });
 
-test('a log goes on from whatever a failure has left', () => {
+test('a log accepts appends after recovery from any crash state', () => {
   const progress = newProgress();
   let count = 0;
   const machine: Machine = makeMachine({
@@ -285,20 +284,20 @@ const KEPT: ReadonlyArray<Partial<LogBatch>> = [
   { entries: [entry(7, 3, 'x'.repeat(300))] },
   { hardState: hardState(4) },
   { entries: [entry(8, 4)] },
-  // What a vote is in a group of its own, before one that does not speak of it.
+  // A vote in its own group, followed by a group without a hard state.
   { hardState: hardState(4, 'm2') },
   { entries: [entry(9, 4, 'x'.repeat(400))] },
   { hardState: hardState(5) },
 ];
 
-/** The vote of the last term is in one group only, and not the last. */
+/** The last term's vote is in only one group, which is not the last. */
 const KEPT_VOTE: typeof KEPT = [
   ...KEPT,
   { hardState: hardState(5, 'm3') },
   { entries: [entry(10, 5)] },
 ];
 
-/** Every third byte of a log decays here, in a campaign every one. */
+/** Corrupts every third byte of the log, or every byte in a campaign. */
 const STRIDE = EFFORT > 1 ? 1 : 3;
 
 const MANY_SEGMENTS = 400;
@@ -342,7 +341,7 @@ const WRITTEN = new Set(
   KEPT_VOTE.flatMap(({ entries = [] }) => entries).map((each) => JSON.stringify(each)),
 );
 
-/** Whether a peer with these contents is as safe as the one that it was. */
+/** Asserts that a peer with these contents is as safe as it was before the damage. */
 function expectSafe(contents: LogContents, state: State): void {
   const { hardState: hard, entries, lostThrough } = contents;
   const last = state.entries.at(-1) ?? entry(0, 0);
@@ -362,12 +361,12 @@ describe.each([
   ['several segments', MANY_SEGMENTS, KEPT],
   ['several segments with a vote', MANY_SEGMENTS, KEPT_VOTE],
   ['one segment', ONE_SEGMENT, KEPT],
-])('a byte that has decayed, in %s', (_name, segmentBytesMax, batches) => {
+])('a corrupted byte in %s', (_name, segmentBytesMax, batches) => {
   const { image, state } = kept(segmentBytesMax, undefined, batches);
   const lastIndex = state.entries.at(-1)?.index ?? 0;
   const paths = [...image.files.keys()].filter((path) => path.endsWith('.wal'));
 
-  test('is always noticed: the log is whole without it, or is refused with file and offset', () => {
+  test('either leaves the log intact, or is rejected with the file and offset', () => {
     expect(paths.length).toBeGreaterThan(segmentBytesMax === MANY_SEGMENTS ? 3 : 0);
     let whole = 0;
     let refused = 0;
@@ -389,7 +388,7 @@ describe.each([
     expect(refused).toBeGreaterThan(whole);
   });
 
-  test('can be repaired into a log that is safe, unless what is safe has decayed with it', () => {
+  test('can be repaired safely, unless it destroys state that safety depends on', () => {
     let repaired = 0;
     let fatal = 0;
     for (const path of paths) {
@@ -405,7 +404,7 @@ describe.each([
         if (isIn(state, opened.contents)) continue;
         repaired += 1;
         expectSafe(opened.contents, state);
-        // It stays so until the log has reached again what it lost.
+        // The loss stays recorded until the log catches up to the lost position.
         machine.disk.crash(() => 0);
         const again = open(machine);
         expect(again.contents).toEqual(opened.contents);
@@ -423,7 +422,7 @@ describe.each([
       }
     }
     expect(repaired).toBeGreaterThan(800 / STRIDE);
-    // Fatal are bytes of the last group's header, or of a segment's that stands alone.
+    // Corruption is fatal in the header of the last group, or of the only segment.
     expect(fatal).toBeLessThan(300 / STRIDE);
     expect(fatal).toBeGreaterThan(50 / STRIDE);
   });
@@ -461,7 +460,7 @@ type DiskDamage = typeof damage extends fc.Arbitrary<infer T> ? T : never;
 
 /** Sectors of 128 bytes here, so that some groups have more than one. */
 function damaged(image: DiskImage, paths: readonly string[], how: DiskDamage): DiskImage {
-  // A tail of the last segment that looks unwritten is taken for that.
+  // Skip the last segment, where a tail that looks unwritten is treated as unwritten.
   const path = paths[how.file % (paths.length - 1)];
   const bytes = image.files.get(path);
   if (bytes === undefined) return image;
@@ -480,7 +479,7 @@ function damaged(image: DiskImage, paths: readonly string[], how: DiskDamage): D
   });
 }
 
-test('any damage at all: the log is whole, or refused; repaired, it is safe', () => {
+test('after any damage the log is intact or rejected, and safe if repaired', () => {
   const { image, state } = kept();
   const paths = [...image.files.keys()].filter((path) => path.endsWith('.wal'));
   fc.assert(
@@ -496,7 +495,7 @@ test('any damage at all: the log is whole, or refused; repaired, it is safe', ()
   );
 });
 
-test('entries that are lost twice are not forgotten', () => {
+test('a second repair keeps the record of lost entries', () => {
   const { image } = kept();
   const machine = makeMachine({ image: flipped(image, 'log/00000001.wal', 400, 0) });
   const { log, contents } = open(machine, { onDamage: 'repair' });
@@ -514,7 +513,7 @@ test('entries that are lost twice are not forgotten', () => {
   expect(open(twice, { onDamage: 'repair' }).contents.lostThrough).toEqual({ index: 9, term: 4 });
 });
 
-test('a first group that is gone from the last segment was durable, and is not taken for torn', () => {
+test('a missing first group in the last segment is damage, not a torn write', () => {
   const { image } = kept();
   const path = [...image.files.keys()].findLast((each) => each.endsWith('.wal')) ?? '';
   const cut = changed(image, path, (bytes) => bytes.slice(0, 120));
@@ -523,7 +522,7 @@ test('a first group that is gone from the last segment was durable, and is not t
   expect(opening(makeMachine({ image: zeros })).error).toMatchObject({ code: 'damaged', path });
 });
 
-test('groups of another history of the same log are not taken for its own', () => {
+test('groups from a divergent history of the same log are rejected', () => {
   const base = makeMachine();
   const { log } = open(base);
   const start = { hardState: hardState(1), snapshot: undefined, entries: [entry(1, 1)] };
@@ -547,7 +546,7 @@ test('groups of another history of the same log are not taken for its own', () =
   expect(opening(makeMachine({ image: spliced })).error).toMatchObject({ code: 'damaged', path });
 });
 
-test('damage that a snapshot covers costs nothing, and is reported', () => {
+test('damage that a snapshot covers loses no data, and is reported', () => {
   const { image, state } = kept(MANY_SEGMENTS, snapshotAt(9, 4));
   const path = 'log/00000001.wal';
   const length = image.files.get(path)?.length ?? 0;

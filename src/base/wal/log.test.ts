@@ -22,8 +22,8 @@ import {
 } from '../../../test/harness/simulated/wal.ts';
 import type { SyncReport } from './log.ts';
 
-describe('what was acknowledged', () => {
-  test('comes back: entries, term, vote, snapshot', () => {
+describe('acknowledged writes', () => {
+  test('survive a reopen: entries, term, vote and snapshot', () => {
     const machine = makeMachine();
     const { log, contents } = open(machine);
     expect(contents).toEqual({
@@ -50,7 +50,7 @@ describe('what was acknowledged', () => {
     });
   });
 
-  test('an entry takes the place of one with its index, and of all after that', () => {
+  test('an entry replaces the one at its index and truncates the rest', () => {
     const machine = makeMachine();
     const { log } = open(machine);
     append(machine, log, {
@@ -61,7 +61,7 @@ describe('what was acknowledged', () => {
     expect(reopened(machine.disk.image()).entries).toEqual([entry(1, 1), entry(2, 2)]);
   });
 
-  test('a snapshot from the leader takes the place of the log', () => {
+  test('a snapshot from the leader replaces the log', () => {
     const machine = makeMachine();
     const { log } = open(machine);
     append(machine, log, { hardState: hardState(1), entries: [entry(1, 1), entry(2, 1)] });
@@ -76,7 +76,7 @@ describe('what was acknowledged', () => {
     expect(contents.entries).toEqual([entry(91, 4)]);
   });
 
-  test('entries must follow the log and one another', () => {
+  test('entries must be contiguous with the log and with each other', () => {
     const machine = makeMachine();
     const { log } = open(machine);
     const none = (): void => undefined;
@@ -90,7 +90,7 @@ describe('what was acknowledged', () => {
 });
 
 describe('group commit', () => {
-  test('what comes while a sync is under way makes one group with one sync', () => {
+  test('batches appended during a sync form one group with one sync', () => {
     const syncs: SyncReport[] = [];
     const machine = makeMachine();
     const { log } = open(machine, { onSync: (report) => syncs.push(report) });
@@ -137,7 +137,7 @@ const filesOf = (machine: Machine): string[] =>
 describe('segments', () => {
   const small = { segmentBytesMax: 600 };
 
-  test('a full one is followed by another, and all go that a snapshot has made needless', () => {
+  test('roll over when full, and are removed once a snapshot covers them', () => {
     const machine = makeMachine();
     const { log } = open(machine, small);
     for (let index = 1; index <= 40; index++) {
@@ -161,7 +161,7 @@ describe('segments', () => {
     expect(entries.at(-1)?.index).toBe(40);
   });
 
-  test('none is kept that a snapshot from the leader has replaced', () => {
+  test('are removed when a snapshot from the leader replaces them', () => {
     const machine = makeMachine();
     const { log } = open(machine, small);
     for (let index = 1; index <= 20; index++) {
@@ -173,7 +173,7 @@ describe('segments', () => {
     expect(reopened(machine.disk.image())).toMatchObject({ hardState: hardState(2), entries: [] });
   });
 
-  test('starting again and again leaves no more files behind', () => {
+  test('do not accumulate over repeated restarts', () => {
     const machine = makeMachine();
     for (let start = 0; start < 30; start++) {
       const { log } = open(machine);
@@ -188,7 +188,7 @@ describe('segments', () => {
     });
   });
 
-  test('one that cannot be removed is tried again later, and harms nobody', () => {
+  test('are removed later if the first attempt fails', () => {
     let fails = true;
     const machine = makeMachine({
       decide: ({ kind }) =>
@@ -212,7 +212,7 @@ describe('segments', () => {
   });
 });
 
-/** What a log should hold, by the plainest means. */
+/** A simple reference model of the log. */
 class ModelLog {
   state = hardState(0);
   snapshot: LogContents['snapshot'];
@@ -234,7 +234,7 @@ class ModelLog {
     this.entries = [...this.entries.filter(({ index }) => index < first.index), ...batch.entries];
   }
 
-  /** Entries that may be dropped need not be there; all others must. */
+  /** Compacted entries may be missing. All others must be present. */
   expectIn(contents: LogContents): void {
     expect(contents.hardState).toEqual(this.state);
     expect(contents.snapshot).toEqual(this.snapshot);
@@ -288,7 +288,7 @@ const action: fc.Arbitrary<Action> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('reopen' as const) }) },
 );
 
-test('any sequence of appends, compactions and restarts gives what a plain list gives', () => {
+test('any sequence of appends, compactions and restarts matches the model', () => {
   fc.assert(
     fc.property(fc.array(action, { maxLength: 60 }), (actions) => {
       const machine = makeMachine();
@@ -334,14 +334,14 @@ test('any sequence of appends, compactions and restarts gives what a plain list 
   );
 });
 
-describe('an error of the disk', () => {
+describe('a disk error', () => {
   const failing = (kinds: ReadonlySet<string>, error: string): MachineOptions & { arm(): void } => {
     let isArmed = false;
     return {
       arm: () => (isArmed = true),
       decide: ({ kind }) => {
         const fails = isArmed && kinds.has(kind);
-        // Once only: a second try would succeed, and must not be made.
+        // Fail only once: a retry would succeed, but must not happen.
         if (fails) isArmed = false;
         return fails ? { delayUs: 10, error, bytesWritten: 20 } : { delayUs: 10 };
       },
@@ -352,7 +352,7 @@ describe('an error of the disk', () => {
     ['append', 'ENOSPC', 'Free some disk space'],
     ['append', 'EIO', 'Check the disk'],
     ['sync', 'EIO', 'Check the disk'],
-  ])('of %s (%s) is final, and is not tried again', (kind, code, remedy) => {
+  ])('in %s (%s) is fatal and is not retried', (kind, code, remedy) => {
     const options = failing(new Set([kind]), code);
     const machine = makeMachine(options);
     const { log } = open(machine);
@@ -370,12 +370,12 @@ describe('an error of the disk', () => {
     expect(errors[0]?.message).toContain(remedy);
     const closed = answerOf<SystemError | undefined>(machine.queue, (done) => log.close(done));
     expect(closed).toBeUndefined();
-    // Acknowledged: 1. Of the rest, what reached the disk may come back.
+    // Entry 1 was acknowledged. Later entries may survive if they reached the disk.
     const { entries } = reopened(machine.disk.image());
     expect(entries[0]).toEqual(entry(1, 1));
   });
 
-  test('while a segment is begun is final as well', () => {
+  test('while starting a segment is also fatal', () => {
     for (const kind of ['openAppend', 'append', 'sync', 'rename', 'syncDirectory']) {
       const options = failing(new Set([kind]), 'EIO');
       const machine = makeMachine(options);
@@ -394,7 +394,7 @@ describe('an error of the disk', () => {
     }
   });
 
-  test('after a failed sync, a new process trusts nothing that was not synced since', () => {
+  test('in a sync makes the next process distrust unsynced data', () => {
     const options = failing(new Set(['sync']), 'EIO');
     const machine = makeMachine(options);
     const { log } = open(machine);
@@ -413,7 +413,7 @@ describe('an error of the disk', () => {
 });
 
 describe('closing', () => {
-  test('writes what was taken on, then lets go of the directory', () => {
+  test('writes the pending batches, then unlocks the directory', () => {
     const machine = makeMachine();
     const { log } = open(machine);
     const order: string[] = [];

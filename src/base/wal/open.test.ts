@@ -21,7 +21,7 @@ import { asClusterId, asPeerId } from './records.ts';
 import type { StorageError } from './storage-error.ts';
 import type { LogOptions } from './open.ts';
 
-describe('a directory that is not this peer’s to use is refused, in words that say what to do', () => {
+describe('opening an unusable directory fails with an actionable error', () => {
   const used = (): Machine => {
     const machine = makeMachine();
     const { log } = open(machine);
@@ -33,7 +33,7 @@ describe('a directory that is not this peer’s to use is refused, in words that
     const before = machine.disk.image();
     const error = refusal(machine, options);
     expect(machine.disk.image()).toEqual(before);
-    // Refused is not locked: the right peer can go on.
+    // A failed open releases the lock, so the correct peer can open the log.
     expect(open(machine).contents.entries).toEqual([entry(1, 1)]);
     return error;
   };
@@ -67,7 +67,7 @@ describe('a directory that is not this peer’s to use is refused, in words that
     return makeMachine({ image: { ...image, files } });
   };
 
-  test('somebody else’s files', () => {
+  test('unrelated files', () => {
     const error = refusal(withFile('notes.txt', new Uint8Array(3)));
     expect(error).toMatchObject({ code: 'foreign', path: 'raft/log/notes.txt' });
     const other = refusal(withFile('00000001.wal', new TextEncoder().encode('x'.repeat(200))));
@@ -75,7 +75,7 @@ describe('a directory that is not this peer’s to use is refused, in words that
     expect(opening(withFile('lost+found', new Uint8Array(0))).error).toBeUndefined();
   });
 
-  test('a segment that was renamed, and one of another log', () => {
+  test('a renamed segment, or a segment of another log', () => {
     const own = used().disk.image().files.get('raft/log/00000001.wal') ?? new Uint8Array(0);
     const renamed = refusal(withFile('00000003.wal', own));
     expect(renamed).toMatchObject({ code: 'foreign', path: 'raft/log/00000003.wal' });
@@ -97,7 +97,7 @@ describe('a directory that is not this peer’s to use is refused, in words that
     const newer =
       used().disk.image().files.get('raft/log/00000001.wal')?.slice() ?? new Uint8Array(0);
     newer[11] = 2;
-    // A release with another version has another header after it.
+    // Another format version has a different header layout after this byte.
     newer.fill(9, 12, 60);
     const error = refusal(withFile('00000001.wal', newer));
     expect(error.code).toBe('newerVersion');
@@ -108,7 +108,7 @@ describe('a directory that is not this peer’s to use is refused, in words that
     ['ENOSPC', 'Free some disk space'],
     ['EROFS', 'Make the directory writable'],
     ['EIO', 'Check the disk'],
-  ])('a disk that answers %s', (code, remedy) => {
+  ])('a disk that fails with %s', (code, remedy) => {
     const image = used().disk.image();
     for (const kind of [
       'makeDirectory',
@@ -133,7 +133,7 @@ describe('a directory that is not this peer’s to use is refused, in words that
   });
 });
 
-describe('a log that goes on from a snapshot which is not there', () => {
+describe('a log whose snapshot is missing', () => {
   const machineWith = (dropTo: number): Machine => {
     const machine = makeMachine();
     const { log } = open(machine, { segmentBytesMax: 300 });
@@ -146,7 +146,7 @@ describe('a log that goes on from a snapshot which is not there', () => {
     return machine;
   };
 
-  test('is whole where its entries go back to an older one', () => {
+  test('is intact if its entries reach back to an older snapshot', () => {
     const machine = machineWith(5);
     const snapshotHeld = { latest: snapshotAt(5, 5) };
     const { contents } = open(machine, { snapshotHeld });
@@ -156,7 +156,7 @@ describe('a log that goes on from a snapshot which is not there', () => {
     expect(open(machine, { snapshotHeld }).contents).toEqual(contents);
   });
 
-  test('has lost what lies between, and says so', () => {
+  test('reports the loss of entries that no snapshot covers', () => {
     for (const latest of [undefined, snapshotAt(2, 2)]) {
       const machine = machineWith(10);
       const error = refusal(machine, { snapshotHeld: { latest } });
@@ -174,7 +174,7 @@ describe('a log that goes on from a snapshot which is not there', () => {
     }
   });
 
-  test('does not mind a newer one', () => {
+  test('accepts a newer snapshot', () => {
     const machine = machineWith(10);
     const { contents } = open(machine, { snapshotHeld: { latest: snapshotAt(15, 15) } });
     expect(contents.snapshot).toEqual(snapshotAt(10, 10));
@@ -182,7 +182,7 @@ describe('a log that goes on from a snapshot which is not there', () => {
   });
 });
 
-test('others are served while a long log is read', () => {
+test('reading a long log yields to the event loop', () => {
   const machine = makeMachine();
   const { log } = open(machine);
   const text = 'x'.repeat(64 * 1024);

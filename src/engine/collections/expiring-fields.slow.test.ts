@@ -12,11 +12,11 @@ const BEGIN_MS = 1_800_000_000_000;
 
 interface Field {
   readonly value: string;
-  /** 0: none. */
+  /** 0 means no expiry. */
   readonly deadlineMs: number;
 }
 
-/** A hash in an engine whose cleaner is always at work, and what it should hold. */
+/** A hash in an engine with constant compaction, and its reference model. */
 class Pair {
   readonly removed: RemovalReason[] = [];
   told = 0;
@@ -38,7 +38,7 @@ class Pair {
     return this.engine.find(this.domain, KEY, 0, KEY.length);
   }
 
-  /** @param value undefined: the field is removed */
+  /** @param value undefined removes the field */
   change(field: string, value: string | undefined): void {
     this.#edit(() => {
       const { hash } = this.engine.collections;
@@ -54,7 +54,7 @@ class Pair {
     });
   }
 
-  /** Sets a value and a deadline at once. */
+  /** Sets a value and a TTL together. */
   give(field: string, value: string, afterMs: number): void {
     this.#edit(() => {
       const { hash } = this.engine.collections;
@@ -92,7 +92,7 @@ class Pair {
     if (this.model.size === 0) engine.remove(domain, closed);
   }
 
-  /** Time passes. */
+  /** Advances the clock. */
   pass(milliseconds: number): void {
     this.engine.nowMs += milliseconds;
     for (const [field, { deadlineMs }] of this.model) {
@@ -159,7 +159,7 @@ const step = fc.oneof(
 );
 
 describe('fields of a hash', () => {
-  it('are there until their time is up, in whatever form, and then for nobody', () => {
+  it('are visible until they expire and never after, in every encoding', () => {
     fc.assert(
       fc.property(
         fc.constantFrom(2, 8, 512),
@@ -190,11 +190,11 @@ describe('fields of a hash', () => {
     );
   });
 
-  it('go in steps, and the hash with the last of them', () => {
+  it('expire incrementally, and the hash is deleted with the last one', () => {
     const pair = new Pair(512);
     for (let at = 0; at < 20_000; at++) {
       pair.change(`member:${at}`, 'value');
-      // All at one time, and one that stays a moment longer.
+      // All expire together, except one that expires later.
       pair.time(`member:${at}`, at === 7 ? 5000 : 1000);
     }
     const { engine, domain } = pair;
@@ -213,7 +213,7 @@ describe('fields of a hash', () => {
     expect(domain.expiredFields).toBe(20_000);
   });
 
-  it('cost nothing where none of them has a deadline, and give back what theirs took', () => {
+  it('use no extra memory without a TTL, and free it when the TTL is removed', () => {
     const [plain, timed] = [new Pair(512), new Pair(512)];
     for (const pair of [plain, timed]) {
       for (let at = 0; at < 1000; at++) pair.change(`member:${at}`, 'value');
@@ -223,14 +223,14 @@ describe('fields of a hash', () => {
     for (let at = 0; at < 1000; at++) timed.time(`member:${at}`, 1000);
     expect(timed.domain.bytes - bytes).toBeGreaterThan(20_000);
     for (let at = 0; at < 1000; at++) timed.time(`member:${at}`, 0);
-    // Parts that have shrunk keep some room.
+    // Parts that have shrunk keep some spare capacity.
     expect(timed.domain.bytes - bytes).toBeLessThan(bytes / 4);
     timed.pass(2000);
     timed.keepHouse();
     timed.compare();
   });
 
-  it('are kept by another name, and by a copy', () => {
+  it('keep their TTLs after a rename and on a replica', () => {
     const pair = new Pair(8);
     const { engine, domain } = pair;
     for (let at = 0; at < 30; at++) {
@@ -261,7 +261,7 @@ describe('fields of a hash', () => {
     pair.keepHouse();
     collections.hash.open(engine.find(domain, Buffer.from('third'), 0, 5));
     expect(collections.hash.tree.count).toBe(22);
-    // What becomes of a copy its primary says.
+    // A replica leaves expiry to its primary.
     collections.hash.open(engine.findCopy(domain, name, 0, name.length));
     expect(collections.hash.tree.count).toBe(30);
   });

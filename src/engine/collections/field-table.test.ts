@@ -12,7 +12,7 @@ const NONE = new Uint8Array(0);
 const byName = ([one]: [string, string], [other]: [string, string]): number =>
   one < other ? -1 : 1;
 
-/** A hash in an engine whose cleaner is always at work, and what it should hold. */
+/** A hash in an engine with constant compaction, and its reference model. */
 class Pair {
   readonly engine = new Engine({ memoryBytes: 4 * 1024 * 1024, random: sequence(3) });
   readonly domain: Domain = this.engine.addDomain(0, 'noeviction');
@@ -48,7 +48,7 @@ class Pair {
     if (model.size === 0) engine.remove(domain, closed);
   }
 
-  /** Moves what lives from one segment to another, parts and records alike. */
+  /** Runs compaction, which moves live parts and records between segments. */
   clean(): void {
     for (let turn = 0; turn < 8; turn++) this.engine.maintain(64 * 1024);
   }
@@ -83,7 +83,7 @@ class Pair {
 }
 
 describe('a hash in the engine', () => {
-  it('holds what a map does, in whatever form, while the cleaner moves its parts', () => {
+  it('matches a Map in every encoding while compaction moves its parts', () => {
     const change = fc.record({
       field: fc.integer({ min: 0, max: 60 }),
       length: fc.constantFrom(0, 1, 20, 127, 128, 300, 5000),
@@ -111,7 +111,7 @@ describe('a hash in the engine', () => {
     );
   });
 
-  it('keeps the order of insertion while it is small', () => {
+  it('keeps insertion order while it is small', () => {
     const pair = new Pair(512);
     for (let at = 0; at < 200; at++) pair.change(`f${(at * 37) % 200}`, `${at}`);
     pair.change('f37', 'changed');
@@ -120,7 +120,7 @@ describe('a hash in the engine', () => {
     pair.compare(true);
   });
 
-  it('holds many thousands, shows each once to who goes through them, and gives all memory back', () => {
+  it('holds thousands of fields, scans each once, and frees all its memory', () => {
     const pair = new Pair(512);
     for (let at = 0; at < 20_000; at++) pair.change(`member:${at}`, `${at}`);
     pair.compare(false);
@@ -133,7 +133,7 @@ describe('a hash in the engine', () => {
         const name = Buffer.from(hash.octets.slice(hash.nameStart, hash.valueStart)).toString();
         seen.set(name, (seen.get(name) ?? 0) + 1);
       });
-      // What is there all the time is seen once, whatever comes and goes.
+      // A field that exists throughout the scan is returned once, despite other changes.
       for (let more = 0; more < 20; more++) pair.change(`other:${seen.size}:${more}`, 'x');
       for (let less = 0; less < 40; less++)
         pair.change(`member:${10_000 + seen.size + less}`, undefined);
@@ -143,7 +143,7 @@ describe('a hash in the engine', () => {
     expect(pair.engine.arena.bytesLive).toBe(0);
   });
 
-  it('is freed in steps when it goes at once', () => {
+  it('is freed incrementally after it is deleted', () => {
     const pair = new Pair(512);
     for (let at = 0; at < 20_000; at++) pair.change(`member:${at}`, 'value');
     const { engine, domain } = pair;
@@ -154,7 +154,7 @@ describe('a hash in the engine', () => {
     expect(engine.arena.bytesLive).toBe(0);
   });
 
-  it('gives its place to a string, and takes it from one', () => {
+  it('can be overwritten by a string without leaking memory', () => {
     const pair = new Pair(512);
     pair.change('a', 'b');
     const { engine, domain } = pair;

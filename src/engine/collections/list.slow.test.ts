@@ -9,14 +9,14 @@ import { frontierAfter, Journal } from './journal.ts';
 import type { List } from './list.ts';
 
 const KEY = Buffer.from('key');
-/** The place of the last element. */
+/** The index of the last element. */
 const LAST = -1;
 
 type Change =
   | { readonly do: 'insert' | 'replace'; readonly at: number; readonly length: number }
   | { readonly do: 'remove'; readonly at: number; readonly count: number };
 
-/** A list in an engine whose cleaner is always at work, and what it should hold. */
+/** A list in an engine with constant compaction, and its reference model. */
 class Pair {
   readonly engine = new Engine({ memoryBytes: 8 * 1024 * 1024, random: sequence(3) });
   readonly domain: Domain = this.engine.addDomain(0, 'noeviction');
@@ -106,7 +106,7 @@ const anyChange: fc.Arbitrary<Change> = fc.oneof(
 );
 
 describe('a list in the engine', () => {
-  it('holds what an array does, while the cleaner moves its parts', () => {
+  it('matches an array while compaction moves its parts', () => {
     fc.assert(
       fc.property(fc.array(anyChange, { minLength: 1, maxLength: 200 }), (changes) => {
         const pair = new Pair();
@@ -120,7 +120,7 @@ describe('a list in the engine', () => {
     );
   });
 
-  it('is copied in pieces while it changes, and both sides know how far', () => {
+  it('is copied in chunks while it changes, and both sides agree on the progress', () => {
     fc.assert(
       fc.property(
         fc.array(anyChange, { minLength: 20, maxLength: 150 }),
@@ -150,7 +150,7 @@ describe('a list in the engine', () => {
     );
   });
 
-  it('holds many thousands, and gives all memory back', () => {
+  it('holds thousands of elements and frees all its memory', () => {
     const pair = new Pair();
     for (let at = 0; at < 20_000; at++) {
       pair.change({ do: 'insert', at: at % 2 === 0 ? 0 : Infinity, length: 10 });
@@ -164,7 +164,7 @@ describe('a list in the engine', () => {
     expect(pair.engine.arena.bytesLive).toBe(0);
   });
 
-  it('loses nearly all at once, and counts no more than the rest', () => {
+  it('is charged only for the remaining elements after a large removal', () => {
     for (const at of [100, 0]) {
       const pair = new Pair();
       for (let added = 0; added < 20_000; added++) {
@@ -178,7 +178,7 @@ describe('a list in the engine', () => {
     }
   });
 
-  it('keeps no spare room in parts that it has filled', () => {
+  it('keeps no spare capacity in full parts', () => {
     const pair = new Pair();
     for (let added = 0; added < 20_000; added++) {
       pair.change({ do: 'insert', at: Infinity, length: 16 });
@@ -187,25 +187,22 @@ describe('a list in the engine', () => {
     expect(pair.domain.bytes / packedBytes).toBeLessThan(1.04);
   });
 
-  it.each([0, 10, 300, 3000])(
-    'is a queue in both directions, of elements of %i bytes',
-    (length) => {
-      const turn = fc.record({ isAdding: fc.boolean(), isFront: fc.boolean(), times: fc.nat(150) });
-      fc.assert(
-        fc.property(fc.array(turn, { maxLength: 10 }), (turns) => {
-          const pair = new Pair();
-          for (const { isAdding, isFront, times } of turns) {
-            for (let left = times; left > 0; left--) {
-              if (isAdding) pair.change({ do: 'insert', at: isFront ? 0 : Infinity, length });
-              else pair.change({ do: 'remove', at: isFront ? 0 : LAST, count: 1 });
-            }
+  it.each([0, 10, 300, 3000])('works as a deque with elements of %i bytes', (length) => {
+    const turn = fc.record({ isAdding: fc.boolean(), isFront: fc.boolean(), times: fc.nat(150) });
+    fc.assert(
+      fc.property(fc.array(turn, { maxLength: 10 }), (turns) => {
+        const pair = new Pair();
+        for (const { isAdding, isFront, times } of turns) {
+          for (let left = times; left > 0; left--) {
+            if (isAdding) pair.change({ do: 'insert', at: isFront ? 0 : Infinity, length });
+            else pair.change({ do: 'remove', at: isFront ? 0 : LAST, count: 1 });
           }
-          pair.compare();
-        }),
-        { numRuns: runs(12) * EFFORT },
-      );
-    },
-  );
+        }
+        pair.compare();
+      }),
+      { numRuns: runs(12) * EFFORT },
+    );
+  });
 
   it('reallocates a part only a few times while a queue passes through it', () => {
     const pair = new Pair();
@@ -218,14 +215,14 @@ describe('a list in the engine', () => {
     expect(pair.engine.arena.freed - freed).toBeLessThan(200);
   });
 
-  it('notes nothing while nobody wants to know', () => {
+  it('records nothing while the journal is off', () => {
     const journal = new Journal();
     journal.remove(0, 1);
     expect(journal.out.length).toBe(0);
   });
 });
 
-/** What a copy does that has the first elements alone. */
+/** Applies a change to a replica that has only a prefix of the list. */
 function applyTo(copy: string[], change: Change, model: readonly string[]): void {
   const lengthBefore = model.length;
   if (change.do === 'remove') {

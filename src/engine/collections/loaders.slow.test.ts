@@ -26,7 +26,7 @@ class Shelf {
     return this.engine.find(this.domain, key, 0, key.length);
   }
 
-  /** As a replica does. */
+  /** Loads the elements as a replica does. */
   load(key: Buffer, elements: readonly Element[]): void {
     const { engine, domain } = this;
     const journal = new Journal();
@@ -72,7 +72,7 @@ class Shelf {
     }
     const isList = collection === this.engine.collections.list;
     const hasOrder = isList || collection instanceof SortedSet || !collection.isLarge;
-    // The flag of a list follows the memory that it takes.
+    // A list's IS_LARGE flag depends on its memory usage.
     const flags = isList ? collection.flags & ~IS_LARGE : collection.flags;
     return { count: collection.count, flags, elements: hasOrder ? elements : elements.toSorted() };
   }
@@ -106,8 +106,8 @@ function elementsOf(given: typeof shape extends fc.Arbitrary<infer It> ? It : ne
   return elements.toSorted((a, b) => keyOf(a) - keyOf(b) || Buffer.compare(a[0], b[0]));
 }
 
-describe('elements that are stored together', () => {
-  it('make the collection that putting each makes, which can be changed and freed', () => {
+describe('bulk-loaded elements', () => {
+  it('give the same collection as single inserts, and can be changed and freed', () => {
     const property = fc.property(shape, (given) => {
       const shelf = new Shelf(given.type);
       const elements = elementsOf(given, shelf);
@@ -135,7 +135,7 @@ describe('a set that is compared with another', () => {
   const members = (count: number, prefix: string, step: number): Element[] =>
     Array.from({ length: count }, (_, at) => [Buffer.from(`${prefix}${at * step}`), Buffer.of()]);
 
-  it('has the members that lookups find, also after pauses and where hashes are uneven', () => {
+  it('agrees with lookups on membership, also after pauses and with skewed hashes', () => {
     const prefixes = fc.constantFrom('', 'm');
     const property = fc.property(counts, counts, prefixes, fc.boolean(), (a, b, prefix, isCut) => {
       const shelf = new Shelf('set');

@@ -16,7 +16,7 @@ const splice = fc.record({
 });
 
 describe('a part', () => {
-  it('holds what an array does, wherever it changes, and leaves its neighbours alone', () => {
+  it('matches an array under any splice, and does not affect its neighbours', () => {
     fc.assert(
       fc.property(fc.array(splice, { maxLength: 100, size: 'max' }), (splices) => {
         const engine = newEngine();
@@ -41,7 +41,7 @@ describe('a part', () => {
     );
   });
 
-  it('changes at its front without moving the rest, while it has room', () => {
+  it('changes at its front without moving the rest, while it has spare capacity', () => {
     const engine = newEngine();
     const { parts } = engine.collections.store;
     const part = parts.make(100, 1000);

@@ -15,7 +15,7 @@ const SCORE = Buffer.alloc(8);
 const TYPES = ['hash', 'set', 'sortedSet', 'list'] as const;
 const NAMES = 400;
 
-/** Goes through a collection as it was when this began, some elements at a time. */
+/** Iterates over a snapshot of a collection, a few elements at a time. */
 class Reader {
   readonly found: string[] = [];
   readonly wanted: readonly string[];
@@ -78,7 +78,7 @@ class World {
     return this.engine.find(this.domain, key, 0, key.length);
   }
 
-  /** Adds elements, or removes those that are there; the collection goes with its last. */
+  /** Adds or removes elements. Removing the last one deletes the collection. */
   change(first: number, count: number, isToStay: boolean): void {
     const { engine, domain } = this;
     const { collections } = engine;
@@ -115,7 +115,7 @@ class World {
     for (let turn = 0; turn < 4; turn++) this.engine.maintain(64 * 1024);
   }
 
-  /** Undefined where there is nothing to read. */
+  /** Returns undefined if the key does not exist. */
   read(): Reader | undefined {
     const ref = this.find(KEY);
     if (ref === 0) return undefined;
@@ -149,15 +149,15 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   ),
 );
 
-describe.each(TYPES)('who reads a %s in several turns', (type) => {
-  it('sees it as it was at first, whatever becomes of it', () => {
+describe.each(TYPES)('a reader that iterates over a %s across turns', (type) => {
+  it('sees the initial contents despite later changes', () => {
     const property = fc.property(fc.array(step, { minLength: 4, maxLength: 40 }), (steps) => {
       const world = new World(type);
       world.change(0, 300, true);
       const readers = [world.read()].filter((reader) => reader !== undefined);
       for (const take of steps) take(world, readers);
       for (const reader of readers) reader.finish();
-      // Nothing is kept for those who are done.
+      // Finished readers retain no memory.
       world.engine.flush(world.domain);
       for (let turn = 0; turn < 100; turn++) world.clean();
       strictEqual(world.engine.report().liveBytes, 0);

@@ -20,7 +20,7 @@ function inOrder(one: Scored, other: Scored): number {
   );
 }
 
-/** A sorted set in an engine whose cleaner is always at work, and what it should hold. */
+/** A sorted set in an engine with constant compaction, and its reference model. */
 class Pair {
   readonly engine = new Engine({ memoryBytes: 8 * 1024 * 1024, random: sequence(3) });
   readonly domain: Domain = this.engine.addDomain(0, 'noeviction');
@@ -119,7 +119,7 @@ function present({ octets, nameStart, nameLength, score }: SortedSet): Scored {
 }
 
 describe('a sorted set in the engine', () => {
-  it('has its members in order, in whatever form, while the cleaner moves its parts', () => {
+  it('keeps its members ordered in every encoding while compaction moves its parts', () => {
     const change = fc.record({
       member: fc.integer({ min: 0, max: 80 }),
       length: fc.constantFrom(0, 0, 10, 130, 900),
@@ -147,7 +147,7 @@ describe('a sorted set in the engine', () => {
     );
   });
 
-  it('takes a byte for a small score while it is small', () => {
+  it('stores a small score in one byte in the compact encoding', () => {
     const bytesWith = (scoreOf: (at: number) => number): number => {
       const pair = new Pair(10);
       for (let at = 0; at < 10; at++) pair.change(`member:${at}`, scoreOf(at));
@@ -156,7 +156,7 @@ describe('a sorted set in the engine', () => {
     expect(bytesWith((at) => at + 0.5) - bytesWith((at) => at)).toBe(80);
   });
 
-  it('loses ranges, and counts no more than the rest', () => {
+  it('removes ranges, and is charged only for the remaining members', () => {
     fc.assert(
       fc.property(
         fc.constantFrom(2, 128),
@@ -178,7 +178,7 @@ describe('a sorted set in the engine', () => {
     );
   });
 
-  it('holds many thousands, of one score or of many, and gives all memory back', () => {
+  it('holds thousands of members with equal or distinct scores, and frees them', () => {
     for (const scoreOf of [() => 0, (at: number) => at, (at: number) => (at * 7919) % 5000]) {
       const pair = new Pair(128);
       for (let at = 0; at < 5000; at++) pair.change(`member:${(at * 31) % 5000}`, scoreOf(at));

@@ -7,13 +7,13 @@ import { Journal, JournalReader, EDIT } from './journal.ts';
 const [FROM, TO] = ['from', 'to'].map((name) => Buffer.from(name));
 
 describe('a copy of a collection', () => {
-  it.each(['hash', 'set', 'sortedSet', 'list'] as const)('has all that a %s has', (type) => {
+  it.each(['hash', 'set', 'sortedSet', 'list'] as const)('matches the source %s', (type) => {
     const engine = new Engine({ memoryBytes: 16 * 1024 * 1024, random: sequence(3) });
     engine.nowMs = 1000;
     const domain = engine.addDomain(0, 'noeviction');
     const { collections } = engine;
     const collection = collections[type];
-    /** Adds elements to a collection whose cleaner is always at work. */
+    /** Adds elements to the collection at `key`, creating it if needed. */
     const add = (key: Buffer, from: number, to: number): void => {
       for (let at = from; at < to; at++) {
         ok(engine.reserveParts(domain, 16 * 1024));
@@ -52,7 +52,7 @@ describe('a copy of a collection', () => {
     collections.copy(domain, engine.find(domain, FROM, 0, FROM.length), TO, 0, TO.length);
     expect(contents(TO)).toEqual(wanted);
     expect(domain.bytes).toBe(arena.bytesLive);
-    // Neither knows of the other.
+    // The copy and the source are independent.
     add(TO, 5000, 6000);
     expect(contents(FROM)).toEqual(wanted);
     engine.remove(domain, engine.find(domain, FROM, 0, FROM.length));

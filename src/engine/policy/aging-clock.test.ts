@@ -4,7 +4,7 @@ import { AgingClock } from './aging-clock.ts';
 
 const START_SECONDS = 1_790_000_000;
 
-/** A moment: so many seconds later, then so many halvings. */
+/** Each step advances the clock by `seconds`, then applies `halvings`. */
 const moments = fc.array(fc.record({ seconds: fc.nat(500), halvings: fc.nat(6) }), {
   minLength: 1,
   maxLength: 60,
@@ -12,7 +12,7 @@ const moments = fc.array(fc.record({ seconds: fc.nat(500), halvings: fc.nat(6) }
 });
 
 describe('the aging clock', () => {
-  test('tells seconds and halvings apart again, exactly for the latest 64 halvings', () => {
+  test('recovers seconds and halvings from a stamp, exactly for the last 64 halvings', () => {
     fc.assert(
       fc.property(moments, (sequence) => {
         const clock = new AgingClock();
@@ -36,7 +36,7 @@ describe('the aging clock', () => {
     );
   });
 
-  test('takes older halvings to have come at the latest rate', () => {
+  test('extrapolates older halvings from the recent rate', () => {
     const clock = new AgingClock();
     clock.nowSeconds = START_SECONDS;
     const { stamp } = clock;
@@ -47,7 +47,7 @@ describe('the aging clock', () => {
     expect(Math.abs(clock.secondsSince(stamp) - 10_000)).toBeLessThan(100);
   });
 
-  test('tells no idle time where halvings alone have moved it', () => {
+  test('reports no idle time if only halvings have advanced it', () => {
     const clock = new AgingClock();
     clock.nowSeconds = START_SECONDS;
     const { stamp } = clock;

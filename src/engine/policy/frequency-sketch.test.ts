@@ -25,7 +25,7 @@ const changes: fc.Arbitrary<Change[]> = fc.array(
   { maxLength: 300, size: 'max' },
 );
 
-/** A sketch of `doublings` times its smallest size, and what it has of 1000 keys. */
+/** A sketch doubled `doublings` times and filled with 1000 keys, and its frequencies. */
 function filled(doublings: number): { sketch: FrequencySketch; frequencies: () => number[] } {
   const sketch = new FrequencySketch();
   for (let doubling = 0; doubling < doublings; doubling++) sketch.double();
@@ -36,7 +36,7 @@ function filled(doublings: number): { sketch: FrequencySketch; frequencies: () =
 }
 
 describe('the frequency sketch', () => {
-  test('never tells less than what was put in and halved since', () => {
+  test('never underestimates a frequency, allowing for halvings', () => {
     fc.assert(
       fc.property(changes, (sequence) => {
         const sketch = new FrequencySketch();
@@ -78,14 +78,14 @@ describe('the frequency sketch', () => {
     expect(frequencies()).toEqual(before.map((frequency) => frequency >>> 1));
   });
 
-  test('tells keys exactly where it is large enough, and few of those that were never put in', () => {
+  test('is exact for present and absent keys if it is large enough', () => {
     const { frequencies } = filled(8);
     const expected = Array.from({ length: 1000 }, (_, key) => 1 + (key % 15));
     expect(frequencies().slice(0, 1000)).toEqual(expected);
     expect(frequencies().slice(1000)).toEqual(Array.from({ length: 1000 }, () => 0));
   });
 
-  test('keeps what differs after doubling apart', () => {
+  test('separates colliding keys after doubling', () => {
     const { sketch } = filled(6);
     const [key, buddy] = [0x1234, 0x1234 | (sketch.counterBytes / 64)];
     sketch.double();
@@ -94,7 +94,7 @@ describe('the frequency sketch', () => {
     expect(sketch.frequency(buddy)).toBe(15);
   });
 
-  test('forgets everything at the fourth halving, however late it catches up', () => {
+  test('forgets everything by the fourth halving, even if halvings are applied lazily', () => {
     const { sketch, frequencies } = filled(8);
     for (const halvings of [1, 2]) {
       for (let halving = 0; halving < halvings; halving++) sketch.halve();

@@ -17,11 +17,11 @@ function accessed(owner: Owner, key: number, times: number): void {
 }
 
 describe('lfu', () => {
-  test('counts, decays and evicts as its definition says, after any sequence of events', () => {
+  test('counts, decays and evicts like its model after any sequence of events', () => {
     fc.assert(
       fc.property(events, fc.nat(), (sequence, seed) => {
         const owner = ownerOf(seed);
-        /** By key: the counter at the last access, and the minute of it. */
+        /** By key: the counter and the minute at the last access. */
         const model = new Map<number, { counter: number; minute: number }>();
         const minute = (): number => Math.floor(owner.policy.nowSeconds / 60);
         const now = (key: number): number => {
@@ -70,13 +70,13 @@ describe('lfu', () => {
     expect(Math.abs(mean - counter)).toBeLessThanOrEqual(2 + counter * 0.12);
   });
 
-  test('among equals, the one that reached that frequency first goes first', () => {
+  test('breaks ties by evicting the key that reached that frequency first', () => {
     const owner = ownerOf();
     for (const key of [3, 1, 2]) owner.run({ do: 'insert', key });
     expect(owner.drain()).toEqual([3, 1, 2]);
   });
 
-  test('forgets at one count a minute, and lets what was hot long ago go first', () => {
+  test('decays by one per minute, and evicts formerly hot keys first', () => {
     const owner = ownerOf();
     accessed(owner, 1, 10_000);
     const hot = frequency(owner, 1);
@@ -88,7 +88,7 @@ describe('lfu', () => {
     expect(owner.drain()).toEqual([1, 2]);
   });
 
-  test('stays whole when nothing happens for weeks', () => {
+  test('stays consistent after weeks of inactivity', () => {
     const owner = ownerOf();
     for (let key = 0; key < 20; key++) accessed(owner, key, key * 20);
     for (let week = 0; week < 6; week++) {

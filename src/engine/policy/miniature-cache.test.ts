@@ -12,7 +12,7 @@ type Step =
   | { readonly do: 'wait'; readonly seconds: number }
   | { readonly do: 'clear' };
 
-/** Many of them collide in a table of 32 slots, at its end above all. */
+/** Many of these collide in a 32-slot table, especially at its end. */
 const hash = fc.oneof(
   fc.constantFrom(30, 31, 62, 63, 94, 95, -1, -2, -33, 0x7fff_ffff, 0),
   fc.integer(),
@@ -45,7 +45,7 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
   { maxLength: 300, size: 'max' },
 );
 
-/** A least-recently-used cache in the plainest form: a map, oldest first. */
+/** A minimal LRU cache: a map, oldest first. */
 class Model {
   readonly records = new Map<number, { bytes: number; deadline: number; fillDue: boolean }>();
   nowSeconds = 0;
@@ -67,7 +67,7 @@ class Model {
     return false;
   }
 
-  /** Makes the record the newest, if it is there. */
+  /** Marks the record as most recently used, if it exists. */
   use(key: number): boolean {
     const isHit = this.isHit(key);
     const record = this.records.get(key);
@@ -144,7 +144,7 @@ function run(cache: MiniatureCache, model: Model, step: Step): void {
   }
 }
 
-/** What a cache holds once it has had so many records at once: memory grows, and is kept. */
+/** The memory of a cache with this peak record count. It grows and never shrinks. */
 function memoryBytesFor(records: number): number {
   const cache = new MiniatureCache((links) => createPolicy('lru', links, 0), RECORDS_MAX);
   cache.setCapacity(records);
@@ -152,7 +152,7 @@ function memoryBytesFor(records: number): number {
   return cache.memoryBytes;
 }
 
-/** As many records as there is room for, so that the tables have grown to their end. */
+/** Fills the cache to its record limit, so that the tables reach their full size. */
 const FULL: Step[] = Array.from({ length: RECORDS_MAX }, (_, each) => ({
   do: 'request',
   hash: each,
@@ -160,7 +160,7 @@ const FULL: Step[] = Array.from({ length: RECORDS_MAX }, (_, each) => ({
 }));
 
 describe('a miniature cache', () => {
-  test('hits, expires and evicts as a plain model does', () => {
+  test('hits, expires and evicts like a reference model', () => {
     fc.assert(
       fc.property(steps, (sequence) => {
         const cache = new MiniatureCache((links) => createPolicy('lru', links, 0), RECORDS_MAX);

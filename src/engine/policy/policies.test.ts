@@ -7,7 +7,7 @@ import { events, hashOf, Owner } from './test-support.ts';
 const evicting = ['lru', 'lfu', 'tinylfu', 'allkeys-random'] as const;
 
 describe.each(evicting)('%s', (name) => {
-  test('offers each resident record once, after any sequence of events', () => {
+  test('selects each resident record as a victim once, after any sequence of events', () => {
     fc.assert(
       fc.property(events, fc.nat(), (sequence, seed) => {
         const owner = new Owner((links) => createPolicy(name, links, seed));
@@ -22,7 +22,7 @@ describe.each(evicting)('%s', (name) => {
     );
   });
 
-  test('offers the same record again as long as nothing happens', () => {
+  test('returns the same victim until something changes', () => {
     const owner = new Owner((links) => createPolicy(name, links, 1));
     for (let key = 0; key < 20; key++) owner.run({ do: 'insert', key });
     const victim = owner.policy.victim();
@@ -30,7 +30,7 @@ describe.each(evicting)('%s', (name) => {
     expect(owner.keyOf(victim)).toBe(owner.keyOf(owner.policy.victim()));
   });
 
-  test('depends on its calls and its seed alone', () => {
+  test('is deterministic for the same calls and seed', () => {
     fc.assert(
       fc.property(events, fc.nat(), (sequence, seed) => {
         const outcome = (): unknown[] => {
@@ -43,7 +43,7 @@ describe.each(evicting)('%s', (name) => {
     );
   });
 
-  test('starts anew after clear, as if it had never seen a key', () => {
+  test('is empty and usable again after clear', () => {
     fc.assert(
       fc.property(events, events, (before, after) => {
         const used = new Owner((links) => createPolicy(name, links, 5));
@@ -57,7 +57,7 @@ describe.each(evicting)('%s', (name) => {
     );
   });
 
-  test('takes a bounded number of steps a call, however many records are resident', () => {
+  test('does bounded work per call, however many records are resident', () => {
     for (const keys of [90, 900]) {
       const { worst, victims } = stepsOfACall(name, keys);
       expect(victims).toBeGreaterThan(0);
@@ -66,7 +66,7 @@ describe.each(evicting)('%s', (name) => {
   });
 });
 
-/** The most reads and writes of records' fields in one call. */
+/** The maximum number of record field accesses in one call. */
 function stepsOfACall(
   name: (typeof evicting)[number],
   keys: number,
@@ -128,7 +128,7 @@ describe('lru', () => {
 });
 
 describe('noeviction', () => {
-  test('offers no victim', () => {
+  test('selects no victim', () => {
     const owner = new Owner((links) => createPolicy('noeviction', links, 0));
     owner.run({ do: 'insert', key: 1 });
     owner.run({ do: 'access', key: 1 });
@@ -138,7 +138,7 @@ describe('noeviction', () => {
 });
 
 describe.each(['lru', 'tinylfu', 'noeviction'] as const)('%s', (name) => {
-  test('tells for how many seconds a record has been idle', () => {
+  test("reports a record's idle time in seconds", () => {
     const owner = new Owner((links) => createPolicy(name, links, 0));
     owner.policy.nowSeconds = 1_790_000_000;
     owner.run({ do: 'insert', key: 1 });
@@ -157,7 +157,7 @@ describe.each(['lru', 'tinylfu', 'noeviction'] as const)('%s', (name) => {
 describe.each(['volatile-lru', 'volatile-lfu', 'volatile-random', 'volatile-ttl'] as const)(
   '%s',
   (name) => {
-    test('offers each record that has a deadline once, and no other', () => {
+    test('selects each record with a TTL once, and no other', () => {
       const step = fc.record({
         event: fc.constantFrom(
           ...(['access', 'remove', 'relocate', 'evict', 'ttl', 'ttl'] as const),
@@ -205,7 +205,7 @@ describe.each(['volatile-lru', 'volatile-lfu', 'volatile-random', 'volatile-ttl'
   },
 );
 
-test('volatile-ttl offers first what has the least of its time left', () => {
+test('volatile-ttl evicts in approximate order of remaining TTL', () => {
   fc.assert(
     fc.property(fc.uniqueArray(fc.integer({ min: 10, max: 10_000_000 })), (lives) => {
       const owner = new Owner((links) => createPolicy('volatile-ttl', links, 1));

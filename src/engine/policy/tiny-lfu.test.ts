@@ -13,7 +13,7 @@ function cacheOf(share?: number): MiniatureCache {
   return cache;
 }
 
-/** @returns the share of the requests that hit */
+/** @returns the hit rate */
 function hitShare(cache: MiniatureCache, requests: number, keyOf: (at: number) => number): number {
   let hits = 0;
   for (let at = 0; at < requests; at++) if (cache.request(hashOf(keyOf(at)), 1)) hits++;
@@ -26,11 +26,11 @@ const twice = (at: number): number => {
   return 1_000_000 + round * 700 + (at % 700);
 };
 
-/** A loop over more keys than fit: only to hold on to some helps. */
+/** A loop over more keys than fit: only retaining a subset helps. */
 const loop = (at: number): number => 5_000_000 + (at % 1500);
 
 describe('tinylfu', () => {
-  test('lets a scan pass through without losing what is in use', () => {
+  test('keeps the working set during a scan', () => {
     const cache = cacheOf();
     const inUse = (at: number): number => at % 800;
     hitShare(cache, 8000, inUse);
@@ -38,7 +38,7 @@ describe('tinylfu', () => {
     expect(hitShare(cache, 800, inUse)).toBeGreaterThan(0.95);
   });
 
-  test('remembers how often a key was used that is no longer resident', () => {
+  test('remembers the frequency of a key that is no longer resident', () => {
     const share = { share: 0.01 };
     const owner = new Owner((links) => new TinyLfuPolicy(links, 1, share));
     const frequency = (key: number): number | undefined => {
@@ -55,7 +55,7 @@ describe('tinylfu', () => {
     expect(frequency(1)).toBe(15);
   });
 
-  test('halves frequencies with use, so that what was hot long ago makes room', () => {
+  test('halves frequencies over time, so that formerly hot keys are evicted', () => {
     const cache = cacheOf(0.01);
     hitShare(cache, 20_000, (at) => at % 1000);
     const next = (at: number): number => 50_000 + (at % 1000);
@@ -63,7 +63,7 @@ describe('tinylfu', () => {
     expect(hitShare(cache, 1000, next)).toBeGreaterThan(0.95);
   });
 
-  test('lets in a key that is used often, even against one that is used more', () => {
+  test('eventually admits a frequent key even if the victim is more frequent', () => {
     const cache = cacheOf(0.01);
     hitShare(cache, 9500, (at) => at % 990);
     let isResident = false;
@@ -75,7 +75,7 @@ describe('tinylfu', () => {
     expect(isResident).toBe(true);
   });
 
-  test('finds a large window where recency counts, and a small one where it does not', () => {
+  test('adapts to a large window if recency matters, and a small one otherwise', () => {
     const cache = cacheOf();
     const fixed = cacheOf(0.01);
     hitShare(cache, 100_000, twice);
@@ -87,7 +87,7 @@ describe('tinylfu', () => {
     expect(hitShare(cache, 45_000, loop)).toBeGreaterThan(0.5);
   });
 
-  test('brings the window to its share step by step, where there is room and where there is not', () => {
+  test('resizes the window gradually, with and without evictions', () => {
     const window = { share: 0.01 };
     const owner = new Owner((links) => new TinyLfuPolicy(links, 1, window));
     for (let key = 0; key < 900; key++) owner.run({ do: 'insert', key });
@@ -119,7 +119,7 @@ describe('tinylfu', () => {
     owner.drain();
   });
 
-  test('fills the window again once records have left it', () => {
+  test('refills the window after its records are removed', () => {
     const owner = new Owner((links) => new TinyLfuPolicy(links, 1, { share: 0.5 }));
     for (let key = 0; key < 900; key++) owner.run({ do: 'insert', key });
     const inWindow = (): number[] =>
@@ -136,7 +136,7 @@ describe('tinylfu', () => {
     expect(inWindow().length / owner.refs.size).toBeCloseTo(0.5, 1);
   });
 
-  test('holds its sketch to 4 bytes a record and gives it back when records are few', () => {
+  test('limits its sketch to 4 bytes per record, and shrinks it with the cache', () => {
     const policies: TinyLfuPolicy[] = [];
     const cache = new MiniatureCache((links) => {
       const policy = new TinyLfuPolicy(links, 1);

@@ -31,7 +31,7 @@ function rebalanced(request: Omit<PlacementRequest, 'scope'>): ShardMap {
   return mapAfter(request.map, planMoves({ ...request, scope: 'rebalance' }).moves);
 }
 
-/** How many distinct things of a set of nodes. */
+/** Counts the distinct keys of the nodes. */
 function distinct(nodes: readonly PlacementNode[], keyOf: (node: PlacementNode) => string): number {
   return new Set(nodes.map(keyOf)).size;
 }
@@ -39,7 +39,7 @@ function distinct(nodes: readonly PlacementNode[], keyOf: (node: PlacementNode) 
 const zoneOf = ({ zone }: PlacementNode): string => zone;
 const machineOf = ({ machine }: PlacementNode): string => machine;
 
-/** The best spread of any set of `size` of the nodes, by trying all: zones first, then machines. */
+/** The best spread of any `size` nodes, by brute force: zones first, then machines. */
 function bestSpread(
   nodes: readonly PlacementNode[],
   size: number,
@@ -67,7 +67,7 @@ function expectSpread(map: ShardMap, nodes: readonly PlacementNode[], replicas: 
   }
 }
 
-/** Each node holds its ideal, rounded up or down. */
+/** Each node holds its ideal share, rounded up or down. */
 function expectIdeal(map: ShardMap, nodes: readonly PlacementNode[], replicas: number): void {
   const { nodes: sorted, copyShare } = topologyOf(nodes, replicas + 1);
   for (const [index, node] of sorted.entries()) {
@@ -77,7 +77,7 @@ function expectIdeal(map: ShardMap, nodes: readonly PlacementNode[], replicas: n
 }
 
 describe('a placement', () => {
-  it('gives nodes of equal weight copies and primaries equal to one shard', () => {
+  it('balances copies and primaries over equal nodes to within one shard', () => {
     fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 12 }),
@@ -100,13 +100,13 @@ describe('a placement', () => {
     );
   });
 
-  it('gives nodes copies and primaries in proportion to their weights, to one shard', () => {
+  it('assigns copies and primaries in proportion to weight, to within one shard', () => {
     const weights = fc.array(fc.integer({ min: 1, max: 10 }), { minLength: 1, maxLength: 10 });
     fc.assert(
       fc.property(weights, shardCounts, replicaCounts, (drawn, shards, replicas) => {
         const total = drawn.reduce((sum, weight) => sum + weight, 0);
         const copies = replicas + 1;
-        // What falls to a node by weight must be a copy of each shard at most.
+        // No node's weighted share may exceed one copy of each shard.
         fc.pre(drawn.every((weight) => weight * copies <= total));
         const nodes = drawn.map((weight, index) => nodeAt(index, { zone: 'z', weight }));
         const map = placed(nodes, shards, replicas);
@@ -130,7 +130,7 @@ describe('a placement', () => {
     );
   });
 
-  it('gives nothing to nodes that drain, are down or weigh nothing', () => {
+  it('assigns nothing to nodes that are draining, down or of zero weight', () => {
     const nodes = [
       nodeAt(0),
       nodeAt(1, { state: 'draining' }),
@@ -142,7 +142,7 @@ describe('a placement', () => {
     expect(placed([], 2, 1).shards.map(replicaSet)).toEqual([[], []]);
   });
 
-  it('serves zones of unequal size from each of them', () => {
+  it('spreads primaries evenly over nodes in zones of unequal size', () => {
     const nodes = [nodeAt(0, { zone: 'a' }), ...[1, 2, 3].map((n) => nodeAt(n, { zone: 'b' }))];
     const map = placed(nodes, 60, 1);
     expect(nodes.map((node) => copiesOf(map, node))).toEqual([60, 20, 20, 20]);
@@ -150,12 +150,12 @@ describe('a placement', () => {
   });
 });
 
-describe('a plan to rebalance', () => {
+describe('a rebalance plan', () => {
   const badMaps = treeArbitrary.chain((nodes) =>
     fc.record({ nodes: fc.constant(nodes), map: mapArbitrary(nodes), replicas: replicaCounts }),
   );
 
-  it('makes of any map one that is spread and balanced, and then has nothing more to do', () => {
+  it('makes any map spread and balanced, after which the next plan is empty', () => {
     fc.assert(
       fc.property(badMaps, (request) => {
         const map = rebalanced(request);
@@ -180,7 +180,7 @@ describe('a plan to rebalance', () => {
     );
   });
 
-  /** Nodes in zones of equal size, or each in its own, and as many more as keep it so. */
+  /** Nodes in equal zones, or one per zone, plus added nodes that keep that layout. */
   const scaleOuts = fc
     .record({
       perZone: fc.integer({ min: 1, max: 8 }),
@@ -196,10 +196,10 @@ describe('a plan to rebalance', () => {
       }));
       return { few: all.slice(0, count), all, replicas };
     })
-    // Fewer nodes than copies: whoever comes is given what is missing.
+    // With fewer nodes than copies, a new node would receive all the missing copies.
     .filter(({ few, replicas }) => few.length > replicas);
 
-  it('moves to nodes that are added their ideal share, and 5 % more at most', () => {
+  it('moves at most 5% more than the ideal share of added nodes', () => {
     fc.assert(
       fc.property(scaleOuts, ({ few, all, replicas }) => {
         const map = placed(few, 256, replicas);
@@ -212,7 +212,7 @@ describe('a plan to rebalance', () => {
     );
   });
 
-  it('moves from nodes that are gone or drain what they had, and 5 % more at most', () => {
+  it('moves at most 5% more than the copies of down or draining nodes', () => {
     fc.assert(
       fc.property(scaleOuts, fc.constantFrom('down', 'draining'), (scaleOut, state) => {
         const { few, all, replicas } = scaleOut;
@@ -221,7 +221,7 @@ describe('a plan to rebalance', () => {
         const nodes = [...few, ...leaving.map((node) => ({ ...node, state }))];
         const after = rebalanced({ map, nodes, replicas });
         const share = leaving.reduce((sum, node) => sum + copiesOf(map, node), 0);
-        // Some of the dead may have held all copies of a shard.
+        // The dead nodes may have held all copies of a shard.
         if (state === 'draining') expectIdeal(after, few, replicas);
         expect(copiesMade(map, after, all)).toBeLessThanOrEqual(Math.ceil(share * 1.05));
       }),
@@ -232,25 +232,22 @@ describe('a plan to rebalance', () => {
   it.each([
     ['by number', false],
     ['by loads', true],
-  ])(
-    'gives nodes that are added their share of the leads and switches no others, %s',
-    (_, isByLoads) => {
-      fc.assert(
-        fc.property(scaleOuts, ({ few, all, replicas }) => {
-          const map = placed(few, 256, replicas);
-          const load = { bytes: 2 ** 26, opsPerSecond: 1000 };
-          const loads = new Map(map.shards.map(({ id }) => [id, load]));
-          const after = rebalanced({ map, nodes: all, replicas, ...(isByLoads ? { loads } : {}) });
-          const share = (256 * (all.length - few.length)) / all.length;
-          const switched = after.shards.filter(
-            ({ primary }, index) => primary !== map.shards[index].primary,
-          );
-          expect(switched.length).toBeLessThanOrEqual(Math.ceil(share * 1.3) + 1);
-        }),
-        { numRuns: 25 * EFFORT },
-      );
-    },
-  );
+  ])('switches few primaries beyond the share of added nodes, %s', (_, isByLoads) => {
+    fc.assert(
+      fc.property(scaleOuts, ({ few, all, replicas }) => {
+        const map = placed(few, 256, replicas);
+        const load = { bytes: 2 ** 26, opsPerSecond: 1000 };
+        const loads = new Map(map.shards.map(({ id }) => [id, load]));
+        const after = rebalanced({ map, nodes: all, replicas, ...(isByLoads ? { loads } : {}) });
+        const share = (256 * (all.length - few.length)) / all.length;
+        const switched = after.shards.filter(
+          ({ primary }, index) => primary !== map.shards[index].primary,
+        );
+        expect(switched.length).toBeLessThanOrEqual(Math.ceil(share * 1.3) + 1);
+      }),
+      { numRuns: 25 * EFFORT },
+    );
+  });
 
   it('moves little more than the share of a node that upsets the spread over zones', () => {
     const zoned = fc.record({
@@ -270,7 +267,7 @@ describe('a plan to rebalance', () => {
     );
   });
 
-  it('never leaves a shard with fewer live copies than it has or is to have', () => {
+  it('never drops a shard below both its current and its target number of live copies', () => {
     const anyState = badMaps.chain(({ nodes, map, replicas }) =>
       fc.record({
         map: fc.constant(map),
@@ -309,7 +306,7 @@ describe('a plan to rebalance', () => {
   });
 });
 
-/** How many copies of the second map are not in the first. */
+/** Counts the copies in the second map that are not in the first. */
 function copiesMade(before: ShardMap, after: ShardMap, nodes: readonly PlacementNode[]): number {
   return nodes.reduce((sum, { id }) => {
     const isNew = after.shards.filter(
@@ -320,8 +317,8 @@ function copiesMade(before: ShardMap, after: ShardMap, nodes: readonly Placement
   }, 0);
 }
 
-describe('a plan to repair', () => {
-  it('fills what a dead node leaves missing and touches nothing else', () => {
+describe('a repair plan', () => {
+  it('replaces the copies of a dead node and changes nothing else', () => {
     const all = flatNodes(5);
     const map = placed(all, 64, 2);
     const nodes = all.with(2, { ...all[2], state: 'down' });
@@ -332,7 +329,7 @@ describe('a plan to repair', () => {
     expect(short).toEqual([]);
   });
 
-  it('keeps a draining node where no other could take its copies, but not as primary', () => {
+  it('keeps a draining node as a replica if no other node can take its copies', () => {
     const all = flatNodes(2);
     const map = placed(all, 4, 1);
     const nodes = all.with(0, { ...all[0], state: 'draining' });
@@ -343,7 +340,7 @@ describe('a plan to repair', () => {
     expect(short).toEqual([]);
   });
 
-  it('leaves shards that nobody holds any more to those who promote', () => {
+  it('leaves shards without a live copy to failover', () => {
     const all = flatNodes(3);
     const map = placed(all, 9, 0);
     const nodes = all.with(1, { ...all[1], state: 'down' });
@@ -351,7 +348,7 @@ describe('a plan to repair', () => {
     expect([moves, short]).toEqual([[], []]);
   });
 
-  it('adds and drops copies when their number changes', () => {
+  it('adds and drops copies when the replica count changes', () => {
     const nodes = flatNodes(4);
     const map = placed(nodes, 16, 1);
     const more = mapAfter(map, planMoves({ map, nodes, replicas: 2, scope: 'repair' }).moves);
@@ -364,7 +361,7 @@ describe('a plan to repair', () => {
   });
 });
 
-describe('a plan by loads', () => {
+describe('a load-based plan', () => {
   const loadsArbitrary = fc.array(
     fc.record({
       bytes: fc.integer({ min: 0, max: 64 * 1024 * 1024 }),
@@ -373,7 +370,7 @@ describe('a plan by loads', () => {
     { minLength: 64, maxLength: 64 },
   );
 
-  it('brings the fullest node to its ideal and the largest shard, and then rests', () => {
+  it('brings each node to within one shard of its ideal, and then makes no moves', () => {
     fc.assert(
       fc.property(fc.integer({ min: 3, max: 8 }), loadsArbitrary, (count, drawn) => {
         const nodes = flatNodes(count);
@@ -397,7 +394,7 @@ describe('a plan by loads', () => {
     );
   });
 
-  it('takes large shards off a node that has all of them, though it has no more than others', () => {
+  it('moves large shards off a node that has all of them, despite equal counts', () => {
     const nodes = flatNodes(4);
     const map = placed(nodes, 64, 0);
     const heavy = map.shards.filter(({ primary }) => primary === nodes[0].id);
@@ -415,7 +412,7 @@ describe('a plan by loads', () => {
     expect(planMoves({ map, nodes, replicas: 0, scope: 'rebalance' }).moves).toEqual([]);
   });
 
-  it('leaves alone what differs by little', () => {
+  it('ignores small imbalances', () => {
     const nodes = flatNodes(4);
     const map = placed(nodes, 64, 1);
     const loads = new Map(
@@ -428,7 +425,7 @@ describe('a plan by loads', () => {
   });
 });
 
-it('a node that nobody reaches is given nothing, and keeps what it has', () => {
+it('an unreachable node is assigned nothing and keeps its copies', () => {
   const cases = treeArbitrary.chain((nodes) =>
     fc.record({
       nodes: fc.constant(nodes),
@@ -445,7 +442,7 @@ it('a node that nobody reaches is given nothing, and keeps what it has', () => {
       for (const { shard, from, to } of moves) {
         expect([from, to, map.shards[shard].primary]).not.toContain(id);
       }
-      // What is told to leave it does, where another can copy it.
+      // It is not a move target while it is draining either.
       const draining = nodes.map((node) =>
         node.id === id ? { ...node, state: 'draining' as const } : node,
       );

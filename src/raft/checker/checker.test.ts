@@ -1,6 +1,6 @@
 /**
- * The promises that no historical mistake breaks: here a judge is told what cannot be. The others are
- * tried by the mistakes of `testing/mutants.ts`.
+ * Tests the invariants that no historical bug violates, by feeding the checker impossible states.
+ * The mutants in `testing/mutants.ts` exercise the others.
  */
 import { describe, expect, test } from 'vitest';
 import { RAFT_LIMITS } from '../options.ts';
@@ -12,7 +12,7 @@ import { asClusterId, asPeerId, asTerm } from '../types.ts';
 
 const COMMANDS = ['x', 'y'].map((command) => new TextEncoder().encode(command));
 
-/** The leader of a group of its own, whose first entry is of `term`. */
+/** The leader of a single-node group whose first entry has the given `term`. */
 function leaderAlone(name: string, checker = newChecker(1000), term = 1): TestPeer {
   const peer = new TestPeer({
     identity: { cluster: asClusterId('test'), id: asPeerId(name) },
@@ -35,20 +35,20 @@ function write(peer: TestPeer): void {
   while (peer.writes.length > 0) peer.persist(peer.writes.length, 0);
 }
 
-/** Tells of a peer that it is now as its `twin`. */
+/** Reports the state of `twin` to the checker as the peer's own. */
 function replace({ id }: TestPeer, checker: ReturnType<typeof newChecker>, twin: TestPeer): void {
   const effects = twin.step({ kind: 'tick' }, 0);
   checker.stepped(id, twin.core, { kind: 'tick' }, effects, 0);
 }
 
-describe('a judge notices that', () => {
-  test('two logs have different entries of one index and term', () => {
+describe('the checker detects that', () => {
+  test('two logs have different entries with the same index and term', () => {
     const checker = newChecker(1000);
     leaderAlone('a', checker);
     expect(() => leaderAlone('b', checker)).toThrow(/^log-matching/);
   });
 
-  test('a later leader lacks what was committed', () => {
+  test('a later leader lacks a committed entry', () => {
     const checker = newChecker(1000);
     leaderAlone('a', checker);
     expect(() => leaderAlone('b', checker, 9)).toThrow(/^leader-completeness/);
@@ -61,7 +61,7 @@ describe('a judge notices that', () => {
     expect(() => replace(leader, checker, leaderAlone('a'))).toThrow(/^leader-append-only/);
   });
 
-  test('a commit index falls', () => {
+  test('a commit index decreases', () => {
     const checker = newChecker(1000);
     const [leader, twin] = [leaderAlone('a', checker), leaderAlone('a')];
     for (const peer of [leader, twin]) {
@@ -71,7 +71,7 @@ describe('a judge notices that', () => {
     expect(() => replace(leader, checker, twin)).toThrow(/^commit-never-regresses/);
   });
 
-  test('a disk has lost what it had acknowledged', () => {
+  test('a disk has lost acknowledged entries', () => {
     const leader = leaderAlone('a');
     leader.crash(0, false);
     leader.disk.entries = leader.disk.entries.slice(0, 1);

@@ -34,7 +34,7 @@ test('the invariants hold under any mix of faults', () => {
   );
 }, 60_000);
 
-test('a leader whose tick came late counts as stalled, though it took other steps meanwhile', () => {
+test('a leader with a late tick counts as stalled, even if it took other steps', () => {
   const messages = { loss: 13, repeat: 92, reorder: 126 };
   const peers = { crash: 0, cut: 1, change: 6, transfer: 0, pause: 4, burst: 1 };
   const disks = { snapshot: 1, damage: 0, stall: 1, slow: 0 };

@@ -87,7 +87,7 @@ const PLACES = {
 };
 
 describe.each(Object.entries(PLACES))('in %s', (_, program) => {
-  test('a program is suspended when that is due, and ends as it would have', () => {
+  test('a program suspends on request and returns the same result', () => {
     const plain = run(program, false);
     const suspended = run(program, true);
     expect(plain.suspensions).toBe(0);

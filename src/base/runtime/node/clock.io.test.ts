@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { timers } from './clock.ts';
 
-test('deferred calls run in order, and what they defer comes in a later turn', async () => {
+test('deferred calls run in order, and nested ones run in a later turn', async () => {
   const seen: string[] = [];
   await new Promise<void>((resolve) => {
     timers.defer(() => {
@@ -18,7 +18,7 @@ test('deferred calls run in order, and what they defer comes in a later turn', a
   expect(seen).toEqual(['first', 'second', 'next turn', 'of the first']);
 });
 
-test('a deferred call that fails keeps the others from nothing', () => {
+test('a deferred call that throws does not prevent the others from running', () => {
   const program = `
     const { timers } = await import('${new URL('clock.ts', import.meta.url).href}');
     process.on('uncaughtException', ({ message }) => console.log(message));

@@ -2,17 +2,17 @@ import { describe, expect, it } from 'vitest';
 import { Coalescing, type CoalescedConnection } from './coalescing.ts';
 
 const REST_MS = 0.05;
-/** It has to be busy for so long before it rests. */
+/** The number of busy turns before the loop starts to sleep. */
 const BUSY_TURNS = 65 * 512;
 
-/** `bytes`: of each read. */
+/** `bytes` is the size of each read. */
 interface Load {
   readonly turnMs: number;
   readonly busy: number;
   readonly bytes?: number;
 }
 
-/** Clients that each send a request, wait for the reply, and need a while before the next. */
+/** Clients that each send a request, wait for the reply, and pause before the next. */
 class ClosedLoop {
   nowMs = 1000;
   idleMs = 0;
@@ -32,7 +32,7 @@ class ClosedLoop {
     this.coalescing.restMsMax = REST_MS;
   }
 
-  /** Turns with so many reads each, which keep the loop busy for a part of the time. */
+  /** Runs `count` turns of `reads` reads each, with the loop busy for a fraction of the time. */
   turns(count: number, reads: number, { turnMs, busy, bytes = 36 }: Load): void {
     for (let turn = 0; turn < count; turn++) {
       for (let read = 0; read < reads; read++) {
@@ -51,7 +51,7 @@ class ClosedLoop {
 const BUSY: Load = { turnMs: 0.01, busy: 1 };
 
 describe('an event loop that serves many clients', () => {
-  it('rests where they keep it busy one by one', () => {
+  it('sleeps to batch reads when single requests keep it busy', () => {
     const loop = new ClosedLoop(50);
     loop.turns(BUSY_TURNS, 1, BUSY);
     loop.turns(100, 2, BUSY);
@@ -65,13 +65,13 @@ describe('an event loop that serves many clients', () => {
     ['where requests are rare', 50, 1, { turnMs: 0.1, busy: 1 }],
     ['where they come together by themselves', 50, 25, BUSY],
     ['where they come in pipelines', 50, 8, { ...BUSY, bytes: 600 }],
-  ])('does not rest %s', (_, clients, reads, load) => {
+  ])('does not sleep %s', (_, clients, reads, load) => {
     const loop = new ClosedLoop(clients);
     loop.turns(2 * BUSY_TURNS, reads, load);
     expect(loop.rests).toEqual([]);
   });
 
-  it('does not rest after a pause of the machine, whatever has gathered', () => {
+  it('does not sleep because of a short backlog after a machine pause', () => {
     const loop = new ClosedLoop(50);
     for (let pause = 0; pause < 10; pause++) {
       loop.turns(BUSY_TURNS / 4, 1, BUSY);
@@ -80,7 +80,7 @@ describe('an event loop that serves many clients', () => {
     expect(loop.rests).toEqual([]);
   });
 
-  it('ends its rests as soon as they bring nothing', () => {
+  it('stops sleeping as soon as that no longer batches reads', () => {
     const loop = new ClosedLoop(50);
     loop.turns(BUSY_TURNS, 1, BUSY);
     loop.turns(100, 2, BUSY);
@@ -89,14 +89,14 @@ describe('an event loop that serves many clients', () => {
     expect(loop.rests.length - before).toBeLessThanOrEqual(5);
   });
 
-  it('never rests where it is not to', () => {
+  it('never sleeps if coalescing is disabled', () => {
     const loop = new ClosedLoop(50);
     loop.coalescing.restMsMax = 0;
     loop.turns(2 * BUSY_TURNS, 1, BUSY);
     expect(loop.rests).toEqual([]);
   });
 
-  it('ends its rests once it keeps up without them', () => {
+  it('stops sleeping once it keeps up without coalescing', () => {
     const loop = new ClosedLoop(50);
     loop.turns(BUSY_TURNS, 1, BUSY);
     loop.turns(100, 2, BUSY);
@@ -107,7 +107,7 @@ describe('an event loop that serves many clients', () => {
     expect(loop.rests).toEqual([]);
   });
 
-  it('goes on with them while it would fall behind', () => {
+  it('keeps sleeping while it would otherwise fall behind', () => {
     const loop = new ClosedLoop(50);
     loop.turns(BUSY_TURNS, 2, BUSY);
     loop.rests.length = 0;

@@ -58,7 +58,7 @@ async function until(condition: () => boolean): Promise<void> {
   while (!condition()) await new Promise((resolve) => setImmediate(resolve));
 }
 
-/** A round trip that is not cut: what was on its way before has had its chance to arrive. */
+/** A round trip on an uncut connection, which gives earlier traffic time to arrive. */
 async function roundTrip(): Promise<void> {
   const { listener, accepted } = await listen(network);
   const near = await dial(network, listener);
@@ -78,7 +78,7 @@ async function pair() {
   return { cuttable, near, far, nearHeard: hear(near), farHeard: hear(far), listener, accepted };
 }
 
-it('carries all bytes in order, however often it is cut and healed', async () => {
+it('delivers all bytes in order, however often it is cut and healed', async () => {
   const step = fc.oneof(
     fc.constantFrom('cut' as const, 'heal' as const),
     fc.record({ by: fc.constantFrom('near', 'far'), text: fc.string({ minLength: 1 }) }),
@@ -113,7 +113,7 @@ it('carries all bytes in order, however often it is cut and healed', async () =>
   );
 });
 
-it('is silent both ways while it is cut, and says how much waits', async () => {
+it('blocks both directions while cut, and reports the queued bytes', async () => {
   const { cuttable, near, far, nearHeard, farHeard } = await pair();
   cuttable.cut();
   say(near, 'from the lonely');
@@ -129,7 +129,7 @@ it('is silent both ways while it is cut, and says how much waits', async () => {
   expect(near.bytesQueued).toBe(0);
 });
 
-it('tells nobody on the other side of a connection that is given up meanwhile', async () => {
+it('hides a close from the peer until it heals', async () => {
   const { cuttable, near, nearHeard, farHeard } = await pair();
   cuttable.cut();
   near.destroy();
@@ -140,7 +140,7 @@ it('tells nobody on the other side of a connection that is given up meanwhile', 
   await until(() => farHeard.isClosed);
 });
 
-it('makes no connection while it is cut, nor one that was given up', async () => {
+it('defers connection attempts while cut, and drops cancelled ones', async () => {
   const { cuttable, listener, accepted } = await pair();
   cuttable.cut();
   const late = dial(cuttable, listener);
@@ -159,7 +159,7 @@ it('makes no connection while it is cut, nor one that was given up', async () =>
   expect(accepted).toHaveLength(2);
 });
 
-it('hands on what others have connected meanwhile once it heals, and spares what is to be spared', async () => {
+it('defers accepted connections until it heals, except on exempt listeners', async () => {
   let isSparing = false;
   const cuttable = new CuttableNetwork(network, () => isSparing);
   const inner = await listen(cuttable);

@@ -20,7 +20,7 @@ beforeEach(() => {
 
 afterEach(() => fs.rmSync(root, { recursive: true }));
 
-/** Also asserts what holds for every call: nothing is called back before the call has returned. */
+/** Also asserts that the callback is never invoked synchronously. */
 function result<T>(call: (done: Done<T>) => void): Promise<T> {
   return new Promise((resolve, reject) => {
     let returned = false;
@@ -55,7 +55,7 @@ describe('a file open for appending', () => {
     fc.record({ kind: fc.constant('sync' as const) }),
   );
 
-  test('carries out calls in their order, however many are made at once', async () => {
+  test('executes concurrent calls in order', async () => {
     let run = 0;
     await fc.assert(
       fc.asyncProperty(fc.array(operation, { maxLength: 20 }), async (operations) => {
@@ -87,7 +87,7 @@ describe('a file open for appending', () => {
     );
   });
 
-  test('goes on at the end of a file that was there', async () => {
+  test('appends to the end of an existing file', async () => {
     fs.writeFileSync(nodePath.join(root, 'log'), 'before ');
     const file = await open('log');
     await result((done) => file.append(utf8('after'), done));
@@ -95,7 +95,7 @@ describe('a file open for appending', () => {
     expect(new TextDecoder().decode(await read('log'))).toBe('before after');
   });
 
-  test('says that it is closed', async () => {
+  test('fails with EBADF after close', async () => {
     const file = await open('log');
     await result((done) => file.close(done));
     const error = await failure(result((done) => file.append(utf8('late'), done)));
@@ -104,7 +104,7 @@ describe('a file open for appending', () => {
     expect((await failure(result((done) => file.close(done)))).code).toBe('EBADF');
   });
 
-  test('reports a full disk, and goes on with the calls behind it', async () => {
+  test('reports a full disk and continues with the queued calls', async () => {
     fs.symlinkSync('/dev/full', nodePath.join(root, 'full'));
     const file = await open('full');
     const refused = failure(result((done) => file.append(utf8('x'), done)));
@@ -119,7 +119,7 @@ describe('a file open for appending', () => {
 });
 
 describe('reading', () => {
-  test('gives what there is, at any offset', async () => {
+  test('returns the available bytes at any offset', async () => {
     const content = Uint8Array.from({ length: 1000 }, (_, index) => index % 251);
     fs.writeFileSync(nodePath.join(root, 'data'), content);
     await fc.assert(
@@ -130,7 +130,7 @@ describe('reading', () => {
     expect(await result((done) => disk.size('data', done))).toBe(1000);
   });
 
-  test('tells a missing file from a directory', async () => {
+  test('distinguishes a missing file from a directory', async () => {
     fs.mkdirSync(nodePath.join(root, 'directory'));
     expect((await failure(read('missing'))).code).toBe('ENOENT');
     expect((await failure(result((done) => disk.size('missing', done)))).code).toBe('ENOENT');
@@ -142,7 +142,7 @@ describe('reading', () => {
 });
 
 describe('directories', () => {
-  test('are made with their parents, the root too, and made again without harm', async () => {
+  test('are created recursively, including the root, and idempotently', async () => {
     disk = createDisk(nodePath.join(root, 'new', 'root'));
     await result((done) => disk.makeDirectory('a/b/c', done));
     await result((done) => disk.makeDirectory('a/b/c', done));
@@ -152,7 +152,7 @@ describe('directories', () => {
     expect(fs.statSync(nodePath.join(root, 'new/root/a/b/c')).isDirectory()).toBe(true);
   });
 
-  test('list their names by code unit, and follow renames and removals', async () => {
+  test('list names in code unit order, and reflect renames and removals', async () => {
     for (const name of ['b', 'é', 'B', '10', '9', 'a']) await open(name);
     await result((done) => disk.rename('b', 'a', done));
     await result((done) => disk.remove('9', done));
@@ -172,7 +172,7 @@ describe('directories', () => {
   });
 });
 
-test('no path leads out of the root', async () => {
+test('no path escapes the root', async () => {
   const outside = ['..', '../x', 'a/../../x', '/etc/passwd', '', 'a//b', './a', 'a/', 'a\0b'];
   for (const path of outside) {
     const calls: Array<Promise<unknown>> = [
@@ -203,13 +203,13 @@ describe('a lock', () => {
     );
     await result((done) => first.release(done));
     const second = await locked();
-    // The first holder can do no harm to the second.
+    // A second release by the first holder does not affect the new holder.
     await result((done) => first.release(done));
     expect((await failure(locked())).code).toBe('EBUSY');
     await result((done) => second.release(done));
   });
 
-  test('is held against other processes, and ends with the holder, even one that is killed', async () => {
+  test('excludes other processes, and is released when its holder is killed', async () => {
     const module = JSON.stringify(new URL('./disk.ts', import.meta.url).href);
     const program = `
       const { createDisk } = await import(${module});
@@ -232,7 +232,7 @@ describe('a lock', () => {
     await result((done) => lock.release(done));
   });
 
-  test('says why it could not be taken', async () => {
+  test('reports why it could not be acquired', async () => {
     const missing = await failure(result((done) => disk.lock('none/LOCK', done)));
     expect(missing.code).toBe('ENOENT');
     fs.mkdirSync(nodePath.join(root, 'directory'));

@@ -10,7 +10,7 @@ const QUIET: HeapState = {
   heldMs: 0,
 };
 
-/** After how many seconds garbage is collected, at a state that stays. */
+/** Seconds until a garbage collection is due, given a constant state. */
 function secondsUntil(watch: GarbageWatch, state: HeapState): number {
   for (let second = 0; second < 600; second++) {
     if (watch.isTime({ ...state, nowMs: state.nowMs + second * 1000 })) return second;
@@ -18,14 +18,14 @@ function secondsUntil(watch: GarbageWatch, state: HeapState): number {
   return Infinity;
 }
 
-it('collects what the start has left, once', () => {
+it('collects startup garbage once', () => {
   const watch = new GarbageWatch();
   expect(secondsUntil(watch, QUIET)).toBe(20);
   watch.collected(QUIET);
   expect(secondsUntil(watch, QUIET)).toBe(Infinity);
 });
 
-it('collects what clients have left soon after, when the process is quiet', () => {
+it('collects soon after clients disconnect if the process is idle', () => {
   const watch = new GarbageWatch();
   watch.collected(QUIET);
   const served = { ...QUIET, nowMs: 60_000, bytesUsed: 60 * MB, connections: 10_000 };
@@ -33,7 +33,7 @@ it('collects what clients have left soon after, when the process is quiet', () =
   expect(secondsUntil(watch, { ...served, nowMs: 700_000, connections: 0 })).toBe(1);
 });
 
-it('does so after a while where the process is never quiet', () => {
+it('collects after a delay if the process is never idle', () => {
   const watch = new GarbageWatch();
   watch.collected(QUIET);
   const state = { ...QUIET, nowMs: 60_000, bytesUsed: 60 * MB, workShare: 0.9 };
@@ -48,7 +48,7 @@ it('does not add a collection to long turns, nor to the gaps between them', () =
   expect(secondsUntil(watch, { ...state, nowMs: 700_000 })).toBe(1);
 });
 
-it('does so seldom where it helps little', () => {
+it('backs off if a collection frees little', () => {
   const watch = new GarbageWatch();
   watch.collected(QUIET);
   const state = { ...QUIET, nowMs: 60_000, bytesUsed: 60 * MB };
@@ -58,7 +58,7 @@ it('does so seldom where it helps little', () => {
   expect(secondsUntil(watch, { ...state, bytesUsed: 80 * MB })).toBe(20);
 });
 
-it('looks again after a collection while clients were leaving, which finds only a part', () => {
+it('collects again if clients were still disconnecting during a collection', () => {
   const watch = new GarbageWatch();
   watch.collected(QUIET);
   const served = { ...QUIET, nowMs: 60_000, bytesUsed: 120 * MB, connections: 10_000 };

@@ -47,7 +47,7 @@ async function settle(): Promise<void> {
   await expect.poll(() => far.received, POLL).toBe('.');
 }
 
-test('under any changes of rules, both streams arrive whole, in order and before the close', async () => {
+test('both streams arrive intact, in order and before the close, as rules change', async () => {
   const rule = fc.record({
     direction: fc.constantFrom('in', 'out'),
     delayMs: fc.constantFrom(undefined, 1, 3),

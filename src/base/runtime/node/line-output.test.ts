@@ -9,7 +9,7 @@ afterEach(() => void vi.useRealTimers());
 
 const settled = async () => new Promise((resolve) => setImmediate(resolve));
 
-test('a reader that stands still costs lines, and no memory without end', async () => {
+test('a stalled reader causes dropped lines, not unbounded memory growth', async () => {
   let take: (() => void) | undefined;
   const taken: string[] = [];
   const stream = new Writable({

@@ -1,4 +1,4 @@
-/** The log of a real process, on a pipe whose reader goes away and comes back. */
+/** Tests the log of a real process on a pipe whose reader disconnects and reconnects. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
@@ -15,7 +15,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect, test } from 'vitest';
 
-/** Logs each line that it is given, and says so. */
+/** Logs each input line, then echoes it to stdout. */
 const PROGRAM = `
   import { createLog } from ${JSON.stringify(join(import.meta.dirname, 'log.ts'))};
   import { createInterface } from 'node:readline';
@@ -26,7 +26,7 @@ const PROGRAM = `
   }`;
 
 test.each(['json', 'text'])(
-  'a log in %s that nobody reads costs its lines alone',
+  'a %s log without a reader drops lines and reports them, without crashing',
   async (format) => {
     const directory = mkdtempSync(join(tmpdir(), 'cachectl-log-'));
     const fifo = join(directory, 'log');

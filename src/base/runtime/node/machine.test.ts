@@ -17,7 +17,7 @@ function write(files: Readonly<Record<string, string | number>>): void {
   }
 }
 
-test('the smallest limit of all groups above a process holds', () => {
+test('the lowest limit among the ancestor cgroups applies', () => {
   write({
     'proc/self/cgroup': '0::/pods.slice/pod1/main',
     'sys/fs/cgroup/pods.slice/memory.max': 300 * MIB,
@@ -27,7 +27,7 @@ test('the smallest limit of all groups above a process holds', () => {
   expect(memoryAllowed(root)).toBe(200 * MIB);
 });
 
-test('the older interface is read, also where a container sees only the top of its path', () => {
+test('reads cgroup v1, even if a container sees only the root of its path', () => {
   write({
     'proc/self/cgroup': '5:cpu,cpuacct:/docker/ab\n4:memory:/docker/ab\n0::/',
     'sys/fs/cgroup/memory/memory.limit_in_bytes': 200 * MIB,
@@ -35,7 +35,7 @@ test('the older interface is read, also where a container sees only the top of i
   expect(memoryAllowed(root)).toBe(200 * MIB);
 });
 
-test('without a limit it is the memory of the machine', () => {
+test('falls back to the total memory if there is no limit', () => {
   write({
     'proc/self/cgroup': '4:memory:/x',
     'sys/fs/cgroup/memory/x/memory.limit_in_bytes': '9223372036854771712',

@@ -26,7 +26,7 @@ function output(bytes: Uint8Array): OutputBuffer {
   return buffer;
 }
 
-/** Collects all that arrives until the peer ends or the connection closes. */
+/** Collects all data until the peer ends or the connection closes. */
 function collect(connection: Connection): Promise<Buffer> {
   return new Promise((resolve) => {
     const pieces: Buffer[] = [];
@@ -61,7 +61,7 @@ describe.each([
     });
   }
 
-  it('closes a connection whose handler throws on input, and tells the handler', async () => {
+  it('closes a connection whose handler throws on input, and notifies the handler', async () => {
     const events: string[] = [];
     const listener = await listen((connection) => {
       void collect(connection).then(() => connection.destroy());
@@ -83,7 +83,7 @@ describe.each([
     await closed(listener);
   });
 
-  it('carries bytes both ways unchanged, and closes in order', async () => {
+  it('delivers bytes both ways unchanged, and closes gracefully', async () => {
     const listener = await listen((connection) => {
       connection.start({
         onData(bytes, start, end) {
@@ -124,7 +124,7 @@ describe.each([
     await closed(listener);
   });
 
-  it('tells the peer that a connection which was reset is broken, and closes it once', async () => {
+  it('reports a reset to the peer as ECONNRESET, and tolerates a second reset', async () => {
     const accepted = Promise.withResolvers<Connection>();
     const listener = await listen((connection) => accepted.resolve(connection));
     const client = await connect(listener.address);
@@ -165,7 +165,7 @@ describe.each([
     await closed(listener);
   });
 
-  it('queues what the peer does not read, tells how much, and drains when it reads', async () => {
+  it('queues unread output, reports its size, and drains when the peer reads', async () => {
     const accepted = Promise.withResolvers<Connection>();
     const listener = await listen((connection) => accepted.resolve(connection));
     const client = await connect(listener.address);
@@ -190,7 +190,7 @@ describe.each([
     await closed(listener);
   });
 
-  it('gives slow peers their own bytes from one shared buffer, whatever the sizes', async () => {
+  it('sends slow peers the correct bytes from one shared buffer, at any size', async () => {
     const servers: Connection[] = [];
     let accepted = Promise.withResolvers<void>();
     const listener = await listen((connection) => {
@@ -251,7 +251,7 @@ describe.each([
     await closed(listener);
   });
 
-  it('tells of the close of a connection that closed before it was started, once', async () => {
+  it('reports the close once if a connection closed before it was started', async () => {
     const listener = await listen(() => {});
     const client = await connect(listener.address);
     client.destroy();
@@ -274,7 +274,7 @@ describe.each([
     expect(calls).toEqual(['close']);
   });
 
-  it('names a refused connection and a port that is taken', async () => {
+  it('reports ECONNREFUSED and EADDRINUSE', async () => {
     const listener = await listen(() => {});
     const taken = await new Promise<SystemError>((resolve, reject) => {
       network.listen(listener.address, {
@@ -288,7 +288,7 @@ describe.each([
     await expect(connect(listener.address)).rejects.toMatchObject({ code: 'ECONNREFUSED' });
   });
 
-  it('is read before timers go off that are late, as on a busy machine', async () => {
+  it('delivers input before overdue timers fire, as on a busy machine', async () => {
     const accepted = Promise.withResolvers<Connection>();
     const listener = await listen((connection) => accepted.resolve(connection));
     const client = await connect(listener.address);
@@ -309,7 +309,7 @@ describe.each([
     cancelled.push(timers.after(5, () => see('cancelled')));
     timers.after(5, () => see('timer'));
     server.send(output(Buffer.from('x')));
-    // The process is held up, with what was sent in its socket.
+    // Stall the process while the data is in its socket buffer.
     const untilMs = performance.now() + 100;
     while (performance.now() < untilMs);
     await both.promise;

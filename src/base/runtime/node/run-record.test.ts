@@ -7,7 +7,7 @@ import { beginRun, runRecordPath } from './run-record.ts';
 const root = mkdtempSync(join(tmpdir(), 'cachectl-run-'));
 afterAll(() => rmSync(root, { recursive: true }));
 
-test('tells a process that was killed from one that ended, and the want of memory', async () => {
+test('distinguishes a clean exit, a kill and an OOM kill', async () => {
   const path = join(root, 'state', 'node.run');
   const vmstat = join(root, 'vmstat');
   const kills = (count: number) => writeFileSync(vmstat, `pgfault 7\noom_kill ${count}\n`);
@@ -16,7 +16,7 @@ test('tells a process that was killed from one that ended, and the want of memor
   expect(first.death).toBeUndefined();
   await first.end();
   expect((await beginRun(path, vmstat)).death).toBeUndefined();
-  // Neither of these ends by itself.
+  // Neither of these runs ends cleanly.
   expect((await beginRun(path, vmstat)).death).toBe('killed');
   kills(4);
   const last = await beginRun(path, vmstat);
@@ -24,7 +24,7 @@ test('tells a process that was killed from one that ended, and the want of memor
   await last.end();
 });
 
-test('does without where it cannot write', async () => {
+test('tolerates an unwritable path', async () => {
   const file = join(root, 'file');
   writeFileSync(file, '');
   const record = await beginRun(join(file, 'node.run'));
@@ -32,7 +32,7 @@ test('does without where it cannot write', async () => {
   await record.end();
 });
 
-test('is kept where systemd or the user has state', () => {
+test('is stored in the systemd or XDG state directory', () => {
   expect(runRecordPath('n', { STATE_DIRECTORY: '/var/lib/cachectl:/x' })).toBe(
     '/var/lib/cachectl/n.run',
   );

@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { sleepCounter } from './sleep.ts';
 
-test('sleep is counted to two steps of the uptime, and nothing else is', () => {
+test('counts only suspended time, to within two uptime ticks', () => {
   const step = fc.record({
     awakeUs: fc.integer({ min: 1000, max: 50_000 }),
     asleepUs: fc.oneof(fc.constant(0), fc.integer({ min: 1, max: 5_000_000 })),
@@ -26,7 +26,7 @@ test('sleep is counted to two steps of the uptime, and nothing else is', () => {
   );
 });
 
-test('the uptime is read once in a millisecond', () => {
+test('the uptime is read once per millisecond', () => {
   let nowUs = 0;
   let reads = 0;
   const uptime = (): number => {

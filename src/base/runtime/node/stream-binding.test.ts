@@ -19,7 +19,7 @@ const BINDING = {
   kLastWriteWasAsync: 1,
 };
 
-test('a Node whose handles lack what a node calls is refused when it starts', () => {
+test('rejects a Node.js version whose handles lack required methods', () => {
   expect(checkBinding(BINDING, { TCP: Handle })).toBe(BINDING);
   class Other {
     readStart(): void {}

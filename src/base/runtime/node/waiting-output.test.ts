@@ -9,7 +9,7 @@ const outputs = fc.array(
   fc.record({ length: fc.integer({ min: 1, max: 40_000 }), isShared: fc.boolean() }),
 );
 
-it('has all that was sent, in order', () => {
+it('keeps all output, in order', () => {
   fc.assert(
     fc.property(outputs, (given) => {
       const waiting = new WaitingOutput();
@@ -31,7 +31,7 @@ it('has all that was sent, in order', () => {
   );
 });
 
-it('takes hardly more memory than what a client leaves unread', () => {
+it('uses little more memory than the unread output', () => {
   const waiting = new WaitingOutput();
   const output = new OutputBuffer(16 * 1024);
   for (let reply = 0; reply < 10_000; reply++) {
@@ -44,7 +44,7 @@ it('takes hardly more memory than what a client leaves unread', () => {
   expect(held).toBeLessThan(3 * waiting.bytes);
 });
 
-it('does not copy what others get, too', () => {
+it('does not copy shared output', () => {
   const message = new Uint8Array(100);
   const waiting = new WaitingOutput();
   waiting.add(new SharedOutput().show(message));

@@ -21,7 +21,7 @@ import type { Stream } from './stream.ts';
 const KEY = Buffer.from('key');
 const GROUP = Buffer.from('group');
 
-/** An id is a number here: its lower half counts by itself, and goes over to the next above 4 billion. */
+/** An entry: its ID in hex, then its fields and values. */
 type Entry = readonly [id: string, ...content: string[]];
 
 type Change =
@@ -44,12 +44,12 @@ function idAbove(lastId: Uint8Array, ms: number, number: bigint): Uint8Array {
 
 const hex = (id: Uint8Array): string => Buffer.from(id).toString('hex');
 
-/** A stream in an engine whose cleaner is always at work, and what it should hold. */
+/** A stream in an engine with constant compaction, and its reference model. */
 class Pair {
   readonly engine = new Engine({ memoryBytes: 8 * 1024 * 1024, random: sequence(3) });
   readonly domain = this.engine.addDomain(0, 'noeviction');
   readonly entries: Entry[] = [];
-  /** By id: whose it is. */
+  /** The consumer of each pending entry, by ID. */
   readonly pending = new Map<string, string>();
   #given = 0;
   #last = '';
@@ -121,7 +121,7 @@ class Pair {
     } else if (change.do === 'acknowledge') {
       const from = change.at % Math.max(1, pending.size);
       const ids = [...pending.keys()].slice(from, from + change.count);
-      // One that is not pending, and one again.
+      // Include an ID that is not pending, and sometimes a duplicate.
       const named = [hex(newId()), ...ids, ...ids.slice(0, change.at % 2)];
       strictEqual(edit.release(Buffer.from(named.join(''), 'hex'), named.length), ids.length);
       for (const id of ids) pending.delete(id);
@@ -256,7 +256,7 @@ const anyChange: fc.Arbitrary<Change> = fc.oneof(
 const blockEntriesMax = fc.constantFrom(0, 1, 3, 100);
 
 describe('a stream in the engine', () => {
-  it('holds what an array does, while the cleaner moves its parts', () => {
+  it('matches an array while compaction moves its parts', () => {
     fc.assert(
       fc.property(
         fc.array(anyChange, { minLength: 1, maxLength: 200, size: 'max' }),
@@ -274,7 +274,7 @@ describe('a stream in the engine', () => {
     );
   });
 
-  it('is copied in pieces while it changes, to the same stream', () => {
+  it('is copied correctly in chunks while it changes', () => {
     fc.assert(
       fc.property(
         fc.array(anyChange, { minLength: 20, maxLength: 150, size: 'max' }),
@@ -328,7 +328,7 @@ describe('a stream in the engine', () => {
     );
   });
 
-  it('takes little more than its contents, and gives all memory back', () => {
+  it('uses little more memory than its contents, and frees it', () => {
     const pair = new Pair(100);
     const entries = 20_000;
     const value = 'v'.repeat(16);

@@ -14,7 +14,7 @@ beforeAll(async () => {
   files = await testFiles();
 });
 
-/** The same files, with others in their place; what is wrong with them in words. */
+/** Replaces some of the files and returns the resulting error message, or 'none'. */
 function faultOf(changed: Partial<Record<'cert' | 'key' | 'ca', string | Buffer>>): string {
   const { directory, cert, key, ca } = files;
   const paths = { cert, key, ca };
@@ -32,8 +32,8 @@ function faultOf(changed: Partial<Record<'cert' | 'key' | 'ca', string | Buffer>
   }
 }
 
-describe('files as people save them', () => {
-  it('are taken with line ends of Windows, in UTF-16, in DER, and in any order', () => {
+describe('certificate files', () => {
+  it('are accepted with CRLF line endings, in UTF-16, in DER, and in any order', () => {
     const cert = readFileSync(files.cert, 'utf8');
     const ca = readFileSync(files.ca, 'utf8');
     expect(faultOf({ cert: cert.replaceAll('\n', '\r\n') })).toBe('none');
@@ -46,7 +46,7 @@ describe('files as people save them', () => {
     expect(faultOf({ cert: ca + cert })).toBe('none');
   });
 
-  it('are refused with the file and the cause', async () => {
+  it('are rejected with the file name and the cause', async () => {
     const cert = readFileSync(files.cert, 'utf8');
     const key = readFileSync(files.key, 'utf8');
     const foreign = await makeCa('foreign');
@@ -77,7 +77,7 @@ describe('files as people save them', () => {
     );
   });
 
-  it('are refused by a wrong clock, and both times are named', () => {
+  it('are rejected outside their validity period, with both times in the error', () => {
     const atMs = Date.UTC(2026, 0, 1);
     expect(() => readCertificates(files, atMs)).toThrow(
       /own\.crt: 'CN=n1' is not valid before .*, and by this machine's clock it is 2026-01-01T00:00Z/,

@@ -7,7 +7,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { serveHttps } from './secure-http.ts';
 import { secureNetwork } from './test-support.ts';
 
-it.each([true, false])('speaks HTTPS, and HTTP if that is allowed: %s', async (allowsPlain) => {
+it.each([true, false])('serves HTTPS, and HTTP if allowed: %s', async (allowsPlain) => {
   const { credentials, files } = await secureNetwork();
   const server = createServer((request, response) => response.end(`you asked for ${request.url}`));
   serveHttps(server, credentials, { allowsPlain });

@@ -28,14 +28,14 @@ beforeAll(async () => {
   files = await testFiles();
 });
 
-/** Answers each connection with what has come by it. */
+/** Starts an echo server. */
 async function echo(network: Network, security: Security): Promise<number> {
   const listener = await new Promise<Listener>((resolve, reject) => {
     const onConnection = (connection: Connection): void =>
       connection.start({
         onData(bytes, start, end) {
           const output = new OutputBuffer();
-          // As a server does that does not know TLS.
+          // Reply as a server without TLS would.
           if (bytes[start] === 0x16) output.append(Buffer.from('-ERR unknown command\r\n'));
           else output.append(bytes, start, end);
           connection.send(output);
@@ -55,7 +55,7 @@ async function echo(network: Network, security: Security): Promise<number> {
   return listener.address.port;
 }
 
-/** What the server says to `hello`, or why there is no connection. */
+/** Returns the server's reply to `hello`, or the connection error. */
 async function say(network: Network, port: number): Promise<string> {
   const connection = await new Promise<Connection | SystemError>((resolve) => {
     const address = { host: '127.0.0.1', port };
@@ -76,7 +76,7 @@ async function say(network: Network, port: number): Promise<string> {
   return heard.promise;
 }
 
-/** The same for any caller. */
+/** Like `say`, but with arbitrary TLS client options. */
 async function saySecurely(port: number, options: ConnectionOptions): Promise<string> {
   const socket = connectSecurely({
     host: '127.0.0.1',
@@ -94,8 +94,8 @@ async function saySecurely(port: number, options: ConnectionOptions): Promise<st
   return pieces.join('');
 }
 
-describe('who calls', () => {
-  it('is let in as a member by its certificate alone', async () => {
+describe('a connecting peer', () => {
+  it('is accepted as a member only with a member certificate', async () => {
     const refusals: string[] = [];
     const onRefused = (_from: string, reason: string): void => void refusals.push(reason);
     const { network } = await secureNetwork({ onRefused }, files);
@@ -115,7 +115,7 @@ describe('who calls', () => {
   });
 
   it.each(['clients', 'members'] as const)(
-    'is told by %s why its certificate is not accepted',
+    'gets the reason when the %s port rejects its certificate',
     async (security) => {
       const { network } = await secureNetwork({}, files);
       const port = await echo(network, security);
@@ -131,7 +131,7 @@ describe('who calls', () => {
     },
   );
 
-  it('does not take a stranger for a member of its cluster', async () => {
+  it('rejects a server whose certificate is from another CA', async () => {
     const { network: other } = await secureNetwork();
     const { network } = await secureNetwork({}, files);
     expect(await say(network, await echo(other, 'everybody'))).toBe(
@@ -140,8 +140,8 @@ describe('who calls', () => {
   });
 });
 
-describe('plain text', () => {
-  it('is told that a port speaks TLS', async () => {
+describe('plaintext', () => {
+  it('gets an error on a TLS port', async () => {
     const { network } = await secureNetwork({}, files);
     const port = await echo(network, 'clients');
     const socket = connectPlainly(port, '127.0.0.1');
@@ -151,7 +151,7 @@ describe('plain text', () => {
     expect(pieces.join('')).toBe('-ERR this port speaks TLS\r\n');
   });
 
-  it('passes between members in both directions until it is no longer allowed', async () => {
+  it('works between members in both directions until it is disallowed', async () => {
     const { network: going } = await secureNetwork({ allowsPlain: true }, files);
     const { network: there } = await secureNetwork({ allowsPlain: false }, files);
     const [plainPort, goingPort, therePort] = [
@@ -170,7 +170,7 @@ describe('plain text', () => {
 });
 
 describe('new certificates', () => {
-  it('are shown to whoever comes, and connections that there are stay', async () => {
+  it('are presented to new connections, and stay in use if a reload fails', async () => {
     const own = await testFiles();
     const { network, credentials } = await secureNetwork({}, own);
     const port = await echo(network, 'clients');
@@ -195,7 +195,7 @@ describe('new certificates', () => {
     expect(await serialShown()).toBe(credentials.own?.serialNumber);
   });
 
-  it('end connections of an authority that is withdrawn, and let nobody back in', async () => {
+  it('close connections that rely on a removed CA, and prevent reconnection', async () => {
     const own = await testFiles();
     const { network, credentials } = await secureNetwork({}, own);
     const port = await echo(network, 'members');
@@ -215,7 +215,7 @@ describe('new certificates', () => {
     expect(await say(caller.network, port)).toMatch(/was issued by 'CN=next'/);
   });
 
-  it('end the connection of a certificate that is withdrawn, and no other', async () => {
+  it('close only the connection whose certificate is revoked', async () => {
     const own = await testFiles();
     const { ca, directory, authority: issuer } = own;
     const crl = join(directory, 'ca.crl');
@@ -248,7 +248,7 @@ describe('new certificates', () => {
   });
 });
 
-it('callers that are turned away leave nothing open, however they go', async () => {
+it('rejected clients leak no sockets, however they disconnect', async () => {
   const { network } = await secureNetwork({}, files);
   const [members, clients] = [await echo(network, 'members'), await echo(network, 'clients')];
   const open = (): number =>
@@ -260,7 +260,7 @@ it('callers that are turned away leave nothing open, however they go', async () 
     const plainly = connectPlainly(clients, host);
     for (const socket of [secure, plainly]) socket.on('error', () => {}).write('hello');
     await once(secure, 'data');
-    // What is unread stands before the end.
+    // Unread data precedes the FIN.
     secure.end('more');
     if (caller % 2 === 0) plainly.resetAndDestroy();
     else plainly.resume().end('more');
