@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { MemoryCache } from './index.ts';
 
-test('a cache in memory does what a cluster does', async () => {
+test('the in-memory cache behaves like a cluster', async () => {
   const server = new MemoryCache();
   const [cache, other] = [
     await server.connect({ timeout: '5s' }),
@@ -32,7 +32,7 @@ test('a cache in memory does what a cluster does', async () => {
     code: 'ERR_CACHECTL_CONNECT',
   });
   server.restore();
-  // A client may wait for a moment before it connects anew.
+  // A client may back off briefly before it reconnects.
   const isSet = async () =>
     cache.set('greeting', 'again').then(
       () => true,

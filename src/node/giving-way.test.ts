@@ -1,7 +1,7 @@
 /**
- * What a node does that no client waits for gives way while clients have to wait all the time.
+ * Background work yields to clients while the node is overloaded.
  *
- * In this world whatever the node times takes time, and two tenants ask for more than it can do.
+ * Here every clock read takes time, and two tenants send more than the node can handle.
  */
 import { expect, test } from 'vitest';
 import { tenantOf } from './cluster/test-support.ts';
@@ -13,7 +13,7 @@ const TICK_US = 25;
 const PRESSED_MS = 300;
 const HOUR_MS = 3_600_000;
 
-/** A node with keys, and with two clients that ask for far more than it can do. */
+/** A node with keys, and two clients that overload it. */
 function overloaded(ttlMs: number): NodeWorld {
   const world = new NodeWorld({ isReplicated: true, tickUs: TICK_US });
   const tenants = ['default', 'shop'].map((name, number) => tenantOf(name, number));
@@ -34,7 +34,7 @@ function overloaded(ttlMs: number): NodeWorld {
   return world;
 }
 
-/** How many requests are answered in a while. */
+/** How many requests are served in `PRESSED_MS`. */
 function answeredBy(world: NodeWorld): number {
   const { stats } = world.cacheNode;
   const before = stats.commands;
@@ -44,7 +44,7 @@ function answeredBy(world: NodeWorld): number {
 
 const undisturbed = answeredBy(overloaded(HOUR_MS));
 
-test('the removal of keys that have expired', () => {
+test('active expiry yields to clients', () => {
   const world = overloaded(110);
   const { defaultDomain } = world.cacheNode;
   expect(answeredBy(world)).toBeGreaterThan(0.9 * undisturbed);
@@ -53,7 +53,7 @@ test('the removal of keys that have expired', () => {
   expect(defaultDomain.items).toBe(0);
 });
 
-test('a copy of a shard', () => {
+test('a full sync yields to clients', () => {
   const world = overloaded(HOUR_MS);
   world.follow([0], 0);
   while (world.sent('COPY').length === 0) world.run(1);
@@ -65,7 +65,7 @@ test('a copy of a shard', () => {
   expect(world.sent('COPIED')).toHaveLength(1);
 });
 
-test('commands that take many turns', () => {
+test('multi-turn commands yield to other clients', () => {
   const world = overloaded(HOUR_MS);
   const searches = Array.from({ length: 50 }, () => ['KEYS', 'nothing']);
   const replies = world.connect('node', ...searches).received;
@@ -74,14 +74,14 @@ test('commands that take many turns', () => {
   expect(replies.join('')).toBe('*0\r\n'.repeat(searches.length));
 });
 
-test('but not where other clients of a proxy wait for it on the same connection', () => {
+test('a multi-turn command does not yield on a shared proxy connection', () => {
   const world = overloaded(HOUR_MS);
   const [{ bootId }] = world.leader.nodes();
   const greeting = ['CARRY', bootId, '0', '2', 'proxy'];
   const replies = world.connect('node', greeting, ['KEYS', 'nothing'], ['GET', 'none']).received;
   let waitedMs = 0;
   for (; !replies.join('').endsWith('$-1\r\n'); waitedMs++) world.run(1);
-  // A proxy's greeting is answered with the id of its connection.
+  // The reply to a proxy's handshake is its connection id.
   expect(replies.join('')).toMatch(/^:\d+\r\n\*0\r\n\$-1\r\n$/);
   expect(waitedMs).toBeLessThan(50);
 });

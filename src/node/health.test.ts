@@ -20,7 +20,7 @@ test('a node whose heartbeats get no reply is not serving, and reports that to t
   expect([reports.at(0), reports.at(-1)]).toEqual([undefined, true]);
 });
 
-test('a shard that is frozen for a switch counts as unserved once there is no leader', () => {
+test('a shard frozen for a switchover counts as unserved once there is no leader', () => {
   const world = new NodeWorld({ shards: 2 });
   const { epoch, shards } = world.leader.map;
   const [facts] = world.leader.nodes();

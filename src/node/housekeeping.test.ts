@@ -4,7 +4,7 @@ import { SimWorld, nodeOptions } from '../../test/harness/simulated/world.ts';
 
 const HOUR_US = 3_600_000_000;
 
-/** The process is stopped for an hour between any two looks at the clock. */
+/** Simulates a one-hour process pause between any two clock reads. */
 function everStopped(runtime: Runtime): Runtime {
   const { clock } = runtime;
   let stoppedUs = 0;
@@ -12,7 +12,7 @@ function everStopped(runtime: Runtime): Runtime {
   return { ...runtime, clock: { wallUs: () => clock.wallUs(), monotonicUs } };
 }
 
-test('a node frees what was flushed in time, though it was stopped for long meanwhile', () => {
+test('a node eventually frees flushed keys, despite long process pauses', () => {
   const world = new SimWorld({ wallUs: HOUR_US });
   const { engine } = world.spawn('node', (runtime) =>
     world.runNode('node', everStopped(runtime), nodeOptions('node')),

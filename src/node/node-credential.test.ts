@@ -1,4 +1,4 @@
-/** A node shows its credential for internal traffic to no client, not even to an administrator. */
+/** A node never reveals its internal credential to a client, not even to an administrator. */
 import { expect, test } from 'vitest';
 import { bootFingerprint } from '../model/index.ts';
 import { factsOf } from './cluster/test-support.ts';
@@ -11,7 +11,7 @@ function open(world: NodeWorld, ...requests: ReadonlyArray<readonly string[]>): 
   return received;
 }
 
-test('CARRY takes the boot id, and not the fingerprint that APIs show', () => {
+test('CARRY accepts the boot id, but not the fingerprint that APIs expose', () => {
   const world = new NodeWorld();
   const [{ bootId }] = world.leader.nodes();
   expect(open(world, ['CARRY', bootId, '0', '2'])).toEqual(['+OK\r\n']);
@@ -20,7 +20,7 @@ test('CARRY takes the boot id, and not the fingerprint that APIs show', () => {
   }
 });
 
-test('no command shows a boot id', () => {
+test('no command reveals a boot id', () => {
   const world = new NodeWorld();
   const [{ bootId }] = world.leader.nodes();
   open(world, ['CONFIG', 'SET', 'slowlog-log-slower-than', '0']);

@@ -12,20 +12,20 @@ function answersTo(world: NodeWorld, ...words: string[]): string {
 const valueOf = (world: NodeWorld, name: string): string =>
   answersTo(world, 'CONFIG', 'GET', name).split('\r\n').at(-2) ?? '';
 
-test('what a cluster decides is refused by a node, with what to do instead', () => {
+test('CONFIG SET rejects cluster-managed and out-of-range values, with guidance', () => {
   const world = new NodeWorld();
   const set = (...words: string[]) => answersTo(world, 'CONFIG', 'SET', ...words);
   expect(set('maxmemory-policy', 'noeviction')).toContain(
     'cachectl tenant update default --policy noeviction',
   );
   expect(answersTo(world, 'CONFIG', 'GET', 'maxmemory-policy')).toContain('allkeys-lru');
-  // Tools set what is so already.
+  // Tools often set a parameter to its current value.
   expect(set('maxmemory-policy', 'allkeys-lru')).toBe('+OK\r\n');
   expect(set('proto-max-bulk-len', '257mb')).toContain('between 1048576 and 268435456');
   expect(set('maxmemory', '0')).toContain('a node always has a limit');
 });
 
-test('what nobody can change has a value, may be set to it, and says what to do instead', () => {
+test('an immutable parameter accepts only its current value, and suggests an alternative', () => {
   const world = new NodeWorld();
   const set = (...words: string[]) => answersTo(world, 'CONFIG', 'SET', ...words);
   for (const { name, write, instead } of PARAMETERS) {
@@ -44,7 +44,7 @@ test('CONFIG RESETSTAT counts as the first command after it', () => {
   expect(answersTo(world, 'INFO', 'commandstats')).toContain('cmdstat_config|resetstat:calls=1,');
 });
 
-test('the unread replies of all clients may be a share of the memory', () => {
+test('maxmemory-clients accepts a percentage of maxmemory', () => {
   const world = new NodeWorld();
   const set = (value: string) => answersTo(world, 'CONFIG', 'SET', 'maxmemory-clients', value);
   expect(set('50%')).toBe('+OK\r\n');

@@ -4,7 +4,7 @@ import { NodeWorld, OTHER } from '../../test/harness/simulated/node.ts';
 
 const SHARDS = 4;
 
-test('a node that ends serves its clients for as long as its shards leave, however late', () => {
+test('a stopping node keeps serving clients while its shards move, however slowly', () => {
   const world = new NodeWorld({ shards: SHARDS, isReplicated: true });
   const [{ id }] = world.leader.nodes();
   world.leader.beginsSwitches = true;

@@ -1,4 +1,4 @@
-/** Values from memory are never older than what the proxy itself has let through. */
+/** Cached values are never older than the writes that this proxy has forwarded. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { slotOfKey } from '../model/index.ts';
@@ -7,12 +7,12 @@ import type { ReplyReceiver } from './request.ts';
 
 const KEY = Buffer.from('key');
 const SLOT = slotOfKey(KEY, 0, KEY.length);
-/** Below what the cache allows for. */
+/** Less than the delay that the cache tolerates. */
 const DELAY_MS_MAX = 400;
-/** How long a value may be kept though its node tells nothing. */
+/** How long a value may be cached without an invalidation from its node. */
 const AGE_MS_MAX = 1000;
 
-/** What the key's value says: how many writes it has seen, by this proxy and past it. */
+/** The key's value: the number of writes through this proxy, and of those that bypassed it. */
 interface Value {
   readonly own: number;
   readonly foreign: number;
@@ -21,10 +21,10 @@ interface Value {
 /** A node, with one connection for clients' writes and one for the cache; each is in order. */
 class World {
   nowMs = 1000;
-  /** What this proxy's clients have written so far. */
+  /** The number of writes by this proxy's clients so far. */
   written = 0;
   value: Value = { own: 0, foreign: 0 };
-  /** When each write past the proxy was carried out. */
+  /** When each write that bypassed the proxy was applied. */
   readonly foreignMs: number[] = [];
   readonly cache = new NearCache(
     (_, __, receiver) => this.#ask(receiver),
@@ -72,7 +72,7 @@ class World {
     return { own, foreign };
   }
 
-  /** The connection of the cache is lost, with all that is on its way. */
+  /** Drops the cache's connection, with everything in flight. */
   lose(): void {
     this.#life++;
     this.cache.forgetAll();
@@ -114,7 +114,7 @@ const step = fc.oneof(
   fc.constantFrom('write', 'writeElsewhere', 'lose'),
 );
 
-test('a value has all that was written by this proxy, and is a second old at most', () => {
+test('a cached value reflects all writes through this proxy, and is at most 1 s stale', () => {
   let hits = 0;
   fc.assert(
     fc.property(

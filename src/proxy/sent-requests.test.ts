@@ -6,20 +6,20 @@ import { SentRequests } from './sent-requests.ts';
 
 const step = fc.oneof(
   fc.integer({ min: 1, max: 5000 }),
-  // Twice as often, so that now and then all are answered.
+  // Twice as likely, so that the queue sometimes drains.
   fc.constantFrom('answer' as const),
   fc.constantFrom('answer' as const),
   fc.constantFrom('send' as const, 'take' as const),
 );
 
-test('each request is given back once, in order, with the bytes that it had', () => {
+test('each request is returned once, in order, with its original bytes', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 400, size: 'max' }), (steps) => {
       const requests = new SentRequests({ bytes: 0, bytesMax: 0 });
       const wanted: Array<{ number: number; text: string; isSent: boolean }> = [];
       let wire = '';
       let written = '';
-      /** What the network has yet to read. */
+      /** Buffers that the socket has not yet consumed. */
       const queued: Uint8Array[] = [];
       let isTakenAtOnce = true;
       const take = (): void => {

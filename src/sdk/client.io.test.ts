@@ -15,7 +15,7 @@ import { clientRuntime } from '../base/runtime/node/client.ts';
 import { connect } from './connect.ts';
 import { CacheClient, type CacheOptions, DEFAULTS } from './index.ts';
 
-/** Tests share a machine with others: what is not about time has plenty of it. */
+/** Tests share a machine, so those that do not test timing use generous timeouts. */
 const CALM = { timeout: '10s', connectTimeout: '10s', onReadError: 'throw' } as const;
 
 interface Server extends AsyncDisposable {
@@ -66,7 +66,7 @@ describe.each(SERVERS)('a client of %s', (_, start) => {
     );
   });
 
-  test('keeps a value of a megabyte, and text in UTF-8', async () => {
+  test('round-trips a 1 MB value and UTF-8 text', async () => {
     const value = Buffer.alloc(1024 * 1024, 'abc');
     expect(await cache.set('big', value)).toBe(true);
     expect(value.equals((await cache.get('big')) ?? Buffer.alloc(0))).toBe(true);
@@ -74,7 +74,7 @@ describe.each(SERVERS)('a client of %s', (_, start) => {
     expect(Buffer.from((await cache.get('schlüssel')) ?? []).toString()).toBe('wört €');
   });
 
-  test('tells a missing key, and whether it deleted one', async () => {
+  test('returns undefined for a missing key, and whether delete removed a key', async () => {
     expect(await cache.get('missing')).toBeUndefined();
     expect(await cache.ttl('missing')).toBeUndefined();
     await cache.set('there', '1');
@@ -83,7 +83,7 @@ describe.each(SERVERS)('a client of %s', (_, start) => {
     expect(await cache.get('there')).toBeUndefined();
   });
 
-  test('sets only where the key is absent, or only where it is present', async () => {
+  test('supports conditional sets with onlyIf', async () => {
     expect(await cache.set('once', '1', { onlyIf: 'present' })).toBe(false);
     expect(await cache.set('once', '1', { onlyIf: 'absent' })).toBe(true);
     expect(await cache.set('once', '2', { onlyIf: 'absent' })).toBe(false);
@@ -91,7 +91,7 @@ describe.each(SERVERS)('a client of %s', (_, start) => {
     expect(String.fromCharCode(...((await cache.get('once')) ?? []))).toBe('3');
   });
 
-  test('lets keys live as long as it is told', async () => {
+  test('applies TTLs, and rejects invalid ones', async () => {
     await cache.set('short', 'x', { ttl: 30 });
     await cache.set('long', 'x', { ttl: '10m' });
     await cache.set('endless', 'x');
@@ -110,7 +110,7 @@ describe.each(SERVERS)('a client of %s', (_, start) => {
     expect(await cache.get('bad')).toBeUndefined();
   });
 
-  test('counts', async () => {
+  test('increments counters', async () => {
     const sums = await Promise.all(Array.from({ length: 100 }, () => cache.incr('hits')));
     expect(sums).toEqual(Array.from({ length: 100 }, (_one, index) => index + 1));
     expect(await cache.incr('hits', { by: -40 })).toBe(60);
@@ -119,7 +119,7 @@ describe.each(SERVERS)('a client of %s', (_, start) => {
     });
   });
 
-  test('passes on what the server says', async () => {
+  test('reports server errors and unsafe integer results', async () => {
     await cache.set('word', 'abc');
     await expect(cache.incr('word')).rejects.toMatchObject({
       code: 'ERR_CACHECTL_SERVER',
@@ -133,7 +133,7 @@ describe.each(SERVERS)('a client of %s', (_, start) => {
     expect(String(await cache.get('huge'))).toBe('9007199254740993');
   });
 
-  test('takes a batch that is larger than what may be under way', async () => {
+  test('accepts a batch that is larger than the in-flight limit', async () => {
     const seeds = [`127.0.0.1:${server.port}`];
     await using own = await connect({ seeds, ...CALM, callsPerNodeMax: 7 });
     const keys = Array.from({ length: 100 }, (_one, index) => `batch:${index}`);
@@ -142,7 +142,7 @@ describe.each(SERVERS)('a client of %s', (_, start) => {
   });
 
   test.each([5, true, null, undefined, {}, new Date(0), ['a'], 5n, new ArrayBuffer(1)])(
-    'refuses %o as a key and as a value, and goes on',
+    'rejects %o as a key and as a value, and stays usable',
     async (mistake) => {
       const wrong = mistake as string;
       const refused = (name: string) => ({
@@ -175,7 +175,7 @@ describe.each(SERVERS)('a client of %s', (_, start) => {
     [{ EX: 5 }, "set has no option 'EX'; it has ttl, onlyIf, timeout, signal"],
     [60, 'the argument of set is 60'],
     [null, 'the argument of set is null'],
-  ])('refuses options that would do nothing: %j', async (options, message) => {
+  ])('rejects options that would have no effect: %j', async (options, message) => {
     const call = cache.set('unstored', 'x', options as object);
     await expect(call).rejects.toMatchObject({
       code: 'ERR_CACHECTL_VALUE',
@@ -184,7 +184,7 @@ describe.each(SERVERS)('a client of %s', (_, start) => {
     expect(await cache.get('unstored')).toBeUndefined();
   });
 
-  test('says that a value is too long for the node, and goes on', async () => {
+  test('rejects a value that is too long for the node, and stays usable', async () => {
     const long = cache.set('too long', Buffer.alloc(600 * 1024 * 1024));
     await expect(long).rejects.toMatchObject({
       code: 'ERR_CACHECTL_VALUE',
@@ -193,7 +193,7 @@ describe.each(SERVERS)('a client of %s', (_, start) => {
     expect(await cache.get('too long')).toBeUndefined();
   });
 
-  test('never asks for the time of day, so that a clock may step', async () => {
+  test('never reads the wall clock, so clock steps do not affect it', async () => {
     const wallUs = (): number => {
       throw new Error('the time of day was asked for');
     };
@@ -209,7 +209,7 @@ describe.each(SERVERS)('a client of %s', (_, start) => {
     await own.close();
   });
 
-  test('can be passed to map, which adds arguments of its own', async () => {
+  test('has methods that ignore the extra arguments from map and forEach', async () => {
     await cache.setMany([
       ['m1', '1'],
       ['m2', '2'],
@@ -224,7 +224,7 @@ describe.each(SERVERS)('a client of %s', (_, start) => {
     expect(await Promise.all(removed)).toEqual([true, true]);
   });
 
-  test('is not let in with a wrong secret', async () => {
+  test('fails to connect with a wrong secret', async () => {
     const seeds = [`127.0.0.1:${server.port}`];
     await expect(connect({ seeds, ...CALM, tenant: 'shop', secret: 'no' })).rejects.toMatchObject({
       code: 'ERR_CACHECTL_AUTH',
@@ -232,7 +232,7 @@ describe.each(SERVERS)('a client of %s', (_, start) => {
     });
   });
 
-  test('takes no calls once it is closed, and may be closed twice', async () => {
+  test('rejects calls once it is closed, and can be closed twice', async () => {
     const own = await connect({ seeds: [`127.0.0.1:${server.port}`], ...CALM });
     const last = own.set('last', 'x');
     await Promise.all([own.close(), own.close()]);
@@ -241,7 +241,7 @@ describe.each(SERVERS)('a client of %s', (_, start) => {
   });
 });
 
-describe('cache trouble', () => {
+describe('a cache failure', () => {
   test('is a miss for reads and an error for writes, and is counted', async () => {
     await using server = await startNode();
     await using cache = await connect({ seeds: [`127.0.0.1:${server.port}`], timeout: '10s' });
@@ -254,7 +254,7 @@ describe('cache trouble', () => {
     expect(readsFailedAsMiss).toBe(failures - 1);
   });
 
-  test('comes within the timeout of the call, where nothing answers', async () => {
+  test("is reported within the call's timeout if the server does not respond", async () => {
     const all = '*1\r\n*3\r\n:0\r\n:16383\r\n*2\r\n$0\r\n\r\n:';
     const server = createServer((socket) => {
       socket.once('data', () => socket.write(`${all}${socket.localPort}\r\n`));
@@ -272,7 +272,7 @@ describe('cache trouble', () => {
     server.close();
   });
 
-  test('of connecting names the address', async () => {
+  test('while connecting names the address', async () => {
     const port = await freePort();
     await expect(connect({ seeds: [`127.0.0.1:${port}`] })).rejects.toMatchObject({
       code: 'ERR_CACHECTL_CONNECT',
@@ -294,7 +294,7 @@ describe('cache trouble', () => {
     [{ seeds: ['h:1'], timeout: '5 parsecs' }, "timeout is '5 parsecs'"],
     [{ seeds: ['h:1'], tenant: 'shop' }, "tenant 'shop' is given without its secret"],
     [{ seeds: ['h:1'], callsPerNodeMax: 0 }, 'callsPerNodeMax is 0'],
-  ])('of its own making is refused: %j', async (options, message) => {
+  ])('from invalid options is reported by connect: %j', async (options, message) => {
     await expect(connect(options as CacheOptions)).rejects.toMatchObject({
       code: 'ERR_CACHECTL_VALUE',
       message: expect.stringContaining(message),
@@ -302,7 +302,7 @@ describe('cache trouble', () => {
   });
 });
 
-describe.skipIf(redisServerIsMissing())('a client of a Redis Cluster of two', () => {
+describe.skipIf(redisServerIsMissing())('a client of a two-node Redis Cluster', () => {
   let servers: RedisServer[];
   let admins: Redis[];
   let cache: CacheClient;
@@ -338,7 +338,7 @@ describe.skipIf(redisServerIsMissing())('a client of a Redis Cluster of two', ()
     expect(cache.stats().redirections).toBe(0);
   });
 
-  test('follows a slot that has moved, and learns of it', async () => {
+  test('follows a MOVED redirect, and updates its slot map', async () => {
     const key = 'moving';
     const from = slotOf(key) < 8192 ? 0 : 1;
     const target = String(await admins[1 - from].call('CLUSTER', 'MYID'));
@@ -362,7 +362,7 @@ async function startClusterMember(): Promise<RedisServer> {
   return startRedisServer('--cluster-enabled', 'yes', '--cluster-port', `${bus}`);
 }
 
-test('the defaults are what they say', () => {
+test('the defaults have the expected values', () => {
   expect(DEFAULTS).toEqual({
     timeout: 250,
     connectTimeout: 2_000,

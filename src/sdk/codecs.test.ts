@@ -1,4 +1,4 @@
-/** Which types come back, as the compiler sees them. */
+/** Type-level tests of return types. */
 import { expectTypeOf, test } from 'vitest';
 import { type CacheCalls, type CacheClient, type CacheNamespace, codecs } from './index.ts';
 
@@ -7,7 +7,7 @@ interface User {
   readonly born: Date;
 }
 
-test('a codec without a type of its own takes that of the load', () => {
+test('an untyped codec infers its type from the loader', () => {
   const load = async (): Promise<User | undefined> => undefined;
   const read = (cache: CacheCalls) => ({
     v8: cache.getOrSet({ key: 'k', load, codec: codecs.v8() }),

@@ -1,4 +1,4 @@
-/** The plugin in real applications, which share a cache as processes do. */
+/** The plugin in real Fastify apps that share a cache, as separate processes would. */
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
 import { expect, test } from 'vitest';
 import { MemoryCache } from '../memory/index.ts';
@@ -48,7 +48,7 @@ async function start(memory: MemoryCache, made: string[]): Promise<FastifyInstan
   return app;
 }
 
-test('one request makes the answer for all, in whatever process', async () => {
+test('one request generates the response for all, across processes', async () => {
   const memory = new MemoryCache();
   const made: string[] = [];
   const apps = [await start(memory, made), await start(memory, made)];
@@ -155,7 +155,7 @@ test.each(PERSONAL.flatMap((header) => STAGES.map((stage) => [...header, stage] 
   },
 );
 
-test('variants are cached, keep the headers of their own hooks, and end with their key', async () => {
+test('variants are cached, keep their own hook headers, and are deleted with their key', async () => {
   const app = fastify();
   await app.register(cachePlugin, { cache: await new MemoryCache().connect(PATIENT) });
   app.addHook('onRequest', async (request, reply) => {
@@ -185,7 +185,7 @@ test('variants are cached, keep the headers of their own hooks, and end with the
   await app.close();
 });
 
-test('a response to a conditional request, or one of an earlier release, is not reused', async () => {
+test('a response to a conditional request, or from an older release, is not reused', async () => {
   const app = fastify();
   await app.register(cachePlugin, { cache: await new MemoryCache().connect(PATIENT) });
   app.get('/', { config: { cache: {} } }, ({ headers }, reply) => {
@@ -198,7 +198,7 @@ test('a response to a conditional request, or one of an earlier release, is not 
   await app.close();
 });
 
-test('what cannot be is refused when a route is made', async () => {
+test('invalid options are rejected when a route or the plugin is registered', async () => {
   const app = fastify();
   await app.register(cachePlugin, { cache: await new MemoryCache().connect(PATIENT) });
   const code = 'ERR_CACHECTL_VALUE';
@@ -212,7 +212,7 @@ test('what cannot be is refused when a route is made', async () => {
   await expect(other.register(cachePlugin, {} as never)).rejects.toMatchObject({ code });
 });
 
-test('a key function that reads the query chooses its parameters, and its key deletes all', async () => {
+test('a key function selects the query parameters, and delete removes all variants', async () => {
   const app = fastify();
   await app.register(cachePlugin, { cache: await new MemoryCache().connect(PATIENT) });
   let runs = 0;

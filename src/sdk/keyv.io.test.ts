@@ -1,4 +1,4 @@
-/** Keyv itself, in both versions that are in use, and cache-manager, which brings its own, on a real node. */
+/** Keyv 5 and 6, and cache-manager with its bundled Keyv, against a real node. */
 import { createCache } from 'cache-manager';
 import { Keyv } from 'keyv';
 import { Keyv as Keyv5 } from 'keyv-5';
@@ -22,7 +22,7 @@ afterAll(async () => {
   await node[Symbol.asyncDispose]();
 });
 
-/** What both versions have. */
+/** The API common to both versions. */
 interface AnyKeyv {
   get(key: string): Promise<unknown>;
   getMany(keys: string[]): Promise<unknown>;
@@ -48,7 +48,7 @@ describe.each(versions)('Keyv %s', (version, create) => {
   const make = (name: string) =>
     create({ store: new KeyvStorage(cache), namespace: `${name}-${version}` });
 
-  test('values come back as they were, one by one and together', async () => {
+  test('values round-trip, individually and in batches', async () => {
     const keyv = make('values');
     const values = [{ name: 'Ada' }, 0, false, null, '"ü"', Buffer.from([0, 255])];
     for (const value of values) {
@@ -67,7 +67,7 @@ describe.each(versions)('Keyv %s', (version, create) => {
     expect(await keyv.getMany(['0', '1', '2', '3'])).toEqual([undefined, undefined, undefined, 3]);
   });
 
-  test('the node itself lets them go when their time is up', async () => {
+  test('TTLs are set on the node', async () => {
     const keyv = make('ttl');
     await keyv.set('minute', 1, 60_000);
     await keyv.set('zero', 1, 0);
@@ -85,7 +85,7 @@ describe.each(versions)('Keyv %s', (version, create) => {
     expect(await keyv.get('longest')).toBe(1);
   });
 
-  test('one namespace has nothing of another, whatever their names', async () => {
+  test('namespaces are isolated, whatever their names', async () => {
     const [outer, inner, escaped] = [make('a'), make(`a-${version}:b`), make(`a-${version}%3Ab`)];
     await outer.set(`b-${version}:key`, 'outer');
     await inner.set('key', 'inner');
@@ -96,13 +96,13 @@ describe.each(versions)('Keyv %s', (version, create) => {
     expect([await inner.get('key'), await escaped.get('key')]).toEqual(['inner', 'escaped']);
   });
 
-  test('a second Keyv is refused, as it would have the namespace of the first', async () => {
+  test('a second Keyv on the same store is rejected, as it would share the namespace', async () => {
     const store = new KeyvStorage(cache);
     create({ store, namespace: 'first' });
     expect(() => create({ store, namespace: 'second' })).toThrow('belongs to another Keyv');
   });
 
-  test('without the cache reads are misses, and writes tell their error', async () => {
+  test('when the cache is unreachable, reads miss and writes emit an error', async () => {
     const nobody = `127.0.0.1:${await freePort()}`;
     const away = await connect({ seeds: [nobody], optional: true, connectTimeout: '50ms' });
     const keyv = create({ store: new KeyvStorage(away) });
@@ -112,7 +112,7 @@ describe.each(versions)('Keyv %s', (version, create) => {
     expect(errors).toEqual([]);
     expect(await keyv.set('key', 1)).toBe(false);
     expect(errors).toEqual([expect.objectContaining({ code: 'ERR_CACHECTL_CONNECT' })]);
-    // Nobody listens here, and what is loaded is given all the same.
+    // With no error listener, the loaded value is still returned.
     const unheard = create({ store: new KeyvStorage(away) });
     expect([await unheard.set('key', 1), await unheard.delete('key')]).toEqual([false, false]);
     const manager = createCache({ stores: [unheard as never] });
@@ -122,7 +122,7 @@ describe.each(versions)('Keyv %s', (version, create) => {
   });
 });
 
-test('cache-manager loads once, and keeps what it loads here', async () => {
+test('cache-manager loads once, and caches the result in this store', async () => {
   const own = await connect({ seeds, timeout: '10s' });
   const stores = [new Keyv5({ store: new KeyvStorage(own), namespace: 'manager' })];
   const manager = createCache({ stores, ttl: 60_000 });
@@ -146,7 +146,7 @@ test('cache-manager loads once, and keeps what it loads here', async () => {
   await own.closed;
 });
 
-test('what is no client, or no text, is refused with the way out', async () => {
+test('an invalid client or a non-text value is rejected with an explanation', async () => {
   // @ts-expect-error -- as JavaScript may call it
   expect(() => new KeyvStorage(connect({ seeds }))).toThrow('is a promise');
   const keyv = new Keyv({ store: new KeyvStorage(cache), serialization: false });

@@ -1,4 +1,4 @@
-/** What callers may get wrong: it is theirs to hear of, and never ends their process. */
+/** Caller errors are reported to the caller, and never crash the process. */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -29,7 +29,7 @@ afterAll(async () => {
   process.off('unhandledRejection', onUnheard);
 });
 
-/** What the functions of a caller fail with. */
+/** The error that the caller's callbacks throw. */
 const OWN = new Error("the caller's own");
 
 const FAILING = [
@@ -47,7 +47,7 @@ const mistake = fc.constantFrom<unknown[]>(
   ...FAILING,
 );
 
-/** The same, or with a mistake in its place or in that of any of its parts. */
+/** The valid value, or one in which it or any of its parts is replaced by an invalid one. */
 function nearly(right: unknown): fc.Arbitrary<unknown> {
   const same = { weight: 4, arbitrary: fc.constant(right) };
   const wrong = { weight: 1, arbitrary: mistake };
@@ -68,7 +68,7 @@ const codec = { encode: JSON.stringify, decode: (bytes: Uint8Array) => String(by
 const schema = {
   '~standard': { version: 1, vendor: 'own', validate: (value: unknown) => ({ value }) },
 };
-/** Times so short that most reads load. */
+/** Durations so short that most reads call the loader. */
 const times = { ttl: 1, grace: 1, softTimeout: 5, negativeTtl: 5, loadTimeout: '1s' };
 const fill = { ...times, jitter: 0, refreshAhead: 0, tags: ['t'], compressAbove: 10 };
 const load = (): number => 1;
@@ -77,7 +77,7 @@ const save = (): void => {};
 
 const behind = { every: 1, attemptsMax: 1, queueMax: 5, batchMax: 5, onGivenUp: load };
 
-/** Arguments that are right, by method. */
+/** Valid arguments, by method. */
 const VERBS = {
   get: ['k', call],
   getMany: [['k', 'l'], call],
@@ -108,21 +108,21 @@ const STORE = {
   set: ['k', 1],
   delete: ['k'],
 };
-/** They give no promise, and throw. */
+/** These methods are synchronous, so they throw instead of rejecting. */
 const THROWING = new Set(['wrap', 'namespace', 'store', 'on']);
 
 function isPublished(error: unknown): boolean {
   return error === OWN || error instanceof CachectlError;
 }
 
-/** Calls as somebody does who has no types. */
+/** Calls a method without type checks, as JavaScript callers do. */
 function callOf(target: object, name: string, args: readonly unknown[]): unknown {
   const method: unknown = Reflect.get(target, name);
   if (typeof method !== 'function') throw new Error(`there is no ${name}`);
   return Reflect.apply(method, target, args);
 }
 
-/** @returns what the method gives; undefined where it has told of a mistake */
+/** @returns the method's result, or undefined if it reported a caller error */
 async function outcomeOf(target: object, name: string, args: readonly unknown[]): Promise<unknown> {
   let answer: unknown;
   try {
@@ -147,8 +147,8 @@ function methodsOf({ prototype }: { readonly prototype: object }): string[] {
   );
 }
 
-describe('a mistake in any place of any call is told to its caller', () => {
-  test('by the list of all methods', () => {
+describe('an invalid argument anywhere in any call is reported to the caller', () => {
+  test('for every method', () => {
     expect(Object.keys(CLIENT).toSorted()).toEqual(methodsOf(CacheClient).toSorted());
     expect(Object.keys(NAMESPACE).toSorted()).toEqual(methodsOf(CacheNamespace).toSorted());
   });
@@ -186,7 +186,7 @@ describe('a mistake in any place of any call is told to its caller', () => {
   });
 });
 
-describe('what is wrong is named, with what is right', () => {
+describe('errors name the invalid value and what was expected', () => {
   const own = { key: 'own', load };
   const source = { load, save };
   const cached = (): object => cache;
@@ -241,7 +241,7 @@ describe('what is wrong is named, with what is right', () => {
   });
 });
 
-test('what a listener fails with is told as trouble', async () => {
+test("a listener's error is published on the trouble channel", async () => {
   const notified: unknown[] = [];
   const onTrouble = (message: unknown): void => void notified.push(message);
   subscribe('cachectl:trouble', onTrouble);

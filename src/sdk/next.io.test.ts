@@ -1,4 +1,4 @@
-/** As Next.js calls the handlers; `npm run try -- next` has Next.js itself do it. */
+/** Calls the handlers as Next.js does. `npm run try -- next` tests them with Next.js itself. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -18,7 +18,7 @@ async function textOf(entry: UseCacheEntry | undefined): Promise<string | undefi
   return entry === undefined ? undefined : new Response(entry.value).text();
 }
 
-test('what one process keeps of `use cache`, others have until its tag or path is revalidated', async () => {
+test('`use cache` entries are shared across processes until a tag or path is revalidated', async () => {
   const memory = new MemoryCache();
   const [first, second] = [
     useCacheHandler(memory.connect(PATIENT)),
@@ -47,7 +47,7 @@ test('what one process keeps of `use cache`, others have until its tag or path i
   expect(await first.get('old', ['/path'])).toBeUndefined();
 });
 
-test('who wants a value that is being made waits for it, and nobody for one that fails', async () => {
+test('get waits for a pending entry, and misses if the entry fails', async () => {
   const handler = useCacheHandler(new MemoryCache().connect(PATIENT));
   const making = Promise.withResolvers<UseCacheEntry>();
   const storing = handler.set('k', making.promise);
@@ -59,7 +59,7 @@ test('who wants a value that is being made waits for it, and nobody for one that
   expect(await handler.get('failed', [])).toBeUndefined();
 });
 
-test('pages are shared, with all that belongs to them, and go with their tags', async () => {
+test('pages are shared with all their data, and are invalidated by their tags', async () => {
   const memory = new MemoryCache();
   const First = incrementalCacheHandler(memory.connect(PATIENT));
   const Second = incrementalCacheHandler(memory.connect(PATIENT));
@@ -125,7 +125,7 @@ test.each([
   expect(ageOf(fetched)).toBeGreaterThan(forever.revalidate);
 });
 
-test('without a cache all is made anew, and nothing fails', async () => {
+test('without a cache, reads miss and writes resolve; an invalid client is rejected', async () => {
   const memory = new MemoryCache();
   const handler = useCacheHandler(memory.connect(PATIENT));
   await handler.set('k', Promise.resolve(entryOf('one')));

@@ -1,4 +1,4 @@
-/** Spans and metrics of a client, with OpenTelemetry itself. */
+/** A client's spans and metrics, with the real OpenTelemetry SDK. */
 import { context, diag, metrics, trace } from '@opentelemetry/api';
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
 import {
@@ -74,7 +74,7 @@ async function series(): Promise<Record<string, unknown[]>> {
   );
 }
 
-test('calls and loads are spans of whoever makes them, and all are counted', async () => {
+test('calls and loads are child spans of their caller, and all are counted', async () => {
   await cache.set('nobody', '1');
   expect(spans.getFinishedSpans()).toEqual([]);
   const failure = new TypeError('no such user');
@@ -108,7 +108,7 @@ test('calls and loads are spans of whoever makes them, and all are counted', asy
     ]),
   );
   const place = ['127.0.0.1', expect.any(Number)];
-  // By these a sampler decides.
+  // Samplers decide on the attributes that are set at span start.
   expect(begunWith).toContainEqual({
     'db.system.name': 'redis',
     'db.operation.name': 'SET',
@@ -134,7 +134,7 @@ test('calls and loads are spans of whoever makes them, and all are counted', asy
   expect(spans.getFinishedSpans()).toEqual([]);
 });
 
-test('a provider that fails costs its spans, and neither the call nor the process', async () => {
+test('a failing provider loses its spans, but does not fail the call or the process', async () => {
   const notified: unknown[] = [];
   const notify = (...words: unknown[]): void => void notified.push(...words.map(String));
   diag.setLogger({ error: notify, warn: notify, info() {}, debug() {}, verbose() {} });

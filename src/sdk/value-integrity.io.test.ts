@@ -1,4 +1,4 @@
-/** Values come back as they were given, are not shared between callers, or else the developer is told. */
+/** Values round-trip and are not shared between callers, or the developer is told why not. */
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { MemoryCache } from '../memory/index.ts';
@@ -17,7 +17,7 @@ const CODECS = [
   ['a custom codec that copies nothing', views],
 ] as const;
 
-test.each(CODECS)('with %s, a change by one caller reaches no other', async (_, codec) => {
+test.each(CODECS)("with %s, a caller's mutation does not affect others", async (_, codec) => {
   const cache = await connect();
   for (const loaded of [Buffer.from('value'), new TextEncoder().encode('value')]) {
     const key = loaded.constructor.name;
@@ -45,7 +45,7 @@ test.each(CODECS)('with %s, a change by one caller reaches no other', async (_, 
   }
 });
 
-test('any text comes back whole', async () => {
+test('any text round-trips', async () => {
   const cache = await connect();
   const starts = fc.constantFrom('', '\uFEFF', '\u0001', '\0');
   const property = fc.asyncProperty(starts, fc.string({ unit: 'binary' }), async (start, rest) => {

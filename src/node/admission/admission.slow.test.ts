@@ -98,7 +98,7 @@ describe('a quota', () => {
     expect(replies.join('')).toContain('-QUOTA');
   });
 
-  // The sender has applied it: see `checkRate` in test/conformance.
+  // The sender has already applied the quota: see `checkRate` in test/conformance.
   test.each(['proxy', 'node'] as const)("is not applied again to a %s's requests", (kind) => {
     const world = new TenantWorld();
     world.setShop({ maxQps: 2 });
@@ -117,7 +117,7 @@ describe('a quota', () => {
     expect(world.shop.operations).toBe(3);
   });
 
-  test("of default's connections keeps out its own clients, and no others", () => {
+  test("on the default tenant's connections rejects only that tenant's clients", () => {
     const world = new TenantWorld();
     world.setTenants({ maxConnections: 2 }, {});
     world.setShare({ tenant: 'default', connections: 2 });
@@ -131,7 +131,7 @@ describe('a quota', () => {
   });
 });
 
-test('a client from another machine stays out of an open default tenant, also after RESET', () => {
+test('a remote client is denied access to an open default tenant, even after RESET', () => {
   const world = new TenantWorld();
   const [subscriber, monitor, worker] = [world.client(), world.client(), world.client()];
   subscriber.ask(['SUBSCRIBE', 'news']);
@@ -153,7 +153,7 @@ test('a subscriber that speaks RESP2 can only manage its subscriptions', () => {
   expect(client.ask(['UNSUBSCRIBE'], ['GET', 'k'])).toMatch(/\$-1\r\n$/);
 });
 
-test('a pipeline is limited where its client is connected', () => {
+test('max-pipeline applies only on the node that the client is connected to', () => {
   const world = new TenantWorld();
   world.setGuardrails({ 'max-pipeline': '2' });
   const requests = Array.from({ length: 3 }, () => ['INCR', 'k']);
@@ -224,7 +224,7 @@ test('a consumer named "streams" does not hide the keys of XREADGROUP', () => {
   expect(world.client('shop:app').ask(read)).toMatch(/^-NOPERM/);
 });
 
-test('INFO and ACL DRYRUN agree with what is refused', () => {
+test('INFO and ACL DRYRUN are consistent with the ACL rules', () => {
   const world = new TenantWorld();
   const user = world.client('shop:app');
   user.ask(['SET', 'k', 'v']);
@@ -250,7 +250,7 @@ test('an exception outside a command closes its connection, and no other', () =>
   expect(other.ask(['PING'])).toBe('+PONG\r\n');
 });
 
-test('a user that logs in before the node has heard of it waits, and is not told WRONGPASS', () => {
+test('AUTH for a user that the node has not yet received blocks, without WRONGPASS', () => {
   const world = new TenantWorld({ receivesDetails: false });
   world.leader.push('access', { users: [], formerSecrets: [] });
   const client = world.client();

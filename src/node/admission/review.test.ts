@@ -39,14 +39,14 @@ describe.each(BLOCKING)('a client that is blocked in $request.0', ({ request, wr
     expect(world.shop.operations).toBe(2);
   });
 
-  test('takes nothing once a guardrail denies its command', () => {
+  test('consumes nothing once a guardrail denies its command', () => {
     const { world, worker, owner } = blocked();
     world.setGuardrails({ 'denied-commands': request[0].toLowerCase() });
     expect(owner.ask(write, ['EXISTS', '{q}'])).toMatch(/:1\r\n$/);
     expect(worker.take()).toMatch(/^-GUARD denied-commands/);
   });
 
-  test('takes nothing once it is killed', () => {
+  test('consumes nothing once it is killed', () => {
     const world = new TenantWorld();
     const [worker, admin] = [world.client(), world.client()];
     const id = worker.ask(['CLIENT', 'ID'], request).slice(1, -2);
@@ -60,7 +60,7 @@ describe.each([
   { request: ['SSUBSCRIBE', 'news'], publish: 'SPUBLISH', kept: '&news' },
   { request: ['MONITOR'], publish: 'PUBLISH', kept: '~*' },
 ])('a client that has sent $request.0', ({ request, publish, kept }) => {
-  test('listens for as long as its rules allow', () => {
+  test('receives messages only while its ACL rules allow', () => {
     const world = new TenantWorld();
     const [listener, publisher] = [world.client('app'), world.client()];
     listener.ask(request);

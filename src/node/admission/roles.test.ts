@@ -35,14 +35,14 @@ test.each([
   expect(ask(admin, ['GET', 'k'])).toBe('$1\r\nv\r\n');
 });
 
-test('a proxy has the primary execute a command', () => {
+test('a proxy forwards a command to the primary', () => {
   const world = new RolesWorld('proxy');
   expect(ask(world.connect('proxy'), ['SET', 'k', 'v'])).toBe('+OK\r\n');
   const replies = NODES.map((node) => ask(world.connect(node), ['GET', 'k']));
   expect(replies).toContain('$1\r\nv\r\n');
 });
 
-test('a proxy lets no command overtake the earlier ones of its pipeline', () => {
+test('a proxy preserves the command order of a pipeline', () => {
   const world = new RolesWorld('proxy');
   const pipeline = [['SET', 'k', 'v'], ['DBSIZE'], ['FLUSHALL'], ['SET', 'k', 'w'], ['GET', 'k']];
   expect(ask(world.connect('proxy'), ...pipeline)).toBe('+OK\r\n:1\r\n+OK\r\n+OK\r\n$1\r\nw\r\n');

@@ -69,7 +69,7 @@ const course = fc.array(
 
 type Ranges = ReturnType<typeof slotRanges>;
 
-/** By slot, the ids of its nodes, the primary's first; no range may be empty or lie over another. */
+/** Node ids by slot, primary first. Asserts that no range is empty or overlaps another. */
 function bySlot(ranges: Ranges): string[][] {
   const slots = Array.from({ length: SLOT_COUNT }, (): string[] => []);
   let next = 0;
@@ -87,7 +87,7 @@ function isSame(one: readonly string[], other: readonly string[]): boolean {
   return one.length === other.length && one.every((id, index) => id === other[index]);
 }
 
-/** Which endpoints clients send anything to, by what the map says: nodes, and their replica ports. */
+/** The endpoints that the map routes clients to: nodes and their replica ports. */
 function used({ map }: Pick<Topology, 'map'>): Set<string> {
   return new Set(
     map.shards.flatMap(({ primary, replicas }) =>
@@ -97,11 +97,11 @@ function used({ map }: Pick<Topology, 'map'>): Set<string> {
 }
 
 describe('CLUSTER SLOTS', () => {
-  test('names whoever is out of use for 30 s more, for one slot', () => {
+  test('lists an unused endpoint for another 30 s, on one slot', () => {
     fc.assert(
       fc.property(course, (steps) => {
         const departed = new DepartedNodes();
-        /** By endpoint of a node that has been up since: when the last use of it ended. */
+        /** When each endpoint was last used, if its node has stayed up since. */
         const endedUs = new Map<string, number>();
         let before: Pick<Topology, 'map'> = { map: EMPTY_SHARD_MAP };
         let nowUs = 0;
@@ -127,7 +127,7 @@ describe('CLUSTER SLOTS', () => {
           );
           const expected = is.size > 0 ? leaving.map(([id]) => id) : [];
           expect(added.toSorted()).toEqual(expected.toSorted());
-          // An address that has left is named as what it was.
+          // A departed address is listed in its former role.
           const leaders = wrong.map(({ ids }) => ids[0]);
           expect(leaders.filter((id) => !IDS.some((node) => node === id))).toEqual([]);
         }
@@ -136,7 +136,7 @@ describe('CLUSTER SLOTS', () => {
     );
   });
 
-  test('is wrong about another slot in each answer', () => {
+  test('lists a departed node on a different slot in each reply', () => {
     const [a, b, c] = IDS;
     const all = new Map(
       IDS.map((id, index): [NodeId, MapNode] => [
@@ -150,7 +150,7 @@ describe('CLUSTER SLOTS', () => {
     const slots = Array.from({ length: 200 }, () => {
       const reported = bySlot(slotRanges(topology, departed.next(SECOND_US)));
       const slot = reported.findIndex(([id]) => id === a);
-      // As a replica the true primary would be passed over by whoever asks all primaries.
+      // Listed as a replica, the real primary would be skipped by fan-outs to all primaries.
       expect(reported[slot]).toEqual([a]);
       return slot;
     });

@@ -11,7 +11,7 @@ let handovers: Handovers;
 
 beforeEach(() => (handovers = new Handovers(SELF)));
 
-/** One shard after the other goes to the other node, by planned switches. */
+/** Hands the shards over to the other node, one planned switchover at a time. */
 function handOver(atUs: number, epoch: number, ...held: readonly [boolean, boolean]): void {
   const before = mapOf(epoch, [SELF, held[0] ? SELF : OTHER]);
   const after = mapOf(epoch + 1, [held[1] ? SELF : OTHER, OTHER]);
@@ -22,7 +22,7 @@ function handOver(atUs: number, epoch: number, ...held: readonly [boolean, boole
   handovers.mapChanged(before, { ...after, shards }, atUs);
 }
 
-test('clients with pipelines learn of a row of switches at its end, and are carried until then', () => {
+test('pipelining clients are forwarded until a series of switchovers ends', () => {
   handOver(0, 2, true, true);
   expect(handovers.isRecent(SECOND, 0)).toBe(true);
   expect(handovers.isRecent(FIRST, 0)).toBe(false);
@@ -35,7 +35,7 @@ test('clients with pipelines learn of a row of switches at its end, and are carr
   }
 });
 
-test('others learn of one switch at once, and in a row of them of each some seconds later', () => {
+test('other clients are redirected at once after one switchover, with a delay in a series', () => {
   handOver(0, 2, true, true);
   expect(handovers.shouldRedirect(SECOND, 0)).toBe(true);
   handOver(4 * SECOND_US, 3, false, false);
@@ -50,14 +50,14 @@ test('others learn of one switch at once, and in a row of them of each some seco
   expect(toldAt(4)).toEqual([true, true]);
 });
 
-test('what was handed over long ago is not carried since another shard is', () => {
+test('a new handover does not resume forwarding for an old one', () => {
   handOver(0, 2, true, true);
   handOver(100 * SECOND_US, 3, false, false);
   expect(handovers.isRecent(FIRST, 100 * SECOND_US)).toBe(true);
   expect(handovers.isRecent(SECOND, 100 * SECOND_US)).toBe(false);
 });
 
-test('a failover ends it', () => {
+test('a failover ends forwarding', () => {
   handOver(0, 2, true, true);
   const before = mapOf(3, [SELF, OTHER]);
   const after = mapOf(4, [SELF, idOf('c')]);

@@ -7,7 +7,7 @@ import { mapOf } from './test-support.ts';
 const DOWN = '-CLUSTERDOWN The cluster is down\r\n';
 const LEASE_MS = LEASE_TIMES.leaseMs - LEASE_TIMES.marginMs;
 
-/** What a write is answered that came while its primary was paused for longer than its lease. */
+/** The reply to a write that arrived while the primary was paused for longer than its lease. */
 function replyAfterPause(leaseRules: LeaseRules = LEASE_RULES): string {
   const world = new NodeWorld({ leaseRules });
   world.request('SET', 'key', 'before');
@@ -15,7 +15,7 @@ function replyAfterPause(leaseRules: LeaseRules = LEASE_RULES): string {
   expect(world.received).toEqual(['+OK\r\n']);
   world.node.pause();
   world.run(1000);
-  // The leader has given the node up, and its shard to another; the news wait with the write.
+  // The leader has reassigned the node's shard. The new map is queued along with the write.
   world.request('SET', 'key', 'after');
   world.run(500);
   world.leader.pushMap(mapOf(3, [OTHER]));
@@ -24,20 +24,20 @@ function replyAfterPause(leaseRules: LeaseRules = LEASE_RULES): string {
   return world.received[1];
 }
 
-test('a primary that wakes from a long pause serves nothing, not even what came meanwhile', () => {
+test('a primary that resumes after a long pause rejects even requests queued during it', () => {
   expect(replyAfterPause()).toMatch(/^-CLUSTERDOWN Hash slot not served/);
 });
 
-test('nor does one whose machine has slept, though its monotonic clock stood still', () => {
+test('a primary rejects writes after a system suspend that stopped its monotonic clock', () => {
   const world = new NodeWorld();
   world.node.sleep(true);
   world.run(1500);
   world.request('SET', 'key', 'after');
   world.leader.map = mapOf(3, [OTHER]);
-  // The leader answers nothing at first: the node has its clocks alone to go by.
+  // The leader does not respond at first, so the node can rely only on its clocks.
   world.leader.answerHeartbeat = () => undefined;
   world.node.wake();
-  // Nor does its client wait for ever.
+  // The client is not blocked forever.
   world.run(1900);
   expect(world.received).toEqual([]);
   world.run(200);
@@ -45,7 +45,7 @@ test('nor does one whose machine has slept, though its monotonic clock stood sti
 });
 
 test.each([-3_600_000, -500, 500])(
-  'a primary whose wall clock is set by %i ms answers, with its next lease at the latest',
+  'a primary whose wall clock steps by %i ms replies by the next lease renewal',
   (stepMs) => {
     const world = new NodeWorld();
     world.node.clock.stepWall(stepMs * 1000);
@@ -55,7 +55,7 @@ test.each([-3_600_000, -500, 500])(
   },
 );
 
-test('a wall clock that is set forward by an hour has clients wait for the next heartbeat', () => {
+test('a one-hour forward step of the wall clock blocks clients until the next heartbeat', () => {
   const world = new NodeWorld();
   world.node.clock.stepWall(3_600_000_000);
   world.request('SET', 'key', 'value');
@@ -65,11 +65,11 @@ test('a wall clock that is set forward by an hour has clients wait for the next 
   expect(world.received).toEqual(['+OK\r\n']);
 });
 
-test('one that does not look at its lease would', () => {
+test('a mutant that ignores lease expiry accepts a write after a long pause', () => {
   expect(replyAfterPause({ ...LEASE_RULES, isHeld: (untilUs) => untilUs > 0 })).toBe('+OK\r\n');
 });
 
-test('a node that has just started serves no other machine before it may have heard who may', () => {
+test('a newly started node replies LOADING to remote clients until it has loaded its users', () => {
   const world = new NodeWorld({ receivesDetails: false });
   world.request('SET', 'key', 'value');
   world.run(5);
@@ -81,7 +81,7 @@ test('a node that has just started serves no other machine before it may have he
   expect(world.received.slice(1)).toEqual(['+OK\r\n']);
 });
 
-test('until then clients may say how they want their replies, as while Redis loads', () => {
+test('connection setup commands work during LOADING, as in Redis', () => {
   const world = new NodeWorld({ receivesDetails: false });
   const ask = (...args: string[]): string => {
     const before = world.received.length;
@@ -101,7 +101,7 @@ test('until then clients may say how they want their replies, as while Redis loa
   expect(ask('GET', 'key')).toMatch(/^-LOADING/);
 });
 
-describe('a primary whose lease has just run out', () => {
+describe('a primary whose lease has just expired', () => {
   function lapsed(): NodeWorld {
     const world = new NodeWorld({});
     const { answerHeartbeat } = world.leader;
@@ -114,7 +114,7 @@ describe('a primary whose lease has just run out', () => {
   test.each([
     { command: ['SET', 'key', 'value'], reply: '+OK\r\n' },
     { command: ['DBSIZE'], reply: ':0\r\n' },
-  ])('holds $command back, and carries it out with the next lease', ({ command, reply }) => {
+  ])('queues $command and executes it once the lease is renewed', ({ command, reply }) => {
     const world = lapsed();
     world.request(...command);
     world.run(1);
@@ -124,12 +124,12 @@ describe('a primary whose lease has just run out', () => {
   });
 
   test.each([['SET', 'key', 'value'], ['DBSIZE']])(
-    'answers that the cluster is down where no lease comes: %s',
+    'replies CLUSTERDOWN if the lease is not renewed: %s',
     (...command) => {
       const world = lapsed();
       world.leader.answerHeartbeat = () => undefined;
       world.request(...command);
-      // The last heartbeat that was answered may have been sent 250 ms before.
+      // The last acknowledged heartbeat may have been sent 250 ms earlier.
       world.run(240);
       expect(world.received).toEqual([]);
       world.run(260);
@@ -141,7 +141,7 @@ describe('a primary whose lease has just run out', () => {
   );
 });
 
-test('a write waits for a late leader that moves its shard, but not for ever', () => {
+test('a write to a frozen shard waits for a slow leader, then times out', () => {
   const world = new NodeWorld({});
   const { epoch, shards } = world.leader.map;
   const [{ id: shard }] = shards;
@@ -181,8 +181,8 @@ describe.each(['FLUSHALL', 'FLUSHDB'])('%s', (flush) => {
   });
 });
 
-describe('FLUSHALL of more than a turn takes', () => {
-  /** What it is answered where something happens when it has begun. */
+describe('a FLUSHALL that spans several turns', () => {
+  /** The reply to FLUSHALL if `happens` runs after it has started. */
   function replyWhere(happens: (world: NodeWorld) => void): string {
     const world = new NodeWorld({});
     for (let at = 0; at < 4000; at++) world.request('SET', `key:${at}`, 'value');
@@ -204,14 +204,14 @@ describe('FLUSHALL of more than a turn takes', () => {
     node.resume();
   }
 
-  test('removes everything where nothing happens', () => {
+  test('succeeds if it is not interrupted', () => {
     expect(replyWhere(() => {})).toBe('+OK');
   });
 
   test.each<[string, (world: NodeWorld) => void]>([
     ['a shard goes to another node', ({ leader }) => leader.pushMap(mapOf(3, [OTHER]))],
     ['the lease ends', pauseForLong],
-  ])('says that keys were left where %s', (_, happens) => {
+  ])('replies TRYAGAIN if %s', (_, happens) => {
     expect(replyWhere(happens)).toContain('-TRYAGAIN');
   });
 });

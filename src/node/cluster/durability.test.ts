@@ -9,8 +9,8 @@ import { namespaceOf, tenantOf, tenantsPush } from './test-support.ts';
 const SAFE: NodeWorldOptions = { isReplicated: true, ack: 'replica' };
 const REFUSED = '-NOREPLICAS Not enough good replicas to write.\r\n';
 
-describe('a write of a tenant that asks for a replica', () => {
-  test('is refused where none follows', () => {
+describe('a write by a tenant that requires a replica ack', () => {
+  test('is rejected if no replica is connected', () => {
     const world = new NodeWorld(SAFE);
     world.run(5000);
     world.request('SET', 'key', 'value');
@@ -18,7 +18,7 @@ describe('a write of a tenant that asks for a replica', () => {
     expect(world.received).toEqual([REFUSED]);
   });
 
-  test('waits at a new primary for the replicas that are on their way', () => {
+  test('waits on a new primary for the replicas to connect', () => {
     const world = new NodeWorld(SAFE);
     world.run(5000);
     world.lead(3);
@@ -34,7 +34,7 @@ describe('a write of a tenant that asks for a replica', () => {
     expect(world.received).toEqual(['+OK\r\n']);
   });
 
-  test('is not acknowledged by what a replica said of another epoch', () => {
+  test('is not acknowledged by a replica ack from another epoch', () => {
     const world = new NodeWorld(SAFE);
     world.follow([0], FIRST_EPOCH);
     world.request('SET', 'key', 'value');
@@ -48,7 +48,7 @@ describe('a write of a tenant that asks for a replica', () => {
     expect(world.received).toEqual(['+OK\r\n']);
   });
 
-  test('is refused at a new primary that they do not come to', () => {
+  test('is rejected on a new primary whose replicas never connect', () => {
     const world = new NodeWorld(SAFE);
     world.run(5000);
     world.lead(3);
@@ -59,7 +59,7 @@ describe('a write of a tenant that asks for a replica', () => {
   });
 });
 
-test('FLUSHALL is refused like any write where replicas are further behind than the tenant allows', () => {
+test("FLUSHALL is rejected like any write when replica lag exceeds the tenant's limit", () => {
   const world = new NodeWorld({ isReplicated: true });
   const bounded = tenantOf('default', 0, { maxUnreplicated: { ms: 300 } });
   world.leader.push('tenants', tenantsPush(2, [bounded], [namespaceOf('default', 'default', 0)]));
@@ -72,7 +72,7 @@ test('FLUSHALL is refused like any write where replicas are further behind than 
   expect(world.received.join('')).toBe(`+OK\r\n${REFUSED}$5\r\nvalue\r\n`);
 });
 
-test('the time that writes may be one node’s alone counts from the first of them', () => {
+test('the maxUnreplicated window starts at the first unreplicated write', () => {
   const world = new NodeWorld({ isReplicated: true });
   const bounded = tenantOf('default', 0, { maxUnreplicated: { ms: 300 } });
   world.leader.push('tenants', tenantsPush(2, [bounded], [namespaceOf('default', 'default', 0)]));

@@ -5,7 +5,7 @@ import { idOf } from './test-support.ts';
 import { writeOnce } from './encoded-slots.ts';
 import { loneTopology, type Topology } from './topology.ts';
 
-test('slots are written once for each form, and anew when anything of the map has changed', () => {
+test('slots are encoded once per format, and again after any topology change', () => {
   const topology = loneTopology(idOf('a'), { host: 'a', port: 7400 });
   let written = 0;
   const encoded = (of: Topology, form = 'plain'): string => {
@@ -18,7 +18,7 @@ test('slots are written once for each form, and anew when anything of the map ha
     '<1>',
     '<2>',
   ]);
-  // That of a namespace with all keys in one shard.
+  // The topology of a namespace with all its keys in one shard.
   const home = { ...topology, map: { ...topology.map } };
   expect([encoded(home), encoded(topology)]).toEqual(['<3>', '<1>']);
   const later = { ...topology, map: { ...topology.map, epoch: asEpoch(2) } };

@@ -31,8 +31,8 @@ const order = fc.record({
   id: fc.integer({ min: 1, max: 12 }),
 });
 
-test('whatever order they arrive in, what is in force once all came is what the youngest said', () => {
-  // A leader gives each decision a revision of its own, and repeats it at will.
+test('the newest freeze or thaw wins, regardless of arrival order', () => {
+  // The leader gives each decision a unique revision, and may resend it.
   const orders = fc.array(order, { minLength: 1, maxLength: 14 }).map((list) => {
     const byId = new Map(list.map((one) => [one.id, one]));
     return list.map(({ id }) => byId.get(id) ?? list[0]);
@@ -51,7 +51,7 @@ test('whatever order they arrive in, what is in force once all came is what the 
   );
 });
 
-test('a freeze is obeyed again under its id, and by the primary of that epoch only', () => {
+test('a freeze is idempotent, and accepted only by the primary of its epoch', () => {
   const freezes = new Freezes();
   const push = { id: 5, shard: MOVED, epoch: EPOCH };
   expect(freezes.freeze({ ...push, epoch: asEpoch(2) }, MAP, SELF)).toBe(false);
@@ -61,7 +61,7 @@ test('a freeze is obeyed again under its id, and by the primary of that epoch on
   expect(freezes.freeze(push, MAP, SELF)).toBe(true);
 });
 
-test('a map that changes other shards ends no freeze, one that changes this shard does', () => {
+test('a new map ends a freeze only if it changes the frozen shard', () => {
   const freezes = new Freezes();
   freezes.freeze({ id: 5, shard: MOVED, epoch: EPOCH }, MAP, SELF);
   const elsewhere = changeShards(MAP, [{ id: asShardId(0), primary: OTHER, replicas: [] }]);

@@ -14,7 +14,7 @@ function nodesOf(states: Readonly<Record<string, 'up' | 'down'>>): ReadonlyMap<N
   );
 }
 
-it('waits for the copies that there are nodes for, and then for none that others lose', () => {
+it('waits for as many replicas as the nodes allow, and ignores later losses', () => {
   const copies = new FullReplication();
   const all = nodesOf({ a: 'up', b: 'up', c: 'up' });
   copies.mapChanged({ map: EMPTY_SHARD_MAP, nodes: all }, 2);

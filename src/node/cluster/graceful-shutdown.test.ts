@@ -12,7 +12,7 @@ let redirectedAtMs: number | undefined;
 let endedAtMs: number | undefined;
 let mustStay: boolean;
 let givesAwayAtMs: number | undefined;
-/** The next map has come, with these primaries. */
+/** Delivers the next map, with these primaries. */
 let learn: (...primaries: readonly NodeId[]) => void;
 
 beforeEach(() => {
@@ -49,7 +49,7 @@ beforeEach(() => {
   };
 });
 
-test('a node waits for a late leader as long as shards leave, and not for ever', () => {
+test('a node waits for a slow leader while shards keep moving, then times out', () => {
   expect(asked).toHaveLength(3);
   queue.runUntil(2_000_000);
   learn(other, self, self);
@@ -60,7 +60,7 @@ test('a node waits for a late leader as long as shards leave, and not for ever',
   expect(endedAtMs).toBe(7000);
 });
 
-test('its clients learn the map once all shards have left, and then it stays for a moment', () => {
+test('clients are redirected once all shards have moved, and the node lingers briefly', () => {
   queue.runUntil(1_000_000);
   learn(other, other, self);
   queue.runUntil(2_000_000);
@@ -70,7 +70,7 @@ test('its clients learn the map once all shards have left, and then it stays for
   expect([redirectedAtMs, endedAtMs]).toEqual([2000, 2500]);
 });
 
-test('a node that nobody has taken over from stays until others have what it holds', () => {
+test('a node with no successor stays up until its data is replicated', () => {
   mustStay = true;
   queue.runUntil(10_000_000);
   expect([givesAwayAtMs, endedAtMs]).toEqual([3000, undefined]);
@@ -79,7 +79,7 @@ test('a node that nobody has taken over from stays until others have what it hol
   expect(endedAtMs).toBeGreaterThan(10_000);
 });
 
-test('a node does not stay for ever, though nobody takes what it holds', () => {
+test('shutdown times out if no other node takes the data', () => {
   mustStay = true;
   queue.runUntil(30_000_000);
   expect(endedAtMs).toBe(23_000);

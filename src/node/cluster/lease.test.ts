@@ -7,7 +7,7 @@ const { leaseMs, marginMs } = LEASE_TIMES;
 const EPOCH = asEpoch(3);
 
 interface Beat {
-  /** True time since the heartbeat before. */
+  /** Real time since the previous heartbeat. */
   readonly afterUs: number;
   readonly thereUs: number;
   readonly backUs: number;
@@ -21,13 +21,13 @@ const beat: fc.Arbitrary<Beat> = fc.record({
   isLost: fc.boolean(),
 });
 
-/** How many clock units pass in one of true time; the margin covers a tenth, both ways. */
+/** Clock rate relative to real time. The margin covers 10% drift in either direction. */
 const rate = fc.integer({ min: 901, max: 1099 }).map((thousandths) => thousandths / 1000);
 
 /**
- * Runs a node and a leader, each with a clock of its own, over a network that delays at will.
+ * Runs a node and a leader with independent clocks over a network with arbitrary delays.
  *
- * @returns for how long, in true time, the node has held its lease past the leader's patience
+ * @returns how long, in real time, the node held its lease past the leader's timeout
  */
 function overlapUs(
   beats: readonly Beat[],
@@ -69,14 +69,14 @@ const run = (leaseMsHere: number, rules: LeaseRules = LEASE_RULES) =>
   );
 
 describe('a lease', () => {
-  test('ends before the leader takes the node for dead, whatever network and clocks do', () => {
+  test('expires before the leader declares the node dead, under any delay and drift', () => {
     fc.assert(run(leaseMs - marginMs), { numRuns: 2000 });
   });
 
   test.each<[string, number, Partial<LeaseRules>]>([
     ['counts from the receipt', leaseMs - marginMs, { countsFromUs: (it) => it.receivedAtUs }],
     ['takes no margin off', leaseMs, {}],
-  ])('that %s does not', (_, leaseMsHere, wrong) => {
+  ])("that %s can outlast the leader's timeout", (_, leaseMsHere, wrong) => {
     const found = fc.check(run(leaseMsHere, { ...LEASE_RULES, ...wrong }), { numRuns: 2000 });
     expect(found.failed).toBe(true);
   });
@@ -89,7 +89,7 @@ describe('a lease', () => {
     leaseMs: 900,
   };
 
-  test('is held until its end, and not at it', () => {
+  test('is held up to, but not at, its expiry time', () => {
     const lease = new Lease();
     expect(lease.isHeld(0)).toBe(false);
     lease.answered(heartbeat);
@@ -97,14 +97,14 @@ describe('a lease', () => {
     expect(lease.isHeld(905_000)).toBe(false);
   });
 
-  test('is not shortened by the late answer to an earlier heartbeat', () => {
+  test('is not shortened by a late response to an earlier heartbeat', () => {
     const lease = new Lease();
     lease.answered(heartbeat);
     lease.answered({ ...heartbeat, sentAtUs: 1000, receivedAtUs: 7000 });
     expect(lease.untilUs).toBe(905_000);
   });
 
-  test('is not renewed by an answer that speaks of a newer map', () => {
+  test('is not renewed by a response with a newer map epoch', () => {
     const lease = new Lease();
     lease.answered({ ...heartbeat, answerEpoch: asEpoch(4) });
     expect(lease.untilUs).toBe(0);
@@ -114,7 +114,7 @@ describe('a lease', () => {
     { lagUs: 0, dueMs: 2000 },
     { lagUs: 800_000, dueMs: 2900 },
     { lagUs: 9_000_000, dueMs: 8500 },
-  ])('is waited for $dueMs ms after a stall, with a lag of $lagUs', ({ lagUs, dueMs }) => {
+  ])('is awaited for $dueMs ms after a stall, with a lag of $lagUs', ({ lagUs, dueMs }) => {
     const lease = new Lease();
     lease.answered(heartbeat);
     lease.tick(6000);
@@ -122,7 +122,7 @@ describe('a lease', () => {
     expect(lease.dueMs(20_100_000, lagUs)).toBe(dueMs - 100);
   });
 
-  test('is not waited for beyond the time that it has named, by any rounding error', () => {
+  test('is not awaited past its due time because of rounding', () => {
     for (let lagUs = 600_000; lagUs < 600_100; lagUs += 1) {
       const lease = new Lease();
       lease.answered(heartbeat);
@@ -133,7 +133,7 @@ describe('a lease', () => {
     }
   });
 
-  test('that was given up stays so', () => {
+  test('cannot be renewed once released', () => {
     const lease = new Lease();
     lease.answered(heartbeat);
     lease.giveUp();

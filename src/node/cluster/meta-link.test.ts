@@ -26,7 +26,7 @@ interface Clocks {
   leaderPpm: number;
 }
 
-/** One leader, one node with nothing but the link. */
+/** One leader, and one node that runs only the link. */
 class World extends SimWorld {
   readonly meta: SimProcess;
   readonly node: SimProcess;
@@ -34,7 +34,7 @@ class World extends SimWorld {
   readonly tenants: Array<Push<'tenants'>> = [];
   readonly seals: Array<Push<'seal'>> = [];
   readonly refusals: CachectlError[] = [];
-  /** Whom the node does not reach. */
+  /** The peers that the node cannot reach. */
   unreached: NodeId[] | undefined;
   #leader: TestLeader | undefined;
   #link: MetaLink | undefined;
@@ -100,7 +100,7 @@ class World extends SimWorld {
   }
 }
 
-describe('the line to the meta leader', () => {
+describe('the link to the meta leader', () => {
   test('registers, and holds a lease while heartbeats are answered', () => {
     const world = new World();
     world.run(1000);
@@ -116,7 +116,7 @@ describe('the line to the meta leader', () => {
     expect(world.isHeld).toBe(true);
   });
 
-  test('goes on without what a newer leader says, and tells that', () => {
+  test('ignores unknown settings from a newer leader, and reports them', () => {
     const world = new World();
     world.run(500);
     expect(world.leader.details).toMatchObject([{ takesMapChanges: true }]);
@@ -132,7 +132,7 @@ describe('the line to the meta leader', () => {
       'shop: colour is unknown',
       "shop: policy 'lirs' is unknown; using tinylfu instead",
     ]);
-    // Another tenant's news leaves that as it is; its own make it good.
+    // An update to another tenant keeps the report; a valid update to this one clears it.
     const since = { since: asRevision(9) };
     world.leader.push('tenants', { ...tenantsPush(10, [tenantOf('blog', 2)], []), ...since });
     world.run(500);
@@ -143,7 +143,7 @@ describe('the line to the meta leader', () => {
     expect(world.leader.details.at(-1)?.passedOver).toEqual([]);
   });
 
-  test('registers anew when it is not known any more, and with a leader that was started anew', () => {
+  test('registers again when the leader forgets it or restarts', () => {
     const world = new World();
     world.run(500);
     world.leader.registered.clear();
@@ -158,12 +158,12 @@ describe('the line to the meta leader', () => {
     expect(world.isHeld).toBe(true);
   });
 
-  test('tells a new process whose name is another node of it once that has lasted', () => {
+  test('reports a persistent name conflict, but only for a new process', () => {
     const world = new World();
     const taken = new CachectlError('ERR_CACHECTL_CONFLICT', 'a process named n-a is there');
     world.run(500);
     world.leader.refusal = taken;
-    // This one was in the cluster: whatever the leader says, it keeps what it has.
+    // This process has already joined, so it keeps its state despite the refusal.
     world.leader.registered.clear();
     world.run(30_000);
     expect(world.refusals).toEqual([]);
@@ -181,7 +181,7 @@ describe('the line to the meta leader', () => {
     expect(world.refusals[0]?.message).toBe(taken.message);
   });
 
-  test('keeps its lease at a leader that takes no word of nodes that are not reached', () => {
+  test('keeps its lease with a leader that rejects the unreached field', () => {
     const world = new World();
     world.run(500);
     const { answerHeartbeat } = world.leader;
@@ -200,7 +200,7 @@ describe('the line to the meta leader', () => {
     expect(reported).toEqual([[OTHER]]);
   });
 
-  test('gets no lease by an answer that speaks of a map it does not have', () => {
+  test('gets no lease from a response that refers to a map it does not have', () => {
     const world = new World();
     world.run(500);
     world.leader.map = mapOf(2, [OTHER]);
@@ -224,7 +224,7 @@ describe('the line to the meta leader', () => {
     expect(world.link.mapEpoch).toBe(4);
   });
 
-  test('serves no second cluster, and its own again once that is back', () => {
+  test('refuses to join another cluster, and resumes when its own is back', () => {
     const world = new World();
     world.run(500);
     world.leader.clusterId = 'c2';
@@ -235,7 +235,7 @@ describe('the line to the meta leader', () => {
     world.leader.push('tenants', tenantsPush(9, [], []));
     world.run(100);
     expect(world.tenants).toEqual([]);
-    // It has shards of these numbers, too.
+    // The other cluster has shards with the same ids.
     const answers: boolean[] = [];
     const [shard] = mapOf(2, [SELF]).shards;
     world.link.switchAway(shard.id, (hasBegun) => answers.push(hasBegun));
@@ -249,7 +249,7 @@ describe('the line to the meta leader', () => {
     expect([answers, world.leader.switches]).toEqual([[false, false], 1]);
   });
 
-  test('tells the leader when it stops, and has no lease from then on', () => {
+  test('notifies the leader when it stops, and releases its lease', () => {
     const world = new World();
     world.run(500);
     let isDone = false;
@@ -261,7 +261,7 @@ describe('the line to the meta leader', () => {
     expect(world.isHeld).toBe(false);
   });
 
-  test('answers what asks for an answer, under its id', () => {
+  test('responds to a seal push with the same id', () => {
     const world = new World();
     world.run(500);
     world.leader.push('seal', { id: 77, epoch: asEpoch(4), shards: [] });
@@ -304,16 +304,16 @@ describe('the line to the meta leader', () => {
 });
 
 /**
- * A leader that gives the node's shard away when it has not heard of it for lease and margin on its
- * own clock, under a bad network, pauses, and clocks a few per cent apart.
+ * Runs a leader that reassigns the node's shard after lease plus margin without a heartbeat, by its
+ * own clock, under network faults, pauses and clock drift.
  *
- * @returns what went wrong: who held the shard when, in words
+ * @returns a description of each time that the node acted as primary after losing the shard
  */
 function twoPrimaries(seed: number, rules: LeaseRules, { nodePpm, leaderPpm }: Clocks): string[] {
   const world = new World(
     seed,
     {
-      // Late answers tempt a lease that counts from them, early ones one without a margin.
+      // Slow responses expose a lease that counts from receipt; fast ones, a missing margin.
       latency: { shape: 'uniform', minUs: 200, spreadUs: seed % 2 === 0 ? 400_000 : 10_000 },
       loss: [1, 20],
       reset: [1, 40],
@@ -329,7 +329,7 @@ function twoPrimaries(seed: number, rules: LeaseRules, { nodePpm, leaderPpm }: C
   const answer = (): ReturnType<TestLeader['answerHeartbeat']> => {
     heardAtUs = meta.clock.monotonicUs();
     if (isDead) {
-      // It has come back, as the holder of nothing, and gets its shard again later.
+      // The node has rejoined with no shards, and gets its shard back later.
       isDead = false;
       epoch++;
       world.leader.pushMap(mapOf(epoch, [OTHER]));
@@ -370,7 +370,7 @@ const CLOCKS: Clocks = { nodePpm: -90_000, leaderPpm: 90_000 };
 const SEEDS = Array.from({ length: 24 }, (_, seed) => seed + 1);
 
 describe('a leased primary', () => {
-  test('is the only one, under a bad network, pauses and clocks that drift apart', () => {
+  test('is the only primary, under network faults, pauses and clock drift', () => {
     for (const seed of SEEDS) expect(twoPrimaries(seed, LEASE_RULES, CLOCKS)).toEqual([]);
   });
 

@@ -35,7 +35,7 @@ function nodeOf(id: NodeId, index: number): MapNode {
 
 const NODES = IDS.map(nodeOf);
 
-/** Any sound map over some of four nodes, shards without a primary among them. */
+/** Any valid map over a subset of four nodes, including shards without a primary. */
 const maps: fc.Arbitrary<ShardMap> = fc.integer({ min: 1, max: 40 }).chain((count) =>
   fc
     .array(
@@ -65,7 +65,7 @@ const maps: fc.Arbitrary<ShardMap> = fc.integer({ min: 1, max: 40 }).chain((coun
 const slot = fc.integer({ min: 0, max: SLOT_COUNT - 1 });
 
 describe('routing', () => {
-  test('serves, redirects or refuses as the map, the lease and the client say', () => {
+  test('serves, redirects or rejects according to the map, the lease and the client', () => {
     fc.assert(
       fc.property(
         maps,
@@ -144,7 +144,7 @@ describe('routing', () => {
     expect(routing.isPrimaryOf(5)).toBe(false);
   });
 
-  test('keeps the counts of operations over a change of the map', () => {
+  test('keeps operation counts across a map change', () => {
     fc.assert(
       fc.property(maps, (map) => {
         const routing = new Routing(SELF);

@@ -43,7 +43,7 @@ const step = fc.oneof(
   },
 );
 
-/** What there is, counted one by one. */
+/** The actual totals, from a full scan. */
 function counted(engine: Engine, domain: Domain, shard: number): { items: number; bytes: number } {
   const { arena } = engine;
   const found = { items: 0, bytes: 0 };
@@ -60,14 +60,14 @@ function counted(engine: Engine, domain: Domain, shard: number): { items: number
   return found;
 }
 
-test('counts are what there is, whatever comes, goes, expires, is evicted or flushed', () => {
+test('counts match a full scan after any writes, deletes, expiries, evictions and flushes', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 120 }), (steps) => {
       const sizes = new ShardSizes();
       let draws = 7;
       const uint32 = (): number => (draws = (Math.imul(draws, 1_664_525) + 1_013_904_223) >>> 0);
       const random = { uint32, bytes: (length: number) => new Uint8Array(length) };
-      // So small that records are evicted.
+      // Small enough to cause evictions.
       const engine = new Engine({ memoryBytes: 1024 ** 2, random, records: sizes });
       sizes.watch(engine.arena);
       sizes.divide(BY_SLOT, SHARDS);
@@ -128,7 +128,7 @@ test('counts are what there is, whatever comes, goes, expires, is evicted or flu
   );
 });
 
-test('a node has been given shards if it leads new ones, or its own in a new epoch', () => {
+test('lead() reports a gain for a new shard, or for the same shard in a new epoch', () => {
   const sizes = new ShardSizes();
   const [self, other] = [idOf('a'), idOf('b')];
   const first = mapOf(1, [self, other]);
@@ -138,7 +138,7 @@ test('a node has been given shards if it leads new ones, or its own in a new epo
   const back = changeShards(away, [{ id: own, primary: self }]);
   const left = changeShards(back, [{ id: foreign, primary: null }]);
   const taken = changeShards(left, [{ id: foreign, primary: self }]);
-  // The node hears nothing of the map in which it was away.
+  // The node never sees the map in which it was not the primary.
   const given = [first, followed, back, left, taken].map((map) => sizes.lead(map, self));
   expect(given).toEqual([true, false, true, false, true]);
 });

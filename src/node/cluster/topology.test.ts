@@ -29,7 +29,7 @@ const NODES = new Map<NodeId, MapNode>(
 );
 const REPLICAS = replicasOf(NODES);
 
-/** The last one has no port for its copies. */
+/** The last node has no replica port. */
 function replicasOf(nodes: ReadonlyMap<NodeId, MapNode>): Map<NodeId, TopologyNode> {
   return new Map(
     [...nodes].slice(0, 3).flatMap(([id, node]) => {
@@ -69,7 +69,7 @@ function topologyOf(map: ShardMap): Topology {
   };
 }
 
-/** Slots from words such as `0-99` and `7`. */
+/** Parses slot ranges such as `0-99` and `7`. */
 function slotsOf(words: readonly string[]): number[] {
   return words.flatMap((word) => {
     const [first, last = first] = word.split('-').map(Number);
@@ -85,11 +85,11 @@ describe('the topology', () => {
         const isServed = map.shards.some(({ primary }) => primary !== null);
         expect(ranges).toHaveLength(isServed ? map.shards.length : 0);
         for (const [index, { first, last, nodes }] of ranges.entries()) {
-          // A redirection is taken to be about the whole range.
+          // Clients apply a redirect to the whole range.
           const { slotFirst, slotLast, primary, replicas } = map.shards[index];
           expect([first, last]).toEqual([slotFirst, slotLast]);
           const [leader, ...others] = nodes.map(({ id }) => id);
-          // Nobody is to find a hole: another primary refuses for as long as there is none.
+          // No gaps: another primary stands in, and rejects requests until the shard has one.
           if (primary === null) expect([IDS.includes(leader), others]).toEqual([true, []]);
           else expect(leader).toBe(primary);
           const endpoints = replicas.flatMap((id) => REPLICAS.get(id)?.id ?? []);
@@ -100,7 +100,7 @@ describe('the topology', () => {
     );
   });
 
-  test('has a list for each shard by any map where clients must tell them apart', () => {
+  test('gives each shard a distinct node list across maps, for clients that need it', () => {
     const listOf = ({ nodes }: SlotRange): string => nodes.map(({ port }) => port).join();
     fc.assert(
       fc.property(maps, maps, fc.nat(SLOT_COUNT - 1), (map, other, turn) => {
@@ -110,12 +110,12 @@ describe('the topology', () => {
           ranges.map(({ nodes }) => nodes),
         );
         expect(new Set(reported.map(listOf)).size).toBe(ranges.length);
-        // What waits to be sent was sorted by the map before.
+        // Queued requests were grouped by the previous map.
         const shardOf = new Map(reported.map((range) => [listOf(range), range.shard.id]));
         for (const range of apart(slotRanges(topologyOf(other), []))) {
           expect(shardOf.get(listOf(range)) ?? range.shard.id).toBe(range.shard.id);
         }
-        // All of a shard but the slot that is named for who leaves.
+        // The whole shard, except the slot that lists the departing node.
         const leaving = [{ node: IDS[0], role: 'primary', turn }] as const;
         const pieces = apart(slotRanges(topologyOf(map), leaving)).filter(
           ({ first, last }) => first !== turn || last !== turn,
@@ -197,7 +197,7 @@ describe('the topology', () => {
     );
   });
 
-  test('names whoever is asked, also a replica without copies and a node that no map has', () => {
+  test('lists itself first, even as an empty replica or a node that is not in the map', () => {
     fc.assert(
       fc.property(
         maps,
@@ -218,7 +218,7 @@ describe('the topology', () => {
     );
   });
 
-  test('leaves out replicas that are down, and says so', () => {
+  test('omits failed replicas from SLOTS, and flags them in NODES', () => {
     const nodes = new Map(NODES);
     for (const [id, node] of NODES) if (id === IDS[1]) nodes.set(id, { ...node, state: 'down' });
     const map = mapOf(3, [IDS[0], null], [IDS[1]]);
@@ -240,7 +240,7 @@ describe('the topology', () => {
     ['one is down whose shards nobody has taken over', { nodes: DOWN }, ['fail', 8192, 0, 8192]],
     ['the one that is asked has no lease', { isOpen: false }, ['fail', 8192, 8192, 0]],
     ['and the other is down', { isOpen: false, nodes: DOWN }, ['fail', 0, 8192, 8192]],
-  ] as const)('says how many slots are served where %s', (_title, change, wanted) => {
+  ] as const)('reports slot counts when %s', (_title, change, wanted) => {
     const map = mapOf(3, [IDS[0], IDS[1]]);
     const info = new Map(infoFields({ ...topologyOf(map), self: IDS[0], ...change }));
     const fields = [
@@ -273,7 +273,7 @@ function linesOf(topology: Topology): Line[] {
     });
 }
 
-/** How many can have a holder of their own, by trying all ways. */
+/** The most primaries that can each get a distinct replica, by brute force. */
 function mostFollowed([holders, ...others]: ReadonlyArray<readonly string[] | undefined>): number {
   if (holders === undefined) return 0;
   const without = (taken: string): string[][] =>

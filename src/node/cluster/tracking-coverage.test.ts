@@ -8,7 +8,7 @@ const SELF = idOf('a');
 const OTHER = idOf('b');
 const STALE_MS_MAX = 10;
 
-/** What the node is to its one shard, and whether it hears of what changes there. */
+/** The node's role for its one shard, and whether it receives the shard's changes. */
 const moments = fc.array(
   fc.record({
     role: fc.constantFrom('primary', 'replica', 'none'),
@@ -19,7 +19,7 @@ const moments = fc.array(
   { minLength: 1, maxLength: 8 },
 );
 
-test('clients are to forget what they read as soon as nobody would tell them of its changes', () => {
+test('client caches are invalidated as soon as the node can no longer track changes', () => {
   fc.assert(
     fc.property(moments, (all) => {
       let now = all[0];
@@ -30,7 +30,7 @@ test('clients are to forget what they read as soon as nobody would tell them of 
         lagMsOf: (_shard: ShardId) => now.lagMs,
         staleMsMax: STALE_MS_MAX,
       });
-      /** What clients know that have read then: from the primary, or from a copy. */
+      /** Whether clients have cached reads from the primary, or from a replica. */
       let knows = { ofPrimary: false, ofCopy: false };
       let epoch = 0;
       for (now of all) {

@@ -16,7 +16,7 @@ import { NodeWorld } from '../../../test/harness/simulated/node.ts';
 const SIZE = 6000;
 const VISITS_A_TURN_MAX = SIZE / 2;
 const LIMITED_BYTES_MAX = 320 * 1024;
-/** With this cost for reading the clock, a step ends after two pieces of work. */
+/** At this cost per clock read, a step ends after two units of work. */
 const TICK_US = 250;
 
 /** Commands that visit a whole value in one turn. `RENAME` does so only up to 64 KiB. */

@@ -1,6 +1,6 @@
 /**
- * No command's work or reply grows with the product of its arguments and its data. Every command of the
- * table gets the same requests, and work is counted in accesses to memory, not in time.
+ * No command's work or reply grows with the product of its arguments and its data. Every command
+ * gets the same requests, and work is measured in memory accesses, not time.
  */
 import { expect, test } from 'vitest';
 import { NodeWorld } from '../../../test/harness/simulated/node.ts';
@@ -53,7 +53,7 @@ class MeteredWorld extends NodeWorld {
   }
 }
 
-/** By command group: what is at the key `k`. `long` has a long element named 1, `many` has many elements. */
+/** Data for key `k`, by command group. `long` has one long element named 1; `many` has many. */
 const DATA: Readonly<Record<string, Record<'long' | 'many', string[][]>>> = {
   string: { long: [['SET', 'k', LONG]], many: [['SET', 'k', '1']] },
   hash: {
@@ -101,14 +101,14 @@ const ARGUMENTS = [
 ];
 
 test.each(Object.keys(DATA))(
-  'commands on a %s are bounded however often they name it @all',
+  'commands on a %s do bounded work however often arguments repeat @all',
   (type) => {
     const commands = COMMANDS.filter(
       ({ group, arity, keys, flags }) =>
         (GROUP_OF[group] ?? group) === type &&
         arity < 0 &&
         keys !== undefined &&
-        // They would wait for ever.
+        // These would block forever.
         (!flags.includes('blocking') || group === 'stream'),
     );
     const world = new MeteredWorld();
@@ -196,7 +196,7 @@ test.each([
   ['ZPOPMIN k 11000', ['ZADD k', (at: number) => [`${at}`, `${at}`]], 'ZRANGE k 0 -1'],
   ['ZMPOP 1 k MAX COUNT 11000', ['ZADD k', (at: number) => [`${at}`, `${at}`]], 'ZRANGE k 0 -1'],
 ] as const)(
-  '%s works in steps, with the result that it has at once',
+  '%s gives the same result in steps as in a single turn',
   (request, [add, wordsOf], read) => {
     const world = new MeteredWorld(300);
     const results = [false, true].map((isAtOnce) => {

@@ -1,4 +1,4 @@
-/** Keys of requests that wait for another turn are looked up ahead, in memory that is then reused. */
+/** Keys of requests deferred to a later turn are prefetched into memory that is then reused. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EFFORT } from '../../../test/harness/effort.ts';

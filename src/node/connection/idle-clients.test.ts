@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { FIRST_EPOCH, NodeWorld } from '../../../test/harness/simulated/node.ts';
 
-test('a client is not idle for as long as the wall clock was set forward', () => {
+test('a forward jump of the wall clock does not count as client idle time', () => {
   const world = new NodeWorld();
   world.mainClient.sendRaw('*1\r\n$4\r\nPI');
   world.run(50);
-  // While a machine sleeps its wall clock goes on, and the monotonic one stands still.
+  // During a system suspend the wall clock advances, but the monotonic clock does not.
   world.node.sleep(true);
   world.run(100_000);
   world.node.wake();
@@ -15,9 +15,9 @@ test('a client is not idle for as long as the wall clock was set forward', () =>
   expect(world.received).toEqual(['+PONG\r\n']);
 });
 
-test('a client is not late whose request came while the node stood still', () => {
+test('a request that arrives while the node is paused does not time out', () => {
   const world = new NodeWorld();
-  // What has come meanwhile is read in any order, and timers may be first.
+  // After the pause, events are handled in any order, and timers may fire first.
   const rounds = 20;
   for (let round = 0; round < rounds; round++) {
     world.mainClient.sendRaw('*1\r\n$4\r\nPI');
@@ -31,7 +31,7 @@ test('a client is not late whose request came while the node stood still', () =>
   expect(world.received).toEqual(Array.from({ length: rounds }, () => '+PONG\r\n'));
 });
 
-test('a client is not late whose requests wait for replicas', () => {
+test('a client whose requests wait for replicas does not time out', () => {
   const world = new NodeWorld({ isReplicated: true, ack: 'replica' });
   world.follow([0], FIRST_EPOCH);
   world.request('CONFIG', 'SET', 'request-timeout', '1');

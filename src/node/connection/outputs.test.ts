@@ -11,11 +11,11 @@ const step = fc.record({
   client: fc.nat(CLIENTS - 1),
   action: fc.constantFrom('reply', 'reply', 'message', 'send'),
   length: fc.oneof(fc.integer({ min: 1, max: 600 }), fc.integer({ min: 1, max: 100_000 })),
-  /** Whether the network takes what is sent at once. */
+  /** Whether the socket accepts the write immediately. */
   isTaken: fc.boolean(),
 });
 
-it('gives each client its own, in order, also where the network takes its time', () => {
+it("delivers each client's output in order, even under backpressure", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const outputs = new Outputs();
@@ -26,7 +26,7 @@ it('gives each client its own, in order, also where the network takes its time',
         sent: [] as Uint8Array[],
       }));
       const send = (client: (typeof clients)[number], output: OutputBuffer, isTaken: boolean) => {
-        // What it has not taken must stay as it is, so it is looked at in the end.
+        // Bytes that the socket still holds must not change, so they are checked at the end.
         client.sent.push(isTaken ? output.view().slice() : output.view());
         if (isTaken) output.clear();
         else output.release();
@@ -60,7 +60,7 @@ it('gives each client its own, in order, also where the network takes its time',
   );
 });
 
-it('keeps one copy of a message, however many get it', () => {
+it('shares one copy of a message among all recipients', () => {
   const outputs = new Outputs();
   const message = new Uint8Array(1000);
   const arrays = Array.from({ length: 10 }, () => {
@@ -71,7 +71,7 @@ it('keeps one copy of a message, however many get it', () => {
   expect(new Set(arrays)).toEqual(new Set([message]));
 });
 
-it('leaves the network an array that is hardly longer than a short reply', () => {
+it('gives the socket a small buffer for a short reply', () => {
   const outputs = new Outputs();
   const out = new OutputBuffer();
   out.append(Buffer.from('+OK\r\n'));

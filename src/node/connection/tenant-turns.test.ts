@@ -4,7 +4,7 @@ import { TenantTurns, type Owner } from './tenant-turns.ts';
 
 const ownerOf = (weight = 1): Owner => ({ priority: 'normal', weight, busyUs: 0, isShed: false });
 
-/** Each client always wants more, and takes `costUs` in each of its turns. */
+/** Each client always has more work, and uses `costUs` per turn. */
 function share(
   tenants: ReadonlyArray<{
     readonly owner: Owner;
@@ -25,7 +25,7 @@ function share(
   }
 }
 
-test('a tenant’s part follows neither its connections nor what its requests cost', () => {
+test('a tenant’s share is independent of its connection count and request cost', () => {
   const tenant = fc.record({
     clients: fc.integer({ min: 1, max: 100 }),
     costUs: fc.integer({ min: 10, max: 2000 }),
@@ -41,7 +41,7 @@ test('a tenant’s part follows neither its connections nor what its requests co
   );
 });
 
-test('one with four times the weight gets four times as much', () => {
+test('a tenant with four times the weight gets four times the share', () => {
   const [high, low] = [ownerOf(4), ownerOf(1)];
   share(
     [
@@ -53,7 +53,7 @@ test('one with four times the weight gets four times as much', () => {
   expect(high.busyUs / low.busyUs).toBeCloseTo(4, 1);
 });
 
-test('who comes back after a while is next, and has saved up nothing', () => {
+test('a tenant that was idle goes next, but has accumulated no credit', () => {
   const [busy, quiet] = [ownerOf(), ownerOf()];
   const turns = new TenantTurns<string>();
   const serve = (): string | undefined => {

@@ -12,7 +12,7 @@ test('a command that may block gets a dedicated connection at a proxy', () => {
   expect(namesOf((spec) => mayBlock(spec) && spec.proxy !== 'blocking')).toEqual([]);
 });
 
-test('a proxy does not answer for keys that it does not have', () => {
+test('a proxy never answers a data command locally', () => {
   const hasData = ({ keys = [], flags }: CommandSpec) =>
     flags.includes('write') || keys.some(({ access }) => access !== 'not_key');
   // A cluster refuses SWAPDB.
@@ -20,7 +20,7 @@ test('a proxy does not answer for keys that it does not have', () => {
   expect(namesOf((spec) => hasData(spec) && isLocal(spec))).toEqual([]);
 });
 
-test('a command that is split by shard has nothing but keys and their values', () => {
+test('a command that is split by shard takes only keys and their values', () => {
   const isSplittable = ({ keys = [], tips = [] }: CommandSpec) =>
     keys.length === 1 &&
     keys[0].first === 1 &&

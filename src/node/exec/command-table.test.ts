@@ -3,7 +3,7 @@ import { test } from 'vitest';
 import { CommandTable } from './command-table.ts';
 import { commandOf } from './command.ts';
 
-test('a cached spelling never stands for a name that differs in a byte or in length', () => {
+test('the lookup cache never matches a name that differs in one byte or in length', () => {
   const names = ['a_b', 'a.b', ...Array.from({ length: 10 }, (_, at) => 'a'.repeat(at + 1))];
   const spec = {
     arity: 1,

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { NodeWorld } from '../../../test/harness/simulated/node.ts';
 
-test('a command that throws is an error for its client, and the node goes on', () => {
+test('a command that throws returns an error, and the node keeps serving', () => {
   const world = new NodeWorld({
     processFacts: () => ({
-      // `INFO` alone asks for it.
+      // Only `INFO` reads it.
       get pid(): number {
         throw new RangeError('no facts today');
       },
@@ -36,7 +36,7 @@ test('a command that throws is an error for its client, and the node goes on', (
   );
 });
 
-test('so is one that throws in a later turn than its first', () => {
+test('a command that throws in a later turn also returns an error', () => {
   const world = new NodeWorld();
   const members = Array.from({ length: 40_000 }, (_, number) => `${number}`);
   world.request('SADD', 'key', ...members);

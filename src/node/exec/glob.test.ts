@@ -6,7 +6,7 @@ function matches(pattern: string, text: string, ignoreCase = false): boolean {
   return globMatcher(Buffer.from(pattern, 'latin1'), { ignoreCase })(Buffer.from(text, 'latin1'));
 }
 
-/** By definition, for patterns of letters, `?` and `*`. */
+/** A reference implementation for patterns of letters, `?` and `*`. */
 function matchesByDefinition(pattern: string, text: string): boolean {
   if (pattern === '') return text === '';
   const rest = pattern.slice(1);
@@ -21,7 +21,7 @@ function matchesByDefinition(pattern: string, text: string): boolean {
 }
 
 describe('a glob pattern', () => {
-  it('matches as its parts say, wherever the stars are', () => {
+  it('agrees with a reference implementation, wherever the stars are', () => {
     const pattern = fc.string({ unit: fc.constantFrom('a', 'b', '?', '*', '*'), maxLength: 7 });
     const text = fc.string({ unit: fc.constantFrom('a', 'b'), minLength: 1, maxLength: 8 });
     fc.assert(
@@ -32,7 +32,7 @@ describe('a glob pattern', () => {
     );
   });
 
-  it('finds what is long and nearly everywhere', () => {
+  it('matches long literals in text with many near matches', () => {
     const nearlyA = (maxLength: number): fc.Arbitrary<string> =>
       fc
         .tuple(fc.nat(maxLength), fc.array(fc.nat(maxLength), { maxLength: 2 }))
@@ -48,7 +48,7 @@ describe('a glob pattern', () => {
     );
   });
 
-  it('matches part of an array by itself', () => {
+  it('matches a subrange of a buffer', () => {
     const bytes = Buffer.from('xxabcyy');
     expect(globMatcher(Buffer.from('a*c'))(bytes, 2, 5)).toBe(true);
     expect(globMatcher(Buffer.from('a*c'))(bytes, 2, 6)).toBe(false);
@@ -80,14 +80,14 @@ describe('a glob pattern', () => {
     expect(matches(pattern, text)).toBe(expected);
   });
 
-  it('takes letters in either case where that is asked for', () => {
+  it('ignores case on request', () => {
     expect(matches('MaxMem*[A-P]', 'maxmemory-samp', true)).toBe(true);
     expect(matches('[^a]', 'A', true)).toBe(false);
     expect(matches('a', 'A')).toBe(false);
     expect(matches('@', '`', true)).toBe(false);
   });
 
-  it('takes no more steps than pattern times text', () => {
+  it('takes at most pattern length times text length steps', () => {
     const pattern = `${'a*'.repeat(2000)}b`;
     expect(matches(pattern, 'a'.repeat(5000))).toBe(false);
   });

@@ -16,7 +16,7 @@ const newClient = () => ({
   received: undefined as OutputBuffer | undefined,
 });
 
-test('replies that reuse memory in any order have only their own bytes', () => {
+test('replies that reuse memory in any order contain only their own bytes', () => {
   fc.assert(
     fc.property(fc.array(action, { minLength: 20, maxLength: 60 }), (actions) => {
       const clients = Array.from({ length: CLIENTS }, newClient);
@@ -24,7 +24,7 @@ test('replies that reuse memory in any order have only their own bytes', () => {
         const { reply, written, received } = clients[client];
         if (kind === 'leave') {
           reply.end();
-          // Work that does not know yet that its client has left.
+          // Work that has not yet noticed that its client disconnected.
           reply.out.append(Buffer.alloc(bytes, 255));
           clients[client] = newClient();
         } else if (kind === 'write' && received === undefined) {

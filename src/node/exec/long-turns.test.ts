@@ -1,4 +1,4 @@
-/** What becomes of writes, and of others, when commands keep a node for longer than its lease. */
+/** The effect on writes and other clients when commands block a node for longer than its lease. */
 import { describe, expect, test } from 'vitest';
 import { SCRIPT_STEPS_A_MS } from '../../sim/kernel/script-time.ts';
 import { mapOf } from '../cluster/test-support.ts';
@@ -10,7 +10,7 @@ const DONE = '$4\r\ndone\r\n';
 
 const evalFor = (ms: number): string[] => ['EVAL', WRITE, '1', 'key', `${ms * SCRIPT_STEPS_A_MS}`];
 
-/** The leader has given all shards to the other node. */
+/** Makes the leader reassign all shards to the other node. */
 function replace(world: NodeWorld): void {
   const { leader } = world;
   leader.map = mapOf(
@@ -25,7 +25,7 @@ function replace(world: NodeWorld): void {
 describe('a pipeline of long scripts', () => {
   const scripts = Array.from({ length: 16 }, () => evalFor(150));
 
-  test('leaves room for heartbeats, so that the lease is held on', () => {
+  test('yields to heartbeats, so that the lease is kept', () => {
     const world = new NodeWorld();
     let longestMs = 0;
     let heardAtUs = world.simulation.queue.nowUs;
@@ -42,7 +42,7 @@ describe('a pipeline of long scripts', () => {
     expect(longestMs).toBeLessThan(600);
   });
 
-  test('leaves room for other clients', () => {
+  test('yields to other clients', () => {
     const world = new NodeWorld();
     const other = world.connect('node');
     world.run(1);
@@ -54,7 +54,7 @@ describe('a pipeline of long scripts', () => {
     expect(world.received.join('').length).toBeLessThan(DONE.length * 4);
   });
 
-  test('is carried out to its end where the client has said that it sends no more', () => {
+  test('runs to completion after the client half-closes the connection', () => {
     const world = new NodeWorld();
     world.connect('node', ...scripts).use((connection) => connection.close());
     world.run(3000);
@@ -85,7 +85,7 @@ describe.each([
     expect(world.received.join('')).toBe(reply);
   });
 
-  test('has no answer where another node has taken over, since nobody knows what it will keep', () => {
+  test('gets no reply after a failover, because its outcome is unknown', () => {
     const world = new NodeWorld();
     world.send(...requests);
     world.run(1500);
@@ -96,7 +96,7 @@ describe.each([
   });
 });
 
-test('a script that outlasts the lease is answered no sooner because a replica has what it wrote', () => {
+test('a script that outlasts the lease waits for renewal even after a replica ack', () => {
   const world = new NodeWorld({ isReplicated: true, ack: 'replica' });
   world.follow([0], FIRST_EPOCH);
   const answer = world.leader.answerHeartbeat;

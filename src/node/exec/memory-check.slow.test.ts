@@ -1,4 +1,4 @@
-/** Full memory never cuts a command, a transaction or a script in half. */
+/** Running out of memory never leaves a command, a transaction or a script half-applied. */
 import { describe, expect, test } from 'vitest';
 import { startCacheNode } from '../../../test/harness/cache-node.ts';
 import { WireClient } from '../../../test/harness/wire-client.ts';
@@ -41,7 +41,7 @@ const WRITES = `
   .trim()
   .split(/\||\n +/)
   .map(words);
-/** They would remove what fills the memory, use other databases, need a token, or are not for scripts. */
+/** These would free the memory, use other databases, need a token, or cannot run in scripts. */
 const NOT_TRIED = /^(flush|swapdb|move|lease\.|function)/;
 
 const SPECS = new Map(
@@ -87,7 +87,7 @@ test('every write command has a request here', () => {
   expect(writes.filter((name) => !named.has(name) && !NOT_TRIED.test(name))).toEqual([]);
 });
 
-test('on a full node the flag alone decides, and before the first write', async () => {
+test('a full node rejects only denyoom commands, and only before the first write', async () => {
   await using full = await startNode();
   const { client, ask, exec } = full;
   await ask('SET', 's', 'v');
@@ -121,7 +121,7 @@ test('on a full node the flag alone decides, and before the first write', async 
 });
 
 describe('on a full node', () => {
-  test('a transaction that was queued earlier is refused whole', async () => {
+  test('a transaction that was queued earlier is rejected as a whole', async () => {
     await using full = await startNode();
     await using other = await WireClient.to(full.node.address.port);
     await other.exchange(['SADD from a', 'MULTI', 'SREM from a', 'SADD to a'].map(words));
@@ -130,7 +130,7 @@ describe('on a full node', () => {
     expect(await full.ask('SCARD', 'from')).toBe(':1\r\n');
   });
 
-  test('a refused script takes the later writes of its transaction with it', async () => {
+  test('a rejected script also fails the later writes of its transaction', async () => {
     await using full = await startNode();
     await full.ask('SADD', 'from', 'a');
     await full.fill();
@@ -169,7 +169,7 @@ describe('on a full node', () => {
     );
   });
 
-  test('scripts that keep growing are refused before their first write, and removals go on', async () => {
+  test('scripts that add data fail before their first write, but deletes still work', async () => {
     await using full = await startNode();
     await full.ask('RPUSH', 'from', ...Array.from({ length: 500 }, () => 'job'));
     await full.fill();
@@ -185,7 +185,7 @@ describe('on a full node', () => {
     expect(await full.ask('EVAL', move, '0')).toBe('$-1\r\n');
   });
 
-  test('a script that writes without end is stopped by the headroom, and reported', async () => {
+  test('a script that writes endlessly is stopped at the headroom, and reported', async () => {
     await using full = await startNode();
     const endless = "for i = 1, 1e9 do redis.call('SET', i, ('x'):rep(1000)) end";
     expect(await full.ask('EVAL', endless, '0')).toMatch(/^-OOM /);
@@ -195,7 +195,7 @@ describe('on a full node', () => {
     ]);
   });
 
-  test('a lowered limit leaves the whole headroom', async () => {
+  test('the full headroom is still available after maxmemory is lowered', async () => {
     await using full = await startNode(16 * MIB);
     await full.ask('RPUSH', 'from', 'job');
     await full.fill();
@@ -205,7 +205,7 @@ describe('on a full node', () => {
   });
 });
 
-test('a write of any size is applied whole or not at all, however much memory is free', async () => {
+test('a write of any size is all-or-nothing, however much memory is free', async () => {
   await using node = await startNode();
   const pairs = (count: number, bytes: number): string[] =>
     Array.from({ length: count }, (_, at) => [`k${at}`, 'x'.repeat(bytes)]).flat();

@@ -16,7 +16,7 @@ const padded = (text: string): [Uint8Array, number, number] => [
   2 + text.length,
 ];
 
-describe('whole numbers', () => {
+describe('integers', () => {
   it('are read exactly up to 64 bits, and not beyond', () => {
     fc.assert(
       fc.property(fc.bigInt({ min: INT64_MIN * 3n, max: INT64_MAX * 3n }), (value) => {
@@ -52,14 +52,14 @@ describe('whole numbers', () => {
     '1\0',
     '--1',
     '١',
-  ])('are not what %j is', (text) => {
+  ])('do not include %j', (text) => {
     const bytes = Buffer.from(text);
     expect(parseInt64(bytes, 0, bytes.length)).toBeUndefined();
     expect(parseInteger(bytes, 0, bytes.length)).toBeNaN();
     expect(parseSmallInteger(bytes, 0, bytes.length)).toBeNaN();
   });
 
-  it('are written as they are read', () => {
+  it('are formatted in decimal', () => {
     const target = new Uint8Array(INT64_DIGITS_MAX);
     fc.assert(
       fc.property(fc.maxSafeInteger(), (value) => {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { placesInOrder } from './sort-in-steps.ts';
 import { atOnce } from './work-in-steps.ts';
 
-test('the wanted places are the first of a stable sort', () => {
+test('returns the first indices of a stable sort', () => {
   const lists = fc.array(fc.nat(50), { maxLength: 300, size: 'max' });
   fc.assert(
     fc.property(lists, fc.option(fc.nat(320), { nil: undefined }), (values, wanted) => {

@@ -56,7 +56,7 @@ test.for([
   ['SUNIONSTORE', 'made', 'source'],
   ['ZUNIONSTORE', 'made', '1', 'source'],
 ])('%j is executed in one attempt', async (request) => {
-  // The source has no TTL, so it stays. The hidden collection has the nearest deadline.
+  // The source has no TTL, so it is not evicted. The hidden collection expires soonest.
   await using node = await startCacheNode({ memoryBytes: 8 * MIB, policy: 'volatile-ttl' });
   await using client = await WireClient.to(node.port);
   const members = Array.from({ length: 8000 }, (_, at) => `${at}`.padEnd(128));

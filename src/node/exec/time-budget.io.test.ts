@@ -1,4 +1,4 @@
-/** Time limits stop a transaction or a script before its first write, and afterwards only the hard one does. */
+/** Time limits stop a transaction or script before its first write; later, only the hard limit. */
 import { describe, expect, test } from 'vitest';
 import { startCacheNode } from '../../../test/harness/cache-node.ts';
 import { WireClient } from '../../../test/harness/wire-client.ts';
@@ -11,7 +11,7 @@ const WRITE = "redis.call('INCR', KEYS[1])";
 const times = (count: number, request: string[]): string[][] =>
   Array.from({ length: count }, () => request);
 
-/** Each look at the clock takes 100 µs, so that plain commands take time too. */
+/** Each clock read takes 100 µs, so that plain commands take time too. */
 class TimedWorld extends NodeWorld {
   constructor() {
     super({ tickUs: 100 });
@@ -48,17 +48,17 @@ describe.each([
 ])('a transaction of %s', (_name, long, endless) => {
   const incr = ['INCR', 'key'];
 
-  test('has one time budget, and is discarded if that ends before the first write', () => {
+  test('has one time budget, and is discarded if it runs out before the first write', () => {
     const world = new TimedWorld();
     expect(world.exec(...long, incr)).toMatch(/^-EXECABORT .* 100 ms \(script-timeout\)/);
     expect(world.last(['EXISTS', 'key'])).toBe(':0\r\n');
   });
 
-  test('runs to its end once it has written', () => {
+  test('runs to completion once it has written', () => {
     expect(new TimedWorld().exec(incr, ...long, incr)).toMatch(/^\*\d+\r\n:1\r\n[^-]*:2\r\n$/);
   });
 
-  test('is stopped by the hard limit, which the leader is told once', () => {
+  test('is stopped by the hard limit, which is reported to the leader once', () => {
     const world = new TimedWorld();
     expect(world.exec(incr, ...endless, incr)).toMatch(/600 ms \(script-hard-timeout\).*\r\n$/);
     world.run(10_000);
@@ -66,7 +66,7 @@ describe.each([
   });
 });
 
-test('a command that changes the connection keeps its reply, and gains no time', () => {
+test('a connection command keeps its reply, and does not extend the time budget', () => {
   const world = new TimedWorld();
   const reply = world.exec(['CLIENT', 'SETNAME', 'a'], evalOf(spin(300)), ['INCR', 'key']);
   expect(reply).toMatch(/^\*3\r\n\+OK\r\n-ERR .*100 ms.*\r\n-ERR .*100 ms/);

@@ -39,7 +39,7 @@ class World extends TenantWorld {
 describe('RESTORE', () => {
   const dumps = Object.entries(compressedDumps(12, 256 * KB));
 
-  test.each(dumps)('of a compressed %s is refused unexpanded if it cannot fit', (_type, dump) => {
+  test.each(dumps)('of a compressed %s fails unexpanded if it cannot fit', (_type, dump) => {
     const world = new World();
     world.setShop({ maxMemoryBytes: 2 * MB });
     world.setShare({ tenant: 'shop', memoryBytes: 2 * MB });
@@ -82,7 +82,7 @@ describe('on 3,000 members', () => {
   world.reply('GEOADD', 'geo', ...names.flatMap((it) => [`${weightOf(it) / 100}`, '1', it]));
   const offset = fc.oneof(fc.nat(20), fc.nat(3100));
 
-  test('SORT with LIMIT returns that part of the whole order', () => {
+  test('SORT with LIMIT returns that slice of the full order', () => {
     const orders = {
       '': names.toSorted((one, other) => Number(one) - Number(other)),
       ALPHA: names.toSorted(),
@@ -99,7 +99,7 @@ describe('on 3,000 members', () => {
     );
   });
 
-  test('GEOSEARCH with COUNT returns the beginning of the whole order', () => {
+  test('GEOSEARCH with COUNT returns a prefix of the full order', () => {
     const search = 'GEOSEARCH geo FROMLONLAT 0.2 1 BYRADIUS 500 km'.split(' ');
     for (const order of ['ASC', 'DESC']) {
       const all = world.reply('GEOSEARCH', ...search.slice(1), order).split(',');
@@ -156,7 +156,7 @@ describe('on a list of 3 MB', () => {
     expect(world.reply('LLEN', '{a}list')).toBe('300');
   });
 
-  test('commands wait for claimed memory, and small ones pass them', () => {
+  test('commands wait for reserved memory, and small ones overtake them', () => {
     const holder = new Workspace(world.memory);
     holder.expect(world.memory.bytesMax);
     expect(holder.isReady(true)).toBe(true);

@@ -19,12 +19,12 @@ const steps = fc.array(
 );
 
 describe('fill leases', () => {
-  test('let a value in by the last token alone, and only if nothing has happened since', () => {
+  test('accept only the latest token, and only if nothing has invalidated it', () => {
     fc.assert(
       fc.property(steps, (list) => {
         const reported: string[] = [];
         const leases = new FillLeases<string>((client, name) => reported.push(`${client} ${name}`));
-        /** What each token was won for, and whether anything has ended it. */
+        /** The key of each token, and whether the token has been invalidated. */
         const tokens: Array<{ key: string; untilMs: number; isOver: boolean }> = [];
         const waiting = new Set<string>();
         let [nowMs, epoch] = [0, 1];
@@ -67,7 +67,7 @@ describe('fill leases', () => {
             expect(isHeld).toBe(mayStore);
           }
         }
-        // Whoever waits hears of it once nothing is known of the key any more.
+        // Every waiter is notified once the key's state is removed.
         for (const name of KEYS) leases.end(name);
         expect(new Set(reported)).toEqual(new Set([...waiting].map((name) => `client ${name}`)));
         expect(leases.isUsed).toBe(false);
@@ -75,7 +75,7 @@ describe('fill leases', () => {
     );
   });
 
-  test('end the oldest past their limits', () => {
+  test('are evicted oldest first when over their limits', () => {
     const limits = { keysMax: 3, bytesMax: 100, waitersMax: 1 };
     const reported: string[] = [];
     const leases = new FillLeases<string>((_client, name) => reported.push(name), limits);
@@ -90,7 +90,7 @@ describe('fill leases', () => {
     expect(reported).toEqual(['c']);
   });
 
-  test('are free for others soon after a disconnect, and stay valid until then', () => {
+  test('can be taken over soon after a disconnect, and stay valid until then', () => {
     const world = new NodeWorld();
     const ask = (...words: string[]): string => {
       const before = world.received.length;
@@ -114,7 +114,7 @@ describe('fill leases', () => {
     expect(ask('LEASE.GET', 'live')).toContain('miss-wait');
   });
 
-  test('are won anew where the shard has another epoch, though the node is the same', () => {
+  test("are invalidated when the shard's epoch changes, even on the same node", () => {
     const world = new NodeWorld();
     const ask = (...words: string[]): string => {
       const before = world.received.length;

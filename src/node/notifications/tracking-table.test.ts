@@ -10,11 +10,11 @@ const engine = new Engine({ memoryBytes: 16 * MIB, random: sequence(1) });
 const domains = [0, 1].map((id) => engine.addDomain(id, 'lru'));
 const ROOMY: TrackingLimits = { keysMax: 1e6, bytesMax: 8 * MIB };
 
-/** A client reads in one domain alone, which its name begins with. */
+/** Each client reads from one domain, given by the first character of its name. */
 const CLIENTS = ['0 a', '0 b', '0 c', '1 a', '1 b'] as const;
 type Client = string;
 
-/** What each client has read, and the table that is to tell it. */
+/** The keys that each client has read, and the tracking table under test. */
 class World {
   readonly table: TrackingTable<Client>;
   readonly #known = new Map<Client, Set<string>>();
@@ -24,7 +24,7 @@ class World {
     this.table = new TrackingTable(hash, new OtherTables(engine), () => limits, this.#reported);
   }
 
-  /** Fails where a client is told of what it has not read, or has been told of. */
+  /** Fails on an invalidation for a key that the client has not read, or on a duplicate. */
   readonly #reported = (key: Uint8Array, clients: readonly Client[]): void => {
     const name = Buffer.from(key).toString('latin1');
     for (const client of clients) strictEqual(this.#known.get(client)?.delete(name), true);
@@ -38,7 +38,7 @@ class World {
     this.table.add(domains[Number(client[0])], Buffer.from(key), 0, key.length, reader);
   }
 
-  /** Everyone who has read it, and nobody else, is told. */
+  /** Asserts that exactly the clients that read the key are notified. */
   write(domain: number, key: string): void {
     const expected = [...this.#known]
       .filter(([client, keys]) => client.startsWith(`${domain}`) && keys.has(key))
@@ -65,7 +65,7 @@ class World {
     while (this.table.tidy());
   }
 
-  /** Keys that somebody here has read. */
+  /** The number of distinct keys that connected clients have read. */
   get keys(): number {
     const names = [...this.#known].flatMap(([client, keys]) =>
       [...keys].map((key) => `${client[0]} ${key}`),
@@ -74,7 +74,7 @@ class World {
   }
 }
 
-/** Some differ at the end alone, and the longest are never kept. */
+/** Some differ only in the last byte, and the longest are never stored. */
 const KEYS = [1, 20, 1000, 4096, 5000].flatMap((length) =>
   ['a', 'b'].map((last) => 'k'.repeat(length - 1) + last),
 );
@@ -104,21 +104,21 @@ function check(limits: TrackingLimits, hash: Pick<Engine['hash'], 'of'>): void {
   );
 }
 
-it('tells who has read a key, once, whatever the length of the key', () => {
+it('notifies each reader of a key once, for any key length', () => {
   check(ROOMY, engine.hash);
 });
 
-it('does so where keys have to make room', () => {
+it('notifies each reader once when keys are evicted from the table', () => {
   check({ keysMax: 5, bytesMax: CHUNK_BYTES }, engine.hash);
 });
 
-it('does so where all keys have the same hash', () => {
+it('notifies each reader once when all keys have the same hash', () => {
   check(ROOMY, { of: () => 7 });
 });
 
 const keyOf = (number: number): string => `key:${String(number).padStart(12, '0')}`;
 
-it('takes few bytes a key, and gives them back as keys change', () => {
+it('uses few bytes per key, and frees them as keys are invalidated', () => {
   const world = new World(ROOMY);
   const before = engine.tables.bytesOfOthers;
   for (let i = 0; i < 20_000; i++) world.read(CLIENTS[i % 2], keyOf(i));
@@ -130,7 +130,7 @@ it('takes few bytes a key, and gives them back as keys change', () => {
   expect(engine.tables.bytesOfOthers).toBe(before);
 });
 
-it('keeps to its memory, and to a limit that is lowered', () => {
+it('stays within its memory limit, and shrinks when a limit is lowered', () => {
   const limits = { keysMax: 1e6, bytesMax: 30 * CHUNK_BYTES };
   const world = new World(limits);
   for (let i = 0; i < 20_000; i++) world.read('0 a', keyOf(i));
@@ -145,7 +145,7 @@ it('keeps to its memory, and to a limit that is lowered', () => {
   expect(world.table.keys).toBe(world.keys);
 });
 
-it('has those make room that have read most', () => {
+it('evicts the keys of the heaviest readers first', () => {
   const world = new World({ keysMax: 1e6, bytesMax: 10 * CHUNK_BYTES });
   for (let i = 0; i < 100; i++) world.read('1 a', keyOf(i));
   for (let i = 0; i < 20_000; i++) world.read('0 a', keyOf(i));
@@ -156,7 +156,7 @@ it('has those make room that have read most', () => {
   expect(reported).toBe(100);
 });
 
-it('forgets clients that have gone, also of a key that is only read', () => {
+it('removes disconnected clients, even from a key that is never written', () => {
   const world = new World(ROOMY);
   for (let client = 0; client < 1000; client++) world.read(`0 ${client}`, 'hot');
   expect(world.table.items).toBe(1000);

@@ -3,7 +3,7 @@ import { namespaceOf, tenantOf, tenantsPush } from '../cluster/test-support.ts';
 import { NodeWorld } from '../../../test/harness/simulated/node.ts';
 import { CLOSED } from '../../../test/harness/simulated/client.ts';
 
-test('connections are told apart by the tenant and namespace that they are logged in as', () => {
+test('connections are identified by the tenant and namespace that they authenticated as', () => {
   const world = new NodeWorld();
   const tenants = [tenantOf('default', 0), tenantOf('shop', 1), tenantOf('shopping', 2)];
   const namespaces = [

@@ -4,7 +4,7 @@ import { LatencyHistogram } from './latency-histogram.ts';
 import { LatencyMonitor } from './latency-monitor.ts';
 
 describe('the latency monitor', () => {
-  test('keeps the worst of each second, the last 160 of them, and the worst of all', () => {
+  test('keeps the maximum of each second, the last 160 samples, and the all-time maximum', () => {
     let nowMs = 1_700_000_000_000;
     const monitor = new LatencyMonitor(
       () => nowMs,
@@ -25,7 +25,7 @@ describe('the latency monitor', () => {
     expect(monitor.all().map(({ event }) => event)).toEqual(['command']);
   });
 
-  test('records nothing at a threshold of 0, and forgets what it is told to', () => {
+  test('records nothing at a threshold of 0, and resets the given events', () => {
     let thresholdMs = 0;
     const monitor = new LatencyMonitor(
       () => 0,
@@ -44,7 +44,7 @@ describe('the latency monitor', () => {
 });
 
 describe('the latency histogram', () => {
-  test('gives quantiles that are off by a sixteenth of an octave at most', () => {
+  test('returns quantiles accurate to a sixteenth of an octave', () => {
     const durations = fc.array(fc.integer({ min: 2, max: 10_000_000 }), { minLength: 1 });
     fc.assert(
       fc.property(durations, fc.constantFrom(0.5, 0.99, 0.999), (all, share) => {
@@ -57,7 +57,7 @@ describe('the latency histogram', () => {
     );
   });
 
-  test('tells what was added since a copy was taken', () => {
+  test('returns the samples added since a copy was taken', () => {
     const histogram = new LatencyHistogram();
     histogram.add(100, 9);
     const then = histogram.copy();
@@ -68,7 +68,7 @@ describe('the latency histogram', () => {
     expect(then.quantileUs(1)).toBeLessThan(110);
   });
 
-  test('shows Prometheus eight steps an octave, each with all up to it', () => {
+  test('exports eight cumulative Prometheus buckets per octave', () => {
     const histogram = new LatencyHistogram();
     for (const us of [1, 1.1, 1.12, 2, 4, 1e6]) histogram.add(us);
     const steps = histogram.cumulative(2);
@@ -81,7 +81,7 @@ describe('the latency histogram', () => {
     ]);
   });
 
-  test('counts by octave, under the labels that Redis gives them', () => {
+  test('counts by octave, with the same bucket labels as Redis', () => {
     const histogram = new LatencyHistogram();
     for (const us of [0, 1, 3, 30, 33, 60, 1000]) histogram.add(us);
     expect(histogram.octaves()).toEqual([

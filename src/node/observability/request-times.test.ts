@@ -3,14 +3,14 @@ import { RecentTimes } from './reports/recent-times.ts';
 import { RequestTimes } from './request-times.ts';
 import { FIRST_EPOCH, NodeWorld } from '../../../test/harness/simulated/node.ts';
 
-/** That a node reports of its requests, by their names: the times that half of them took. */
+/** The median request latencies in an INFO reply, by command name. */
 function halves(info: string): Record<string, number> {
   const lines = info.matchAll(/^request_percentiles_usec_(\w+):p50=([\d.]+)/gm);
   return Object.fromEntries([...lines].map(([, name, us]) => [name, Number(us)]));
 }
 
-describe('the time of a request', () => {
-  test('is that until its reply is sent: a write waits for its replica', () => {
+describe('request latency', () => {
+  test('lasts until the reply is sent, including the wait for a replica', () => {
     const world = new NodeWorld({ isReplicated: true, ack: 'replica' });
     world.run(5000);
     world.lead(3);
@@ -31,7 +31,7 @@ describe('the time of a request', () => {
     expect(info).toMatch(/latency_percentiles_usec_set:p50=1\.0/);
   });
 
-  test('begins anew after CONFIG RESETSTAT', () => {
+  test('is cleared by CONFIG RESETSTAT', () => {
     const world = new NodeWorld();
     world.request('GET', 'key');
     world.run(1);
@@ -46,7 +46,7 @@ describe('the time of a request', () => {
 const GET = { fullName: 'get' };
 const SET = { fullName: 'set' };
 
-/** Reads of one client, each with these commands. */
+/** Simulates socket reads from one client, each with the given commands. */
 class Reads {
   nowUs = 0;
   readonly times = new RequestTimes({ monotonicUs: () => this.nowUs, wallUs: () => 0 });
@@ -61,7 +61,7 @@ class Reads {
   }
 }
 
-test('one read in eight is timed, whichever of the clients that take turns it is', () => {
+test('one read in eight is timed, without bias between alternating clients', () => {
   const reads = new Reads();
   for (let round = 0; round < 4000; round++) {
     for (const tookUs of [10, 1000]) reads.add(1, tookUs, [GET, { fullName: 'ping' }, GET, SET]);
@@ -73,7 +73,7 @@ test('one read in eight is timed, whichever of the clients that take turns it is
   expect(short / get.timings.count).toBeCloseTo(0.5, 1);
 });
 
-test('the leader is told of the last half minute, and once that there was nothing', () => {
+test('reports to the leader cover the last 30 s, and an idle period is reported once', () => {
   const reads = new Reads();
   const recent = new RecentTimes(reads.times, 0);
   const report = () => {

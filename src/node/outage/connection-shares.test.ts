@@ -10,7 +10,7 @@ const callOf = (name: string) =>
     demands: [{ tenant: 'shop', held: 5, wanted: 0, share: 50 }],
   }) as StandInCall;
 
-test('a member that appears between two divisions is not given a share of 0', () => {
+test('a member that joins between two allocations is not given a share of 0', () => {
   const shares = new ConnectionShares(() => 100);
   shares.take(callOf('n1'), 0);
   expect(shares.take(callOf('n1'), 1000)).toHaveLength(1);

@@ -9,7 +9,7 @@ const REPLICAS = ['b', 'c', 'd'].map((digit) => asNodeId(digit.repeat(40)));
 const STRANGER = asNodeId('e'.repeat(40));
 const END = 1000;
 
-/** A shard whose replicas have applied so much of what its primary has written. */
+/** A shard whose replicas have acknowledged these offsets. */
 function shardWith(offsets: readonly number[]): HeldShard {
   const shard = {
     id: asShardId(0),
@@ -38,7 +38,7 @@ const waits = fc.array(fc.record({ offset, count: fc.integer({ min: 1, max: 3 })
 });
 const offsets = fc.tuple(offset, offset, offset);
 
-test('after a switch a client is told that replicas have its write if, and only if, they do', () => {
+test('after a switchover, a write is acknowledged if and only if enough replicas have it', () => {
   const successors = fc.constantFrom(undefined, STRANGER, ...REPLICAS);
   fc.assert(
     fc.property(offsets, waits, successors, (applied, asked, successor) => {
@@ -61,12 +61,12 @@ test('after a switch a client is told that replicas have its write if, and only 
   );
 });
 
-test('each client is told once, as replicas get further, and at the end', () => {
+test('each waiter is resolved exactly once, by replica acks or when the waits end', () => {
   fc.assert(
     fc.property(fc.array(offsets, { maxLength: 6 }), waits, (steps, asked) => {
       const held = shardWith([0, 0, 0]);
       const ackWaits = new AckWaits();
-      // Nobody waits yet.
+      // There are no waiters yet.
       ackWaits.acked(held);
       expect(ackWaits.end(held, undefined)).toBeUndefined();
       const reported = asked.map((): boolean[] => []);
@@ -89,7 +89,7 @@ test('each client is told once, as replicas get further, and at the end', () => 
   );
 });
 
-test('a client goes on when enough replicas have its write, and not before', () => {
+test('a client is unblocked when enough replicas have its write, and not before', () => {
   fc.assert(
     fc.property(offsets, waits, (applied, asked) => {
       const held = shardWith(applied);

@@ -42,7 +42,7 @@ function followedWorld(): NodeWorld {
   return world;
 }
 
-test('a follower has the same keys after any transaction, which it gets in one piece', () => {
+test('a follower receives any transaction in one piece, and ends up with the same keys', () => {
   const [primary, follower] = [followedWorld(), new NodeWorld()];
   const { engine, defaultDomain, cluster } = follower.cacheNode;
   const held = cluster?.replication.held(asShardId(0));

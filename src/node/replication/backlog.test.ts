@@ -3,15 +3,15 @@ import { expect, test } from 'vitest';
 import { EFFORT } from '../../../test/harness/effort.ts';
 import { Backlog, BacklogPool } from './backlog.ts';
 
-/** More than a chunk of the largest kind, so that those that went are used again. */
+/** Larger than the largest chunk, so that freed chunks are reused. */
 const BUDGET = 200 * 1024;
 
-test('backlogs that share a budget hold what was appended last, whatever memory it lies in', () => {
+test('backlogs that share a budget keep their newest bytes intact as chunks are reused', () => {
   const steps = fc.array(
     fc.record({
       of: fc.nat(2),
       length: fc.integer({ min: 1, max: 70_000 }),
-      /** How much of the end is still asked for; undefined: all. */
+      /** How many trailing bytes are still needed; undefined means all. */
       needed: fc.option(fc.nat(150_000), { nil: undefined, freq: 3 }),
     }),
     {

@@ -4,7 +4,7 @@ import { checksumOf } from './checksum.ts';
 
 const bytes = fc.uint8Array({ minLength: 1, maxLength: 300 });
 
-test('says the same of the same bytes, wherever they lie', () => {
+test('the checksum does not depend on the offset in the buffer', () => {
   fc.assert(
     fc.property(bytes, fc.nat(40), fc.integer(), (content, offset, seed) => {
       const elsewhere = new Uint8Array(offset + content.length + 7).fill(0xaa);
@@ -16,7 +16,7 @@ test('says the same of the same bytes, wherever they lie', () => {
   );
 });
 
-test('shows every word that was altered, whatever else it misses', () => {
+test('the checksum detects any single-byte change', () => {
   const altered = fc.tuple(bytes, fc.nat(), fc.integer({ min: 1, max: 255 }));
   fc.assert(
     fc.property(altered, fc.integer(), ([content, place, difference], seed) => {
@@ -28,7 +28,7 @@ test('shows every word that was altered, whatever else it misses', () => {
   );
 });
 
-test('shows what was cut, made longer, put in another order, or sent for something else', () => {
+test('the checksum detects truncation, extension, reordering and a different seed', () => {
   const content = Uint8Array.from({ length: 200 }, (_, index) => (index % 50 === 0 ? 1 : 0));
   const sums = [
     checksumOf(content, 0, 200, 3),

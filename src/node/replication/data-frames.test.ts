@@ -10,7 +10,7 @@ import { RowReader } from './rows.ts';
 const SHARDS = 3;
 const EPOCH = 7;
 
-/** What the frames say was appended to each shard's stream, in the order in which they say it. */
+/** Decodes the frames into each shard's stream, in frame order. */
 function streamsIn(written: Uint8Array): { streams: Buffer[]; frames: number } {
   const streams = Array.from({ length: SHARDS }, () => Buffer.alloc(0));
   const rows = new RowReader();
@@ -33,7 +33,7 @@ function streamsIn(written: Uint8Array): { streams: Buffer[]; frames: number } {
   return { streams, frames };
 }
 
-test('say all that was added, short or long, and once', () => {
+test('data frames carry every appended byte exactly once, for any write size', () => {
   const length = fc.oneof(fc.integer({ min: 1, max: 200 }), fc.integer({ min: 1, max: 60_000 }));
   const appended = fc.array(fc.tuple(fc.nat(SHARDS - 1), length), { minLength: 1, maxLength: 30 });
   const property = fc.property(appended, (lengths) => {

@@ -12,7 +12,7 @@ import { Resync } from './resync.ts';
 
 const NOW_MS = 1_800_000_000_000;
 const NAMESPACE = 0;
-/** The number of a tenant that is gone. */
+/** The number of a deleted tenant. */
 const REMOVED = 1;
 
 interface Effect {
@@ -20,11 +20,11 @@ interface Effect {
   readonly key: number;
   /** Undefined: the key is removed. */
   readonly value: string | undefined;
-  /** Time from now until it ends; undefined: never. */
+  /** Time until expiry; undefined means no expiry. */
   readonly endsInMs: number | undefined;
 }
 
-/** Effects of one shard, which the follower may have no use for any more. */
+/** Effects for one shard, which the follower may skip. */
 interface Row {
   readonly effects: readonly Effect[];
   readonly isTaken: boolean;
@@ -91,7 +91,7 @@ function setUp() {
     learners: [],
   };
   const held = new HeldShard(shard, 'replica', new BacklogPool(1024, () => {}));
-  /** By key: its value and when it ends. */
+  /** Each key's value and expiry time. */
   const contents = (): Map<number, string> => {
     const found = new Map<number, string>();
     for (let key = 0; key <= 30; key++) {
@@ -108,7 +108,7 @@ function setUp() {
   return { applier, held, contents, spaces, lookedUp };
 }
 
-test('a copy becomes what the effects say, whichever rows of a frame are passed over', () => {
+test('a replica applies the effects correctly, whichever rows of a frame are skipped', () => {
   const property = fc.property(fc.array(row, { minLength: 1, maxLength: 8 }), (rows) => {
     const { applier, held, contents } = setUp();
     const encoded = rows.map(({ effects }) => encode(effects));
@@ -134,7 +134,7 @@ test('a copy becomes what the effects say, whichever rows of a frame are passed 
   fc.assert(property, { numRuns: 100 * EFFORT });
 });
 
-test('a resync ignores what an earlier user has left in its pooled buffer', () => {
+test('a resync ignores stale bytes in its pooled buffer', () => {
   const { applier, held, contents, spaces, lookedUp } = setUp();
   const own = { namespace: NAMESPACE, key: 1, value: 'own', endsInMs: undefined };
   const pooled = takeAtLeast(POOLED_BYTES_MIN);

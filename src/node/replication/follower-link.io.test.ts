@@ -16,7 +16,7 @@ import { writeRow } from './rows.ts';
 
 const SOURCE = nodeIdOfName('source');
 
-/** @param applied gets the effects that are applied, as text */
+/** @param applied collects the applied effects, as text */
 const hostOf = (runtime: Runtime, applied: string[] = []) => ({
   runtime,
   clusterId: () => 'cluster',
@@ -45,7 +45,7 @@ async function listen(network: Network, onConnection: (connection: Connection) =
   return listener;
 }
 
-it('connects again after attempts to that nobody answered', async () => {
+it('retries after connection attempts that get no response', async () => {
   const { network, ...rest } = createRuntime({ log: { level: 'silent' } });
   const cuttable = new CuttableNetwork(network, () => false);
   const accepted = Promise.withResolvers<Connection>();
@@ -67,7 +67,7 @@ it('connects again after attempts to that nobody answered', async () => {
   expect(attempts).toBe(3);
 }, 20_000);
 
-it('applies nothing of a primary that was replaced, however late it comes', async () => {
+it('applies only data from the current epoch of the shard', async () => {
   const runtime = createRuntime({ log: { level: 'silent' } });
   const shard = {
     id: asShardId(0),

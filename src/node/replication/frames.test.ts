@@ -21,7 +21,7 @@ function written(frames: readonly Saying[]): Buffer {
   return Buffer.from(out.view());
 }
 
-/** What a reader makes of these bytes, cut at these places: frames as octets, and its complaint. */
+/** Parses bytes split at `cuts`. Returns the frames as bytes, and any error message. */
 function read(bytes: Uint8Array, cuts: readonly number[] = []) {
   const frames: string[][] = [];
   const reader = new FrameReader(FRAME_BYTES_MAX, (frame) => {
@@ -46,7 +46,7 @@ function octetsOf(argument: FrameArgument): string {
 }
 
 describe('frames', () => {
-  test('arrive as they were said, wherever the bytes are cut', () => {
+  test('round-trip, wherever the byte stream is split', () => {
     const property = fc.property(sayings, fc.array(fc.nat(2000)), (said, cuts) => {
       const frames = said.map(([name, args]): Saying => [name, ...args]);
       const expected = frames.map((frame) => frame.map(octetsOf));
@@ -55,7 +55,7 @@ describe('frames', () => {
     fc.assert(property, { numRuns: 500 });
   });
 
-  test('that were altered in one byte are not taken, nor is any after them', () => {
+  test('with one corrupted byte are rejected, along with all later frames', () => {
     const property = fc.property(
       sayings,
       fc.nat(),

@@ -3,7 +3,7 @@ import { asEpoch, asShardId } from '../../model/index.ts';
 import { BacklogPool } from './backlog.ts';
 import { HeldShard } from './held-shard.ts';
 
-test('a primary tells the size of its own writes, not of those before it', () => {
+test("a primary's average write size excludes data replicated from earlier primaries", () => {
   const shard = {
     id: asShardId(0),
     slotFirst: 0,

@@ -8,7 +8,7 @@ const FRAMES = 500;
 const A_TURN_MAX = 64;
 const ALL = Array.from({ length: FRAMES }, (_, number) => number);
 
-/** Has a connection bring frames of this name. Returns their numbers, by the turn in which each was taken. */
+/** Receives frames of this name. Returns their numbers, grouped by the turn that handled them. */
 async function taken(name: string, isCutOff = false): Promise<readonly number[][]> {
   const { network, timers, clock } = createRuntime({ log: { level: 'silent' } });
   const listener = await new Promise<Listener>((resolve, reject) => {
@@ -61,7 +61,7 @@ async function taken(name: string, isCutOff = false): Promise<readonly number[][
   return turns;
 }
 
-it('copies that come together are taken in their order, some in each turn', async () => {
+it('a burst of full sync frames is handled in order, a limited number per turn', async () => {
   const turns = await taken('ITEMS');
   expect(turns.flat()).toEqual(ALL);
   expect(Math.max(...turns.map((turn) => turn.length))).toBeLessThanOrEqual(A_TURN_MAX);
@@ -70,7 +70,7 @@ it('copies that come together are taken in their order, some in each turn', asyn
 it.each([
   ['what a primary writes', 'DATA', false],
   ['what came before a connection was lost', 'ITEMS', true],
-])('%s is taken at once', async (_, name, isCutOff) => {
+])('%s is handled in one turn', async (_, name, isCutOff) => {
   const turns = await taken(name, isCutOff);
   expect(turns.filter((turn) => turn.length > 0)).toEqual([ALL]);
 });

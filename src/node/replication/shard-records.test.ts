@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { Engine } from '../../engine/index.ts';
 import { isMemoryShort } from './shard-records.ts';
 
-it('memory is short where little is left of the node’s, or of what a domain may have', () => {
+it('memory is short when the node or a domain is close to its limit', () => {
   const random = { uint32: () => 1, bytes: (length: number) => new Uint8Array(length) };
   const engine = new Engine({ memoryBytes: 8 * 1024 * 1024, random });
   const domain = engine.addDomain(0, 'lru');

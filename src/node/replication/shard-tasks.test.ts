@@ -47,8 +47,8 @@ class World extends SimWorld {
   }
 }
 
-describe('clearing what is empty', () => {
-  test('begins no walk for what nobody waits for', () => {
+describe('clearing an empty shard', () => {
+  test('does not start the scan for a pending background task', () => {
     const world = new World();
     world.tasks?.begin(FULL, { kind: 'assign' });
     world.run(1000);
@@ -60,7 +60,7 @@ describe('clearing what is empty', () => {
     expect(world.adopted).toBe(KEYS);
   });
 
-  test('does not wait for the walk under way', () => {
+  test('does not wait for the scan in progress', () => {
     const world = new World();
     let adoptedBefore = 0;
     world.onAdopt = () => {

@@ -15,7 +15,7 @@ function keysOf(shard: 0 | 1, count: number): string[] {
   return keys;
 }
 
-/** Two shards with keys of which a follower has none. */
+/** Two shards with keys, and a follower that has none of them. */
 function worldToCopy(): NodeWorld {
   const world = new NodeWorld({ shards: 2, isReplicated: true, walkBuckets: 1 });
   for (const key of [...keysOf(0, 20), ...keysOf(1, 20)]) world.request('SET', key, 'value');
@@ -25,13 +25,13 @@ function worldToCopy(): NodeWorld {
   return world;
 }
 
-/** The follower has made room for the copy of a shard. */
+/** The follower has cleared the shard and is ready for a full sync. */
 function cleared(world: NodeWorld, shard: number): void {
   const [[, , , copy]] = world.sent('COPY', shard);
   world.say('READY', shard, copy, 1);
 }
 
-/** How many of these keys a follower was sent in copies, each time that it was. */
+/** How many times these keys were sent in full syncs, counting repeats. */
 function copied(world: NodeWorld, keys: readonly string[]): number {
   const items = world
     .sent('ITEMS')
@@ -40,7 +40,7 @@ function copied(world: NodeWorld, keys: readonly string[]): number {
   return keys.reduce((sum, key) => sum + items.split(`${key}value`).length - 1, 0);
 }
 
-describe('a follower that does not know namespaces with all keys in one shard', () => {
+describe('a follower that does not support single-shard namespaces', () => {
   const push = (oneShard: readonly Namespace[]): Push<'tenants'> => ({
     ...tenantsPush(2, [tenantOf('default', 0)], [namespaceOf('default', 'default', 0)]),
     ...(oneShard.length === 0 ? {} : { oneShard: [...oneShard] }),
@@ -48,7 +48,7 @@ describe('a follower that does not know namespaces with all keys in one shard', 
   const jobs = { ...namespaceOf('default', 'jobs', 1), slot: SLOT_COUNT - 1 };
   const refused = (world: NodeWorld): unknown[] => world.sent('REFUSED').map(([, shard]) => shard);
 
-  test('gets no copy of such a shard', () => {
+  test('is refused the shard that holds one', () => {
     const world = new NodeWorld({ shards: 2, isReplicated: true });
     world.leader.push('tenants', push([jobs]));
     world.run(5);
@@ -56,7 +56,7 @@ describe('a follower that does not know namespaces with all keys in one shard', 
     expect(refused(world)).toEqual(['1']);
   });
 
-  test('loses the one that it has when there is such a namespace', () => {
+  test('stops replicating a shard when one is created on it', () => {
     const world = new NodeWorld({ shards: 2, isReplicated: true });
     world.follow([0, 1], FIRST_EPOCH, [KNOWS_COLLECTIONS]);
     expect(refused(world)).toEqual([]);
@@ -66,8 +66,8 @@ describe('a follower that does not know namespaces with all keys in one shard', 
   });
 });
 
-describe('the stream', () => {
-  test('brings in one frame what several turns wrote to a shard in a millisecond', () => {
+describe('the replication stream', () => {
+  test('batches a millisecond of writes to a shard into one frame', () => {
     const world = new NodeWorld({ isReplicated: true });
     world.follow([0], FIRST_EPOCH);
     for (const value of ['a', 'b', 'c', 'd']) {
@@ -82,7 +82,7 @@ describe('the stream', () => {
     expect(world.sent('ASK')).toEqual([]);
   });
 
-  test('of several shards comes in one frame', () => {
+  test('batches several shards into one frame', () => {
     const world = new NodeWorld({ shards: 2, isReplicated: true });
     world.follow([0, 1], FIRST_EPOCH);
     const [first] = keysOf(0, 1);
@@ -93,8 +93,8 @@ describe('the stream', () => {
     expect(world.dataFrames).toBe(1);
   });
 
-  // The second takes several turns.
-  test.each([1, 1200])('has what FLUSHALL removes before its client hears so (%i keys)', (keys) => {
+  // The second case takes several turns.
+  test.each([1, 1200])('has all FLUSHALL deletes acked before the reply (%i keys)', (keys) => {
     const world = new NodeWorld({ isReplicated: true, ack: 'replica' });
     world.follow([0], FIRST_EPOCH);
     const ackAll = (): void => {
@@ -122,7 +122,7 @@ describe('the stream', () => {
     expect(world.received).toHaveLength(keys + 1);
   });
 
-  test('goes at once where somebody waits for the replica', () => {
+  test('is flushed immediately when a client waits for a replica ack', () => {
     const world = new NodeWorld({ isReplicated: true, ack: 'replica' });
     world.follow([0], FIRST_EPOCH);
     for (const value of ['a', 'b', 'c', 'd']) {
@@ -139,7 +139,7 @@ describe('the stream', () => {
 });
 
 describe('a link', () => {
-  test('tells where streams end, but not those of which it has just sent the end', () => {
+  test('reports stream offsets, except for streams that have just sent data', () => {
     const world = new NodeWorld({ shards: 2, isReplicated: true });
     world.follow([0, 1], FIRST_EPOCH);
     const [key] = keysOf(0, 1);
@@ -161,8 +161,8 @@ describe('a link', () => {
   });
 });
 
-describe('copies', () => {
-  test('wait for others that room is made for, and go together', () => {
+describe('full syncs', () => {
+  test('wait for other shards to be ready, and share one scan', () => {
     const world = worldToCopy();
     cleared(world, 0);
     world.run(500);
@@ -171,14 +171,14 @@ describe('copies', () => {
     world.run(500);
     expect(world.sent('COPIED')).toHaveLength(2);
     for (const shard of [0, 1] as const) expect(copied(world, keysOf(shard, 20))).toBe(20);
-    // One walk: the second is not begun when the first is whole.
+    // One scan: all items are sent before the first sync completes.
     const [firstWhole] = world.sent('COPIED');
     const atFirstWhole = world.heard.indexOf(firstWhole);
     const lastItems = world.heard.findLastIndex(([name]) => name === 'ITEMS');
     expect(lastItems).toBeLessThan(atFirstWhole);
   });
 
-  test('of large values go in frames of a few of them', () => {
+  test('send large values a few per frame', () => {
     const world = new NodeWorld({ isReplicated: true });
     const value = 'x'.repeat(300_000);
     for (let number = 0; number < 30; number++) world.request('SET', `key:${number}`, value);
@@ -192,7 +192,7 @@ describe('copies', () => {
     expect(Math.max(...sizes)).toBeLessThan(8 * 300_000);
   });
 
-  test('wait after each step until it is applied, or for some milliseconds', () => {
+  test('wait after each step for its ack, or for a few milliseconds', () => {
     const world = worldToCopy();
     for (const shard of [0, 1]) cleared(world, shard);
     while (world.steps.length === 0) world.run(0.1);
@@ -205,17 +205,17 @@ describe('copies', () => {
       world.run(0.5);
       expect(world.steps).toHaveLength(step + 1);
     }
-    // Late: it was not waited for.
+    // A late ack, which the sender is no longer waiting for.
     world.say('STEPPED', 1, 0);
     world.run(0.5);
     expect(world.steps).toHaveLength(5);
   });
 
-  test('go on beside one that is paused, which goes on when it may', () => {
+  test('continue while one is paused, which resumes when unthrottled', () => {
     const world = worldToCopy();
     cleared(world, 0);
     cleared(world, 1);
-    // Its messages have not arrived: the walk has not begun.
+    // The READY messages have not arrived yet, so the scan has not started.
     world.leader.push('throttle', { shard: asShardId(0), bytesPerSecond: 0 });
     world.run(500);
     expect(world.sent('COPIED').map(([, shard]) => shard)).toEqual(['1']);
@@ -226,9 +226,9 @@ describe('copies', () => {
     expect(copied(world, keysOf(0, 20))).toBe(20);
   });
 
-  test('leave the walk when they are paused in the middle of it', () => {
+  test('drop out of the shared scan if they are paused during it', () => {
     const world = worldToCopy();
-    // The walk goes at the pace of this one.
+    // This shard's throttle sets the pace of the scan.
     world.leader.push('throttle', { shard: asShardId(1), bytesPerSecond: 2000 });
     world.run(1);
     cleared(world, 0);

@@ -1,4 +1,4 @@
-/** Nothing that one tenant does with scripts is seen by another. */
+/** Scripts are isolated between tenants. */
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { tenantOf } from '../cluster/test-support.ts';
@@ -19,7 +19,7 @@ function clientsOf(world: NodeWorld, names: readonly string[], first = 1) {
   });
 }
 
-test('tenants cannot find, count, flush or crowd out the scripts of others', () => {
+test('tenants cannot find, count, flush or evict the scripts of other tenants', () => {
   const [shop, blog] = clientsOf(new NodeWorld(), ['shop', 'blog']);
   shop('EVAL', SCRIPT, '0');
   expect(blog('SCRIPT', 'EXISTS', SHA)).toBe('*1\r\n:0\r\n');

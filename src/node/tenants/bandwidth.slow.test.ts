@@ -20,7 +20,7 @@ function exhausted(): NodeWorld {
   return world;
 }
 
-test('no command moves more than a handshake once the bandwidth is used up', () => {
+test('once bandwidth is exhausted, no command transfers more than a handshake would', () => {
   const world = exhausted();
   const padding = 'x'.repeat(20 * KIB);
   const commands = [...world.cacheNode.table.all()].flatMap((command) => [
@@ -47,7 +47,7 @@ test.each([
   [['FUNCTION', 'DUMP']],
   [['COMMAND']],
   [['CLIENT', 'GETNAME']],
-])('the replies of %j keep to the quota', (request) => {
+])('replies to %j are limited by the quota', (request) => {
   const world = limited(200 * KIB);
   const client = world.mainClient;
   const code = LIBRARY.padEnd(20 * KIB);
@@ -62,7 +62,7 @@ test.each([
   expect(bytes).toBeLessThan(1024 * KIB);
 });
 
-test('a client can connect while the bandwidth is used up, and the debt is bounded', () => {
+test('a client can connect while bandwidth is exhausted, and the debt is bounded', () => {
   const world = exhausted();
   const handshake = [['HELLO', '3'], ['CLIENT', 'SETNAME', 'a'], ['SELECT', '0'], ['INFO']];
   const client = world.connect('node', ...handshake, ['CLUSTER', 'SLOTS'], ['GET', 'other']);

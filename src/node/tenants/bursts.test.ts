@@ -10,8 +10,8 @@ const HANDOVER_MS = 1100;
 const STEP_MS = 50;
 const SECONDS = 10;
 
-test('all nodes together keep to the quota over some seconds, wherever bursts come', () => {
-  /** What each node is asked for in parts of the whole quota, and for how many seconds. */
+test('the cluster stays within the quota over several seconds, wherever bursts occur', () => {
+  /** Each node's demand as a fraction of the whole quota, and its duration in seconds. */
   const demand = fc.constantFrom(0, 0.1, 1, 3);
   const phase = fc.record({
     demands: fc.array(demand, { minLength: NODES, maxLength: NODES }),

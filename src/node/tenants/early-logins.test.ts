@@ -6,7 +6,7 @@ const secretHash = `sha256$${createHash('sha256').update('sesame').digest('hex')
 const LOADING = expect.stringMatching(/^-LOADING .* not loaded its tenants/);
 
 test.each([[['AUTH', 'sesame']], [['AUTH', 'default', 'sesame']]])(
-  'a login waits until the node knows the tenants: %j',
+  'AUTH blocks until the node has loaded its tenants: %j',
   (login) => {
     const world = new NodeWorld({ knowsTenants: false });
     world.request(...login);
@@ -19,7 +19,7 @@ test.each([[['AUTH', 'sesame']], [['AUTH', 'default', 'sesame']]])(
   },
 );
 
-test('a wrong one is refused then, and lets nobody in', () => {
+test('an early AUTH with a wrong password is rejected once the tenants are loaded', () => {
   const world = new NodeWorld({ knowsTenants: false });
   world.request('AUTH', 'default', 'open');
   world.request('GET', 'key');
@@ -28,7 +28,7 @@ test('a wrong one is refused then, and lets nobody in', () => {
   expect(world.received.join('')).toMatch(/^-WRONGPASS [^\n]*\n-NOAUTH [^\n]*\n$/);
 });
 
-test('it does not wait for ever', () => {
+test('an early AUTH times out with LOADING', () => {
   const world = new NodeWorld({ knowsTenants: false });
   world.request('AUTH', 'sesame');
   world.run(1900);

@@ -20,7 +20,7 @@ const steps = fc.array(
   { maxLength: 20 },
 );
 
-test("a tenant's counters keep what was counted in namespaces that were deleted", () => {
+test("a tenant's counters keep the counts of deleted namespaces", () => {
   fc.assert(
     fc.property(steps, (all) => {
       const random = { uint32: () => 7, bytes: (length: number) => new Uint8Array(length) };

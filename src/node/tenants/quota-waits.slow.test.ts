@@ -7,24 +7,24 @@ const QUOTA = 2000;
 const BANDWIDTH = 2 ** 20;
 const VALUE_BYTES = 2 ** 14;
 
-/** A node whose clients belong to a tenant that may do so much on each of two. */
+/** A node whose clients belong to a tenant with these quotas, split between two nodes. */
 function limited(quotas: Partial<Tenant> = { maxQps: 2 * QUOTA }): NodeWorld {
   const world = new NodeWorld();
   const tenant = tenantOf('default', 0, quotas);
   world.pushTenants(2, [tenant]);
-  // It keeps to whole quotas until a while after it has got its shards.
+  // For a while after it gains shards, a node allows the whole quota.
   world.run(4000);
   return world;
 }
 
-/** How many of a kind the client has got. */
+/** How many matching replies the client has received. */
 const count = ({ received }: NodeWorld, reply: RegExp): number =>
   received.join('').match(reply)?.length ?? 0;
 
-/** In which bursts are made up for. */
+/** The period over which bursts are paid back. */
 const SECONDS = 5;
 
-test('a flood is refused no more often than its quota allows, and gets what is its due', () => {
+test('a flood gets its full quota, and rejections are limited to the same rate', () => {
   const world = limited();
   for (let request = 0; request < 2.2 * QUOTA * SECONDS; request++) world.request('GET', 'key');
   world.run(1000 * SECONDS);
@@ -35,7 +35,7 @@ test('a flood is refused no more often than its quota allows, and gets what is i
   expect(executed).toBeLessThanOrEqual(QUOTA * SECONDS * 1.06);
 });
 
-test('a flood of large values gets the traffic that is its due, whatever is refused', () => {
+test('a flood of large values gets its full bandwidth quota, despite rejections', () => {
   const world = limited({ maxBandwidthBytes: 2 * BANDWIDTH });
   const value = 'v'.repeat(VALUE_BYTES);
   const due = (BANDWIDTH * SECONDS) / VALUE_BYTES;
@@ -47,7 +47,7 @@ test('a flood of large values gets the traffic that is its due, whatever is refu
   expect(executed).toBeLessThanOrEqual(due * 1.06);
 });
 
-test('all that it has sent is answered in the end', () => {
+test('every throttled request eventually gets a reply', () => {
   const world = limited();
   for (let request = 0; request < 2000; request++) world.request('GET', 'key');
   world.request('ECHO', 'last');
@@ -56,7 +56,7 @@ test('all that it has sent is answered in the end', () => {
   expect(world.received.join('').endsWith('$4\r\nlast\r\n')).toBe(true);
 });
 
-test('a burst is carried out, of a tenant that is far below its quota otherwise', () => {
+test('a burst is allowed for a tenant that is otherwise far below its quota', () => {
   const world = limited();
   for (let burst = 0; burst < 5; burst++) {
     for (let request = 0; request < QUOTA / 2; request++) world.request('GET', 'key');
@@ -65,7 +65,7 @@ test('a burst is carried out, of a tenant that is far below its quota otherwise'
   expect(count(world, /\$-1\r\n/g)).toBe((5 * QUOTA) / 2);
 });
 
-/** Sends `size` commands at a time, at this part of the quota, and returns how many batches that were. */
+/** Sends batches of `size` commands at this fraction of the quota. Returns the batch count. */
 function sendBatches(world: NodeWorld, size: number, load: number, isTransaction: boolean): number {
   const everyMs = Math.round((1000 * size) / (QUOTA * load));
   const batches = Math.floor((2000 * SECONDS) / everyMs);

@@ -14,7 +14,7 @@ function hashOf(secret: string): string {
   return `scrypt$${N}$8$1$${salt.toString('base64')}$${key.toString('base64')}`;
 }
 
-/** The real runtime, which counts what it is asked to do. */
+/** Uses the real runtime, and counts scrypt calls. */
 function countingSecrets(): { secrets: Secrets; seen: { calls: number; atOnceMax: number } } {
   const runtime = createRuntime();
   const seen = { calls: 0, atOnceMax: 0 };
@@ -38,7 +38,7 @@ function verdictOn(secrets: Secrets, hash: string, secret: string): Promise<Secr
 }
 
 describe('secrets', () => {
-  test('are right where they are the same, and only there', async () => {
+  test('are accepted if and only if they match', async () => {
     const secret = fc.string({ minLength: 1, maxLength: 20 });
     await fc.assert(
       fc.asyncProperty(secret, fc.array(secret, { maxLength: 4 }), async (right, others) => {
@@ -53,7 +53,7 @@ describe('secrets', () => {
     );
   });
 
-  test('cost one scrypt, however many clients come with one at once, and none from then on', async () => {
+  test('cost one scrypt call for any number of concurrent logins, and none afterwards', async () => {
     const { secrets, seen } = countingSecrets();
     const hash = hashOf('hunter2');
     const many = Array.from({ length: 500 }, () => verdictOn(secrets, hash, 'hunter2'));
@@ -62,7 +62,7 @@ describe('secrets', () => {
     expect(seen.calls).toBe(1);
   });
 
-  test('are checked a few at a time, and a flood of guesses is told to wait', async () => {
+  test('are verified with limited concurrency, and excess attempts get "busy"', async () => {
     const { secrets, seen } = countingSecrets();
     const hash = hashOf('hunter2');
     const guesses = Array.from({ length: 400 }, (_, guess) =>
@@ -79,13 +79,13 @@ describe('secrets', () => {
     'plain',
     'scrypt$16$8$1$$',
     'scrypt$99999999$8$1$c2FsdA==$a2V5a2V5a2V5a2V5a2V5a2V5',
-  ])('are wrong by %j, which is no hash that can be checked', async (hash) => {
+  ])('are rejected against the invalid hash %j', async (hash) => {
     const { secrets, seen } = countingSecrets();
     expect(await verdictOn(secrets, hash, '')).toBe('wrong');
     expect(seen.calls).toBe(0);
   });
 
-  test('are wrong by a cost that scrypt cannot have', async () => {
+  test('are rejected against a hash with an invalid scrypt cost', async () => {
     const { secrets } = countingSecrets();
     const hash = hashOf('hunter2').replace('$16$', '$15$');
     expect(await verdictOn(secrets, hash, 'hunter2')).toBe('wrong');

@@ -9,7 +9,7 @@ import { namespaceOf, tenantOf, tenantsPush } from '../cluster/test-support.ts';
 const FIRST = { shard: asShardId(0), epoch: asEpoch(FIRST_EPOCH) };
 const total = (counts: readonly number[]) => counts.reduce((sum, count) => sum + count, 0);
 
-test('a node tells every second what it counts for objectives, from when it was asked to', () => {
+test('a node reports SLO counters every second, starting when the leader requests them', () => {
   const world = new NodeWorld();
   const { leader } = world;
   const countsOf = (since: number) => {
@@ -24,7 +24,7 @@ test('a node tells every second what it counts for objectives, from when it was 
   leader.push('objectives', { tenants: [{ tenant: 'default', since: 7 }] });
   world.run(10);
   for (const key of ['a', 'b', 'b']) world.request('GET', key);
-  // The client's own mistake.
+  // Client errors, which do not count as failures.
   world.request('INCR', 'a', 'b');
   world.request('NOSUCH', 'a', 'b');
   world.run(1100);
@@ -33,7 +33,7 @@ test('a node tells every second what it counts for objectives, from when it was 
   expect(leader.serviceLevels.length).toBeGreaterThan(3);
   expect(countsOf(7).operations).toBe(3);
 
-  // For other objectives it counts anew, and without any not at all.
+  // New objectives reset the counters, and without objectives reporting stops.
   leader.push('objectives', { tenants: [{ tenant: 'default', since: 8 }] });
   world.run(1100);
   expect(countsOf(8).operations).toBe(0);
@@ -44,7 +44,7 @@ test('a node tells every second what it counts for objectives, from when it was 
   expect(leader.serviceLevels).toHaveLength(length);
 });
 
-test('a namespace that is deleted takes nothing back, and adds nothing', () => {
+test('deleting a namespace does not change the counters', () => {
   const random = { uint32: () => 7, bytes: (length: number) => new Uint8Array(length) };
   const engine = new Engine({ memoryBytes: 16 * 1024 ** 2, random });
   const tenants = new Tenants(engine, engine.addDomain(0, 'lru'));
@@ -68,14 +68,14 @@ test('a namespace that is deleted takes nothing back, and adds nothing', () => {
   expect(hitsAt(3)).toBe(1015);
 });
 
-/** The node has been asked to count, and what it tells: `GET` and `SET` above 5 ms, as a share. */
+/** The fraction of `GET` and `SET` requests above 5 ms in the node's next report. */
 function slowShare(world: NodeWorld): number {
   world.run(1100);
   const { latencies } = world.leader.serviceLevels.at(-1)?.[0].counts ?? { latencies: [] };
   return total(latencies.slice(LATENCY_BOUNDS_MS.indexOf(5) + 1)) / total(latencies);
 }
 
-describe('a request takes until its reply is sent', () => {
+describe('request latency lasts until the reply is sent', () => {
   const world = new NodeWorld({ isReplicated: true, ack: 'replica' });
   const { leader } = world;
   world.follow([0], FIRST_EPOCH);
@@ -84,7 +84,7 @@ describe('a request takes until its reply is sent', () => {
     world.run(10);
   };
 
-  test('so it is slow while the event loop is busy, though it is carried out in no time', () => {
+  test('so it includes event loop delay, even if execution takes no time', () => {
     countAnew(1);
     const getOften = () => {
       for (let request = 0; request < 32; request++) {
@@ -101,7 +101,7 @@ describe('a request takes until its reply is sent', () => {
     expect(slowShare(world)).toBe(1);
   });
 
-  test('so it is slow behind one in its pipeline that waits for a replica', () => {
+  test("so it includes an earlier pipelined write's wait for a replica", () => {
     countAnew(3);
     for (let round = 0; round < 16; round++) {
       world.send(['SET', 'a', '1'], ...Array.from({ length: 15 }, () => ['GET', 'a']));
@@ -113,7 +113,7 @@ describe('a request takes until its reply is sent', () => {
   });
 });
 
-test('what waits for a shard on its way takes long, whether it is served at last or not', () => {
+test('a request blocked on a frozen shard counts as slow, whether or not it is served', () => {
   const world = new NodeWorld();
   const { leader } = world;
   leader.push('objectives', { tenants: [{ tenant: 'default', since: 7 }] });
@@ -130,7 +130,7 @@ test('what waits for a shard on its way takes long, whether it is served at last
   const [served] = leader.serviceLevels.at(-1) ?? [];
   expect(served.counts).toMatchObject({ operations: 16, unserved: 0 });
 
-  // For longer than a client waits.
+  // Longer than a blocked request waits.
   for (let round = 0; round < 16; round++) heldFor(2 * TIMING.failoverMs + 100, 50 + 2 * round);
   expect(slowShare(world)).toBe(1);
   const [refused] = leader.serviceLevels.at(-1) ?? [];

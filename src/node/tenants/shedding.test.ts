@@ -13,7 +13,7 @@ function stateOf(name: string, priority: Priority): TenantState {
 const isRefused = (tenant: TenantState): boolean =>
   tenant.refusal(0)?.startsWith('OVERLOADED') ?? false;
 
-test('whoever is below and waits as well is refused, and let in again for a look', () => {
+test('lower-priority tenants that are also queued are shed, and readmitted as a probe', () => {
   const [low, normal, high] = (['low', 'normal', 'high'] as const).map((one) => stateOf(one, one));
   const shedding = new Shedding();
   const waiting = (...tenants: TenantState[]) => tenants.map((owner) => ({ owner, sinceUs: 0 }));
@@ -30,7 +30,7 @@ test('whoever is below and waits as well is refused, and let in again for a look
   expect(refused()).toEqual([]);
   expect(low.isLimited).toBe(false);
 
-  // A flood is no reason to refuse those who ask for little, nor an equal.
+  // Overload sheds neither tenants that are not queued nor those of equal priority.
   shedding.tick(waiting(high), 3_000_000);
   shedding.tick(waiting(low, stateOf('other', 'low')), 3_000_000);
   expect(refused()).toEqual([]);

@@ -12,7 +12,7 @@ function createTenants(): { tenants: Tenants; engine: Engine } {
   return { tenants: new Tenants(engine, engine.addDomain(0, 'lru')), engine };
 }
 
-/** What the leader's store holds, and its history: every state by its revision. */
+/** The leader's store, with the state at every revision. */
 class Store {
   readonly states: Array<{ tenants: Map<string, Tenant>; namespaces: Map<string, Namespace> }> = [];
   #tenantNumber = 1;
@@ -51,7 +51,7 @@ class Store {
     this.states.push({ tenants, namespaces });
   }
 
-  /** What was touched after `since`, as it is at `revision`. */
+  /** The records changed after `since`, as of `revision`. */
   push(since: number, revision: number): Push<'tenants'> {
     const now = this.at(revision);
     const tenants = this.#touched('tenants', since, revision);
@@ -98,7 +98,7 @@ const change = fc.record({
 });
 
 describe('tenants', () => {
-  test('keep the keys of a namespace in its slot, though an earlier release does not tell it', () => {
+  test('keep a namespace pinned to its slot, even if an older release omits the slot', () => {
     const { tenants } = createTenants();
     const all = [tenantOf('default', 0)];
     const first = namespaceOf('default', 'default', 0);
@@ -111,7 +111,7 @@ describe('tenants', () => {
     expect(tenants.areHome(0, 7) && !tenants.areHome(8, 9)).toBe(true);
   });
 
-  test('are what the store holds, however it was pushed: whole, in parts, or over one another', () => {
+  test('match the store after any mix of full, incremental and overlapping pushes', () => {
     const pushes = fc.array(fc.tuple(fc.nat(6), fc.integer({ min: 1, max: 12 })), {
       maxLength: 12,
     });
@@ -122,7 +122,7 @@ describe('tenants', () => {
         const { tenants, engine } = createTenants();
         let known = 0;
         for (const [back, forward] of [...drawn, [0, store.revision] as const]) {
-          // As `MetaLink` lets them through: never backwards, never over a gap.
+          // As `MetaLink` guarantees: never backwards, and never with a gap.
           const since = Math.max(0, known - back);
           const to = Math.min(store.revision, known + forward);
           if (to === known) continue;
@@ -155,7 +155,7 @@ describe('tenants', () => {
               expect(tenants.numbered(number)).toBe(domain);
               expect(tenants.namespaceOf(domain)).toBe(found);
               expect(tenants.databaseNumberOf(domain)).toBe(database);
-              // What an earlier namespace of that name held is not in this one.
+              // No data is inherited from an earlier namespace with the same name.
               expect(domain.items).toBe(1);
             }
           }
@@ -175,7 +175,7 @@ describe('tenants', () => {
     );
   });
 
-  test('are known to be gone that came and went between two pushes', () => {
+  test('are marked as removed if they were created and deleted between two pushes', () => {
     const { tenants } = createTenants();
     tenants.apply(
       tenantsPush(5, [tenantOf('default', 0)], [namespaceOf('default', 'default', 0)]),
@@ -188,7 +188,7 @@ describe('tenants', () => {
     expect(tenants.wasRemoved(2)).toBe(false);
   });
 
-  test('keep each namespace within its share of its own bound', () => {
+  test('keep each namespace within its share of its memory limit', () => {
     fc.assert(
       fc.property(
         fc.option(fc.integer({ min: 8192, max: 200_000 }), { nil: undefined }),
@@ -244,7 +244,7 @@ describe('tenants', () => {
     );
   });
 
-  test('have a namespace hold as much as it may, whichever of its databases are used', () => {
+  test('let a namespace use its whole memory limit, across any of its databases', () => {
     const { tenants, engine } = createTenants();
     const carts = { ...namespaceOf('shop', 'carts', 1), maxMemoryBytes: 100_000 };
     tenants.apply(tenantsPush(2, [tenantOf('shop', 1)], [carts]), 0);
@@ -270,7 +270,7 @@ describe('tenants', () => {
     expect(Math.min(one, other)).toBeGreaterThan(5000);
   });
 
-  test('get an equal part of a rate until the leader divides it, and keep their share without a leader', () => {
+  test('get an equal share of a rate until the leader assigns one, which they keep without a leader', () => {
     const { tenants } = createTenants();
     const shop = tenantOf('shop', 1, {
       maxQps: 900,
@@ -305,7 +305,7 @@ describe('tenants', () => {
     };
     tenants.wake(state, 0);
     expectRate(0, 300);
-    // What is evicted is gone, so nobody guesses here.
+    // Eviction is irreversible, so the node does not guess a memory share.
     expect(state.account.bytesMax).toBe(9 * 1024 ** 2);
     expect(state.connectionsMax).toBe(4);
     const share = { tenant: 'shop', opsPerSecond: 600, memoryBytes: 5 * 1024 ** 2, connections: 7 };
@@ -317,7 +317,7 @@ describe('tenants', () => {
     expect(state.connectionsMax).toBe(7);
     tenants.applyQuotas({ ttlMs: 15_000, shares: [share] }, 40_000_000);
     expectRate(40_000_000, 600);
-    // One that has paused finds an equal part again, however little it had last.
+    // An idle tenant returns to an equal share, however small its last share was.
     tenants.applyQuotas({ ttlMs: 4000, shares: [{ ...share, opsPerSecond: 12 }] }, 50_000_000);
     state.isActive = false;
     tenants.tick(54_000_000);
@@ -325,7 +325,7 @@ describe('tenants', () => {
     expect(state.connectionsMax).toBe(7);
   });
 
-  test('find whole quotas at a node that has come to lead shards, until it is told its shares anew', () => {
+  test('get whole quotas on a node that has just gained shards, until it receives new shares', () => {
     const { tenants } = createTenants();
     const MIB = 1024 ** 2;
     const quotas = { maxQps: 1000, maxMemoryBytes: 8 * MIB, maxConnections: 10 };
@@ -346,13 +346,13 @@ describe('tenants', () => {
     report(MIB, 0);
     expect([shop.account.bytesMax, shop.connectionsMax]).toEqual([MIB, 1]);
     tenants.mapChanged(2, true, 1_000_000);
-    // By what the node held before.
+    // This share is based on the node's earlier shards.
     report(MIB, 1_500_000);
     expect([shop.account.bytesMax, shop.connectionsMax]).toEqual([8 * MIB, 10]);
     expect(admitted(2_000_000)).toBeGreaterThan(890);
     tenants.tick(4_100_000);
     expect([shop.account.bytesMax, shop.connectionsMax]).toEqual([8 * MIB, 1]);
-    // A burst is lent once, whatever the share is.
+    // A burst is allowed once, regardless of the share.
     expect(admitted(4_200_000)).toBeLessThan(260);
     expect(admitted(5_100_000)).toBeLessThan(60);
     report(5 * MIB, 6_000_000);
@@ -363,7 +363,7 @@ describe('tenants', () => {
     { given: 10, rate: 250 },
     { given: 600, rate: 600 },
   ])(
-    'find a rate of $rate where a node that had $given has taken shards, and is told no new share',
+    'get a rate of $rate when a node with a share of $given gains shards but no new share',
     ({ given, rate }) => {
       const { tenants } = createTenants();
       const record = tenantOf('shop', 1, { maxQps: 1000 });
@@ -374,7 +374,7 @@ describe('tenants', () => {
         const shares = [{ tenant: 'shop', opsPerSecond: given }];
         tenants.applyQuotas({ ttlMs: 60_000, shares }, nowUs);
       };
-      /** In the last of 20 seconds: a burst is over by then, and paid back. */
+      /** Counts the last of 20 seconds, by when any burst has been paid back. */
       const admitted = (fromUs: number): number => {
         const calls = Array.from({ length: 20_000 }, (_, call) => fromUs + call * 1000);
         const refusals = calls.map((nowUs) => shop.refusal(nowUs));

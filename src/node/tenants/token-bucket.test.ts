@@ -5,7 +5,7 @@ import { TokenBucket } from './token-bucket.ts';
 const rates = fc.integer({ min: 1, max: 100_000 });
 
 describe('a token bucket', () => {
-  test('lets no more pass than its rate and a twentieth of a second, whatever the demand', () => {
+  test('admits at most its rate plus a 50 ms burst, under any demand', () => {
     const steps = fc.array(
       fc.tuple(fc.integer({ min: 0, max: 300_000 }), fc.integer({ min: 0, max: 400 })),
       { maxLength: 60 },
@@ -24,7 +24,7 @@ describe('a token bucket', () => {
     );
   });
 
-  test('lets its rate pass where there is more demand, asked every ten milliseconds', () => {
+  test('admits its full rate under excess demand that arrives every 10 ms', () => {
     fc.assert(
       fc.property(rates, (rate) => {
         const bucket = new TokenBucket(rate, 0);
@@ -38,7 +38,7 @@ describe('a token bucket', () => {
     );
   });
 
-  test('says how long to wait: a try that much later succeeds', () => {
+  test('returns a wait time after which a retry succeeds', () => {
     fc.assert(
       fc.property(rates, fc.integer({ min: 0, max: 10_000_000 }), (rate, startUs) => {
         const bucket = new TokenBucket(rate, startUs);
@@ -48,14 +48,14 @@ describe('a token bucket', () => {
     );
   });
 
-  test('owes what was charged beyond what it held, and makes up for it at its rate', () => {
+  test('goes into debt when overcharged, and repays it at its rate', () => {
     const bucket = new TokenBucket(1000, 0);
     bucket.charge(551, 0);
     expect(bucket.isInDebt(499_000)).toBe(true);
     expect(bucket.isInDebt(500_000)).toBe(false);
   });
 
-  test('keeps to a new rate at once', () => {
+  test('applies a new rate immediately', () => {
     const bucket = new TokenBucket(100_000, 0);
     bucket.setRate(10, 0);
     let passed = 0;
@@ -63,7 +63,7 @@ describe('a token bucket', () => {
     expect(passed).toBe(1);
   });
 
-  test('lends a burst its reserve, and lets no more pass over any five seconds for it', () => {
+  test('lets a burst use its reserve, but stays within 5% of its rate over five seconds', () => {
     const rounds = fc.array(fc.tuple(fc.integer({ min: 1, max: 20 }), fc.nat(300)), {
       minLength: 50,
       maxLength: 120,

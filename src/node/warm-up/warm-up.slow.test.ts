@@ -6,7 +6,7 @@ import { SimWorld } from '../../../test/harness/simulated/world.ts';
 
 const makeNode: MakeNode = (...given) => new CacheNode(...given);
 
-/** A process that does nothing else. */
+/** A process that runs only the warm-up. */
 function warmingUp(): { simulation: Simulation; warmUp: WarmUp; isOver: () => boolean } {
   const world = new SimWorld();
   let isOver = false;
@@ -20,19 +20,19 @@ function warmingUp(): { simulation: Simulation; warmUp: WarmUp; isOver: () => bo
   return { simulation: world.simulation, warmUp, isOver: () => isOver };
 }
 
-test('shards change hands six times under load, and nothing goes on afterwards', () => {
+test('shards switch over six times under load, and no activity remains afterwards', () => {
   const { simulation, warmUp, isOver } = warmingUp();
   simulation.queue.runUntil(5_000_000);
   expect(warmUp.rounds).toBe(6);
   expect(isOver()).toBe(true);
-  // What is left of its nodes has no timer that calls for another.
+  // The stopped nodes leave no recurring timers.
   simulation.queue.runUntil(20_000_000);
   const { steps } = simulation;
   simulation.queue.runUntil(60_000_000);
   expect(simulation.steps).toBe(steps);
 });
 
-test('is stopped at any moment', () => {
+test('the warm-up can be stopped at any point', () => {
   for (const atMs of [0, 15, 40, 150, 300, 500, 700]) {
     const { simulation, warmUp, isOver } = warmingUp();
     simulation.queue.runUntil(1000 + atMs * 1000);

@@ -3,7 +3,7 @@ import { Registry } from '@prometheus-io/client';
 import { expect, test } from 'vitest';
 import { measureLoopLag } from './loop-lag.ts';
 
-test('a turn that took long is seen by one scrape', async () => {
+test('a slow event loop turn appears in only one scrape', async () => {
   const registry = new Registry();
   measureLoopLag(registry);
   const longest = async (): Promise<number> => {

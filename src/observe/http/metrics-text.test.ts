@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { MetricsText, type TextMetric } from './metrics-text.ts';
 
-/** As the library for Prometheus writes it. */
+/** The output of the Prometheus client library. */
 async function expected({ samples, ...about }: TextMetric, isOpen: boolean): Promise<string> {
   const isCounter = isOpen && about.type === 'counter';
   const name = isCounter ? about.name.replace(/_total$/, '') : about.name;
@@ -21,7 +21,7 @@ const NASTY = fc.string({
 });
 const number = fc.double({ noNaN: true });
 
-/** Each with labels of its own, as a metric has them. */
+/** Samples with distinct label sets, as in a real metric. */
 function samplesOf(part?: string): fc.Arbitrary<TextMetric['samples']> {
   const labels = fc.dictionary(fc.constantFrom('tenant', 'le', 'code'), fc.oneof(NASTY, number));
   const sample = fc.record({ value: number, labels });
@@ -46,7 +46,7 @@ const metric: fc.Arbitrary<TextMetric> = fc
     }),
   );
 
-test('metrics read as the library for Prometheus writes them, in both formats', async () => {
+test('the output matches the Prometheus client library, in both formats', async () => {
   await fc.assert(
     fc.asyncProperty(metric, fc.boolean(), async (one, isOpen) => {
       const text = new MetricsText(isOpen);

@@ -13,7 +13,7 @@ test.each([
   expect(tracesUrl(endpoint)).toBe(url);
 });
 
-test('a collector that never answers costs the spans, which are counted', async () => {
+test('spans are dropped and counted if the collector never responds', async () => {
   let requests = 0;
   const silent = createServer(() => requests++);
   await new Promise<void>((resolve) => {

@@ -1,4 +1,4 @@
-/** Reads of hot keys: what may answer them, and for how long; and servers that know of none. */
+/** Hot key reads: which source may answer them and for how long, and servers without support. */
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { startCacheNode } from '../../../test/harness/cache-node.ts';
@@ -12,7 +12,7 @@ import { SdkWorld } from '../../../test/harness/simulated/sdk.ts';
 const ignore = () => {};
 const bytes = (text: string): Buffer => Buffer.from(text);
 
-test('no answer is older than allowed, nor than what this client has written', () => {
+test("no reply is staler than the lag limit, or older than this client's own write", () => {
   const LAG_MS = 100;
   const steps = fc.array(
     fc.oneof(
@@ -36,7 +36,7 @@ test('no answer is older than allowed, nor than what this client has written', (
       };
       const hot = new HotReads(clock, LAG_MS);
       hot.onPush('n1', ['hot-keys', [bytes('k')]]);
-      /** Versions of the value, by when each began. */
+      /** Versions of the value, with the time each was written. */
       const versions = [{ fromMs: -Infinity, isOwn: false }];
       const versionAt = (ms: number): number => versions.findLastIndex((one) => one.fromMs <= ms);
       for (const step of all) {
@@ -50,7 +50,7 @@ test('no answer is older than allowed, nor than what this client has written', (
           const kept = hot.answer(['GET', 'k']);
           if (kept === undefined) {
             const askedMs = nowMs;
-            // A replica may be half of the time behind.
+            // A replica may lag by half of the limit.
             const seenMs = hot.maySpread('k') ? askedMs - LAG_MS / 2 : askedMs;
             const version = Math.max(0, versionAt(seenMs));
             nowMs += step.takesMs;
@@ -67,7 +67,7 @@ test('no answer is older than allowed, nor than what this client has written', (
   );
 });
 
-test('keys are told apart by their bytes, and are hot until no node says so', () => {
+test('keys are compared by their bytes, and stay hot while any node reports them', () => {
   let nowUs = 0;
   const hot = new HotReads({ monotonicUs: () => nowUs, wallUs: () => 0 }, 100);
   const [one, other] = [Buffer.from([0xff]), Buffer.from([0xfe])];
@@ -85,7 +85,7 @@ test('keys are told apart by their bytes, and are hot until no node says so', ()
   expect([hot.isHot(one), get(one)]).toEqual([false, undefined]);
 });
 
-test('what a lease calls fresh is given for no longer than that, and what a plain read has brought never', () => {
+test('LEASE.GET is answered locally only while fresh, and never from a plain GET reply', () => {
   let nowMs = 1000;
   const hot = new HotReads({ monotonicUs: () => nowMs * 1000, wallUs: () => 0 }, 200);
   hot.onPush('n1', ['hot-keys', [bytes('k')]]);
@@ -102,11 +102,11 @@ test('what a lease calls fresh is given for no longer than that, and what a plai
   expect(hot.answer(['GET', 'k'])).toEqual(bytes('w'));
 });
 
-/** The answer to `HOTKEYS FOLLOW` of a node that has one. */
+/** The reply to `HOTKEYS FOLLOW` from a node with one hot key. */
 const HOT = '+OK\r\n>2\r\n$8\r\nhot-keys\r\n*1\r\n$1\r\nk\r\n';
 
-describe('a router that lets hot keys be behind, in a simulated world', () => {
-  test('spreads reads of a hot key over the copies that keep to the bound', () => {
+describe('a router with hotLag, in simulation', () => {
+  test('spreads reads of a hot key over the replicas that accept the lag limit', () => {
     const bounds: number[] = [];
     let copies = [7401, 7402];
     const { program, seen } = scripted(
@@ -154,7 +154,7 @@ describe('a router that lets hot keys be behind, in a simulated world', () => {
       expect(router.callReplica('replica', 'k', ['GET', 'k'], 250, ignore, ignore)).toBe(false);
       world.run(1_000);
     };
-    // What a copy has agreed to ends with the connection, whoever ends that.
+    // The lag limit is per connection, so it is negotiated again after any disconnect.
     for (const [before, end] of [breakCopies, leaveForAWhile, breakCopies].entries()) {
       expect(askOften()).toEqual([]);
       for (const port of [7401, 7402]) {
@@ -172,7 +172,7 @@ describe('a router that lets hot keys be behind, in a simulated world', () => {
     expect(askOften()).toEqual([]);
   });
 
-  test('forgets which keys are hot with the connection that told of them', () => {
+  test('forgets hot keys when the connection that reported them closes', () => {
     const { program, seen } = scripted(([name]) => {
       if (name === 'CLUSTER') return withCopies(7400);
       return name === 'HOTKEYS' ? HOT : '+OK\r\n';
@@ -192,8 +192,8 @@ describe('a router that lets hot keys be behind, in a simulated world', () => {
   });
 });
 
-describe('a client that lets hot keys be behind', () => {
-  test('is told of them by a node, and asks it a few times a second', async () => {
+describe('a client with hotLag', () => {
+  test('learns hot keys from a node, and serves most reads of them locally', async () => {
     await using running = await startCacheNode({ hotKeyRate: 50 });
     await using cache = await connect({ seeds: [`127.0.0.1:${running.port}`], hotLag: '1s' });
     await cache.set('idol', 'x');
@@ -216,7 +216,7 @@ describe('a client that lets hot keys be behind', () => {
       .toBeGreaterThan(50);
   });
 
-  test.skipIf(redisServerIsMissing())('works with a server that knows nothing of it', async () => {
+  test.skipIf(redisServerIsMissing())('works with a server without hot key support', async () => {
     await using server = await startRedisServer();
     await using cache = await connect({ seeds: [`127.0.0.1:${server.port}`], hotLag: '1s' });
     await cache.set('k', 'v');

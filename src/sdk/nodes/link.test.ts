@@ -14,8 +14,8 @@ import {
 } from '../test-support.ts';
 import { SdkWorld } from '../../../test/harness/simulated/sdk.ts';
 
-describe('a link, in a simulated world', () => {
-  test('settles every call once and in time, with its own answer, whatever fails, and then closes', () => {
+describe('a link, in simulation', () => {
+  test('settles every call once, on time and with its own reply under any fault, and then closes', () => {
     const step = fc.oneof(
       { weight: 8, arbitrary: fc.record({ do: fc.constant('set'), key: fc.nat(4) }) },
       { weight: 8, arbitrary: fc.record({ do: fc.constant('get'), key: fc.nat(4) }) },
@@ -77,7 +77,7 @@ describe('a link, in a simulated world', () => {
     );
   });
 
-  test('serves again soon after the node is back', () => {
+  test('recovers soon after the node restarts', () => {
     const world = new SdkWorld();
     const caller = new Caller(world);
     world.run(50);
@@ -101,7 +101,7 @@ describe('a link, in a simulated world', () => {
     expect(caller.told).toEqual(['map', 'lost node:7400', 'regained node:7400']);
   });
 
-  test('gives up a node that has stopped answering, and connects anew', () => {
+  test('drops the connection to an unresponsive node, and reconnects', () => {
     const world = new SdkWorld();
     const { network } = world.simulation;
     const caller = new Caller(world, { callsPerNodeMax: 1 });
@@ -123,7 +123,7 @@ describe('a link, in a simulated world', () => {
     expect(after.result).toBe('OK');
   });
 
-  test('gives up a node that has stopped answering also while there are new calls', () => {
+  test('drops the connection to an unresponsive node even while new calls arrive', () => {
     const world = new SdkWorld();
     const caller = new Caller(world);
     world.run(50);
@@ -157,7 +157,7 @@ describe('a link, in a simulated world', () => {
     expect(caller.router.status()).toMatchObject([{ state: 'lost' }]);
   });
 
-  test('fails calls at once while a node answers none in time', () => {
+  test('fails fast while every call to a node times out', () => {
     const world = new SdkWorld();
     const caller = new Caller(world);
     world.run(50);
@@ -177,7 +177,7 @@ describe('a link, in a simulated world', () => {
     ['all calls too late', 0, 20, true],
     ['most calls in time', 30, 20, false],
     ['a few calls too late', 0, 14, false],
-  ])('heeds that a node answers %s', (_, inTime, late, isLeftAlone) => {
+  ])('decides whether to skip a node that answers %s', (_, inTime, late, isLeftAlone) => {
     const { program } = scripted(answering(':1\r\n'), { delayMs: () => 100 });
     const world = new SdkWorld({ program });
     const caller = new Caller(world);
@@ -194,7 +194,7 @@ describe('a link, in a simulated world', () => {
     expect(next.result).toEqual(isLeftAlone ? expect.objectContaining({ message }) : 1);
   });
 
-  test('refuses one call more than may be under way, and only while they are', () => {
+  test('rejects calls over the in-flight limit, until replies arrive', () => {
     const world = new SdkWorld();
     const caller = new Caller(world, { callsPerNodeMax: 3 });
     world.run(50);
@@ -209,7 +209,7 @@ describe('a link, in a simulated world', () => {
       refused,
     ]);
     world.run(300);
-    // Nobody waits any more, but the node still owes the answers.
+    // The calls have timed out, but their replies are still outstanding.
     expect(codeOf(caller.call(['GET', 'k']))).toBe(refused);
     world.node.resume();
     world.run(10);
@@ -218,7 +218,7 @@ describe('a link, in a simulated world', () => {
     expect(after.result).toBeNull();
   });
 
-  test('closes after the calls under way, and takes no more', () => {
+  test('closes after the in-flight calls finish, and rejects new ones', () => {
     const world = new SdkWorld();
     const caller = new Caller(world);
     world.run(50);
@@ -236,7 +236,7 @@ describe('a link, in a simulated world', () => {
     expect(closed).toBe(3);
   });
 
-  test('closes at the last deadline where nothing answers', () => {
+  test("closes at the last call's deadline if the node does not respond", () => {
     const world = new SdkWorld();
     const caller = new Caller(world);
     world.run(50);
@@ -251,7 +251,7 @@ describe('a link, in a simulated world', () => {
     expect(codeOf(last)).toBe('ERR_CACHECTL_TIMEOUT');
   });
 
-  test('sends calls of one turn together, also those made by the answers to others', () => {
+  test('batches the calls of one turn into a single write', () => {
     const { seen, program } = scripted(answering(':1\r\n'));
     const world = new SdkWorld({ program });
     const caller = new Caller(world);
@@ -267,7 +267,7 @@ describe('a link, in a simulated world', () => {
   test.each([
     ['HTTP/1.1 400 Bad Request\r\n\r\n', 'node:7400: Protocol error: not a reply'],
     [':1\r\n:2\r\n', undefined],
-  ])('is not confused by %j', (answer, text) => {
+  ])('settles each call once on the malformed reply %j', (answer, text) => {
     const { program } = scripted(answering(answer));
     const world = new SdkWorld({ program });
     const caller = new Caller(world);
@@ -279,7 +279,7 @@ describe('a link, in a simulated world', () => {
     else expect(one.result).toMatchObject({ message: expect.stringContaining(text) });
   });
 
-  test('says how the connection has ended', () => {
+  test('reports why the connection ended', () => {
     const { program, seen } = scripted(answering(''));
     const world = new SdkWorld({ program });
     const caller = new Caller(world);
@@ -302,7 +302,7 @@ describe('a link, in a simulated world', () => {
     });
   });
 
-  test('is reset if it is given up with a write in flight, which must not arrive later', () => {
+  test('is reset when dropped with a write in flight, so that it cannot arrive later', () => {
     const world = new SdkWorld();
     const caller = new Caller(world);
     world.run(50);
@@ -318,7 +318,7 @@ describe('a link, in a simulated world', () => {
     expect(read.result).toBeNull();
   });
 
-  test('takes calls that are made when others end, also as it breaks', () => {
+  test('accepts calls made from the callbacks of other calls, even while it breaks', () => {
     const { program } = scripted(answering(':1\r\n:2\r\n'));
     const world = new SdkWorld({ program });
     const { router } = new Caller(world);
@@ -334,7 +334,7 @@ describe('a link, in a simulated world', () => {
     expect(ends).toEqual([1, nobodyAsked, 1, nobodyAsked]);
   });
 
-  test('tells each connection of traces until the node knows nothing of them', () => {
+  test('sends TRACE.PARENT on each connection until the node rejects it', () => {
     const notified: string[] = [];
     const { program } = scripted(([name, parent]) => {
       if (name === 'CLUSTER') return allSlotsAt(7400);
@@ -357,7 +357,7 @@ describe('a link, in a simulated world', () => {
     expect(notified).toEqual(['a', 'b', 'c', 'e']);
   });
 
-  test('is kept while the node answers, however slowly, and however long it was idle', () => {
+  test('stays open while the node replies, however slowly, and while idle', () => {
     const { seen, program } = scripted(answering(':1\r\n'), { delayMs: () => 1_500 });
     const world = new SdkWorld({ program });
     const caller = new Caller(world);
@@ -378,7 +378,7 @@ describe('a link, in a simulated world', () => {
     expect(caller.router.status()).toMatchObject([{ state: 'connected' }]);
   });
 
-  test('settles calls in time also while it is only being made', () => {
+  test('times out calls while it is still connecting', () => {
     const world = new SdkWorld();
     const { network } = world.simulation;
     const caller = new Caller(world);
@@ -394,7 +394,7 @@ describe('a link, in a simulated world', () => {
     expect(late.result).toMatchObject({ message: 'node:7400 was not reached in time' });
   });
 
-  test('does not send what nobody waits for any more', () => {
+  test('does not send calls that have already timed out', () => {
     let writes = 0;
     const { program } = scripted(([name]) => {
       if (name === 'CLUSTER') return allSlotsAt(7400);
@@ -413,7 +413,7 @@ describe('a link, in a simulated world', () => {
     expect(new Set(caller.outcomes.map(codeOf))).toEqual(new Set(['ERR_CACHECTL_TIMEOUT']));
     network.heal(there);
     world.run(1_000);
-    // 256 KiB of the 10 MB had left when the network took no more.
+    // Only 256 KiB of the 10 MB was sent before backpressure set in.
     expect(writes).toBe(3);
     const after = caller.call(['SET', 'k', 'v']);
     world.run(50);
@@ -423,7 +423,7 @@ describe('a link, in a simulated world', () => {
     expect(new Set(all.map(({ result }) => result))).toEqual(new Set(['OK']));
   });
 
-  test('spaces out its tries, further and further, and starts afresh after a success', () => {
+  test('backs off between connection attempts, and resets the backoff after a success', () => {
     const world = new SdkWorld();
     const dials: number[] = [];
     const runtime = countingDials(world.runtime, () => dials.push(world.simulation.queue.nowUs));
@@ -450,7 +450,7 @@ describe('a link, in a simulated world', () => {
   });
 });
 
-/** The same runtime, with each dial told of. */
+/** Wraps the runtime to report each connection attempt. */
 function countingDials(runtime: Runtime, onDial: () => void): Runtime {
   const network: Network = {
     listen: (address, handler) => runtime.network.listen(address, handler),

@@ -8,8 +8,8 @@ import type { CacheOptions } from '../options.ts';
 import { Caller, allSlotsAt, countTimers, scripted, slotsAt } from '../test-support.ts';
 import { SdkWorld } from '../../../test/harness/simulated/sdk.ts';
 
-describe('a call, in a simulated world', () => {
-  /** One port that serves all slots, and what it answers. */
+describe('a call, in simulation', () => {
+  /** A caller for a scripted node that serves all slots by default. */
   function callerOf(
     answer: (args: readonly string[], port: number) => string,
     slots = allSlotsAt(7400),
@@ -43,20 +43,17 @@ describe('a call, in a simulated world', () => {
     return outcome;
   };
 
-  test.each([true, false])(
-    'is tried again where the node has refused it (a read: %s)',
-    (isRead) => {
-      let refusals = 2;
-      const { world, attempts } = callerOf(() =>
-        refusals-- > 0 ? '-CLUSTERDOWN The cluster is down\r\n' : ':7\r\n',
-      );
-      const outcome = ask(attempts(false), isRead, 2_000);
-      world.run(1_000);
-      expect(outcome.result).toBe(7);
-    },
-  );
+  test.each([true, false])('is retried after CLUSTERDOWN (read: %s)', (isRead) => {
+    let refusals = 2;
+    const { world, attempts } = callerOf(() =>
+      refusals-- > 0 ? '-CLUSTERDOWN The cluster is down\r\n' : ':7\r\n',
+    );
+    const outcome = ask(attempts(false), isRead, 2_000);
+    world.run(1_000);
+    expect(outcome.result).toBe(7);
+  });
 
-  test('that may have been carried out is tried again only if it changes nothing', () => {
+  test('that may have been executed is retried only if it is a read', () => {
     for (const [isRead, expected] of [
       [true, 7],
       [false, expect.objectContaining({ code: 'ERR_CACHECTL_CONNECT' })],
@@ -73,7 +70,7 @@ describe('a call, in a simulated world', () => {
     }
   });
 
-  test('that the node has refused for good, or that is one too many, is not tried again', () => {
+  test('is not retried after a permanent error or over the in-flight limit', () => {
     const slots = slotsAt([0, 0, 7401], [1, 16_383, 7400]);
     const { world, asked, attempts } = callerOf(() => '-ERR no\r\n', slots, {
       callsPerNodeMax: 1,
@@ -88,7 +85,7 @@ describe('a call, in a simulated world', () => {
     expect(asked).toEqual({ maps: 1, calls: 1 });
   });
 
-  test('waits for no other node where there is none, or where its own is only slow', () => {
+  test('does not wait for a failover if there is no other node, or its node is only slow', () => {
     const two = slotsAt([0, 0, 7401], [1, 16_383, 7400]);
     for (const [slots, isAlone] of [
       [allSlotsAt(7400), true],
@@ -107,7 +104,7 @@ describe('a call, in a simulated world', () => {
     }
   });
 
-  test('is tried again within its timeout, and a tenth of all calls at most', () => {
+  test('is retried within its timeout, under a retry budget of 10% of calls', () => {
     const { world, seen, attempts } = callerOf(() => '-CLUSTERDOWN The cluster is down\r\n');
     const own = attempts(false);
     const before = seen.requests;
@@ -124,8 +121,8 @@ describe('a call, in a simulated world', () => {
     expect(seen.requests - before).toBeLessThan(480);
   });
 
-  test('waits within its timeout for another node to take over, and for a few seconds at most', () => {
-    /** Nobody listens there. */
+  test('waits for a failover within its timeout, for a few seconds at most', () => {
+    /** Nothing listens on this port. */
     let owner = 7402;
     const { program } = scripted(
       ([name]) => (name === 'CLUSTER' ? slotsAt([0, 0, 7400], [1, 16_383, owner]) : ':7\r\n'),
@@ -152,11 +149,11 @@ describe('a call, in a simulated world', () => {
     }
     const late = calls(2_000);
     world.run(5);
-    // All but those that the budget lets try again.
+    // All fail fast, except those that the retry budget covers.
     expect(late.filter(({ result }) => result !== undefined).length).toBeGreaterThan(200);
   });
 
-  test('that waits for another attempt fails when the client is closed', () => {
+  test('that is waiting for a retry fails when the client is closed', () => {
     const { world, attempts } = callerOf(() => '-CLUSTERDOWN The cluster is down\r\n');
     const own = attempts(false);
     const outcome = ask(own, true, 10_000);
@@ -166,7 +163,7 @@ describe('a call, in a simulated world', () => {
     expect(outcome.result).toMatchObject({ code: 'ERR_CACHECTL_SERVER' });
   });
 
-  test('that reads is also asked of a replica where the primary is slower than usual', () => {
+  test('that reads is hedged to a replica when the primary is slower than usual', () => {
     const replica = '*2\r\n$4\r\nnode\r\n:7401\r\n';
     const slots = `*1\r\n*4\r\n:0\r\n:16383\r\n*2\r\n$4\r\nnode\r\n:7400\r\n${replica}`;
     let isSlow = false;
@@ -194,7 +191,7 @@ describe('a call, in a simulated world', () => {
   });
 });
 
-test('a breaker opens when most calls are overdue, tries again, and closes with an answer', () => {
+test('a breaker opens when most calls are overdue, probes, and closes on a reply', () => {
   const breaker = new Breaker();
   for (let call = 0; call < 19; call++) breaker.overdue(call);
   expect(breaker.isOpen).toBe(false);
@@ -210,7 +207,7 @@ test('a breaker opens when most calls are overdue, tries again, and closes with 
   expect(breaker.isOpen).toBe(false);
 });
 
-test('a budget is a share of what was earned, and some that are saved', () => {
+test('a budget allows a fraction of calls, plus an initial reserve', () => {
   const budget = new Budget(0.1, 3);
   const taken = (): number =>
     Array.from({ length: 10 }, () => budget.take()).filter(Boolean).length;
@@ -219,7 +216,7 @@ test('a budget is a share of what was earned, and some that are saved', () => {
   expect(taken()).toBe(2);
 });
 
-test('latencies tell what 95 of 100 stay below', () => {
+test('latencies estimate the 95th percentile', () => {
   const latencies = new Latencies();
   for (let call = 0; call < 1_000; call++) latencies.add(call % 20 === 0 ? 90 : 2);
   expect(latencies.p95Ms).toBeLessThanOrEqual(90);

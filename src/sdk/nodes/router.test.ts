@@ -17,7 +17,7 @@ import { SdkWorld } from '../../../test/harness/simulated/sdk.ts';
 
 const OLD_MAP = slotsAt([0, 0, 7400], [1, 16_383, 7404]);
 
-describe('a router, in a simulated world', () => {
+describe('a router, in simulation', () => {
   test('says which seed could not be reached', () => {
     const world = new SdkWorld();
     const caller = new Caller(world, { seeds: ['node:7401'] });
@@ -39,7 +39,7 @@ describe('a router, in a simulated world', () => {
     expect(waiting.opened).toMatchObject({ message: 'node:7400: no connection within 300 ms' });
   });
 
-  test('fails with the code of the seed that lets nobody in', () => {
+  test('fails with the auth error code if a seed rejects the login', () => {
     const { program } = scripted(() => '-NOAUTH Authentication required.\r\n');
     const world = new SdkWorld({ program });
     const caller = new Caller(world, { seeds: ['node:7401', 'node:7400'] });
@@ -51,7 +51,7 @@ describe('a router, in a simulated world', () => {
     });
   });
 
-  test('opens with the seeds that are there', () => {
+  test('opens if any seed is reachable', () => {
     const world = new SdkWorld();
     const caller = new Caller(world, { seeds: ['node:7401', 'node:7400', 'nowhere:1'] });
     world.run(10);
@@ -61,7 +61,7 @@ describe('a router, in a simulated world', () => {
   test.each([
     ['an empty map', '*0\r\n'],
     ['that the cluster is down', '-CLUSTERDOWN The cluster has no map yet\r\n'],
-  ])('takes %s for none: asks the next seed, and again while there is time', (_, answer) => {
+  ])('tries the next seed on %s, and retries until the timeout', (_, answer) => {
     let hasMap = true;
     const { program } = scripted(
       ([name], port) => {
@@ -86,14 +86,14 @@ describe('a router, in a simulated world', () => {
     hasMap = true;
     world.run(200);
     expect(early.opened).toBe('open');
-    // A refresh that gets such an answer keeps the map that there is.
+    // A refresh that gets such a reply keeps the current map.
     hasMap = false;
     const call = early.call(['GET', 'k']);
     world.run(2_000);
     expect(call.result).toBe(7401);
   });
 
-  test('finds the new nodes soon where all that it knew are gone at once', () => {
+  test('quickly finds the new nodes when all known nodes disappear at once', () => {
     const old = Array.from({ length: 30 }, (_one, index) => 7500 + index);
     const slots = slotsAt(
       ...old.map((port, at) => [at * 500, at === 29 ? 16_383 : at * 500 + 499, port] as const),
@@ -119,7 +119,7 @@ describe('a router, in a simulated world', () => {
   });
 
   test('leaves no timer behind when it is closed', () => {
-    // Whoever is sent elsewhere will soon ask for the map.
+    // A redirect schedules a map refresh.
     const { program } = scripted(answering('-MOVED 1 node:7400\r\n'));
     const world = new SdkWorld({ program });
     const { runtime, running } = countTimers(world.runtime);
@@ -133,7 +133,7 @@ describe('a router, in a simulated world', () => {
     expect(running()).toBe(0);
   });
 
-  test('does not run in a circle', () => {
+  test('stops following a redirect loop', () => {
     const { seen, program } = scripted(answering('-MOVED 1 node:7400\r\n'));
     const world = new SdkWorld({ program });
     const caller = new Caller(world);
@@ -168,7 +168,7 @@ describe('a router, in a simulated world', () => {
   });
 
   test.each(['-ERR This instance has cluster support disabled', "-ERR unknown command 'CLUSTER'"])(
-    'takes a server for the only one that answers: %s',
+    'treats a server as standalone if it replies: %s',
     (message) => {
       const { program } = scripted(([name]) => (name === 'CLUSTER' ? `${message}\r\n` : ':7\r\n'));
       const world = new SdkWorld({ program });
@@ -180,7 +180,7 @@ describe('a router, in a simulated world', () => {
     },
   );
 
-  test('takes no map that makes no sense for one', () => {
+  test('rejects a malformed slot map', () => {
     const { program, seen } = scripted(() => '*1\r\n*3\r\n:0\r\n:99999\r\n*0\r\n');
     const world = new SdkWorld({ program });
     const caller = new Caller(world);
@@ -195,7 +195,7 @@ describe('a router, in a simulated world', () => {
     expect(isClosed).toBe(true);
   });
 
-  test('asks the node that a slot has moved to, also while the map is still the old one', () => {
+  test('follows MOVED even while the map is still stale', () => {
     const { seen, program } = scripted(
       ([name], port) => {
         if (name === 'CLUSTER') return allSlotsAt(7400);
@@ -208,8 +208,8 @@ describe('a router, in a simulated world', () => {
     const world = new SdkWorld({ program });
     const caller = new Caller(world);
     world.run(1_500);
-    // The first redirection has the map read anew, which brings the old owner back; the next one
-    // comes too soon for that.
+    // The first redirect triggers a map refresh, which restores the old owner. The second comes too
+    // soon to trigger another.
     const calls = [1, 2, 3, 4].map(() => {
       const call = caller.call(['GET', 'k0']);
       world.run(5);
@@ -221,7 +221,7 @@ describe('a router, in a simulated world', () => {
     expect(seen.open.get(7401)?.size).toBe(1);
   });
 
-  test('learns from the others who has taken over for a node that is lost', () => {
+  test('learns the successor of a lost node from the other nodes', () => {
     let owner = 7401;
     const { seen, program } = scripted(
       ([name], port) => (name === 'CLUSTER' ? allSlotsAt(owner) : `:${port}\r\n`),
@@ -245,7 +245,7 @@ describe('a router, in a simulated world', () => {
   });
 
   test.each([800, 1_100, 1_400, 1_700, 2_000, 2_300])(
-    'finds a successor that comes after %i ms, however long it backs off from the dead node',
+    'finds a successor that appears after %i ms, despite backing off from the dead node',
     (failoverMs) => {
       let owner = 7401;
       const { program } = scripted(
@@ -287,7 +287,7 @@ describe('a router, in a simulated world', () => {
   test.each([
     ['says that it serves nothing now', '-CLUSTERDOWN The cluster is down\r\n'],
     ['does not answer', ''],
-  ])('learns from others who has taken over for a node that %s', (_, message) => {
+  ])('learns from other nodes the successor of a node that %s', (_, message) => {
     let isCutOff = false;
     const { program } = scripted(
       ([name], port) => {
@@ -311,7 +311,7 @@ describe('a router, in a simulated world', () => {
     }
   });
 
-  test('asks for the map soon after trouble, and once, whatever else has it asked for', () => {
+  test('refreshes the map soon after an error, and coalesces refreshes', () => {
     let maps = 0;
     const { program } = scripted(
       ([name, key], port) => {
@@ -328,7 +328,7 @@ describe('a router, in a simulated world', () => {
     caller.call(['GET', 'down']);
     world.run(10);
     expect(maps).toBe(2);
-    // It says what the first one has said.
+    // The second map equals the first, so there is no event.
     expect(caller.told).toEqual(['map']);
     for (const key of ['moved', 'down', 'moved']) {
       caller.call(['GET', key]);
@@ -341,7 +341,7 @@ describe('a router, in a simulated world', () => {
     expect(maps).toBe(3);
   });
 
-  test('asks a node that gave trouble for the map last, for a few seconds', () => {
+  test('deprioritizes a failing node for map refreshes, for a few seconds', () => {
     const asked: number[] = [];
     const { program } = scripted(
       ([name, key], port) => {
@@ -372,39 +372,36 @@ describe('a router, in a simulated world', () => {
     ['tells an old map late', 100, OLD_MAP],
     ['refuses to tell it late', 100, '-CLUSTERDOWN The cluster is down\r\n'],
     ['refuses to tell it', 0, '-CLUSTERDOWN The cluster is down\r\n'],
-  ])(
-    'asks others for the map where a node %s, and no more than it takes',
-    (_, takesMs, message) => {
-      const ports = [7400, 7401, 7402, 7403, 7404];
-      let asked = 0;
-      let hasMoved = false;
-      const { program } = scripted(
-        ([name], port) => {
-          if (name !== 'CLUSTER') return port === 7404 ? '-MOVED 1 node:7401\r\n' : '+OK\r\n';
-          asked++;
-          if (!hasMoved) return OLD_MAP;
-          return port === 7400 ? message : allSlotsAt(7401);
-        },
-        { ports, delayMs: (port) => (hasMoved && port === 7400 ? takesMs : 0) },
-      );
-      for (let seed = 1; seed <= 20; seed++) {
-        hasMoved = false;
-        const world = new SdkWorld({ program, seed });
-        const caller = new Caller(world, { seeds: ports.map((port) => `node:${port}`) });
-        world.run(50);
-        hasMoved = true;
-        caller.call(['GET', 'k']);
-        world.run(takesMs === 0 ? 20 : 80);
-        expect(caller.router.ownerOf('another')).toBe('node:7401');
-        const before = asked;
-        world.run(300);
-        expect(caller.router.ownerOf('another')).toBe('node:7401');
-        expect(asked).toBe(before);
-      }
-    },
-  );
+  ])('asks other nodes for the map if one %s, and stops once it has it', (_, takesMs, message) => {
+    const ports = [7400, 7401, 7402, 7403, 7404];
+    let asked = 0;
+    let hasMoved = false;
+    const { program } = scripted(
+      ([name], port) => {
+        if (name !== 'CLUSTER') return port === 7404 ? '-MOVED 1 node:7401\r\n' : '+OK\r\n';
+        asked++;
+        if (!hasMoved) return OLD_MAP;
+        return port === 7400 ? message : allSlotsAt(7401);
+      },
+      { ports, delayMs: (port) => (hasMoved && port === 7400 ? takesMs : 0) },
+    );
+    for (let seed = 1; seed <= 20; seed++) {
+      hasMoved = false;
+      const world = new SdkWorld({ program, seed });
+      const caller = new Caller(world, { seeds: ports.map((port) => `node:${port}`) });
+      world.run(50);
+      hasMoved = true;
+      caller.call(['GET', 'k']);
+      world.run(takesMs === 0 ? 20 : 80);
+      expect(caller.router.ownerOf('another')).toBe('node:7401');
+      const before = asked;
+      world.run(300);
+      expect(caller.router.ownerOf('another')).toBe('node:7401');
+      expect(asked).toBe(before);
+    }
+  });
 
-  test('finds the owner in the end whatever its nodes did before, and closes whatever they do', () => {
+  test('eventually finds the owner after any faults, and closes cleanly under any fault', () => {
     const ports = [7400, 7401, 7402];
     const behaviour = fc.constantFrom('tells', 'refuses', 'is silent', 'is late', 'breaks');
     const behaviours = fc.tuple(behaviour, behaviour, behaviour);
@@ -469,7 +466,7 @@ describe('a router, in a simulated world', () => {
     );
   });
 
-  test('closes the connections to nodes that serve nothing any more', () => {
+  test('closes connections to nodes that no longer serve any slot', () => {
     let owner = 7400;
     const { seen, program } = scripted(
       ([name], port) => {
@@ -490,7 +487,7 @@ describe('a router, in a simulated world', () => {
     expect(caller.router.status()).toEqual([{ node: 'node:7401', state: 'connected' }]);
   });
 
-  test('asks copies in the own zone, from when there are some until it is closed', () => {
+  test('reads from replicas in its own zone once they exist, until it is closed', () => {
     let hasCopies = false;
     const { program } = scripted(
       ([name, key], port) => {
@@ -526,7 +523,7 @@ describe('a router, in a simulated world', () => {
     [{ tenant: 't', secret: 's' }, ['AUTH t s'], ['AUTH t s', 'READONLY']],
     [{ near: { maxBytes: '1mb' } }, ['HELLO 3', 'CLIENT TRACKING ON'], ['READONLY']],
     [{ hotLag: '1s' }, ['HELLO 3', 'HOTKEYS FOLLOW'], ['READONLY']],
-  ])('with %j, tells nodes no more than they need to know', (options, toPrimary, toCopy) => {
+  ])('with %j, sends only the necessary handshake commands', (options, toPrimary, toCopy) => {
     const notified = new Map<number, string[]>([7400, 7401].map((port) => [port, []]));
     const { program } = scripted(
       (args, port) => {
@@ -543,18 +540,18 @@ describe('a router, in a simulated world', () => {
     caller.router.callReplica('replica', 'k', ['GET', 'k'], 250, ignore, ignore);
     world.run(50);
     expect([...notified.values()]).toEqual([toPrimary, [...toCopy, 'GET k']]);
-    // The copy takes over, and hears as a primary on a connection of its own.
+    // The replica is promoted, and gets the primary handshake on a separate connection.
     caller.call(['GET', 'k']);
     world.run(50);
     const toHeir = notified.get(7401)?.slice(toCopy.length + 1);
     expect(new Set(toHeir)).toEqual(new Set([...toPrimary, 'GET k']));
-    // Meanwhile the map was read anew, which has left the connection for copies alone.
+    // The map has been refreshed meanwhile, without affecting the replica connection.
     caller.router.callReplica('replica', 'k', ['GET', 'k'], 250, ignore, ignore);
     world.run(50);
     expect(notified.get(7401)?.filter((message) => message === 'READONLY').length).toBe(1);
   });
 
-  test('says so where no node serves a slot, and asks again', () => {
+  test('fails a call for an unserved slot, and refreshes the map', () => {
     let last = 9;
     const { program } = scripted(
       ([name], port) =>

@@ -29,7 +29,7 @@ function replyOf(list: Ranges): Reply {
 }
 
 describe('a topology', () => {
-  test('knows the owner of each slot that the last map names, and of no other', () => {
+  test('knows the owners of exactly the slots in the latest map', () => {
     fc.assert(
       fc.property(fc.array(ranges, { minLength: 1, maxLength: 3 }), (maps) => {
         const topology = new Topology();
@@ -64,7 +64,7 @@ describe('a topology', () => {
     ]);
   });
 
-  test.each([2, 3] as const)('prefers copies of the own zone, in RESP%i', (version) => {
+  test.each([2, 3] as const)('prefers replicas in its own zone, in RESP%i', (version) => {
     const topology = new Topology();
     const replica = (host: string, zone: string): Reply => {
       const fact = [text('availability-zone'), text(zone)] as const;
@@ -90,7 +90,7 @@ describe('a topology', () => {
     [[[-1, 4, [text('a'), 1]]]],
     [[[0, 4, [text('a'), 0]]]],
     [[[0, 4, [text('a'), text('1')]]]],
-  ])('takes nothing from %j', (reply) => {
+  ])('ignores the malformed reply %j', (reply) => {
     const topology = new Topology();
     topology.setAlone(ASKED);
     expect(topology.setSlots(reply, ASKED)).toBeUndefined();
@@ -104,7 +104,7 @@ describe('a redirection', () => {
     ['MOVED 0 cache-1.internal:1', { slot: 0, node: { host: 'cache-1.internal', port: 1 } }],
     ['MOVED 16383 ::1:6381', { slot: 16_383, node: { host: '::1', port: 6381 } }],
     ['MOVED 5 :6381', { slot: 5, node: { host: '10.0.0.1', port: 6381 } }],
-  ])('is read from %j', (message, redirection) => {
+  ])('is parsed from %j', (message, redirection) => {
     expect(readMoved(new ReplyError(message), ASKED)).toEqual(redirection);
   });
 
@@ -118,7 +118,7 @@ describe('a redirection', () => {
     'MOVED 1 a:0',
     'MOVED 1 a:65536',
     'MOVED 1 a:b',
-  ])('is not read from %j', (message) => {
+  ])('is not parsed from %j', (message) => {
     expect(readMoved(new ReplyError(message), ASKED)).toBeUndefined();
   });
 });

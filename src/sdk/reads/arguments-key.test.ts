@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { jsonOf } from './arguments-key.ts';
 
-test('arguments that differ make different keys, also where JSON has no form for them', () => {
+test('different arguments have different keys, even if JSON cannot represent them', () => {
   const values = [
     ...[null, undefined, Number.NaN, Infinity, -Infinity, 0, '', 'undefined', {}, []],
     ...[new Set([1]), new Set([2]), new Set(['1']), new Map([['a', 1]]), new Map([['a', 2]])],
@@ -13,7 +13,7 @@ test('arguments that differ make different keys, also where JSON has no form for
   }
 });
 
-test('arguments that JSON has a form for make the keys that it gives', () => {
+test('the key of JSON-serializable arguments is their JSON', () => {
   fc.assert(
     fc.property(fc.array(fc.jsonValue()), (args) => {
       // Parsing it back turns -0, which has a key of its own, into 0.
@@ -79,7 +79,7 @@ test('different arguments never share a key, however they are nested', () => {
         return [];
       }
     });
-    // Only the object without fields of its own is refused.
+    // Only the object without own fields is rejected.
     expect(new Set(keys).size).toBe(LOOKALIKES.length - 1);
   });
   fc.assert(property);

@@ -29,7 +29,7 @@ const inputs: fc.Arbitrary<FillInput<string>> = fc.oneof(
   fc.constantFrom({ kind: 'woken', by: 'pause' } as const, { kind: 'woken', by: 'soft' } as const),
 );
 
-/** Answers whatever the fill waits for by the first input of the list that fits; else drops it. */
+/** Feeds the inputs to a fill in order, 10 ms apart. The fill ignores any it does not expect. */
 function run(list: ReadonlyArray<FillInput<string>>, rules: FillRules) {
   let nowMs = 0;
   const fill = new Fill<string>(rules, nowMs);
@@ -44,8 +44,8 @@ function run(list: ReadonlyArray<FillInput<string>>, rules: FillRules) {
 const kinds = (effects: ReadonlyArray<FillEffect<string>>): string[] =>
   effects.map(({ kind }) => kind);
 
-describe('a read through to the source', () => {
-  test('settles its caller once, loads once, and stores what it loaded by the token it won', () => {
+describe('a read-through fill', () => {
+  test('settles once, loads once, and stores the loaded value with the token it won', () => {
     fc.assert(
       fc.property(fc.array(inputs, { maxLength: 30 }), (list) => {
         const { fill, effects } = run(list, RULES);
@@ -66,7 +66,7 @@ describe('a read through to the source', () => {
     );
   });
 
-  test('asks the source where the cache is in trouble, and stores nothing', () => {
+  test('loads from the source on a cache error, and stores nothing', () => {
     const { effects } = run([{ kind: 'trouble' }, { kind: 'loaded', value: 'new' }], RULES);
     expect(kinds(effects)).toEqual(['ask', 'load', 'settle']);
   });
@@ -75,25 +75,25 @@ describe('a read through to the source', () => {
     [150, 20, ['ask', 'settle', 'load']],
     [50, 0, ['ask', 'settle', 'load']],
     [50, 20, ['ask', 'load', 'wake']],
-  ])('with a value of %i ms to live and %i ms to wait', (leftMs, softTimeoutMs, expected) => {
+  ])('on a stale value (TTL %i ms, soft timeout %i ms)', (leftMs, softTimeoutMs, expected) => {
     const found = { state: 'stale', value: 'old', leftMs, token: 't' } as const;
     const { fill, effects } = run([{ kind: 'found', found }], { ...RULES, softTimeoutMs });
     expect(kinds(effects)).toEqual(expected);
     const after = fill.step({ kind: 'load-failed', error: 'broken' }, 100);
-    // The token is kept, so that nobody asks the broken source at once.
+    // The token is kept, so that other clients do not retry the failing source immediately.
     expect(
       kinds([...effects, ...after]).filter((kind) => kind === 'fail' || kind === 'drop'),
     ).toEqual([]);
     expect(fill.isOver).toBe(true);
   });
 
-  test('gives the token back where there is nothing else to give', () => {
+  test('releases the token if the load fails and there is no stale value', () => {
     const won = { kind: 'found', found: { state: 'miss-won', token: 't' } } as const;
     const { effects } = run([won, { kind: 'load-failed', error: 'broken' }], RULES);
     expect(kinds(effects)).toEqual(['ask', 'load', 'fail', 'drop']);
   });
 
-  test('waits for another in growing pauses, and no longer than its patience', () => {
+  test("polls for another client's load with backoff, up to its wait limit", () => {
     const fill = new Fill<string>(RULES, 0);
     let nowMs = 0;
     const pauses: number[] = [];
@@ -115,7 +115,7 @@ describe('a read through to the source', () => {
   });
 
   test.each([9_990, 10_500, 500])(
-    'loads at once where the load it waited for has ended, and another has %i ms left',
+    'loads immediately if the awaited load has ended, and a new lease has %i ms left',
     (leftMs) => {
       const waits = (ms: number): FillInput<string> => ({
         kind: 'found',
@@ -125,7 +125,7 @@ describe('a read through to the source', () => {
       const fill = new Fill<string>({ ...RULES, waitLimitMs: 20_000 }, 0);
       expect(kinds(fill.step(waits(10_000), 100))).toEqual(['wake']);
       fill.step(woken, 200);
-      // The same token, whose answer was on its way for 100 ms.
+      // The same lease: this reply was in flight for 100 ms.
       expect(kinds(fill.step(waits(9_800), 300))).toEqual(['wake']);
       fill.step(woken, 500);
       expect(kinds(fill.step(waits(leftMs), 501))).toEqual(['load']);
@@ -133,7 +133,7 @@ describe('a read through to the source', () => {
     },
   );
 
-  test('waits for the next load where the token of the first has run out', () => {
+  test("waits for the next load if the first load's lease has expired", () => {
     const waits = (leftMs: number): FillInput<string> => ({
       kind: 'found',
       found: { state: 'miss-wait', leftMs },
@@ -144,11 +144,11 @@ describe('a read through to the source', () => {
     fill.step(woken, 5001);
     expect(kinds(fill.step(waits(4999), 5002))).toEqual(['wake']);
     fill.step(woken, 6000);
-    // That load failed, and somebody loads again.
+    // That load failed, and another client has started a new one.
     expect(kinds(fill.step(waits(5000), 6001))).toEqual(['load']);
   });
 
-  test('has an old value removed where the source says that there is nothing', () => {
+  test('removes a stale value if the source has no value', () => {
     const found = { state: 'stale', value: 'old', leftMs: 50, token: 't' } as const;
     const { effects } = run(
       [
@@ -160,7 +160,7 @@ describe('a read through to the source', () => {
     expect(effects.at(-1)).toEqual({ kind: 'negate', token: 't', isReplacing: true });
   });
 
-  test('has a useless value deleted once; where it comes back the source is asked', () => {
+  test('deletes an unusable value once, and loads from the source if it reappears', () => {
     const { effects } = run([{ kind: 'unusable' }, { kind: 'unusable' }], RULES);
     expect(kinds(effects)).toEqual(['ask', 'discard', 'load']);
   });

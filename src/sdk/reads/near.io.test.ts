@@ -1,4 +1,4 @@
-/** The near cache, on a real node and behind a network that is cut. */
+/** The near cache, against a real node and under simulated faults. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startCachectl, type Started } from '../../../test/harness/cachectl.ts';
 import { redisServerIsMissing, startRedisServer } from '../../../test/harness/redis-server.ts';
@@ -41,7 +41,7 @@ describe.each(SERVERS)('a near cache of %s', (_name, start) => {
     await server[Symbol.asyncDispose]();
   });
 
-  test('answers what it has read, until another client changes it', async () => {
+  test('serves repeated reads locally, until another client changes the key', async () => {
     await other.set('k', 'old');
     expect(String(await cache.get('k'))).toBe('old');
     const { nearHits } = cache.stats();
@@ -53,7 +53,7 @@ describe.each(SERVERS)('a near cache of %s', (_name, start) => {
     await expect.poll(() => cache.get('k')).toBeUndefined();
   });
 
-  test('never gives a client the value from before its own write', async () => {
+  test("never returns a value older than the client's own write", async () => {
     for (let round = 0; round < 200; round++) {
       const [, read] = await Promise.all([cache.set('own', `${round}`), cache.get('own')]);
       expect(Number(String(read))).toBe(round);
@@ -61,7 +61,7 @@ describe.each(SERVERS)('a near cache of %s', (_name, start) => {
     }
   });
 
-  test('saves reads through to the source, and hears of tags', async () => {
+  test('serves getOrSet locally, and sees tag invalidations', async () => {
     let loads = 0;
     const options = { key: 'through', load: () => ({ loads: ++loads }), tags: ['t'] };
     await other.getOrSet(options);
@@ -69,13 +69,13 @@ describe.each(SERVERS)('a near cache of %s', (_name, start) => {
     const { nearHits } = cache.stats();
     for (let read = 0; read < 10; read++) await cache.getOrSet(options);
     expect(loads).toBe(1);
-    // The value, and the version of its tag; a server without fill leases is also asked for the time.
+    // Two near cache hits per read: the value, and the version of its tag.
     expect(cache.stats().nearHits - nearHits).toBe(20);
     await other.invalidateTags(['t']);
     await expect.poll(() => cache.getOrSet(options)).toEqual({ loads: 2 });
   });
 
-  test('gives bytes that are the caller’s own', async () => {
+  test('returns bytes that the caller may modify', async () => {
     await other.set('bytes', 'abc');
     for (let read = 0; read < 3; read++) {
       const bytes = await cache.get('bytes');
@@ -85,12 +85,12 @@ describe.each(SERVERS)('a near cache of %s', (_name, start) => {
   });
 });
 
-test('a read that waits for the load of another client is told of its end', async () => {
+test("a read that waits for another client's load is notified when it ends", async () => {
   await using server = await startNode();
   const seeds = [`127.0.0.1:${server.port}`];
   const { timers } = clientRuntime;
   const after: typeof timers.after = (delayMs, callback) =>
-    // Without the pauses after which it would ask by itself.
+    // Disable the short timers, so that the client cannot poll.
     delayMs > 100 ? timers.after(delayMs, callback) : { cancel() {} };
   const runtime = { ...clientRuntime, timers: { ...timers, after } };
   const waiting = await CacheClient.connect(runtime, { seeds, ...CALM, near: { maxBytes: '1mb' } });
@@ -147,7 +147,7 @@ test('a near cache stays within its bytes, is emptied when a node is silent, and
 });
 
 test.each([true, false])(
-  'a near cache asks anew once its process has stood still, its timer first: %s',
+  'a near cache misses after a long process pause (timer fires first: %s)',
   (isTimerFirst) => {
     const world = new SdkWorld();
     const source = {
@@ -173,7 +173,7 @@ test.each([true, false])(
 test.each([
   ['its own time is over', 500, 600],
   ['no news can have come for long', 60_000, 3000],
-])('a near cache asks anew once its machine has slept until %s', (_words, ttlMs, sleepMs) => {
+])('a near cache misses after a system suspend until %s', (_words, ttlMs, sleepMs) => {
   const world = new SdkWorld();
   const source = { ownerOf: () => 'node', check: () => {} };
   const near = new NearCache(world.runtime, { maxBytes: 1024 * 1024, ttlMs }, source);

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { markedGraceMs, markOf } from './grace-mark.ts';
 import { pack, unpack } from './packing.ts';
 
-test('packed values are what they were, whatever their bytes, tags and grace', () => {
+test('packing round-trips any bytes, tags and grace period', () => {
   fc.assert(
     fc.property(
       fc.uint8Array({ maxLength: 100 }),
@@ -30,7 +30,7 @@ test('packed values are what they were, whatever their bytes, tags and grace', (
   }
 });
 
-test('a value with a grace is the same JSON to programs that know nothing of it', () => {
+test('a value with a grace mark parses as the same JSON in other programs', () => {
   const settings = { compressAbove: Infinity, graceMs: 3_600_000, endsItself: true };
   const packed = pack('{"name":"Ada"}', {}, settings);
   expect(JSON.parse(Buffer.from(packed).toString())).toEqual({ name: 'Ada' });
@@ -38,7 +38,7 @@ test('a value with a grace is the same JSON to programs that know nothing of it'
   expect(Buffer.from(text).toString()).toBe('as it is');
 });
 
-test('no text ends with a grace by chance', () => {
+test('trailing whitespace is not mistaken for a grace mark', () => {
   for (const space of [' ', '\t', '\r', '\n', '\r\n', '\n  ', '\t\n']) {
     expect(markedGraceMs(Buffer.from(`a text${space.repeat(40)}`))).toBeUndefined();
   }
@@ -46,7 +46,7 @@ test('no text ends with a grace by chance', () => {
   expect(markedGraceMs(marked)).toBe(1_000 * 365 * 86_400_000);
 });
 
-test('a value that ends like a grace mark keeps its end', () => {
+test('a value that ends like a grace mark is not truncated', () => {
   const bytes = Buffer.concat([Buffer.from('copied from another key'), markOf(5)]);
   for (const graceMs of [0, 1000]) {
     const packed = pack(bytes, {}, { compressAbove: Infinity, graceMs, endsItself: false });

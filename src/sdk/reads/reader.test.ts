@@ -1,4 +1,4 @@
-/** Reads through to a source by clients and a node of a simulated world, where things go wrong in time. */
+/** Read-through with simulated clients and a simulated node, under timing faults. */
 import { expect, test } from 'vitest';
 import type { ClientRuntime, Connection } from '../../base/runtime/index.ts';
 import { CacheClient } from '../client.ts';
@@ -10,7 +10,7 @@ import { SdkWorld } from '../../../test/harness/simulated/sdk.ts';
 
 const SEEDS = { seeds: ['node:7400'] };
 
-test('a token that comes too late is given back, so that nobody waits for it', async () => {
+test('a token that arrives too late is released, so that no read waits for it', async () => {
   const world = new SdkWorld();
   const cache = await world.settled(CacheClient.connect(world.runtime, SEEDS));
   const read = (): Promise<string> =>
@@ -36,7 +36,7 @@ test.each([
       throw new Error('the source is down');
     },
   ],
-])('clients do not load one after another where the source %s', async (_what, answer) => {
+])('clients do not load serially when the source %s', async (_what, answer) => {
   const world = new SdkWorld();
   const clients = await Promise.all(
     Array.from({ length: 8 }, () =>
@@ -50,7 +50,7 @@ test.each([
   expect(world.nowMs - sinceMs).toBeLessThan(1_200);
 });
 
-test('when the loading client disconnects, one of those that wait loads for all', async () => {
+test('when the loading client disconnects, one waiter loads for all', async () => {
   const world = new SdkWorld();
   const connections: Connection[] = [];
   const network: ClientRuntime['network'] = {
@@ -118,7 +118,7 @@ test('a write-through save that reads its own key does not wait for itself', asy
   expect([seen, await world.settled(store.get('k'))]).toEqual([[1, 1, 1], 2]);
 });
 
-test('who waits for the load of another client is told of its end', async () => {
+test("a read that waits for another client's load is notified when it ends", async () => {
   const world = new SdkWorld();
   const clients: CacheClient[] = [];
   while (clients.length < 4) {
@@ -132,7 +132,7 @@ test('who waits for the load of another client is told of its end', async () => 
   }
 });
 
-test('what was loaded before its namespace was cleared is neither kept nor given', async () => {
+test('a load that began before its namespace was cleared is not cached or shared', async () => {
   const world = new SdkWorld();
   const clients = [
     await world.settled(CacheClient.connect(world.runtime, SEEDS)),
@@ -164,7 +164,7 @@ test('what was loaded before its namespace was cleared is neither kept nor given
   expect(await world.settled(read(own, 'absent'))).toBe('new');
 });
 
-test('an old value is loaded anew soon after a load of it has failed', async () => {
+test('a stale value is reloaded soon after a failed refresh', async () => {
   const world = new SdkWorld();
   const cache = await world.settled(CacheClient.connect(world.runtime, SEEDS));
   const other = await world.settled(CacheClient.connect(world.runtime, SEEDS));
@@ -199,7 +199,7 @@ test('an old value is loaded anew soon after a load of it has failed', async () 
   expect([await read(other), loads]).toEqual([5, 5]);
 });
 
-test('a node of the last release, which takes no tags of what is absent, lets others load it again', async () => {
+test('the lease is released if an older node rejects a negative entry with tags', async () => {
   const sets: Array<readonly string[]> = [];
   const answer = (args: readonly string[]): string => {
     if (args[0] === 'CLUSTER') return allSlotsAt(7400);
@@ -217,7 +217,7 @@ test('a node of the last release, which takes no tags of what is absent, lets ot
   expect(sets.at(-1)).toEqual(['k', 't', '', 'PX', '1', 'NEGATIVE']);
 });
 
-test('a service starts while the cache is away, and uses it once it is there', async () => {
+test('a service starts while the cache is down, and uses it once it is up', async () => {
   const world = new SdkWorld();
   world.node.kill();
   const connect = (optional: boolean, awaitsSeeds = false): Promise<CacheClient> =>
@@ -246,7 +246,7 @@ test('a service starts while the cache is away, and uses it once it is there', a
 });
 
 test.each([{}, { near: { maxBytes: '1mb' } }])(
-  'a value is as old as its writer said, whoever reads it (%o)',
+  "freshness follows the writer's TTL, whatever the reader's grace (%o)",
   async (options) => {
     const world = new SdkWorld();
     const cache = await world.settled(CacheClient.connect(world.runtime, { ...SEEDS, ...options }));
@@ -273,7 +273,7 @@ test.each([{}, { near: { maxBytes: '1mb' } }])(
   },
 );
 
-test('callers that name different tags for a key do not throw away its value at each read', async () => {
+test('callers with different tags for a key do not invalidate it on every read', async () => {
   const world = new SdkWorld();
   const cache = await world.settled(CacheClient.connect(world.runtime, SEEDS));
   let loads = 0;
@@ -292,7 +292,7 @@ test('callers that name different tags for a key do not throw away its value at 
   expect(loads).toBe(3);
 });
 
-test('a load says how long its value is kept, sees the one before, and may keep it from the cache', async () => {
+test('a loader can set the TTL of its value, or skip caching it', async () => {
   const world = new SdkWorld();
   const cache = await world.settled(CacheClient.connect(world.runtime, SEEDS));
   const read = (key: string, load: (context: LoadContext) => unknown): Promise<unknown> =>
@@ -350,7 +350,7 @@ test('a load sees the value that it replaces', async () => {
   expect(seen).toEqual([undefined, { version: 1 }, { version: 2 }]);
 });
 
-test('what was loaded from a source that lags behind goes after its time', async () => {
+test('holdOff removes a value that was loaded from a lagging source', async () => {
   const world = new SdkWorld();
   const cache = await world.settled(CacheClient.connect(world.runtime, SEEDS));
   const other = await world.settled(CacheClient.connect(world.runtime, SEEDS));
@@ -376,7 +376,7 @@ test('what was loaded from a source that lags behind goes after its time', async
   expect(await read()).toBe('new');
 });
 
-test('what could not be deleted or invalidated is, as soon as the cache is back', async () => {
+test('failed deletes and tag invalidations are retried once the cache is back', async () => {
   const world = new SdkWorld();
   const cache = await world.settled(CacheClient.connect(world.runtime, SEEDS));
   const other = await world.settled(CacheClient.connect(world.runtime, SEEDS));

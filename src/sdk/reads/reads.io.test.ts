@@ -1,4 +1,4 @@
-/** Reads through to a source, on a node and on a Redis, which has no fill leases. */
+/** Read-through against a node, and against Redis, which has no fill leases. */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { getEventListeners } from 'node:events';
 import { afterAll, beforeAll, describe, expect, expectTypeOf, test, vi } from 'vitest';
@@ -41,7 +41,7 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
     await server[Symbol.asyncDispose]();
   });
 
-  test('load once for all who ask, and give each a value of its own', async () => {
+  test('load once for all callers, and give each its own copy', async () => {
     const load = vi.fn<() => Promise<{ at: Date; list: number[] }>>(async () => {
       await sleep(20);
       return { at: new Date(0), list: [1] };
@@ -59,7 +59,7 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
     expectTypeOf(found[0]).toEqualTypeOf<{ at: string; list: number[] }>();
   });
 
-  test('tell where a value is from, and how long it stays fresh', async () => {
+  test('report where a value came from, and how long it stays fresh', async () => {
     const space = cache.namespace('facts');
     const options = { key: 'k', load: () => 'one', ttl: '1m', jitter: 0, grace: '1h' } as const;
     const loaded = { value: 'one', from: 'source', isStale: false, freshMs: 60_000 };
@@ -80,7 +80,7 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
     expect(await cache.read({ key: 'facts:none', load: () => undefined })).toEqual(nothing);
   });
 
-  test('of many keys load what the cache lacks in one call, with the keys that its caller knows', async () => {
+  test("of many keys load all misses in one call, with the caller's unprefixed keys", async () => {
     const names = new Map([1, 2, 3, 4].map((id) => [`many:${id}`, { id }] as const));
     const asked: Array<readonly string[]> = [];
     const load = async (keys: readonly string[]) => {
@@ -93,7 +93,7 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
     const found = await cache.getOrSetMany({ keys, load });
     expect(found).toEqual([{ id: 'known' }, { id: 2 }, undefined, { id: 3 }, { id: 2 }]);
     expect(asked).toEqual([['many:2', 'many:none', 'many:3']]);
-    // Until it is stored, whoever asks gets what was loaded.
+    // Until the value is stored, readers share the load's result.
     await cache.get('many:3');
     expect(await other.getOrSetMany({ keys: ['many:3'], load })).toEqual([{ id: 3 }]);
     expect(asked).toHaveLength(1);
@@ -124,7 +124,7 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
     expect(await cache.getOrSetMany({ keys: [], load: broken })).toEqual([]);
   });
 
-  test('of a namespace are cleared together, and of no other', async () => {
+  test('of a namespace are cleared together, without affecting other keys', async () => {
     const space = cache.namespace('clear[*]?');
     const entries = Array.from({ length: 3_000 }, (_, at) => [`k${at}`, 'v'] as const);
     await space.setMany(entries);
@@ -142,17 +142,17 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
     expect(await cache.deleteMany(['clear*', 'clear[*]:k1', 'clear[*]?'])).toBe(3);
   });
 
-  test('load anew where they are told to, for all who read after them', async () => {
+  test('reload on refresh, and later readers see the new value', async () => {
     let loads = 0;
     const read = (by: CacheClient, refresh: boolean): Promise<number> =>
       by.getOrSet({ key: 'refreshed', load: () => ++loads, grace: '1h', refresh });
     expect([await read(cache, false), await read(cache, true)]).toEqual([1, 2]);
-    // Until it is stored, whoever asks gets what was loaded.
+    // Until the value is stored, readers share the load's result.
     await cache.get('refreshed');
     expect([await read(other, false), await read(cache, false)]).toEqual([2, 2]);
   });
 
-  test('find what was put by hand, with its tags', async () => {
+  test('find a value that was stored by put, and honor its tags', async () => {
     const read = (): Promise<string> =>
       other.getOrSet({ key: 'by-hand', tags: ['hand'], load: () => 'loaded' });
     await cache.put({ key: 'by-hand', value: 'put', tags: ['hand'], ttl: '1m' });
@@ -161,7 +161,7 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
     expect(await read()).toBe('loaded');
   });
 
-  test('live for their time, less the jitter, and their grace', async () => {
+  test('store values for the TTL minus jitter, plus the grace period', async () => {
     const ttls: number[] = [];
     for (let at = 0; at < 30; at++) {
       const key = `ttl:${at}`;
@@ -173,7 +173,7 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
     expect(new Set(ttls.map((ttl) => Math.round(ttl / 1000))).size).toBeGreaterThan(10);
   });
 
-  test('give the old value in its grace while one client loads, also where that fails', async () => {
+  test('serve the stale value during its grace period, even if the refresh fails', async () => {
     const options = { key: 'grace', ttl: 20, jitter: 0, grace: '1h', refreshAhead: 0 };
     let value = 'old';
     const load = vi.fn<() => string>(() => {
@@ -181,7 +181,7 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
       return value;
     });
     await cache.getOrSet({ ...options, load });
-    // Until it is stored, whoever asks gets what was loaded.
+    // Until the value is stored, readers share the load's result.
     await cache.get('grace');
     await sleep(40);
     value = 'broken';
@@ -195,7 +195,7 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
     expect(cache.stats()).toMatchObject({ staleReads: 1, loadFailures: 1 });
   });
 
-  test('see what others have written, also while this client loads the key anew', async () => {
+  test("see other clients' writes, even during a refresh of the key", async () => {
     const options = { key: 'anew', ttl: 20, jitter: 0, grace: '1h', refreshAhead: 0 };
     await cache.getOrSet({ ...options, load: () => 'old' });
     await cache.get('anew');
@@ -210,7 +210,7 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
     finish('late');
   });
 
-  test('pass on what the source throws; answers undefined where it has nothing', async () => {
+  test('propagate loader errors, and return undefined for an absent value', async () => {
     const broken = new Error('the source is broken');
     const fail = cache.getOrSet({ key: 'fails', load: () => Promise.reject(broken) });
     await expect(fail).rejects.toBe(broken);
@@ -224,7 +224,7 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
     expect(await other.getOrSet({ key: 'null', load: () => 5 })).toBeNull();
   });
 
-  test('give up a load that hangs, and tell it so; what it answers later is nobody’s', async () => {
+  test('time out and abort a hung load, and discard its late result', async () => {
     const late = Promise.withResolvers<string>();
     const aborted = Promise.withResolvers<unknown>();
     const hanging = cache.getOrSet({
@@ -241,7 +241,7 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
     expect(await other.getOrSet({ key: 'hangs', load: () => 'again' })).toBe('again');
   });
 
-  test('end the wait of a caller who is aborted, not of the others', async () => {
+  test("abort one caller's wait without affecting the others", async () => {
     const source = Promise.withResolvers<string>();
     const options = { key: 'aborted', load: () => source.promise };
     const controller = new AbortController();
@@ -258,7 +258,7 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
     expect(cache.stats().loads).toBe(loads);
   });
 
-  test('listen once to the signal of many calls, and leave nothing at it', async () => {
+  test('add one listener to a shared signal, and remove it afterwards', async () => {
     const controller = new AbortController();
     const { signal } = controller;
     const never = new Promise<number>(() => {});
@@ -278,7 +278,7 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
     expect(getEventListeners(signal, 'abort')).toEqual([]);
   });
 
-  test('load anew what no longer decodes or satisfies its schema, and say so', async () => {
+  test('reload and report a value that fails decoding or schema validation', async () => {
     const seen: unknown[] = [];
     const listen = (message: unknown): void => void seen.push(message);
     subscribe('cachectl:trouble', listen);
@@ -304,7 +304,7 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
     ]);
   });
 
-  test('keep whatever type a codec keeps, compressed where it is long', async () => {
+  test('preserve the types that the codec supports, and compress long values', async () => {
     const value = { at: new Date(5), names: new Map([['a', 1n]]) };
     const read = (): Promise<typeof value> =>
       cache.getOrSet({ key: 'v8', load: () => value, codec: codecs.v8() });
@@ -315,12 +315,12 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
     await cache.getOrSet(long);
     expect(await other.getOrSet(long)).toBe(text);
     expect((await cache.get('long'))?.length).toBeLessThan(100);
-    // What a codec cannot write is given to the caller, and not kept.
+    // A value that the codec cannot encode is returned to the caller, but not cached.
     expect(await cache.getOrSet({ key: 'big', load: () => 5n })).toBe(5n);
     expect(await cache.get('big')).toBeUndefined();
   });
 
-  test('go with any of their tags, for readers that name none as well', async () => {
+  test('are invalidated by any of their tags, even for readers that pass no tags', async () => {
     let value = 0;
     const load = (): number => ++value;
     const tagged = { key: 'tagged', load, tags: ['user:7', 'shop'] };
@@ -332,7 +332,7 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
     expect(await other.getOrSet(tagged)).toBe(3);
   });
 
-  test('ask anew for what was remembered as absent once its tag is invalidated', async () => {
+  test('reload a negative entry once its tag is invalidated', async () => {
     const rows = new Map<string, string>();
     const read = { key: 'article', load: () => rows.get('article'), negativeTtl: '1h' };
     const tagged = { ...read, tags: ['articles'] };
@@ -354,7 +354,7 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
     expect(await other.lookup('article')).toEqual({ state: 'miss', value: undefined });
   });
 
-  test('keep the versions of tags a while longer than the values that have them, and no more', async () => {
+  test('expire tag versions somewhat later than the values that use them', async () => {
     const tag = 'ends';
     const read = (key: string, ttl: string, own = cache): Promise<number> =>
       own.getOrSet({ key, load: () => 1, tags: [tag], ttl, loadTimeout: '1s' });
@@ -364,13 +364,13 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
     expect(await cache.ttl(version)).toBeLessThanOrEqual(121_000);
     await read('ends:2', '10m', other);
     await expect.poll(() => cache.ttl(version)).toBeGreaterThan(1_100_000);
-    // As an earlier release has stored it.
+    // Without a TTL, as an older release stored it.
     await cache.set('cachectl:tag:endless', 'v1');
     await other.getOrSet({ key: 'ends:3', load: () => 1, tags: ['endless'], ttl: '1m' });
     await expect.poll(() => cache.ttl('cachectl:tag:endless')).toBeLessThan(140_000);
   });
 
-  test('take no value for current whose tag has ended, and then was invalidated', async () => {
+  test('reload a value whose tag version expired and was then invalidated', async () => {
     let loads = 0;
     const tagged = { key: 'outlives', load: () => ++loads, tags: ['short'] };
     await using near = await connect({
@@ -389,7 +389,7 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
     expect(await cache.getOrSet(tagged)).toBe(2);
   });
 
-  test('have more tags than calls may be under way, and go with them', async () => {
+  test('support more tags than the in-flight limit, and are invalidated by them', async () => {
     await using own = await connect({
       seeds: [`127.0.0.1:${server.port}`],
       ...CALM,
@@ -406,7 +406,7 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
     expect(load).toHaveBeenCalledTimes(2);
   });
 
-  test('join no load of their own client that began before a tag was invalidated', async () => {
+  test('do not join a local load that began before a tag was invalidated', async () => {
     const old = Promise.withResolvers<string>();
     const options = { key: 'joins', tags: ['joined'] };
     const loads = cache.stats().loads;
@@ -418,7 +418,7 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
     expect([await before, await after]).toEqual(['old', 'new']);
   });
 
-  test('no longer give an old value once the source has said that there is nothing', async () => {
+  test('stop serving a stale value once the source reports it absent', async () => {
     const options = { key: 'gone', ttl: 20, jitter: 0, grace: '1h', refreshAhead: 0 } as const;
     await cache.getOrSet({ ...options, load: () => 'row' });
     await cache.get('gone');
@@ -427,7 +427,7 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
     await expect.poll(() => other.get('gone')).toBeUndefined();
   });
 
-  test('wait for a place where too many are under way, and do not go to the source', async () => {
+  test('queue at the in-flight limit instead of falling back to the source', async () => {
     const keys = Array.from({ length: 300 }, (_, at) => `place:${at}`);
     await cache.setMany(keys.map((key) => [key, '1']));
     await using own = await connect({
@@ -440,7 +440,7 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
     expect([new Set(found), load.mock.calls.length]).toEqual([new Set([1]), 0]);
   });
 
-  test('see what their own client has deleted, also while an older load is under way', async () => {
+  test("see their own client's deletes, even while an older load is in flight", async () => {
     const old = Promise.withResolvers<string>();
     const before = cache.getOrSet({ key: 'own', load: () => old.promise });
     await expect.poll(() => cache.stats().loads).toBeGreaterThan(0);
@@ -453,7 +453,7 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
       expect(await other.getOrSet({ key: 'own', load: () => 'x' })).toBe('new');
   });
 
-  test('come as functions and in namespaces', async () => {
+  test('work through wrap() and in namespaces', async () => {
     const load = vi.fn<(id: number, part: string) => Promise<string>>(
       async (id, part) => `${id} ${part}`,
     );
@@ -488,14 +488,14 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
     [{ key: 'k', load: one, ttl: 'soon' }, "ttl is 'soon'"],
     [{ key: 'k', load: one, jitter: 2 }, 'jitter is 2'],
     [{ key: 'k', load: one, tll: 5 }, "getOrSet has no option 'tll'"],
-  ])('refuse %j', async (options, description) => {
+  ])('reject %j', async (options, description) => {
     await expect(cache.getOrSet(options as never)).rejects.toMatchObject({
       code: 'ERR_CACHECTL_VALUE',
       message: expect.stringContaining(description),
     });
   });
 
-  test('fall to the source where the cache is gone', async () => {
+  test('fall back to the source when the cache is down', async () => {
     await using gone = await start();
     await using own = await connect({ seeds: [`127.0.0.1:${gone.port}`], timeout: 100 });
     await gone[Symbol.asyncDispose]();

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { SdkWorld } from '../../../test/harness/simulated/sdk.ts';
 import { Tags } from './tags.ts';
 
-test('a version that has come near its end while the machine slept is prolonged', async () => {
+test("a tag version's TTL is extended if it nearly expired during a system suspend", async () => {
   const world = new SdkWorld();
   const lives = { ttlMs: 10_000, graceMs: 0, negativeTtlMs: 0, loadTimeoutMs: 1000 };
   const replies: Record<string, string | number | null> = { GET: null, SET: 'OK', PTTL: 6000 };

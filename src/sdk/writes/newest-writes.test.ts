@@ -1,4 +1,4 @@
-/** Notes of several processes on a node of a simulated world. */
+/** Write notes from several processes, on a simulated node. */
 import { expect, test } from 'vitest';
 import type { Reply } from '../../base/resp/index.ts';
 import type { Ask } from '../nodes/call.ts';
@@ -7,7 +7,7 @@ import { Caller } from '../test-support.ts';
 import { SdkWorld } from '../../../test/harness/simulated/sdk.ts';
 import { type NewestWrite, NewestWrites, type OwnWrite } from './newest-writes.ts';
 
-/** What another process has. */
+/** The `NewestWrites` of a separate process. */
 function connect(world: SdkWorld): NewestWrites {
   const { router } = new Caller(world);
   world.run(50);
@@ -27,7 +27,7 @@ function writeOf(world: SdkWorld, message: string): OwnWrite {
 const wordsOf = ({ bytes }: NewestWrite): string => Buffer.from(bytes ?? '').toString();
 
 test.each([[[0, 1]], [[1, 0]]])(
-  'of two writes that are told late, at one time, the later one counts: %j',
+  'of two writes that are noted late and concurrently, the later one wins: %j',
   async (order) => {
     const world = new SdkWorld();
     const notes = [connect(world), connect(world)];
@@ -43,7 +43,7 @@ test.each([[[0, 1]], [[1, 0]]])(
   },
 );
 
-test('a note that was long on its way does not come after a later one', async () => {
+test('a delayed note does not override a later one', async () => {
   const world = new SdkWorld();
   const [own, other] = [connect(world), connect(world)];
   await world.settled(own.add('k', Buffer.from('first')));
@@ -58,7 +58,7 @@ test('a note that was long on its way does not come after a later one', async ()
   expect(wordsOf(await world.settled(own.compare('k', { ...last, count })))).toBe('last');
 });
 
-test('a late deletion does not take an earlier one for its own', async () => {
+test("a late deletion does not mistake an earlier deletion's note for its own", async () => {
   const world = new SdkWorld();
   const [own, other] = [connect(world), connect(world)];
   await world.settled(other.add('k', undefined));
@@ -71,11 +71,11 @@ test('a late deletion does not take an earlier one for its own', async () => {
   expect((await world.settled(other.compare('k', value))).bytes).toBeUndefined();
 });
 
-test('an earlier write does not come back where a failover has lost the last note', async () => {
+test('an earlier write is not resurrected when a failover loses the latest note', async () => {
   const world = new SdkWorld();
   const own = connect(world);
   await world.settled(own.add('k', Buffer.from('first')));
-  // The node that took over has a clock of its own, by which the note looks younger than the write.
+  // By the new primary's clock, the note looks newer than the write.
   const last = { ...writeOf(world, 'last'), count: 2, seen: own.seen('k'), ageMs: () => 5000 };
   expect(wordsOf(await world.settled(own.compare('k', last)))).toBe('last');
 });

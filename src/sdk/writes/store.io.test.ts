@@ -1,4 +1,4 @@
-/** Writes that a source has to see, on a node and on a Redis. */
+/** Stores that write to a source, against a node and against Redis. */
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { startCachectl } from '../../../test/harness/cachectl.ts';
 import { redisServerIsMissing, startRedisServer } from '../../../test/harness/redis-server.ts';
@@ -52,7 +52,7 @@ describe.each(SERVERS)('a store over %s', (name, start) => {
       },
     }) satisfies StoreOptions<number>;
 
-  test.each(['aside', 'through', 'behind'] as const)('reads what was written %s', async (write) => {
+  test.each(['aside', 'through', 'behind'] as const)('reads its writes (%s)', async (write) => {
     const source = new Map<string, number>();
     const store = cache.store({ ...sourceOf(source), write });
     const elsewhere = other.store({ ...sourceOf(source), write });
@@ -75,7 +75,7 @@ describe.each(SERVERS)('a store over %s', (name, start) => {
   });
 
   test.each(['aside', 'through', 'behind'] as const)(
-    'has keys of its own where it has a name, written %s',
+    'prefixes its keys with its name, in write-%s mode',
     async (write) => {
       const own = `users-${write}`;
       const source = new Map([['1', 1]]);
@@ -107,7 +107,7 @@ describe.each(SERVERS)('a store over %s', (name, start) => {
     },
   );
 
-  test('reads many at once: what waits, what the cache has, and the rest in one load', async () => {
+  test('getMany combines queued writes, cache hits, and one load for the rest', async () => {
     const source = new Map([1, 2, 3].map((id) => [`m${id}`, id] as const));
     const loadMany = vi.fn<(keys: readonly string[]) => Map<string, number>>(
       (keys) => new Map([...source].filter(([key]) => keys.includes(key))),
@@ -129,9 +129,9 @@ describe.each(SERVERS)('a store over %s', (name, start) => {
     await store.flush();
   });
 
-  // Without fill leases nothing can tell that a load has begun before a write.
+  // Without fill leases, a load that began before a write cannot be detected.
   test.runIf(name === 'cachectl').each(['aside', 'through'] as const)(
-    'leaves no old value where two write %s',
+    'leaves no stale value after concurrent writes in write-%s mode',
     async (write) => {
       const source = new Map<string, number>();
       const pauseMs = (): number => Math.floor(Math.random() * 4);
@@ -150,7 +150,7 @@ describe.each(SERVERS)('a store over %s', (name, start) => {
     },
   );
 
-  test('says that a write has failed, and keeps the value from before', async () => {
+  test('reports a failed write, and keeps the previous value if the save failed', async () => {
     const source = new Map([['k', 1]]);
     const options = sourceOf(source);
     for (const write of ['aside', 'through'] as const) {
@@ -170,7 +170,7 @@ describe.each(SERVERS)('a store over %s', (name, start) => {
     await own.close();
   });
 
-  test('gathers writes behind, tries again, and has the last ones saved when it closes', async () => {
+  test('coalesces write-behind writes, retries them, and flushes on close', async () => {
     const own = await connect({ seeds, ...CALM });
     const batches: Array<ReadonlyArray<Write<number>>> = [];
     let failures = 2;
@@ -194,7 +194,7 @@ describe.each(SERVERS)('a store over %s', (name, start) => {
     await expect(store.set('b1', 1)).rejects.toMatchObject({ code: 'ERR_CACHECTL_CLOSED' });
   });
 
-  test('tells what the source never took, and does not go on to serve it', async () => {
+  test('reports writes that it gave up on, and stops serving them', async () => {
     const onGivenUp = vi.fn<(writes: ReadonlyArray<Write<number>>, error: unknown) => void>();
     const refusal = new Error('never');
     const store = cache.store<number>({

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { UntilDone } from './until-done.ts';
 
-test('what is asked for anew while it is being done is done once more', async () => {
+test('a task that is added again while it runs is run once more', async () => {
   const due: Array<() => void> = [];
   const timers = {
     after: (_delayMs: number, callback: () => void) => {
@@ -19,7 +19,7 @@ test('what is asked for anew while it is being done is done once more', async ()
   };
   removals.add('key', undefined);
   due.shift()?.();
-  // The deletion under way may have come before what this one is for.
+  // The deletion in flight may have run before the write that this one is for.
   removals.add('key', undefined);
   await finish();
   expect(runs).toHaveLength(2);

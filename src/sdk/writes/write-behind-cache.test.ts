@@ -1,4 +1,4 @@
-/** What the cache has of keys whose writes reach the source later, in a simulated world. */
+/** Cache contents under write-behind, in simulation. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { ClientRuntime } from '../../base/runtime/index.ts';
 import { CacheClient } from '../client.ts';
@@ -50,8 +50,8 @@ class Service {
   }
 }
 
-describe('a write that reaches the source later', () => {
-  test('is what it was when it was made, and each reader has one of its own', async () => {
+describe('a write-behind write', () => {
+  test('snapshots its value, and gives each reader its own copy', async () => {
     const service = new Service();
     const store = await service.store();
     const [own, same] = [new Date(0), new Date(5)];
@@ -69,7 +69,7 @@ describe('a write that reaches the source later', () => {
     expect(await service.until(store.get('changed'))).toMatchObject({ name: 'Ada' });
   });
 
-  test('is not undone by who has read the source before', async () => {
+  test('is not undone by a client that read the source earlier', async () => {
     const service = new Service();
     const [own, other] = [await service.store(), await service.store()];
     service.source.set('deleted', 'old').set('evicted', 'old');
@@ -88,7 +88,7 @@ describe('a write that reaches the source later', () => {
   });
 
   test.each([[[]], [['tag']]])(
-    'is told to the cache in the order of the source, tags %j',
+    'reaches the cache in the same order as the source, tags %j',
     async (tags) => {
       const service = new Service();
       const [own, other] = [await service.store({ tags }), await service.store({ tags })];
@@ -106,7 +106,7 @@ describe('a write that reaches the source later', () => {
     },
   );
 
-  test('makes the old value go where the cache could not be told of it', async () => {
+  test('removes the stale value if the cache update failed', async () => {
     const service = new Service();
     const [own, other] = [await service.store({}, 1), await service.store()];
     service.source.set('k', 'old');
@@ -115,7 +115,7 @@ describe('a write that reaches the source later', () => {
     const busy = service.clients[0].get('k');
     const writing = own.set('k', 'new');
     writing.catch(() => {});
-    // Before the node has answered the first.
+    // Before the node has replied to the first call.
     await new Promise(setImmediate);
     await service.until(busy);
     await expect(writing).rejects.toMatchObject({ code: 'ERR_CACHECTL_OVERLOADED' });
@@ -123,7 +123,7 @@ describe('a write that reaches the source later', () => {
     expect(await service.until(other.get('k'))).toBe('new');
   });
 
-  test('is refused before anybody has it where its codec cannot write it', async () => {
+  test('is rejected before it is queued if the codec cannot encode it', async () => {
     const service = new Service();
     const own = await service.store();
     await expect(service.until(own.set('k', 5n))).rejects.toThrow(/BigInt/);
@@ -134,7 +134,7 @@ describe('a write that reaches the source later', () => {
     expect([own.waiting, service.source.size]).toEqual([0, 0]);
   });
 
-  test('with a journal is never given up, and resolves while the cache is away', async () => {
+  test('with a journal is never given up, and resolves while the cache is down', async () => {
     const service = new Service();
     const own = await service.store({ behind: { journal: 'writes' } });
     service.isSourceUp = false;
@@ -147,7 +147,7 @@ describe('a write that reaches the source later', () => {
     expect(service.source.get('k')).toBe('new');
   });
 
-  test('that the source refuses for good is named, and neither lost nor in the way', async () => {
+  test('that the source always rejects is reported and kept, and blocks no others', async () => {
     const service = new Service();
     const save = (writes: ReadonlyArray<Write<unknown>>): void => {
       if (writes.some(([key]) => key === 'bad')) throw new Error('it breaks a rule of the source');
@@ -168,7 +168,7 @@ describe('a write that reaches the source later', () => {
     expect(service.source.get('bad')).toBe('new');
   });
 
-  test('reaches it also where timers are early', async () => {
+  test('reaches the source even if timers fire early', async () => {
     const service = new Service();
     const { timers } = service.world.runtime;
     const after: typeof timers.after = (delayMs, callback) =>
@@ -180,7 +180,7 @@ describe('a write that reaches the source later', () => {
     expect(service.source.get('k')).toBe('new');
   });
 
-  test('leaves no old value where another client has written the source at that time', async () => {
+  test('leaves no stale value when another client writes the source concurrently', async () => {
     const service = new Service();
     const options = { tags: ['tag'], behind: { every: 1 } };
     const own = await service.store(options);
@@ -198,7 +198,7 @@ describe('a write that reaches the source later', () => {
     }
   });
 
-  test('of several processes is the last one, however late a save is', async () => {
+  test('wins across processes if it is the latest, however slow the saves are', async () => {
     const service = new Service();
     const { source, world } = service;
     const draws = world.simulation.stream('test').sequence(0);
@@ -232,7 +232,7 @@ describe('a write that reaches the source later', () => {
     }
   });
 
-  test('is still the last one where a failover has lost the note of it', async () => {
+  test('still wins if it is the latest and a failover has lost its note', async () => {
     const service = new Service();
     const { source, world } = service;
     const save = async (writes: ReadonlyArray<Write<unknown>>, takesMs: number): Promise<void> => {
@@ -253,7 +253,7 @@ describe('a write that reaches the source later', () => {
     }
   });
 
-  test('that a killed process has left does not replace what others wrote since', async () => {
+  test('recovered from a killed process does not overwrite newer writes', async () => {
     const service = new Service();
     const behind = { journal: 'writes' };
     const killed = await service.store({ behind, save: () => new Promise(() => {}) });
@@ -269,7 +269,7 @@ describe('a write that reaches the source later', () => {
     expect(await service.until(other.get('k'))).toBe('new');
   });
 
-  test('of several processes is the last one, though the cache is away now and then', async () => {
+  test('wins across processes if it is the latest, despite cache outages', async () => {
     const service = new Service();
     const { source, world } = service;
     const draws = world.simulation.stream('away').sequence(0);
@@ -291,7 +291,7 @@ describe('a write that reaches the source later', () => {
       }
       const key = `k${Math.floor(round / 4)}`;
       const store = stores[draws.below(3)];
-      // It is kept also where the cache could not be told.
+      // The write is queued even if the cache update fails.
       await service.until(store.set(key, round).catch(() => {}));
       last.set(key, round);
       if (draws.below(2) === 0) await world.pass(draws.below(20));

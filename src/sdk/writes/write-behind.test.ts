@@ -1,4 +1,4 @@
-/** Writes that wait for their source, over crashes of the process and of the machine. */
+/** The write-behind queue, across process and machine crashes. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { makeMachine } from '../../../test/harness/simulated/wal.ts';
@@ -11,7 +11,7 @@ const SETTINGS = { batchMax: 2, everyMs: 10, attemptsMax: 1_000, journal: 'journ
 
 type Source = Map<string, number | undefined>;
 
-/** A machine, the process that runs on it now, and a source that may refuse. */
+/** A machine, its current process, and a source that may reject writes. */
 class Service {
   readonly machine = makeMachine();
   readonly source: Source = new Map();
@@ -44,7 +44,7 @@ class Service {
           await new Promise<void>((resolve) => void runtime.timers.after(1, resolve));
         }
         this.isSaving = false;
-        // One that was killed saves nothing.
+        // A killed process saves nothing.
         if (writes !== this.writes) await new Promise(() => {});
         if (!this.isSourceUp) throw new Error('the source is down');
         for (const [key, value] of batch) this.source.set(key, value);
@@ -57,7 +57,7 @@ class Service {
     return writes;
   }
 
-  /** Lets so many things happen, each with what the program makes of it. */
+  /** Runs up to this many simulator events, draining promises before each. */
   async run(events: number): Promise<void> {
     for (let event = 0; event < events; event++) {
       await new Promise(setImmediate);
@@ -79,7 +79,7 @@ class Service {
   }
 }
 
-test('nothing that was accepted is lost, whenever process, machine, source or disk fail', async () => {
+test('no accepted write is lost when the process, machine, source or disk fails', async () => {
   const step = fc.record({
     do: fc.constantFrom('write', 'write', 'write', 'run', 'run', 'kill', 'crash', 'source', 'disk'),
     key: fc.constantFrom('a', 'a', 'b', 'c', 'd', 'e'),
@@ -89,7 +89,7 @@ test('nothing that was accepted is lost, whenever process, machine, source or di
     fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {
       const service = new Service(4);
       const { disk } = service.machine;
-      /** By key: the last value that was accepted, and those that may have been since. */
+      /** By key: the last accepted value, and later ones that may have been accepted. */
       const wanted = new Map<string, Array<number | undefined>>();
       let value = 0;
       for (const { do: what, key, count } of steps) {
@@ -127,7 +127,7 @@ test('nothing that was accepted is lost, whenever process, machine, source or di
   );
 });
 
-test('the journal stays small while one write waits for long, and keeps that one', async () => {
+test('the journal stays small while one write stays pending, and keeps that write', async () => {
   const service = new Service(200);
   service.isSourceUp = false;
   const often = 'k'.repeat(2_000);
@@ -150,7 +150,7 @@ test('the journal stays small while one write waits for long, and keeps that one
   );
 });
 
-test('a key that is written again while it is saved is not taken for saved', async () => {
+test('a key that is rewritten during its save is not marked as saved', async () => {
   const service = new Service(10);
   const { writes } = service;
   await service.settle(writes.add('k', 1));
@@ -165,7 +165,7 @@ test('a key that is written again while it is saved is not taken for saved', asy
   expect(service.source.get('k')).toBe(2);
 });
 
-test('a flush waits for what was there, however much comes meanwhile', async () => {
+test('a flush waits only for earlier writes, however many arrive meanwhile', async () => {
   const service = new Service(1_000);
   const { writes } = service;
   for (let value = 0; value < 5; value++) await service.settle(writes.add(`k${value}`, value));
@@ -181,7 +181,7 @@ test('a flush waits for what was there, however much comes meanwhile', async () 
   expect(writes.length).toBeGreaterThan(0);
 });
 
-test('a write that its codec refuses stays in the journal as it was', async () => {
+test('a write that its codec rejects stays in the journal unchanged', async () => {
   const { runtime, disk, queue, words } = makeMachine();
   const settle = async (promise: Promise<unknown>): Promise<unknown> => {
     const end = Promise.withResolvers<void>();
@@ -208,7 +208,7 @@ test('a write that its codec refuses stays in the journal as it was', async () =
   expect(left).toMatchObject([{ key: 'old', value: Uint8Array.of(49) }, { key: 'new' }]);
 });
 
-test('a codec that fails late with what the journal holds is told of by the next write', async () => {
+test('an async codec failure on journal replay is reported by the next write', async () => {
   const service = new Service(10);
   service.isSourceUp = false;
   expect(await service.settle(service.writes.add('k', 1))).toBeUndefined();
@@ -221,7 +221,7 @@ test('a codec that fails late with what the journal holds is told of by the next
   });
 });
 
-test('a journal that could not be read at the start is saved later, though nothing is written', async () => {
+test('a journal that failed to load at startup is replayed later, even without new writes', async () => {
   const service = new Service(10);
   service.isSourceUp = false;
   expect(await service.settle(service.writes.add('k', 1))).toBeUndefined();
@@ -235,7 +235,7 @@ test('a journal that could not be read at the start is saved later, though nothi
   expect(service.source.get('k')).toBe(1);
 });
 
-test('a store that is closed tries its journal no more', async () => {
+test('a closed store stops retrying its journal', async () => {
   const service = new Service(10);
   service.isSourceUp = false;
   await service.settle(service.writes.add('k', 1));
@@ -250,7 +250,7 @@ test('a store that is closed tries its journal no more', async () => {
   expect(tries).toBe(before);
 });
 
-test('what the source is to get once more does not replace what was written since', async () => {
+test('a repeated save does not overwrite a newer write', async () => {
   const service = new Service(4);
   const { writes, source } = service;
   await service.settle(writes.add('k', 1));

@@ -4,14 +4,14 @@ import { WriteQueue } from './write-queue.ts';
 
 const SETTINGS = { queueMax: 5, batchMax: 3, everyMs: 10, attemptsMax: 3 };
 
-/** Adds a write where there is room for it. */
+/** Adds a write if the queue has capacity for it. */
 function isAdded(queue: WriteQueue<number>, key: string, value: number, nowMs: number): boolean {
   if (!queue.hasMemoryFor(key)) return false;
   queue.add(key, value, nowMs);
   return true;
 }
 
-test('a queue brings the last write of each key to the source, or tells that it is given up', () => {
+test('a queue saves the last write of each key, or reports that it gave up', () => {
   const step = fc.record({
     do: fc.constantFrom('write', 'write', 'write', 'take', 'save', 'fail', 'wait'),
     key: fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'),
@@ -23,7 +23,7 @@ test('a queue brings the last write of each key to the source, or tells that it 
       const wanted = new Map<string, number | undefined>();
       const source = new Map<string, number | undefined>();
       let nowMs = 0;
-      /** What is being saved, while keys are written. */
+      /** The batch being saved, while more keys are written. */
       let batch: ReturnType<typeof queue.next> = [];
       const take = (): void => {
         if (batch.length > 0) return;
@@ -65,7 +65,7 @@ test('a queue brings the last write of each key to the source, or tells that it 
   );
 });
 
-test('a full queue takes no more keys, but new values of those that wait', () => {
+test('a full queue rejects new keys, but accepts new values for queued ones', () => {
   const queue = new WriteQueue<number>(SETTINGS);
   const add = (key: string) => isAdded(queue, key, 1, 0);
   expect(['a', 'b', 'c', 'd', 'e', 'f', 'a'].map(add)).toEqual([
@@ -83,7 +83,7 @@ test('a full queue takes no more keys, but new values of those that wait', () =>
   expect([queue.giveUp().length, queue.length]).toEqual([1, 0]);
 });
 
-test('the first write of a batch says when it is due, however many follow', () => {
+test('the first write of a batch sets its due time, however many follow', () => {
   const queue = new WriteQueue<number>(SETTINGS);
   queue.add('a', 1, 0);
   queue.add('b', 1, 9);
@@ -93,7 +93,7 @@ test('the first write of a batch says when it is due, however many follow', () =
   expect(queue.dueMs).toBe(15);
 });
 
-test('what fails as often as it may is given up, and after a success pauses are short again', () => {
+test('a write is given up after attemptsMax failures, and a success resets the backoff', () => {
   const queue = new WriteQueue<number>(SETTINGS);
   queue.add('a', 1, 0);
   const givenUp = [1, 2, 3].map(() => {
@@ -102,7 +102,7 @@ test('what fails as often as it may is given up, and after a success pauses are 
     return queue.failed(nowMs);
   });
   expect(givenUp).toEqual([[], [], [['a', 1]]]);
-  // At 10, 30 and 70: the pause after the last one goes on, though nothing is left of that.
+  // Attempts at 10, 30 and 70. The last backoff still applies, although its write was dropped.
   queue.add('b', 1, 80);
   expect(queue.dueMs).toBe(150);
   queue.next(queue.dueMs);
@@ -111,7 +111,7 @@ test('what fails as often as it may is given up, and after a success pauses are 
   expect(queue.dueMs).toBe(2010);
 });
 
-test('pauses between failures grow, and new writes do not shorten them', () => {
+test('the backoff grows with each failure, and new writes do not shorten it', () => {
   const queue = new WriteQueue<number>({ ...SETTINGS, attemptsMax: 10 });
   queue.add('a', 1, 0);
   expect([queue.next(9), queue.dueMs]).toEqual([[], 10]);
@@ -129,7 +129,7 @@ test('pauses between failures grow, and new writes do not shorten them', () => {
   ]);
 });
 
-test('one write that the source refuses does not keep back the others', () => {
+test('one write that the source rejects does not block the others', () => {
   const settings = { queueMax: 1_000, batchMax: 100, everyMs: 10, attemptsMax: Infinity };
   const queue = new WriteQueue<number>(settings);
   for (let value = 0; value < 300; value++) queue.add(`k${value}`, value, 0);
@@ -149,7 +149,7 @@ test('one write that the source refuses does not keep back the others', () => {
   expect([saved.size, queue.find('k7')]).toEqual([299, expect.objectContaining({ value: 7 })]);
 });
 
-test('what the source refuses is named, costs no other write its place, and is tried again', () => {
+test('a rejected write is reported and retried, without delaying or dropping others', () => {
   const settings = { queueMax: 1_000, batchMax: 100, everyMs: 10, attemptsMax: 10 };
   const queue = new WriteQueue<number>({ ...settings, attemptsMax: Infinity });
   const impatient = new WriteQueue<number>(settings);
@@ -186,7 +186,7 @@ test('what the source refuses is named, costs no other write its place, and is t
   expect([queue.refused, saved.has('bad')]).toEqual([[], true]);
 });
 
-test('only writes that the source refuses are given up, whatever their batch', () => {
+test('only writes that the source rejects are given up, however they are batched', () => {
   const counts = fc.record({
     batchMax: fc.integer({ min: 1, max: 100 }),
     attemptsMax: fc.integer({ min: 1, max: 12 }),

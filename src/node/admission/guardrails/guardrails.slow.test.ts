@@ -21,7 +21,7 @@ function set(world: NodeWorld, settings: Settings, mode: GuardrailMode): void {
 function reply(world: NodeWorld, ...words: string[]): string {
   world.received.length = 0;
   world.request(...words);
-  // A script takes its time.
+  // A script may take several turns to reply.
   for (let waits = 0; waits < 50 && world.received.length === 0; waits++) world.run(2);
   return world.received.join('');
 }
@@ -34,7 +34,7 @@ function together(world: NodeWorld, requests: readonly string[][]): string {
 
 const LONG = 'x'.repeat(101);
 
-describe('a request that meets a rule', () => {
+describe('a request that violates a rule', () => {
   const CASES: ReadonlyArray<{
     readonly rule: Settings;
     readonly before?: readonly string[][];
@@ -90,7 +90,7 @@ describe('a request that meets a rule', () => {
     },
   ];
 
-  test('may go over a part of what is large', () => {
+  test('is allowed if it reads only a small part of a large value', () => {
     const world = worldWith({ 'max-scan': '3' });
     reply(world, 'RPUSH', 'k', 'a', 'b', 'c', 'd', 'e', 'f', 'g', 'h');
     reply(world, 'ZADD', 'z', '1', 'a', '2', 'b', '3', 'c', '4', 'd', '5', 'e');
@@ -105,14 +105,14 @@ describe('a request that meets a rule', () => {
     }
   });
 
-  test('frees those who wait for a value that is refused', () => {
+  test('releases the fill lease when its value is rejected', () => {
     const world = worldWith({ 'max-value-size': '100' });
     const token = reply(world, 'LEASE.GET', 'k', 'FOR', '10000').split('\r\n').at(-2) ?? '';
     expect(reply(world, 'LEASE.SET', 'k', token, LONG)).toContain('GUARD');
     expect(reply(world, 'LEASE.GET', 'k', 'FOR', '10000')).toContain('miss-won');
   });
 
-  test.each(CASES)('is refused, let through and counted, or not looked at: $request', (one) => {
+  test.each(CASES)('is rejected, only counted, or ignored, by mode: $request', (one) => {
     const [name] = Object.keys(one.rule);
     for (const mode of [undefined, 'observe', 'enforce'] as const) {
       const world = new NodeWorld();
@@ -128,7 +128,7 @@ describe('a request that meets a rule', () => {
     }
   });
 
-  test('is told with who sent it, what it was, and how much too much', () => {
+  test('is reported with its client, command, key and size', () => {
     const world = worldWith({ 'max-value-size': '100' }, 'warn');
     reply(world, 'CLIENT', 'SETNAME', 'worker-7');
     expect(reply(world, 'SET', 'img:1', LONG)).toBe('+OK\r\n');
@@ -148,7 +148,7 @@ describe('a request that meets a rule', () => {
     ]);
   });
 
-  test('ends the transaction that it is a part of', () => {
+  test('aborts its transaction', () => {
     const world = worldWith({ 'max-value-size': '100' });
     reply(world, 'MULTI');
     expect(reply(world, 'SET', 'k', LONG)).toContain('GUARD');
@@ -166,7 +166,7 @@ describe('a request that meets a rule', () => {
     },
   );
 
-  test('leaves no holes in a pipeline, however it is cut by the network', () => {
+  test('leaves no gaps in a pipeline, however the network splits it', () => {
     const world = worldWith({ 'max-pipeline': '100' });
     const pushes = Array.from({ length: 1000 }, (_, at) => ['RPUSH', 'k', `${at}`.padEnd(200)]);
     together(world, pushes);
@@ -175,7 +175,7 @@ describe('a request that meets a rule', () => {
     expect(reply(world, 'LINDEX', 'k', '-1')).toContain('99 ');
   });
 
-  test('costs its sender the requests beyond the limit of a pipeline, and no others', () => {
+  test('is rejected only if it is past the pipeline limit', () => {
     const world = worldWith({ 'max-pipeline': '3' });
     const pings = Array.from({ length: 5 }, () => ['PING']);
     const answers = together(world, pings).split('\r\n').slice(0, -1);
@@ -187,11 +187,11 @@ describe('a request that meets a rule', () => {
   });
 });
 
-describe('keys of a namespace with rules about time', () => {
+describe('keys in a namespace with TTL rules', () => {
   const ttlOf = (world: NodeWorld, key: string): number =>
     Number(reply(world, 'PTTL', key).slice(1).trim());
 
-  test('have a TTL, however they are written, and no longer one than allowed', () => {
+  test('get a TTL within the maximum, however they are written', () => {
     const world = worldWith({ 'default-ttl': '10s', 'max-ttl': '60s' });
     for (const words of [
       ['SET', 'a', 'v'],
@@ -212,7 +212,7 @@ describe('keys of a namespace with rules about time', () => {
     expect(ttlOf(world, 'a')).toBeGreaterThan(29_000);
   });
 
-  test('keep what they have while the rule is only observed', () => {
+  test('keep their TTL in observe mode', () => {
     const world = worldWith({ 'default-ttl': '10s', 'max-ttl': '60s' }, 'observe');
     reply(world, 'SET', 'a', 'v');
     reply(world, 'SET', 'b', 'v', 'EX', '3600');
@@ -237,7 +237,7 @@ describe('keys of a namespace with rules about time', () => {
   const writes = (...options: string[]) =>
     Array.from({ length: KEYS }, (_, key) => ['SET', `k${key}`, 'v', ...options]);
 
-  test('end at different times though they were written together', () => {
+  test('expire at different times with jitter, even if written together', () => {
     const plain = new NodeWorld();
     together(plain, writes('EX', '100'));
     expect(seconds(plain, KEYS).size).toBeLessThanOrEqual(2);
@@ -246,7 +246,7 @@ describe('keys of a namespace with rules about time', () => {
     expect(seconds(world, KEYS).size).toBeGreaterThan(12);
   });
 
-  test('lose nothing more of it by writes that keep it', () => {
+  test('get no further jitter from writes that keep the TTL', () => {
     const world = worldWith({ 'ttl-jitter': '50%' });
     reply(world, 'SET', 'k', '1', 'EX', '1000');
     const first = reply(world, 'PEXPIRETIME', 'k');
@@ -255,15 +255,15 @@ describe('keys of a namespace with rules about time', () => {
     expect(reply(world, 'PEXPIRETIME', 'k')).toBe(first);
   });
 
-  test.each([['EX', '100'], []])('end in crowds no larger than allowed', (...options) => {
+  test.each([['EX', '100'], []])('expire in batches near max-expiring', (...options) => {
     const world = worldWith({ 'max-expiring': '10', 'default-ttl': '100s' });
     together(world, writes(...options));
-    // The emptiest of some seconds is taken, not of all.
+    // The least loaded second is chosen from a sample, so the limit is approximate.
     expect(Math.max(...seconds(world, KEYS).values())).toBeLessThanOrEqual(12);
   });
 });
 
-test('new connections beyond the limit are turned away, and those that are open stay', () => {
+test('new connections over the limit are rejected, and existing ones stay open', () => {
   const world = worldWith({ 'max-new-connections': '5' });
   world.run(200);
   const read = (): string[] => world.connect('node', ['GET', 'k']).received;
@@ -280,7 +280,7 @@ test('new connections beyond the limit are turned away, and those that are open 
   expect(later).toEqual(['$-1\r\n']);
 });
 
-test('a namespace has its own rules in the place of those of its tenant', () => {
+test("a namespace's rules override its tenant's", () => {
   const world = new NodeWorld();
   const rule = (value: string) => ({ 'max-value-size': { mode: 'enforce' as const, value } });
   const own = { tenant: 'default', namespace: 'default', rules: rule('200') };

@@ -68,7 +68,7 @@ test('max-scan counts what a transaction has added before it reads', () => {
   expect(client.ask(...requests)).toContain(':20\r\n-GUARD max-scan');
 });
 
-test('size limits refuse what would be stored, and let existing data be read and removed', () => {
+test('size limits reject writes, but allow existing data to be read and removed', () => {
   const { world, client } = filled();
   const long = `{a}${'x'.repeat(40)}`;
   client.ask(['SET', long, 'v'], ['SADD', '{a}set', long]);

@@ -11,7 +11,7 @@ function run(a: Uint8Array, b: Uint8Array, isLengthOnly = false): CommonSubseque
   return common;
 }
 
-/** The textbook's recursion, with its results kept. */
+/** The textbook recursion, memoized. */
 function lengthByDefinition(a: Uint8Array, b: Uint8Array): number {
   const known = new Map<string, number>();
   const of = (i: number, j: number): number => {
@@ -36,7 +36,7 @@ function isSubsequence(part: Uint8Array, whole: Uint8Array): boolean {
 }
 
 describe('the longest common subsequence', () => {
-  it('is in both, and none is longer', () => {
+  it('is a subsequence of both strings, and has the maximum length', () => {
     fc.assert(
       fc.property(text(25), text(25), (a, b) => {
         const common = run(a, b);
@@ -48,7 +48,7 @@ describe('the longest common subsequence', () => {
     );
   });
 
-  it('is what its ranges hold, in both strings', () => {
+  it('equals the concatenation of its ranges in both strings', () => {
     fc.assert(
       fc.property(text(40), text(40), (a, b) => {
         const common = run(a, b);
@@ -71,7 +71,7 @@ describe('the longest common subsequence', () => {
     expect(common.length).toBe(2999);
   });
 
-  it('is refused where it would take too much time or memory', () => {
+  it('is rejected if it would take too much time or memory', () => {
     expect(CommonSubsequence.accepts(10_000, 10_000)).toBe(true);
     expect(CommonSubsequence.accepts(12_000, 12_000)).toBe(false);
     expect(CommonSubsequence.accepts(1, 60_000_000)).toBe(false);

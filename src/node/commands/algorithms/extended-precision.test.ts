@@ -12,7 +12,7 @@ function sum(left: string, right: string): string | undefined {
 const int63 = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n });
 
 describe('extended precision', () => {
-  it('adds whole numbers of 63 bits without loss', () => {
+  it('adds 63-bit integers exactly', () => {
     fc.assert(
       fc.property(int63, int63, (left, right) => {
         expect(sum(`${left}`, `${right}`)).toBe(`${left + right}`);
@@ -20,7 +20,7 @@ describe('extended precision', () => {
     );
   });
 
-  it('holds each double, and adds two of them no worse than doubles do', () => {
+  it('represents any double, and adds at least as precisely as doubles do', () => {
     const doubles = fc.double({ noNaN: true, noDefaultInfinity: true, min: -1e15, max: 1e15 });
     fc.assert(
       fc.property(doubles, doubles, (left, right) => {
@@ -33,7 +33,7 @@ describe('extended precision', () => {
     );
   });
 
-  it('does not depend on the order of what is added', () => {
+  it('addition is commutative', () => {
     const numbers = fc
       .tuple(fc.bigInt({ min: -(10n ** 25n), max: 10n ** 25n }), fc.integer({ min: -40, max: 40 }))
       .map(([digits, power]) => `${digits}e${power}`);
@@ -61,17 +61,17 @@ describe('extended precision', () => {
   });
 
   it.for(['', ' 1', '1 ', '1e', 'e1', '.', '+', '--1', '0x', '1_0', 'nan', '1e5000', '1e-5000'])(
-    'does not take %j for a number',
+    'does not parse %j as a number',
     (text) => {
       expect(parseExtended(text)).toBeUndefined();
     },
   );
 
-  it.for(['inf', '-INF', '+Infinity'])('takes %s for an infinity', (text) => {
+  it.for(['inf', '-INF', '+Infinity'])('parses %s as infinity', (text) => {
     expect(parseExtended(text)?.infinity).toBe(text.startsWith('-') ? -1 : 1);
   });
 
-  it('takes text of any kind without failing, and powers of any size in no time', () => {
+  it('never throws on arbitrary text, and rejects huge exponents quickly', () => {
     const characters = fc.constantFrom('0', '1', '9', '.', 'e', 'E', '+', '-', 'x', 'p', 'a', 'i');
     fc.assert(
       fc.property(fc.string({ unit: characters, maxLength: 12 }), (text) => {

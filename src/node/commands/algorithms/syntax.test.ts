@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { parseSyntax, type SyntaxArgument } from './syntax.ts';
 
-/** A short form to compare with. */
+/** A compact form for comparison. */
 function short(argument: SyntaxArgument): string {
   const parts = argument.arguments.map(short);
   const shown = parts.length === 0 ? argument.name : `(${parts.join(' ')})`;
@@ -44,7 +44,7 @@ describe('the syntax of a command', () => {
     expect(parseSyntax(syntax).map(short).join(' ')).toBe(expected);
   });
 
-  it('has its brackets in pairs', () => {
+  it('must have balanced brackets', () => {
     expect(() => parseSyntax('key]')).toThrow('brackets');
   });
 });

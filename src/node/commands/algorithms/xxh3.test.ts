@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { xxh3 } from './xxh3.ts';
 
-/** By length, of bytes that follow from it: as libxxhash 0.8.1 gives them. */
+/** Digests from libxxhash 0.8.1, by input length. The input is derived from its length. */
 const DIGESTS: ReadonlyArray<readonly [length: number, digest: string]> = [
   [0, '2d06800538d394c2'],
   [1, 'e12ef9d2eb86ceeb'],

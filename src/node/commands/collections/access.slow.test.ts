@@ -1,10 +1,10 @@
-/** What collections take of a node's memory, beside strings of the same length. */
+/** Memory use of collections, compared with strings of the same length. */
 import { expect, test } from 'vitest';
 import { NodeWorld } from '../../../../test/harness/simulated/node.ts';
 
 const VALUE_BYTES = 2 * 1024 ** 2;
 
-/** How many strings of 1 KB make way for a value, as a string or in a collection. */
+/** How many 1 KB strings are evicted for a value, stored as a string or in a collection. */
 function evictedFor(...words: string[]): number {
   const world = new NodeWorld();
   const { engine } = world.cacheNode;
@@ -21,7 +21,7 @@ function evictedFor(...words: string[]): number {
   return domain.evicted - before;
 }
 
-test('a long element makes no more of others go than a string of that length @all', () => {
+test('a long element evicts about as many keys as a string of the same length @all', () => {
   const bytesAsString = evictedFor('SET', 'new');
   expect(bytesAsString).toBeGreaterThan(1500);
   expect(evictedFor('HSET', 'new', 'field')).toBeLessThan(bytesAsString * 1.25);

@@ -1,4 +1,4 @@
-/** A very large `ZADD` or `GEOADD` runs in steps, and does what it does in small batches. */
+/** A very large `ZADD` or `GEOADD` runs in steps, with the same result as small batches. */
 import { expect, test } from 'vitest';
 import { sampled } from '../../../../test/harness/effort.ts';
 import { NodeWorld } from '../../../../test/harness/simulated/node.ts';

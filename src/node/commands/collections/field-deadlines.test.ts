@@ -1,4 +1,4 @@
-/** Fields of hashes with deadlines, as a client sees them: beside a model, and in Redis' words. */
+/** Hash field expiry as a client sees it, checked against a model and against Redis replies. */
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EFFORT } from '../../../../test/harness/effort.ts';
@@ -9,7 +9,7 @@ const FIELDS = ['a', 'b', 'c', 'd'];
 
 const nowOf = ({ node }: NodeWorld): number => Math.floor(node.clock.wallUs() / 1000);
 
-/** What a node answers to one request. */
+/** The node's reply to one request. */
 function ask(world: NodeWorld, ...words: string[]): string {
   world.received.length = 0;
   world.request(...words);
@@ -17,7 +17,7 @@ function ask(world: NodeWorld, ...words: string[]): string {
   return world.received.join('');
 }
 
-/** The requests of a run, with the answers that were wanted: for who reads why it has failed. */
+/** Records the requests of a run and their expected replies, for the failure message. */
 class Story {
   readonly world = new NodeWorld();
   readonly #reported: string[] = [];
@@ -32,7 +32,7 @@ class Story {
 
 interface Field {
   value: string;
-  /** In ticks since the beginning; 0: none. */
+  /** In ticks since the start; 0 means no expiry. */
   deadline: number;
 }
 
@@ -41,10 +41,10 @@ const bulk = (value: string | undefined): string =>
 const integer = (value: number): string => `:${value}\r\n`;
 const list = (items: readonly string[]): string => `*${items.length}\r\n${items.join('')}`;
 
-/** What a hash is, by the words of the documentation. */
+/** A model of a hash, following the Redis documentation. */
 class Model {
   readonly fields = new Map<string, Field>();
-  /** In ticks. A while after the beginning, since 0 stands for no deadline. */
+  /** In ticks. Starts above 0, because 0 means no expiry. */
   now = 10;
 
   pass(ticks: number): void {
@@ -95,7 +95,7 @@ interface Step {
 const names = fc.uniqueArray(fc.constantFrom(...FIELDS), { minLength: 1, maxLength: 4 });
 const value = fc.constantFrom('1', '17', 'x'.repeat(200));
 const counted = (on: readonly string[]): string[] => ['FIELDS', `${on.length}`, ...on];
-/** From now on. */
+/** Relative to the current time. */
 const ticks = fc.integer({ min: -1, max: 6 });
 
 const step: fc.Arbitrary<Step> = fc.oneof(
@@ -202,7 +202,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
     })),
 );
 
-/** Other commands, which see what is there and nothing else. */
+/** Checks that other commands see only the unexpired fields. */
 function compare(story: Story, { fields }: Model): void {
   const { size } = fields;
   const has = size > 0;
@@ -218,7 +218,7 @@ function compare(story: Story, { fields }: Model): void {
   story.expect(['HRANDFIELD', 'key'], new RegExp(`^\\$${drawn}\r\n$`));
 }
 
-test('fields are what a model says, whatever is done to them, and while time passes', () => {
+test('fields match a model under random commands as time passes', () => {
   fc.assert(
     fc.property(
       fc.array(fc.oneof({ weight: 5, arbitrary: step }, fc.integer({ min: 1, max: 3 })), {
@@ -231,7 +231,7 @@ test('fields are what a model says, whatever is done to them, and while time pas
         const model = new Model();
         const { world } = story;
         world.cacheNode.engine.collections.store.limits.hashEntriesMax = entriesMax;
-        /** Deadlines lie between ticks, and requests at their beginnings. */
+        /** Expiry times fall mid-tick, and requests at the start of a tick. */
         const passTicks = (ticksPassed: number): void => {
           const sinceTickMs = nowOf(world) % TICK_MS;
           world.run(TICK_MS * ticksPassed - sinceTickMs);
@@ -258,7 +258,7 @@ test('fields are what a model says, whatever is done to them, and while time pas
   );
 });
 
-/** In order: some follow on others. */
+/** Order matters: some examples depend on earlier ones. */
 const EXAMPLES: ReadonlyArray<readonly [string, string]> = [
   ['HEXPIRE key x FIELDS 1 f', '-ERR value is not an integer or out of range'],
   ['HEXPIRE key -1 FIELDS 1 f', '-ERR invalid expire time, must be >= 0'],
@@ -310,7 +310,7 @@ const EXAMPLES: ReadonlyArray<readonly [string, string]> = [
   ['EXISTS key', ':0'],
 ];
 
-test('what is wrong is said in the words of newer servers, and what is right is done', () => {
+test('replies and error messages match those of newer Redis versions', () => {
   const world = new NodeWorld();
   ask(world, 'HSET', 'key', 'f', '1');
   ask(world, 'SET', 'string', 'value');
@@ -319,7 +319,7 @@ test('what is wrong is said in the words of newer servers, and what is right is 
   }
 });
 
-test('a field that expires is told to subscribers, to who watches the key, and to followers', () => {
+test('a field expiry notifies subscribers, invalidates WATCH, and is replicated', () => {
   const world = new NodeWorld({ isReplicated: true });
   world.follow([0], FIRST_EPOCH);
   const subscriber = world.connect('node');
@@ -349,7 +349,7 @@ test('a field that expires is told to subscribers, to who watches the key, and t
   expect(ask(world, 'INFO', 'stats')).toContain('expired_subkeys:2');
 });
 
-test('deadlines of fields go along with a dump, a copy and another name', () => {
+test('field TTLs survive DUMP and RESTORE, COPY and RENAME', () => {
   const world = new NodeWorld();
   const { engine } = world.cacheNode;
   ask(world, 'HSET', '{t}key', 'f', '1', 'g', '2', 'h', '3');

@@ -1,17 +1,17 @@
-/** Collections that take several turns of the event loop to read, while others change them. */
+/** Reads that span several event loop turns, while other clients modify the collection. */
 import { expect, test } from 'vitest';
 import type { NodeWorldOptions } from '../../../../test/harness/simulated/node.ts';
 import { LargeCollection } from '../../../../test/harness/simulated/large-collection.ts';
 
 const ELEMENTS = 40_000;
 
-/** A node with a large collection, and two clients that ask at the same time. */
+/** A node with a large collection, and two concurrent clients. */
 class Readers extends LargeCollection {
   constructor(add: (number: string) => string[], options: NodeWorldOptions = {}) {
     super(ELEMENTS, add, options);
   }
 
-  /** What the first client is replied, while the other's request comes right behind its own. */
+  /** The first client's reply, when the other client's request arrives right after its own. */
   readWhile(read: readonly string[], change: readonly string[]): string {
     this.request(...read);
     this.other.send(change);
@@ -31,7 +31,7 @@ test.each([
   ['HKEYS', ['RENAME', 'key', '{key}2'], (number: string) => ['HSET', 'key', number, 'old']],
   ['SORT', ['LTRIM', 'key', '0', '7'], (number: string) => ['RPUSH', 'key', number]],
   ['DUMP', ['SET', 'key', 'string'], (number: string) => ['ZADD', 'key', '1', number]],
-])('%s replies with what there was when it came: then %j', (read, change, add) => {
+])('%s replies with a snapshot, despite a concurrent %j', (read, change, add) => {
   const world = new Readers(add);
   const before = world.readWhile([read, 'key'], ['PING']);
   expect(before.length).toBeGreaterThan(ELEMENTS * 5);
@@ -41,7 +41,7 @@ test.each([
   expect(world.areKept).toBe(false);
 });
 
-test('a blocked client that is served meanwhile does not disturb it', () => {
+test('serving a blocked client does not affect a concurrent long read', () => {
   const world = new Readers((number) => ['RPUSH', 'key', number]);
   const popped = world.connect('node', ['BLPOP', 'queue', '0']).received;
   world.run(5);
@@ -51,7 +51,7 @@ test('a blocked client that is served meanwhile does not disturb it', () => {
   expect(disturbed === world.readWhile(read, ['PING'])).toBe(true);
 });
 
-test('random picks that are streamed meanwhile do not disturb it', () => {
+test('a streamed SRANDMEMBER does not affect a concurrent long read', () => {
   const world = new Readers((number) => ['SADD', 'key', number]);
   world.other.send(['SADD', 'other', 'a']);
   world.run(5);
@@ -60,7 +60,7 @@ test('random picks that are streamed meanwhile do not disturb it', () => {
   expect(disturbed === world.readWhile(['SMEMBERS', 'key'], ['PING'])).toBe(true);
 });
 
-test('a client that keeps what it reads hears of a change after the reply with what was before', () => {
+test('a tracking client gets the invalidation after the reply with the stale value', () => {
   const world = new Readers((number) => ['HSET', 'key', number, 'old']);
   world.request('HELLO', '3');
   world.request('CLIENT', 'TRACKING', 'ON');
@@ -71,14 +71,14 @@ test('a client that keeps what it reads hears of a change after the reply with w
   expect(reply.slice(-60)).toContain('invalidate');
 });
 
-test('nothing is kept for a client that has gone', () => {
+test('the snapshot is released when its client disconnects', () => {
   const world = new Readers((number) => ['SADD', 'key', number]);
   world.connect('node', ['SMEMBERS', 'key']).use((connection) => connection.destroy());
   world.run(1000);
   expect(world.areKept).toBe(false);
 });
 
-test('nothing is kept for a client that leaves before it has taken earlier replies', () => {
+test('the snapshot is released when its client disconnects with unread replies', () => {
   const world = new Readers((number) => ['SADD', 'key', number]);
   world.cacheNode.settings.outputBytesPaused = 1024;
   world.request('SET', 'value', 'v'.repeat(50_000));
@@ -93,7 +93,7 @@ test('nothing is kept for a client that leaves before it has taken earlier repli
   expect(world.areKept).toBe(false);
 });
 
-test('a pipeline of long reads leaves as much room for others as one of them', () => {
+test('a pipeline of long reads does not starve other clients', () => {
   const world = new Readers((number) => ['SADD', 'key', number], { tickUs: 20 });
   world.send(...Array.from({ length: 40 }, () => ['SMEMBERS', 'key']));
   const waits: number[] = [];

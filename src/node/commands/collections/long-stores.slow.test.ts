@@ -1,4 +1,4 @@
-/** Collections that take several turns of the event loop to store, while others read and change what they are of. */
+/** Stores that span several event loop turns, while other clients access the source keys. */
 import { expect, test } from 'vitest';
 import { asRevision } from '../../../model/index.ts';
 import { mapOf, tenantOf } from '../../cluster/test-support.ts';
@@ -59,23 +59,20 @@ test.each([
     ELEMENTS - 10_000 + 1,
   ],
   [['SORT', 'key', 'STORE', '{key}2'], ofList, ['RPOP', 'key'], ['LLEN', '{key}2'], ELEMENTS],
-])(
-  '%j lets others read, and who would change its keys wait',
-  (store, add, change, count, wanted) => {
-    const world = new Writers(add);
-    world.request(...store);
-    world.other.send(['EXISTS', 'key']);
-    world.other.send(change);
-    world.run(2000);
-    expect(world.received.splice(0).join('')).not.toMatch(/^-/);
-    expect(world.other.received.join('')).toMatch(/^:1\r\n[^-][^]*\r\n$/);
-    expect(world.reply(...count)).toBe(`:${wanted}\r\n`);
-    expect(world.reply('TTL', count[1])).toBe(':-1\r\n');
-    expect(world.isHeld).toBe(false);
-  },
-);
+])('%j allows reads, and blocks writes to its keys', (store, add, change, count, wanted) => {
+  const world = new Writers(add);
+  world.request(...store);
+  world.other.send(['EXISTS', 'key']);
+  world.other.send(change);
+  world.run(2000);
+  expect(world.received.splice(0).join('')).not.toMatch(/^-/);
+  expect(world.other.received.join('')).toMatch(/^:1\r\n[^-][^]*\r\n$/);
+  expect(world.reply(...count)).toBe(`:${wanted}\r\n`);
+  expect(world.reply('TTL', count[1])).toBe(':-1\r\n');
+  expect(world.isHeld).toBe(false);
+});
 
-test('what is under way is seen by nobody, and goes with its client', () => {
+test('a store in progress is invisible, and is discarded when its client is killed', () => {
   const world = new Writers(ofSet);
   const id = world.reply('CLIENT', 'ID').slice(1, -2);
   world.request('SUNIONSTORE', '{key}2', 'key');
@@ -89,7 +86,7 @@ test('what is under way is seen by nobody, and goes with its client', () => {
   expect(world.isHeld).toBe(false);
 });
 
-test('is not begun twice where clients are no longer paused', () => {
+test('CLIENT UNPAUSE does not start a store a second time', () => {
   const world = new Writers(ofSet);
   world.request('SUNIONSTORE', '{key}2', 'key');
   world.other.send(['CLIENT', 'PAUSE', '1000', 'WRITE']);
@@ -100,7 +97,7 @@ test('is not begun twice where clients are no longer paused', () => {
   expect(world.isHeld).toBe(false);
 });
 
-test('a follower is told of pieces, and then of the name that they have together', () => {
+test('a store is replicated in chunks of limited size', () => {
   const world = new Writers(ofSet, { isReplicated: true });
   world.follow([0], FIRST_EPOCH);
   world.run(2000);
@@ -114,7 +111,7 @@ test('a follower is told of pieces, and then of the name that they have together
 const clientOf = (world: NodeWorld, ...requests: string[][]): string[] =>
   world.connect('node', ...requests).received;
 
-test('transactions on other keys go on, though somebody stores all the time', () => {
+test('continuous stores do not starve transactions that write other keys', () => {
   const world = new Writers(ofSet, { tickUs: 20 });
   world.reply('SUNIONSTORE', '{key}2', 'key');
   const stores = ['key', '{key}2'].map((key) => {
@@ -128,7 +125,7 @@ test('transactions on other keys go on, though somebody stores all the time', ()
   expect(replies.join('')).toContain(`*2\r\n+OK\r\n:${ELEMENTS}\r\n`);
 });
 
-test('keys of another tenant are others, whatever they are called', () => {
+test("a store does not lock another tenant's keys of the same name", () => {
   const world = new Writers(ofSet, { tickUs: 100 });
   const tenants = ['default', 'shop'].map((name, number) => tenantOf(name, number));
   world.pushTenants(2, tenants);
@@ -141,7 +138,7 @@ test('keys of another tenant are others, whatever they are called', () => {
   expect(replies.join('')).toBe('+OK\r\n+OK\r\n');
 });
 
-test('a follower that is copied meanwhile gets the elements that were there before', () => {
+test('a full sync during a store includes the elements already stored', () => {
   const world = new Writers((number) => ['SADD', 'key', `member ${number}.`], {
     isReplicated: true,
     tickUs: 300,
@@ -159,11 +156,11 @@ test('a follower that is copied meanwhile gets the elements that were there befo
   world.run(3000);
   expect(world.isHeld).toBe(false);
   const reported = world.heard.map((frame) => frame.at(-1)).join('');
-  // Once at the key that is read, and once at that which is stored.
+  // Once for the source key, and once for the destination.
   expect(reported.split('member ').length - 1).toBeGreaterThanOrEqual(ELEMENTS * 2);
 });
 
-test('who stores, and who waits for its keys, are told when the node has lost its lease', () => {
+test('a store and the clients blocked on it get CLUSTERDOWN when the lease is lost', () => {
   const world = new Writers(ofSet, { tickUs: 300 });
   world.run(100);
   world.received.length = 0;
@@ -180,7 +177,7 @@ test('who stores, and who waits for its keys, are told when the node has lost it
   expect(world.isHeld).toBe(false);
 });
 
-test('a node that has just become the primary again stores as before', () => {
+test('a store works on a node that has just become the primary again', () => {
   const world = new Writers(ofSet, { isReplicated: true, tickUs: 300 });
   const more = Array.from({ length: ELEMENTS }, (_, number) => `more ${number}`);
   for (let from = 0; from < ELEMENTS; from += TOGETHER) {
@@ -190,7 +187,7 @@ test('a node that has just become the primary again stores as before', () => {
   world.run(3000);
   const [{ id: self }] = world.leader.nodes();
   const [{ replicas }] = world.leader.map.shards;
-  // Two seconds after it has become the primary it goes through what it has.
+  // A node scans its keys two seconds after it becomes the primary.
   for (const sinceMs of [1750, 1800, 1850, 1900]) {
     const { epoch } = world.leader.map;
     world.push(mapOf(epoch + 1, [replicas[0]], [self]));
@@ -202,7 +199,7 @@ test('a node that has just become the primary again stores as before', () => {
   }
 });
 
-test('the stream of a shard that is held back stays where it is, though a client leaves that stores', () => {
+test("killing a client mid-store does not advance a frozen shard's replication stream", () => {
   const world = new Writers(ofSet, { isReplicated: true, tickUs: 300 });
   world.follow([0], FIRST_EPOCH);
   world.run(3000);
@@ -220,7 +217,7 @@ test('the stream of a shard that is held back stays where it is, though a client
   world.run(100);
   expect(world.isHeld).toBe(false);
   expect(positionOf()).toEqual(position);
-  // Whoever serves the shard then removes what was left.
+  // The node that serves the shard next removes the partial result.
   const { arena } = world.cacheNode.engine;
   expect(arena.bytesOfCopies).toBeGreaterThan(0);
   world.leader.push('thaw', { id: asRevision(2), shard, epoch });

@@ -54,7 +54,7 @@ function described(engine: Engine, domain: Parameters<Engine['flush']>[0]): stri
   return Buffer.from(journal.out.view()).toString('latin1');
 }
 
-test('a restored collection is what commands build from the same elements', () => {
+test('a restored collection equals one built by commands from the same elements', () => {
   const ask = new NodeWorld().mainClient.asker(5);
   fc.assert(
     fc.property(type, elements, (kind, all) => {
@@ -88,7 +88,7 @@ test('a dump with a repeated name, or a score that is NaN, leaves the old value'
   );
 });
 
-test('a replica gets the elements and the deadline of a restored collection', () => {
+test('a replica gets the elements and the expiry of a restored collection', () => {
   fc.assert(
     fc.property(type, elements, (kind, all) => {
       const world = new NodeWorld({ isReplicated: true });

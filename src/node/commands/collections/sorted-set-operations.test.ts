@@ -14,8 +14,8 @@ const AGGREGATES = {
   max: Math.max,
 };
 
-// Members of few sets are looked for in each other, those of many are noted.
-test('ZUNIONSTORE gives each member of any set what its scores come to', () => {
+// With few sets, members are looked up in the other sets; with many, they are recorded.
+test('ZUNIONSTORE gives each member the aggregate of its weighted scores', () => {
   const world = new NodeWorld();
   const reply = (...request: string[]): string => {
     world.request(...request);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { NodeWorld } from '../../../../test/harness/simulated/node.ts';
 
-/** Dumped by Redis 8.8: four entries, one added with `IDMP`; two are pending, one of them after `XNACK`. */
+/** A Redis 8.8 dump: four entries, one added with `IDMP`; two pending, one after `XNACK`. */
 const STREAM =
   '1b011000000000000000010000000000000001c33b404711470000001900040100010101816102000102200a05000181' +
   '620204200a0001e0010a4017a0150ef4c30ff6bba201000009dfff028163202900ff0481000001a2bbf60fc400010100' +
@@ -11,7 +11,7 @@ const STREAM =
   'ecf09db21c';
 const ARRAY = '1c0100000301780e00ad568e0397628e9c';
 
-test('a stream of Redis 8.8 is restored with its released entries, and an array is named', () => {
+test("RESTORE keeps a Redis 8.8 stream's released entries, and rejects an array by name", () => {
   const ask = new NodeWorld().mainClient.asker(10);
   expect(ask('RESTORE', 's', '0', Buffer.from(STREAM, 'hex'))).toBe('+OK\r\n');
   expect(ask('XLEN', 's')).toBe(':4\r\n');

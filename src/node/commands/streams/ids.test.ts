@@ -13,7 +13,7 @@ const half = fc.oneof(
   fc.tuple(fc.constantFrom(...EDGES), fc.bigInt(-2n, 2n)).map(([edge, more]) => edge + more),
 );
 
-it('reads and writes each id of two 64-bit numbers exactly, and no other', () => {
+it('round-trips any id of two 64-bit numbers, and rejects ids out of range', () => {
   fc.assert(
     fc.property(half, half, (ms, number) => {
       const text = `${ms}-${number}`;

@@ -3,10 +3,10 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { keyText } from './key-text.ts';
 
-test('what shows stays as it is, and all else becomes bytes in hex', () => {
+test('printable text is unchanged, and everything else is hex-escaped', () => {
   expect(keyText(Buffer.from('user:42 Grüße 日本'))).toBe('user:42 Grüße 日本');
   expect(keyText(Buffer.from('\u001B[31mred\n\\x'))).toBe(String.raw`\x1b[31mred\x0a\x5cx`);
-  // The mark that turns the direction of writing; half a letter; no letter.
+  // A right-to-left override; a truncated UTF-8 sequence; invalid UTF-8.
   expect(keyText(Buffer.from('a\u202Eb'))).toBe(String.raw`a\xe2\x80\xaeb`);
   expect(keyText(Buffer.from([0x61, 0xc3]))).toBe(String.raw`a\xc3`);
   expect(keyText(Buffer.from([0xff, 0x00, 0x41]))).toBe(String.raw`\xff\x00A`);

@@ -11,7 +11,7 @@ const randomOf = (seed: number): (() => number) => {
   return () => generator.next() / 2 ** 32;
 };
 
-/** Ranks from 0, as often as 1 / (rank + 1) ** theta says. */
+/** Draws ranks from 0, with probability proportional to 1 / (rank + 1) ** theta. */
 function zipf(count: number, theta: number, random: () => number): () => number {
   const sums = new Float64Array(count);
   let sum = 0;
@@ -28,7 +28,7 @@ function zipf(count: number, theta: number, random: () => number): () => number 
   };
 }
 
-/** What a node does with its operations: one client's keys are the numbers that `draw` gives. */
+/** Samples operations as a node does. The keys are the numbers that `draw` returns. */
 class Load {
   readonly tracker: HotKeyTracker;
   readonly sampler: Sampler;
@@ -63,7 +63,7 @@ class Load {
 }
 
 describe('the tracker', () => {
-  test('has the ten hottest keys of a zipf load among its first twenty within five seconds', () => {
+  test('ranks the ten hottest keys of a Zipf load in its top twenty within five seconds', () => {
     const loads = fc.record({
       seed: fc.integer({ min: 1, max: 2 ** 31 }),
       opsPerSecond: fc.constantFrom(2000, 20_000, 100_000),
@@ -79,7 +79,7 @@ describe('the tracker', () => {
     fc.assert(property, { numRuns: 12 });
   });
 
-  test('tells how often a key is used, and forgets it a minute after', () => {
+  test("estimates a key's access rate, and forgets the key after a minute", () => {
     const load = new Load(randomOf(7), 2000);
     let turn = 0;
     load.run(10, 50_000, () => (++turn % 5 === 0 ? 1 : 1000 + turn));
@@ -95,7 +95,7 @@ describe('the tracker', () => {
     expect(load.top(1, MINUTE_MS)).toEqual([]);
   });
 
-  test('knows without ranking them that no key is used so often', () => {
+  test('rules out that any key reaches a rate, without ranking the keys', () => {
     const load = new Load(randomOf(7), 2000);
     let turn = 0;
     for (let second = 0; second < 12; second++) {
@@ -106,7 +106,7 @@ describe('the tracker', () => {
     }
   });
 
-  test('looks at as many operations as it may, whatever the load', () => {
+  test('samples near its configured rate at any load', () => {
     for (const opsPerSecond of [1000, 30_000, 1_000_000]) {
       const load = new Load(randomOf(3), 2000);
       load.run(1, opsPerSecond, () => 1);
@@ -122,7 +122,7 @@ describe('the tracker', () => {
     }
   });
 
-  test('keeps a quiet tenant apart from a busy one, and its memory bounded with thousands', () => {
+  test('still reports a quiet tenant among thousands, with a bounded number of keys', () => {
     const load = new Load(randomOf(5), 1_000_000);
     load.run(1, 100, () => 77, 'quiet');
     const random = randomOf(6);
@@ -147,7 +147,7 @@ describe('hot keys', () => {
     key: { bytes: Buffer.from('k'), isCut: false, tenant: 'shop', domain: 0, slot: 0 },
   });
 
-  test('become so after some seconds, and stay so until they are read half as often for long', () => {
+  test('become hot after a few seconds, and cool down after long enough below half the rate', () => {
     const hot = new HotSet();
     const tick = (reads: number, seconds = 1): boolean => {
       for (let second = 0; second < seconds; second++) hot.tick([rate(reads)], 1000);
@@ -157,13 +157,13 @@ describe('hot keys', () => {
     expect([tick(1000), tick(1000), tick(1000)]).toEqual([false, false, true]);
     expect(tick(600, 100)).toBe(true);
     expect([tick(400, 29), tick(400)]).toEqual([true, false]);
-    // Clients had kept it: it is let go later each time, until it was cool for ten minutes.
+    // Clients had cached it: the cooldown doubles each time, until it stays cold for ten minutes.
     expect([tick(1000, 3), tick(0, 59), tick(0)]).toEqual([true, true, false]);
     expect([tick(1000, 3), tick(0, 119), tick(0)]).toEqual([true, true, false]);
     expect([tick(0, 601), tick(1000, 3), tick(0, 30)]).toEqual([false, true, false]);
   });
 
-  test('are none that are written often, that are cut, or where the rate is 0', () => {
+  test('exclude write-heavy keys and truncated keys, and are disabled by a rate of 0', () => {
     const hot = new HotSet();
     const cut = rate(5000);
     for (let second = 0; second < 5; second++) {

@@ -19,7 +19,7 @@ const operationsOf = (counts: TenantCounts | undefined): number =>
 const sum = (counts: ReadonlyMap<string, TenantCounts>): number =>
   [...counts.values()].reduce((total, one) => total + operationsOf(one), 0);
 
-test('however tenants come and go, few have names, no counter falls, and none is lost', () => {
+test('under tenant churn, labels are limited, and counters never decrease or lose counts', () => {
   const step = fc.record({
     made: fc.nat({ max: 80 }),
     dropped: fc.array(fc.nat(), { maxLength: 20 }),

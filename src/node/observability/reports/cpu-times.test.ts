@@ -5,7 +5,7 @@ import { tenantOf } from '../../cluster/test-support.ts';
 
 const SECOND_US = 1_000_000;
 
-test('what the process takes is divided among those who asked, and idle time is nobody’s', () => {
+test('CPU time is split among active tenants, and idle CPU time is not charged', () => {
   const [one, other] = ['one', 'other'].map((name, at) => new TenantState(tenantOf(name, at + 1)));
   let userCpuUs = 0;
   const times = new CpuTimes(new Set([one, other]), () => ({ userCpuUs, systemCpuUs: 0 }));
@@ -18,14 +18,14 @@ test('what the process takes is divided among those who asked, and idle time is 
   for (let at = 0; at < 60; at++) second(10_000);
   expect(one.cpuUs).toBe(0);
 
-  // By their number, while nothing was seen to take longer.
+  // By operation count, while no busy time has been measured.
   one.operations += 3000;
   other.operations += 1000;
   second(410_000);
   expect(one.cpuUs).toBeCloseTo(300_000, -2);
   expect(other.cpuUs).toBeCloseTo(100_000, -2);
 
-  // By the time that they took, once both came at once.
+  // By busy time, once the tenants have competed for the node.
   one.operations += 10;
   one.busyUs += 90_000;
   other.operations += 1000;

@@ -6,7 +6,7 @@ import { Tenants } from '../../tenants/tenants.ts';
 
 const PERIOD_US = 5_000_000;
 
-test('what goes is told until a leader has taken it, by what made it go', () => {
+test('losses are reported by cause until a leader acknowledges them', () => {
   const random = { uint32: () => 7, bytes: (length: number) => new Uint8Array(length) };
   const engine = new Engine({ memoryBytes: 2 * 1024 ** 2, random });
   const tenants = new Tenants(engine, engine.addDomain(0, 'lru'));
@@ -36,7 +36,7 @@ test('what goes is told until a leader has taken it, by what made it go', () => 
   expect(ofLarge).toMatchObject({ tenant: 'large', overShare: 0, messages: 3 });
   expect(ofLarge.crowdedOut).toBeGreaterThan(1500);
   expect(losses.due(1)).toBeUndefined();
-  // Nobody has taken it.
+  // The first report was not acknowledged.
   const again = losses.due(PERIOD_US);
   expect(again?.losses).toEqual(first?.losses);
   again?.taken();

@@ -13,7 +13,7 @@ const OWN = Buffer.from('a');
 const OF_ANOTHER = Buffer.from('b');
 const keysOf = ({ items }: Domain): number => items;
 
-test('a recent rate is that of about the last second, whatever was before', () => {
+test('a recent rate reflects only about the last second', () => {
   const rates = fc.integer({ min: 0, max: 100_000 });
   fc.assert(
     fc.property(rates, rates, fc.integer({ min: 0, max: 9 }), (before, after, beats) => {
@@ -31,7 +31,7 @@ test('a recent rate is that of about the last second, whatever was before', () =
   );
 });
 
-describe('reports of usage', () => {
+describe('usage reports', () => {
   function tenantsOf(count: number): { tenants: Tenants; engine: Engine } {
     const random = { uint32: () => 7, bytes: (length: number) => new Uint8Array(length) };
     const engine = new Engine({ memoryBytes: 16 * 1024 ** 2, random });
@@ -42,7 +42,7 @@ describe('reports of usage', () => {
     return { tenants, engine };
   }
 
-  test('do not take copies for a part of what a tenant may hold', () => {
+  test("do not count replica data toward a tenant's memory quota", () => {
     const random = { uint32: () => 7, bytes: (length: number) => new Uint8Array(length) };
     const isOwn = (_: Domain, octets: Uint8Array, start: number) => octets[start] === OWN[0];
     const sizes = new ShardSizes();
@@ -64,7 +64,7 @@ describe('reports of usage', () => {
     expect(after.map(({ bytes }) => bytes)).toEqual(before.map(({ bytes }) => bytes));
   });
 
-  test('tell of a tenant with each heartbeat while it does something, and once when it is still', () => {
+  test('include an active tenant in each heartbeat, and once more when it goes idle', () => {
     const { tenants } = tenantsOf(20);
     const reports = new UsageReports(tenants, keysOf);
     const busy = tenants.find('t3', 'default')?.tenant;
@@ -90,7 +90,7 @@ describe('reports of usage', () => {
     expect(reported.filter((rate) => rate === 0)).toHaveLength(1);
   });
 
-  test('name a tenant once that holds something and has just come to rest', () => {
+  test('list a tenant with data only once as it goes idle', () => {
     const { tenants, engine } = tenantsOf(3);
     const reports = new UsageReports(tenants, keysOf);
     const shop = tenants.find('t1', 'default');
@@ -104,7 +104,7 @@ describe('reports of usage', () => {
     }
   });
 
-  test('tell in turn of all that hold something, and never of those that hold nothing', () => {
+  test('rotate through idle tenants with data, and skip empty ones', () => {
     const { tenants, engine } = tenantsOf(1000);
     const reports = new UsageReports(tenants, keysOf);
     const holders = ['t0', 't500', 't999'];
@@ -124,7 +124,7 @@ describe('reports of usage', () => {
     expect([...reported].toSorted()).toEqual(holders);
   });
 
-  test('tell what the leader gave of each quota, so that the next one divides from there', () => {
+  test('include the current quota shares, so that a new leader can start from them', () => {
     const { tenants } = tenantsOf(3);
     const reports = new UsageReports(tenants, keysOf);
     const busy = tenants.find('t1', 'default')?.tenant;

@@ -7,7 +7,7 @@ const SECRET = 'TOPSECRET';
 class World extends NodeWorld {
   constructor() {
     super();
-    // Nothing takes time in the simulator: so every command is slow.
+    // Commands take no time in the simulator, so log all of them as slow.
     this.execute('CONFIG', 'SET', 'slowlog-log-slower-than', '0');
   }
 
@@ -28,7 +28,7 @@ class World extends NodeWorld {
   }
 }
 
-test('the leader hears of the last slow commands with their first key, and of no value', () => {
+test('slow commands are reported to the leader with their first key, but no values', () => {
   const world = new World();
   world.execute('SET', 'one', SECRET);
   world.execute('MSET', '{a}two', SECRET, '{a}three', SECRET);
@@ -53,7 +53,7 @@ test('the leader hears of the last slow commands with their first key, and of no
   expect(work.slowCommands[1]).toMatchObject({ tenant: 'default', isCut: false, durationUs: 0 });
 });
 
-test('however many there are, the last 20 are told, until the log is cleared', () => {
+test('only the last 20 slow commands are reported, until the log is reset', () => {
   const world = new World();
   for (let at = 0; at < 50; at++) world.execute('GET', `${at}`);
   expect(world.commands()).toEqual(Array.from({ length: 20 }, (_, at) => ['get', `${49 - at}`]));
@@ -62,7 +62,7 @@ test('however many there are, the last 20 are told, until the log is cleared', (
   expect(world.commands()).toEqual([]);
 });
 
-test('errors are told by their kind, and words that a script makes up are none', () => {
+test('errors are reported by code, and custom script codes are grouped as "other"', () => {
   const world = new World();
   const fail = (code: string) =>
     world.execute('EVAL', `return redis.error_reply('${code} what else')`, '0');
@@ -89,7 +89,7 @@ test('errors are told by their kind, and words that a script makes up are none',
   expect(Number(after[1][2])).toBeGreaterThan(Number(before[1][2]));
 });
 
-test('the leader hears how many clients there are', () => {
+test('client counts are reported to the leader', () => {
   const world = new World();
   world.connect('node');
   expect(world.lastWork().clients).toEqual({
