@@ -23,7 +23,7 @@ function git(...args: readonly string[]): string {
   return execFileSync('git', [...identity, ...args], { cwd: root, encoding: 'utf8' }).trim();
 }
 
-test('a checkout is named after its commit, and after what differs from it', () => {
+test('the build ID of a checkout is its commit, plus a hash of local changes', () => {
   git('init', '-q');
   git('add', '.');
   git('commit', '-q', '-m', 'first');
@@ -39,7 +39,7 @@ test('a checkout is named after its commit, and after what differs from it', () 
   expect(buildOf(root)).not.toBe(changed);
 });
 
-test('without git, all sources tell it apart', () => {
+test('without git, the build ID is a hash of the non-test sources', () => {
   const before = buildOf(root);
   expect(before).toMatch(/^files-[0-9a-f]{8}$/);
   write('src/one.test.ts', 'export {};');
@@ -48,7 +48,7 @@ test('without git, all sources tell it apart', () => {
   expect(buildOf(root)).not.toBe(before);
 });
 
-test('a package says what it was built from', () => {
+test('a package reads its build ID from the build file', () => {
   write(`src/${BUILD_FILE}`, 'a0fac94\n');
   expect(versionOf('1.2.3', join(root, 'src'))).toBe('1.2.3+a0fac94');
 });

@@ -26,17 +26,17 @@ afterEach(() => {
   rmSync(base, { recursive: true });
 });
 
-describe('the list of commands is made anew', () => {
+describe('the command manifest is regenerated', () => {
   test('not while nothing has changed', () => {
     expect(manifestIsStale(base)).toBe(false);
   });
 
-  test('when there is none', () => {
+  test('when it is missing', () => {
     rmSync(manifest());
     expect(manifestIsStale(base)).toBe(true);
   });
 
-  test('when a source is newer, and not for another file', () => {
+  test('when a source file is newer, but not for other files', () => {
     writeFileSync(join(base, 'commands', 'notes.md'), '');
     touch(join(base, 'commands'), 1000);
     expect(manifestIsStale(base)).toBe(false);
@@ -44,15 +44,15 @@ describe('the list of commands is made anew', () => {
     expect(manifestIsStale(base)).toBe(true);
   });
 
-  test('when a source has come or gone', () => {
+  test('when a source file was removed', () => {
     rmSync(command());
     expect(manifestIsStale(base)).toBe(true);
   });
 });
 
-test('where it cannot be written, that is no failure, and nothing is left behind', () => {
+test('without throwing or leaving temporary files if it cannot be written', () => {
   rmSync(manifest());
-  // Also for root, whom no permissions keep from writing.
+  // This blocks the write for root too, which ignores permissions.
   mkdirSync(join(manifest(), 'in-the-way'), { recursive: true });
   expect(storeManifest(base, '{}')).toBe(false);
   expect(storeManifest(join(base, 'nowhere'), '{}')).toBe(false);

@@ -10,7 +10,7 @@ import { History } from './history.ts';
 import { goodShare } from './objectives.ts';
 import { whyCommand } from './why-command.ts';
 
-test('changed keys are read out of the stream, however it is cut', async () => {
+test('changed keys are parsed from the stream at any chunk boundaries', async () => {
   const key = fc.string({ unit: 'grapheme', minLength: 1 });
   const cuts = fc.array(fc.nat(), { maxLength: 9 });
   await fc.assert(
@@ -41,7 +41,7 @@ const usage = (hits: number, misses: number, isAlive = true): Answers['v1/usage'
   return { nodes, tenants: [], revision: asRevision(1) };
 };
 
-test('the hit rate is of the time between two answers, and a new start is no loss', () => {
+test('the hit rate covers the time between two samples, and ignores a counter reset', () => {
   const history = new History();
   history.add(1000, usage(100, 100), { lagMs: 3 });
   history.add(2000, usage(190, 110), { inTimePercent: 99 });
@@ -58,7 +58,7 @@ test('the hit rate is of the time between two answers, and a new start is no los
   });
 });
 
-test('what the peers have kept comes before what the page has seen, once', () => {
+test('stored history is prepended once to the samples that the page collected', () => {
   const history = new History();
   history.add(20_000, usage(1, 0), {});
   const sample = { opsPerSecond: 5, hits: 3, misses: 1, evicted: 50, usedBytes: 0, lagMs: 2 };
@@ -73,7 +73,7 @@ test('what the peers have kept comes before what the page has seen, once', () =>
   });
 });
 
-test('what is remembered does not grow with the days', () => {
+test('the history has a bounded size', () => {
   const history = new History();
   for (let second = 0; second < 5000; second++) history.add(second * 1000, usage(second, 0), {});
   const { at, ...others } = history.columns;
@@ -83,7 +83,7 @@ test('what is remembered does not grow with the days', () => {
   expect(at.at(-1)).toBe(4999);
 });
 
-test('each shard of a node is drawn once, in the place of its own', () => {
+test('each shard of a node is drawn once, at a distinct position', () => {
   const kinds: readonly CellKind[] = ['primary', 'replica', 'behind'];
   fc.assert(
     fc.property(fc.array(fc.constantFrom(...kinds)), (cells) => {
@@ -93,7 +93,7 @@ test('each shard of a node is drawn once, in the place of its own', () => {
   );
 });
 
-test('a shell takes the key of the command that is shown as it was typed', () => {
+test('the displayed command quotes its key correctly for a shell', () => {
   const keys = [
     "it's",
     '"$HOME" `id` $(id)',
@@ -107,7 +107,7 @@ test('a shell takes the key of the command that is shown as it was typed', () =>
     'é;|&<>',
     'plain:1',
   ];
-  // Whatever stands before the key is a word for the shell's own function.
+  // A shell function stands in for cachectl and prints its arguments.
   const script = keys.map((key) => whyCommand(key, "o'neil")).join('\n');
   const says = `cachectl() { for word; do printf '%s\\0' "$word"; done; }\n${script}`;
   const words = execFileSync('sh', ['-c', says], { encoding: 'utf8' }).split('\0').slice(0, -1);

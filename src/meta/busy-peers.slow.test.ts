@@ -1,4 +1,4 @@
-/** Who leads while the machines of the meta peers are busy. */
+/** Leadership while the machines of the meta peers are short of CPU. */
 import { describe, expect, test } from 'vitest';
 import { TIMING } from '../model/index.ts';
 import type { SimProcess } from '../sim/index.ts';
@@ -26,8 +26,8 @@ function led(keptBy: Keeper, seed: number) {
   return { world, leading, following, starve, isReplaced };
 }
 
-describe.each(['peers', 'etcd'] as const)('with the metadata at %s, a leader', (keptBy) => {
-  test.each(SEEDS)('that is later than its followers on a busy machine leads on (%i)', (seed) => {
+describe.each(['peers', 'etcd'] as const)('with the metadata in %s, a leader', (keptBy) => {
+  test.each(SEEDS)('keeps leading if its followers are also starved of CPU (%i)', (seed) => {
     const { leading, following, starve, isReplaced } = led(keptBy, seed);
     starve(following, 200, 4);
     starve([leading], 230, 8);
@@ -43,7 +43,7 @@ describe.each(['peers', 'etcd'] as const)('with the metadata at %s, a leader', (
     expect(isReplaced()).toBe(true);
   });
 
-  test.each(SEEDS)('that is killed on a busy machine is not waited for (%i)', (seed) => {
+  test.each(SEEDS)('that is killed on a busy machine is replaced promptly (%i)', (seed) => {
     const { world, leading, starve, isReplaced } = led(keptBy, seed);
     starve(world.processes, 500, 8);
     world.run(200);

@@ -1,7 +1,7 @@
 /**
- * No two nodes act as primary of one shard at one time, by the true time of the simulated world,
- * whatever happens to clocks, network, nodes and meta peers. The same worlds show the mistakes in the
- * rules that this rests on.
+ * No two nodes act as primary of one shard at the same instant of simulated time, under any
+ * fault of clocks, network, nodes or meta peers. The same simulations detect bugs injected
+ * into the lease rules.
  */
 import { describe, expect, test } from 'vitest';
 import { EFFORT } from '../../test/harness/effort.ts';
@@ -11,23 +11,23 @@ import { at, idOf, StubNode } from '../../test/harness/simulated/stub-node.ts';
 import { KEEPERS, MetaWorld, type Keeper } from '../../test/harness/simulated/meta.ts';
 
 const NAMES = ['a', 'b', 'c'];
-/** Clocks differ by up to the tenth that the margins are for. */
+/** Clock rates differ by up to the 10% that the lease margins allow for. */
 const DRIFT_PPM_MAX = 45_000;
 
 interface Found {
-  /** What was wrong, if anything. */
+  /** The violation, if any. */
   readonly words: string | undefined;
   readonly isPromoted: boolean;
 }
 
-/** One world, in which the primary of a shard gets lost in some way. */
+/** Runs one simulation in which the primary of a shard suffers a random fault. */
 function play(seed: number, rules: Partial<ControllerRules> = {}, keptBy: Keeper = 'peers'): Found {
   const draws = new Draws(new Stream(seed, 'lease safety', () => undefined), 1, 1);
   const drift = (): number => draws.between(-DRIFT_PPM_MAX, DRIFT_PPM_MAX);
   const world = new MetaWorld({
     seed,
     keptBy,
-    // Elections within a lease: a leader that is lost has a successor before leases run out.
+    // Elections are shorter than a lease, so a lost leader is replaced before leases expire.
     options: { rules, raftLimits: { electionTimeoutMs: 200, heartbeatIntervalMs: 40 } },
     network: { loss: [1, 200], reset: [1, 2000] },
     driftPpm: [drift(), drift(), drift()],
@@ -77,7 +77,7 @@ function disturb(world: MetaWorld, nodes: readonly StubNode[], draws: Draws): vo
       victim.resume();
       break;
     case 2:
-      // The primary reaches the old leader alone, and that one nobody else.
+      // The primary and the old leader are partitioned from the other meta peers.
       for (const peer of others) {
         cut(victim, peer);
         cut(leader, peer);
@@ -98,7 +98,7 @@ function disturb(world: MetaWorld, nodes: readonly StubNode[], draws: Draws): vo
 const SEEDS = Array.from({ length: 60 }, (_, seed) => seed);
 
 describe('a shard', () => {
-  test.each(KEEPERS)('has one primary that acts, at most, with metadata kept by %s', (keptBy) => {
+  test.each(KEEPERS)('has at most one acting primary, with metadata kept by %s', (keptBy) => {
     const found = SEEDS.slice(0, 10 * EFFORT).map((seed) => ({ seed, ...play(seed, {}, keptBy) }));
     expect(found.filter(({ words: message }) => message !== undefined)).toEqual([]);
     expect(found.filter(({ isPromoted }) => isPromoted).length).toBeGreaterThan(found.length / 2);
@@ -112,7 +112,7 @@ describe('a shard', () => {
     },
     'a new leader that declares death at once': { graceMs: () => 0 },
   };
-  test.each(Object.entries(mistakes))('has two by %s', (_, rules) => {
+  test.each(Object.entries(mistakes))('has two primaries given %s', (_, rules) => {
     expect(SEEDS.some((seed) => play(seed, rules).words !== undefined)).toBe(true);
   });
 });

@@ -45,7 +45,7 @@ describe.each(KEEPERS)('a group of meta peers, with metadata kept by %s,', (kept
     expect(world.leader.state.settings).toEqual(settings);
   });
 
-  test('of one alone carries out what it is asked before it leads, once it does', () => {
+  test('of one peer executes a call made before its election once it leads', () => {
     const bootstrap = new Map([['m1', { host: 'm1', port: 7500 }]]);
     const makeCalls = (): CallTable =>
       new Map([['test.ask', (_body, answer) => answer({ ok: true, body: 'done' })]]);
@@ -80,7 +80,7 @@ describe.each(KEEPERS)('a group of meta peers, with metadata kept by %s,', (kept
     world.until('it has stopped', () => isStopped);
   });
 
-  test('is changed one peer at a time, and not beyond reason', () => {
+  test('changes membership one peer at a time, and rejects invalid changes', () => {
     const world = new MetaWorld({ keptBy });
     world.until('all are members', () => world.leader.peers().length === 3);
     const settled: Array<string | undefined> = [];
@@ -100,7 +100,7 @@ describe.each(KEEPERS)('a group of meta peers, with metadata kept by %s,', (kept
     expect(settled.at(-1)).toBeUndefined();
   });
 
-  test('answers a call that came to any of them by other means than the port', () => {
+  test('answers an in-process call on any peer', () => {
     const makeCalls = () =>
       new Map([
         [
@@ -120,7 +120,7 @@ describe.each(KEEPERS)('a group of meta peers, with metadata kept by %s,', (kept
     expect(new Set(bodies)).toEqual(new Set(['m1', 'm2', 'm3']));
   });
 
-  test('goes on after any one of them is killed, and after all are', () => {
+  test('survives the loss of any one peer, and a restart of all', () => {
     const world = new MetaWorld({ keptBy });
     for (let round = 0; round < 6; round++) {
       const process = world.processOf(world.leader);
@@ -142,7 +142,7 @@ describe.each(KEEPERS)('a group of meta peers, with metadata kept by %s,', (kept
 });
 
 describe('nodes', () => {
-  test('register, and are pushed tenants at once and map when there is one', () => {
+  test('register, and receive the tenants at once and the map once it exists', () => {
     const { world, nodes } = worldOfThree();
     const [one] = nodes;
     world.until('tenants come', () => one.pushes.some(({ topic }) => topic === 'tenants'));
@@ -167,7 +167,7 @@ describe('nodes', () => {
     expect(one.pushes.at(-1)).toMatchObject({ body: { tenants: [], removedTenants: ['shop'] } });
   });
 
-  test('are pushed only what they do not have by a new leader', () => {
+  test('do not receive unchanged tenants again from a new leader', () => {
     const { world, nodes } = worldOfThree();
     world.placeShards([{ primary: a, replicas: [b] }]);
     world.run(1000);
@@ -186,7 +186,7 @@ describe('nodes', () => {
     ]);
   });
 
-  test('of one name are let in one at a time', () => {
+  test('with the same name are admitted one at a time', () => {
     const { world, nodes } = worldOfThree({ options: { replicas: 0 } });
     world.placeShards([{ primary: c, replicas: [] }]);
     const [one] = nodes;
@@ -199,7 +199,7 @@ describe('nodes', () => {
     expect(world.leader.state.nodes.get(a)).toMatchObject({ bootId: twin.bootId, state: 'up' });
   });
 
-  test('at the address of another are refused', () => {
+  test('with the address of another node are rejected', () => {
     const { world, nodes } = worldOfThree();
     const facts = { host: world.leader.state.nodes.get(nodes[0].id)?.host ?? '' };
     const stray = new StubNode(world, 'd', { facts });
@@ -210,7 +210,7 @@ describe('nodes', () => {
 });
 
 describe('a dead primary', () => {
-  test('is replaced, for all its shards in one epoch, by the replica that is furthest', () => {
+  test('is replaced by the most advanced replica, for all its shards in one epoch', () => {
     const { world, nodes } = worldOfThree({ options: { replicas: 2 } });
     const [one, two, three] = nodes;
     world.placeShards([
@@ -242,7 +242,7 @@ describe('a dead primary', () => {
     one.positions = [at(0, 1000)];
     one.written = { bytesAWrite: 10, writesPerSecond: 400 };
     world.run(1000);
-    // The stream went on after that heartbeat: 5 writes have come to the replica.
+    // Replication continued after that heartbeat: the replica received 5 more writes.
     two.positions = [at(0, 1050)];
     two.lagMs = 500;
     one.process.kill();
@@ -253,7 +253,7 @@ describe('a dead primary', () => {
     expect(bytesAtRisk).toBe(writesAtRisk * 10);
   });
 
-  test('that the leader never heard leaves a receipt by what its successor lacked', () => {
+  test("that the leader never heard from leaves a receipt based on its successor's lag", () => {
     const { world, nodes } = worldOfThree();
     const [one, two] = nodes;
     world.placeShards([{ primary: a, replicas: [b] }]);
@@ -268,7 +268,7 @@ describe('a dead primary', () => {
     expect(msAtRisk).toBeGreaterThanOrEqual(3000);
   });
 
-  test('leaves a receipt by its own word where the clock of its successor has stood still', () => {
+  test("leaves a receipt based on its own report if its successor's clock has stalled", () => {
     const { world, nodes } = worldOfThree();
     const [one, two] = nodes;
     world.placeShards([{ primary: a, replicas: [b] }]);
@@ -285,7 +285,7 @@ describe('a dead primary', () => {
     expect(writesAtRisk).toBeGreaterThanOrEqual(10);
   });
 
-  test('leaves a receipt with the time in which a first write may have come to an idle shard', () => {
+  test('leaves a receipt with a nonzero window at risk even for an idle shard', () => {
     const { world, nodes } = worldOfThree();
     const [one, two] = nodes;
     world.placeShards([{ primary: a, replicas: [b] }]);
@@ -300,7 +300,7 @@ describe('a dead primary', () => {
     expect(msAtRisk).toBeGreaterThan(0);
   });
 
-  test('does not act while its replica is promoted, however it was cut off', () => {
+  test('that was only paused holds no lease when its replica is promoted', () => {
     const { world, nodes } = worldOfThree();
     const [one, two] = nodes;
     world.placeShards([{ primary: a, replicas: [b] }]);
@@ -314,7 +314,7 @@ describe('a dead primary', () => {
     expect(shardsOf(world)[0]).toMatchObject({ primary: b, replicas: [] });
   });
 
-  test('is waited for where no replica lives, and goes on with its memory in a new epoch', () => {
+  test('with no live replica is waited for, and resumes with its data in a new epoch', () => {
     const { world, nodes } = worldOfThree({ options: { replicas: 0 } });
     const [one] = nodes;
     world.placeShards([{ primary: a, replicas: [] }]);
@@ -328,7 +328,7 @@ describe('a dead primary', () => {
     expect(shardsOf(world)[0]).toMatchObject({ primary: a, epoch: 2 });
   });
 
-  test('without a copy that lives leaves shards that begin empty elsewhere, after a while', () => {
+  test('with no live copy has its shards restart empty elsewhere after a timeout', () => {
     const { world, nodes } = worldOfThree({ options: { replicas: 0 } });
     world.placeShards([{ primary: a, replicas: [] }]);
     nodes[0].positions = [at(0, 900_000)];
@@ -344,7 +344,7 @@ describe('a dead primary', () => {
     ]);
   });
 
-  test('that starts anew keeps no place but that of an empty copy', () => {
+  test('that restarts loses its roles as primary and as replica', () => {
     const { world, nodes } = worldOfThree();
     const [one, two] = nodes;
     world.placeShards([
@@ -366,7 +366,7 @@ describe('a dead primary', () => {
     ]);
   });
 
-  test('and its dead leader are both replaced', () => {
+  test('and a meta leader that dies with it are both replaced', () => {
     const { world, nodes } = worldOfThree();
     const [one, two] = nodes;
     world.placeShards([{ primary: a, replicas: [b] }]);
@@ -380,7 +380,7 @@ describe('a dead primary', () => {
   });
 });
 
-test('writes promised to a majority are waited for', () => {
+test('is not replaced until enough replicas have reported to cover quorum writes', () => {
   const { world, nodes } = worldOfThree({ options: { replicas: 2 } });
   const [one, two, three] = nodes;
   world.placeShards([{ primary: a, replicas: [b, c] }]);

@@ -21,7 +21,7 @@ const codeOf = (holder: AdminToken, method: string, body: unknown = {}): string 
 };
 
 describe('roles', () => {
-  it('allow more from one to the next, and viewers change nothing', () => {
+  it('are strictly ordered, and viewers cannot write', () => {
     for (const { name, isWrite } of OPERATIONS) {
       const [viewer, operator, admin] = ROLES.map((role) => codeOf(tokenOf({ role }), name));
       expect(admin, name).toBeUndefined();
@@ -30,7 +30,7 @@ describe('roles', () => {
     }
   });
 
-  it('show secrets, and what is made of them, to admins alone', () => {
+  it('expose secrets and their hashes only to admins', () => {
     const secretive = OPERATIONS.filter(
       ({ name, needsSecret }) => needsSecret || /secret|snapshot/.test(name),
     );
@@ -40,7 +40,7 @@ describe('roles', () => {
     }
   });
 
-  it('let a join token speak as a node and hand shards over, and nothing else', () => {
+  it('allow a join token only node methods and shard failover', () => {
     const token = tokenOf({ role: 'join' });
     const body = { id: 'n1' };
     for (const method of NODE_METHODS) expect(asHolder(token, method, body, NOW_MS)).toBe(body);
@@ -48,7 +48,7 @@ describe('roles', () => {
     expect(allowed.map(({ name }) => name)).toEqual(['shard.failover']);
   });
 
-  it('let nobody else speak as a node', () => {
+  it('deny node methods even to an admin token', () => {
     for (const method of NODE_METHODS) {
       expect(codeOf(tokenOf({}), method), method).toBe('ERR_CACHECTL_FORBIDDEN');
     }
@@ -56,7 +56,7 @@ describe('roles', () => {
 });
 
 describe('a token', () => {
-  it('of a tenant opens what is of that tenant alone', () => {
+  it('scoped to a tenant grants access only to that tenant', () => {
     const token = tokenOf({ tenant: 'shop' });
     for (const { name } of OPERATIONS) {
       expect(codeOf(token, name), name).toBe('ERR_CACHECTL_FORBIDDEN');
@@ -70,7 +70,7 @@ describe('a token', () => {
     expect(codeOf(token, 'user.create', { name: 'shop', tenant: 'cart' })).toBeDefined();
   });
 
-  it('ends, and names its holder in the audit log whatever the caller says', () => {
+  it("expires, and overrides the caller's actor in the audit log", () => {
     expect(codeOf(tokenOf({ endsAtMs: NOW_MS }), 'tenant.list')).toBe('ERR_CACHECTL_AUTH');
     const body = { name: 'shop', actor: 'root' };
     expect(asHolder(tokenOf({}), 'tenant.update', body, NOW_MS)).toEqual({

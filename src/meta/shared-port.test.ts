@@ -10,7 +10,7 @@ const bytesOf = (...args: string[]): Uint8Array<ArrayBuffer> => {
   return new Uint8Array(output.view());
 };
 
-test('a peer is told from a client by its first request, wherever the bytes are cut', () => {
+test('the first request distinguishes a peer from a client, at any chunk boundary', () => {
   const requests = [
     [bytesOf('RAFT.HELLO', '1', '1', 'cluster'), 'peer'],
     [bytesOf('CALL', '1', 'tenant.list', '{}'), 'client'],
@@ -30,7 +30,7 @@ test('a peer is told from a client by its first request, wherever the bytes are 
   }
 });
 
-test('any bytes are decided after a few, and never for both', () => {
+test('any input is classified within 40 bytes', () => {
   fc.assert(
     fc.property(fc.uint8Array({ minLength: 40, maxLength: 60 }), (bytes) => {
       expect(protocolOf(bytes)).toBeDefined();

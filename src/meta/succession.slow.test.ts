@@ -8,7 +8,7 @@ import { KEEPERS, MetaWorld, type Keeper } from '../../test/harness/simulated/me
 const NAMES = ['a', 'b', 'c'];
 const SEEDS = Array.from({ length: runs(30) * EFFORT }, (_, seed) => seed);
 
-/** How many of three nodes were without a lease at some time after the leader of the peers was killed. */
+/** How many of three nodes lose their lease at some point after the meta leader is killed. */
 function lapses(seed: number, keptBy: Keeper, raftLimits?: Partial<RaftLimits>): number {
   const world = new MetaWorld({
     seed,
@@ -38,13 +38,13 @@ function slowSeeds(keptBy: Keeper, raftLimits?: Partial<RaftLimits>): number[] {
 }
 
 test.each(KEEPERS)(
-  'with metadata kept by %s, a leader that dies has a successor before leases run out, but for votes that are split',
+  'with metadata kept by %s, a dead leader is replaced before leases expire, barring split votes',
   (keptBy) => {
     expect(slowSeeds(keptBy).length).toBeLessThanOrEqual(SEEDS.length / 20);
   },
 );
 
-test('and would often have none in time with twice the election timeout @all', () => {
+test('leases would often expire with twice the election timeout @all', () => {
   const electionTimeoutMs = 2 * TIMING.electionTimeoutMs;
   expect(slowSeeds('peers', { electionTimeoutMs }).length).toBeGreaterThan(SEEDS.length / 10);
 });

@@ -25,7 +25,7 @@ test.each([
   expect(await read(saved)).toEqual({ 'max-value-size': '2mb', 'max-clients': 5000 });
 });
 
-test('a config document in another encoding is refused by its line', async () => {
+test('a config document in another encoding is rejected with the line number', async () => {
   const saved = Buffer.from('max-clients: 5000\n# Größere Bilder\n', 'latin1');
   await expect(read(saved)).rejects.toThrow('limits.yaml: line 2 is not valid UTF-8');
 });

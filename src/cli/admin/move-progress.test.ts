@@ -8,7 +8,7 @@ function move(id: number, phase: ShownMove['phase'], copiedBytes = 0, totalBytes
   return { id, phase, copiedBytes, totalBytes };
 }
 
-test('counts bytes over all moves, those that have ended and those to come among them', () => {
+test('counts bytes across all moves, including finished and pending ones', () => {
   const progress = new MoveProgress(1000);
   progress.saw([move(1, 'pending', 0, 30 * MB), move(2, 'pending', 0, 50 * MB)], 1000);
   expect(progress.words).toBe('░░░░░░░░░░░░░░░░░░░░ 0% 0b of 80mb, 0 of 2 moves finished');
@@ -16,7 +16,7 @@ test('counts bytes over all moves, those that have ended and those to come among
   expect(progress.words).toBe(
     '█████░░░░░░░░░░░░░░░ 25% 20mb of 80mb, 3s remaining, 0 of 2 moves finished',
   );
-  // A node that has a copy for good says no more of how it came by it.
+  // Once the copy is complete, the node no longer reports its byte counts.
   progress.saw([move(1, 'done'), move(2, 'copying', 30 * MB, 50 * MB)], 4000);
   expect(progress.words).toBe(
     '███████████████░░░░░ 75% 60mb of 80mb, 1s remaining, 1 of 2 moves finished',
@@ -26,14 +26,14 @@ test('counts bytes over all moves, those that have ended and those to come among
   expect(progress.nextPollMs).toBe(30);
 });
 
-test('says only what it knows where nothing is copied', () => {
+test('shows only the move count when no bytes are copied', () => {
   const progress = new MoveProgress(0);
   progress.saw([move(1, 'switching'), move(2, 'done')], 10);
   expect(progress.words).toBe('1 of 2 moves finished');
   expect(progress.nextPollMs).toBe(250);
 });
 
-test('is never beyond its end, and looks again in time, whatever nodes say', () => {
+test('never exceeds 100% and keeps the poll interval in range, for any reports', () => {
   const phases = fc.constantFrom<ShownMove['phase']>(
     ...(['pending', 'copying', 'switching', 'dropping', 'done', 'aborted'] as const),
   );

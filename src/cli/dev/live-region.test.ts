@@ -6,7 +6,7 @@ import { clip } from './live-region.ts';
 const RED = '\u001B[31m';
 const RESET = '\u001B[0m';
 
-it('leaves as many characters as there is room for, whatever the colours', () => {
+it('clips a line to the column count, ignoring colour codes', () => {
   const piece = fc.oneof(
     fc.constantFrom(RED, RESET, '\u001B[1;32m'),
     fc.string({ unit: 'grapheme-ascii' }),
@@ -20,7 +20,7 @@ it('leaves as many characters as there is room for, whatever the colours', () =>
   );
 });
 
-it('ends no line in colour that it has cut', () => {
+it('resets the colour at the end of a clipped line', () => {
   expect(clip(`${RED}abcdef`, 3)).toBe(`${RED}abc${RESET}`);
   expect(clip('abcdef', 3)).toBe('abc');
 });

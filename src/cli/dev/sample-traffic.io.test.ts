@@ -4,7 +4,7 @@ import { runNode } from '../serve/running-node.ts';
 import { readSettings } from '../input/settings.ts';
 import { SampleTraffic } from './sample-traffic.ts';
 
-test('the sample traffic is that of a service: most reads hit, and some are loaded', async () => {
+test('the sample traffic has a realistic hit rate: mostly hits, some misses', async () => {
   const flags = { listen: '127.0.0.1:0', memory: '32mb' };
   const values = readSettings(nodeSettings, { flags, environment: {} });
   const { node, stop } = await runNode(nodeOptionsOf(values), { log: { level: 'silent' } });

@@ -106,7 +106,7 @@ const HEALTHY: Facts = {
   probes: new Map([...['n1', 'n2'].map((name) => [name, locked] as const)]),
 };
 
-/** What is not ok. */
+/** The checks whose result is not ok. */
 function found(changes: Partial<Facts>): Array<Pick<Check, 'check' | 'result'>> {
   return diagnose({ ...HEALTHY, ...changes })
     .filter(({ result }) => result !== 'ok')
@@ -121,7 +121,7 @@ const ahead = (aheadMs: number, tookMs = 1) =>
   ]);
 
 describe('a diagnosis', () => {
-  test('finds nothing where all is well, and each remedy comes with a finding', () => {
+  test('reports no problems and no remedies for a healthy cluster', () => {
     expect(found({})).toEqual([]);
     expect(diagnose(HEALTHY).every(({ remedy }) => remedy === null)).toBe(true);
   });
@@ -145,7 +145,7 @@ describe('a diagnosis', () => {
     expect(checkOf({ ...batch, lastMs: 6_000_000 })?.result).toBe('ok');
   });
 
-  test('warns of a replica that lags, and fails where it lags far', () => {
+  test('warns of replication lag, and fails on severe lag', () => {
     expect(found({ shards: lagging(900) })).toEqual([]);
     expect(found({ shards: lagging(2000) })).toEqual([
       { check: 'replication lag', result: 'warning' },
@@ -155,32 +155,32 @@ describe('a diagnosis', () => {
     ]);
   });
 
-  test('warns of a slow disk of the leader, and fails where it holds up failovers', () => {
+  test('warns of a slow leader disk, and fails if it would delay failovers', () => {
     const withSync = (leaderSyncMs: number) => ({ ...HEALTHY.status, leaderSyncMs });
     expect(found({ status: withSync(300) })).toEqual([{ check: 'meta disk', result: 'warning' }]);
     expect(found({ status: withSync(3000) })).toEqual([{ check: 'meta disk', result: 'failure' }]);
   });
 
-  test('compares clocks, and takes no slow answer for a wrong one', () => {
+  test('detects clock skew, and does not mistake a slow reply for it', () => {
     expect(found({ probes: ahead(-2000) })).toEqual([{ check: 'clocks', result: 'warning' }]);
     expect(found({ probes: ahead(60_000) })).toEqual([{ check: 'clocks', result: 'failure' }]);
     expect(found({ probes: ahead(900, 1800) })).toEqual([]);
   });
 
-  test('says which nodes could not be asked', () => {
+  test('names the nodes that could not be probed', () => {
     const probes = new Map([...HEALTHY.probes, ['n2', new Error('cannot connect')]] as const);
     const clocks = diagnose({ ...HEALTHY, probes }).find(({ check }) => check === 'clocks');
     expect(clocks).toMatchObject({ result: 'warning', finding: 'unknown on n2: cannot connect' });
   });
 
-  test('warns of a node that lets everybody in, unless only its own machine reaches it', () => {
+  test('warns of a node without authentication, unless it is on loopback', () => {
     const probes = new Map([['n1', { ...locked, isOpen: true }]]);
     expect(found({ probes })).toEqual([{ check: 'access', result: 'warning' }]);
     const nodes = [node('n1', { host: '127.0.0.1' })];
     expect(found({ probes, status: { ...HEALTHY.status, nodes } })).toEqual([]);
   });
 
-  test('takes a refused login as proof that a node is locked, and a failed connection as none', () => {
+  test('treats NOAUTH as proof of authentication, but not a failed connection', () => {
     const access = (probe: Error) =>
       diagnose({ ...HEALTHY, probes: new Map([['n1', probe]]) }).find(
         ({ check }) => check === 'access',
@@ -189,7 +189,7 @@ describe('a diagnosis', () => {
     expect(access(new Error('cannot connect'))?.finding).toBe('unknown on n1: cannot connect');
   });
 
-  test('passes no check of the nodes while none is up', () => {
+  test('passes no node check while no node is up', () => {
     const nodes = ['n1', 'n2'].map((name) => node(name, { isAlive: false }));
     const counts = { total: 1, healthy: 0, degraded: 0, down: 1 };
     const dead = { ...shard, health: 'down' as const, copies: [{ ...copy, isAlive: false }] };
@@ -204,7 +204,7 @@ describe('a diagnosis', () => {
     }
   });
 
-  test('compares no node with nodes that are down, and names those that it has not checked', () => {
+  test('excludes down nodes from comparisons, and lists them as not checked', () => {
     const findings = (...nodes: NodeView[]) =>
       diagnose({ ...HEALTHY, status: { ...HEALTHY.status, nodes } })
         .filter(({ check }) => check === 'network' || check === 'clocks')
@@ -216,7 +216,7 @@ describe('a diagnosis', () => {
     );
   });
 
-  test('does not call shards without replicas replicated', () => {
+  test('does not report shards without replicas as replicated', () => {
     const checks = diagnose({
       ...HEALTHY,
       replicas: 0,
@@ -239,7 +239,7 @@ describe('a diagnosis', () => {
     ]);
   });
 
-  test('calls nothing ok that rests on a report which has not come', () => {
+  test('passes no check that depends on a missing report', () => {
     const nodes = [node('n1'), node('n2', { heardAgoMs: null })];
     const shards = [{ ...shard, copies: [copy, { ...copy, name: 'n3', lagMs: null }] }];
     const checks = found({ status: { ...HEALTHY.status, nodes }, shards }).map(
@@ -261,7 +261,7 @@ describe('a diagnosis', () => {
     expect(found({ stoppedProxies: ['p1'] })).toEqual([{ check: 'proxies', result: 'warning' }]);
   });
 
-  test('warns of several versions, and fails where nodes do not reach one', () => {
+  test('warns of mixed versions, and fails if a node is unreachable', () => {
     const versions = new Map([
       ['1.0.0', ['m1']],
       ['1.1.0', ['n2']],
@@ -272,7 +272,7 @@ describe('a diagnosis', () => {
     ]);
   });
 
-  test('fails where a node rejects metadata that it does not support, and does not say that copies are on their way', () => {
+  test('fails if a node rejects unsupported metadata, and gives that as the cause', () => {
     const nodes = [node('n1'), node('n2', { version: '0.9.0', refused: ['tenants'] })];
     const shards = [{ ...shard, health: 'degraded' as const }];
     const checks = diagnose({ ...HEALTHY, shards, status: { ...HEALTHY.status, nodes } });
@@ -284,7 +284,7 @@ describe('a diagnosis', () => {
     expect(of('copies')?.remedy).toContain('rejects metadata that it does not support');
   });
 
-  test('names refusals of a tenant whose totals are below its quotas', () => {
+  test('reports throttling of a tenant whose totals are below its quotas', () => {
     const settings = tenantSettingsSchema.parse({ maxQps: 5000 });
     const record = { name: 'shop', number: 1, createdAtMs: 0, hasSecret: true, revision };
     const usage = {
@@ -299,7 +299,7 @@ describe('a diagnosis', () => {
     });
   });
 
-  test('goes on without what older meta peers do not tell', () => {
+  test('only warns when older meta peers do not report usage', () => {
     expect(found({ usage: undefined })).toEqual([{ check: 'quotas', result: 'warning' }]);
   });
 });

@@ -8,7 +8,7 @@ interface Counters {
   readonly misses: number;
 }
 
-/** What two nodes tell that serve one tenant. */
+/** A sample from two nodes that serve one tenant. */
 function poll(atMs: number, one: Counters, other: Counters): Sample {
   const sum = { hits: one.hits + other.hits, misses: one.misses + other.misses };
   const load = { opsPerSecond: 0, connections: 0, evicted: 0 };
@@ -32,11 +32,11 @@ function poll(atMs: number, one: Counters, other: Counters): Sample {
 const count = fc.nat(1000);
 const counters = fc.record({ hits: count, misses: count });
 
-test('a hit rate is that of the reads between two looks, and unknown where a node began anew', () => {
+test('the hit rate covers the reads between two polls, and is unknown after a restart', () => {
   fc.assert(
     fc.property(counters, counters, counters, fc.boolean(), (before, other, reads, isNew) => {
       const went = { hits: before.hits + reads.hits, misses: before.misses + reads.misses };
-      // It has served less than before, which only a new process can say.
+      // A counter that decreases means that the process has restarted.
       const now = isNew ? { hits: before.hits - 1, misses: before.misses + reads.misses } : went;
       const { nodes, tenants } = pictureOf(poll(0, before, other), poll(1000, now, other), 5);
       const total = reads.hits + reads.misses;

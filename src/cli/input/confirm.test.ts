@@ -5,7 +5,7 @@ test('--yes answers without a prompt', async () => {
   await expect(confirmOrRefuse('Remove all?', { yes: true })).resolves.toBeUndefined();
 });
 
-test('where nobody can be asked it is refused, with exit code 7 and the way out', async () => {
+test('without a terminal, fails with exit code 7 and suggests --yes', async () => {
   await expect(confirmOrRefuse('Remove all?', { yes: false })).rejects.toMatchObject({
     code: 'ERR_CACHECTL_REFUSED',
     exitCode: 7,

@@ -35,7 +35,7 @@ function fileOf(text: string): string {
 interface Given {
   readonly flags?: Readonly<Record<string, unknown>>;
   readonly environment?: Readonly<Record<string, string>>;
-  /** What is in the file. */
+  /** The contents of the settings file. */
   readonly text?: string;
 }
 
@@ -57,7 +57,7 @@ function refusal(given: Given): CachectlError {
   throw new Error('nothing was refused');
 }
 
-test('a flag wins over the environment, that over the file, and what is not given is left out', () => {
+test('flags override the environment, which overrides the file; unset values are omitted', () => {
   fc.assert(
     fc.property(fc.boolean(), fc.boolean(), fc.boolean(), (asFlag, asVariable, inFile) => {
       const values = read(SETTINGS, {
@@ -71,12 +71,12 @@ test('a flag wins over the environment, that over the file, and what is not give
   );
 });
 
-test('a secret of digits stays as it is written', () => {
+test('an all-digit secret keeps its leading zero', () => {
   const digits = { ...SETTINGS.secret, kind: word('digits', /^\d+$/) };
   expect(read({ secret: digits }, { text: 'secret: 0123' })).toEqual({ secret: '0123' });
 });
 
-test('every kind reads from a file', () => {
+test('every kind of setting can be read from a file', () => {
   const text = `# a node
 memory: 1.5gb
 policy: lfu
@@ -94,7 +94,7 @@ secret: hunter`;
   });
 });
 
-describe('a bad value is refused with its name, the value and what is allowed', () => {
+describe('a bad value is rejected with its name, the value and the allowed values', () => {
   test.each([
     [{ memory: '64 apples' }, /^--memory is '64 apples', which is not a size .*, at least 1mb$/],
     [{ memory: '1023kb' }, /^--memory is '1023kb', which is not a size .*, at least 1mb$/],
@@ -125,18 +125,18 @@ describe('a bad value is refused with its name, the value and what is allowed', 
     );
   });
 
-  test('but a secret is not repeated', () => {
+  test('but a secret is not echoed', () => {
     const { message } = refusal({ environment: { CACHECTL_SECRET: 's3cr3t' } });
     expect(message).toBe('CACHECTL_SECRET has a value that is not a word of letters');
   });
 
-  test('also where the flag that wins is right', () => {
+  test('even a misspelled setting in the file when the flag is valid', () => {
     const text = 'memroy: 5mb';
     expect(refusal({ flags: { memory: '2mb' }, text }).message).toContain('memroy');
   });
 });
 
-test('what Kubernetes sets for a Service is no setting, and all else is still refused', () => {
+test('Kubernetes Service variables are ignored, but other bad values are rejected', () => {
   const port = {
     'replication-port': setting(count({ min: 1, max: 65_535 }), undefined, 'A port.'),
   };
@@ -154,7 +154,7 @@ test('what Kubernetes sets for a Service is no setting, and all else is still re
   expect(() => valuesOf('17400/tcp')).toThrow(variable);
 });
 
-describe('a file is refused', () => {
+describe('a settings file is rejected', () => {
   test.each([
     ['an unknown setting', 'policy: lru\nmax-client: 5', /:2: unknown setting 'max-client'$/],
     ['a setting that objects have', 'constructor: 5', /unknown setting 'constructor'$/],
@@ -170,17 +170,17 @@ describe('a file is refused', () => {
     expect(error.exitCode).toBe(2);
   });
 
-  test('with a suggestion for a slip', () => {
+  test('with a suggestion for a typo', () => {
     expect(refusal({ text: 'max-client: 5' }).hint).toBe("Did you mean 'max-clients'?");
     expect(refusal({ text: 'colour: red' }).hint).toMatch(/^Available settings: memory, policy/);
   });
 
-  test('where it cannot be read', () => {
+  test('if it cannot be read', () => {
     const path = join(directory, 'none.yaml');
     expect(() => settingsInFile(path, SETTINGS)).toThrow(/none\.yaml.*ENOENT/);
   });
 
-  test('whatever is in it, nothing else happens', () => {
+  test('only with a CachectlError, for any content', () => {
     fc.assert(
       fc.property(fc.string(), (text) => {
         try {

@@ -14,7 +14,7 @@ const withStep = (step: string) =>
     `{ version: 2, title: T, traffic: { web: { zones: [a] } }, timeline: [{ at: 1s, ${step} }] }`,
   );
 
-test('each step of each shipped scenario either does something or is refused', () => {
+test('every step of every shipped scenario either has an action or is rejected', () => {
   let played = 0;
   for (const name of readdirSync(folder)) {
     const service = read(readFileSync(join(folder, name), 'utf8'));

@@ -17,12 +17,12 @@ const report: Report = {
   names: ['n1', 'node-2'],
 };
 
-/** Colours apart, since a terminal shows them without width. */
+/** Strips colour codes, which take up no width in a terminal. */
 const lines = (text: string) =>
   // oxlint-disable-next-line eslint/no-control-regex -- the escape that begins a colour
   text.replaceAll(/\u001B\[\d+m/g, '').split('\n');
 
-test('a table goes on below its last column where a terminal is too narrow, and nowhere else', async () => {
+test('a table wraps its last column only if the terminal is too narrow', async () => {
   const view = {
     columns: [{ title: 'what' }, { title: 'details' }],
     rows: [['shard.switch', 'from n3 to n2, nothing was lost']],
@@ -35,7 +35,7 @@ test('a table goes on below its last column where a terminal is too narrow, and 
     '',
   ]);
   expect(lines(await render(events, 'table', []))).toHaveLength(3);
-  // Without room beside the other columns, it goes on below them.
+  // If it does not fit next to the other columns, it moves below them.
   const short = { ...view, rows: [...view.rows, ['node.join', undefined]] };
   expect(lines(await render({ ...report, view: short }, 'table', [], 24))).toEqual([
     'WHAT',
@@ -48,7 +48,7 @@ test('a table goes on below its last column where a terminal is too narrow, and 
 });
 
 describe('a report', () => {
-  test('as a table: columns in line, numbers at the right, no trailing space', async () => {
+  test('as a table: aligned columns, right-aligned numbers, no trailing space', async () => {
     expect(lines(await render(report, 'table', []))).toEqual([
       'NAME    KEYS',
       'n1        12',
@@ -57,7 +57,7 @@ describe('a report', () => {
     ]);
   });
 
-  test('wide shows every column, and a dash for what is not there', async () => {
+  test('as a wide table: every column, and a dash for a missing value', async () => {
     expect(lines(await render(report, 'wide', []))).toEqual([
       'NAME    KEYS  ZONE',
       'n1        12  a',
@@ -66,11 +66,11 @@ describe('a report', () => {
     ]);
   });
 
-  test('as names, one a line', async () => {
+  test('as names, one per line', async () => {
     expect(await render(report, 'name', [])).toBe('n1\nnode-2\n');
   });
 
-  test('as CSV: whole values, and whatever a sheet could misread in quotes', async () => {
+  test('as CSV: full values, quoted where a spreadsheet could misparse them', async () => {
     const data = [
       { name: 'a "b"', of: { x: 1 } },
       { more: null, name: 'two\nlines' },
@@ -99,12 +99,12 @@ describe('a report', () => {
     expect(parse(await render(report, 'yaml', ['slow']))).toEqual(envelope);
   });
 
-  test('of text is that text in a table', async () => {
+  test('with a text view prints the text in table formats', async () => {
     expect(await render({ ...report, view: 'twelve keys' }, 'wide', [])).toBe('twelve keys\n');
   });
 });
 
-test('an error has the same envelope, with the hint that its code has unless it brings one', () => {
+test('an error uses the same envelope, with its own hint or the default for its code', () => {
   const error = new CachectlError('ERR_CACHECTL_NOT_FOUND', "no node 'n9'");
   expect(envelopeOfError(error, [])).toEqual({
     apiVersion: 'cachectl/v1',

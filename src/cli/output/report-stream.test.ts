@@ -9,7 +9,7 @@ const report = (...rows: ReadonlyArray<readonly [string, string]>): Report => ({
   names: rows.map(([name]) => name),
 });
 
-test('a table goes on below itself, and its columns only grow', async () => {
+test('a streamed table has one header, and its columns only widen', async () => {
   const stream = new ReportStream('table');
   const text = [
     await stream.next(report(['a', 'one'])),
@@ -28,7 +28,7 @@ test('in JSON each report is one line, and in YAML a document', async () => {
   expect(await new ReportStream('yaml').next(report(['a', 'one']))).toMatch(/^---\napiVersion: /);
 });
 
-test('in CSV the fields are named once', async () => {
+test('in CSV the header is written once', async () => {
   const stream = new ReportStream('csv');
   const entry = (data: unknown): Report => ({ ...report(), data });
   expect(await stream.next(entry({ name: 'a, b', keys: 1 }))).toBe('name,keys\r\n"a, b",1\r\n');

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { wrap } from './wrap.ts';
 
-test('text is broken at spaces, loses nothing, and fits where its words do', () => {
+test('text wraps at spaces, loses nothing, and fits the width if every word does', () => {
   const message = fc.array(
     fc.string({ minLength: 1, maxLength: 12, unit: fc.constantFrom('a', 'ß') }),
   );

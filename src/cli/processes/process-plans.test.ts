@@ -18,12 +18,12 @@ it('divides the memory, and gives each process a name and ports of its own', () 
   expect(plans[3]).toEqual({
     ...{ name: 'n1-p4', listen: { ...listen, port: 7403 }, meta, memory: 100 * MIB },
     ...{ 'max-input': 2, zone: 'a', http: { host: '0.0.0.0', port: 7483 } },
-    // Else each would start as many again, where the environment says so.
+    // Otherwise each child would spawn its own children if the environment sets this.
     ...{ 'replica-port': 7443, processes: 1 },
   });
 });
 
-it('says which ports would meet', () => {
+it('reports overlapping ports', () => {
   const tls = { 'tls-listen': { host: '10.0.0.4', port: 7401 } };
   expect(() => processPlans({ name: 'n1', listen, meta, ...tls }, 4)).toThrow(
     '4 processes use consecutive ports starting at --listen (7400), which overlaps --tls-listen (7401)',
@@ -31,7 +31,7 @@ it('says which ports would meet', () => {
   expect(processPlans({ name: 'n1', listen, meta, ...tls }, 1)).toHaveLength(1);
 });
 
-it('says where there are no such ports', () => {
+it('rejects port 0 and ports beyond the valid range', () => {
   const refuse = (port: number) => () => refuseBadPorts({ listen: { ...listen, port }, meta }, 4);
   expect(refuse(0)).toThrow('4 processes need consecutive ports');
   expect(refuse(60_000)).toThrow(

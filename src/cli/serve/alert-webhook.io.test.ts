@@ -20,7 +20,7 @@ type Answer = (response: ServerResponse, request: IncomingMessage) => void;
 const closing: Array<() => void> = [];
 afterEach(() => closing.splice(0).forEach((close) => close()));
 
-/** On a free port of this machine. It answers its requests one by one. */
+/** Listens on a free loopback port, and gives the scripted answers in order. */
 async function serve(...answers: readonly Answer[]) {
   const requests: Array<{ path: string; authorization: string | undefined; body: unknown }> = [];
   const server = createServer((request, response) => {
@@ -47,7 +47,7 @@ const status =
   (response) =>
     void response.writeHead(code, headers).end();
 
-test('alerts arrive in their order, also after the webhook was in trouble', async () => {
+test('alerts are delivered in order, even after webhook failures', async () => {
   const { requests, origin } = await serve(
     status(500),
     (response) => void response.destroy(),
@@ -67,7 +67,7 @@ test('alerts arrive in their order, also after the webhook was in trouble', asyn
   expect([webhook.lost, lines]).toEqual([0, []]);
 });
 
-test('what is not taken is given up and counted, follows no redirect, and tells no secret', async () => {
+test('failed alerts are counted and dropped, without redirects or logged secrets', async () => {
   const elsewhere = await serve(status(200));
   const redirect = status(307, { location: `http://${elsewhere.origin}/` });
   const hangUp: Answer = (response) => void response.destroy();

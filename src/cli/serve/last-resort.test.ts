@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 
-/** A process that serves until it has nothing more to do, and then ends with 7. */
+/** Runs `mishap` in a process that exits with code 7 if it survives. */
 function run(mishap: string) {
   const program = `
     import { PassThrough } from 'node:stream';
@@ -14,13 +14,13 @@ function run(mishap: string) {
   return spawnSync(process.execPath, args, { encoding: 'utf8' });
 }
 
-test('a process that serves outlives an error of a stream, and says where it came from', () => {
+test('a server process survives a stream error, and logs its stack', () => {
   const { status, stdout } = run('const s = new PassThrough(); s.end(); s.write("late");');
   expect(stdout).toMatch(/^error .*write after end[^]* at /);
   expect(status).toBe(7);
 });
 
-test('and no other', () => {
+test('any other uncaught error terminates the process', () => {
   const { status, stderr } = run('throw new TypeError("state unknown");');
   expect(stderr).toMatch(/TypeError: state unknown\n +at /);
   expect(status).toBe(1);

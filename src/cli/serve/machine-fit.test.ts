@@ -4,7 +4,7 @@ import { connectionsFor, fitToMachine, memoryFault } from './machine-fit.ts';
 
 const MIB = 1024 ** 2;
 
-test('what a node takes by default fits wherever a node fits at all', () => {
+test('the default memory fits on any machine that can run a node', () => {
   fc.assert(
     fc.property(fc.integer({ min: 110, max: 100_000 }), (allowedMib) => {
       const { memory = 0 } = fitToMachine({}, allowedMib * MIB);
@@ -17,19 +17,19 @@ test('what a node takes by default fits wherever a node fits at all', () => {
   expect(fitToMachine({}, 200 * MIB)).toEqual(tight);
 });
 
-test('what was given stays', () => {
+test('explicit settings are not adjusted', () => {
   const given = { memory: 256 * MIB, 'max-unread': 5 * MIB, 'max-input': 7 * MIB };
   expect(fitToMachine(given, 200 * MIB)).toEqual(given);
 });
 
-test('memory that cannot fit is named with what it takes, and what would fit', () => {
+test('too large a --memory is reported with what it needs and a value that fits', () => {
   const message = memoryFault(256 * MIB, 200 * MIB);
   expect(message).toContain('--memory 256mb needs up to 395mb');
   expect(message).toContain('the limit here is 200mb');
   expect(message).toMatch(/--memory 46mb$/);
 });
 
-test('files are left for other things than clients, and one client is always taken', () => {
+test('the client limit reserves file descriptors, and is at least one', () => {
   fc.assert(
     fc.property(fc.integer({ min: 2, max: 1_000_000 }), (files) => {
       const clients = connectionsFor(files);

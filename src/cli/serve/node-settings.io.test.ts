@@ -10,7 +10,7 @@ import { readSettings } from '../input/settings.ts';
 
 const quiet = { level: 'silent' } as const;
 
-/** A node on a free port takes these flags, and answers a client. */
+/** Starts a node with these flags on a free port, and returns its reply to PING. */
 async function serves(flags: Readonly<Record<string, string>>): Promise<string> {
   const given = { listen: '127.0.0.1:0', memory: '16mb', ...flags };
   const values = readSettings(nodeSettings, { flags: given, environment: {} });
@@ -39,12 +39,12 @@ test('a zone can be any Kubernetes label value', () => {
   expect(nodeSettings.zone.kind.parse('US-ASHBURN.AD-1')).toBe('us-ashburn_ad-1');
 });
 
-describe('a node of a cluster', () => {
+describe('a cluster node', () => {
   const optionsOf = (flags: Readonly<Record<string, string>>) =>
     nodeOptionsOf(readSettings(nodeSettings, { flags, environment: {} }), '1.2.3');
   const given = { meta: '10.0.0.1:7500,[::1]:7501', name: 'n1' };
 
-  test('knows its meta peers, and how others reach it', () => {
+  test('gets its meta peers and announced address from the flags', () => {
     const { cluster } = optionsOf({ ...given, listen: '10.0.0.9:7400', zone: 'b', weight: '3' });
     expect(cluster).toMatchObject({
       meta: [
@@ -69,7 +69,7 @@ describe('a node of a cluster', () => {
     expect(() => optionsOf(flags)).toThrow(named);
   });
 
-  test('takes limits from the cluster, by the names of flags, and nothing else', () => {
+  test('accepts only valid limits from the cluster, by flag name', () => {
     const settingsOf = optionsOf(given).cluster?.settingsOf;
     expect(settingsOf?.({ 'max-clients': 7, 'max-value-size': '2mb' })).toEqual({
       settings: { clientsMax: 7, valueBytesMax: 2 * 1024 ** 2 },
@@ -81,13 +81,13 @@ describe('a node of a cluster', () => {
   });
 });
 
-test('what a cluster allows at most is what engine and codec can bear', () => {
+test('the maximums of the cluster settings match the engine and codec limits', () => {
   expect(LIVE_SETTINGS['max-value-size'].range?.max).toBe(VALUE_LENGTH_MAX);
   expect(LIVE_SETTINGS['max-key-size'].range?.max).toBe(KEY_LENGTH_MAX);
   expect(LIVE_SETTINGS['max-request-size'].range?.max).toBe(REQUEST_BYTES_CEILING);
 });
 
-describe('what is allowed is allowed: a node serves at both ends of every range', () => {
+describe('a node serves at both ends of the range of every setting', () => {
   test.each(edges)('--%s at its %s, %s', async (name, _edge, text) => {
     expect(await serves({ [name]: text })).toBe('+PONG\r\n');
   });
@@ -100,15 +100,15 @@ describe('what is allowed is allowed: a node serves at both ends of every range'
   });
 });
 
-test('with nothing given, a node has its own defaults', () => {
+test('without flags, a node uses its own defaults', () => {
   const { listen, name, settings } = nodeOptionsOf({});
   expect(listen).toEqual({ host: '127.0.0.1', port: 7400 });
   expect(name).toBeUndefined();
-  // So it can tell what was asked for.
+  // So the node can tell explicit settings from defaults.
   expect(settings).toEqual({});
 });
 
-test('the defaults are within what is allowed', () => {
+test('every default is a valid value', () => {
   for (const [name, { kind, default: fallback }] of Object.entries(nodeSettings)) {
     if (fallback === undefined) continue;
     const text = (kind.format as (value: unknown) => string)(fallback);

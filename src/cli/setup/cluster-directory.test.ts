@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { ClusterDirectory } from './cluster-directory.ts';
 
-test('a failed init leaves nothing of its own, and keeps what was there', async () => {
+test('a failed init removes its own files, and keeps existing ones', async () => {
   const path = mkdtempSync(join(tmpdir(), 'cachectl-init-'));
   onTestFinished(() => rmSync(path, { recursive: true }));
   writeFileSync(join(path, 'notes.txt'), 'mine');

@@ -3,7 +3,7 @@ import { readAclFile } from './acl-file.ts';
 
 const DIGEST = 'a'.repeat(64);
 
-it('reads users as a server saves and shows them', () => {
+it('parses users in the ACL file and ACL LIST formats', () => {
   const rules = `on #${DIGEST} ~sess:* resetchannels -@all +@read`;
   const file = `# of the old server\r\n\r\nuser reports ${rules}\r\n  USER  jobs\toff\r\n`;
   expect(readAclFile(file)).toEqual({
@@ -20,7 +20,7 @@ it('reads users as a server saves and shows them', () => {
   ]);
 });
 
-it('names the line and the rule of whatever it cannot take', () => {
+it('reports the line and the rule of every invalid entry', () => {
   const file = [
     'user a +get wonder',
     'requirepass x',

@@ -18,7 +18,7 @@ const shown = (
 const AVAILABLE = shown({ kind: 'availability', target: 0.999 });
 const FAST = shown({ kind: 'latency', target: 0.99, thresholdMs: 5 });
 
-test('what is not given stays as it was', () => {
+test('objectives that are not specified stay unchanged', () => {
   const old = { kind: 'availability', target: 0.999, periodMs: 30 * DAY_MS };
   expect(objectivesAfter([AVAILABLE, FAST], { latency: 0.9, period: 7 * DAY_MS })).toEqual([
     old,
@@ -31,7 +31,7 @@ test('what is not given stays as it was', () => {
   expect(objectivesAfter([AVAILABLE], { availability: null })).toEqual([]);
 });
 
-test('a period alone is for all objectives, and a threshold alone for that of latency', () => {
+test('a period alone applies to all objectives, and a threshold alone to latency', () => {
   const changed = objectivesAfter([AVAILABLE, FAST], { period: DAY_MS });
   expect(changed.map(({ periodMs }) => periodMs)).toEqual([DAY_MS, DAY_MS]);
   expect(objectivesAfter([FAST], { within: '10ms' })).toMatchObject([
@@ -39,7 +39,7 @@ test('a period alone is for all objectives, and a threshold alone for that of la
   ]);
 });
 
-test('what says nothing, or half of it, is refused', () => {
+test('empty or incomplete flags are rejected', () => {
   expect(() => objectivesAfter([AVAILABLE], {})).toThrow('nothing to set');
   expect(() => objectivesAfter([AVAILABLE], { latency: 0.9 })).toThrow(
     '--latency requires --within',

@@ -1,4 +1,4 @@
-/** Changes that are not records in the store. `http/server.io.test.ts` checks the event of every operation. */
+/** Changes that are not store records. `http/server.io.test.ts` checks each operation's event. */
 import { expect, test } from 'vitest';
 import { StubNode } from '../../../test/harness/simulated/stub-node.ts';
 import { PEER_CHANGES } from './peers.ts';
@@ -34,7 +34,7 @@ test('every change of the meta peers is in the audit log', () => {
   expect(log).toHaveLength(Object.keys(PEER_CHANGES).length);
 });
 
-test('a change for which its handler writes no event gets one from the table', () => {
+test('a change whose handler writes no event gets a default one', () => {
   const world = new AdminWorld();
   const node = new StubNode(world, 'n1');
   world.until('n1 has joined', () => world.leader.state.nodes.has(node.id));

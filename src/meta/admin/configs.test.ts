@@ -6,7 +6,7 @@ import { AdminWorld } from '../../../test/harness/simulated/meta.ts';
 const VERSIONS = 1200;
 const IN_FORCE = 3;
 
-test('a config document keeps its last versions, and the one that nodes have', () => {
+test('a config document keeps its latest versions and the active one', () => {
   const world = new AdminWorld();
   const document = (version: number) => ({
     name: 'limits',

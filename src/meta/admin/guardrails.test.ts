@@ -19,7 +19,7 @@ function problemOf(world: AdminWorld, rules: Rules, namespace?: string): string 
   return outcome.ok ? '' : outcome.error.message;
 }
 
-describe('a rule that makes no sense is named when it is set', () => {
+describe('an invalid or ineffective rule is reported when it is set', () => {
   const mode = 'enforce';
   test.each([
     [{ 'max-value-siz': { value: '1mb', mode } }, "unknown guardrail 'max-value-siz'"],
@@ -40,7 +40,7 @@ describe('a rule that makes no sense is named when it is set', () => {
     expect(world.call('guardrail.list', { tenant: 'shop' }).guardrails).toEqual([]);
   });
 
-  test('also where it contradicts one of the tenant, or of a namespace', () => {
+  test('if it conflicts with a rule of the tenant or a namespace', () => {
     const world = shopWorld();
     expect(problemOf(world, { 'max-ttl': { value: '1h', mode } })).toBe('');
     const long = { 'default-ttl': { value: '2h', mode } } as const;
@@ -49,7 +49,7 @@ describe('a rule that makes no sense is named when it is set', () => {
     expect(problemOf(world, { 'default-ttl': { value: '30m', mode } })).toBe('');
   });
 
-  test('and where the nodes allow less anyway', () => {
+  test('if the nodes already have a lower limit', () => {
     const world = shopWorld();
     world.call('config.set', { name: 'limits', set: { 'max-value-size': '1mb' } });
     const rules = { 'max-value-size': { value: '2mb', mode } } as const;
@@ -60,7 +60,7 @@ describe('a rule that makes no sense is named when it is set', () => {
   });
 });
 
-test('a rule gets another mode and keeps its value, and goes with its tenant', () => {
+test('a rule keeps its value when its mode changes, and is deleted with its tenant', () => {
   const world = shopWorld();
   const rules: Rules = { 'max-value-size': { value: '1048576', mode: 'observe' } };
   world.call('guardrail.set', { tenant: 'shop', rules });
@@ -78,7 +78,7 @@ test('a rule gets another mode and keeps its value, and goes with its tenant', (
   expect(world.call('guardrail.list', {}).guardrails).toEqual([]);
 });
 
-test('who met a rule is in the list, in an event, and in the status where it is to warn', () => {
+test('violations of a warn rule appear in the list, in an event and in the status', () => {
   const world = shopWorld();
   const node = new StubNode(world, 'n1');
   world.until('it registers', () => node.registered !== undefined);
@@ -109,7 +109,7 @@ test('who met a rule is in the list, in an event, and in the status where it is 
   const { events } = world.call('event.list', { operation: 'guardrail.warn' });
   expect(events.map((event) => event.words)).toEqual([message]);
   expect(world.call('cluster.status', {}).warnings).toContain(`tenant shop: ${message}`);
-  // With another mode it is counted anew.
+  // Changing the mode resets the count.
   world.call('guardrail.set', { tenant: 'shop', rules: { 'max-value-size': { mode: 'observe' } } });
   expect(metOf()).toBeNull();
 });

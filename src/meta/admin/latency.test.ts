@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { idOf, StubNode } from '../../../test/harness/simulated/stub-node.ts';
 import { AdminWorld } from '../../../test/harness/simulated/meta.ts';
 
-test('nodes and their load are shown with the request times that they tell, while these hold', () => {
+test('node list and usage show reported latencies until they become stale', () => {
   const world = new AdminWorld();
   const [telling, silent] = ['a', 'b'].map((name) => new StubNode(world, name));
   const latencies = () => {

@@ -4,7 +4,7 @@ import { AdminWorld } from '../../../test/harness/simulated/meta.ts';
 
 const [a, b] = ['a', 'b'].map(idOf);
 
-/** Two nodes with copies of all shards, of which one leads all. */
+/** Two nodes that hold all shards; one is the primary of all of them. */
 function lopsided(): AdminWorld {
   const world = new AdminWorld();
   const nodes = ['a', 'b'].map((name) => new StubNode(world, name));
@@ -14,7 +14,7 @@ function lopsided(): AdminWorld {
   return world;
 }
 
-test('a switch says from whom it takes the lead, in the plan and when it has been begun', () => {
+test('a switch names the old primary, both in the plan and once started', () => {
   const world = lopsided();
   const { plan, moves: planned } = world.call('rebalance.plan', {});
   const begun = world.call('rebalance.apply', { plan }).moves;
@@ -36,7 +36,7 @@ test('a switch says from whom it takes the lead, in the plan and when it has bee
   expect(listed.map(({ oldPrimaryName }) => oldPrimaryName)).toEqual(['a', 'a']);
 });
 
-test('a plan is not carried out as another than was seen, though no shard has changed', () => {
+test('a plan is rejected if the nodes have changed, even if no shard has', () => {
   const world = lopsided();
   const { plan } = world.call('rebalance.plan', {});
   const late = new StubNode(world, 'c');
@@ -46,7 +46,7 @@ test('a plan is not carried out as another than was seen, though no shard has ch
   expect(world.call('rebalance.apply', { plan }).moves.length).toBeGreaterThan(0);
 });
 
-test('a drain says from whom a replica takes the lead, in its plan and in the moves it begins', () => {
+test('a drain names the old primary, both in its plan and in its moves', () => {
   const world = lopsided();
   const { moves: planned } = world.call('node.plan-drain', { node: 'a' });
   expect(planned.map(({ oldPrimaryName }) => oldPrimaryName)).toEqual(['a', 'a', 'a', 'a']);

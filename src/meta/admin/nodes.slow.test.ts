@@ -13,7 +13,7 @@ function worldOf(nodes: Readonly<Record<string, Partial<NodeFacts>>>) {
 }
 
 describe('removing a node', () => {
-  test('that holds shards is refused, and says how it can be done', () => {
+  test('that holds shards is refused with a conflict', () => {
     const { world, stubs } = worldOf({ a: {}, b: {} });
     world.placeShards([{ primary: a, replicas: [b] }]);
     stubs[1].process.kill();
@@ -24,7 +24,7 @@ describe('removing a node', () => {
     expect(world.leader.state.revision).toBe(revision);
   });
 
-  test('that runs is refused, forced or not', () => {
+  test('that is running is refused, even with force', () => {
     const { world } = worldOf({ a: {}, b: {} });
     world.placeShards([{ primary: a, replicas: [] }]);
     for (const node of ['a', 'b']) {
@@ -32,7 +32,7 @@ describe('removing a node', () => {
     }
   });
 
-  test('by force waits for the failover of its primaries, and gives its copies up', () => {
+  test('by force waits for its primaries to fail over, and discards its copies', () => {
     const { world, stubs } = worldOf({ a: {}, b: {}, c: {} });
     const [, replica] = stubs;
     replica.positions = [at(0, 7)];
@@ -57,7 +57,7 @@ describe('removing a node', () => {
     ]);
   });
 
-  test('by force says what is lost where it had the only copy, which begins empty elsewhere', () => {
+  test('by force warns of data loss if it had the only copy; the shard restarts empty', () => {
     const { world, stubs } = worldOf({ a: {}, b: {} });
     world.placeShards([
       { primary: a, replicas: [] },
@@ -76,7 +76,7 @@ describe('removing a node', () => {
 });
 
 describe('draining a node', () => {
-  test('warns where its shards have nowhere to go, and is taken back', () => {
+  test('warns if no other node can take its shards, and can be undone', () => {
     const { world } = worldOf({ a: {}, b: {} });
     world.placeShards([
       { primary: a, replicas: [b] },
@@ -93,7 +93,7 @@ describe('draining a node', () => {
     expect(moves.filter(({ phase }) => phase !== 'aborted')).toEqual([]);
   });
 
-  test('that leaves has it removed once it has stopped, unless it comes back', () => {
+  test('that is leaving removes it once it has stopped, unless it comes back', () => {
     const { world, stubs } = worldOf({ a: {}, b: {}, c: {} });
     world.placeShards([{ primary: a, replicas: [b] }]);
     const { nodes } = world.leader.state;
@@ -106,7 +106,7 @@ describe('draining a node', () => {
     leave('b');
     stubs[1].process.kill();
     world.until('b is down', () => nodes.get(b)?.state === 'down');
-    // It has a copy yet, which is made anew elsewhere first.
+    // It still holds a replica, which must first be rebuilt elsewhere.
     const back = new StubNode(world, 'b');
     world.until('b is back', () => back.registered !== undefined);
     expect(nodes.get(b)).toMatchObject({ state: 'up', isDraining: false });
@@ -118,7 +118,7 @@ describe('draining a node', () => {
     expect(nodes.get(b)?.state).toBe('down');
   });
 
-  test('is done as it was planned, and the plan changes nothing', () => {
+  test('follows its plan, and planning changes nothing', () => {
     const { world } = worldOf({ a: {}, b: {}, c: {} });
     world.placeShards([
       { primary: a, replicas: [b] },
@@ -136,7 +136,7 @@ describe('draining a node', () => {
     expect(begun().map(way).toSorted()).toEqual(moves.map(way).toSorted());
   });
 
-  test('warns where a zone loses its last node, or the others have too little memory', () => {
+  test('warns if it is the last node of its zone', () => {
     const { world } = worldOf({
       a: { zone: 'z1' },
       b: { zone: 'z2' },
@@ -150,7 +150,7 @@ describe('draining a node', () => {
   });
 });
 
-test('status warns of nodes that everybody can use, until there is a secret', () => {
+test('status warns of remotely reachable nodes until a secret is set', () => {
   const { world } = worldOf({ far: { host: '10.0.0.1' }, near: { host: '127.0.0.1' } });
   const { warnings, problems } = world.call('cluster.status', {});
   expect(warnings).toEqual([expect.stringMatching(/anyone who can reach far can read and write/)]);
@@ -160,7 +160,7 @@ test('status warns of nodes that everybody can use, until there is a secret', ()
 });
 
 describe('a node of another release', () => {
-  test('keeps a namespace from being created in one shard, until it knows how', () => {
+  test('blocks one-shard namespaces until it reports support for them', () => {
     const { world, stubs } = worldOf({ a: {}, b: {} });
     const jobs = { tenant: 'default', name: 'jobs', oneShard: true };
     const report = (stub: StubNode, id: NodeId): void =>
@@ -181,7 +181,7 @@ describe('a node of another release', () => {
     expect(namespace.slot).toBe(slotOfKey(Buffer.from('default/jobs'), 0, 12));
   });
 
-  test('that refuses what it is sent is named, until it takes it', () => {
+  test('that rejects pushed metadata is reported until it accepts it', () => {
     const { world, stubs } = worldOf({ a: { version: '0.9.0' }, b: {} });
     world.placeShards([{ primary: a, replicas: [b] }]);
     const [older] = stubs;
@@ -198,7 +198,7 @@ describe('a node of another release', () => {
     world.until('it takes them', () => refused() === undefined);
   });
 
-  test('tells where it serves HTTP, and what it goes on without', () => {
+  test('reports its HTTP port and the settings that it ignores', () => {
     const { world, stubs } = worldOf({ a: { httpPort: 7450 }, b: {} });
     const nodes = () => world.call('node.list', {}).nodes;
     expect(nodes()[0]).toMatchObject({ name: 'a', replicaPort: 7450 });

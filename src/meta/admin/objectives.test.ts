@@ -5,7 +5,7 @@ import { AdminWorld } from '../../../test/harness/simulated/meta.ts';
 const AVAILABLE = { kind: 'availability', target: 0.999 } as const;
 const FAST = { kind: 'latency', target: 0.99, thresholdMs: 5 } as const;
 
-test('objectives are set as a whole, shown with their budgets, and go with their tenant', () => {
+test('objectives are set as a whole, listed with budgets, and deleted with the tenant', () => {
   const world = new AdminWorld();
   world.call('tenant.create', { name: 'shop' });
   world.call('objective.set', { tenant: 'shop', objectives: [AVAILABLE, FAST] });
@@ -28,7 +28,7 @@ test('objectives are set as a whole, shown with their budgets, and go with their
   expect(world.call('objective.list', {}).objectives).toEqual([]);
 });
 
-test('what is no objective is refused, and so is a change on top of another', () => {
+test('invalid objectives and stale revisions are rejected', () => {
   const world = new AdminWorld();
   const set = (...objectives: object[]) => {
     const [outcome] = world.callAll([['objective.set', { tenant: 'default', objectives }]]);

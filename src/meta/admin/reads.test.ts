@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { isRead } from './reads.ts';
 import { OPERATIONS } from './schemas.ts';
 
-test('the operations that only read are those that the table of operations says', () => {
+test('isRead agrees with the operation table', () => {
   const reads = OPERATIONS.filter(({ name }) => isRead(name)).map(({ name }) => name);
   expect(reads).toEqual(OPERATIONS.filter(({ isWrite }) => !isWrite).map(({ name }) => name));
 });

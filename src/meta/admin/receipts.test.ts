@@ -34,7 +34,7 @@ const receipts = fc.uniqueArray(
 
 const optional = (max: number) => fc.option(fc.integer({ min: 0, max }), { nil: undefined });
 
-test('receipts are listed by shard and time, the newest epochs first, as many as are asked for', () => {
+test('receipts are filtered by shard and time, newest epoch first, up to the limit', () => {
   fc.assert(
     fc.property(
       receipts,

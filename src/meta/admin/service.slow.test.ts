@@ -25,7 +25,7 @@ const call = fc.oneof(
   fc.tuple(fc.constant('namespace.delete'), fc.record({ tenant: name, name: space })),
 );
 
-/** The plainest thing that could answer these calls. */
+/** A minimal reference model of these calls. */
 class Model {
   readonly tenants = new Map<string, { maxQps: number | undefined; spaces: Set<string> }>();
   events = 0;
@@ -55,7 +55,7 @@ class Model {
 }
 
 describe('writes', () => {
-  test('asked for at one time are done as if one after another', () => {
+  test('issued concurrently behave as if executed serially', () => {
     const together = fc.array(call, { minLength: 4, maxLength: 8 });
     const rounds = fc.array(together, { minLength: 3, maxLength: 5 });
     fc.assert(
@@ -85,7 +85,7 @@ describe('writes', () => {
     );
   });
 
-  test('of many callers share commits, and each has its number and its event', () => {
+  test('from many callers share commits, and each gets its own number and event', () => {
     const world = new AdminWorld();
     world.call('tenant.create', { name: 'shop' });
     const before = world.leader.store.view().revision;
@@ -108,7 +108,7 @@ describe('writes', () => {
     }
   });
 
-  test('are found in the log by operation, kind, subject and time', () => {
+  test('can be found in the audit log by operation, kind, subject and time', () => {
     const world = new AdminWorld();
     world.call('tenant.create', { name: 'shop' });
     world.call('tenant.create', { name: 'tenant' });
@@ -132,11 +132,11 @@ describe('writes', () => {
     expect(found({ sinceMs: latest.atMs + 1 })).toEqual([]);
     expect(found({ after: latest.number - 1 })).toEqual(['tenant.update tenant shop']);
     expect(found({ after: latest.number })).toEqual([]);
-    // What a caller goes on from, though nothing was found.
+    // The caller gets a position to resume from even if nothing matches.
     expect(world.call('event.list', { subject: 'nobody' }).newest).toBe(latest.number);
   });
 
-  test('are done anew where others change the same records meanwhile', () => {
+  test('are retried if the same records change concurrently', () => {
     const world = new AdminWorld();
     const { store } = world.leader;
     const outcomes: string[] = [];
@@ -155,7 +155,7 @@ describe('writes', () => {
     expect(outcomes).toEqual(Array.from({ length: 10 }, () => 'ok'));
   });
 
-  test('of a revision that has passed are refused, and nothing is done', () => {
+  test('with a stale revision are rejected and have no effect', () => {
     const world = new AdminWorld();
     const { tenant } = world.call('tenant.create', { name: 'shop' });
     const { tenant: updated } = world.call('tenant.update', {
@@ -170,7 +170,7 @@ describe('writes', () => {
     expect(world.call('tenant.show', { name: 'shop' }).tenant).toEqual(updated);
   });
 
-  test('survive the leader that took them', () => {
+  test('survive the loss of the leader that accepted them', () => {
     const world = new AdminWorld();
     world.call('tenant.create', { name: 'shop' });
     const { leader } = world;
@@ -185,7 +185,7 @@ describe('writes', () => {
 });
 
 describe('without a majority', () => {
-  test('every call ends in time, and says which peers answered', () => {
+  test('every call fails in time, and reports which peers answered', () => {
     const world = new AdminWorld();
     const { leader } = world;
     for (const process of world.processes) if (process.name !== leader.name) process.kill();
@@ -205,7 +205,7 @@ describe('without a majority', () => {
 });
 
 describe('a secret', () => {
-  test('is in the answer alone: neither in any other, nor in the store', () => {
+  test('is returned once, and appears in no other response or in the store', () => {
     const world = new AdminWorld();
     const { secret } = world.call('tenant.create', { name: 'shop' });
     const { secret: second } = world.call('tenant.rotate-secret', { name: 'shop' });
@@ -227,7 +227,7 @@ describe('a secret', () => {
 });
 
 describe('a quota', () => {
-  test('below what is in use is refused, and one below a namespace of the tenant as well', () => {
+  test('below the current usage or below a namespace quota is rejected', () => {
     const world = new AdminWorld();
     world.call('tenant.create', { name: 'shop', maxMemoryBytes: 8 * 1024 ** 2 });
     world.call('namespace.create', {
@@ -251,7 +251,7 @@ describe('a quota', () => {
   });
 });
 
-test('more copies than there are nodes are accepted, with a warning that names what is missing', () => {
+test('more replicas than nodes allow are accepted, with a warning about the shortfall', () => {
   const world = new AdminWorld();
   const node = new StubNode(world, 'a');
   world.until('it registers', () => node.registered !== undefined);
@@ -262,14 +262,14 @@ test('more copies than there are nodes are accepted, with a warning that names w
   expect(world.call('tenant.create', { name: 'blog', replicas: 0 }).warnings).toEqual([]);
 });
 
-test('as many copies are kept as the tenant with the most asks for, where there are nodes', () => {
+test('the replica count is the highest that any tenant requests, if nodes allow it', () => {
   const world = new AdminWorld();
   const nodes = ['a', 'b', 'c'].map((node) => new StubNode(world, node));
   world.until('they register', () => nodes.every(({ registered }) => registered !== undefined));
   const kept = () => world.call('cluster.settings', {}).settings.replicas;
   const before = kept();
   expect(before).toBe(1);
-  // Whoever does not ask gets what there is.
+  // A tenant that specifies no count gets the current one.
   expect(world.call('tenant.create', { name: 'plain' }).tenant.replicas).toBe(before);
   expect(world.call('tenant.create', { name: 'shop', replicas: 2 }).warnings).toEqual([
     'tenants share the shards: all tenants now have 2 replicas, not 1, which uses more memory',
@@ -283,8 +283,8 @@ test('as many copies are kept as the tenant with the most asks for, where there 
   expect(world.call('tenant.show', { name: 'shop' }).replicas).toBe(2);
 });
 
-describe('a guard of a write', () => {
-  test('does not hold for what others wrote at the same time, not even one that asks for nothing', () => {
+describe('the ifRevision guard of a write', () => {
+  test('fails after a concurrent write, even if the guarded write is a no-op', () => {
     const world = new AdminWorld();
     const shop = { name: 'shop' };
     const outcomes = world.callAll([
@@ -297,13 +297,13 @@ describe('a guard of a write', () => {
     ]);
     const codes = ['ERR_CACHECTL_CONFLICT', 'ERR_CACHECTL_CONFLICT', 'ok', 'ok'];
     expect(outcomes.map(codeOf)).toEqual(['ok', ...codes, 'ERR_CACHECTL_CONFLICT']);
-    // What changed nothing shows the revision at which it was last changed.
+    // A no-op returns the revision of the last change.
     const { tenant } = world.call('tenant.show', shop);
     expect(outcomes[3]).toMatchObject({ body: { tenant: { revision: tenant.revision } } });
   });
 });
 
-test('a revision names one version of a record, however many are written at one time', () => {
+test('a revision identifies one version of a record, even with concurrent writes', () => {
   const world = new AdminWorld();
   const shop = { name: 'shop' };
   const [created, updated] = world.callAll([
@@ -320,7 +320,7 @@ test('a revision names one version of a record, however many are written at one 
 });
 
 describe('a config document', () => {
-  test('has no setting that another one has, or may have again', () => {
+  test('cannot have a setting that another document has or could roll back to', () => {
     const world = new AdminWorld();
     const set = (document: string, value: number) =>
       world.codeOf('config.set', { name: document, set: { 'max-clients': value } });
@@ -334,7 +334,7 @@ describe('a config document', () => {
     expect(set('limits', 5)).toBe('ERR_CACHECTL_CONFLICT');
   });
 
-  test('shows what is in force after a rollback, and changes that', () => {
+  test('shows the active version after a rollback, and bases changes on it', () => {
     const world = new AdminWorld();
     const shown = () => {
       const { config } = world.call('config.get', { name: 'limits' });
@@ -353,7 +353,7 @@ describe('a config document', () => {
     expect(shown()).toEqual(next.config);
   });
 
-  test('is gone when it is deleted, and its numbers are not used again', () => {
+  test('can be deleted, and its version numbers are not reused', () => {
     const world = new AdminWorld();
     const limits = { name: 'limits' };
     world.call('config.set', { ...limits, set: { 'max-clients': 5 } });
@@ -363,13 +363,13 @@ describe('a config document', () => {
     expect(world.codeOf('config.get', limits)).toBe('ERR_CACHECTL_NOT_FOUND');
     expect(world.codeOf('config.delete', limits)).toBe('ERR_CACHECTL_NOT_FOUND');
     expect(world.call('rollout.status', {}).rollouts).toEqual([]);
-    // Its setting can be in another document, and its name be used again.
+    // Another document can now have its setting, and its name can be reused.
     expect(world.codeOf('config.set', { name: 'more', set: { 'max-clients': 6 } })).toBe('ok');
     const again = world.call('config.set', { ...limits, set: { 'max-arguments': 99 } });
     expect(again.config).toMatchObject({ version: 2, values: { 'max-arguments': 99 } });
   });
 
-  test('asks for no values that nodes could not copy to each other', () => {
+  test('cannot allow values too large to replicate', () => {
     const world = new AdminWorld();
     const set = (size: string) => ({ name: 'limits', set: { 'max-value-size': size } });
     expect(() => world.call('config.set', set('257mb'))).toThrow('at most 256mb');
@@ -399,7 +399,7 @@ describe('a config document', () => {
   });
 });
 
-describe('settings that a cluster cannot change, and bad values of those that it can', () => {
+describe('settings that cannot change at runtime, and invalid values', () => {
   test.each([
     [
       { 'max-vlaue-size': '2mb' },
@@ -409,7 +409,7 @@ describe('settings that a cluster cannot change, and bad values of those that it
     [{ 'max-clients': 7, 'max-value-size': '64mbb' }, "max-value-size is '64mbb', which is not a"],
     [{ 'max-clients': 0 }, "max-clients is '0', which is not a whole number from 1"],
     [{ 'idle-timeout': 5 }, "idle-timeout is '5', which is not a duration"],
-  ])('%j are refused, and nothing is begun', (set, message) => {
+  ])('%j are rejected, and nothing is written', (set, message) => {
     const world = new AdminWorld();
     const before = world.leader.store.view().revision;
     expect(() => world.call('config.set', { name: 'limits', set })).toThrow(message);

@@ -27,7 +27,7 @@ test('the shards of a node that sends heartbeats but has no lease are down', () 
   expect(status().health).toBe('healthy');
 });
 
-test('a new leader that still waits for the nodes does not call the cluster healthy', () => {
+test('a new leader does not report healthy before it has heard from the nodes', () => {
   const { world, nodes, status } = servingCluster();
   const old = world.leader;
   for (const { process } of nodes) process.kill();
@@ -50,7 +50,7 @@ test("a node counts as silent after the cluster's lease, or after two seconds", 
   expect([...servingProblems({ nodes: later, leaseMs: 5000 })]).toHaveLength(1);
 });
 
-test('a cluster without replicas is not healthy while a tenant waits for one', () => {
+test('a cluster without replicas is degraded while a tenant needs replica acks', () => {
   const { world, status } = servingCluster();
   world.call('tenant.create', { name: 'shop', ack: 'replica' });
   expect(status()).toMatchObject({

@@ -41,7 +41,7 @@ class World extends AdminWorld {
   }
 }
 
-test('slow commands of all nodes are one list, which knows of whom it knows nothing', () => {
+test('the slow log merges all nodes, and names those that have not reported', () => {
   const world = new World();
   const { createdAtMs } = world.call('tenant.create', { name: 'shop' }).tenant;
   world.startMs = createdAtMs;
@@ -56,12 +56,12 @@ test('slow commands of all nodes are one list, which knows of whom it knows noth
   expect(world.call('slowlog.list', {}).silentNodes).toEqual(['c']);
   expect(world.codeOf('slowlog.list', { node: 'd' })).toBe('ERR_CACHECTL_NOT_FOUND');
   expect(world.codeOf('slowlog.list', { tenant: 'none' })).toBe('ERR_CACHECTL_NOT_FOUND');
-  // It is known as long as it is told again.
+  // Entries expire unless they are reported again.
   world.run(16_000);
   expect(world.commands()).toEqual([]);
 });
 
-test('a tenant is not shown the slow commands of a deleted tenant of its name', () => {
+test('a tenant does not see the slow commands of a deleted tenant of the same name', () => {
   const world = new World();
   const { createdAtMs } = world.call('tenant.create', { name: 'shop' }).tenant;
   world.report('a', { slowCommands: [{ ...COMMAND, atMs: createdAtMs, tenant: 'shop' }] });
@@ -72,7 +72,7 @@ test('a tenant is not shown the slow commands of a deleted tenant of its name', 
   expect(world.commands({ tenant: 'shop' })).toEqual([]);
 });
 
-test('a node is shown with its clients and errors, and without where it does not tell', () => {
+test('node.show includes clients and errors only if the node has reported them', () => {
   const world = new World();
   const errors = [{ code: 'OOM', count: 3, lastMs: 7 }];
   world.report('a', { errors });

@@ -13,7 +13,7 @@ class World extends AdminWorld {
     this.run(1000);
   }
 
-  /** How many nodes know the tenant with this policy. */
+  /** How many nodes have received this policy for the tenant. */
   having(policy: string): number {
     return this.nodes.filter((node) => {
       const reported = node.pushes
@@ -29,7 +29,7 @@ class World extends AdminWorld {
   }
 }
 
-test('settings of a tenant reach one node, then a quarter, then all, when asked', () => {
+test('tenant settings roll out in waves: one node, then a quarter, then all', () => {
   const world = new World();
   world.call('tenant.update', { name: 'shop', policy: 'lru', maxQps: null, inWaves: true });
   const sizes = new Set<number>();
@@ -46,7 +46,7 @@ test('settings of a tenant reach one node, then a quarter, then all, when asked'
   expect([tenant.policy, tenant.maxQps]).toEqual(['lru', undefined]);
 });
 
-test('they go back where an operator says so, and nothing else changes them meanwhile', () => {
+test('a tenant rollout can be rolled back, and blocks other updates while it runs', () => {
   const world = new World();
   world.call('tenant.update', { name: 'shop', policy: 'lru', inWaves: true, bakeMs: 600_000 });
   world.until('one node has it', () => world.having('lru') === 1);
@@ -57,7 +57,7 @@ test('they go back where an operator says so, and nothing else changes them mean
   expect(world.call('tenant.show', { name: 'shop' }).tenant.policy).toBe('lfu');
 });
 
-test('a gate on what nobody reports is named', () => {
+test('a gate on a metric that no node reports is rejected', () => {
   const world = new World();
   const set = { 'max-clients': 100 };
   for (const gate of ['errors', 'p99', 'evictions', 'memory'] as const) {

@@ -66,7 +66,7 @@ test('a meta peer of an older release prevents it', () => {
   const follower = followerOf(world);
   const { id: peer } = follower.raftStatus();
   const { runtime, address } = follower;
-  // What release 6de3ecd answers.
+  // The response of release 6de3ecd.
   const body = {
     peer,
     cluster: 'test',

@@ -30,7 +30,7 @@ test.each([
   ['>old >new', '<old', ['new']],
   ['>old >new', `!${digestOf('old')}`, ['new']],
   ['+get', 'resetpass', []],
-])("a user of '%s' who is updated with '%s' logs in with %j", (created, update, passwords) => {
+])("a user with '%s', updated with '%s', logs in with %j", (created, update, passwords) => {
   const user = stored(created, [update]);
   expect(user?.isOpen ? 'any' : user?.secrets.map(({ hash }) => hash)).toEqual(
     typeof passwords === 'string' ? passwords : passwords.map((one) => `sha256$${digestOf(one)}`),
@@ -45,7 +45,7 @@ test.each(['<unknown', '-@dangerus', '-select|1', '>1 >2 >3 >4 >5 >6 >7 >8 >9'])
   },
 );
 
-test('an update keeps the commands for connecting, if the user had them', () => {
+test('an update keeps the connection commands, if the user had them', () => {
   for (const created of ['+@read ~a', '+@all']) {
     expect(stored(created, ['off', 'on +get'])?.rules).toContain(`${CONNECT_RULES} +get`);
   }
@@ -53,7 +53,7 @@ test('an update keeps the commands for connecting, if the user had them', () => 
   expect(stored('+get', ['-@all +set'])?.rules).toBe('resetchannels -@all +set');
 });
 
-test('a user of an earlier release loses the dangerous commands that were added for connecting', () => {
+test('a user from an earlier release loses the dangerous connection commands', () => {
   const added = '+@connection +info +command +cluster|slots +cluster|shards +cluster|nodes';
   const user = { ...stored('+get', []), name: 'old', rules: `resetchannels -@all ${added} +@read` };
   world.commit({ compares: [], changes: [put(METADATA_KEYS.user(tenant, 'old'), user)] });
@@ -71,7 +71,7 @@ test('a user of an earlier release loses the dangerous commands that were added 
 test.each([
   ['nopass +get', /^on nopass .*\+get/],
   ['off >hunter2 +get', /^off (?!.*(hunter2|nopass)).*\+get/],
-])("the audit log shows how a user of '%s' can log in", (rules, message) => {
+])("the audit log shows how a user with '%s' can log in", (rules, message) => {
   stored(rules, []);
   const [event] = world.call('event.list', { operation: 'user.create', limit: 1 }).events;
   expect(event.words).toMatch(message);

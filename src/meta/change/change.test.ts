@@ -1,4 +1,4 @@
-/** What becomes of a decision: numbers, the audit log's ring, moves, and decisions on top of others. */
+/** How a change becomes a transaction: counters, the audit log ring, moves and forks. */
 import { describe, expect, test } from 'vitest';
 import {
   AUDIT_EVENTS_MAX,
@@ -19,7 +19,7 @@ const { counters: COUNTERS, epoch: EPOCH } = METADATA_KEYS;
 const [a, b] = ['a', 'b'].map(nodeIdOfName);
 const EVENT = { operation: 'node.down', subject: 'node a', words: '' };
 
-/** A store in which every record is of revision 7. */
+/** A store in which every record has revision 7. */
 function basisOf(counters: Partial<Counters> = {}): Basis {
   return { counters: { ...FIRST_COUNTERS, ...counters }, revisionOf: () => asRevision(7) };
 }
@@ -37,7 +37,7 @@ const MAP: ShardMap = {
 };
 
 describe('an event', () => {
-  test('takes the next number, and the place of the oldest', () => {
+  test('takes the next number, and evicts the oldest event', () => {
     const change = new Change(basisOf({ event: AUDIT_EVENTS_MAX + 3 }), 50, 'me');
     change.event(EVENT);
     change.event(EVENT);
@@ -53,13 +53,13 @@ describe('an event', () => {
     expect(changes).toContainEqual(put(COUNTERS, { ...FIRST_COUNTERS, event: numbers[1] + 1 }));
   });
 
-  test('drops none while there is room', () => {
+  test('evicts nothing until the log is full', () => {
     const change = new Change(basisOf({ event: AUDIT_EVENTS_MAX }), 0);
     change.event(EVENT);
     expect(change.transaction().changes.map(({ kind }) => kind)).toEqual(['put', 'put']);
   });
 
-  test('says no more than its record can hold', () => {
+  test('is truncated to the limits of its record', () => {
     const change = new Change(basisOf(), 0);
     change.event({ operation: 'x', subject: 's'.repeat(300), words: 'w'.repeat(2000) });
     expect(
@@ -68,7 +68,7 @@ describe('an event', () => {
   });
 });
 
-test('shards that change begin another epoch, on which all decisions about shards rest', () => {
+test('a shard change starts a new epoch, and is conditional on the current one', () => {
   const change = new Change(basisOf(), 0);
   const map = change.shards(MAP, [{ id: MAP.shards[0].id, replicas: [] }]);
   expect(change.transaction()).toEqual({
@@ -78,7 +78,7 @@ test('shards that change begin another epoch, on which all decisions about shard
   expect(map.shards[0]).toMatchObject({ primary: a, replicas: [], epoch: 2 });
 });
 
-test('a shard whose primary has lost its memory begins an epoch of its own', () => {
+test('a shard whose primary has lost its data gets a new shard epoch', () => {
   const change = new Change(basisOf(), 0);
   const { shards } = change.shards(MAP, [], new Set([MAP.shards[1].id]));
   expect(shards.map(({ epoch }) => epoch)).toEqual([2, 5]);
@@ -86,7 +86,7 @@ test('a shard whose primary has lost its memory begins an epoch of its own', () 
   expect(keys).toEqual([EPOCH, METADATA_KEYS.shard(MAP.shards[1].id)]);
 });
 
-test('a change has a length as soon as it changes anything', () => {
+test('a change is empty until it writes something', () => {
   const change = new Change(basisOf(), 0);
   change.dependsOn('read');
   expect([change.isEmpty, change.length]).toEqual([true, 0]);
@@ -94,7 +94,7 @@ test('a change has a length as soon as it changes anything', () => {
   expect([change.isEmpty, change.length]).toEqual([false, 5]);
 });
 
-test('a move says from whom it takes the lead, where nobody leaves by it', () => {
+test('a move records the old primary if no node leaves the shard', () => {
   const change = new Change(basisOf({ move: 8 }), 60);
   const to = { shard: MAP.shards[0].id, to: b, toPrimary: true } as const;
   const begun = change.begin(MAP, [
@@ -110,8 +110,8 @@ test('a move says from whom it takes the lead, where nobody leaves by it', () =>
   expect(change.counters.move).toBe(10);
 });
 
-describe('a decision on top of another', () => {
-  test('goes on with its numbers, and counts once it is merged', () => {
+describe('a fork of a change', () => {
+  test('continues its numbering, and takes effect only when merged', () => {
     const change = new Change(basisOf(), 0);
     change.event(EVENT);
     const [lost, kept] = [change.fork('x'), change.fork('y')];
@@ -129,7 +129,7 @@ describe('a decision on top of another', () => {
     ]);
   });
 
-  test('rests on what that one rests on, where it goes on from its records', () => {
+  test('adds no compare for a record that its parent has written', () => {
     const change = new Change(basisOf(), 0);
     change.put('written', 1);
     const fork = change.fork();
@@ -139,7 +139,7 @@ describe('a decision on top of another', () => {
     expect(change.transaction()).toEqual({ compares: [], changes: [put('written', 2)] });
   });
 
-  test('is entangled with it where one changes what the other rests on', () => {
+  test('is entangled with its parent if one writes what the other depends on', () => {
     const change = new Change(basisOf(), 0);
     change.dependsOn('read');
     change.put('written', 1);

@@ -1,4 +1,4 @@
-/** Which hot keys the leader writes down, and with how many events. */
+/** Which hot keys the leader persists, and how many events it emits. */
 import { expect, test } from 'vitest';
 import { reportedKeySchema, nodeIdOfName, type ReportedKey } from '../../model/index.ts';
 import { ClusterState, HotKeyReports } from '../fleet/index.ts';
@@ -8,7 +8,7 @@ import { HotKeyLoop } from './hot-keys.ts';
 
 const node = nodeIdOfName('n1');
 
-/** A leader's loop over a store in which each of its commits goes through. */
+/** A leader's loop over a store in which every commit succeeds. */
 class World {
   readonly state = new ClusterState();
   readonly events: NewEvent[] = [];
@@ -20,7 +20,7 @@ class World {
     applyTo(this.state, [putNode('n1')]);
   }
 
-  /** Another peer leads from now on: what was only in memory is gone. */
+  /** Simulates a leader change: in-memory state is lost. */
   replaceLeader(): void {
     this.#reports = new HotKeyReports();
     this.#loop = new HotKeyLoop(this.#reports);
@@ -57,7 +57,7 @@ const HOT = reportedKeySchema.parse({
   minute: { opsPerSecond: 5000, bytesPerSecond: 1 },
 });
 
-test('a key is told of when it becomes hot and when it has cooled, whoever leads meanwhile', () => {
+test('a key gets one event when it becomes hot and one when it cools, across leaders', () => {
   const world = new World();
   world.run(3, ['a']);
   expect(world.told()).toEqual(['hotkey.spread key a']);
@@ -72,14 +72,14 @@ test('a key is told of when it becomes hot and when it has cooled, whoever leads
   expect(world.state.hotKeys.size).toBe(0);
 });
 
-test('keys that come and go all day leave few events, and each that began has its end', () => {
+test('hot key events are rate-limited, and every spread has a matching release', () => {
   const world = new World();
   for (let round = 0; round < 4000; round++)
     world.run(20, round % 2 === 0 ? [`k${round % 50}`] : []);
   world.run(20, []);
   const reported = world.told();
   expect(reported.length).toBeGreaterThan(30);
-  // 16 at first and one each five minutes, with two events each.
+  // A burst of 16, then one every five minutes, with two events each.
   expect(reported.length).toBeLessThan(2 * (16 + (4001 * 20) / 300 + 1));
   const begun = reported.filter((event) => event.startsWith('hotkey.spread')).length;
   expect(begun * 2).toBe(reported.length);

@@ -4,7 +4,7 @@ import { ClusterState } from '../fleet/index.ts';
 import { watchOf } from '../fleet/test-support.ts';
 import { InterruptionLoop } from './interruptions.ts';
 
-test('the first interruption is an event at once, and later ones are summed up each minute', () => {
+test('the first interruption is logged at once, and later ones aggregated per minute', () => {
   const loop = new InterruptionLoop();
   const watch = watchOf(new ClusterState(), {});
   const eventsAt = (second: number, count = 0): string[] => {

@@ -13,7 +13,7 @@ import { LossLoop } from './losses.ts';
 const MIB = 1024 * 1024;
 const MINUTE_MS = 60_000;
 
-/** A tenant of 10 MiB, and a node that has some of it. */
+/** A tenant with a 10 MiB quota, and a node that holds some of its data. */
 class Scene extends TestStore {
   readonly loop = new LossLoop();
   readonly events: NewEvent[] = [];
@@ -51,8 +51,8 @@ class Scene extends TestStore {
   }
 }
 
-describe('data that goes without having been asked to', () => {
-  it('is an event at once, then one an hour, with all that went', () => {
+describe('unrequested data loss', () => {
+  it('is logged at once, then hourly with the running total', () => {
     const scene = new Scene();
     for (let minute = 0; minute < 150; minute++) {
       scene.lose(10);
@@ -67,7 +67,7 @@ describe('data that goes without having been asked to', () => {
     expect(record.count).toBe(1500);
   });
 
-  it('is another loss after an hour without any, and forgotten after a day', () => {
+  it('counts as a new loss after a quiet hour, and is forgotten after a day', () => {
     const scene = new Scene();
     scene.lose(10);
     scene.pass(1);
@@ -80,7 +80,7 @@ describe('data that goes without having been asked to', () => {
     expect(scene.state.losses.size).toBe(0);
   });
 
-  it('is not what a tenant that has used up its quota has asked for', () => {
+  it('excludes evictions of a tenant that has used up its quota', () => {
     const scene = new Scene();
     scene.heldBytes = 10 * MIB;
     scene.lose(0, 5);
@@ -92,7 +92,7 @@ describe('data that goes without having been asked to', () => {
     expect(scene.events.map(({ operation }) => operation)).toEqual(['loss.share']);
   });
 
-  it('leaves few events, however many tenants lose something', () => {
+  it('produces few events, however many tenants are affected', () => {
     const tenants = Array.from({ length: 300 }, (_, number) => `t${number}`);
     const scene = new Scene(tenants);
     for (const tenant of tenants) scene.lose(1, 0, tenant);

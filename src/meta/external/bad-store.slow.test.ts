@@ -1,4 +1,4 @@
-/** Stores that are full, slow, of another cluster, or have forgotten: said in words, and nothing is lost. */
+/** Full, slow, foreign and rolled-back stores: the problem is reported, and no data is lost. */
 import { expect, test } from 'vitest';
 import { idOf, StubNode } from '../../../test/harness/simulated/stub-node.ts';
 import { MetaWorld } from '../../../test/harness/simulated/meta.ts';
@@ -24,7 +24,7 @@ function served(): Served {
 
 const commit = { compares: [], changes: [put('test/1', 'value')] };
 
-test('a store that is full keeps nobody from serving, and says what to do', () => {
+test('a full store does not stop nodes from serving, and the remedy is reported', () => {
   const { world, node } = served();
   world.etcd.refusal = 'full';
   expect(world.commit(commit).kind).not.toBe('committed');
@@ -40,7 +40,7 @@ test('a store that is full keeps nobody from serving, and says what to do', () =
   expect(leader.problem).toBeUndefined();
 });
 
-test('a store that is full lets nobody take over, until it has room', () => {
+test('a full store prevents elections until space is freed', () => {
   const { world } = served();
   world.etcd.refusal = 'full';
   const first = world.leader;
@@ -55,7 +55,7 @@ test('a store that is full lets nobody take over, until it has room', () => {
   expect(world.leader).not.toBe(first);
 });
 
-test.each([1, 2, 3])('a leader stays while metadata change all the time (seed %i)', (seed) => {
+test.each([1, 2, 3])('a leader stays in place under constant writes (seed %i)', (seed) => {
   const world = new MetaWorld({ keptBy: 'etcd', seed });
   world.until('all are members', () => world.leader.peers().length === 3);
   world.etcdPace.delayMsMax = 30;
@@ -64,7 +64,7 @@ test.each([1, 2, 3])('a leader stays while metadata change all the time (seed %i
   expect(world.leader.raftStatus().term).toBe(term);
 });
 
-test('a long commit to a slow store is written once, and does not hold up those that follow', () => {
+test('a large commit to a slow store is written once, and does not stall later ones', () => {
   const { world } = served();
   world.etcdPace.delayMsMax = 60;
   const nowMs = (): number => world.simulation.queue.nowUs / 1000;
@@ -73,7 +73,7 @@ test('a long commit to a slow store is written once, and does not hold up those 
     expect(world.commit({ compares: [], changes }).kind).toBe('committed');
     return nowMs() - startMs;
   };
-  // Longer than the time after which a proposal is repeated.
+  // Longer than the proposal retry interval.
   expect(timeOf([put('test/long', 'x'.repeat(1_500_000))])).toBeGreaterThan(1000);
   expect(timeOf(commit.changes)).toBeLessThan(300);
 });
@@ -101,7 +101,7 @@ test.each([
   world.until('the node has a lease', () => node.holdsLease);
 });
 
-test('a store that may only be read is refused at the start', () => {
+test('a read-only store is rejected at startup', () => {
   const world = new MetaWorld({ keptBy: 'etcd' });
   world.etcd.refusal = 'forbidden';
   world.run(1000);
@@ -110,7 +110,7 @@ test('a store that may only be read is refused at the start', () => {
   );
 });
 
-test('a release of the store that loses data is refused at the start', () => {
+test('a store version with a data loss bug is rejected at startup', () => {
   const world = new MetaWorld({ keptBy: 'etcd' });
   world.etcd.version = '3.5.1';
   world.run(1000);
@@ -119,7 +119,7 @@ test('a release of the store that loses data is refused at the start', () => {
   );
 });
 
-test('the prefix of another cluster is refused, and left as it is', () => {
+test('the prefix of another cluster is rejected, and left unchanged', () => {
   const { world } = served();
   const { revision } = world.leader.store.view();
   world.options = { cluster: 'blog' };
@@ -131,7 +131,7 @@ test('the prefix of another cluster is refused, and left as it is', () => {
   expect(world.leader.store.view().revision).toBe(revision);
 });
 
-/** Peers of a second cluster, which has the first one's name and prefix by mistake. */
+/** Starts peers of a second cluster, misconfigured with the first one's name and prefix. */
 function startOthers(world: MetaWorld, names: readonly string[]): readonly SimProcess[] {
   return names.map((name, index) => {
     const host = `x${index}`;
@@ -145,7 +145,7 @@ function startOthers(world: MetaWorld, names: readonly string[]): readonly SimPr
 test.each([
   ['the same names', ['m1', 'm2', 'm3'], /another peer named m\d is active at m\d:7500/],
   ['other names', ['fra', 'ams'], /holds the metadata of m1, m2, m3, and fra is not a member/],
-])('peers of a second cluster with %s take no part in the first', (_what, names, message) => {
+])('peers of a second cluster with %s do not join the first', (_what, names, message) => {
   const { world } = served();
   const { leader } = world;
   const members = leader.peers().map(({ name, address }) => `${name} at ${address}`);
@@ -160,13 +160,13 @@ test.each([
     expect(peer?.leaderAddress).toBeUndefined();
   }
   expect(world.peers.get('x0')?.problem).toMatch(message);
-  // Nor do they take over what nobody leads.
+  // Nor do they take over when the first cluster has no leader.
   for (const process of world.processes) process.kill();
   world.run(10_000);
   expect(others.filter(({ name }) => world.peers.get(name)?.isLeading)).toEqual([]);
 });
 
-test('a peer of another name takes part once it was added', () => {
+test('a peer with a new name joins once it has been added', () => {
   const { world } = served();
   world.wallUs += DAY_US;
   startOthers(world, ['fra']);
@@ -178,7 +178,7 @@ test('a peer of another name takes part once it was added', () => {
   world.until('it knows', () => world.peers.get('x0')?.problem === undefined);
 });
 
-test('peers are replaced, are elsewhere, and become more, without a word', () => {
+test('peers can be added and change address without membership commands', () => {
   const { world, node } = served();
   world.wallUs += DAY_US;
   world.addPeer('m4');
@@ -187,7 +187,7 @@ test('peers are replaced, are elsewhere, and become more, without a word', () =>
     process.kill();
     world.peers.delete(process.name);
   }
-  // All at once, and each at another address.
+  // All restart at once, each at a new address.
   world.port = 7600;
   for (const process of world.processes) process.start();
   world.until('all are there', () => {
@@ -197,7 +197,7 @@ test('peers are replaced, are elsewhere, and become more, without a word', () =>
   expect(node.process.status).toBe('running');
 });
 
-test('nobody leads on a backup that is older than what was read', () => {
+test('no peer leads on a store restored to an older state than the peers have read', () => {
   const { world, node } = served();
   const restoreOld = world.etcd.save();
   expect(world.commit(commit).kind).toBe('committed');
@@ -213,14 +213,14 @@ test('nobody leads on a backup that is older than what was read', () => {
   world.until('the node has a lease again', () => node.holdsLease);
 });
 
-test('a store that was emptied founds no new cluster while a peer remembers the old one', () => {
+test('no new cluster is bootstrapped on a wiped store while a peer knows the old one', () => {
   const { world } = served();
   world.etcd.clear();
   world.run(5000);
   expect([...world.peers.values()].some(({ isLeading }) => isLeading)).toBe(false);
 });
 
-test('a slow store is told of, and the cluster goes on', () => {
+test('a slow store is reported, and nodes keep their leases', () => {
   const { world, node } = served();
   world.etcdPace.delayMsMax = 250;
   world.until('the leader says so', () => world.leader.problem?.includes('ms for a read') === true);

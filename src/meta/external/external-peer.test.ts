@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { MetaWorld } from '../../../test/harness/simulated/meta.ts';
 
-test('three peers found a group on a store, and another leads where the leader is killed', () => {
+test('three peers form a group on a store, and elect a new leader if one is killed', () => {
   const world = new MetaWorld({ keptBy: 'etcd' });
   world.until('all are members', () => world.leader.peers().length === 3);
   const first = world.leader;

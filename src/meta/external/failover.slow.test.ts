@@ -3,7 +3,7 @@ import { at, idOf, StubNode } from '../../../test/harness/simulated/stub-node.ts
 import { type Keeper, MetaWorld } from '../../../test/harness/simulated/meta.ts';
 
 const SEEDS = 30;
-/** A store is asked for each commit, and a failover has a few, one after the other. */
+/** Each commit is a round trip to the store, and a failover needs several in sequence. */
 const LONGER_MS_MAX = 30;
 
 /** From the death of a primary until another node may act as one, in milliseconds. */
@@ -27,7 +27,7 @@ test.each([
   ['a node', false],
   ['a node and the meta leader', true],
 ])(
-  'where %s dies, a store takes hardly longer than the disks of peers @all',
+  'after losing %s, failover with etcd is barely slower than with embedded Raft @all',
   (_who, withLeader) => {
     const mean = (keptBy: Keeper): number => {
       const times = Array.from({ length: SEEDS }, (_, seed) =>

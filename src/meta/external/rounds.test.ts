@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { CALM_NETWORK, Simulation } from '../../sim/index.ts';
 import { Rounds } from './rounds.ts';
 
-test('who asks while a round is under way is answered by the next one', () => {
+test('a request made during a round is answered by the next round', () => {
   const { queue } = new Simulation({ seed: 1, network: CALM_NETWORK });
   const runtime = {
     clock: { monotonicUs: () => queue.nowUs, wallUs: () => queue.nowUs },

@@ -9,7 +9,7 @@ function report(id: number, shard: number, offset: number): ReportCall {
   return { id, nodeId: node, positions };
 }
 
-it('keeps what a node has said of each shard under one id, the newest of each', () => {
+it('keeps the newest position that a node reports for each shard, per request ID', () => {
   const reports = new Answers();
   reports.add(report(7, 1, 100));
   reports.add(report(7, 2, 200));
@@ -24,7 +24,7 @@ it('keeps what a node has said of each shard under one id, the newest of each', 
   );
 });
 
-it('knows nothing of a node whose memory is gone', () => {
+it('drops the reports of a forgotten node', () => {
   const reports = new Answers();
   reports.add(report(7, 1, 100));
   reports.forget(node);

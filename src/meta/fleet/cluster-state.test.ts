@@ -17,7 +17,7 @@ const tenantOf = (name: string, number: number) =>
 const namespaceOf = (tenant: string, number: number) =>
   JSON.stringify(namespaceSchema.parse({ tenant, name: 'n', number, createdAtMs: 0 }));
 
-/** What is put or deleted at each revision. */
+/** The put or delete at each revision. */
 const change = fc.record({
   isTenant: fc.boolean(),
   name: fc.constantFrom(...NAMES),
@@ -61,7 +61,7 @@ class Followed {
 }
 
 describe('the state', () => {
-  test('is the same, followed or read anew, and names all that changed since', () => {
+  test('is the same whether watched or reloaded, and lists changes since a revision', () => {
     fc.assert(
       fc.property(fc.array(change, { maxLength: 30 }), fc.nat(), fc.nat(), (changes, from, at) => {
         const store = new Followed();
@@ -98,7 +98,7 @@ describe('the state', () => {
     );
   });
 
-  test('does without a tenant that it cannot read, and says so', () => {
+  test('skips and logs a tenant that it cannot parse', () => {
     const words: string[] = [];
     const state = new ClusterState({ write: (_level, message) => words.push(message) });
     const put = (key: string, value: unknown, at: number): void => {

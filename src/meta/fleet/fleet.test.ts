@@ -1,4 +1,4 @@
-/** What is said of a node, by what the store has and what the leader has heard. */
+/** The status of a node, derived from the store and from the leader's heartbeats. */
 import { describe, expect, test } from 'vitest';
 import { asEpoch, asShardId, nodeIdOfName, type NodeId } from '../../model/index.ts';
 import { ClusterState } from './cluster-state.ts';
@@ -31,7 +31,7 @@ test.each([
   expect([fleet.isDown(a), fleet.isLive(a)]).toEqual([nodeState === 'down', life === 'live']);
 });
 
-test('a node that was removed may hold a lease until that has run out', () => {
+test('a removed node may hold a lease until that expires', () => {
   const alive = new Set<NodeId>([b]);
   const watch = watchOf(stateOf({ a: 'up' }), { isAlive: (node) => alive.has(node) });
   expect(watch.tick(0).lifeOf(b)).toBe('expiring');
@@ -44,7 +44,7 @@ describe('a node that is down', () => {
   const isGoneAt = (watch: ReturnType<typeof watchOf>, seconds: number): boolean =>
     watch.tick(seconds * SECOND_US).isGone(a);
 
-  test('is waited for ten seconds, and anew each time', () => {
+  test('counts as gone after ten seconds, and the wait restarts each time', () => {
     const state = stateOf({ a: 'down', b: 'up' });
     const watch = watchOf(state);
     expect([0, 9, 10].map((seconds) => isGoneAt(watch, seconds))).toEqual([false, false, true]);
@@ -54,7 +54,7 @@ describe('a node that is down', () => {
     expect([12, 21, 22].map((seconds) => isGoneAt(watch, seconds))).toEqual([false, false, true]);
   });
 
-  test('is waited for as long as all others are down, too', () => {
+  test('does not count as gone while all other nodes are down too', () => {
     const state = stateOf({ a: 'down', b: 'down' });
     const watch = watchOf(state);
     expect([0, 60].map((seconds) => isGoneAt(watch, seconds))).toEqual([false, false]);
@@ -63,7 +63,7 @@ describe('a node that is down', () => {
   });
 });
 
-test('clients may not have found a node yet that is back for less than it was away, or than 3 s', () => {
+test('a node counts as just back for as long as it was down, up to 3 s', () => {
   const state = stateOf({ a: 'up', b: 'up' });
   const watch = watchOf(state);
   const isJustBackAt = (seconds: number): boolean => watch.tick(seconds * SECOND_US).isJustBack(a);
@@ -78,7 +78,7 @@ test('clients may not have found a node yet that is back for less than it was aw
   expect([29, 31.9, 32].map(isJustBackAt)).toEqual([true, true, false]);
 });
 
-test('it is known for how long nobody has reached a node', () => {
+test('tracks how long a node has been unreachable', () => {
   let said: { unreached?: NodeId[] } = { unreached: [b] };
   const heartbeatOf = (id: NodeId) => heartbeatFrom(id, id === a ? said : {});
   const watch = watchOf(stateOf({ a: 'up', b: 'up' }), { heartbeatOf });
@@ -92,7 +92,7 @@ test('it is known for how long nobody has reached a node', () => {
   expect(unreachedMs(6)).toBe(1);
 });
 
-test('what a node says of a copy does not count by a map from before the copy was made', () => {
+test('a shard report is ignored if its map predates the copy', () => {
   const shards = [shardReport({ shard: 3, epoch: 2, offset: 7 })];
   const heartbeat = heartbeatFrom(a, { mapEpoch: 5, shards });
   const fleet = watchOf(stateOf({ a: 'up' }), { heartbeatOf: () => heartbeat }).tick(0);
@@ -101,7 +101,7 @@ test('what a node says of a copy does not count by a map from before the copy wa
   expect(fleet.copyOf(a, asShardId(4))).toBeUndefined();
 });
 
-test('a peer that does not lead takes no node for alive', () => {
+test('a follower considers no node alive', () => {
   const fleet = unheardFleet(stateOf({ a: 'up' }));
   expect([fleet.mayHoldLease(a), fleet.nameOf(a), fleet.nameOf(null)]).toEqual([
     false,

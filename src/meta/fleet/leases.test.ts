@@ -14,7 +14,7 @@ const TICK_US = 50_000;
 const heartbeat = (bootId: string) => heartbeatFrom(node, { bootId });
 
 describe('a node', () => {
-  test('is dead when nothing was heard for a lease and its margin, not before, and stays so', () => {
+  test('is dead after a silence of one lease plus margin, not before, and stays dead', () => {
     const gaps = fc.array(fc.integer({ min: 1, max: 1500 }), { minLength: 1, maxLength: 20 });
     fc.assert(
       fc.property(gaps, (gapsMs) => {
@@ -38,7 +38,7 @@ describe('a node', () => {
     );
   });
 
-  test('is found dead in the millisecond in which its lease ends', () => {
+  test('is declared dead in the millisecond in which its lease expires', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: TICK_US }), (heardUs) => {
         const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
@@ -53,7 +53,7 @@ describe('a node', () => {
     );
   });
 
-  /** Alive at each look until `untilUs`, and dead from then on. */
+  /** Expects the node to be alive until `untilUs`, and dead at that time. */
   function expectDeathAt(leases: Leases, fromUs: number, untilUs: number, lagUs = 0): void {
     for (let us = fromUs; us < untilUs; us += TICK_US) leases.tick(us, lagUs);
     expect(leases.isAlive(node)).toBe(true);
@@ -61,7 +61,7 @@ describe('a node', () => {
     expect(leases.isAlive(node)).toBe(false);
   }
 
-  test('is given more time while heartbeats come late, unless its connection has ended', () => {
+  test('is given more time while heartbeats are late, unless it has disconnected', () => {
     const late = (): Leases => {
       const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
       leases.registered(node, 'one', 0, 'a');
@@ -94,7 +94,7 @@ describe('a node', () => {
     expectDeathAt(leases, 600_000, 600_000 + HELD_US + 3 * 350_000);
   });
 
-  /** A new leader, which has heard the nodes on the other machines at once. */
+  /** A new leader that has immediately heard from the nodes on the other machines. */
   function elected(
     atUs: number,
     lagsMs: readonly number[] = [0],
@@ -110,7 +110,7 @@ describe('a node', () => {
     return leases;
   }
 
-  test('is given three times the lag that two machines report to a new leader, within bounds', () => {
+  test('is given three times the lag that two machines report to a new leader, capped', () => {
     const lagsMs = fc.array(
       fc.integer({ min: 2, max: 200 }).map((steps) => steps * 50),
       { minLength: 1, maxLength: 4 },
@@ -124,7 +124,7 @@ describe('a node', () => {
     );
   });
 
-  test('is not given more because others took long to find a new leader', () => {
+  test('is not given more time because others were slow to find a new leader', () => {
     const leases = elected(0, []);
     const others = ['b', 'c'].map(nodeIdOfName);
     for (const id of others) leases.inherited(id, 'one', id);
@@ -137,7 +137,7 @@ describe('a node', () => {
     { isUnreachable: true, untilUs: HELD_US },
     { isUnreachable: false, untilUs: 400_000 + HELD_US + 3 * 500_000 },
   ])(
-    'is timed from the silence of the old leader only if it is lost: %j',
+    'is timed from the loss of the old leader only if it is unreachable: %j',
     ({ isUnreachable, untilUs }) => {
       const leases = elected(400_000, [500, 500], 0);
       leases.probed(node, isUnreachable, 400_000);
@@ -145,7 +145,7 @@ describe('a node', () => {
     },
   );
 
-  test('is not waited for inside a script once its machine is unreachable', () => {
+  test('gets no extra time for a script once its machine is unreachable', () => {
     const leases = elected(0);
     leases.heard(heartbeat('one'), 0);
     leases.busy({ id: node, forMs: 10_000 }, 0);
@@ -154,14 +154,14 @@ describe('a node', () => {
     expectDeathAt(leases, 0, HELD_US);
   });
 
-  test('that was heard during a probe is not taken for unreachable', () => {
+  test('that sent a heartbeat during a probe is not considered unreachable', () => {
     const leases = elected(0);
     leases.heard(heartbeat('one'), TICK_US);
     leases.probed(node, true, 0);
     expectDeathAt(leases, TICK_US, TICK_US + HELD_US + 3 * 500_000, 500_000);
   });
 
-  test('is not given more for what a node reports to a leader that has led for long', () => {
+  test('is not given more time for a stall reported to a long-standing leader', () => {
     const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
     const nowUs = LAG_WINDOW_MS * 1000;
     for (let us = 0; us <= nowUs; us += TICK_US) leases.tick(us);
@@ -170,7 +170,7 @@ describe('a node', () => {
     expectDeathAt(leases, nowUs, nowUs + HELD_US);
   });
 
-  test('is waited for while most have not reached a new leader, unless its name is asked for', () => {
+  test('is waited for while most nodes have not reached a new leader, unless restarted', () => {
     const alone = (): Leases => {
       const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
       leases.inherited(node, 'one', 'a');
@@ -183,7 +183,7 @@ describe('a node', () => {
     expectDeathAt(restarted, 0, HELD_US);
   });
 
-  test('that has left a leader which was held up is not taken for ended', () => {
+  test('that disconnects from a stalled leader is still given more time', () => {
     const leases = elected(0);
     leases.heard(heartbeat('one'), 0);
     leases.disconnected(node, 600_000);
@@ -200,7 +200,7 @@ describe('a node', () => {
     expectDeathAt(leases, 0, HELD_US + moreUs, 1_600_000);
   });
 
-  test('that a predecessor has let in is given the whole grace', () => {
+  test('that an earlier leader registered is given the full grace period', () => {
     const leases = elected(5_000_000);
     for (let us = 5_000_000; us < 5_000_000 + HELD_US; us += TICK_US) leases.tick(us);
     expect(leases.isAlive(node)).toBe(true);
@@ -209,7 +209,7 @@ describe('a node', () => {
   });
 
   test.each(['inherited', 'registered'] as const)(
-    'that is %s and not heard yet is given more time, too, where the leader was held up',
+    'that is %s but has sent no heartbeat is also given more time by a stalled leader',
     (how) => {
       const leases = elected(0);
       if (how === 'registered') leases.registered(node, 'one', 0, 'a');
@@ -217,7 +217,7 @@ describe('a node', () => {
     },
   );
 
-  test('is heard as the boot that is registered, and as no other', () => {
+  test('has its heartbeats accepted only with the registered boot ID', () => {
     const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
     expect(leases.heard(heartbeat('one'), 0)).toBe(false);
     leases.registered(node, 'one', 0, 'a');
@@ -226,7 +226,7 @@ describe('a node', () => {
     expect(leases.isAliveAs(node, 'two')).toBe(false);
   });
 
-  test('that the store says is dead is not heard, and lives until its lease is over', () => {
+  test('that is stored as dead cannot renew its lease, but lives until it expires', () => {
     const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
     leases.registered(node, 'one', 0, 'a');
     leases.heard(heartbeat('one'), 100_000);
@@ -238,7 +238,7 @@ describe('a node', () => {
     expect(leases.isAlive(node)).toBe(false);
   });
 
-  test('that gives its lease up is dead at once', () => {
+  test('that releases its lease is dead at once', () => {
     const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
     leases.registered(node, 'one', 0, 'a');
     leases.left(node, 'two');
@@ -247,7 +247,7 @@ describe('a node', () => {
     expect(leases.isAlive(node)).toBe(false);
   });
 
-  test('is not judged by a leader that was stopped itself', () => {
+  test('is not declared dead by a leader that was itself paused', () => {
     const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
     leases.registered(node, 'one', 0, 'a');
     leases.tick(TICK_US);

@@ -28,14 +28,14 @@ function heartbeat(tenants: readonly string[], bootId = 'one'): HeartbeatCall {
 
 const namesOf = ({ tenants }: HeartbeatCall): string[] => tenants.map(({ tenant }) => tenant);
 
-test('a heartbeat is completed with the tenants whose turn it is not', () => {
+test('a heartbeat is completed with the tenants from earlier ones of the same boot', () => {
   const reported = new ReportedTenants();
   reported.complete(heartbeat(['a', 'b']), MANY);
   expect(namesOf(reported.complete(heartbeat(['c']), MANY))).toEqual(['a', 'b', 'c']);
   expect(namesOf(reported.complete(heartbeat(['d'], 'two'), MANY))).toEqual(['d']);
 });
 
-test('a tenant that is told of no more in whole turns is gone', () => {
+test('a tenant that is missing for several full rotations is dropped', () => {
   const reported = new ReportedTenants();
   reported.complete(heartbeat(['gone', 'stays']), MANY);
   let last = heartbeat([]);
@@ -43,7 +43,7 @@ test('a tenant that is told of no more in whole turns is gone', () => {
   expect(namesOf(last)).toEqual(['stays']);
 });
 
-test('where all are told each time, what a heartbeat has is all that there is', () => {
+test('with few tenants, each heartbeat is taken as the complete list', () => {
   const reported = new ReportedTenants();
   reported.complete(heartbeat(['a']), 2);
   expect(namesOf(reported.complete(heartbeat(['b']), 2))).toEqual(['b']);

@@ -1,4 +1,4 @@
-/** Which nodes count as reached, by what the others say of them. */
+/** Which nodes count as unreachable, based on the reports of the others. */
 import { expect, test } from 'vitest';
 import { nodeIdOfName, type NodeId } from '../../model/index.ts';
 import { unreachedNodes } from './unreached.ts';
@@ -6,7 +6,7 @@ import { heartbeatFrom } from './test-support.ts';
 
 const [a, b, c] = ['a', 'b', 'c'].map(nodeIdOfName);
 
-/** @param said by node: whom it does not reach; undefined: it has said nothing yet */
+/** @param said the nodes that each node cannot reach; undefined: no report yet */
 function found(
   said: Readonly<Record<NodeId, readonly NodeId[] | undefined>>,
   dead: readonly NodeId[] = [],
@@ -19,18 +19,18 @@ function found(
   return [...unreachedNodes([a, b, c], { isAlive: (id) => !dead.includes(id), heartbeatOf })];
 }
 
-test('a node is unreached where all the others that live say so', () => {
+test('a node is unreachable if all other live nodes report so', () => {
   expect(found({ [a]: [c], [b]: [c], [c]: [] })).toEqual([c]);
   expect(found({ [a]: [c], [b]: [], [c]: [] })).toEqual([]);
   expect(found({ [a]: [c], [b]: undefined, [c]: [] })).toEqual([]);
   expect(found({ [a]: [c], [b]: [], [c]: [] }, [b])).toEqual([c]);
 });
 
-test('one that reaches nobody says nothing about the others', () => {
+test('a node that reaches no other node does not make them unreachable', () => {
   expect(found({ [a]: [c], [b]: [c], [c]: [a, b] })).toEqual([c]);
 });
 
-test('the dead are not unreached, nor is who is alone', () => {
+test('neither a dead node nor the only live node is unreachable', () => {
   expect(found({ [a]: [c], [b]: [c], [c]: [] }, [c])).toEqual([]);
   expect(found({ [a]: [], [b]: [], [c]: [] }, [b, c])).toEqual([]);
 });

@@ -1,4 +1,4 @@
-/** Disks are lost, and swapped: that may cost answers, and never what was acknowledged. */
+/** Lost and swapped disks may cost availability, but never acknowledged writes. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { SimProcess } from '../../sim/index.ts';
@@ -10,11 +10,11 @@ import { MetaWorld } from '../../../test/harness/simulated/meta.ts';
 const PORT = 7500;
 const STEP_MS = 900;
 
-/** A group, what it has acknowledged, and what it answers. */
+/** A meta group, with a record of the writes that it has acknowledged. */
 class Story {
   readonly world: MetaWorld;
   readonly #acknowledged = new Set<string>();
-  /** Processes whose disks have something of the group. */
+  /** Processes whose disks hold data of the group. */
   #informed = new Set<SimProcess>();
   #writes = 0;
 
@@ -44,7 +44,7 @@ class Story {
     if (process.status === 'down') process.start();
   }
 
-  /** Where nothing is left anywhere, nobody can tell that there was something. */
+  /** Spares the last disk with data: a total loss would be undetectable. */
   wipe(process: SimProcess): void {
     this.stop(process);
     if (this.#informed.size === 1 && this.#informed.has(process)) return;
@@ -64,7 +64,7 @@ class Story {
     this.#informed = new Set([...this.#informed].map((each) => swapped.get(each) ?? each));
   }
 
-  /** Somebody writes; what comes of it shows in time. */
+  /** Attempts a write, and records it if it is acknowledged. */
   write(): void {
     this.#writes++;
     const key = `test/${this.#writes}`;
@@ -76,7 +76,7 @@ class Story {
     this.world.run(STEP_MS / 2);
   }
 
-  /** What whoever is started with another disk is told to do. */
+  /** The recommended fix for a peer with a new disk: remove it, then add it again. */
   addAnew({ name }: SimProcess): void {
     this.leader?.group.remove(name, () => {});
     this.world.run(STEP_MS);
@@ -84,7 +84,7 @@ class Story {
     this.world.run(STEP_MS);
   }
 
-  /** Everybody is asked. @returns how many have answered */
+  /** Reads from every running peer. @returns how many answered */
   check(): number {
     const before = [...this.#acknowledged];
     let answers = 0;
@@ -131,7 +131,7 @@ function play(story: Story, kind: string, process: SimProcess): void {
   else story.write();
 }
 
-/** `m1` has the last write, and is away while the others come back with nothing. */
+/** `m1` has the last write, and is down while the others restart with empty disks. */
 function loseTwoDisks(story: Story): void {
   const [first, second, third] = story.world.processes;
   for (const process of story.world.processes) story.stop(process);
@@ -146,7 +146,7 @@ function loseTwoDisks(story: Story): void {
   story.check();
 }
 
-/** Acknowledged by `m1` and `m3`; then `m1` is away, `m3` has a new disk, and `m2` comes back. */
+/** Acknowledged by `m1` and `m3`; then `m1` stops, `m3` gets a new disk, and `m2` restarts. */
 function loseTheMajorityThatKnew(story: Story): void {
   const [first, second, third] = story.world.processes;
   story.stop(second);
@@ -163,7 +163,7 @@ function loseTheMajorityThatKnew(story: Story): void {
 }
 
 describe('a lost disk', () => {
-  test('never costs what was acknowledged, in whatever order peers stop and come back', () => {
+  test('never loses acknowledged writes, in any order of stops and restarts', () => {
     fc.assert(
       fc.property(steps, (all) => {
         const story = new Story();
@@ -179,7 +179,7 @@ describe('a lost disk', () => {
     );
   });
 
-  test('at two of three peers founds no group beside the one that is away, and all say why', () => {
+  test('on two of three peers bootstraps no second group, and the peers report why', () => {
     const story = new Story();
     loseTwoDisks(story);
     const problems = story.running.map(({ problem }) => problem ?? '');
@@ -191,11 +191,11 @@ describe('a lost disk', () => {
     expect(problems[1]).toContain('cachectl meta snapshot save');
   });
 
-  test('at one that had acknowledged costs nothing that the third did not hear of', () => {
+  test('on a peer that acknowledged a write does not lose that write', () => {
     loseTheMajorityThatKnew(new Story());
   });
 
-  test('has its peer back once it was removed and added, without another start', () => {
+  test('is repaired by removing and adding its peer, without a restart', () => {
     const story = new Story();
     const [, , third] = story.world.processes;
     story.wipe(third);
@@ -221,7 +221,7 @@ describe('a lost disk', () => {
       },
       loseTheMajorityThatKnew,
     ],
-  ])('is noticed to cost data where a peer %s', (_mistake, rules, lose) => {
+  ])('is detected as data loss if a buggy peer %s', (_mistake, rules, lose) => {
     expect(() => lose(new Story(rules))).toThrow(/has lost|does not/);
   });
 });

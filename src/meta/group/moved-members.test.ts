@@ -1,4 +1,4 @@
-/** All machines of a group get other addresses: their disks are whole, and so is the group. */
+/** Peers change address but keep their disks, so the group survives. */
 import { expect, test } from 'vitest';
 import { put } from '../store/test-support.ts';
 import { MetaWorld } from '../../../test/harness/simulated/meta.ts';
@@ -23,7 +23,7 @@ function read(world: MetaWorld): string | undefined {
   return leader.store.view().list('test')[0]?.value;
 }
 
-test('a group goes on where all of its peers have other addresses', () => {
+test('a group keeps working after all of its peers change address', () => {
   const world = new MetaWorld();
   write(world, 7);
   stopAll(world);
@@ -34,7 +34,7 @@ test('a group goes on where all of its peers have other addresses', () => {
   world.until('the addresses are written down', () => {
     return addressesOf(world).every((address) => places.includes(address));
   });
-  // Then they are known to whoever is started, whatever it is told.
+  // From then on, a restarted peer finds them regardless of its configuration.
   write(world, 8);
   const [first] = world.processes;
   first.kill();
@@ -45,7 +45,7 @@ test('a group goes on where all of its peers have other addresses', () => {
   expect(read(world)).toBe('8');
 });
 
-test('one that is elsewhere is found by what it says, and the others need no word of it', () => {
+test('a moved peer announces its address, and the others need no reconfiguration', () => {
   const world = new MetaWorld();
   const { leader } = world;
   const process = world.processes.find(({ name }) => name !== leader.name);
@@ -61,7 +61,7 @@ test('one that is elsewhere is found by what it says, and the others need no wor
   world.until('it is heard', () => world.leader.peers().every(({ isReachable }) => isReachable));
 });
 
-test('a place where another disk answers is nobody’s, whatever --peers says', () => {
+test('a peer with a different disk is not accepted as a member, despite --peers', () => {
   const world = new MetaWorld();
   write(world, 7);
   stopAll(world);

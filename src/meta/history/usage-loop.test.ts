@@ -1,4 +1,4 @@
-/** What each tenant has used, day by day: a bill has to be right whatever leaders and nodes do. */
+/** Daily usage per tenant. Billing must be correct across leader changes and node restarts. */
 import { expect, test } from 'vitest';
 import { dayOf, METADATA_KEYS, USAGE_DAYS_KEPT, usagePartSchema } from '../../model/index.ts';
 import { LeaderWorld } from './test-support.ts';
@@ -12,7 +12,7 @@ function worldOf(): LeaderWorld<UsageLoop> {
   return world;
 }
 
-/** The node has counted so much since its start, and holds a gibibyte. */
+/** Sets the node's counters since its start, and its memory use to 1 GiB. */
 function counted(world: LeaderWorld<UsageLoop>, operations: number): void {
   const used = { operations, movedBytes: 10 * operations, processorMs: operations / 100 };
   world.more = { bytes: GIB, used: { ...used, processorUsPerSecond: 0 } };
@@ -25,7 +25,7 @@ interface Sum {
   byteHours: number;
 }
 
-/** What is written of `shop`, over all days. */
+/** The stored usage of `shop`, summed over all days. */
 function shop(world: LeaderWorld<UsageLoop>): Sum {
   const sum = { operations: 0, processorMs: 0, movedBytes: 0, byteHours: 0 };
   for (const text of world.records(METADATA_KEYS.usages)) {
@@ -42,15 +42,15 @@ function shop(world: LeaderWorld<UsageLoop>): Sum {
 const daysOf = ({ state }: LeaderWorld<UsageLoop>) =>
   new Set([...state.usages.values()].map(({ day }) => day));
 
-test('what a node counts is added up once, whoever leads and however often it starts', () => {
+test('usage is counted once, across leader changes and node restarts', () => {
   const world = worldOf();
-  // Counted under an earlier leader, which has written that down.
+  // An earlier leader has already stored this count.
   counted(world, 1000);
   world.run(2, 0);
   counted(world, 3000);
   world.run(2, 0);
   expect(shop(world)).toMatchObject({ operations: 2000, movedBytes: 20_000, processorMs: 20 });
-  // It starts anew, and counts from nothing.
+  // The node restarts, and counts from zero.
   world.bootId = '1'.repeat(16);
   counted(world, 500);
   world.run(2, 0);
@@ -62,7 +62,7 @@ test('what a node counts is added up once, whoever leads and however often it st
   expect(shop(world).operations).toBe(2600);
 });
 
-test('memory counts by the hour, each day is a record, and old ones go', () => {
+test('memory is counted in byte-hours, in daily records that expire', () => {
   const world = worldOf();
   counted(world, 0);
   const first = dayOf(world.wallMs);
@@ -77,7 +77,7 @@ test('memory counts by the hour, each day is a record, and old ones go', () => {
   expect(daysOf(world).size).toBeLessThanOrEqual(3);
 });
 
-test('thousands of tenants are in records of their own, and only those are written anew that change', () => {
+test('many tenants are split across records, and only changed ones are rewritten', () => {
   const world = worldOf();
   const tenants = Array.from({ length: 1000 }, (_, at) => `t${at}`);
   world.addTenants(tenants);

@@ -21,7 +21,7 @@ const CLUSTER_TOKEN = 'the-cluster-token';
 const directory = mkdtempSync(join(tmpdir(), 'cachectl-access-'));
 const runtime = createRuntime({ dataDirectory: directory, log: { level: 'silent' } });
 const anywhere = { host: '127.0.0.1', port: 0 };
-/** Credentials, and the hashes that are stored of them. */
+/** Credentials, and the prefixes of their stored hashes. */
 const secrets = [CLUSTER_TOKEN, BOOT_ID, 'scrypt$', 'sha256$'];
 
 let peer: MetaPeer;
@@ -56,7 +56,7 @@ beforeAll(async () => {
   await admin('user.create', { tenant: 'shop', name: 'own', rules: '>chosen-password' });
   secrets.push('chosen-password');
   await admin('config.apply', { name: 'shop', values: { 'max-value-size': '1mb' } });
-  // Error budgets keep boot ids too, further down in their records.
+  // Error budgets also store boot IDs, nested in their records.
   await commit([put('test/nested', { nodes: [{ bootId: BOOT_ID }] })]);
 });
 
@@ -133,12 +133,12 @@ const CALLERS = ROLES.flatMap((role) => [{ role }, { role, tenant: 'shop' }]).fi
   (caller) => caller.role !== ('tenant' in caller ? 'join' : 'admin'),
 );
 
-describe('no answer contains a secret', () => {
+describe('no response contains a secret', () => {
   test.each(CALLERS)('for %j', async (caller) => {
     const name = Object.values(caller).join('-');
     const token = await create('token.create', { name, ...caller });
     const answers = new Map<string, string>();
-    // The others would remove what later calls are about, or return a new secret as intended.
+    // An admin's writes would delete what later calls need, or return a secret by design.
     const isWalked = ({ isWrite }: Operation) => !isWrite || caller.role !== 'admin';
     for (const operation of OPERATIONS.filter(isWalked)) {
       const body = operation.method === 'GET' || operation.method === 'DELETE' ? undefined : {};
@@ -178,7 +178,7 @@ const spellingsOf = (path: string): string[] =>
     return `${path.slice(0, index)}%${code}${path.slice(index + 1)}`;
   });
 
-test('a route is authorized alike however its path is spelled', async () => {
+test('a route is authorized the same way however its path is percent-encoded', async () => {
   const token = await create('token.create', { name: 'blog', role: 'admin', tenant: 'blog' });
   const reads = OPERATIONS.filter(({ isWrite }) => !isWrite).map(pathOf);
   for (const path of [...OTHER_ROUTES, ...reads]) {
@@ -199,7 +199,7 @@ test('only an admin can have a peer connect to a store', async () => {
 });
 
 describe('an open stream ends', () => {
-  test('when its token is deleted, and tells nothing that follows', async () => {
+  test('when its token is deleted, and sends no later changes', async () => {
     const stream = await send(
       await create('token.create', { name: 'a', role: 'viewer' }),
       '/v1/watch',
@@ -211,7 +211,7 @@ describe('an open stream ends', () => {
     expect([text.includes('earlier'), text.includes('later')]).toEqual([true, false]);
   });
 
-  test('when its token expires, though nothing changes', async () => {
+  test('when its token expires, even if it is idle', async () => {
     const token = await create('token.create', { name: 'b', role: 'viewer', lifetimeMs: 60_000 });
     const stream = await send(token, '/v1/watch?prefix=nothing');
     const expired = { ...peer.tokens.holderOf(token), endsAtMs: Date.now() };
@@ -222,7 +222,7 @@ describe('an open stream ends', () => {
 });
 
 describe('a deleted tenant', () => {
-  test('leaves nothing to the next tenant of its name', async () => {
+  test('leaves nothing behind for a new tenant of the same name', async () => {
     const tenant = 'gone';
     await create('tenant.create', { name: tenant });
     const token = await create('token.create', { name: 'ci', role: 'admin', tenant });

@@ -109,7 +109,7 @@ type EventList = OperationOutput<'event.list'>;
 
 const ajv = new Ajv2020({ strict: false });
 
-/** A client that knows nothing but the document. */
+/** A client driven only by the OpenAPI document. */
 class Client {
   readonly document: Document;
   readonly called = new Set<string>();
@@ -124,7 +124,7 @@ class Client {
     );
   }
 
-  /** @param port of a peer that has the same document */
+  /** @param port of a peer that serves the same document */
   async call(
     id: string,
     input: Readonly<Record<string, unknown>> = {},
@@ -168,7 +168,7 @@ async function connect(): Promise<Client> {
   return new Client(body as Document);
 }
 
-test('a peer whose group has no leader says why, as the document has it', async () => {
+test('a peer without a leader reports why, as the OpenAPI document specifies', async () => {
   const client = await connect();
   expect((await client.call('healthz')).status).toBe(200);
   const nobody = { host: '127.0.0.1', port: 1 };
@@ -187,7 +187,7 @@ test('a peer whose group has no leader says why, as the document has it', async 
   await new Promise<void>((resolve) => alone.stop(resolve));
 });
 
-test('every operation does as the document says', { timeout: 60_000 }, async () => {
+test('every operation conforms to the OpenAPI document', { timeout: 60_000 }, async () => {
   const client = await connect();
   const unaudited = new Set<string>();
   const ok = async (id: string, input: Readonly<Record<string, unknown>> = {}) => {
@@ -275,7 +275,7 @@ test('every operation does as the document says', { timeout: 60_000 }, async () 
   await ok('meta.set-lease', { leaseMs: 2000 });
   await ok('meta.set-failover', { waitMs: 'forever', failback: false });
   await ok('cluster.stop', { force: true });
-  // These had nothing to change.
+  // These were no-ops.
   expect([...unaudited]).toEqual(['rebalance.apply', 'upgrade.finalize']);
   await ok('healthz');
   await ok('livez');
@@ -289,7 +289,7 @@ test('every operation does as the document says', { timeout: 60_000 }, async () 
   expect([...client.called, ...others].toSorted()).toEqual(all.toSorted());
 });
 
-describe('what is wrong is refused with its status, and a code', () => {
+describe('a bad request is rejected with an HTTP status and an error code', () => {
   const json = { 'content-type': 'application/json' };
   test.each([
     ['a path that is not there', 404, 'GET', '/v1/tenant', {}],
@@ -339,14 +339,14 @@ describe('what is wrong is refused with its status, and a code', () => {
     if (status === 405) expect(answer.headers['allow']).toBeDefined();
   });
 
-  test('and nothing is half-done', async () => {
+  test('and leaves no partial changes', async () => {
     const { body } = await send('/v1/tenants');
     const { tenants } = body as { tenants: Array<{ name: string }> };
     expect(tenants.map(({ name }) => name)).toEqual(['default']);
   });
 });
 
-describe('what clients send as a matter of course', () => {
+describe('common client behaviour', () => {
   test.each(['/healthz', '/v1/status', '/v1/tenants/default', '/openapi.json', '/v1/watch'])(
     'HEAD %s is answered as GET, without the body',
     async (path) => {
@@ -357,7 +357,7 @@ describe('what clients send as a matter of course', () => {
   );
 
   test.each(['application/json', 'application/x-www-form-urlencoded'])(
-    'a content-type of %s without a body is no mistake where none is needed',
+    'a content-type of %s without a body is accepted if no body is needed',
     async (type) => {
       const headers = { 'content-type': type, 'transfer-encoding': 'chunked' };
       const answer = await send('/v1/nodes/n2/undrain', { method: 'POST', headers, body: '' });
@@ -365,7 +365,7 @@ describe('what clients send as a matter of course', () => {
     },
   );
 
-  test('a body that curl has sent by itself is told which type it is to be of', async () => {
+  test("a body with curl's default content type gets a 415 that names the right one", async () => {
     const headers = { 'content-type': 'application/x-www-form-urlencoded' };
     const { status, body } = await send('/v1/tenants', {
       method: 'POST',
@@ -378,7 +378,7 @@ describe('what clients send as a matter of course', () => {
   });
 });
 
-describe('where a token is set', () => {
+describe('with a token configured', () => {
   const ask = (path: string, authorization?: string) =>
     send(
       path,
@@ -386,7 +386,7 @@ describe('where a token is set', () => {
       guarded.address.port,
     );
 
-  test('it is asked for, and only the right one will do', async () => {
+  test('requests need the correct bearer token', async () => {
     for (const wrong of [undefined, 'Bearer wrong', 'Bearer', 'Basic right', 'right']) {
       const answer = await ask('/v1/status', wrong);
       expect(answer.status).toBe(401);
@@ -397,7 +397,7 @@ describe('where a token is set', () => {
     expect((await ask('/healthz')).status).toBe(200);
   });
 
-  test('whoever guesses waits for the answer, and others do not', async () => {
+  test('responses to wrong tokens are delayed, but valid requests are not', async () => {
     const own = await startHttp(peer, {
       ...{ listen: anywhere, version: VERSION, metrics },
       token: 'right',
@@ -409,7 +409,7 @@ describe('where a token is set', () => {
     expect(await statusFor('right')).toBe(200);
     const refused: number[] = [];
     const guesses = Array.from({ length: 30 }, async () => {
-      // Those that still wait when the server closes get no answer.
+      // Requests that are still delayed when the server closes get no response.
       const status = await statusFor('wrong').catch(() => 0);
       if (status !== 0) refused.push(status);
     });
@@ -421,7 +421,7 @@ describe('where a token is set', () => {
     expect(new Set(refused)).toEqual(new Set([401]));
   });
 
-  test('the token for metrics opens them, and nothing else', async () => {
+  test('the metrics token grants access to /metrics only', async () => {
     const statusOf = async (path: string, token: string) => {
       const headers = { authorization: `Bearer ${token}` };
       return (await fetch(`http://127.0.0.1:${guarded.address.port}${path}`, { headers })).status;
@@ -432,7 +432,7 @@ describe('where a token is set', () => {
     expect(await statusOf('/v1/status', 'scraper')).toBe(401);
   });
 
-  test('without one, other addresses than those of this machine are not listened on', async () => {
+  test('without one, the server refuses to listen on a non-loopback address', async () => {
     const listen = { host: '0.0.0.0', port: 0 };
     await expect(
       startHttp(peer, { listen, token: undefined, version: VERSION, metrics }),
@@ -444,7 +444,7 @@ describe('the console', () => {
   const get = async (path: string, headers: Record<string, string> = {}, server = guarded) =>
     fetch(`http://127.0.0.1:${server.address.port}${path}`, { headers });
 
-  test('is there for everybody, loads nothing from elsewhere, and is in no other frame', async () => {
+  test('needs no token, loads nothing from other origins, and cannot be framed', async () => {
     const page = await get('/');
     expect(page.status).toBe(200);
     expect(page.headers.get('content-type')).toMatch(/^text\/html/);
@@ -465,13 +465,13 @@ describe('the console', () => {
     }
   });
 
-  test('is not sent again where the browser has it', async () => {
+  test('returns 304 for a matching ETag', async () => {
     const tag = (await get('/')).headers.get('etag') ?? '';
     const again = await get('/', { 'if-none-match': tag });
     expect([again.status, await again.text()]).toEqual([304, '']);
   });
 
-  test('opens no way to the API for anybody else', async () => {
+  test('does not open the API to other origins or unauthenticated clients', async () => {
     const own = { origin: `http://127.0.0.1:${http.address.port}` };
     expect((await get('/v1/status', own, http)).status).toBe(200);
     const foreign = { origin: 'http://other.example' };
@@ -516,7 +516,7 @@ describe('watch', () => {
     return { id: field('id'), kind: field('event') ?? '', data: JSON.parse(field('data') ?? '') };
   }
 
-  test('gives each change once and in order, and goes on after the last one seen', async () => {
+  test('delivers each change once and in order, and resumes from Last-Event-ID', async () => {
     const client = await connect();
     const from = peer.store.view().revision;
     for (const name of ['a', 'b', 'c']) await client.call('tenant.create', { name });
@@ -534,14 +534,14 @@ describe('watch', () => {
     expect(rest).toEqual(all.slice(2));
   });
 
-  test('has an id only where a revision is complete', async () => {
+  test('sets an ID only on the last event of a revision', async () => {
     const client = await connect();
     const { body } = await client.call('tenant.create', { name: 'whole' });
     const { revision } = body as { readonly revision: number };
     const own = await events(`from=${revision - 1}`, 4);
     expect(own.map(({ id }) => id)).toEqual([undefined, undefined, undefined, `${revision}`]);
   });
-  /** The text of a stream, until it is enough or the peer ends it. */
+  /** Reads a stream until `isEnough` is true or the peer closes it. */
   async function textOf(query: string, isEnough: (text: string) => boolean): Promise<string> {
     const { port } = http.address;
     const asked = request({ host: '127.0.0.1', port, path: `/v1/watch?${query}` }).end();
@@ -560,7 +560,7 @@ describe('watch', () => {
     return revision;
   };
 
-  test('a client can come back before the first change, and after what it has missed', async () => {
+  test('a client can resume before the first change, and after a compaction', async () => {
     const old = peer.store.view().revision - 1;
     const fresh = await textOf(`from=${old}`, (text) => text.includes('\n\n'));
     expect(fresh).toMatch(new RegExp(`^id: ${old}$`, 'm'));
@@ -572,7 +572,7 @@ describe('watch', () => {
     expect(again).not.toContain('compacted');
   });
 
-  test('an answer that has ended behind another one is not written to any more', async () => {
+  test('does not write to a pipelined response that has already ended', async () => {
     await compact();
     vi.useFakeTimers({ toFake: ['setInterval'] });
     const socket = connectTo(http.address.port, '127.0.0.1');
@@ -580,7 +580,7 @@ describe('watch', () => {
       const get = (query: string) => `GET /v1/watch${query} HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n`;
       socket.write(get('') + get('?from=0'));
       await once(socket, 'data');
-      // The second one has been looked at, and has heard that its changes are gone.
+      // By then the second request has been handled, and has ended with `compacted`.
       await send('/healthz');
       await sleep(50);
       vi.advanceTimersByTime(60_000);

@@ -26,7 +26,7 @@ function served(seed = 1, keptBy: Keeper = 'peers'): Served {
 
 const commit = (key: string) => ({ compares: [], changes: [put(key, key)] });
 
-/** All have gone over, and one of them leads. */
+/** Whether all peers have migrated, and one of them leads. */
 function hasMoved(world: MetaWorld, to: string): boolean {
   const peers = [...world.peers.values()];
   const areThere = peers.every((peer) => placeOf(peer) === to);
@@ -43,7 +43,7 @@ function migrate(world: MetaWorld, to: string): void {
   expect(outcomes).toEqual([undefined]);
 }
 
-/** From the first to each of the others. */
+/** The destinations of successive migrations. */
 const WAYS = [
   ['a store', [TO]],
   ['another store', [TO, OTHER]],
@@ -51,7 +51,7 @@ const WAYS = [
   ['a store and back, twice', [TO, 'embedded', OTHER, 'embedded']],
 ] as const;
 
-test.each(WAYS)('metadata move to %s while nodes keep their leases', (_where, places) => {
+test.each(WAYS)('metadata migrates to %s while nodes keep their leases', (_where, places) => {
   for (let seed = 1; seed <= runs(5) * EFFORT; seed++) {
     const { world, nodes } = served(seed);
     world.commit(commit('test/before'));
@@ -81,20 +81,20 @@ test.each(WAYS)('metadata move to %s while nodes keep their leases', (_where, pl
   }
 });
 
-/** From where `MetaWorld` has them to begin with. */
+/** Each migration, with the store in which `MetaWorld` starts. */
 const STEPS = [
   ['to a store', 'peers', TO],
   ['to another store', 'etcd', TO],
   ['to the peers’ own directories', 'etcd', 'embedded'],
 ] as const;
 
-/** What happens to a peer at any moment of the move, and how long it lasts. */
+/** Faults injected into a peer during the migration, and how each starts and ends. */
 const FAULTS = [
   ['killed', 'kill', 'start'],
   ['paused', 'pause', 'resume'],
 ] as const;
 
-describe.each(STEPS)('on the way %s', (_where, keptBy, to) => {
+describe.each(STEPS)('during a migration %s', (_where, keptBy, to) => {
   test.each(FAULTS)('a leader or another peer may be %s', (_what, begin, end) => {
     for (let seed = 1; seed <= runs(12) * EFFORT; seed++) {
       const { world, nodes } = served(seed, keptBy);
@@ -107,7 +107,7 @@ describe.each(STEPS)('on the way %s', (_where, keptBy, to) => {
       if (begin === 'kill') world.peers.delete(hit.name);
       world.run(1500);
       hit[end]();
-      // One that has been paused leads no more, and does not know it yet.
+      // A leader that was paused may not know yet that it has been deposed.
       world.until('a commit ends', () => world.commit(commit('test/after')).kind === 'committed');
       world.until('all peers are at one place', () => {
         const places = [...world.peers.values()].map((peer) => placeOf(peer));
@@ -126,7 +126,7 @@ function otherThan(world: MetaWorld, leader: MetaPeer): SimProcess {
   return other;
 }
 
-test('metadata stay where a peer does not answer, or the prefix is taken', () => {
+test('a migration fails safely on a bad address, a silent peer or a full store', () => {
   const { world } = served();
   const words: Array<string | undefined> = [];
   const ask = (to: string): void => {

@@ -21,7 +21,7 @@ test.each([
   [30, { '30m': 5.9, '6h': 99 }, false],
   [30, { '6h': 1, '3d': 1 }, true],
   [30, { '6h': 0.9, '3d': 99 }, false],
-  // A short period is used up sooner, and nobody minds what lasts for all of it.
+  // A short period has lower thresholds, but a burn rate below 1 never alerts.
   [7, { '5m': 3.4, '1h': 3.4 }, true],
   [7, { '5m': 3.3, '1h': 3.3 }, false],
   [1, { '5m': 1, '1h': 1 }, true],
@@ -30,7 +30,7 @@ test.each([
   expect(burns(days, rates)).toBe(isAlert);
 });
 
-test('traffic is reckoned by the last minutes, and by less where there is less', () => {
+test('the request rate is averaged over the last minutes, or over less at the start', () => {
   const budget = new Budget();
   expect(budget.perMs(0)).toBe(0);
   budget.spend(5000, { all: 10_000, bad: 0 });
@@ -41,7 +41,7 @@ test('traffic is reckoned by the last minutes, and by less where there is less',
   expect(budget.perMs(30 * MINUTE_MS + 999)).toBeCloseTo(3, 1);
 });
 
-test('a budget is that of its period, to the day', () => {
+test('a budget covers its period, at a granularity of one day', () => {
   const budget = new Budget();
   const objective = { target: 0.9, periodMs: 7 * DAY_MS };
   budget.spend(0, { all: 1000, bad: 50 });

@@ -38,7 +38,7 @@ const plus = (one: Sums, other: Sums, sign = 1): Sums =>
     bad: bad + sign * other[at].bad,
   }));
 
-/** As a node would send it that has counted so much. */
+/** The counts that a node would report for these sums. */
 function countsOf([availability, latency, hitRate]: Sums): ServiceCounts {
   const latencies = [...LATENCY_BOUNDS_MS, Infinity].map(() => 0);
   latencies[LATENCY_BOUNDS_MS.indexOf(5)] = latency.all - latency.bad;
@@ -53,13 +53,13 @@ function countsOf([availability, latency, hitRate]: Sums): ServiceCounts {
   };
 }
 
-/** A leader after another, over one store, and what nodes have counted. */
+/** Successive leaders over one store, and the counters of the nodes. */
 class Scene {
   readonly #store = new TestStore();
   readonly state = this.#store.state;
   readonly counted = new Map(NODES.map((name) => [name, NOTHING]));
   readonly #boots = new Map(NODES.map((name) => [name, 0]));
-  /** What the audit log has of alerts, and what others were told: in their order. */
+  /** Alerts in the audit log, and alerts sent to the sink, in order. */
   readonly events: string[] = [];
   readonly reported: boolean[] = [];
   readonly #sink = { send: ({ isAlerting }: Alert) => void this.reported.push(isAlerting) };
@@ -96,7 +96,7 @@ class Scene {
     this.loop.take({ id: nodeIdOfName(name), bootId, levels }, this.nowUs);
   }
 
-  /** @returns whether the loop had something written, and it was */
+  /** @returns whether the loop proposed a change and it was committed */
   pass(ms: number, wallMs: number, isCommitted: boolean): boolean {
     this.nowUs += ms * 1000;
     const fleet = watchOf(this.state).tick(this.nowUs);
@@ -110,7 +110,7 @@ class Scene {
 
   changeLeader(): void {
     this.loop = new ObjectiveLoop(this.#sink);
-    // Its clock has a zero of its own.
+    // The new leader's monotonic clock has a different origin.
     this.nowUs = (this.nowUs * 7919) % 1e12;
     this.pass(0, 0, false);
   }
@@ -124,7 +124,7 @@ class Scene {
   }
 }
 
-/** The same by the simplest means: all that was ever taken, with its time. */
+/** A reference model that keeps every accepted report with its time. */
 class Model {
   events: ReadonlyArray<{ readonly atMs: number; readonly sums: Sums }> = [];
   taken: ReadonlyMap<string, Sums> = new Map();
@@ -136,7 +136,7 @@ class Model {
 
   take(node: string, sums: Sums): void {
     const grown = plus(sums, this.taken.get(node) ?? NOTHING, -1);
-    // It is of an earlier moment.
+    // Ignore a stale report.
     if (
       Object.values(countsOf(grown))
         .flat()
@@ -186,7 +186,7 @@ const stepArbitrary = fc.oneof(
     weight: 6,
     arbitrary: fc.record({
       kind: fc.constant('pass' as const),
-      // The clock stands still, runs, or jumps; and it runs for long.
+      // The clock stands still, advances or jumps, possibly over many steps.
       ms: fc.oneof(fc.constant(0), fc.integer({ min: 1, max: 5000 }), fc.nat(100 * DAY_MS)),
       times: fc.oneof(fc.constant(1), fc.nat(300)),
       wallMs: fc.nat(1e13),
@@ -195,7 +195,7 @@ const stepArbitrary = fc.oneof(
   },
 );
 
-test('sums are those of a simple model, whatever comes of reports, leaders and clocks', () => {
+test('sums match a reference model for any reports, leader changes and clock jumps', () => {
   fc.assert(
     fc.property(fc.array(stepArbitrary, { minLength: 5, maxLength: 40 }), (steps) => {
       const scene = new Scene();
@@ -215,7 +215,7 @@ test('sums are those of a simple model, whatever comes of reports, leaders and c
             );
             break;
           case 'late':
-            // A report from the start comes late, and says nothing that was not known.
+            // The initial report arrives late, and adds no information.
             scene.report(step.node, NOTHING);
             break;
           case 'restart':
@@ -245,7 +245,7 @@ test('sums are those of a simple model, whatever comes of reports, leaders and c
   );
 });
 
-test('whoever leads, each operation that nodes have counted is in the sums once', () => {
+test('each operation is counted exactly once across leader changes', () => {
   const change = fc.record({
     node,
     sums: sumsArbitrary,
@@ -277,7 +277,7 @@ test('whoever leads, each operation that nodes have counted is in the sums once'
   );
 });
 
-test('an alert begins once and ends once, in the audit log and for others, whoever leads', () => {
+test('an alert fires and resolves once, in the audit log and the sink, across leaders', () => {
   const scene = new Scene();
   const [{ all, bad }, ...others] = NOTHING;
   const second = (failed: number): void => {
@@ -290,7 +290,7 @@ test('an alert begins once and ends once, in the audit log and for others, whoev
   scene.changeLeader();
   for (let seconds = 0; seconds < 10; seconds++) second(100);
   expect([scene.events, scene.reported]).toEqual([['objective.alert'], [true]]);
-  // In the last minutes nothing has failed any more.
+  // No more requests fail from here on.
   for (let seconds = 0; seconds < 400; seconds++) second(0);
   expect(scene.events).toEqual(['objective.alert']);
   for (let seconds = 0; seconds < 1800; seconds++) second(0);

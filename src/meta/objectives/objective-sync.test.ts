@@ -4,7 +4,7 @@ import { ObjectiveSync } from './objective-sync.ts';
 
 const [NEW, OLD] = ['new', 'old'].map(nodeIdOfName);
 
-/** Four times a second, what is wanted; and every second the new node says what it knows. */
+/** Syncs four times a second. Only the new node reports its state, once a second. */
 function tellFor(seconds: number, sync: ObjectiveSync, wanted: string, from = 0) {
   const reported = { new: 0, old: 0 };
   let knows = '';
@@ -19,25 +19,25 @@ function tellFor(seconds: number, sync: ObjectiveSync, wanted: string, from = 0)
   return reported;
 }
 
-test('who reports is told once, and who never does more and more seldom', () => {
+test('a node that reports is synced once, and a silent one is retried with backoff', () => {
   const sync = new ObjectiveSync();
   expect(tellFor(60, sync, 'shop')).toEqual({ new: 1, old: 4 });
   expect(tellFor(3600, sync, 'shop blog', 60).old).toBeLessThan(20);
 });
 
-test('nobody is told of nothing, but who still reports', () => {
+test('with no objectives, only a node that still reports is synced', () => {
   const sync = new ObjectiveSync();
   expect(tellFor(60, sync, '')).toEqual({ new: 0, old: 0 });
   sync.heard(NEW, false, 60_000_000);
   expect(sync.due(new Set([NEW, OLD]), '', 60_000_000)).toEqual([NEW]);
 });
 
-test('a node that has lost what it knew is told again', () => {
+test('a node that has lost its objectives is synced again', () => {
   const sync = new ObjectiveSync();
   const due = (nowUs: number) => sync.due(new Set([NEW]), 'shop', nowUs);
   expect(due(0)).toEqual([NEW]);
   sync.heard(NEW, true, 1_000_000);
   expect(due(3_000_000)).toEqual([]);
-  // It was started anew, and is silent.
+  // It has restarted, and no longer reports.
   expect(due(7_000_000)).toEqual([NEW]);
 });

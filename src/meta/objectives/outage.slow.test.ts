@@ -5,13 +5,13 @@ import type { SimClient } from '../../../test/harness/simulated/client.ts';
 
 const NODES = ['n1', 'n2', 'n3'];
 const ASK_MS = 200;
-/** Keys all over the slots: each is asked for at every node, and one of them serves it. */
+/** Keys spread over the slots. Each is requested from every node, and one node serves it. */
 const ASKED = Array.from({ length: 32 }, (_, key) => ['GET', `k${key}`]);
 
-/** A whole cluster whose clients ask for the same at every moment, whatever becomes of it. */
+/** A full cluster under constant client load, even during failures. */
 class BusyWorld extends AdminWorld {
   readonly #clients: readonly SimClient[];
-  /** Time in which slots had no living primary, times their share. */
+  /** Time without a live primary, weighted by the share of slots. */
   lostMs = 0;
 
   constructor() {
@@ -21,7 +21,7 @@ class BusyWorld extends AdminWorld {
     this.#clients = NODES.map((name) => this.connect(name));
   }
 
-  /** Lets time pass, and counts how long slots are not served. */
+  /** Advances time, and counts how long slots are not served. */
   serve(milliseconds: number): void {
     for (let ms = 0; ms < milliseconds; ms += 10) {
       if (ms % ASK_MS === 0) for (const client of this.#clients) client.send(...ASKED);
@@ -41,20 +41,20 @@ class BusyWorld extends AdminWorld {
   }
 }
 
-test('an outage burns the budget that it takes by arithmetic, and an alert says so', () => {
+test('an outage burns the expected error budget, and raises an alert', () => {
   const world = new BusyWorld();
   const target = 0.99;
   const objectives = [{ kind: 'availability', target } as const];
   world.call('objective.set', { tenant: 'default', objectives });
   world.serve(10_000);
   expect(world.availability).toMatchObject({ budgetLeft: 1, isAlerting: false });
-  // Some shards have both of their copies there: these are given up after a while, and begin empty.
+  // Some shards lose both copies, and restart empty after a timeout.
   for (const name of ['n1', 'n2']) world.process(name).kill();
   world.serve(15_000);
   const burnt = world.lostMs / 25_000 / (1 - target);
   expect(burnt).toBeGreaterThan(10);
   const { budgetLeft, burnRates, isAlerting } = world.availability;
-  // The leader counts from the last heartbeat on, and looks four times a second.
+  // The leader counts from the last heartbeat, and checks four times a second.
   const isClose = (figure: number) => Math.abs(figure / burnt - 1) < 0.05;
   expect([1 - budgetLeft, ...burnRates.map(({ rate }) => rate)].every(isClose)).toBe(true);
   expect(isAlerting).toBe(true);

@@ -13,7 +13,7 @@ import { Outages } from './outages.ts';
 const NODES = ['a', 'b', 'c'].map(nodeIdOfName);
 const SHARDS = 4;
 const HEARTBEAT_MS = 250;
-/** After so long a silence a node is found dead. */
+/** The silence after which a node is declared dead. */
 const DEAD_MS = 1100;
 const TICK_MS = 50;
 
@@ -30,7 +30,7 @@ function mapOf(primaries: ReadonlyArray<NodeId | null>): ShardMap {
   return { epoch: asEpoch(1), shards };
 }
 
-/** A node dies at some moment, and each of its shards gets another primary so long after. */
+/** When a node dies, and how long each of its shards takes to get a new primary. */
 const deathArbitrary = fc.record({
   node: fc.nat(2),
   afterMs: fc.integer({ min: 0, max: 5000 }),
@@ -40,7 +40,7 @@ const deathArbitrary = fc.record({
   }),
 });
 
-test('what is lost is the time without a living primary, by its share of the slots', () => {
+test('downtime is the time without a live primary, weighted by the share of slots', () => {
   fc.assert(
     fc.property(
       fc.array(fc.nat(2), { minLength: SHARDS, maxLength: SHARDS }),
@@ -75,7 +75,7 @@ test('what is lost is the time without a living primary, by its share of the slo
   );
 });
 
-test('a primary that is replaced while it lives costs nothing, and nor does one of a new leader', () => {
+test('switching from a live primary is no downtime, even to a node not heard from yet', () => {
   const outages = new Outages(1_000_000);
   const fleet = {
     mayHoldLease: () => true,
@@ -86,7 +86,7 @@ test('a primary that is replaced while it lives costs nothing, and nor does one 
   expect(outages.isRecent(3_000_000)).toBe(false);
 });
 
-test('what nobody looked at costs a few seconds at most', () => {
+test('a gap between ticks counts as at most five seconds of downtime', () => {
   const outages = new Outages(0);
   const fleet = { mayHoldLease: () => false, heardAgoMs: () => undefined };
   expect(outages.tick(mapOf([null]), fleet, 1_000_000)).toBe(1000);

@@ -12,7 +12,7 @@ const addition = fc.record({
   isWrittenDown: fc.boolean(),
 });
 
-test('a ring has the sums of its newest buckets, also after it was written down', () => {
+test('a ring sums its newest buckets, also after being saved and restored', () => {
   fc.assert(
     fc.property(fc.array(addition), fc.nat(BUCKETS), (additions, asked) => {
       let ring = new Ring(BUCKET_MS, BUCKETS);

@@ -29,7 +29,7 @@ function bookOf(...objectives: Objective[]): TenantBudgets {
   return budgets;
 }
 
-/** By kind, in thousandths. */
+/** The remaining budget by kind, in thousandths. */
 const leftIn = (budgets: TenantBudgets): Record<string, number> =>
   Object.fromEntries(
     [...budgets.statuses(NONE)].map(([kind, { budgetLeft }]) => [
@@ -38,7 +38,7 @@ const leftIn = (budgets: TenantBudgets): Record<string, number> =>
     ]),
   );
 
-test('a budget goes on with another target, and begins anew where something else is counted', () => {
+test('a budget survives a new target, and resets with a new latency threshold', () => {
   const budgets = bookOf(AVAILABLE, FAST);
   const latencies = LATENCY_BOUNDS_MS.map((bound) => (bound === 5 ? 95 : bound === 10 ? 5 : 0));
   const taken = counts({ operations: 100, failed: 5, latencies: [...latencies, 0] });
@@ -48,13 +48,13 @@ test('a budget goes on with another target, and begins anew where something else
   expect(leftIn(budgets)).toEqual({ availability: 750, latency: 500 });
   budgets.promise([AVAILABLE, { ...FAST, thresholdMs: 10 }]);
   expect(leftIn(budgets)).toEqual({ availability: 500, latency: 1000 });
-  // What is taken away has nothing left of it when it comes back.
+  // An objective that is removed and added again starts with a full budget.
   budgets.promise([FAST]);
   budgets.promise([AVAILABLE, FAST]);
   expect(leftIn(budgets)).toEqual({ availability: 1000, latency: 1000 });
 });
 
-test('refusals for want of a primary are failures, unless they are reckoned as lost already', () => {
+test('requests refused for lack of a primary are failures, unless counted as downtime', () => {
   const refused = { bootId: 'a', counts: counts({ operations: 95, unserved: 5 }) };
   const one = bookOf(AVAILABLE);
   one.take(NODE, refused, false);
@@ -64,17 +64,17 @@ test('refusals for want of a primary are failures, unless they are reckoned as l
   expect(leftIn(other)).toEqual({ availability: 1000 });
 });
 
-test('lost time costs as much as was done in it before, down to the last operation', () => {
+test('downtime is charged at the earlier request rate, without rounding loss', () => {
   const budgets = bookOf(AVAILABLE);
   budgets.take(NODE, { bootId: 'a', counts: counts({ operations: 90 }) }, false);
   budgets.pass(9000);
-  // Ten operations a second, in steps that are less than one each.
+  // Ten operations a second, in steps of less than one operation.
   for (let step = 0; step < 20; step++) budgets.lose(25);
   const [{ rings }] = budgets.record('shop', NONE).budgets;
   expect(rings[0]).toEqual({ newest: 0, all: [95], bad: [5] });
 });
 
-test('what was written down is taken up by the same objectives alone', () => {
+test('stored budgets are restored only for objectives with the same creation time', () => {
   const budgets = bookOf(AVAILABLE);
   budgets.take(NODE, { bootId: 'a', counts: counts({ operations: 100, failed: 5 }) }, false);
   const record = budgets.record('shop', NONE);

@@ -7,7 +7,7 @@ import { KEYS, PlainStore, prefix, transactionPlan } from './test-support.ts';
 
 const AMPLE = { revisionsMax: 1000, lengthMax: 1_000_000 };
 
-describe('against a store that keeps every state', () => {
+describe('compared with a reference store that keeps every state', () => {
   test('commits, conflicts and reads are the same', () => {
     fc.assert(
       fc.property(fc.array(transactionPlan, { maxLength: 40 }), prefix, (plans, listed) => {
@@ -66,7 +66,7 @@ describe('against a store that keeps every state', () => {
     );
   });
 
-  test('the history has what changed with each revision, as far back as it is bound to go', () => {
+  test('the history has the changes of each revision, back to its retention limit', () => {
     fc.assert(
       fc.property(
         fc.array(transactionPlan, { maxLength: 40 }),
@@ -118,7 +118,7 @@ function expectHistory(keyspace: Keyspace, plain: PlainStore): void {
 }
 
 describe('a commit', () => {
-  test('that changes nothing makes no revision', () => {
+  test('that changes nothing creates no revision', () => {
     const keyspace = new Keyspace();
     const absent = { kind: 'delete', key: 'a' } as const;
     expect(keyspace.commit({ compares: [], changes: [absent] }, AMPLE).revision).toBe(0);
@@ -127,7 +127,7 @@ describe('a commit', () => {
     expect(keyspace.commit({ compares: [], changes: [put] }, AMPLE).revision).toBe(1);
   });
 
-  test('of which one compare fails leaves all as it was, and says what is there', () => {
+  test('with a failed compare changes nothing, and returns the current entries', () => {
     const keyspace = new Keyspace();
     const put = (key: string, value: string) => ({ kind: 'put', key, value }) as const;
     keyspace.commit({ compares: [], changes: [put('a', '1'), put('b', '1')] }, AMPLE);

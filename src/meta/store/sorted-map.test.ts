@@ -57,7 +57,7 @@ function expectSame(view: SortedView<number>, model: ReadonlyMap<string, number>
   expect(view.get('k/none')).toBeUndefined();
 }
 
-test('it is a sorted map, and what was frozen never changes', () => {
+test('behaves as a sorted map, and frozen views never change', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps: readonly Step[]) => {
       const map = new SortedMap<number>();

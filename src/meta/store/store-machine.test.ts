@@ -14,7 +14,7 @@ class Turn {
     this.#callbacks.push(callback);
   }
 
-  /** Until nothing is left to do. */
+  /** Runs callbacks until none is left. */
   end(): void {
     for (let next = this.#callbacks.shift(); next; next = this.#callbacks.shift()) next();
   }
@@ -26,7 +26,7 @@ function commit(machine: StoreMachine, transaction: Transaction, revisionsMax = 
   return decodeApplied(machine.apply(command)).revision;
 }
 
-/** The bytes of a snapshot, cut every `length`. */
+/** The bytes of a snapshot, in chunks of `length`. */
 function cut(pieces: Iterable<Uint8Array>, length: number): Uint8Array[] {
   const all = Buffer.concat([...pieces]);
   const cuts: Uint8Array[] = [];
@@ -34,7 +34,7 @@ function cut(pieces: Iterable<Uint8Array>, length: number): Uint8Array[] {
   return cuts;
 }
 
-/** Follows a prefix as a client would: reads anew and goes on when it has fallen behind. */
+/** Watches a prefix as a client would, and restarts the watch after a compaction. */
 class Follower {
   readonly #machine: StoreMachine;
   readonly #prefix: string;
@@ -74,7 +74,7 @@ function byKey(events: readonly WatchEvent[]): WatchEvent[] {
 }
 
 describe('a watch', () => {
-  test('is told each change once and in order, over restored snapshots and compactions', () => {
+  test('receives each change once and in order, across restores and compactions', () => {
     const step = fc.oneof(
       { weight: 6, arbitrary: fc.record({ kind: fc.constant('commit'), plan: transactionPlan }) },
       { weight: 2, arbitrary: fc.record({ kind: fc.constant('turn') }) },
@@ -85,7 +85,7 @@ describe('a watch', () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), fc.nat(20), (steps, revisionsMax) => {
         const turn = new Turn();
-        // One peer applies all; the other is now and then sent a snapshot instead.
+        // One peer applies every command; the other only gets occasional snapshots.
         const ahead = new StoreMachine(turn);
         const behind = new StoreMachine(turn);
         const plain = new PlainStore();
@@ -130,7 +130,7 @@ describe('a watch', () => {
     );
   });
 
-  test('that is cancelled by another one’s handler is told nothing more', () => {
+  test('that is cancelled by the handler of another receives no more events', () => {
     const turn = new Turn();
     const machine = new StoreMachine(turn);
     const reported: string[] = [];
@@ -153,7 +153,7 @@ describe('a watch', () => {
     expect(reported).toEqual(['first']);
   });
 
-  test('of far more changes than one turn tells comes to its end', () => {
+  test("receives a backlog far larger than one turn's batch in full", () => {
     const turn = new Turn();
     const machine = new StoreMachine(turn);
     for (let number = 0; number < 9000; number++) {
@@ -167,7 +167,7 @@ describe('a watch', () => {
 });
 
 describe('a snapshot', () => {
-  test('restores all there was when it was begun, whatever is applied while it is written', () => {
+  test('restores the state at its start, despite commits while it is written', () => {
     const plans = fc.array(transactionPlan, { maxLength: 30 });
     fc.assert(
       fc.property(plans, plans, fc.integer({ min: 1, max: 50 }), (before, during, length) => {
@@ -190,7 +190,7 @@ describe('a snapshot', () => {
     );
   });
 
-  test('of 10,000 tenants, 1,000 nodes and 10,000 events comes in small pieces and keeps all', () => {
+  test('of 10,000 tenants, 1,000 nodes and 10,000 events round-trips in small chunks', () => {
     const machine = new StoreMachine(new Turn());
     const put = (key: string): void => {
       const value = JSON.stringify({ key, words: 'x'.repeat(300) });
@@ -213,7 +213,7 @@ describe('a snapshot', () => {
   });
 });
 
-test('commands come back from their bytes as they were', () => {
+test('commands round-trip through their encoding', () => {
   fc.assert(
     fc.property(transactionPlan, fc.nat(), fc.nat(), (plan, revisionsMax, lengthMax) => {
       const transaction = new PlainStore().transaction(plan);

@@ -46,8 +46,8 @@ const countReads = (bytes: string | Uint8Array): number => String(bytes).split('
 
 const answered = (tally: Tally): number => tally.reads.count + tally.writes.count;
 
-// Node fires a timer up to a millisecond early, as other clocks see it: times are compared with
-// that much to spare.
+// Node can fire a timer up to a millisecond early by other clocks, so time comparisons
+// allow that much slack.
 
 describe.skipIf(redisServerIsMissing())('a load on redis-server', () => {
   test('fills every key once, and then hits on each read', async () => {
@@ -67,7 +67,7 @@ describe.skipIf(redisServerIsMissing())('a load on redis-server', () => {
     expect(loaded.hits).toBeLessThan(1_700);
   });
 
-  test('comes to its end also where a thread has nothing to do', async () => {
+  test('finishes even if a thread has no work', async () => {
     await using server = await startRedisServer();
     const few = { ...workload, keyCount: 1 };
     await using fleet = await Fleet.open(plan(server.port, { workload: few, threads: 3 }));
@@ -82,7 +82,7 @@ describe.skipIf(redisServerIsMissing())('a load on redis-server', () => {
     expect([hits, misses]).toEqual([0, 1000]);
   });
 
-  test('runs for as long as it should, at the rate it should', async () => {
+  test('runs for the given duration at the given rate', async () => {
     await using server = await startRedisServer();
     await using fleet = await Fleet.open(plan(server.port));
     const order = { ...once1000, requests: Infinity, durationMs: 500, ratePerSecond: 2_000 };
@@ -92,7 +92,7 @@ describe.skipIf(redisServerIsMissing())('a load on redis-server', () => {
     expect(elapsedUs).toBeGreaterThanOrEqual(499_000);
   });
 
-  test('counts error replies by their word, with an example, and not as answered', async () => {
+  test('counts error replies by code, with an example, and not as answered', async () => {
     await using server = await startRedisServer('--maxmemory', '1mb');
     await using fleet = await Fleet.open(plan(server.port));
     const tally = await fleet.load(0, once1000);
@@ -102,7 +102,7 @@ describe.skipIf(redisServerIsMissing())('a load on redis-server', () => {
     expect(answered(tally)).toBe(tally.answered);
   });
 
-  test('lets itself in with a secret, and says why it is not let in', async () => {
+  test('authenticates with a secret, and reports authentication failures', async () => {
     await using server = await startRedisServer('--requirepass', 'sesame');
     const address = { host: '127.0.0.1', port: server.port };
     const open = (secret: string | undefined) =>
@@ -117,7 +117,7 @@ describe.skipIf(redisServerIsMissing())('a load on redis-server', () => {
     expect((await refused.load(0, once1000)).errors.get('NOAUTH')?.count).toBe(1000);
   });
 
-  test('goes on after connections break, and counts what they took along', async () => {
+  test('continues after connections break, and loses only requests in flight', async () => {
     await using server = await startRedisServer();
     await using fleet = await Fleet.open(plan(server.port));
     const client = new Redis(server.port, '127.0.0.1');
@@ -137,7 +137,7 @@ describe.skipIf(redisServerIsMissing())('a load on redis-server', () => {
 });
 
 describe('a load', () => {
-  test('on nobody says so', async () => {
+  test('on a closed port fails with a connection error', async () => {
     const port = await freePort();
     await expect(Fleet.open(plan(port))).rejects.toMatchObject({
       code: 'ERR_CACHECTL_CONNECT',
@@ -145,7 +145,7 @@ describe('a load', () => {
     });
   });
 
-  test('on a server that falls silent is given up, with what it still owes', async () => {
+  test('on a silent server times out, and counts the unanswered requests', async () => {
     await using server = await startScripted((socket) => {
       socket.once('data', () => {});
     });
@@ -155,7 +155,7 @@ describe('a load', () => {
   });
 
   test.each([undefined, 3_000])(
-    'never has more in flight on a connection than its pipeline, at the rate %s',
+    'never exceeds the pipeline depth on a connection, at the rate %s',
     async (ratePerSecond) => {
       let most = 0;
       await using server = await startScripted((socket) => {
@@ -190,11 +190,11 @@ describe('a load', () => {
     const shape = { workload: reads, connections: 300, threads: 2 };
     await using fleet = await Fleet.open(plan(server.port, shape));
     expect((await fleet.load(0, once1000)).answered).toBe(1000);
-    // The system makes connections by itself, and the server hears of each when it has time for it.
+    // The kernel completes connections first; the server may accept them later.
     await expect.poll(() => sockets).toBe(300);
   });
 
-  test('sends the same requests in the same round, and others in another', async () => {
+  test('sends the same requests for the same round, and different ones for another', async () => {
     let sent = '';
     await using server = await startScripted((socket) => {
       socket.on('data', (bytes) => {
@@ -215,7 +215,7 @@ describe('a load', () => {
     expect(rounds[2]).not.toBe(rounds[0]);
   });
 
-  test('counts what was due and never sent, with how long it had waited', async () => {
+  test('counts requests that were due but never sent, with their wait time', async () => {
     await using server = await startScripted((socket) => {
       socket.on('data', () => setTimeout(() => socket.write('$-1\r\n'), 20));
     });
@@ -229,7 +229,7 @@ describe('a load', () => {
     expect(tally.answered).toBeLessThanOrEqual(26);
     expect(tally.answered + tally.unsent).toBeGreaterThanOrEqual(498);
     expect(tally.reads.count).toBe(tally.answered + tally.unsent);
-    // The last one had just come due, the first ones have waited for all of the run.
+    // The last request had just come due; the first ones waited for the whole run.
     expect(tally.reads.percentile(50)).toBeGreaterThan(150_000);
     expect(tally.reads.max).toBeGreaterThan(400_000);
   });
@@ -246,10 +246,10 @@ describe('a load', () => {
     expect(elapsedUs / 1000).toBeLessThanOrEqual(performance.now() - startedMs);
   });
 
-  test('tells of a stall to the full in an open run, and hardly in a closed one', async () => {
+  test('shows a stall in full in an open-loop run, but barely in a closed-loop one', async () => {
     let requests = 0;
     let stall: Promise<unknown> | undefined;
-    // Answers at once, but for 600 ms after the first 50 requests.
+    // Replies at once, except for a 600 ms stall after the first 50 requests.
     const answer = async (socket: Socket, count: number): Promise<void> => {
       requests += count;
       if (requests >= 50) await (stall ??= sleep(600));
@@ -265,9 +265,9 @@ describe('a load', () => {
     requests = 0;
     stall = undefined;
     const open = await fleet.load(0, { ...timed, ratePerSecond: 500 });
-    // Only the two requests in flight have met the stall in the closed run.
+    // In the closed-loop run, the stall affects only the two requests in flight.
     expect(closed.reads.percentile(90)).toBeLessThan(200_000);
-    // 300 of 500 were due while it lasted: half of all waited for 200 ms and more.
+    // 300 of 500 were due during the stall: many waited for 200 ms or more.
     expect(open.reads.percentile(75)).toBeGreaterThan(200_000);
     expect(open.reads.count).toBeGreaterThan(450);
   });

@@ -59,7 +59,7 @@ function parse(output: OutputBuffer, count: number): Buffer[][] {
 }
 
 describe('requests', () => {
-  test('are what the workload says', () => {
+  test('conform to the workload', () => {
     fc.assert(
       fc.property(workloads, fc.nat(100), (workload, stream) => {
         const { keyBytes, valueBytes, ttlMs, keyCount } = workload;
@@ -76,7 +76,7 @@ describe('requests', () => {
     );
   });
 
-  test('of the same stream are the same, and of another stream others', () => {
+  test('are the same for one stream, and differ between streams', () => {
     const workload = { ...plain, readFraction: 0.5, theta: 0.9 };
     const take = (stream: number) =>
       read(new LoadSource(workload, new RequestWriter(workload), stream), 200);
@@ -84,7 +84,7 @@ describe('requests', () => {
     expect(take(3)).not.toEqual(take(4));
   });
 
-  test('name as many different keys as there are, the same for reads and writes', () => {
+  test('use a distinct name for each key, the same for reads and writes', () => {
     for (const keyBytes of [
       { min: 3, max: 3 },
       { min: 6, max: 6 },
@@ -110,7 +110,7 @@ describe('requests', () => {
     expect(Buffer.from(output.view()).toString()).toContain('key:000000004711');
   });
 
-  test('reach both ends of a range of value sizes, in proportion between', () => {
+  test('cover both ends of the value size range, with a mean near the middle', () => {
     const workload = { ...plain, valueBytes: { min: 10, max: 50_000 } };
     const sizes = read(new FillSource(workload, new RequestWriter(workload), 1000), 500).map(
       ([, , value]) => value.length,
@@ -122,7 +122,7 @@ describe('requests', () => {
     expect(mean).toBeLessThan(30_000);
   });
 
-  test('are reads as often as they should be', () => {
+  test('match the read fraction', () => {
     const workload = { ...plain, readFraction: 0.9 };
     const requests = read(new LoadSource(workload, new RequestWriter(workload), 0), 10_000);
     const reads = requests.filter(([name]) => name.toString() === 'GET').length;

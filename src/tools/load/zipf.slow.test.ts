@@ -30,13 +30,13 @@ function deviation(theta: number, count: number, seed: number, law = theta): num
 }
 
 describe('Zipf', () => {
-  test.each([0.2, 0.5, 0.99, 1, 1.01, 1.5, 3])('theta %f follows its law', (theta) => {
+  test.each([0.2, 0.5, 0.99, 1, 1.01, 1.5, 3])('theta %f matches the distribution', (theta) => {
     for (const count of [2, 3, 10, 1_000, 20_000]) {
       expect(deviation(theta, count, count)).toBeLessThan(5);
     }
   });
 
-  test('a theta off by three hundredths is told apart by the same measure', () => {
+  test('the same statistic detects a theta that is off by 0.03', () => {
     expect(deviation(0.99, 1_000, 1, 1.02)).toBeGreaterThan(5);
   });
 
@@ -56,7 +56,7 @@ describe('Zipf', () => {
     expect(firsts / DRAWS).toBeCloseTo(1 / harmonic, 2);
   });
 
-  test('one key is always that key', () => {
+  test('a key space of one key draws that key', () => {
     const zipf = new Zipf(1, 0.99);
     expect(zipf.draw(new SeededRandom(1))).toBe(0);
   });

@@ -114,7 +114,7 @@ test('each tenant costs a fixed number of calls, and commits are shared @all', a
   expect(await world.apply(text)).toHaveLength(2000);
   expect(world.calls).toBeLessThan(3020);
   expect(world.call('config.list', {}).revision - revision).toBeLessThan(1500);
-  // More tenants than one page has.
+  // More tenants than fit on one page.
   expect(await world.apply(text, { prunes: true })).toEqual([]);
   expect(world.calls).toBeLessThan(4040);
 

@@ -21,7 +21,7 @@ configs:
   limits: { max-clients: 100 }
 `;
 
-test('values get one form, and names stay as written', () => {
+test('values are normalized, and names stay as written', () => {
   const { tenants } = read(COMPLETE);
   expect([...(tenants?.keys() ?? [])]).toEqual(['shop', '007']);
   const shop = tenants?.get('shop');
@@ -107,13 +107,13 @@ test('all problems are reported at once, by line', () => {
 });
 
 test.each(['secret: hunter2', 'secret: [hunter2', "users: { app: { rules: '>hunter2' } }"])(
-  'the secret in %j is refused without being repeated',
+  'the secret in %j is rejected without being echoed',
   (line) => {
     expect(() => read(tenant(line))).toThrow(/^a.yaml:4: (?!.*hunter2)/s);
   },
 );
 
-test('secrets lose their line end, and must be one line that is not empty', () => {
+test('secrets lose their trailing newline, and must be a single non-empty line', () => {
   const manifest = read(COMPLETE);
   const { secrets, warnings } = resolveSecrets(
     manifest,

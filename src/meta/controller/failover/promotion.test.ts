@@ -33,17 +33,17 @@ interface Position {
   readonly lagMs?: number;
 }
 
-/** What is known of all learners. */
+/** Facts that apply to all learners. */
 interface LearnerFacts {
-  /** A move takes it out. */
+  /** A move is removing it. */
   readonly isLeaving?: boolean;
-  /** By its last heartbeat, which says that its copy is whole; undefined: there was none. */
+  /** From its last heartbeat, which reports a complete copy; undefined: no heartbeat. */
   readonly lagBytes?: number;
-  /** How long ago it last had all; 0 where absent. */
+  /** How long ago it was last caught up. Default: 0. */
   readonly lagMs?: number;
-  /** A move copies to it, since the map of this epoch. Its heartbeats are by that of epoch 5. */
+  /** The epoch at which a move began copying to it. Its heartbeats carry map epoch 5. */
   readonly joinsAt?: number;
-  /** When this leader heard the primary last; undefined: it never did. */
+  /** How long ago this leader last heard from the primary; undefined: never. */
   readonly heardAgoMs?: number | undefined;
 }
 
@@ -51,10 +51,10 @@ interface LearnerFacts {
 class Failover {
   readonly state = new ClusterState();
   readonly alive = new Set<NodeId>(replicas);
-  /** Those that live, and have sent this leader no heartbeat yet. */
+  /** Live nodes that have not sent this leader a heartbeat yet. */
   readonly unheard = new Set<NodeId>();
   readonly silentMs = new Map<NodeId, number>();
-  /** Replicas whose heartbeats say that their copy is being made. */
+  /** Replicas whose heartbeats report a full sync in progress. */
   readonly copying = new Set<NodeId>();
   readonly reports = new Map<NodeId, ReportCall>();
   readonly loop: PromotionLoop;
@@ -191,7 +191,7 @@ function promoted(step: LoopStep): Array<NodeId | null> {
 }
 
 describe('a promotion', () => {
-  test('takes of each shard the whole copy that is furthest, all in one epoch', () => {
+  test('picks the most advanced complete copy of each shard, all in one epoch', () => {
     const position = fc.record({ epoch: fc.nat({ max: 3 }), offset: fc.nat({ max: 9 }) });
     const table = fc.array(fc.tuple(position, position, position), { minLength: 1, maxLength: 8 });
     fc.assert(
@@ -204,7 +204,7 @@ describe('a promotion', () => {
             shards.map((positions) => positions[index]),
           );
         }
-        // Those without a whole copy are left as they are.
+        // Shards without a complete copy stay unchanged.
         const step = failover.step(200);
         const expected = shards.filter((row) => row.some(({ epoch }) => epoch > 0));
         const primaries = promoted(step);
@@ -225,7 +225,7 @@ describe('a promotion', () => {
     );
   });
 
-  test('of thousands of shards is several commits, each short enough for the store', () => {
+  test('of thousands of shards is split into commits that fit the Raft limit', () => {
     const failover = new Failover({ shards: 16_384 });
     failover.step();
     for (const node of replicas) {
@@ -240,14 +240,14 @@ describe('a promotion', () => {
     expect(length).toBeLessThan(RAFT_LIMITS.commandBytesMax);
   });
 
-  test('spreads shards of which no copy is left', () => {
+  test('spreads shards with no remaining copy across the nodes', () => {
     const failover = new Failover({ shards: 3 });
     failover.step();
     const begun = promoted(failover.step(GONE_AFTER_MS));
     expect(new Set(begun)).toEqual(new Set(replicas));
   });
 
-  test('begins no shard empty while any copy of it may come back', () => {
+  test('does not restart a shard empty while a copy may still come back', () => {
     const failover = new Failover();
     const [away, ...others] = replicas;
     failover.step();
@@ -259,7 +259,7 @@ describe('a promotion', () => {
     expect(promoted(failover.step(1))).toHaveLength(1);
   });
 
-  test('asks whoever comes back in time before it begins a shard empty', () => {
+  test('queries a node that returns in time instead of restarting a shard empty', () => {
     const failover = new Failover();
     const [away, ...others] = replicas;
     failover.step();
@@ -276,7 +276,7 @@ describe('a promotion', () => {
     expect(promoted(failover.step(500))).toEqual([away]);
   });
 
-  test('waits for a late answer where the others had less, as long as the node lives', () => {
+  test('waits for a late report from a live node that was ahead of the others', () => {
     const [late, ...others] = replicas;
     for (const [offset, isAwaited] of [
       [6, true],
@@ -293,7 +293,7 @@ describe('a promotion', () => {
     }
   });
 
-  test('waits for a node that has just come back, of which nobody knows how far it is', () => {
+  test('waits for a node that has just returned and whose offset is unknown', () => {
     const failover = new Failover();
     const [back, ...others] = replicas;
     failover.unheard.add(back);
@@ -304,7 +304,7 @@ describe('a promotion', () => {
     expect(promoted(failover.step())).toEqual([back]);
   });
 
-  test('waits for a node that lives and was last heard seconds ago: it may have more by now', () => {
+  test('waits for a live node last heard seconds ago, which may be ahead by now', () => {
     const [late, ...others] = replicas;
     for (const [silentMs, isAwaited] of [
       [2600, false],
@@ -318,7 +318,7 @@ describe('a promotion', () => {
     }
   });
 
-  test('waits for a replica whose copy is being made anew: the one before may have had more', () => {
+  test('waits for a replica in full sync, whose previous copy may be ahead', () => {
     const failover = new Failover();
     const [late, ...others] = replicas;
     failover.copying.add(late);
@@ -329,7 +329,7 @@ describe('a promotion', () => {
     expect(promoted(failover.step())).toEqual([late]);
   });
 
-  test('rests on the dead node, the new one and the epoch', () => {
+  test('is conditional on the dead node, the new primary and the epoch', () => {
     const failover = new Failover();
     failover.step();
     for (const node of replicas) failover.report(node, [{ epoch: 3, offset: 1 }]);
@@ -342,7 +342,7 @@ describe('a promotion', () => {
     expect(keys).toContain(METADATA_KEYS.node(replicas[0]));
   });
 
-  test('is not begun while the primary may hold a lease, whatever the store says', () => {
+  test('does not start while the primary may hold a lease, even if stored as down', () => {
     const failover = new Failover({ isDeadAlive: true });
     expect(failover.step().pushes ?? []).toEqual([]);
     failover.alive.delete(dead);
@@ -353,7 +353,7 @@ describe('a promotion', () => {
     ['primary', 1],
     ['quorum', 2],
     ['replica', 3],
-  ])('with acknowledgements by %s waits for %i of three replicas', (ack, needed) => {
+  ])('with ack level %s waits for %i of three replicas', (ack, needed) => {
     const failover = new Failover({ ack });
     failover.step();
     for (const [index, node] of replicas.entries()) {
@@ -364,7 +364,7 @@ describe('a promotion', () => {
     expect(promoted(failover.step(200))).toEqual([replicas[needed - 1]]);
   });
 
-  test('waits for a dead replica that may have acknowledged writes, but not for ever', () => {
+  test('waits for a dead replica that may have acknowledged writes, but not forever', () => {
     const failover = new Failover({ ack: 'replica' });
     failover.step();
     failover.report(replicas[0], [{ epoch: 3, offset: 1 }]);
@@ -378,7 +378,7 @@ describe('a promotion', () => {
     expect(step.commit?.events[0].words).toContain('may lack writes that replicas acknowledged');
   });
 
-  test('never takes a copy that is not whole, be it a learner’s or a replica’s', () => {
+  test('never picks an incomplete copy, whether of a learner or a replica', () => {
     const [learner, partial, whole] = replicas;
     const failover = new Failover({ learners: [learner] });
     failover.step();
@@ -395,7 +395,7 @@ describe('a promotion', () => {
     ['has said so since it joined', { lagBytes: 0, joinsAt: 5 }],
   ];
 
-  test.each(asGood)('takes a learner that %s where it is furthest', (_words, facts) => {
+  test.each(asGood)('picks a learner that %s if it is furthest ahead', (_words, facts) => {
     const [learner, ...others] = replicas;
     for (const [offset, chosen] of [
       [8, learner],
@@ -409,14 +409,14 @@ describe('a promotion', () => {
     }
   });
 
-  test.each(asGood)('takes a learner that %s where nothing else is left', (_words, facts) => {
+  test.each(asGood)('picks a learner that %s if no replica is left', (_words, facts) => {
     const failover = new Failover({ learners: replicas, facts });
     failover.step();
     failover.report(replicas[1], [{ epoch: 3, offset: 7 }]);
     expect(promoted(failover.step(200))).toEqual([replicas[1]]);
   });
 
-  test('takes a learner that had all when the primary ended, however long a new leader takes', () => {
+  test('picks a learner that was caught up at the crash, even after a slow election', () => {
     const [learner] = replicas;
     const facts = { lagBytes: 0, lagMs: 9000, heardAgoMs: undefined };
     const failover = new Failover({ learners: replicas, facts });
@@ -426,7 +426,7 @@ describe('a promotion', () => {
     expect(promoted(failover.step(1000))).toEqual([learner]);
   });
 
-  test('takes no learner that may have a copy of long ago', () => {
+  test('never picks a learner whose copy may be stale', () => {
     const old = [
       { lagBytes: 1_000_000 },
       { lagBytes: 0, lagMs: 5000 },
@@ -444,7 +444,7 @@ describe('a promotion', () => {
     ['primary', false],
     ['quorum', true],
     ['replica', true],
-  ])('with acknowledgements by %s, waits for a learner that leaves: %s', (ack, isAwaited) => {
+  ])('with ack level %s, waits for a departing learner: %s', (ack, isAwaited) => {
     const [learner, ...others] = replicas;
     const failover = new Failover({ ack, learners: [learner], facts: { isLeaving: true } });
     failover.step();
@@ -455,7 +455,7 @@ describe('a promotion', () => {
   });
 
   test.each([0, 1000, 8000])('bounds the loss after %i ms of clock drift', (endedAgoMs) => {
-    // The replica lacks the primary's last 500 ms. Its clock is 10% slow, and the leader's 10% fast.
+    // The replica lacks the last 500 ms. Its clock is 10% slow, and the leader's 10% fast.
     const heardAgoMs = LEASE_TIMES.leaseMs + Math.round(1.1 * endedAgoMs);
     const lagMs = 0.9 * (500 + endedAgoMs);
     const failover = new Failover({ facts: { heardAgoMs } });
@@ -468,20 +468,20 @@ describe('a promotion', () => {
     expect(receipt.msAtRisk).toBe(0.9 * 500);
   });
 
-  test('repeats the seal until it is answered', () => {
+  test('resends the fence request until it is answered', () => {
     const failover = new Failover();
     const seals = [0, 200, 200, 200, 200, 200].map((ms) => failover.step(ms).pushes?.length ?? 0);
     expect(seals.filter((count) => count > 0).length).toBeGreaterThan(1);
     expect(failover.state.map.epoch).toBe(asEpoch(5));
   });
 
-  test('has a shard begin empty when its holders stay away while another node lives, not before', () => {
+  test('restarts a shard empty after a timeout that runs only while some node is up', () => {
     const failover = new Failover({ learners: replicas });
     const setAll = (state: 'up' | 'down'): void => {
       for (const node of replicas) failover.setState(node, state);
     };
     setAll('down');
-    // All are gone: it may be the leader that is cut off.
+    // All nodes are down: the leader itself may be partitioned.
     for (let second = 0; second < 60; second++) expect(promoted(failover.step(1000))).toEqual([]);
     setAll('up');
     for (let second = 0; second < 9; second++) expect(promoted(failover.step(1000))).toEqual([]);

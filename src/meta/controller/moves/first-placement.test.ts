@@ -12,7 +12,7 @@ function worldOf(initialNodes: number, names: readonly string[]) {
 }
 
 describe('a new cluster', () => {
-  test('places its shards once the nodes that it begins with are there', () => {
+  test('places its shards once its initial nodes have registered', () => {
     const { world, nodes } = worldOf(3, ['a', 'b', 'c']);
     world.until('there is a map', () => world.leader.state.map.shards.length > 0, 1000);
     const { shards } = world.leader.state.map;
@@ -24,7 +24,7 @@ describe('a new cluster', () => {
     world.until('all know', () => nodes.every(({ map }) => map?.map.shards.length === 12));
   });
 
-  test('does with those that come within two seconds, and fills up when another comes', () => {
+  test('uses the nodes that join within two seconds, and adds replicas later', () => {
     const { world } = worldOf(3, ['a']);
     world.run(1000);
     expect(world.leader.state.map.shards).toEqual([]);
@@ -42,7 +42,7 @@ describe('a new cluster', () => {
     expect([...moves.values()].every(({ reason }) => reason === 'repair')).toBe(true);
   });
 
-  test('goes on with the moves of a drain under a new leader, and numbers none twice', () => {
+  test('continues a drain under a new leader, without duplicating moves', () => {
     const { world } = worldOf(3, ['a', 'b', 'c']);
     world.until('there is a map', () => world.leader.state.map.shards.length > 0, 3000);
     const record = world.leader.state.nodes.get(idOf('a'));

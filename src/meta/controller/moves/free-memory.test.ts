@@ -1,4 +1,4 @@
-/** What the loops make of how much room nodes have. */
+/** How the controller loops take the free memory of nodes into account. */
 import { describe, expect, test } from 'vitest';
 import {
   asShardId,
@@ -28,23 +28,23 @@ const MIB = 1024 * 1024;
 const [a, b, c] = ['a', 'b', 'c'].map(nodeIdOfName);
 
 interface Facts {
-  /** Bytes in use, of 64 MiB, at each node but the first, which leads the one shard. Default: 0. */
+  /** Bytes in use, of 64 MiB, on each node except the shard's primary. Default: 0. */
   readonly usedBytes?: Partial<Record<NodeId, number>>;
   readonly evictableBytes?: number;
   readonly replicas?: readonly NodeId[];
-  /** Has no room for all of its copy. */
+  /** Lacks the memory for a complete replica. */
   readonly short?: NodeId;
   /** The last node's zone; the others are in 'z'. */
   readonly zone?: string;
-  /** The node that none of the others reaches. */
+  /** The node that no other node can reach. */
   readonly unreached?: NodeId;
-  /** Has 32 MiB by now, and not 64. */
+  /** Now has 32 MiB instead of 64. */
   readonly smaller?: NodeId;
-  /** The only move there was, which was aborted at 0 for want of room. */
+  /** The target of the only earlier move, which was aborted at time 0 for lack of memory. */
   readonly failed?: NodeId;
 }
 
-/** Three nodes, and one shard of 10 MiB that is to have two copies. */
+/** Three nodes, and one 10 MiB shard that should have two copies. */
 function watch(facts: Facts): FleetWatch {
   const { replicas = [], failed } = facts;
   const state = new ClusterState();
@@ -98,7 +98,7 @@ const FAILED = {
   error: NO_MEMORY,
 };
 
-/** From whom to whom copies are begun, by a loop that has looked before. */
+/** The source and target of each move that the loop starts on its second step. */
 function begunAt(seconds: number, facts: Facts): Array<readonly [NodeId | null, NodeId | null]> {
   const loop = new RepairLoop();
   const fleet = watch(facts);
@@ -124,11 +124,11 @@ test.each<[string, Facts, NodeId | undefined]>([
     b,
   ],
   ['nowhere, where there is none', { usedBytes: { [b]: FULL, [c]: FULL } }, undefined],
-])('a copy that is missing is made %s', (_, facts, to) => {
+])('a missing replica is placed %s', (_, facts, to) => {
   expect(begunAt(20, facts)).toEqual(to === undefined ? [] : [[null, to]]);
 });
 
-test('no copy is made at a node that none of the others reaches', () => {
+test('no replica is placed on a node that no other node can reach', () => {
   expect([b, c].flatMap((unreached) => begunAt(20, { unreached }))).toEqual([
     [null, c],
     [null, b],
@@ -136,12 +136,12 @@ test('no copy is made at a node that none of the others reaches', () => {
   expect(begunAt(20, { unreached: b, usedBytes: { [c]: FULL } })).toEqual([]);
 });
 
-test('what may be evicted is room', () => {
+test('evictable bytes count as free memory', () => {
   const usedBytes = { [b]: FULL, [c]: FULL };
   expect(begunAt(20, { usedBytes, evictableBytes: 10 * MIB })).toHaveLength(1);
 });
 
-test('a node that had no room a moment ago comes after others', () => {
+test('a node that recently ran out of memory is tried last', () => {
   const tried = [b, c].flatMap((failed) => begunAt(5, { failed }));
   expect(tried).toEqual([
     [null, c],
@@ -149,20 +149,20 @@ test('a node that had no room a moment ago comes after others', () => {
   ]);
 });
 
-describe('a replica that has no room for long', () => {
-  test('is replaced by one that has', () => {
+describe('a replica that stays short of memory', () => {
+  test('is replaced by one on a node with free memory', () => {
     const facts = { replicas: [b], short: b };
     expect(begunAt(5, facts)).toEqual([]);
     expect(begunAt(11, facts)).toEqual([[b, c]]);
     expect(begunAt(11, { ...facts, usedBytes: { [c]: FULL } })).toEqual([]);
   });
 
-  test('goes where there are enough without it', () => {
+  test('is dropped if the shard has enough other replicas', () => {
     expect(begunAt(11, { replicas: [b, c], short: b })).toEqual([[b, null]]);
   });
 });
 
-test('what memory a node has is written down once that was changed', () => {
+test('the memory size of a node is persisted when it changes', () => {
   const loop = new CapacityLoop();
   const time = { nowUs: 0, wallMs: 0 };
   expect(loop.step(watch({}).tick(0), time)).toEqual({});

@@ -35,7 +35,7 @@ function moveOf(facts: Partial<Move>): Move {
   });
 }
 
-/** A shard of which some replicas have no room for all. */
+/** A shard whose replicas may be short of memory. */
 function viewOf(
   { replicas = [ahead, behind], learners = [] as NodeId[] },
   reports: ReadonlyMap<NodeId, ReturnType<typeof reportOf>>,
@@ -64,7 +64,7 @@ function viewOf(
 test.each([
   [false, 'done'],
   [true, 'waits'],
-])('a copy that leaves waits for others, but for none without room (%s)', (isLacking, becomes) => {
+])('a departing copy waits only for replicas with enough memory (%s)', (isLacking, becomes) => {
   const reports = new Map([
     [ahead, reportOf(90)],
     [behind, reportOf(100, isLacking)],
@@ -74,23 +74,23 @@ test.each([
   expect(decision.kind === 'wait' ? 'waits' : decision.phase).toBe(becomes);
 });
 
-describe('a move to a node without room ends', () => {
+describe('a move to a node that is out of memory is aborted', () => {
   const reports = new Map([[ahead, reportOf(100, true)]]);
   const error = NO_MEMORY;
 
-  test.each(['pending', 'copying'] as const)('which is to become the primary (%s)', (phase) => {
+  test.each(['pending', 'copying'] as const)('if the node is to become primary (%s)', (phase) => {
     const move = moveOf({ phase, toPrimary: true, reason: 'switch' });
     expect(decideMove(move, viewOf({}, reports))).toMatchObject({ phase: 'aborted', error });
   });
 
-  test('which is being copied to', () => {
+  test('if the node is receiving a copy', () => {
     const view = viewOf({ replicas: [behind], learners: [ahead] }, reports);
     const change = { learners: [] };
     expect(decideMove(moveOf({}), view)).toMatchObject({ phase: 'aborted', error, change });
   });
 });
 
-test('a copy that leaves stays where none of the others has room', () => {
+test('a departing copy stays if no other replica has enough memory', () => {
   const reports = new Map([[ahead, reportOf(100, true)]]);
   const move = moveOf({ from: other, to: null, phase: 'dropping', leavesAt: asEpoch(7) });
   const change = { replicas: [ahead, other], learners: [] };
@@ -98,7 +98,7 @@ test('a copy that leaves stays where none of the others has room', () => {
   expect(decideMove(move, view)).toMatchObject({ phase: 'aborted', change });
 });
 
-test('a copy that leaves stays where the one in its place has died', () => {
+test('a departing copy stays if its replacement has died', () => {
   const move = moveOf({ from: other, phase: 'dropping', leavesAt: asEpoch(7) });
   const isGone = (node: NodeId) => node === ahead;
   for (const others of [[], [behind]]) {
@@ -115,7 +115,7 @@ test('a copy that leaves stays where the one in its place has died', () => {
 describe.each([
   ['was to have no successor', null],
   ['has lost its successor', ahead],
-])('a copy that leaves and %s', (_, to) => {
+])('a departing copy that %s', (_, to) => {
   const move = moveOf({ from: other, to, phase: 'dropping', leavesAt: asEpoch(7) });
   const view = viewOf(
     { replicas: [behind], learners: [other] },
@@ -123,16 +123,16 @@ describe.each([
   );
   const isLive = (node: NodeId) => node !== other;
 
-  test('stays where the shard has too few', () => {
+  test('stays if the shard has too few copies', () => {
     const change = { replicas: [behind, other], learners: [] };
     expect(decideMove(move, view)).toMatchObject({ phase: 'aborted', change });
   });
 
-  test('goes where the shard has enough', () => {
+  test('is dropped if the shard has enough copies', () => {
     expect(decideMove(move, { ...view, copies: 2 })).toMatchObject({ phase: 'done' });
   });
 
-  test('is waited for as long as its node may come back', () => {
+  test('is waited for while its node may still come back', () => {
     expect(decideMove(move, { ...view, isLive })).toEqual({ kind: 'wait' });
     const isGone = (node: NodeId) => !isLive(node);
     expect(decideMove(move, { ...view, isLive, isGone })).toMatchObject({ phase: 'done' });
@@ -146,7 +146,7 @@ test.each([
   [60_000, 'pending', 'aborted'],
   [60_000, 'copying', 'aborted'],
 ] as const)(
-  'to a node that nobody has reached for %i ms, a move that is %s: %s',
+  'with its target unreachable for %i ms, a move that is %s: %s',
   (ms, phase, becomes) => {
     const reports = new Map([[ahead, reportOf(100)]]);
     const view = viewOf(

@@ -82,7 +82,7 @@ const acts: fc.Arbitrary<Act> = fc.oneof(
   },
 );
 
-/** Everything once, in an order that gets on; but one node does not hear of the map. */
+/** Runs every step once, in an order that makes progress; one node misses the map. */
 const roundWithout = (deaf: number) => (model: MoveModel) => {
   model.nowUs += 20_000;
   model.step('now');
@@ -104,7 +104,7 @@ const runs = fc.record({
   shards: fc.integer({ min: 1, max: 4 }),
   replicas: fc.integer({ min: 0, max: 2 }),
   isDrain: fc.boolean(),
-  /** All that is under way is given up in the end. */
+  /** Whether all moves in progress are aborted at the end. */
   isGivenUp: fc.boolean(),
   acts: fc.array(
     fc.oneof(
@@ -121,7 +121,7 @@ function wanted(model: MoveModel, replicas: number): ReturnType<typeof planMoves
   return planMoves({ map, nodes: nodes.values(), replicas, scope: 'rebalance' }).moves;
 }
 
-/** Has one node take all shards of the others; gives those. */
+/** Starts moving all other shards to one node, and returns them. */
 function beginAllTo(model: MoveModel, to: NodeId): readonly Shard[] {
   const shards = model.state.map.shards.filter(({ primary }) => primary !== to);
   model.begin(
@@ -154,11 +154,11 @@ function property(rules: ControllerRules): fc.IProperty<unknown> {
 }
 
 describe('moves', () => {
-  it('lose no write and no copy, end, and hold nothing back, whatever happens meanwhile', () => {
+  it('lose no write or copy, terminate, and leave no shard frozen, in any schedule', () => {
     fc.assert(property(CONTROLLER_RULES), { numRuns: 60 * EFFORT });
   });
 
-  it('make of a map what the plan wants', () => {
+  it('produce the planned map', () => {
     for (const replicas of [0, 1, 2]) {
       const model = new MoveModel({ nodes: 4, shards: 16, replicas, rules: CONTROLLER_RULES });
       model.begin(wanted(model, replicas));
@@ -168,7 +168,7 @@ describe('moves', () => {
     }
   });
 
-  it('empty a node that is drained, and give it nothing', () => {
+  it('empty a draining node, and assign nothing to it', () => {
     const model = new MoveModel({ nodes: 4, shards: 16, replicas: 1, rules: CONTROLLER_RULES });
     model.setState(0, 'draining');
     model.heal();
@@ -177,7 +177,7 @@ describe('moves', () => {
     expect(model.moves.every(({ reason }) => reason === 'drain' || reason === 'switch')).toBe(true);
   });
 
-  it('copy to a node from one other at a time, and past one whose copies are paused', () => {
+  it('copy to a node from one source at a time, skipping a paused source', () => {
     const model = new MoveModel({ nodes: 4, shards: 9, replicas: 0, rules: CONTROLLER_RULES });
     const to = model.nodes[3].id;
     const shards = beginAllTo(model, to);
@@ -204,7 +204,7 @@ describe('moves', () => {
     expect(model.state.map.shards.every(({ primary }) => primary === to)).toBe(true);
   });
 
-  it('copy a few at a time while heartbeats come late', () => {
+  it('copy only a few shards at a time while heartbeats are late', () => {
     const model = new MoveModel({ nodes: 3, shards: 32, replicas: 0, rules: CONTROLLER_RULES });
     beginAllTo(model, model.nodes[2].id);
     const copying = () => model.moves.filter(({ phase }) => phase === 'copying').length;
@@ -220,7 +220,7 @@ describe('moves', () => {
     expect(model.moves.every(isMoveOver)).toBe(true);
   });
 
-  it('leave by the map with which copies from the next node begin', () => {
+  it('start copying from the next source in the step that finishes the previous one', () => {
     const model = new MoveModel({ nodes: 3, shards: 6, replicas: 0, rules: CONTROLLER_RULES });
     beginAllTo(model, model.nodes[2].id);
     while (!model.moves.every(isMoveOver)) {
@@ -237,11 +237,11 @@ describe('moves', () => {
     }
   });
 
-  it('take over together, whoever the shards come from, and before long without what hangs', () => {
+  it('start switching together across sources, and leave out a stalled one after 10 s', () => {
     const model = new MoveModel({ nodes: 4, shards: 9, replicas: 0, rules: CONTROLLER_RULES });
     const { id: to } = model.nodes[3];
     const shards = beginAllTo(model, to);
-    // A shard of the node that is copied from last.
+    // A shard of the last source node.
     const hanging = shards[8].id;
     const phases = (): string[] => model.moves.map(({ phase }) => phase);
     const startedAtUs = model.nowUs;
@@ -261,7 +261,7 @@ describe('moves', () => {
     expect(model.state.map.shards.every(({ primary }) => primary === to)).toBe(true);
   });
 
-  it('change hands together, and before long without one that does not get there', () => {
+  it('switch together, and leave out a lagging shard after 250 ms', () => {
     const model = new MoveModel({ nodes: 3, shards: 4, replicas: 0, rules: CONTROLLER_RULES });
     const [{ id: from }, , { id: to }] = model.nodes;
     const led = model.state.map.shards.filter(({ primary }) => primary === from);
@@ -293,7 +293,7 @@ describe('moves', () => {
     expect(phases()).toEqual(new Set(['done']));
   });
 
-  it('drop nobody whom a primary still counts', () => {
+  it('do not drop a replica that the primary still counts', () => {
     const model = new MoveModel({ nodes: 4, shards: 4, replicas: 1, rules: CONTROLLER_RULES });
     const [shard] = model.state.map.shards;
     const { id: to } = model.nodes[3];
@@ -311,7 +311,7 @@ describe('moves', () => {
     expect(model.moves[0].phase).toBe('done');
   });
 
-  it('take what a node said of the copy it had before for nothing', () => {
+  it('ignore what a node reported about its previous copy', () => {
     const model = new MoveModel({ nodes: 4, shards: 1, replicas: 1, rules: CONTROLLER_RULES });
     const [{ primary, replicas }] = model.state.map.shards;
     const own = model.nodes.findIndex(({ id }) => id === primary);
@@ -319,7 +319,7 @@ describe('moves', () => {
     model.write(own, 0);
     model.follow(left, 0);
     model.heartbeat(left);
-    // It leaves and comes back; of the two maps it hears, but is not heard.
+    // It leaves and rejoins the shard. It receives both maps, but sends no heartbeat.
     const roundUnheard = (): void => {
       model.nowUs += 20_000;
       model.step('now');
@@ -342,7 +342,7 @@ describe('moves', () => {
     expect(model.state.map.shards[0].primary).toBe(model.nodes[left].id);
   });
 
-  /** Until the switch of the only shard is decided, and its commit is on the way. */
+  /** Runs until the move of the only shard is in the switching phase. */
   function switching(): MoveModel {
     const model = new MoveModel({ nodes: 3, shards: 1, replicas: 1, rules: CONTROLLER_RULES });
     const [shard] = model.state.map.shards;
@@ -352,7 +352,7 @@ describe('moves', () => {
     return model;
   }
 
-  it('do not switch when the commit comes after the move was aborted and writes went on', () => {
+  it('do not switch if the commit arrives after an abort and further writes', () => {
     const model = switching();
     for (let turn = 0; turn < 5; turn++) {
       model.nowUs += 10_000;
@@ -373,7 +373,7 @@ describe('moves', () => {
     model.heal();
   });
 
-  it('hold no write back for a target that is dead and not missed yet', () => {
+  it('block no writes for a dead target that has not been detected yet', () => {
     const model = switching();
     const { shards } = model.state.map;
     const [primary, target] = [shards[0].primary, model.moves[0].to];
@@ -392,7 +392,7 @@ describe('moves', () => {
     expect(model.moves[0].phase).toBe('done');
   });
 
-  it('make no node a primary before clients have had time to find it again', () => {
+  it('do not make a returning node primary until clients have had time to reconnect', () => {
     const model = new MoveModel({ nodes: 3, shards: 1, replicas: 1, rules: CONTROLLER_RULES });
     const [shard] = model.state.map.shards;
     const [to] = shard.replicas;
@@ -409,7 +409,7 @@ describe('moves', () => {
     expect(model.nowUs - backAtUs).toBeLessThan(3_000_000);
   });
 
-  it('let writes go on where the target does not get there, and try again', () => {
+  it('unblock writes if the target does not catch up, and retry', () => {
     const model = switching();
     const primary = model.state.map.shards[0].primary;
     const own = model.nodes.findIndex(({ id }) => id === primary);
@@ -434,7 +434,7 @@ describe('moves', () => {
   it.each([
     ['a target becomes primary before it has all', { hasAll: () => true }],
     ['a learner becomes a replica before it has all', { mayJoin: () => true }],
-  ])('are caught where %s', (_words, mistake) => {
+  ])('fail the property with an injected bug: %s', (_words, mistake) => {
     const { failed } = fc.check(property({ ...CONTROLLER_RULES, ...mistake }), { numRuns: 300 });
     expect(failed).toBe(true);
   });

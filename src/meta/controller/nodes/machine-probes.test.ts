@@ -17,7 +17,7 @@ const [silent, onTime] = ['silent', 'on-time'].map((host) => ({
 
 const heartbeat = heartbeatFrom(onTime.id, { bootId: 'one' });
 
-/** A leader that lags, and a node that sends heartbeats beside one that does not. */
+/** Runs a lagging leader with one node that sends heartbeats and one that does not. */
 function lead(runtime: Runtime, leases: Leases): void {
   const nodes = new Map([silent, onTime].map((node) => [node.id, node]));
   for (const { id, host } of nodes.values()) leases.registered(id, 'one', 0, host);

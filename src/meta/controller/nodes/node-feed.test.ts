@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { asEpoch, asNodeId, asShardId, changeShards, shardSlots } from '../../../model/index.ts';
 import { firstToHear } from './node-feed.ts';
 
-test('who leads by the newest map hears of it first, then who led before, and nobody else', () => {
+test('only the new primary, then the old one, get a new map ahead of other nodes', () => {
   const [n1, n2, n3, n4] = ['1', '2', '3', '4'].map((digit) => asNodeId(digit.repeat(40)));
   const shards = shardSlots(3).map((slots, index) => ({
     id: asShardId(index),

@@ -5,7 +5,7 @@ import { CONTROLLER_RULES } from '../../rules.ts';
 import { SecurePorts } from './secure-ports.ts';
 import { heartbeatFrom } from '../../fleet/test-support.ts';
 
-test('a new leader sends no list of TLS ports that lacks a node which is late', () => {
+test('a new leader waits for a late node before it sends the list of TLS ports', () => {
   const [early, late] = ['a', 'b'].map(nodeIdOfName).map((id) => ({ id, secure: { id, port: 1 } }));
   const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
   const ports = new SecurePorts(0);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { WholeMaps } from './whole-maps.ts';
 
-test('nodes that take nothing keep others waiting for a moment, and are sent one map', () => {
+test('stalled nodes delay others only briefly, and have one full map in flight each', () => {
   const maps = new WholeMaps();
   let nowUs = 0;
   const isBegun = (node: { readonly unsentBytes: number }): boolean => {

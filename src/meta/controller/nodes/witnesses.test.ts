@@ -36,7 +36,7 @@ const nodesAt = (all: Array<[number, number]>) =>
 const bootsOf = (members: ReadonlyArray<{ bootId: string }>) =>
   new Set(members.map(({ bootId }) => bootId));
 
-test('witnesses cover all zones, and a choice is not changed by choosing again', () => {
+test('witnesses cover all zones, and choosing again gives the same set', () => {
   fc.assert(
     fc.property(places, fc.nat(59), (all, count) => {
       const nodes = nodesAt(all);

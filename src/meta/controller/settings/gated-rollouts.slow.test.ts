@@ -1,4 +1,4 @@
-/** Rollouts over nodes that are never quiet: a good change gets through, and a bad one not beyond its canary. */
+/** Rollouts over noisy nodes: a good change completes, and a bad one stops at its canary. */
 import { describe, expect, test } from 'vitest';
 import {
   METADATA_KEYS,
@@ -16,7 +16,7 @@ import { RolloutLoop } from './rollouts.ts';
 
 const SECOND_US = 1_000_000;
 
-/** What a change does to a node that has it. */
+/** The effect of a change on a node that has applied it. */
 interface Harm {
   readonly errors?: number;
   readonly slower?: number;
@@ -25,7 +25,7 @@ interface Harm {
   readonly isIdle?: boolean;
 }
 
-/** How one node does: with habits of its own, noise, and bursts. */
+/** The metrics of one node, with its own baseline, noise and bursts. */
 class NoisyNode {
   readonly id: NodeId;
   readonly record: NodeRecord;
@@ -49,13 +49,13 @@ class NoisyNode {
     return (this.#random.next() / 2 ** 32) * max;
   }
 
-  /** Around 1, and now and then twice as much. */
+  /** A factor around 1 that occasionally reaches 2. */
   #noise(): number {
     const sum = Array.from({ length: 6 }, () => this.#draw(1)).reduce((total, one) => total + one);
     return Math.exp((sum - 3) * 0.6);
   }
 
-  /** A second passes. */
+  /** Advances one second. */
   live(growth: number, harm: Harm): HeartbeatCall['measures'] {
     if (harm.isIdle === true) return { ...this.#counts, p99Us: null };
     if (this.#burstSeconds > 0) this.#burstSeconds--;
@@ -115,7 +115,7 @@ class World extends TestStore {
     return this.state.rollouts.get('main');
   }
 
-  /** A second passes, in which nodes take what they are to have. */
+  /** Advances one second, in which each node applies its assigned config. */
   pass(harm: Harm): void {
     this.#seconds++;
     const growth = this.#growth ** (this.#seconds - 1000);
@@ -158,10 +158,10 @@ test('no good change is stopped by noise, in a thousand rollouts @all', () => {
   expect(stopped).toEqual([]);
 });
 
-describe('a bad change is taken back from its canary', () => {
+describe('a bad change is rolled back at the canary', () => {
   const HARMS: Harm[] = [{ errors: 0.5 }, { slower: 20 }, { evictions: 0.5 }];
 
-  test.each(HARMS)('which shows %o', (harm) => {
+  test.each(HARMS)('if it causes %o', (harm) => {
     for (let seed = 1; seed <= 50; seed++) {
       const world = new World(seed);
       expect({ seed, phases: world.run(harm) }).toEqual({
@@ -172,7 +172,7 @@ describe('a bad change is taken back from its canary', () => {
     }
   });
 
-  test('also where the controller is killed at any step of it', () => {
+  test('even if the controller is killed at any step', () => {
     for (let killedAt = 0; killedAt < 30; killedAt++) {
       const world = new World(killedAt + 1);
       const phases = world.run({ errors: 0.5 }, (second) => {

@@ -32,10 +32,10 @@ const NAMES = ['a', 'b', 'c', 'd'];
 class Scene extends TestStore {
   readonly heartbeats = new Map<NodeId, HeartbeatCall>();
   readonly dead = new Set<NodeId>();
-  /** Dead nodes that have said that they leave. */
+  /** Dead nodes that announced their shutdown. */
   readonly left = new Set<NodeId>();
   readonly silent = new Set<NodeId>();
-  /** The leader has been there for a while. */
+  /** The leader has been running for a while. */
   nowUs = 1_000_000_000;
 
   constructor() {
@@ -56,7 +56,7 @@ class Scene extends TestStore {
     if (before !== undefined) this.heartbeats.set(id, { ...before, ...change });
   }
 
-  /** @returns what nodes are told of their shares */
+  /** @returns the quota shares pushed to each node */
   step(loop: ControllerLoop): Map<NodeId, readonly QuotaShare[]> {
     const fleet = watchOf(this.state, {
       isAlive: (node) => !this.dead.has(node),
@@ -88,7 +88,7 @@ describe('the quotas of a tenant', () => {
     return made;
   }
 
-  it('go where they are asked for, within a few seconds, all kinds in one push', () => {
+  it('follow demand within a few seconds, with all kinds in one push', () => {
     const made = scene();
     const loop = new QuotaLoop(LEASE_TIMES);
     made.change('a', { tenants: [tenantUsage({ demandPerSecond: 5000, connections: 3 })] });
@@ -110,7 +110,7 @@ describe('the quotas of a tenant', () => {
     );
   });
 
-  it('stay where they are under a new leader, by what nodes say is in force', () => {
+  it('keep their shares under a new leader, based on what the nodes report', () => {
     const made = scene();
     const tenants = [tenantUsage({ demandPerSecond: 5000 })];
     const shareOf = (opsPerSecond: number) => [{ tenant: 'shop', opsPerSecond }];
@@ -121,11 +121,11 @@ describe('the quotas of a tenant', () => {
     expect(reported.get(nodeIdOfName('b'))?.[0].opsPerSecond).toBeLessThanOrEqual(10);
   });
 
-  it('are not divided while nobody uses them', () => {
+  it('are not divided while they are unused', () => {
     expect(scene().step(new QuotaLoop(LEASE_TIMES)).size).toBe(0);
   });
 
-  it('stay as they are until a new leader has heard every node', () => {
+  it('stay unchanged until a new leader has heard from every live node', () => {
     const made = scene();
     made.change('a', { tenants: [tenantUsage({ demandPerSecond: 5000 })] });
     made.heartbeats.delete(nodeIdOfName('b'));
@@ -137,10 +137,10 @@ describe('the quotas of a tenant', () => {
   });
 });
 
-describe('what a tenant may hold', () => {
+describe('the memory quota of a tenant', () => {
   const MIB = 1024 * 1024;
 
-  /** All of a full tenant is in one shard, which `a` leads; `b` has the copy. */
+  /** A full tenant whose data is all in one shard, with primary `a` and replica `b`. */
   function scene(isEarlierRelease: boolean): Scene {
     const made = new Scene();
     const settings = tenantSettingsSchema.parse({ maxMemoryBytes: 8 * MIB });
@@ -177,7 +177,7 @@ describe('what a tenant may hold', () => {
     reported.get(nodeIdOfName(name))?.[0]?.memoryBytes ?? 0;
 
   it.each([true, false])(
-    'comes with a shard, before its new primary has counted it',
+    'moves with a shard, before the new primary has counted its usage',
     (isEarlier) => {
       const made = scene(isEarlier);
       const loop = new QuotaLoop(LEASE_TIMES);
@@ -187,7 +187,7 @@ describe('what a tenant may hold', () => {
       lead(made, 'b', 2);
       made.nowUs += 100_000;
       expect(shareOf(made.step(loop), 'b')).toBe(8 * MIB);
-      // It has the map, and a node of an earlier release has yet to go through the records.
+      // It has the new map, but a node of an earlier release has not scanned its records yet.
       const [copy] = made.heartbeats.get(nodeIdOfName('b'))?.shards ?? [];
       made.change('b', { mapEpoch: asEpoch(2), shards: [{ ...copy, role: 'primary' }] });
       if (!isEarlier)
@@ -199,7 +199,7 @@ describe('what a tenant may hold', () => {
     },
   );
 
-  it('is divided for each namespace with a bound by what that holds where', () => {
+  it('is divided for each limited namespace according to its usage per node', () => {
     const made = scene(false);
     for (const [name, bound] of [
       ['carts', { maxMemoryBytes: 4 * MIB }],
@@ -208,7 +208,7 @@ describe('what a tenant may hold', () => {
       const record = { tenant: 'shop', name, number: 2, createdAtMs: 0, ...bound };
       made.put(METADATA_KEYS.namespace('shop', name), record);
     }
-    // All keys of the carts share a tag. `c` is of an earlier release.
+    // All keys of `carts` share a hash tag. `c` runs an earlier release.
     for (const [name, bytes] of [
       ['a', 3 * MIB],
       ['b', 0],
@@ -246,7 +246,7 @@ describe('the rollout of a document', () => {
     return made;
   }
 
-  /** Nodes apply what they are to have. */
+  /** Each node applies its assigned config. */
   function apply(made: Scene, names: readonly string[] = NAMES): void {
     for (const name of names) {
       const { version } = configOf(made.state, nodeIdOfName(name));
@@ -254,7 +254,7 @@ describe('the rollout of a document', () => {
     }
   }
 
-  it('reaches all nodes in waves, and is done', () => {
+  it('reaches all nodes in waves, and completes', () => {
     const made = scene();
     const loop = new RolloutLoop();
     const sizes = new Set<number>();
@@ -309,7 +309,7 @@ describe('the rollout of a document', () => {
     expect(made.state.rollouts.get('main')?.phase).toBe('quarter');
   });
 
-  it('is taken back from all where its canary dies', () => {
+  it('is rolled back on all nodes if its canary dies', () => {
     const made = scene();
     const loop = new RolloutLoop();
     made.step(loop);
@@ -328,7 +328,7 @@ describe('the rollout of a document', () => {
 
   const IDS = NAMES.map(nodeIdOfName);
 
-  /** A rollout whose version is at all nodes, which have not been well for long enough yet. */
+  /** A rollout that has reached all nodes, but whose bake time has not elapsed. */
   function inLastWave() {
     const made = scene();
     const loop = new RolloutLoop();
@@ -345,14 +345,14 @@ describe('the rollout of a document', () => {
     return { made, phase, run };
   }
 
-  /** The node's process ends, and another takes its place. */
+  /** Restarts the node's process. */
   function restart(made: Scene, id: NodeId): void {
     const record = made.state.nodes.get(id);
     made.put(METADATA_KEYS.node(id), { ...record, bootId: 'f'.repeat(16) });
     for (const set of [made.dead, made.left, made.silent]) set.delete(id);
   }
 
-  it('waits for its nodes where all of them stop, however unequally they are missed', () => {
+  it('waits if all nodes stop, even if they are detected at different times', () => {
     const { made, phase, run } = inLastWave();
     for (const id of IDS) made.silent.add(id);
     for (const id of IDS) {
@@ -368,7 +368,7 @@ describe('the rollout of a document', () => {
     expect(phase()).toBe('done');
   });
 
-  it('goes on where its nodes are restarted in order, one by one', () => {
+  it('continues through a graceful rolling restart', () => {
     const { made, phase, run } = inLastWave();
     for (const id of IDS) {
       made.dead.add(id);
@@ -381,7 +381,7 @@ describe('the rollout of a document', () => {
     expect(phase()).toBe('done');
   });
 
-  it('waits for nodes that this leader has never heard, as after a restore', () => {
+  it('waits for nodes that this leader has never heard from, as after a restore', () => {
     const made = scene();
     const loop = new RolloutLoop();
     made.step(loop);
