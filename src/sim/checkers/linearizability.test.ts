@@ -14,7 +14,7 @@ import {
 import type { Model, Operation } from './linearizability-model.ts';
 import { searchOrder } from './linearizability-search.ts';
 
-/** Tries every order that real time allows, and every set of unknown operations. */
+/** Tries every order that real time allows, and every subset of the indeterminate operations. */
 function isLinearizableByForce<State, Input, Output>(
   operations: ReadonlyArray<Operation<Input, Output>>,
   model: Model<State, Input, Output>,
@@ -34,7 +34,7 @@ function isLinearizableByForce<State, Input, Output>(
   return from(operations, model.initial);
 }
 
-/** What is wrong about the culprit: which other answers, or times of it, would make all fit. */
+/** Why the culprit is invalid: which changes to its result or timing make the history valid. */
 function reasonByForce(
   operations: readonly RegisterOperation[],
   culprit: RegisterOperation,
@@ -73,13 +73,13 @@ function withAnswer(
 interface Draft {
   readonly input: RegisterInput;
   readonly calledAt: number;
-  /** From the call to the instant of the effect, and from there to the return. */
+  /** Time from the call to the linearization point, and from there to the return. */
   readonly delay: number;
   readonly rest: number;
   readonly fate: 'returned' | 'lost answer' | 'lost call';
 }
 
-/** Carries the drafts out one at a time, each at its instant. */
+/** Executes the drafts one at a time, in order of their linearization points. */
 function execute(drafts: readonly Draft[], key = 'k'): RegisterOperation[] {
   let state: string | undefined;
   const byInstant = [...drafts].sort((a, b) => a.calledAt + a.delay - (b.calledAt + b.delay));
@@ -113,7 +113,7 @@ const draft: fc.Arbitrary<Draft> = fc.record({
   rest: fc.nat(3),
   fate: fc.constantFrom('returned', 'returned', 'returned', 'lost answer', 'lost call'),
 });
-/** What came of real executions, of which some answers are then given another output or time. */
+/** Histories of valid executions, in which some results are then altered or shifted in time. */
 const history: fc.Arbitrary<RegisterOperation[]> = fc
   .record({
     drafts: fc.array(draft, { minLength: 1, maxLength: 7 }),
@@ -137,7 +137,7 @@ const history: fc.Arbitrary<RegisterOperation[]> = fc
   });
 
 describe('against brute force', () => {
-  test('the same verdict on small histories of a register', () => {
+  test('gives the same verdict on small register histories', () => {
     const verdicts = { linearizable: 0, violation: 0, unknown: 0 };
     fc.assert(
       fc.property(history, (operations) => {
@@ -153,8 +153,8 @@ describe('against brute force', () => {
     expect(verdicts.linearizable).toBeGreaterThan(400);
   });
 
-  test('the same verdict where the object itself may choose', () => {
-    // A cache may lose what it holds at any read, and show so or not.
+  test('gives the same verdict for a nondeterministic model', () => {
+    // A cache may evict its value at any read, whether or not that read reports a miss.
     const cache: typeof registerModel = {
       ...registerModel,
       isReadOnly: () => false,
@@ -180,7 +180,7 @@ describe('against brute force', () => {
     expect(verdicts.linearizable).toBeGreaterThan(150);
   });
 
-  test('an order that is found keeps to real time and to the model', () => {
+  test('the order found is consistent with real time and with the model', () => {
     fc.assert(
       fc.property(fc.array(draft, { maxLength: 30 }), (drafts) => {
         const operations = execute(drafts);
@@ -209,7 +209,7 @@ const withKey = (operation: RegisterOperation, key: string): RegisterOperation =
   key,
 });
 
-/** Short histories by hand: `[calledAt, returnedAt, input, output]`; the client is the place. */
+/** Builds a history from `[calledAt, returnedAt, input, output]` lines, one client per line. */
 type Line = readonly [number, number | undefined, RegisterInput, RegisterOutput?];
 
 function byHand(...lines: readonly Line[]): RegisterOperation[] {
@@ -236,7 +236,7 @@ const removed: RegisterOutput = { kind: 'delete', existed: true };
 const verdictOf = (...lines: readonly Line[]): string =>
   checkLinearizable(byHand(...lines), registerModel).verdict;
 
-describe('histories that every checker must know', () => {
+describe('textbook histories', () => {
   test.each<[string, string, Line[]]>([
     [
       'violation',
@@ -351,7 +351,7 @@ describe('histories that every checker must know', () => {
     expect(verdictOf(...lines)).toBe(expected);
   });
 
-  test('keys do not see each other, and the key that is wrong is named', () => {
+  test('keys are checked independently, and the violating key is reported', () => {
     const good = byHand([0, 1, write('1'), wrote], [2, 3, read, saw('1')]);
     const bad = byHand([0, 1, read, saw('1')]).map((each) => withKey(each, 'other'));
     expect(checkLinearizable(good, registerModel).verdict).toBe('linearizable');
@@ -360,11 +360,11 @@ describe('histories that every checker must know', () => {
   });
 });
 
-/** Drafts of `clients` that each call one operation after another. */
+/** Drafts for `clients` clients that each issue operations sequentially. */
 function load(clients: number, each: number, inputs: (n: number) => RegisterInput): Draft[] {
   return Array.from({ length: clients * each }, (_, n) => ({
     input: inputs(n),
-    // An own hash in place of a generator: any spread of overlaps will do.
+    // A simple hash instead of a random generator: any spread of overlaps will do.
     calledAt: Math.floor(n / clients) * 100 + ((n * 7919) % 89),
     delay: (n * 104729) % 53,
     rest: (n * 1299709) % 47,
@@ -378,14 +378,14 @@ const mixed = (n: number): RegisterInput => {
 };
 
 describe('long histories of one key', () => {
-  test('thousands of operations, far past any bit mask', () => {
+  test('thousands of operations, far more than a bit mask can hold', () => {
     const operations = execute(load(8, 1000, mixed));
     const { verdict, steps } = searchOrder(operations, registerModel);
     expect(verdict).toBe('linearizable');
     expect(steps).toBeLessThan(operations.length * 40);
   });
 
-  test('one operation that stays open all the time', () => {
+  test('one operation that stays pending throughout', () => {
     const drafts = load(4, 500, mixed);
     const open = execute([
       { ...drafts[0], calledAt: 0, delay: 99_999, rest: 1 },
@@ -394,7 +394,7 @@ describe('long histories of one key', () => {
     expect(searchOrder(open, registerModel).verdict).toBe('linearizable');
   });
 
-  test('a violation at the very end, behind many lost answers', () => {
+  test('a violation at the very end, after many lost responses', () => {
     const drafts = load(4, 500, mixed);
     for (let n = 7; n < drafts.length; n += 100) {
       drafts[n] = { ...drafts[n], fate: n % 200 === 7 ? 'lost call' : 'lost answer' };
@@ -408,7 +408,7 @@ describe('long histories of one key', () => {
     expect(searchOrder(operations, registerModel).verdict).toBe('violation');
   });
 
-  test('the budget ends the search, at the same step every time', () => {
+  test('the step budget ends the search deterministically', () => {
     const operations = execute(load(8, 100, mixed));
     const needed = searchOrder(operations, registerModel).steps;
     expect(searchOrder(operations, registerModel, needed).verdict).toBe('linearizable');
@@ -419,7 +419,7 @@ describe('long histories of one key', () => {
       verdict: 'unknown',
       key: 'long',
     });
-    // What is certain counts more than what is not.
+    // A definite violation takes precedence over an unknown verdict.
     const bad = byHand([0, 1, read, saw('1')]);
     expect(checkLinearizable([...keyed, ...bad], registerModel, 10).verdict).toBe('violation');
   });
@@ -435,7 +435,7 @@ describe('the explanation of a violation', () => {
     return explainViolation(verdict, registerModel);
   };
 
-  test('of a stale read among thousands: the write, the one after it, and the read', () => {
+  test('reduces a stale read among thousands of operations to two writes and the read', () => {
     const operations = execute(load(4, 500, mixed));
     const seen = operations.filter(({ input: each }) => each.kind === 'write')[100];
     if (seen.input.kind !== 'write') throw new Error('expected a write');
@@ -453,7 +453,7 @@ describe('the explanation of a violation', () => {
     expect(explanation.rightTime).toBe('before its call');
   });
 
-  test('in words', () => {
+  test('is rendered as text', () => {
     const { words: message } = explained(
       byHand(
         [0, 1, write('1'), wrote],
@@ -510,14 +510,14 @@ describe('the explanation of a violation', () => {
         [3, 7, cas('1', '3'), swapped],
       ],
     ],
-  ])('tells when the answer was right: %s', (rightTime, count, lines) => {
-    // The history goes wrong as soon as an answer is given that no call so far explains.
+  ])('reports when the result would have been valid: %s', (rightTime, count, lines) => {
+    // The history becomes invalid at the first result that no call so far explains.
     const explanation = explained(byHand(...lines));
     if (rightTime === 'after its return') expect(explanation.operations).toHaveLength(1);
     else expect(explanation).toMatchObject({ rightTime, operations: { length: count } });
   });
 
-  test('is a violation itself, in which the others fit without the culprit', () => {
+  test("is a minimal violation that is linearizable without the culprit's result", () => {
     let checked = 0;
     fc.assert(
       fc.property(history, (operations) => {

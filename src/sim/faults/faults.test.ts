@@ -17,7 +17,7 @@ const worldOf = (kind: FaultKind) => ({
   faults: { ...world.faults, kinds: [kind] },
 });
 
-test.each(KINDS)('%s is well-formed, however it is drawn', (kind) => {
+test.each(KINDS)('%s is valid, whether generated from a seed or by fast-check', (kind) => {
   const { peers } = world.draw(1);
   const profile = { peers, faultsMs: 5000, ...worldOf(kind).faults };
   const bySeeds = Array.from({ length: 100 }, (_, seed) => drawFaults(seed, profile)).flat();
@@ -28,7 +28,7 @@ test.each(KINDS)('%s is well-formed, however it is drawn', (kind) => {
   }
 });
 
-test.each(KINDS)('%s leaves nothing behind when the world heals', (kind) => {
+test.each(KINDS)('%s has no lasting effect after the world heals', (kind) => {
   fc.assert(
     fc.property(scenarioArbitrary(fc, worldOf(kind)), ({ seed, peers, faults }) => {
       const simulation = new Simulation({ seed, network: CALM_NETWORK });
@@ -73,7 +73,7 @@ test.each(KINDS)('%s leaves nothing behind when the world heals', (kind) => {
   );
 });
 
-test('kinds that are drawn apart have ids of their own', () => {
+test('separately generated fault kinds have distinct id ranges', () => {
   const thousands = FAULTS.flatMap(({ firstId }) =>
     firstId === undefined ? [] : [firstId / 1000],
   );

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { SimClock } from './clock.ts';
 import { EventQueue } from './event-queue.ts';
 
-test('no sleep and no new rate takes back the time that a long callback was told', () => {
+test('sleep and drift changes never set the clock behind a time read in a long callback', () => {
   const step = fc.record({
     afterUs: fc.nat(300_000),
     kind: fc.constantFrom('work', 'sleep', 'wake', 'drift'),

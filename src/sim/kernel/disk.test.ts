@@ -18,7 +18,7 @@ function makeDisk(decide?: (call: DiskCall) => DiskOutcome) {
     onCall: (call) => calls.push(call),
     ...(decide === undefined ? {} : { decide }),
   });
-  /** Makes a call and lets time pass until it is answered. */
+  /** Makes a call and advances time until it completes. */
   const outcome = <T>(call: Waiting<T>): { error?: SystemError; value: T } => {
     let answer: { error?: SystemError; value: T } | undefined;
     call((error, value) => (answer = error === undefined ? { value } : { error, value }));
@@ -67,13 +67,13 @@ function makeDiskWithFile(length: number, decide?: (call: DiskCall) => DiskOutco
   return { ...made, file };
 }
 
-describe('what a power failure may leave', () => {
-  test('all that was synced and nothing else, when all was synced', () => {
+describe('disk states after a power failure', () => {
+  test('a fully synced disk is unchanged', () => {
     const { disk } = makeDiskWithFile(1300);
     expect([...disk.crashStates()].map(textOf)).toEqual([textOf(disk.image())]);
   });
 
-  test('each unsynced sector on its own: kept, dropped, and a later one without an earlier', () => {
+  test('each unsynced sector is kept or dropped independently of the others', () => {
     const { disk, file, wait } = makeDiskWithFile(SECTOR_BYTES);
     wait((done) => file.append(filled(SECTOR_BYTES * 2, 0x32), done));
     const one = '1'.repeat(SECTOR_BYTES);
@@ -92,7 +92,7 @@ describe('what a power failure may leave', () => {
     );
   });
 
-  test('a sector that was written twice may hold what the first write left', () => {
+  test('a sector written twice may contain only the first write', () => {
     const { disk, file, wait } = makeDiskWithFile(0);
     wait((done) => file.append(filled(3, 0x32), done));
     wait((done) => file.append(filled(3, 0x33), done));
@@ -101,7 +101,7 @@ describe('what a power failure may leave', () => {
     );
   });
 
-  test('a truncation has happened or not; what was written after it needs it', () => {
+  test('a truncation is atomic, and later writes persist only if it does', () => {
     const { disk, file, wait } = makeDiskWithFile(6);
     wait((done) => file.truncate(2, done));
     wait((done) => file.append(filled(1, 0x32), done));
@@ -110,7 +110,7 @@ describe('what a power failure may leave', () => {
     expect(contents(disk.crashStates(), 'a')).toEqual(new Set(['112']));
   });
 
-  test('a file whose directory was not synced may be lost although the file was', () => {
+  test('a synced file may be lost if its directory was not synced', () => {
     const { disk, open, wait } = makeDisk();
     const file = open('a');
     wait((done) => file.append(filled(2, 0x31), done));
@@ -120,7 +120,7 @@ describe('what a power failure may leave', () => {
     expect(contents(disk.crashStates(), 'a')).toEqual(new Set(['11']));
   });
 
-  test('a directory that was made is there, with the files whose names were synced', () => {
+  test('a new directory persists, but its entries are durable only once it is synced', () => {
     const { disk, open, wait } = makeDisk();
     wait((done) => disk.makeDirectory('x/y', done));
     open('x/y/a');
@@ -131,20 +131,20 @@ describe('what a power failure may leave', () => {
     expect([...disk.crashStates()].map(textOf)).toEqual(['x/\nx/y/\nx/y/a=']);
   });
 
-  test('a rename is one step: never both names, never neither', () => {
+  test('a rename is atomic: exactly one of the two names exists', () => {
     const { disk, wait } = makeDiskWithFile(4);
     wait((done) => disk.rename('a', 'b', done));
     const states = [...disk.crashStates()].map((image) => [...image.files.keys()].join());
     expect(new Set(states)).toEqual(new Set(['a', 'b']));
   });
 
-  test('a removal that was not synced may not have happened', () => {
+  test('an unsynced removal may be lost', () => {
     const { disk, wait } = makeDiskWithFile(4);
     wait((done) => disk.remove('a', done));
     expect(contents(disk.crashStates(), 'a')).toEqual(new Set(['1111', 'missing']));
   });
 
-  test('after a failed sync a good one promises nothing of what was written before', () => {
+  test('a successful sync after a failed one does not make earlier writes durable', () => {
     const { disk, file, wait, outcome } = makeDiskWithFile(2, ({ kind, sequence }) =>
       kind === 'sync' && sequence === 6 ? { delayUs: 9, error: 'EIO' } : { delayUs: 9 },
     );
@@ -154,7 +154,7 @@ describe('what a power failure may leave', () => {
     expect(contents(disk.crashStates(), 'a')).toContain('11\0\0');
   });
 
-  test('a crash lets any state happen that the enumeration has, and no other', () => {
+  test('every random crash state is among the enumerated states', () => {
     const script = fc.array(
       fc.oneof(
         fc.record({
@@ -204,7 +204,7 @@ describe('what a power failure may leave', () => {
     );
   });
 
-  test('keeps every byte that was synced, whatever was appended after', () => {
+  test('synced bytes survive, regardless of later appends', () => {
     const lengths = fc.array(fc.integer({ min: 1, max: 1500 }), { maxLength: 5 });
     fc.assert(
       fc.property(lengths, lengths, fc.nat(), (before, after, seed) => {
@@ -222,8 +222,8 @@ describe('what a power failure may leave', () => {
   });
 });
 
-describe('calls', () => {
-  test('on one file are carried out one at a time, in the order made', () => {
+describe('disk calls', () => {
+  test('on one file execute one at a time, in order', () => {
     const { disk, file, queue } = makeDiskWithFile(0);
     const answered: string[] = [];
     file.append(filled(600, 0x32), () => answered.push('append'));
@@ -239,7 +239,7 @@ describe('calls', () => {
     );
   });
 
-  test('that are under way at a crash are never answered, and those behind them never happen', () => {
+  test('in flight at a crash never complete, and queued ones never execute', () => {
     const { disk, file, queue } = makeDiskWithFile(0);
     file.append(filled(1, 0x32), () => expect.unreachable());
     file.append(filled(1, 0x33), () => expect.unreachable());
@@ -248,7 +248,7 @@ describe('calls', () => {
     expect(contents([disk.image()], 'a')).toEqual(new Set(['2']));
   });
 
-  test('of a dead caller never happen', () => {
+  test('from a dead process never execute', () => {
     const queue = new EventQueue();
     const disk = new SimDisk({
       schedule: (us, run) => queue.schedule(us, run),
@@ -259,7 +259,7 @@ describe('calls', () => {
     expect(disk.image().files.size).toBe(0);
   });
 
-  test('fail as a disk does: missing, full, closed, not a directory', () => {
+  test('fail with the error codes of a real disk: missing, full, closed, not a directory', () => {
     const { disk, file, outcome, wait } = makeDiskWithFile(10);
     expect(outcome<Uint8Array>((done) => disk.read('b', 0, 1, done)).error?.code).toBe('ENOENT');
     expect(outcome<number>((done) => disk.size('x/b', done)).error?.code).toBe('ENOENT');
@@ -273,7 +273,7 @@ describe('calls', () => {
     expect(outcome(file.sync).error?.code).toBe('EBADF');
   });
 
-  test('see a bit that has rotted', () => {
+  test('return data corrupted by bit rot', () => {
     const { disk, wait } = makeDiskWithFile(3);
     expect(disk.rot('a', 1, 0)).toBe(true);
     expect(disk.rot('a', 3, 0)).toBe(false);
@@ -282,7 +282,7 @@ describe('calls', () => {
     );
   });
 
-  test('lose a write or put it elsewhere, but never the last one, and only once all is synced', () => {
+  test('can be lost or misdirected writes, but only once synced, and never the last write', () => {
     const { disk, file, wait } = makeDiskWithFile(600);
     wait((done) => file.append(filled(1000, 0x32), done));
     expect(disk.settledSectors).toEqual([]);
@@ -303,7 +303,7 @@ describe('calls', () => {
     expect(disk.image().files.get('a')).toEqual(bytes);
   });
 
-  test('lock a file against everyone until it is released or the process has ended', () => {
+  test('hold an exclusive file lock until it is released or the process exits', () => {
     const { disk, outcome, wait } = makeDisk();
     const take = (): string | undefined =>
       outcome<FileLock>((done) => disk.lock('lock', done)).error?.code;

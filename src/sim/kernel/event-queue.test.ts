@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EventQueue } from './event-queue.ts';
 
-test('runs events by time, and those of one time in the order they were scheduled', () => {
+test('runs events in time order, and simultaneous events in scheduling order', () => {
   const plan = fc.array(fc.record({ delayUs: fc.nat(20), isCancelled: fc.boolean() }));
   fc.assert(
     fc.property(plan, (events) => {
@@ -22,7 +22,7 @@ test('runs events by time, and those of one time in the order they were schedule
   );
 });
 
-test('an event that is due now runs after those that were due before it', () => {
+test('an event scheduled with no delay runs after events that are already due', () => {
   const queue = new EventQueue();
   const ran: string[] = [];
   queue.schedule(5, () => {
@@ -35,7 +35,7 @@ test('an event that is due now runs after those that were due before it', () => 
   expect(queue.nowUs).toBe(7);
 });
 
-test('refuses a time that is not a whole number of microseconds from now on', () => {
+test('rejects a delay that is not a non-negative integer', () => {
   const queue = new EventQueue();
   expect(() => queue.schedule(0.5, () => undefined)).toThrow('non-negative integer');
   expect(() => queue.schedule(-1, () => undefined)).toThrow('non-negative integer');

@@ -24,12 +24,12 @@ const USES: ReadonlyArray<readonly [string, () => unknown]> = [
   ['FinalizationRegistry', () => new FinalizationRegistry(() => undefined)],
 ];
 
-test.each(USES)('%s throws while a simulation runs, and says what to use', (name, use) => {
+test.each(USES)('%s throws during a simulation, with a message that names it', (name, use) => {
   expect(() => withBannedGlobals(use)).toThrow(SeamViolation);
   expect(() => withBannedGlobals(use)).toThrow(`${name} was used in a simulation: `);
 });
 
-test('all is as before afterwards, also after a failure, and inside nothing changes by nesting', () => {
+test('globals are restored after an exception, and a nested call does not lift the ban', () => {
   const before = [Date, setTimeout, Math.random, randomBytes, WeakRef, process.hrtime];
   expect(() =>
     withBannedGlobals(() => {

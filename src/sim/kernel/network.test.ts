@@ -6,7 +6,7 @@ import { CALM_NETWORK, type NetworkSettings } from './network.ts';
 import type { SimProcess } from './process.ts';
 import { Simulation } from './simulation.ts';
 
-/** What one side of a connection has seen. */
+/** Records the events on one side of a connection. */
 class Side {
   readonly connection: Connection;
   received = Buffer.alloc(0);
@@ -40,7 +40,7 @@ interface Pair {
   readonly b: SimProcess;
   readonly accepted: Side[];
   readonly errors: string[];
-  /** Dials b from a; the side is there once it is connected. */
+  /** Dials b from a. `side` is set once the connection is established. */
   dial(): { side: Side | undefined; cancel: () => void };
   run(milliseconds: number): void;
 }
@@ -95,7 +95,7 @@ function makePair(settings: Partial<NetworkSettings> = {}, seed = 1, start = tru
   return { simulation, a, b, accepted, errors, dial, run };
 }
 
-/** A connection with both its sides. */
+/** An established connection and its two sides. */
 function connectPair(settings: Partial<NetworkSettings> = {}, seed = 1) {
   const pair = makePair(settings, seed);
   const dialled = pair.dial();
@@ -104,7 +104,7 @@ function connectPair(settings: Partial<NetworkSettings> = {}, seed = 1) {
 }
 
 describe('a connection', () => {
-  test('carries all bytes both ways, in order, once, cut anywhere', () => {
+  test('delivers all bytes in both directions, in order and once, however they are split', () => {
     const messages = fc.array(
       fc.record({
         isFromClient: fc.boolean(),
@@ -134,7 +134,7 @@ describe('a connection', () => {
     );
   });
 
-  test('gives its receiver the beginning of what was sent, without a gap, whatever befalls it', () => {
+  test('delivers a prefix of the sent bytes under any faults', () => {
     const step = fc.oneof(
       { weight: 6, arbitrary: fc.record({ bytes: fc.constantFrom(1, 40, 3000, 200_000) }) },
       { weight: 3, arbitrary: fc.record({ waitMs: fc.constantFrom(1, 3, 20, 500) }) },
@@ -186,7 +186,7 @@ describe('a connection', () => {
     );
   });
 
-  test('closes in order: what was sent arrives, then the end, then both sides are closed', () => {
+  test('closes gracefully: the data arrives, then EOF, then both sides close', () => {
     const { client, server, run } = connectPair();
     client.send('last words');
     client.connection.close();
@@ -199,7 +199,7 @@ describe('a connection', () => {
     expect([client.closed, server.closed]).toEqual(['in order', 'in order']);
   });
 
-  test('gives back-pressure: beyond the window bytes are queued, and once told of the drain', () => {
+  test('applies backpressure: queues bytes beyond the window, and signals drain once', () => {
     const { client, server, run } = connectPair();
     server.connection.pause();
     client.send(new Uint8Array(1_000_000));
@@ -214,7 +214,7 @@ describe('a connection', () => {
     expect(client.drains).toBe(1);
   });
 
-  test('takes back the array that it lent: bytes kept without a copy are lost', () => {
+  test('reuses its receive buffer, so bytes retained without a copy are overwritten', () => {
     const { client, server, run } = connectPair();
     let kept: Uint8Array | undefined;
     server.connection.start({
@@ -229,7 +229,7 @@ describe('a connection', () => {
     expect(Buffer.from(kept ?? []).toString()).not.toBe('abc');
   });
 
-  test('may carry a bit that flipped on the way', () => {
+  test('may flip a bit in transit', () => {
     const { client, server, run } = connectPair({ bitFlip: [1, 1] });
     client.send(new Uint8Array(8));
     run(10);
@@ -237,14 +237,14 @@ describe('a connection', () => {
     expect(bits.reduce((sum, count) => sum + count, 0)).toBe(1);
   });
 
-  test('may break, and then both sides are told', () => {
+  test('may be reset, and both sides then get ECONNRESET', () => {
     const { client, server, run } = connectPair({ reset: [1, 1] });
     client.send('x');
     run(10);
     expect([client.closed, server.closed]).toEqual(['ECONNRESET', 'ECONNRESET']);
   });
 
-  test('may be lost silently: the sender gives up after a while, the receiver never hears of it', () => {
+  test('may be dropped silently: the sender times out, and the receiver is never notified', () => {
     const { simulation, a, b, client, server, run } = connectPair();
     simulation.network.loseConnections(a, b);
     client.send('x');
@@ -255,14 +255,14 @@ describe('a connection', () => {
     expect([server.received.length, server.closed]).toEqual([0, undefined]);
   });
 
-  test('may arrive a second time, as a new connection with the same first bytes', () => {
+  test('may be replayed as a new connection with the same initial bytes', () => {
     const { client, accepted, run } = connectPair({ replay: [1, 1] });
     client.send('hello');
     run(4000);
     expect(accepted.map(({ received }) => received.toString())).toEqual(['hello', 'hello']);
   });
 
-  test('that ends before it was started still says so', () => {
+  test('reports a failure if the peer dies during connection setup', () => {
     const { b, errors, run, dial, simulation } = makePair();
     const dialled = dial();
     simulation.queue.runUntil(simulation.queue.nowUs + 150);
@@ -272,8 +272,8 @@ describe('a connection', () => {
   });
 });
 
-describe('a cut', () => {
-  test('holds bytes back in its direction only, and lets them through once healed', () => {
+describe('a cut link', () => {
+  test('blocks bytes in one direction only, and delivers them once healed', () => {
     const { simulation, a, b, client, server, run } = connectPair();
     const link = simulation.network.link(a, b);
     simulation.network.cut(link);
@@ -286,7 +286,7 @@ describe('a cut', () => {
     expect(server.received.toString()).toBe('there');
   });
 
-  test('that lasts makes the sender give up', () => {
+  test('makes the sender time out if it is not healed', () => {
     const { simulation, a, b, client, run } = connectPair();
     simulation.network.cut(simulation.network.link(a, b));
     client.send('x');
@@ -294,7 +294,7 @@ describe('a cut', () => {
     expect(client.closed).toBe('ETIMEDOUT');
   });
 
-  test('in either direction keeps new connections from being made, until it is healed', () => {
+  test('in either direction blocks new connections until it is healed', () => {
     for (const isThere of [true, false]) {
       const { simulation, a, b, dial, run, errors } = makePair();
       const link = isThere ? simulation.network.link(a, b) : simulation.network.link(b, a);
@@ -313,7 +313,7 @@ describe('a cut', () => {
   });
 });
 
-describe('a process that ends', () => {
+describe('a process that dies', () => {
   test('by being killed closes its connections, and refuses new ones', () => {
     const { b, client, dial, errors, run } = connectPair();
     b.kill();
@@ -324,7 +324,7 @@ describe('a process that ends', () => {
     expect(errors).toEqual(['ECONNREFUSED']);
   });
 
-  test('by loss of power says nothing; back again, it answers old connections with a reset', () => {
+  test('in a power loss sends nothing, and resets old connections after it restarts', () => {
     const { b, client, dial, errors, run } = connectPair();
     b.losePower('drop');
     client.send('x');
@@ -337,7 +337,7 @@ describe('a process that ends', () => {
     expect(errors).toEqual([]);
   });
 
-  test('hears nothing of its former life', () => {
+  test('gets no events from its old connections after a restart', () => {
     const { a, client, server, run } = connectPair();
     server.send('late');
     a.kill();
@@ -347,7 +347,7 @@ describe('a process that ends', () => {
   });
 });
 
-test.each([true, false])('a dial can be cancelled while its outcome waits (open: %s)', (isOpen) => {
+test.each([true, false])('a dial with a queued result can be cancelled (open: %s)', (isOpen) => {
   const { a, b, dial, errors, run } = makePair();
   if (!isOpen) b.kill();
   const dialled = dial();
@@ -359,7 +359,7 @@ test.each([true, false])('a dial can be cancelled while its outcome waits (open:
   expect([dialled.side, errors]).toEqual([undefined, []]);
 });
 
-test('a dial that was cancelled calls nobody', () => {
+test('a cancelled dial invokes no callback', () => {
   for (const afterUs of [0, 50, 120, 190]) {
     const { simulation, dial, accepted, errors, run } = makePair();
     const dialled = dial();
@@ -371,7 +371,7 @@ test('a dial that was cancelled calls nobody', () => {
   }
 });
 
-test('an unknown host and a port that is taken are errors', () => {
+test('an unknown host gives ENOTFOUND, and a port in use gives EADDRINUSE', () => {
   const { simulation, errors, run } = makePair();
   const process = simulation.addProcess({
     name: 'c',

@@ -9,7 +9,7 @@ import { Simulation } from './simulation.ts';
 const ppm = fc.integer({ min: -100_000, max: 100_000 });
 
 describe('a clock', () => {
-  test('never goes back, whatever its rate and its steps, and wall time steps as told', () => {
+  test('is monotonic under any drift, and its wall time steps by the given amount', () => {
     const changes = fc.array(fc.record({ afterUs: fc.nat(5_000_000), driftPpm: ppm }));
     fc.assert(
       fc.property(changes, fc.nat(1_000_000), (list, offsetUs) => {
@@ -30,7 +30,7 @@ describe('a clock', () => {
     );
   });
 
-  test('says exactly how long a local delay takes: not a microsecond too short or too long', () => {
+  test('converts a local delay to virtual time, exact to the microsecond', () => {
     fc.assert(
       fc.property(ppm, fc.nat(100_000_000), fc.nat(1_000_000), (driftPpm, localUs, afterUs) => {
         const queue = new EventQueue();
@@ -48,11 +48,11 @@ describe('a clock', () => {
   });
 });
 
-describe('a machine that sleeps', () => {
+describe('a suspended machine', () => {
   test.each([
     { wallRuns: true, wallMs: 1000 },
     { wallRuns: false, wallMs: 300 },
-  ])('has timers by its monotonic clock, wall clock runs: $wallRuns', ({ wallRuns, wallMs }) => {
+  ])('times timers by its monotonic clock (wall clock runs: $wallRuns)', ({ wallRuns, wallMs }) => {
     const fired: number[] = [];
     const { simulation, process } = makeProcess(({ clock, timers }) => {
       const [startUs, wallUs] = [clock.monotonicUs(), clock.wallUs()];
@@ -73,7 +73,7 @@ describe('a machine that sleeps', () => {
     expect(process.clock.wasCoverageLost(800_000, 1)).toBe(!wallRuns);
   });
 
-  test('knows the time again when it is started after a loss of power', () => {
+  test('has running clocks again after a power loss and a restart', () => {
     const { simulation, process } = makeProcess(() => {});
     process.start();
     process.sleep(true);
@@ -114,7 +114,7 @@ function makeProcess(program: (runtime: Runtime) => void, timerLatenessUsMax = 0
   return { simulation, process, run };
 }
 
-/** Writes `a`, `b`, `c`, … one after another, each when the one before is there. */
+/** Appends `a`, `b`, `c`, … sequentially, each after the previous append completes. */
 function writer(runtime: Runtime): void {
   runtime.disk.openAppend('file', (_, file) => {
     const write = (letter: number): void =>
@@ -128,7 +128,7 @@ function written(process: SimProcess): string {
 }
 
 describe('a process', () => {
-  test('can die at every effect: what came before it has happened, what comes after has not', () => {
+  test('can crash at any side effect: earlier effects are applied, later ones are not', () => {
     for (let effects = 1; effects < 8; effects += 1) {
       const { process, run } = makeProcess(writer);
       process.start();
@@ -139,7 +139,7 @@ describe('a process', () => {
     }
   });
 
-  test('has no effect any more in the callback in which it died', () => {
+  test('has no further side effects in the callback in which it crashed', () => {
     const { process, run } = makeProcess((runtime) => {
       runtime.disk.openAppend('one', () => expect.unreachable());
       runtime.disk.openAppend('two', () => expect.unreachable());
@@ -151,7 +151,7 @@ describe('a process', () => {
     expect([...process.disk.image().files.keys()]).toEqual(['one']);
   });
 
-  test('starts anew after each death, with the random numbers of another life', () => {
+  test('gets different random numbers after each restart', () => {
     const draws: number[] = [];
     const { process, run } = makeProcess(({ random }) => draws.push(random.uint32()));
     for (let life = 0; life < 3; life += 1) {
@@ -162,7 +162,7 @@ describe('a process', () => {
     expect(new Set(draws).size).toBe(3);
   });
 
-  test('that is paused is called later, in the same order, and its clock goes on', () => {
+  test('that is paused runs its callbacks later, in order, while its clock keeps running', () => {
     const calls: string[] = [];
     const { process, run } = makeProcess(({ timers, clock }) => {
       for (const delayMs of [3, 1, 2, 30]) {
@@ -181,7 +181,7 @@ describe('a process', () => {
     expect(calls).toHaveLength(4);
   });
 
-  test('that got no processor reads what has come over the network before its late timers', () => {
+  test('that was starved of CPU handles network input before its overdue timers', () => {
     const calls: string[] = [];
     const { simulation, process } = makeProcess(({ timers }) => {
       timers.after(5, () => calls.push('timer'));
@@ -197,7 +197,7 @@ describe('a process', () => {
     expect(calls).toEqual(['arrival', 'timer']);
   });
 
-  test('that was paused does not hear of a timer that it cancels when it goes on', () => {
+  test('that resumes from a pause can cancel an overdue timer before it fires', () => {
     const calls: string[] = [];
     const { process, run } = makeProcess(({ timers }) => {
       const second = timers.after(2, () => calls.push('second'));
@@ -215,7 +215,7 @@ describe('a process', () => {
     expect(calls).toEqual(['first']);
   });
 
-  test('that is slow is called no sooner than its last callback is over, in order', () => {
+  test('that is slow runs callbacks in order, each after the previous one has finished', () => {
     const calls: Array<[number, number]> = [];
     const { process, run } = makeProcess(({ timers, clock }) => {
       for (let i = 0; i < 5; i += 1) timers.after(1, () => calls.push([i, clock.monotonicUs()]));
@@ -228,7 +228,7 @@ describe('a process', () => {
     expect(calls.map(([, at]) => at)).toEqual([1000, 1700, 2400, 3100, 3800]);
   });
 
-  test('never runs a callback within a long one, however it is paused: its clock does not go back', () => {
+  test('never overlaps callbacks or sees its clock go backward, however it is paused', () => {
     const step = fc.tuple(fc.constantFrom('pause', 'starve', 'resume'), fc.nat(30));
     const works = fc.array(fc.nat(50_000), { minLength: 3 });
     fc.assert(
@@ -256,7 +256,7 @@ describe('a process', () => {
     );
   });
 
-  test('has timers that are never early, and that are silent once cancelled', () => {
+  test('has timers that never fire early or after being cancelled', () => {
     const late: number[] = [];
     const { process, run } = makeProcess(({ timers, clock }) => {
       timers.after(5, () => expect.unreachable()).cancel();
@@ -271,7 +271,7 @@ describe('a process', () => {
     expect(new Set(late).size).toBeGreaterThan(10);
   });
 
-  test('that loses power loses what it had not synced; killed, it keeps it', () => {
+  test('loses unsynced data in a power loss, but not when it is killed', () => {
     for (const isKilled of [true, false]) {
       const { process, run } = makeProcess((runtime) => {
         runtime.disk.openAppend('file', () =>

@@ -5,7 +5,7 @@ import { copyWorld } from '../test-support.ts';
 
 type Program = (runtime: Runtime) => Promise<void>;
 
-/** The world of the other tests, with one more thing that each process does. */
+/** The `copy` world, in which each process also runs `program`. */
 function worldWith(program: Program): ReturnType<typeof copyWorld> {
   const world = copyWorld('none');
   return {
@@ -24,12 +24,12 @@ function worldWith(program: Program): ReturnType<typeof copyWorld> {
 const pause = ({ timers }: Runtime, milliseconds: number): Promise<void> =>
   new Promise((resolve) => void timers.after(milliseconds, resolve));
 
-/** Deeper than any fixed number of turns would follow. */
+/** An await chain too deep for a fixed number of microtask turns to drain. */
 async function deep(calls: number): Promise<number> {
   return calls === 0 ? 0 : 1 + (await deep(calls - 1));
 }
 
-test('promises come to rest before the next event, and a run is the same run again', async () => {
+test('microtasks drain before the next event, and runs are deterministic', async () => {
   const late: number[] = [];
   const world = worldWith(async (runtime) => {
     for (let i = 0; i < 20; i += 1) {
@@ -52,7 +52,7 @@ test('promises come to rest before the next event, and a run is the same run aga
   expect(late).toEqual([]);
 });
 
-test('two runs that are asked for at one time come one after the other', async () => {
+test('two runs started concurrently do not interfere', async () => {
   const world = worldWith((runtime) => pause(runtime, 5));
   const alone = await runScenarioAsync(world, world.draw(1));
   const both = await Promise.all([1, 2].map((seed) => runScenarioAsync(world, world.draw(seed))));
@@ -60,7 +60,7 @@ test('two runs that are asked for at one time come one after the other', async (
   expect(typeof Date.now()).toBe('number');
 });
 
-test('a program that rejects has thrown, and the seam holds for what it awaits', async () => {
+test('a rejection counts as an exception, and globals stay banned after an await', async () => {
   const world = worldWith(async (runtime) => {
     await pause(runtime, 5);
     Date.now();
@@ -70,7 +70,7 @@ test('a program that rejects has thrown, and the seam holds for what it awaits',
   expect(failure?.sentence).toContain('take the time from Runtime.clock');
 });
 
-test('a world with promises is not run by halves where nobody awaits it', () => {
+test('the synchronous runner rejects a world that uses promises', () => {
   const world = worldWith((runtime) => pause(runtime, 5));
   expect(() => runScenario(world, world.draw(1))).toThrow('runScenarioAsync');
 });

@@ -6,7 +6,7 @@ import { meet, type SimTls } from './tls.ts';
 
 const members = (tls: SimTls) => ({ tls, security: 'members' }) as const;
 
-test('members find a way to each other until one takes nothing that is plain', () => {
+test('members negotiate TLS or plaintext, and fail if only one has TLS and requires it', () => {
   expect(meet(members('none'), members('none'))).toBe('plain');
   expect(meet(members('prefer'), members('none'))).toBe('late');
   expect(meet(members('none'), members('prefer'))).toBe('plain');
@@ -16,8 +16,8 @@ test('members find a way to each other until one takes nothing that is plain', (
   expect(meet(members('prefer'), { tls: 'none', security: 'plain' })).toBe('late');
 });
 
-/** Each start of a process may be with certificates or without, as while a cluster goes over. */
-test('a cluster of which a part has certificates keeps all its promises @all', () => {
+/** Each process start may or may not have certificates, as during a migration to TLS. */
+test('a cluster in which only some processes have certificates passes all checkers @all', () => {
   const mixed: typeof clusterWorld = {
     ...clusterWorld,
     build: (simulation, scenario, hooks) => {

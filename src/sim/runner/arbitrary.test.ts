@@ -8,7 +8,7 @@ import { copyWorld } from '../test-support.ts';
 
 const sound = copyWorld('none');
 
-test('all scenarios that are drawn are well-formed, and a sound system survives them', () => {
+test('all fast-check scenarios are valid, and a correct system passes them', () => {
   const schema = scenarioSchema(sound.name, sound.options, sound.operation);
   fc.assert(
     fc.property(scenarioArbitrary(fc, sound), (scenario) => {
@@ -19,14 +19,14 @@ test('all scenarios that are drawn are well-formed, and a sound system survives 
   );
 });
 
-test('the scenarios that seeds draw are well-formed', () => {
+test('scenarios generated from seeds are valid', () => {
   const schema = scenarioSchema(sound.name, sound.options, sound.operation);
   for (let seed = 0; seed < 300; seed += 1) {
     expect(schema.parse(sound.draw(seed))).toEqual(sound.draw(seed));
   }
 });
 
-test('a seed draws the same other faults in a world whose machines sleep', () => {
+test('enabling sleep faults does not change the other faults that a seed generates', () => {
   const { peers } = sound.draw(1);
   const profile = { peers, faultsMs: 5000, ...sound.faults };
   const asleep = { ...profile, kinds: [...profile.kinds, 'sleep'] as const };
@@ -40,7 +40,7 @@ test('a seed draws the same other faults in a world whose machines sleep', () =>
   expect(sleeps).toBeGreaterThan(100);
 });
 
-test('a failure is shrunk by fast-check to the few faults and operations that it needs', () => {
+test('fast-check shrinks a failure to a few faults and operations', () => {
   const world = copyWorld('ackBeforeSync');
   const { counterexample } = fc.check(
     fc.property(

@@ -16,7 +16,7 @@ function seedsUntilFailure(bug: Parameters<typeof copyWorld>[0], seedsMax: numbe
 }
 
 describe('a run', () => {
-  test('of a sound system breaks no promise and converges, whatever the faults', () => {
+  test('of a correct system passes all oracles and reaches all coverage points', () => {
     const reached = new Set<string>();
     for (let seed = 0; seed < 50 * EFFORT; seed += 1) {
       const { failure, points } = runScenario(sound, sound.draw(seed));
@@ -26,7 +26,7 @@ describe('a run', () => {
     expect([...reached].sort()).toEqual([...sound.points].sort());
   });
 
-  test('is the same run again: trace hash, events and virtual time follow from the seed', () => {
+  test('is deterministic: the same seed gives the same trace hash and step count', () => {
     for (let seed = 0; seed < 5 * EFFORT; seed += 1) {
       const once = runScenario(sound, sound.draw(seed), { record: true });
       const again = runScenario(sound, sound.draw(seed), { against: once.drawLog });
@@ -34,7 +34,7 @@ describe('a run', () => {
     }
   });
 
-  test('that leaves the run it is compared with is stopped at the first step that differs', () => {
+  test('that diverges from its recording stops at the first differing step', () => {
     const { drawLog } = runScenario(sound, sound.draw(3), { record: true });
     const at = Math.floor(drawLog.length / 2);
     const other = drawLog.slice();
@@ -43,7 +43,7 @@ describe('a run', () => {
     expect(() => runScenario(sound, sound.draw(3), { against: other })).toThrow(`at step ${at},`);
   });
 
-  test('differs from that of another seed, and from that of a changed scenario', () => {
+  test('has a different trace for another seed or a modified scenario', () => {
     const { traceHash } = runScenario(sound, sound.draw(7));
     expect(runScenario(sound, sound.draw(8)).traceHash).not.toBe(traceHash);
     const scenario = sound.draw(7);
@@ -60,7 +60,7 @@ describe('a run', () => {
     expect(seedsUntilFailure(bug, seedsMax)?.oracle).toBe(oracle);
   });
 
-  test('names the part of the seam that was bypassed, and where', () => {
+  test('reports which Runtime API was bypassed, with a stack trace', () => {
     const failure = seedsUntilFailure('useDate', 1);
     expect(failure?.sentence).toContain('take the time from Runtime.clock');
     expect(failure?.stack).toContain('test-support.ts');

@@ -6,14 +6,14 @@ import { copyWorld } from '../test-support.ts';
 
 const world = copyWorld('ackBeforeSync');
 
-/** Found by this bug: acknowledged before it was synced, lost by a full disk or a loss of power. */
+/** Hits the bug: a write is acked before its sync, then lost to a full disk or power loss. */
 const FAILING_SEED = 461;
 
 describe('shrinking', () => {
   const failing = world.draw(FAILING_SEED);
   const { scenario, result, runs } = shrinkScenario(world, failing, 'kept');
 
-  test('keeps the oracle, and makes it smaller in every way that it can', () => {
+  test('reduces faults, operations, peers and network noise, and fails the same oracle', () => {
     expect(result.failure?.oracle).toBe('kept');
     expect(scenario.faults.length).toBeLessThanOrEqual(2);
     expect(scenario.operations.length).toBeLessThanOrEqual(4);
@@ -22,7 +22,7 @@ describe('shrinking', () => {
     expect(runs).toBeLessThan(500);
   });
 
-  test('comes to a point where nothing can be left out any more', () => {
+  test('reaches a minimum from which no fault or operation can be removed', () => {
     const fails = (candidate: Scenario): boolean =>
       world.oracles.some(({ name }) => name === 'kept') &&
       runScenario(world, { ...candidate, options: { bug: 'ackBeforeSync' } } as typeof failing)
@@ -36,19 +36,19 @@ describe('shrinking', () => {
     expect(shrinkScenario(world, scenario as typeof failing, 'kept').scenario).toEqual(scenario);
   });
 
-  test('runs again as data: what was written down and read back is the same run', () => {
+  test('gives a scenario that replays identically after a JSON round trip', () => {
     const again = JSON.parse(JSON.stringify(scenario)) as typeof failing;
     expect(runScenario(world, again).traceHash).toBe(result.traceHash);
   });
 
-  test('takes no other failure for it', () => {
+  test('rejects a scenario that passes or that fails another oracle', () => {
     const throws = { ...failing, options: { bug: 'useDate' } as const };
     expect(() => shrinkScenario(world, throws, 'kept')).toThrow('it fails by no-exception');
     const passes = { ...failing, options: { bug: 'none' } as const };
     expect(() => shrinkScenario(world, passes, 'kept')).toThrow('it passes');
   });
 
-  test('stops at its budget with the best that it has', () => {
+  test('stops at its run budget with the best result so far', () => {
     const little = shrinkScenario(world, failing, 'kept', { runsMax: 5 });
     expect(little.runs).toBe(5);
     expect(little.result.failure?.oracle).toBe('kept');

@@ -18,13 +18,13 @@ function complaint(text: string): string {
 }
 
 describe('a scenario file', () => {
-  test('draws from the seed what it does not say', () => {
+  test('generates omitted fields from the seed', () => {
     const file = parseScenarioFile(HEAD, 'f.yaml', worlds);
     expect(file.seed).toBeUndefined();
     expect(file.resolve(5)).toEqual(worlds[0].draw(5));
   });
 
-  test('says what it wants over that, field by field; its lists replace the drawn ones', () => {
+  test('overrides generated values field by field, and replaces generated lists', () => {
     const file = parseScenarioFile(
       `${HEAD}title: A stall
 seed: 9
@@ -52,7 +52,7 @@ operations: [{ client: 0, value: 7, thinkMs: 1 }]
     expect(runScenario(worlds[0], scenario).failure).toBeUndefined();
   });
 
-  test('that is calm has nothing that goes wrong but what it lists', () => {
+  test('with `calm: true` has only the faults that it lists', () => {
     const calm = parseScenarioFile(`${HEAD}calm: true\nnetwork: { reset: [1, 9] }`, 'f', worlds);
     const { faults, network, disk, peers } = calm.resolve(3);
     expect(faults).toEqual([]);
@@ -92,7 +92,7 @@ operations: [{ client: 0, value: 7, thinkMs: 1 }]
     [`${HEAD}network: [\n`, 'f.yaml:'],
     ['- 1\n- 2\n', 'f.yaml:1: is not a mapping'],
     ['', 'f.yaml: is not a mapping'],
-  ])('%j is refused with file, line and field', (text, message) => {
+  ])('%j is rejected with file, line and field', (text, message) => {
     expect(complaint(text)).toContain(
       `ScenarioFileError: ${message.startsWith('f.yaml') ? message : 'f.yaml'}`,
     );
@@ -112,7 +112,7 @@ describe('a failure file', () => {
   });
   const text = JSON.stringify(file, undefined, 2);
 
-  test('holds the whole scenario', () => {
+  test('contains the whole scenario', () => {
     const { failure, world } = parseFailureFile(text, 'x.json', worlds);
     expect(failure).toEqual(file);
     expect(world.name).toBe('copy');
@@ -128,7 +128,7 @@ describe('a failure file', () => {
     ['"world": "copy"', '"world": "kopie"', ': scenario.world: no such world'],
     ['"oracle": "kept",', '', 'oracle: '],
     ['{', '{{', ': Flow map must end with a }'],
-  ])('with %j as %j is refused with file, line and field', (from, to, message) => {
+  ])('with %j replaced by %j is rejected with file, line and field', (from, to, message) => {
     expect(text).toContain(from);
     const parse = (): unknown => parseFailureFile(text.replace(from, to), 'x.json', worlds);
     expect(parse).toThrow(message);

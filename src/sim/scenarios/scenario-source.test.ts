@@ -15,6 +15,6 @@ test.each([
   ],
   ['Unresolved alias', 'a: *b'],
   ['nested too deeply', `a: ${'['.repeat(20_000)}${']'.repeat(20_000)}`],
-])('a file is refused with its place: %s', (message, text) => {
+])('a file is rejected with line and column: %s', (message, text) => {
   expect(() => rootOf(text)).toThrow(new RegExp(`^f.yaml:\\d+:\\d+.*${message}`));
 });

@@ -60,7 +60,7 @@ test(
   },
 );
 
-test('a large cluster is scaled down with its ratios kept, and says by how much', () => {
+test('a large cluster is scaled down with its ratios preserved, and the scale is recorded', () => {
   const { cluster, traffic, tenants, captured } = capture(LARGE).service;
   expect(cluster).toMatchObject({ nodes: 6, proxies: 3, replicas: 1 });
   expect(captured.scale).toMatchObject({ nodes: 10, calls: 1000 });
@@ -74,7 +74,7 @@ test('a large cluster is scaled down with its ratios kept, and says by how much'
   expect(captured.assumptions).toContain('The cluster has 60 nodes, simulated as 6.');
 });
 
-test('a tenant that would have too few calls gets a scale of its own, with its quota', () => {
+test('a low-traffic tenant gets its own scale factor, which also applies to its quota', () => {
   const small = { rate: 300, keys: 100, settings: { 'max-qps': 900 } };
   const { service } = capture({ ...LARGE, tenants: { ...LARGE.tenants, small } });
   expect(service.captured.tenants['small'].calls).toBe(10);
@@ -88,7 +88,7 @@ test('an idle cluster gives a scenario with assumed traffic, and a warning', () 
   expect(service.captured.assumptions).toContain(warnings[0]);
 });
 
-test('a cluster of an earlier release gives rates, and says that the rest is assumed', () => {
+test('a cluster on an earlier release gives rates, and a warning that the rest is assumed', () => {
   const observed = observationOf({ tenants: { shop: { rate: 200, keys: 500 } } });
   const samples = observed.samples.map((sample) => ({
     ...sample,
@@ -100,7 +100,7 @@ test('a cluster of an earlier release gives rates, and says that the rest is ass
   expect(warnings).toEqual([expect.stringContaining('Only the rate was measured for shop')]);
 });
 
-test('beyond the limit of tenants the busiest are taken, unless others are named', () => {
+test('above the tenant limit the busiest tenants are captured, unless others are named', () => {
   const tenants = Object.fromEntries(
     Array.from({ length: 10 }, (_, at) => [`t${at}`, { rate: 100 - at }]),
   );
@@ -110,7 +110,7 @@ test('beyond the limit of tenants the busiest are taken, unless others are named
   expect(Object.keys(capture({ tenants }, ['t9']).service.tenants)).toEqual(['t9']);
 });
 
-test.each([0.5, 0.8, 1, 1.3])('a skew of %d is found from how often keys repeat', (skew) => {
+test.each([0.5, 0.8, 1, 1.3])('a skew of %d is estimated from how often keys repeat', (skew) => {
   const weights = Array.from({ length: 50_000 }, (_, at) => (at + 1) ** -skew);
   const total = weights.reduce((sum, weight) => sum + weight, 0);
   const repeatChance = weights.reduce((sum, weight) => sum + (weight / total) ** 2, 0);
@@ -123,7 +123,7 @@ describe('rejected calls', () => {
     measuredFindings('steady-state', service, tenant).map(({ text }) => text);
   const refused = { operations: 0, bandwidth: 0, connections: 0 };
 
-  test('of a rate quota are part of the demand, and a finding until the quota is raised', () => {
+  test('due to a rate quota count as demand, and are a finding until the quota is raised', () => {
     const usage = () => ({ demandPerSecond: 150, refused: { ...refused, operations: 6000 } });
     const capped = { rate: 50, settings: { 'max-qps': 50 }, usage };
     const { service, source, warnings } = capture({ tenants: { capped } });
@@ -147,7 +147,7 @@ describe('rejected calls', () => {
     expect([warnings, steady(service, 'shop')]).toEqual([[], []]);
   });
 
-  test('for memory are writes of the tenant that is full, even if none of its calls succeeds', () => {
+  test('due to memory count as writes of the full tenant, even if all its calls fail', () => {
     const settings = { policy: 'noeviction', 'max-memory': '1mb' };
     const { service, source } = capture({
       counters: [{ member: 'n1', code: 'OOM', count: 750, lastMs: 0 }],
@@ -168,7 +168,7 @@ describe('rejected calls', () => {
     }
   });
 
-  test('keep a quiet tenant in the capture before busier ones', () => {
+  test('give a quiet tenant priority over busier ones in the capture', () => {
     const violated = {
       namespace: undefined,
       rule: 'max-value-size',
@@ -218,7 +218,7 @@ describe('placement', () => {
   const peerAt = (host: string, more = {}) => ({ isVoter: true, host, ...more });
   const nodes = ['a', 'b', 'c'].map((zone) => memberAt(zone, `host-${zone}`));
 
-  test('is kept for proxies, and found by host for those that report no zone', () => {
+  test('is preserved for proxies, and inferred from the host if a member reports no zone', () => {
     const proxies = [
       memberAt('b', 'edge', 0),
       { ...memberAt('default', 'named', 0), host: 'host-b' },

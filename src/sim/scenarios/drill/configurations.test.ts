@@ -1,4 +1,4 @@
-/** Configurations that platform teams get wrong, and some that they get right. */
+/** Common misconfigurations, and some correct configurations. */
 import { describe, expect, test } from 'vitest';
 import type { Raw } from '../scenario-source.ts';
 import { DRILL_NAMES, type DrillName } from '../service/drill-fields.ts';
@@ -203,13 +203,13 @@ const BAD: readonly Bad[] = [
     mistake: 'a hot key without fill leases @all',
     fields: { traffic: { shop: { ...shop, pick: 'zipf' } }, captured: { scale: { calls: 600 } } },
     failure: 'hot-key-expires',
-    // 15 reads a second, times 600, of which the first of 50 keys has 22%, during a load of 20 ms.
+    // 15 reads/s times 600, of which the hottest of 50 keys gets 22%, during a 20 ms load.
     reason: /one key loaded 41 times/,
     remedy: /^fill leases/,
   },
 ];
 
-describe('is flagged for the right reason, and cured by its remedy', () => {
+describe('is flagged for the right reason, and fixed by its remedy', () => {
   for (const { mistake, fields, failure, reason, remedy, warning } of BAD) {
     test(mistake, SLOW, async () => {
       const file = fileOf(fields);

@@ -6,14 +6,14 @@ import { drill, fileOf, shop } from './test-support.ts';
 const SLOW = { timeout: 300_000 };
 const ONE_NODE = { nodes: 1, peers: 1, replicas: 0, shards: 1 };
 
-describe('is not judged', () => {
+describe('a drill gives no verdict', () => {
   const verdicts = async (fields: object) => {
     const { rows } = await drill(['cold-start'], fileOf({ cluster: ONE_NODE, ...fields }), 1);
     return rows.map(verdictOf);
   };
   const origin = { latency: '20ms', capacity: 100 };
 
-  test('with an origin that is a default or an assumption', SLOW, async () => {
+  test("if the origin's capacity is a default or an assumption", SLOW, async () => {
     const unknown = ["not judged: the origin's capacity is unknown"];
     expect(await verdicts({})).toEqual(unknown);
     expect(await verdicts({ origin, captured: { assumptions: ['Some.'] } })).toEqual(unknown);
@@ -41,7 +41,7 @@ describe('is not judged', () => {
   });
 });
 
-test('a bad steady state fails once, or in each row if it has none of its own', SLOW, async () => {
+test('a steady-state failure is reported in its own row, or else in every row', SLOW, async () => {
   const file = fileOf({ cluster: ONE_NODE, tenants: { shop: { maxQps: 10 } } });
   const { rows } = await drill(['steady-state', 'cold-start'], file, 1);
   expect(rows.map(verdictOf)).toEqual([
@@ -57,8 +57,8 @@ test('a bad steady state fails once, or in each row if it has none of its own', 
   ]);
 });
 
-test('a remedy that spoils the steady state is not named @all', SLOW, async () => {
-  // Twice the copies leave too little memory, and nodes of this size cannot be simulated larger.
+test('a remedy that breaks the steady state is not suggested @all', SLOW, async () => {
+  // Doubling the copies leaves too little memory, and the nodes are at the simulator's limit.
   const { rows } = await drill(
     ['node-dies'],
     fileOf({
@@ -71,7 +71,7 @@ test('a remedy that spoils the steady state is not named @all', SLOW, async () =
   expect(rows[0].remediesWithoutEffect[0]).toBe('replicas: 1 and 128mb of memory on each node');
 });
 
-test('origin loads are judged at real scale, for all tenants together @all', SLOW, async () => {
+test('origin load is checked at real scale, summed over all tenants @all', SLOW, async () => {
   const reader = { ...shop, reads: 1, keys: 5000 };
   const { rows } = await drill(
     ['cold-start'],
@@ -93,7 +93,7 @@ test('origin loads are judged at real scale, for all tenants together @all', SLO
 });
 
 test(
-  'every node dies in turn until one has the only key of a quiet tenant @all',
+  'nodes are killed in turn until the only key of each quiet tenant is affected @all',
   SLOW,
   async () => {
     const quiet = (tenant: string) => ({ ...shop, tenant, rate: '1/s', keys: 1 });
@@ -116,7 +116,7 @@ test(
 );
 
 test(
-  "the machine that is lost is the meta leader's, and the worst run is reported @all",
+  "leader-machine-lost takes down the meta leader's machine, and reports the worst run @all",
   SLOW,
   async () => {
     const runs = await Promise.all(
@@ -136,7 +136,7 @@ test(
   },
 );
 
-test('a tenant without a quota floods, and only its neighbors are judged @all', SLOW, async () => {
+test('a tenant without a quota floods, and only its neighbors are checked @all', SLOW, async () => {
   const { rows } = await drill(
     ['tenant-floods'],
     fileOf({
@@ -164,7 +164,7 @@ test('the reports show a failure first, with its remedy and timeline', SLOW, asy
   expect(page).not.toContain('<b>Shop');
 });
 
-test('a failure that does not apply is skipped, and one past a limit fails', async () => {
+test('an inapplicable drill is skipped, and one that exceeds a limit fails', async () => {
   const drilled = { skip: ['steady-state'] };
   const { rows: skipped } = await drill(
     ['zone-lost'],

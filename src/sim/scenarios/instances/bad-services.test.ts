@@ -50,7 +50,7 @@ test.for<Case>([
     ({ seeds }) => new Redis(seeds[0]).blpop('jobs', 0),
     'It still waits for the reply to BLPOP jobs 0',
   ],
-])('a service that %s gets a message with the cause', async ([, service, expected]) => {
+])('a service that %s fails with the cause in the message', async ([, service, expected]) => {
   expect((await failureOf(service)).sentence).toContain(expected);
 });
 
@@ -59,7 +59,7 @@ test('the report names the line that created a leaked timer', async () => {
   expect(failure.message).toMatch(/ in i1, \S*bad-services\.test\.ts:\d+/);
 });
 
-test('timers that run out or are unreferenced, and a wait that is aborted, are no failure', async () => {
+test('finished or unreferenced timers and an aborted sleep do not fail the run', async () => {
   const log = await logOf(async ({ signal, state }) => {
     setInterval(() => {}, 100).unref();
     setTimeout(() => state.push('late'), 3000);
@@ -111,13 +111,13 @@ test.for<Case>([
   ['execFileSync', () => execFileSync('touch', [file]), 'the child process touch'],
   ['writeFileSync', () => writeFileSync(file, ''), `fs.writeFileSync(${file})`],
   ['open', () => open(file, 'a'), `fs.open(${file}) for writing`],
-])('real I/O by %s is refused by name, even if the error is caught', async ([, use, expected]) => {
+])('real I/O via %s is blocked and reported, even if it is caught', async ([, use, expected]) => {
   const before = accepted;
   const failure = await failureOf(async (context) => {
     try {
       await use(context);
     } catch {
-      // The run must fail all the same.
+      // The run must still fail.
     }
   });
   expect(failure.oracle).toBe('real-io');
@@ -145,7 +145,7 @@ test('a connection from outside the run, or from another instance, is refused', 
   expect(sentence).toMatch(/^i\d used a connection of i\d\. Create each client inside/);
 });
 
-test('a service that a real event resumes is reported', async () => {
+test('a service that is resumed by a real event is reported', async () => {
   const [started, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   void started.promise.then(() => setImmediate(released.resolve));
   const service = (): Promise<void> => {
@@ -156,7 +156,7 @@ test('a service that a real event resumes is reported', async () => {
   expect(sentence).toContain('it waited for something outside the simulation');
 });
 
-test('invalid options and scenarios are refused by name', async () => {
+test('invalid options and scenarios are rejected with a specific error', async () => {
   const run = (options: object) => simulate(tiny(), { service: () => {}, ...options });
   await expect(run({ service: undefined })).rejects.toThrow('service: must be a function');
   await expect(run({ atend: () => {} })).rejects.toThrow('"atend"');

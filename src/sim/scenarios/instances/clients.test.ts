@@ -33,7 +33,7 @@ const CLIENTS: ReadonlyArray<(context: ServiceContext<string[]>) => Client | Pro
       .connect(),
 ];
 
-test('the SDK, ioredis and node-redis work through a failover, and a seed repeats', async () => {
+test('the SDK, ioredis and node-redis work through a failover, deterministically', async () => {
   const failover = scenario({
     lasts: '5s',
     instances: CLIENTS.length,
@@ -65,7 +65,7 @@ test('the SDK, ioredis and node-redis work through a failover, and a seed repeat
   expect(await run()).toEqual(first);
 });
 
-test("a Fastify application repeats exactly, although HTTP's date follows the real clock", async () => {
+test('a Fastify app is deterministic, although the HTTP date uses the real clock', async () => {
   const run = () =>
     simulate(tiny(), {
       state: (): string[] => [],
@@ -101,7 +101,7 @@ test('a write-behind journal of the SDK survives a crash of its instance', async
   expect(log).toEqual([['7', 'Ada']]);
 });
 
-test('a blocked client notices by keepalive that its server has lost power', async () => {
+test('a blocked client detects a power loss of its server through TCP keepalive', async () => {
   const log = await logOf(
     async ({ seeds, state }) => {
       const redis = new Redis(seeds[0], { keepAlive: 1000, retryStrategy: () => null });

@@ -18,7 +18,7 @@ const partition = {
   for: '2s',
 } as const;
 
-test('a failure shows the faults that it needs, and the commands on its key', async () => {
+test('a failure report shows the minimal faults and the commands on the affected key', async () => {
   const failover = scenario({
     lasts: '3s',
     instances: 2,
@@ -55,7 +55,7 @@ test('a failure shows the faults that it needs, and the commands on its key', as
   expect(failure?.message).not.toContain('unrelated');
 });
 
-test('the story has transactions, messages and the origin, and no secret', async () => {
+test('the command history has transactions, messages and origin calls, but no secret', async () => {
   const { message } = await failureOf(async ({ seeds, origin, sleep, invariant }) => {
     const [redis, subscriber] = [new Redis(seeds[0], { password: 'hunter2' }), new Redis(seeds[0])];
     await subscriber.subscribe('other', 'user:1');
@@ -83,7 +83,7 @@ test.for([
   ['bob is locked out', 'Commands on {bob}.lock:'],
   ['17 is too many', 'Commands on login:dave, the key that was used last (pass `key`'],
   ['mail i3-9 was lost', 'id=i3-9'],
-])('the story of "%s" is about what the message names', async ([sentence, expected]) => {
+])('the command history for "%s" shows the relevant key or value', async ([sentence, expected]) => {
   const { message } = await failureOf(async ({ seeds, invariant }) => {
     const redis = new Redis(seeds[0]);
     await redis.rpush('jobs', `${'-'.repeat(90)} id=i3-9 ${'-'.repeat(60)}`);
@@ -95,7 +95,7 @@ test.for([
   expect(message).toContain(expected);
 });
 
-test('the story of a thrown reply has its command and the whole error', async () => {
+test('the report of a thrown error reply shows the command and the full error', async () => {
   const { message } = await failureOf(async ({ seeds }) => {
     const redis = new Redis(seeds[0]);
     await redis.set('name', 'ada');
@@ -204,7 +204,7 @@ test('a service that keeps state between runs is reported as not reproducible', 
   expect(failure.message).toContain('a second run of this seed was different');
 });
 
-test('random faults are a valid timeline, with one process of the cluster affected at a time', () => {
+test('random faults form a valid timeline that affects one cluster process at a time', () => {
   const fields = { lasts: '10s', cluster: { proxies: 2 } };
   const { service } = readWithInstances(new Source(scenario(fields).text, 'scenario'));
   const seen = new Set<string>();

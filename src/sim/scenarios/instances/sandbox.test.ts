@@ -12,7 +12,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { simulate } from '../service/simulate.ts';
 import { failureOf, logOf, tiny } from './test-support.ts';
 
-/** As a library that is loaded before the run has them. */
+/** References captured before the run, as a library loaded earlier would hold them. */
 const saved = {
   randomUUID,
   setTimeout,
@@ -139,7 +139,7 @@ test('a module that draws random numbers as it loads does not change the first r
   expect(await run()).toEqual(await run());
 });
 
-test('a paused instance runs nothing until it resumes, and a killed one never again', async () => {
+test('a paused instance runs nothing until resumed, and a killed one stops for good', async () => {
   const log = await logOf(
     async ({ name, restarts, signal, state }) => {
       const start = performance.now();
@@ -167,7 +167,7 @@ test('a paused instance runs nothing until it resumes, and a killed one never ag
   ]);
 });
 
-test('other code keeps real time and files during a run', async () => {
+test('code outside the simulation keeps the real clock and file system during a run', async () => {
   const stop = new AbortController();
   let started: (() => void) | undefined;
   const running = simulate(tiny({ lasts: '10m' }), {
@@ -184,7 +184,7 @@ test('other code keeps real time and files during a run', async () => {
   await expect(running).rejects.toThrow('enough');
 });
 
-test('a failed run leaves no replacement and no timer behind', async () => {
+test('a failed run restores all patched globals and leaves no timer behind', async () => {
   const owners = [
     ...[globalThis, Date, Date.prototype, Math, performance, process, process.hrtime, console],
     ...[crypto, globalThis.crypto, crypto.subtle, dns, fs, fs.promises, net.Socket.prototype],

@@ -1,4 +1,4 @@
-/** An origin that collapses: the shipped scenarios, and each field of the model. */
+/** Origin overload: the shipped scenarios, and each field of the model. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -56,7 +56,7 @@ function bursts(group: object, calls: number): Pick<ScenarioInput, 'traffic' | '
   };
 }
 
-test('every client times out, retries and fans out alike', async () => {
+test('all client kinds time out, retry and fan out the same way', async () => {
   const group = { loadTimeout: '50ms', retries: 2, backoff: '100ms', fanOut: 3 };
   const { of } = await run({ lasts: '1s', origin: { latency: '200ms' }, ...bursts(group, 2) });
   for (const who of Object.keys(CLIENTS)) {
@@ -67,7 +67,7 @@ test('every client times out, retries and fans out alike', async () => {
   }
 });
 
-test('every client keeps to its load limit and its queue', async () => {
+test('all client kinds respect the load limit and the queue limit', async () => {
   const { of } = await run({ lasts: '1s', ...bursts({ loadsMax: 2, loadQueueMax: 3 }, 8) });
   for (const who of Object.keys(CLIENTS)) {
     const measured = [of('loadsAtOnce', who), of('originLoads', who), of('failedCalls', who)];
@@ -90,7 +90,7 @@ test('a queue slows the origin down, and a long wait without a timeout is report
   expect(slowed.warnings).toEqual([expect.stringMatching(/shop waited .* set loadTimeout/)]);
 });
 
-test('keys that miss some shards are reported', () => {
+test('a key set that does not cover all shards gets a warning', () => {
   const warningsOf = (keys: number) => [
     ...coverageWarnings(read({ cluster: { shards: 12 }, traffic: { shop: { keys } } }).service),
   ];

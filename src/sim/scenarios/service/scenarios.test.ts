@@ -6,7 +6,7 @@ import { runScenarioAsync } from '../../runner/run.ts';
 import { parseScenarioFile } from '../scenario-file.ts';
 import { WORLDS } from '../../worlds/index.ts';
 
-/** Runs are long where the machine is busy; they are bounded by events, not by time. */
+/** Runs are slow on a busy machine; they are bounded by events, not by time. */
 const TIMEOUT_MS = 300_000;
 const SEEDS = Array.from({ length: EFFORT }, (_, index) => index + 1);
 

@@ -24,7 +24,7 @@ function complaint(text: string, without?: string): string {
   return 'none';
 }
 
-test('a file says what it needs, and has defaults for the rest', () => {
+test('omitted fields get defaults, and a seed resolves deterministically', () => {
   const { service, resolve } = parseScenarioFile(HEAD, 'f.yaml', WORLDS);
   expect(service?.cluster).toMatchObject({
     nodes: 3,
@@ -36,7 +36,7 @@ test('a file says what it needs, and has defaults for the rest', () => {
   expect(resolve(7)).not.toEqual(resolve(8));
 });
 
-test('numbers and booleans may stand in quotes, and mean the same', () => {
+test('quoted numbers and booleans are parsed like unquoted ones', () => {
   const plain = `${HEAD}cluster: { nodes: 4, tellsZones: false, peers: 1 }\nseed: 5\n`;
   const quoted = plain
     .replace('version: 2', 'version: "2"')
@@ -168,11 +168,11 @@ test.each([
     `${HEAD}cluster:\n\tnodes: 3\n`,
     'f.yaml:7:1: Tabs are not allowed as indentation: indent with spaces',
   ],
-])('%j is refused with its place', (text, message) => {
+])('%j is rejected with the location of the error', (text, message) => {
   expect(complaint(text)).toContain(message);
 });
 
-test('all typos are reported at once, and nothing that is only their consequence', () => {
+test('all typos are reported at once, without follow-on errors', () => {
   const text = `version: 2
 titel: One
 cluster: { nodez: 3, replicaz: 1, shards: "8" }
@@ -190,19 +190,19 @@ traffic: { shop: { client: plan } }
   expect(complaint(HEAD + many).split('\n')).toHaveLength(21);
 });
 
-test('a protection that a file does not name cannot be left out', () => {
+test('a protection that the file does not define cannot be disabled', () => {
   expect(complaint(HEAD, 'copies')).toContain(
     "there is no protection 'copies' to disable: the file names none",
   );
 });
 
-test('a protection is found by the name that it had in an earlier release', () => {
+test('a protection can be selected by its name from an earlier release', () => {
   const text = `${HEAD}without: { fencing: { cluster: { replicas: 0 } } }\n`;
   const { service } = parseScenarioFile(text, 'f.yaml', WORLDS, 'leases');
   expect(service?.cluster.replicas).toBe(0);
 });
 
-test('files by Windows and other editors are read as they are meant', () => {
+test('files with a BOM, CRLF line endings or UTF-16 encoding are accepted', () => {
   const crlf = HEAD.replaceAll('\n', '\r\n');
   const utf16 = Buffer.from(`\uFEFF${crlf}`, 'utf16le');
   for (const bytes of [Buffer.from(`\uFEFF${crlf}`), utf16]) {
@@ -212,7 +212,7 @@ test('files by Windows and other editors are read as they are meant', () => {
 
 const folder = join(import.meta.dirname, '../../../../scenarios/service');
 
-test('the JSON Schema takes what ships, and refuses what is mistyped', () => {
+test('the JSON Schema accepts the shipped scenarios, and rejects a misspelled field', () => {
   const check = new Ajv2020({ strict: false }).compile(serviceFileJsonSchema());
   for (const name of readdirSync(folder)) {
     const file: unknown = parse(readFileSync(join(folder, name), 'utf8'));

@@ -8,10 +8,10 @@ import { WORLDS } from '../../worlds/index.ts';
 import { explore } from './explore.ts';
 import { arbitrary, scenario, simulate } from './simulate.ts';
 
-/** Runs are long where the machine is busy; they are bounded by events, not by time. */
+/** Runs are slow on a busy machine; they are bounded by events, not by time. */
 const TIMEOUT_MS = 300_000;
 
-test('a scenario of a test is checked as a file is, and a mistake names its field', () => {
+test('an inline scenario is validated like a file, and a typo gets a suggestion', () => {
   const traffic = { shop: {} };
   expect(scenario({ traffic }).title).toBe('A scenario');
   expect(() => scenario({ traffic, expect: { all: ['hitRat >= 1'] } })).toThrow(
@@ -30,7 +30,7 @@ test('an expectation that never got data fails', { timeout: TIMEOUT_MS }, async 
   expect(expectations).toMatchObject([{ measured: undefined, holds: false }]);
 });
 
-test('what fast-check draws keeps to the oracles @all', { timeout: TIMEOUT_MS }, async () => {
+test('fast-check scenarios pass all oracles @all', { timeout: TIMEOUT_MS }, async () => {
   for (const drawn of fc.sample(arbitrary(fc), { seed: 1, numRuns: 2 * EFFORT })) {
     const { failure } = await simulate(drawn);
     expect(failure, drawn.text).toBeUndefined();
@@ -38,11 +38,11 @@ test('what fast-check draws keeps to the oracles @all', { timeout: TIMEOUT_MS },
 });
 
 test(
-  'a cluster that gets a rule wrong is found out, in a file that fails again, and explained @all',
+  'explore finds an injected bug, and its scenario file reproduces and explains the failure @all',
   { timeout: TIMEOUT_MS },
   async () => {
     const { found } = await explore({
-      // Explaining takes one run for each fault, and this seed first draws a scenario with few.
+      // Explaining takes one run per fault, and this seed's first scenario has few faults.
       seed: 24,
       runs: 20,
       milliseconds: Infinity,
@@ -60,7 +60,7 @@ test(
 );
 
 test(
-  'a read that fails is no hit, and shards are available whatever the origin does',
+  'a failed read is not a hit, and an origin outage does not count as shard unavailability',
   { timeout: TIMEOUT_MS },
   async () => {
     const down = scenario({
@@ -74,7 +74,7 @@ test(
 );
 
 test(
-  'shards without a primary are unavailable, though the origin answers in their place',
+  'shards without a primary count as unavailable, even if the origin serves the reads',
   { timeout: TIMEOUT_MS },
   async () => {
     const crash = scenario({
@@ -87,7 +87,7 @@ test(
   },
 );
 
-test('traffic begins when the cache has all keys', { timeout: TIMEOUT_MS }, async () => {
+test('traffic starts only once the cache is warm', { timeout: TIMEOUT_MS }, async () => {
   const warm = scenario({
     lasts: '1s',
     traffic: { shop: { keys: 300, rate: '2000/s' } },

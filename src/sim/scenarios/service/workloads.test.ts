@@ -5,7 +5,7 @@ import { recordRun } from './record.ts';
 import { serviceFileSchema } from './schema.ts';
 import { scenario, type ScenarioInput } from './simulate.ts';
 
-/** Runs are long where the machine is busy; they are bounded by events, not by time. */
+/** Runs are slow on a busy machine; they are bounded by events, not by time. */
 const LONG = { timeout: 300_000 };
 
 async function run(input: ScenarioInput) {
@@ -22,7 +22,7 @@ async function run(input: ScenarioInput) {
 const plain = { client: 'plain', processes: 1, keys: 20 } as const;
 const small = { peers: 1, nodes: 2, shards: 2 } as const;
 
-test('tenants have the names and quotas that a cluster allows, also at a proxy', LONG, async () => {
+test('any valid tenant name works, and quotas apply, also through a proxy', LONG, async () => {
   const long = `9_${'a'.repeat(61)}`;
   const { of } = await run({
     lasts: '2s',
@@ -67,7 +67,7 @@ test('clients have the latency of their zone, and die and restart with it', LONG
   expect(of('failedCalls', 'far')).toBe(0);
 });
 
-test('a cache-aside client loads what it misses, and what it fails to read', LONG, async () => {
+test('a cache-aside client loads from the origin on a miss or a failed read', LONG, async () => {
   const { of, recorder } = await run({
     lasts: '2s',
     cluster: { ...small, proxies: 1 },
@@ -119,7 +119,7 @@ test('a session counts as lost once, and not if it has expired', LONG, async () 
   expect(of('sessionsLost', 'strings')).toBeUndefined();
 });
 
-test('jobs that die with a worker are lost or run twice; a backlog is neither', LONG, async () => {
+test('a worker crash loses or repeats jobs, and a backlog does neither', LONG, async () => {
   // Workers are always busy, so each dies with one job.
   const busy = { rate: '100/s', workers: 2, work: '300ms' };
   const { of } = await run({

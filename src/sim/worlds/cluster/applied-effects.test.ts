@@ -1,4 +1,4 @@
-/** Effects that are large, refused or interrupted on their way to a replica. */
+/** Replicated effects that are large, rejected by the replica, or interrupted. */
 import { expect, test } from 'vitest';
 import { patternBytes, sizeSweep } from '../../../../test/harness/size-sweep.ts';
 import { idOf, ReplicationWorld } from '../../../../test/harness/simulated/replication.ts';
@@ -37,7 +37,7 @@ test('an exception while a replica applies effects is followed by a full sync', 
   expect(replica.replication?.held(id)?.reached.offset).toBeGreaterThan(0);
 });
 
-test('list edits are applied once where a later effect of their frame is refused at first', () => {
+test('list edits are applied once if a later effect in their frame is initially rejected', () => {
   const world = new ReplicationWorld(1, {});
   const list = world
     .keysOf(0, 29)

@@ -1,4 +1,4 @@
-/** On a busy machine nobody is dead: the cluster keeps its primaries, also where its leader changes. */
+/** A busy machine causes no false node death and no failover, even if the leader changes. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -7,13 +7,13 @@ import { parseScenarioFile } from '../../scenarios/scenario-file.ts';
 import { WORLDS } from '../index.ts';
 import { clusterWorld } from './index.ts';
 
-/** Five runs of a scenario, each with what was said while its faults lasted. */
+/** Runs a scenario with five seeds, and returns the transitions logged during the faults. */
 function runsOf(file: string) {
   const name = join(import.meta.dirname, '../../../../scenarios/cluster', file);
   const { resolve } = parseScenarioFile(readFileSync(name, 'utf8'), name, WORLDS);
   return [1, 2, 3, 4, 5].map((seed) => {
     const scenario = resolve(seed);
-    // Nobody administers meanwhile.
+    // Leave out the administrator's operations.
     const operations = scenario.operations.filter(({ client }) => client < 4);
     const { failure, points, transitions } = runScenario(clusterWorld, { ...scenario, operations });
     expect(failure, `seed ${seed}`).toBeUndefined();
@@ -27,7 +27,7 @@ function runsOf(file: string) {
 
 const isTakeover = (text: string): boolean => /^leads$|is down$|^shard.*: failover/.test(text);
 
-test('a cluster on a busy machine goes on serving', { timeout: 300_000 }, () => {
+test('a cluster on a busy machine keeps serving', { timeout: 300_000 }, () => {
   for (const { met, during } of runsOf('busy-machine.yaml')) {
     expect(met).toContain('cluster: a primary’s lease runs out');
     expect(met).not.toContain('cluster: a client is told that the cluster is down');
@@ -36,24 +36,20 @@ test('a cluster on a busy machine goes on serving', { timeout: 300_000 }, () => 
   }
 });
 
-test(
-  'a new leader on a busy machine waits for nodes that are late @all',
-  { timeout: 300_000 },
-  () => {
-    for (const { during } of runsOf('busy-election.yaml')) {
-      expect(during.filter(isTakeover)).toEqual(['leads']);
-    }
-  },
-);
+test('a new leader on a busy machine waits for lagging nodes @all', { timeout: 300_000 }, () => {
+  for (const { during } of runsOf('busy-election.yaml')) {
+    expect(during.filter(isTakeover)).toEqual(['leads']);
+  }
+});
 
-test('leaders wait the longer, the later nodes have been @all', { timeout: 300_000 }, () => {
+test('leaders wait longer the more nodes have lagged @all', { timeout: 300_000 }, () => {
   for (const { during } of runsOf('busy-for-long.yaml')) {
     expect(during.filter(isTakeover)).toEqual(['leads', 'leads']);
   }
 });
 
 test(
-  'peers that are late themselves keep a leader that is later @all',
+  'meta peers that lag themselves do not depose a leader that lags more @all',
   { timeout: 300_000 },
   () => {
     for (const { met, during } of runsOf('busy-by-turns.yaml')) {

@@ -1,4 +1,4 @@
-/** CPU quotas, priorities and tenants' script timeouts, with whole meta peers, nodes and proxies. */
+/** CPU quotas, priorities and tenant script timeouts, with full meta peers, nodes and proxies. */
 import { expect, test } from 'vitest';
 import type { OperationInput } from '../../../meta/admin/index.ts';
 import type { SimClient } from '../../../../test/harness/simulated/client.ts';
@@ -76,7 +76,7 @@ test.each([
   expect(scriptMs(clients)).toBeLessThanOrEqual(650);
 });
 
-test('a tenant with a long debt is refused until it has repaid it, and others are not', () => {
+test('a tenant with a large CPU debt is rejected until it is repaid, and others are not', () => {
   const world = new CpuWorld();
   const [client] = world.clients('batch', { maxCpu: 0.02, scriptTimeoutMs: 100 });
   const [other] = world.clients('shop', { maxCpu: 0.02 });
@@ -89,7 +89,7 @@ test('a tenant with a long debt is refused until it has repaid it, and others ar
   expect(world.reply(client, ['SET', 'k', 'v'])).toBe('OK');
 });
 
-test.each(['n1', 'p1'])("a low tenant's scripts at %s leave a high one 90% of the time", (host) => {
+test.each(['n1', 'p1'])('low-priority scripts at %s yield 90% of CPU to high priority', (host) => {
   const world = new CpuWorld();
   const low = world.clients('batch', { priority: 'low', scriptTimeoutMs: SCRIPT_MS }, host);
   const high = world.clients('shop', { priority: 'high' }, host, 2);
@@ -98,7 +98,7 @@ test.each(['n1', 'p1'])("a low tenant's scripts at %s leave a high one 90% of th
   expect(scriptMs(low)).toBeLessThanOrEqual(600);
   expect(count(high, /OVERLOADED/)).toBe(0);
 
-  // Without competition it has the node to itself.
+  // Without contention it can use the whole node.
   world.run(2500);
   low[0].replies.length = 0;
   world.repeat(500, [low, ENDLESS]);

@@ -12,8 +12,8 @@ function read(value: string | undefined, calledAtUs: number): KeyRead {
 const TWO = [write('a', 0, 10), write('b', 20, 30)];
 const never = () => 'nothing is lost here';
 
-describe('the judge of a key', () => {
-  test('takes what was acknowledged last, and what was still under way', () => {
+describe('the key history checker', () => {
+  test('accepts the last acknowledged write and writes still in flight', () => {
     expect(checkKey('k', TWO, [read('b', 40)], never)).toBeUndefined();
     expect(checkKey('k', TWO, [read('a', 25)], never)).toBeUndefined();
     expect(checkKey('k', [...TWO, write('c', 35)], [read('c', 40), read('b', 50)], never)).toBe(
@@ -21,7 +21,7 @@ describe('the judge of a key', () => {
     );
   });
 
-  test('finds a lost write, a write that came back, and a value from nowhere', () => {
+  test('detects a lost write, a resurrected value, and a value that was never written', () => {
     expect(checkKey('k', TWO, [read('a', 40)], never)?.kind).toBe('lost');
     expect(checkKey('k', TWO, [read(undefined, 40)], never)?.kind).toBe('lost');
     const deleted = [...TWO, write(undefined, 40, 50)];
@@ -29,7 +29,7 @@ describe('the judge of a key', () => {
     expect(checkKey('k', TWO, [read('x', 40)], never)?.kind).toBe('unknown-value');
   });
 
-  test('excuses what may be lost, and no more', () => {
+  test('tolerates only the writes that are allowed to be lost', () => {
     const [first, second] = TWO;
     const only = (of: KeyWrite) => (lost: KeyWrite) => (lost === of ? undefined : 'kept');
     expect(checkKey('k', TWO, [read('a', 40)], only(second))).toBeUndefined();
@@ -37,7 +37,7 @@ describe('the judge of a key', () => {
     expect(checkKey('k', TWO, [read(undefined, 40)], only(second))?.kind).toBe('lost');
   });
 
-  test('leaves refused writes out', () => {
+  test('treats rejected writes as never applied', () => {
     const refused = { ...write('b', 20), isRefused: true };
     expect(checkKey('k', [TWO[0], refused], [read('a', 40)], never)).toBeUndefined();
     expect(checkKey('k', [TWO[0], refused], [read('b', 40)], never)?.kind).toBe('unknown-value');

@@ -1,4 +1,4 @@
-/** Quotas as clients see them, with whole meta peers, nodes and proxies. */
+/** Quotas as clients see them, with full meta peers, nodes and proxies. */
 import { describe, expect, test } from 'vitest';
 import type { OperationInput } from '../../../meta/admin/index.ts';
 import { AdminWorld } from '../../../../test/harness/simulated/meta.ts';
@@ -59,7 +59,7 @@ class QuotaWorld extends AdminWorld {
     this.run(2000);
   }
 
-  /** @param parts by member: reads a second, as a part of `QPS` */
+  /** @param parts reads per second for each member, as a fraction of `QPS` */
   read(seconds: number, parts: Readonly<Record<string, number>>, stepMs: number): number[] {
     return Array.from({ length: (seconds * 1000) / stepMs }, () => {
       for (const [member, { client, key }] of this.#readers) {
@@ -98,7 +98,7 @@ const evenly = (members: readonly string[], part: number): Record<string, number
   Object.fromEntries(members.map((member) => [member, part / members.length]));
 
 describe.each(RATES)('a quota of %s', (quota, quotas) => {
-  test.each(sampled([2, 1, 3], 3))('refuses nothing far below it, with %i proxies', (proxies) => {
+  test.each(sampled([2, 1, 3], 3))('rejects nothing at low load, with %i proxies', (proxies) => {
     const world = new QuotaWorld(proxies, quotas);
     world.prepareReaders();
     const all = world.members.slice(NODES.length);
@@ -162,7 +162,7 @@ describe('a quota of connections', () => {
     [20, 20],
     [100, 90],
     [200, 190],
-  ])('of %i follows a pool of %i from one idle proxy to another', (maxConnections, size) => {
+  ])('of %i lets a pool of %i move between idle proxies', (maxConnections, size) => {
     const world = new QuotaWorld(2, { maxConnections });
     for (const [proxy, idleMs] of [
       ['p1', 500],
@@ -207,7 +207,7 @@ describe('a quota of connections', () => {
   });
 });
 
-test('a new tenant inherits neither hot keys nor refusals from a deleted one of its name', () => {
+test('a recreated tenant inherits neither hot keys nor rejections from the deleted one', () => {
   const world = new QuotaWorld(0, { maxQps: QPS });
   world.prepareReaders();
   world.read(3, { n1: 2 }, BATCH_MS);

@@ -1,4 +1,4 @@
-/** Nobody’s memory is given up because it is late, or away for a while. */
+/** A node's data is not abandoned because the node is slow or briefly unreachable. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -7,7 +7,7 @@ import { parseScenarioFile } from '../../scenarios/scenario-file.ts';
 import { WORLDS } from '../index.ts';
 import { clusterWorld } from './index.ts';
 
-/** @returns what came about, of a scenario in `scenarios/cluster` */
+/** @returns the transitions logged by a scenario in `scenarios/cluster` */
 function wordsOf(scenario: string, seed: number): readonly string[] {
   const name = join(import.meta.dirname, `../../../../scenarios/cluster/${scenario}.yaml`);
   const { resolve } = parseScenarioFile(readFileSync(name, 'utf8'), name, WORLDS);
@@ -17,7 +17,7 @@ function wordsOf(scenario: string, seed: number): readonly string[] {
 }
 
 test(
-  'a shard waits for its last copy while its primary is started anew @all',
+  'a shard waits for its last replica while its primary restarts @all',
   { timeout: 300_000 },
   () => {
     let waited = 0;
@@ -35,7 +35,7 @@ test(
 test.each([
   ['is asked, though its time is almost over', 'replica-comes-back-late'],
   ['counts, though it was away for long before the primary was gone', 'replica-comes-back-last'],
-])('a last copy that comes back %s @all', { timeout: 300_000 }, (_words, scenario) => {
+])('the last replica, on returning, %s @all', { timeout: 300_000 }, (_words, scenario) => {
   for (const seed of [2, 3]) {
     const words = wordsOf(scenario, seed);
     const back = words.lastIndexOf('n2 is up');
@@ -44,14 +44,14 @@ test.each([
   }
 });
 
-test('the best copy is waited for, though its answer is late', { timeout: 300_000 }, () => {
+test('failover waits for a slow reply from the best replica', { timeout: 300_000 }, () => {
   const given = [4, 5].flatMap((seed) =>
     wordsOf('best-replica-answers-late', seed).filter((text) => /failover to n2,/.test(text)),
   );
   expect(given.length).toBeGreaterThan(0);
 });
 
-test('a node that is stopped gives last copies away first @all', { timeout: 300_000 }, () => {
+test('a stopping node first hands over its last copies @all', { timeout: 300_000 }, () => {
   const words = wordsOf('last-copy-ends', 1);
   const after = words.slice(words.indexOf('is stopped in order'));
   expect(after.filter((text) => /: switch to n2,/.test(text)).length).toBeGreaterThan(0);

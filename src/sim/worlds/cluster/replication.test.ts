@@ -1,6 +1,6 @@
 /**
- * Replication alone, over the simulated network: whatever happens to nodes and connections, copies
- * end up equal to their primary, and what a follower acknowledged it has.
+ * Replication in isolation, over the simulated network: under any node and connection faults,
+ * replicas converge to their primary, and a follower has every write that it acknowledged.
  */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
@@ -95,7 +95,7 @@ function perform(world: ReplicationWorld, of: Step): void {
     }
     case 'restart': {
       const { process } = world.nodes[of.name];
-      // Its memory is gone: the controller would have promoted another one first.
+      // A restart loses all data, so the controller would have promoted another node first.
       for (const target of world.map.shards) {
         if (target.primary === idOf(NAMES[of.name])) return;
       }
@@ -117,7 +117,7 @@ function perform(world: ReplicationWorld, of: Step): void {
 
 const ROUGH = { loss: [1, 50], reset: [1, 400], split: [1, 3], bitFlip: [1, 400] } as const;
 
-/** Copies end up equal to their primary, whatever happened. */
+/** Property: replicas converge to their primary after any sequence of steps. */
 function convergence(rules: Partial<ReplicationRules>): fc.IProperty<unknown> {
   return fc.property(
     fc.array(step, { minLength: 5, maxLength: 120 }),
@@ -126,7 +126,7 @@ function convergence(rules: Partial<ReplicationRules>): fc.IProperty<unknown> {
     fc.boolean(),
     (steps, seed, backlogBytesMax, isRough) => {
       const world = new ReplicationWorld(seed, isRough ? ROUGH : {}, backlogBytesMax, rules);
-      // Each turn of the event loop takes a while, so that steps of a copy come between writes.
+      // Slow event loop turns interleave the steps of a full sync with writes.
       for (const { process } of world.nodes) process.callbackUs = isRough ? 300 : 0;
       for (const of of steps) perform(world, of);
       for (const { process } of world.nodes) process.callbackUs = 0;
@@ -137,7 +137,7 @@ function convergence(rules: Partial<ReplicationRules>): fc.IProperty<unknown> {
   );
 }
 
-/** A replica that has to be copied anew, with other keys, and has no room for both copies. */
+/** A replica that needs a full sync of different keys, and lacks the memory for both data sets. */
 function worldWithoutRoom(policy: PolicyName) {
   const world = new ReplicationWorld(1, {}, 4096);
   const [{ primary, replicas }] = world.map.shards;
@@ -163,9 +163,9 @@ function worldWithoutRoom(policy: PolicyName) {
   return { world, source, copy, heal };
 }
 
-describe('copies of a shard', () => {
-  test('end up equal to their primary, whatever happened', () => {
-    // Found by chance: a connection from before a restart was heard after the one that followed it.
+describe('replicas', () => {
+  test('converge to their primary after any sequence of writes and faults', () => {
+    // Regression seed: a connection from before a restart arrived after its successor.
     const found = { seed: 1266165259, path: '176:2:1:3:4:4:3:4:4:4:4:4:4:4:4:4:4:4:24' };
     fc.assert(convergence({}), { ...found, endOnFailure: true });
     fc.assert(convergence({}), { numRuns: 20 * EFFORT });
@@ -174,7 +174,7 @@ describe('copies of a shard', () => {
   test.each<[string, Partial<ReplicationRules>]>([
     ['resumes at a position of another history', { mayResume: () => true }],
     ['passes no removal on', { streamsRemoval: () => false }],
-  ])('do not where replication %s', (_, rules) => {
+  ])('diverge if replication %s', (_, rules) => {
     const found = fc.check(convergence(rules), { numRuns: 1000, endOnFailure: true });
     expect(found.failed).toBe(true);
   });
@@ -186,7 +186,7 @@ describe('copies of a shard', () => {
       { streamsRemoval: (held) => [...held.followers.values()].every((of) => of.isCaughtUp) },
       false,
     ],
-  ])('%s equal after keys were deleted while the copy was made', (_, rules, isEqual) => {
+  ])('%s equal to the primary after keys are deleted during a full sync', (_, rules, isEqual) => {
     const world = new ReplicationWorld(1, {}, 1024 * 1024, rules);
     for (let i = 0; i < 300; i++) world.write(`key:${i}`, `value ${i}`, 0);
     world.run(100);
@@ -205,7 +205,7 @@ describe('copies of a shard', () => {
     expect(world.difference() === undefined).toBe(isEqual);
   });
 
-  test('lose nothing that they acknowledged when one becomes primary', () => {
+  test('lose no acknowledged write on promotion', () => {
     const world = new ReplicationWorld(1, {});
     for (let i = 0; i < 200; i++) world.write(`key:${i}`, `value ${i}`, 0);
     world.run(100);
@@ -220,7 +220,7 @@ describe('copies of a shard', () => {
     }
   });
 
-  test('keep what they acknowledged while they are made anew', () => {
+  test('keep acknowledged writes during a full resync', () => {
     const keys = Array.from({ length: 40 }, (_, i) => `key:${i}`);
     fc.assert(
       fc.property(fc.nat(40_000), fc.nat(1_000_000), (afterUs, seed) => {
@@ -232,7 +232,7 @@ describe('copies of a shard', () => {
         const [old, copy] = [target.primary, target.replicas[0]].map((id) => world.node(id));
         if (old === undefined || copy === undefined) throw new Error('both are there');
         const heal = world.cutOff(old.name, [copy.name]);
-        // More than the backlog holds, so that the copy has to be made anew.
+        // Overflow the backlog to force a full sync.
         for (const text of keys) world.write(text, `2${'x'.repeat(3000)}`, 0);
         world.run(5000);
         heal();
@@ -253,7 +253,7 @@ describe('copies of a shard', () => {
     );
   });
 
-  test.each(['lru', 'noeviction'] as const)('become whole without room for two (%s)', (policy) => {
+  test.each(['lru', 'noeviction'] as const)('finish a resync when low on memory (%s)', (policy) => {
     const { world, copy, heal } = worldWithoutRoom(policy);
     heal();
     for (let tries = 0; tries < 40 && world.difference() !== undefined; tries++) world.run(500);
@@ -261,7 +261,7 @@ describe('copies of a shard', () => {
     expect(world.read(copy, 'after:7')).toBeDefined();
   });
 
-  test('without room for two keep what they said when they were sealed', () => {
+  test('fenced during a low-memory resync still have data if they reported a position', () => {
     for (const afterMs of [0, 5, 10, 20, 40, 80, 160, 300]) {
       const { world, source, copy, heal } = worldWithoutRoom('lru');
       heal();
@@ -278,7 +278,7 @@ describe('copies of a shard', () => {
     }
   });
 
-  test('have nothing of a shard that was to begin empty', () => {
+  test('get no old keys from a shard that restarted empty', () => {
     for (const afterMs of [0, 5, 20, 100]) {
       const world = new ReplicationWorld(1, {});
       for (let i = 0; i < 3000; i++) world.write(`key:${i}`, 'old', 0);
@@ -289,7 +289,7 @@ describe('copies of a shard', () => {
       );
       if (old === undefined || copy === undefined) throw new Error('both are there');
       copy.process.callbackUs = 300;
-      // Clearing has to wait for the walk that this begins.
+      // Clearing has to wait for the keyspace scan that this starts.
       const other = world.map.shards.find(
         ({ id, primary }) => id !== target.id && primary !== idOf(copy.name),
       );
@@ -310,7 +310,7 @@ describe('copies of a shard', () => {
   test.each<[string, Partial<ReplicationRules>, string]>([
     ['nothing', {}, 'before'],
     ['all, where epochs are not compared,', { takesEpoch: () => true }, 'on its way'],
-  ])('take %s of a primary that a seal shuts out', (_, rules, value) => {
+  ])('accept %s from a primary that is fenced off', (_, rules, value) => {
     const world = new ReplicationWorld(1, {}, 1024 * 1024, rules);
     world.write('key:1', 'before', 0);
     world.run(100);
@@ -328,7 +328,7 @@ describe('copies of a shard', () => {
     expect(sealed.offset).toBeLessThan(held.backlog.end);
   });
 
-  test('take nothing of it when they have connected anew, either', () => {
+  test('reject writes from a fenced-off primary after a reconnect too', () => {
     const world = new ReplicationWorld(1, {});
     world.write('key:1', 'before', 0);
     world.run(100);
@@ -344,7 +344,7 @@ describe('copies of a shard', () => {
     expect(world.read(replica, 'key:1')).toBe('before');
   });
 
-  test('say that they have all up to a position once they have it', () => {
+  test('notify a waiter once they reach its position', () => {
     const world = new ReplicationWorld(1, {});
     world.run(100);
     const { id, primary, replicas } = world.shardOf(Buffer.from('key:1'));
@@ -362,7 +362,7 @@ describe('copies of a shard', () => {
     expect(reported).toHaveLength(2);
   });
 
-  test('are cleared of what a deposed primary had not passed on', () => {
+  test('discard the unreplicated writes of a deposed primary', () => {
     const world = new ReplicationWorld(1, {});
     world.write('key:1', 'kept', 0);
     world.run(100);
@@ -407,7 +407,7 @@ test('a replica that is still catching up reports its old epoch, and can be prom
   expect(copied).toEqual(digest ?? expect.unreachable());
 });
 
-test('a copy is paused no longer than it is said again and again', () => {
+test('a full sync stays paused only while the pause is renewed', () => {
   const world = new ReplicationWorld(1, {});
   world.write('key:1', 'value', 0);
   const { id, primary } = world.shardOf(Buffer.from('key:1'));
@@ -424,10 +424,10 @@ test('a copy is paused no longer than it is said again and again', () => {
   expect(isWhole()).toBe(true);
 });
 
-test('links last while nothing is written, be a copy paused or not', () => {
+test('idle replication links stay open, even if a full sync is paused', () => {
   const world = new ReplicationWorld(1, {});
   world.write('key:1', 'value', 0);
-  // Nothing but this copy goes from its primary to that node.
+  // This full sync is the only traffic from its primary to that node.
   const { id, primary } = world.shardOf(Buffer.from('key:1'));
   world.node(primary)?.replication?.setThrottle(id, 0);
   world.change(world.map.shards[id], { learners: [idOf('d')] });
@@ -446,7 +446,7 @@ test('links last while nothing is written, be a copy paused or not', () => {
   expect(began()).toBe(before);
 });
 
-test('a replica acknowledges within milliseconds, and at once where somebody waits for it', () => {
+test('a replica acknowledges within milliseconds, and immediately if a client is waiting', () => {
   const world = new ReplicationWorld(1, {});
   const { id, primary } = world.shardOf(Buffer.from('key:1'));
   const { replication, process } = world.node(primary) ?? {};
@@ -467,7 +467,7 @@ test('a replica acknowledges within milliseconds, and at once where somebody wai
   expect(isPublished).toBe(true);
 });
 
-test('a primary keeps of its past what a replica lacks, and hardly more', () => {
+test('a primary trims its backlog to little more than what a replica still needs', () => {
   const world = new ReplicationWorld(1, {});
   const { id, primary, replicas } = world.shardOf(Buffer.from('key:1'));
   const source = world.node(primary);
@@ -494,7 +494,7 @@ test('a primary keeps of its past what a replica lacks, and hardly more', () => 
 test.each([
   [false, 'another took over without it'],
   [true, 'it was handed over with it'],
-])('whoever waits for a replica is told %s where %s', (isHandedOver) => {
+])("a wait for a replica's acknowledgement returns %s if %s", (isHandedOver) => {
   const world = new ReplicationWorld(1, {});
   const target = world.shardOf(Buffer.from('key:1'));
   const [source, copy] = [target.primary, target.replicas[0]].map((id) => world.node(id));
@@ -520,7 +520,7 @@ test.each([
 test.each([
   [2, 'another that has all', [idOf('b'), idOf('d')]],
   [1, 'one that takes the place of a silent one', [idOf('d')]],
-])('whoever waits for %i replicas goes on once the map names %s', (count, _, replicas) => {
+])('a wait for %i replicas completes once the map lists %s', (count, _, replicas) => {
   const world = new ReplicationWorld(1, {});
   world.change(world.map.shards[0], { replicas: [idOf('b')], learners: [idOf('d')] });
   world.run(1000);
@@ -540,7 +540,7 @@ test.each([
   expect(reported).toEqual([true]);
 });
 
-test('what expires is gone at its copies, and where those become primaries', () => {
+test('expired keys are removed on replicas, and after replicas are promoted', () => {
   const world = new ReplicationWorld(1, {});
   const left = (): number => world.nodes.reduce((sum, { domain }) => sum + (domain?.items ?? 0), 0);
   const wait = (): void => {

@@ -99,7 +99,7 @@ class ResyncWorld extends ReplicationWorld {
   }
 }
 
-/** Runs `check` at a random point of a full sync, before and during which the primary is written to. */
+/** Runs `check` at a random point of a full sync, with writes before and during the sync. */
 function duringSync(usedShare: number, check: (world: ResyncWorld) => void): void {
   const changes = fc.array(change, { maxLength: 12, size: 'max' });
   const afterUs = fc.nat(2 ** 30).chain((bits) => fc.constant((bits * 7919) % 30_000));
@@ -138,7 +138,7 @@ test('with full memory, each key of the promoted replica is complete, and none i
   });
 });
 
-test.each([0, 0.8])('the sync ends equal to the primary (%d of memory in use)', (usedShare) => {
+test.each([0, 0.8])('the replica converges (%d of memory in use)', (usedShare) => {
   duringSync(usedShare, (world) => {
     const { engine } = world.running('b');
     world.run(500);

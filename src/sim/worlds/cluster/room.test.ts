@@ -1,4 +1,4 @@
-/** What becomes of copies, and of a node's own records, where memory is full. */
+/** Replicas, and a node's own records, when memory is full. */
 import { describe, expect, test } from 'vitest';
 import { asEpoch } from '../../../model/index.ts';
 import { CONTROLLER_RULES } from '../../../meta/rules.ts';
@@ -8,7 +8,7 @@ const MIB = 1024 * 1024;
 const VALUE = 'x'.repeat(10_000);
 const [a, b, c, d] = ['a', 'b', 'c', 'd'].map(idOf);
 
-/** Slowly enough for replicas to keep up. */
+/** Writes slowly enough for replicas to keep up. */
 function fill(world: ReplicationWorld, keys: Iterable<string>, value = VALUE): void {
   for (const key of keys) {
     world.write(key, value, 0);
@@ -16,7 +16,7 @@ function fill(world: ReplicationWorld, keys: Iterable<string>, value = VALUE): v
   }
 }
 
-/** `a` leads shard 0, of which `b` has no room for all: it leads shard 1 itself, which has no copy. */
+/** `a` leads shard 0. Its replica `b` cannot fit it all, as it leads the unreplicated shard 1. */
 function worldWithoutRoom(replicas = [b]) {
   const world = new ReplicationWorld(1, {});
   world.restart('noeviction', 4 * MIB);
@@ -34,8 +34,8 @@ function worldWithoutRoom(replicas = [b]) {
   return { world, keys, others, copy, held };
 }
 
-describe('a replica without room for all', () => {
-  test('acknowledges nothing more, and is copied anew once there is room', () => {
+describe('a replica that runs out of memory', () => {
+  test('stops acknowledging, and gets a full sync once memory is free', () => {
     const { world, others, copy, held } = worldWithoutRoom();
     expect(held.goodReplicas).toBe(0);
     const [sealed] = world.running('b').replication.seal([held.id], held.epoch);
@@ -47,14 +47,14 @@ describe('a replica without room for all', () => {
     expect(copy.isLacking).toBe(false);
   });
 
-  test('has nobody go on with its history once it is the primary', () => {
+  test('does not let other replicas resume from its history after it is promoted', () => {
     const { world, keys } = worldWithoutRoom([b, d]);
     const missing = keys.filter((key) => world.read(world.node(b), key) === undefined);
     expect(missing).not.toEqual([]);
     world.running('a').process.kill();
     world.change(world.map.shards[0], { primary: b, replicas: [d] });
     world.run(5000);
-    // Deletions of what is not there: nobody hears of them.
+    // Deletions of keys that the primary lacks are not replicated.
     fill(world, missing, '');
     const { epoch } = world.map.shards[0];
     world.change(world.map.shards[0], { primary: d, replicas: [b], handedOver: epoch });
@@ -62,7 +62,7 @@ describe('a replica without room for all', () => {
     expect(missing.filter((key) => world.read(world.node(d), key) !== undefined)).toEqual([]);
   });
 
-  test('is behind one that has all and has not heard of the last primary', () => {
+  test('ranks below a complete replica that never heard from the last primary', () => {
     const { world } = worldWithoutRoom([b, d]);
     const { network } = world.simulation;
     const [old, next] = [world.running('a'), world.running('d')];
@@ -79,7 +79,7 @@ describe('a replica without room for all', () => {
     expect(CONTROLLER_RULES.isBetter(whole, lacking)).toBe(true);
   });
 
-  test('is copied anew where only what may be evicted is in its way', () => {
+  test('is resynced if evicting keys can free enough memory', () => {
     const world = new ReplicationWorld(1, {});
     const small = world.running('b');
     small.engine.ownShare = 0.5;
@@ -97,7 +97,7 @@ describe('a replica without room for all', () => {
         return small.replication.held(world.map.shards[shard].id)?.isLacking !== false;
       });
     expect(isLacking()).toBe(true);
-    // What is deleted at once makes room for what the node's own clients write.
+    // The node's own writes immediately use the memory that the deletions free.
     for (const [index, key] of first.slice(0, 150).entries()) {
       fill(world, [key, second[index]], '');
       fill(world, own.slice(index, index + 4));
@@ -109,7 +109,7 @@ describe('a replica without room for all', () => {
     expect(isLacking()).toBe(false);
   });
 
-  test('is not copied time and again for a value that never fits', () => {
+  test('is not resynced in a loop for a value that never fits', () => {
     const world = new ReplicationWorld(1, {});
     const small = world.node(b);
     small?.process.kill();
@@ -133,7 +133,7 @@ describe('a replica without room for all', () => {
   });
 });
 
-test('a node that gives the lead of a shard away has room for what it gets instead', () => {
+test('a node that swaps primary and replica roles has memory for its new primary shard', () => {
   const world = new ReplicationWorld(1, {});
   world.restart('noeviction', 4 * MIB);
   world.change(world.map.shards[1], { replicas: [a] });
@@ -154,7 +154,7 @@ test('a node that gives the lead of a shard away has room for what it gets inste
   expect(world.read(world.node(a), keys[1][200])).toBe(VALUE);
 });
 
-test('nothing of a shard is evicted while that is held back', () => {
+test('no key of a frozen shard is evicted', () => {
   const world = new ReplicationWorld(1, {});
   world.change(world.map.shards[1], { primary: a, replicas: [c] });
   const { engine, replication, process } = world.running('a');

@@ -1,4 +1,4 @@
-/** What a transaction changes is at a copy whole, or not at all: at any moment, whatever happens. */
+/** A replica has all of a transaction's changes or none, at any moment and under any faults. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { slotOfKey } from '../../../model/index.ts';
@@ -31,7 +31,7 @@ const step = fc.oneof(
   },
 );
 
-/** The first copy with keys that differ, which were always written together. */
+/** The first copy on which keys that were always written together have different values. */
 function torn(world: ReplicationWorld, keys: readonly string[][]): string | undefined {
   for (const { id } of world.map.shards) {
     for (const name of NAMES) {
@@ -78,15 +78,15 @@ function property(isTogether: boolean): fc.IProperty<unknown> {
   );
 }
 
-test('no copy ever has half of what was written together', () => {
+test('no replica ever has part of an atomic write', () => {
   fc.assert(property(true), { numRuns: 25 });
 });
 
-test('some copy has, where it is written one by one', () => {
+test('a replica does have partial writes if the keys are written one by one', () => {
   expect(fc.check(property(false), { numRuns: 300, endOnFailure: true }).failed).toBe(true);
 });
 
-test('keys that lie in one Buffer are told apart, and may be overwritten before the end', () => {
+test('keys that share a Buffer are replicated, even if it is overwritten before commit', () => {
   const world = new ReplicationWorld(1, {});
   const { engine, domain, replication, process } = world.running('a');
   const bytes = Buffer.from(world.keysOf(0, 4).join(' '));

@@ -1,6 +1,6 @@
 /**
- * What nodes are told of the meta peers at their start ceases to be true: all peers are replaced, or
- * others answer at their addresses.
+ * The meta peer addresses that nodes were started with become stale: all peers are replaced, or
+ * another cluster answers at those addresses.
  */
 import { expect, test } from 'vitest';
 import { adminCalls } from '../../../meta/admin/index.ts';
@@ -25,7 +25,7 @@ function nodesIn(world: MetaWorld, names: readonly string[]): SimNode[] {
   return nodes;
 }
 
-/** Asks a peer, as its HTTP side does. */
+/** Calls a method on a peer, as its HTTP handler does. */
 function ask(world: MetaWorld, name: string, method: string, body: unknown): RpcOutcome {
   let outcome: RpcOutcome | undefined;
   world.peers.get(name)?.call(method, body, 3000, (result) => (outcome = result));
@@ -34,7 +34,7 @@ function ask(world: MetaWorld, name: string, method: string, body: unknown): Rpc
   return outcome;
 }
 
-/** As docs/operations.md has it. */
+/** Replaces a peer by the procedure in docs/operations.md. */
 function replace(
   world: MetaWorld,
   helper: string,
@@ -53,7 +53,7 @@ function replace(
 
 const SETTINGS = { makeCalls: adminCalls, initialNodes: 3 };
 
-/** Three nodes that have leases; and whether they have them now. */
+/** Starts three nodes and waits for their leases. `areLeased` checks that they still hold them. */
 function leased(world: MetaWorld): { nodes: readonly SimNode[]; areLeased: () => boolean } {
   const nodes = nodesIn(world, ['n1', 'n2', 'n3']);
   const areLeased = (): boolean => nodes.length === 3 && nodes.every(({ hasLease }) => hasLease);
@@ -61,7 +61,7 @@ function leased(world: MetaWorld): { nodes: readonly SimNode[]; areLeased: () =>
   return { nodes, areLeased };
 }
 
-test.each([1, 2, 3])('nodes keep their leases, also when the leader dies (seed %i)', (seed) => {
+test.each([1, 2, 3])('leases survive replacing all peers and the leader (seed %i)', (seed) => {
   const world = new MetaWorld({ seed, options: SETTINGS });
   const { areLeased } = leased(world);
   let interruptions = 0;
@@ -80,7 +80,7 @@ test.each([1, 2, 3])('nodes keep their leases, also when the leader dies (seed %
   expect(interruptions).toBe(0);
 });
 
-/** Has a peer added, and returns while it still learns. */
+/** Adds a peer, and returns while it is still a learner. */
 function addLearner(world: MetaWorld, name: string): void {
   world.addPeer(name);
   world.run(500);
@@ -91,7 +91,7 @@ function addLearner(world: MetaWorld, name: string): void {
   expect(leader.peers().find((peer) => peer.name === name)?.role).toBe('learner');
 }
 
-test('a peer that was added votes in the end, also where the leader dies meanwhile', () => {
+test('an added peer becomes a voter, even if the leader dies while it is a learner', () => {
   const world = new MetaWorld({ options: { makeCalls: adminCalls } });
   addLearner(world, 'm4');
   world.processOf(world.leader).kill();
@@ -99,7 +99,7 @@ test('a peer that was added votes in the end, also where the leader dies meanwhi
   expect(world.leader.peers().find(({ name }) => name === 'm4')?.isVoter).toBe(true);
 });
 
-test('a peer that stays finds the others, also when it had never reached those before', () => {
+test('a remaining peer reaches the new peers, even after it failed to reach the old ones', () => {
   const world = new MetaWorld({ options: { makeCalls: adminCalls } });
   const pass = (milliseconds: number): void => world.run(milliseconds);
   const others = world.processes.filter(({ name }) => name !== 'm3');
@@ -117,7 +117,7 @@ test('a peer that stays finds the others, also when it had never reached those b
   expect(ask(world, 'm3', 'cluster.status', {}).ok).toBe(true);
 });
 
-test.each([1, 2, 3])('nodes wait while a strange group answers for their own (seed %i)', (seed) => {
+test.each([1, 2, 3])('nodes ignore another cluster at the same addresses (seed %i)', (seed) => {
   const world = new MetaWorld({ seed, options: SETTINGS });
   const { nodes, areLeased } = leased(world);
   world.until('shards are placed', () => nodes.some(({ primaryOf }) => primaryOf.length > 0));
@@ -139,7 +139,7 @@ test.each([1, 2, 3])('nodes wait while a strange group answers for their own (se
   world.until('all nodes have leases again', areLeased, 3000);
 });
 
-test('changes of the group that follow each other at once are all carried out', () => {
+test('back-to-back membership changes are all applied', () => {
   const world = new MetaWorld({ options: { makeCalls: adminCalls } });
   for (const name of ['m4', 'm5']) world.addPeer(name);
   world.run(500);

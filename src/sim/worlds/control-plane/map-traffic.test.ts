@@ -1,4 +1,4 @@
-/** What nodes are sent of the map: all of it once, whoever leads, and then what changes. */
+/** Nodes receive the full map once, regardless of leader changes, and then only deltas. */
 import { expect, test } from 'vitest';
 import {
   changeShards,
@@ -15,7 +15,7 @@ import { SimNode } from './node.ts';
 
 const NODES = ['a', 'b', 'c', 'd'];
 const SHARDS = 2000;
-/** Of a map with so many shards: more than 100 bytes each. */
+/** A lower bound on the size of the map: each shard takes more than 100 bytes. */
 const MAP_BYTES = SHARDS * 100;
 
 class MapWorld extends MetaWorld {
@@ -52,7 +52,7 @@ class MapWorld extends MetaWorld {
   }
 }
 
-test('a node has the whole map once, also where another peer leads', () => {
+test('a node receives the full map only once, even after a leader change', () => {
   const world = new MapWorld();
   expect(world.sentBytes).toBeGreaterThan(NODES.length * MAP_BYTES);
   const before = world.sentBytes;
@@ -60,12 +60,12 @@ test('a node has the whole map once, also where another peer leads', () => {
   world.processOf(leader).kill();
   world.until('another peer leads', () => world.leader !== leader);
   world.untilAllKnow();
-  // As long as news of nodes are gathered.
+  // Wait for batched node updates to be sent.
   world.run(2000);
   expect(world.sentBytes - before).toBeLessThan(MAP_BYTES);
 });
 
-test('a node is sent what changes, however long nothing has', () => {
+test('a node receives only a delta, even after a long time without changes', () => {
   const world = new MapWorld();
   world.run(4000);
   const before = world.sentBytes;
@@ -80,7 +80,7 @@ test('a node is sent what changes, however long nothing has', () => {
   expect(world.sentBytes - before).toBeLessThan(MAP_BYTES);
 });
 
-test('the nodes of a map have one digest, in whichever order they and their fields come', () => {
+test("the digest of a map's nodes does not depend on the order of nodes or fields", () => {
   const nodes = NODES.map((name) => ({
     ...{ id: nodeIdOfName(name), name, host: name, port: 1, replicationPort: 2, zone: 'z' },
     ...{

@@ -1,4 +1,4 @@
-/** What a node and its leader have told each other once stays known for as long as they are connected. */
+/** State that a node and its leader exchange once is retained for as long as they are connected. */
 import { expect, test } from 'vitest';
 import { METADATA_KEYS, nodeIdOfName } from '../../../model/index.ts';
 import { put } from '../../../meta/store/test-support.ts';
@@ -8,7 +8,7 @@ import { LEASE_RULES } from '../../../node/cluster/lease.ts';
 import type { SimProcess } from '../../kernel/process.ts';
 import { SimNode } from './node.ts';
 
-test('a node that was removed while it stood still is told all as before', () => {
+test('a node that was removed while connected registers again with its capabilities intact', () => {
   const world = new MetaWorld();
   const addresses = world.processes.map(({ name: host }) => ({ host, port: 7500 }));
   const process: SimProcess = world.add('a', (runtime) => {
@@ -24,11 +24,11 @@ test('a node that was removed while it stood still is told all as before', () =>
   world.until('the leader knows it again', () => leader.state.nodes.has(id) && takesUsers());
 });
 
-test('nodes hear how many copies there are to be, also where no shard changes for it', () => {
+test('nodes receive a new replica count, even if no shard changes', () => {
   const world = new MetaWorld();
   const node = new StubNode(world, 'a');
   world.until('it has a map', () => node.map?.replicas === 1);
-  // What is new of nodes is sent by then.
+  // Wait for batched node updates to be sent.
   world.run(2000);
   const { settings } = world.leader.state;
   const changes = [put(METADATA_KEYS.settings, { ...settings, replicas: 2 })];

@@ -1,4 +1,4 @@
-/** All nodes lose their memory at once, as where a building loses power, and start one after another. */
+/** All nodes lose their data at once, as in a site power failure, and restart one after another. */
 import { expect, test } from 'vitest';
 import { adminCalls } from '../../../meta/admin/index.ts';
 import { MetaWorld } from '../../../../test/harness/simulated/meta.ts';
@@ -8,7 +8,7 @@ import { SimNode } from './node.ts';
 const METAS = ['m1', 'm2', 'm3'].map((host) => ({ host, port: 7500 }));
 const NAMES = ['n1', 'n2', 'n3', 'n4'];
 
-test.each([1, 2, 3])('nodes share the shards as before (seed %i)', (seed) => {
+test.each([1, 2, 3])('primaries stay evenly distributed (seed %i)', (seed) => {
   const options = { makeCalls: adminCalls, initialNodes: 4, shardCount: 64, replicas: 1 };
   const world = new MetaWorld({ seed, options });
   const nodes = new Map<string, SimNode>();
@@ -34,7 +34,7 @@ test.each([1, 2, 3])('nodes share the shards as before (seed %i)', (seed) => {
       world.run((97 * seed + 61 * index + 203 * round) % 900);
       process.start();
     }
-    // Each has shards of which only the others had copies: it waits for these, and for no longer.
+    // Each node waits only for the nodes that held the other copies of its shards.
     world.run(1500);
   }
 });

@@ -15,7 +15,7 @@ import {
   type ClusterScript,
 } from './test-support.ts';
 
-/** The script passes, and with the mutant the checker objects that a shard restarts empty. */
+/** The script passes, and with the mutant the checker reports a shard that restarts empty. */
 function assertAllowsEmptyShard(mutate: () => MockInstance, play: ClusterScript['play']) {
   return assertCatches(/^no-loss: .* empty, though/, (seed, isMutated) => {
     const mutant = isMutated ? mutate() : undefined;
@@ -69,7 +69,7 @@ test('a shard may restart empty while a primary that was replaced still runs', a
   });
 });
 
-test('a deletion that finds nothing may depend on a part of the stream that was not seen', () => {
+test('a deletion of a missing key may depend on an unobserved part of the stream', () => {
   const shard = { id: asShardId(0), slotFirst: 0, slotLast: 16_383, epoch: asEpoch(1) };
   const roles = { primary: null, replicas: [], learners: [] };
   const held = new HeldShard({ ...shard, ...roles }, 'primary', new BacklogPool(1024, () => {}));

@@ -156,7 +156,7 @@ const keysDeletedDuringSync: ClusterScript = {
     const [replica] = replicas;
     cluster.process(replica).kill();
     cluster.process(replica).start();
-    // The primary takes the sync for incomplete until it is acknowledged.
+    // The primary treats the sync as incomplete until it is acknowledged.
     const hasKeys = (): boolean => (cluster.copyAt(replica)?.copiedBytes ?? 0) > 0;
     yield until('the first keys are copied', hasKeys);
     cluster.cut(replica, primary);
@@ -214,7 +214,7 @@ const deadPrimaryReadsMap: ClusterScript = {
   *play(cluster) {
     const { primary, replicas } = cluster.roles;
     const holders = [primary, ...replicas];
-    // Paused, they keep their connections to the leader, which sends them the news of their death.
+    // While paused they stay connected to the leader, which notifies them that they are dead.
     cluster.cut(holders, META_PEERS);
     for (const name of holders) cluster.process(name).pause();
     const { epoch } = cluster.state.map;

@@ -94,7 +94,7 @@ const CASES: Readonly<Record<string, Case>> = {
     })),
     *play(world) {
       const { leader } = world;
-      // The leader's last write is held back until its successor has read the log.
+      // The leader's last write is delayed until its successor has read the log.
       const releaseOld = world.cut(leader, STORE_MEMBERS);
       yield world.elapsed(100);
       world.process(leader).pause();

@@ -29,7 +29,7 @@ class SdkDirector extends Director<SdkSubject> {
     return this.subject.serviceOf(this.process(name)) ?? assert.fail(`${name} is no service`);
   }
 
-  /** Starts a call. The result waits for its end. */
+  /** Starts a call, and returns a condition that waits for it to complete. */
   call(name: string, kind: CallKind, key = 'shared:0') {
     let isOver = false;
     this.enter(name, () => {

@@ -8,7 +8,7 @@ import { runScenario } from '../../runner/run.ts';
 import { scenarioSchema } from '../../runner/scenario.ts';
 import { raftWorld, raftWorldWith } from './index.ts';
 
-/** Runs are long where the machine is busy; they are bounded by events, not by time. */
+/** Runs are slow on a busy machine; they are bounded by events, not by time. */
 const TIMEOUT_MS = 300_000;
 
 const scenarios = join(import.meta.dirname, '../../../../scenarios');
@@ -33,7 +33,7 @@ test('a replay makes the same random draws', { timeout: TIMEOUT_MS }, () => {
 });
 
 test.each(readdirSync(scenarios).filter((name) => name.endsWith('.yaml')))(
-  'the scenario %s holds',
+  'the scenario %s passes',
   { timeout: TIMEOUT_MS },
   (name) => {
     const file = parseScenarioFile(readFileSync(join(scenarios, name), 'utf8'), name, [raftWorld]);
@@ -45,7 +45,7 @@ test.each(readdirSync(scenarios).filter((name) => name.endsWith('.yaml')))(
   },
 );
 
-/** The campaign checks that random runs find each of these mutants within so many seeds. */
+/** The campaign checks that random runs catch each mutant within this number of seeds. */
 const CAUGHT_WITHIN = {
   'vote-before-sync': 5,
   'candidacy-before-sync': 5,

@@ -122,7 +122,7 @@ function restartOften(seed: number, rules: Partial<WarmRestartRules> = {}): numb
   return loads;
 }
 
-test('no old value comes back, and the cluster becomes healthy again @all', () => {
+test('no stale value is resurrected, and the cluster becomes healthy again @all', () => {
   let loads = 0;
   runSeeds(SEEDS * EFFORT, (seed) => (loads += restartOften(seed)));
   expect(loads).toBeGreaterThan(0);
@@ -159,7 +159,7 @@ describe.for<[string, Partial<WarmRestartRules>, (run: Run) => void]>([
     run.application.check();
   };
 
-  test('or an old value would come back', () => {
+  test('or a stale value would be resurrected', () => {
     expect(() => check({})).not.toThrow();
     expect(() => check(bug)).toThrow(STALE);
   });
@@ -189,7 +189,7 @@ describe('cluster stop', () => {
     expect(run.answer('event.list')).toMatch(/loaded \d+ keys.*saved \d+ keys/);
   });
 
-  test('is followed by replicas that have the loaded data', () => {
+  test('is followed by a sync of the loaded data to the replicas', () => {
     const run = new Run();
     run.stopCluster();
     run.start('n2');
@@ -233,7 +233,7 @@ describe('cluster stop', () => {
     expect(run.ask('x1', ['DBSIZE'])).toEqual([`${before}`]);
   });
 
-  test('lets no flush succeed while a node is missing', () => {
+  test('makes FLUSHALL fail while a node is missing', () => {
     const run = new Run();
     run.stopCluster();
     run.start('n1');
@@ -242,7 +242,7 @@ describe('cluster stop', () => {
     expect(run.ask('x1', ['FLUSHALL'])[0]).toMatch(/^CLUSTERDOWN/);
   });
 
-  test('gives up on a node that comes too late, which then discards its data', () => {
+  test('stops waiting for a node that returns too late, which then discards its data', () => {
     const run = new Run();
     const late = run.application.keys.filter((key) => run.cluster.nodeOf(key) === 'n3');
     run.stopCluster();
@@ -269,7 +269,7 @@ describe('cluster stop', () => {
     expect(run.application.check()).toBe(0);
   });
 
-  test('is undone by a long downtime', () => {
+  test('discards the saved data after a long downtime', () => {
     const run = new Run();
     run.stopCluster();
     for (const { clock } of run.cluster.simulation.processes)
@@ -280,7 +280,7 @@ describe('cluster stop', () => {
     expect(run.answer('event.list')).toContain('is not used: the node was down for 21m');
   });
 
-  test('is undone by a restore of the metadata', () => {
+  test('discards the saved data after a metadata restore', () => {
     const run = new Run();
     const snapshot = run.cluster.snapshot();
     run.stopCluster();
@@ -333,7 +333,7 @@ test('a node that is partitioned during its load drops the shards that it lost',
 });
 
 describe('clean stops and starts lose no key', () => {
-  /** Each absence is longer than the wait for a crashed node, and shorter than that for a stopped one. */
+  /** Each downtime is longer than the wait for a crashed node, but not that for a stopped one. */
   function stopAndStart(seed: number): void {
     const run = new Run({ seed });
     const { cluster } = run;
@@ -388,7 +388,7 @@ describe('clean stops and starts lose no key', () => {
   });
 });
 
-test('what nodes have not reported is unknown, and not zero', () => {
+test('usage that nodes have not reported is unknown, not zero', () => {
   const run = new Run();
   run.cluster.process('n1').kill();
   run.cluster.run(300);

@@ -1,4 +1,4 @@
-/** What is kept when time passes, or tenants change, between the save and the end of the load. */
+/** The data that survives if time passes or tenants change between the save and the load. */
 import { expect, test } from 'vitest';
 import { NODES } from '../../../../test/harness/simulated/cluster.ts';
 import { STANDALONE, WarmWorld } from '../../../../test/harness/simulated/warm-restart.ts';
@@ -43,7 +43,7 @@ class Run extends WarmWorld {
     cluster.run(2000);
   }
 
-  /** @returns the request that logs in */
+  /** @returns the tenant's AUTH command */
   createTenant(name: string): string[] {
     const outcome = this.cluster.call('tenant.create', { name });
     this.cluster.run(500);
@@ -70,7 +70,7 @@ test.for([STANDALONE, PROXY])('long collections and field TTLs are kept, through
   expect(run.send(['DBSIZE'])).toEqual(['2']);
 });
 
-test('a tenant that was deleted during the downtime leaves nothing to one of the same name', () => {
+test('a tenant recreated during the downtime gets no keys of the deleted tenant', () => {
   const run = new Run(PROXY);
   const [kept, deleted] = ['kept', 'shop'].map((name) => run.createTenant(name));
   for (const login of [kept, deleted]) {

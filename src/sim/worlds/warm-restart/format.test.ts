@@ -1,6 +1,6 @@
 /**
- * Files of each format version still load. `format-N.warm` is the file that a standalone node saved after
- * `WRITES`. Never replace one: if it no longer loads, the format has changed and needs a new version.
+ * Files of each format version still load. A standalone node saved `format-N.warm` after `WRITES`.
+ * Never replace one: if it no longer loads, the format has changed and needs a new version.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** A standalone node that restarts again and again, with the simulator's disk faults. */
+/** Repeated restarts of a standalone node, with simulated disk faults. */
 import assert from 'node:assert/strict';
 import { expect, test } from 'vitest';
 import { EFFORT, IS_CAMPAIGN } from '../../../../test/harness/effort.ts';
@@ -68,7 +68,7 @@ class Run {
     else this.process.losePower(this.draws.pick(CRASH_MODES));
   }
 
-  /** Sets a fault up for the start or stop that follows, in half of all cases. */
+  /** Arms a fault for the next start or stop, with a probability of 50%. */
   disturb(): void {
     const { draws, process, machine } = this;
     const { disk } = process;
@@ -116,7 +116,7 @@ class Run {
   }
 
   /**
-   * @param checksLoss whether missing keys are checked too, and not only old values
+   * @param checksLoss whether to check for missing keys as well as stale values
    * @returns how many restarts kept the data
    */
   restartOften(checksLoss: boolean): number {
@@ -150,7 +150,7 @@ class Run {
   }
 }
 
-test('no old value comes back, and a save that was reported is loaded whole', () => {
+test('no stale value is resurrected, and a save reported as successful is loaded in full', () => {
   let warmStarts = 0;
   runSeeds(SEEDS * EFFORT, (seed) => {
     // With the large values, the file has several frames.
@@ -166,7 +166,7 @@ test.for<[string, Partial<WarmRestartRules>]>([
     'a clock that was set back is trusted',
     { faultOfDowntime: (ms, msMax) => (ms > msMax ? 'too long' : undefined) },
   ],
-])('an old value comes back if %s', ([, rules]) => {
+])('a stale value is resurrected if %s', ([, rules]) => {
   expect(() => runSeeds(10 * SEEDS, (seed) => new Run(seed, rules).restartOften(false))).toThrow(
     STALE,
   );

@@ -60,7 +60,7 @@ test('no write that replicas acknowledged is lost by a partition shorter than th
   const partition = fc.record({
     ack: fc.constantFrom('replica', 'quorum'),
     replicas: fc.integer({ min: 2, max: 4 }),
-    /** So many replicas stay with the primary. */
+    /** The number of replicas on the primary's side of the partition. */
     along: fc.integer({ min: 1, max: 2 }),
     /** They lose their data meanwhile, so that only the primary has the writes. */
     doRestart: fc.boolean(),
@@ -86,7 +86,7 @@ test('no write that replicas acknowledged is lost by a partition shorter than th
   );
 });
 
-describe('a shard whose complete copies are cut off', () => {
+describe('a shard whose up-to-date copies are partitioned away', () => {
   function waiting(waitMs?: number | 'forever') {
     const world = counterIn('quorum', 2);
     const { cluster, primary, copies, isolate, increment, ask } = world;
@@ -98,7 +98,7 @@ describe('a shard whose complete copies are cut off', () => {
     return { ...world, heal, missing: [primary, copies[0]].toSorted() };
   }
 
-  test('is given up after 10 s, and the receipt and status say so', () => {
+  test('fails over after 10 s, and the receipt and status report the possible loss', () => {
     const { cluster, ask, read, receipts, missing, heal } = waiting();
     expect(ask('cluster.status').problems.join()).toContain(
       `waits for up to 10s for nodes that may have the only copy of acknowledged writes: ${missing.join(', ')}`,
@@ -166,7 +166,7 @@ describe('a failover does not wait', () => {
     expect(read()).toBe(5);
   });
 
-  test('where no tenant asks for replicas', () => {
+  test('if no tenant requires replica acknowledgements', () => {
     const { cluster, primary, copies, isolate } = counterIn('primary', 2);
     isolate([primary, copies[0]]);
     expect(cluster.untilFailover(KEY)).toBeLessThan(3000);
@@ -177,7 +177,7 @@ describe('the receipt for a burst after the last heartbeat', () => {
   test.each([
     { featureVersion: 3, counted: 300 },
     { featureVersion: 2, counted: null },
-  ])('says unknown, and then $counted at version $featureVersion', ({ counted, ...meta }) => {
+  ])('reports unknown, then $counted at version $featureVersion', ({ counted, ...meta }) => {
     const world = counterIn('primary', 1, { meta });
     const { cluster, primary, isolate, increment, read, ask, receipts } = world;
     increment(5);
@@ -194,7 +194,7 @@ describe('the receipt for a burst after the last heartbeat', () => {
     expect(cluster.leadingPeer.state.receipts.totals.writesAtRisk).toBe(counted ?? 0);
   });
 
-  test('says 0 once the old primary has confirmed that there was none', () => {
+  test('reports 0 once the old primary confirms that no write was lost', () => {
     const { cluster, primary, isolate, increment, ask, receipts } = counterIn('primary', 1);
     increment(5);
     const heal = isolate([primary]);

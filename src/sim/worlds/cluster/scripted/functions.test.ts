@@ -28,7 +28,7 @@ test('without a meta leader functions run, and a node that joins later gets them
   run.ask('x1', loading('f', 1));
   run.process('m1').kill();
   expect(run.ask('x1', loading('f', 2))).toMatch(/^ERR the meta leader did not confirm/);
-  // As an application does at its start.
+  // Applications reload their unchanged libraries at startup.
   expect(run.ask('x1', loading('f', 1))).toBe('f');
   expect(run.results('f')).toEqual(['1']);
   run.process('m1').start();
@@ -37,7 +37,7 @@ test('without a meta leader functions run, and a node that joins later gets them
   expect(run.results('f', [...NODES, 'n4', 'x1'])).toEqual(['1']);
 });
 
-test('running nodes return to the libraries of a restored snapshot', () => {
+test('running nodes revert to the libraries of a restored snapshot', () => {
   const run = new Run({ metaPeers: ['m1'] });
   run.ask('x1', loading('f', 1));
   const snapshot = run.snapshot();
@@ -50,7 +50,7 @@ test('running nodes return to the libraries of a restored snapshot', () => {
   expect(run.results('g')).toEqual(['3']);
 });
 
-test('a tenant that keeps changing its libraries leaves a slow store mostly to others', () => {
+test("a tenant that keeps reloading libraries uses under half of a slow store's time", () => {
   const syncMs = 100;
   let syncs = 0;
   let isSlow = false;

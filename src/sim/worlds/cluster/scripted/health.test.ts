@@ -37,7 +37,7 @@ describe('a cut between a primary and its replica', () => {
     ['both ways', true, true],
     ['toward the replica', true, false],
     ['toward the primary', false, true],
-  ])('%s is named within 3 s, and the replica is replaced once', (_, isDownCut, isUpCut) => {
+  ])('%s is reported within 3 s, and the replica is replaced once', (_, isDownCut, isUpCut) => {
     const cluster = new ScriptedCluster({ ack: 'quorum' });
     const [primary, replica] = [cluster.nodeOf(KEY), cluster.nodeOf(KEY, 'replica')];
     const { network } = cluster.simulation;
@@ -114,7 +114,7 @@ describe('a cut between a primary and its replica', () => {
   });
 });
 
-test('a proxy names the node that it cannot reach, and the requests that fail', () => {
+test('status reports a node that a proxy cannot reach, and the failed requests', () => {
   const cluster = new ScriptedCluster();
   const primary = cluster.nodeOf(KEY);
   const client = cluster.connect('x1');
@@ -134,7 +134,7 @@ test('a proxy names the node that it cannot reach, and the requests that fail', 
   untilHealthy(cluster);
 });
 
-test('a proxy that is cut off from everything is not forgotten at once', () => {
+test('a fully partitioned proxy is reported as a problem, but a stopped one is not', () => {
   const cluster = new ScriptedCluster();
   const heal = cluster.cutOff('x1', [...META_PEERS, ...NODES]);
   cluster.run(10_000);
@@ -147,7 +147,7 @@ test('a proxy that is cut off from everything is not forgotten at once', () => {
   expect(statusOf(cluster).health).toBe('healthy');
 });
 
-test('a node names the link on which published messages are lost', () => {
+test('status reports a link that loses published messages', () => {
   const cluster = new ScriptedCluster();
   const client = cluster.connect('n1');
   repeat(cluster, client, ['PUBLISH', 'news', 'm'], 3000);
@@ -162,7 +162,7 @@ test('a node names the link on which published messages are lost', () => {
   expect(statusOf(cluster).health).toBe('healthy');
 });
 
-test('a tenant that lacks replicas is named, with its refused writes', () => {
+test('status reports a tenant that lacks replicas, and its rejected writes', () => {
   const cluster = new ScriptedCluster({ ack: 'quorum', nodes: ['n1', 'n2'] });
   const primary = cluster.nodeOf(KEY);
   const client = cluster.connect(primary);

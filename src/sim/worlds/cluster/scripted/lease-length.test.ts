@@ -34,7 +34,7 @@ function hasTwoPrimaries(cluster: ScriptedCluster, forMs: number): boolean {
   return false;
 }
 
-test('it is refused below feature version 2, and outside its range', () => {
+test('setting the lease is rejected below feature version 2, and for out-of-range values', () => {
   const old = new ScriptedCluster({ meta: { featureVersion: 1 } });
   expect(old.call('meta.set-lease', { leaseMs: 3000 })).toMatchObject({
     error: {
@@ -50,7 +50,7 @@ test('it is refused below feature version 2, and outside its range', () => {
   expect(old.call('cluster.status', {})).toMatchObject({ body: { leaseMs: 1000 } });
 });
 
-test('status, the audit log and CONFIG GET show it', () => {
+test('status, the audit log and CONFIG GET show the new lease', () => {
   const cluster = withLease(3000);
   expect(cluster.call('cluster.status', {})).toMatchObject({ body: { leaseMs: 3000 } });
   expect(cluster.call('event.list', { operation: 'meta' })).toMatchObject({
@@ -66,7 +66,7 @@ describe.each([
   { leaseMs: 1000, survives: false },
   { leaseMs: 3000, survives: true },
 ])('with a lease of $leaseMs ms', ({ leaseMs, survives }) => {
-  test.each(['the leader', 'witnesses'])(`from %s, serving for 2 s alone: ${survives}`, (from) => {
+  test.each(['the leader', 'witnesses'])(`from %s, serves 2 s isolated: ${survives}`, (from) => {
     const cluster = withLease(leaseMs);
     const name = cluster.nodeOf(KEY);
     const { epoch } = cluster.shardOf(KEY);
@@ -92,7 +92,7 @@ describe.each([
   });
 });
 
-describe('once it has been shortened', () => {
+describe('after the lease is shortened', () => {
   test('failovers are as fast as before after two of the longer leases', () => {
     const cluster = withLease(1000, withLease(5000));
     cluster.run(11_000);
@@ -113,10 +113,10 @@ describe('once it has been shortened', () => {
     expect(cluster.shardOf(KEY).primary).not.toBe(primary);
   });
 
-  test('the longer lease is waited for as long as a node can get it from the witnesses', () => {
+  test('the longer lease is honored for as long as a node can renew it from the witnesses', () => {
     const cluster = withLease(5000);
     const name = cluster.nodeOf(KEY);
-    // Its heartbeats arrive, so it is not fenced, and it hears of nothing.
+    // Its heartbeats arrive, so it is not fenced, but it receives nothing from the meta peers.
     for (const peer of META_PEERS) {
       const { network } = cluster.simulation;
       network.cut(network.link(cluster.process(peer), cluster.process(name)));
@@ -129,7 +129,7 @@ describe('once it has been shortened', () => {
   });
 });
 
-test('no shard has two primaries, however changes of length, leaders and partitions mix @all', () => {
+test('no shard has two primaries under lease changes, leader restarts and partitions @all', () => {
   const step = fc.record({
     leaseMs: fc.option(fc.constantFrom(1000, 2000, 5000)),
     restartsLeader: fc.boolean(),

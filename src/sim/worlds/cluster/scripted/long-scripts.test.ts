@@ -8,12 +8,12 @@ import { scriptOf, ScriptedCluster } from '../../../../../test/harness/simulated
 const KEY = 'key';
 const HARD_LIMIT_MS = 10_000;
 const LONG_MS = 9000;
-/** From a node's last sign of life until its replica has been promoted, at most. */
+/** The maximum time from a node's last message to the promotion of its replica. */
 const FAILOVER_MS = heldMs(LEASE_TIMES) + 100;
 
 const SPIN = "for _ = 1, tonumber(ARGV[1]) do end return 'done'";
 
-/** Connects to a node, and returns a function that blocks it: reads on a replica are not suspended. */
+/** Connects to a node and returns a function that blocks it: replica reads are not suspended. */
 function blockerOf(cluster: ScriptedCluster, name: string) {
   const key = ['a', 'b', 'c'].find((it) => cluster.nodeOf(it, 'replica') === name) ?? '';
   const client = cluster.connect(name);
@@ -56,7 +56,7 @@ describe.each([
   });
 });
 
-test('a script that the hard limit stops is answered, without a failover', () => {
+test('a script stopped by the hard limit gets an error reply, without a failover', () => {
   const cluster = new ScriptedCluster();
   const { epoch } = cluster.shardOf(KEY);
   const client = cluster.connect('x1');
@@ -76,7 +76,7 @@ test('a hard limit of minutes outlasts the idle timeout of the connection to the
   expect([client.replies, cluster.shardOf(KEY).epoch]).toEqual([['done'], epoch]);
 });
 
-test('a shard whose primary dies waits for its replica, however long that is busy', () => {
+test('a shard whose primary dies waits for its replica, however long the replica is busy', () => {
   const cluster = new ScriptedCluster({ nodes: ['n1', 'n2', 'n3', 'n4'] });
   for (const node of cluster.nodes.values()) node.settings.scriptHardMsMax = 30_000;
   const replica = cluster.nodeOf(KEY, 'replica');
@@ -94,7 +94,7 @@ test('a shard whose primary dies waits for its replica, however long that is bus
   expect(client.replies).toEqual(['OK', 'kept']);
 });
 
-describe('a node that has said that it is busy', () => {
+describe('a node that has reported itself busy', () => {
   function busyFor(ms: number) {
     const cluster = new ScriptedCluster();
     const name = cluster.nodeOf(KEY);
@@ -124,7 +124,7 @@ describe('a node that has said that it is busy', () => {
   });
 });
 
-test('a proxy still gives up a node that is silent without being busy', () => {
+test('a proxy still times out on a node that is silent but not busy', () => {
   const cluster = new ScriptedCluster();
   const client = cluster.connect('x1');
   client.send(scriptOf(KEY, 1500));
@@ -174,7 +174,7 @@ function withOneTlsWritePerTurn(runtime: Runtime): Runtime {
   };
 }
 
-test.each([0, 1, 2, 3])('over TLS the notice is sent right after a heartbeat too (%i)', (count) => {
+test.each([0, 1, 2, 3])('over TLS the busy notice is sent even after a heartbeat (%i)', (count) => {
   const cluster = new ScriptedCluster({ isSecure: true, nodeRuntime: withOneTlsWritePerTurn });
   const { epoch } = cluster.shardOf(KEY);
   const { client, block } = blockerOf(cluster, cluster.nodeOf(KEY));

@@ -89,7 +89,7 @@ test.each(SEEDS)(
     const node = nodeBeside(peer);
     const key = KEYS.find((it) => cluster.nodeOf(it) === node) ?? assert.fail();
     const client = cluster.connect(node);
-    // The leader keeps its majority with one follower, while the other already counts its silence.
+    // The leader keeps its majority with one follower, while the other is already timing out.
     const [first, second] = META_PEERS.filter((name) => name !== peer);
     cluster.cutOff(node, [first, second, ...NODES]);
     cluster.cutOff(peer, [first, nodeBeside(first), nodeBeside(second)]);

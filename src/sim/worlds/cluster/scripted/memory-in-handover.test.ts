@@ -1,4 +1,4 @@
-/** A change of primaries makes nobody evict or refuse writes while there is room. */
+/** A change of primaries causes no evictions or rejected writes while there is free memory. */
 import { expect, test } from 'vitest';
 import { CacheNode } from '../../../../node/index.ts';
 import { createTenants, DEFAULT_ACCOUNT } from '../tenants.ts';
@@ -11,7 +11,7 @@ const MIB = 1024 * 1024;
 const TAGS = ['{b}', '{c}', '{a}'];
 const VALUE = 'x'.repeat(1000);
 
-/** Each shard has 70% of what it may hold. Nodes take long to go through their records. */
+/** Each shard is at 70% of its memory limit. Nodes scan their records slowly. */
 function filledCluster(nodes: string[], shardMib: number) {
   const cluster = new ScriptedCluster({
     nodes,
@@ -67,7 +67,7 @@ test('a node that hands a shard over does not count it against its other shards'
   expect(cluster.nodeOf(given)).not.toBe(busy);
 });
 
-test("a shard that is larger than a tenant's quota fails over, and the tenant keeps its room", () => {
+test("failover of a shard larger than a tenant's quota does not evict that tenant's keys", () => {
   const { cluster } = filledCluster(['n1', 'n2', 'n3'], 2);
   const settings = { maxMemoryBytes: MIB };
   const small = { ...DEFAULT_ACCOUNT, name: 'small', number: 1, settings };

@@ -130,7 +130,7 @@ describe('no call fails and no node is declared dead', () => {
     expect(harmOf(stalls, { metaPeers: ['m1'] })).toEqual([]);
   });
 
-  test('when the leader answers ever later, and there are no witnesses', () => {
+  test('when the leader responds more and more slowly, and there are no witnesses', () => {
     const stalls = [
       ...periodic(['m1'], 100, 3300, 400),
       ...periodic(['m1'], 3300, 15_000, 700),

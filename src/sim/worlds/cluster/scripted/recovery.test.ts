@@ -21,7 +21,7 @@ function reboot(cluster: ScriptedCluster, name: string, downMs: number): void {
 test.each([
   { nodes: FOUR.slice(0, 3), replicas: 2, downMs: 3000 },
   { nodes: FOUR, replicas: 1, downMs: 14_000 },
-])('primaries spread out again after reboots in turn: %j', ({ nodes, replicas, downMs }) => {
+])('primaries rebalance after rolling reboots: %j', ({ nodes, replicas, downMs }) => {
   const cluster = clusterOf(nodes, replicas);
   for (const name of nodes) reboot(cluster, name, downMs);
   expect(held(cluster, nodes.at(-1) ?? '', 'primary')).toBe(0);
@@ -38,7 +38,7 @@ test('failback can be turned off, and considers each return only once', () => {
   expect(held(cluster, 'n1', 'primary')).toBe(0);
 });
 
-test('failback gives nothing to a new node, or to one that keeps failing', () => {
+test('failback moves no primaries to a new node, or to one that keeps failing', () => {
   const cluster = clusterOf(FOUR.slice(0, 3));
   for (let round = 0; round < 3; round++) {
     reboot(cluster, 'n1', 3000);
@@ -50,14 +50,14 @@ test('failback gives nothing to a new node, or to one that keeps failing', () =>
   expect(held(cluster, 'n4', 'primary')).toBe(0);
 });
 
-test('a node that returns empty gets its copies while another dead node is awaited', () => {
+test('a node that restarts empty gets its replicas while another node is still down', () => {
   const cluster = clusterOf(FOUR.slice(0, 3), 2);
   cluster.process('n1').kill();
   reboot(cluster, 'n2', 2000);
   expect(held(cluster, 'n2', 'replica')).toBe(12);
 });
 
-test('a restart copies nothing to the other nodes', () => {
+test('a brief outage of a node starts no shard moves', () => {
   const cluster = clusterOf(FOUR);
   cluster.process('n1').kill();
   cluster.run(9000);

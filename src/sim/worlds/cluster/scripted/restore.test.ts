@@ -32,7 +32,7 @@ function switchPrimary(cluster: ScriptedCluster, key: string): void {
   cluster.until(() => cluster.shardOf(key).primary !== primary);
 }
 
-/** Runs for this long, and checks at every step that no shard has two nodes that would serve it. */
+/** Runs for this long, and checks at every step that no two nodes would serve the same shard. */
 function runChecked(cluster: ScriptedCluster, ms: number): void {
   const endMs = cluster.nowMs + ms;
   cluster.until(() => {

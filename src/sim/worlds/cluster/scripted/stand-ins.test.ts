@@ -39,7 +39,7 @@ class Run extends ScriptedCluster {
     return replies.slice(0, requests.length).map((reply) => reply.split(' ')[0]);
   }
 
-  /** The clients that were let in. */
+  /** Returns the clients that authenticated successfully. */
   logIn(host: string, secret: string, count: number): SimClient[] {
     const clients = Array.from({ length: count }, () => this.connect(host));
     for (const client of clients) client.send(['AUTH', 'shop', secret]);
@@ -49,7 +49,7 @@ class Run extends ScriptedCluster {
 }
 
 describe('a proxy that restarts without a meta leader', () => {
-  test('enforces what the nodes enforce, and registers when a leader is back', () => {
+  test('enforces the same access rules as the nodes, and registers with a new leader', () => {
     const run = new Run({ isSecure: true });
     const revoked = run.secretOf('tenant.create', { name: 'shop' });
     const rules = { 'max-value-size': { value: '1kb', mode: 'enforce' } };
@@ -87,7 +87,7 @@ describe('a proxy that restarts without a meta leader', () => {
     check();
   });
 
-  test('follows revocations, and then stops, if only the nodes get a leader again', () => {
+  test('applies revocations, then stops serving, if only the nodes reach a new leader', () => {
     const run = new Run();
     const secret = run.secretOf('tenant.create', { name: 'shop' });
     run.stopMetaPeers();
@@ -112,7 +112,7 @@ describe('a proxy that restarts without a meta leader', () => {
       },
     ],
     ['is the only one without a leader', (run) => void run.cutOff('x1', META_PEERS)],
-  ])('is told nothing if it %s', ([, prepare]) => {
+  ])('receives no tenant data if it %s', ([, prepare]) => {
     const run = new Run();
     prepare(run);
     run.restartProxy();

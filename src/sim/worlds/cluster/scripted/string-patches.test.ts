@@ -1,4 +1,4 @@
-/** Replicas are sent only what has changed of a long string, and end up with the primary's data. */
+/** Replicas receive only the changed parts of a long string, and converge to the primary's data. */
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';

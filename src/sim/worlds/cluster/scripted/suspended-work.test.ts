@@ -1,4 +1,4 @@
-/** A long script or transaction blocks only its namespace, and nothing sees or acts on half of it. */
+/** A long script or transaction blocks only its namespace, and partial effects are invisible. */
 import assert from 'node:assert/strict';
 import { describe, expect, test } from 'vitest';
 import type { SimClient as Client } from '../../../../../test/harness/simulated/client.ts';
@@ -13,7 +13,7 @@ type Request = readonly string[];
 
 const [FIRST, SECOND] = ['{t}first', '{t}second'];
 const TENANTS = ['slow', 'other'] as const;
-/** A few slices. In the simulator one lasts until the script next reads the clock, which is 10 ms. */
+/** A few time slices. A simulated slice lasts 10 ms, until the script next reads the clock. */
 const WAIT_MS_MAX = 50;
 
 const spin = (ms: number): string => `for _ = 1, ${ms * SCRIPT_STEPS_A_MS} do end`;
@@ -113,7 +113,7 @@ class World {
     return { isHalf, digest: () => digestShards(spaces, shardsBySlot([held])) };
   }
 
-  /** Reads both keys through the proxy for a while, and returns where half of the work showed. */
+  /** Reads both keys through the proxy for a while, and returns where partial work was visible. */
   watch(ms: number): string[] {
     const halves = new Set<string>();
     const reader = this.connect('slow', 'x1');
@@ -133,7 +133,7 @@ class World {
     expect(replica).toEqual(primary ?? assert.fail());
   }
 
-  /** Makes the replica lose its place in the stream, by more writes than the backlog holds. */
+  /** Forces a full sync of the replica by overflowing the backlog. */
   forceFullSync(): void {
     const heal = this.cluster.cutOff(this.primary, [this.cluster.nodeOf(FIRST, 'replica')]);
     const write = ['SET', '{t}large', 'x'.repeat(400_000)];
@@ -143,7 +143,7 @@ class World {
 }
 
 describe.each(Object.entries(WORK))('during a long %s', (_, workOf) => {
-  test('other tenants are served, also beside their own long work, and its namespace waits', () => {
+  test('its namespace blocks, and other tenants are served, even during their long work', () => {
     const world = new World();
     const { cluster } = world;
     const [own, other, third] = [
@@ -202,7 +202,7 @@ describe.each(Object.entries(WORK))('during a long %s', (_, workOf) => {
     ],
   };
 
-  test.each(Object.entries(DISTURBANCES))('%s keeps all of it or nothing', (_name, [act, kept]) => {
+  test.each(Object.entries(DISTURBANCES))('%s preserves atomicity', (_name, [act, kept]) => {
     const world = new World();
     const runner = world.begin(workOf(3000));
     act(world);
@@ -299,7 +299,7 @@ test("a full node evicts neither a suspended script's keys nor, in their place, 
   expect(slow.replies).toEqual(['0']);
 });
 
-test('subscribers and blocked clients get nothing before the end', () => {
+test('subscribers and blocked clients receive nothing until the script ends', () => {
   const world = new World();
   const [subscriber, popper] = [world.connect('slow', 'x1'), world.connect('slow')];
   const local = world.connect('slow');
@@ -324,7 +324,7 @@ test('subscribers and blocked clients get nothing before the end', () => {
   ]);
 });
 
-test('a killed client and a new guardrail do not cut a script in half', () => {
+test('killing the client or adding a guardrail does not interrupt a script', () => {
   const world = new World();
   const { cluster } = world;
   const runner = world.connect('slow');

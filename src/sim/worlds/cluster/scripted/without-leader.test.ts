@@ -1,4 +1,4 @@
-/** What ends serving on the promises of witnesses. */
+/** When nodes stop serving on leases from witnesses. */
 import { expect, test } from 'vitest';
 import { GONE_AFTER_MS } from '../../../../model/index.ts';
 import { META_PEERS } from '../../../../../test/harness/simulated/world.ts';
@@ -37,7 +37,7 @@ test('with three witnesses, the death of one stops the others until the leader r
   expect(servingIn(cluster)).toEqual(expect.arrayContaining(['n1', 'n2']));
 });
 
-test('the only node that a short partition spares is still replaced if it dies then', () => {
+test('the only node unaffected by a short partition is still replaced if it then dies', () => {
   const cluster = new ScriptedCluster();
   const spared = cluster.nodeOf('key');
   const heals = NODES.filter((name) => name !== spared).map((name) =>
@@ -49,7 +49,7 @@ test('the only node that a short partition spares is still replaced if it dies t
   expect(cluster.untilFailover('key')).toBeLessThan(20_000);
 });
 
-test('the last of two nodes comes to serve without a leader', () => {
+test('the survivor of two nodes can eventually serve without a leader', () => {
   const cluster = new ScriptedCluster({ nodes: ['n1', 'n2'] });
   cluster.process('n2').kill();
   cluster.run(GONE_AFTER_MS + 3000);
