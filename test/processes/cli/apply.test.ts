@@ -21,7 +21,7 @@ let cluster: ClusterProcesses;
 beforeAll(async () => {
   const shape = { nodes: 1, replicas: 0, metaPeers: 1, adminToken: ADMIN_TOKEN };
   cluster = await ClusterProcesses.start(shape);
-  // As Windows saves it.
+  // With a BOM and CRLF line endings, as Windows saves it.
   writeFileSync(file, `\uFEFF${example.replaceAll('\n', '\r\n')}`);
 });
 

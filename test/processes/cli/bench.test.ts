@@ -4,7 +4,7 @@ import { freePort, redisServerIsMissing, startRedisServer } from '../../harness/
 import { until } from '../../harness/until.ts';
 import { WireClient } from '../../harness/wire-client.ts';
 
-/** A short one: fill 500 keys, no warm-up, 2,000 requests. */
+/** A short run: 500 keys, no warm-up, 2,000 requests. */
 const SHORT = ['--keys', '500', '--warm-up', '0', '--requests', '2000'];
 
 let node: Started;
@@ -20,7 +20,7 @@ const bench = async (args: readonly string[]) =>
   cachectl(['bench', ...args], { CACHECTL_ADDRESS: address });
 
 describe('cachectl bench', () => {
-  test('measures one node: all keys are there, nothing fails, its process is looked at', async () => {
+  test('measures one node: every read hits, nothing fails, CPU use is reported', async () => {
     const { exit, out } = await bench([...SHORT, '--reads', '0.8', '--zipf', '0.99', '--json']);
     expect(JSON.parse(out)).toMatchObject({
       kind: 'Bench',
@@ -47,7 +47,7 @@ describe('cachectl bench', () => {
     expect(exit).toBe(0);
   });
 
-  test('shows a table, and says on stderr what it does @all', async () => {
+  test('prints a table, and reports progress on stderr @all', async () => {
     const { exit, out, words } = await bench([
       ...SHORT,
       '--pipeline',
@@ -63,7 +63,7 @@ describe('cachectl bench', () => {
     expect(exit).toBe(0);
   });
 
-  test('counts the errors of a server and warns of them @all', async () => {
+  test('counts error replies and warns about them @all', async () => {
     const { exit, out, words } = await bench([
       ...SHORT,
       ...['--reads', '0.5', '--value-size', '1kb-200kb', '--no-prefill', '--json'],
@@ -80,7 +80,7 @@ describe('cachectl bench', () => {
     expect(exit).toBe(0);
   });
 
-  test('keeps to a rate @all', async () => {
+  test('holds the request rate of --rate @all', async () => {
     const { out } = await bench([
       ...['--keys', '500', '--warm-up', '0', '--duration', '500ms'],
       ...['--rate', '400', '--connections', '3', '--json'],
@@ -92,7 +92,7 @@ describe('cachectl bench', () => {
   });
 
   test.skipIf(redisServerIsMissing())(
-    'asks a node of a cluster for its own keys @all',
+    'sends a cluster node only keys in its own slots @all',
     async () => {
       const partial = ['--cluster-enabled', 'yes', '--cluster-require-full-coverage', 'no'];
       await using redis = await startRedisServer(...partial);
@@ -108,7 +108,7 @@ describe('cachectl bench', () => {
     },
   );
 
-  test.skipIf(redisServerIsMissing())('compares with another server, in turns @all', async () => {
+  test.skipIf(redisServerIsMissing())('alternates rounds with another server @all', async () => {
     await using redis = await startRedisServer();
     const other = `127.0.0.1:${redis.port}`;
     const { exit, out, words } = await bench([
@@ -156,7 +156,7 @@ describe('cachectl bench', () => {
     expect(String(await client.ask('DBSIZE'))).toMatch(/^:?1\b/);
   });
 
-  test('exits with 4 where nobody answers, and names the address', async () => {
+  test('exits with 4 and names the address if the connection is refused', async () => {
     const nobody = `127.0.0.1:${await freePort()}`;
     const { exit, words } = await bench([...SHORT, '--address', nobody]);
     expect(words).toContain(`Error: ${nobody}: cannot connect: ECONNREFUSED`);

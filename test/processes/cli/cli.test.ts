@@ -11,7 +11,7 @@ describe('help', () => {
     expect(out.indexOf('EXAMPLES')).toBeLessThan(out.indexOf('USAGE'));
   });
 
-  test('of the whole begins with examples, and has the exit codes, in a checkout too', async () => {
+  test('at top level starts with examples and lists exit codes, also in a checkout', async () => {
     const program = join(import.meta.dirname, '../../../bin/cachectl.js');
     const { out } = await cachectl(['--help']);
     expect((await cachectl(['--help'], {}, { program })).out).toBe(out);
@@ -19,7 +19,7 @@ describe('help', () => {
     expect(out).toMatch(/EXIT CODES\n {2}0 done · 1 failed · 2 /);
   });
 
-  test.each([[['--help']], [['help']], [[]]])('is there for %j', async (args) => {
+  test.each([[['--help']], [['help']], [[]]])('is printed for %j', async (args) => {
     const { exit, out } = await cachectl(args);
     expect(exit).toBe(0);
     expect(out).toContain('version');
@@ -27,7 +27,7 @@ describe('help', () => {
 });
 
 describe('output', () => {
-  test('in JSON is the envelope, on stdout alone', async () => {
+  test('in JSON is the envelope, on stdout only', async () => {
     const { exit, out, words } = await cachectl(['version', '--json']);
     expect(JSON.parse(out)).toMatchObject({
       apiVersion: 'cachectl/v1',
@@ -42,7 +42,7 @@ describe('output', () => {
     expect((await cachectl(['version', '--output=json'])).out).toBe(out);
   });
 
-  test('to a reader that has seen enough is no failure', () => {
+  test('to a pipe that closes early is not an error', () => {
     const shell = `set -o pipefail; ${process.execPath} ${cachectlBin} --help | head -n 1`;
     const run = spawnSync('bash', ['-c', shell], { encoding: 'utf8' });
     expect(run.stdout).toBe('EXAMPLES\n');
@@ -50,7 +50,7 @@ describe('output', () => {
     expect(run.status).toBe(0);
   });
 
-  test('has no colour where there is no terminal, and obeys NO_COLOR and TERM=dumb where colour is forced on', async () => {
+  test('has no colour without a terminal, and NO_COLOR and TERM=dumb override FORCE_COLOR', async () => {
     expect((await cachectl(['nonsense'])).words).not.toContain('\u001B');
     expect((await cachectl(['nonsense'], { FORCE_COLOR: '1' })).words).toContain('\u001B');
     expect((await cachectl(['nonsense'], { FORCE_COLOR: '1', NO_COLOR: '1' })).words).not.toContain(
@@ -62,7 +62,7 @@ describe('output', () => {
   });
 });
 
-describe('a mistake exits with 2, and says what is allowed', () => {
+describe('a usage error exits with 2 and says what is allowed', () => {
   test('an unknown command', async () => {
     const { exit, out, words } = await cachectl(['versoin']);
     expect(words).toBe("Error: 'versoin' is not a cachectl command\n  Did you mean 'version'?\n");

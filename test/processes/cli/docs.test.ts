@@ -1,6 +1,6 @@
 /**
- * The commands of README.md and of the pages in docs/, as they stand there, against a real cluster.
- * A block that is only to be read says so behind its fence: ```sh excerpt
+ * Runs the shell blocks of README.md and docs/ against a real cluster.
+ * A block that must not be run is marked on its fence: ```sh excerpt
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -33,7 +33,7 @@ function blocksOf(content: string): Block[] {
   }));
 }
 
-describe('the commands that the pages show @all', () => {
+describe('the commands in the docs @all', () => {
   const home = mkdtempSync(join(tmpdir(), 'cachectl-docs-'));
   let cluster: ClusterProcesses;
 
@@ -53,7 +53,7 @@ describe('the commands that the pages show @all', () => {
     rmSync(home, { recursive: true, force: true });
   });
 
-  /** With the addresses of this cluster, its secrets, and less to do. */
+  /** Substitutes this cluster's addresses and secrets, and shortens long runs. */
   function here(script: string): string {
     const { metas, nodes } = cluster;
     const at = (port: number | undefined) => `127.0.0.1:${port}`;
@@ -96,7 +96,7 @@ describe('the commands that the pages show @all', () => {
     if (script.includes('redis-cli') && hasNoRedis) return;
     const { exit, out, words } = await run(path, script);
     expect(exit, `${out}${words}`).toBe(0);
-    // One page has a node stopped, and the next one needs it.
+    // One page stops a node that the next page needs.
     const stopped = cluster.nodes.filter(({ child }) => child?.exitCode !== null);
     await cluster.start(...stopped);
     await cluster.untilHealthy();

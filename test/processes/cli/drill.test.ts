@@ -19,7 +19,7 @@ afterAll(() => rmSync(directory, { recursive: true }));
 const sim = async (args: readonly string[], environment = {}) =>
   cachectl(['sim', ...args], environment);
 
-/** 75% reads of 1,000 keys with a skew of 1, until the signal. */
+/** Sends 75% reads over 1,000 keys with a Zipf skew of 1, until aborted. */
 async function sendTraffic(client: Cluster | Redis, ttl: string[], signal: AbortSignal) {
   const [zipf, random] = [new Zipf(1000, 1), new SeededRandom(1)];
   const write = async (rank: number) =>
@@ -114,7 +114,7 @@ describe('the CI example @all', () => {
     return { read, args: words.map((word) => (word.includes('.') ? join(project, word) : word)) };
   }
 
-  test('passes as it is', SLOW, async () => {
+  test('passes unmodified', SLOW, async () => {
     const { args, read } = copy('unchanged', 1);
     const { exit, out, words } = await sim([...args, '--jobs', '2']);
     expect(exit, out + words).toBe(0);
@@ -153,7 +153,7 @@ describe('the CI example @all', () => {
     });
   });
 
-  test('names the file and line of a mistake in the manifest, in sim run too', async () => {
+  test('names the file and line of a manifest error, also in sim run', async () => {
     const { args } = copy('mistaken', -1);
     for (const command of ['drill', 'run']) {
       const { exit, words } = await sim([command, args[1]]);
@@ -162,7 +162,7 @@ describe('the CI example @all', () => {
     }
   });
 
-  test('stops at Ctrl-C, in the middle of its runs', SLOW, async () => {
+  test('stops mid-run on Ctrl-C', SLOW, async () => {
     const { args } = copy('interrupted', 1);
     await using started = startCachectl(['sim', 'drill', args[1], '--jobs', '1']);
     if (started.process.stderr !== null) await once(started.process.stderr, 'data');

@@ -20,7 +20,7 @@ async function kv(args: readonly string[], input: string | Uint8Array = '', envi
 }
 
 describe('cachectl kv', () => {
-  test('keeps the bytes of stdin, and gives them back as they were', async () => {
+  test('round-trips binary data from stdin', async () => {
     const value = Buffer.from([0, 255, 10, 13, 0, 128, 10]);
     expect(await kv(['set', 'photo', '-'], value)).toMatchObject({ exit: 0, words: '' });
     expect((await kv(['get', 'photo'])).bytes.equals(value)).toBe(true);
@@ -30,7 +30,7 @@ describe('cachectl kv', () => {
     });
   });
 
-  test('keeps text, and shows it as text in JSON', async () => {
+  test('stores text, and shows it as text in JSON', async () => {
     await kv(['set', 'grüße', 'schön']);
     expect((await kv(['get', 'grüße', '--json'])).parsed()).toMatchObject({
       data: { key: 'grüße', value: 'schön', encoding: 'utf8', bytes: 6 },
@@ -39,7 +39,7 @@ describe('cachectl kv', () => {
     expect((await kv(['get', 'grüße', '-o', 'name'])).out).toBe('grüße\n');
   });
 
-  test('ends keys when it is told, and says when @all', async () => {
+  test('sets and reports a TTL @all', async () => {
     await kv(['set', 'session', 'x', '--ttl', '10m']);
     expect((await kv(['ttl', 'session'])).out).toMatch(/^5\d\ds\n$/);
     await kv(['set', 'session', 'x']);
@@ -49,7 +49,7 @@ describe('cachectl kv', () => {
     });
   });
 
-  test('counts up and down @all', async () => {
+  test('increments and decrements @all', async () => {
     expect((await kv(['incr', 'visits'])).out).toBe('1\n');
     expect((await kv(['incr', 'visits', '--by=-5'])).out).toBe('-4\n');
     await kv(['set', 'word', 'abc']);
@@ -58,7 +58,7 @@ describe('cachectl kv', () => {
     expect(refused.exit).toBe(1);
   });
 
-  test('exits with 3 for a missing key, whatever it was to do @all', async () => {
+  test('exits with 3 for a missing key in get, del, ttl and set --xx @all', async () => {
     for (const args of [
       ['get', 'gone'],
       ['del', 'gone'],
@@ -80,7 +80,7 @@ describe('cachectl kv', () => {
     expect((await kv(['del', 'lock'])).exit).toBe(0);
   });
 
-  test('exits with 4 where nobody answers, names the address, and says what to do', async () => {
+  test('exits with 4, the address and a hint if the connection is refused', async () => {
     const nobody = `127.0.0.1:${await freePort()}`;
     const { exit, words } = await kv(['get', 'k', '--address', nobody]);
     expect(words).toBe(
@@ -90,7 +90,7 @@ describe('cachectl kv', () => {
     expect(exit).toBe(4);
   });
 
-  test('exits with 1 where the tenant is not let in', async () => {
+  test('exits with 1 if authentication fails', async () => {
     const { exit, words } = await kv(['get', 'k', '--tenant', 'shop'], '', {
       CACHECTL_SECRET: 'no',
     });
@@ -115,7 +115,7 @@ describe('cachectl kv', () => {
   });
 });
 
-test('without an address it asks the cluster on this machine, once its usual node is gone @all', async () => {
+test('without an address, falls back to the local cluster if the default node is down @all', async () => {
   await using cluster = await ClusterProcesses.start({ nodes: 1, replicas: 0, metaPeers: 1 });
   const [[peer], [{ port }]] = [cluster.metas, cluster.nodes];
   const local = {

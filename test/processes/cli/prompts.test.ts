@@ -46,7 +46,7 @@ describe.skipIf(!hasTerminal)('cachectl init on a terminal', () => {
   test.each([
     ['Ctrl-C', CTRL_C],
     ['Ctrl-D', CTRL_D],
-  ])('ends at %s with one line, and writes nothing', async (_, key) => {
+  ])('exits on %s with one line, and writes nothing', async (_, key) => {
     const { exit, screen, home } = await init(['Hosts', '127.0.0.1\r'], ['Memory', key]);
     expect(exit).toBe(130);
     expect(screen).toContain('interrupted');

@@ -1,4 +1,4 @@
-/** `sim run` with scenarios of services: the same everywhere, and a page to look at. */
+/** `sim run` with service scenarios: determinism across processes, and the HTML report. */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,7 +10,7 @@ import { IS_CAMPAIGN } from '../../harness/effort.ts';
 
 const shipped = join(import.meta.dirname, '../../../scenarios/service');
 
-/** The part of what `--json` prints that does not tell how long it took. */
+/** The part of the `--json` output that does not depend on timing. */
 const hashesSchema = z.object({
   data: z.array(z.object({ target: z.string(), traceHashes: z.record(z.string(), z.string()) })),
 });
@@ -29,7 +29,7 @@ expect:
   all: [hitRate >= 2]
 `;
 
-test('a failed run is shown whole, and users’ text stays text @all', async () => {
+test('the report of a failed run is complete and escapes user text @all', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'cachectl-page-'));
   const [scenario, page] = ['scenario.yaml', 'page.html'].map((name) => join(directory, name));
   writeFileSync(scenario, SCENARIO);
@@ -55,8 +55,8 @@ test('a failed run is shown whole, and users’ text stays text @all', async () 
   }
 });
 
-test('what ships is the same run in another process, event by event @all', async () => {
-  // The tests of `src/sim/scenarios/service` run all of them: some tell whether another process sees the same.
+test('bundled scenarios give the same trace hashes in another process @all', async () => {
+  // `src/sim/scenarios/service` tests all of them; a sample is enough to check determinism.
   const files = readdirSync(shipped)
     .toSorted()
     .filter((_, index) => (IS_CAMPAIGN ? index % 7 === 0 : index === 0))
@@ -71,7 +71,7 @@ test('what ships is the same run in another process, event by event @all', async
   expect(await hashes()).toEqual(first);
 });
 
-test('a file that is not as it should be is named with its place, and exits with 2', async () => {
+test('an invalid file exits with 2 and reports the line and column', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'cachectl-page-'));
   const file = join(directory, 'bad.yaml');
   writeFileSync(file, SCENARIO.replace('timeline', 'timelin'));

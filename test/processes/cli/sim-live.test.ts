@@ -1,4 +1,4 @@
-/** `sim live`: real clusters under a timeline, and what is left when a run ends in any way. */
+/** `sim live`: real clusters driven by a timeline, and cleanup however a run ends. */
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ const root = mkdtempSync(join(tmpdir(), 'cachectl-sim-live-'));
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 const ONE_NODE = 'cluster: { peers: 1, nodes: 1, replicas: 0, shards: 1, lease: 5s }';
-/** Leaves a daemon behind that has no parent, no process group in common, and ignores SIGTERM. */
+/** Starts an orphaned daemon that has its own process group and ignores SIGTERM. */
 const DAEMON = `(setsid sh -c 'trap "" TERM; exec sleep 600' >/dev/null 2>&1 &)`;
 
 /** Each run has its own temporary directory, which its processes have in their environment. */
@@ -64,7 +64,7 @@ timeline: [{ at: 0s, do: partition, between: n1, and: [leader, n2], for: 4m }]`;
   expect(words).toContain('not finished: partition n1 and leader, n2 for 4m at 0ms');
 });
 
-test('a command gets its arguments, returns its exit code, and learns of unplayed steps', async () => {
+test('passes arguments to the command, returns its exit code, and lists unplayed steps', async () => {
   const scenario = `lasts: 10m\n${ONE_NODE}\ntimeline: [{ at: 9m, do: crash, who: n1 }]`;
   const args = ['--help', '', '--', '-v', 'a b', '$HOME', '--timeout=1', '*', '--json'];
   const script = `${DAEMON}; redis-cli -u "$REDIS_URL" set a 1; printf '<%s>' "$@"; exit 42`;

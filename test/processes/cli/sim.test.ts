@@ -1,4 +1,4 @@
-/** The simulator as its users start it: campaigns, files, and what is wrong with them. */
+/** The simulator's CLI: campaigns, scenario files and their errors. */
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,9 +7,9 @@ import { setTimeout } from 'node:timers/promises';
 import { afterAll, describe, expect, test } from 'vitest';
 import { cachectl, startCachectl } from '../../harness/cachectl.ts';
 
-/** Bounded by what is to be done, however busy the machine is. */
+/** Generous: the amount of work is fixed, but the machine may be busy. */
 const TIMEOUT_MS = 900_000;
-/** A share of what `npm run campaign` does. */
+/** A fraction of what `npm run campaign` runs. */
 const SEEDS = 50;
 const SEEDS_TWICE = 10;
 
@@ -35,7 +35,7 @@ async function campaign(...args: string[]): Promise<Campaign & { readonly exit: 
 }
 
 test(
-  `Raft keeps its promises in ${SEEDS} seeds of all faults, and another process sees the same runs @all`,
+  `Raft invariants hold in ${SEEDS} seeds with all faults, and runs are deterministic across processes @all`,
   { timeout: TIMEOUT_MS },
   async () => {
     const all = ['raft', '--seeds', String(SEEDS), '--jobs', '2', '--require-points'];
@@ -51,14 +51,14 @@ test(
   },
 );
 
-test('a failure that was mended is not found again, and the replay says so', async () => {
+test('replaying a fixed failure reports that it no longer occurs', async () => {
   const { exit, words, out } = await run('replay', regression);
   expect(out).toContain('The run passes: no-exception is no longer violated');
   expect(words).toContain('the run differs from the file');
   expect(exit).toBe(1);
 });
 
-describe('a file that is not as it should be exits with 2, naming line and field @all', () => {
+describe('an invalid file exits with 2, naming the line and field @all', () => {
   const text = readFileSync(regression, 'utf8');
 
   test.each([
@@ -87,14 +87,14 @@ describe('a file that is not as it should be exits with 2, naming line and field
     ['run', 'raftt', 'no such world; expected one of raft'],
     ['run', './missing.yaml', 'missing.yaml: cannot be read'],
     ['replay', './missing.json', 'missing.json: cannot be read'],
-  ])('sim %s %s, which there is not', async (command, target, words) => {
+  ])('sim %s %s, which does not exist', async (command, target, words) => {
     const ended = await run(command, target);
     expect(ended.words).toContain(words);
     expect(ended.exit).toBe(2);
   });
 });
 
-test('a campaign lasts as long as it is told to, and leaves a JUnit file @all', async () => {
+test('a campaign runs with --for and writes a JUnit file @all', async () => {
   const path = join(directory, 'sim.xml');
   const { exit, out, words } = await run('run', 'raft', '--for', '1s', '--junit', path);
   expect(exit, words).toBe(0);
@@ -102,7 +102,7 @@ test('a campaign lasts as long as it is told to, and leaves a JUnit file @all', 
   expect(readFileSync(path, 'utf8')).toMatch(/<testsuite name="sim raft" tests="\d+" failures="0"/);
 });
 
-test.each(['1', '2'])('Ctrl-C abandons the runs under way, with --jobs %s @all', async (jobs) => {
+test.each(['1', '2'])('Ctrl-C aborts the runs in progress, with --jobs %s @all', async (jobs) => {
   const [failing, long] = ['failing.yaml', 'long.yaml'].map((name) => join(directory, name));
   const traffic = 'version: 2\ntitle: Shop\ntraffic: { shop: { rate: 400/s } }\n';
   writeFileSync(failing, `${traffic}seed: 1\nlasts: 1s\nexpect: { all: [failureRate > 50%] }\n`);

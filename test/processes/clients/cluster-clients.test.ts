@@ -58,7 +58,7 @@ describe('over three nodes', () => {
     client.destroy();
   });
 
-  it('each node tells of its own keys alone', async () => {
+  it('each node serves and counts only its own keys', async () => {
     const clients = await Promise.all(ports.map((port) => WireClient.to(port)));
     const asked = KEYS.map((key) => ['SET', key, 'v']);
     const replies = await Promise.all(clients.map((client) => client.exchange(asked)));
@@ -77,7 +77,7 @@ describe('over three nodes', () => {
   });
 
   it.skipIf(redisServerIsMissing())(
-    'redis-cli follows, and finds nothing to complain of',
+    'redis-cli follows redirects, and its cluster check passes',
     async () => {
       const at = `127.0.0.1:${ports[2]}`;
       const cli = (...words: string[]) => run('redis-cli', words);
@@ -94,7 +94,7 @@ describe('over three nodes', () => {
     },
   );
 
-  it.skipIf(redisServerIsMissing())('redis-benchmark works on all of them', async () => {
+  it.skipIf(redisServerIsMissing())('redis-benchmark runs on all nodes', async () => {
     const options = ['--cluster', '-p', `${ports[0]}`, '-n', '3000', '-c', '6', '-r', '1000'];
     const { stdout } = await run('redis-benchmark', [...options, '-t', 'set,get', '-q']);
     expect(stdout).toContain('Cluster has 3 master nodes');

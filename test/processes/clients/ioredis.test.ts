@@ -72,7 +72,7 @@ describe.each(MODES)('ioredis, %s', (_mode, connect) => {
     );
   });
 
-  it('keys and deadlines', async () => {
+  it('keys and expiry', async () => {
     await client.mset('{k}a', '1', '{k}b', '2', '{k}c', '3');
     expect(await client.exists('{k}a', '{k}b', '{k}zz')).toBe(2);
     expect(await client.touch('{k}a', '{k}b')).toBe(2);
@@ -147,7 +147,7 @@ describe.each(MODES)('ioredis, %s', (_mode, connect) => {
     expect(await client.cluster('GETKEYSINSLOT', 12_182, 10)).toEqual(['foo']);
   });
 
-  it('pipelines, and errors in their places', async () => {
+  it('pipelines, with errors in order', async () => {
     const pipeline = client.pipeline();
     for (let i = 0; i < 1000; i++) pipeline.set(`{p}${i}`, `${i}`).get(`{p}${i}`);
     pipeline.call('SET', '{p}x');
@@ -157,7 +157,7 @@ describe.each(MODES)('ioredis, %s', (_mode, connect) => {
     expect(results[2000][0]?.message).toBe("ERR wrong number of arguments for 'set' command");
   });
 
-  it('large values and any bytes', async () => {
+  it('large values and binary data', async () => {
     const value = Buffer.alloc(900_000);
     for (let i = 0; i < value.length; i++) value[i] = i & 255;
     const key = Buffer.from([0, 255, 10, 13]);

@@ -1,4 +1,4 @@
-/** node-redis 6, unchanged, against a node: every family of commands, in both protocols and modes. */
+/** Stock node-redis 6 against a node: every command family, in both protocols and modes. */
 import { BasicClientSideCache, createClient, createCluster } from 'redis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startCachectl, type Started } from '../../harness/cachectl.ts';
@@ -33,7 +33,7 @@ const MODES: ReadonlyArray<readonly [string, () => Client]> = [
   ['cluster, RESP3', () => cluster(3)],
 ];
 
-/** What clients are told comes soon, but a busy machine has it wait. */
+/** Invalidations arrive quickly, but a busy machine can delay them. */
 const PATIENT = { timeout: 60_000, interval: 5 };
 
 describe.each(MODES)('node-redis, %s', (_mode, make) => {
@@ -80,7 +80,7 @@ describe.each(MODES)('node-redis, %s', (_mode, make) => {
     );
   });
 
-  it('keys and deadlines', async () => {
+  it('keys and expiry', async () => {
     await client.mSet({ '{k}a': '1', '{k}b': '2', '{k}c': '3' });
     expect(await client.exists(['{k}a', '{k}b', '{k}zz'])).toBe(2);
     expect(await client.touch(['{k}a', '{k}b'])).toBe(2);
@@ -114,14 +114,14 @@ describe.each(MODES)('node-redis, %s', (_mode, make) => {
     expect(await client.bitPos('bits', 1)).toBe(7);
   });
 
-  it('large values and any bytes', async () => {
+  it('large values and binary data', async () => {
     const value = 'ÿ\0\r\n'.repeat(200_000);
     expect(await client.set('large', value)).toBe('OK');
     expect(await client.get('large')).toBe(value);
   });
 });
 
-describe.each([2, 3] as const)('node-redis, what a connection can ask, RESP%i', (protocol) => {
+describe.each([2, 3] as const)('node-redis, keyless commands, RESP%i', (protocol) => {
   const client = () => single(protocol).connect();
 
   it('key space', async () => {
@@ -166,7 +166,7 @@ describe.each([2, 3] as const)('node-redis, what a connection can ask, RESP%i', 
 });
 
 describe('node-redis, client-side caching', () => {
-  it('reads from its own memory, until another client writes', async () => {
+  it('reads from its local cache until another client writes', async () => {
     const cache = new BasicClientSideCache({ recordStats: true });
     using caching = disposing(
       await createClient({

@@ -1,6 +1,6 @@
 /**
- * Cluster clients as people use them, on a cluster as people start it: they get whole answers, also
- * once a node has been drained and another has come.
+ * Stock cluster clients get complete results from a cluster of real processes, also after one
+ * node is drained and another joins.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from 'ioredis';
@@ -13,7 +13,7 @@ import { WireClient } from '../../harness/wire-client.ts';
 
 const KEYS = Array.from({ length: 900 }, (_, index) => `key:${index}`);
 const GETS = 3000;
-/** Each client may learn of a change by one of them. */
+/** A client may need a redirect to learn of a topology change. */
 const REDIRECTIONS_MAX = 10;
 
 const host = '127.0.0.1';
@@ -25,14 +25,14 @@ beforeAll(async () => {
 
 afterAll(() => cluster?.[Symbol.asyncDispose]());
 
-/** Sets what this node is the primary of, with a deadline, and waits for a replica. */
+/** Sets the keys that this node is primary for, with a TTL, and waits for a replica. */
 async function fill(port: number): Promise<void> {
   await using client = await WireClient.to(port);
   await client.exchange(KEYS.map((key) => ['SET', key, 'value', 'EX', '1000']));
   await client.ask('WAIT', '1', '10000');
 }
 
-/** How often any node has redirected a client. */
+/** The total number of MOVED replies from all nodes. */
 async function redirections(): Promise<number> {
   const counts = cluster.nodes.map(async ({ port }) => {
     await using client = await WireClient.to(port);
@@ -118,7 +118,7 @@ describe('on a new cluster', () => {
   clientsGetWholeAnswers();
 });
 
-test('each port tells its role and its own keys in ROLE, INFO and HELLO, too', async () => {
+test('each port reports its role in ROLE, INFO and HELLO, and only its own keys', async () => {
   await Promise.all(cluster.nodes.map(async ({ port }) => fill(port)));
   await using any = await WireClient.to(cluster.nodes[0].port);
   const lines = String(await any.ask('CLUSTER', 'NODES')).match(/^\w+ .*$/gm) ?? [];
@@ -151,7 +151,7 @@ test('each port tells its role and its own keys in ROLE, INFO and HELLO, too', a
   }
 });
 
-test('what clients cache is fresh a second after a node was drained', async () => {
+test('client-side caches are fresh one second after a node is drained', async () => {
   const rootNodes = cluster.nodes.map(({ port }) => ({ socket: { host, port } }));
   const cache = new BasicPooledClientSideCache();
   const cached = createCluster({ RESP: 3, rootNodes, clientSideCache: cache });
@@ -177,7 +177,7 @@ test('what clients cache is fresh a second after a node was drained', async () =
   writer.destroy();
 });
 
-test('whoever compares the answers of all nodes gets one map while a drained node takes leave', async () => {
+test('GLIDE, which compares topologies, gets one map from all nodes while a drained node leaves', async () => {
   const lines = await Promise.all(
     cluster.nodes.map(async ({ port }) => {
       await using client = await WireClient.to(port);
@@ -190,6 +190,6 @@ test('whoever compares the answers of all nodes gets one map while a drained nod
   expect(lines).not.toContain(String(await other.ask('CLUSTER', 'SLOTS')));
 });
 
-describe('once a node was drained and another has come', () => {
+describe('after one node is drained and another joins', () => {
   clientsGetWholeAnswers();
 });

@@ -1,4 +1,4 @@
-/** A client that knows its zone reads from the node there, on a cluster over two zones. */
+/** A zone-aware client reads from the node in its zone, in a cluster that spans two zones. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connect } from '../../../src/sdk/connect.ts';
 import { ClusterProcesses } from '../../harness/cluster-processes.ts';
@@ -31,7 +31,7 @@ async function reads(): Promise<number[]> {
   return Promise.all(counts);
 }
 
-test.skipIf(glide === undefined)('valkey-glide reads from its zone alone', async () => {
+test.skipIf(glide === undefined)('valkey-glide reads only from its own zone', async () => {
   if (glide === undefined) return;
   const client = await glide.GlideClusterClient.createClient({
     addresses: [{ host, port: cluster.nodes[0].port }],

@@ -1,4 +1,4 @@
-/** Pipelines to a node that has just handed a shard over: nobody who sends one notices. */
+/** A node that has just handed over a shard forwards pipelined requests transparently. */
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { asEpoch, asRevision, type NodeId, type ShardMap } from '../../../src/model/index.ts';
@@ -9,7 +9,7 @@ import { startClusterNodes, untilServing, type ClusterNodes } from '../../harnes
 import { until } from '../../harness/until.ts';
 import { WireClient } from '../../harness/wire-client.ts';
 
-/** The second of two shards has gone to the other node. */
+/** The second of two shards has moved to the other node. */
 const STAYS = '{two}';
 const MOVED = '{one}';
 const KEYS = [STAYS, MOVED].flatMap((tag) => ['a', 'b', 'c'].map((name) => `${tag}${name}`));
@@ -24,7 +24,7 @@ function mapWith(epoch: number, secondPrimary: NodeId): ShardMap {
   return { ...map, shards: [{ ...shards[0], epoch: asEpoch(2) }, shards[1]] };
 }
 
-/** The other node as the second shard's primary, to whom it was handed over in this epoch, or not. */
+/** A map in which the other node is the second shard's primary, after a handover or not. */
 function mapAfter(epoch: number, handedOver: number | undefined): ShardMap {
   const { shards, ...map } = mapWith(epoch, cluster.ids[1]);
   const [first, second] = shards;
@@ -105,13 +105,13 @@ test('all replies come, in order, as if the shard were still here', async () => 
   );
 });
 
-test('a request by itself is redirected, so that its client learns the map', async () => {
+test('a single request is redirected, so that its client learns the map', async () => {
   await using plain = await WireClient.to(cluster.nodes[0].address.port);
   const { port } = cluster.nodes[1].address;
   expect(String(await plain.ask('GET', `${MOVED}a`))).toBe(`-MOVED 9084 127.0.0.1:${port}\r\n`);
 });
 
-test('not so one of a client that sends pipelines, right after a switch', async () => {
+test('a single request from a pipelining client is forwarded right after a switch', async () => {
   const get = ['GET', `${MOVED}a`];
   const [one] = cluster.ids;
   await old.exchange([get, get]);
@@ -120,7 +120,7 @@ test('not so one of a client that sends pipelines, right after a switch', async 
   expect(String(await old.ask(...get))).toMatch(/^\$/);
 });
 
-test('nor one of any client in a row of switches', async () => {
+test('a single request from any client is forwarded during a series of switches', async () => {
   const [one] = cluster.ids;
   await using plain = await WireClient.to(cluster.nodes[0].address.port);
   await push(mapWith(++mapEpoch, one));
@@ -128,7 +128,7 @@ test('nor one of any client in a row of switches', async () => {
   expect(String(await plain.ask('GET', `${MOVED}a`))).toMatch(/^\$/);
 });
 
-test('what would stay at a connection that clients share is redirected', async () => {
+test('commands that would leave state on a shared connection are redirected', async () => {
   const asked = [['SSUBSCRIBE'], ['WATCH'], ['LEASE.GET']].map(([name]) => [name, `${MOVED}a`]);
   const echo = ['ECHO', 'here'];
   const replies = await old.exchange([echo, ...asked, echo]);
@@ -136,7 +136,7 @@ test('what would stay at a connection that clients share is redirected', async (
   expect(words).toEqual(['$4\r\nhere\r\n', '-MOVED', '-MOVED', '-MOVED', '$4\r\nhere\r\n']);
 });
 
-test('a transaction is carried out there as a whole', async () => {
+test('a transaction is forwarded as a whole', async () => {
   const counter = `${MOVED}counter`;
   const transaction = [['MULTI'], ['INCR', counter], ['GET', counter], ['EXEC']];
   for (const count of [1, 2, 3]) {
@@ -148,7 +148,7 @@ test('a transaction is carried out there as a whole', async () => {
   }
 });
 
-test('a script that only the old primary knows is carried out there by its digest', async () => {
+test('EVALSHA is forwarded even if only the old primary has the script', async () => {
   const counter = `${MOVED}scripts`;
   const [digest] = await old.exchange([['SCRIPT', 'LOAD', "return redis.call('INCR', KEYS[1])"]]);
   const evalSha = ['EVALSHA', String(digest).split('\r\n')[1], '1', counter];
@@ -163,7 +163,7 @@ test('a script that only the old primary knows is carried out there by its diges
   ]);
 });
 
-test('a transaction is refused as a whole where its keys were watched before the switch', async () => {
+test('a transaction aborts if its keys were watched before the switch', async () => {
   const [one] = cluster.ids;
   const watched = `${MOVED}watched`;
   await push(mapWith(++mapEpoch, one));
@@ -181,7 +181,7 @@ test('a transaction is refused as a whole where its keys were watched before the
   ).toEqual([...['$-1\r\n', '$1\r\nb\r\n']]);
 });
 
-test('a transaction is carried out when it ends, and not before', async () => {
+test('a forwarded transaction does not execute before EXEC', async () => {
   const early = `${MOVED}early`;
   for (const inBetween of [
     ['WATCH', early],
@@ -198,7 +198,7 @@ test('a transaction is carried out when it ends, and not before', async () => {
   expect(String(value)).toBe('$-1\r\n');
 });
 
-test('who is not told yet that it is the primary has what is carried to it wait for the map', async () => {
+test('a new primary blocks forwarded requests until it receives the map', async () => {
   const [one] = cluster.ids;
   const counter = `${MOVED}late`;
   await push(mapWith(++mapEpoch, one));
@@ -221,7 +221,7 @@ test('who is not told yet that it is the primary has what is carried to it wait 
   ]);
 });
 
-test('requests whose replies are silenced are carried out there, too', async () => {
+test('requests with suppressed replies are forwarded too', async () => {
   const muted = `${MOVED}muted`;
   const out = new OutputBuffer();
   encodeRequest(out, ['CLIENT', 'REPLY', 'SKIP']);
@@ -232,7 +232,7 @@ test('requests whose replies are silenced are carried out there, too', async () 
   expect(replies.map(String)).toEqual(['$1\r\nx\r\n', '$1\r\nb\r\n']);
 });
 
-test('clients that cache what they read are redirected to who tells them of changes', async () => {
+test('tracking clients are redirected to the node that sends invalidations', async () => {
   await using caching = await WireClient.to(cluster.nodes[0].address.port);
   await caching.ask('HELLO', '3');
   await caching.ask('CLIENT', 'TRACKING', 'ON');
@@ -241,7 +241,7 @@ test('clients that cache what they read are redirected to who tells them of chan
   expect(replies.map((reply) => String(reply).slice(0, 6))).toEqual(['-MOVED', '-MOVED']);
 });
 
-test('nobody but a node gets in as one', async () => {
+test('CARRY is refused to clients that are not cluster nodes', async () => {
   await using stranger = await WireClient.to(cluster.nodes[0].address.port);
   const reply = await stranger.ask('CARRY', '0123456789abcdef', '0', '2');
   expect(String(reply)).toBe('-NOPERM only nodes of this cluster may run this command\r\n');
@@ -257,7 +257,7 @@ test('after a failover pipelines are redirected', async () => {
   expect(String(replies[1])).toMatch(/^\$/);
 });
 
-test('before a node ends it sends those away who send nothing but pipelines', async () => {
+test('a stopping node redirects clients that send only pipelines', async () => {
   await using ending = await startClusterNodes(2);
   const [one, other] = ending.ids;
   ending.leader.pushMap(mapOf(2, [one, one]));

@@ -1,4 +1,4 @@
-/** One node of a cluster: what it answers while leases, maps, freezes, tenants and quotas change. */
+/** A cluster node's replies as leases, maps, freezes, tenants and quotas change. */
 import { scryptSync } from 'node:crypto';
 import { once } from 'node:events';
 import { connect } from 'node:net';
@@ -28,7 +28,7 @@ class Bed implements AsyncDisposable {
     this.client = client;
   }
 
-  /** A node that is primary of the first of two shards, and another that is known by name alone. */
+  /** One node is primary of the first of two shards; the other exists only in the map. */
   static async open(options: Parameters<typeof startClusterNodes>[1] = {}): Promise<Bed> {
     const cluster = await startClusterNodes(1, options);
     const bed = new Bed(cluster, await WireClient.to(cluster.nodes[0].address.port));
@@ -79,7 +79,7 @@ class Bed implements AsyncDisposable {
     return WireClient.to(this.node.address.port);
   }
 
-  /** Asks until the reply is a simple string or error that begins so. */
+  /** Retries until the reply is a simple string or error that starts with `expected`. */
   async eventually(expected: string, ...words: string[]): Promise<void> {
     await until(`the reply is ${expected}`, async () => this.ask(...words), {
       isDone: (reply) => reply.slice(1).startsWith(expected),
@@ -98,14 +98,14 @@ function hashOf(secret: string): string {
   return `scrypt$4096$8$1$${salt.toString('base64')}$${key.toString('base64')}`;
 }
 
-// A name in the first of two shards, and one in the second.
+// A key in the first of two shards, and one in the second.
 const HERE = '{two}';
 const THERE = '{one}';
 
 const auth = (...words: string[]): string[] => ['AUTH', ...words];
 
 describe('a node of a cluster', () => {
-  it('has clients forget what they cache when it is cut off, or gives a shard away', async () => {
+  it('invalidates client-side caches when it loses its lease or a shard', async () => {
     await using bed = await Bed.open();
     await using caching = await bed.connect();
     const isPublished = () => caching.pushes.length > 0;
@@ -125,7 +125,7 @@ describe('a node of a cluster', () => {
     expect(String(caching.pushes[0])).toBe('>2\r\n$10\r\ninvalidate\r\n_\r\n');
   });
 
-  it('serves what it is the primary of, and names who serves the rest', async () => {
+  it('serves the shards that it is primary for, and redirects the rest', async () => {
     await using bed = await Bed.open();
     expect(await bed.ask('GET', HERE)).toBe('$1\r\n1\r\n');
     expect(await bed.ask('GET', THERE)).toBe('-MOVED 9084 10.0.0.9:6379\r\n');
@@ -139,8 +139,8 @@ describe('a node of a cluster', () => {
     await bed.eventually('CLUSTERDOWN Hash slot not served', 'GET', THERE);
   });
 
-  it('is no primary without a lease, and one again with it', async () => {
-    // On a busy machine it takes a while until the node gives up hope.
+  it('stops serving as primary without a lease, and resumes with one', async () => {
+    // On a busy machine, CLUSTERDOWN can take a while to appear.
     await using bed = await Bed.open({ replicaLagMsMax: 60_000 });
     const { leader } = bed.cluster;
     const { answerHeartbeat } = leader;
@@ -165,7 +165,7 @@ describe('a node of a cluster', () => {
     await bed.eventually('OK', 'SET', HERE, '3');
   });
 
-  it('serves no stale read once it is further behind than allowed', async () => {
+  it('refuses stale reads once its lag exceeds the limit', async () => {
     await using bed = await Bed.open({ replicaLagMsMax: 50 });
     bed.cluster.leader.answerHeartbeat = () => undefined;
     await bed.ask('READONLY');
@@ -173,7 +173,7 @@ describe('a node of a cluster', () => {
     await bed.eventually('CLUSTERDOWN', 'GET', HERE);
   });
 
-  it('holds clients back while a shard is frozen, until it is decided who serves it', async () => {
+  it('blocks clients of a frozen shard until it thaws or moves', async () => {
     await using bed = await Bed.open();
     await using other = await bed.connect();
     const { leader } = bed.cluster;
@@ -198,7 +198,7 @@ describe('a node of a cluster', () => {
     expect(String(await moved)).toBe('-MOVED 2127 10.0.0.9:6379\r\n');
   });
 
-  it('tells a client after two seconds that it waits in vain', async () => {
+  it('fails a request on a frozen shard with CLUSTERDOWN after two seconds', async () => {
     await using bed = await Bed.open();
     const [{ id: shard, epoch }] = bed.part.routing.map.shards;
     bed.cluster.leader.push('freeze', { id: 10, shard, epoch });
@@ -209,7 +209,7 @@ describe('a node of a cluster', () => {
     expect(await bed.ask('PING')).toBe('+PONG\r\n');
   });
 
-  it('tells in heartbeats what it holds of each shard', async () => {
+  it('reports the items and bytes of each shard in heartbeats', async () => {
     await using bed = await Bed.open();
     await bed.ask('SET', `${HERE}a`, 'x'.repeat(500));
     await bed.ask('SET', `${HERE}b`, 'y');
@@ -226,7 +226,7 @@ describe('a node of a cluster', () => {
     );
   });
 
-  it('tells the leader when it stops', async () => {
+  it('notifies the leader when it stops', async () => {
     await using bed = await Bed.open();
     await new Promise<void>((resolve) => bed.node.stop(resolve));
     expect(bed.cluster.leader.left).toEqual([bed.self]);
@@ -234,7 +234,7 @@ describe('a node of a cluster', () => {
 });
 
 describe('tenants', () => {
-  it('are told apart by their secrets, and have keys of their own', async () => {
+  it('authenticate with their secrets, and have separate keyspaces', async () => {
     await using bed = await Bed.open();
     await using shop = await bed.connect();
     await bed.tenants(tenantOf('shop', 7, { secretHash: hashOf('s3cret') }));
@@ -264,7 +264,7 @@ describe('tenants', () => {
     expect(replies.map(String)).toEqual(['+OK\r\n', '+OK\r\n', '$-1\r\n', '$3\r\nend\r\n']);
   });
 
-  it('are asked for the secret where the default tenant has one', async () => {
+  it('must authenticate if the default tenant has a secret', async () => {
     await using bed = await Bed.open();
     bed.revision++;
     const tenant = tenantOf('default', 0, { secretHash: hashOf('open') });
@@ -298,7 +298,7 @@ describe('tenants', () => {
     expect(String(await again.ask('DBSIZE'))).toBe(':0\r\n');
   });
 
-  it('are refused beyond their share of operations, at once, and others are not', async () => {
+  it('are throttled at once above their operations quota, without affecting others', async () => {
     await using bed = await Bed.open();
     await using shop = await bed.connect();
     await bed.tenants(tenantOf('shop', 7, { maxQps: 100 }));
@@ -313,7 +313,7 @@ describe('tenants', () => {
     expect(new Set(others)).toEqual(new Set(['$1\r\n1\r\n']));
   });
 
-  it('make up for the bytes they have moved beyond their share', async () => {
+  it('are throttled after exceeding their bandwidth quota', async () => {
     await using bed = await Bed.open();
     await using shop = await bed.connect();
     await bed.tenants(tenantOf('shop', 7, { maxBandwidthBytes: 20_000 }));
@@ -331,7 +331,7 @@ describe('tenants', () => {
     );
   });
 
-  it("may not look at or change what is the whole node's", async () => {
+  it('may not read or change node-wide state', async () => {
     await using bed = await Bed.open();
     await using shop = await bed.connect();
     await bed.tenants(tenantOf('shop', 7));
@@ -349,7 +349,7 @@ describe('tenants', () => {
     expect(await bed.ask('CLIENT', 'LIST')).toContain('name=cart');
   });
 
-  it('are refused beyond their connections', async () => {
+  it('are refused above their connection quota', async () => {
     await using bed = await Bed.open();
     await bed.tenants(tenantOf('shop', 7, { maxConnections: 2 }));
     bed.cluster.leader.push('quotas', {
@@ -360,7 +360,7 @@ describe('tenants', () => {
     await using other = await bed.connect();
     expect(String(await one.ask(...auth('shop', 'any')))).toBe('+OK\r\n');
     expect(String(await other.ask(...auth('shop', 'any')))).toBe('-QUOTA connections\r\n');
-    // What it sends next is meant for the shop's keys, not for those of the tenant that it was in.
+    // Its next commands are meant for shop, so they must not run as the previous tenant.
     expect(String(await other.ask('GET', HERE))).toBe('-NOAUTH Authentication required.\r\n');
     await one.ask('RESET');
     expect(String(await other.ask(...auth('shop', 'any')))).toBe('+OK\r\n');
@@ -392,7 +392,7 @@ describe('tenants', () => {
     });
   });
 
-  it('keep to their quota of memory, and to a share of it once that is told', async () => {
+  it("stay within their memory quota, and within the node's share once it is pushed", async () => {
     await using bed = await Bed.open();
     await using shop = await bed.connect();
     await bed.tenants(tenantOf('shop', 7, { maxMemoryBytes: 2 * 1024 ** 2 }));
@@ -401,7 +401,7 @@ describe('tenants', () => {
     const sets = Array.from({ length: 5000 }, (_, key) => ['SET', `${HERE}${key}`, value]);
     await shop.exchange(sets);
     const account = bed.part.tenants.find('shop', 'default')?.tenant.account;
-    // What is evicted is gone, so the node does not guess that its part is a half.
+    // Eviction is irreversible, so the node does not assume that its share is half.
     const quotaBytes = 2 * 1024 ** 2;
     expect(account?.bytesMax).toBe(quotaBytes);
     expect(account?.bytes).toBeLessThanOrEqual(quotaBytes);
@@ -419,7 +419,7 @@ describe('tenants', () => {
 });
 
 describe('configuration', () => {
-  it('is applied when it is pushed, and taken back with the next', async () => {
+  it('is applied when pushed, and reverted by a version that omits it', async () => {
     await using bed = await Bed.open({
       settingsOf: (values) => ({
         settings: values['max-key-size'] === undefined ? {} : { keyBytesMax: 20 },

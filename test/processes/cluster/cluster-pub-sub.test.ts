@@ -1,4 +1,4 @@
-/** Pub/Sub across the nodes of a cluster, also with the clients that people use. */
+/** Pub/Sub across the nodes of a cluster, also with stock clients. */
 import { Cluster } from 'ioredis';
 import { createCluster } from 'redis';
 import { afterAll, beforeAll, describe, expect, it, test } from 'vitest';
@@ -21,7 +21,7 @@ let cluster: ClusterNodes;
 let ports: number[];
 let epoch = 1;
 
-/** Shard i is led by node (i + `turn`) mod 3; the others may follow it. */
+/** Node (i + `turn`) mod 3 is the primary of shard i; the others may be its replicas. */
 async function lead(turn: number, areFollowed = false): Promise<void> {
   const { ids } = cluster;
   const primaries = Array.from({ length: SHARDS }, (_, shard) => ids[(shard + turn) % 3]);
@@ -38,7 +38,7 @@ beforeAll(async () => {
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 
-test('a message gets to the subscribers at every node, once and in order', async () => {
+test('a message reaches the subscribers on every node, once and in order', async () => {
   await using clients = new AsyncDisposableStack();
   const each: WireClient[] = [];
   for (const port of ports) each.push(clients.use(await WireClient.to(port)));
@@ -55,7 +55,7 @@ test('a message gets to the subscribers at every node, once and in order', async
   }
 });
 
-test('no tenant hears another', async () => {
+test('messages are isolated between tenants', async () => {
   const tenants = [tenantOf('default', 0), tenantOf('other', 1)];
   const namespaces = [namespaceOf('default', 'default', 0), namespaceOf('other', 'default', 1)];
   cluster.leader.push('tenants', tenantsPush(2, tenants, namespaces));
@@ -77,7 +77,7 @@ test('no tenant hears another', async () => {
   expect(String(await others.ask('PUBSUB', 'NUMPAT'))).toBe(':0\r\n');
 });
 
-test('a shard channel is at the node that leads its slot, and ends there with that', async () => {
+test("a shard channel is on its slot's primary, and a move unsubscribes its clients", async () => {
   await using client = await WireClient.to(ports[0]);
   await client.ask('HELLO', '3');
   const names = Array.from({ length: 20 }, (_, index) => `channel ${index}`);
@@ -99,12 +99,12 @@ test('a shard channel is at the node that leads its slot, and ends there with th
   await lead(0);
 });
 
-test('a shard channel is heard at the replicas of its shard', async () => {
+test('shard channel messages reach subscribers on replicas', async () => {
   await lead(0, true);
   await using subscriber = await WireClient.to(ports[1]);
   await using publisher = await WireClient.to(ports[2]);
   await subscriber.exchange([['HELLO', '3'], ['READONLY']]);
-  // A name in a shard that the third node leads.
+  // A channel in a shard whose primary is the third node.
   const name = '{two}';
   await expect
     .poll(async () => (await subscriber.askAll('SSUBSCRIBE', name)).map(String))
@@ -115,9 +115,9 @@ test('a shard channel is heard at the replicas of its shard', async () => {
   await lead(0);
 });
 
-test('a node that takes no messages is left alone, and the others get them', async () => {
+test('a node that refuses messages is rarely retried, and the others still get them', async () => {
   const { leader, known, nodes } = cluster;
-  // One that stands alone refuses connections of nodes, as one of an earlier release does.
+  // A standalone node refuses connections from nodes, as an earlier release does.
   await using other = await startCacheNode();
   const id = nodeIdOfName('other');
   const apart = { ...known[0], id, name: 'other', bootId: 'f'.repeat(16), port: other.port };
@@ -137,8 +137,8 @@ test('a node that takes no messages is left alone, and the others get them', asy
   leader.pushMap(leader.map, known);
 });
 
-describe('clients that people use', () => {
-  /** Publishes until one has come: a client may say that it subscribes before the server does. */
+describe('stock clients', () => {
+  /** Publishes until a message arrives: a client may report a subscription before it is active. */
   async function heard(messages: readonly string[], publish: () => Promise<unknown>) {
     await expect
       .poll(async () => {

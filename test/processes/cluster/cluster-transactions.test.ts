@@ -1,4 +1,4 @@
-/** Transactions at a node of a cluster: within one slot, where that is served. */
+/** Transactions on a cluster node: limited to one slot that the node serves. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { mapOf } from '../../../src/node/cluster/test-support.ts';
 import { startClusterNodes, untilServing, type ClusterNodes } from '../../harness/cluster-nodes.ts';
@@ -6,14 +6,14 @@ import { WireClient } from '../../harness/wire-client.ts';
 
 const HERE = '{two}';
 const THERE = '{one}';
-/** In the same shard as the first, and in another slot. */
+/** In the same shard as `HERE`, but in another slot. */
 const BESIDE = '{six}';
 
 let cluster: ClusterNodes;
 let client: WireClient;
 let epoch = 1;
 
-/** The second node leads the second shard, and the first one the first where it has to. */
+/** The second node is primary of the second shard, and of the first unless `isFirstHere`. */
 async function lead(isFirstHere = true): Promise<void> {
   const [one, other] = cluster.ids;
   const map = mapOf(++epoch, [isFirstHere ? one : other, other]);
@@ -35,7 +35,7 @@ afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
 });
 
-test('are carried out on keys of one slot', async () => {
+test('execute on keys of one slot', async () => {
   const replies = await ask(
     ['MULTI'],
     ['SET', `${HERE}a`, '1'],
@@ -46,7 +46,7 @@ test('are carried out on keys of one slot', async () => {
   expect(replies.at(-1)).toBe('*3\r\n+OK\r\n:2\r\n*2\r\n$1\r\n2\r\n$-1\r\n');
 });
 
-test('are refused across slots, and for a slot that is elsewhere', async () => {
+test('are refused across slots, and for a slot on another node', async () => {
   const across = await ask(['MULTI'], ['SET', `${HERE}a`, '5'], ['SET', BESIDE, '5'], ['EXEC']);
   expect(across.at(-1)).toMatch(/^-CROSSSLOT /);
   const elsewhere = await ask(['MULTI'], ['SET', `${THERE}a`, '5'], ['EXEC']);
@@ -57,7 +57,7 @@ test('are refused across slots, and for a slot that is elsewhere', async () => {
   expect(await ask(['GET', `${HERE}a`])).toEqual(['$1\r\n2\r\n']);
 });
 
-test('are redirected where their slot has moved since they began', async () => {
+test('are redirected if their slot has moved since MULTI', async () => {
   await ask(['MULTI'], ['SET', `${HERE}a`, '7']);
   await lead(false);
   const replies = await ask(['EXEC'], ['EXEC']);
@@ -69,20 +69,20 @@ test('are redirected where their slot has moved since they began', async () => {
 test.for([
   ['BLPOP', `${HERE}queue`, '0'],
   ['XREAD', 'BLOCK', '0', 'STREAMS', `${HERE}stream`, '$'],
-])('who waits for a key is redirected once its slot has moved: %s', async (request) => {
+])('a blocked client is redirected when its slot moves: %s', async (request) => {
   const waiting = ask(request);
   await lead(false);
   expect((await waiting)[0]).toMatch(/^-MOVED /);
   await lead();
 });
 
-test('are refused where the streams of a command are in several slots', async () => {
+test('XREAD is refused across slots, and redirected for a slot on another node', async () => {
   const read = ['XREAD', 'STREAMS', `${HERE}a`, BESIDE, '0', '0'];
   expect((await ask(read))[0]).toMatch(/^-CROSSSLOT /);
   expect((await ask(['XREAD', 'STREAMS', `${THERE}a`, '0']))[0]).toMatch(/^-MOVED /);
 });
 
-test('fail where a watched key was in other hands meanwhile', async () => {
+test('abort if the slot of a watched key moved away and back', async () => {
   await ask(['WATCH', `${HERE}w`]);
   await lead(false);
   await lead();
@@ -91,7 +91,7 @@ test('fail where a watched key was in other hands meanwhile', async () => {
   expect((await ask(['MULTI'], ['PING'], ['EXEC'])).at(-1)).toBe('*1\r\n+PONG\r\n');
 });
 
-test('take no command that cannot be a part of one', async () => {
+test('refuse a command that is not allowed inside MULTI', async () => {
   const replies = await ask(['MULTI'], ['FLUSHALL'], ['EXEC']);
   expect(replies[1]).toBe('-ERR Command not allowed inside a transaction\r\n');
   expect(replies[2]).toMatch(/^-EXECABORT /);

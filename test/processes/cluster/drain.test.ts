@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { ClusterProcesses } from '../../harness/cluster-processes.ts';
 
-test('waits until a drained node holds nothing, and says where nothing else can take its shards @all', async () => {
+test('drain --wait returns once the node is empty, and fails if no node can take its shards @all', async () => {
   await using cluster = await ClusterProcesses.start({ nodes: 3, replicas: 1, metaPeers: 1 });
   const [first, second] = cluster.nodes;
 
@@ -23,7 +23,7 @@ test('waits until a drained node holds nothing, and says where nothing else can 
   expect(stuck.words).toContain(`cachectl node undrain ${second.name}`);
 });
 
-test('waits for the shards of a dead node until they are made anew elsewhere @all', async () => {
+test('drain --wait on a dead node waits until its shards are rebuilt elsewhere @all', async () => {
   await using cluster = await ClusterProcesses.start({ nodes: 3, replicas: 1, metaPeers: 1 });
   const [{ name }] = cluster.nodes;
   await cluster.kill(cluster.nodes[0]);

@@ -1,4 +1,4 @@
-/** A planned switch as its operator sees it: from whom to whom, and the receipt that it leaves. */
+/** A planned switch as an operator sees it: the old and new primaries, and the receipt. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { z } from 'zod';
 import { asShardId } from '../../../src/model/index.ts';
@@ -32,13 +32,13 @@ async function receipts(...flags: readonly string[]): Promise<z.infer<typeof rec
   return receiptsSchema.parse(await cluster.data('receipt', 'list', ...flags));
 }
 
-/** The cells of a table's rows: none of them has a space in it, but a time of day. */
+/** The cells of a table's rows. Only a timestamp contains a space. */
 function rowsOf(data: string): string[][] {
   const [, ...lines] = data.trimEnd().split('\n');
   return lines.map((line) => line.trim().split(/\s{2,}/));
 }
 
-test('a failover says who was primary, and its receipt is listed @all', async () => {
+test('a failover names the old primary, and its receipt is listed @all', async () => {
   const before = await primaryOf(3);
   const other = cluster.nodes.map(({ name }) => name).find((name) => name !== before);
   const { exit, out } = await cluster.cachectl('failover', '3', '--wait');
@@ -64,7 +64,7 @@ test('a failover says who was primary, and its receipt is listed @all', async ()
   expect(await receipts('--shard', '4')).toEqual([]);
 });
 
-test('receipts have every form that lists have @all', async () => {
+test('receipt list supports the standard output formats @all', async () => {
   const { out: table } = await cluster.cachectl('receipt', 'list', '--shard', '3');
   expect(table).toMatch(/^EPOCH +SHARD +KIND +FROM +TO +WHEN +WRITES AT RISK +BYTES +TIME\n/);
   const { out: wide } = await cluster.cachectl('receipt', 'list', '-o', 'wide');

@@ -1,6 +1,6 @@
 /**
- * A machine sends again what a cut has lost, also after the connection was closed. A write that a proxy or a
- * node has given up would so come to its primary after later ones.
+ * TCP retransmits data lost in a partition, even after the connection is closed. A write that a
+ * proxy or node has abandoned could therefore reach its primary after later writes.
  */
 import { describe, expect, test } from 'vitest';
 import { Forwarder } from '../../../src/node/client-compat/forwarder.ts';
@@ -12,10 +12,10 @@ import { OutputBuffer, type Connection, type Runtime } from '../../../src/base/r
 
 const PRIMARY = { host: 'primary', port: 7000 };
 const WAY = [PRIMARY, 'plain'] as const;
-/** Linux sends again for a quarter of an hour. */
+/** Linux retransmits for 15 minutes. */
 const NETWORK = { giveUpUs: 900_000_000 };
 
-/** Gives a function that sends a write. */
+/** Returns a function that sends a write. */
 type Sender = (
   runtime: Runtime,
   sinceBusyUs: () => number,
@@ -54,7 +54,7 @@ const forwarder: Sender = (runtime, sinceBusyUs, onGivenUp) => {
     );
 };
 
-/** Sends one write before a cut of that length and one into it. */
+/** Sends one write before a partition of `cutMs`, and one during it. */
 function writeIntoCut(sender: Sender, cutMs: number, sinceBusyUs = Infinity) {
   const world = new RpcWorld({ network: NETWORK });
   const { simulation } = world;
@@ -101,17 +101,17 @@ function writeIntoCut(sender: Sender, cutMs: number, sinceBusyUs = Infinity) {
 describe.each([
   ['a proxy', proxy],
   ['a node that carries it on', forwarder],
-])('a write that %s has sent into a cut', (_, sender) => {
-  test('arrives when the cut heals in time', () => {
+])('a write that %s sends during a partition', (_, sender) => {
+  test('arrives if the partition heals in time', () => {
     expect(writeIntoCut(sender, 500)).toEqual({ arrived: ['before', 'within'], isGivenUp: false });
   });
 
-  test('is not given up while the leader reports the node as busy', () => {
+  test('is not abandoned while the leader reports the node as busy', () => {
     const outcome = writeIntoCut(sender, 20_000, 0);
     expect(outcome).toEqual({ arrived: ['before', 'within'], isGivenUp: false });
   });
 
-  test('never arrives once it is given up', () => {
+  test('never arrives once it is abandoned', () => {
     expect(writeIntoCut(sender, 20_000)).toEqual({ arrived: ['before'], isGivenUp: true });
   });
 });

@@ -1,4 +1,4 @@
-/** A cluster at IPv6 addresses: what it prints can be given to it, and all find each other. */
+/** A cluster on IPv6: members find each other, and printed addresses are valid input. */
 import { once } from 'node:events';
 import { networkInterfaces } from 'node:os';
 import { Redis } from 'ioredis';
@@ -11,7 +11,7 @@ const hasIpv6 = Object.values(networkInterfaces())
   .flat()
   .some((one) => one?.address === HOST);
 
-test.skipIf(!hasIpv6)('peers, a node and commands meet at [::1] @all', async () => {
+test.skipIf(!hasIpv6)('peers, a node and the CLI connect over [::1] @all', async () => {
   const nodeFlags = ['--memory', '32mb'];
   await using cluster = await ClusterProcesses.start({
     nodes: 1,
@@ -25,7 +25,7 @@ test.skipIf(!hasIpv6)('peers, a node and commands meet at [::1] @all', async () 
   const at = ['--address', `[${HOST}]:${port}`];
   expect((await cachectl(['kv', 'set', 'here', 'six', ...at])).exit).toBe(0);
   expect((await cachectl(['kv', 'get', 'here', ...at])).out).toBe('six');
-  // Clients are listed, and ended, by such addresses, too.
+  // CLIENT LIST and CLIENT KILL use the bracketed form too.
   const client = new Redis({ host: HOST, port, retryStrategy: () => null });
   const other = new Redis({ host: HOST, port });
   const closed = once(client, 'end');
@@ -36,7 +36,7 @@ test.skipIf(!hasIpv6)('peers, a node and commands meet at [::1] @all', async () 
   expect(await other.client('KILL', 'ADDR', own?.[1] ?? '')).toBe(1);
   await closed;
   other.disconnect();
-  // As they are printed: each can be asked, also one that does not lead.
+  // Every peer, including followers, is printed in the form that --meta accepts.
   const peers = await cluster.cachectl('meta', 'peers');
   const places = peers.out.match(/\[::1\]:\d+/g) ?? [];
   expect(places.toSorted()).toEqual(cluster.meta.split(',').toSorted());

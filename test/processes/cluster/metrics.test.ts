@@ -1,4 +1,4 @@
-/** What Prometheus would read of real processes. */
+/** The Prometheus metrics of real processes. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { request } from 'node:http';
 import { tmpdir } from 'node:os';
@@ -29,7 +29,7 @@ async function ask(port: number, path: string, headers: Readonly<Record<string, 
 
 const SAMPLE = /^([a-zA-Z_:][\w:]*)(?:\{((?:[a-zA-Z_]\w*="(?:[^"\\\n]|\\[\\n"])*",?)*)\})? (\S+)$/;
 
-/** Samples by their names with labels, as they stand there. Refuses what Prometheus would refuse. */
+/** Maps each series name with its labels to its value. Rejects what Prometheus would reject. */
 function parse(page: string): ReadonlyMap<string, number> {
   const samples = new Map<string, number>();
   const families = new Set<string>();
@@ -58,7 +58,7 @@ async function scrape(port: number, headers: Readonly<Record<string, string>> = 
   return parse(body);
 }
 
-/** Scrapes until it is so: pages are kept for a while. */
+/** Scrapes until the condition holds, because responses are cached briefly. */
 async function scrapeUntil(port: number, isSo: (samples: ReadonlyMap<string, number>) => boolean) {
   let samples = await scrape(port);
   for (let attempt = 0; attempt < 300 && !isSo(samples); attempt++) {
@@ -70,8 +70,8 @@ async function scrapeUntil(port: number, isSo: (samples: ReadonlyMap<string, num
   return samples;
 }
 
-describe('the metrics of a node that stands alone', () => {
-  test('count what clients did, in both formats', async () => {
+describe('the metrics of a standalone node', () => {
+  test('count client activity, in Prometheus and OpenMetrics formats', async () => {
     const [port, http] = [await freePort(), await freePort()];
     const at = ['--listen', `127.0.0.1:${port}`, '--http', `127.0.0.1:${http}`];
     await using node = startCachectl(['node', 'start', ...at, '--memory', '32mb']);
@@ -98,7 +98,7 @@ describe('the metrics of a node that stands alone', () => {
     const count = samples.get('cachectl_command_duration_seconds_count{command="get"}');
     expect(count).toBeGreaterThan(0);
     expect(counts.at(-1)).toBe(count);
-    // The client has sent all at once: one read, which is timed whole.
+    // The client sent everything at once: one socket read, which is timed as a whole.
     expect(samples.get('cachectl_request_duration_seconds_count{command="get"}')).toBe(3);
     expect(samples.get('cachectl_request_duration_seconds_sum{command="set"}')).toBeGreaterThan(0);
 
@@ -111,13 +111,13 @@ describe('the metrics of a node that stands alone', () => {
     expect((await ask(http, '/readyz')).status).toBe(200);
     expect((await ask(http, '/readyz/copies')).status).toBe(200);
     expect((await ask(http, '/other')).status).toBe(404);
-    // A web page that has its own name stand for this machine.
+    // DNS rebinding: a web page whose host name resolves to this machine.
     expect((await ask(http, '/metrics', { host: 'page.example' })).status).toBe(401);
     node.process.kill('SIGTERM');
     expect((await node.ended()).exit).toBe(0);
   });
 
-  test('are for those with the token, where there is one', async () => {
+  test('require the token if one is set', async () => {
     const at = ['--listen', `127.0.0.1:${await freePort()}`, '--http', '127.0.0.1:0'];
     await using node = startCachectl(['node', 'start', ...at, '--memory', '32mb'], {
       CACHECTL_METRICS_TOKEN: 'scraper',
@@ -129,7 +129,7 @@ describe('the metrics of a node that stands alone', () => {
     expect((await ask(http, '/healthz')).status).toBe(200);
   });
 
-  test('are not begun where the port is taken: that is said', async () => {
+  test('fail startup with an error if their port is in use', async () => {
     const port = await freePort();
     const at = ['--listen', `127.0.0.1:${port}`, '--http', `127.0.0.1:${port}`];
     const { exit, words } = await cachectl(['node', 'start', ...at, '--memory', '32mb']);
@@ -139,7 +139,7 @@ describe('the metrics of a node that stands alone', () => {
   });
 });
 
-test('a cluster shows its lease, its lag and its Raft, and a node that it is cut off @all', async () => {
+test('a cluster exports lease, lag and Raft metrics, and a node shows that it is cut off @all', async () => {
   const [meta, metaHttp] = [await freePort(), await freePort()];
   const place = `127.0.0.1:${meta}`;
   const own = ['--listen', place, '--peers', `m1=${place}`, '--http', `127.0.0.1:${metaHttp}`];
@@ -178,7 +178,7 @@ test('a cluster shows its lease, its lag and its Raft, and a node that it is cut
   expect(ofPeer.get('cachectl_map_epoch{}')).toBeGreaterThan(0);
   expect(ofPeer.get('cachectl_nodes{state="up"}')).toBe(2);
 
-  // Each key is one node's, and a redirect is no operation.
+  // Each key belongs to one node, and a redirect does not count as an operation.
   const writes = Array.from({ length: 20 }, (_, key) => `SET ${key} v\r\n`).join('');
   const write = async (index: number) => exchange(ports[index], `${writes}QUIT\r\n`, Infinity);
   await Promise.all([write(0), write(1)]);
@@ -203,7 +203,7 @@ test('a cluster shows its lease, its lag and its Raft, and a node that it is cut
     (it) => it.get('cachectl_leader_reachable{}') === 0 && it.get('cachectl_lease_held{}') === 1,
   );
   expect([first, second].map(({ process }) => process.exitCode)).toEqual([null, null]);
-  // Of two witnesses, both are needed.
+  // With two witnesses, both are required.
   await second[Symbol.asyncDispose]();
   await scrapeUntil(http, (it) => it.get('cachectl_lease_held{}') === 0);
   expect((await ask(http, '/readyz')).status).toBe(503);

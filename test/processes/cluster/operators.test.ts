@@ -47,7 +47,7 @@ interface Load {
   readonly shards: readonly unknown[];
 }
 
-/** Three reads of four hit, until `use` is done. */
+/** Generates reads with a 75% hit rate until `use` finishes. */
 async function loadWhile(use: () => Promise<unknown>): Promise<Load> {
   const slot = '{cart:7}';
   const { owner } = (await cluster.data('why', `${slot}:1`)) as { readonly owner: string };
@@ -63,7 +63,7 @@ async function loadWhile(use: () => Promise<unknown>): Promise<Load> {
   return (await used) as Load;
 }
 
-test('every part tells the build that it is of, and the ports that it has', async () => {
+test('every component reports its build and its ports', async () => {
   const { out } = await cachectl(['version', '--json']);
   const { cachectl: build } = (JSON.parse(out) as { data: { cachectl: string } }).data;
   expect(build).toMatch(/^\d+\.\d+\.\d+\+\w/);
@@ -79,7 +79,7 @@ test('every part tells the build that it is of, and the ports that it has', asyn
   expect(String(await reader.ask('INFO', 'replication'))).toContain('role:slave');
 });
 
-test('meta peers that do not know what a command asks are said to be older', async () => {
+test('an unknown operation or field is reported as the meta peers being older', async () => {
   const addresses = cluster.metas.map(({ port }) => ({ host: '127.0.0.1', port }));
   const client = new AdminClient({ addresses, token: undefined }, 60_000);
   const words = 'the meta peers are older than this CLI and do not support';
@@ -94,7 +94,7 @@ test('meta peers that do not know what a command asks are said to be older', asy
 });
 
 describe('doctor', () => {
-  test('finds nothing wrong with a healthy cluster, and asks its nodes for their clocks', async () => {
+  test('finds nothing wrong with a healthy cluster, and checks the node clocks', async () => {
     // A busy machine may lag for a while.
     const troubles = async () =>
       [...(await checks()).values()].filter((one) => one.remedy !== null);
@@ -121,7 +121,7 @@ describe('doctor', () => {
 });
 
 describe('why', () => {
-  test('tells where a key is, how long it stays, how large and how warm it is', async () => {
+  test('shows the location, TTL, type and access frequency of a key', async () => {
     await cluster.cachectl('kv', 'set', 'cart:7', 'apples', '--ttl', '1h');
     await cluster.cachectl('kv', 'get', 'cart:7');
     const shown = await cluster.data('why', 'cart:7');
@@ -140,7 +140,7 @@ describe('why', () => {
     expect(ran.exit).toBe(0);
   });
 
-  test('says that a key is missing, and that keys expired where it would be', async () => {
+  test('reports a missing key, and that keys have expired on its node', async () => {
     await cluster.cachectl('kv', 'set', 'brief', 'x', '--ttl', '1ms');
     const ran = await cluster.cachectl('why', 'brief');
     expect(ran.out).toMatch(/^key +brief: missing$/m);
@@ -149,7 +149,7 @@ describe('why', () => {
   });
 });
 
-test('why tells where a key belongs to those who may not ask for it', async () => {
+test('why shows the slot of a key even if authentication fails', async () => {
   await using asked = startCachectl(['why', 'cart:7', '--meta', cluster.meta], {
     CACHECTL_TENANT: 'shop',
     CACHECTL_SECRET: 'wrong',
@@ -161,7 +161,7 @@ test('why tells where a key belongs to those who may not ask for it', async () =
 });
 
 describe('event list --follow', () => {
-  test('shows events as they happen, each once, and ends cleanly at Ctrl-C', async () => {
+  test('streams each event once, and exits cleanly on Ctrl-C', async () => {
     const words = ['event', 'list', '--follow', '--operation', 'tenant', '--meta', cluster.meta];
     await cluster.ask('tenant.create', { name: 'before' });
     await using table = startCachectl([...words, '--limit', '1']);
@@ -184,7 +184,7 @@ describe('event list --follow', () => {
   });
 });
 
-test('event list --follow goes on after the control plane was away @all', async () => {
+test('event list --follow resumes after a control plane outage @all', async () => {
   const words = ['event', 'list', '--follow', '--timeout', '500ms', '--meta', cluster.meta];
   await using followed = startCachectl(words);
   await followed.line(/^WHEN/);
@@ -201,7 +201,7 @@ test('event list --follow goes on after the control plane was away @all', async 
   await followed.line(/tenant\.create +tenant afterwards/);
 });
 
-test('event list --follow ends when nobody reads it any more', async () => {
+test('event list --follow exits when its output pipe is closed', async () => {
   const words = ['event', 'list', '--follow', '--meta', cluster.meta];
   await using followed = startCachectl(words);
   await followed.line(/^WHEN/);
@@ -212,7 +212,7 @@ test('event list --follow ends when nobody reads it any more', async () => {
 });
 
 describe('top', () => {
-  test('prints one table elsewhere than on a terminal, with the hits of one interval @all', async () => {
+  test('prints one table when not on a terminal, with the hit rate of one interval @all', async () => {
     const { nodes, tenants, shards } = await loadWhile(async () => {
       const ran = await cluster.cachectl('top', '--interval', '1s', '--limit', '2');
       expect(ran.out).toMatch(
@@ -233,7 +233,7 @@ describe('top', () => {
 });
 
 describe('hotkeys', () => {
-  test('shows the key that a client hammers, as text, and only to whom it belongs @all', async () => {
+  test('shows a hot key, escaped, and only under its own tenant @all', async () => {
     const key = '{cart:7}\u001B[2J';
     const { owner } = (await cluster.data('why', key)) as { readonly owner: string };
     await using client = await WireClient.to(cluster.node(owner).port);
@@ -251,7 +251,7 @@ describe('hotkeys', () => {
     expect((await cluster.cachectl('hotkeys', '--tenant', 'queit')).exit).toBe(3);
   });
 
-  test('a hot key is an event, and replicas answer for it whoever allows that @all', async () => {
+  test('a hot key raises an event, and replicas serve it to clients that opt in @all', async () => {
     for (const { port } of cluster.nodes) {
       await using admin = await WireClient.to(port);
       await admin.ask('CONFIG', 'SET', 'hot-key-rate', '50');
@@ -271,7 +271,7 @@ describe('hotkeys', () => {
     const idol = expect.objectContaining({ subject: 'key idol', who: 'controller' });
     expect(events).toContainEqual(idol);
     expect(careful.stats().hotReads).toBe(0);
-    // What the client has written itself it sees at once, and what others write by its bound.
+    // The client reads its own writes at once, and other clients' writes within `hotLag`.
     await cache.set('idol', 'own');
     for (let read = 0; read < 50; read++) expect(String(await cache.get('idol'))).toBe('own');
     await careful.set('idol', 'new');
@@ -280,8 +280,8 @@ describe('hotkeys', () => {
   });
 });
 
-// The last of all: the cluster is not whole afterwards.
-describe('after the death of a node @all', () => {
+// Must run last: it leaves the cluster degraded.
+describe('after a node dies @all', () => {
   test('doctor fails, and says what to do', async () => {
     await cluster.kill(cluster.node('n2'));
     await expect

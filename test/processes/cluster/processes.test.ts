@@ -1,4 +1,4 @@
-/** A node of several processes, which is one to whoever runs it. */
+/** A multi-process node, which operators manage as a single node. */
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startCachectl, type Started } from '../../harness/cachectl.ts';
@@ -11,7 +11,7 @@ let node: Started;
 
 beforeAll(async () => {
   cluster = await ClusterProcesses.start({ nodes: 2, replicas: 1, metaPeers: 1 });
-  // So many in a row are free, but for rare luck.
+  // The ports after it are almost always free too.
   const port = await freePort();
   node = startCachectl(
     [
@@ -34,7 +34,7 @@ async function parts() {
   return (await cluster.ask('node.list', {})).nodes.filter(isPart);
 }
 
-test('its processes share its memory, and no two have copies of one shard', async () => {
+test('its processes split its memory, and no two hold the same shard', async () => {
   await expect
     .poll(async () => (await parts()).map(({ name }) => name))
     .toEqual(['big-p1', 'big-p2']);
@@ -52,7 +52,7 @@ test('its processes share its memory, and no two have copies of one shard', asyn
   expect(output).not.toContain('big-p');
 });
 
-/** All processes that this one has started, and they. */
+/** All descendants of a process. */
 function below(pid: number): number[] {
   const children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim();
   return children === ''
@@ -62,7 +62,7 @@ function below(pid: number): number[] {
 
 const commandOf = (pid: number): string => readFileSync(`/proc/${pid}/cmdline`, 'utf8');
 
-test('one that dies is started again', async () => {
+test('a process that dies is restarted', async () => {
   const [before] = await parts();
   const pid = below(node.process.pid ?? 0).find((one) => commandOf(one).includes('big-p1'));
   if (pid === undefined) throw new Error('it is not there');
@@ -73,7 +73,7 @@ test('one that dies is started again', async () => {
   await cluster.untilHealthy();
 });
 
-test('it is drained and ends as one', async () => {
+test('it is drained, stopped and removed as one node', async () => {
   const drained = await cluster.cachectl('node', 'drain', 'big', '--wait');
   expect(drained.exit, drained.output).toBe(0);
   expect((await parts()).map(({ primaries, replicas }) => primaries + replicas)).toEqual([0, 0]);
@@ -83,7 +83,7 @@ test('it is drained and ends as one', async () => {
   expect(removed.output).toContain("Removed node 'big-p1', 'big-p2'.");
 });
 
-test('alone it serves clients that know nothing of clusters, with what they need of one node @all', async () => {
+test('in standalone mode it serves non-cluster clients like a single node @all', async () => {
   const port = await freePort();
   await using alone = startCachectl(
     ['node', 'start', '--listen', `127.0.0.1:${port}`, '--memory', '64mb', '--processes', '2'],

@@ -1,11 +1,11 @@
-/** What `cachectl rebalance --yes` does where the cluster changes behind its back. */
+/** `cachectl rebalance --yes` when the cluster changes concurrently. */
 import { connect, createServer, type AddressInfo } from 'node:net';
 import { expect, test } from 'vitest';
 import { cachectl } from '../../harness/cachectl.ts';
 import { ClusterProcesses } from '../../harness/cluster-processes.ts';
 import { until } from '../../harness/until.ts';
 
-/** A way to the meta peer on which something happens just before the first plan is applied. */
+/** A relay to the meta peer that runs `happens` just before the first plan is applied. */
 async function wayTo(port: number, happens: () => Promise<void>): Promise<number> {
   let isFirst = true;
   const server = createServer((client) => {
@@ -31,7 +31,7 @@ async function wayTo(port: number, happens: () => Promise<void>): Promise<number
   return (server.address() as AddressInfo).port;
 }
 
-test('a plan that is out of date when it is to begin is made anew, where any was agreed to @all', async () => {
+test('with --yes, a plan that is stale when applied is recomputed @all', async () => {
   const shape = { nodes: 1, replicas: 0, metaPeers: 1, metaFlags: ['--shards', '6'] };
   await using cluster = await ClusterProcesses.start(shape);
   await cluster.addNode();

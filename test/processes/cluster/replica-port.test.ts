@@ -1,4 +1,4 @@
-/** What a node answers at the port where clients read its copies: to them it is a node of its own. */
+/** A node's replica port, which clients see as a separate node. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { mapOf } from '../../../src/node/cluster/test-support.ts';
 import { startClusterNodes, type ClusterNodes } from '../../harness/cluster-nodes.ts';
@@ -7,7 +7,7 @@ import { elementsOf, WireClient } from '../../harness/wire-client.ts';
 
 let cluster: ClusterNodes;
 
-/** The first node leads all; the second has copies, and the third has none. */
+/** The first node is primary of all shards; the second has replicas, and the third has none. */
 beforeAll(async () => {
   cluster = await startClusterNodes(3, { replicaPort: 0, zone: 'default' });
   const [first, second] = cluster.ids;
@@ -25,7 +25,7 @@ const portsOf = (index: number): number[] => {
   return [port, httpPort];
 };
 
-test('each port of each node names itself, in NODES and MYID, and the shard of its master', async () => {
+test('each port identifies itself in NODES and MYID, and its master in MYSHARDID', async () => {
   for (const index of cluster.ids.keys()) {
     for (const port of portsOf(index)) {
       await using client = await WireClient.to(port);
@@ -39,14 +39,14 @@ test('each port of each node names itself, in NODES and MYID, and the shard of i
   }
 });
 
-test('no zone is named where none was given', async () => {
+test('no zone is reported if none is configured', async () => {
   await using client = await WireClient.to(portsOf(0)[0]);
   for (const what of ['SHARDS', 'SLOTS']) {
     expect(String(await client.ask('CLUSTER', what))).not.toContain('availability-zone');
   }
 });
 
-test('a replica takes subscribers of shard channels, and tells them', async () => {
+test('a replica accepts SSUBSCRIBE and delivers messages', async () => {
   const [, replica] = portsOf(1);
   await using subscriber = await WireClient.to(replica);
   await using publisher = await WireClient.to(portsOf(0)[0]);

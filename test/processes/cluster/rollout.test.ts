@@ -1,4 +1,4 @@
-/** Rollouts of config documents, over real processes: wave by wave, and back by themselves. */
+/** Config rollouts on real processes: waves and automatic rollback. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { nodeIdOfName, type Rollout } from '../../../src/model/index.ts';
 import { ClusterProcesses } from '../../harness/cluster-processes.ts';
@@ -36,7 +36,7 @@ describe('a rollout over five nodes @all', () => {
     return found;
   }
 
-  /** Waits until those in the wave have it, and gives all that do. */
+  /** Waits until the wave's nodes have the limit, and returns all nodes that have it. */
   async function applied(maxClients: number, wave: readonly string[]): Promise<string[]> {
     return until(`${wave.join()} have the limit`, async () => having(maxClients, NODES), {
       isDone: (found) => wave.every((name) => found.includes(name)),
@@ -46,7 +46,7 @@ describe('a rollout over five nodes @all', () => {
   const namesOf = ({ nodes }: Rollout): string[] =>
     NODES.filter((name) => nodes.includes(nodeIdOfName(name)));
 
-  test('reaches one node, then a quarter, then all, and each wave has it and nobody else', async () => {
+  test('reaches one node, then a quarter, then all, and no node outside the wave', async () => {
     await cluster.data('config', 'set', 'limits', 'max-clients=1234');
     const canary = namesOf(await reaches(({ nodes }) => nodes.length === 1));
     expect(await applied(1234, canary)).toEqual(canary);
@@ -60,7 +60,7 @@ describe('a rollout over five nodes @all', () => {
     expect(await applied(1234, NODES)).toEqual(NODES);
   });
 
-  test('is taken back by itself when a node of the wave dies, also from those that had it', async () => {
+  test('rolls back automatically on all nodes when a node in the wave dies', async () => {
     await cluster.data('config', 'set', 'limits', 'max-clients=4321');
     const wave = namesOf(await reaches(({ phase }) => phase === 'quarter'));
     expect(await applied(4321, wave)).toEqual(wave);

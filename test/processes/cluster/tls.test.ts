@@ -1,4 +1,4 @@
-/** Stock clients over TLS, in a cluster whose parts speak TLS with each other. */
+/** Stock clients over TLS, in a cluster that also uses TLS internally. */
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -98,7 +98,7 @@ it.skipIf(glideOrNothing === undefined)('valkey-glide', async () => {
   client.close();
 });
 
-it('the SDK, and commands of cachectl', async () => {
+it('the SDK and the CLI', async () => {
   await using cache = await connect({ seeds: [`rediss://${host}:${port}`], tls: { ca } });
   await Promise.all(KEYS.map((key) => cache.set(key, `sdk ${key}`)));
   const values = await cache.getMany(KEYS);
@@ -170,7 +170,7 @@ it('certificates are renewed under load, and no call fails @all', async () => {
     },
   });
   if (glide !== undefined) load.push(repeat(async () => glide.set('key:1', 'glide')));
-  // Others come all the time, too.
+  // New connections are opened throughout, too.
   load.push(
     repeat(async () => {
       await using late = await connect(options);

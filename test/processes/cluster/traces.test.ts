@@ -1,4 +1,4 @@
-/** A trace from a service through the client and a node to the replica, as a collector gets it. */
+/** A trace from a service through the client and a node to the replica, as a collector sees it. */
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
@@ -57,7 +57,7 @@ beforeAll(async () => {
     nodes: 2,
     replicas: 1,
     metaPeers: 1,
-    // A collector that lies below a path, as behind a gateway.
+    // A collector under a path prefix, as behind a gateway.
     nodeFlags: ['--otlp-endpoint', `http://127.0.0.1:${port}/collector/`],
   });
 });
@@ -69,7 +69,7 @@ afterAll(async () => {
 const attributesOf = ({ attributes }: Span) =>
   Object.fromEntries(attributes.map(({ key, value }) => [key, Object.values(value)[0]]));
 
-test('goes on in the node and at its replica, and only where somebody traces', async () => {
+test('a trace reaches the node and its replica, and untraced calls emit no spans', async () => {
   const own = new InMemorySpanExporter();
   context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
   trace.setGlobalTracerProvider(
@@ -125,7 +125,7 @@ test('goes on in the node and at its replica, and only where somebody traces', a
   expect(Number(replicate?.endTimeUnixNano)).toBeGreaterThan(Number(write?.startTimeUnixNano));
 });
 
-test('says where a node exports nothing, and what is no context', async () => {
+test('TRACE.PARENT reports whether it is sampled, and rejects an invalid context', async () => {
   const [{ port }] = cluster.nodes;
   const parent = `00-${'a'.repeat(32)}-${'b'.repeat(16)}`;
   const refused = '-ERR traceparent is not valid W3C Trace Context\r\n';

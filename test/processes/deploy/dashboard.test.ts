@@ -1,12 +1,12 @@
-/** The dashboard of deploy/, for a Prometheus that nobody has told how often to look. */
+/** The dashboard in deploy/ must work with the default scrape interval of Prometheus. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 
-/** It looks once a minute, and a rate takes two looks: one of them may come late, or fail. */
+/** The default interval is a minute. A rate needs two scrapes, and one may be late or fail. */
 const RANGE_MINUTES_MIN = 3;
 
-test('rates are over a time in which Prometheus has looked at least twice', () => {
+test('rate windows span at least two scrapes', () => {
   const file = join(import.meta.dirname, '../../../deploy/grafana/cachectl-dashboard.json');
   const ranges = readFileSync(file, 'utf8').match(/\[\w+\]/g) ?? [];
   expect(ranges.length).toBeGreaterThan(5);

@@ -1,5 +1,5 @@
 /**
- * The recipe of docs/production.md, with its own commands, on loopback addresses. The tests run in order.
+ * Runs the commands of docs/production.md on loopback addresses. The tests run in order.
  * Machines are started with `start.sh`, because there is no systemd to start them.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
@@ -116,7 +116,7 @@ test('init, one start for each machine and apply lead to a write over TLS @all',
   if (!redisServerIsMissing()) expect(await shell(block('redis-cli'))).toContain('OK');
 }, 180_000);
 
-test('the console and metrics are on, and nothing is open without a secret @all', async () => {
+test('the console and metrics are enabled, and data access requires a secret @all', async () => {
   expect(await statusOf('1:7580', '/')).toBe(200);
   expect(await statusOf('1:7580', '/v1/status', read('secrets/admin-token'))).toBe(200);
   expect(await statusOf('1:7580', '/v1/status', read('secrets/join-token'))).toBe(403);
@@ -130,7 +130,7 @@ test('the console and metrics are on, and nothing is open without a secret @all'
   expect(await shell(plain, 1)).toContain('--tls-ca');
 });
 
-test('git gets no secret @all', async () => {
+test('git ignores all secrets @all', async () => {
   const files = await shell(
     'git init -q prod 2>/dev/null; git -C prod ls-files -o --exclude-standard; rm -r prod/.git',
   );

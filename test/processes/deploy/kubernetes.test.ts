@@ -1,4 +1,4 @@
-/** deploy/kubernetes, judged by the published schemas and by what the program itself takes. */
+/** Checks deploy/kubernetes against the published schemas and the settings of cachectl. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
@@ -65,13 +65,13 @@ const SETTINGS: Readonly<Record<string, Settings>> = {
   node: nodeSettings,
   proxy: proxySettings,
 };
-/** What commands take that are run in the pods. */
+/** Variables for the CLI commands that run in the pods. */
 const OF_COMMANDS = ['CACHECTL_META', 'CACHECTL_ADMIN_TOKEN_FILE'];
 
 const MIB = 1024 ** 2;
 const overlays = readdirSync(join(import.meta.dirname, '../../../deploy/kubernetes/overlays'));
 
-describe.skipIf(kubectlIsMissing())('what kubectl makes of @all', () => {
+describe.skipIf(kubectlIsMissing())('the kubectl rendering of @all', () => {
   describe.each(['base', ...overlays.map((name) => `overlays/${name}`)])('%s', (path) => {
     const resources = rendered(path);
     const workloads = resources.filter(isWorkload);
@@ -84,7 +84,7 @@ describe.skipIf(kubectlIsMissing())('what kubectl makes of @all', () => {
       expect(faults.filter((fault) => fault !== undefined)).toEqual([]);
     });
 
-    test('belongs together', () => {
+    test('has consistent selectors, services, probes and volumes', () => {
       expect(workloads).toHaveLength(3);
       for (const { metadata, spec } of workloads) {
         const { selector, template, serviceName } = spec;
@@ -107,7 +107,7 @@ describe.skipIf(kubectlIsMissing())('what kubectl makes of @all', () => {
           expect(ports.map(({ name }) => name)).toContain(container[probe]?.httpGet?.port);
         }
         for (const { name, subPath } of volumeMounts) {
-          // Files that are mounted one by one are never renewed.
+          // Files mounted with subPath are never updated.
           expect(subPath).toBeUndefined();
           const isKnown = name === 'data' || volumes.some((volume) => volume.name === name);
           expect(isKnown, name).toBe(true);
@@ -115,7 +115,7 @@ describe.skipIf(kubectlIsMissing())('what kubectl makes of @all', () => {
       }
     });
 
-    test('has settings that there are, and memory that fits', () => {
+    test('uses valid settings, and fits its memory limit', () => {
       for (const { spec } of workloads) {
         const [{ name, env, resources: needs, livenessProbe }] = spec.template.spec.containers;
         const known = Object.keys(SETTINGS[name]).flatMap((setting) => {
@@ -131,7 +131,7 @@ describe.skipIf(kubectlIsMissing())('what kubectl makes of @all', () => {
           if (setting === undefined || value === undefined || value.includes('$(')) continue;
           expect(SETTINGS[name][setting].kind.parse(value), `${variable}=${value}`).toBeDefined();
         }
-        // One that is held up loses its lease.
+        // A CPU-throttled node loses its lease.
         expect(needs.limits['cpu']).toBeUndefined();
         expect(needs.limits['memory']).toBe(needs.requests['memory']);
         expect(livenessProbe?.httpGet?.path).toBe(name === 'meta' ? '/livez' : '/healthz');
@@ -139,7 +139,7 @@ describe.skipIf(kubectlIsMissing())('what kubectl makes of @all', () => {
         if (memory === undefined) continue;
         const [, amount, unit] = /^(\d+)(Mi|Gi)$/.exec(needs.limits['memory']) ?? [];
         const limitBytes = Number(amount) * (unit === 'Gi' ? 1024 * MIB : MIB);
-        // Beside the node there is `cachectl node leave` for a while.
+        // `cachectl node leave` briefly runs alongside the node.
         expect(memoryFault(parseSize(memory) ?? 0, limitBytes - 100 * MIB)).toBeUndefined();
       }
     });
@@ -149,7 +149,7 @@ describe.skipIf(kubectlIsMissing())('what kubectl makes of @all', () => {
 describe('a pod that stops @all', () => {
   const NODES = 4;
   const nameOf = (node: number): string => `cachectl-node-${node}`;
-  /** What the API server says. */
+  /** The mock API server's response. */
   let answer: { status: number; body: unknown };
   const asked: string[] = [];
   let cluster: ClusterProcesses;
@@ -200,7 +200,7 @@ describe('a pod that stops @all', () => {
     return (await cluster.ask('node.list', {})).nodes;
   }
 
-  test('keeps its shards if it comes back, or if nobody can tell', async () => {
+  test('keeps its shards if it is restarting, or if the API query fails', async () => {
     answer = ofSet(NODES);
     const back = await leave(3);
     expect(back).toMatchObject({
@@ -219,7 +219,7 @@ describe('a pod that stops @all', () => {
     expect((await nodes()).map(({ state }) => state)).toEqual(['up', 'up', 'up', 'up']);
   });
 
-  test('gives them away first if it does not, with all that go, and its node is removed', async () => {
+  test('hands over its shards first on a scale-down, and its node is removed', async () => {
     const keys = Array.from({ length: 200 }, (_, index) => `key:${index}`);
     const proxy = await cluster.startProxy();
     await using client = await WireClient.to(proxy.port);

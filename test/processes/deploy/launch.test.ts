@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 
 const launcher = join(import.meta.dirname, '../../../bin/launch.js');
 
-/** A program that launches another: `replaces` as a Node with `execve` does, else as an older one. */
+/** A program that launches another: with `execve` if `replaces`, else as older Node does. */
 function launching(program: string, replaces: boolean): string[] {
   const script = `
     import { launch } from ${JSON.stringify(launcher)};
@@ -15,7 +15,7 @@ function launching(program: string, replaces: boolean): string[] {
   return ['--input-type=module', '--eval', script];
 }
 
-test.each([true, false])('hands on output and exit code (execve: %s)', (replaces) => {
+test.each([true, false])('forwards output and exit code (execve: %s)', (replaces) => {
   const run = spawnSync(process.execPath, launching('console.log(1); process.exit(7)', replaces), {
     encoding: 'utf8',
   });
@@ -24,7 +24,7 @@ test.each([true, false])('hands on output and exit code (execve: %s)', (replaces
   expect(run.status).toBe(7);
 });
 
-test.each([true, false])('hands on signals, once each (execve: %s)', async (replaces) => {
+test.each([true, false])('forwards each signal once (execve: %s)', async (replaces) => {
   const program = `
     let count = 0;
     process.on('SIGTERM', () => { count += 1; setTimeout(() => process.exit(40 + count), 100) });
@@ -39,12 +39,12 @@ test.each([true, false])('hands on signals, once each (execve: %s)', async (repl
   expect(exit).toBe(41);
 });
 
-test('ends as the child did where a signal ended it', () => {
+test('exits with 128 + the signal number if a signal kills the child', () => {
   const run = spawnSync(process.execPath, launching("process.kill(process.pid, 'SIGKILL')", false));
   expect(run.status).toBe(137);
 });
 
-test('a child does not outlive the one that was killed, and what it starts is left alone', async () => {
+test('the child gets SIGTERM when the launcher is killed, and its own children do not', async () => {
   const program = `
     const { spawn } = require('node:child_process');
     const own = spawn(process.execPath, ['--eval', 'setTimeout(() => {}, 5000)'], { stdio: 'ignore' });
@@ -74,7 +74,7 @@ function relaunchOf(pretend: string, ...args: string[]): string {
   return String(run.stdout).replace(/--import \S+/, '');
 }
 
-test('a later V8 is started only with flags that it has', () => {
+test('a later V8 is started only with flags that it supports', () => {
   const versions = `{ ...process.versions, node: '27.0.0', v8: '15.2.0.0' }`;
   const pretend = `Object.defineProperty(process, 'versions', { value: ${versions} });`;
   const relaunch = relaunchOf(pretend, 'sim', 'run', 'absent.yaml');

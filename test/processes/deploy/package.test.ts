@@ -1,6 +1,6 @@
 /**
- * What is published works as it is installed: with its dependencies beside it, and the client alone
- * with nothing beside it. `npm run try -- packages` has npm install them, on every Node.
+ * The published packages work as installed: cachectl with its dependencies, and the client with
+ * none. `npm run try -- packages` installs them with npm on every Node version.
  */
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -61,14 +61,14 @@ function node(...args: readonly string[]): string {
   return execFileSync(process.execPath, args, { cwd: app, encoding: 'utf8' });
 }
 
-test('the command runs, and knows all its commands', () => {
+test('the CLI runs and finds its commands', () => {
   const bin = join('node_modules', 'cachectl', 'bin', 'cachectl.js');
   expect(node(bin, 'version')).toMatch(/^cachectl \d+\.\d+\.\d+\+\S+ /);
   expect(node(bin, '--help')).toMatch(/^ {2}dev {2,}/m);
   expect(node(bin, 'node', 'start', '--help')).toContain('--memory=<size>');
 });
 
-test('npm installs the archive into an empty folder, where the command brings its own Node @all', () => {
+test('npm installs the tarball into an empty folder, and the CLI finds its bundled Node @all', () => {
   const folder = join(app, 'empty');
   mkdirSync(folder);
   const archive = readdirSync(app).find((file) => file.endsWith('.tgz')) ?? '';
@@ -85,7 +85,7 @@ test('npm installs the archive into an empty folder, where the command brings it
   expect(execFileSync(found, [bin, 'version'], { encoding: 'utf8' })).toMatch(/^cachectl \d/);
 });
 
-test('its meta peers have the console', () => {
+test('the package includes the console', () => {
   const own = join(app, 'node_modules', 'cachectl', 'program');
   const page = readFileSync(join(own, 'console', 'bundle', 'index.html'), 'utf8');
   expect(page).toMatch(/<script .*src="\.\/console\/.*\.js"/);
@@ -104,7 +104,7 @@ test.each([
   expect(node('--input-type=module', '--eval', script)).toBe('function\n');
 });
 
-/** The places of what the compiler finds wrong in `lines`. */
+/** The locations and codes of the compiler errors in `lines`. */
 function typeErrors(
   folder: string,
   lines: readonly string[],
@@ -118,7 +118,7 @@ function typeErrors(
   return run.stdout.match(/^\S+\(\d+,\d+\): error \w+/gm) ?? [];
 }
 
-test('its types are there for a service @all', () => {
+test('a service can use its type declarations @all', () => {
   const lines = [
     "import { connect } from 'cachectl';",
     "import { runScenario } from 'cachectl/sim';",
@@ -135,7 +135,7 @@ test('its types are there for a service @all', () => {
 test.each([
   ['cachectl', () => app],
   ['@cachectl/client', () => service],
-])('the types of %s need no others', (name, folder) => {
+])('the types of %s need no other type packages', (name, folder) => {
   const lines = [
     `import { connect } from '${name}';`,
     "const cache = await connect({ seeds: ['127.0.0.1:7400'] });",
@@ -145,7 +145,7 @@ test.each([
   expect(typeErrors(folder(), lines, { options })).toEqual(['service.ts(3,14): error TS2322']);
 });
 
-test('the client can be required, with its types, where there are no modules @all', () => {
+test('the client can be required from CommonJS, with its types @all', () => {
   const folder = join(service, 'required');
   mkdirSync(folder);
   const lines = [
@@ -176,13 +176,13 @@ test.each([
   ['node16', 'module', ['--module', 'node16']],
   ['a bundler', 'module', ['--module', 'esnext', '--moduleResolution', 'bundler']],
   ['CommonJS', 'commonjs', ['--module', 'node16']],
-] as const)('the programs of its pages are sound for %s @all', (_name, type, options) => {
+] as const)('the programs in the docs type-check for %s @all', (_name, type, options) => {
   const folder = mkdtempSync(join(service, 'pages-'));
   writeFileSync(join(folder, 'package.json'), JSON.stringify({ type }));
   const files = SDK_PROGRAMS.map(([page, program]) => {
     const imports = program.match(/^ *import .*;$/gm) ?? [];
     const rest = program.replaceAll(/^ *import .*;$/gm, '');
-    // There is no `await` beside functions in CommonJS.
+    // CommonJS has no top-level `await`.
     const lines =
       type === 'module' ? [program] : [...imports, `export async function main() {${rest}}`];
     const file = page.replace('.md', '.ts');
@@ -196,14 +196,14 @@ test.each([
   expect(run.stdout).toBe('');
 });
 
-test('the client alone has spans and metrics, too, for those who have OpenTelemetry', () => {
+test('the client package includes the OpenTelemetry instrumentation', () => {
   const script = "console.log(typeof (await import('@cachectl/client/otel')).instrument)";
   const args = ['--input-type=module', '--eval', script];
   const options = { cwd: service, encoding: 'utf8' } as const;
   expect(execFileSync(process.execPath, args, options)).toBe('function\n');
 });
 
-test('the client works without anything beside it, and with access to the network alone', async () => {
+test('the client works without dependencies, and with only the network permission', async () => {
   await using started = startCachectl(['node', 'start', '--listen', '127.0.0.1:0']);
   const [, port] = await started.line(/serves .*:(\d+)/);
   const script = `
@@ -217,7 +217,7 @@ test('the client works without anything beside it, and with access to the networ
     '--allow-net',
     `--allow-fs-read=${service}`,
     '--no-warnings',
-    // It may use only those of Node's own interfaces that are documented.
+    // It may use only documented Node APIs.
     '--pending-deprecation',
     '--throw-deprecation',
   ];
@@ -259,7 +259,7 @@ test('the installed command runs the scenario of README.md outside a checkout @a
   expect(node(bin, 'sim', 'run', path)).toContain('unavailableMs');
 });
 
-test('the example serves from the cache, and without it @all', async () => {
+test('the example service reads from the cache, and survives a cache outage @all', async () => {
   await using started = startCachectl(['node', 'start', '--listen', '127.0.0.1:0']);
   const [, port] = await started.line(/serves .*:(\d+)/);
   cpSync(join(root, 'examples', 'service'), service, { recursive: true });
@@ -296,7 +296,7 @@ test('a project with simulated tests passes as its users run it @all', { timeout
   expect(run.status, run.stdout).toBe(0);
 });
 
-test('the planted bugs of a service are found, and a replay tells the same story @all', () => {
+test('the injected bugs of a service are found, and a replay gives the same trace @all', () => {
   const cwd = join(app, 'three-bugs');
   cpSync(join(root, 'examples', 'three-bugs'), cwd, { recursive: true });
   const options = {
@@ -331,9 +331,9 @@ test("under Vitest's own loader, a service may import its client, and a replay w
   expect(shell(command)).toContain(story);
 });
 
-test('every link of its pages leads to a page', () => {
+test('the published docs have no dead links', () => {
   const dead: string[] = [];
-  // The sources are in the repository alone.
+  // The sources are only in the repository.
   const check = (page: string): void => {
     for (const [, link] of readFileSync(page, 'utf8').matchAll(
       /\]\((?!https?:|\.\.\/src\/)([^)#\s]+)/g,
@@ -351,7 +351,7 @@ test('every link of its pages leads to a page', () => {
   expect(dead).toEqual([]);
 });
 
-test('only what is of use is published, and no script that npm would ask about', () => {
+test('only the intended files are published, and no npm scripts', () => {
   const manifest = readFileSync(join(app, 'node_modules', 'cachectl', 'package.json'), 'utf8');
   expect(JSON.parse(manifest)).not.toHaveProperty('scripts');
   const folders = (...path: string[]) => readdirSync(join(...path)).toSorted();

@@ -13,7 +13,7 @@ const deploy = join(import.meta.dirname, '../../../deploy');
 const units = readdirSync(deploy).filter((name) => name.endsWith('.service'));
 const hasSystemd = spawnSync('systemd-analyze', ['--version']).status === 0;
 
-test.runIf(hasSystemd).each(units)('systemd takes %s', (unit) => {
+test.runIf(hasSystemd).each(units)('systemd accepts %s', (unit) => {
   const { status, stderr } = spawnSync('systemd-analyze', ['verify', join(deploy, unit)]);
   expect({ status, words: String(stderr) }).toEqual({ status: 0, words: '' });
 });
@@ -27,7 +27,7 @@ test('at shutdown a proxy stops before the node, and both before the meta peer',
   expect(outlivedBy('node')).toEqual(['cachectl-meta']);
 });
 
-test('what the container starts is a command', async () => {
+test("the container's default command starts a node", async () => {
   const text = readFileSync(join(deploy, 'Containerfile'), 'utf8');
   const wordsOf = (name: string) =>
     JSON.parse(new RegExp(`^${name} (.*)$`, 'm').exec(text)?.[1] ?? '[]') as string[];
@@ -40,14 +40,14 @@ test('what the container starts is a command', async () => {
   expect((await node.ended()).exit).toBe(0);
 });
 
-describe('a cluster that is started by the files of deploy/ @all', () => {
+describe('a cluster started from the files in deploy/ @all', () => {
   const directory = mkdtempSync(join(tmpdir(), 'cachectl-production-'));
   const ports = new Map<string, number>();
   const running = new Map<string, Started>();
   const operator = { XDG_CONFIG_HOME: directory, CACHECTL_TIMEOUT: '20s' };
   let secret = '';
 
-  /** A file of deploy/ with the names and addresses corrected, as the page has it. */
+  /** A file from deploy/ with its names and addresses edited as the page describes. */
   function settingsFor(name: string): string {
     const isPeer = name.startsWith('m');
     const address = (peer: string) => `127.0.0.1:${ports.get(peer)}`;
@@ -109,7 +109,7 @@ describe('a cluster that is started by the files of deploy/ @all', () => {
     rmSync(directory, { recursive: true, force: true });
   });
 
-  test('is named by a context with its token, and its data get a secret', async () => {
+  test('is reachable through a context with its token, and its tenant gets a secret', async () => {
     const meta = ['m1', 'm2', 'm3'].map((name) => `127.0.0.1:${ports.get(name)}`).join(',');
     const added = await cachectl(['context', 'add', 'prod', '--meta', meta, '--save-token'], {
       ...operator,
@@ -119,7 +119,7 @@ describe('a cluster that is started by the files of deploy/ @all', () => {
     await untilHealthy();
     await command('rebalance', '--yes', '--wait');
     secret = (await command('tenant', 'rotate-secret', 'default', '--yes')).trim();
-    // Through the context: no node is named.
+    // Through the context: no node address is given.
     await until(
       'a secret is required',
       async () => (await cachectl(['kv', 'get', 'greeting'], operator)).exit === 1,
@@ -127,7 +127,7 @@ describe('a cluster that is started by the files of deploy/ @all', () => {
     await command('kv', 'set', 'greeting', 'hello', '--tenant', 'default');
   });
 
-  test('is upgraded part by part, and keeps its data', async () => {
+  test('keeps its data through a rolling upgrade', async () => {
     for (const name of ['m1', 'm2', 'm3']) {
       await restart(name);
       await untilHealthy();

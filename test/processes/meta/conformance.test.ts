@@ -1,6 +1,6 @@
 /**
- * What metadata must be like, wherever they are: on the disks of the meta peers, and in a real etcd,
- * ZooKeeper or Consul. The members of the store, and the peers, are killed, stopped and cut off.
+ * Conformance of the metadata backends: the disks of the meta peers, and a real etcd, ZooKeeper
+ * or Consul. Store members and peers are killed, paused and partitioned.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -13,7 +13,7 @@ import { MetadataStoreServers, storeIsMissing } from '../../harness/metadata-sto
 import { until } from '../../harness/until.ts';
 
 const TIMEOUT_MS = 120_000;
-/** Their first map is one commit of some 200 KB. */
+/** Makes the first map a single commit of about 200 KB. */
 const SHARDS = 1024;
 const PEERS = ['m1', 'm2', 'm3'];
 const KINDS = (['etcd', 'zookeeper', 'consul'] as const).filter(
@@ -21,7 +21,7 @@ const KINDS = (['etcd', 'zookeeper', 'consul'] as const).filter(
 );
 const WRITERS = 8;
 
-/** Asks again where the one that was asked has fallen silent: what it did then is not known. */
+/** Retries if the peer stops responding, in which case the outcome is unknown. */
 async function create(cluster: ClusterProcesses, name: string): Promise<void> {
   await until(
     `tenant ${name} exists`,
@@ -59,7 +59,7 @@ describe.each(['embedded', ...KINDS] as const)('metadata, %s', (kind) => {
     await store?.[Symbol.asyncDispose]();
   });
 
-  test('change by compare-and-set: of those who saw the same, one writes', async () => {
+  test('compare-and-set lets at most one writer win per revision', async () => {
     await create(cluster, 'contended');
     for (let round = 1; round <= 5; round++) {
       const { tenant } = await cluster.ask('tenant.show', { name: 'contended' });
@@ -73,7 +73,7 @@ describe.each(['embedded', ...KINDS] as const)('metadata, %s', (kind) => {
       );
       const outcomes = await Promise.allSettled(attempts);
       const winners = outcomes.flatMap(({ status }, at) => (status === 'fulfilled' ? [at] : []));
-      // Where a leader was lost meanwhile, the one that has written may not have heard of it.
+      // If the leader changed meanwhile, the winner may not have received its reply.
       expect(winners.length).toBeLessThanOrEqual(1);
       const { tenant: after } = await cluster.ask('tenant.show', { name: 'contended' });
       if (winners.length === 1) expect(after.maxQps).toBe(round * 100 + winners[0]);
@@ -81,7 +81,7 @@ describe.each(['embedded', ...KINDS] as const)('metadata, %s', (kind) => {
     }
   });
 
-  test('have one order, which all see', async () => {
+  test('concurrent writes are totally ordered', async () => {
     const all = Array.from({ length: WRITERS }, (_, writer) => `ordered-${writer}`);
     const written = await Promise.all(
       all.map(
@@ -95,12 +95,12 @@ describe.each(['embedded', ...KINDS] as const)('metadata, %s', (kind) => {
     expect(revisions).toEqual(revisions.toSorted((one, other) => other - one));
   });
 
-  test('may be longer than a request', async () => {
+  test('a commit may exceed the request size limit', async () => {
     const { shards } = await cluster.ask('cluster.status', {});
     expect(shards.total).toBe(SHARDS);
   });
 
-  test('outlive a leader that is killed', async () => {
+  test('survives a killed leader', async () => {
     await create(cluster, 'before');
     const leader = await cluster.leader();
     await cluster.kill(leader);
@@ -111,7 +111,7 @@ describe.each(['embedded', ...KINDS] as const)('metadata, %s', (kind) => {
     expect(peers.map(({ name }) => name).toSorted()).toEqual(PEERS);
   });
 
-  test('are not changed by a leader that was stopped', async () => {
+  test('a paused leader is replaced, and loses no writes when it resumes', async () => {
     const leader = await cluster.leader();
     cluster.freeze(leader);
     await create(cluster, 'meanwhile');
@@ -120,7 +120,7 @@ describe.each(['embedded', ...KINDS] as const)('metadata, %s', (kind) => {
     expect(await namesIn(cluster)).toContain('meanwhile');
   });
 
-  test('outlive all meta peers', async () => {
+  test('survives killing all meta peers', async () => {
     const before = await namesIn(cluster);
     await cluster.kill(...cluster.metas);
     await cluster.start(...cluster.metas);
@@ -128,13 +128,13 @@ describe.each(['embedded', ...KINDS] as const)('metadata, %s', (kind) => {
     expect(await namesIn(cluster)).toEqual(before);
   });
 
-  describe.skipIf(kind === 'embedded')('in a store of others', () => {
+  describe.skipIf(kind === 'embedded')('in an external store', () => {
     const servers = (): MetadataStoreServers => {
       if (store === undefined) throw new Error('the peers have them themselves');
       return store;
     };
 
-    test('are there while a member is stopped or killed', async () => {
+    test('stays available while a member is paused or killed', async () => {
       for (const member of [1, 2]) {
         servers().signalMember(member, 'SIGSTOP');
         await sleep(1500);
@@ -149,7 +149,7 @@ describe.each(['embedded', ...KINDS] as const)('metadata, %s', (kind) => {
       );
     });
 
-    test('are led by another where the leader is cut off', async () => {
+    test('gets a new leader if the leader is cut off from the store', async () => {
       await until('m1 leads', async () => {
         if ((await cluster.leader()).name === 'm1') return true;
         await cluster.ask('meta.transfer-leader', { to: 'm1' });
@@ -162,7 +162,7 @@ describe.each(['embedded', ...KINDS] as const)('metadata, %s', (kind) => {
       expect(await namesIn(cluster)).toContain('without-the-leader');
     });
 
-    test('are not begun anew where the store was emptied', async () => {
+    test('is not reinitialized if the store was emptied', async () => {
       const before = await namesIn(cluster);
       await servers().exchangeData();
       const words = /has lost data|was emptied|old backup/;
@@ -175,7 +175,7 @@ describe.each(['embedded', ...KINDS] as const)('metadata, %s', (kind) => {
       expect(await namesIn(cluster)).toEqual(before);
     });
 
-    test('stay there where a peer has no directory for them', async () => {
+    test('is not migrated if a peer has no data directory', async () => {
       const { exit, words } = await cluster.cachectl(
         'meta',
         'migrate',
@@ -189,7 +189,7 @@ describe.each(['embedded', ...KINDS] as const)('metadata, %s', (kind) => {
     });
   });
 
-  describe.skipIf(kind !== 'etcd')('in an etcd', () => {
+  describe.skipIf(kind !== 'etcd')('in etcd', () => {
     const ask = async (path: string, body: object, member = 0): Promise<unknown> => {
       const url = `http://127.0.0.1:${store?.ports[member]}/v3/${path}`;
       const answer = await fetch(url, { method: 'POST', body: JSON.stringify(body) });
@@ -198,7 +198,7 @@ describe.each(['embedded', ...KINDS] as const)('metadata, %s', (kind) => {
     const revision = async (): Promise<string> =>
       revisionSchema.parse(await ask('kv/range', { key: 'AA==' })).header.revision;
 
-    test('need none of its old revisions', async () => {
+    test('survives compaction', async () => {
       for (let round = 0; round < 10; round++) {
         await ask('kv/compaction', { revision: await revision() });
         await create(cluster, `compacted-${round}`);
@@ -206,7 +206,7 @@ describe.each(['embedded', ...KINDS] as const)('metadata, %s', (kind) => {
       expect(await namesIn(cluster)).toContain('compacted-0');
     });
 
-    test('stay as they are while it is full', async () => {
+    test('is unchanged while etcd is out of space', async () => {
       const key = Buffer.from('of/others').toString('base64');
       const value = Buffer.alloc(40_000, 'x').toString('base64');
       for (let isFull = false; !isFull;) {

@@ -1,4 +1,4 @@
-/** The control plane as an operator meets it: real processes, and the command line. */
+/** The control plane as an operator uses it: real processes and the CLI. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -29,7 +29,7 @@ describe('a cluster of three peers and three nodes', () => {
 
   afterAll(async () => cluster[Symbol.asyncDispose]());
 
-  test('is shown by status, with its nodes and who leads', async () => {
+  test('is shown by status, with its nodes and its leader', async () => {
     const { out } = await cluster.cachectl('status');
     expect(out).toMatch(/^cluster cachectl-[0-9a-f]{8}: /);
     expect(out).toMatch(/meta +3 of 3 peers, m[123] leads/);
@@ -37,7 +37,7 @@ describe('a cluster of three peers and three nodes', () => {
     for (const name of ['n1', 'n2', 'n3']) expect(out).toMatch(new RegExp(`^${name} +up`, 'm'));
   });
 
-  test('gives a new tenant to all nodes at once, and takes a deleted one away', async () => {
+  test('propagates tenant creation, secret rotation and deletion to the nodes', async () => {
     const flags = ['--max-memory', '64mb', '--max-qps', '5000', '--policy', 'lfu'];
     const created = await cluster.data('tenant', 'create', 'shop', ...flags, '--replicas', '2');
     const startedAtMs = performance.now();
@@ -56,7 +56,7 @@ describe('a cluster of three peers and three nodes', () => {
     await until('the tenant is gone', async () => !(await logIn(port, 'shop', next)));
   });
 
-  test('keeps what was acknowledged when any one peer is killed, and all three @all', async () => {
+  test('keeps acknowledged writes when any one peer is killed, or all three @all', async () => {
     const names: string[] = [];
     for (const peer of cluster.metas) {
       const name = `by-${peer.name}`;
@@ -85,7 +85,7 @@ describe('a cluster of three peers and three nodes', () => {
     }
   });
 
-  test('takes the next write after its leader is killed, and lets another lead when asked @all', async () => {
+  test('accepts writes after its leader is killed, and transfers leadership on request @all', async () => {
     const leader = await cluster.leader();
     await cluster.kill(leader);
     const created = await cluster.cachectl('tenant', 'create', 'next', '--timeout', '20s');
@@ -94,13 +94,13 @@ describe('a cluster of three peers and three nodes', () => {
     const other = ['m1', 'm2', 'm3'].find((name) => name !== leader.name) ?? '';
     await until('the transfer is accepted', async () => {
       const asked = await cluster.cachectl('meta', 'transfer-leader', other);
-      // It may lead already.
+      // It may already be the leader.
       return asked.exit === 0 || asked.exit === 6;
     });
     await until(`${other} leads`, async () => (await cluster.leader()).name === other);
   });
 
-  test('exits with 4, and says which peers answered, where there is no majority @all', async () => {
+  test('exits with 4 without a quorum, and says which peers answered @all', async () => {
     await cluster.kill(...cluster.metas.slice(1));
     try {
       const refused = [['status'], ['tenant', 'create', 'lost']].map(async (args) =>
@@ -113,13 +113,13 @@ describe('a cluster of three peers and three nodes', () => {
         expect(error.message).toMatch(/m1|:\d+ answered/);
       }
     } finally {
-      // What follows needs the cluster, whatever came of this.
+      // Later tests need the cluster, even if this one fails.
       await cluster.start(...cluster.metas.slice(1));
     }
     await cluster.leader();
   });
 
-  test('is restored from a snapshot into a new cluster, whole @all', async () => {
+  test('is fully restored from a snapshot into a new cluster @all', async () => {
     const file = join(cluster.directory, 'all.snapshot');
     expect((await cluster.cachectl('meta', 'snapshot', 'save', file)).exit).toBe(0);
     const before = await cluster.cachectl('tenant', 'list', '-o', 'name');
@@ -195,7 +195,7 @@ describe('a cluster of three peers and three nodes', () => {
   });
 });
 
-test('a cluster with a token serves those alone who have it', async () => {
+test('a cluster with an admin token rejects a wrong or missing token', async () => {
   await using cluster = await ClusterProcesses.start({
     nodes: 0,
     replicas: 1,
@@ -216,7 +216,7 @@ describe('contexts @all', () => {
   const environment = { XDG_CONFIG_HOME: home };
   afterAll(() => rmSync(home, { recursive: true }));
 
-  test('name clusters, and the one in use is asked', async () => {
+  test('name clusters, and commands use the current one', async () => {
     expect((await cachectl(['context', 'list', '-o', 'name'], environment)).out).toBe('');
     await cachectl(['context', 'add', 'one', '--meta', '127.0.0.1:1'], environment);
     const added = await cachectl(['context', 'add', 'two', '--meta', '127.0.0.1:2'], environment);

@@ -46,7 +46,7 @@ function register(facts: NodeFacts): Promise<RpcOutcome> {
 }
 
 async function expectRegistered(name: string, port: number): Promise<void> {
-  // A cluster that is being created has no place for nodes yet.
+  // A cluster that is still bootstrapping does not accept nodes.
   const outcome = await until(`${name} is answered`, async () => register(factsOf(name, port)), {
     isDone: (answer) => answer.ok || answer.error.code !== 'ERR_CACHECTL_UNHEALTHY',
   });
@@ -54,7 +54,7 @@ async function expectRegistered(name: string, port: number): Promise<void> {
   registerAnswerSchema.parse(outcome.body);
 }
 
-test('three peers take the next write after their leader was killed, time and again @all', async () => {
+test('three peers accept the next write after each of five leader kills @all', async () => {
   await expectRegistered('n0', 7000);
   for (let round = 1; round <= 5; round++) {
     const leader = await cluster.leader();
@@ -64,11 +64,11 @@ test('three peers take the next write after their leader was killed, time and ag
   }
 });
 
-test('three peers keep what they acknowledged when all are killed @all', async () => {
+test('three peers keep acknowledged writes when all are killed @all', async () => {
   await expectRegistered('n0', 7000);
   await cluster.kill(...cluster.metas);
   await cluster.start(...cluster.metas);
-  // The name is taken: by another process, as the peers must remember.
+  // The peers must remember that another process has registered this name.
   const outcome = await register({ ...factsOf('n0', 7000), bootId: 'fedcba9876543210' });
   expect(outcome).toMatchObject({ ok: false, error: { code: 'ERR_CACHECTL_CONFLICT' } });
 });

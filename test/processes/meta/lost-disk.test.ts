@@ -1,4 +1,4 @@
-/** Real meta peers whose disks are lost, and the data that an earlier release has left. */
+/** Real meta peers with lost disks, and with data from an earlier release. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -15,7 +15,7 @@ afterAll(() => rmSync(root, { recursive: true }));
 const PEERS_ONLY = { nodes: 0, replicas: 1 };
 const PATIENT = ['--timeout', '20s'];
 
-test('two lost disks of three cost no tenant: the group waits, and is made anew of what is left @all', async () => {
+test('after losing two of three disks, the group waits, and a restore from the third keeps the tenants @all', async () => {
   await using cluster = await ClusterProcesses.start(PEERS_ONLY);
   const [m1, m2, m3] = cluster.metas;
   expect((await cluster.cachectl('tenant', 'create', 'shop', ...PATIENT)).exit).toBe(0);
@@ -46,7 +46,7 @@ const isThere = existsSync(released);
 if (!isThere)
   console.log('there are no data of an earlier release here: that they open is not tested');
 
-test.runIf(isThere)('what an earlier release has stored goes on, whole', async () => {
+test.runIf(isThere)('data from an earlier release is loaded intact', async () => {
   execFileSync('tar', ['-xzf', released, '-C', root]);
   const names = ['m1', 'm2', 'm3'];
   const places = names.map((_name, i) => `127.0.0.1:${26_500 + i}`);

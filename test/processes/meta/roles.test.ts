@@ -1,4 +1,4 @@
-/** Tokens of people and programs, over both ways to the admin API, and secrets that are rotated. */
+/** Tokens and roles on both transports of the admin API, and the import of Redis users. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ let http: string;
 
 beforeAll(async () => {
   const token = join(directory, 'token');
-  // As an editor saves it.
+  // With a trailing newline, as an editor saves it.
   writeFileSync(token, `${first}\n`);
   meta = `127.0.0.1:${await freePort()}`;
   const httpPort = await freePort();
@@ -39,7 +39,7 @@ async function run(token: string, ...args: readonly string[]) {
   return cachectl(args, environment);
 }
 
-it('users of a Redis are taken over with their secrets, or nothing is changed', async () => {
+it('Redis ACL users are imported with their secrets, all or nothing', async () => {
   const file = join(directory, 'users.acl');
   const digest = 'b'.repeat(64);
   writeFileSync(
@@ -52,7 +52,7 @@ it('users of a Redis are taken over with their secrets, or nothing is changed', 
   expect(done.words).toMatch(/line 1: user default is skipped.*tenant rotate-secret shop/);
   expect(done.words).toMatch(/line 2: user web: unknown command json\.get/);
   expect(done.out).toContain('~w:*');
-  // The same again, with other rules.
+  // Import the same user again, with different rules.
   writeFileSync(file, `user web on #${digest} ~v:* +@read\n`);
   expect(await run(first, 'user', 'import', 'shop', file)).toMatchObject({ exit: 0 });
   writeFileSync(file, 'user late on >x +get ~*\nuser web ~v:* +@read wonder\n');
@@ -67,7 +67,7 @@ it('users of a Redis are taken over with their secrets, or nothing is changed', 
 const bearer = (token: string) => ({ headers: { authorization: `Bearer ${token}` } });
 
 describe('a token', () => {
-  it('allows what its role does, and the audit log names it', async () => {
+  it('grants the permissions of its role, and is named in the audit log', async () => {
     const made = await run(first, 'token', 'create', 'alice', '--role', 'operator');
     expect(made).toMatchObject({ exit: 0 });
     const token = made.out.trim();
@@ -91,7 +91,7 @@ describe('a token', () => {
     expect((await fetch(`${http}/v1/tenants`, bearer(token))).status).toBe(401);
   });
 
-  it('of a tenant is for that tenant alone', async () => {
+  it('scoped to a tenant works only for that tenant', async () => {
     await run(first, 'tenant', 'create', 'cart');
     const made = await run(first, 'token', 'create', 'ci', '--role', 'admin', '--tenant', 'cart');
     const token = made.out.trim();

@@ -20,7 +20,7 @@ async function alone(directory: string, more: readonly string[] = []) {
 }
 
 describe('cachectl meta start', () => {
-  test('serves, says what the port is for, and stops cleanly', async () => {
+  test('serves, explains its port to other protocols, and stops cleanly', async () => {
     await using peer = await alone(newDirectory());
     await peer.line(/^meta peer m1 serves 127\.0\.0\.1:\d+$/);
     expect(await exchange(peer.port, 'PING\r\n', 7)).toBe('+PONG\r\n');
@@ -32,7 +32,7 @@ describe('cachectl meta start', () => {
     expect(exit).toBe(0);
   });
 
-  test('listens where its own entry in --peers says', async () => {
+  test('listens on the address of its own entry in --peers', async () => {
     const port = await freePort();
     const flags = ['--peers', `m1=127.0.0.1:${port}`, '--data-dir', newDirectory()];
     await using peer = startCachectl(['meta', 'start', ...flags]);
@@ -77,7 +77,7 @@ describe('cachectl meta start', () => {
     [['--shards', '0'], '--shards', 'from 1 to'],
     [['--replicas', '9'], '--replicas', 'at most 8'],
     [['--name', 'No Name'], '--name', 'a name of up to 63 characters from a-z'],
-  ])('refuses %j with words, and makes no directory', async (flags, ...words) => {
+  ])('refuses %j with a message, and creates no directory', async (flags, ...words) => {
     const directory = newDirectory();
     const given = new Set(flags);
     const peers = given.has('--peers') ? [] : ['--peers', 'm1=127.0.0.1:7500'];
@@ -95,7 +95,7 @@ describe('cachectl meta start', () => {
     expect(existsSync(directory)).toBe(false);
   });
 
-  test('refuses to go without a data directory, or with one that cannot be used', async () => {
+  test('refuses a missing or unusable data directory', async () => {
     expect(await cachectl(['meta', 'start', '--peers', 'm1=127.0.0.1:7500'])).toMatchObject({
       exit: 2,
       words: expect.stringContaining('--data-dir is missing'),
@@ -108,7 +108,7 @@ describe('cachectl meta start', () => {
     expect(words).toContain(`the data directory '${file}' cannot be used`);
   });
 
-  test('says that its port is taken, and leaves its data alone @all', async () => {
+  test('reports that its port is in use @all', async () => {
     await using first = await alone(newDirectory());
     await first.line(/serves/);
     const listen = `127.0.0.1:${first.port}`;
@@ -118,7 +118,7 @@ describe('cachectl meta start', () => {
     expect(words).toContain('the port is in use');
   });
 
-  test('asks for the token that it was given', async () => {
+  test('requires the configured token', async () => {
     const directory = newDirectory();
     const port = await freePort();
     const flags = ['--listen', `127.0.0.1:${port}`, '--peers', `m1=127.0.0.1:${port}`];

@@ -1,4 +1,4 @@
-/** Where clients and other nodes are sent, where that is not where a node listens. */
+/** The address announced to clients and other nodes, if it differs from the listen address. */
 import { describe, expect, test } from 'vitest';
 import { refuseStranded } from '../../../src/cli/serve/announced-host.ts';
 import { startCachectl } from '../../harness/cachectl.ts';
@@ -15,8 +15,8 @@ async function topology(args: readonly string[]): Promise<{ port: number; words:
   return { port, words: replies.map(String) };
 }
 
-describe('a node that stands alone', () => {
-  test('names what it is to announce', async () => {
+describe('a standalone node', () => {
+  test('reports its announced host and port', async () => {
     const announced = ['--announce-host', 'cache.example', '--announce-port', '6380'];
     const { words } = await topology(['--listen', '127.0.0.1:0', ...announced]);
     const [slots, shards, nodes] = words;
@@ -26,7 +26,7 @@ describe('a node that stands alone', () => {
     expect(nodes).toContain(' cache.example:6380@');
   });
 
-  test('names the plain address to an IPv4 client where it listens on all of IPv6', async () => {
+  test('reports an unmapped address to an IPv4 client when listening on [::]', async () => {
     const { port, words } = await topology(['--listen', '[::]:0']);
     expect(words[0]).toContain(`$9\r\n127.0.0.1\r\n:${port}\r\n`);
     expect(words[2]).toContain(` 127.0.0.1:${port}@`);
@@ -34,7 +34,7 @@ describe('a node that stands alone', () => {
   });
 });
 
-test('a node of a cluster tells it the ports that it is to announce', async () => {
+test('a cluster node registers its announced ports', async () => {
   const published = { announcePort: 6380, announceReplicationPort: 16_380 };
   await using cluster = await startClusterNodes(1, published);
   expect(cluster.known).toMatchObject([{ port: 6380, replicationPort: 16_380 }]);
@@ -53,7 +53,7 @@ describe('a node whose peers are on other machines', () => {
     },
   );
 
-  test('is announced by an address that others reach', async () => {
+  test('may be announced with a routable address', async () => {
     await expect(refuseStranded('192.0.2.7', [elsewhere])).resolves.toBeUndefined();
   });
 });

@@ -1,6 +1,6 @@
 /**
  * What hostile or broken clients send: each gets a clear error or a clean close, memory stays
- * bounded, and other clients notice nothing. Against a node in a process of its own.
+ * bounded, and other clients are unaffected. The node runs in its own process.
  */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startCachectl, type Started } from '../../harness/cachectl.ts';
 
 const MIB = 1024 * 1024;
-/** Requests for a megabyte each: many times what a connection may keep. */
+/** Requests for 1 MB each: many times the output buffer limit of a connection. */
 const GETS = 300;
 const SMALL_GETS = 1_200_000;
 
@@ -37,7 +37,7 @@ function residentBytes(): number {
   return Number(/VmRSS:\s+(\d+) kB/.exec(status)?.[1]) * 1024;
 }
 
-/** Reads from a socket until `enough` says so, or the peer closes. */
+/** Reads from a socket until `enough` returns true or the peer closes. */
 async function readUntil(socket: Socket, enough: (text: string) => boolean): Promise<string> {
   let text = '';
   while (!enough(text)) {
@@ -60,14 +60,14 @@ async function readUntil(socket: Socket, enough: (text: string) => boolean): Pro
   return text;
 }
 
-/** Sends bytes on a connection of its own; gives all that comes back until the node closes it. */
+/** Sends bytes on a new connection, and returns all output until the node closes it. */
 async function answerUntilClose(bytes: string | Buffer): Promise<string> {
   const socket = connect(port, '127.0.0.1');
   socket.write(bytes);
   return readUntil(socket, () => false);
 }
 
-/** Sends bytes on a connection of its own; gives the first `lines` lines that come back. */
+/** Sends bytes on a new connection, and returns the first `lines` lines of output. */
 async function answer(bytes: string | Buffer, lines: number): Promise<string> {
   const socket = connect(port, '127.0.0.1');
   socket.write(bytes);
@@ -76,7 +76,7 @@ async function answer(bytes: string | Buffer, lines: number): Promise<string> {
   return text;
 }
 
-/** A client that was there before is served at once, on the connection that it has. */
+/** An existing client is still served on its connection. */
 async function expectOthersServed(): Promise<void> {
   onlooker.write('PING\r\n');
   expect(await readUntil(onlooker, (text) => text.endsWith('\r\n'))).toBe('+PONG\r\n');
@@ -90,7 +90,7 @@ function command(...words: Array<string | Buffer>): Buffer {
   ]);
 }
 
-describe('what cannot be understood', () => {
+describe('malformed input', () => {
   it.each([
     ['a negative argument count', '*-5\r\nPING\r\n', '+PONG\r\n', false],
     ['a negative length', '*1\r\n$-5\r\n', '-ERR Protocol error: invalid bulk length\r\n', true],
@@ -108,19 +108,19 @@ describe('what cannot be understood', () => {
     await expectOthersServed();
   });
 
-  it('answers HTTP with words, and closes', async () => {
+  it('answers HTTP with an error message, and closes', async () => {
     const request = 'GET / HTTP/1.1\r\nHost: localhost\r\nUser-Agent: x\r\n\r\n';
     expect(await answerUntilClose(request)).toMatch(/^-ERR .*HTTP/);
     expect(await answerUntilClose('POST /x HTTP/1.1\r\nHost: a\r\n\r\nbody')).toMatch(/HTTP/);
     await expectOthersServed();
   });
 
-  it('answers what came before the error, in order', async () => {
+  it('answers the requests before a protocol error, in order', async () => {
     const text = await answerUntilClose('PING\r\nECHO a\r\n*1\r\n$-2\r\nPING\r\n');
     expect(text).toMatch(/^\+PONG\r\n\$1\r\na\r\n-ERR Protocol error/);
   });
 
-  it('closes on half a command and then silence, and says why', async () => {
+  it('closes with an error when a partial command times out', async () => {
     const text = await answerUntilClose('*3\r\n$3\r\nSET\r\n$1\r\na\r\n$100\r\nabc');
     expect(text).toMatch(/^-ERR .*did not arrive/);
     const ignored = await answerUntilClose(`*3\r\n$3\r\nSET\r\n$1\r\na\r\n$${2 * MIB}\r\nabc`);
@@ -129,15 +129,15 @@ describe('what cannot be understood', () => {
   });
 });
 
-describe('what is too large', () => {
-  it('refuses a value over the limit, names the limit, and goes on with the connection', async () => {
+describe('oversized input', () => {
+  it('refuses a value over the limit, names the limit, and keeps the connection', async () => {
     const huge = command('SET', 'k', Buffer.alloc(MIB + 1));
     const text = await answer(Buffer.concat([huge, command('PING')]), 2);
     expect(text).toMatch(/^-ERR .*1048577 bytes.*1048576 bytes.*\r\n\+PONG\r\n$/);
     await expectOthersServed();
   });
 
-  it('passes over a value of hundreds of megabytes without keeping it @all', async () => {
+  it('discards a value of hundreds of megabytes without buffering it @all', async () => {
     const before = residentBytes();
     const size = 300 * MIB;
     const socket = connect(port, '127.0.0.1');
@@ -163,7 +163,7 @@ describe('what is too large', () => {
     expect(await answer(command('SET', Buffer.alloc(65_536, 'k'), 'v'), 1)).toBe('+OK\r\n');
   });
 
-  it('keeps any bytes in keys and values', async () => {
+  it('keys and values are binary-safe', async () => {
     const key = Buffer.from([0, 255, 13, 10, 0xc3, 0x28, 0]);
     const value = Buffer.from([10, 13, 0, 254, 0xff]);
     const bytes = Buffer.concat([command('SET', key, value), command('GET', key)]);
@@ -172,7 +172,7 @@ describe('what is too large', () => {
   });
 });
 
-describe('what is too much', () => {
+describe('overload', () => {
   it('serves a million commands sent at once @all', async () => {
     const socket = connect(port, '127.0.0.1');
     const batch = Buffer.from('*1\r\n$4\r\nPING\r\n'.repeat(10_000));
@@ -191,7 +191,7 @@ describe('what is too much', () => {
     await expectOthersServed();
   });
 
-  it('keeps its memory while a client never reads its replies', async () => {
+  it('limits memory use while a client never reads its replies', async () => {
     const value = Buffer.alloc(MIB - 1024, 'v');
     expect(await answer(command('SET', 'large', value), 1)).toBe('+OK\r\n');
     const before = residentBytes();
@@ -234,7 +234,7 @@ describe('what is too much', () => {
     const socket = connect(port, '127.0.0.1');
     socket.pause();
     await once(socket, 'connect');
-    // Replies of 110 bytes to requests of 24: more than a hundred megabytes, were all of them carried out.
+    // 110-byte replies to 24-byte requests: over 100 MB if all were executed.
     const gets = Buffer.from(command('GET', 'small').toString().repeat(SMALL_GETS));
     let sent = 0;
     socket.write(gets, () => sent++);
@@ -247,7 +247,7 @@ describe('what is too much', () => {
       });
     }
     expect(peak - before).toBeLessThan(64 * MIB);
-    // It is not read from any more: what it sends stays in its own buffers.
+    // The node has stopped reading: the requests stay in the client's buffers.
     expect(sent).toBe(0);
     expect(socket.bytesWritten - socket.writableLength).toBeLessThan(gets.length);
     let length = 0;
@@ -265,7 +265,7 @@ describe('what is too much', () => {
     await answer(command('CONFIG', 'SET', 'request-timeout', '1'), 1);
   });
 
-  it('serves ten thousand connections, and the one that was there before @all', async () => {
+  it('serves ten thousand connections, and an existing one @all', async () => {
     const sockets: Socket[] = [];
     const connected: Array<Promise<unknown>> = [];
     for (let i = 0; i < 9900; i++) {
@@ -284,7 +284,7 @@ describe('what is too much', () => {
     for (const socket of sockets) socket.destroy();
   });
 
-  it('bounds what unfinished commands of many clients take together', async () => {
+  it('limits the total memory of partial commands across clients', async () => {
     await using limited = startCachectl([
       ...['node', 'start', '--listen', '127.0.0.1:0', '--max-input', '32mb'],
       ...['--max-value-size', '16mb', '--log-level', 'error'],
@@ -307,7 +307,7 @@ describe('what is too much', () => {
         });
       }
     });
-    // A reset may come before the words.
+    // A connection reset may arrive before the error message.
     expect(texts.some((text) => text.includes('max-input'))).toBe(true);
     const small = connect(limitedPort, '127.0.0.1');
     small.write('PING\r\n');
@@ -316,7 +316,7 @@ describe('what is too much', () => {
     for (const socket of [small, ...sockets]) socket.destroy();
   });
 
-  it('refuses a connection over the limit, in words', async () => {
+  it('refuses a connection over the limit with an error message', async () => {
     await using limited = startCachectl([
       ...['node', 'start', '--listen', '127.0.0.1:0', '--max-clients', '2'],
       ...['--log-level', 'error'],

@@ -1,4 +1,4 @@
-/** Processes whose output cannot be written: full disks, and readers that are gone. */
+/** Processes whose output cannot be written: full disks and closed pipes. */
 import { spawn, spawnSync, type ChildProcess, type StdioOptions } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs';
@@ -19,7 +19,7 @@ afterAll(() => {
 
 type Output = 'full' | 'closed';
 
-/** Starts a process that serves at `port`, with both outputs as given, and has it log something. */
+/** Starts a process with debug logging, whose stdout and stderr are both full or closed. */
 function start(output: Output, args: readonly string[]): ChildProcess {
   const kind = output === 'full' ? full : 'pipe';
   const child = spawn(process.execPath, [cachectlBin, ...args, '--log-level', 'debug'], {
@@ -67,7 +67,7 @@ test('a meta peer serves while its output is full', async () => {
       () => 0,
     );
   try {
-    // It logs that it leads.
+    // It logs that it has become the leader.
     await expect.poll(health, { timeout: 30_000 }).toBe(200);
     expect(await health()).toBe(200);
     expect(await exitAfter(child, 'SIGTERM')).toBe(0);
@@ -76,7 +76,7 @@ test('a meta peer serves while its output is full', async () => {
   }
 });
 
-test('a command whose data were not written fails, and one whose reader has enough does not', async () => {
+test('a command fails if its output hits a full disk, but not a closed pipe', async () => {
   const stdio: StdioOptions = ['ignore', full, 'pipe'];
   const failed = spawnSync(process.execPath, [cachectlBin, 'version'], { stdio });
   expect(String(failed.stderr)).toContain('cannot write the output: ENOSPC');

@@ -1,4 +1,4 @@
-/** Numbered databases: alone, and in a cluster with copies and tenants. */
+/** Numbered databases: standalone, and in a cluster with replicas and tenants. */
 import { afterAll, beforeAll, describe, expect, it, test } from 'vitest';
 import {
   mapOf,
@@ -10,7 +10,7 @@ import { startCacheNode } from '../../harness/cache-node.ts';
 import { startClusterNodes, untilServing, type ClusterNodes } from '../../harness/cluster-nodes.ts';
 import { WireClient } from '../../harness/wire-client.ts';
 
-test('a client that caches hears of changes in every database', async () => {
+test('a tracking client gets invalidations from every database', async () => {
   await using running = await startCacheNode();
   await using reader = await WireClient.to(running.port);
   await using writer = await WireClient.to(running.port);
@@ -37,7 +37,7 @@ test('a client that caches hears of changes in every database', async () => {
   expect(reader.pushes).toHaveLength(1);
 });
 
-test('CLIENT LIST and INFO tell of databases', async () => {
+test('CLIENT INFO and INFO report databases', async () => {
   await using running = await startCacheNode();
   await using client = await WireClient.to(running.port);
   await client.exchange([
@@ -74,7 +74,7 @@ describe('in a cluster', () => {
 
   const to = (node: number): Promise<WireClient> => WireClient.to(cluster.nodes[node].address.port);
 
-  it('each tenant has its own, and a flush of one leaves the others', async () => {
+  it('each tenant has its own databases, and a flush affects no others', async () => {
     await using own = await to(0);
     await using other = await to(0);
     await other.ask('AUTH', 'other', 'any');
@@ -98,7 +98,7 @@ describe('in a cluster', () => {
     expect(await sizes(other)).toBe(':1\r\n:1\r\n:1\r\n');
   });
 
-  it('the next primary has them all', async () => {
+  it('a promoted replica has the writes to all databases', async () => {
     await using before = await to(0);
     await before.exchange([
       ['SET', 'k', 'zero'],
@@ -128,7 +128,7 @@ describe('in a cluster', () => {
     ]);
   });
 
-  it('the next primary has each database, also if nothing else was written', async () => {
+  it('a promoted replica has each database, even with a single write', async () => {
     const databases = Array.from({ length: 16 }, (_, number) => `${number}`);
     await lead(0);
     await using before = await to(0);

@@ -1,4 +1,4 @@
-/** Deadlines to the millisecond, on a clock that stands still until it is told to go. */
+/** Expiry with millisecond precision, on a manually advanced clock. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { startCacheNode } from '../../harness/cache-node.ts';
@@ -26,8 +26,8 @@ async function start(): Promise<Client> {
   };
 }
 
-describe('a deadline', () => {
-  it('is when the key goes, to the millisecond', async () => {
+describe('key expiry', () => {
+  it('is exact to the millisecond', async () => {
     await using client = await start();
     await client.ask('SET k v PX 1000');
     client.advance(999);
@@ -61,7 +61,7 @@ describe('a deadline', () => {
     expect(await client.ask(question)).toBe(answer);
   });
 
-  it('may be further away than numbers are exact', async () => {
+  it('may be later than the largest safe integer', async () => {
     await using client = await start();
     await client.ask('SET k v');
     for (const deadline of [2n ** 53n + 1n, 2n ** 60n + 12_345n, 2n ** 63n - 1n]) {
@@ -93,7 +93,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   delay.filter((ms) => ms > 0).map((ms) => ({ line: `SET k 1 PX ${ms}` })),
 );
 
-/** One key's deadline by the rules: undefined is no key, Infinity none. */
+/** Models one key's expiry time: undefined means no key, and Infinity means no TTL. */
 class Model {
   nowMs = START_MS;
   deadlineMs: number | undefined;
@@ -134,7 +134,7 @@ class Model {
   }
 }
 
-it('any sequence of commands and time leaves the deadline that the rules give', async () => {
+it('the TTL matches the model after any sequence of commands and clock advances', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (steps) => {
       await using client = await start();

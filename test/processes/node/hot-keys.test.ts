@@ -1,4 +1,4 @@
-/** Hot keys on a real node: what `HOTKEYS` measures, and what is always found. */
+/** Hot keys on a real node: `HOTKEYS` sessions, and always-on detection. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { SeededRandom } from '../../../src/tools/load/random.ts';
 import { Zipf } from '../../../src/tools/load/zipf.ts';
@@ -35,7 +35,7 @@ async function measured(by = client): Promise<ReadonlyMap<string, Buffer>> {
 
 const textOf = (reply: Buffer): string => String(reply).split('\r\n').at(-2) ?? '';
 
-test('a node always knows the keys that are used most, whatever they are made of', async () => {
+test('a node detects hot keys by default, including long and binary ones', async () => {
   const long = 'k'.repeat(64 * 1024);
   const escape = '\u001B[2J';
   const binary = Buffer.from([0xff, 0x00, 0xfe]);
@@ -79,7 +79,7 @@ test('a node finds the ten hottest keys of a zipf load among its first twenty', 
 });
 
 describe('HOTKEYS', () => {
-  test('refuses what it does not understand, in the words of Redis', async () => {
+  test('rejects invalid arguments with the error messages of Redis', async () => {
     const refused: ReadonlyArray<readonly [string, string]> = [
       ['START', 'METRICS parameter is required'],
       ['START METRICS 0 CPU', 'METRICS count must be > 0 and <= 2'],
@@ -101,7 +101,7 @@ describe('HOTKEYS', () => {
     expect(await ask('HOTKEYS STOP')).toBe('$-1\r\n');
   });
 
-  test('measures until it is stopped, and keeps that until it is told to forget it', async () => {
+  test('collects until STOP, and keeps the results until RESET', async () => {
     expect(await ask('HOTKEYS START METRICS 2 CPU NET COUNT 2')).toBe('+OK\r\n');
     expect(await ask('HOTKEYS START METRICS 1 CPU')).toContain('already in progress');
     expect(await ask('HOTKEYS RESET')).toContain('stop tracking first');
@@ -132,7 +132,7 @@ describe('HOTKEYS', () => {
     expect(String(fields.get('selected-slots'))).toBe('*1\r\n*2\r\n:0\r\n:16383\r\n');
     const [first, bytes, ...others] = elementsOf(fields.get('by-net-bytes') ?? Buffer.alloc(0));
     expect(textOf(first)).toBe('large');
-    // 51 times the value, and what is around it.
+    // 51 times the value, plus protocol overhead.
     expect(Number(String(bytes).slice(1))).toBeGreaterThan(51_000);
     expect(Number(String(bytes).slice(1))).toBeLessThan(53_000);
     expect(others.length).toBe(2);
@@ -140,7 +140,7 @@ describe('HOTKEYS', () => {
     expect(await ask('HOTKEYS GET')).toBe('$-1\r\n');
   });
 
-  test('looks at the slots that it is given in a cluster, and at a part of the commands', async () => {
+  test('honours SLOTS and SAMPLE in a cluster', async () => {
     await using cluster = await startClusterNodes(1);
     const [node] = cluster.nodes;
     cluster.leader.pushMap(mapOf(2, cluster.ids));

@@ -1,4 +1,4 @@
-/** A node that is killed in the middle of its work comes back at once, and takes all it should. */
+/** A node that is killed under load restarts at once and accepts writes again. */
 import { once } from 'node:events';
 import { Redis } from 'ioredis';
 import { expect, it } from 'vitest';
@@ -13,7 +13,7 @@ function start(port: number): Started {
   ]);
 }
 
-it('serves again after kill -9 under load, on the same port, with every kind of write @all', async () => {
+it('serves reads and writes on the same port again after kill -9 under load @all', async () => {
   let node = start(0);
   const port = Number((await node.line(READY))[1]);
   const client = new Redis({ port, retryStrategy: () => 10, maxRetriesPerRequest: null });

@@ -1,4 +1,4 @@
-/** Fill leases as docs/leases.md shows them: its transcripts and its Python run against a node. */
+/** Runs the transcripts and the Python example of docs/leases.md against a node. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
@@ -25,7 +25,7 @@ function blocks(language: string): string[] {
     .map(([, , text]) => text);
 }
 
-/** Times that pass while a test runs are all the same. */
+/** Masks durations, which vary between runs. */
 const steady = (text: string): string => text.replaceAll(/\(integer\) \d{3,}/g, '(integer) N');
 
 test.skipIf(redisServerIsMissing()).each(blocks('console'))('redis-cli shows: %s', (transcript) => {
@@ -47,7 +47,7 @@ test.skipIf(redisServerIsMissing()).each(blocks('console'))('redis-cli shows: %s
 
 const hasRedisPy = spawnSync(PYTHON, ['-c', 'import redis']).status === 0;
 
-test.skipIf(!hasRedisPy)('the Python loads once for twenty threads', () => {
+test.skipIf(!hasRedisPy)('the Python example loads once for twenty threads', () => {
   const script = `
 import redis, threading, time
 ${blocks('python').join('\n')}
@@ -70,7 +70,7 @@ print(cached(cache, "user:0", lambda: None), cached(cache, "user:0", load), cach
   expect(out).toBe('1 20 True\nNone None None\n');
 });
 
-test('who waits gets an answer when the key is filled or free, or when its time is up', async () => {
+test('a blocked LEASE.GET returns when the key is filled or released, or on timeout', async () => {
   await using stack = new AsyncDisposableStack();
   const open = (): Redis => {
     const client = new Redis(Number(port));
@@ -92,7 +92,7 @@ test('who waits gets an answer when the key is filled or free, or when its time 
   expect(await again).toEqual(['hit', 'value', -1, null]);
 });
 
-test('in RESP3 a push tells who was to wait', async () => {
+test('in RESP3, a client that got miss-wait is notified by a push', async () => {
   const holder = new Redis(Number(port));
   const [, , , token] = (await holder.call('LEASE.GET', 'p')) as string[];
   const socket = connect(Number(port), '127.0.0.1');
@@ -108,7 +108,7 @@ test('in RESP3 a push tells who was to wait', async () => {
   holder.disconnect();
 });
 
-test('every write ends a token, an expiry does not', async () => {
+test('every write invalidates a lease token, but expiry does not', async () => {
   const client = new Redis(Number(port));
   const win = async (...options: string[]): Promise<string> => {
     const [, , , token] = (await client.call('LEASE.GET', 'k', ...options)) as string[];

@@ -1,4 +1,4 @@
-/** Commands of several turns: replies in parts, what comes between them, and how they are timed. */
+/** Commands that span several turns: chunked replies, interleaving and latency statistics. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startCacheNode, type RunningNode } from '../../harness/cache-node.ts';
 import { elementsOf, WireClient } from '../../harness/wire-client.ts';
@@ -25,8 +25,8 @@ afterAll(async () => {
   await running[Symbol.asyncDispose]();
 });
 
-describe('KEYS with a reply of many parts', () => {
-  it('replies with every key once, to several clients at a time, and to what is pipelined', async () => {
+describe('KEYS with a chunked reply', () => {
+  it('returns each key once to concurrent clients, and answers pipelined requests', async () => {
     const asking = [client, other].map((each) =>
       each.exchange([['KEYS', '*'], ['ECHO', 'after'], ['KEYS', '*7'], ['PING']]),
     );
@@ -39,7 +39,7 @@ describe('KEYS with a reply of many parts', () => {
     }
   });
 
-  it('lets no push message come between the parts, and loses none', async () => {
+  it('does not interleave push messages with the chunks, and loses none', async () => {
     await client.exchange([
       ['HELLO', '3'],
       ['CLIENT', 'TRACKING', 'ON', 'BCAST'],
@@ -64,7 +64,7 @@ describe('KEYS with a reply of many parts', () => {
     ]);
   });
 
-  it('is left where its client goes away in the middle, and others are served', async () => {
+  it('is abandoned if its client disconnects midway, and others are still served', async () => {
     for (let round = 0; round < 5; round++) {
       const leaving = await WireClient.to(running.port);
       void leaving.exchange([['KEYS', '*']]);
@@ -89,7 +89,7 @@ describe('KEYS with a reply of many parts', () => {
     expect(histogram).toContain('histogram_usec');
   });
 
-  it('is a latency event, of which LATENCY tells in all ways', async () => {
+  it('is a latency event in the LATENCY subcommands', async () => {
     await other.ask('CONFIG', 'SET', 'latency-monitor-threshold', '1');
     for (let round = 0; round < 20; round++) await other.ask('KEYS', 'nothing like it*');
     await other.ask('CONFIG', 'SET', 'latency-monitor-threshold', '0');

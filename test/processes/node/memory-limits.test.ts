@@ -1,4 +1,4 @@
-/** Commands that write, where memory is short. */
+/** Write commands under memory pressure. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { startCacheNode } from '../../harness/cache-node.ts';
@@ -16,7 +16,7 @@ async function fill(client: WireClient): Promise<void> {
   }
 }
 
-describe('with noeviction and no room', () => {
+describe('with noeviction and full memory', () => {
   it.for([
     ['SET', 'new', 'v'.repeat(4000)],
     ['SET', 'old', 'v'.repeat(9000), 'GET'],
@@ -47,7 +47,7 @@ describe('with noeviction and no room', () => {
     expect(running.node.engine.usedBytes).toBeLessThanOrEqual(MIB);
   });
 
-  it('what needs no more room is carried out, and room that is given back is used', async () => {
+  it('commands that need no extra memory succeed, and freed memory is reused', async () => {
     await using running = await startCacheNode({ memoryBytes: MIB, policy: 'noeviction' });
     await using client = await WireClient.to(running.port);
     await text(client, 'SET', 'counter', '1000');
@@ -83,7 +83,7 @@ const write: fc.Arbitrary<Write> = fc.record({
   offset: length,
 });
 
-/** What a write makes of the values that were there before it. */
+/** The values after a write is applied. */
 function after(values: ReadonlyMap<string, string>, step: Write): Map<string, string> {
   const next = new Map(values);
   const old = values.get(step.key);
@@ -118,7 +118,7 @@ async function valuesIn(client: WireClient): Promise<Map<string, string>> {
   return values;
 }
 
-/** With the ballast, five values of which the node has room for four at most. */
+/** With the ballast, five values, of which at most four fit in the node. */
 const TOO_MUCH = KEYS.map((name): Write => ({
   do: 'set',
   key: name,
@@ -127,7 +127,7 @@ const TOO_MUCH = KEYS.map((name): Write => ({
   offset: 0,
 }));
 
-describe('with an evicting policy and too little room', () => {
+describe('with an eviction policy and too little memory', () => {
   it.for(['lru', 'lfu', 'tinylfu'] as const)(
     '%s may lose keys, but no value is ever wrong',
     async (policy) => {
@@ -142,7 +142,7 @@ describe('with an evicting policy and too little room', () => {
             const before = await valuesIn(client);
             for (const [name, kept] of before) expect(values.get(name)).toBe(kept);
             const reply = await text(client, ...requestOf(step));
-            // Making room may evict the very keys that the command is about.
+            // Freeing memory may evict the command's own keys.
             const withoutKey = new Map(before);
             withoutKey.delete(step.key);
             const outcomes = [before, withoutKey].map((start) => after(start, step));
@@ -162,8 +162,8 @@ describe('with an evicting policy and too little room', () => {
   );
 });
 
-describe('a limit that is lowered', () => {
-  it('leaves room for records, or is refused with the least there may be', async () => {
+describe('lowering maxmemory', () => {
+  it('leaves space for records, or is refused with the minimum allowed', async () => {
     await using running = await startCacheNode({ memoryBytes: 256 * MIB });
     await using client = await WireClient.to(running.port);
     const refusal = await text(client, 'CONFIG', 'SET', 'maxmemory', '1mb');

@@ -18,7 +18,7 @@ async function startNode(args: readonly string[] = [], environment = {}) {
   return { ...started, name: ready.groups?.['name'], port: Number(ready.groups?.['port']) };
 }
 
-/** Where glibc keeps memory for single threads: 64 MiB each, at a multiple of that, used from the start. */
+/** Counts glibc's per-thread arenas: 64 MiB each, aligned to that size, used from the start. */
 function arenasOf(pid: number | undefined): number {
   const size = 64 * 1024 ** 2;
   const areas = readFileSync(`/proc/${pid}/maps`, 'latin1').matchAll(/^(\w+)-(\w+) (\S+)/gm);
@@ -34,7 +34,7 @@ function arenasOf(pid: number | undefined): number {
   }).length;
 }
 
-/** Whether nobody listens there. */
+/** Whether connections to the port are refused. */
 async function isRefused(port: number): Promise<boolean> {
   const socket = connect(port, '127.0.0.1');
   try {
@@ -48,7 +48,7 @@ async function isRefused(port: number): Promise<boolean> {
 }
 
 describe('cachectl node start', () => {
-  test.each(['SIGINT', 'SIGTERM'] as const)('serves, and stops cleanly at %s', async (signal) => {
+  test.each(['SIGINT', 'SIGTERM'] as const)('serves, and stops cleanly on %s', async (signal) => {
     await using node = await startNode(['--name', 'n7']);
     expect(node.name).toBe('n7');
     const set = '*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$5\r\nvalue\r\n';
@@ -60,18 +60,15 @@ describe('cachectl node start', () => {
     expect(exit).toBe(0);
   });
 
-  test.runIf(process.platform === 'linux')(
-    'keeps no freed memory for each thread @all',
-    async () => {
-      await using node = await startNode();
-      expect(arenasOf(node.process.pid)).toBe(0);
-      await using other = await startNode([], { MALLOC_ARENA_MAX: '8' });
-      expect(arenasOf(other.process.pid)).toBeGreaterThan(0);
-    },
-  );
+  test.runIf(process.platform === 'linux')('has no per-thread malloc arenas @all', async () => {
+    await using node = await startNode();
+    expect(arenasOf(node.process.pid)).toBe(0);
+    await using other = await startNode([], { MALLOC_ARENA_MAX: '8' });
+    expect(arenasOf(other.process.pid)).toBeGreaterThan(0);
+  });
 
-  // It waits for them at each collection of garbage: on a busy machine, others would go first for seconds.
-  test.runIf(process.platform === 'linux')('puts no thread that compiles last', async () => {
+  // Every GC waits for them: at low priority, a busy machine would starve them for seconds.
+  test.runIf(process.platform === 'linux')('does not deprioritize compiler threads', async () => {
     await using node = await startNode();
     const threads = `/proc/${node.process.pid}/task`;
     const niceOf = (thread: string | number | undefined) => {
@@ -86,7 +83,7 @@ describe('cachectl node start', () => {
     for (const thread of compilers) expect(niceOf(thread)).toBe(own);
   });
 
-  test('opens its port once, and clients that come early wait', async () => {
+  test('opens its port once, and queues early clients until it is ready', async () => {
     const port = await freePort();
     await using node = startCachectl(['node', 'start', '--listen', `127.0.0.1:${port}`]);
     await until('the port is open', async () => !(await isRefused(port)));
@@ -101,7 +98,7 @@ describe('cachectl node start', () => {
     expect(await early).toBe('+PONG\r\n');
   });
 
-  test('a client that may administer stops it by SHUTDOWN, and lets it sleep where that is allowed', async () => {
+  test('stops on SHUTDOWN, and accepts DEBUG SLEEP if enabled', async () => {
     await using node = await startNode(['--enable-debug-command', 'local']);
     expect(await exchange(node.port, 'DEBUG SLEEP 0.1\r\n', 5)).toBe('+OK\r\n');
     const refused = '-ERR persistence is not supported: use SHUTDOWN NOSAVE\r\n';
@@ -113,7 +110,7 @@ describe('cachectl node start', () => {
     expect(exit).toBe(0);
   });
 
-  test('waits at its stop for a client that reads slowly, and a second Ctrl-C ends it at once @all', async () => {
+  test('waits for a slow reader at shutdown, and exits at once on a second Ctrl-C @all', async () => {
     await using node = await startNode(['--max-value-size', '64mb']);
     const value = Buffer.alloc(32 * 1024 * 1024);
     const reader = connect(node.port, '127.0.0.1').pause();
@@ -126,18 +123,18 @@ describe('cachectl node start', () => {
     await expect.poll(length, { timeout: 60_000 }).not.toBe(':0\r\n');
 
     node.process.kill('SIGINT');
-    // It has heard the first one when it takes no more clients; a second one soon after would count as
-    // the same.
+    // It has handled the first signal once it refuses connections. A second signal soon after would
+    // be treated as a duplicate.
     await expect.poll(() => isRefused(node.port), { timeout: 60_000 }).toBe(true);
     await sleep(300);
     expect(node.process.exitCode).toBeNull();
     node.process.kill('SIGINT');
-    // Had it gone on waiting for the reader, it would end with 0.
+    // If it had kept waiting for the reader, it would exit with 0.
     expect((await node.ended()).exit).toBe(130);
     reader.destroy();
   });
 
-  test('a flag wins over the environment, and that over the file', async () => {
+  test('a flag overrides the environment, which overrides the config file', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'cachectl-start-'));
     const file = join(directory, 'node.yaml');
     writeFileSync(file, 'name: from-file\nmax-request-size: 2kb\nmax-inline-size: 64\n');
@@ -156,12 +153,12 @@ describe('cachectl node start', () => {
     }
   });
 
-  test('takes no client without the secret, which is given in the environment only', async () => {
+  test('requires clients to authenticate if CACHECTL_SECRET is set', async () => {
     await using node = await startNode([], { CACHECTL_SECRET: 'open-sesame' });
     expect(await exchange(node.port, 'GET k\r\n', 5)).toMatch(/^-NOAUTH /);
   });
 
-  test('says which address is taken, and exits with 1 @all', async () => {
+  test('names the address that is in use, and exits with 1 @all', async () => {
     await using first = await startNode();
     const { exit, out, words } = await cachectl([
       'node',
@@ -196,7 +193,7 @@ describe('cachectl node start', () => {
 });
 
 describe('cachectl dev @all', () => {
-  test('prints where to connect and what to try, serves there, and stops at Ctrl-C', async () => {
+  test('prints its addresses and next steps, serves, and stops on Ctrl-C', async () => {
     const port = await freeBasePort();
     await using dev = startCachectl([
       ...['dev', '--base-port', `${port}`, '--memory', '32mb'],
@@ -223,7 +220,7 @@ describe('cachectl dev @all', () => {
     await expect(exchange(port, 'PING\r\n', 7)).rejects.toThrow('ECONNREFUSED');
   });
 
-  test('takes its processes along, however it ends', async () => {
+  test('leaves no child processes behind when it is killed', async () => {
     const port = await freeBasePort();
     const dev = startCachectl([
       ...['dev', '--base-port', `${port}`, '--memory', '32mb'],

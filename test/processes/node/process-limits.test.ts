@@ -1,4 +1,4 @@
-/** What the system allows a process, and what clients may make it keep. */
+/** Operating system limits, and limits on the memory that clients can make a node hold. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
@@ -10,7 +10,7 @@ import { WireClient } from '../../harness/wire-client.ts';
 
 const MIB = 1024 * 1024;
 
-/** What the server sends until it closes the connection, or has sent one line. */
+/** Reads until the server sends a full line or closes the connection. */
 async function firstLine(socket: Socket): Promise<string> {
   let text = '';
   for await (const chunk of socket.iterator({ destroyOnReturn: false })) {
@@ -20,7 +20,7 @@ async function firstLine(socket: Socket): Promise<string> {
   return text;
 }
 
-test('with few files to open, a node takes fewer clients, and tells the others why', async () => {
+test('a low open-file limit reduces max-clients, and excess clients get an error', async () => {
   const shell = 'ulimit -n 60; exec "$0" "$@" 2>&1';
   const args = [process.execPath, cachectlBin, 'node', 'start', '--listen', '127.0.0.1:0'];
   const node = spawn('sh', ['-c', shell, ...args], { stdio: ['ignore', 'pipe', 'inherit'] });
@@ -77,7 +77,7 @@ test.each([
   }
 });
 
-test('clients that leave their replies unread go, the greediest first, and the others stay', async () => {
+test('clients with unread replies are disconnected, largest first, and others stay', async () => {
   await using running = await startCacheNode({ unreadBytesMax: 24 * MIB });
   const { node, port } = running;
   await using modest = await WireClient.to(port);
@@ -89,7 +89,7 @@ test('clients that leave their replies unread go, the greediest first, and the o
     socket.write(`MGET${' k'.repeat(values)}\r\n`);
     return socket;
   };
-  // It takes its reply in time, though not at once.
+  // This client reads its reply late, but in time.
   const slow = await ask(9);
   const sockets: Socket[] = [slow];
   for (let count = 0; count < 12; count++) {
@@ -111,7 +111,7 @@ test('clients that leave their replies unread go, the greediest first, and the o
   await expect.poll(() => node.clientMemory.unreadBytes).toBe(0);
 });
 
-test('a reply that no client could be left with is not put together', async () => {
+test('a reply larger than the output limit is not built', async () => {
   await using running = await startCacheNode({ unreadBytesMax: 8 * MIB });
   await using client = await WireClient.to(running.port);
   await client.ask('SET', 'k', 'v'.repeat(MIB));
@@ -128,7 +128,7 @@ test('a reply that no client could be left with is not put together', async () =
       /^-ERR the reply has \d+ bytes(?: or more)?, and the output limit is 8388608 /,
     );
   }
-  // A transaction is carried out; then nobody can tell its client the outcome.
+  // The transaction executes, but its reply cannot be delivered.
   const steps = [['INCR', 'n'], ...keys(2000).map((key) => ['GET', key]), ['INCR', 'n']];
   await client.exchange([['MULTI'], ...steps]);
   expect(await client.exchange([['EXEC']])).toEqual([]);
@@ -137,7 +137,7 @@ test('a reply that no client could be left with is not put together', async () =
   expect(running.node.out.bytes.length).toBeLessThan(32 * MIB);
 });
 
-test('half-sent commands cost whoever sends most of them', async () => {
+test('clients with the largest partial commands are disconnected first', async () => {
   await using running = await startCacheNode({ inputBytesMax: 4 * MIB });
   const { node, port } = running;
   const half = async (bytes: number) => {
@@ -165,7 +165,7 @@ test.each([
       ['CLIENT', 'TRACKING', 'ON', 'BCAST', 'PREFIX', 'p'.repeat(bytes)],
     ],
   ],
-])('%s that clients give are a part of what they may have the node keep', async (_what, give) => {
+])('client-supplied %s count toward the input memory limit', async (_what, give) => {
   await using running = await startCacheNode({ inputBytesMax: 4 * MIB });
   const clients: WireClient[] = [];
   for (let count = 0; count < 8; count++) {
@@ -178,7 +178,7 @@ test.each([
   for (const client of clients) await client[Symbol.asyncDispose]();
 });
 
-test('a node that others reach says so where there is no secret @all', async () => {
+test('a node on a non-loopback address warns if it has no secret @all', async () => {
   const words = 'can read and write all keys';
   const start = async (host: string, environment: Readonly<Record<string, string>>) => {
     const args = [cachectlBin, 'node', 'start', '--listen', `${host}:0`];
@@ -198,10 +198,10 @@ test('a node that others reach says so where there is no secret @all', async () 
   expect(await start('127.0.0.1', {})).not.toContain(words);
 });
 
-/** Whether this system lets a test make process 1 of its own. */
+/** Whether this system lets a test run a process as PID 1. */
 const canBeFirst = spawnSync('unshare', ['--pid', '--fork', '--mount-proc', 'true']).status === 0;
 
-test.runIf(canBeFirst)('as process 1, a command ends at a signal before it serves', async () => {
+test.runIf(canBeFirst)('as PID 1, a command exits on a signal during startup', async () => {
   // Without a listener the signal would be lost: it is sent as soon as there is one.
   const first = `const wait = setInterval(() => {
     if (process.listenerCount('SIGTERM') > 0) process.kill(1, 'SIGTERM');
@@ -209,11 +209,11 @@ test.runIf(canBeFirst)('as process 1, a command ends at a signal before it serve
   const early = `data:text/javascript,${encodeURIComponent(first)}`;
   const args = ['--pid', '--fork', '--mount-proc', process.execPath, '--import', early];
   const run = spawn('unshare', [...args, cachectlBin, 'node', 'start', '--listen', '127.0.0.1:0']);
-  // One that served would end with 0.
+  // A node that was already serving would exit with 0.
   expect(await once(run, 'exit')).toEqual([143, null]);
 });
 
-test('standard input is read to its end, and an empty one changes nothing @all', () => {
+test('standard input is read to EOF, and empty input changes nothing @all', () => {
   const apply = (shell: string) => {
     const rest = 'config apply limits -f - --meta 127.0.0.1:1 --timeout 100ms';
     const command = `${shell} | ${process.execPath} ${cachectlBin} ${rest}`;

@@ -1,4 +1,4 @@
-/** Whatever way a client gives a secret: nobody reads it in what the node says of its clients. */
+/** However a client sends a secret, it never appears in the node's diagnostics. */
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { startCacheNode } from '../../harness/cache-node.ts';
@@ -24,21 +24,21 @@ const QUESTIONS = [
   ...['LATENCY HISTOGRAM', 'LATENCY DOCTOR', 'MEMORY DOCTOR'],
 ].map((line) => line.split(' '));
 
-it('a secret is in no answer but that of CONFIG GET requirepass', async () => {
+it('a secret appears in no reply except that of CONFIG GET requirepass', async () => {
   await using running = await startCacheNode({ slowlogUs: 0, latencyThresholdMs: 1 });
   await using admin = await WireClient.to(running.port);
   const secrets = fc.stringMatching(/^[a-z0-9]{12,200}$/);
   const given = fc.array(fc.tuple(fc.constantFrom(...WAYS), secrets), { minLength: 1 });
   let runs = 0;
   const property = fc.asyncProperty(given, async (requests) => {
-    // Many wrong secrets from one address are answered late.
+    // Repeated authentication failures from one address are throttled.
     await using client = await WireClient.to(running.port, `127.0.1.${(runs += 1) % 250}`);
     const asked = [['AUTH', 'any'], ...requests.map(([way, secret]) => way(secret))];
     const replies = [...(await client.exchange(asked)), ...(await admin.exchange(QUESTIONS))];
     const said = Buffer.concat(replies).toString('latin1');
     for (const [, secret] of requests) expect(said).not.toContain(secret.slice(0, 12));
     expect(said).toContain('(redacted)');
-    // So that the next client need not know it.
+    // Clear the password, so that the next client does not need it.
     await admin.exchange([
       ['CONFIG', 'SET', 'requirepass', ''],
       ['SLOWLOG', 'RESET'],

@@ -1,4 +1,4 @@
-/** What concerns connections: pauses, silenced replies, secrets, timeouts, long commands. */
+/** Connection handling: pauses, suppressed replies, secrets, timeouts and long commands. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { startCacheNode } from '../../harness/cache-node.ts';
@@ -8,7 +8,7 @@ import { WireClient } from '../../harness/wire-client.ts';
 const text = (replies: readonly Buffer[]): string => Buffer.concat(replies).toString('latin1');
 
 describe('CLIENT PAUSE', () => {
-  it('holds back writes, lets reads through, and carries out what it held, in order', async () => {
+  it('WRITE blocks writes, allows reads, and then executes blocked commands in order', async () => {
     await using running = await startCacheNode();
     await using admin = await WireClient.to(running.port);
     await using client = await WireClient.to(running.port);
@@ -25,7 +25,7 @@ describe('CLIENT PAUSE', () => {
     expect(text(await held)).toBe('$6\r\nbefore\r\n+OK\r\n$5\r\nafter\r\n');
   });
 
-  it('holds back what is published, also in a transaction, and lets nothing expire', async () => {
+  it('WRITE blocks PUBLISH, also in a transaction, and suspends expiry', async () => {
     await using running = await startCacheNode();
     await using admin = await WireClient.to(running.port);
     await using clients = new AsyncDisposableStack();
@@ -45,7 +45,7 @@ describe('CLIENT PAUSE', () => {
       answered++;
     });
     await expect.poll(async () => String(await admin.ask('GET', 'k'))).toBe('$-1\r\n');
-    // A round of housekeeping, which would remove it.
+    // Wait for a housekeeping cycle, which would otherwise remove the key.
     await sleep(250);
     expect(String(await admin.ask('INFO', 'stats'))).toContain('expired_keys:0\r\n');
     expect(String(await admin.ask('DBSIZE'))).toBe(':1\r\n');
@@ -55,7 +55,7 @@ describe('CLIENT PAUSE', () => {
     await expect.poll(async () => String(await admin.ask('DBSIZE'))).toBe(':0\r\n');
   });
 
-  it('of all commands lets only its end through', async () => {
+  it('ALL still allows CLIENT UNPAUSE', async () => {
     await using running = await startCacheNode();
     await using admin = await WireClient.to(running.port);
     await using client = await WireClient.to(running.port);
@@ -67,7 +67,7 @@ describe('CLIENT PAUSE', () => {
     expect(String(await held)).toMatch(/^:/);
   });
 
-  it('ends by itself', async () => {
+  it('ends after its timeout', async () => {
     await using running = await startCacheNode();
     await using client = await WireClient.to(running.port);
     await client.ask('CLIENT', 'PAUSE', '150', 'ALL');
@@ -85,7 +85,7 @@ describe('DEBUG SLEEP', () => {
 });
 
 describe('CLIENT REPLY', () => {
-  it('silences what it says', async () => {
+  it('suppresses replies with SKIP and OFF', async () => {
     await using running = await startCacheNode();
     await using client = await WireClient.to(running.port);
     const replies = await client.exchangeBytes(
@@ -99,8 +99,8 @@ describe('CLIENT REPLY', () => {
   });
 });
 
-describe('a node with so many keys that it looks ahead for them', () => {
-  it('takes each for what it is, wherever in its buffer it lies', async () => {
+describe('a node with enough keys to use prefetching', () => {
+  it('does not confuse keys at the same offset in its input buffer', async () => {
     await using running = await startCacheNode();
     await using client = await WireClient.to(running.port);
     const fill = Array.from({ length: 64 }, (_, i) => ['SET', `fill${i}`, 'x'.repeat(64 * 1024)]);
@@ -108,8 +108,8 @@ describe('a node with so many keys that it looks ahead for them', () => {
     await client.exchange([['SET', 'key1', 'one']]);
     await client.exchange([['SET', 'key2', 'two']]);
     for (let round = 0; round < 20; round++) {
-      // Too long to be gathered, so both lie in the same buffer; and the key of the second request
-      // begins at the same byte as the first key of what comes after.
+      // Too long to be batched, so both reads use the same buffer. The key of the second request
+      // starts at the same offset as the first key of the next read.
       const long = `SET long ${'x'.repeat(5000)}\r\n`;
       const ahead = Buffer.from(`PING\r\n*2\r\n$3\r\nGET\r\n$4\r\nkey1\r\n${long}`);
       expect(text(await client.exchangeBytes(ahead, 3))).toBe('+PONG\r\n$3\r\none\r\n+OK\r\n');
@@ -120,7 +120,7 @@ describe('a node with so many keys that it looks ahead for them', () => {
 });
 
 describe('a secret', () => {
-  it('is asked for before anything else', async () => {
+  it('is required before any other command', async () => {
     await using running = await startCacheNode({ secret: 'open sesame' });
     await using client = await WireClient.to(running.port);
     expect(String(await client.ask('GET', 'k'))).toBe('-NOAUTH Authentication required.\r\n');
@@ -138,7 +138,7 @@ describe('a secret', () => {
 });
 
 describe('idle clients', () => {
-  it('are let go after the timeout, and active ones are not', async () => {
+  it('are disconnected after the timeout, and active ones are not', async () => {
     await using running = await startCacheNode({ idleTimeoutMs: 300 });
     await using idle = await WireClient.to(running.port);
     await using active = await WireClient.to(running.port);
@@ -151,8 +151,8 @@ describe('idle clients', () => {
   });
 });
 
-describe('commands that look at every key', () => {
-  it('let other clients in between, and answer in full', async () => {
+describe('commands that scan every key', () => {
+  it('yield to other clients, and return complete results', async () => {
     await using running = await startCacheNode();
     await using filler = await WireClient.to(running.port);
     const count = 60_000;
@@ -179,7 +179,7 @@ describe('commands that look at every key', () => {
 });
 
 describe('the slow log', () => {
-  it('keeps commands over the threshold, newest first, shortened', async () => {
+  it('keeps commands over the threshold, newest first, truncated', async () => {
     await using running = await startCacheNode({ slowlogUs: 0, slowlogLength: 3 });
     await using client = await WireClient.to(running.port);
     await client.ask('SET', 'k', 'x'.repeat(1000));
@@ -200,7 +200,7 @@ describe('the slow log', () => {
 });
 
 describe('CLIENT UNBLOCK', () => {
-  it('ends a WAIT, with what there is or with an error', async () => {
+  it('ends a WAIT with the current count or with an error', async () => {
     await using running = await startCacheNode();
     await using admin = await WireClient.to(running.port);
     await using client = await WireClient.to(running.port);

@@ -1,6 +1,6 @@
 /**
- * Each setting that can be changed while a node runs, with what it changes: for clients that are
- * there already, and back again. A new one without an entry here fails.
+ * Checks the effect of each setting that can be changed at runtime, also on clients that are
+ * already connected. A new setting without an entry here fails the test.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
@@ -16,29 +16,29 @@ const MIB = 1024 ** 2;
 
 type LiveSettingName = keyof typeof LIVE_SETTINGS;
 
-/** A node of whose wall clock the test turns the hands. */
+/** A node whose wall clock the test controls. */
 interface World {
   readonly running: RunningNode;
   /** Connected before anything was set. */
   readonly client: WireClient;
   ask(...request: Argument[]): Promise<string>;
   advance(milliseconds: number): void;
-  /** Whether it comes to be so: waits long for what must be, and a moment for what must not. */
+  /** Polls a condition: for long if it is expected to hold, and briefly if it is not. */
   soon(isSo: () => boolean, meanwhile?: () => Promise<unknown>): Promise<boolean>;
 }
 
 interface Effect {
-  /** As a config document of the cluster, or a flag, gives it. */
+  /** As given in a cluster config document or a flag. */
   readonly live?: readonly [LiveSettingName, string];
-  /** As `CONFIG SET` takes it. */
+  /** As given to `CONFIG SET`. */
   readonly parameter?: readonly [string, string];
-  /** What has to be there first; then it is not looked at without the setting. */
+  /** Setup to run first. If present, the check without the setting is skipped. */
   before?(world: World): Promise<void>;
-  /** What is so with it in force, and is not by default. */
+  /** A condition that holds with the setting, and not by default. */
   shows(world: World): Promise<boolean>;
 }
 
-/** Whether a client that has sent no more than this is let go after so long. */
+/** Whether a client that has sent only `sent` is disconnected after `milliseconds`. */
 async function isLetGo(world: World, milliseconds: number, sent: string): Promise<boolean> {
   await using client = await WireClient.to(world.running.port);
   void client.exchangeBytes(Buffer.from(sent), 2);
@@ -47,7 +47,7 @@ async function isLetGo(world: World, milliseconds: number, sent: string): Promis
   return await world.soon(() => client.isClosed);
 }
 
-/** Asks for much more than the kernel keeps on its way, and reads nothing of it. */
+/** Requests far more than the kernel buffers, and reads none of it. */
 async function leaveUnread(world: World, look: (client: WireClient) => Promise<boolean>) {
   await world.ask('DEL', 'marker');
   await world.ask('SETRANGE', 'large', `${24 * MIB}`, 'x');
@@ -72,7 +72,7 @@ async function isCutOff(world: World): Promise<boolean> {
   return await world.soon(() => sessions.size === 1);
 }
 
-/** Where a collection is said to be a large one already. */
+/** Thresholds above which a collection reports its large encoding. */
 function isLargeFrom(names: readonly string[], encoding: string, ...request: string[]): Effect[] {
   return names.map((name) => ({
     parameter: [name, '1'],
@@ -113,7 +113,7 @@ const EFFECTS: readonly Effect[] = [
   ...isLargeFrom(['set-max-intset-entries'], 'hashtable', 'SADD', '1', '2'),
   ...isLargeFrom(['set-max-listpack-entries'], 'hashtable', 'SADD', 'a', 'b'),
   ...isLargeFrom(['set-max-listpack-value'], 'hashtable', 'SADD', 'long'),
-  // Of two entries the first is trimmed if each has a block.
+  // The first of two entries is trimmed if each is in its own block.
   ...[
     ['stream-node-max-entries', '1'],
     ['stream-node-max-bytes', '1'],
@@ -248,13 +248,13 @@ const EFFECTS: readonly Effect[] = [
         ['MGET', ...Array.from({ length: 2000 }, (_, i) => `k${i}`)],
       ]);
     },
-    // Without a further read, which would make room for its own key.
+    // No further read, which would evict entries to make space for its own key.
     shows: ({ client, soon }) => soon(() => client.pushes.length === 1999),
   },
   {
     live: ['script-timeout', '20ms'],
     parameter: ['script-timeout', '20'],
-    // With the time that there is without it, no other test would go on meanwhile.
+    // With the default timeout, the script would block all concurrent tests.
     before: async () => {},
     shows: async ({ ask }) =>
       (await ask('EVAL', 'while true do end', '0')).includes('took longer than 20 ms'),
@@ -272,7 +272,7 @@ const EFFECTS: readonly Effect[] = [
   {
     live: ['script-memory', '17mb'],
     parameter: ['script-memory', '17mb'],
-    // More than the machine begins with.
+    // More than the Lua VM's initial memory.
     shows: async ({ ask }) =>
       (await ask('EVAL', 'return #string.rep("x", 16000000)', '0')).includes('too much memory'),
   },
@@ -290,7 +290,7 @@ const EFFECTS: readonly Effect[] = [
     parameter: ['hot-key-rate', '1'],
     shows: async ({ running: { node }, client, soon }) => {
       const isHot = () => node.hotKeys.leading().some((rate) => node.hotKeys.isHot(rate));
-      // Its rate is that of the last seconds, and a busy machine looks late.
+      // The rate covers only the last few seconds, and a busy machine may poll late.
       return soon(isHot, () => client.exchange(Array.from({ length: 100 }, () => ['GET', 'k'])));
     },
   },
@@ -316,7 +316,7 @@ const EFFECTS: readonly Effect[] = [
       await using listener = await WireClient.to(running.port);
       await listener.ask('SUBSCRIBE', '__keyspace@0__:k');
       await ask('SET', 'k', 'v');
-      // What was published comes before the reply.
+      // The published message arrives before the reply.
       return String(await listener.ask('PING')).includes('keyspace');
     },
   },
@@ -337,7 +337,7 @@ const EFFECTS: readonly Effect[] = [
   },
 ];
 
-/** What a config document of the cluster makes of a node's settings. */
+/** The node settings that result from a cluster config document. */
 function asPushed([name, value]: readonly [LiveSettingName, string]): Partial<NodeSettings> {
   const meta = [{ host: '127.0.0.1', port: 1 }];
   const { cluster } = nodeOptionsOf({ meta, name: 'n1' });
@@ -377,27 +377,27 @@ const byDocument = EFFECTS.flatMap((effect) =>
   effect.live === undefined ? [] : [[effect.live, effect] as const],
 );
 
-it.concurrent.for(byParameter)('CONFIG SET %s has its effect', async ([parameter, effect]) => {
+it.concurrent.for(byParameter)('CONFIG SET %s takes effect', async ([parameter, effect]) => {
   await check(effect, async ({ ask }) => {
     expect(await ask('CONFIG', 'SET', ...parameter)).toBe('+OK\r\n');
   });
 });
 
-it.concurrent.for(byDocument)('%s has its effect in a cluster @all', async ([live, effect]) => {
+it.concurrent.for(byDocument)('%s takes effect in a cluster @all', async ([live, effect]) => {
   await check(effect, async ({ running: { node } }) => {
     Object.assign(node.settings, asPushed(live));
     node.settingsChanged();
   });
 });
 
-it('there is nothing else that can be set', () => {
+it('every runtime setting is covered', () => {
   const settable = PARAMETERS.filter(({ write }) => write !== undefined).map(({ name }) => name);
   expect(new Set(byParameter.map(([parameter]) => parameter[0]))).toEqual(new Set(settable));
   const live = Object.keys(LIVE_SETTINGS);
   expect(new Set(byDocument.map(([setting]) => setting[0]))).toEqual(new Set(live));
 });
 
-it('a value may be as large as CONFIG SET allows, whatever other limits are by default', async () => {
+it('a value may be as large as CONFIG SET allows, despite other default limits', async () => {
   await using running = await startCacheNode({ memoryBytes: 512 * MIB });
   await using client = await WireClient.to(running.port);
   const value = Buffer.alloc(130 * MIB);

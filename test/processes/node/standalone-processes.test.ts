@@ -1,5 +1,5 @@
 /**
- * A standalone node with three processes, and so two proxies on one port: its clients see one server.
+ * A standalone node with three processes has two proxies on one port. Clients see one server.
  * Its certificate is an ordinary server certificate, not that of a cluster member.
  */
 import { createHash } from 'node:crypto';
@@ -25,7 +25,7 @@ const idOf = async (client: WireClient): Promise<number> =>
 const proxyOf = async (client: WireClient): Promise<number> =>
   Math.floor((await idOf(client)) / 2 ** 32);
 
-/** The kernel picks the proxy, so this tries until it has picked another than that of `client`. */
+/** The kernel picks the proxy, so this retries until it differs from that of `client`. */
 async function clientElsewhere(client: WireClient): Promise<WireClient> {
   const taken = await proxyOf(client);
   for (let attempt = 0; attempt < 100; attempt++) {

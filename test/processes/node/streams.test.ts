@@ -1,4 +1,4 @@
-/** Streams as clients see them, beyond single replies: those are compared with redis-server's. */
+/** Stream behaviour beyond single replies, which are compared with redis-server elsewhere. */
 import { expect, test } from 'vitest';
 import { startCacheNode } from '../../harness/cache-node.ts';
 import { until } from '../../harness/until.ts';
@@ -7,7 +7,7 @@ import { WireClient, type Request } from '../../harness/wire-client.ts';
 const GROUP_READ = ['XREADGROUP', 'GROUP', 'group', 'one', 'BLOCK', '0', 'STREAMS', 'key', '>'];
 const MAKE_GROUP = ['XGROUP', 'CREATE', 'key', 'group', '$', 'MKSTREAM'];
 
-/** Sends a request that waits; resolves once it does, as one of so many, with what it is answered later. */
+/** Sends a blocking request. Resolves with the pending reply once `count` clients are blocked. */
 async function waiting(waiter: WireClient, other: WireClient, request: Request, count = 1) {
   const reply = waiter.ask(...request);
   const wanted = `blocked_clients:${count}\r\n`;
@@ -36,7 +36,7 @@ test.for<readonly [string, readonly Request[], string]>([
     [['XADD', 'key', '7', 'f', 'v']],
     '*1\r\n*2\r\n$3\r\nkey\r\n*1\r\n*2\r\n$3\r\n7-0\r\n',
   ],
-])('who waits for a group hears at once that %s', async ([, requests, answer]) => {
+])('a blocked XREADGROUP returns at once when %s', async ([, requests, answer]) => {
   await using node = await startCacheNode();
   await using waiter = await WireClient.to(node.port);
   await using other = await WireClient.to(node.port);
@@ -46,7 +46,7 @@ test.for<readonly [string, readonly Request[], string]>([
   expect(String(await reply)).toContain(answer);
 });
 
-test('each entry goes to one consumer, who has waited longest, and to all who read without a group', async () => {
+test('each entry goes to the longest-blocked consumer, and to all XREAD clients', async () => {
   await using node = await startCacheNode();
   await using other = await WireClient.to(node.port);
   await using clients = new AsyncDisposableStack();
@@ -68,7 +68,7 @@ test('each entry goes to one consumer, who has waited longest, and to all who re
   expect(String(await readers[2].reply)).toContain('2-0');
 });
 
-test('a consumer that lags behind is given what there is in parts, and holds up nobody', async () => {
+test('a lagging consumer gets its backlog in limited batches', async () => {
   await using node = await startCacheNode();
   await using client = await WireClient.to(node.port);
   await client.ask(...MAKE_GROUP);
@@ -85,7 +85,7 @@ test('a consumer that lags behind is given what there is in parts, and holds up 
     for (const id of ids) seen.add(id);
   }
   expect(seen.size).toBe(count - 1);
-  // What one has is found without what the other has.
+  // One consumer's pending entries are found without the other's.
   expect(await read('late', '0')).toEqual(last);
   expect(String(await client.ask('XPENDING', 'key', 'group', '-', '+', '9', 'late'))).toContain(
     last[0],
@@ -96,7 +96,7 @@ test('a consumer that lags behind is given what there is in parts, and holds up 
   expect(String(await client.ask('XPENDING', 'key', 'group'))).toMatch(/^\*4\r\n:1\r\n/);
 });
 
-test('a client that has read all so far misses nothing that comes between two calls', async () => {
+test('a caught-up reader misses no entries added between two calls', async () => {
   await using node = await startCacheNode();
   await using reader = await WireClient.to(node.port);
   await using writer = await WireClient.to(node.port);
@@ -110,7 +110,7 @@ test('a client that has read all so far misses nothing that comes between two ca
   })();
   let seen = 0;
   for (let reply = String(await first); seen < count * 5;) {
-    // In RESP3 a map of streams.
+    // In RESP3 the reply is a map of streams.
     expect(reply.startsWith('%1\r\n$3\r\nkey\r\n*')).toBe(true);
     const ids = reply.match(/\d+-\d+/g) ?? [];
     seen += ids.length;
@@ -121,7 +121,7 @@ test('a client that has read all so far misses nothing that comes between two ca
   expect(seen).toBe(count * 5);
 });
 
-test('subscribers hear of streams as of class t, and who watches one is not disturbed by its groups', async () => {
+test('stream events have class t, and group operations do not abort a WATCH', async () => {
   await using node = await startCacheNode({ keyspaceEvents: 'Et' });
   await using subscriber = await WireClient.to(node.port);
   await using client = await WireClient.to(node.port);
@@ -151,7 +151,7 @@ test('subscribers hear of streams as of class t, and who watches one is not dist
   ]);
 });
 
-test('scripts and transactions do not wait, and a stream that is empty stays', async () => {
+test('scripts and transactions do not block, and an empty stream still exists', async () => {
   await using node = await startCacheNode();
   await using client = await WireClient.to(node.port);
   await client.ask('XADD', 'key', 'MAXLEN', '0', '1', 'f', 'v');

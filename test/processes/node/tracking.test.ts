@@ -1,4 +1,4 @@
-/** Client-side caching: who is told of which change, when, and how often. */
+/** Client-side caching: which clients get which invalidations, when, and how often. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { startCacheNode, type RunningNode } from '../../harness/cache-node.ts';
@@ -28,7 +28,7 @@ async function tracker(...options: Argument[]): Promise<WireClient> {
   return client;
 }
 
-/** What the client was told since it was last asked, after a round trip on its connection. */
+/** The keys invalidated since the last call, after a round trip on the client's connection. */
 async function reported(client: WireClient): Promise<string[]> {
   await client.ask('PING');
   return client.pushes.splice(0).map(keyOf);
@@ -42,8 +42,8 @@ function keyOf(push: Buffer): string {
   return match[2] === undefined ? match[1] : '(all)';
 }
 
-describe('tracking by what was read', () => {
-  it('tells once, of keys that were read, for every way to change one', async () => {
+describe('default tracking mode', () => {
+  it('invalidates a read key once, for every kind of write', async () => {
     await using reader = await tracker();
     const changes: ReadonlyArray<readonly Argument[]> = [
       ['SET', 'k', 'v2'],
@@ -76,7 +76,7 @@ describe('tracking by what was read', () => {
     }
   });
 
-  it('does not tell of keys that were not read, or after tracking is off', async () => {
+  it('does not invalidate unread keys, or any after tracking is turned off', async () => {
     await using reader = await tracker();
     await reader.exchange([
       ['GET', 'a'],
@@ -92,7 +92,7 @@ describe('tracking by what was read', () => {
     expect(await reported(reader)).toEqual([]);
   });
 
-  it('tells the writer itself, after its reply, unless it said NOLOOP', async () => {
+  it('notifies the writer itself after its reply, unless NOLOOP is set', async () => {
     await using own = await tracker();
     await own.ask('GET', 'k');
     expect(String(await own.ask('SET', 'k', '1'))).toBe('+OK\r\n');
@@ -103,9 +103,9 @@ describe('tracking by what was read', () => {
     expect(await reported(quiet)).toEqual([]);
   });
 
-  it('tells of keys that expire or are flushed', async () => {
+  it('invalidates keys that expire or are flushed', async () => {
     await using reader = await tracker();
-    // On a busy machine one may be gone before it is read.
+    // On a busy machine the key may expire before it is read.
     let short = '';
     for (let ms = 20, isRead = false; !isRead; ms *= 2) {
       short = `for ${ms} ms`;
@@ -126,7 +126,7 @@ describe('tracking by what was read', () => {
     expect(await reported(quiet)).toEqual(['(all)']);
   });
 
-  it('OPTIN tracks the command after CLIENT CACHING YES alone', async () => {
+  it('OPTIN tracks only the command after CLIENT CACHING YES', async () => {
     await using reader = await tracker('OPTIN');
     await reader.exchange([
       ['GET', 'a'],
@@ -138,7 +138,7 @@ describe('tracking by what was read', () => {
     expect(await reported(reader)).toEqual(['b']);
   });
 
-  it('OPTOUT leaves out the command after CLIENT CACHING NO alone', async () => {
+  it('OPTOUT skips only the command after CLIENT CACHING NO', async () => {
     await using reader = await tracker('OPTOUT');
     await reader.exchange([
       ['CLIENT', 'CACHING', 'NO'],
@@ -149,14 +149,14 @@ describe('tracking by what was read', () => {
     expect(await reported(reader)).toEqual(['b']);
   });
 
-  it('keeps its table bounded, by telling of keys as if they had changed', async () => {
+  it('limits the size of its table by invalidating keys early', async () => {
     await using reader = await tracker();
     for (let i = 0; i < 300; i++) await reader.ask('GET', `key:${i}`);
     expect(running.node.tracking.keys).toBeLessThanOrEqual(100);
     expect((await reported(reader)).length).toBe(200);
   });
 
-  it('tells of keys that leave its table also who does not hear of its own changes', async () => {
+  it('invalidates keys evicted from its table for NOLOOP clients too', async () => {
     await using reader = await tracker('NOLOOP');
     const keys = Array.from({ length: 150 }, (_, i) => `key:${i}`);
     for (const key of keys) await reader.ask('GET', key);
@@ -164,7 +164,7 @@ describe('tracking by what was read', () => {
     expect((await reported(reader)).toSorted()).toEqual(keys.toSorted());
   });
 
-  it('tells of a key that is too long to be kept as soon as it is read', async () => {
+  it('invalidates a key that is too long to track as soon as it is read', async () => {
     await using reader = await tracker();
     const keys = Array.from({ length: 20 }, (_, i) => 'k'.repeat(20_000) + String(i));
     await reader.ask('GET', keys[0]);
@@ -175,7 +175,7 @@ describe('tracking by what was read', () => {
     expect((await reported(reader)).toSorted()).toEqual(shorter.toSorted());
   });
 
-  it('forgets clients that have gone', async () => {
+  it('removes disconnected clients', async () => {
     const reader = await tracker();
     await reader.ask('GET', 'k');
     await reader[Symbol.asyncDispose]();
@@ -185,7 +185,7 @@ describe('tracking by what was read', () => {
 });
 
 describe('tracking by prefix', () => {
-  it('tells of every key with one of the prefixes, whoever read it', async () => {
+  it('invalidates every key with a matching prefix, whether read or not', async () => {
     await using reader = await tracker('BCAST', 'PREFIX', 'user:', 'PREFIX', 'item:');
     await writer.exchange([
       ['SET', 'user:1', 'a'],
@@ -196,14 +196,14 @@ describe('tracking by prefix', () => {
     expect(await reported(reader)).toEqual(['user:1', 'item:9', 'user:1']);
   });
 
-  it('tells of every key where no prefix was given', async () => {
+  it('invalidates every key if no prefix is given', async () => {
     await using reader = await tracker('BCAST');
     await writer.ask('SET', 'anything', 'a');
     expect(await reported(reader)).toEqual(['anything']);
   });
 });
 
-it('all that a command or a transaction changes is told at once', async () => {
+it('a command or transaction sends all its invalidations in one push', async () => {
   await using reader = await tracker('BCAST', 'PREFIX', 'a');
   await writer.exchange([
     ['MSET', 'a1', '', 'b', '', 'a2', ''],
@@ -219,7 +219,7 @@ it('all that a command or a transaction changes is told at once', async () => {
   ]);
 });
 
-it('tells whoever had another client told that this one is gone, as soon as it has said QUIT', async () => {
+it('sends tracking-redir-broken as soon as the redirect target has sent QUIT', async () => {
   await using listener = await WireClient.to(running.port);
   const id = String(await listener.ask('CLIENT', 'ID')).slice(1, -2);
   await using reader = await tracker('REDIRECT', id);
@@ -230,7 +230,7 @@ it('tells whoever had another client told that this one is gone, as soon as it h
   expect(reader.pushes.map(String)).toEqual([`>2\r\n$21\r\ntracking-redir-broken\r\n:${id}\r\n`]);
 });
 
-describe('what tracking refuses', () => {
+describe('CLIENT TRACKING refuses', () => {
   it.each([
     [['PREFIX', 'a'], /PREFIX option requires BCAST/],
     [['BCAST', 'OPTIN'], /not compatible with BCAST/],

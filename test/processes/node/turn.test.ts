@@ -1,4 +1,4 @@
-/** What clients that are ready at the same time get: what was sent is gathered, and each gets its own. */
+/** Requests from clients that are ready at once are batched, and each gets its own replies. */
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
@@ -20,11 +20,11 @@ interface Step {
 const step: fc.Arbitrary<Step> = fc.record({
   name: fc.constantFrom('SET', 'GET', 'APPEND', 'DEL', 'PING'),
   key: fc.nat(KEYS - 1),
-  // Most pieces are gathered; some are too long for it, and some do not come in one.
+  // Most reads are batched; some are too long for that, and some arrive in several parts.
   length: fc.oneof({ weight: 9, arbitrary: fc.nat(200) }, fc.constantFrom(5000, 150_000)),
 });
 
-/** Keys of one client, as they should be. */
+/** The expected state of one client's keys. */
 class Model {
   readonly #client: number;
   readonly #values = new Map<number, string>();
@@ -53,13 +53,13 @@ class Model {
   }
 }
 
-describe('clients that are ready together', () => {
+describe('clients that are ready at the same time', () => {
   it('each get their own replies, whatever the others send', async () => {
     await using running = await startCacheNode();
     const clients = await Promise.all(
       Array.from({ length: CLIENTS }, async () => WireClient.to(running.port)),
     );
-    // There are so many keys that the node looks ahead for them.
+    // Enough keys for the node to use prefetching.
     const fill = Array.from({ length: 64 }, (_, index) => ['SET', `f${index}`, 'x'.repeat(65_536)]);
     await clients[0].exchange(fill);
     await fc.assert(
@@ -89,7 +89,7 @@ describe('clients that are ready together', () => {
     await Promise.all(clients.map(async (client) => client[Symbol.asyncDispose]()));
   });
 
-  it('get the replies to what they sent before they ended their side', async () => {
+  it('get the replies to requests sent before a half-close', async () => {
     await using running = await startCacheNode();
     const ask = async (value: number): Promise<string> => {
       const socket = connect({ host: '127.0.0.1', port: running.port, allowHalfOpen: true });

@@ -1,4 +1,4 @@
-/** A user sees and changes what its rules allow, by whatever command: over the whole command table. */
+/** A user can read and change only what its ACL rules allow, across the whole command table. */
 import assert from 'node:assert';
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -11,9 +11,9 @@ import { startProxiedCluster, type ProxiedCluster } from '../../harness/proxied-
 import { until } from '../../harness/until.ts';
 import { WireClient } from '../../harness/wire-client.ts';
 
-/** One node, and a proxy before it. */
+/** One node behind a proxy. */
 let proxied: ProxiedCluster;
-/** At the node. */
+/** Connected directly to the node. */
 let admin: WireClient;
 
 function userOf(name: string, rules: string, tenant = 'default'): User {
@@ -50,7 +50,7 @@ afterAll(async () => {
   await proxied[Symbol.asyncDispose]();
 });
 
-/** Never a part of a request: whoever reads it was told by the node. */
+/** Never part of a request, so its appearance in a reply is a leak. */
 const HIDDEN = 'hidden';
 const VALUE = 'classified';
 /** All keys are in one slot, so that a request may have several. */
@@ -68,7 +68,7 @@ async function fillForeign(): Promise<void> {
   ]);
 }
 
-/** All that there is to know of the keys that are not the user's. */
+/** The full state of the keys that the user may not access. */
 async function foreignState(): Promise<string> {
   const questions = [
     ...FOREIGN.map((key) => ['GET', key]),
@@ -82,11 +82,11 @@ async function foreignState(): Promise<string> {
   return Buffer.concat(await admin.exchange(questions)).toString('latin1');
 }
 
-/** They silence the connection, hold up all clients, or wait. */
+/** These suppress replies, stall all clients, or block. */
 const LEFT_OUT =
   /^(client\|(reply|pause|unpause)|debug|shutdown|quit|reset|hello|auth|wait|multi|exec|discard)/;
 
-/** A request as its syntax has it, which waits for a moment at most. */
+/** A syntactically valid blocking request with a very short timeout. */
 function waitingRequest({ fullName, spec }: Command): fc.Arbitrary<string[]> {
   const words = spec.syntax
     .replaceAll(/ ?\[[^[\]]*\]/g, '')
@@ -102,7 +102,7 @@ function waitingRequest({ fullName, spec }: Command): fc.Arbitrary<string[]> {
 }
 
 it.each(['a node', 'a proxy'])(
-  'no command at %s shows or changes what the rules do not allow',
+  'no command on %s reads or changes what the rules forbid',
   async (place) => {
     await push(userOf('bob', '+@all ~ok:* &ok:*'));
     const [node] = proxied.cluster.nodes;
@@ -162,7 +162,7 @@ it.each(['a node', 'a proxy'])(
 );
 
 describe('a user', () => {
-  it('may do what one of its sets of rules allows as a whole', async () => {
+  it('may run a command only if a single selector allows all of it', async () => {
     await push(userOf('amy', '+@read ~a:* %W~w:* (+incr ~n:*)', 'default'));
     await using amy = await loggedIn('amy');
     await admin.exchange([
@@ -181,7 +181,7 @@ describe('a user', () => {
     expect(await ask('GET n:1')).toBe('-NOPERM No permissions to access a key');
   });
 
-  it.each(['a node', 'a proxy'])('is shown at %s its own keys alone', async (place) => {
+  it.each(['a node', 'a proxy'])('sees only its own keys on %s', async (place) => {
     await push(userOf('sue', '+@all ~ok:*'));
     await using sue = await loggedIn('sue', place === 'a proxy' ? proxied.port : nodePort());
     await fillForeign();
@@ -200,7 +200,7 @@ describe('a user', () => {
     expect(reported).not.toContain('no:');
   });
 
-  it('may not have its result stored elsewhere, however it says so', async () => {
+  it('may not SORT STORE into a forbidden key, in any argument order', async () => {
     await push(userOf('ann', '+@all ~ok:*'));
     await using ann = await loggedIn('ann');
     const [own, other] = OWN;
@@ -215,7 +215,7 @@ describe('a user', () => {
     expect(await sort('STORE', other)).toBe(':2\r\n');
   });
 
-  it('gets new rules at once, and its connections end with it', async () => {
+  it('gets new rules at once, and is disconnected when deleted', async () => {
     await push(userOf('eve', '+get +multi +exec ~*'));
     await using eve = await loggedIn('eve');
     expect(String(await eve.ask('MULTI'))).toBe('+OK\r\n');
@@ -226,7 +226,7 @@ describe('a user', () => {
     await until('the connection is closed', () => eve.isClosed);
   });
 
-  it.each(['a node', 'a proxy'])('hears at %s of its own keys alone', async (place) => {
+  it.each(['a node', 'a proxy'])('is notified on %s only of its own keys', async (place) => {
     await push(userOf('dan', '+@all ~d:* &*'));
     await using dan = await loggedIn('dan', place === 'a proxy' ? proxied.port : nodePort());
     await dan.ask('CLIENT', 'TRACKING', 'ON', 'BCAST');
@@ -239,12 +239,12 @@ describe('a user', () => {
     ]);
     const reported = (): string => Buffer.concat(dan.pushes).toString();
     await expect.poll(reported).toContain('d:1');
-    // Events and tracked keys come by ways of their own.
+    // Keyspace events and invalidations arrive by separate paths.
     await new Promise((resolve) => setTimeout(resolve, 200));
     expect(reported()).not.toContain('x:1');
   });
 
-  it('is told to tools as Redis does', async () => {
+  it('is reported by ACL commands in the format of Redis', async () => {
     await push(userOf('kim', '+@read -keys ~k:* &news:*'), userOf('off', 'off +@all ~*'));
     const ask = async (line: string) => String(await admin.ask(...line.split(' ')));
     expect(await ask('ACL LIST')).toMatch(
@@ -263,14 +263,14 @@ describe('a user', () => {
   });
 });
 
-it('a new cluster serves other machines once its first tenant has a secret', async () => {
+it('a new cluster serves remote clients only once the default tenant has a secret', async () => {
   const { leader, nodes } = proxied.cluster;
   const known = new Set(nodes[0].sessions.keys());
   await using stranger = await WireClient.to(nodePort());
   await stranger.ask('PING');
   const session = [...nodes[0].sessions.values()].find(({ id }) => !known.has(id));
   assert(session !== undefined);
-  // As if it had come from there.
+  // Pretend that the connection comes from another machine.
   Object.defineProperty(session.connection, 'remote', { value: { host: '10.0.0.9', port: 1 } });
   const says = async (pattern: RegExp) => {
     await expect.poll(async () => String(await stranger.ask('GET', 'x'))).toMatch(pattern);

@@ -1,4 +1,4 @@
-/** Warm restarts of real processes. src/sim/worlds/warm-restart has the crashes and the disk faults. */
+/** Warm restarts of real processes. src/sim/worlds/warm-restart covers crashes and disk faults. */
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, truncateSync } from 'node:fs';
@@ -18,7 +18,7 @@ const SAMPLE_KEYS = 66;
 const root = mkdtempSync(join(tmpdir(), 'cachectl-warm-'));
 afterAll(() => rmSync(root, { recursive: true }));
 
-/** A standalone node, over all its starts. */
+/** A standalone node across restarts. */
 class Node implements AsyncDisposable {
   readonly directory = join(mkdtempSync(join(root, 'node-')), 'my data');
   readonly file = join(this.directory, 'data.warm');
@@ -29,7 +29,7 @@ class Node implements AsyncDisposable {
     return this.#client ?? expect.unreachable('the node was not started');
   }
 
-  /** Each start has other ports. */
+  /** Each start uses new ports. */
   async spawn(...flags: string[]): Promise<{ port: number; started: Started }> {
     const port = await freePorts([0, 1, 2, 3, 4]);
     const isWarm = flags.includes('--no-warm-restart') ? [] : ['--warm-restart'];
@@ -102,7 +102,7 @@ describe('a standalone node', () => {
     expect(await stop(started)).toContain('starting empty, because no clean stop');
   });
 
-  test('saves at SHUTDOWN unless told not to, and discards what it does not load @all', async () => {
+  test('saves on SHUTDOWN unless NOSAVE, and deletes a file that it does not load @all', async () => {
     await using node = new Node();
     const shutDown = async (started: Started, ...words: string[]): Promise<void> => {
       await node.ask('SET', 'key', 'old');
@@ -136,7 +136,7 @@ describe('a standalone node', () => {
     expect(log).toContain('the data was not saved');
   });
 
-  test('keeps its file while it cannot start, and all keys of a full memory @all', async () => {
+  test('keeps its file after failed starts, and restores a full node @all', async () => {
     await using node = new Node();
     const flags = ['--policy', 'noeviction', '--memory'];
     let started = await node.start(...flags, '24mb');
@@ -179,7 +179,7 @@ describe('a standalone node', () => {
     expect(await statusOf('/readyz')).toBe(200);
   });
 
-  test('takes another number of processes, unless keys or libraries would be lost @all', async () => {
+  test('accepts a new process count, unless keys or libraries would be lost @all', async () => {
     await using node = new Node();
     const part = join(node.directory, 'processes', 'p1');
     mkdirSync(part, { recursive: true });
@@ -202,7 +202,7 @@ describe('a standalone node', () => {
     expect(await node.refuse('--processes', '2')).toContain('saved with --processes 1');
   });
 
-  test('with several processes keeps its data, and takes a new policy @all', async () => {
+  test('with several processes keeps its data, and accepts a new policy @all', async () => {
     await using node = new Node();
     const flags = ['--processes', '2', '--memory', '128mb'];
     let started = await node.start(...flags);

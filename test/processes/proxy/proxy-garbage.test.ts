@@ -1,4 +1,4 @@
-/** Nodes that answer what is no answer, or nothing: it costs whoever has asked, and nobody else. */
+/** A node that sends garbage, or nothing, affects only the client that made the request. */
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { slotOfKey } from '../../../src/model/index.ts';
@@ -21,7 +21,7 @@ afterAll(async () => {
 
 const KEYS = Array.from({ length: 20 }, (_, index) => `key:${index}`);
 
-/** What a client asks, and a word of what a node is asked for it. */
+/** A client's requests, and a word that identifies the resulting request to a node. */
 const QUESTIONS: ReadonlyArray<readonly [word: string, ...requests: Request[]]> = [
   ['GET', ['GET', 'key:1']],
   ['MGET', ['MGET', ...KEYS]],
@@ -68,7 +68,7 @@ const answer = fc.oneof(
   },
 );
 
-test('whatever a node answers, its client gets one reply for each request, or is let go', async () => {
+test('whatever a node sends, the client gets one reply per request or is disconnected', async () => {
   await using witness = await WireClient.to(proxied.port);
   await witness.exchange(KEYS.map((key) => ['SET', key, key]));
   const property = fc.asyncProperty(
@@ -93,7 +93,7 @@ function primaryOf(key: string): string | null | undefined {
   return map?.shards[shardBySlot[slotOfKey(bytes, 0, bytes.length)]].primary;
 }
 
-test('nodes are asked once for what is about all keys, though one of them did not serve at first', async () => {
+test('a fan-out command runs once on each node, even if one refuses it at first', async () => {
   const name = Buffer.from('dbsize');
   const calls = (): number[] =>
     proxied.cluster.nodes.map(({ table }) => table.find(name, 0, name.length)?.calls ?? 0);
@@ -107,7 +107,7 @@ test('nodes are asked once for what is about all keys, though one of them did no
   expect(calls()).toEqual(before.map((count) => count + 1));
 });
 
-test('a node that stands still has the proxy keep no more than it may, and holds up nobody else', async () => {
+test("a stalled node cannot exhaust the proxy's memory or block other clients", async () => {
   const [stuck] = KEYS;
   const other = KEYS.find((key) => primaryOf(key) !== primaryOf(stuck)) ?? '';
   network.garble({ word: stuck, answer: new Uint8Array(0), end: 'silence' });

@@ -1,4 +1,4 @@
-/** Clients of a proxy share its connections to the nodes. None of them may notice that. */
+/** A proxy's clients share its connections to the nodes, which must be invisible to them. */
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { connect } from 'node:net';
@@ -50,7 +50,7 @@ function blockedBy(reason: string): number {
   return sessions.filter(({ blocked }) => blocked?.reason === reason).length;
 }
 
-/** All shards go to other nodes, without their data. */
+/** Moves all shards to other nodes, without their data. */
 function moveAll(): void {
   epoch++;
   proxied.cluster.leader.pushMap(roundRobin(proxied.cluster, epoch, epoch));
@@ -62,7 +62,7 @@ async function untilMoved(): Promise<void> {
 }
 
 describe('a slow command', () => {
-  test('with an endless reply delays no other client, and ends with its own', async () => {
+  test('with an endless reply delays no other client, and stops on disconnect', async () => {
     await using other = await open();
     await other.ask('SADD', '{s}et', 'a', 'b');
     const slow = connect({ host: '127.0.0.1', port: proxied.port });
@@ -98,7 +98,7 @@ describe('a slow command', () => {
 
 describe('a blocking command', () => {
   test.each([[[]], [[['SET', 'first', '1']]]])(
-    'ends at the node when its client has sent all that it will, after %j',
+    'is cancelled on the node when its client half-closes, after %j',
     async (earlier) => {
       await using client = await open();
       const socket = connect({ host: '127.0.0.1', port: proxied.port, allowHalfOpen: true });
@@ -109,7 +109,7 @@ describe('a blocking command', () => {
     },
   );
 
-  test('still gives such a client the element that is there', async () => {
+  test('still returns an available element to a half-closed client', async () => {
     const socket = connect({ host: '127.0.0.1', port: proxied.port, allowHalfOpen: true });
     socket.end('RPUSH ready job\r\nBLPOP ready 0\r\n');
     expect(await text(socket)).toBe(':1\r\n*2\r\n$5\r\nready\r\n$3\r\njob\r\n');
@@ -140,7 +140,7 @@ describe('a script', () => {
     ],
   };
 
-  test.each(Object.keys(WAYS))('that EVAL has sent is known to all nodes: %s', async (way) => {
+  test.each(Object.keys(WAYS))('sent with EVAL is known to all nodes: %s', async (way) => {
     await using client = await open();
     const script = `return 7 -- ${way}`;
     await client.ask('EVAL', script, '1', 'a');
@@ -152,7 +152,7 @@ describe('a script', () => {
     expect(await last(client, ...WAYS[way](digestOf(script), 'a'))).toContain('NOSCRIPT');
   });
 
-  test('is sent along while its shard moves', async () => {
+  test('is found by EVALSHA while its shard moves', async () => {
     await using client = await open();
     for (const round of range(20)) {
       const script = `return ${round}`;
@@ -202,7 +202,7 @@ describe('a transaction', () => {
     expect(String(await other.ask('EXISTS', 'placed'))).toBe(':0\r\n');
   });
 
-  test('selects a database for its own client alone', async () => {
+  test('selects a database only for its own client', async () => {
     await using client = await open();
     await using other = await open();
     const set = (value: string): Request => ['SET', 'selected', value];
@@ -271,7 +271,7 @@ describe('a user', () => {
     return client;
   }
 
-  test('needs no right to what the proxy sends by itself, and gains none', async () => {
+  test("needs no permission for the proxy's internal commands, and gains none", async () => {
     await using admin = await open();
     const script = "return redis.call('DBSIZE')";
     await admin.exchange([
@@ -309,7 +309,7 @@ describe('a user', () => {
     );
   });
 
-  test('who could do anything loses its blocked command with the right to it', async () => {
+  test('with full access has its blocked command fail when access is revoked', async () => {
     await using client = await loginWith('+@all ~* &*');
     const popped = client.ask('BLPOP', 'revoked', '0');
     await expect.poll(() => blockedBy('key')).toBe(1);
@@ -321,7 +321,7 @@ describe('a user', () => {
 describe('SCAN', () => {
   const names = range(3000).map((index) => `scanned:${index}`);
 
-  /** @param between done after each call */
+  /** @param between runs after each call */
   async function scanAll(client: WireClient, between = async (): Promise<void> => {}) {
     const found: string[] = [];
     let cursor = '0';
@@ -343,7 +343,7 @@ describe('SCAN', () => {
     expect(callsOf('clusterscan') - before).toBeLessThan(names.length / 100 + 10);
   });
 
-  test('finds all keys though their shards change nodes between its calls', async () => {
+  test('finds all keys even if shards move between calls', async () => {
     await using client = await open();
     let calls = 0;
     const found = await scanAll(client, async () => {
@@ -437,7 +437,7 @@ test('SLOWLOG GET returns as many entries as it is asked for', async () => {
   expect(headers).toEqual(['*1', '*10']);
 });
 
-test.each([5.2, 6, 7.9])('a value of %d MiB passes in each way', async (mebibytes) => {
+test.each([5.2, 6, 7.9])('a value of %d MiB passes through every write path', async (mebibytes) => {
   await using client = await open();
   const value = Buffer.alloc(Math.floor(mebibytes * 1024 ** 2), '$');
   const script = "return redis.call('SET', KEYS[1], ARGV[1])";

@@ -1,4 +1,4 @@
-/** What a proxy tells its clients unasked, and what it knows of keys without asking. */
+/** A proxy's push messages to its clients, and its cache of hot keys. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startProxiedCluster, type ProxiedCluster } from '../../harness/proxied-cluster.ts';
 import { WireClient, type Request } from '../../harness/wire-client.ts';
@@ -18,14 +18,14 @@ afterAll(async () => {
   await proxied[Symbol.asyncDispose]();
 });
 
-/** What was pushed to the client so far. */
+/** The pushes that the client has received so far. */
 async function pushesOf(client: WireClient): Promise<string> {
   await client.ask('PING');
   return client.pushes.map(String).join('');
 }
 
 describe('CLIENT TRACKING', () => {
-  test('a client hears of changes to what it has read, and of nothing else', async () => {
+  test('a client gets invalidations only for keys that it has read', async () => {
     await using client = await WireClient.to(proxied.port);
     await using other = await WireClient.to(proxied.cluster.nodes[0].address.port);
     await using writer = await WireClient.to(proxied.port);
@@ -43,7 +43,7 @@ describe('CLIENT TRACKING', () => {
     expect(await pushesOf(other)).toBe('');
   });
 
-  test('with BCAST it hears of all keys that begin so', async () => {
+  test('BCAST invalidates all keys with the prefix', async () => {
     await using client = await WireClient.to(proxied.port);
     await using writer = await WireClient.to(proxied.port);
     const replies = await client.exchange([
@@ -61,7 +61,7 @@ describe('CLIENT TRACKING', () => {
   });
 });
 
-test('events of keys come from all nodes', async () => {
+test('keyspace events arrive from all nodes', async () => {
   await using client = await WireClient.to(proxied.port);
   await using writer = await WireClient.to(proxied.port);
   await client.ask('HELLO', '3');
@@ -86,7 +86,7 @@ test('PUBSUB counts the subscribers of nodes and proxies', async () => {
   expect(String(await client.ask('PUBSUB', 'CHANNELS', 'count*'))).toBe('*1\r\n$7\r\ncounted\r\n');
 });
 
-test('a key that many read is answered from memory, and never older than its client knows', async () => {
+test("a hot key is served from the proxy's cache, and is fresh after a proxied write", async () => {
   await using client = await WireClient.to(proxied.port);
   await using other = await WireClient.to(proxied.port);
   const nearReads = (): number => proxied.node.proxyHook?.counts.nearReads ?? 0;
@@ -108,7 +108,7 @@ test('a key that many read is answered from memory, and never older than its cli
     )
     .toBeGreaterThan(2000);
   for (let round = 1; round <= 100; round++) {
-    // By the proxy, seen at once by all of its clients.
+    // A write through the proxy is visible to all of its clients at once.
     await (round % 2 === 0 ? client : other).ask('SET', 'hot', `${round}`);
     expect(await read()).toBe(`${round}`);
   }
@@ -132,7 +132,7 @@ test.each<[string, Request[], string]>([
   expect(String((await client.exchange([...writes, ['GET', 'hot']])).at(-1))).toBe(expected);
 });
 
-test('what is changed past the proxy is seen a moment later', async () => {
+test('a write that bypasses the proxy becomes visible shortly afterwards', async () => {
   await using client = await WireClient.to(proxied.port);
   const name = '{hot}2';
   const { nodes } = proxied.cluster;
@@ -158,7 +158,7 @@ test('what is changed past the proxy is seen a moment later', async () => {
   await Promise.all(clients.map(async (it) => it[Symbol.asyncDispose]()));
 });
 
-test('a proxy that ends answers what was asked, and lets go of its clients', async () => {
+test('a draining proxy answers in-flight requests, then disconnects its clients', async () => {
   await using client = await WireClient.to(proxied.port);
   await using patient = await WireClient.to(proxied.port);
   const counted = patient.ask('WAIT', '9', '500');

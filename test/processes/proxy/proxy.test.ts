@@ -1,4 +1,4 @@
-/** A proxy before three nodes: to its clients it is a single server. */
+/** A proxy in front of three nodes, which its clients see as a single server. */
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import fc from 'fast-check';
@@ -35,7 +35,7 @@ const key = fc.constantFrom(...KEYS);
 const keys = fc.array(key, { minLength: 1, maxLength: 6 });
 const value = fc.oneof(
   fc.string({ unit: 'grapheme-ascii', maxLength: 40 }),
-  // Longer than what is passed on in one piece.
+  // Longer than one forwarded chunk.
   fc.integer({ min: 1, max: 200_000 }).map((length) => 'x'.repeat(length)),
 );
 const request = fc.oneof(
@@ -92,7 +92,7 @@ function answer(
   }
 }
 
-test('each request has its reply, in order, whatever is asked together', async () => {
+test('any pipeline gets one reply per request, in order', async () => {
   await using client = await WireClient.to(proxied.port);
   await fc.assert(
     fc.asyncProperty(fc.array(request, { minLength: 1, maxLength: 40 }), async (requests) => {
@@ -106,7 +106,7 @@ test('each request has its reply, in order, whatever is asked together', async (
   );
 });
 
-test('a request whose keys are not as they must be is told so, wherever its words would be', async () => {
+test('a request with malformed key arguments gets ERR, whichever slot they hash to', async () => {
   await using client = await WireClient.to(proxied.port);
   for (const word of KEYS) {
     for (const words of [
@@ -124,7 +124,7 @@ test('a request whose keys are not as they must be is told so, wherever its word
   }
 });
 
-test('whoever comes before the proxy has a map waits for it', async () => {
+test('requests that arrive before the proxy has a map wait for it', async () => {
   const early: string[] = [];
   await using late = await startProxiedCluster(3, {}, undefined, async (port) => {
     const client = await WireClient.to(port);
@@ -136,7 +136,7 @@ test('whoever comes before the proxy has a map waits for it', async () => {
   expect(String(await client.ask('DBSIZE'))).toBe(`:${KEYS.length}\r\n`);
 });
 
-test('a transaction that comes before is one of the namespace where clients begin', async () => {
+test('a transaction sent before the first map runs in the entry namespace', async () => {
   const early: string[] = [];
   const beforeMap = async (port: number): Promise<void> => {
     const client = await WireClient.to(port);
@@ -151,7 +151,7 @@ test('a transaction that comes before is one of the namespace where clients begi
   await expect.poll(() => early.at(-1)).toBe(`*${KEYS.length}\r\n${'+OK\r\n'.repeat(KEYS.length)}`);
 });
 
-test('no client gets what another has asked for', async () => {
+test("no client gets another client's replies", async () => {
   const clients = await Promise.all(
     Array.from({ length: 20 }, async () => WireClient.to(proxied.port)),
   );
@@ -174,13 +174,13 @@ test('no client gets what another has asked for', async () => {
 });
 
 let epoch = 2;
-/** All shards go to other nodes. */
+/** Moves all shards to other nodes. */
 function moveAll(): void {
   epoch++;
   proxied.cluster.leader.pushMap(roundRobin(proxied.cluster, epoch, epoch));
 }
 
-test('requests for a shard that moves wait, and none fails or overtakes another', async () => {
+test('requests for a moving shard wait, and none fails or is reordered', async () => {
   await using client = await WireClient.to(proxied.port);
   const counters = KEYS.map((name) => `counter:${name}`);
   const ask = async (round: number): Promise<void> => {
@@ -188,7 +188,7 @@ test('requests for a shard that moves wait, and none fails or overtakes another'
       ...counters.map((name) => ['SET', name, `${round}`]),
       ...counters.map((name) => ['INCR', name]),
     ]);
-    // Where a shard began empty at its new primary, its counter does so, too.
+    // If a shard starts empty on its new primary, its counter restarts too.
     const words = replies.map(String);
     expect(words.filter((word) => word.startsWith('-'))).toEqual([]);
     expect(
@@ -201,8 +201,8 @@ test('requests for a shard that moves wait, and none fails or overtakes another'
   }
 });
 
-describe('what needs more than a request and a reply', () => {
-  test('a transaction is carried out where its keys are, and refused where they are apart', async () => {
+describe('stateful and multi-step commands', () => {
+  test('a transaction runs on the node with its keys, and is refused across slots', async () => {
     await using client = await WireClient.to(proxied.port);
     const replies = await client.exchange([
       ['MULTI'],
@@ -239,7 +239,7 @@ describe('what needs more than a request and a reply', () => {
     expect(String((await client.exchange(transaction)).at(-1))).toBe('*1\r\n+OK\r\n');
   });
 
-  test('a transaction fails if its watched key has gone to another node, and then goes there', async () => {
+  test('a transaction aborts if its watched key has moved, and a retry succeeds', async () => {
     await using client = await WireClient.to(proxied.port);
     const transaction = [['MULTI'], ['SET', '{w}b', 'mine'], ['EXEC']];
     for (let round = 0; round < 3; round++) {
@@ -252,7 +252,7 @@ describe('what needs more than a request and a reply', () => {
     }
   });
 
-  test('what a client has sent is answered though it ends its side then', async () => {
+  test('requests are answered even if the client then half-closes', async () => {
     const requests = [['SET', 'fin', '1'], ['DBSIZE'], ...KEYS.map((name) => ['SET', name, 'fin'])];
     const bytes = encodeAll(Array.from({ length: 200 }, () => requests).flat());
     const socket = connect({ host: '127.0.0.1', port: proxied.port, allowHalfOpen: true });
@@ -261,7 +261,7 @@ describe('what needs more than a request and a reply', () => {
     expect(replies.match(/\r\n/g)).toHaveLength(200 * requests.length);
   });
 
-  test('who waits for replicas holds up nobody else', async () => {
+  test('a client blocked in WAIT does not stall others', async () => {
     await using patient = await WireClient.to(proxied.port);
     await using client = await WireClient.to(proxied.port);
     const waited = patient.ask('WAIT', '9', '0');
@@ -271,7 +271,7 @@ describe('what needs more than a request and a reply', () => {
     expect(String(await client.ask('WAIT', '0', '10'))).toBe(':0\r\n');
   });
 
-  test('who waits for an element holds up nobody else, and gets it', async () => {
+  test('clients blocked in BLPOP do not stall others, and get their elements', async () => {
     const waiting = await Promise.all(KEYS.map(async () => WireClient.to(proxied.port)));
     const popped = waiting.map(async (it, index) => it.ask('BLPOP', `list:${KEYS[index]}`, '0'));
     await using client = await WireClient.to(proxied.port);
@@ -287,7 +287,7 @@ describe('what needs more than a request and a reply', () => {
     await Promise.all(waiting.map(async (it) => it[Symbol.asyncDispose]()));
   });
 
-  test('who waited for an element and is gone takes none', async () => {
+  test('a client that disconnects during BLPOP consumes no element', async () => {
     await using client = await WireClient.to(proxied.port);
     const worker = await WireClient.to(proxied.port);
     await worker.ask('CLIENT', 'SETNAME', 'worker');
@@ -299,7 +299,7 @@ describe('what needs more than a request and a reply', () => {
       'the worker is gone',
       async () => !String(await client.ask('CLIENT', 'LIST')).includes('name=worker'),
     );
-    // The node hears of it by another connection.
+    // The node learns of the disconnect on a different connection.
     await expect
       .poll(async () =>
         String(
@@ -314,14 +314,14 @@ describe('what needs more than a request and a reply', () => {
       .toBe('$1\r\n1\r\n');
   });
 
-  test('a script that answers with an error is carried out once', async () => {
+  test('a script that returns a retryable error is executed only once', async () => {
     await using client = await WireClient.to(proxied.port);
     const script = "redis.call('INCR', KEYS[1]) return redis.error_reply('TRYAGAIN later')";
     expect(String(await client.ask('EVAL', script, '1', 'once'))).toMatch(/^-TRYAGAIN later/);
     expect(String(await client.ask('GET', 'once'))).toBe('$1\r\n1\r\n');
   });
 
-  test('requests keep their order though their client wants no replies', async () => {
+  test('requests keep their order with CLIENT REPLY OFF', async () => {
     await using client = await WireClient.to(proxied.port);
     for (let round = 0; round < 20; round++) {
       const replies = await client.exchangeBytes(
@@ -361,7 +361,7 @@ describe('what needs more than a request and a reply', () => {
     expect(replies.map(String)).toEqual(names.map(() => ':1\r\n'));
   });
 
-  test('patterns count that clients subscribe to, and none of the proxy itself', async () => {
+  test("PUBSUB counts client patterns, but not the proxy's own subscriptions", async () => {
     await using listener = await WireClient.to(proxied.port);
     await using client = await WireClient.to(proxied.port);
     await listener.askAll('PSUBSCRIBE', '__key*__:*', 'other*');
@@ -388,7 +388,7 @@ describe('what needs more than a request and a reply', () => {
     }
   });
 
-  test('SCAN finds all keys once nothing moves, from any cursor on', async () => {
+  test('SCAN finds all keys when no shard moves', async () => {
     await using client = await WireClient.to(proxied.port);
     const names = Array.from({ length: 500 }, (_, index) => `scanned:${index}`);
     await client.exchange(names.map((name) => ['SET', name, 'x']));

@@ -1,8 +1,8 @@
 /**
- * Three real processes with real disks, killed and started again under load, and the history that
- * their clients saw.
+ * Kills and restarts three real processes with real disks under load, and checks that the clients'
+ * history is linearizable.
  *
- * Runs for 8 seconds, or for as many as `CACHECTL_KILL_SECONDS` says.
+ * Runs for `CACHECTL_KILL_SECONDS` seconds. Default: 8.
  */
 import { fork } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
@@ -62,7 +62,7 @@ class Peers {
     await once(child, 'exit');
   }
 
-  /** `undefined` where there is no answer in time: its effect is not known. */
+  /** Resolves to `undefined` on timeout, in which case the outcome is unknown. */
   ask(name: string, ask: Ask): Promise<Reply | undefined> {
     const child = this.#children.get(name);
     const id = ++this.#lastId;
@@ -85,7 +85,7 @@ class Peers {
   }
 }
 
-/** Asks one after another, each time of any peer, and again until the outcome is known. */
+/** Sends one request at a time to a random peer, and retries until the outcome is known. */
 class Client {
   readonly history: RegisterOperation[] = [];
   readonly latenciesMs: number[] = [];
@@ -162,7 +162,7 @@ class Client {
 }
 
 test(
-  'peers killed in the middle of their work lose nothing and make nothing up @all',
+  'the history stays linearizable while peers are killed under load @all',
   async () => {
     const peers = new Peers(await Promise.all(NAMES.map(freePort)));
     try {
@@ -172,7 +172,7 @@ test(
       const work = Promise.all(clients.map((client) => client.run(untilMs)));
       while (performance.now() < untilMs - 1500) {
         await pause(300 + Math.random() * 700);
-        // Now and then two at a time, so that there is no majority for a while.
+        // Sometimes two at once, so that the quorum is lost for a while.
         const victims = NAMES.toSorted(() => Math.random() - 0.5).slice(
           0,
           Math.random() < 0.3 ? 2 : 1,
@@ -189,7 +189,7 @@ test(
       expect(words).toBe('');
       expect(verdict.verdict).toBe('linearizable');
       const done = clients.flatMap((client) => client.latenciesMs).sort((a, b) => a - b);
-      // Otherwise there was nothing to lose.
+      // Otherwise the check would be vacuous.
       expect(done.length).toBeGreaterThan(SECONDS);
       const statuses = await Promise.all(NAMES.map((name) => peers.ask(name, { kind: 'status' })));
       const at = (part: number): string => done[Math.floor(done.length * part)].toFixed(1);

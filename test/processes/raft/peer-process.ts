@@ -1,5 +1,5 @@
 /**
- * One peer as a process of its own, which its parent asks by messages and kills without warning.
+ * One peer in its own process, which its parent drives over IPC and kills without warning.
  *
  * Arguments: the data directory, the peer's name, and all peers as `name=port,…`.
  */
@@ -33,7 +33,7 @@ export type Reply =
       readonly syncs: number;
       readonly batches: number;
     }
-  /** Ask again, here or elsewhere. */
+  /** Retry on this or another peer. */
   | { readonly id: number; readonly kind: 'failed' };
 
 const ATTEMPT_MS = 1500;

@@ -1,4 +1,4 @@
-/** The shell over real disks and real sockets. */
+/** The Raft I/O shell on real disks and sockets. */
 import { afterEach, describe, expect, test } from 'vitest';
 import { SystemError } from '../../../src/base/runtime/index.ts';
 import type { AppendFile, Disk } from '../../../src/base/runtime/index.ts';
@@ -19,7 +19,7 @@ afterEach(async () => {
   await cluster.close();
 });
 
-/** A disk whose syncs fail from the moment that `isBroken` says so. */
+/** A disk whose syncs fail while `isBroken` returns true. */
 function breakable(disk: Disk, isBroken: () => boolean): Disk {
   return {
     read: (path, offset, length, done) => disk.read(path, offset, length, done),
@@ -50,7 +50,7 @@ function breakableFile(file: AppendFile, isBroken: () => boolean): AppendFile {
 }
 
 describe('three peers', () => {
-  test('apply what any of them proposes, once and in one order, and read it anywhere', async () => {
+  test('apply proposals from any peer once and in order, and serve reads on all', async () => {
     await newCluster(ABC);
     const commands = Array.from({ length: 60 }, (_, at) => `command ${at}`);
     const outcomes = await Promise.all(
@@ -63,7 +63,7 @@ describe('three peers', () => {
     expect(seen[2]).toEqual(seen[0]);
   });
 
-  test('go on without their leader, and have it back', async () => {
+  test('continue without their leader, which catches up when it rejoins', async () => {
     await newCluster(ABC);
     expect(await cluster.propose('a', 'before')).toMatchObject({ kind: 'applied' });
     const lost = String(cluster.leader?.id);
@@ -91,7 +91,7 @@ describe('three peers', () => {
     expect(await cluster.propose('b', 'y')).toMatchObject({ kind: 'applied' });
   });
 
-  test('hold after a restart of all what was acknowledged, by snapshot and log', async () => {
+  test('recover acknowledged commands from snapshot and log after a full restart', async () => {
     await newCluster(ABC, { snapshotEntries: 8, limits: { trailingEntries: 2 } });
     const commands = Array.from({ length: 21 }, (_, at) => `command ${at}`);
     for (const command of commands) await cluster.propose('b', command);
@@ -103,7 +103,7 @@ describe('three peers', () => {
     expect(await cluster.read('c')).toEqual(commands);
   });
 
-  test('take in a fourth, by a snapshot in pieces, and let the first go', async () => {
+  test('add a fourth with a chunked snapshot, and remove the leader', async () => {
     const limits = { trailingEntries: 0, snapshotChunkBytes: 16 };
     await newCluster(ABC, { snapshotEntries: 5, limits });
     for (let at = 0; at < 12; at++) await cluster.propose('a', `command ${at}`);
@@ -127,7 +127,7 @@ describe('three peers', () => {
     expect((await cluster.read('d')).length).toBe(13);
   });
 
-  test('lose no command and apply none twice while leaders come and go', async () => {
+  test('lose no command and apply none twice across leader changes', async () => {
     await newCluster(ABC, { limits: { electionTimeoutMs: 200, heartbeatIntervalMs: 40 } });
     const outcomes = new Map<string, string>();
     const proposals = Array.from({ length: 120 }, async (_, at) => {
@@ -156,13 +156,13 @@ describe('three peers', () => {
 });
 
 describe('a peer', () => {
-  test('alone does all by itself', async () => {
+  test('commits and reads as a single-node cluster', async () => {
     await newCluster(['a']);
     expect(await cluster.propose('a', 'x')).toMatchObject({ kind: 'applied' });
     expect(await cluster.read('a')).toEqual(['x']);
   });
 
-  test('whose disk fails stops, and the others go on', async () => {
+  test('stops if its disk fails, and the others continue', async () => {
     await newCluster(ABC);
     const broken = String(cluster.leader?.id);
     await cluster.stop(broken);
@@ -178,7 +178,7 @@ describe('a peer', () => {
     expect(await cluster.read(other)).toEqual(['before', 'after']);
   });
 
-  test('that stops says so to all who wait', async () => {
+  test('fails pending proposals and reads when it stops', async () => {
     await newCluster(ABC);
     const [first, second] = ABC.filter((name) => name !== String(cluster.leader?.id));
     const { peer } = cluster.running.get(first) ?? {};
@@ -194,7 +194,7 @@ describe('a peer', () => {
     expect(peer?.status().isStopped).toBe(true);
   });
 
-  test('refuses a proposal that is too large, and gives up one that nobody takes', async () => {
+  test('refuses an oversized proposal, and times out one without a quorum', async () => {
     await newCluster(ABC, { limits: { commandBytesMax: 100 } });
     const tooLarge = await cluster.propose('a', 'x'.repeat(101));
     expect(tooLarge).toEqual({ kind: 'refused', reason: 'tooLarge' });

@@ -1,5 +1,5 @@
 /**
- * Peers over real disks and real sockets, in one process, for tests of the shell.
+ * Peers on real disks and sockets, in one process, for tests of the Raft I/O shell.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -23,7 +23,7 @@ export interface RunningPeer {
   readonly id: PeerId;
   readonly peer: RaftPeer;
   readonly machine: ListMachine;
-  /** Set when it has stopped by itself. */
+  /** Set if the peer has stopped on an error. */
   failure: Error | undefined;
 }
 
@@ -54,7 +54,7 @@ export class RealCluster {
     return address;
   }
 
-  /** Finds free ports for these, so that all know where the others will be. */
+  /** Reserves free ports, so that all peers know each other's addresses in advance. */
   async reserve(names: readonly string[]): Promise<void> {
     const ports = await Promise.all(names.map(freePort));
     names.forEach((name, at) => {
@@ -62,7 +62,7 @@ export class RealCluster {
     });
   }
 
-  /** The voters of a new cluster. */
+  /** Bootstraps a new cluster with these voters. */
   async begin(names: readonly string[]): Promise<void> {
     await this.reserve(names);
     const bootstrap = this.voters(names);
@@ -73,7 +73,7 @@ export class RealCluster {
     return new Map(names.map((name) => [asPeerId(name), this.addressOf(name)]));
   }
 
-  /** Starts or restarts a peer over its own directory. Rejects where that is refused. */
+  /** Starts or restarts a peer on its own directory. Rejects if the peer cannot be opened. */
   async start(
     name: string,
     options: Partial<PeerOptions> = {},

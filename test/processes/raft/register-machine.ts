@@ -1,4 +1,4 @@
-/** Registers by name, replicated: what the history checker's register model describes. */
+/** Replicated named registers, matching the history checker's register model. */
 import type {
   RegisterInput,
   RegisterOutput,

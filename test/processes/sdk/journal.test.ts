@@ -1,4 +1,4 @@
-/** The journal of writes behind, with real processes and a real disk. */
+/** The write-behind journal, with real processes and a real disk. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
@@ -34,7 +34,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true });
 });
 
-/** Its source never answers; says when all writes were accepted. */
+/** A program whose `save` never completes. It prints a line once all writes are accepted. */
 function program(journal: string): string {
   return `
     import { connect } from ${JSON.stringify(join(import.meta.dirname, '../../../src/sdk/connect.ts'))};
@@ -62,7 +62,7 @@ function storeAt(journal: string, source: Map<string, number | undefined>): Cach
   });
 }
 
-test('the next process saves what a killed one had accepted, and nobody else can meanwhile', async () => {
+test('the journal is locked while in use, and is replayed after its process is killed', async () => {
   const journal = join(directory, 'killed');
   const args = ['--input-type=module', '--eval', program(journal)];
   const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
@@ -74,7 +74,7 @@ test('the next process saves what a killed one had accepted, and nobody else can
   });
   child.kill('SIGKILL');
   await once(child, 'exit');
-  // What the process had begun to write as it ended.
+  // A torn record, as a crash during a write leaves it.
   const log = join(journal, 'write-behind');
   const segments = readdirSync(log).filter((name) => name.endsWith('.wal'));
   appendFileSync(join(log, segments.at(-1) ?? ''), Buffer.from('cGrp cut short'));
@@ -101,7 +101,7 @@ test.each([
     },
   ],
 ])(
-  '%s in the place of the journal is left alone; reads go on, writes say why not',
+  '%s at the journal path is left intact; reads work, and writes fail with the cause',
   async (name, make) => {
     const path = join(directory, name);
     make(path);
@@ -116,7 +116,7 @@ test.each([
   },
 );
 
-test('a journal without writes behind, or without a path, is refused', () => {
+test('a journal without write-behind mode, or without a path, is refused', () => {
   const options = { load: () => 1, save: () => {} };
   expect(() => cache.store({ ...options, behind: { journal: 'j' } })).toThrow(/write is 'aside'/);
   const behind = { journal: '' };

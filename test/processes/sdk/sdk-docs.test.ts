@@ -1,6 +1,6 @@
 /**
- * The programs of the pages on the SDK run, as they stand there: a line that ends in
- * `console.log(…); // words` writes those words.
+ * Runs the programs in the SDK docs. A line that ends in `console.log(…); // text` must print
+ * that text.
  */
 import { spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -18,7 +18,7 @@ let node: Started;
 let port: string;
 let directory: string;
 beforeAll(async () => {
-  // Below the repository, so that packages are found.
+  // Inside the repository, so that packages resolve.
   mkdirSync(join(root, '.cache'), { recursive: true });
   directory = mkdtempSync(join(root, '.cache', 'docs-'));
   node = startCachectl(['node', 'start', '--listen', '127.0.0.1:0']);
@@ -30,7 +30,7 @@ afterAll(async () => {
 });
 
 test.each(SDK_PROGRAMS)(
-  'the program of %s runs, and says what the page says @all',
+  'the program in %s runs, and prints the documented output @all',
   async (page, own) => {
     const program = own
       .replaceAll("'@cachectl/client'", `'${join(sdk, 'connect.ts')}'`)

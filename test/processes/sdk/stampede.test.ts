@@ -1,4 +1,4 @@
-/** Processes that want one missing key at one time: the source is asked once. */
+/** When several processes miss the same key at once, it is loaded only once. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
@@ -23,7 +23,7 @@ afterAll(async () => {
   await started[Symbol.asyncDispose]();
 });
 
-/** Connects, says so, and does its work once it is told to. Each load counts itself in the cache. */
+/** Connects, prints `ready`, and runs `work` on input. Each load increments a cache counter. */
 function program(work: string): string {
   return `
     import { connect } from ${JSON.stringify(join(import.meta.dirname, '../../../src/sdk/connect.ts'))};
@@ -85,7 +85,7 @@ test('a thousand calls in four processes load once', async () => {
   expect(Number(String(await cache.get('loads:bare')))).toBeGreaterThan(CALLS);
 });
 
-test('where the process that loads is killed, one more load is made @all', async () => {
+test('if the loading process is killed, exactly one more load runs @all', async () => {
   const workers = await startAll(load('two', 'if (loads === 1) await sleep(60_000);'));
   await expect.poll(async () => String(await cache.get('loads:two'))).toBe('1');
   const pid = Number(String(await cache.get('loader')));

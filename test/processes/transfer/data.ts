@@ -5,7 +5,7 @@ import { Redis, type RedisOptions } from 'ioredis';
 
 export type Words = [command: string, ...rest: Array<string | number | Buffer>];
 
-/** 2100-01-01, so that no deadline passes during a test. */
+/** 2100-01-01, so that no key expires during a test. */
 export const FAR_MS = 4_102_444_800_000;
 const PIPELINE_KEYS = 2000;
 
@@ -27,7 +27,7 @@ export async function send(client: Redis, commands: readonly Words[]): Promise<v
 
 export const COLLECTIONS = ['list', 'set', 'hash', 'zset', 'stream'] as const;
 
-/** Of 1,000 bytes each, which do not compress. From about 1,050, a collection is written in pieces. */
+/** Incompressible items of 1,000 bytes. A collection of over about 1,050 is written in chunks. */
 export const itemsOf = (count: number): string[] =>
   Array.from({ length: count }, (_, index) =>
     createHash('shake128', { outputLength: 750 }).update(`${index}`).digest('base64'),
@@ -47,7 +47,7 @@ export function collectionOf(
   });
 }
 
-/** One of each type that is written in pieces. */
+/** One collection of each type, large enough to be written in chunks. */
 export const largeCollections = (): Words[] =>
   COLLECTIONS.flatMap((type) => collectionOf(type, `large ${type}`, itemsOf(1300)));
 
@@ -93,7 +93,7 @@ export async function fill(client: Redis, count: number): Promise<void> {
   }
 }
 
-/** Modifies, deletes, creates and expires keys of `fill` until it is disposed. Errors are only counted. */
+/** Modifies, deletes, creates and expires keys of `fill` until disposed. Only counts errors. */
 export function keepWriting(client: Redis, count: number, perSecond: number) {
   const state = { writes: 0, errors: 0, isOn: true };
   const startMs = performance.now();
@@ -179,7 +179,7 @@ async function valueOf(ask: Ask, key: Buffer, type: Text): Promise<unknown> {
   return [await ask('XRANGE', key, '-', '+'), info['last-generated-id'], await Promise.all(groups)];
 }
 
-/** The type, value and deadline of every key, by database and name. */
+/** The type, value and expiry time of every key, by database and name. */
 export async function contentsOf(port: number) {
   using client = clientOf(port);
   const ask: Ask = async (command, ...rest) => textOf(await client.callBuffer(command, ...rest));

@@ -1,4 +1,4 @@
-/** A copy does not make a nearly full Redis evict keys, and does not succeed if its source evicts any. */
+/** A copy does not make a nearly full Redis evict keys, and fails if its source evicts any. */
 import { randomBytes } from 'node:crypto';
 import type { Redis } from 'ioredis';
 import { describe, expect, test } from 'vitest';
@@ -26,7 +26,7 @@ async function leaveFree(client: Redis, bytes: number): Promise<void> {
   await client.config('SET', 'maxmemory', (await field(client, 'used_memory')) + bytes);
 }
 
-/** A Redis that two applications share. It is filled by a connection that is closed, with its buffers. */
+/** A Redis shared by two applications. The filling connection is closed to free its buffers. */
 async function startShared() {
   const redis = await startRedisServer('--maxmemory-policy', 'allkeys-lru');
   using client = clientOf(redis.port);

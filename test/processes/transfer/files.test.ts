@@ -29,7 +29,7 @@ function aofOf(...commands: string[]): Buffer {
   return Buffer.from(out.view());
 }
 
-/** Values above the size that is written in pieces, and odd keys. */
+/** Values large enough to be written in chunks, and unusual keys. */
 function unusualKeys(): Words[] {
   const items = Array.from({ length: 1300 }, (_, index) => `${index} `.padEnd(1000, 'x'));
   return [
@@ -182,7 +182,7 @@ describe.skipIf(redisServerIsMissing())('files', () => {
     expect([exit, output]).toEqual([1, expect.stringMatching(message)]);
   });
 
-  test('field TTLs are exported in the formats that have them, and reported in the other @all', async () => {
+  test('field TTLs are exported in formats that support them, and reported otherwise @all', async () => {
     await using node = await startCacheNode();
     using client = clientOf(node.port);
     await send(client, [

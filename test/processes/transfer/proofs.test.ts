@@ -1,4 +1,4 @@
-/** The guards of a transfer that the cells of `matrix/` do not reach, and that they let good traffic through. */
+/** Transfer guards that `matrix/` does not reach, and that they allow legitimate traffic. */
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { describe, expect, test } from 'vitest';
@@ -46,7 +46,7 @@ describe.skipIf(redisServerIsMissing())('a transfer', () => {
     for (const words of each(40, (index) => ['HSET', index, ...fields, 'body', page])) {
       await send(source, [words]);
     }
-    // So many that the scan starts with the average size.
+    // Enough small keys that the scan starts from the average size.
     await send(
       source,
       each(6000, (index) => ['SET', `small:${index}`, 1]),
@@ -72,7 +72,7 @@ describe.skipIf(redisServerIsMissing())('a transfer', () => {
     ).toMatchObject({ exit: 0 });
   });
 
-  test('finds the databases without INFO, and fails if a scan or the libraries fall short of it @all', async () => {
+  test('finds the databases without INFO, and fails if keys or libraries are missed @all', async () => {
     await using redis = await startRedisServer();
     await using node = await startCacheNode();
     using source = clientOf(redis.port);
@@ -153,7 +153,7 @@ describe.skipIf(redisServerIsMissing())('a transfer', () => {
     expect([(await allowed.cutOver()).exit, await target.dbsize()]).toEqual([0, 89]);
   });
 
-  test('says that a skipped key is outdated, and the way back overwrites it only after a write @all', async () => {
+  test('reports a skipped key as outdated, and a reverse export overwrites it only after a write @all', async () => {
     await using redis = await startRedisServer();
     await using node = await startCacheNode({ valueBytesMax: 2048 });
     using old = clientOf(redis.port);
@@ -192,7 +192,7 @@ describe.skipIf(redisServerIsMissing())('a transfer', () => {
     expect(await old.mget(names)).toEqual([large, large, 'fresh', null]);
   });
 
-  test('lets expiry, a queue and an empty flush pass together, but not a loss among them @all', async () => {
+  test('tolerates expiry, a queue and an empty flush together, but not a mass deletion @all', async () => {
     await using redis = await startRedisServer();
     await using node = await startCacheNode();
     using source = clientOf(redis.port);
@@ -240,7 +240,7 @@ describe.skipIf(redisServerIsMissing())('a transfer', () => {
     expect([named.exit, named.output]).toEqual([0, expect.stringContaining('Copied 1 key')]);
   });
 
-  test('into a tenant stays pipelined at its quota, and the way back keeps what it left behind @all', async () => {
+  test('into a tenant stays pipelined at its quota, and a reverse export keeps skipped keys @all', async () => {
     await using redis = await startRedisServer();
     await using cluster = await ClusterProcesses.start({ nodes: 1, replicas: 0, metaPeers: 1 });
     const proxy = await cluster.startProxy();

@@ -1,4 +1,4 @@
-/** A key of the target is replaced as a whole, or stays as it is. */
+/** A key on the target is replaced atomically, or left unchanged. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ const directory = mkdtempSync(join(tmpdir(), 'cachectl-replacing-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 
 describe.skipIf(redisServerIsMissing())('a target that runs out of memory', () => {
-  // The smaller value is written with one RESTORE, and the larger one in pieces.
+  // The smaller value is written with one RESTORE, and the larger one in chunks.
   test.each([800, 1300])('keeps its value of a key with %i new elements @all', async (count) => {
     const trying = COLLECTIONS.map(async (type) => {
       await using redis = await startRedisServer();
@@ -34,7 +34,7 @@ describe.skipIf(redisServerIsMissing())('a target that runs out of memory', () =
       expect(await contentsOf(node.port), type).toEqual(before);
 
       await target.del('ballast');
-      // As a killed run leaves it.
+      // A staging key left behind by a killed run.
       if (count === 1300) await target.rpush(stagingKeyOf(Buffer.from('key')), 'piece');
       expect(await cachectl(args, at(node)), type).toMatchObject({ exit: 0 });
       expect(await contentsOf(node.port), type).toEqual(await contentsOf(redis.port));

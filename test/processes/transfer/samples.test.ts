@@ -1,6 +1,6 @@
 /**
- * Each sample file gives the values that `redis-server` loads from it. For a file that is too new for
- * that server, only the number of keys is compared: put a newer one first in `PATH` to compare values.
+ * Each sample file gives the values that `redis-server` loads from it. If a file is too new for
+ * that server, only key counts are compared: put a newer one first in `PATH` to compare values.
  */
 import { cpSync, existsSync, globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -28,7 +28,7 @@ const REFUSED = /Can't handle RDB format version|Wrong signature|Unknown command
 const directory = mkdtempSync(join(tmpdir(), 'cachectl-samples-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 
-/** The keys that servers of several releases load from it, by the table of the samples. */
+/** The key count that servers of several releases load from it, per the samples' README. */
 function listedKeys(name: string): number {
   const lines = readFileSync(join(samples, 'public/README.md'), 'utf8').split('\n');
   const cells = lines

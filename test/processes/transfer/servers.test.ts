@@ -79,7 +79,7 @@ describe.skipIf(redisServerIsMissing())('servers', () => {
   });
 
   test.each(['FLUSHALL', 'a restart'])(
-    '%s of the source ends it, and empties nothing',
+    '%s of the source stops a live import, and does not empty the target',
     async (event) => {
       await using redis = await startRedisServer();
       await using node = await startCacheNode();
@@ -123,7 +123,7 @@ describe.skipIf(redisServerIsMissing())('servers', () => {
     expect(await target.dbsize()).toBe(100);
   });
 
-  test('--check names what cannot move, translates settings, and estimates memory @all', async () => {
+  test('--check lists what cannot be migrated, translates settings, and estimates memory @all', async () => {
     await using redis = await startRedisServer('--maxmemory', '1gb', '--timeout', '300');
     using source = clientOf(redis.port);
     await fill(source, KEYS);
@@ -140,7 +140,7 @@ describe.skipIf(redisServerIsMissing())('servers', () => {
     });
   });
 
-  test('mistakes are named, and no message shows the password @all', async () => {
+  test('errors name their cause, and never show the password @all', async () => {
     await using redis = await startRedisServer('--requirepass', 'right');
     await using node = await startCacheNode();
     const place = `127.0.0.1:${redis.port}`;
@@ -179,7 +179,7 @@ describe.skipIf(redisServerIsMissing())('servers', () => {
     expect(await contentsOf(node.port)).toEqual(expected);
   });
 
-  test('a shard that the target loses is copied again, and a live export follows the way back @all', async () => {
+  test('a shard that the target loses is copied again, and a live export copies writes back @all', async () => {
     await using redis = await startRedisServer();
     await using cluster = await ClusterProcesses.start({
       nodes: 3,

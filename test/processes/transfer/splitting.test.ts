@@ -49,7 +49,7 @@ async function populate(port: number, mark: string, count: number): Promise<void
   }
 }
 
-/** The contents of a server, split by its own `KEYS`. Selected keys are named by the index of their database. */
+/** A server's contents, split by its own `KEYS`. Selected keys are named by database index. */
 async function split(port: number, { match, exclude, from }: Choice) {
   using client = clientOf(port);
   const others = await contentsOf(port);

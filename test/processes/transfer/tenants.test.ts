@@ -1,4 +1,4 @@
-/** Transfers of several namespaces, in the production shape. The tests share one cluster and run in order. */
+/** Multi-namespace transfers in the production shape. Tests share a cluster and run in order. */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -76,7 +76,7 @@ describe.skipIf(redisServerIsMissing())('a tenant with namespaces @all', () => {
     original = await contentsOf(redis.port);
   });
 
-  test('an export says what it leaves out', async () => {
+  test('an export reports what it omits', async () => {
     const args = ['export', join(directory, 'part.rdb'), '--yes'];
     const { exit, output } = await cachectl(args, proxied(shape.account));
     expect([exit, output]).toEqual([

@@ -9,7 +9,7 @@ const FREE_BYTES = 2 * 1024 * 1024;
 const READER = '~* &* +@read +@connection +info +psubscribe +cluster|slots -client -memory';
 const WRITER = '~* +@all -restore -client -config -memory';
 
-/** Applies it, and returns the URL to use. */
+/** Applies the restriction, and returns the URL to use. */
 type Restriction = (deployment: Deployment, stack: AsyncDisposableStack) => Promise<string>;
 
 export const RESTRICTIONS = {

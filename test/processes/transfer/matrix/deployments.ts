@@ -10,7 +10,7 @@ export interface Deployment {
   readonly command: 'import' | 'export';
   readonly url: string;
   readonly variables: Readonly<Record<string, string>>;
-  /** What the application writes to. */
+  /** The store that the application writes to. */
   readonly source: Store;
   readonly target: Store;
   /** All Redis servers that hold data, on whichever side. */
@@ -57,7 +57,7 @@ async function pairOf(stack: AsyncDisposableStack, program: string) {
   const replica = await redisOf(stack, program, '--replicaof', '127.0.0.1', `${primary.port}`);
   const redis = stack.use(new Store([primary.port, replica.port]));
   const settle = async (): Promise<void> => {
-    // WAIT concerns the writes of its own connection.
+    // WAIT covers only the writes of its own connection.
     await redis.client().publish('settle', '');
     await until(
       'the replica has all writes',

@@ -1,13 +1,13 @@
 /**
- * `import` and `export` against real servers: source kinds × restrictions × one event × copy, `--live` or
- * `--verify`. In every cell:
+ * `import` and `export` against real servers: source kinds × restrictions × one event × copy,
+ * `--live` or `--verify`. In every cell:
  *
- * - the exit code is 0 only if the target has the source's keys, and is 0 if nothing was in the way;
+ * - the exit code is 0 only if the target has the source's keys, and is 0 if nothing interfered;
  * - the transfer leaves the source as it was;
  * - no key loses its last copy, unless the application has deleted it.
  *
- * `npm test` runs a seeded sample with every value of each dimension, and the campaign runs all cells. Those
- * with Redis 6.2 need the path of its `redis-server` in `CACHECTL_TEST_REDIS_62`.
+ * `npm test` runs a seeded sample with every value of each dimension; the campaign runs all cells.
+ * Cells with Redis 6.2 need the path of its `redis-server` in `CACHECTL_TEST_REDIS_62`.
  */
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
@@ -68,7 +68,7 @@ function allCells(): Cell[] {
   );
 }
 
-/** Has every event with `--live`, which alone can delete, and every other value at least once. */
+/** Covers every event with `--live`, the only mode that deletes, and every other value once. */
 function sampleOf(cells: readonly Cell[]): Cell[] {
   const traitsOf = ({ kind, restriction, event, mode }: Cell): string[] =>
     mode === 'live' ? [kind, restriction, event] : [`${mode} ${eventOf(event).isHarmless}`];
@@ -116,7 +116,7 @@ async function monitorOf(port: number): Promise<Socket> {
   return socket;
 }
 
-/** Runs the transfer. The event happens while it is suspended: in its scan, or once it is in sync. */
+/** Runs the transfer, and suspends it for the event: during its scan, or once it is in sync. */
 async function transfer(cell: Cell, deployment: Deployment, happen: () => Promise<void>) {
   await using stack = new AsyncDisposableStack();
   const { read, redis, command, variables } = deployment;
@@ -165,7 +165,7 @@ async function runCell(cell: Cell): Promise<void> {
   const { source, target } = deployment;
   const withPages = restriction === 'near maxmemory';
   await fill(source, source.databases, withPages);
-  // An export is the way back, to a server that has the data.
+  // An export is a rollback to a server that already has the data.
   if (mode === 'verify' || deployment.command === 'export')
     await fill(target, source.databases, withPages);
   const isPlanted = mode === 'verify' && rankOf(cell, 'plant') % 2 === 0;
@@ -207,7 +207,7 @@ async function runCell(cell: Cell): Promise<void> {
   if (mode === 'live') {
     expect([differing(left, found), found.size], output).toEqual([[], left.size]);
   } else if (cell.event !== 'a flush of the target' || copied.size < atStart.size) {
-    // A single pass is no snapshot, and may have been past the keys that the event has changed.
+    // A single pass is not a snapshot: it may have read keys before the event changed them.
     const unchanged = new Map([...left].filter(([name, value]) => atStart.get(name) === value));
     expect(differing(unchanged, found), output).toEqual([]);
   }
