@@ -1,4 +1,4 @@
-/** The sixth way: each blocking command is admitted again when its key is written. */
+/** Checks that each blocking command passes admission again when its key is written. */
 import type { Matrix } from './commands.ts';
 import { describeData, load, send, type Deployment } from './deployment.ts';
 import { EXAMPLES, KEYS, TIMEOUT } from './examples.ts';
@@ -8,7 +8,7 @@ import { TAG, type Account, type Login } from './shapes.ts';
 const BLOCKING = EXAMPLES.filter(({ command }) => command.spec.flags.includes('blocking'))
   .filter(({ keys }) => keys.length > 0)
   .map(({ command, words, keys }) => {
-    // Each waits for a key of its own.
+    // Each command blocks on its own key.
     const key = `${TAG}:blocked:${command.fullName}`;
     const pushes: Record<string, string[]> = {
       list: ['RPUSH', key, 'element'],
@@ -24,10 +24,10 @@ function withBlock(words: readonly string[]): readonly string[] {
   return at === -1 ? words.with(words.indexOf(TIMEOUT), '0') : words.toSpliced(at, 0, 'BLOCK', '0');
 }
 
-/** What happens while the clients are blocked. */
+/** A change that is applied while the clients are blocked. */
 export interface Change {
   readonly name: string;
-  /** Undefined: they are served. */
+  /** The expected error. Undefined if the clients are served. */
   readonly refusal?: RegExp;
   apply(deployment: Deployment, account: Account): Promise<AsyncDisposable | undefined>;
 }
@@ -75,7 +75,7 @@ export async function checkBlocked(matrix: Matrix, change: Change): Promise<stri
     await send(owner, ['DEL', ...BLOCKED_KEYS], group);
   };
   const push = async () => send(owner, ...BLOCKING.map((one) => one.push));
-  // Whether a consumer exists depends on how far its command got, and is no data.
+  // Whether a consumer exists depends on how far its command got, so it is not compared.
   const describe = async () =>
     (await describeData(owner, [...BLOCKED_KEYS, ...KEYS])).replaceAll(/consumers \d/g, '');
   await reset();

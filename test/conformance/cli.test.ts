@@ -1,5 +1,5 @@
 /**
- * Every CLI command, run against the production shape with the environment of its operator. The tests
+ * Runs every CLI command against the production shape, with an operator's environment. The tests
  * share one cluster and run in order. The last one fails if a command was not run.
  */
 import { once } from 'node:events';
@@ -69,7 +69,7 @@ async function run(line: string, variables: Variables = {}, code = 0): Promise<s
   return out + words;
 }
 
-/** Runs commands that are independent of each other, each with a text that it must print. */
+/** Runs independent commands, and checks that each prints the expected text. */
 async function show(texts: Record<string, string>, variables: Variables = {}): Promise<void> {
   for (const [line, text] of Object.entries(texts)) {
     expect(await run(line, variables), line).toContain(text);
@@ -110,7 +110,7 @@ test('data commands', async () => {
   );
   await run('kv del visits', asOwner());
   await run('why visits', asOwner(), 3);
-  // It benchmarks a cluster only if a flag names it.
+  // `bench` targets a cluster only if a flag names it.
   const load = '--requests 200 --keys 100 --warm-up 0ms --connections 2 --threads 1';
   await run(`bench --meta ${shape.cluster.meta} ${load}`, asOwner());
 });

@@ -1,6 +1,6 @@
 /**
- * Each command in each way: refused by each guard without an effect, and unchanged by guards that it
- * does not violate. Each function returns the cells that failed.
+ * Sends each command by each route and form. A guard must refuse violations without side effects,
+ * and must not affect other requests. Each function returns the cells that failed.
  */
 import { categoriesOf } from '../../src/node/exec/command-description.ts';
 import { describeData, isError, load, send, type Deployment, type Route } from './deployment.ts';
@@ -19,7 +19,7 @@ export interface Matrix {
   readonly account: Account;
 }
 
-/** The examples that work on data and leave the connection as it is. */
+/** The examples that access data and do not change the connection state. */
 export const ON_DATA = EXAMPLES.filter(({ keys, command }) => keys.length > 0 && !command.isAtOnce);
 
 const cell = (route: Route, form: Form, words: readonly string[], found: string): string =>
@@ -87,11 +87,11 @@ export async function checkOutcomes({ deployment, reference }: Matrix): Promise<
   return failures;
 }
 
-/** No guard refuses the other commands, to the operator if they are admin commands. */
+/** No guard refuses the remaining commands. Admin commands are sent as the operator. */
 export async function checkOthers({ deployment }: Matrix): Promise<string[]> {
   const { account, operator } = deployment.shape;
   const failures: string[] = [];
-  // These end the server or count as a failed login.
+  // The excluded commands stop the server or count as a failed login.
   const others = EXAMPLES.filter(
     (example) =>
       !ON_DATA.includes(example) &&

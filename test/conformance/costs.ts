@@ -20,7 +20,7 @@ export interface CostCase {
 }
 
 const LOADED_TOGETHER = 1000;
-/** Lua cannot unpack more. */
+/** The limit of Lua's `unpack`. */
 const SCRIPT_ARGUMENTS_MAX = 7000;
 const COMPRESSED_VALUE_BYTES = 1000;
 const REPEATED = /\[([a-z][a-z ]*) \.\.\.\]/g;
@@ -28,7 +28,7 @@ const TYPES_OF_ANY_KEY = ['string', 'hash', 'set', 'sorted-set', 'list', 'stream
 
 const range = <Item>(length: number, itemOf: (at: number) => Item): Item[] =>
   Array.from({ length }, (_, at) => itemOf(at));
-/** In no order. As positions, all are within 1,000 m of the examples' center. */
+/** Unordered scores. As geohashes, all are within 1,000 m of the examples' center. */
 const scoreOf = (at: number): string => `${((at * 7919) % 1_000_003) + 1}`;
 const keptKeyOf = (type: string): string => `${TAG}:kept:${type}`;
 
@@ -63,7 +63,7 @@ export function* loadRequests(type: string, size: number): Generator<Words> {
 export const resetRequests = ({ type, keys }: CostCase): Words[] =>
   keys.map((key) => ['COPY', keptKeyOf(type), key, 'REPLACE']);
 
-/** The ways to send a case; the reply to the last request ends it. */
+/** The ways to send a case. It is complete when the last request is answered. */
 export const COST_WAYS = {
   directly: (words: Words): Words[] => [words],
   'in a transaction': (words: Words): Words[] => [['MULTI'], words, ['EXEC']],

@@ -1,4 +1,4 @@
-/** A running shape as the matrix uses it: the routes to one shard, and what an operator can change. */
+/** A running shape, as the matrix uses it: routes to one shard, and operator actions. */
 import { inspect } from 'node:util';
 import type { WireClient } from '../harness/wire-client.ts';
 import { DESCRIBE, KEYS, LIBRARY, LOAD, NO_PADDING, SCRIPT } from './examples.ts';
@@ -27,7 +27,7 @@ export async function send(
   return requests.map((_, at) => replies.at(at)?.toString('latin1') ?? '(closed)');
 }
 
-/** Retries, because a node's share of a quota that was just raised takes a moment to follow. */
+/** Retries, because a raised quota takes a moment to reach the node's share. */
 export async function load(client: WireClient, padding = NO_PADDING): Promise<void> {
   const requests = [
     ['EVAL', SCRIPT, '1', TAG],
@@ -65,14 +65,14 @@ export class Deployment {
     this.isSwitching = isSwitching;
   }
 
-  /** Undefined: the shape has no tenants or users. */
+  /** Undefined if the shape has no tenants or users. */
   get cluster(): ClusterShape | undefined {
     return this.shape instanceof ClusterShape ? this.shape : undefined;
   }
 
   /**
-   * Runs a check, and again if it failed while a node was declared down. That happens when an overloaded
-   * machine makes a node miss its lease, and may lose data and connections. A crash fails the test anyway.
+   * Runs a check, and retries if it failed while a node was declared down. On an overloaded machine
+   * a node can miss its lease, and lose data and connections. A crash still fails the test.
    */
   async undisturbed(check: () => Promise<void>): Promise<void> {
     for (let attempt = 1; ; attempt++) {
@@ -168,7 +168,7 @@ export class Deployment {
       await this.#topUp(owner);
       stack.defer(async () => void (await send(owner, ['DEL', `${FILLER.key}:list`])));
     } else {
-      // All of the quota is used, so that no change of a node's share makes room.
+      // Uses the whole quota, so that a change of a node's share cannot free memory.
       const limit = async (maxMemoryBytes: number) =>
         cluster.cluster.ask('tenant.update', { name: account.tenant, maxMemoryBytes });
       for (const key of keys.slice(0, 32)) {

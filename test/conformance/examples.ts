@@ -1,7 +1,7 @@
 /**
- * A valid request for each command in the command table, generated from its declared syntax, and the
- * data that these requests work on. A command with an unknown placeholder fails the suite until the
- * placeholder has a value here.
+ * A valid request for each command in the command table, generated from its declared syntax, and
+ * the data that these requests work on. A command with an unknown placeholder fails the suite until
+ * the placeholder has a value here.
  */
 import { createHash } from 'node:crypto';
 import { commandOf, type Command } from '../../src/node/exec/command.ts';
@@ -12,9 +12,9 @@ import { TAG } from './shapes.ts';
 export interface Example {
   readonly command: Command;
   readonly words: readonly string[];
-  /** Which words are keys: by the syntax, independent of the key iterator that admission uses. */
+  /** Key positions, derived from the syntax and not from the key iterator that admission uses. */
   readonly keys: readonly number[];
-  /** Which words are values or elements. */
+  /** The positions of values and elements. */
   readonly values: readonly number[];
 }
 
@@ -27,7 +27,7 @@ export const SCRIPT = 'return 1';
 export const LIBRARY = `#!lua name=examples
 redis.register_function{ function_name = 'one', callback = function() return 1 end, flags = { 'no-writes' } }`;
 
-/** Of blocking commands, in seconds. */
+/** The timeout of blocking commands, in seconds. */
 export const TIMEOUT = '0.01';
 
 const KEY = /^(key[12]?|newkey|source|destination|destkey|src|dst)$/;
@@ -46,14 +46,14 @@ const PLACEHOLDERS: Readonly<Record<string, string>> = {
   ...{ group: 'group', consumer: 'consumer', id: '1-1', 'last-id': '9-9', pattern: '*' },
   ...{ channel: `${TAG}:channel`, shardchannel: `${TAG}:channel`, script: SCRIPT },
   ...{ function: 'one', 'function-code': LIBRARY, 'library-name': 'examples' },
-  // Where the scores 1 to 3 are.
+  // The position of the scores 1 to 3, read as geohashes.
   ...{ longitude: '-180', latitude: '-85.05', radius: '1000', member1: 'a', member2: 'b' },
   sha1: createHash('sha1').update(SCRIPT).digest('hex'),
   // `DUMP` of the string "v".
   'serialized-value': Buffer.from('0001760a009108ceb219388ace', 'hex').toString('latin1'),
 };
 
-/** Where a placeholder has another meaning, by command name. */
+/** Placeholder overrides, by command name. */
 const EXCEPTIONS: ReadonlyArray<readonly [RegExp, Readonly<Record<string, string>>]> = [
   [/lex/, { min: '-', max: '+' }],
   [/^zrangestore/, { min: '0', max: '-1' }],
@@ -121,7 +121,7 @@ export const EXAMPLES: readonly Example[] = new CommandTable(
   .all()
   .map(exampleOf);
 
-/** Replaces `KEYS` with their initial data. In the first key of type `ARGV[1]`, values are `ARGV[2]` bytes longer. */
+/** Resets `KEYS`. Values in the first key of type `ARGV[1]` are padded by `ARGV[2]` bytes. */
 export const LOAD = `
 redis.call('DEL', unpack(KEYS))
 for index = 1, 2 do

@@ -1,4 +1,4 @@
-/** The guards that refuse a request: how each is turned on, and which requests it has to refuse. */
+/** The guards that refuse requests: how to enable each, and which requests it must refuse. */
 import { isError, type Deployment } from './deployment.ts';
 import { EXAMPLES, keyOf, TYPES, type Example, type Padding } from './examples.ts';
 import { LONG_KEY, type Reference } from './reference.ts';
@@ -7,7 +7,7 @@ import { FRAMES, SCRIPT_KEY } from './ways.ts';
 
 type Words = readonly string[];
 
-/** While it is not disposed, the guard applies to `login`. */
+/** The guard applies to `login` until this is disposed. */
 export interface Armed extends AsyncDisposable {
   readonly login: Login | undefined;
 }
@@ -61,7 +61,7 @@ const when = (isViolation: boolean, words: Words): Words[] => (isViolation ? [wo
 const isFrame = ({ command }: Example): boolean => FRAMES.includes(command.fullName);
 const hasData = ({ keys, command }: Example): boolean => keys.length > 0 && !command.isAtOnce;
 
-/** The variants with one word replaced that store the replacement, in whole or as a part. */
+/** The variants with one word replaced that store the replacement, alone or within a value. */
 async function storing(
   example: Example,
   positions: readonly number[],
@@ -182,7 +182,7 @@ export const GUARDS: readonly Guard[] = [
   },
 ];
 
-/** One for each type, whose values are made longer than the output limit. */
+/** One guard per type, with values that are padded beyond the output limit. */
 export const REPLY_GUARDS = TYPES.map((type): Guard => ({
   name: `reply size of a ${type}`,
   refusal: /^-(ERR )?the (reply has|values total)/,

@@ -59,7 +59,7 @@ beforeAll(async () => {
 });
 afterAll(async () => shared.disposeAsync());
 
-test('the example of each command on data is valid', async () => {
+test('the example of each data command is valid', async () => {
   const failures: string[] = [];
   for (const { words } of ON_DATA) {
     const { reply } = await reference.outcome('plain', words);
@@ -93,16 +93,16 @@ describe.each(rows)('$name', ({ name, start, routes, hasTenants = false, isSwitc
   afterEach(() => expect(matrix.deployment.shape.failures()).toEqual([]));
   afterAll(async () => running.disposeAsync());
 
-  test('commands on data have the same outcome in each way', async () => check(checkOutcomes));
+  test('data commands have the same outcome on each path', async () => check(checkOutcomes));
 
-  test('the other commands are admitted in each way', async () => check(checkOthers));
+  test('the other commands are admitted on each path', async () => check(checkOthers));
 
   test.each(guards.filter((guard) => hasTenants || guard.isStandalone))(
-    '$name: violations are refused in each way, without an effect',
+    '$name: violations are refused on each path, without side effects',
     async (guard) => check(async () => checkRefusals(matrix, guard)),
   );
 
-  test('reads are tracked in each way', async () => check(checkTracking));
+  test('reads are tracked on each path', async () => check(checkTracking));
 
   test.each([NO_CHANGE, ...(hasTenants ? sample(CHANGES, 3, name) : [])])(
     'blocked commands are admitted again after $name',
@@ -114,7 +114,7 @@ describe.each(rows)('$name', ({ name, start, routes, hasTenants = false, isSwitc
   );
 
   test.each(hasTenants ? sample(RATE_QUOTAS, 2, name) : [])(
-    'the quota %o is enforced in each way',
+    'the quota %o is enforced on each path',
     async (limits) => check(async () => checkRate(matrix, limits)),
   );
 

@@ -1,4 +1,4 @@
-/** Accounting and the rate quotas, in each way. */
+/** Accounting and rate quotas, by each route and form. */
 import { ON_DATA, waysOf, type Matrix } from './commands.ts';
 import { isError, send } from './deployment.ts';
 import { KEYS } from './examples.ts';
@@ -9,7 +9,7 @@ import { ask, canSend } from './ways.ts';
 
 const ELEMENT = 'x'.repeat(16 * 1024);
 
-/** Each command counts as one operation of its tenant, in the sum of all nodes and proxies. */
+/** Each command counts as one operation of its tenant, summed over all nodes and proxies. */
 export async function checkAccounting({ deployment }: Matrix): Promise<string[]> {
   const shape = clusterOf(deployment);
   const expected: Array<readonly [way: string, tenant: string, operations: number]> = [];
@@ -40,7 +40,7 @@ export async function checkRate(
   const [key] = KEYS;
   const failures: string[] = [];
   for await (const [route, form] of waysOf(deployment)) {
-    // A tenant of its own, so that no earlier way has used up the quota.
+    // A new tenant, so that no earlier iteration has used up the quota.
     const account = await clusterOf(deployment).createAccount({ limits });
     await using client = await deployment.connect(route, account.login);
     let [accepted, refused] = [0, 0];

@@ -1,4 +1,4 @@
-/** The files of the production shape, made as in docs/production.md: by `init`, with a manifest. */
+/** Creates the production shape's files as in docs/production.md: with `init` and a manifest. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

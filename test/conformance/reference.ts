@@ -42,7 +42,7 @@ export class Reference {
   }
 }
 
-/** Drops what depends on the time, on chance or on the server. */
+/** Removes the parts that depend on time, randomness or the server. */
 export function comparable({ command }: Example, { reply, data }: Outcome): Outcome {
   const { fullName, spec } = command;
   const varies =

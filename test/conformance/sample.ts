@@ -1,11 +1,11 @@
-/** A seeded sample of the matrix, which is larger with `--all`. With a higher `EFFORT`, all of it runs. */
+/** A seeded sample of the matrix: larger with `--all`, and complete with a higher `EFFORT`. */
 import { createHash } from 'node:crypto';
 import { EFFORT, IS_ALL } from '../harness/effort.ts';
 
 const SEED = process.env['CACHECTL_TEST_SEED'] ?? '1';
 export const IS_WHOLE = EFFORT > 1;
 
-/** About one in `every` items (a third of that without `--all`), and at least one. Each `salt` selects different ones. */
+/** About 1 in `every` items (a third of that without `--all`), at least one, chosen by `salt`. */
 export function sample<Item>(items: readonly Item[], every: number, salt: string): Item[] {
   if (IS_WHOLE) return [...items];
   const rank = (at: number) => createHash('sha1').update(`${SEED} ${salt} ${at}`).digest('hex');

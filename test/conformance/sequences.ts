@@ -1,6 +1,6 @@
 /**
- * Random sequences that change the state of several connections, sent to a shape and to Redis. Replies,
- * invalidations and the resulting data must be the same.
+ * Random sequences that change the state of several connections, sent to a shape and to Redis.
+ * Replies, invalidations and the resulting data must be the same.
  */
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
@@ -18,7 +18,7 @@ const [A, B, LIST, OTHER] = ['a', 'b', 'list', 'other'].map((name) => `${TAG}:${
 const INCREMENT = "return redis.call('RPUSH', KEYS[1], redis.call('LLEN', KEYS[1]))";
 const REMOVE_FIRST = "redis.call('LPOP', KEYS[1]) return redis.call('RPUSH', KEYS[1], 'again')";
 
-/** By feature. A sequence uses only some of them, so that it goes deeper into these. */
+/** Steps by feature. A sequence uses only some features, so that it tests them in more depth. */
 const STEPS: ReadonlyArray<readonly string[]> = [
   ['SELECT 0', 'SELECT 1'],
   [`WATCH ${A}`, `WATCH ${LIST} ${B}`, 'UNWATCH', 'MULTI', 'EXEC'],
@@ -48,10 +48,10 @@ const sequences: fc.Arbitrary<Sequence> = fc
 interface Sides {
   readonly deployment: Deployment;
   readonly account: Account;
-  /** Of a Redis on which `account`'s logins exist. */
+  /** The port of a Redis that has `account`'s logins. */
   readonly redisPort: number;
   readonly admin: WireClient;
-  /** Fills the memory of both servers. Undefined: it stays free. */
+  /** Fills the memory of both servers. Undefined if the memory stays free. */
   readonly fill: (() => Promise<AsyncDisposable>) | undefined;
 }
 
@@ -69,7 +69,7 @@ interface Blocked {
   readonly replies: Promise<string[][]>;
 }
 
-/** Without what names the server or the connection, and the wording that Redis 7.2 changed. */
+/** Removes server and connection details, and error texts that changed in Redis 7.2. */
 function comparable(reply: string): string {
   return reply
     .replaceAll(/\$6\r\nserver\r\n[^]*?proto\r\n(:\d)[^]*?modules\r\n\*0\r\n/g, 'hello $1')
@@ -176,7 +176,7 @@ class Run implements AsyncDisposable {
     if (/^(EXEC|DISCARD|RESET)$/.test(words[0])) twin.isInMulti = false;
   }
 
-  /** Makes Redis 7.0 behave as docs/differences.md says that transactions do here. */
+  /** Makes Redis 7.0 emulate our transaction behavior, as described in docs/differences.md. */
   async #askRedis({ redis, isInMulti }: Twin, words: string[]): Promise<string> {
     const { admin, fill } = this.#sides;
     const [name] = words;

@@ -1,6 +1,6 @@
 /**
- * The deployment shapes, started as real processes. Nothing here imports the test runner, so scripts
- * can start a shape too:
+ * The deployment shapes, started as real processes. Nothing here imports the test runner, so
+ * scripts can start a shape too:
  *
  *     await using shape = await startProduction();
  *     const { username, password } = shape.account.login;
@@ -182,8 +182,8 @@ export class ClusterShape extends Shape {
   }
 
   /**
-   * Returns once every node and proxy has all earlier changes to tenants, guardrails and users. They
-   * arrive in order, so it creates one more user and waits for that. Failed logins would be delayed.
+   * Returns once every node and proxy has all earlier changes to tenants, guardrails and users.
+   * Changes arrive in order, so it waits for a marker user. Failed logins would be delayed.
    */
   async settle(): Promise<void> {
     const marker = { tenant: DEFAULT_TENANT, name: `marker${++this.#names}` };
@@ -202,7 +202,7 @@ export class ClusterShape extends Shape {
     await this.cluster.ask('user.delete', marker);
   }
 
-  /** The operations of each tenant, by the metrics of all nodes and proxies. */
+  /** The operation count of each tenant, from the metrics of all nodes and proxies. */
   async operationsByTenant(): Promise<Map<string, number>> {
     const { ca } = this;
     const token = this.cluster.tokensOf('node')?.['CACHECTL_METRICS_TOKEN'];
@@ -254,7 +254,7 @@ export class ClusterShape extends Shape {
       for (; state.isOn; state.switches++) {
         const startMs = Date.now();
         await this.switchShard();
-        // Also on a slow machine, the shard is served for most of the time.
+        // Keeps the shard available most of the time, even on a slow machine.
         await sleep(SWITCH_INTERVAL_MS + 2 * (Date.now() - startMs));
       }
     })();
@@ -311,8 +311,8 @@ export async function startCluster(...nodeFlags: string[]): Promise<ClusterShape
 }
 
 /**
- * Set up by `init` and `apply`: TLS only, join tokens, two proxies, and a tenant with quotas, guardrails
- * and an ACL user.
+ * Set up by `init` and `apply`: TLS only, join tokens, two proxies, and a tenant with quotas,
+ * guardrails and an ACL user.
  */
 export async function startProduction(...nodeFlags: string[]): Promise<ClusterShape> {
   const files = await initCluster();

@@ -1,4 +1,4 @@
-/** Sizes on a logarithmic scale up to each limit: all of them work, and one more is refused. */
+/** Sizes on a logarithmic scale up to each limit must work, and the limit plus one is refused. */
 import assert from 'node:assert/strict';
 import { patternBytes, sizeSweep } from '../harness/size-sweep.ts';
 import type { Request, WireClient } from '../harness/wire-client.ts';
@@ -8,7 +8,7 @@ import { TAG } from './shapes.ts';
 
 const KIB = 1024;
 const MIB = KIB * KIB;
-/** A request is redirected again and again if its shard switches faster than it can be sent. */
+/** A request is redirected repeatedly if its shard fails over faster than it can be sent. */
 const SWITCHING_SIZE_MAX = 16 * MIB;
 const KEY = `${TAG}:size`;
 const OK = Buffer.from('+OK\r\n');
@@ -19,7 +19,7 @@ export interface Dimension {
   readonly max: number;
   /** `npm test` samples up to this size, which it always includes. */
   readonly sampleMax: number;
-  /** The error for `max + 1`. Absent: `max` is no limit of the product. */
+  /** The error for `max + 1`. Absent if `max` is not a product limit. */
   readonly refusal?: RegExp;
   /** Requests on `KEY`, which does not exist, and their replies. */
   exchange(size: number): Array<readonly [Request, Buffer]>;

@@ -1,4 +1,4 @@
-/** How a command is sent: a route to its shard, and a form. Together they give all the six ways. */
+/** How a command is sent: a route to its shard, and a form. Together they cover all six paths. */
 import { elementsOf, type WireClient } from '../harness/wire-client.ts';
 import { isError, send, type Route } from './deployment.ts';
 import type { Example } from './examples.ts';
@@ -15,7 +15,7 @@ export const SCRIPT_KEY = `${TAG}:script`;
 const CALL = 'return redis.pcall(unpack(ARGV))';
 const ABORTED = '-EXECABORT Transaction discarded because of: ';
 
-/** Whether the command can be sent like this, by its declaration. */
+/** Whether the command's declaration allows this route and form. */
 export function canSend({ command }: Example, route: Route, form: Form): boolean {
   if (form === 'script')
     return !command.isNotForScripts && !(command.isOnAllKeys && command.isWrite);
@@ -24,9 +24,9 @@ export function canSend({ command }: Example, route: Route, form: Form): boolean
 }
 
 /**
- * The command's own reply, or the first error of its transaction, or why that was discarded.
+ * The command's reply, or its transaction's first error, or the reason for EXECABORT.
  *
- * @param keys those that a script declares
+ * @param keys the keys that a script declares
  */
 export async function ask(
   client: WireClient,

@@ -19,7 +19,7 @@ import {
 import { WireClient } from '../harness/wire-client.ts';
 
 const PASSWORD = 'ab(cd)ef';
-/** Valid in every supported Redis, or in none. */
+/** Each rule is either valid in every supported Redis or invalid in all of them. */
 const OF_SETS = [
   ...['~a', '%R~a', '%w~a', '%RW~b', '%WR~*', '%R~*', '%W~*', '~*', '~a(1)', '~(', 'AllKeys'],
   ...['resetkeys', '&a', '&b)', '&*', 'allchannels', 'RESETCHANNELS', '+get', '-GET', '+@Read'],
@@ -73,7 +73,7 @@ describe.skipIf(redisServerIsMissing())('compared with Redis', () => {
     await server.stop();
   });
 
-  /** What Redis allows a user with these rules; undefined: it refuses them. */
+  /** The probes that Redis allows with these rules; undefined if it rejects the rules. */
   async function rightsAtRedis(text: string, probes = PROBES): Promise<string[] | undefined> {
     const [, set, ...verdicts] = await client.exchange([
       ['ACL', 'DELUSER', 'u'],
@@ -101,29 +101,29 @@ describe.skipIf(redisServerIsMissing())('compared with Redis', () => {
     await fc.assert(property, { numRuns: 1000 * EFFORT });
   });
 
-  test('the rules for connecting affect no other client', async () => {
+  test('the connection rules allow no command that affects other clients', async () => {
     const allowed = ['PING', 'INFO', 'CLUSTER SLOTS', 'CLIENT SETNAME a', 'CLIENT TRACKING ON'];
     const denied = ['CLIENT PAUSE 1', 'CLIENT KILL ID 1', 'CLIENT UNBLOCK 1', 'CLIENT LIST'];
     expect(await rightsAtRedis(CONNECT_RULES, [...allowed, ...denied])).toEqual(allowed);
   });
 });
 
-test('a selector that is not closed is refused', () => {
+test('an unclosed selector is rejected', () => {
   for (const text of ['(+get ~a', '( (~a) ~b']) expect(parse(text)).toBeInstanceOf(RuleError);
 });
 
-test('rights to one pattern add up', () => {
+test('permissions for the same key pattern are merged', () => {
   expect(parseRules('%R~a %W~a').sets[0].keys).toEqual([
     { pattern: 'a', reads: true, writes: true },
   ]);
 });
 
-test('every command and category of a node can be named', () => {
+test('rules accept every command and category that a node supports', () => {
   const names = [...commandNames(), ...CATEGORIES.map((category) => `@${category}`)];
   expect(names.filter((name) => parse(`-${name}`) instanceof RuleError)).toEqual([]);
 });
 
-test('rules that earlier releases have stored still load', () => {
+test('rules stored by earlier releases still load', () => {
   const stored =
     '%R~a %W~a ~* resetchannels &a &* -@all -@dangerus -select|1 +nope (~b -@all +get)';
   expect(parseRules(stored).sets).toHaveLength(2);

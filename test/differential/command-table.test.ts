@@ -7,7 +7,7 @@ import { Pair } from './pair.ts';
 
 type Value = string | Value[];
 
-/** A reply as text and arrays of it, whatever the kind. */
+/** Decodes a reply of any RESP type into strings and nested arrays. */
 function valueOf(reply: Buffer): Value {
   if ('*~%'.includes(String.fromCharCode(reply[0]))) return elementsOf(reply).map(valueOf);
   const text = reply.toString('latin1');
@@ -44,19 +44,19 @@ function describedBy(reply: Value): Described | undefined {
   };
 }
 
-/** Redis adds words for people to some. */
+/** Redis adds human-readable notes to some key specs. */
 function withoutNotes(spec: Value): Value {
   return Array.isArray(spec) && spec[0] === 'notes' ? spec.slice(2) : spec;
 }
 
-/** All but its subcommands, which are compared one by one. */
+/** Omits the subcommands, which are compared individually. */
 function comparable(described: Described): object {
   const { name, arity, flags, range, categories, tips, keys } = described;
-  // Redis 7.2 takes a command by its name alone there; 7.0 wanted an argument more.
+  // In Redis 7.2 these accept a command name alone; 7.0 required one more argument.
   const isNewer = name.startsWith('command|getkeys');
-  // It knows the score of a rank.
+  // Redis 7.2 adds WITHSCORE.
   const hasScore = name === 'zrank' || name === 'zrevrank';
-  // And it lets scripts ask how many replicas there are, and for what others wait for.
+  // It also allows WAIT and blocking commands in scripts.
   const ours = Array.isArray(flags) ? flags : [];
   return {
     name,
@@ -68,7 +68,7 @@ function comparable(described: Described): object {
     range,
     categories,
     tips,
-    // Ours leave the key of a STORE option to COMMAND GETKEYS.
+    // Our key specs omit the STORE key, which only COMMAND GETKEYS reports.
     keys: /^(sort|georadius)/.test(name) ? keys.slice(0, 1) : keys,
   };
 }
@@ -82,7 +82,7 @@ describe.skipIf(redisServerIsMissing())('COMMAND, compared with redis-server', (
     await pair[Symbol.asyncDispose]();
   });
 
-  it.for([2, 3])('describes every shared command alike in RESP%i', async (version) => {
+  it.for([2, 3])('describes every shared command identically in RESP%i', async (version) => {
     await using redis = await WireClient.to(pair.redis.port);
     await using ours = await WireClient.to(pair.node.port);
     const names = COMMANDS.map((spec) => spec.name);
@@ -105,7 +105,7 @@ describe.skipIf(redisServerIsMissing())('COMMAND, compared with redis-server', (
     expect(own.length).toBe(COMMANDS.length);
   });
 
-  it('knows all commands of Redis that are about values of a type that there is', async () => {
+  it('lists every Redis command for the supported data types', async () => {
     await using redis = await WireClient.to(pair.redis.port);
     const types = ['string', 'bitmap', 'hash', 'set', 'sortedset', 'list', 'stream', 'geo'];
     for (const category of types) {
@@ -124,8 +124,8 @@ describe('the command table', () => {
     ...(spec.subcommands ?? []).map((sub) => ({ spec: sub, words: 2 })),
   ]);
 
-  // As in Redis: COMMAND may be followed by a subcommand, and QUIT by words that it ignores. HOTKEYS
-  // START and DEBUG say themselves what is missing.
+  // As in Redis, COMMAND may be followed by a subcommand, and QUIT by ignored arguments. HOTKEYS
+  // START and DEBUG report missing arguments themselves.
   const exceptions = ['command', 'quit', 'start', 'debug'];
   it.for(
     specs
@@ -139,7 +139,7 @@ describe('the command table', () => {
   });
 });
 
-/** The fewest words with which an argument can be given. */
+/** The minimum number of words that an argument takes. */
 function fewest(argument: SyntaxArgument): number {
   if (argument.isOptional) return 0;
   if (argument.type === 'oneof') {
@@ -149,7 +149,7 @@ function fewest(argument: SyntaxArgument): number {
   return argument.token === undefined || argument.type === 'pure-token' ? 1 : 2;
 }
 
-/** Whether it takes the same number of words always. */
+/** Whether the argument always takes the same number of words. */
 function isFixed(argument: SyntaxArgument): boolean {
   if (argument.isOptional || argument.isMultiple) return false;
   if (argument.type === 'block') return argument.arguments.every(isFixed);

@@ -2,14 +2,14 @@
 import { elementsOf } from '../harness/wire-client.ts';
 import { meantDifference, withShortNumbers } from './differences.ts';
 
-/** Whether two replies that are no errors are alike, for what was asked. */
+/** Whether two non-error replies to a request are equivalent. */
 type Rule = (redis: Buffer, ours: Buffer, request: readonly Uint8Array[]) => boolean;
 
 const TIME_TOLERANCE_MS = 2000;
-/** No key of a comparison is so old. */
+/** No key in a comparison reaches this age. */
 const AGE_SECONDS_MAX = 600n;
 
-/** Commands whose right replies are not determined by what was asked before. */
+/** Commands whose correct replies are not fully determined by the earlier requests. */
 const RULES: Readonly<Record<string, Rule>> = {
   hgetall: pairsInAnyOrder,
   hkeys: inAnyOrder,
@@ -40,7 +40,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   'memory|usage': bothOrNeitherNull,
 };
 
-/** Commands that tell about the server, where only the kind of reply can be the same. */
+/** Commands that describe the server, for which only the reply type is compared. */
 const SAME_KIND: ReadonlySet<string> = new Set([
   ...['hello', 'time', 'info', 'command', 'lastsave'],
   ...['client|id', 'client|info', 'client|list', 'client|help', 'config|get', 'config|help'],
@@ -63,27 +63,27 @@ const SAME_KIND: ReadonlySet<string> = new Set([
   ],
 ]);
 
-/** Commands that remove what chance decides. */
+/** Commands that remove random elements. */
 const DRAWS: ReadonlySet<string> = new Set(['spop']);
 
-/** What to make of two replies. */
+/** The result of comparing two replies. */
 export type Verdict =
   | { readonly kind: 'alike' }
-  /** Different as it is meant to be. */
+  /** An intended difference. */
   | { readonly kind: 'meant' }
-  /** As it is to be, but what follows can't be compared. */
+  /** Acceptable, but the states diverge, so later replies cannot be compared. */
   | { readonly kind: 'states-part' }
   | { readonly kind: 'different'; readonly words: string };
 
 const ALIKE: Verdict = { kind: 'alike' };
 
-/** After this error Redis 7.0 may carry the command out all the same, and reply a second time. */
+/** After this error, Redis 7.0 may still execute the command and send a second reply. */
 const REPLIES_AGAIN = /^-ERR Prefix '[^]*' overlaps with another provided prefix /;
 
-/** Then Redis 7.0 makes no consumer. */
+/** If nothing is claimed, Redis 7.0 does not create the consumer. */
 const CLAIMS_NOTHING = /^xclaim \*0\r\n|^xautoclaim \*3\r\n\$\d+\r\n[\d-]+\r\n\*0\r\n/;
 
-/** A proxy has no node for keys of several slots, nor for what is of several nodes in one step. */
+/** A proxy refuses cross-slot requests, and atomic requests that span several nodes. */
 const OF_SEVERAL_NODES =
   /^-(ERR (BY|GET) option of SORT denied|CROSSSLOT Keys in request|CROSSSLOT .* hash tag|ERR .* in a transaction through a proxy|EXECABORT .* in a transaction with keys)/;
 
@@ -105,7 +105,7 @@ export function compareReplies(
     return DRAWS.has(name) ? { kind: 'states-part' } : ALIKE;
   const isAbout = SAME_KIND.has(name) || SAME_KIND.has(fullName);
   if (isAbout && redis[0] === ours[0] && !isError(redis)) return ALIKE;
-  // Only a proxy says so in these words.
+  // Only a proxy returns these errors.
   if (OF_SEVERAL_NODES.test(ours.toString('latin1'))) return { kind: 'states-part' };
   const meant = meantDifference(fullName, redis, ours, request);
   if (meant !== undefined) return { kind: meant.statesPart ? 'states-part' : 'meant' };
@@ -165,13 +165,13 @@ function pairsOf(reply: Buffer): string {
     .join();
 }
 
-/** Drawn at random. */
+/** For random elements, only the count is compared. */
 function asMany(redis: Buffer, ours: Buffer): boolean {
   if (redis[0] !== ours[0]) return false;
   return redis[0] !== 0x2a || elementsOf(redis).length === elementsOf(ours).length;
 }
 
-/** Where one has more to come, so may the other. */
+/** Elements are compared only if both scans are complete. */
 function alikeElementScan(redis: Buffer, ours: Buffer, request: readonly Uint8Array[]): boolean {
   const [redisCursor, redisElements] = elementsOf(redis);
   const [ourCursor, ourElements] = elementsOf(ours);
@@ -182,7 +182,7 @@ function alikeElementScan(redis: Buffer, ours: Buffer, request: readonly Uint8Ar
     : pairsInAnyOrder(inShort(redisElements), inShort(ourElements));
 }
 
-/** How long ago entries were given out is a matter of milliseconds. */
+/** Ignores the idle times of the entries, which differ by milliseconds. */
 function alikePending(redis: Buffer, ours: Buffer): boolean {
   const [theirs, own] = [redis, ours].map((reply) =>
     elementsOf(reply).map((entry) => elementsOf(entry).map(String).toSpliced(2, 1).join()),
@@ -190,7 +190,7 @@ function alikePending(redis: Buffer, ours: Buffer): boolean {
   return theirs.join() === own.join();
 }
 
-/** What tells of how a server stores streams, and of the time; Redis 7.0 tells less of consumers. */
+/** Storage details and timestamps. Redis 7.0 also reports fewer consumer fields. */
 const VARYING =
   /\$\d+\r\n(radix-tree-keys|radix-tree-nodes|seen-time|active-time|inactive)\r\n:-?\d+\r\n|[*%]\d+\r\n|:\d{13}\r\n/g;
 
@@ -201,19 +201,19 @@ function alikeStreamInfo(redis: Buffer, ours: Buffer): boolean {
   return theirs === own;
 }
 
-/** Scores, in few digits. */
+/** Normalizes scores to their shortest form. */
 function inShort(reply: Buffer): Buffer {
   return Buffer.from(withShortNumbers(reply.toString('latin1')), 'latin1');
 }
 
-/** Where not all were wanted, any will do. */
+/** If the count truncates the result, any subset of the keys is acceptable. */
 function alikeKeysInSlot(redis: Buffer, ours: Buffer, request: readonly Uint8Array[]): boolean {
   const wanted = Number(word(request[3]));
   const counts = [redis, ours].map((reply) => elementsOf(reply).length);
   return inAnyOrder(redis, ours) || (counts[0] === wanted && counts[1] === wanted);
 }
 
-/** Where either begins or ends in the middle, the two may have been at different places. */
+/** Keys are compared only if both scans start and end at cursor 0. */
 function alikeScan(redis: Buffer, ours: Buffer, request: readonly Uint8Array[]): boolean {
   const [redisCursor, redisKeys] = elementsOf(redis);
   const [ourCursor, ourKeys] = elementsOf(ours);

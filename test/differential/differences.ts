@@ -1,24 +1,24 @@
 /**
- * Where this node means to answer otherwise than the redis-server that Debian ships, 7.0.15.
+ * The intended differences between this node and Debian's redis-server, 7.0.15.
  *
- * `docs/differences.md` is made of this table, the comparison tolerates what is in it and nothing
- * else, and each entry's example is run to show that the difference is there.
+ * `docs/differences.md` is generated from this table. The comparison tolerates only these
+ * differences, and each entry's example is run to verify that the difference exists.
  */
 import { elementsOf } from '../harness/wire-client.ts';
 
 export interface MeantDifference {
-  /** The commands it concerns, in lower case. */
+  /** The affected commands, in lower case. */
   readonly commands: readonly string[];
   /** What Redis 7.0.15 answers. */
   readonly redis: string;
   /** What this node answers. */
   readonly ours: string;
   readonly reason: string;
-  /** Requests of which the last one's replies differ. */
+  /** A sequence of requests whose last reply differs. */
   readonly example: ReadonlyArray<readonly string[]>;
-  /** Whether the two servers' states differ afterwards, so that there is no more to compare. */
+  /** Whether the two servers' states diverge afterwards, which ends the comparison. */
   readonly statesPart?: boolean;
-  /** Whether it shows in a cluster only. */
+  /** Whether it occurs only in cluster mode. */
   readonly isOfCluster?: boolean;
   /** Whether the two replies, as text, differ in this way and no other. */
   covers(redis: string, ours: string, request: readonly string[]): boolean;
@@ -27,7 +27,7 @@ export interface MeantDifference {
 const NOT_INTEGER = '-ERR value is not an integer or out of range\r\n';
 const SYNTAX_ERROR = '-ERR syntax error\r\n';
 
-/** A reply, with numbers written in one way. */
+/** Normalizes the format of the numbers in a reply. */
 export function withShortNumbers(reply: string): string {
   return reply
     .replaceAll(/(?<=^|\n)\$\d+\r\n(-?\d[\d.]*(e[+-]?\d+)?)\r\n/g, (_, number: string) =>
@@ -415,7 +415,7 @@ function isInteger(reply: string): boolean {
   return reply === '$3\r\nint\r\n';
 }
 
-/** Whether both are arrays, and the second has some of what is in the first and nothing else. */
+/** Whether both are arrays, and the second is a proper subset of the first. */
 function areSomeOf(all: string, some: string): boolean {
   if (!all.startsWith('*') || !some.startsWith('*')) return false;
   const [more, fewer] = [all, some].map((reply) =>

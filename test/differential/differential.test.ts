@@ -19,18 +19,18 @@ import {
   transactionSequences,
 } from './property.ts';
 
-/** Of all sizes, on either side of 0. */
+/** Positive and negative integers of all magnitudes. */
 function integers(count: number): string[] {
   return Array.from({ length: count }, (_, at) => `${(-1) ** at * Math.floor(1.05 ** at)}`);
 }
 
-/** What makes commands read all. */
+/** The arguments that make a command read the whole collection. */
 const ALL: Readonly<Record<string, readonly string[]>> = {
   LRANGE: ['0', '-1'],
   ZRANGE: ['0', '-1', 'WITHSCORES'],
 };
 
-/** Scores and members: scores of all sizes, some with a fraction. */
+/** Score-member pairs, with scores of all magnitudes, some fractional. */
 function scored(count: number, text: string): string[] {
   return Array.from({ length: count }, (_, at) => [
     `${((-1) ** at * Math.floor(1.05 ** at)) / 4}`,
@@ -38,7 +38,7 @@ function scored(count: number, text: string): string[] {
   ]).flat();
 }
 
-/** Names and values: numbers of all sizes, and text. */
+/** Field-value pairs: numeric fields of all magnitudes, and text values. */
 function pairs(count: number, text: string): string[] {
   return Array.from({ length: count }, (_, at) => [
     `${(at % 2 === 0 ? 1 : -1) * Math.floor(1.05 ** at)}${at}`,
@@ -55,36 +55,36 @@ describe.skipIf(redisServerIsMissing())('compared with redis-server', () => {
     await pair[Symbol.asyncDispose]();
   });
 
-  test('any sequence about keys and values gets the same replies', async () => {
+  test('random sequences of key and string commands get the same replies', async () => {
     await checkSequences(pair, dataSequences, { numRuns: runs(300) });
   });
 
-  test('any sequence about collections gets the same replies', async () => {
+  test('random sequences of collection commands get the same replies', async () => {
     await checkSequences(pair, collectionSequences, { numRuns: runs(300) });
   });
 
-  test('any sequence about streams gets the same replies', async () => {
+  test('random sequences of stream commands get the same replies', async () => {
     await checkSequences(pair, streamSequences, { numRuns: runs(300) });
   });
 
-  test('any sequence about positions and HyperLogLogs gets the same replies', async () => {
+  test('random sequences of geo and HyperLogLog commands get the same replies', async () => {
     await checkSequences(pair, geoAndCountSequences, { numRuns: runs(200) });
   });
 
-  test('any sequence about connection and server gets the same replies', async () => {
+  test('random sequences of connection and server commands get the same replies', async () => {
     await checkSequences(pair, serverSequences, { numRuns: runs(150) });
   });
 
-  test('any sequence of transactions gets the same replies', async () => {
+  test('random sequences of transactions get the same replies', async () => {
     await checkSequences(pair, transactionSequences, { numRuns: runs(200) });
   });
 
-  test('any sequence about the cluster gets the same replies', async () => {
+  test('random sequences of cluster commands get the same replies', async () => {
     await using cluster = await Pair.start('cluster');
     await checkSequences(cluster, clusterSequences, { numRuns: runs(100) });
   });
 
-  test('any sequence gets the same replies through a proxy before three nodes', async () => {
+  test('random sequences get the same replies through a proxy for three nodes', async () => {
     await using proxied = await Pair.start('proxy');
     await checkSequences(proxied, dataSequences, { numRuns: runs(150) });
     await checkSequences(proxied, transactionSequences, { numRuns: runs(100) });
@@ -95,7 +95,7 @@ describe.skipIf(redisServerIsMissing())('compared with redis-server', () => {
     for (let batch = 0; batch < 10; batch++) await checkSums(pair, 300);
   });
 
-  test('what either dumps the other restores', async () => {
+  test("each server restores the other's string dumps", async () => {
     await using redis = await WireClient.to(pair.redis.port);
     await using ours = await WireClient.to(pair.node.port);
     const text = fc.array(fc.tuple(fc.string({ maxLength: 9 }), fc.nat(300)), { maxLength: 9 });
@@ -115,7 +115,7 @@ describe.skipIf(redisServerIsMissing())('compared with redis-server', () => {
     await fc.assert(property, { numRuns: runs(100) });
   });
 
-  test('what either dumps of collections the other restores', async () => {
+  test("each server restores the other's collection dumps", async () => {
     await using redis = await WireClient.to(pair.redis.port);
     await using ours = await WireClient.to(pair.node.port);
     const made: ReadonlyArray<readonly [string, (count: number, text: string) => string[]]> = [
@@ -147,7 +147,7 @@ describe.skipIf(redisServerIsMissing())('compared with redis-server', () => {
     }
   });
 
-  test('what either dumps of streams and their groups the other restores', async () => {
+  test("each server restores the other's dumps of streams with consumer groups", async () => {
     await using redis = await WireClient.to(pair.redis.port);
     await using ours = await WireClient.to(pair.node.port);
     const text = fc.constantFrom('', '7', '-129', 'a', 'x'.repeat(70), 'y'.repeat(5000));
@@ -187,7 +187,7 @@ describe.skipIf(redisServerIsMissing())('compared with redis-server', () => {
   });
 
   test.for(DIFFERENCES.map((entry) => [entry.redis, entry] as const))(
-    'differs where it means to: %s',
+    'intended difference: %s',
     async ([, { commands, covers, example, isOfCluster }]) => {
       await using cluster = isOfCluster === true ? await Pair.start('cluster') : undefined;
       const { redis: server, node } = cluster ?? pair;

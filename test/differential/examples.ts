@@ -1,4 +1,4 @@
-/** Sequences that once showed a difference, and some that chance would rarely try. */
+/** Regression sequences, and some that random generation would rarely produce. */
 import type { Sequence, Token } from './requests.ts';
 
 export const EXAMPLES: ReadonlyArray<readonly [name: string, ...requests: string[]]> = [

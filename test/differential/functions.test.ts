@@ -145,7 +145,7 @@ describe.skipIf(redisServerIsMissing())('functions, compared with redis-server',
     }
   });
 
-  test('each restores what the other dumps, by each policy', async () => {
+  test("each server restores the other's dump, with each restore policy", async () => {
     await using redis = await WireClient.to(pair.redis.port);
     await using ours = await WireClient.to(pair.node.port);
     const replies: string[][] = [];

@@ -9,7 +9,7 @@ const LATITUDE_MAX = 85.05;
 const METERS_PER_DEGREE = 111_000;
 
 const fraction = fc.noBias(fc.integer({ min: -1e9, max: 1e9 })).map((part) => part / 1e9);
-/** Anywhere, and where the map or its largest cells end. */
+/** Random positions, and positions at the edges of the map or of its largest cells. */
 const center = fc.tuple(
   fc.oneof(
     fraction.map((part) => part * 180),
@@ -32,7 +32,7 @@ const options = fc.constantFrom(
   ],
 );
 
-/** Spread evenly over the area around the center, and never twice at the same distance. */
+/** Positions spread evenly around the center, each at a different distance. */
 function places([longitude, latitude]: readonly number[], degrees: number, count: number) {
   return Array.from({ length: count }, (_, index) => {
     const reach = degrees * Math.sqrt((index + 1) / count);
@@ -94,7 +94,7 @@ describe.skipIf(redisServerIsMissing())('geospatial searches, compared with redi
       ['ZRANGE', 'to', '0', '999'],
       ['GEORADIUS', 'g', '13', '38', '50', 'km', 'STORE', 'g'],
       ['ZRANGE', 'g', '0', '-1', 'WITHSCORES'],
-      // A store in steps looks its keys up twice.
+      // A store that runs in steps looks up its keys twice.
       ['CONFIG', 'RESETSTAT'],
     ]);
   });

@@ -40,7 +40,7 @@ describe.skipIf(redisServerIsMissing())('HyperLogLogs, compared with redis-serve
     await fc.assert(property, { numRuns: runs(30) * EFFORT });
   });
 
-  test('become dense with the same element, and count alike up to 200,000', async () => {
+  test('become dense at the same element, and give the same counts up to 200,000', async () => {
     const single = Array.from({ length: 2000 }, (_, index) => [
       ['PFADD', 'a', `${index}`],
       ['STRLEN', 'a'],
@@ -52,7 +52,7 @@ describe.skipIf(redisServerIsMissing())('HyperLogLogs, compared with redis-serve
     await compare([...single.flat(), ...bulk.flat(), ['GET', 'a']]);
   });
 
-  test('are refused alike when they are damaged', async () => {
+  test('get the same errors when they are corrupted', async () => {
     const damage = fc.oneof(
       fc.tuple(fc.nat(60), fc.nat(255)).map(([at, byte]) => {
         // A cached count above 2^53 would be rounded.

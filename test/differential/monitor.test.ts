@@ -1,4 +1,4 @@
-/** `MONITOR` tells what redis-server's tells. */
+/** `MONITOR` output, compared with redis-server. */
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Pair } from './pair.ts';
@@ -46,7 +46,7 @@ const request: fc.Arbitrary<readonly Argument[]> = fc.oneof(
 );
 const steps = fc.array(fc.tuple(fc.nat(CLIENTS - 1), request), { minLength: 1, maxLength: 30 });
 
-/** What a monitor is told while clients send this: each line without its time and port. */
+/** The MONITOR lines for these requests, without timestamps and client addresses. */
 async function reported(
   port: number,
   given: ReadonlyArray<readonly [number, readonly Argument[]]>,
@@ -69,7 +69,7 @@ async function reported(
   return lines;
 }
 
-test.skipIf(redisServerIsMissing())('a monitor is told what redis-server tells', async () => {
+test.skipIf(redisServerIsMissing())('MONITOR output matches redis-server', async () => {
   await using pair = await Pair.start();
   await fc.assert(
     fc.asyncProperty(steps, async (given) => {
@@ -80,7 +80,7 @@ test.skipIf(redisServerIsMissing())('a monitor is told what redis-server tells',
   );
 });
 
-test('a monitor ends with RESET, and is no part of a transaction', async () => {
+test('RESET ends MONITOR, and MONITOR is refused in a transaction', async () => {
   await using running = await startCacheNode();
   await using monitor = await WireClient.to(running.port);
   await using other = await WireClient.to(running.port);

@@ -1,6 +1,6 @@
 /**
- * Commands that Debian's redis-server lacks, compared with scripts that do the same there; and
- * `CLUSTERSCAN`, which no script can be.
+ * Commands that Debian's redis-server lacks, compared with equivalent scripts that run on it. Also
+ * `CLUSTERSCAN`, which a script cannot emulate.
  */
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -22,7 +22,7 @@ const DELETE = `
   if not value or (value == ARGV[2]) ~= (ARGV[1] == 'IFEQ') then return 0 end
   return redis.call('DEL', KEYS[1])`;
 
-/** SET KEYS[1] ARGV[1] EX 100, on a condition; replies with the old value where ARGV[4] says so. */
+/** Conditional SET KEYS[1] ARGV[1] EX 100. Returns the old value if ARGV[4] is GET. */
 const SET = `
   local value = redis.call('GET', KEYS[1])
   local isEqual = value and value == ARGV[3]
@@ -53,7 +53,7 @@ const COUNT = `
   if redis.call('TTL', KEYS[1]) < 0 then redis.call('EXPIRE', KEYS[1], 60) end
   return {sum, sum - value}`;
 
-/** BITOP ARGV[1] KEYS[1] of the others, by the operations that there are. */
+/** BITOP ARGV[1] KEYS[1] on the other keys, built from the operations of Redis 7.0. */
 const BITS = `
   local bitop = function(...) return redis.call('BITOP', ...) end
   local first, length = KEYS[2], 0
@@ -145,7 +145,7 @@ const bits: fc.Arbitrary<Step> = fc.oneof(
   keys.map((key) => both(['GET', key])),
 );
 
-test.skipIf(redisServerIsMissing())('do what scripts do at redis-server', async () => {
+test.skipIf(redisServerIsMissing())('newer commands match equivalent Lua scripts', async () => {
   await using pair = await Pair.start();
   await using redis = await WireClient.to(pair.redis.port);
   await using ours = await WireClient.to(pair.node.port);
@@ -166,7 +166,7 @@ test.skipIf(redisServerIsMissing())('do what scripts do at redis-server', async 
   }
 });
 
-test('what is wrong is said in the words of newer servers', async () => {
+test('errors and edge cases get the same replies as on newer servers', async () => {
   await using running = await startCacheNode();
   await using client = await WireClient.to(running.port);
   const max = '9223372036854775807';
@@ -224,7 +224,7 @@ test('what is wrong is said in the words of newer servers', async () => {
   expect(String(await client.ask('DELEX', 'k', 'IFDEQ', 'B6ACB9D84A38FF74'))).toBe(':1\r\n');
 });
 
-/** All that comes until the cursor is 0, each call sent to where the one before was redirected. */
+/** Scans until the cursor is 0, following MOVED redirects, and returns all keys. */
 async function scanAll(clients: ReadonlyMap<string, WireClient>, ...options: string[]) {
   const found: string[] = [];
   let cursor = '0';

@@ -1,4 +1,4 @@
-/** A cache node and a real `redis-server`, asked the same. */
+/** A cache node and a real `redis-server` that are sent the same requests. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { startCacheNode, type RunningNode } from '../harness/cache-node.ts';
 import { startProxiedCluster } from '../harness/proxied-cluster.ts';
@@ -8,7 +8,7 @@ import { WireClient } from '../harness/wire-client.ts';
 import { compareReplies } from './compare.ts';
 import type { Sequence, Step, Token } from './requests.ts';
 
-/** Limits that both have, so that they refuse the same. */
+/** Both servers get the same limits, so that they refuse the same requests. */
 const VALUE_BYTES_MAX = 1024 * 1024;
 const SMALL = [
   ['hash-max-listpack-entries', '4'],
@@ -17,12 +17,12 @@ const SMALL = [
   ['stream-node-max-entries', '3'],
 ] as const;
 const SOON_MS = 80;
-/** Nothing that is due may be asked for so shortly before. */
+/** Requests must finish at least this long before a short TTL expires. */
 const SOON_MARGIN_MS = 15;
 const FAR_MS = 5_000_000_000;
-/** Far deadlines are so much apart that no delay can change their order. */
+/** Long TTLs are this far apart, so that no delay can change their order. */
 const FAR_STEP_MS = 1_000_000;
-/** The last gives each request a second, which the busiest machine needs. */
+/** The last attempt allows a second per request, which is enough on the busiest machine. */
 const ATTEMPTS = 10;
 
 export class Pair implements AsyncDisposable {
@@ -35,8 +35,8 @@ export class Pair implements AsyncDisposable {
   }
 
   /**
-   * With a server that stands alone, or with one that is a cluster by itself. `proxy`: instead of the node
-   * there is a proxy, before three of them.
+   * Starts standalone servers or one-node clusters. With `proxy`, a proxy in front of three nodes
+   * replaces the node.
    */
   static async start(mode: 'alone' | 'cluster' | 'proxy' = 'alone'): Promise<Pair> {
     const redis = await startRedisServer(
@@ -49,7 +49,7 @@ export class Pair implements AsyncDisposable {
     const isProxied = mode === 'proxy';
     const node = isProxied ? startProxiedCluster(3, settings) : startCacheNode(settings);
     const pair = new Pair(redis, await node);
-    // Each node of a cluster would have to be told.
+    // Behind a proxy, each node would have to be configured separately.
     if (!isProxied) await pair.#shrinkSmall();
     return pair;
   }
@@ -59,7 +59,7 @@ export class Pair implements AsyncDisposable {
     await this.redis.stop();
   }
 
-  /** Collections are to be large with few elements, so that they often change their form. */
+  /** Lowers the limits of the compact encodings, so that collections often change encoding. */
   async #shrinkSmall(): Promise<void> {
     for (const { port } of [this.redis, this.node]) {
       await using client = await WireClient.to(port);
@@ -67,7 +67,7 @@ export class Pair implements AsyncDisposable {
     }
   }
 
-  /** The first difference, in words; undefined where there is none. */
+  /** Describes the first difference; undefined if there is none. */
   async compare(sequence: Sequence): Promise<string | undefined> {
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
       const run = new Run(sequence, SOON_MS * 2 ** attempt);
@@ -87,15 +87,15 @@ async function ownAllSlots(port: number): Promise<void> {
   );
 }
 
-/** One attempt, in which what is due soon is due after `soonMs`. */
+/** One attempt, in which short TTLs expire after `soonMs`. */
 class Run {
   readonly #sequence: Sequence;
   readonly #soonMs: number;
   #beganAtMs = 0;
-  /** Since the last wait. Where nothing is, it does not matter how long the requests take. */
+  /** Whether a short TTL was set since the last wait. If not, requests may take any time. */
   #isAnyDueSoon = false;
   #tokens = 0;
-  /** Whether hits and misses are to be the same so far. */
+  /** Whether the hit and miss counters are still expected to match. */
   #countsAlike = true;
 
   constructor(sequence: Sequence, soonMs: number) {
@@ -161,7 +161,7 @@ class Run {
     return undefined;
   }
 
-  /** Waits until all that was due soon is past, and has both meet every key that may be due. */
+  /** Waits until the short TTLs have passed, then triggers lazy expiry on both servers. */
   async #letExpire(both: readonly WireClient[], requests: readonly Uint8Array[][]): Promise<void> {
     if (this.#isAnyDueSoon) await sleep(this.#soonMs + 2);
     const meet = requests.flat().map((key) => ['EXISTS', key]);
@@ -169,15 +169,15 @@ class Run {
   }
 }
 
-/** Hits and misses of all that was asked. */
+/** Compares the keyspace hit and miss counters. */
 async function compareCounters(both: readonly WireClient[]): Promise<string | undefined> {
   const [left, right] = await Promise.all(both.map(readCounters));
   return left === right ? undefined : `redis: ${left}\nours:  ${right}`;
 }
 
 /**
- * Redis looks for the keys of `XREAD` twice, counts each key whose type `SCAN` looks at; and 7.0, unlike 7.2, looks for the key of
- * `BITCOUNT` and `BITPOS` before it refuses their arguments. An `SPOP` of all members is a hit there.
+ * Redis looks up `XREAD` keys twice, and counts each key whose type `SCAN` checks. 7.0 looks up
+ * `BITCOUNT` and `BITPOS` keys before validation, unlike 7.2. An `SPOP` of all members is a hit.
  */
 function countsOtherwise(request: readonly Uint8Array[], reply: Buffer): boolean {
   const [name, ...rest] = request.map((word) => Buffer.from(word).toString('latin1').toLowerCase());

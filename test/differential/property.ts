@@ -1,4 +1,4 @@
-/** What is checked, in CI with a few hundred runs and in a campaign with thousands. */
+/** The differential properties: a few hundred runs in CI, and thousands in a campaign. */
 import * as fc from 'fast-check';
 import { COMMANDS } from '../../src/node/commands/index.ts';
 import type { Pair } from './pair.ts';
@@ -6,18 +6,18 @@ import { requests, sequences, type Sequence } from './requests.ts';
 
 const STEPS_MAX = 40;
 
-/** Families whose every reply follows from what was asked before. */
+/** Command groups whose replies are fully determined by the earlier requests. */
 const DATA_GROUPS: ReadonlySet<string> = new Set(['string', 'generic', 'bitmap']);
 
 const DATA_COMMANDS_BESIDES: ReadonlySet<string> = new Set([
   ...['dbsize', 'flushall', 'flushdb', 'memory|usage', 'ping', 'echo', 'select', 'cluster|keyslot'],
 ]);
 
-/** What would wait, end the connection, silence it, or change the server for the next run. */
+/** Commands that block, close or silence the connection, or change the server for the next run. */
 const EXCLUDED: ReadonlySet<string> = new Set([
-  // They would end a redis-server, have it write files, or look for a master anywhere.
+  // These would stop redis-server, or make it write files or connect to an arbitrary master.
   ...['shutdown', 'save', 'bgsave', 'bgrewriteaof', 'replicaof', 'slaveof'],
-  // Newer than the server, or about its version.
+  // Newer than the server, or dependent on its version.
   ...['waitaof', 'lolwut'],
   ...[
     'wait',
@@ -29,14 +29,14 @@ const EXCLUDED: ReadonlySet<string> = new Set([
     'client|pause',
     'config|set',
   ],
-  // Users are not this server's alone, and their log tells of clients.
+  // Users are not local to one server, and the ACL log contains client details.
   ...['acl|setuser', 'acl|deluser', 'acl|load', 'acl|save', 'acl|log', 'acl|dryrun'],
-  // They have no reply of their own, or several: see `pub-sub.test.ts`.
+  // These have no reply or several: see `pub-sub.test.ts`.
   'monitor',
   ...['subscribe', 'psubscribe', 'ssubscribe', 'unsubscribe', 'punsubscribe', 'sunsubscribe'],
 ]);
 
-/** Those that Redis knows. */
+/** The commands that Redis also supports. */
 export const SHARED = COMMANDS.filter(
   ({ name, since }) => name !== 'carry' && since !== undefined && !/^(7\.4|8)\./.test(since),
 ).map((spec) => ({
@@ -45,7 +45,7 @@ export const SHARED = COMMANDS.filter(
 }));
 
 const COLLECTION_GROUPS: ReadonlySet<string> = new Set(['hash', 'set', 'sorted-set', 'list']);
-/** What is done to a key whatever it holds, and a few that are for strings. */
+/** Commands for keys of any type, and a few string commands. */
 const ANY_TYPE_COMMANDS: ReadonlySet<string> = new Set([
   ...[
     'del',
@@ -61,7 +61,7 @@ const ANY_TYPE_COMMANDS: ReadonlySet<string> = new Set([
   ...['get', 'set', 'append', 'mget', 'getset', 'strlen', 'scan', 'dbsize', 'dump', 'touch'],
 ]);
 
-/** Commands for streams, which are in few keys. */
+/** Stream commands, on a small set of keys. */
 export const streamSequences: fc.Arbitrary<Sequence> = sequences(
   fc.oneof(
     { arbitrary: requests(SHARED, (_, name) => name === 'xadd'), weight: 3 },
@@ -109,7 +109,7 @@ export const dataSequences: fc.Arbitrary<Sequence> = sequences(
   STEPS_MAX,
 );
 
-/** Commands for connection and server. */
+/** Connection and server commands. */
 export const serverSequences: fc.Arbitrary<Sequence> = sequences(
   requests(
     SHARED,
@@ -118,7 +118,7 @@ export const serverSequences: fc.Arbitrary<Sequence> = sequences(
   STEPS_MAX,
 );
 
-/** In transactions only what both reply to alike, byte by byte. */
+/** Transactions use only commands whose replies are byte-identical on both servers. */
 const TRANSACTION_COMMANDS: ReadonlySet<string> = new Set([
   ...[
     'set',
@@ -151,7 +151,7 @@ export const clusterSequences: fc.Arbitrary<Sequence> = sequences(
   STEPS_MAX,
 );
 
-/** Resolves where all runs agreed; rejects with the shortest sequence that shows a difference. */
+/** Resolves if all runs agree; rejects with the shortest sequence that shows a difference. */
 export async function checkSequences(
   pair: Pair,
   arbitrary: fc.Arbitrary<Sequence>,
@@ -166,7 +166,7 @@ export async function checkSequences(
 
 const digits = fc.bigInt({ min: -(10n ** 24n), max: 10n ** 24n });
 
-/** Decimals of all sizes, as people and programs write them. */
+/** Floats of all magnitudes, in various notations. */
 const decimal = fc.oneof(
   fc.double().map(String),
   fc.tuple(digits, fc.integer({ min: -4960, max: 4960 })).map(([m, power]) => `${m}e${power}`),
@@ -180,7 +180,7 @@ function hex(mantissa: bigint, power: number): string {
   return `${mantissa < 0n ? '-' : ''}0x${magnitude.toString(16)}p${power}`;
 }
 
-/** Sums of many random pairs, with all their digits. */
+/** Compares every digit of the INCRBYFLOAT sums of random pairs. */
 export async function checkSums(pair: Pair, count: number): Promise<void> {
   const pairs = fc.sample(fc.tuple(decimal, decimal), count);
   const steps = pairs.flatMap(([one, other]) => [

@@ -1,4 +1,4 @@
-/** Pub/Sub among several clients: each is told what redis-server would tell it. */
+/** Pub/Sub with several clients: each receives the same messages as from redis-server. */
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Pair } from './pair.ts';
@@ -59,14 +59,14 @@ const steps = fc.array(fc.tuple(fc.nat(CLIENTS - 1), request), {
   size: 'max',
 });
 
-/** As far as replies are determined: where it is open which comes first, in an order of ours. */
+/** Normalizes replies, and sorts those whose order is unspecified. */
 function inOrder([name, ...rest]: readonly string[], replies: readonly Buffer[]): string[] {
   const texts = replies.map((reply) => reply.toString('latin1'));
-  // A message that several patterns match comes several times.
+  // A message is delivered once for each matching pattern.
   if (name === 'PUBLISH') return texts.toSorted();
-  // It tells of the server itself.
+  // HELLO returns server details.
   if (name === 'HELLO') return texts.map((text) => text.slice(0, 2));
-  // The number of subscriptions that are left goes with the order.
+  // The remaining subscription count depends on the order.
   if (name.endsWith('UNSUBSCRIBE') && rest.length === 0) {
     return texts.map((text) => text.replace(/:\d+\r\n$/, '')).toSorted();
   }
@@ -83,7 +83,7 @@ describe.skipIf(redisServerIsMissing())('compared with redis-server', () => {
     await pair[Symbol.asyncDispose]();
   });
 
-  test('every client is told the same', async () => {
+  test('every client receives the same replies and messages', async () => {
     await fc.assert(
       fc.asyncProperty(steps, async (given) => {
         const heard: string[][][] = [];
@@ -108,10 +108,10 @@ describe.skipIf(redisServerIsMissing())('compared with redis-server', () => {
     );
   });
 
-  test('events of keys are the same', async () => {
+  test('keyspace notifications are the same', async () => {
     const groups = new Set(['string', 'generic', 'bitmap']);
     const change = requests(
-      // Redis says nothing of a key that BITFIELD has made or lengthened where all fields overflow.
+      // Redis sends no event if BITFIELD creates or extends a key and all fields overflow.
       SHARED.filter(({ flags, name }) => flags.includes('write') && !/move|bitfield/.test(name)),
       (group) => groups.has(group),
     );
@@ -129,7 +129,7 @@ describe.skipIf(redisServerIsMissing())('compared with redis-server', () => {
           ]);
           await subscriber.ask('HELLO', '3');
           await subscriber.askAll('PSUBSCRIBE', '__key*');
-          // Nothing is to expire meanwhile, nor to get the deadline that it has.
+          // No key may expire during the run, or be given the expiry time that it already has.
           let times = 0;
           const far = (token: Token): Buffer =>
             Buffer.from(typeof token === 'string' ? token : `${1e13 + times++ * 1e8}`, 'latin1');
@@ -154,7 +154,7 @@ describe.skipIf(redisServerIsMissing())('compared with redis-server', () => {
   });
 });
 
-test('messages to oneself follow the reply, also that of a transaction', async () => {
+test('a client receives its own message after the reply, even in a transaction', async () => {
   await using running = await startCacheNode();
   await using client = await WireClient.to(running.port);
   await client.askAll('HELLO', '3');
@@ -166,7 +166,7 @@ test('messages to oneself follow the reply, also that of a transaction', async (
   expect(client.pushes.map(String)).toEqual(['>3\r\n$7\r\nmessage\r\n$1\r\na\r\n$1\r\nm\r\n']);
 });
 
-test('a client that silences replies still hears messages', async () => {
+test('a client with CLIENT REPLY OFF still receives messages', async () => {
   await using running = await startCacheNode();
   await using client = await WireClient.to(running.port);
   await using other = await WireClient.to(running.port);
@@ -177,7 +177,7 @@ test('a client that silences replies still hears messages', async () => {
   await expect.poll(() => client.pushes.length).toBe(2);
 });
 
-test('a subscriber that reads nothing is let go before it fills the node', async () => {
+test('a subscriber that stops reading is disconnected before it exhausts memory', async () => {
   await using running = await startCacheNode({ unreadBytesMax: 8 * 1024 ** 2 });
   await using slow = await WireClient.to(running.port);
   await using quick = await WireClient.to(running.port);
@@ -196,7 +196,7 @@ test('a subscriber that reads nothing is let go before it fills the node', async
   expect(quick.isClosed).toBe(false);
 });
 
-test('subscribers are told of keys that expire, and of those that are evicted', async () => {
+test('subscribers are notified of expired and evicted keys', async () => {
   await using running = await startCacheNode({ memoryBytes: 4 * 1024 ** 2, keyspaceEvents: 'Exe' });
   await using client = await WireClient.to(running.port);
   await using subscriber = await WireClient.to(running.port);
@@ -216,7 +216,7 @@ test('subscribers are told of keys that expire, and of those that are evicted', 
   expect(String(subscriber.pushes[1])).toContain('__keyevent@0__:evicted\r\n');
 });
 
-test('invalidations go to a subscriber in RESP2', async () => {
+test('invalidations are redirected to a RESP2 subscriber', async () => {
   await using running = await startCacheNode();
   await using reader = await WireClient.to(running.port);
   await using listener = await WireClient.to(running.port);
@@ -231,7 +231,7 @@ test('invalidations go to a subscriber in RESP2', async () => {
   ]);
 });
 
-test('INCREX tells of all that it has done to a key', async () => {
+test('INCREX emits a keyspace event for each of its effects', async () => {
   await using running = await startCacheNode({ keyspaceEvents: 'AE' });
   await using subscriber = await WireClient.to(running.port);
   await using client = await WireClient.to(running.port);

@@ -1,6 +1,6 @@
 /**
- * Random sequences of requests, drawn from the command table's own syntax and bent towards what
- * breaks servers: a few keys, edge values, options in every position, arguments missing or extra.
+ * Random request sequences, generated from the command table's syntax and biased toward inputs that
+ * break servers: few keys, edge values, options in any position, missing or extra arguments.
  */
 import * as fc from 'fast-check';
 import type { CommandSpec } from '../../src/node/exec/command.ts';
@@ -12,12 +12,12 @@ import {
 } from '../../src/node/commands/algorithms/syntax.ts';
 
 /**
- * One argument: bytes, written as text with a character a byte, or a time that is only known when
- * it is sent. `soon` has passed after the next wait, `far` never does; all are milliseconds.
+ * One argument: a Latin-1 string, or a time in milliseconds that is resolved when it is sent.
+ * `soon` has passed after the next wait, and `far` never passes.
  */
 export type Token = string | { readonly time: 'soon' | 'soon-at' | 'far' | 'far-at' };
 
-/** A request, or a pause in which all that is due soon expires. */
+/** A request, or a pause in which all `soon` TTLs expire. */
 export type Step = readonly Token[] | 'wait';
 
 export interface Sequence {
@@ -101,11 +101,11 @@ const FIELDS = [
   ...['i65', 'u0', 'U8', 'i08', 'i', ''],
 ];
 
-/** What Redis gives for a value that it compresses. */
+/** A Redis `DUMP` payload with a compressed value. */
 const COMPRESSED_DUMP =
   '00c31641bf0361626361e06b020078e0ff00e01a00e110a00162630a00ea6dc9c22eec789d';
 
-/** What `DUMP` gives for some values, and what it does not. */
+/** Valid and invalid `DUMP` payloads. */
 const DUMPS = [
   ...['', 'value', '-129', '70000', 'x'.repeat(100)].map((text) =>
     dumpString(Buffer.from(text), 0, text.length).toString('latin1'),
@@ -114,7 +114,7 @@ const DUMPS = [
   ...['', 'nonsense', 'more than ten bytes of nonsense'],
 ];
 
-/** Slots of the keys `a`, `b` and `c`; the first, the last, and what is none. */
+/** The slots of the keys `a`, `b` and `c`, the first and last slots, and invalid ones. */
 const SLOTS = ['15495', '3300', '7365', '0', '16383', '16384', '-1', 'x', ''];
 
 const PATTERN_CHARACTERS = ['a', 'b', '[', ']', '^', '-', '\\', '*', '?', 'k', '{', '1', '\xff'];
@@ -141,13 +141,13 @@ const key = fc.oneof(
 );
 const ELEMENTS: ReadonlySet<string> = new Set(['field', 'member', 'element', 'pivot']);
 
-/** Names of elements: few, so that they meet, and some at and above the length that small ones have. */
+/** Element names: few, so that they collide, and some around the compact encoding's limit. */
 const element = fc.oneof(
   { arbitrary: fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f', '1', '2', '-3', '17'), weight: 20 },
   { arbitrary: fc.constantFrom('', 'm'.repeat(64), 'm'.repeat(65), 'n'.repeat(200)), weight: 2 },
   { arbitrary: value, weight: 1 },
 );
-/** Of sorted sets: few, so that members share them. */
+/** Sorted set scores: few, so that members share them. */
 const score = fc.oneof(
   {
     arbitrary: fc.constantFrom('0', '0', '1', '2', '3', '-1', '1.5', '17', '0.1', '0.2'),
@@ -159,7 +159,7 @@ const score = fc.oneof(
   },
   { arbitrary: fc.double({ noNaN: true }).map(String), weight: 1 },
 );
-/** Of what has few elements. */
+/** Ranks in a small collection. */
 const rank = fc.oneof(
   { arbitrary: fc.integer({ min: -4, max: 4 }).map(String), weight: 9 },
   { arbitrary: integer, weight: 1 },
@@ -174,7 +174,7 @@ const memberBound = fc.oneof(
   { arbitrary: element.map((text) => `[${text}`), weight: 1 },
   { arbitrary: element.map((text) => `(${text}`), weight: 1 },
 );
-/** Of entries of streams: few, and in order, so that they often are above the last one. */
+/** Stream entry IDs: few and ordered, so that they often exceed the last ID. */
 const entryId = fc.oneof(
   {
     arbitrary: fc.constantFrom('1-1', '1-2', '2', '2-5', '3-0', '3-1', '4', '5-5', '6'),
@@ -184,7 +184,7 @@ const entryId = fc.oneof(
   { arbitrary: fc.constantFrom('5-18446744073709551615', '5-18446744073709551616'), weight: 1 },
   { arbitrary: fc.constantFrom('x', '', '1-', '-1', '1-1-1', '1 ', '01', '1.5', '1-x'), weight: 1 },
 );
-/** The clock would give ids that no other server has. */
+/** Omits `*`, because IDs from the clock would differ between the servers. */
 const addedId = fc.oneof(
   { arbitrary: entryId, weight: 1 },
   { arbitrary: fc.constantFrom('1-*', '2-*', '3-*', '4-*', '5-*', '0-*', 'x-*'), weight: 2 },
@@ -196,7 +196,7 @@ const idBound = fc.oneof(
 );
 const groupName = fc.constantFrom('g', 'g', 'g', 'h');
 const consumerName = fc.constantFrom('c', 'd', '');
-/** What commands for streams are given, by name. */
+/** Arguments of stream commands, by name. */
 const OF_STREAMS: Readonly<Record<string, fc.Arbitrary<Token>>> = {
   id: entryId,
   start: idBound,
@@ -209,7 +209,7 @@ const OF_STREAMS: Readonly<Record<string, fc.Arbitrary<Token>>> = {
   consumer: consumerName,
   'min-idle-time': fc.constantFrom('0', '0', '0', '10000000', '-1', 'x'),
   count: fc.constantFrom('1', '2', '3', '10', '0', '-1', 'x'),
-  // What was given out then would be some milliseconds old.
+  // With a recent time, idle times would differ by a few milliseconds.
   'unix-time-milliseconds': fc.constantFrom('1000', '-1', 'x'),
   ms: fc.constantFrom('10000000', '-1', 'x'),
   'entries-read': rank,
@@ -245,7 +245,7 @@ const seconds = fc.oneof(
   { arbitrary: fc.constantFrom<Token>(...EDGE_INTEGERS, '0', '-1', '9223372036854775'), weight: 1 },
 );
 
-/** Anything at all: for arguments in places where none belongs. */
+/** Arbitrary tokens, for positions where no argument belongs. */
 const junk = fc.oneof(
   value,
   integer.filter((text) => !text.includes('\0')),
@@ -265,7 +265,7 @@ const VALUES_OF_TYPE: Readonly<Partial<Record<ArgumentType, fc.Arbitrary<Token>>
   'unix-time': fc.constantFrom(...TIMES),
 };
 
-/** Subcommands of `XGROUP` among them. */
+/** Includes the subcommands of `XGROUP`. */
 const STREAM_COMMAND = /^(x.*|create|setid|destroy|createconsumer|delconsumer|consumers)$/;
 
 const degrees = (near: number, ...others: string[]): fc.Arbitrary<Token> =>
@@ -309,7 +309,7 @@ function valueOf(argument: SyntaxArgument, command: string): fc.Arbitrary<Token>
   if (argument.name === 'encoding') return fc.constantFrom(...FIELDS);
   if (argument.name === 'serialized-value') return fc.constantFrom(...DUMPS);
   if (argument.name === 'ttl') return fc.constantFrom<Token>('0', { time: 'far' }, '-1', 'x', '');
-  // No client at either server has it.
+  // No client of either server has these IDs.
   if (argument.name === 'client-id' && command === 'tracking') {
     return fc.constantFrom('99999999', '0', 'x');
   }
@@ -329,14 +329,14 @@ function valueOf(argument: SyntaxArgument, command: string): fc.Arbitrary<Token>
   return VALUES_OF_TYPE[argument.type] ?? value;
 }
 
-/** `BITFIELD` also takes the number of a field. */
+/** `BITFIELD` also accepts a field index. */
 function offsetOf(command: string): fc.Arbitrary<Token> {
   const offset = offsetWithin(1000);
   const counted = fc.integer({ min: -1, max: 20 }).map((number) => `#${number}`);
   return command.startsWith('bitfield') ? fc.oneof(offset, counted) : offset;
 }
 
-/** Small, or far beyond any limit: nothing between, which would only take memory and time. */
+/** Small, or far beyond any limit. Offsets in between would only cost memory and time. */
 function offsetWithin(max: number): fc.Arbitrary<Token> {
   return fc.oneof(
     { arbitrary: fc.integer({ min: -2, max }).map(String), weight: 9 },
@@ -439,8 +439,8 @@ const TIME_OPTION = /^(ex|px)(at)?$/i;
 const NEAR_MS = 100_000;
 
 /**
- * What a change has put where a time belongs may be a few milliseconds, or have passed long ago: whether
- * these are over at the next request, or such a key is still counted, depends on how busy the machine is.
+ * A mutation can produce a TTL of a few milliseconds or a time in the past. Whether such a key has
+ * expired at the next request, or is still counted, depends on machine load.
  */
 function withoutNearTimes(tokens: readonly Token[]): Token[] {
   const [name] = tokens;
@@ -459,14 +459,14 @@ function withoutNearTimes(tokens: readonly Token[]): Token[] {
 const WAITS_BY_FIRST = /^b[lz]mpop$/i;
 const WAITS_BY_LAST = /^(b[lr]pop|brpoplpush|blmove|bzpop(min|max))$/i;
 
-/** The clock's ids would be others at each server. */
+/** Replaces `*`, because IDs from the clock would differ between the servers. */
 function withoutClockIds(tokens: readonly Token[]): Token[] {
   const [name] = tokens;
   if (typeof name !== 'string' || name.toLowerCase() !== 'xadd') return [...tokens];
   return tokens.map((token) => (token === '*' ? '3-*' : token));
 }
 
-/** Nobody is there to give what is waited for: it must not last. */
+/** Shortens blocking timeouts, because no other client will write the key. */
 function withoutLongWaits(tokens: readonly Token[]): Token[] {
   const [name] = tokens;
   const isByFirst = typeof name === 'string' && WAITS_BY_FIRST.test(name);
@@ -476,7 +476,7 @@ function withoutLongWaits(tokens: readonly Token[]): Token[] {
   return mayWait ? tokens.with(at, '0.01') : [...tokens];
 }
 
-/** Whether a server may take it for one: C reads fractions in hexadecimal, too. */
+/** Whether a server may parse it as a timeout. C also accepts hexadecimal floats. */
 function isTimeout(token: Token): boolean {
   if (typeof token !== 'string' || token.startsWith('0x')) return true;
   return Number.isFinite(Number(token)) && Number(token) >= 0;
@@ -492,7 +492,7 @@ function requestOf(spec: CommandSpec, prefix: readonly string[] = []): fc.Arbitr
     );
 }
 
-/** Requests of these commands, and of those of their subcommands that `isWanted` names. */
+/** Requests for the commands and subcommands that `isWanted` selects. */
 export function requests(
   specs: readonly CommandSpec[],
   isWanted: (group: string, fullName: string) => boolean,

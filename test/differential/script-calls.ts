@@ -1,13 +1,13 @@
 /**
- * Scripts of one to four calls of the functions that Redis gives scripts, with arguments that nobody
- * thinks of. What a call changes is seen by the next, and the reply shows all that they gave.
+ * Scripts that make one to four calls to the Lua library of Redis, with unusual arguments. Each
+ * call sees the side effects of the earlier ones, and the reply contains all results.
  */
 import * as fc from 'fast-check';
 
 /**
- * Functions with what they take: `n` a number, `s` a string, `t` a table, `f` a function, `a` anything,
- * or a text of the kinds below. Left out: what tells of addresses, memory, time, chance or the log, and
- * `pcall`, on which Redis crashes.
+ * Functions and their parameter types: `n` number, `s` string, `t` table, `f` function, `a` any, or
+ * one of the string kinds below. Omits functions that depend on addresses, memory, time, randomness
+ * or the log, and `pcall`, which crashes Redis.
  */
 const FUNCTIONS: Readonly<Record<string, string>> = {
   '': `assert:aa error:an getmetatable:a ipairs:t load:fs loadstring:ss next:ta pairs:t rawequal:aa
@@ -106,7 +106,7 @@ const KINDS: Readonly<Record<string, readonly string[]>> = {
   a: ['nil', 'true', 'false', 'last', 'last', 'cjson.null'],
 };
 
-/** `last` is what the call before has given. Of `cjson` a new one, as settings stay in Redis. */
+/** `last` is the previous call's result. Uses a new `cjson`, since Redis keeps its settings. */
 const PREPARED = `
 local cjson = cjson.new()
 local cyclic, last, seen = {1}, 1, {}
@@ -154,7 +154,7 @@ const call = fc
       fc.array(anything, { maxLength: 1 }),
     ),
   )
-  // Mostly all arguments, sometimes one more, or fewer.
+  // Usually all arguments, sometimes one more or fewer.
   .map(([name, given, count, more]) => [name, ...given.slice(0, count + 1), ...more].join(', '));
 
 const HEAVY: Readonly<Record<string, fc.Arbitrary<string>>> = {
@@ -166,7 +166,7 @@ const HEAVY: Readonly<Record<string, fc.Arbitrary<string>>> = {
 
 export interface ScriptOfCalls {
   readonly script: string;
-  /** Whether a server that does not end scripts would be at it for minutes, or fill its machine. */
+  /** Whether a server without a script timeout would run for minutes or exhaust its memory. */
   readonly isEndless: boolean;
 }
 
@@ -181,7 +181,7 @@ export const scriptsOfCalls: fc.Arbitrary<ScriptOfCalls> = fc
     return { script, isEndless: calls.some((each) => ENDLESS.test(each)) };
   });
 
-/** The same functions again and again, with texts and tables of some megabytes: for a node alone. */
+/** Calls one function in a loop, on megabytes of strings and tables. Not sent to Redis. */
 export const heavyScripts: fc.Arbitrary<ScriptOfCalls> = fc
   .constantFrom(...SIGNATURES)
   .chain(({ name, takes }) => {

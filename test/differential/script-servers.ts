@@ -1,6 +1,6 @@
 /**
- * A node that is a process of its own, and a real `redis-server`, which are sent the same scripts. Redis
- * lets a script go on for as long as it takes, and is started anew after one that it cannot end.
+ * A node process and a real `redis-server`, which are sent the same scripts. Redis has no script
+ * timeout, so it is restarted after a script that does not finish.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -11,20 +11,20 @@ import { WireClient } from '../harness/wire-client.ts';
 import type { ScriptOfCalls } from './script-calls.ts';
 
 const SCRIPT_MS_MAX = 200;
-/** For which a node may do nothing else beyond that. */
+/** How long a node may stay unresponsive beyond the script timeout. */
 const SILENT_MS_MAX = 50;
-/** Redis is given up then. */
+/** Redis is restarted after this time. */
 const TIMEOUT_MS = 3000;
 const NS_PER_MS = 1e6;
 
 const ENDED = /^-ERR (the script (took longer|is nested|has used)|not enough memory)/;
 const BROKEN = 'the script crashed the Lua interpreter';
 
-/** Errors of `struct`, which looks at format and data by turns. */
+/** Errors of `struct`, which checks the format and the data alternately. */
 const FORMAT_ERROR =
   /integral size [^"]*|bad argument #\d to '\?' \((?:data string|invalid format)[^"]*/g;
 
-/** What does not count: which of two wrong arguments is named, the sign of nan, how a number is written. */
+/** Ignores which of two bad arguments is reported, the sign of NaN, and number formatting. */
 function kindOf(reply: string): string {
   return reply
     .replace(/^\$\d+/, '')
@@ -43,7 +43,7 @@ function kindOf(reply: string): string {
 export class ScriptServers implements AsyncDisposable {
   readonly #node: Started;
   readonly #ours: WireClient;
-  /** Is served while scripts run. */
+  /** A second client, which must be served while scripts run. */
   readonly #other: WireClient;
   #server: RedisServer;
   #redis: WireClient;
@@ -67,7 +67,7 @@ export class ScriptServers implements AsyncDisposable {
     const server = await startRedisServer();
     const clients = [port, port, server.port].map((each) => WireClient.to(each));
     const [ours, other, redis] = await Promise.all(clients);
-    // Once in a process the interpreter is read, which takes 40 ms.
+    // Loading the interpreter takes 40 ms, once per process.
     await ours.ask('EVAL', 'return 1', '0');
     return new ScriptServers(node, [ours, other, redis], server);
   }
@@ -79,7 +79,7 @@ export class ScriptServers implements AsyncDisposable {
     await this.#server.stop();
   }
 
-  /** What is wrong; undefined: nothing is. */
+  /** Describes the failure; undefined if there is none. */
   async compare({ script, isEndless }: ScriptOfCalls): Promise<string | undefined> {
     const request = ['EVAL', script, '1', 'k'];
     await Promise.all([this.#ours, this.#redis].map((client) => client.ask('FLUSHALL')));
@@ -102,14 +102,14 @@ export class ScriptServers implements AsyncDisposable {
     return `redis: ${theirs}\nours:  ${ours}`;
   }
 
-  /** Processor time of the node's event loop, which no other process makes longer; 0: not known here. */
+  /** CPU time of the node's event loop, which other processes do not inflate; 0 if unavailable. */
   #busyMs(): number {
     const { pid } = this.#node.process;
     const path = `/proc/${pid}/task/${pid}/schedstat`;
     return existsSync(path) ? Number(readFileSync(path, 'utf8').split(' ')[0]) / NS_PER_MS : 0;
   }
 
-  /** Undefined: it takes for ever, or has crashed. */
+  /** Returns undefined if Redis hangs or has crashed. */
   async #askRedis(request: readonly string[]): Promise<string | undefined> {
     const asked = this.#redis.ask(...request).then(String);
     const reply = await Promise.race([asked, sleep(TIMEOUT_MS, undefined, { ref: false })]);

@@ -5,7 +5,7 @@ import { heavyScripts, scriptsOfCalls } from './script-calls.ts';
 import { checkScripts, ScriptServers } from './script-servers.ts';
 
 test.skipIf(redisServerIsMissing())(
-  'any script of library functions gets the same, or the same kind of error',
+  'random library calls give the same result or the same kind of error',
   async () => {
     await using servers = await ScriptServers.start();
     await checkScripts(servers, scriptsOfCalls, { numRuns: runs(400) * EFFORT });

@@ -1,13 +1,13 @@
 /**
- * What frameworks send to keep sessions and cached values in hashes, as their sources have it, in order, to a
- * node and to `redis-server`.
+ * The commands that frameworks use to store sessions and cached values in hashes, taken from their
+ * sources. They are sent in order to a node and to `redis-server`.
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { redisServerIsMissing } from '../harness/redis-server.ts';
 import { WireClient, type Request } from '../harness/wire-client.ts';
 import { Pair } from './pair.ts';
 
-/** An object as Java writes it: no text. */
+/** A serialized Java object, which is not valid text. */
 const SERIALIZED = Buffer.from('aced0005737200116a6176612e6c616e672e4c6f6e67', 'hex');
 const TICKS = '638712345678901234';
 const FAR_MS = '4102444800000';
@@ -93,7 +93,7 @@ describe.skipIf(redisServerIsMissing())('frameworks', () => {
     await pair[Symbol.asyncDispose]();
   });
 
-  it.each(Object.entries(FLOWS))('%s gets what redis-server answers', async (_, requests) => {
+  it.each(Object.entries(FLOWS))('%s gets the same replies as from Redis', async (_, requests) => {
     await using redis = await WireClient.to(pair.redis.port);
     await using ours = await WireClient.to(pair.node.port);
     const [theirs, own] = await Promise.all(

@@ -1,4 +1,4 @@
-/** Transactions of clients that get in each other's way: as redis-server has them. */
+/** Conflicting transactions from several clients, compared with redis-server. */
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Pair } from './pair.ts';
@@ -32,7 +32,7 @@ const steps = fc.array(fc.tuple(fc.nat(CLIENTS - 1), request), {
   size: 'max',
 });
 
-test.skipIf(redisServerIsMissing())('watched keys keep transactions apart', async () => {
+test.skipIf(redisServerIsMissing())('WATCH conflicts are the same as in Redis', async () => {
   await using pair = await Pair.start();
   await fc.assert(
     fc.asyncProperty(steps, async (given) => {
@@ -52,7 +52,7 @@ test.skipIf(redisServerIsMissing())('watched keys keep transactions apart', asyn
   );
 });
 
-test.skipIf(redisServerIsMissing())('a watched key that expires is a change', async () => {
+test.skipIf(redisServerIsMissing())('expiry of a watched key aborts EXEC', async () => {
   await using pair = await Pair.start();
   for (const { port } of [pair.redis, pair.node]) {
     await using client = await WireClient.to(port);

@@ -1,4 +1,4 @@
-/** Clients that wait for elements of lists and sorted sets: served as redis-server does. */
+/** Clients blocked on lists, sorted sets and streams, compared with redis-server. */
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import * as fc from 'fast-check';
@@ -16,7 +16,7 @@ const list = fc.constantFrom('a', 'b', 'c');
 const end = fc.constantFrom('LEFT', 'RIGHT');
 const element = fc.constantFrom('1', '2', '3');
 
-/** What waits where there is nothing. */
+/** Commands that block if there is no data. */
 const waiting = fc.oneof(
   fc.tuple(fc.constantFrom('BLPOP', 'BRPOP'), list, list, fc.constant('0')),
   fc.tuple(fc.constant('BLMOVE'), list, list, end, end, fc.constant('0')),
@@ -77,7 +77,7 @@ const steps = fc.array(
   { minLength: 1, maxLength: 40, size: 'max' },
 );
 
-test.skipIf(redisServerIsMissing())('who waits is served as by redis-server', async () => {
+test.skipIf(redisServerIsMissing())('blocked clients are served as in Redis', async () => {
   await using pair = await Pair.start();
   await fc.assert(
     fc.asyncProperty(steps, async (given) => {
@@ -92,7 +92,7 @@ test.skipIf(redisServerIsMissing())('who waits is served as by redis-server', as
 
 type Step = { waiter: number; request: string[] } | { requests: string[][] };
 
-/** What was replied in each step, and to whom. */
+/** The replies in each step, and which client received them. */
 async function repliesOf(port: number, given: readonly Step[]): Promise<string[][]> {
   await using clients = new AsyncDisposableStack();
   const actor = clients.use(await WireClient.to(port));
@@ -115,11 +115,11 @@ async function repliesOf(port: number, given: readonly Step[]): Promise<string[]
       });
       isWaiting.set(waiter, served);
     }
-    // By then all have what the step gave them.
+    // After these round trips, every unblocked client has received its reply.
     for (let turn = 0; turn < 3; turn++) await actor.ask('PING');
     now.sort();
   }
-  // Whoever waits still would take what the next run puts there.
+  // A client that is still blocked would consume the next run's elements.
   const left = [...isWaiting.values()];
   replies.push([]);
   for (const id of ids) await actor.ask('CLIENT', 'UNBLOCK', String(id).slice(1, -2));
@@ -128,7 +128,7 @@ async function repliesOf(port: number, given: readonly Step[]): Promise<string[]
   return replies;
 }
 
-test('a client that waits hears when its time is up, when it is freed, and of what comes then', async () => {
+test('a blocked client is released by its timeout, by CLIENT UNBLOCK or by a push', async () => {
   await using node = await startCacheNode();
   await using waiter = await WireClient.to(node.port);
   await using other = await WireClient.to(node.port);
@@ -140,7 +140,7 @@ test('a client that waits hears when its time is up, when it is freed, and of wh
     async () => String(await other.ask('CLIENT', 'UNBLOCK', id)) === ':1\r\n',
   );
   expect(String(await freed)).toBe('*-1\r\n');
-  // What comes behind a request that waits is carried out after it.
+  // A request pipelined behind a blocking one is executed after it.
   const both = waiter.exchange([
     ['BLPOP', 'queue', '0'],
     ['LLEN', 'queue'],
@@ -149,7 +149,7 @@ test('a client that waits hears when its time is up, when it is freed, and of wh
   expect((await both).map(String)).toEqual(['*2\r\n$5\r\nqueue\r\n$1\r\n1\r\n', ':1\r\n']);
 });
 
-test('a client that is gone takes nothing, however it has left', async () => {
+test('a disconnected client pops nothing, however its connection was closed', async () => {
   await using node = await startCacheNode();
   await using other = await WireClient.to(node.port);
   for (const leave of ['end', 'destroy', 'resetAndDestroy'] as const) {
@@ -167,7 +167,7 @@ test('a client that is gone takes nothing, however it has left', async () => {
   }
 });
 
-test('a client that waits stands in line once, also after a pause', async () => {
+test('a blocked client is queued only once, even after CLIENT PAUSE', async () => {
   await using node = await startCacheNode();
   await using waiter = await WireClient.to(node.port);
   await using other = await WireClient.to(node.port);

@@ -1,4 +1,4 @@
-/** The console's key browser and its views of tenants and proxies, on a cluster that `init` has secured. */
+/** The console's key browser and its tenant and proxy views, on a cluster secured by `init`. */
 import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { json } from 'node:stream/consumers';
@@ -68,7 +68,7 @@ async function allPages<Item>(path: string, body: object): Promise<Item[][]> {
 const keysOf = async (pattern: string, login = {}) =>
   (await allPages<ListedKey>('keys', { pattern, ...login })).flat();
 
-test('the pages list each key once, and have all of a value of each type', async () => {
+test('pagination lists each key once, and returns the whole value of each type', async () => {
   const keys = await keysOf('*');
   expect(keys).toHaveLength(numbers.length + 9);
   expect(new Set(keys.map(({ id }) => id)).size).toBe(keys.length);
@@ -86,7 +86,7 @@ test('the pages list each key once, and have all of a value of each type', async
   expect(await allPages('value', { id, node })).toEqual([[['byte 0', '\\x00\\xc8A']]]);
 });
 
-test('values need a token and a login with a secret, and obey its rules and a size limit', async () => {
+test('values need a token and a login with a secret, and obey ACLs and a size limit', async () => {
   const [{ id, node }] = await keysOf('huge');
   expect(JSON.stringify(await post('value', { id, node }))).toContain('exceed');
   const admin = shape.cluster.credentials['CACHECTL_ADMIN_TOKEN'];

@@ -1,4 +1,4 @@
-/** The console as an operator has it: in a browser, of a cluster of real processes. */
+/** The console in a browser, against a cluster of real processes. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -16,7 +16,7 @@ describe.skipIf(executable === undefined)('the console', () => {
   let browser: Browser;
   let page: Page;
   let nodePort: number;
-  /** By the names of the parts of the cluster. */
+  /** Process IDs by process name. */
   const pids = new Map<string, number>();
   const faults: string[] = [];
 
@@ -47,7 +47,7 @@ describe.skipIf(executable === undefined)('the console', () => {
     await dev[Symbol.asyncDispose]();
   });
 
-  test('asks for the token, and says where it is wrong', async () => {
+  test('asks for the token, and reports a wrong one', async () => {
     const alert = page.getByRole('alert');
     await alert.getByText('This cluster requires a token').waitFor();
     await page.getByLabel('Admin token').fill('guess');
@@ -61,11 +61,11 @@ describe.skipIf(executable === undefined)('the console', () => {
     await node('n1', 'up').waitFor();
   });
 
-  test('shows how long the requests to a node take', async () => {
+  test("shows a node's request latencies", async () => {
     const isShown = node('n1', 'up', /GET p50 [\d.]+ms, p99 .*SET p50 [\d.]+ms, p99 /).waitFor();
     let isWaiting = true;
     void isShown.catch(() => undefined).finally(() => (isWaiting = false));
-    // Each key is one node's: the others only say whose.
+    // This node owns only some of the keys, and redirects the others.
     const keys = Array.from({ length: 99 }, (_, key) => `SET ${key} v\r\nGET ${key}\r\n`);
     while (isWaiting) {
       await exchange(nodePort, `${keys.join('')}QUIT\r\n`, Infinity);
@@ -74,7 +74,7 @@ describe.skipIf(executable === undefined)('the console', () => {
     await isShown;
   });
 
-  test('says where a key is, and how to ask for it, whatever it is made of', async () => {
+  test("shows a key's location and its CLI command, even with special characters", async () => {
     await page.getByRole('link', { name: 'Keys' }).press('Enter');
     await page.getByLabel('Key', { exact: true }).fill(`{1}'s <b>"x"</b>`);
     await page.keyboard.press('Enter');
@@ -85,7 +85,7 @@ describe.skipIf(executable === undefined)('the console', () => {
     await found.getByText('it expired, was deleted, or was never set').waitFor();
   });
 
-  test('shows slow commands, errors and clients, of all nodes or of one', async () => {
+  test('shows slow commands, errors and clients, for all nodes or for one', async () => {
     const keys = Array.from({ length: 30 }, (_, key) => `GET <i>${key}</i>\r\n`);
     const slowFrom = (us: number) => `CONFIG SET slowlog-log-slower-than ${us}\r\n`;
     const requests = `${slowFrom(0)}${keys.join('')}${slowFrom(10_000)}QUIT\r\n`;
@@ -122,7 +122,7 @@ describe.skipIf(executable === undefined)('the console', () => {
     await secret.waitFor({ state: 'detached' });
     await page.getByRole('row', { name: /^shop 0b of 900gb/ }).waitFor();
     await page.getByRole('link', { name: 'Changes' }).click();
-    // Whoever did it is named as typed.
+    // The operator's name is shown literally.
     await page
       .getByRole('listitem')
       .filter({ hasText: 'tenant.create' })
@@ -165,7 +165,7 @@ describe.skipIf(executable === undefined)('the console', () => {
     await page.getByText('No tokens have been created').waitFor();
   });
 
-  test('drains a node by its plan', async () => {
+  test('drains a node after showing the plan', async () => {
     await page.getByRole('link', { name: 'Cluster' }).click();
     await node('n1', 'up').click();
     await page.getByRole('button', { name: 'Drain' }).click();
@@ -186,7 +186,7 @@ describe.skipIf(executable === undefined)('the console', () => {
     await page.getByRole('listitem').filter({ hasText: 'shard.failover' }).first().waitFor();
   });
 
-  test('goes on when another peer leads, and when its own was away', async () => {
+  test('keeps working after a leader change, and after losing its connection', async () => {
     const leader = page.getByText(/^m\d leads$/);
     const before = await leader.textContent();
     const headers = { authorization: `Bearer ${TOKEN}` };
@@ -198,7 +198,7 @@ describe.skipIf(executable === undefined)('the console', () => {
     await page.getByRole('banner').getByText('unknown', { exact: true }).waitFor();
     await page.context().setOffline(false);
     await page.getByRole('alert').waitFor({ state: 'detached' });
-    // Chromium itself writes down each answer that is none.
+    // Chromium itself logs each failed request.
     expect(faults.filter((words) => !words.startsWith('Failed to load resource'))).toEqual([]);
   });
 });

@@ -1,4 +1,4 @@
-/** A real Consul agent with ACLs and TLS: the contract of a store, and a migration there and back. */
+/** A real Consul agent with ACLs and TLS: the store contract, and a round-trip migration. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -68,7 +68,7 @@ describe.skipIf(storeIsMissing('consul'))('Consul', { timeout: 120_000 }, () => 
         });
         return promise;
       });
-    /** The new version, or why there is none. */
+    /** Returns the new version, or the reason for the failure. */
     const write = async (change: Partial<ExternalWrite>) =>
       new Promise<string>((resolve) => {
         const whole = { key: 'a', bytes: Buffer.of(0), expected: 'any', demands: [] } as const;
@@ -81,7 +81,7 @@ describe.skipIf(storeIsMissing('consul'))('Consul', { timeout: 120_000 }, () => 
     return { read, write };
   }
 
-  test('gives each write a new version, even of the same value, and checks all demands', async () => {
+  test('gives each write a new version, even of the same value, and checks all conditions', async () => {
     const { read, write } = open(tokens.write);
     expect(await read('a')).toBeUndefined();
     const first = await write({ expected: 'absent' });
@@ -104,14 +104,14 @@ describe.skipIf(storeIsMissing('consul'))('Consul', { timeout: 120_000 }, () => 
     expect(await read('a')).toBeUndefined();
   });
 
-  test('tells missing permissions from conflicts', async () => {
+  test('distinguishes missing permissions from conflicts', async () => {
     expect(await open(tokens.read).write({ expected: 'absent' })).toBe('forbidden');
     const stranger = open('00000000-1111-2222-3333-444444444444');
     expect(await stranger.write({})).toBe('forbidden');
     expect(await stranger.read('a')).toBe('EACCES');
   });
 
-  test('takes the metadata of a running cluster, and gives them back', async () => {
+  test('a running cluster migrates its metadata to Consul and back', async () => {
     const metaFlags = ['--store-ca', files.ca];
     const shape = { nodes: 1, replicas: 0, metaPeers: 1, metaFlags };
     await using cluster = await ClusterProcesses.start(shape);
@@ -119,7 +119,7 @@ describe.skipIf(storeIsMissing('consul'))('Consul', { timeout: 120_000 }, () => 
       ['in-consul', urlOf(tokens.write, 'cachectl/moved')],
       ['on-disk', 'embedded'],
     ]) {
-      // A migration is refused, without effect, if a busy machine delays its trial.
+      // A migration is refused, without effect, if its probe times out on a busy machine.
       const { exit, output } = await until('the store answers in time', async () => {
         const ran = await cluster.cachectl('meta', 'migrate', '--to', to, '--yes');
         return !ran.output.includes('no answer within') && ran;

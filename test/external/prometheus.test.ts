@@ -1,4 +1,4 @@
-/** The alert rules and the dashboard of deploy/: Prometheus itself judges them. */
+/** The alert rules and the dashboard in deploy/, checked by a real Prometheus. */
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -52,7 +52,7 @@ const queries = panels.flatMap(({ title, targets = [] }) =>
   targets.map(({ expr }) => ({ title, expr: expr.replaceAll(/\$\w+/g, '.*') })),
 );
 
-/** By the alert: samples every 15 seconds, as `promtool` writes them; it fires by the last one. */
+/** By alert: samples every 15 seconds in `promtool` notation. The alert fires by the last one. */
 const FAULTS: Readonly<
   Record<string, { series: Readonly<Record<string, string>>; summary: string; labels?: object }>
 > = {
@@ -170,7 +170,7 @@ const FAULTS: Readonly<
     labels: { instance: 'n1' },
   },
   CachectlCertificateEnds: {
-    // The clock of the test begins at 0: 14 days and the first nine samples are left.
+    // The test's clock starts at 0, with 14 days plus nine samples left.
     series: { 'cachectl_certificate_end_seconds{instance="n1"}': `${14 * 86_400 + 9 * 15}x40` },
     summary: 'A certificate of n1 expires in 13d 23h 52m 15s.',
     labels: { instance: 'n1' },
@@ -203,7 +203,7 @@ const ALL_NODES_GONE: (typeof FAULTS)[string] = {
   summary: '8 shards are not served.',
 };
 
-/** Until the tenth sample all is well. */
+/** No fault occurs before the tenth sample. */
 const WELL_SECONDS = 9 * 15;
 
 function lastSecond(series: Readonly<Record<string, string>>): number {
@@ -212,7 +212,7 @@ function lastSecond(series: Readonly<Record<string, string>>): number {
   return (counts.reduce((sum, count) => sum + count) - 1) * 15;
 }
 
-test('rules and panels ask for metrics that there are', () => {
+test('rules and panels query only metrics that exist', () => {
   const known = new Set([...NODE_METRICS, ...META_METRICS].map(({ name }) => name));
   const expressions = [...rules, ...queries].map(({ expr }) => expr).join('\n');
   const asked = new Set(
@@ -222,7 +222,7 @@ test('rules and panels ask for metrics that there are', () => {
   expect([...asked].filter((name) => !known.has(name))).toEqual([]);
 });
 
-test('panels have places of their own', () => {
+test('panels do not overlap, and have unique IDs', () => {
   const cells = panels.flatMap(({ gridPos: { x, y, w, h } }) =>
     Array.from({ length: w * h }, (_, at) => `${x + (at % w)},${y + Math.floor(at / w)}`),
   );
@@ -231,7 +231,7 @@ test('panels have places of their own', () => {
 });
 
 describe.skipIf(prometheusIsMissing())('Prometheus', () => {
-  test('fires each alert by the series that its fault makes, and not before', () => {
+  test('fires each alert on the series of its fault, and not before', () => {
     expect(Object.keys(FAULTS)).toEqual(rules.map(({ alert }) => alert));
     const cases = rules.flatMap((rule) => {
       const more = rule.alert === 'CachectlNotServing' ? [ALL_NODES_GONE] : [];
@@ -263,7 +263,7 @@ describe.skipIf(prometheusIsMissing())('Prometheus', () => {
     expect(status).toBe(0);
   });
 
-  test('sees a killed node spend a budget, as does a webhook, and all panels show something', async () => {
+  test('fills all panels, and alerts like the webhook when a killed node burns a budget', async () => {
     const alerts: unknown[] = [];
     const webhook = createServer((request, response) => {
       void json(request).then((alert) => {
@@ -312,10 +312,10 @@ describe.skipIf(prometheusIsMissing())('Prometheus', () => {
         ({ labels, state }) => labels.alertname === 'CachectlBudgetBurning' && state === 'firing',
       );
     };
-    // Each key is one node's: the other one only says whose.
+    // Each key belongs to one node; the other node redirects it.
     const keys = Array.from({ length: 99 }, (_, key) => `SET ${key} v\r\nGET ${key}\r\n`);
     const use = async (port: number) => exchange(port, `${keys.join('')}QUIT\r\n`, Infinity);
-    // Nobody has a quota here.
+    // No tenant has a quota here.
     let empty = queries.filter(({ expr }) => !expr.includes('quota'));
     for (let attempt = 0; attempt < 200 && empty.length > 0; attempt++) {
       await Promise.all([use(first), use(second), sleep(100)]);

@@ -1,4 +1,4 @@
-/** Users and permissions of a real etcd and a real ZooKeeper, as the clients of the stores meet them. */
+/** Users and permissions of a real etcd and a real ZooKeeper, tested through the store clients. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
@@ -22,7 +22,7 @@ function open(url: string): ExternalStore {
   return store;
 }
 
-/** `written`, or why it was refused. Tries again while the store does not answer. */
+/** Returns `written`, or the reason for the refusal. Retries while the store does not answer. */
 async function write(store: ExternalStore, key: string): Promise<string> {
   const change = { key, bytes: new Uint8Array(1), expected: 'any', demands: [] } as const;
   let result: string | undefined;
@@ -38,7 +38,7 @@ async function write(store: ExternalStore, key: string): Promise<string> {
 }
 
 test.skipIf(storeIsMissing('etcd'))(
-  'writes go on while authentication is enabled in etcd, and when tokens become invalid',
+  'writes continue while etcd authentication is being enabled, and when tokens are revoked',
   PATIENT,
   async () => {
     await using servers = await MetadataStoreServers.start('etcd');
@@ -65,7 +65,7 @@ test.skipIf(storeIsMissing('etcd'))(
   },
 );
 
-test("a refusal in plain text, as etcd's gateway sends it, is quoted", async () => {
+test("a plain-text error from etcd's gateway is quoted", async () => {
   const port = await freePort();
   const server = createServer((_request, response) => response.writeHead(400).end('No CommonName'));
   await once(server.listen(port, '127.0.0.1'), 'listening');
@@ -76,7 +76,7 @@ test("a refusal in plain text, as etcd's gateway sends it, is quoted", async () 
 });
 
 test.skipIf(storeIsMissing('zookeeper'))(
-  'users of ZooKeeper share the nodes above their prefixes, and nothing below',
+  'ZooKeeper users share the znodes above their prefixes, but none below',
   PATIENT,
   async () => {
     await using servers = await MetadataStoreServers.start('zookeeper');

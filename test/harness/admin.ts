@@ -1,9 +1,9 @@
-/** Has an operation carried out as a command would, and starts no process for it. */
+/** Calls an admin operation as the CLI would, without starting a process. */
 import { AdminClient } from '../../src/cli/admin/admin-client.ts';
 import type { ClusterTarget } from '../../src/cli/admin/cluster-target.ts';
 import type { OperationInput, OperationName, OperationOutput } from '../../src/meta/admin/index.ts';
 
-/** Long enough for an election, and for a machine that has other work. */
+/** Long enough for an election on a busy machine. */
 const ASK_MS = 60_000;
 
 /** @throws {CachectlError} */

@@ -1,6 +1,6 @@
 /**
- * Debian's Chromium for tests, which asks no outside host. Without one the tests that need it say so
- * and are passed over; under `CI=true` its absence is a failure.
+ * Debian's Chromium for tests, which contacts no external host. If it is missing, the tests that
+ * need it are skipped with a notice, or fail under `CI=true`.
  */
 import { spawnSync } from 'node:child_process';
 import { chromium, type Browser } from 'playwright-core';

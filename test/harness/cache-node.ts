@@ -8,7 +8,7 @@ export interface RunningNode extends AsyncDisposable {
   readonly node: CacheNode;
 }
 
-/** `clock` takes the place of the real one where it is given. */
+/** `clock` overrides methods of the real clock. */
 export async function startCacheNode(
   settings: NodeOptions['settings'] = {},
   clock: Partial<Clock> = {},

@@ -1,4 +1,4 @@
-/** The real command, started as a process. Every wait has a deadline, and then prints its output. */
+/** Runs the real CLI as a process. Every wait has a timeout, which prints the process's output. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { connect } from 'node:net';
@@ -11,7 +11,7 @@ import { stateReporters, withDeadline } from './until.ts';
 export const cachectlBin = join(installed, 'bin', 'cachectl.js');
 await setup();
 
-/** Just below the timeout of a test. The commands of benchmarks take longer. */
+/** Just below the test timeout. Benchmark commands take longer. */
 const TIMEOUT_MS = process.env['VITEST'] === undefined ? 3_600_000 : 280_000 * EFFORT;
 const INHERITED = ['PATH', 'HOME', 'XDG_STATE_HOME', 'CACHECTL_JIT_WARM_UP'];
 const TAIL_LENGTH = 1000;
@@ -47,7 +47,7 @@ interface Options {
   readonly input?: string | Uint8Array;
 }
 
-/** Runs a command to its end, as a shell without a terminal would. */
+/** Runs a command to completion, without a terminal. */
 export async function cachectl(
   args: readonly string[],
   environment: Environment = {},
@@ -123,7 +123,7 @@ export function startCachectl(
   };
 }
 
-/** Sends bytes to a port of 127.0.0.1 and gives what comes back, up to a length or to what matches. */
+/** Sends bytes to a port of 127.0.0.1, and reads the reply up to a length or a regex match. */
 export async function exchange(port: number, bytes: string, end: number | RegExp): Promise<string> {
   const socket = connect(port, '127.0.0.1');
   let reply = '';

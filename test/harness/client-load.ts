@@ -1,16 +1,16 @@
 /**
- * Steady load by stock clients, with all that they were told written down, to be judged afterwards.
+ * Steady load from stock clients. All results are recorded, and checked afterwards.
  *
- * Each key has one writer, which writes one value of its own after another. A write of which it is
- * not known whether it was carried out is the last one to its key: it may still be under way.
+ * Each key has one writer, which writes unique values in sequence. A write with an unknown outcome
+ * is the last one to its key, because it may still be in flight.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { checkKey, type KeyRead, type KeyWrite } from '../../src/sim/worlds/cluster/key-history.ts';
 
-/** What is used of a client. */
+/** The client methods that the load uses. */
 export interface LoadClient {
   readonly name: string;
-  /** Its tenant acknowledges a write once a majority has it: so nothing may be lost. */
+  /** Whether its tenant uses quorum acknowledgement, so that no write may be lost. */
   readonly isQuorum: boolean;
   set(key: string, value: string): Promise<unknown>;
   get(key: string): Promise<string | null>;
@@ -18,20 +18,20 @@ export interface LoadClient {
 }
 
 export interface LoadOptions {
-  /** How many clients there are; each has one operation under way. */
+  /** Workers per client. Each has one operation in flight. */
   readonly workers: number;
   readonly keysAWorker: number;
-  /** Between two operations of a worker. */
+  /** The pause between two operations of a worker. */
   readonly gapMs: number;
 }
 
-/** A failover may lose what was acknowledged from `fromUs` to `toUs`. */
+/** A failover may lose writes that were acknowledged between `fromUs` and `toUs`. */
 export interface LossWindow {
   readonly fromUs: number;
   readonly toUs: number;
 }
 
-/** An operation that a client was given an error for. */
+/** An operation that returned an error. */
 export interface LoadError {
   readonly client: string;
   readonly operation: 'get' | 'set';
@@ -51,12 +51,12 @@ let loads = 0;
 
 export class ClientLoad implements AsyncDisposable {
   readonly errors: LoadError[] = [];
-  /** What all operations took that were carried out, with when they began. */
+  /** The start time and latency of each successful operation. */
   readonly took: Array<{ readonly atMs: number; readonly ms: number }> = [];
   readonly #clients: readonly LoadClient[];
   readonly #options: LoadOptions;
   readonly #keys: Key[] = [];
-  /** Others of this process have written other keys. */
+  /** Keeps the keys distinct from those of other loads in this process. */
   readonly #number = loads++;
   readonly #workers: Array<Promise<void>>;
   #isStopping = false;
@@ -77,7 +77,7 @@ export class ClientLoad implements AsyncDisposable {
     await Promise.all(this.#keys.map(async (key) => this.#read(key)));
   }
 
-  /** The first sentence for each key that a promise about it was broken. */
+  /** Describes the first consistency violation of each key. */
   faults(windows: readonly LossWindow[]): string[] {
     return this.#keys.flatMap(({ name, owner, writes, reads }) => {
       const fault = checkKey(name, writes, reads, (write, read) =>
@@ -87,7 +87,7 @@ export class ClientLoad implements AsyncDisposable {
     });
   }
 
-  /** What clients were told, and how often. */
+  /** Error counts by message. */
   get errorMessages(): Record<string, number> {
     const counts: Record<string, number> = {};
     for (const { client, operation, words } of this.errors) {
@@ -134,7 +134,7 @@ export class ClientLoad implements AsyncDisposable {
     }
   }
 
-  /** @returns whether it is known to have been carried out */
+  /** @returns whether the write was acknowledged */
   async #write(key: Key, turn: number): Promise<boolean> {
     const write: KeyWrite = {
       value: `${key.name}=${turn}`,

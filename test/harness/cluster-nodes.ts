@@ -14,7 +14,7 @@ export interface ClusterNodes extends AsyncDisposable {
   readonly leader: TestLeader;
   readonly nodes: readonly CacheNode[];
   readonly ids: readonly NodeId[];
-  /** As the map names them. */
+  /** The nodes as they appear in the shard map. */
   readonly known: readonly MapNode[];
 }
 

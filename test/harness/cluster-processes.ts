@@ -1,6 +1,6 @@
 /**
- * A cluster of real processes. Each is started by the command that an operator would use, on a port of
- * its own, and can be killed, frozen and restarted.
+ * A cluster of real processes. Each is started on its own port by the command that an operator
+ * would use, and can be killed, frozen and restarted.
  */
 import { fail } from 'node:assert/strict';
 import type { ChildProcess } from 'node:child_process';
@@ -22,9 +22,9 @@ import { FaultProxy, PROXY_HOST } from './fault-proxy.ts';
 import { BUS_PORT_OFFSET, freePort } from './redis-server.ts';
 import { until } from './until.ts';
 
-/** For commands without a `--timeout`: a busy machine takes long. */
+/** For commands without `--timeout`. Generous, because the machine may be busy. */
 const COMMAND_TIMEOUT = '60s';
-/** Set in the processes phase of the tests. Timing tests and benchmarks have the default lease. */
+/** Set in the processes phase of the tests. Timing tests and benchmarks use the default lease. */
 const LEASE_MS = process.env['CACHECTL_TEST_LEASE_MS'];
 
 export interface ClusterShape {
@@ -32,7 +32,7 @@ export interface ClusterShape {
   readonly nodes: number;
   readonly replicas: number;
   readonly metaPeers?: number;
-  /** By the number of the node, from 0. Default: one for each. */
+  /** The zone of a node, by its index from 0. Default: one zone per node. */
   readonly zoneOf?: (node: number) => string;
   /** The name of the node, by its number. Default: n1 and so on. */
   readonly nameOf?: (node: number) => string;
@@ -40,9 +40,9 @@ export interface ClusterShape {
   readonly metaFlags?: readonly string[];
   /** The `--store` of each meta peer, which replaces its directory. */
   readonly storeOf?: (peer: string) => string | undefined;
-  /** The address of this machine at which all listen. Default: 127.0.0.1. */
+  /** The local address on which all processes listen. Default: 127.0.0.1. */
   readonly host?: string;
-  /** All connections go through a proxy that can cut a node off. */
+  /** Routes all connections through a proxy that can partition a node. */
   readonly isProxied?: boolean;
   /** Path of the command. Default: this build's. */
   readonly program?: string;
@@ -51,8 +51,8 @@ export interface ClusterShape {
   /** The token that the meta peers require. */
   readonly adminToken?: string;
   /**
-   * A machine's folder from `cachectl init`. Processes start in it, with its config files and only its
-   * tokens; their flags override names and addresses.
+   * A machine's folder from `cachectl init`. Processes start in it, with its config files and only
+   * its tokens; their flags override names and addresses.
    */
   readonly machineFolder?: string;
   /** Whether nodes and proxies serve metrics. */
@@ -66,7 +66,7 @@ export interface Part {
   readonly args: readonly string[];
   /** Which build it runs: the path of its command. */
   program: string;
-  /** Of its last start. */
+  /** The most recently started process. */
   started?: Started;
   child?: ChildProcess;
 }
@@ -77,13 +77,13 @@ export class ClusterProcesses implements AsyncDisposable {
   readonly network: FaultProxy | undefined;
   /** The HTTP ports of all nodes and proxies, with `hasMetrics`. */
   readonly metricsPorts: number[] = [];
-  /** Of the meta peer with `--http` that was started last. */
+  /** The URL of the most recently started meta peer with `--http`. */
   consoleUrl = '';
   /** Holds the data directory of each process, by its name. Removed with the cluster. */
   readonly directory = mkdtempSync(join(tmpdir(), 'cachectl-cluster-'));
   readonly #shape: ClusterShape;
   readonly #started = new Set<Part>();
-  /** How many there have been. */
+  /** The number of meta peers created so far. */
   #metas = 0;
 
   private constructor(shape: ClusterShape) {
@@ -116,7 +116,7 @@ export class ClusterProcesses implements AsyncDisposable {
     return cluster;
   }
 
-  /** By which its processes are known. */
+  /** The host that the processes announce. */
   get host(): string {
     return this.network === undefined ? this.#listenHost : PROXY_HOST;
   }
@@ -168,7 +168,7 @@ export class ClusterProcesses implements AsyncDisposable {
     return parseEnv(readFileSync(join(machineFolder, `${role}.env`), 'utf8'));
   }
 
-  /** Nothing passes between the node and the others; clients reach it all the same, if they may. */
+  /** Partitions the node from the other processes, and from clients unless `mayClientsPass`. */
   cutOff({ name, port }: Part, { mayClientsPass }: { readonly mayClientsPass: boolean }): void {
     const ports = mayClientsPass ? [port + BUS_PORT_OFFSET] : [port, port + BUS_PORT_OFFSET];
     this.network?.cut({ node: nodeIdOfName(name), ports });
@@ -183,7 +183,7 @@ export class ClusterProcesses implements AsyncDisposable {
   /**
    * Starts one more node, which has no shards yet.
    *
-   * @param host by which the others are to find it
+   * @param host the host that it announces to the other nodes
    */
   async addNode(host = this.host): Promise<Part> {
     const part = await this.#defineNode(host);
@@ -242,7 +242,7 @@ export class ClusterProcesses implements AsyncDisposable {
     child?.kill('SIGCONT');
   }
 
-  /** Puts a new peer in the place of one that is there, as docs/operations.md has it. */
+  /** Replaces a meta peer with a new one, as described in docs/operations.md. */
   async replaceMeta(old: Part): Promise<Part> {
     const name = `m${++this.#metas}`;
     const port = await freePort();
@@ -301,7 +301,7 @@ export class ClusterProcesses implements AsyncDisposable {
     return data ?? fail(`cachectl ${args.join(' ')}: ${output}`);
   }
 
-  /** Waits until there are shards, and each has all of its copies. */
+  /** Waits until shards exist, and each is fully replicated. */
   async untilHealthy(): Promise<void> {
     await until('the cluster is healthy', async () => {
       const { health, shards, problems } = await this.ask('cluster.status', {});

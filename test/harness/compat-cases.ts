@@ -1,4 +1,4 @@
-/** Runs the cases of tair-opensource/resp-compatibility, from its `cts.json`, against a server. */
+/** Runs the cases in `cts.json` of tair-opensource/resp-compatibility against a server. */
 import { readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
@@ -18,7 +18,7 @@ export type CompatCase = z.infer<typeof caseSchema>;
 
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', b: '\b', a: '\x07' };
 
-/** Those for a standalone server. */
+/** Reads the cases for a standalone server. */
 export function readCompatCases(path: string): CompatCase[] {
   const cases = z.array(caseSchema).parse(JSON.parse(readFileSync(path, 'utf8')));
   return cases.filter(({ tags, skipped }) => tags !== 'cluster' && skipped !== true);
@@ -46,13 +46,13 @@ function valueOf(reply: Buffer): unknown {
   return text.slice(text.startsWith('$') ? text.indexOf('\n') + 1 : 1, -2);
 }
 
-/** The innermost lists in order. */
+/** Sorts the innermost lists. */
 function sorted(value: unknown): unknown {
   if (!Array.isArray(value)) return value;
   return value.some(Array.isArray) ? value.map(sorted) : value.map(String).toSorted();
 }
 
-/** One line for each case that fails, beginning with its name. The server is flushed before each. */
+/** One line per failed case, starting with its name. The server is flushed before each case. */
 export async function failedCompatCases(
   port: number,
   cases: readonly CompatCase[],

@@ -51,7 +51,7 @@ function compressedOnce(bytes: Uint8Array): Uint8Array {
   return out.view();
 }
 
-/** A list that has these entries `times` over, each time as one compressed listpack. */
+/** A list that repeats these entries `times` times, each time as one compressed listpack. */
 export function packedListDump(entries: ReadonlyArray<string | number>, times: number): Buffer {
   const item = compressedOnce(listpackOf(entries));
   return dumpWith(QUICKLIST, (writer) => {
@@ -63,7 +63,7 @@ export function packedListDump(entries: ReadonlyArray<string | number>, times: n
   });
 }
 
-/** For each type, a dump with `count` values of `bytes` each. A string is as long as all together. */
+/** For each type, a dump with `count` values of `bytes` each. The string has their total size. */
 export function compressedDumps(count: number, bytes: number): Record<string, Buffer> {
   const value = 'v'.repeat(bytes);
   const named = (type: 'set' | 'hash' | 'sorted set'): Buffer => {

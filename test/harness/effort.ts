@@ -1,8 +1,8 @@
 /**
  * How much the tests do. `npm test` has a time budget; `npm test -- --all` and CI run everything.
  *
- * To leave a test or a `describe` to `--all`, put `@all` in its title. To leave only some of its cases
- * or runs, use `sampled`, `runs` or `IS_ALL`. Keep one test of each mechanism in the default run.
+ * To run a test or a `describe` only with `--all`, put `@all` in its title. To reduce its cases or
+ * runs, use `sampled`, `runs` or `IS_ALL`. Keep one test of each mechanism in the default run.
  */
 export const ALL_TAG = '@all';
 
@@ -21,7 +21,7 @@ export const runs = (count: number): number => (IS_ALL ? count : Math.ceil(count
 export const EFFORT = Number(process.env['CACHECTL_TEST_EFFORT'] ?? 1);
 
 /**
- * Whether `npm run campaign` is running the tests. It runs each file that mentions this once, so such a
- * file can leave cases to it that are too expensive even for `--all`.
+ * Whether `npm run campaign` is running the tests. It runs each file that mentions this once, so
+ * such a file can reserve cases for it that are too expensive even for `--all`.
  */
 export const IS_CAMPAIGN = EFFORT > 1;

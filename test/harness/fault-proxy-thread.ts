@@ -1,15 +1,15 @@
 /**
- * The thread of a `FaultProxy`. Who has opened a connection shows in its first words, since a node
- * says its id to whomever it speaks to.
+ * The worker thread of a `FaultProxy`. It identifies the node that opened a connection from the
+ * first bytes, since a node sends its ID on every connection.
  */
 import { connect, createServer, type Socket } from 'node:net';
 import { parentPort, receiveMessageOnPort } from 'node:worker_threads';
 import type { Cut, Order } from './fault-proxy.ts';
 
 const REAL_HOST = '127.0.0.1';
-/** What somebody says first; later it says nothing new about who it is. */
+/** Only the start of a connection is searched for the node ID. */
 const WORDS_BYTES = 64 * 1024;
-/** To a meta peer, to a node that it follows, and to a witness. */
+/** Matches the ID that a node sends to a meta peer, a replication source or a witness. */
 const NODE_SAYS =
   /(?:node\.(?:register|heartbeat)\r\n[^]*?"id":"|(?:HELLO|PROMISE)\r\n[^]*?\r\n)([0-9a-f]{40})/;
 
@@ -17,7 +17,7 @@ interface Pair {
   readonly client: Socket;
   readonly server: Socket;
   readonly port: number;
-  /** The node that has opened the connection, as far as it has said so. */
+  /** The node that opened the connection, once it has sent its ID. */
   from: string | undefined;
   wordsHeard: number;
 }
@@ -54,7 +54,7 @@ function accept(client: Socket, port: number): void {
     client.destroy();
     server.destroy();
   };
-  // The end of a connection does not pass a cut, either.
+  // A partition also delays the close of a connection.
   const end = (): void => {
     if (isCut(pair)) held.push(destroy);
     else destroy();
@@ -80,7 +80,7 @@ function pass(pair: Pair, from: Socket, to: Socket, bytes: Buffer): void {
   }
 }
 
-/** Takes the orders that wait, first: a cut holds from the moment at which the test has asked for it. */
+/** Processes pending orders first, so that a partition applies as soon as the test requests it. */
 function isCut({ from, port }: Pair): boolean {
   for (let next = receiveMessageOnPort(test); next !== undefined; next = receiveMessageOnPort(test))
     obey(next.message);

@@ -1,27 +1,27 @@
 /**
- * The network between the processes of a cluster, as connections that can be cut.
+ * A TCP proxy between the processes of a cluster, which can simulate partitions.
  *
- * Each process listens on 127.0.0.1 and is known by 127.0.0.2, on the same port: there, this
- * forwards. What a cut holds back arrives when it is healed, as TCP has it.
+ * Each process listens on 127.0.0.1 and announces 127.0.0.2 with the same port, where this proxy
+ * listens. Data blocked by a partition is delivered when it heals, as with TCP.
  *
- * It runs in a thread of its own. In the test's, each long turn of a client would cut all processes
- * off from each other: on a busy machine for seconds.
+ * It runs in its own thread. In the test's thread, each long event loop turn of a client would
+ * partition all processes from each other, for seconds on a busy machine.
  */
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 
-/** By this host the processes are known. */
+/** The host that the processes announce. */
 export const PROXY_HOST = '127.0.0.2';
 
-/** Which connections pass nothing. */
+/** The connections to block. */
 export interface Cut {
-  /** The id of the node that reaches nobody. */
+  /** The ID of the node whose outgoing connections are blocked. */
   readonly node: string;
-  /** Its ports at which nobody reaches it. */
+  /** Its ports on which incoming connections are blocked. */
   readonly ports: readonly number[];
 }
 
-/** What the thread is told. It answers `forward`, once it listens. */
+/** A message to the thread. It acknowledges `forward` once it is listening. */
 export type Order =
   | { readonly kind: 'forward'; readonly host: string; readonly port: number }
   | { readonly kind: 'cut'; readonly cut: Cut }
@@ -36,12 +36,12 @@ export class FaultProxy implements AsyncDisposable {
     await once(this.#thread, 'message');
   }
 
-  /** From now on nothing passes between the node and others, in either direction. */
+  /** Blocks all traffic between the node and the others, in both directions. */
   cut(cut: Cut): void {
     this.#order({ kind: 'cut', cut });
   }
 
-  /** All that was held back goes on its way. */
+  /** Ends the partition, and delivers the queued data. */
   heal(): void {
     this.#order({ kind: 'heal' });
   }

@@ -1,4 +1,4 @@
-/** The network as it is, but for one request at a time, which is answered in its server's stead. */
+/** The real network, except that one request at a time is intercepted and gets a fake reply. */
 import type {
   OutputBuffer,
   Address,
@@ -14,17 +14,17 @@ import type {
 import { network } from '../../src/base/runtime/node/network.ts';
 
 interface Garbled {
-  /** Of the request. */
+  /** A word that identifies the request. */
   readonly word: string;
   readonly answer: Uint8Array;
-  /** What becomes of the connection: it ends, or nothing more comes by it. */
+  /** Whether the connection then closes or goes silent. */
   readonly end: 'closed' | 'silence';
 }
 
 export class GarbledNetwork implements Network {
   #next: Garbled | undefined;
 
-  /** What is sent next with this word in it gets this answer. */
+  /** The next request that contains the word gets the fake reply. */
   garble(next: Garbled): void {
     this.#next = next;
   }

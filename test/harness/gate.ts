@@ -1,4 +1,4 @@
-/** Ports that lead to other ports, until the way is cut: connections stay, and nothing passes. */
+/** A TCP forwarder that can be cut: connections stay open, but no data passes. */
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 
@@ -9,7 +9,7 @@ export class Gate implements AsyncDisposable {
   readonly #sockets = new Set<Socket>();
   #isCut = false;
 
-  /** @returns the port that leads to this one */
+  /** @returns a port that forwards to `port` */
   async leadTo(port: number): Promise<number> {
     const server = createServer({ noDelay: true }, (client) => {
       const other = connect({ host: HOST, port, noDelay: true });
@@ -29,7 +29,7 @@ export class Gate implements AsyncDisposable {
     for (const socket of this.#sockets) socket.pause();
   }
 
-  /** What was held back arrives. */
+  /** Resumes forwarding, and delivers the queued data. */
   heal(): void {
     this.#isCut = false;
     for (const socket of this.#sockets) socket.resume();

@@ -1,6 +1,6 @@
 /**
- * valkey-glide, whose core is a binary that npm has for some platforms. Undefined elsewhere, after
- * saying so; under `CI=true` that is a failure.
+ * valkey-glide, whose native core is published on npm for only some platforms. On others this
+ * prints a notice and returns undefined, or throws under `CI=true`.
  */
 import type * as Glide from '@valkey/valkey-glide';
 

@@ -16,7 +16,7 @@ import { freePort } from './redis-server.ts';
 const PROGRAMS = ['etcd', 'kubectl', 'kube-apiserver', 'kube-scheduler', 'kube-controller-manager'];
 const START_MS = 180_000;
 
-/** True if a program is missing, after saying so. */
+/** Returns true, and prints a notice, if a program is missing. */
 export function kubernetesIsMissing(): boolean {
   const missing = PROGRAMS.filter((name) => spawnSync('which', [name]).status !== 0);
   if (missing.length === 0) return false;

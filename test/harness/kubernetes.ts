@@ -1,6 +1,6 @@
 /**
- * The files of deploy/kubernetes as `kubectl apply -k` would send them, which asks no cluster for that.
- * Without kubectl the tests that need it say so and are passed over; under `CI=true` that is a failure.
+ * Renders deploy/kubernetes as `kubectl apply -k` would, without contacting a cluster. If kubectl
+ * is missing, the tests that need it are skipped with a notice, or fail under `CI=true`.
  */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
@@ -9,7 +9,7 @@ import { parseAllDocuments } from 'yaml';
 const root = join(import.meta.dirname, '../..');
 const directory = join(root, 'deploy/kubernetes');
 
-/** A resource, as far as tests look at any. */
+/** The fields of a resource that the tests use. */
 export interface Resource {
   readonly apiVersion: string;
   readonly kind: string;

@@ -1,6 +1,6 @@
 /**
- * Real servers of etcd, ZooKeeper and Consul, three members each, for tests of metadata that are kept there. Without
- * them, those tests say so and are passed over.
+ * Real three-member clusters of etcd, ZooKeeper and Consul, for tests of external metadata stores.
+ * If a server is missing, its tests are skipped with a notice.
  */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -21,7 +21,7 @@ const PACKAGES = {
   consul: 'conda-forge: consul',
 };
 
-/** True where the server is missing, after saying so. */
+/** Returns true, and prints a notice, if the server is missing. */
 export function storeIsMissing(kind: StoreKind): boolean {
   const runs = (program: string, flag: string) => spawnSync(program, [flag]).status === 0;
   const isThere =
@@ -34,7 +34,7 @@ export function storeIsMissing(kind: StoreKind): boolean {
   return true;
 }
 
-/** Of etcd: limits that are lower than those of any real one. */
+/** etcd limits that are lower than in any real deployment. */
 const SHORT = {
   'heartbeat-interval': 50,
   'election-timeout': 500,
@@ -65,7 +65,7 @@ export class MetadataStoreServers implements AsyncDisposable {
     this.#isAsShipped = isAsShipped;
   }
 
-  /** @param isAsShipped with the times and limits that it has by itself, and not with shorter ones */
+  /** @param isAsShipped use the store's default timeouts and limits instead of lower ones */
   static async start(
     kind: StoreKind,
     { isAsShipped = false }: { readonly isAsShipped?: boolean } = {},
@@ -79,7 +79,7 @@ export class MetadataStoreServers implements AsyncDisposable {
     return servers;
   }
 
-  /** Of the members, for clients. */
+  /** The members' client ports. */
   get ports(): readonly number[] {
     return [...this.#ports.values()].map(({ client }) => client);
   }
@@ -89,13 +89,13 @@ export class MetadataStoreServers implements AsyncDisposable {
     return this.urlAt(this.ports);
   }
 
-  /** @param ports that lead to the members */
+  /** @param ports ports that reach the members */
   urlAt(ports: readonly number[], user = ''): string {
     const members = ports.map((port) => `127.0.0.1:${port}`);
     return `${this.#kind}://${user}${members.join(',')}/cachectl/test`;
   }
 
-  /** Stops all, puts their data aside, and starts them with what was put aside before; at first, nothing. */
+  /** Restarts all members with their data swapped for a spare copy, which is initially empty. */
   async exchangeData(): Promise<void> {
     await Promise.all(MEMBERS.map(async (member) => this.killMember(member)));
     const [data, aside, between] = ['data', 'aside', 'between'].map((name) =>
@@ -129,7 +129,7 @@ export class MetadataStoreServers implements AsyncDisposable {
     await once(child, 'exit');
   }
 
-  /** It keeps its connections and answers nobody, or goes on. */
+  /** Freezes or resumes a member. While frozen, it keeps its connections but does not answer. */
   signalMember(member: number, signal: 'SIGSTOP' | 'SIGCONT'): void {
     this.#running.get(member)?.kill(signal);
   }

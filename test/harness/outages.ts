@@ -1,6 +1,6 @@
 /**
- * Takes the control plane of a real cluster away and brings it back, under load from ioredis, the SDK and
- * a proxy. The clients log in to a tenant with a quota, and half of them connect during the outage.
+ * Stops and restores the control plane of a real cluster, under load from ioredis, the SDK and a
+ * proxy. The clients log in to a tenant with a quota, and half of them connect during the outage.
  */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -18,13 +18,13 @@ export type Outage = (typeof OUTAGES)[number];
 
 export interface Survival {
   readonly calls: number;
-  /** By message. */
+  /** Error counts by message. */
   readonly errors: Readonly<Record<string, number>>;
   /** Keys whose acknowledged writes were lost. */
   readonly faults: readonly string[];
   readonly failovers: number;
   readonly longestMs: number;
-  /** Whether a change to the metadata was refused during the outage, which proves that there was one. */
+  /** Whether a metadata change was refused during the outage, which proves that it took effect. */
   readonly wasChangeRefused: boolean;
 }
 
@@ -37,7 +37,7 @@ const LEASES_EXPIRE_MS = 2000;
 export interface OutageOptions {
   readonly replicas: number;
   readonly forMs: number;
-  /** Also for ioredis' slot refresh. Default: their own, which a busy machine can exceed without any outage. */
+  /** Also for ioredis' slot refresh. A busy machine can exceed the defaults without an outage. */
   readonly sdkTimeoutMs?: number;
   /** TLS only, an admin token, and clients that log in as an ACL user. */
   readonly isProduction?: boolean;
@@ -111,7 +111,7 @@ export async function survive(outage: Outage, options: OutageOptions): Promise<S
   };
 }
 
-/** @returns what ends the outage */
+/** @returns a function that ends the outage */
 async function begin(
   outage: Outage,
   cluster: ClusterProcesses,

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePort } from './redis-server.ts';
 
-/** True where it is missing, after saying so. Throws instead under `CI=true`. */
+/** Returns true, and prints a notice, if Prometheus is missing. Throws instead under `CI=true`. */
 export function prometheusIsMissing(): boolean {
   const isThere = ['prometheus', 'promtool'].every(
     (name) => spawnSync(name, ['--version']).status === 0,
@@ -18,7 +18,7 @@ export function prometheusIsMissing(): boolean {
   return true;
 }
 
-/** Writes files into a folder of their own, as JSON, which is YAML too, and calls with their paths. */
+/** Runs `promtool` on a temporary file that holds `content` as JSON, which is valid YAML. */
 export function promtool(
   command: readonly string[],
   content: unknown,
@@ -34,20 +34,20 @@ export function promtool(
   }
 }
 
-/** What `promtool` finds wrong with a page of metrics. */
+/** The problems that `promtool` finds in a metrics page. */
 export function faultsOfMetrics(page: string): string {
   const { stdout, stderr } = spawnSync('promtool', ['check', 'metrics'], { input: page });
   return `${String(stdout)}${String(stderr)}`;
 }
 
 export interface Prometheus extends AsyncDisposable {
-  /** What its HTTP API has to say; rejects where that is an error. */
+  /** Queries the HTTP API. Rejects on an error response. */
   ask(path: string): Promise<unknown>;
 }
 
 const STARTS_MAX = 5;
 
-/** It looks at the targets twice a second, and at the rules. */
+/** Scrapes the targets and evaluates the rules twice a second. */
 export async function startPrometheus(
   targets: readonly string[],
   ruleFile: string,
@@ -60,9 +60,9 @@ export async function startPrometheus(
 }
 
 /**
- * The port was free a moment ago: another process may take it first.
+ * Can fail if another process takes the free port first.
  *
- * @returns what it has said, where it has ended
+ * @returns the server, or its log if it has exited
  */
 async function startOnce(
   targets: readonly string[],

@@ -1,4 +1,4 @@
-/** A proxy before cache nodes, all in the test's own process, on the real network and clock. */
+/** A proxy in front of cache nodes, all in the test's process, on the real network and clock. */
 import { asEpoch, asShardId, shardSlots, type ShardMap } from '../../src/model/index.ts';
 import { CacheNode, type NodeOptions } from '../../src/node/index.ts';
 import { namespaceOf, tenantOf, tenantsPush } from '../../src/node/cluster/test-support.ts';
@@ -13,10 +13,10 @@ export interface ProxiedCluster extends RunningNode {
   readonly cluster: ClusterNodes;
 }
 
-/** So many that the keys of most requests are in several. */
+/** Enough shards that the keys of most requests span several. */
 const SHARDS = 12;
 
-/** Its shards go round the nodes, from this one on. */
+/** A map that assigns shards to the nodes round-robin, starting at node `first`. */
 export function roundRobin({ ids }: ClusterNodes, epoch: number, first = 0): ShardMap {
   const shards = shardSlots(SHARDS).map((slots, index) => ({
     id: asShardId(index),
@@ -30,9 +30,9 @@ export function roundRobin({ ids }: ClusterNodes, epoch: number, first = 0): Sha
 }
 
 /**
- * @param settings of the nodes and the proxy
- * @param network the proxy's
- * @param beforeMap done once the proxy listens
+ * @param settings the settings of the nodes and the proxy
+ * @param network the proxy's network
+ * @param beforeMap called once the proxy listens
  */
 export async function startProxiedCluster(
   nodes = 3,

@@ -1,14 +1,14 @@
 /**
- * Scripts for Debian's redis-py. Without it the tests that need it say so and are passed over; under
- * `CI=true` that is a failure.
+ * Runs scripts with Debian's redis-py. If it is missing, the tests that need it are skipped with a
+ * notice, or fail under `CI=true`.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 
-/** Debian's own: another Python in the path has other packages. */
+/** Debian's Python. Another one in `PATH` would have different packages. */
 const PYTHON = '/usr/bin/python3';
 
-/** True where redis-py is missing, after saying so. Throws instead under `CI=true`. */
+/** Returns true, and prints a notice, if redis-py is missing. Throws instead under `CI=true`. */
 export function redisPyIsMissing(): boolean {
   if (spawnSync(PYTHON, ['-c', 'import redis.cluster']).status === 0) return false;
   const words = 'redis-py is not installed (Debian: apt-get install python3-redis)';
@@ -17,7 +17,7 @@ export function redisPyIsMissing(): boolean {
   return true;
 }
 
-/** Runs a script, and gives what it has printed as JSON. */
+/** Runs a script, and parses its output as JSON. */
 export async function runPython(script: string, ...args: readonly string[]): Promise<unknown> {
   const child = spawn(PYTHON, ['-c', script, ...args], { stdio: ['ignore', 'pipe', 'pipe'] });
   let printed = '';

@@ -1,4 +1,4 @@
-/** A run of tests that is killed leaves no server behind. */
+/** A killed test run leaves no server behind. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
@@ -16,7 +16,7 @@ const STARTS_ONE = `
   setInterval(() => {}, 1000);
 `;
 
-/** Killed processes stay in the table until whoever adopted them has noticed. */
+/** A killed process remains a zombie until its new parent reaps it. */
 function runs(pid: number): boolean {
   if (!existsSync(`/proc/${pid}/stat`)) return false;
   try {
@@ -27,7 +27,7 @@ function runs(pid: number): boolean {
 }
 
 it.skipIf(redisServerIsMissing())(
-  'ends the redis-server of a test run that is killed outright',
+  'kills the redis-server of a test run that gets SIGKILL',
   async () => {
     const tests = spawn(process.execPath, ['--input-type=module', '-e', STARTS_ONE], {
       stdio: ['ignore', 'pipe', 'inherit'],

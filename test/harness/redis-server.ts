@@ -1,6 +1,6 @@
 /**
- * A real `redis-server` for tests to compare with. On a developer's machine without one, the tests
- * that need it say so and are passed over; under `CI=true` its absence is a failure.
+ * A real `redis-server` for tests to compare with. If it is missing, the tests that need it are
+ * skipped with a notice, or fail under `CI=true`.
  */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -26,10 +26,10 @@ export interface RedisServer extends AsyncDisposable {
 const START_ATTEMPTS = 5;
 const PORT_FIRST = 11_000;
 const PORTS = 10_000;
-/** A node of a cluster also listens so much above its port, as Redis does. */
+/** A cluster node also listens at this offset above its port, as Redis does. */
 export const BUS_PORT_OFFSET = 10_000;
 
-/** True where `redis-server` is missing, after saying so. Throws instead under `CI=true`. */
+/** Returns true, and prints a notice, if `redis-server` is missing. Throws under `CI=true`. */
 export function redisServerIsMissing(): boolean {
   if (spawnSync('redis-server', ['--version']).status === 0) return false;
   const words = 'redis-server is not installed (Debian: apt-get install redis-server)';
@@ -38,7 +38,7 @@ export function redisServerIsMissing(): boolean {
   return true;
 }
 
-/** Starts one without persistence on a free port of 127.0.0.1, and waits until it serves. */
+/** Starts a server without persistence on a free port of 127.0.0.1, and waits until it is ready. */
 export function startRedisServer(...options: string[]): Promise<RedisServer> {
   return startRedisProgram({}, options);
 }
@@ -50,7 +50,7 @@ interface Launch {
   readonly config?: string;
 }
 
-/** The same for another release, or with a config file. */
+/** Like `startRedisServer`, for another release or with a config file. */
 export async function startRedisProgram(
   launch: Launch,
   options: readonly string[],
@@ -64,7 +64,7 @@ export async function startRedisProgram(
   }
 }
 
-/** The port was free a moment ago: another process may take it first, so callers try again. */
+/** Another process may take the free port first, so callers retry. */
 async function startOnce(
   { program = 'redis-server', config }: Launch,
   options: readonly string[],
@@ -102,24 +102,24 @@ async function startOnce(
 }
 
 /**
- * Starts a process that ends another one, and removes its directory, when this process has ended,
- * however it did: the pipe from here is closed then.
+ * Starts a watchdog that kills `pid` and removes its directory when this process exits for any
+ * reason. It detects the exit when its stdin pipe closes.
  */
 function endWithThisProcess(pid: number, directory: string): ChildProcess {
   const script = 'cat; kill -KILL "$1"; rm -rf "$2"';
   return spawn('sh', ['-c', script, 'guard', `${pid}`, directory], {
     stdio: ['pipe', 'ignore', 'ignore'],
-    // Not to be reached by a signal that ends all processes of the tests at once.
+    // Detached, so that it survives a signal to the tests' process group.
     detached: true,
   });
 }
 
-/** All processes of a user's tests share it. */
+/** Port reservations, shared by all test processes of a user. */
 const portsGiven = join(tmpdir(), `cachectl-test-ports-${userInfo().uid}`);
-/** Longer than all tests take. */
+/** Longer than a full test run. */
 const GIVEN_MS = 30 * 60_000;
 
-/** Whether nobody else was given the port: who was may not listen yet, or be about to listen anew. */
+/** Reserves a port, unless it is already reserved: its owner may be starting or restarting. */
 function take(port: number): boolean {
   const taken = join(portsGiven, `${port}`);
   try {
@@ -135,15 +135,14 @@ function take(port: number): boolean {
 }
 
 /**
- * A port that is free, as is the one above it that goes with it in a cluster. Both are below those
- * that the kernel gives to outgoing connections: one of those could take it before it is listened
- * on, or while its server is being started anew.
+ * A free port whose cluster bus port is also free. Both are below the kernel's ephemeral range,
+ * where an outgoing connection could take them before the server listens or while it restarts.
  */
 export async function freePort(): Promise<number> {
   return freePorts([0]);
 }
 
-/** The first port of a `cachectl dev`, whose processes listen at these distances from it. */
+/** A base port for `cachectl dev`, whose processes listen at these offsets from it. */
 export async function freeBasePort(): Promise<number> {
   return freePorts([0, 50, 80, 100, 180].flatMap((first) => [first, first + 1, first + 2]));
 }
@@ -157,7 +156,7 @@ export async function freePorts(offsets: readonly number[]): Promise<number> {
     if (!(await Promise.all(looks)).every(Boolean)) continue;
     const taken = ports.filter(take);
     if (taken.length === ports.length) return first;
-    // Others may have them.
+    // Release the partial reservation.
     for (const port of taken) rmdirSync(join(portsGiven, `${port}`));
   }
 }

@@ -1,9 +1,9 @@
-/** Keys of every type, and a description of them that is equal only if all values and TTLs are. */
+/** Keys of every type, and a description of them that changes if any value or TTL does. */
 import { createHash } from 'node:crypto';
 import { elementsOf, type WireClient } from './wire-client.ts';
 
 const DATABASES = ['5', '0'];
-/** On both sides of the compact encodings, and of the size from which a collection is sent in pieces. */
+/** Sizes below and above the limits for compact encodings and for chunked transfer. */
 const SIZES = [1, 7, 150, 2311];
 
 const LIBRARY = "#!lua name=sample\nredis.register_function('answer', function() return 42 end)";

@@ -1,10 +1,10 @@
-/** The programs of the pages on the SDK, as they stand there: the blocks of a page are one program. */
+/** The code examples from the SDK docs, verbatim. The blocks of each page form one program. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 const docs = join(import.meta.dirname, '..', '..', 'docs');
 
-/** What the pages take for given: a client, and a database with persons. */
+/** Definitions that the pages assume: a client, and a database of users. */
 const GIVEN = `
   const persons = new Map([['7', { name: 'Ada' }], ['user:7', { name: 'Ada' }]]);
   const db = {

@@ -1,6 +1,6 @@
-/** Sizes and contents for tests of buffers, whose behaviour changes at and between the powers of two. */
+/** Sizes and contents for tests of buffers, whose behavior changes at and between powers of two. */
 
-/** Each power of two from `min` to `max` with its two neighbours, and three sizes up to the next. */
+/** Each power of two from `min` to `max`, its two neighbors, and three sizes up to the next. */
 export function sizeSweep(min: number, max: number): number[] {
   const sizes = new Set([min, max]);
   for (let power = 1; power <= max; power *= 2) {
@@ -14,7 +14,7 @@ export function sizeSweep(min: number, max: number): number[] {
 /** Its length is prime, so that bytes shifted by a power of two differ. */
 const PATTERN = Uint8Array.from({ length: 251 }, (_, at) => at);
 
-/** `length` bytes in which a misplaced or missing range shows. */
+/** `length` bytes of a pattern that reveals a misplaced or missing range. */
 export function patternBytes(length: number): Buffer {
   return Buffer.alloc(length, PATTERN);
 }

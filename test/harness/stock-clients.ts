@@ -1,4 +1,4 @@
-/** Cluster clients as anybody would set them up, to be put under load. */
+/** Cluster clients with a typical configuration, for load tests. */
 import { Cluster } from 'ioredis';
 import { createCluster } from 'redis';
 import type { LoadClient } from './client-load.ts';
@@ -6,9 +6,9 @@ import type { LoadClient } from './client-load.ts';
 export interface StockOptions {
   readonly host: string;
   readonly ports: readonly number[];
-  /** A tenant with acknowledgement by a majority; undefined: the default tenant. */
+  /** A tenant with quorum acknowledgement. Undefined for the default tenant. */
   readonly quorum?: { readonly tenant: string; readonly secret: string } | undefined;
-  /** After this a command is given up: without it a client waits for ever for a silent server. */
+  /** The command timeout. Without it, a client would wait forever for an unresponsive server. */
   readonly commandMs: number;
 }
 
@@ -23,7 +23,7 @@ export function ioredisClient(name: string, options: StockOptions): LoadClient {
       },
     },
   );
-  // Its commands tell of the same.
+  // The commands report the same errors.
   client.on('error', () => {});
   return {
     name,
@@ -39,8 +39,8 @@ export async function nodeRedisClient(name: string, options: StockOptions): Prom
   const client = createCluster({
     rootNodes: ports.map((port) => ({ socket: { host, port } })),
     defaults: {
-      // A silent server is given up for good, and with it all that waits for its replies. A
-      // connection without requests would be taken for silent too, were it not for pings.
+      // The socket timeout closes the connection to an unresponsive server, and fails its pending
+      // commands. Pings keep an idle connection from timing out too.
       socket: { socketTimeout: commandMs },
       pingInterval: commandMs / 4,
       ...(quorum === undefined ? {} : { username: quorum.tenant, password: quorum.secret }),
@@ -57,7 +57,7 @@ export async function nodeRedisClient(name: string, options: StockOptions): Prom
   };
 }
 
-/** Its own time limit ends when a command has been sent. */
+/** node-redis' own timeout no longer applies once a command has been sent. */
 async function within<T>(ms: number, reply: Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {

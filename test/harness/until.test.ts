@@ -11,7 +11,7 @@ test('a timeout reports the last state, and the output of running processes', as
   await expect(waited).rejects.toThrow(/until it is full\nLast state: \{ keys: 3 \}\n.* serves /s);
 });
 
-test('a probe that throws or hangs ends at the deadline too', async () => {
+test('a probe that throws or hangs also times out', async () => {
   const refused = until('it answers', () => expect.fail('refused'), SOON);
   await expect(refused).rejects.toThrow(/Last state: .*refused/);
   const hanging = until('it answers', async () => new Promise(() => {}), SOON);

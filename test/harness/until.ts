@@ -1,11 +1,11 @@
-/** Waits with a deadline. A timeout reports the last state, and the output of every running process. */
+/** Waits with a timeout, which reports the last state and the output of every running process. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 
 const TIMEOUT_MS = 60_000;
 const INTERVAL_MS_MAX = 50;
 
-/** Each describes something that is running, for the message of a timeout. */
+/** Each callback describes something that is running, for timeout messages. */
 export const stateReporters = new Set<() => string>();
 
 interface Options<State> {

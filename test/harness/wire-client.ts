@@ -1,4 +1,4 @@
-/** A client that shows replies as the bytes they are, to compare two servers byte by byte. */
+/** A client that returns raw replies, to compare two servers byte by byte. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
@@ -49,7 +49,7 @@ export class WireClient implements AsyncDisposable {
     return new WireClient(socket);
   }
 
-  /** Sends requests in one piece; as many replies, or fewer where the connection was closed. */
+  /** Sends requests in one write. Returns one reply each, or fewer if the connection closes. */
   async exchange(requests: readonly Request[]): Promise<Buffer[]> {
     const out = new OutputBuffer();
     for (const request of requests) encodeRequest(out, request);
@@ -66,7 +66,7 @@ export class WireClient implements AsyncDisposable {
     return this.#replies.splice(0, replyCount);
   }
 
-  /** At the deadline it closes the connection, so that the caller fails on the missing replies. */
+  /** Closes the connection on timeout, so that the caller fails on the missing replies. */
   async #awaitReplies(arrived: Promise<void>, sent: Uint8Array): Promise<void> {
     const timer = setTimeout(() => {
       const request = JSON.stringify(Buffer.from(sent.subarray(0, 200)).toString());
@@ -77,7 +77,7 @@ export class WireClient implements AsyncDisposable {
     clearTimeout(timer);
   }
 
-  /** Reads nothing from now on. */
+  /** Stops reading from the socket. */
   pause(): void {
     this.#socket.pause();
   }
@@ -88,12 +88,12 @@ export class WireClient implements AsyncDisposable {
     return reply ?? Buffer.from('(closed)');
   }
 
-  /** All replies to a request, of which there may be none or several: what comes before a PING's. */
+  /** All replies to a request, which may be none or several. A trailing PING marks the end. */
   async askAll(...request: Argument[]): Promise<Buffer[]> {
     return this.askSeveral([request]);
   }
 
-  /** The same of several requests, which are sent in one piece. */
+  /** Like `askAll`, for several requests that are sent in one write. */
   async askSeveral(requests: readonly Request[]): Promise<Buffer[]> {
     const marker = `after ${this.#markers++}`;
     const out = new OutputBuffer();
@@ -144,13 +144,13 @@ export class WireClient implements AsyncDisposable {
   }
 }
 
-/** How far a reply was read, and how many of its values are to come. */
+/** The parse position in a reply, and the number of values that remain. */
 interface Progress {
   end: number;
   left: number;
 }
 
-/** Reads on; returns whether the reply is complete. */
+/** Continues parsing, and returns whether the reply is complete. */
 function advance(bytes: Buffer, progress: Progress): boolean {
   for (; progress.left > 0; progress.left--) {
     const lineEnd = bytes.indexOf('\r\n', progress.end);
@@ -166,7 +166,7 @@ function advance(bytes: Buffer, progress: Progress): boolean {
   return true;
 }
 
-/** The elements of an array, set, map or push, as the bytes they are. */
+/** The raw elements of an array, set, map or push. */
 export function elementsOf(reply: Buffer): Buffer[] {
   const elements: Buffer[] = [];
   let start = reply.indexOf('\r\n') + 2;

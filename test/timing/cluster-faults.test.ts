@@ -1,6 +1,6 @@
 /**
- * A cluster of real processes under the load of stock clients, while its nodes are killed, frozen,
- * cut off, added and drained, and its leader killed: what the clients are told is judged.
+ * A cluster of real processes under load from stock clients, while nodes are killed, frozen,
+ * partitioned, added and drained, and the leader is killed. The clients' results are checked.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -10,11 +10,11 @@ import { ioredisClient, nodeRedisClient } from '../harness/stock-clients.ts';
 import { until } from '../harness/until.ts';
 
 const COMMAND_MS = 4000;
-/** Each operation costs clients, proxy and nodes processor time: a thousand a second find what there is. */
+/** Operations cost CPU in clients, proxy and nodes. A thousand per second are enough. */
 const LOAD = { workers: 4, keysAWorker: 8, gapMs: 12 };
-/** A primary acknowledges nothing once its lease is over, which began before the fault. */
+/** A primary acknowledges nothing after its lease expires, and the lease began before the fault. */
 const LEASE_US = 900_000;
-/** Nothing is acknowledged long before replicas have it, unless the machine is very busy. */
+/** The maximum replication lag of an acknowledged write, unless the machine is very busy. */
 const LAG_US = 1_000_000;
 
 let cluster: ClusterProcesses;
@@ -33,7 +33,7 @@ beforeAll(async () => {
 
 afterAll(async () => cluster?.[Symbol.asyncDispose]());
 
-/** Both clients, each in a tenant whose writes may be lost by a failover, and in one whose may not. */
+/** Both client libraries, each in a tenant that may lose writes in a failover and a quorum one. */
 async function clients(): Promise<LoadClient[]> {
   const { host } = cluster;
   const ports = cluster.nodes
@@ -49,7 +49,7 @@ async function clients(): Promise<LoadClient[]> {
   ];
 }
 
-/** Lets clients work before, during and after something, and gives what they have to tell. */
+/** Runs client load before, during and after an action, and returns the recorded results. */
 async function underLoad(during: () => Promise<LossWindow[]>): Promise<ClientLoad> {
   const load = new ClientLoad(await clients(), LOAD);
   try {
@@ -65,7 +65,7 @@ async function underLoad(during: () => Promise<LossWindow[]>): Promise<ClientLoa
   return load;
 }
 
-/** Begins now. */
+/** The loss window of a failover that starts now. */
 function failover(): LossWindow {
   const at = nowUs();
   return { fromUs: at - LAG_US, toUs: at + LEASE_US };
@@ -75,7 +75,7 @@ async function untilLost(node: Part): Promise<void> {
   await cluster.untilNode(node, ({ primaries }) => primaries === 0);
 }
 
-/** No move is under way: a plan made now is one that can be applied. */
+/** Waits until no move is in progress, so that a new plan can be applied. */
 async function untilStill(): Promise<void> {
   await until('all moves have ended', async () => cluster.ask('move.list', {}), {
     isDone: ({ moves }) => moves.every(({ phase }) => phase === 'done' || phase === 'aborted'),
@@ -88,7 +88,7 @@ async function rebalance(...flags: readonly string[]): Promise<void> {
   expect(exit, output).toBe(0);
 }
 
-/** Every node serves its part again. */
+/** Rebalances, so that every node serves its share again. */
 async function restore(): Promise<void> {
   await cluster.untilHealthy();
   await rebalance('--wait');
@@ -101,7 +101,7 @@ async function killLeader(): Promise<Part> {
   return leader;
 }
 
-describe('under the load of stock clients: nothing is lost', () => {
+describe('under load from stock clients, no write is lost outside the failover window', () => {
   test('when a primary is killed', async () => {
     const [victim] = cluster.nodes;
     await underLoad(async () => {
@@ -114,7 +114,7 @@ describe('under the load of stock clients: nothing is lost', () => {
     await restore();
   });
 
-  test('when a primary is frozen for longer than its lease, and then goes on @all', async () => {
+  test('when a primary is frozen for longer than its lease, and then resumes @all', async () => {
     const [, victim] = cluster.nodes;
     await underLoad(async () => {
       const window = failover();
@@ -126,7 +126,7 @@ describe('under the load of stock clients: nothing is lost', () => {
     await restore();
   });
 
-  test('when a primary is cut off from all but the clients', async () => {
+  test('when a primary is partitioned from the cluster, but not from clients', async () => {
     const [, , victim] = cluster.nodes;
     await underLoad(async () => {
       const window = failover();
@@ -138,7 +138,7 @@ describe('under the load of stock clients: nothing is lost', () => {
     await restore();
   });
 
-  test('when a primary is cut off from everybody @all', async () => {
+  test('when a primary is partitioned from both the cluster and clients @all', async () => {
     const [, , , victim] = cluster.nodes;
     await underLoad(async () => {
       const window = failover();
@@ -163,11 +163,11 @@ describe('under the load of stock clients: nothing is lost', () => {
   });
 });
 
-describe('under the load of stock clients: nothing is noticed @all', () => {
+describe('under load from stock clients, there are no client errors @all', () => {
   const emptied: Part[] = [];
 
-  // A node that got no processor for as long as a lease lasts has none, and its clients hear of it.
-  // That is the machine's doing, and does not happen time and again.
+  // A node that gets no CPU for a whole lease loses it, and its clients get errors. That is caused
+  // by the machine, and does not happen repeatedly.
   test('when a node is added, and another drained', async () => {
     const load = await underLoad(async () => {
       await cluster.addNode();
@@ -185,7 +185,7 @@ describe('under the load of stock clients: nothing is noticed @all', () => {
     expect(load.errorMessages).toEqual({});
   });
 
-  test('but that it stops for a moment, when the leader is killed while shards move', async () => {
+  test('except CLUSTERDOWN, when the leader is killed while shards move', async () => {
     const load = await underLoad(async () => {
       for (const { name } of emptied) await cluster.cachectl('node', 'undrain', name);
       await rebalance('--throttle', '64kb');
@@ -194,7 +194,7 @@ describe('under the load of stock clients: nothing is noticed @all', () => {
       await restore();
       return [];
     });
-    // On a machine that has no time for an election, leases may run out before there is a leader.
+    // On an overloaded machine, leases may expire before a new leader is elected.
     const words = Object.keys(load.errorMessages);
     expect(words.filter((text) => !text.includes('CLUSTERDOWN'))).toEqual([]);
     const { nodes: views } = await cluster.ask('node.list', {});

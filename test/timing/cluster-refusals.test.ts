@@ -1,4 +1,4 @@
-/** What a cluster of real processes refuses, in which words, and that nothing is lost by it. */
+/** Requests that a cluster of real processes refuses: the errors, and that no data is lost. */
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from 'ioredis';
@@ -18,7 +18,7 @@ import { until } from '../harness/until.ts';
 import { WireClient } from '../harness/wire-client.ts';
 
 const REPLICATION = 10_000;
-/** As old as what a connection reads that has sent READONLY may be. */
+/** The maximum staleness of reads on a READONLY connection. */
 const STALE_MS_MAX = 1000;
 const KEYS = Array.from({ length: 300 }, (_, index) => `kept:${index}`);
 
@@ -37,7 +37,7 @@ beforeAll(async () => {
   client = new Cluster(cluster.nodes.map(({ port }) => ({ host, port })));
   client.on('error', () => {});
   await Promise.all(KEYS.map((key) => client.set(key, `value of ${key}`)));
-  // All replicas have it.
+  // Wait until all replicas have the keys.
   await Promise.all(client.nodes('master').map((node) => node.wait(1, 0)));
 });
 
@@ -58,7 +58,7 @@ async function rebalance(): Promise<void> {
 }
 
 describe('a node', () => {
-  test('of a name that is taken is refused, and serves nothing', async () => {
+  test('with a duplicate name is refused, and serves nothing', async () => {
     const [taken] = cluster.nodes;
     const args = taken.args.map((arg) => (arg === `127.0.0.1:${taken.port}` ? '127.0.0.1:0' : arg));
     const level = args.map((arg) => (arg === 'error' ? 'warn' : arg));
@@ -71,7 +71,7 @@ describe('a node', () => {
     await expectAllKept();
   });
 
-  test('that was started anew before anybody noticed its death gets its shards from replicas', async () => {
+  test('that restarts before its failure is detected recovers its shards from replicas', async () => {
     const [victim] = cluster.nodes;
     await cluster.kill(victim);
     await cluster.start(victim);
@@ -85,7 +85,7 @@ describe('a node', () => {
   test.each([
     ['hears what has become of its shards when it wakes', false],
     ['hears from nobody but clients when it wakes @all', true],
-  ])('that was frozen for longer than its lease, and %s, serves nothing old', async (_, isCut) => {
+  ])('that is frozen past its lease, and %s, serves no stale data', async (_, isCut) => {
     const [, victim] = cluster.nodes;
     await rebalance();
     await using strict = await WireClient.to(victim.port);
@@ -96,11 +96,11 @@ describe('a node', () => {
     if (isCut) cluster.cutOff(victim, { mayClientsPass: true });
     cluster.freeze(victim);
     await cluster.untilNode(victim, ({ primaries }) => primaries === 0);
-    // The other client waits for the frozen node, as it has no limit of time.
+    // The shared client has no timeout, so it would wait for the frozen node.
     const newcomer = new Cluster([{ host: cluster.host, port: cluster.nodes[0].port }]);
     await newcomer.set(key, 'new');
     newcomer.disconnect();
-    // From here on what is sent is sent later than anything may be read that is older than that.
+    // After this, even a READONLY connection must not return the stale value.
     await sleep(STALE_MS_MAX);
     const strictReplies: Buffer[] = [];
     const patientReplies: Buffer[] = [];
@@ -113,7 +113,7 @@ describe('a node', () => {
       strictReplies.push(...strictly, patiently[1]);
       patientReplies.push(patiently[0]);
     };
-    // The first lies in the node's sockets when it wakes.
+    // The first requests are already in the node's socket buffers when it resumes.
     const first = ask();
     cluster.resume(victim);
     await first;
@@ -134,8 +134,8 @@ describe('a node', () => {
 });
 
 /**
- * A key of a shard that the node leads, by the map. Its replies do not tell: it carries requests on
- * for shards that it has just handed over.
+ * A key whose primary is this node, according to the map. Replies do not reveal that, because a
+ * node forwards requests for shards that it has just handed over.
  */
 async function keyOf({ name }: Part): Promise<string> {
   const { shards } = await cluster.ask('shard.list', {});
@@ -150,7 +150,7 @@ async function keyOf({ name }: Part): Promise<string> {
 
 type Saying = readonly [string, ...Array<string | number>];
 
-/** Says these things to a node's replication port, and gives what it answers, until it is enough. */
+/** Sends frames to a node's replication port, and collects replies until `enough` is true. */
 async function sayToSource(
   { port }: Part,
   frames: readonly Saying[],
@@ -184,7 +184,7 @@ describe('a replication link', () => {
     return (await cluster.ask('cluster.status', {})).clusterId;
   }
 
-  test('of another cluster, or with a wrong token, is refused', async () => {
+  test('from another cluster, or with a wrong token, is refused', async () => {
     const words = 'REFUSED 0 0 another cluster, or a wrong token';
     const [source] = cluster.nodes;
     const other: Saying[] = [['HELLO', REPLICATION_VERSION, 'another', follower, '']];
@@ -193,14 +193,14 @@ describe('a replication link', () => {
     expect(await sayToSource(source, wrong, isRefused)).toEqual([words]);
   });
 
-  test('of a follower that is long on its way is welcomed before it hears anything else', async () => {
+  test('whose HELLO is delayed receives WELCOME before any other frame', async () => {
     const hello: Saying = ['HELLO', REPLICATION_VERSION, await clusterId(), follower, ''];
     const isAny = ({ length }: readonly string[]): boolean => length > 0;
     const answers = await sayToSource(cluster.nodes[0], [hello], isAny, 200);
     expect(answers[0]).toMatch(/^WELCOME /);
   });
 
-  test('that follows a shard at another epoch, or by who is no member, is refused', async () => {
+  test('that follows a shard at the wrong epoch, or from a non-member, is refused', async () => {
     const { shards } = await cluster.ask('shard.list', {});
     const [source] = cluster.nodes;
     const own = shards.find(({ primary }) => primary === nodeIdOfName(source.name));
@@ -224,7 +224,7 @@ describe('a replication link', () => {
 });
 
 describe('an administrator', () => {
-  test('cannot apply a plan of an epoch that has passed', async () => {
+  test('cannot apply a plan from an earlier epoch', async () => {
     await cluster.untilHealthy();
     const { plan } = z
       .object({ plan: z.number() })
@@ -246,7 +246,7 @@ describe('an administrator', () => {
     await expectAllKept();
   });
 
-  test('is told where a drain has no room elsewhere, and everything stays @all', async () => {
+  test("is warned if no other node can take a drained node's shards, which stay @all", async () => {
     const [first, second] = cluster.nodes;
     expect((await cluster.cachectl('node', 'drain', first.name)).exit).toBe(0);
     await cluster.untilNode(first, ({ primaries, replicas }) => primaries + replicas === 0);

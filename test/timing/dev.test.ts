@@ -1,4 +1,4 @@
-/** `cachectl dev` as a person has it: on a terminal, which `script` provides. */
+/** `cachectl dev` on a pseudo-terminal, which `script` provides. */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -15,7 +15,7 @@ const SHOW_CURSOR = '\u001B[?25h';
 interface Session extends AsyncDisposable {
   readonly script: ChildProcess;
   readonly port: number;
-  /** All that came, with its escapes. */
+  /** All output so far, including escape sequences. */
   output(): string;
   until(words: string | RegExp): Promise<void>;
   press(keys: string): void;
@@ -66,11 +66,11 @@ const leftovers = (pid: number) =>
   readdirSync(tmpdir()).filter((name) => name.startsWith(`cachectl-dev-${pid}-`));
 
 describe.skipIf(!hasTerminal)('cachectl dev on a terminal @all', () => {
-  test('shows a killed primary, who took over and how fast, and its return', async () => {
+  test('shows a killed primary, its failover time, and its restart', async () => {
     await using session = await startSession();
     await session.until(/64: 64 healthy[^]*q quit/);
     session.press('t');
-    // What is at risk is estimated by what each node has said by then.
+    // The writes at risk are estimated from what each node has reported so far.
     for (const node of ['n1', 'n2']) {
       await session.until(new RegExp(String.raw`${node} +up +\d+ +\d+ +\d+ +\S+ +[1-9]\d+ `));
     }
@@ -92,7 +92,7 @@ describe.skipIf(!hasTerminal)('cachectl dev on a terminal @all', () => {
     expect(leftovers(pid)).toEqual([]);
   });
 
-  test('has a node that is cut off replaced, and takes it back', async () => {
+  test('fails over a partitioned node, and lets it rejoin', async () => {
     await using session = await startSession();
     await session.until(/64: 64 healthy[^]*q quit/);
     session.press('p');
@@ -106,11 +106,11 @@ describe.skipIf(!hasTerminal)('cachectl dev on a terminal @all', () => {
     expect(session.script.exitCode).toBe(0);
   });
 
-  test('gives the terminal back and leaves nothing behind when it is asked to end', async () => {
+  test('restores the terminal and cleans up on SIGTERM', async () => {
     await using session = await startSession();
     await session.until(/64: 64 healthy[^]*q quit/);
     const pid = session.pid();
-    // A frozen one is woken up, to end as well.
+    // A frozen node must be resumed, so that it exits too.
     session.press('f');
     await session.until(/n\d was frozen/);
     process.kill(pid, 'SIGTERM');

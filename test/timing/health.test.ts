@@ -1,4 +1,4 @@
-/** What `status`, `doctor`, `/readyz` and the metrics say as a cluster of real processes loses its parts. */
+/** What `status`, `doctor`, `/readyz` and the metrics report as a real cluster loses processes. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ let proxyHttp: number;
 
 beforeAll(async () => {
   const flags = { nodeFlags: ['--memory', '32mb'], metaFlags: ['--shards', '8'] };
-  // From four witnesses on, one may fail during an outage.
+  // With four or more witnesses, one may fail during an outage.
   cluster = await ClusterProcesses.start({ nodes: 4, replicas: 0, metaPeers: 2, ...flags });
   proxyHttp = await freePort();
   await cluster.startProxy('--http', `127.0.0.1:${proxyHttp}`);
@@ -30,7 +30,7 @@ async function get(path: string): Promise<string> {
   return `${response.status} ${await response.text()}`;
 }
 
-/** @param user each has a cache of its own */
+/** @param user each user has a separate cache directory */
 async function command(user: string, ...args: readonly string[]) {
   return cachectl([...args, '--meta', cluster.meta], { XDG_CACHE_HOME: join(caches, user) });
 }
@@ -44,7 +44,7 @@ async function cacheState(user: string, ...args: readonly string[]): Promise<unk
 
 const SERVING = { health: 'degraded', state: 'serving', shardsServed: 8, shardsTotal: 8 };
 
-test('with a leader, all is well', async () => {
+test('with a leader, the cluster is healthy and ready', async () => {
   await expect.poll(async () => (await command('regular', 'status')).exit).toBe(EXIT.ok);
   await expect.poll(async () => get('/readyz')).toBe('200 ok\n');
 });
@@ -58,7 +58,7 @@ test('without a quorum the cache is serving, and the remaining peer knows the no
   await expect.poll(async () => get('/metrics')).toMatch(/^cachectl_leader_reachable 0$/m);
 });
 
-test('without any peer, the nodes are remembered or given', async () => {
+test('without any meta peer, the CLI uses cached node addresses or --nodes', async () => {
   await cluster.kill(cluster.metas[1]);
   await expect.poll(async () => cacheState('regular', 'doctor')).toMatchObject(SERVING);
   const { out, words } = await command('newcomer', 'status', '--json', '--timeout', '500ms');
@@ -70,7 +70,7 @@ test('without any peer, the nodes are remembered or given', async () => {
     .toMatchObject(SERVING);
 });
 
-test('when a node dies as well, its shards are missed @all', async () => {
+test('when a node also dies, its shards are reported as unserved @all', async () => {
   await cluster.kill(cluster.node('n1'));
   await expect.poll(async () => get('/readyz')).toMatch(/^200 degraded: 2 of 8/);
   await expect
@@ -87,7 +87,7 @@ test('when the other nodes lose their leases, nothing is served @all', async () 
   expect(words).toContain('n3, n4: the node has no lease');
 });
 
-test('a leader that cannot fence the dead nodes says what to do, and that works @all', async () => {
+test('a leader that cannot fence the dead nodes suggests a fix, which works @all', async () => {
   await cluster.kill(cluster.node('n3'));
   await cluster.start(...cluster.metas);
   const remedy = 'cachectl node remove n1 --force';

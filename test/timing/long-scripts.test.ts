@@ -1,11 +1,11 @@
-/** Scripts that take several leases, on real processes that speak TLS. */
+/** Scripts that run for several lease periods, on real processes with TLS. */
 import { readFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import { testFiles } from '../../src/base/runtime/node/tls/test-support.ts';
 import { ClusterProcesses } from '../harness/cluster-processes.ts';
 
-/** Longer than a proxy waits for a silent node. */
+/** Longer than a proxy waits for an unresponsive node. */
 const SCRIPT_MS = 6000;
 
 const WRITE_AND_WAIT = `
@@ -14,7 +14,7 @@ const WRITE_AND_WAIT = `
   while os.clock() - start < ARGV[1] / 1000 do end
   return count`;
 
-test('a node inside a long script keeps its shards, and a proxy waits for it @all', async () => {
+test('a node running a long script keeps its shards, and a proxy waits for it @all', async () => {
   const tls = await testFiles();
   await using cluster = await ClusterProcesses.start({ nodes: 2, replicas: 1, metaPeers: 1, tls });
   const { port } = await cluster.startProxy();

@@ -1,4 +1,4 @@
-/** A namespace with all keys in one shard: to clients of a proxy and of the nodes it is a lone Redis. */
+/** A one-shard namespace behaves like a standalone Redis, through a proxy and at the nodes. */
 import { Cluster, Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ClusterProcesses, type Part } from '../harness/cluster-processes.ts';
@@ -6,7 +6,7 @@ import { until } from '../harness/until.ts';
 
 let cluster: ClusterProcesses;
 let proxy: Part;
-/** In shards of their own, wherever each key has its slot. */
+/** In a normal namespace, these keys are in different shards. */
 const KEYS = ['a', 'b', 'c', 'd'];
 const WORKERS = 4;
 const ACCOUNT = { username: 'default/jobs', password: 'any' };
@@ -17,7 +17,7 @@ beforeAll(async () => {
   await create('jobs');
 });
 
-/** Refused until all nodes have said that they know such namespaces, which takes them a moment. */
+/** Retries, because it is refused until all nodes have reported support for such namespaces. */
 async function create(name: string): Promise<void> {
   const command = ['namespace', 'create', 'default', name, '--one-shard'];
   await until(`${name} is created`, async () => cluster.cachectl(...command), {
@@ -31,12 +31,12 @@ afterAll(async () => {
 
 async function connected(): Promise<Redis> {
   const client = new Redis(proxy.port, '127.0.0.1', { ...ACCOUNT, maxRetriesPerRequest: 0 });
-  // A node or proxy may hear of the namespace a moment later.
+  // The namespace may take a moment to reach a node or proxy.
   await expect.poll(async () => client.ping().catch(String), { timeout: 10_000 }).toBe('PONG');
   return client;
 }
 
-test('whatever takes several keys takes any of them', async () => {
+test('multi-key commands, transactions and scripts accept any keys', async () => {
   const client = await connected();
   const worker = await connected();
   await client.flushdb();
@@ -68,7 +68,7 @@ test('whatever takes several keys takes any of them', async () => {
   worker.disconnect();
 });
 
-test('a proxy may have its clients begin there', async () => {
+test("a proxy's --namespace sets the default namespace of its clients", async () => {
   const other = await cluster.startProxy('--namespace', 'default/later');
   const client = new Redis(other.port, '127.0.0.1', { enableReadyCheck: false });
   await expect(client.dbsize()).rejects.toThrow(/namespace create default later/);
@@ -102,10 +102,10 @@ test('a cluster client sees one node with all slots', async () => {
 /** Reads two keys that are always written together. */
 const PAIR = "return {redis.call('GET', KEYS[1]), redis.call('GET', KEYS[2])}";
 
-test('transactions stay whole, and jobs are taken once, while the shard changes hands @all', async () => {
+test('transactions stay atomic, and jobs are popped once, across a drain and a failover @all', async () => {
   const { namespaces } = await cluster.ask('namespace.list', { tenant: 'default' });
   const slot = namespaces.find(({ name }) => name === 'jobs')?.slot ?? -1;
-  /** The node that has all keys now. */
+  /** The current primary of the namespace's shard. */
   const home = async (): Promise<Part> => {
     const { shards } = await cluster.ask('shard.list', {});
     const shard = shards.find(({ slotFirst, slotLast }) => slotFirst <= slot && slot <= slotLast);
@@ -130,7 +130,7 @@ test('transactions stay whole, and jobs are taken once, while the shard changes 
         const [, job] = (await client.brpop(urgent, later, 5)) ?? [];
         if (job === undefined) faults.add('a job is not there');
       } catch (error) {
-        // What a killed node had not answered.
+        // Requests that were in flight at the killed node.
         const isUnconfirmed = /outcome unknown|has been lost/.test(String(error));
         if (!isUnconfirmed) faults.add(String(error));
         await client.del(later).catch(() => 0);

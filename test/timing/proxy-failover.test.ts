@@ -1,4 +1,4 @@
-/** A plain client of a proxy, while nodes of the cluster behind it die. */
+/** A non-cluster client of a proxy, while the nodes behind it are killed. */
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ClusterProcesses, type Part } from '../harness/cluster-processes.ts';
@@ -18,12 +18,12 @@ afterAll(async () => {
 const WORKERS = 20;
 const KEYS_EACH = 20;
 
-/** What the client of a write that was under way is told. */
+/** The error for a write that was in flight. */
 const IN_DOUBT = /outcome unknown/;
-/** What all are told where a busy machine takes longer over the failover than a proxy waits. */
+/** The error for any request if a failover on a busy machine outlasts the proxy's wait. */
 const IN_VAIN = /CLUSTERDOWN .*, for 3000 ms$/;
 
-test('a killed primary costs the writes that it had not answered, and nothing else', async () => {
+test('a killed primary fails only its in-flight writes', async () => {
   const client = new Redis(proxy.port, '127.0.0.1', { maxRetriesPerRequest: 0 });
   const errors = new Set<string>();
   const rounds = Array.from({ length: WORKERS }, () => 0);
@@ -34,7 +34,7 @@ test('a killed primary costs the writes that it had not answered, and nothing el
       const key = `failover:${worker}:${round % KEYS_EACH}`;
       try {
         await client.set(key, `${key} in round ${round}`);
-        // What the lost node had taken last may be gone, and an older value there.
+        // The killed node's last writes may be lost, so the read may return an older value.
         const read = await client.get(key);
         if (read?.startsWith(`${key} `) === false)
           errors.add(`${key} has another's value: ${read}`);
@@ -59,7 +59,7 @@ test('a killed primary costs the writes that it had not answered, and nothing el
   })();
   await untilAllAre(KEYS_EACH);
   await cluster.kill(cluster.nodes[0]);
-  // Each has written to all of its keys since: whatever shards the node led are served again.
+  // Each worker has rewritten all of its keys, so the killed node's shards are served again.
   await untilAllAre(Math.max(...rounds) + KEYS_EACH);
   isOver = true;
   await Promise.all([...load, counting]);
@@ -67,7 +67,7 @@ test('a killed primary costs the writes that it had not answered, and nothing el
   expect([...errors]).toEqual([]);
 });
 
-test('who waits for the next entry of a stream gets it from whoever serves the stream by then @all', async () => {
+test('a blocked XREAD gets the next entry from the new primary after a failover @all', async () => {
   const [first, second] = cluster.nodes;
   await cluster.start(first);
   await cluster.untilHealthy();
@@ -79,7 +79,7 @@ test('who waits for the next entry of a stream gets it from whoever serves the s
   const key = keys[lengths.findIndex(({ status }) => status === 'fulfilled')];
   await client.xadd(key, '*', 'n', 'before');
   const next = reader.xread('BLOCK', 0, 'STREAMS', key, '$');
-  // What comes before the reader waits there is not the next entry.
+  // An entry added before the reader blocks would not be returned for `$`.
   await expect.poll(async () => node.client('LIST')).toContain(' cmd=xread ');
   node.disconnect();
   await cluster.kill(second);

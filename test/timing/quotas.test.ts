@@ -1,4 +1,4 @@
-/** A tenant that is half full keeps what it has while nodes are restarted, added and killed. */
+/** A tenant at half its quota keeps all keys while nodes are restarted, added and killed. */
 import { Cluster } from 'ioredis';
 import { expect, test } from 'vitest';
 import { ClusterProcesses } from '../harness/cluster-processes.ts';
@@ -7,12 +7,12 @@ const KEYS = 3000;
 const VALUE = 'x'.repeat(600);
 const keys = Array.from({ length: KEYS }, (_, key) => `key:${key}`);
 
-test('no key goes while its tenant is inside its quota, and each is counted once @all', async () => {
+test('no key is evicted while its tenant is within quota, and each is counted once @all', async () => {
   await using cluster = await ClusterProcesses.start({ nodes: 2, replicas: 1, metaPeers: 1 });
   const maxMemoryBytes = 4 * 1024 ** 2;
   await cluster.ask('tenant.update', { name: 'default', maxMemoryBytes });
   const client = new Cluster(cluster.nodes.map(({ port }) => ({ host: '127.0.0.1', port })));
-  // It asks again where a node is gone; what comes of that is in the replies.
+  // The client retries when a node is down, and failures show up in the replies.
   client.on('error', () => {});
   try {
     await Promise.all(keys.map(async (key) => client.set(key, VALUE)));
@@ -27,7 +27,7 @@ test('no key goes while its tenant is inside its quota, and each is counted once
     };
     await cluster.untilHealthy();
     await cluster.stop(first);
-    // Its copies are missing.
+    // The stopped node's replicas are missing.
     await expectAll();
     await cluster.start(first);
     await cluster.untilHealthy();

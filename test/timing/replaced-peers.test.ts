@@ -1,7 +1,7 @@
 /**
- * Addresses cease to be true, or never were. All meta peers of a cluster of real processes are
- * replaced, one by one, and the leader of those that came is killed: stock clients notice nothing, and
- * the command line finds the cluster.
+ * Addresses that become stale or were never valid. All meta peers of a real cluster are replaced
+ * one by one, and the new leader is killed. Stock clients are unaffected, and the CLI still finds
+ * the cluster.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -14,9 +14,9 @@ import { ClientLoad } from '../harness/client-load.ts';
 import { ClusterProcesses } from '../harness/cluster-processes.ts';
 import { ioredisClient } from '../harness/stock-clients.ts';
 
-/** Longer than a lease: whoever finds no leader is down by then. */
+/** Longer than a lease: a node that finds no leader is down by then. */
 const LEASE_MS = 1500;
-/** An address of this machine at which nobody listens. */
+/** A loopback address on which nothing listens. */
 const NOWHERE = '127.0.0.77';
 
 let cluster: ClusterProcesses;
@@ -28,7 +28,7 @@ beforeAll(async () => {
 
 afterAll(async () => cluster?.[Symbol.asyncDispose]());
 
-test('a cluster goes on when none of its first meta peers is left @all', async () => {
+test('a cluster keeps serving after all of its original meta peers are replaced @all', async () => {
   const home = mkdtempSync(join(tmpdir(), 'cachectl-home-'));
   const { host, meta, nodes } = cluster;
   const environment = { XDG_CONFIG_HOME: home };
@@ -39,7 +39,7 @@ test('a cluster goes on when none of its first meta peers is left @all', async (
   try {
     for (const old of cluster.metas.slice()) {
       await cluster.replaceMeta(old);
-      // A busy machine may have a node late for its lease, which is said: but there is an answer.
+      // On a busy machine a late lease renewal may be reported as unhealthy, but `status` answers.
       expect([EXIT.ok, EXIT.unhealthy]).toContain((await cachectl(['status'], environment)).exit);
     }
     const leader = await cluster.leader();
@@ -48,7 +48,7 @@ test('a cluster goes on when none of its first meta peers is left @all', async (
     await cluster.start(leader);
     await sleep(LEASE_MS);
     await load.stop();
-    // On a machine that has no time for an election, leases may run out before there is a leader.
+    // On an overloaded machine, leases may expire before a new leader is elected.
     const words = Object.keys(load.errorMessages);
     expect(words.filter((text) => !text.includes('CLUSTERDOWN'))).toEqual([]);
     expect(load.faults([])).toEqual([]);
@@ -61,7 +61,7 @@ test('a cluster goes on when none of its first meta peers is left @all', async (
   }
 });
 
-test('a node that the others do not find where it says that it is gets no shards @all', async () => {
+test('a node that is unreachable at its announced address gets no shards @all', async () => {
   const { name } = await cluster.addNode(NOWHERE);
   const words = `other nodes cannot reach ${name} at ${NOWHERE}:`;
   await expect

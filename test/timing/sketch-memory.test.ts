@@ -1,4 +1,4 @@
-/** What a sketch takes of the memory of its process, which is nobody else's here. */
+/** The memory that a sketch allocates, measured in a process of its own. */
 import { expect, test } from 'vitest';
 import { FrequencySketch } from '../../src/engine/policy/frequency-sketch.ts';
 import { hashOf } from '../../src/engine/policy/test-support.ts';
@@ -6,7 +6,7 @@ import { hashOf } from '../../src/engine/policy/test-support.ts';
 const MIB = 1024 * 1024;
 const CHUNK_BYTES = 16 * 1024;
 
-test('a sketch doubles without copying, and takes one chunk at a time as keys are written', () => {
+test('a sketch doubles without copying, and allocates chunks as keys are written', () => {
   const sketch = new FrequencySketch();
   for (let doubling = 0; doubling < 10; doubling++) sketch.double();
   for (let key = 0; key < 1000; key++) sketch.raise(hashOf(key), 1 + (key % 15));

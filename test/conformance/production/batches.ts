@@ -1,4 +1,4 @@
-/** `--split-batches`, and what `doctor` says without it. */
+/** `--split-batches`, and what `doctor` reports without it. */
 import assert from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { beforeAll, describe, expect, test } from 'vitest';
@@ -28,7 +28,7 @@ const words = (...lines: string[]) => lines.map((line) => line.split(' '));
 const exec = async (client: WireClient, ...lines: string[]) =>
   (await send(client, ...words('MULTI', ...lines, 'EXEC'))).at(-1);
 
-/** Pipelined batches have the replies and the effects that they have on a standalone node. */
+/** Pipelined batches have the same replies and effects as on a standalone node. */
 async function checkBatches(client: WireClient): Promise<void> {
   await using node = await startCacheNode();
   await using reference = await WireClient.to(node.port);
@@ -55,7 +55,7 @@ test('batches are split by slot for nodes of an earlier feature version', async 
   expect(proxy.node.proxyHook?.counts.splitBatches).toBeGreaterThan(10);
 });
 
-test('a standalone node with several processes splits them @all', async () => {
+test('a standalone node with several processes splits batches @all', async () => {
   await using node = await startStandalone(2, '--split-batches', '*');
   await using client = await node.connect(node.ports[0], node.operator);
   expect(await exec(client, 'SET a 1', 'SET b 2', 'DEL a b c')).toBe('*3\r\n+OK\r\n+OK\r\n:2\r\n');
@@ -107,7 +107,7 @@ describe('in the production shape', () => {
     );
   });
 
-  test('other tenants are refused, and doctor counts that and names the option @all', async () => {
+  test('other tenants get CROSSSLOT; doctor counts it and suggests the option @all', async () => {
     const { owner } = await shape.createAccount({}, 'blog');
     await using client = await shape.connect(port, owner);
     await using direct = await shape.connect(shape.cluster.nodes[0].port, owner);

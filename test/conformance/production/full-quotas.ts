@@ -67,7 +67,7 @@ test('a pool that nearly fills the connection quota moves to another proxy and b
   const { login } = await shape.createAccount({ limits: { maxConnections: 20 } });
   const [first, second] = shape.ports;
   for (const port of [first, second, first]) {
-    // A busy machine can outlast the wait of a login, so the pool as a whole tries again.
+    // On a busy machine a login can time out, so the whole pool retries.
     const replies = await until(`all of 18 clients log in at port ${port}`, async () => {
       await using stack = new AsyncDisposableStack();
       const logins = Array.from({ length: 18 }, () => shape.connect(port, login));

@@ -1,4 +1,4 @@
-/** Functions, and the commands whose effects are easy to replicate wrongly, in the production shape. */
+/** Functions, and commands that are easy to replicate incorrectly, in the production shape. */
 import { expect, test } from 'vitest';
 import type { WireClient } from '../../harness/wire-client.ts';
 import { send } from '../deployment.ts';
@@ -25,14 +25,14 @@ async function askAll(login: Login, ...words: string[]): Promise<string[]> {
   ];
 }
 
-/** A process that is slower than the leader's patience gets a change after the reply. */
+/** Polls, because the leader may reply before a slow process has received the change. */
 async function expectEverywhere(login: Login, reply: string, ...words: string[]): Promise<void> {
   await until(`all processes answer ${reply}`, async () =>
     expect(await askAll(login, ...words)).toEqual([reply]),
   );
 }
 
-test('a library reaches all nodes and proxies, for its tenant alone', async () => {
+test('a library reaches all nodes and proxies, and is visible only to its tenant', async () => {
   const [{ login }, other] = [shape.account, await shape.createAccount()];
   const [proxy] = shape.ports;
   const code = library(
@@ -82,7 +82,7 @@ test('concurrent changes through different processes are all kept @all', async (
     ),
   );
   const stored = names.filter((name, index) => replies[index].includes(name));
-  // On a very slow machine some may be given up, with an error that says so.
+  // On a very slow machine, some loads may fail with TRYAGAIN.
   expect(replies.filter((reply) => !/^(\$|-TRYAGAIN)/.test(reply))).toEqual([]);
   expect(stored.length).toBeGreaterThan(1);
   for (const name of stored) await expectEverywhere(owner, ':1\r\n', 'FCALL', name, '0');

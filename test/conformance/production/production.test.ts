@@ -1,4 +1,4 @@
-/** Features in the production shape. They share one cluster; those that restart processes come last. */
+/** Features in the production shape, on one cluster. Tests that restart processes come last. */
 import { describe } from 'vitest';
 import { shareShape } from './shared-shape.ts';
 

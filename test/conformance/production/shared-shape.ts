@@ -4,7 +4,7 @@ import { startProduction, type ClusterShape } from '../shapes.ts';
 
 export let shape: ClusterShape;
 
-/** Runs the shape for as long as the calling file. No process may fail in any test. */
+/** Runs the shape for the duration of the calling file. No process may fail in any test. */
 export function shareShape(): void {
   beforeAll(async () => {
     shape = await startProduction();

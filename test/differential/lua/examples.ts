@@ -1,6 +1,6 @@
-/** Scripts whose replies a node and redis-server are to agree on, to the letter of their errors. */
+/** Scripts for which a node and redis-server must return identical replies and errors. */
 export const SCRIPTS: readonly string[] = [
-  // Values on their way back.
+  // Return values.
   ...['return 1', 'return 3.99', 'return -3.99', 'return true', 'return false', 'return nil'],
   ...['return {1, 2.9, nil, 3}', 'return {1, {2, {3, {"x"}}}}', 'return unpack({1, 2, 3})'],
   ...[
@@ -14,10 +14,10 @@ export const SCRIPTS: readonly string[] = [
   ...['return {{1, {}}, {}, 2, {{{3}}}}'],
   ...['return function() end', 'return {1, redis.error_reply("X y"), 3}', 'return 2 ^ 70'],
   ...['redis.setresp(3) return true', 'redis.setresp(3) return {redis.call("get", "none"), 1}'],
-  // What a script is given.
+  // Script inputs.
   ...['return {KEYS[1], KEYS[2], ARGV[1], ARGV[2]}', 'return #ARGV + #KEYS', 'return KEYS[3]'],
   ...['KEYS[1] = "z" return KEYS[1]', 'KEYS = 1', 'return _VERSION', 'return redis.REPL_ALL'],
-  // What it must leave alone.
+  // Sandbox restrictions.
   ...['x = 1', 'return nosuch', 'string.foo = 1', 'rawset(_G, "x", 1)', 'setmetatable(_G, nil)'],
   ...['return debug', 'return print', 'return loadstring("return 5")()'],
   'return loadstring("y = 5")()',
@@ -34,7 +34,7 @@ export const SCRIPTS: readonly string[] = [
   ),
   'local o = setmetatable({}, getmetatable("")) o.x = 1 getmetatable(o).y = 1',
   'local n, t = pairs(string) t.x = 1',
-  // Programs that it puts together, of which compiled ones are refused.
+  // Code loaded at run time. Bytecode is refused.
   ...[
     '"\\27Lua"',
     '"\\27"',
@@ -146,7 +146,7 @@ export const SCRIPTS: readonly string[] = [
   'return {bit.arshift(-16, 2), bit.rol(0x12345678, 8), bit.bswap(0x12345678), bit.bnot(0), bit.tobit(2 ^ 32 + 0.5)}',
   ...['return {bit.tohex(255), bit.tohex(255, 4), bit.tohex(255, -4)}', 'return bit.band("x")'],
   'math.randomseed(5) return {tostring(math.random()), math.random(10), math.random(5, 9)}',
-  // Numbers that 32 bits do not hold.
+  // Numbers beyond 32 bits.
   ...['%d', '%5i|%u', '%x %X %#x %o', '%-20d|%+d|% d', '%020d|%.20d|%25.20d', '%#o', '%d%%%s'].map(
     (format) => `return string.format("${format}", ARGV[2] * 250e9, -1, 2 ^ 31, 2 ^ 53)`,
   ),
@@ -187,7 +187,7 @@ export const SCRIPTS: readonly string[] = [
   'return {select(2 ^ 32 + 2, 1, 2, 3)}',
   'return string.char(2 ^ 32 + 65)',
   'return string.find("abc", "b", 2 ^ 40)',
-  // Headings.
+  // Shebang lines.
   ...[
     '#!lua\nreturn 5',
     '#!js\nreturn 5',
@@ -196,7 +196,7 @@ export const SCRIPTS: readonly string[] = [
   ...['#!lua flags=nosuch\nreturn 5', '#!lua x=1\nreturn 5', '#!lua'],
 ];
 
-/** Puts each function that takes a pattern to the test: text, pattern, beginning, replacement. */
+/** Calls each pattern function. Arguments: text, pattern, start index, replacement. */
 export const SEARCHING = `
 local found = {}
 local function add(...)
@@ -219,7 +219,7 @@ add(pcall(function()
 end))
 return found`;
 
-/** Has each function that reads or writes numbers do so with the texts that it is given. */
+/** Passes each argument to every function that parses or formats numbers. */
 export const NUMBERS = `
 local found = {}
 local function add(isFine, value)

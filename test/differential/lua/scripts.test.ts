@@ -56,7 +56,7 @@ describe.skipIf(redisServerIsMissing())('compared with redis-server', () => {
     for (const one of both) await one.ask('HELLO', '2');
   });
 
-  test('patterns find the same', async () => {
+  test('Lua patterns give the same matches', async () => {
     const piece = fc.constantFrom(
       ...['a', 'b', '.', '%a', '%d', '%s', '%w', '%x', '%p', '%u', '%l', '%c', '%z', '%A', '%D'],
       ...['[ab]', '[^a]', '[a-c]', '[%d-]', '[]x]', '[^]]', '(', ')', '()', '*', '+', '-', '?'],
@@ -98,7 +98,7 @@ describe.skipIf(redisServerIsMissing())('compared with redis-server', () => {
     await fc.assert(property, { numRuns: 600 });
   });
 
-  test('numbers are read and written alike', async () => {
+  test('numbers are parsed and formatted identically', async () => {
     const piece = fc.constantFrom(
       ...['0', '1', '7', '9', '12', '005', '99999999', '.', '.', 'e', 'E', '-', '+', 'e-', 'e+'],
       ...['0x', 'f', 'a', 'p', 'inf', 'nan', 'infinity', ' ', 'z'],
@@ -120,7 +120,7 @@ describe.skipIf(redisServerIsMissing())('compared with redis-server', () => {
     await fc.assert(property, { numRuns: 300 });
   });
 
-  test('a script selects a database for itself alone', async () => {
+  test('SELECT in a script does not affect the connection', async () => {
     const requests = [
       ['EVAL', 'redis.call("select", 1) return redis.call("set", "own", "in 1")', '0'],
       ...[['GET', 'own'], ['MULTI'], ['EVAL', 'return redis.call("select", 1)', '0']],
@@ -133,7 +133,7 @@ describe.skipIf(redisServerIsMissing())('compared with redis-server', () => {
     expect(ours[1]).toBe('$-1\r\n');
   });
 
-  test('EVALSHA and SCRIPT know the same scripts', async () => {
+  test('EVALSHA and SCRIPT give the same replies', async () => {
     const sha = String(await redis.ask('SCRIPT', 'LOAD', 'return ARGV[1]')).slice(5, 45);
     const requests = [
       ...[
@@ -172,19 +172,19 @@ describe.skipIf(redisServerIsMissing())('compared with redis-server', () => {
   });
 });
 
-test('a script that does not end is ended, whatever it does about it @all', async () => {
+test('an endless script times out, even if it catches errors @all', async () => {
   const endless = [
     'while true do end',
     'while true do pcall(function() while true do end end) end',
     'return ("x"):rep(30):find(("x*"):rep(30) .. "y")',
     'return coroutine.wrap(function() while true do end end)()',
-    // Within functions of the interpreter.
+    // Time spent inside the interpreter's library functions.
     'return string.rep("", 2 ^ 31 - 1)',
     'local t = {} for i = 1, 1e6 do t[i] = i end for i = 1, 1e9 do table.insert(t, 1, i) end',
     'local t = {} for i = 1, 1e6 do t[i] = i end while true do table.sort(t) end',
     'local s = ("x"):rep(4e6) while true do local t = s .. 1 end',
     'local s = ("x"):rep(1e7) while true do local t = s:upper() end',
-    // Few steps of their own: a table in a table, and so on, is a thousand million values.
+    // Few Lua instructions, but the nested tables expand to a billion values.
     ...['cjson.encode(t)', 'cmsgpack.pack(t)', 't'].map(
       (wide) =>
         `local t = {1} for i = 1, 9 do local u = {} for j = 1, 10 do u[j] = t end t = u end return ${wide}`,
@@ -195,7 +195,7 @@ test('a script that does not end is ended, whatever it does about it @all', asyn
   expect(await run('return 1')).toBe(':1\r\n');
 });
 
-test('a script is not ended for time in which its node had no processor', async () => {
+test('time in which the node had no CPU does not count toward the script timeout', async () => {
   const { clock } = createRuntime();
   let heldUpUs = 0;
   let isRunning = (): boolean => false;
@@ -214,7 +214,7 @@ test('a script is not ended for time in which its node had no processor', async 
   expect(await ask('while true do end')).toMatch(/^-ERR the script took longer than 100 ms/);
 });
 
-test('no script keeps a node for much longer than it may @all', async () => {
+test('no script blocks a node for much longer than the timeout @all', async () => {
   const scriptMsMax = 100;
   const { processor } = createRuntime();
   await using own = await startCacheNode({ scriptMsMax });
@@ -241,7 +241,7 @@ test('no script keeps a node for much longer than it may @all', async () => {
     `${numbers} while true do cmsgpack.unpack(cmsgpack.pack(t)) end`,
     'local function f() return coroutine.wrap(f)() end while true do pcall(f) end',
   ]) {
-    // Page faults and garbage collection only add to a run. A missing check shows in every one.
+    // Page faults and GC slow down only some runs. A missing timeout check slows down all.
     let usedMs = Infinity;
     for (let attempt = 0; attempt < 5 && usedMs >= scriptMsMax + 50; attempt++) {
       const beganUs = processor.usedUs();
@@ -253,7 +253,7 @@ test('no script keeps a node for much longer than it may @all', async () => {
   }
 });
 
-test('cjson reads long strings whole, wherever their escapes are', async () => {
+test('cjson decodes long strings completely, wherever their escapes are', async () => {
   await using patient = await startCacheNode({ scriptMsMax: 30_000 });
   await using asking = await WireClient.to(patient.port);
   const script = 'return redis.sha1hex(cjson.decode(ARGV[1])[2]) == redis.sha1hex(ARGV[2])';
@@ -266,7 +266,7 @@ test('cjson reads long strings whole, wherever their escapes are', async () => {
   }
 });
 
-test('a script that wants too much memory gets an error, and the next one a fresh machine', async () => {
+test('a script that exceeds the memory limit fails, and the next one gets a fresh interpreter', async () => {
   await using patient = await startCacheNode({ scriptMsMax: 30_000 });
   await using asking = await WireClient.to(patient.port);
   const ask = async (script: string): Promise<string> =>
@@ -277,7 +277,7 @@ test('a script that wants too much memory gets an error, and the next one a fres
   ];
   for (const script of greedy)
     expect(await ask(script)).toMatch(/^-ERR the script has used too much/);
-  // A string that is there once, many times in what is made of it.
+  // One string that is repeated many times in the output.
   for (const many of ['cjson.encode(t)', 'cmsgpack.pack(t)', 't']) {
     const script = `local t, s = {}, ("x"):rep(1e7) for i = 1, 5000 do t[i] = s end return ${many}`;
     expect(await ask(script)).toMatch(/^-ERR .*memory/);
@@ -285,7 +285,7 @@ test('a script that wants too much memory gets an error, and the next one a fres
   expect(await ask('return 1')).toBe(':1\r\n');
 });
 
-test('whatever is thrown while a script runs is its error, and the next gets a fresh machine', async () => {
+test('a host exception fails the script, and the next one gets a fresh interpreter', async () => {
   await using other = await startCacheNode();
   await using asking = await WireClient.to(other.port);
   const logged: string[] = [];
@@ -308,7 +308,7 @@ test('whatever is thrown while a script runs is its error, and the next gets a f
   expect(logged.map((words) => words.split('\n')[0])).toEqual([reported, reported]);
 });
 
-test('`server` is another name for `redis`, in scripts and in functions', async () => {
+test('`server` is an alias of `redis`, in scripts and in functions', async () => {
   expect(await run("return {server.call('PING'), server == redis}")).toBe('*2\r\n+PONG\r\n:1\r\n');
   expect(await run('server.call = nil')).toContain('readonly table');
   const code = "server.register_function('ping', function() return server.call('PING') end)";
@@ -317,7 +317,7 @@ test('`server` is another name for `redis`, in scripts and in functions', async 
   await client.ask('FUNCTION', 'DELETE', 'valkey');
 });
 
-test('one script leaves nothing for the next', async () => {
+test('no state leaks from one script to the next', async () => {
   const changes = [
     ...['KEYS.left = 1', 'pcall(table.insert, string, "x")', 'pcall(rawset, _G, "left", 1)'],
     ...['pcall(function() getmetatable("").left = 1 end)', 'getmetatable("").__index = {}'],
@@ -346,7 +346,7 @@ test('one script leaves nothing for the next', async () => {
   expect(await run('return math.random(1e9)')).not.toBe(drawn);
 });
 
-test('commands get the numbers of scripts as in Redis 7.4', async () => {
+test('Lua numbers are passed to commands as in Redis 7.4', async () => {
   const texts = {
     '0.1': '0.1',
     '1e17': '100000000000000000',
@@ -371,13 +371,13 @@ test('commands get the numbers of scripts as in Redis 7.4', async () => {
   );
 });
 
-test('a reply is nested as deeply as the stack of Lua lets it', async () => {
+test('the nesting depth of a reply is limited by the Lua stack', async () => {
   const request = 'EVAL "local a = {} a[1] = {a} return a" 0\r\n';
   const reply = await exchange(node.port, request, /limit\r\n$/);
   expect(reply).toMatch(/^(\*1\r\n){7000,8000}-ERR reached lua stack limit\r\n$/);
 });
 
-test('a script is a part of a transaction', async () => {
+test('a script runs inside a transaction', async () => {
   const replies = await client.exchange([
     ['MULTI'],
     ['EVAL', 'return redis.call("incr", KEYS[1])', '1', 'counted'],
@@ -387,7 +387,7 @@ test('a script is a part of a transaction', async () => {
   expect(String(replies[3])).toBe('*2\r\n:1\r\n$1\r\n1\r\n');
 });
 
-test('scripts that were only called make way for others by their size, too', async () => {
+test('scripts cached by EVAL are also evicted by total size', async () => {
   await client.ask('SCRIPT', 'FLUSH');
   const large = (number: number) => `return ${number} --${'x'.repeat(3_000_000)}`;
   for (let number = 0; number < 10; number++) {

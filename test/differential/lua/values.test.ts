@@ -1,4 +1,4 @@
-/** The code that works directly on the interpreter's memory, compared with Redis on generated values. */
+/** Code that accesses the interpreter's memory directly, compared with Redis on random values. */
 import assert from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, test } from 'vitest';
@@ -99,7 +99,7 @@ const CHURN = `
   for at = 1, 200 do seen[at] = table.concat(kept[at] or {}, ',') end
   return redis.sha1hex(table.concat(seen, ';'))`;
 
-/** Calls with `x` at each side of what a shortcut lets through. */
+/** Calls that take `x` on both sides of the fast paths' limits. */
 const WRAPPED_CALLS = [
   ...['string.byte, "abc", x', 'string.byte, "abc", 1, x', 'string.sub, "abc", x'],
   ...['string.sub, "abc", 2, x', 'string.find, "abc", "c", x', 'string.match, "abc", ".", x'],
@@ -136,7 +136,7 @@ describe.skipIf(redisServerIsMissing())('compared with redis-server', () => {
     assert.equal(ours, theirs, script);
   }
 
-  test('values are encoded and returned alike', async () => {
+  test('values are encoded and returned identically', async () => {
     const property = fc.asyncProperty(luaValue, (value) =>
       compare(`${WITH}
         local value = ${value}
@@ -147,7 +147,7 @@ describe.skipIf(redisServerIsMissing())('compared with redis-server', () => {
     await fc.assert(property, { numRuns: 400 * EFFORT });
   });
 
-  test('JSON is decoded alike, and refused with the same words', async () => {
+  test('JSON is decoded identically, or rejected with the same error', async () => {
     const script = `
       local json = cjson.new()
       json.decode_invalid_numbers(ARGV[2] == 'true')
@@ -158,7 +158,7 @@ describe.skipIf(redisServerIsMissing())('compared with redis-server', () => {
     await fc.assert(property, { numRuns: 800 * EFFORT });
   });
 
-  test('decoded tables have the same order, and go on growing alike', async () => {
+  test('decoded tables have the same iteration order, also after changes', async () => {
     const script = `
       local t = cjson.decode(ARGV[1])
       local before = cmsgpack.pack(t)
@@ -179,7 +179,7 @@ describe.skipIf(redisServerIsMissing())('compared with redis-server', () => {
     await fc.assert(property, { numRuns: 400 * EFFORT });
   });
 
-  test('numbers are read alike, and written alike with any precision', async () => {
+  test('numbers are parsed identically, and formatted identically at any precision', async () => {
     const script = `
       local json, seen = cjson.new(), {}
       for _, text in ipairs(ARGV) do

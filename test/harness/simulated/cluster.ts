@@ -1,4 +1,4 @@
-/** Three meta peers, three nodes and a proxy in the simulator, which a test drives step by step. */
+/** Three meta peers, three nodes and a proxy in the simulator, driven step by step by a test. */
 import assert from 'node:assert/strict';
 import { z } from 'zod';
 import {
@@ -37,7 +37,7 @@ import { SimWorld, META_PEERS, type WorldOptions } from './world.ts';
 import type { SimClient, Request } from './client.ts';
 
 export const NODES = ['n1', 'n2', 'n3'];
-/** With a token, a new connection takes a round trip before its first call, as in production. */
+/** With a token, a new connection needs a round trip before its first call, as in production. */
 const TOKEN = 'secret';
 const SHARDS = 3;
 const LATENCY = { shape: 'uniform', minUs: 100, spreadUs: 300 } as const;

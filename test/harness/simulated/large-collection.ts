@@ -1,4 +1,4 @@
-/** A node with a collection that takes several event loop turns to process, and a second client. */
+/** A node with a collection that takes several event loop turns to process, and two clients. */
 import { NodeWorld, type NodeWorldOptions } from './node.ts';
 
 const TOGETHER = 1000;

@@ -27,7 +27,7 @@ export function at(shard: number, offset: number): ShardPosition {
 
 /**
  * Speaks only the control protocol: it registers, sends heartbeats, records pushes, and answers
- * seals with `positions`.
+ * fencing requests (`seal`) with `positions`.
  */
 export class StubNode {
   readonly id: NodeId;
