@@ -6,7 +6,7 @@ import { Instance, Module } from './web-assembly.ts';
 const ENDLESS = [
   ...[0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0],
   ...[1, 8, 2, 0x60, 0, 1, 0x7f, 0x60, 0, 0],
-  ...[2, 10, 1, 1, 0x65, 4, ...Buffer.from('look'), 0, 0],
+  ...[2, 10, 1, 1, 0x65, 4, ...Buffer.from('poll'), 0, 0],
   ...[3, 2, 1, 1],
   ...[6, 6, 1, 0x7f, 0, 0x41, 0, 0x0b],
   ...[7, 5, 1, 1, 0x66, 0, 1],
@@ -20,7 +20,7 @@ test.each([1, 63, 64, 10_000])('an endless loop is aborted at interval %i', (ste
     if (checks.length === 3) throw new Error('enough');
     return 0;
   };
-  const module = new Module(metered(Uint8Array.from(ENDLESS), stepsBetween, 'look'));
+  const module = new Module(metered(Uint8Array.from(ENDLESS), stepsBetween, 'poll'));
   const { exports } = new Instance<{ f(): void }>(module, { e: { poll } });
   expect(() => exports.f()).toThrow('enough');
   expect(checks).toEqual([0, 1, 2]);

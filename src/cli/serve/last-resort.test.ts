@@ -6,8 +6,8 @@ import { expect, test } from 'vitest';
 function run(mishap: string) {
   const program = `
     import { PassThrough } from 'node:stream';
-    import { outliveStreamErrors } from ${JSON.stringify(join(import.meta.dirname, 'last-resort.ts'))};
-    outliveStreamErrors({ write: (level, message, { stack }) => console.log(level, stack) });
+    import { ignoreStreamErrors } from ${JSON.stringify(join(import.meta.dirname, 'last-resort.ts'))};
+    ignoreStreamErrors({ write: (level, message, { stack }) => console.log(level, stack) });
     setTimeout(() => process.exit(7), 50);
     ${mishap}`;
   const args = ['--input-type=module', '--eval', program];

@@ -565,7 +565,7 @@ export class Controller {
     const time: LoopTime = { nowUs, wallMs: Math.floor(clock.wallUs() / 1000) };
     const step = slot.loop.step(fleet, time);
     for (const push of step.pushes ?? []) this.#push(push);
-    // Loops are stepped every LOOK_MS anyway, so only an earlier wake-up needs a timer.
+    // Loops are stepped every TICK_MS anyway, so only an earlier wake-up needs a timer.
     const { wakeAtUs } = step;
     if (wakeAtUs !== undefined && wakeAtUs < nowUs + TICK_MS * 1000 && wakeAtUs !== slot.wakeAtUs) {
       slot.wakeAtUs = wakeAtUs;

@@ -21,7 +21,7 @@ export class UnconfirmedReplies {
   /** @returns whether the session's replies are now held */
   holdsBack(session: SessionOutput, isOpen: boolean): boolean {
     const fate = fateOf(session.noted, isOpen);
-    if (fate === 'told') {
+    if (fate === 'confirmed') {
       session.noted.repliesSent();
       return false;
     }
@@ -43,7 +43,7 @@ export class UnconfirmedReplies {
   tick(isOpen: boolean): void {
     for (const session of [...this.#waiting.keys()]) {
       const fate = fateOf(session.noted, isOpen);
-      if (fate !== 'open') this.#end(session, fate === 'told');
+      if (fate !== 'open') this.#end(session, fate === 'confirmed');
     }
   }
 
@@ -58,8 +58,8 @@ export class UnconfirmedReplies {
 function fateOf(
   { unreported, unreportedSinceUs }: SessionWrites,
   isOpen: boolean,
-): 'told' | 'unknown' | 'open' {
-  let fate: 'told' | 'open' = 'told';
+): 'confirmed' | 'unknown' | 'open' {
+  let fate: 'confirmed' | 'open' = 'confirmed';
   for (const { supersededAtUs, role } of unreported) {
     if (supersededAtUs >= unreportedSinceUs) return 'unknown';
     if (role === 'primary' && !isOpen) fate = 'open';

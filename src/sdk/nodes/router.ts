@@ -51,7 +51,7 @@ export interface NodeStatus {
 const PASSING_CODES = new Set(['CLUSTERDOWN', 'LOADING', 'MASTERDOWN', 'TRYAGAIN']);
 
 const ignore = (): void => {};
-const NOBODY: RouterListener = {
+const NO_LISTENER: RouterListener = {
   onLost: ignore,
   onRegained: ignore,
   onMapChanged: ignore,
@@ -81,7 +81,7 @@ export class Router {
   /** Connections that can receive push messages. */
   readonly #hearing = new WeakSet<NodeLink>();
 
-  constructor(runtime: ClientRuntime, settings: RouterSettings, listener = NOBODY) {
+  constructor(runtime: ClientRuntime, settings: RouterSettings, listener = NO_LISTENER) {
     this.#listener = listener;
     this.#runtime = runtime;
     this.#settings = settings;

@@ -3,14 +3,14 @@ import { SLOT_COUNT } from '../../model/slots.ts';
 import { type Reply, ReplyError, ReplyMap, replyText } from '../../base/resp/index.ts';
 import type { Address } from '../../base/runtime/index.ts';
 
-const NOBODY = -1;
+const NO_OWNER = -1;
 const PORT_MAX = 65_535;
 /** The field in which Valkey gives a node's zone. */
 const ZONE_FIELD = 'availability-zone';
 
 export class Topology {
-  /** For each slot, the index of its node in `#nodes`, or `NOBODY`. */
-  readonly #owners = new Int32Array(SLOT_COUNT).fill(NOBODY);
+  /** For each slot, the index of its node in `#nodes`, or `NO_OWNER`. */
+  readonly #owners = new Int32Array(SLOT_COUNT).fill(NO_OWNER);
   #nodes: Address[] = [];
   /** A signature of the last map, to detect changes. */
   #signature = '';
@@ -64,7 +64,7 @@ export class Topology {
     const ranges = reply.map((range) => readRange(range, asked));
     if (!ranges.every((range) => range !== undefined)) return undefined;
     this.#nodes = [];
-    this.#owners.fill(NOBODY);
+    this.#owners.fill(NO_OWNER);
     for (const { first, last, node } of ranges) {
       this.#owners.fill(this.#indexOf(node), first, last + 1);
     }

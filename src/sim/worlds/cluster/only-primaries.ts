@@ -23,7 +23,7 @@ export class OnlyPrimaries {
 
   /** @throws {OracleViolation} if another node serves a shard that this one has started serving */
   stepped(process: SimProcess, cluster: Cluster, isOpen: boolean): void {
-    if (!isOpen || this.#isMisled(process)) {
+    if (!isOpen || this.#clockHasStopped(process)) {
       this.forget(process);
       return;
     }
@@ -49,7 +49,7 @@ export class OnlyPrimaries {
     let compared: 0 | 1 = 1;
     for (const [other, { cluster }] of this.#nodes) {
       if (other === process || cluster?.routing.shardRoles[shard] !== SHARD_ROLE.primary) continue;
-      if (this.#isMisled(other)) {
+      if (this.#clockHasStopped(other)) {
         compared = 0;
         this.forget(other);
       } else if (cluster.isOpenNow()) {
@@ -66,7 +66,7 @@ export class OnlyPrimaries {
   /**
    * Whether the process is suspended, or cannot know its lease expired because its clocks stopped.
    */
-  #isMisled({ isAsleep, clock }: SimProcess): boolean {
+  #clockHasStopped({ isAsleep, clock }: SimProcess): boolean {
     return isAsleep || clock.wasCoverageLost(this.#simulation.queue.nowUs, LEASE_US_MAX);
   }
 }

@@ -336,10 +336,10 @@ class ControlPlaneSubject implements Subject {
       hadLease && !node.hasLease && node.primaryOf.length > 0,
       'control: a primary’s lease runs out',
     );
-    if (!hasLease || this.#isMisled(process)) return;
+    if (!hasLease || this.#clockHasStopped(process)) return;
     const shards = new Set(node.primaryOf);
     for (const [otherProcess, other] of this.#nodes) {
-      if (other === node || !other.hasLease || this.#isMisled(otherProcess)) continue;
+      if (other === node || !other.hasLease || this.#clockHasStopped(otherProcess)) continue;
       const shard = other.primaryOf.find((id) => shards.has(id));
       if (shard === undefined) continue;
       const message = `${process.name} (map ${node.mapEpoch}) and ${otherProcess.name} (map ${other.mapEpoch})`;
@@ -351,7 +351,7 @@ class ControlPlaneSubject implements Subject {
   }
 
   /** Whether the node is suspended, or both its clocks stopped and hid the expiry of its lease. */
-  #isMisled({ isAsleep, clock }: SimProcess): boolean {
+  #clockHasStopped({ isAsleep, clock }: SimProcess): boolean {
     const { leaseMs, marginMs } = this.#scenario.options;
     const leaseUs = ((leaseMs - marginMs) * 1000) / (1 - DRIFT_PPM_MAX / 1_000_000);
     return isAsleep || clock.wasCoverageLost(this.#simulation.queue.nowUs, leaseUs);
