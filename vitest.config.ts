@@ -15,6 +15,17 @@ const globalSetup = 'scripts/test-program.ts';
 const CHECKS = 'scripts/checks.test.ts';
 const besideSources = (kind: string) => `{src,scripts,bench}/**/*${kind}.test.ts`;
 
+/** Files that run only with `--all`. Shorter tests cover the same mechanisms. */
+const LONG_FILES = [
+  'test/external/**',
+  'test/conformance/cli.test.ts',
+  'test/processes/clients/roles.test.ts',
+  'test/processes/cluster/{join-token,operators}.test.ts',
+  'test/processes/deploy/package.test.ts',
+  'test/processes/raft/peer.test.ts',
+  'src/tools/load/fleet.io.test.ts',
+];
+
 /** Deterministic and CPU-bound. */
 const COMPUTE = { sequence: { groupOrder: 0 }, maxWorkers: cores } satisfies Options;
 /** Real sockets and processes. These tests also wait, so there is one more worker than cores. */
@@ -77,7 +88,7 @@ export default defineConfig({
       }),
       project('processes', PROCESSES, {
         include: ['test/**/*.test.ts', besideSources('.io')],
-        exclude: ['test/timing/**', ...(IS_ALL ? [] : ['test/external/**'])],
+        exclude: ['test/timing/**', ...(IS_ALL ? [] : LONG_FILES)],
       }),
       project('timing', TIMING, { include: ['test/timing/**/*.test.ts'] }),
     ],

@@ -9,12 +9,15 @@ import { afterAll, expect, test } from 'vitest';
 import { runScenarioAsync } from '../../../src/sim/runner/run.ts';
 import { WORLDS } from '../../../src/sim/worlds/index.ts';
 import { startCachectl } from '../../harness/cachectl.ts';
+import { IS_ALL } from '../../harness/effort.ts';
 
 const SEED = 7;
 const failures = mkdtempSync(join(tmpdir(), 'cachectl-hashes-'));
 afterAll(() => rmSync(failures, { recursive: true }));
 
-test.each(WORLDS)('the bundle and the sources give equal trace hashes in $name', async (world) => {
+const worlds = WORLDS.filter(({ name }) => IS_ALL || name === 'cluster');
+
+test.each(worlds)('the bundle and the sources give equal trace hashes in $name', async (world) => {
   const { traceHash } = await runScenarioAsync(world, world.draw(SEED));
   const args = ['--seed', String(SEED), '--json', '--failures', failures];
   await using bundle = startCachectl(['sim', 'run', world.name, ...args]);

@@ -111,7 +111,7 @@ describe.each(['embedded', ...KINDS] as const)('metadata, %s', (kind) => {
     expect(peers.map(({ name }) => name).toSorted()).toEqual(PEERS);
   });
 
-  test('a paused leader is replaced, and loses no writes when it resumes', async () => {
+  test('a paused leader is replaced, and loses no writes when it resumes @all', async () => {
     const leader = await cluster.leader();
     cluster.freeze(leader);
     await create(cluster, 'meanwhile');

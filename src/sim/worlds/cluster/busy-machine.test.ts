@@ -27,7 +27,7 @@ function runsOf(file: string) {
 
 const isTakeover = (text: string): boolean => /^leads$|is down$|^shard.*: failover/.test(text);
 
-test('a cluster on a busy machine keeps serving', { timeout: 300_000 }, () => {
+test('a cluster on a busy machine keeps serving @all', { timeout: 300_000 }, () => {
   for (const { met, during } of runsOf('busy-machine.yaml')) {
     expect(met).toContain('cluster: a primary’s lease runs out');
     expect(met).not.toContain('cluster: a client is told that the cluster is down');

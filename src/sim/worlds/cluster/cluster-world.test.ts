@@ -18,7 +18,7 @@ test('generated scenarios are valid, and have three to nine nodes', () => {
   expect(sizes).toEqual(new Set([3, 4, 5, 6, 7, 8, 9]));
 });
 
-test('a replay makes the same random draws', () => {
+test('a replay makes the same random draws @all', () => {
   for (let seed = 1; seed <= EFFORT; seed += 1) {
     const scenario = clusterWorld.draw(seed);
     const { drawLog, traceHash } = runScenario(clusterWorld, scenario, { record: true });
