@@ -51,6 +51,8 @@ beforeAll(async () => {
   cache = await connect({ seeds: [`127.0.0.1:${port}`], timeout: '10s' });
 });
 afterAll(async () => {
+  // Other test files share this process, and only the first registration counts.
+  for (const api of [context, trace, metrics]) api.disable();
   await cache.close();
   await node[Symbol.asyncDispose]();
 });

@@ -64,6 +64,8 @@ beforeAll(async () => {
 afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
   collector.close();
+  // Other test files share this process, and only the first registration counts.
+  for (const api of [context, trace]) api.disable();
 });
 
 const attributesOf = ({ attributes }: Span) =>
