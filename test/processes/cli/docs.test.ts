@@ -92,8 +92,8 @@ describe('the commands in the docs @all', () => {
     blocksOf(content).map(({ line, script }) => ({ path, place: `${path}:${line}`, script })),
   );
 
-  test.each(blocks)('$place', async ({ path, script }) => {
-    if (script.includes('redis-cli') && hasNoRedis) return;
+  test.for(blocks)('$place', async ({ path, script }, { skip }) => {
+    skip(script.includes('redis-cli') && hasNoRedis, 'redis-cli is not installed');
     const { exit, out, words } = await run(path, script);
     expect(exit, `${out}${words}`).toBe(0);
     // One page stops a node that the next page needs.
