@@ -29,7 +29,7 @@ const LONG_FILES = [
   'test/processes/deploy/package.test.ts',
   'test/processes/raft/peer.test.ts',
   'test/processes/sdk/sdk-model.test.ts',
-  'test/timing/outage.test.ts',
+  'test/timing/{dev,long-scripts,outage,quotas,replaced-peers}.test.ts',
   'src/tools/load/fleet.io.test.ts',
 ];
 const leftOut = IS_ALL ? [] : LONG_FILES;
@@ -59,7 +59,7 @@ const project = (name: string, phase: Options, options: Options) => ({
     isolate: false,
     // Node.js loads the sources itself. Vite's loader makes each import a getter, which slows hot loops.
     experimental: { viteModuleRunner: false, nodeLoader: false },
-    setupFiles: ['scripts/test-seed.ts'],
+    setupFiles: ['scripts/test-setup.ts'],
     // Some tests compute for seconds, and many times as long on a busy machine.
     testTimeout: 300_000,
     hookTimeout: 300_000,
@@ -71,6 +71,8 @@ const project = (name: string, phase: Options, options: Options) => ({
 
 // Keeps the state files of started processes out of the user's home.
 process.env['XDG_STATE_HOME'] = join(import.meta.dirname, '.cache/state');
+// Workers, their threads and their child processes strip the types of each source only once.
+process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, '.cache/compiled');
 // The warm-up is two thirds of a node's start. The production row of the conformance matrix has it.
 process.env['CACHECTL_JIT_WARM_UP'] = 'no';
 

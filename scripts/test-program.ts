@@ -2,6 +2,7 @@
  * The one build that tests and benchmarks start: the program as it is in a package. It is rebuilt
  * when a source has changed.
  */
+import { spawnSync } from 'node:child_process';
 import { cpSync, globSync, mkdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildProgram } from './program.ts';
@@ -40,5 +41,13 @@ export async function setup(): Promise<void> {
     symlinkSync(join(root, path), join(installed, path));
   }
   await buildProgram(join(installed, 'program'));
+  fillCompileCache();
   writeFileSync(stamp, '');
+}
+
+/** Node.js writes the cache at exit, but tests kill their servers. A usage error loads the same code. */
+function fillCompileCache(): void {
+  for (const role of ['node', 'proxy', 'meta']) {
+    spawnSync(process.execPath, [join(installed, 'bin', 'cachectl.js'), role, 'start', '--none']);
+  }
 }

@@ -2,7 +2,7 @@
  * `npm test`: the static checks and the tests that fit the time budget. The last line has the totals.
  *
  * - `--quick`: only the unit tests, and the static checks other than the linters.
- * - `--all`: also the long searches and the tests of optional programs.
+ * - `--all`: also the linter, the long searches and the tests of optional programs.
  * - `PART… [-t NAME]`: all tests whose path contains one of the parts, and whose title matches NAME.
  */
 import { relative } from 'node:path';

@@ -4,7 +4,7 @@
  * into the lease rules.
  */
 import { describe, expect, test } from 'vitest';
-import { EFFORT } from '../../test/harness/effort.ts';
+import { EFFORT, sampled } from '../../test/harness/effort.ts';
 import { Draws, Stream, type SimProcess } from '../sim/index.ts';
 import type { ControllerRules } from './index.ts';
 import { at, idOf, StubNode } from '../../test/harness/simulated/stub-node.ts';
@@ -98,11 +98,17 @@ function disturb(world: MetaWorld, nodes: readonly StubNode[], draws: Draws): vo
 const SEEDS = Array.from({ length: 60 }, (_, seed) => seed);
 
 describe('a shard', () => {
-  test.each(KEEPERS)('has at most one acting primary, with metadata kept by %s', (keptBy) => {
-    const found = SEEDS.slice(0, 10 * EFFORT).map((seed) => ({ seed, ...play(seed, {}, keptBy) }));
-    expect(found.filter(({ words: message }) => message !== undefined)).toEqual([]);
-    expect(found.filter(({ isPromoted }) => isPromoted).length).toBeGreaterThan(found.length / 2);
-  });
+  test.each(sampled(KEEPERS, 2))(
+    'has at most one acting primary, with metadata kept by %s',
+    (keptBy) => {
+      const found = SEEDS.slice(0, 10 * EFFORT).map((seed) => ({
+        seed,
+        ...play(seed, {}, keptBy),
+      }));
+      expect(found.filter(({ words: message }) => message !== undefined)).toEqual([]);
+      expect(found.filter(({ isPromoted }) => isPromoted).length).toBeGreaterThan(found.length / 2);
+    },
+  );
 
   const mistakes: Record<string, Partial<ControllerRules>> = {
     'leases without a margin': {

@@ -48,7 +48,11 @@ test.each(CODECS)("with %s, a caller's mutation does not affect others", async (
 test('any text round-trips', async () => {
   const cache = await connect();
   const starts = fc.constantFrom('', '\uFEFF', '\u0001', '\0');
-  const property = fc.asyncProperty(starts, fc.string({ unit: 'binary' }), async (start, rest) => {
+  // The same characters as `unit: 'binary'`, whose tables take two seconds to build.
+  const unit = fc
+    .oneof(fc.nat(0xd7ff), fc.integer({ min: 0xe000, max: 0x10ffff }))
+    .map((code) => String.fromCodePoint(code));
+  const property = fc.asyncProperty(starts, fc.string({ unit }), async (start, rest) => {
     const value = start + rest;
     await cache.put({ key: 'k', value, codec: codecs.text() });
     expect(await cache.getOrSet({ key: 'k', load: () => 'miss', codec: codecs.text() })).toBe(

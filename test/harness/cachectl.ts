@@ -13,7 +13,7 @@ await setup();
 
 /** Just below the test timeout. Benchmark commands take longer. */
 const TIMEOUT_MS = process.env['VITEST'] === undefined ? 3_600_000 : 280_000 * EFFORT;
-const INHERITED = ['PATH', 'HOME', 'XDG_STATE_HOME', 'CACHECTL_JIT_WARM_UP'];
+const INHERITED = ['PATH', 'HOME', 'XDG_STATE_HOME', 'NODE_COMPILE_CACHE', 'CACHECTL_JIT_WARM_UP'];
 const TAIL_LENGTH = 1000;
 
 export interface Ran {

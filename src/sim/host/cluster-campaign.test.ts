@@ -5,7 +5,7 @@ import { IS_ALL, IS_CAMPAIGN } from '../../../test/harness/effort.ts';
 import { clusterWorld } from '../worlds/cluster/index.ts';
 import { runCampaign } from './index.ts';
 
-const BATCH_SEEDS = IS_CAMPAIGN ? 90 : IS_ALL ? 30 : 8;
+const BATCH_SEEDS = IS_CAMPAIGN ? 90 : IS_ALL ? 30 : 3;
 /** The rarest point occurs in about one run in 100. Batches stop once every point is reached. */
 const SEEDS_MAX = IS_ALL ? 900 : BATCH_SEEDS;
 /** The runs are bounded by events, not by time. */

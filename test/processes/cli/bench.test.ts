@@ -3,6 +3,7 @@ import { cachectl, startCachectl, type Started } from '../../harness/cachectl.ts
 import { freePort, redisServerIsMissing, startRedisServer } from '../../harness/redis-server.ts';
 import { until } from '../../harness/until.ts';
 import { WireClient } from '../../harness/wire-client.ts';
+import { sampled } from '../../harness/effort.ts';
 
 /** A short run: 500 keys, no warm-up, 2,000 requests. */
 const SHORT = ['--keys', '500', '--warm-up', '0', '--requests', '2000'];
@@ -164,17 +165,25 @@ describe('cachectl bench', () => {
     expect((await bench([...SHORT, '--against', nobody])).exit).toBe(4);
   });
 
-  test.each([
-    [['--key-size', '2', '--keys', '5000'], "--key-size is '2', which is not long enough for 5000"],
-    [['--key-size', '9-3'], "--key-size is '9-3', which is not a size"],
-    [['--value-size', '1tb'], "--value-size is '1tb', which is not a size"],
-    [['--reads', '1.5'], "--reads is '1.5', which is not a number from 0 to 1"],
-    [['--zipf', 'x'], "--zipf is 'x', which is not a number from 0 to 10"],
-    [['--pipeline', '0'], "--pipeline is '0', which is not a whole number"],
-    [['--rate', '-1'], "--rate is '-1', which is not a whole number"],
-    [['--duration', '10'], "--duration is '10', which is not a duration"],
-    [['--duration', '1s', '--requests', '5'], 'cannot also be provided when using'],
-  ])('exits with 2 for %j', async (args, words) => {
+  test.each(
+    sampled(
+      [
+        [
+          ['--key-size', '2', '--keys', '5000'],
+          "--key-size is '2', which is not long enough for 5000",
+        ],
+        [['--key-size', '9-3'], "--key-size is '9-3', which is not a size"],
+        [['--value-size', '1tb'], "--value-size is '1tb', which is not a size"],
+        [['--reads', '1.5'], "--reads is '1.5', which is not a number from 0 to 1"],
+        [['--zipf', 'x'], "--zipf is 'x', which is not a number from 0 to 10"],
+        [['--pipeline', '0'], "--pipeline is '0', which is not a whole number"],
+        [['--rate', '-1'], "--rate is '-1', which is not a whole number"],
+        [['--duration', '10'], "--duration is '10', which is not a duration"],
+        [['--duration', '1s', '--requests', '5'], 'cannot also be provided when using'],
+      ],
+      4,
+    ),
+  )('exits with 2 for %j', async (args, words) => {
     const run = await bench(args);
     expect(run.words).toContain(words);
     expect(run.exit).toBe(2);

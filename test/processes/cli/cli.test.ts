@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { cachectl, cachectlBin } from '../../harness/cachectl.ts';
 import { freePort } from '../../harness/redis-server.ts';
+import { sampled } from '../../harness/effort.ts';
 
 describe('help', () => {
   test('of a command begins with its examples', async () => {
@@ -12,12 +13,16 @@ describe('help', () => {
     expect(out.indexOf('EXAMPLES')).toBeLessThan(out.indexOf('USAGE'));
   });
 
-  test('at top level starts with examples and lists exit codes, also in a checkout', async () => {
+  test('at top level starts with examples and lists exit codes', async () => {
+    const { out } = await cachectl(['--help']);
+    expect(out).toMatch(/^EXAMPLES\n {2}\$ cachectl dev /);
+    expect(out).toMatch(/EXIT CODES\n {2}0 done · 1 failed · 2 /);
+  });
+
+  test('is the same in a checkout @all', async () => {
     const program = join(import.meta.dirname, '../../../bin/cachectl.js');
     const { out } = await cachectl(['--help']);
     expect((await cachectl(['--help'], {}, { program })).out).toBe(out);
-    expect(out).toMatch(/^EXAMPLES\n {2}\$ cachectl dev /);
-    expect(out).toMatch(/EXIT CODES\n {2}0 done · 1 failed · 2 /);
   });
 
   test.each([[['--help']], [['help']], [[]]])('is printed for %j', async (args) => {
@@ -71,16 +76,24 @@ describe('a usage error exits with 2 and says what is allowed', () => {
     expect(exit).toBe(2);
   });
 
-  test.each([
-    [['version', '--colour'], 'Nonexistent flag: --colour'],
-    [['version', 'extra'], 'Unexpected argument: extra'],
-    [['version', '-o', 'xml'], 'Expected --output=xml to be one of: table, wide, json, yaml, name'],
-    [['version', '-o'], 'Flag --output expects one of these values'],
-    [
-      ['version', '-o', 'json', '--json'],
-      '--output=json cannot also be provided when using --json',
-    ],
-  ])('%j', async (args, message) => {
+  test.each(
+    sampled(
+      [
+        [['version', '--colour'], 'Nonexistent flag: --colour'],
+        [['version', 'extra'], 'Unexpected argument: extra'],
+        [
+          ['version', '-o', 'xml'],
+          'Expected --output=xml to be one of: table, wide, json, yaml, name',
+        ],
+        [['version', '-o'], 'Flag --output expects one of these values'],
+        [
+          ['version', '-o', 'json', '--json'],
+          '--output=json cannot also be provided when using --json',
+        ],
+      ],
+      2,
+    ),
+  )('%j', async (args, message) => {
     const { exit, words } = await cachectl(args);
     expect(words).toContain(message);
     expect(words).toContain('See: cachectl version --help');

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { cachectl, exchange, startCachectl } from '../../harness/cachectl.ts';
 import { freePort } from '../../harness/redis-server.ts';
+import { sampled } from '../../harness/effort.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'cachectl-meta-start-'));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -68,16 +69,21 @@ describe('cachectl meta start', () => {
     expect(words).toContain('m2');
   });
 
-  test.each([
-    [['--listen', '0.0.0.0:7500'], 'loopback addresses only', 'CACHECTL_ADMIN_TOKEN'],
-    [['--peers', 'm1=meta1.example:7500'], '0.0.0.0:7500', 'CACHECTL_ADMIN_TOKEN'],
-    [['--name', 'm9'], "--name is 'm9'", '--peers'],
-    [['--peers', 'm1'], '--peers', 'unique names and addresses'],
-    [['--peers', 'm1=127.0.0.1:1,m1=127.0.0.1:2'], '--peers', 'unique names and addresses'],
-    [['--shards', '0'], '--shards', 'from 1 to'],
-    [['--replicas', '9'], '--replicas', 'at most 8'],
-    [['--name', 'No Name'], '--name', 'a name of up to 63 characters from a-z'],
-  ])('refuses %j with a message, and creates no directory', async (flags, ...words) => {
+  test.each(
+    sampled(
+      [
+        [['--listen', '0.0.0.0:7500'], 'loopback addresses only', 'CACHECTL_ADMIN_TOKEN'],
+        [['--peers', 'm1=meta1.example:7500'], '0.0.0.0:7500', 'CACHECTL_ADMIN_TOKEN'],
+        [['--name', 'm9'], "--name is 'm9'", '--peers'],
+        [['--peers', 'm1'], '--peers', 'unique names and addresses'],
+        [['--peers', 'm1=127.0.0.1:1,m1=127.0.0.1:2'], '--peers', 'unique names and addresses'],
+        [['--shards', '0'], '--shards', 'from 1 to'],
+        [['--replicas', '9'], '--replicas', 'at most 8'],
+        [['--name', 'No Name'], '--name', 'a name of up to 63 characters from a-z'],
+      ],
+      4,
+    ),
+  )('refuses %j with a message, and creates no directory', async (flags, ...words) => {
     const directory = newDirectory();
     const given = new Set(flags);
     const peers = given.has('--peers') ? [] : ['--peers', 'm1=127.0.0.1:7500'];

@@ -8,6 +8,7 @@ import { describe, expect, test } from 'vitest';
 import { cachectl, exchange, startCachectl } from '../../harness/cachectl.ts';
 import { freeBasePort, freePort } from '../../harness/redis-server.ts';
 import { until } from '../../harness/until.ts';
+import { sampled } from '../../harness/effort.ts';
 
 const READY = /^node (?<name>\S+) serves 127\.0\.0\.1:(?<port>\d+)$/;
 const ANY_PORT = ['--listen', '127.0.0.1:0'];
@@ -171,20 +172,25 @@ describe('cachectl node start', () => {
     expect(exit).toBe(1);
   });
 
-  test.each([
-    [['--memory', '1kb'], "--memory is '1kb', which is not a size"],
-    [['--memory', '64gb'], 'from 1mb to 15872mb'],
-    [
-      ['--policy', 'fifo'],
-      "--policy is 'fifo', which is not one of lru, lfu, tinylfu, noeviction,",
-    ],
-    [['--listen', 'here'], "--listen is 'here', which is not host:port"],
-    [['--max-clients', '0'], "--max-clients is '0', which is not a whole number from 1"],
-    [['--idle-timeout', '5'], "--idle-timeout is '5', which is not a duration"],
-    [['--name', '../x'], "--name is '../x', which is not up to 63 letters"],
-    [['--secret', 'x'], 'Nonexistent flag: --secret'],
-    [['--config', '/nonexistent.yaml'], '/nonexistent.yaml'],
-  ])('%j is refused with exit code 2', async (args, message) => {
+  test.each(
+    sampled(
+      [
+        [['--memory', '1kb'], "--memory is '1kb', which is not a size"],
+        [['--memory', '64gb'], 'from 1mb to 15872mb'],
+        [
+          ['--policy', 'fifo'],
+          "--policy is 'fifo', which is not one of lru, lfu, tinylfu, noeviction,",
+        ],
+        [['--listen', 'here'], "--listen is 'here', which is not host:port"],
+        [['--max-clients', '0'], "--max-clients is '0', which is not a whole number from 1"],
+        [['--idle-timeout', '5'], "--idle-timeout is '5', which is not a duration"],
+        [['--name', '../x'], "--name is '../x', which is not up to 63 letters"],
+        [['--secret', 'x'], 'Nonexistent flag: --secret'],
+        [['--config', '/nonexistent.yaml'], '/nonexistent.yaml'],
+      ],
+      4,
+    ),
+  )('%j is refused with exit code 2', async (args, message) => {
     const { exit, out, words } = await cachectl(['node', 'start', ...args]);
     expect(words).toContain(message);
     expect(out).toBe('');

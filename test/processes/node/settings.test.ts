@@ -196,8 +196,8 @@ const EFFECTS: readonly Effect[] = [
     },
   },
   {
-    live: ['output-timeout', '10s'],
-    parameter: ['output-timeout', '10'],
+    live: ['output-timeout', '2s'],
+    parameter: ['output-timeout', '2'],
     shows: (world) => {
       const { sessions } = world.running.node;
       return leaveUnread(world, async () => {
@@ -208,13 +208,13 @@ const EFFECTS: readonly Effect[] = [
     },
   },
   {
-    live: ['idle-timeout', '10s'],
-    parameter: ['timeout', '10'],
+    live: ['idle-timeout', '2s'],
+    parameter: ['timeout', '2'],
     shows: (world) => isLetGo(world, 20_000, ''),
   },
   {
-    live: ['request-timeout', '10s'],
-    parameter: ['request-timeout', '10'],
+    live: ['request-timeout', '2s'],
+    parameter: ['request-timeout', '2'],
     shows: (world) => isLetGo(world, 20_000, '*2\r\n$3\r\nGET\r\n'),
   },
   {

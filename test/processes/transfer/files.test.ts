@@ -12,6 +12,7 @@ import { startCacheNode } from '../../harness/cache-node.ts';
 import { redisServerIsMissing, startRedisServer } from '../../harness/redis-server.ts';
 import { clientOf, contentsOf, FAR_MS, fill, send, type Words } from './data.ts';
 import { at } from './run.ts';
+import { runs } from '../../harness/effort.ts';
 
 const directory = fs.mkdtempSync(join(tmpdir(), 'cachectl-transfer-'));
 const newDirectory = (): string => fs.mkdtempSync(join(directory, 'with space-'));
@@ -58,7 +59,7 @@ describe.skipIf(redisServerIsMissing())('files', () => {
   beforeAll(async () => {
     await using redis = await startRedisServer('--dir', join(dump, '..'));
     using client = clientOf(redis.port);
-    await fill(client, 1500);
+    await fill(client, runs(1500));
     await send(client, [...unusualKeys(), ['SAVE']]);
     expected = await contentsOf(redis.port);
   });

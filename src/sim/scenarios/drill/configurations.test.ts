@@ -28,7 +28,7 @@ const BAD: readonly Bad[] = [
     remedy: /^max-qps: 75$/,
   },
   {
-    mistake: 'one proxy',
+    mistake: 'one proxy @all',
     fields: { cluster: { proxies: 1 }, traffic: proxied },
     failure: 'proxy-dies',
     reason: /100% of reads and 100% of writes fail for over/,

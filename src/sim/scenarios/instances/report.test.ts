@@ -129,7 +129,7 @@ test('under npm, reruns print nothing, and the replay command does not rely on i
     console.log((await failureOf(service, { shrink: true })).replay);`;
   const output = execFileSync(process.execPath, ['--input-type=module', '--eval', script], {
     cwd: project,
-    env: { PATH: bin },
+    env: { PATH: bin, NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'] },
     encoding: 'utf8',
     timeout: 240_000,
   });

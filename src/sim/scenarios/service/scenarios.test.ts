@@ -18,7 +18,7 @@ const parse = (name: string, without?: string) =>
   parseScenarioFile(readFileSync(join(folder, name), 'utf8'), name, WORLDS, without);
 const protectionsOf = (name: string) => Object.keys(parse(name).service?.without ?? {});
 
-test.each(sampled(names, 7))('%s passes', { timeout: TIMEOUT_MS }, async (name) => {
+test.each(sampled(names, 14))('%s passes', { timeout: TIMEOUT_MS }, async (name) => {
   const { world, resolve } = parse(name);
   for (const seed of SEEDS) {
     const { failure } = await runScenarioAsync(world, resolve(seed));

@@ -83,7 +83,7 @@ describe('after a restore', () => {
     expect(readAll(cluster)).toEqual(['later', 'later', 'later']);
   });
 
-  test('a node that joined after the snapshot keeps its shards', () => {
+  test('a node that joined after the snapshot keeps its shards @all', () => {
     const cluster = new ScriptedCluster();
     const snapshot = cluster.snapshot();
     writeAll(cluster, 'kept');
