@@ -52,6 +52,13 @@ interface Ports {
   readonly election: number;
 }
 
+interface Options {
+  /** Use the store's default timeouts and limits instead of lower ones. */
+  readonly isAsShipped?: boolean;
+  /** The initial data, from `etcdctl snapshot save`. */
+  readonly etcdSnapshot?: Buffer | undefined;
+}
+
 export class MetadataStoreServers implements AsyncDisposable {
   readonly #kind: StoreKind;
   readonly #directory = mkdtempSync(join(tmpdir(), 'cachectl-store-'));
@@ -65,15 +72,15 @@ export class MetadataStoreServers implements AsyncDisposable {
     this.#isAsShipped = isAsShipped;
   }
 
-  /** @param isAsShipped use the store's default timeouts and limits instead of lower ones */
   static async start(
     kind: StoreKind,
-    { isAsShipped = false }: { readonly isAsShipped?: boolean } = {},
+    { isAsShipped = false, etcdSnapshot }: Options = {},
   ): Promise<MetadataStoreServers> {
     const servers = new MetadataStoreServers(kind, isAsShipped);
     for (const member of MEMBERS) {
       const [client, peer, election] = [await freePort(), await freePort(), await freePort()];
       servers.#ports.set(member, { client, peer, election });
+      if (etcdSnapshot !== undefined) servers.#restoreEtcd(member, etcdSnapshot);
     }
     await Promise.all(MEMBERS.map(async (member) => servers.startMember(member)));
     return servers;
@@ -143,6 +150,15 @@ export class MetadataStoreServers implements AsyncDisposable {
     const ports = this.#ports.get(member);
     if (ports === undefined) throw new Error(`there is no member ${member}`);
     return ports;
+  }
+
+  /** Needs no `etcdctl`: drops the checksum, and resets the applied index for a new Raft log. */
+  #restoreEtcd(member: number, snapshot: Buffer): void {
+    const database = snapshot.toString('latin1', 0, snapshot.length - 32);
+    const reset = database.replaceAll(/(?<=consistent_index).{8}/gs, '\0'.repeat(8));
+    const directory = join(this.#directory, 'data', `e${member}`, 'member/snap');
+    mkdirSync(directory, { recursive: true });
+    writeFileSync(join(directory, 'db'), reset, 'latin1');
   }
 
   #etcd(member: number): readonly [string, readonly string[]] {

@@ -28,6 +28,8 @@ const PORT_FIRST = 11_000;
 const PORTS = 10_000;
 /** A cluster node also listens at this offset above its port, as Redis does. */
 export const BUS_PORT_OFFSET = 10_000;
+/** The data in test/processes/released names ports in these hundreds, which its peers may dial. */
+const HUNDREDS_OF_SAMPLES = new Set([264, 274, 281, 285, 295]);
 
 /** Returns true, and prints a notice, if `redis-server` is missing. Throws under `CI=true`. */
 export function redisServerIsMissing(): boolean {
@@ -152,6 +154,8 @@ export async function freePorts(offsets: readonly number[]): Promise<number> {
   for (;;) {
     const first = PORT_FIRST + Math.floor(Math.random() * PORTS);
     const ports = offsets.map((offset) => first + offset);
+    const hundreds = ports.map((port) => Math.floor((port + BUS_PORT_OFFSET) / 100));
+    if (hundreds.some((hundred) => HUNDREDS_OF_SAMPLES.has(hundred))) continue;
     const looks = ports.flatMap((port) => [isFree(port), isFree(port + BUS_PORT_OFFSET)]);
     if (!(await Promise.all(looks)).every(Boolean)) continue;
     const taken = ports.filter(take);

@@ -1,14 +1,11 @@
-/** Real meta peers with lost disks, and with data from an earlier release. */
-import { execFileSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+/** Real meta peers with lost disks. */
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { cachectl, exchange, startCachectl, type Started } from '../../harness/cachectl.ts';
+import { cachectl } from '../../harness/cachectl.ts';
 import { ClusterProcesses } from '../../harness/cluster-processes.ts';
-import { freePort } from '../../harness/redis-server.ts';
 
-const released = join(import.meta.dirname, '../../../../shared/released/e95b7d1.tgz');
 const root = mkdtempSync(join(tmpdir(), 'cachectl-lost-disk-'));
 afterAll(() => rmSync(root, { recursive: true }));
 
@@ -40,41 +37,4 @@ test('after losing two of three disks, the group waits, and a restore from the t
   await restored.start(...restored.metas);
   const tenants = await restored.cachectl('tenant', 'list', '-o', 'name', ...PATIENT);
   expect(tenants.out.split('\n')).toContain('shop');
-});
-
-const isThere = existsSync(released);
-if (!isThere)
-  console.log('there are no data of an earlier release here: that they open is not tested');
-
-test.runIf(isThere)('data from an earlier release is loaded intact', async () => {
-  execFileSync('tar', ['-xzf', released, '-C', root]);
-  const names = ['m1', 'm2', 'm3'];
-  const places = names.map((_name, i) => `127.0.0.1:${26_500 + i}`);
-  const peers = names.map((name, i) => `${name}=${places[i]}`).join(',');
-  const started: Started[] = names.map((name, i) => {
-    const own = ['--name', name, '--listen', places[i], '--data-dir', join(root, name)];
-    return startCachectl(['meta', 'start', ...own, '--peers', peers, '--log-level', 'error']);
-  });
-  try {
-    await Promise.all(started.map(async (peer) => peer.line(/ serves /)));
-    const ask = async (...args: string[]): Promise<unknown> => {
-      const { out } = await cachectl([...args, '--json', ...PATIENT], {
-        CACHECTL_META: places.join(),
-      });
-      return JSON.parse(out);
-    };
-    const stored = (file: string): object =>
-      JSON.parse(readFileSync(join(root, file), 'utf8')) as object;
-    expect(await ask('tenant', 'show', 'shop')).toMatchObject(stored('tenant-shop.json'));
-    expect(await ask('config', 'list')).toMatchObject(stored('config.json'));
-    const port = await freePort();
-    const node = ['--name', 'n1', '--listen', `127.0.0.1:${port}`, '--meta', places.join()];
-    started.push(startCachectl(['node', 'start', ...node, '--memory', '32mb']));
-    await started.at(-1)?.line(/ serves /);
-    const { data } = stored('shop.json') as { data: { secret: string } };
-    const login = `AUTH shop ${data.secret}\r\n`;
-    await expect.poll(async () => exchange(port, login, 5)).toBe('+OK\r\n');
-  } finally {
-    await Promise.all(started.map(async (peer) => peer[Symbol.asyncDispose]()));
-  }
 });

@@ -1,0 +1,60 @@
+/** Keys that an earlier release saved give the replies that Redis gives after the same writes. */
+import { execFileSync } from 'node:child_process';
+import { cpSync } from 'node:fs';
+import { describe, expect, test } from 'vitest';
+import { cachectl, startCachectl } from '../../harness/cachectl.ts';
+import { ClusterProcesses } from '../../harness/cluster-processes.ts';
+import { freePorts, redisServerIsMissing } from '../../harness/redis-server.ts';
+import { expectSuccess, Sample, samplesAreMissing } from './samples.ts';
+
+const WARM = ['--warm-restart', '--max-downtime', '0'];
+
+function redisCli(port: number, input: string, ...flags: string[]): string {
+  const args = ['-h', '127.0.0.1', '-p', `${port}`, '--no-raw', '--no-auth-warning', ...flags];
+  return execFileSync('redis-cli', args, { input, encoding: 'utf8', timeout: 60_000 });
+}
+
+function expectReplies(sample: Sample, port: number, ...flags: string[]): void {
+  const replies = redisCli(port, sample.text('reads.txt'), ...flags);
+  // redis-cli prints the duration of a slow command.
+  expect(replies.replaceAll(/^\([\d.]+s\)\n/gm, '')).toBe(sample.text('replies.txt'));
+}
+
+describe.skipIf(samplesAreMissing() || redisServerIsMissing())('the keys of 00c5a4a @all', () => {
+  test.each([
+    { directory: 'standalone', processes: 1, file: undefined },
+    { directory: 'standalone-2', processes: 2, file: undefined },
+    { directory: 'empty', processes: 1, file: 'export.rdb' },
+  ])('are loaded from %j', async ({ directory, processes, file }) => {
+    const sample = new Sample('00c5a4a');
+    const port = await freePorts([0, 1, 2, 3]);
+    const address = `127.0.0.1:${port}`;
+    await using node = startCachectl([
+      ...['node', 'start', '--listen', address, '--processes', `${processes}`, ...WARM],
+      ...['--data-dir', sample.path(directory)],
+    ]);
+    await node.line(/ serves /);
+    if (file !== undefined) {
+      expectSuccess(await cachectl(['import', sample.path(file), '--address', address]));
+    }
+    expectReplies(sample, port);
+    // After a kill, its processes would still write to the directory.
+    node.process.kill('SIGTERM');
+    await node.ended();
+  });
+
+  test('are loaded by a cluster that was stopped', async () => {
+    const sample = new Sample('00c5a4a');
+    const shape = { metaPeers: 1, nodes: 2, replicas: 1, nodeFlags: WARM };
+    await using cluster = await ClusterProcesses.define(shape);
+    cpSync(sample.path('stopped'), cluster.directory, { recursive: true });
+    await cluster.start(...cluster.metas, ...cluster.nodes);
+    await cluster.untilHealthy();
+    const { port } = await cluster.startProxy();
+    const as = (user: string) => ['--user', user, '--pass', sample.secret('stopped/shop.json')];
+    await expect.poll(() => redisCli(port, 'TYPE text', ...as('shop'))).toBe('string\n');
+    expectReplies(sample, port, ...as('shop'));
+    expect(redisCli(port, 'TYPE waiting', ...as('shop/jobs'))).toBe('list\n');
+    expect(redisCli(port, 'TYPE text')).toBe('string\n');
+  });
+});
