@@ -90,6 +90,7 @@ export default class Apply extends AdminCommand {
     if (isDryRun) {
       await this.print(applyReport(changes, true));
       if (flags['exit-code'] && changes.length > 0) this.exit(EXIT.changesPending);
+      if (undone.length > 0) this.exit(EXIT.refused);
       return;
     }
 

@@ -86,6 +86,8 @@ test('a viewer detects drift without the secrets', async () => {
 
 test('only --undo-rotation restores a rotated secret, and event export resumes after an event @all', async () => {
   await run(['user', 'rotate-secret', 'shop', 'reports', '--disconnect', '--yes']);
+  expect((await run(['apply', '-f', file, '--dry-run'], 7)).out).toContain('max-qps: 7 → 5000');
+  await run(['apply', '-f', file, '--dry-run', '--exit-code'], 10);
   const refused = await run(['apply', '-f', file, '--yes', '--undo-rotation', 'shop'], 7);
   expect(refused.words).toContain('--undo-rotation shop:reports');
   expect((await cluster.ask('tenant.show', { name: 'shop' })).tenant.maxQps).toBe(7);
