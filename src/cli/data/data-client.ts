@@ -17,6 +17,7 @@ import { clientAddressOf, clientRuntimeFor } from './node-access.ts';
 const visible = word('1 to 512 printable characters', /^[!-~]{1,512}$/);
 
 const DEFAULT_NODE: Address = { host: '127.0.0.1', port: 7400 };
+const NO_SECRET = '';
 
 export const clientSettings = {
   address: setting(
@@ -53,13 +54,16 @@ export interface CacheTarget extends Values<typeof callSettings> {
 /** @throws {CachectlError} `ERR_CACHECTL_VALUE` for an invalid flag or variable */
 export function readClientSettings(flags: Flags): Values<typeof callSettings> {
   const values = readSettings(callSettings, { flags, environment: process.env });
-  if (values.tenant !== undefined && values.secret === undefined) {
-    const message = `--tenant is '${values.tenant}', but no secret is set`;
-    const hint =
-      'Set CACHECTL_SECRET. Secrets are not accepted as flags, which other users can see.';
-    throw new CachectlError('ERR_CACHECTL_VALUE', message, { hint });
-  }
-  return values;
+  if (values.tenant === undefined || values.secret !== undefined) return values;
+  // The default tenant may have no secret. Its logins then accept any.
+  if (/^default(\/[^:]+)?$/.test(values.tenant)) return { ...values, secret: NO_SECRET };
+  throw missingSecret(values.tenant);
+}
+
+function missingSecret(tenant: string): CachectlError {
+  const message = `--tenant is '${tenant}', but no secret is set`;
+  const hint = 'Set CACHECTL_SECRET. Secrets are not accepted as flags, which other users can see.';
+  return new CachectlError('ERR_CACHECTL_VALUE', message, { hint });
 }
 
 /** @throws {CachectlError} for an invalid flag or variable, or an unknown context */
@@ -169,8 +173,9 @@ const SEEDS_MAX = 3;
 /** The timeout for probing a local process. */
 const LOCAL_MS = 500;
 
-function withHint(error: unknown, { cluster }: CacheTarget): unknown {
+function withHint(error: unknown, { cluster, tenant = '', secret }: CacheTarget): unknown {
   if (!(error instanceof CachectlError)) return error;
+  if (error.code === 'ERR_CACHECTL_AUTH' && secret === NO_SECRET) return missingSecret(tenant);
   const hint = hintFor(error, cluster);
   return hint === undefined
     ? error

@@ -115,6 +115,21 @@ describe('cachectl kv', () => {
   });
 });
 
+test('a namespace of the default tenant needs a secret only if the tenant has one @all', async () => {
+  await using cluster = await ClusterProcesses.start({ nodes: 1, replicas: 0, metaPeers: 1 });
+  await cluster.ask('namespace.create', { tenant: 'default', name: 'app' });
+  const inApp = async (...args: string[]) => cluster.cachectl(...args, '--tenant', 'default/app');
+  await expect.poll(async () => inApp('kv', 'set', 'k', 'v')).toMatchObject({ exit: 0 });
+  expect((await inApp('kv', 'get', 'k')).out).toBe('v');
+  expect((await cluster.cachectl('kv', 'get', 'k')).exit).toBe(3);
+  const exported = await inApp('export', `${cluster.directory}/app.rdb`);
+  expect(exported.output).toMatch(/\b1 key\b/);
+
+  await cluster.cachectl('tenant', 'rotate-secret', 'default', '--yes');
+  const refusal = { exit: 2, words: expect.stringContaining('but no secret is set') };
+  await expect.poll(async () => inApp('kv', 'get', 'k')).toMatchObject(refusal);
+});
+
 test('without an address, falls back to the local cluster if the default node is down @all', async () => {
   await using cluster = await ClusterProcesses.start({ nodes: 1, replicas: 0, metaPeers: 1 });
   const [[peer], [{ port }]] = [cluster.metas, cluster.nodes];
