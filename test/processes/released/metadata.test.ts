@@ -32,6 +32,8 @@ const ANSWERS = {
   'guardrails.json': 'tenant guardrail list shop',
   'tokens.json': 'token list',
 };
+/** Fields that depend on what has happened since. */
+const MEASURED = new Set(['usage', 'losses', 'budgetLeft', 'burnRates', 'isAlerting']);
 const LOGINS = { 'shop.json': 'shop', 'user.json': 'shop:reports' };
 const FIRST_PORT = { e95b7d1: 26_500, a0fac94: 27_500, '6de3ecd': 29_500, '00c5a4a': 28_500 };
 /** The records that users have written. */
@@ -52,9 +54,8 @@ async function expectWhole(cluster: ClusterProcesses, sample: Sample): Promise<v
   for (const [file, command] of Object.entries(ANSWERS).filter(([name]) => sample.has(name))) {
     // Since 00c5a4a, the commands for connecting exclude those that affect other clients.
     const text = sample.text(file).replace('+@connection +info', '+@connection -@dangerous +info');
-    // Usage is measured, not stored.
     const recorded = JSON.parse(text, (key, value: unknown) =>
-      key === 'usage' ? undefined : value,
+      MEASURED.has(key) ? undefined : value,
     );
     // One file of the first release has only a usage error.
     if (recorded.error !== null) continue;
@@ -100,7 +101,7 @@ describe.skipIf(isMissing)('the metadata of an earlier release', () => {
     expectSuccess(await cachectl(restore));
     await cluster.start(...cluster.metas);
     // Since feature version 2, a restore admits new nodes once the old ones are back or removed.
-    for (const node of release === '00c5a4a' ? ['n1', 'n2', 'p1'] : []) {
+    for (const node of release === '00c5a4a' ? ['n1', 'n2'] : []) {
       const remove = async () => cluster.ask('node.remove', { node, force: true });
       await until(`${node} is removed`, remove);
     }

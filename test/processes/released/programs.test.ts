@@ -33,7 +33,9 @@ const lost = (list: readonly string[], from: object) => list.filter((name) => !(
 async function importEntry(entry: string): Promise<object> {
   const paths: Record<string, string | { default: string }> = manifest.exports;
   const built = z.object({ default: z.string() }).parse(paths[entry.replace('cachectl', '.')]);
-  const loaded: unknown = await import(built.default.replace(/^\.\/dist(.*)\.js$/, '../../../src$1.ts'));
+  const loaded: unknown = await import(
+    built.default.replace(/^\.\/dist(.*)\.js$/, '../../../src$1.ts')
+  );
   return z.looseObject({}).parse(loaded);
 }
 
