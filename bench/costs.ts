@@ -1,7 +1,7 @@
 /**
  * What one tenant can cost the others: stalls, CPU share, resident memory and failovers.
  *
- *     npm run bench -- costs [--rows commands,script,share,memory,failovers] [--match REGEX]
+ *     npm run bench -- costs [--rows commands,lua,script,share,memory,failovers] [--match REGEX]
  *
  * A stall is the node's CPU time while another tenant's `PING` waits. The commands come from the
  * command table (`test/conformance/costs.ts`). By default it runs the worst of each kind; `--match .`
@@ -11,7 +11,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { COST_WAYS, costCases, loadRequests, resetRequests } from '../test/conformance/costs.ts';
 import { CostClient, CostCluster, cpuMsOf } from './support/cost-cluster.ts';
-import { highShare, libraryQuarters, LONG_SCRIPT, residentRatio } from './support/cost-limits.ts';
+import {
+  highShare,
+  libraryQuarters,
+  LONG_SCRIPT,
+  luaCases,
+  residentRatio,
+} from './support/cost-limits.ts';
 import { CLIENT_CORE, describeMachine, startNode, pin } from './support/redis-servers.ts';
 
 const WORST = [
@@ -21,17 +27,19 @@ const WORST = [
   /^(hgetall|sort|lrem|lpos|geosearchstore), (hash|list|sorted-set), large value, directly/,
   /^(zunionstore, .*large value|zremrangebyrank, .*large count), in a transaction/,
   /^(sunionstore|copy), set, large value, in a script/,
+  /^hgetall, hash, large value, in a transaction/,
+  /^(sunion|bitop|pfcount), .*many arguments, directly/,
 ];
 /** These also run with a replica, which has to apply them. */
 const REPLICATED = [
-  /^restore, stream, compressed, directly/,
+  /^restore, (string|stream), compressed, directly/,
   /^(mset|zadd), .*many arguments, directly/,
   /^zunionstore, .*large value, in a transaction/,
 ];
 
 const { values: flags } = parseArgs({
   options: {
-    rows: { type: 'string', default: 'commands,script,share,memory,failovers' },
+    rows: { type: 'string', default: 'commands,lua,script,share,memory,failovers' },
     size: { type: 'string', default: '1000000' },
     match: { type: 'string' },
   },
@@ -87,12 +95,24 @@ const quartersOf = (times: number[]): string => `${times.map((ms) => ms.toFixed(
 pin(process.pid, CLIENT_CORE);
 console.log(`${describeMachine()}\n${size} elements; stalls in ms of CPU time`);
 
-if (['commands', 'script', 'share', 'libraries'].some((row) => rows.has(row))) {
+if (['commands', 'lua', 'script', 'share', 'libraries'].some((row) => rows.has(row))) {
   await using cluster = await CostCluster.start(0);
   const [client] = await cluster.tenant('heavy', []);
   if (rows.has('commands')) {
     const [longest] = await runCommands(cluster, client, matched ?? WORST);
     table.push([`longest stall of another tenant, commands on ${size} elements`, longest, '25 ms']);
+    await client.send([['FLUSHALL']]);
+  }
+  if (rows.has('lua')) {
+    await client.send(loadRequests('list', size));
+    let longest = { ms: 0, title: '' };
+    for (const [title, request] of Object.entries(luaCases(size))) {
+      let error = '';
+      const [ms] = await cluster.stallsDuring(async () => (error = await client.send([request])));
+      console.log(`${ms.toFixed(0).padStart(5)}  ${title} ${error.slice(0, 60)}`);
+      if (ms > longest.ms) longest = { ms, title };
+    }
+    table.push(['the same in Lua', `${longest.ms.toFixed(0)} ms (${longest.title})`, '25 ms']);
     await client.send([['FLUSHALL']]);
   }
   if (rows.has('script')) {

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { replyText } from '../../src/base/resp/index.ts';
 import { NODE_SETTINGS } from '../../src/node/settings.ts';
-import { loadRequests, type Words } from '../../test/conformance/costs.ts';
+import { keptKeyOf, loadRequests, type Words } from '../../test/conformance/costs.ts';
 import { TAG } from '../../test/conformance/shapes.ts';
 import { cachectlBin } from '../../test/harness/cachectl.ts';
 import { packedListDump } from '../../test/harness/dumps.ts';
@@ -33,6 +33,21 @@ export const LONG_SCRIPT: Words = [
    end`,
   ...['1', `${TAG}:written`],
 ];
+
+/** Scripts whose time goes to one call into the node. They need the list of `loadRequests`. */
+export function luaCases(size: number): Record<string, Words> {
+  const evalOf = (script: string): Words => ['EVAL', script, '1', keptKeyOf('list')];
+  const numbers = Array.from({ length: size }, (_, at) => at);
+  const table = `local t = {} for i = 1, ${size} do t[i] = i end`;
+  return {
+    'returning a list': evalOf("return redis.call('LRANGE', KEYS[1], 0, -1)"),
+    'cjson.encode': evalOf(`${table} return #cjson.encode(t)`),
+    'cjson.decode': [...evalOf('return #cjson.decode(ARGV[1])'), JSON.stringify(numbers)],
+    cmsgpack: evalOf(`${table} return #cmsgpack.unpack(cmsgpack.pack(t))`),
+    compiling: evalOf(`local a = 0 ${'a=a+1 '.repeat(size)} return a`),
+    'many arguments': [...evalOf('return #ARGV'), ...numbers.slice(0, size * 0.3).map(String)],
+  };
+}
 
 /** The percentage of a node's CPU time that a `low` tenant's endless scripts leave to a `high` one. */
 export async function highShare(cluster: CostCluster): Promise<number> {

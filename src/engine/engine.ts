@@ -12,7 +12,7 @@
  * another tenant exceeds its share.
  */
 import { copyBytes, invariant, type Random } from '../base/runtime/index.ts';
-import { Arena, STREAM_SURVIVORS, STREAM_WRITES } from './arena.ts';
+import { Arena, STREAM_WRITES } from './arena.ts';
 import { Cleaner } from './cleaner.ts';
 import { Collections, CollectionStore, Parts } from './collections/index.ts';
 import { DomainAccount } from './domain-account.ts';
@@ -41,13 +41,14 @@ import type { PolicyName } from './policy/index.ts';
 import { randomRecord } from './random-record.ts';
 import { ReadyMemory } from './ready-memory.ts';
 import { KEY_LENGTH_MAX, PARTS_DOMAIN, placeBytesOf, valueLengthOf } from './record-sizes.ts';
+import { relocate } from './relocate.ts';
 import { leaveKeyGap } from './rename.ts';
 import { Allocator } from './allocator.ts';
 import { Slabs } from './slabs.ts';
 import { awaitsPrimary, storedLength } from './string-records.ts';
 import { inherit } from './successor.ts';
 import { TableMemory } from './table-memory.ts';
-import { nextFieldMs, timedFields } from './timed-root.ts';
+import { timedFields } from './timed-root.ts';
 
 export class Engine {
   /** The current Unix time in milliseconds, set by the caller. */
@@ -285,6 +286,16 @@ export class Engine {
     if (!this.isApplying) {
       domain.ghost.wrote(hash, Arena.bytesFor(keyLength, valueLength), deadlineMs);
     }
+    return ref;
+  }
+
+  /** Like `set`, but the caller writes the value: see `long-strings.ts`. */
+  setUninitialized(domain: Domain, key: Uint8Array, length: number, deadlineMs: number): number {
+    const hash = this.hash.of(key, 0, key.length);
+    const found = this.#findLive(domain, hash, key, 0, key.length, true);
+    const ref = this.#place(domain, hash, found, key, 0, key.length, length, false);
+    if (ref === 0 || this.isApplying) return ref;
+    domain.ghost.wrote(hash, Arena.bytesFor(key.length, length), deadlineMs);
     return ref;
   }
 
@@ -564,32 +575,15 @@ export class Engine {
   }
 
   #relocate(ref: number): void {
-    const { arena, collections } = this;
-    const isPart = arena.domain(ref) === PARTS_DOMAIN;
+    const isPart = this.arena.domain(ref) === PARTS_DOMAIN;
     const domain = isPart ? undefined : this.#domainOf(ref);
     if (domain?.isRemainder === true) {
       this.remove(domain, ref);
       return;
     }
-    const bytes = arena.placeBytes(ref);
-    if (!arena.hasHole(bytes) && !arena.fits(bytes, STREAM_SURVIVORS)) {
-      arena.openSegment(bytes, STREAM_SURVIVORS);
-    }
-    const copy = arena.copyRecord(ref);
-    if (domain === undefined) {
-      collections.store.parts.moved(ref, copy);
-    } else {
-      domain.index.replace(this.hash.ofRecord(this.arena, ref), ref, copy);
-      domain.policy.relocated(ref, copy);
-      if (arena.isCollection(copy)) {
-        arena.deadlines.lowerFields(copy, nextFieldMs(arena, copy));
-      }
-      collections.store.moved(ref, copy);
-    }
+    this.#budget.bytesMoved += relocate(this, domain, ref);
     this.#moves++;
     this.relocations++;
-    this.#budget.bytesMoved += bytes;
-    arena.free(ref);
   }
 
   #domainOf(ref: number): Domain {

@@ -87,3 +87,4 @@ export { MEMORY_BYTES_MAX, MEMORY_BYTES_MIN, memoryBytesMinOf } from './memory-b
 export type { MemoryReport } from './memory-report.ts';
 export { CHUNK_BYTES, CHUNK_WORDS, POLICY_NAMES, type PolicyName } from './policy/index.ts';
 export { Xorshift } from './policy/xorshift.ts';
+export { setInSteps } from './long-strings.ts';

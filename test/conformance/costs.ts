@@ -30,7 +30,7 @@ const range = <Item>(length: number, itemOf: (at: number) => Item): Item[] =>
   Array.from({ length }, (_, at) => itemOf(at));
 /** Unordered scores. As geohashes, all are within 1,000 m of the examples' center. */
 const scoreOf = (at: number): string => `${((at * 7919) % 1_000_003) + 1}`;
-const keptKeyOf = (type: string): string => `${TAG}:kept:${type}`;
+export const keptKeyOf = (type: string): string => `${TAG}:kept:${type}`;
 
 const ADDITIONS: Readonly<Record<string, readonly [string, (at: number) => string[]]>> = {
   hash: ['HSET', (at) => [`element:${at}`, '1']],

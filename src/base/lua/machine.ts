@@ -10,6 +10,7 @@ import { STEPS_BETWEEN } from './binary.ts';
 import { LUA_TYPE, LuaHeap, NO_SLOT, SLOT, SLOT_BYTES, STATE } from './heap.ts';
 import { LUA_DIGITS, NUMBER_BYTES_MAX, putNumber, toInt, toLong } from './numbers.ts';
 import { Callables, startInterpreter, type LuaExports } from './interpreter.ts';
+import { LongCalls } from './long-calls.ts';
 import { HostCalls } from './suspension/host-calls.ts';
 import type { WasmMemory } from './web-assembly.ts';
 import { Wrappers } from './wrappers.ts';
@@ -50,6 +51,7 @@ export class LuaMachine {
   readonly #lua: LuaExports;
   readonly calls = new HostCalls(this.heap);
   readonly wrappers: Wrappers;
+  readonly long: LongCalls;
   readonly #limits: LuaLimits;
   /** A buffer in Lua's memory for passing strings, and its size. */
   #scratch = 0;
@@ -70,12 +72,13 @@ export class LuaMachine {
     this.#callables = new Callables(this.#lua, (call, state) =>
       calls.run(call, this.#topOf(state), state),
     );
+    this.long = new LongCalls(this, this.#lua);
     this.wrappers = new Wrappers({
       ...{ exports: this.#lua, heap, callables: this.#callables },
       closureOf: (name) => this.#closureOf(name),
       callThen: (builtIn, next) => calls.callThen(builtIn, next),
     });
-    this.#scratchFor(SCRATCH_BYTES);
+    this.scratchFor(SCRATCH_BYTES);
     this.calls.state = this.#lua.luaL_newstate();
     invariant(this.calls.state !== 0, 'out of memory for a Lua state');
     const { luaopen_base, luaopen_debug, luaopen_math, luaopen_string, luaopen_table } = this.#lua;
@@ -217,7 +220,7 @@ export class LuaMachine {
 
   pushBytes(bytes: Uint8Array, start = 0, end = bytes.length): void {
     const length = end - start;
-    const pointer = this.#scratchFor(length);
+    const pointer = this.scratchFor(length);
     copyBytes(bytes, start, this.heap.bytes, pointer, length);
     this.pushPart(pointer, length);
   }
@@ -234,7 +237,7 @@ export class LuaMachine {
   }
 
   /** The address of a scratch buffer of at least this size. */
-  #scratchFor(bytes: number): number {
+  scratchFor(bytes: number): number {
     if (bytes > this.#scratchBytes) {
       const wanted = Math.max(SCRATCH_BYTES, bytes);
       const larger = this.#lua.malloc(wanted);
@@ -354,14 +357,6 @@ export class LuaMachine {
     this.#lua.lua_rawset(this.calls.state, index);
   }
 
-  /** Like `setPair`, for a key that may be nil or NaN, which raises an error. */
-  setAnyPair(index: number): void {
-    const type = this.typeOf(-2);
-    const isNaN = type === LUA_TYPE.number && Number.isNaN(this.number(-2));
-    if (type !== LUA_TYPE.nil && !isNaN) this.setPair(index);
-    else this.calls.raise((state) => this.#lua.lua_rawset(state, index));
-  }
-
   lengthOf(index: number): number {
     return this.#lua.lua_objlen(this.calls.state, index);
   }
@@ -422,7 +417,7 @@ export class LuaMachine {
     // Anchor the name on the stack: the parser uses it, and the collector could free it.
     this.pushText(label);
     const length = space.length + program.length;
-    const pointer = this.#scratchFor(length + label.length + 1);
+    const pointer = this.scratchFor(length + label.length + 1);
     const memory = this.heap.bytes;
     memory.set(Buffer.from(space), pointer);
     memory.set(program, pointer + space.length);
@@ -569,7 +564,7 @@ export class LuaMachine {
 
   badArgument(index: number, message: string): never {
     const label = Buffer.from(`${message}\0`, 'latin1');
-    const pointer = this.#scratchFor(label.length);
+    const pointer = this.scratchFor(label.length);
     this.heap.bytes.set(label, pointer);
     return this.calls.raise((state) => this.#lua.luaL_argerror(state, index, pointer));
   }

@@ -125,6 +125,17 @@ export class RequestParser {
   }
 
   /**
+   * After `INCOMPLETE`: a generous guess at the request's length, from its arguments so far. Exact
+   * within the last one. 0 if its arguments are not being kept.
+   */
+  get bytesExpected(): number {
+    if (this.#phase !== ARGUMENTS) return 0;
+    const begun = this.#argumentsFound + 1;
+    const rest = Math.ceil((this.bytesNeeded / begun) * (this.#argumentTotal - begun) * 1.25);
+    return Math.min(this.bytesNeeded + rest, this.#requestBytesMax);
+  }
+
+  /**
    * Changes the limits, from the next argument on.
    *
    * @throws {InvariantError} if a limit is out of range.

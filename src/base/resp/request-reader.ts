@@ -7,6 +7,7 @@
  * on what it declares.
  *
  * Between chunks it holds at most four times the unparsed bytes, or `bytesKept` (default 4 KiB).
+ * A request of many megabytes gets address space for all of it, so that it is not copied again.
  */
 
 import { giveBytes, invariant, takeBytes, type DirectTransfer } from '../runtime/index.ts';
@@ -22,6 +23,9 @@ const TAIL_BYTES = 256;
 const TAILED_BYTES_MAX = 4 * 1024 * 1024;
 /** A longer request is given memory by its declared length, not a pooled power of two. */
 const LONG_BYTES = 64 * 1024;
+/** Copying more than this to fresh memory would take over 5 ms. */
+const COPIED_BYTES_MAX = 2 * 1024 * 1024;
+const GUESSED_BYTES_MAX = 128 * 1024 * 1024;
 
 /** Less of a long request is not worth a read of its own. */
 const DIRECT_BYTES_MIN = 16 * 1024;
@@ -48,6 +52,8 @@ export class RequestReader {
   #carry = NO_BYTES;
   #carryStart = 0;
   #carryEnd = 0;
+  /** Whether the carry was sized by a guess. Its pages take memory only once they are written. */
+  #isSparse = false;
   /** Bytes at the carry's end that were copied from the current chunk. */
   #borrowed = 0;
   /** The scout that has seen the carry since the last `finish`. */
@@ -76,9 +82,9 @@ export class RequestReader {
     return this.#carryEnd - this.#carryStart;
   }
 
-  /** The carry's capacity. */
+  /** The memory of the carry. */
   get bytesAllocated(): number {
-    return this.#carry.length;
+    return this.#isSparse ? Math.min(this.#carry.length, this.#carryEnd) : this.#carry.length;
   }
 
   /** Adds `bytes[start, end)`, which must not change until `finish`. */
@@ -119,6 +125,7 @@ export class RequestReader {
     const given = this.#carry;
     if (this.request.argumentBytes !== given) return false;
     const needed = this.bytesCarried;
+    this.#isSparse = false;
     this.#carry = needed === 0 ? NO_BYTES : takeBytes(needed, needed);
     this.#carry.set(given.subarray(this.#carryStart, this.#carryEnd));
     this.#carryStart = 0;
@@ -168,7 +175,10 @@ export class RequestReader {
       }
       const available = this.#end - this.#position;
       if (code !== INCOMPLETE || available === 0) return code;
-      const wanted = Math.max(step, this.request.bytesNeeded - rest);
+      const missing = this.request.bytesNeeded - rest;
+      // Bytes of the next request must not make a large carry grow.
+      const isLast = this.#isSparse && this.#carryEnd + missing === this.#carry.length;
+      const wanted = isLast ? missing : Math.max(step, missing);
       this.#borrowed += this.#append(Math.min(wanted, available));
       step *= 2;
     }
@@ -186,6 +196,7 @@ export class RequestReader {
     const needed = this.bytesCarried + count;
     if (this.#carryEnd + count > this.#carry.length) {
       if (needed * 2 <= this.#carry.length) {
+        this.#isSparse = false;
         this.#carry.copyWithin(0, this.#carryStart, this.#carryEnd);
       } else {
         const larger = this.#takeCarry(needed);
@@ -208,7 +219,17 @@ export class RequestReader {
    * which avoids both waste and repeated copying. Otherwise the size is twice `needed`, or four times if much more will follow.
    */
   #takeCarry(needed: number): Uint8Array<ArrayBuffer> {
-    const { bytesNeeded } = this.request;
+    const { bytesNeeded, bytesExpected } = this.request;
+    const isFarFromEnd = bytesExpected >= needed * 1.25 && bytesExpected > TAILED_BYTES_MAX;
+    this.#isSparse = isFarFromEnd && needed >= COPIED_BYTES_MAX;
+    if (this.#isSparse) {
+      const least =
+        bytesExpected === bytesNeeded
+          ? bytesNeeded
+          : Math.max(bytesNeeded + LONG_BYTES, 2 * needed);
+      const length = Math.max(least, Math.min(bytesExpected, GUESSED_BYTES_MAX));
+      return takeBytes(length, length);
+    }
     const isKnown = bytesNeeded >= needed * 1.25 && bytesNeeded <= needed * 4;
     if (bytesNeeded > LONG_BYTES && isKnown) {
       const tail = bytesNeeded < TAILED_BYTES_MAX ? TAIL_BYTES : 0;
@@ -228,8 +249,10 @@ export class RequestReader {
       this.#carryStart = 0;
       this.#carryEnd = 0;
     }
+    if (this.#isSparse && this.#carryStart === 0 && needed >= COPIED_BYTES_MAX) return;
     if (this.#carry.length <= Math.max(this.#bytesKept, needed * 4)) return;
     const large = this.#carry;
+    this.#isSparse = false;
     this.#carry = needed === 0 ? NO_BYTES : this.#takeCarry(needed);
     this.#carry.set(large.subarray(this.#carryStart, this.#carryEnd));
     giveBytes(large);

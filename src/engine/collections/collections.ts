@@ -16,7 +16,7 @@ import { loadFields, loadList, loadSortedSet, putOne } from './loaders.ts';
 import { DEPTH_AT, SECOND_DEPTH_AT, SECOND_TOP_AT, TOP_AT } from './root.ts';
 import { Sequence } from './sequence.ts';
 import { SortedSet } from './sorted-set.ts';
-import { copyTree, renameParts } from './tree-copy.ts';
+import { copyTrees, type CopiedTrees } from './tree-copy.ts';
 import type { CollectionStore } from './store.ts';
 import { emptyStreamRoot, Stream } from './streams/index.ts';
 
@@ -209,14 +209,41 @@ export class Collections {
     keyLength: number,
   ): number {
     const { store } = this;
-    const { arena, parts } = store;
+    const copying = this.copyParts(from);
+    // The cleaner may move the record while parts are allocated.
+    store.editedRef = this.copyRecord(domain, from, keyBytes, keyStart, keyLength);
+    let next = copying.next();
+    while (next.done !== true) next = copying.next();
+    const ref = store.editedRef;
+    store.editedRef = 0;
+    return this.attach(domain, ref, next.value);
+  }
+
+  /** One half of `copy`, in steps: see `copyTrees`. The record may move meanwhile. */
+  copyParts(from: number): Generator<undefined, CopiedTrees> {
+    const { arena, parts } = this.store;
+    const [view, at] = [viewOf(arena.octets(from)), arena.valueStart(from)];
+    const first = { top: view.getInt32(at + TOP_AT, true), depth: view.getUint8(at + DEPTH_AT) };
+    const second = {
+      top: view.getInt32(at + SECOND_TOP_AT, true),
+      depth: view.getUint8(at + SECOND_DEPTH_AT),
+    };
+    return copyTrees(parts, [first, second], this.typeOf(from) === TYPE.sortedSet);
+  }
+
+  /** The other half: a record without parts, which needs `attach` before anything else runs. */
+  copyRecord(
+    domain: Domain,
+    from: number,
+    keyBytes: Uint8Array,
+    keyStart: number,
+    keyLength: number,
+  ): number {
+    const { arena } = this.store;
     const start = arena.valueStart(from);
     const root = arena.octets(from).slice(start, start + arena.valueLength(from));
-    const top = viewOf(arena.octets(from)).getInt32(start + TOP_AT, true);
-    const second = viewOf(arena.octets(from)).getInt32(start + SECOND_TOP_AT, true);
     for (const at of [TOP_AT, SECOND_TOP_AT, PART_UNITS_AT]) root.fill(0, at, at + 4);
     const deadlineMs = arena.deadline(from);
-    const isSortedSet = this.typeOf(from) === TYPE.sortedSet;
     const to = this.#engine.set(
       domain,
       keyBytes,
@@ -229,23 +256,16 @@ export class Collections {
     );
     invariant(to !== 0, 'out of memory for a copied collection');
     arena.markCollection(to);
-    // The cleaner may move the record while parts are allocated.
-    store.editedRef = to;
-    parts.balance = 0;
-    const copied = new Map<number, number>();
-    const copyTop = copyTree(parts, top, root[DEPTH_AT], (copy, leaf) => {
-      if (isSortedSet) copied.set(leaf, copy);
-    });
-    const copySecond = copyTree(parts, second, root[SECOND_DEPTH_AT], (copy) => {
-      if (isSortedSet) renameParts(parts, copy, copied);
-    });
-    const ref = store.editedRef;
-    store.editedRef = 0;
+    return to;
+  }
+
+  attach(domain: Domain, ref: number, { trees: [first, second], bytes }: CopiedTrees): number {
+    const { store } = this;
+    const { arena } = store;
     const written = viewOf(arena.octets(ref));
-    written.setInt32(arena.valueStart(ref) + TOP_AT, copyTop, true);
-    written.setInt32(arena.valueStart(ref) + SECOND_TOP_AT, copySecond, true);
-    store.account(domain, ref, parts.balance);
-    parts.balance = 0;
+    written.setInt32(arena.valueStart(ref) + TOP_AT, first.top, true);
+    written.setInt32(arena.valueStart(ref) + SECOND_TOP_AT, second.top, true);
+    store.account(domain, ref, bytes);
     arena.deadlines.lowerFields(ref, nextFieldMs(arena, ref));
     return ref;
   }

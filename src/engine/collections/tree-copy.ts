@@ -7,34 +7,84 @@ import { MEMBER_ENTRY_BYTES, MEMBER_PART_AT } from './member-index.ts';
 import { ENTRY_BYTES } from './part-tree.ts';
 import type { Parts } from './parts.ts';
 
+/** Parts copied between two yields. */
+const PARTS_TOGETHER = 32;
+
+interface Tree {
+  readonly top: number;
+  readonly depth: number;
+}
+
+/** The parts of a copy that has no record yet. */
+export interface CopiedTrees {
+  readonly trees: readonly [Tree, Tree];
+  readonly bytes: number;
+}
+
 /**
- * @param onLeaf called with each leaf's copy
- * @returns the root of the copy
+ * Copies a collection's two trees, which must not change meanwhile. If it is ended early, it frees
+ * what it has copied.
  */
-export function copyTree(
+export function* copyTrees(
   parts: Parts,
-  top: number,
-  depth: number,
-  onLeaf: (copy: number, leaf: number) => void,
-): number {
-  if (top === 0) return 0;
-  const copy = copyPart(parts, top);
-  if (depth === 0) {
-    onLeaf(copy, top);
+  [first, second]: readonly [Tree, Tree],
+  isSortedSet: boolean,
+): Generator<undefined, CopiedTrees> {
+  const copied = new Map<number, number>();
+  let bytes = 0;
+  let isDone = false;
+  const copyOne = (part: number): number => {
+    parts.balance = 0;
+    const copy = copyPart(parts, part);
+    bytes += parts.balance;
+    parts.balance = 0;
+    copied.set(part, copy);
     return copy;
+  };
+  try {
+    const top = yield* copyTree(parts, first, copyOne);
+    const secondTop = yield* copyTree(parts, second, copyOne, isSortedSet ? copied : undefined);
+    isDone = true;
+    return {
+      trees: [
+        { ...first, top },
+        { ...second, top: secondTop },
+      ],
+      bytes,
+    };
+  } finally {
+    if (!isDone) for (const copy of copied.values()) parts.drop(copy);
   }
-  for (let at = 0; at < parts.used(copy); at += ENTRY_BYTES) {
-    parts.select(copy);
-    const below = viewOf(parts.octets).getInt32(parts.start + at, true);
-    const copyBelow = copyTree(parts, below, depth - 1, onLeaf);
-    parts.select(copy);
-    viewOf(parts.octets).setInt32(parts.start + at, copyBelow, true);
+}
+
+/** Returns the root of the copy. With `renamed`, its leaves are a member index. */
+function* copyTree(
+  parts: Parts,
+  { top, depth }: Tree,
+  copyOne: (part: number) => number,
+  renamed?: ReadonlyMap<number, number>,
+): Generator<undefined, number> {
+  if (top === 0) return 0;
+  const root = copyOne(top);
+  /** Copies whose entries still name the original's parts. */
+  const left: Tree[] = [{ top: root, depth }];
+  for (let next = left.pop(), count = 1; next !== undefined; next = left.pop()) {
+    const copy = next.top;
+    if (next.depth === 0 && renamed !== undefined) renameParts(parts, copy, renamed);
+    for (let at = 0; next.depth > 0 && at < parts.used(copy); at += ENTRY_BYTES) {
+      parts.select(copy);
+      const below = copyOne(viewOf(parts.octets).getInt32(parts.start + at, true));
+      parts.select(copy);
+      viewOf(parts.octets).setInt32(parts.start + at, below, true);
+      left.push({ top: below, depth: next.depth - 1 });
+      if (++count % PARTS_TOGETHER === 0) yield;
+    }
   }
-  return copy;
+  return root;
 }
 
 /** Rewrites a copied member index leaf to point to the copied parts. */
-export function renameParts(parts: Parts, leaf: number, copied: ReadonlyMap<number, number>): void {
+function renameParts(parts: Parts, leaf: number, copied: ReadonlyMap<number, number>): void {
   parts.select(leaf);
   const { octets, start, end } = parts;
   const view = viewOf(octets);

@@ -41,7 +41,14 @@ export interface ReplicatingNode {
   readonly turn: { afterReplies(callback: () => void): void; readonly isOverloaded: boolean };
   readonly suspensions: Pick<
     Suspensions,
-    'isUsed' | 'isHalfWritten' | 'whenIdle' | 'finishOn' | 'abort' | 'stop'
+    | 'isUsed'
+    | 'isHalfWritten'
+    | 'readIn'
+    | 'finishReads'
+    | 'whenIdle'
+    | 'finishOn'
+    | 'abort'
+    | 'stop'
   >;
   beginBatch(): void;
   /** Called when replication has changed a key on this replica. */

@@ -64,7 +64,7 @@ import { ReplicaEndpoint } from './replica-endpoint.ts';
 import { ownShareOf, ReplicatedShards } from './replicated-shards.ts';
 import { Router } from './router.ts';
 import { Routing } from './routing.ts';
-import { shardsLost } from './shards-lost.ts';
+import { finishLostWork } from './shards-lost.ts';
 import type { ShardSizes } from './shard-sizes.ts';
 import { isResuming, Stopping } from './stopping.ts';
 import type { Topology } from './topology.ts';
@@ -442,7 +442,7 @@ export class Cluster implements MetaLinkHandler {
 
   onMap(push: Push<'map'>): void {
     this.replication.finishFrames();
-    this.#node.suspensions.finishOn(shardsLost(this.routing.map, push.map, this.self));
+    finishLostWork(this.#node.suspensions, this.routing.map, push.map, this.self);
     this.outage.note({ map: push });
     const { map, nodes, replicas, witnesses } = push;
     this.#hasWitnesses = (witnesses?.members.length ?? 0) > 0;

@@ -1,8 +1,12 @@
 /** Computes the slots of a command's keys, and checks that they share a slot or shard. */
+import { haveSameBytes } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import { slotForClients, slotOfChannel } from '../slots.ts';
 import { refuse } from '../admission/refuse.ts';
+
+const FEW_KEYS = 64;
+const [OPEN, CLOSE] = [0x7b, 0x7d];
 
 /** The slot of the key, or channel, in this argument. */
 export function slotAt(call: Call, { isOfChannels }: Command, index: number): number {
@@ -29,10 +33,25 @@ export function sharesShard(call: Call, command: Command, shardBySlot: Int16Arra
 /** Whether the other keys of a command have this slot, too. */
 export function sharesSlot(call: Call, command: Command, slot: number): boolean {
   const keys = command.keysOf(call);
+  if (call.domain.slot >= 0 && !command.isOfChannels) return true;
+  const { bytes, starts, ends } = call;
+  const first = starts[keys.first];
+  const tagged = keys.count > FEW_KEYS ? taggedLength(call.bytesOf(keys.first)) : Infinity;
   for (let key = 1; key < keys.count; key++) {
-    if (slotAt(call, command, keys.at(key)) !== slot) return false;
+    const index = keys.at(key);
+    const start = starts[index];
+    if (ends[index] - start >= tagged && haveSameBytes(bytes, first, bytes, start, tagged))
+      continue;
+    if (slotAt(call, command, index) !== slot) return false;
   }
   return true;
+}
+
+/** The length of a key up to the end of its hash tag: keys that begin alike share its slot. */
+function taggedLength(key: Uint8Array): number {
+  const open = key.indexOf(OPEN);
+  const close = open === -1 ? -1 : key.indexOf(CLOSE, open);
+  return close > open + 1 ? close + 1 : Infinity;
 }
 
 /**

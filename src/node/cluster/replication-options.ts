@@ -66,6 +66,7 @@ export function replicationOptionsOf(
     afterReplies: (callback) => node.turn.afterReplies(callback),
     isOverloaded: () => node.turn.isOverloaded,
     isHalfWritten: (shard) => node.suspensions.isHalfWritten(shard),
+    readers: node.suspensions,
     onApplied: (domain, bytes, start, end) => node.keyInvalidated(domain, bytes, start, end),
     ...(options.replicationRules === undefined ? {} : { rules: options.replicationRules }),
   };

@@ -1,12 +1,16 @@
 /** `BITOP`: bitwise operations on strings. */
 import { writeInteger } from '../../base/resp/index.ts';
 import { copyBytes, giveBytes, POOLED_BYTES_MIN, takeAtLeast } from '../../base/runtime/index.ts';
+import { runAtomically } from '../exec/atomic-command.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
 import { combinedSize } from '../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
-import { WorkInSteps } from '../exec/work-in-steps.ts';
+import { keysFromArgument, withManySources } from '../exec/many-sources.ts';
+import { atOnce, WorkInSteps, type Work } from '../exec/work-in-steps.ts';
+import { Workspace } from '../exec/working-memory.ts';
 import { bitKernels, BLOCK_BYTES } from './bit-kernels.ts';
+import { LONG_STRING_BYTES, storeLongString } from './long-strings.ts';
 
 const OPERATIONS: ReadonlySet<string> = new Set(['and', 'or', 'xor', 'not', 'one']);
 /** Operations that compare the first source with the union of the others. */
@@ -14,19 +18,28 @@ const AGAINST_OTHERS: ReadonlySet<string> = new Set(['diff', 'diff1', 'andor']);
 
 /** Values are combined a block at a time, in these blocks of the kernels' memory. */
 const [FIRST, NEXT, OTHERS, SPARE] = [0, 1, 2, 3].map((block) => block * BLOCK_BYTES);
+/** The sources' bytes between two yields of an atomic command, and what a lookup counts as. */
+const STEP_BYTES = 2 * 1024 * 1024;
+const LOOKUP_BYTES = 1024;
 /** Beyond this count, only the parity of a source's repetitions affects the result. */
 const MENTIONS_MAX = 3;
+/** Combining more takes over 5 ms. Then the command is atomic, and can be suspended. */
+const COMBINED_AT_ONCE_BYTES = 8 * 1024 * 1024;
 
-/** The source records, 0 for a missing key. The first source stays first. */
+/** The arguments with the sources that matter. The first source stays first. */
 function sourcesOf(call: Call): number[] {
-  const first = call.string(call.read(3));
-  const mentions = new Map<number, number>();
+  call.string(call.read(3));
+  const mentions = new Map<number, { readonly index: number; count: number }>();
   for (let index = 4; index < call.count; index++) {
     const ref = call.string(call.read(index));
-    const count = (mentions.get(ref) ?? 0) + 1;
-    mentions.set(ref, count > MENTIONS_MAX ? count - 2 : count);
+    const mention = mentions.get(ref) ?? { index, count: 0 };
+    mention.count += mention.count === MENTIONS_MAX ? -1 : 1;
+    mentions.set(ref, mention);
   }
-  return [first, ...[...mentions].flatMap(([ref, count]) => Array<number>(count).fill(ref))];
+  return [
+    3,
+    ...[...mentions.values()].flatMap(({ index, count }) => Array<number>(count).fill(index)),
+  ];
 }
 
 /** Adds one source. `OTHERS` holds the other sources' bits, or for `ONE` those seen twice. */
@@ -56,16 +69,25 @@ function conclude(operation: string, length: number): number {
   return FIRST;
 }
 
-/** Writes `total` bytes of `result` within one turn. Shorter values count as zero-padded. */
+/**
+ * Writes `total` bytes of `result`. Shorter values count as zero-padded.
+ *
+ * @param saved holds the blocks in progress while other clients may run; undefined if none can
+ */
 function* combine(
-  { engine: { arena } }: Call,
+  call: Call,
   operation: string,
   [first, ...rest]: readonly number[],
   result: Uint8Array,
   total: number,
-): Generator<undefined, void> {
+  saved: Uint8Array | undefined,
+): Work {
+  const { arena } = call.engine;
   const { bytes } = bitKernels();
-  const load = (ref: number, from: number, block: number, length: number): void => {
+  let loadedBytes = 0;
+  const load = (index: number, from: number, block: number, length: number): void => {
+    const ref = call.find(index);
+    loadedBytes += length + LOOKUP_BYTES;
     const count = ref === 0 ? 0 : Math.min(length, Math.max(0, arena.valueLength(ref) - from));
     if (count > 0) copyBytes(arena.octets(ref), arena.valueStart(ref) + from, bytes, block, count);
     if (count < length) bytes.fill(0, block + count, block + length);
@@ -74,12 +96,19 @@ function* combine(
     const length = Math.min(BLOCK_BYTES, total - at);
     load(first, at, FIRST, length);
     bytes.fill(operation === 'not' ? 0xff : 0, OTHERS, OTHERS + length);
-    for (const ref of rest) {
-      load(ref, at, NEXT, length);
+    for (const index of rest) {
+      load(index, at, NEXT, length);
       fold(operation, length);
+      if (saved !== undefined && loadedBytes < STEP_BYTES) continue;
+      saved?.set(bytes.subarray(FIRST, SPARE));
       yield;
+      if (saved !== undefined) bytes.set(saved, FIRST);
+      loadedBytes = 0;
     }
     copyBytes(bytes, conclude(operation, length), result, at, length);
+    if (loadedBytes < STEP_BYTES) continue;
+    yield;
+    loadedBytes = 0;
   }
 }
 
@@ -101,18 +130,52 @@ function bitop(call: Call, node: NodeParts): void {
   }
   const { arena } = call.engine;
   const sources = sourcesOf(call);
-  const length = sources.reduce((most, ref) => Math.max(most, ref && arena.valueLength(ref)), 0);
+  const length = sources
+    .map((index) => call.find(index))
+    .reduce((most, ref) => Math.max(most, ref && arena.valueLength(ref)), 0);
   const refusal = node.longCommands.memory.refusalOf(length);
   if (refusal !== undefined) {
     call.fail(refusal);
     return;
   }
+  const isLong = node.cluster !== undefined && sources.length * length > COMBINED_AT_ONCE_BYTES;
+  const work = combineAndStore(call, node, { operation, sources, length, isLong });
+  if (isLong) runAtomically(call, node, work);
+  else atOnce(work);
+}
+
+interface Plan {
+  readonly operation: string;
+  readonly sources: readonly number[];
+  readonly length: number;
+  readonly isLong: boolean;
+}
+
+function* combineAndStore(call: Call, node: NodeParts, plan: Plan): Work {
+  const { operation, sources, length, isLong } = plan;
+  const space = new Workspace(node.longCommands.memory);
+  if (isLong) space.reserve(length);
   const result = takeAtLeast(Math.max(length, POOLED_BYTES_MIN));
-  const work = new WorkInSteps(node, [], () => combine(call, operation, sources, result, length));
-  work.isAtOnce = work.holdsRecords = true;
-  node.longCommands.start(call, work);
-  if (!call.failed) storeResult(call, result, length);
-  giveBytes(result);
+  const saved = isLong ? new Uint8Array(SPARE - FIRST) : undefined;
+  const work = new WorkInSteps(node, [], () =>
+    combine(call, operation, sources, result, length, saved),
+  );
+  work.isAtOnce = true;
+  work.holdsRecords = !isLong;
+  try {
+    node.longCommands.start(call, work);
+    yield;
+    if (work.failure !== undefined) return;
+    if (!isLong || length <= LONG_STRING_BYTES) storeResult(call, result, length);
+    else if (
+      call.fitsLimits(2, length) &&
+      (yield* storeLongString(call, node, 2, result.subarray(0, length), 0))
+    )
+      writeInteger(call.out, length);
+  } finally {
+    space.end();
+    giveBytes(result);
+  }
 }
 
 function storeResult(call: Call, result: Uint8Array, length: number): void {
@@ -146,6 +209,6 @@ export const BIT_OPERATION_COMMANDS: readonly NodeCommand[] = [
     syntax: '<AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE> destkey key [key ...]',
     mayBeSlow: true,
     extraBytesOf: (call) => combinedSize(call, 'max', 3),
-    run: bitop,
+    run: withManySources(bitop, keysFromArgument(3)),
   },
 ];

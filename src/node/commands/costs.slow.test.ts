@@ -21,9 +21,8 @@ const LIMITED_BYTES_MAX = 320 * 1024;
 /** At this cost per clock read, a step ends after two units of work, and a slice after two steps. */
 const TICK_US = 1000;
 
-/** These look up all their source keys in one turn. `RENAME` visits a value only up to 64 KiB. */
-const AT_ONCE =
-  /^rename,|^([sz](inter|union|diff)(store)?|bitop|pfcount|pfmerge), \S+ many arguments/;
+/** `RENAME` visits a value only up to 64 KiB. A transaction estimates a result's size at once. */
+const AT_ONCE = /^rename,|^([sz](inter|union|diff)store|bitop), \S+ many arguments, in a/;
 
 class CostWorld extends NodeWorld {
   visitsMax = 0;
@@ -110,7 +109,7 @@ test.each([...costCases(SIZE, SIZE)])(
         if (each.shape === 'limited' && memory.bytesPeak > LIMITED_BYTES_MAX)
           report(`${memory.bytesPeak} bytes`);
         const isStalling = visitsMax > Math.max(VISITS_A_TURN_MAX, visitsTotal / 2);
-        if (isStalling && !AT_ONCE.test(each.title))
+        if (isStalling && !AT_ONCE.test(`${each.title}, ${way}`))
           report(`${visitsMax} of ${visitsTotal} visits in one turn`);
       }
     }

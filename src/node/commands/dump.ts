@@ -17,6 +17,7 @@ import { Workspace } from '../exec/working-memory.ts';
 import { BAD_CHECKSUM, restoreCollection, whyNotRestored } from './collections/restoring.ts';
 import { replyDump } from './collections/whole.ts';
 import { longestValueOf, PAYLOAD } from './dump-limits.ts';
+import { LONG_STRING_BYTES, storeLongString } from './long-strings.ts';
 import { restoreStream, workingBytesOf } from './streams/dumps.ts';
 import { ERRORS } from '../exec/errors.ts';
 import { INT64_MAX, parseInt64, parseInteger } from '../exec/numbers.ts';
@@ -140,7 +141,7 @@ function* restoreOther(call: Call, node: NodeParts, deadlineMs: number): Work {
   try {
     space.reserve(workingBytesFor(size));
     if (size.kind === 'stream') yield* restoreStream(call, node, size, deadlineMs);
-    else storeString(call, yield* readOther(payload, call.valueBytesMax), deadlineMs);
+    else yield* storeString(call, node, yield* readOther(payload, call.valueBytesMax), deadlineMs);
   } finally {
     space.end();
   }
@@ -170,7 +171,7 @@ function problemOf(
   return longCommands.memory.refusalOf(workingBytesFor(size));
 }
 
-function storeString(call: Call, restored: Restored, deadlineMs: number): void {
+function* storeString(call: Call, node: NodeParts, restored: Restored, deadlineMs: number): Work {
   const problem = whyNotRestored(restored);
   if (problem !== undefined) {
     call.fail(problem);
@@ -180,7 +181,9 @@ function storeString(call: Call, restored: Restored, deadlineMs: number): void {
     call.ok();
   } else if (restored.kind === 'string' && call.fitsLimits(1, restored.bytes.length)) {
     const { bytes } = restored;
-    if (call.store(1, bytes, 0, bytes.length, deadlineMs)) call.ok();
+    if (bytes.length > LONG_STRING_BYTES) {
+      if (yield* storeLongString(call, node, 1, bytes, deadlineMs)) call.ok();
+    } else if (call.store(1, bytes, 0, bytes.length, deadlineMs)) call.ok();
     else call.fail(ERRORS.outOfMemory);
   }
 }

@@ -26,6 +26,8 @@ import { typeNameOf } from './collections/types.ts';
 import {
   copyCollection,
   copyInSteps,
+  copyPartsInSteps,
+  hasManyParts,
   isCopiedInSteps,
   renameCollection,
 } from './collections/whole.ts';
@@ -153,6 +155,7 @@ function copy(call: Call, node: NodeParts): void {
   call.domain = target;
   if (ref === 0 || (!replaces && call.find(2) !== 0)) writeEncoded(call.out, REPLIES.zero);
   else if (isCopiedInSteps(call, node, ref)) copyInSteps(call, node, ref, 2);
+  else if (hasManyParts(call, ref)) copyPartsInSteps(call, node, ref);
   else if (duplicate(call, node, ref)) writeEncoded(call.out, REPLIES.one);
 }
 

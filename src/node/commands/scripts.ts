@@ -1,5 +1,5 @@
 /** `EVAL`, `EVALSHA` and `SCRIPT`. */
-import { writeArrayHeader, writeBulkText, writeInteger } from '../../base/resp/index.ts';
+import { writeArrayHeader, writeInteger } from '../../base/resp/index.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
 import { parseInteger } from '../exec/numbers.ts';
@@ -58,8 +58,7 @@ export function runScript(
 }
 
 function load(call: Call, node: NodeParts): void {
-  const script = node.scripts.load(call, 2);
-  if (script !== undefined) writeBulkText(call.out, script.sha);
+  node.scripts.load(call, 2);
 }
 
 function exists(call: Call, node: NodeParts): void {

@@ -15,6 +15,7 @@ import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { deadlineFrom, type DeadlineUnit } from './options/deadline.ts';
 import { holds } from './options/value-conditions.ts';
 import { isUnit, parseValueOptions, type ValueOptions } from './options/value-options.ts';
+import { LONG_STRING_BYTES, setLongString } from './long-strings.ts';
 import { fitsReply } from './collections/reply-sizes.ts';
 
 const group = 'string';
@@ -58,13 +59,19 @@ function get(call: Call): void {
 
 function set(call: Call, node: NodeParts): void {
   if (call.count === 3) {
-    if (call.storeArgument(1, 2, 0)) call.ok();
+    setArgument(call, node, 2, 0);
     return;
   }
   const options = parseValueOptions(call, 3, 'set');
   if (options === undefined) return;
   const deadlineMs = isUnit(options.ttl) ? deadlineFrom(call, options.timeIndex, options.ttl) : 0;
   if (!Number.isNaN(deadlineMs)) setWith(call, node, options, deadlineMs);
+}
+
+/** Stores an argument at key 1, and replies. */
+function setArgument(call: Call, node: NodeParts, at: number, deadlineMs: number): void {
+  if (call.length(at) > LONG_STRING_BYTES) setLongString(call, node, at, deadlineMs);
+  else if (call.storeArgument(1, at, deadlineMs)) call.ok();
 }
 
 function setWith(call: Call, node: NodeParts, options: ValueOptions, deadlineMs: number): void {
@@ -82,8 +89,8 @@ function setWith(call: Call, node: NodeParts, options: ValueOptions, deadlineMs:
   const keepsTtl = options.ttl === 'keepttl' && old !== 0;
   const deadline = keepsTtl ? call.engine.arena.deadline(old) : deadlineMs;
   // On failure, the error replaces the old value in the reply.
-  if (!call.storeArgument(1, 2, deadline, replyStart)) return;
-  if (!options.repliesOld) call.ok();
+  if (options.repliesOld) call.storeArgument(1, 2, deadline, replyStart);
+  else setArgument(call, node, 2, deadline);
 }
 
 /** Whether `NX` or `XX` prevents the write. */
@@ -99,10 +106,9 @@ function setnx(call: Call): void {
   }
 }
 
-function setWithDeadline(call: Call, unit: DeadlineUnit): void {
+function setWithDeadline(call: Call, node: NodeParts, unit: DeadlineUnit): void {
   const deadlineMs = deadlineFrom(call, 2, unit);
-  if (Number.isNaN(deadlineMs) || !call.storeArgument(1, 3, deadlineMs)) return;
-  call.ok();
+  if (!Number.isNaN(deadlineMs)) setArgument(call, node, 3, deadlineMs);
 }
 
 function getset(call: Call, node: NodeParts): void {
@@ -220,7 +226,7 @@ export const STRING_COMMANDS: readonly NodeCommand[] = [
     syntax: 'key seconds value',
     isBatchable: (request) => isValidTime(request, 2),
     setsExpiry: () => true,
-    run: (call) => setWithDeadline(call, 'ex'),
+    run: (call, node) => setWithDeadline(call, node, 'ex'),
   },
   {
     name: 'psetex',
@@ -235,7 +241,7 @@ export const STRING_COMMANDS: readonly NodeCommand[] = [
     syntax: 'key milliseconds value',
     isBatchable: (request) => isValidTime(request, 2),
     setsExpiry: () => true,
-    run: (call) => setWithDeadline(call, 'px'),
+    run: (call, node) => setWithDeadline(call, node, 'px'),
   },
   {
     name: 'getset',

@@ -30,7 +30,9 @@ export function runAtomically(call: Call, node: NodeParts, work: Work): void {
     call.fail(text);
   };
   const resume = (): void => {
+    const { failed } = call;
     request.restore(call);
+    call.failed = failed;
     advance();
   };
   /** Returns what continues the work, if it is suspended. */

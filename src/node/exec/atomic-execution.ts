@@ -9,13 +9,12 @@
  */
 import { DEFAULT_TENANT, type InterruptionCause } from '../../model/index.ts';
 import { writeArrayHeader } from '../../base/resp/index.ts';
-import type { Runtime } from '../../base/runtime/index.ts';
+import { Continuations, type Runtime } from '../../base/runtime/index.ts';
 import type { Call } from './call.ts';
 import type { Session } from '../connection/session.ts';
 import { isRefusal } from '../admission/guardrails/request-rules.ts';
 import type { StreamWriter } from '../replication/stream-writer.ts';
 import type { Command } from './command.ts';
-import { Continuations } from './continuations.ts';
 import { abortedBy, ERRORS, replyTooLong } from './errors.ts';
 import { HeldMessages } from './held-messages.ts';
 import { Interruptions } from './interruptions.ts';

@@ -112,7 +112,7 @@ export class LongCommands {
     const { clock } = this.#node.runtime;
     const startUs = clock.monotonicUs();
     if (work.step()) {
-      replyAtOnce(call, work);
+      this.#reply(call, work);
       return;
     }
     if (this.#node.atomic.isRunning) {
@@ -154,18 +154,43 @@ export class LongCommands {
         return;
       }
     } while (!work.step());
-    replyAtOnce(call, work);
+    this.#reply(call, work);
+  }
+
+  #reply(call: Call, work: LongCommand): void {
+    if (work.failure !== undefined) {
+      call.fail(work.failure);
+      return;
+    }
+    const replyStart = call.out.length;
+    work.reply(call.out);
+    if (work.replyMore !== undefined) this.#replyInParts(call, work, replyStart);
+  }
+
+  /** A transaction or script may be suspended between the parts. */
+  #replyInParts(call: Call, work: LongCommand, replyStart: number): void {
+    const { atomic } = this.#node;
+    while (work.replyMore?.(call.out) === false) {
+      if (!atomic.isRunning || work.holdsRecords === true) continue;
+      atomic.budget.readClock();
+      if (!atomic.isPauseDue(call)) continue;
+      this.#continueLater(call, work, replyStart, () => this.#replyInParts(call, work, replyStart));
+      return;
+    }
   }
 
   #suspend(call: Call, work: LongCommand): void {
-    const request = new SavedRequest();
-    const replyStart = call.out.length;
-    request.save(call);
     work.pause?.();
+    this.#continueLater(call, work, call.out.length, () => this.#runAtomically(call, work));
+  }
+
+  #continueLater(call: Call, work: LongCommand, replyStart: number, rest: () => void): void {
+    const request = new SavedRequest();
+    request.save(call);
     this.#node.atomic.rest.add(() => {
       request.restore(call);
       try {
-        this.#runAtomically(call, work);
+        rest();
       } catch (error) {
         call.out.length = replyStart;
         call.fail((work.failure = failureOf(error, call.command, this.#node.runtime.log)));
@@ -334,14 +359,4 @@ export class LongCommands {
     });
     return isDone;
   }
-}
-
-function replyAtOnce(call: Call, work: LongCommand): void {
-  if (work.failure !== undefined) {
-    call.fail(work.failure);
-    return;
-  }
-  work.reply(call.out);
-  let isDone = work.replyMore === undefined;
-  while (!isDone) isDone = work.replyMore?.(call.out) ?? true;
 }

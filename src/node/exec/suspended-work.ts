@@ -4,14 +4,15 @@
  */
 import type { ShardId } from '../../model/index.ts';
 import type { Engine } from '../../engine/index.ts';
-import { invariant, OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
+import { giveBytes, invariant, OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
 import type { KnownUser } from '../admission/access/index.ts';
 import type { NamespaceRules } from '../admission/guardrails/namespace-rules.ts';
-import type { Routing } from '../cluster/routing.ts';
+import { SHARD_ROLE, type Routing } from '../cluster/routing.ts';
 import type { Session } from '../connection/session.ts';
 import type { SlowRequest } from '../observability/slow-log.ts';
 import { describeRequest } from '../observability/slow-request.ts';
 import type { AtomicEffects } from '../replication/atomic-effects.ts';
+import type { Replication } from '../replication/index.ts';
 import type { StreamWriter } from '../replication/stream-writer.ts';
 import type { NamespaceState } from '../tenants/tenants.ts';
 import type { AtomicExecution } from './atomic-execution.ts';
@@ -32,7 +33,9 @@ export interface SuspendedWorkHost {
     | {
         isOpen: boolean;
         readonly routing: Pick<Routing, 'shardRoleOf' | 'shardBySlot'>;
-        readonly replication: { readonly writer: Pick<StreamWriter, 'exchangeBlock' | 'pump'> };
+        readonly replication: Pick<Replication, 'ofSlot'> & {
+          readonly writer: Pick<StreamWriter, 'exchangeBlock' | 'pump'>;
+        };
       }
     | undefined;
   beginBatch(): void;
@@ -55,12 +58,15 @@ interface Context {
 }
 
 const OUTPUT_BYTES = 1024;
+const REPLY_PART_BYTES = 512 * 1024;
 const LONG_SLICE_US = 5000;
 
 export class SuspendedWork {
   readonly session: Session;
   readonly namespace: NamespaceState;
   readonly atomic: AtomicExecution;
+  /** Whether it reads a replica. */
+  readonly isOnReplica: boolean;
   isDone = false;
   /** As of the end of the last slice. */
   hasWritten = false;
@@ -75,6 +81,7 @@ export class SuspendedWork {
   readonly #replyStart: number;
   #context: Context;
   #tookUs: number;
+  #replyBytesSent = 0;
 
   constructor(node: SuspendedWorkHost, call: Call, replyStart: number) {
     const { session, command } = call;
@@ -84,6 +91,9 @@ export class SuspendedWork {
     this.session = session;
     this.namespace = namespace;
     this.atomic = atomic;
+    const { slot } = atomic;
+    this.isOnReplica =
+      slot !== undefined && node.cluster?.routing.shardRoleOf(slot) === SHARD_ROLE.replica;
     this.#node = node;
     this.#call = call;
     this.#command = command;
@@ -104,6 +114,11 @@ export class SuspendedWork {
     session.beginReply();
   }
 
+  /** The slot of all its changes; undefined if they may be in several. */
+  get onlySlot(): number | undefined {
+    return this.#context.block?.hasRemovals === true ? undefined : this.atomic.slot;
+  }
+
   uses(shard: ShardId): boolean {
     const { slot } = this.atomic;
     return slot === undefined || this.#node.cluster?.routing.shardBySlot[slot] === shard;
@@ -121,6 +136,9 @@ export class SuspendedWork {
     const { clock } = node.runtime;
     node.beginBatch();
     const startUs = clock.monotonicUs();
+    const held =
+      atomic.slot === undefined ? undefined : node.cluster?.replication.ofSlot(atomic.slot);
+    if (held !== undefined) this.#context.block?.followSplit(held);
     const outside = this.#switchTo(this.#context);
     node.out.exchange(this.#out);
     this.#setLocked(false);
@@ -138,6 +156,7 @@ export class SuspendedWork {
     else this.#pause();
     node.out.exchange(this.#out);
     this.#context = this.#switchTo(outside);
+    if (atomic.isRunning) this.#context.block?.encodeEarly();
     this.#tookUs += clock.monotonicUs() - startUs;
     return this.isDone;
   }
@@ -163,14 +182,24 @@ export class SuspendedWork {
     this.#node.admission.complete(this.#call, this.#command, this.#replyStart);
   }
 
-  /** Sends the reply of work that has ended. Its client stays blocked. */
-  reply(): void {
+  /**
+   * Sends the next part of the reply of work that has ended, and returns whether it was the last. Its
+   * client stays blocked.
+   */
+  replySome(): boolean {
     const { session } = this;
     const { bytes, length } = this.#out;
-    this.#node.took(this.#command, this.#tookUs, () => this.#request);
-    session.respond((out) => out.append(bytes, this.#replyStart, length));
+    const start = this.#replyStart + this.#replyBytesSent;
+    const end = Math.min(length, start + REPLY_PART_BYTES);
+    if (this.#replyBytesSent === 0)
+      this.#node.took(this.#command, this.#tookUs, () => this.#request);
+    this.#replyBytesSent += end - start;
+    session.respond((out) => out.append(bytes, start, end));
+    if (end < length && !session.closed) return false;
     this.#node.tracking.commandDone(session);
     session.endReply();
+    if (length > REPLY_PART_BYTES) giveBytes(bytes);
+    return true;
   }
 
   #setLocked(isLocked: boolean): void {

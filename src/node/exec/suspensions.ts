@@ -18,7 +18,9 @@
  *   to the shard go first, which is safe because they share no key. The reply then waits for
  *   replicas and the lease like any other.
  * - **A full sync** reads records, so it pauses while its shard has such changes.
+ * - **On a replica** the stream waits before it changes the namespace: see `replication/long-frame.ts`.
  * - **A switchover, a move or a shutdown** goes ahead only once the work has ended.
+ * - **A split** leaves it running if all its changes are in one slot. They go to that slot's new shard.
  * - **A demotion or a fence** cannot wait, and there is no rollback. The
  *   work first runs to its end without a pause, as if it had never been suspended. If the node
  *   crashes instead, replicas have none of it.
@@ -27,10 +29,10 @@
  * - **`SCRIPT KILL`** aborts it if it has not written.
  * - **Other work** has its own `AtomicExecution`, `Call` and Lua machine, and may be suspended too.
  *
- * Not suspended: work on a standalone node, which has no other tenant and no heartbeats, and reads
- * on a replica, whose data the stream changes.
+ * Not suspended: work on a standalone node, which has no other tenant and no heartbeats.
  */
 import type { ShardId } from '../../model/index.ts';
+import type { Domain } from '../../engine/index.ts';
 import { SHARD_ROLE } from '../cluster/routing.ts';
 import type { Session } from '../connection/session.ts';
 import type { NamespaceState } from '../tenants/tenants.ts';
@@ -87,7 +89,8 @@ export class Suspensions {
     const { cluster, proxyHook } = this.#node;
     if (cluster === undefined || proxyHook !== undefined || this.#isStopped) return false;
     if (namespace === undefined || this.#works.has(namespace)) return false;
-    return slot === undefined || cluster.routing.shardRoleOf(slot) === SHARD_ROLE.primary;
+    const role = slot === undefined ? SHARD_ROLE.primary : cluster.routing.shardRoleOf(slot);
+    return role === SHARD_ROLE.primary || role === SHARD_ROLE.replica;
   }
 
   /**
@@ -123,11 +126,7 @@ export class Suspensions {
     this.#works.delete(namespace);
     this.isUsed = this.#works.size > 0;
     // Not at once: a map that has forced it to end decides whether the reply may be sent.
-    node.turn.afterReplies(() => {
-      work.reply();
-      if (work.isAbandoned) node.forget(session);
-      this.#resumeLater(namespace, session, 'steps');
-    });
+    node.turn.afterReplies(() => this.#reply(work));
     if (!this.isUsed && this.#whenStopped !== undefined) node.turn.afterReplies(this.#whenStopped);
     node.waiting.unlocked();
     if (!session.domain.isLeaving) node.serveWaiting();
@@ -138,6 +137,17 @@ export class Suspensions {
       const own = client.namespace ?? namespace;
       if (!this.#works.has(own)) this.#resumeLater(own, client, 'namespace');
     }
+  }
+
+  #reply(work: SuspendedWork): void {
+    const { session, namespace } = work;
+    while (!work.replySome()) {
+      if (this.#isStopped) continue;
+      this.#node.turn.schedule(namespace, () => this.#reply(work));
+      return;
+    }
+    if (work.isAbandoned) this.#node.forget(session);
+    this.#resumeLater(namespace, session, 'steps');
   }
 
   #resumeLater(namespace: NamespaceState, client: Session, reason: 'namespace' | 'steps'): void {
@@ -197,6 +207,20 @@ export class Suspensions {
     return this.isUsed && this.#using(shard).some((it) => it.hasWritten || it.atomic.isStoring);
   }
 
+  /** The domains that suspended work reads in this node's replica of the shard. */
+  readIn(shard: ShardId): Domain[] {
+    const readers = this.#using(shard).filter(({ isOnReplica }) => isOnReplica);
+    return readers.flatMap(({ namespace }) => [...namespace.databases.values()]);
+  }
+
+  /** Runs the work that reads a replica of any of these shards to its end, now. */
+  finishReads(shards: Iterable<ShardId>): void {
+    if (!this.isUsed) return;
+    for (const shard of shards) {
+      for (const work of this.#using(shard)) if (work.isOnReplica) this.#finish(work);
+    }
+  }
+
   #using(shard: ShardId): SuspendedWork[] {
     return [...this.#works.values()].filter((work) => work.uses(shard));
   }
@@ -220,10 +244,17 @@ export class Suspensions {
     }
   }
 
-  /** Runs the work that uses any of these shards to its end, now. */
-  finishOn(shards: readonly ShardId[]): void {
+  /**
+   * Runs the work that uses any of these shards to its end, now.
+   *
+   * @param isOnlySplit whether this node goes on leading the slot, in a part of its shard
+   */
+  finishOn(shards: readonly ShardId[], isOnlySplit?: (slot: number) => boolean): void {
     if (!this.isUsed) return;
-    for (const shard of shards) for (const work of this.#using(shard)) this.#finish(work);
+    for (const work of shards.flatMap((shard) => this.#using(shard))) {
+      const slot = work.onlySlot;
+      if (slot === undefined || isOnlySplit?.(slot) !== true) this.#finish(work);
+    }
   }
 
   /** Aborts the work of deleted namespaces. */

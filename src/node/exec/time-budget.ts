@@ -68,6 +68,11 @@ export class TimeBudget {
     return this.checkedAtUs - this.#sliceStartUs >= SLICE_US;
   }
 
+  /** Updates `isSliceOver`, for work that must not be stopped. */
+  readClock(): void {
+    this.checkedAtUs = this.#node.runtime.clock.monotonicUs();
+  }
+
   /** Until `resume`, the starting points are relative to the counters. */
   pause(): void {
     this.#read(this.#node.runtime.clock.monotonicUs());

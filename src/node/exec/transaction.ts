@@ -221,6 +221,7 @@ function keysFit(call: Call, command: Command): boolean {
   if (!command.changesKeys) return true;
   const keys = command.keysOf(call);
   for (let key = 0; key < keys.count; key++) {
+    if (call.isWithinLimits(keys.at(key), 0)) continue;
     const isCreated = command.mayCreate(keys.accessAt(key, call));
     if (isCreated && !call.fitsLimits(keys.at(key), 0)) return false;
   }

@@ -110,6 +110,8 @@ export class WorkInSteps implements LongCommand {
   }
 
   reply(out: OutputBuffer): void {
+    // All parts go to this buffer, and growing it would copy them again.
+    if (!this.isLong) out.reserve(this.#reply.head.length + this.#reply.bytes);
     this.#reply.begin(out);
   }
 

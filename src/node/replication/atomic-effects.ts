@@ -3,8 +3,12 @@
  * frame never ends within a block, and a follower shows none of a frame until it has applied all of
  * it. So no client sees half a transaction, even after a failover.
  *
- * Only each key's final state is written. The exception is a large collection that is renamed or
- * copied: followers replay that operation, so its earlier changes are written first.
+ * Usually only each key's final state is written. There are two exceptions:
+ *
+ * - Followers replay the renaming or copying of a large collection, so its earlier changes are
+ *   written first.
+ * - Suspended work that changes very many keys or elements writes them between its slices, and again if they
+ *   change again. Keeping a million changes on the heap would cause long garbage collections.
  *
  * A large block is encoded in steps, and long edits of a collection become several effects, so that
  * a follower can apply it in steps too.
@@ -13,10 +17,11 @@
  */
 import { REPLICATED_VALUE_BYTES_MAX } from '../../model/index.ts';
 import { replacesWhole, isOfOther, JournalReader, type Domain } from '../../engine/index.ts';
-import { OutputBuffer } from '../../base/runtime/index.ts';
+import { invariant, OutputBuffer } from '../../base/runtime/index.ts';
 import { ChangedKeys, type ChangedKey } from './changed-keys.ts';
-import { appendEdit, appendRecord, appendRemoval } from './effects.ts';
+import { appendEdit, appendRecord, appendRecordHead, appendRemoval } from './effects.ts';
 import type { HeldShard } from './held-shard.ts';
+import { LongBlock } from './long-block.ts';
 import type { KeySpaces } from './shard-records.ts';
 import type { Ranges } from './string-patches.ts';
 
@@ -24,14 +29,23 @@ export interface BlockWriter {
   /** Called with the edits of the collection in a record, before they enter the stream. */
   edited(held: HeldShard, domain: Domain, ref: number, edits: OutputBuffer): void;
   /** `effects` is undefined if they exceed the frame limit: followers need a full sync. */
-  writeBlock(held: HeldShard, effects: OutputBuffer | undefined): void;
+  writeBlock(held: HeldShard, effects: OutputBuffer | LongBlock | undefined): void;
 }
 
 interface ChangedShard {
   readonly changed: ChangedKeys;
+  /** The encoded effects: those in `earlier`, then those in `effects`. */
+  earlier: LongBlock | undefined;
   readonly effects: OutputBuffer;
-  /** How many of the keys are in `effects` with their final state. */
+  /** How many of the keys are encoded with their final state. */
   encoded: number;
+  /** How much of the next key's value is encoded, if that is a long string. */
+  valueBytes: number;
+  /** The edits noted since `encodeEarly` has last run. */
+  editBytes: number;
+  /** How many keys `encodeEarly` has last kept, and the size at which it stops. */
+  kept: number;
+  earlyBytesMax: number;
 }
 
 /** The limit for one transaction or script: a follower would reject a larger frame. */
@@ -43,6 +57,10 @@ const PIECE_BYTES = 8 * 1024;
 /** The limits of one step of encoding. */
 const STEP_BYTES = 256 * 1024;
 const STEP_KEYS = 1024;
+/** `encodeEarly` waits for this many keys or a step of edits, and skips larger changes. */
+const EARLY_KEYS = 512;
+const EARLY_STRING_BYTES_MAX = 1024;
+const EARLY_EDITS_BYTES_MAX = 8 * STEP_BYTES;
 const EDITS_BYTES = 64;
 const EFFECTS_BYTES = 1024;
 const EFFECTS_BYTES_KEPT = 256 * 1024;
@@ -50,6 +68,8 @@ const SHARDS_KEPT = 2;
 const NO_EDITS = new OutputBuffer(0);
 
 export class AtomicEffects {
+  /** Whether it has evictions or expiries, which may be in any slot of a shard. */
+  hasRemovals = false;
   readonly #held: HeldShard[] = [];
   /** In the order of `#held`, followed by spare ones. */
   readonly #shards: ChangedShard[] = [];
@@ -61,6 +81,14 @@ export class AtomicEffects {
   constructor(spaces: KeySpaces, writer: BlockWriter) {
     this.#spaces = spaces;
     this.#writer = writer;
+  }
+
+  /** Moves the changes of a shard that was split to this part of it, which has all their keys. */
+  followSplit(part: HeldShard): void {
+    const at = this.#held.findIndex(
+      (held) => held.parts.length > 0 && held.hasSlot(part.slotFirst),
+    );
+    if (at !== -1) this.#held[at] = part;
   }
 
   /** Whether it has a key of this domain in this shard. */
@@ -104,6 +132,7 @@ export class AtomicEffects {
     }
     if (edits === undefined) return;
     if (!isOther) {
+      shard.editBytes += edits.length;
       addEdits(key, edits);
       return;
     }
@@ -117,6 +146,40 @@ export class AtomicEffects {
   }
 
   /**
+   * Encodes and forgets the small changes, if there are many. Call it between two commands, or edits.
+   * Keys that change again and again would make the block grow, so it stops at twice the size of the data.
+   */
+  encodeEarly(): void {
+    for (const [at, held] of this.#held.entries()) {
+      const shard = this.#shards[at];
+      const { changed } = shard;
+      const dataBytes = Math.min(2 * changed.domainBytes, BLOCK_BYTES_MAX / 2);
+      shard.earlyBytesMax = Math.max(shard.earlyBytesMax, dataBytes);
+      const isDue =
+        changed.count >= 2 * shard.kept + EARLY_KEYS ||
+        shard.editBytes >= STEP_BYTES + shard.kept * EDITS_BYTES;
+      if (!isDue || lengthOf(shard) > shard.earlyBytesMax) continue;
+      const kept: ChangedKey[] = [];
+      for (let index = 0; index < changed.count; index++) {
+        const key = changed.at(index);
+        if (this.#isSmall(changed, key)) while (!this.#write(shard, key, held));
+        else kept.push(key);
+      }
+      changed.keepOnly(kept);
+      shard.kept = kept.length;
+      shard.editBytes = 0;
+    }
+  }
+
+  #isSmall({ names }: ChangedKeys, key: ChangedKey): boolean {
+    const editBytes = key.earlier?.reduce((sum, { length }) => sum + length, 0) ?? 0;
+    if (key.isCollection) return editBytes <= EARLY_EDITS_BYTES_MAX;
+    const { engine } = this.#spaces;
+    const ref = engine.findCopy(key.domain, names, key.start, key.length);
+    return ref === 0 || engine.arena.valueLength(ref) <= EARLY_STRING_BYTES_MAX;
+  }
+
+  /**
    * Encodes the final state of some changed keys, and returns whether that was all. No key may change
    * from the first call on.
    */
@@ -124,11 +187,10 @@ export class AtomicEffects {
     let keysLeft = STEP_KEYS;
     for (let at = 0; at < this.#held.length; at++) {
       const shard = this.#shards[at];
-      const { changed, effects } = shard;
-      const end = effects.length + STEP_BYTES;
-      if (shard.encoded < changed.count) effects.leap();
+      const { changed } = shard;
+      const end = lengthOf(shard) + STEP_BYTES;
       while (shard.encoded < changed.count) {
-        if (keysLeft-- === 0 || effects.length > end) return false;
+        if (keysLeft-- === 0 || lengthOf(shard) > end) return false;
         if (this.#write(shard, changed.at(shard.encoded), this.#held[at])) shard.encoded++;
       }
     }
@@ -140,11 +202,9 @@ export class AtomicEffects {
     try {
       while (!this.encodeSome());
       for (let at = 0; at < this.#held.length; at++) {
-        const { effects } = this.#shards[at];
-        this.#writer.writeBlock(
-          this.#held[at],
-          effects.length > BLOCK_BYTES_MAX ? undefined : effects,
-        );
+        const shard = this.#shards[at];
+        const all = shard.earlier === undefined ? shard.effects : spill(shard);
+        this.#writer.writeBlock(this.#held[at], all.length > BLOCK_BYTES_MAX ? undefined : all);
       }
     } finally {
       this.clear();
@@ -152,11 +212,14 @@ export class AtomicEffects {
   }
 
   clear(): void {
+    this.hasRemovals = false;
     while (this.#held.pop() !== undefined) {
       const shard = this.#shards[this.#held.length];
       shard.changed.clear();
       shard.effects.clear();
-      shard.encoded = 0;
+      shard.earlier?.release();
+      shard.earlier = undefined;
+      shard.encoded = shard.valueBytes = shard.editBytes = shard.kept = shard.earlyBytesMax = 0;
     }
     if (this.#shards.length > SHARDS_KEPT) this.#shards.length = SHARDS_KEPT;
   }
@@ -167,26 +230,30 @@ export class AtomicEffects {
     return (this.#shards[at] ??= {
       changed: new ChangedKeys(this.#spaces.engine.hash),
       effects: new OutputBuffer(EFFECTS_BYTES, EFFECTS_BYTES_KEPT),
+      earlier: undefined,
       encoded: 0,
+      valueBytes: 0,
+      editBytes: 0,
+      kept: 0,
+      earlyBytesMax: 0,
     });
   }
 
   /**
-   * Appends an effect with the key's current state, or with the next piece of its edits. Returns
+   * Appends an effect with the key's current state, or with the next piece of its edits or value. Returns
    * whether it was the last.
    *
    * @param held if given, the edits are reported
    */
-  #write(
-    { changed, effects }: ChangedShard,
-    key: ChangedKey,
-    held: HeldShard | undefined,
-  ): boolean {
-    if (effects.length > BLOCK_BYTES_MAX) return true;
+  #write(shard: ChangedShard, key: ChangedKey, held: HeldShard | undefined): boolean {
+    if (lengthOf(shard) > BLOCK_BYTES_MAX) return true;
+    const { changed, effects } = shard;
+    if (effects.length > STEP_BYTES) spill(shard);
     const { engine } = this.#spaces;
     const { domain, start, length } = key;
     const ref = engine.findCopy(domain, changed.names, start, length);
     const namespace = this.#spaces.numberOf(domain);
+    invariant(ref !== 0 || shard.valueBytes === 0, 'a string was removed while it was encoded');
     if (ref === 0) {
       appendRemoval(effects, namespace, changed.names.subarray(start, start + length));
     } else if (key.isCollection) {
@@ -196,10 +263,22 @@ export class AtomicEffects {
       appendEdit(effects, namespace, engine.arena, ref, edits);
       edits.length = 0;
       return piece === undefined;
+    } else if (key.ranges === undefined && engine.arena.valueLength(ref) > STEP_BYTES) {
+      return this.#writeLongString(shard, namespace, ref);
     } else {
       appendRecord(effects, namespace, engine.arena, ref, key.ranges);
     }
     return true;
+  }
+
+  #writeLongString(shard: ChangedShard, namespace: number, ref: number): boolean {
+    const { arena } = this.#spaces.engine;
+    if (shard.valueBytes === 0) appendRecordHead(shard.effects, namespace, arena, ref);
+    const [start, length] = [arena.valueStart(ref), arena.valueLength(ref)];
+    const end = Math.min(length, shard.valueBytes + STEP_BYTES);
+    spill(shard).append(arena.octets(ref), start + shard.valueBytes, start + end);
+    shard.valueBytes = end === length ? 0 : end;
+    return end === length;
   }
 
   /** Takes whole entries from the beginning of the key's earlier edits, if it has any. */
@@ -216,6 +295,18 @@ export class AtomicEffects {
     this.#piece.append(bytes, 0, end);
     return this.#piece;
   }
+}
+
+const lengthOf = ({ earlier, effects }: ChangedShard): number =>
+  effects.length + (earlier?.length ?? 0);
+
+/** Moves the latest effects to the earlier ones, and returns those. */
+function spill(shard: ChangedShard): LongBlock {
+  const { effects } = shard;
+  const earlier = (shard.earlier ??= new LongBlock());
+  earlier.append(effects.bytes, 0, effects.length);
+  effects.length = 0;
+  return earlier;
 }
 
 const newEdits = (): OutputBuffer => new OutputBuffer(EDITS_BYTES, PIECE_BYTES);

@@ -7,14 +7,21 @@
  * keep up are sent the chunk first, or a burst of writes would resync all of them at once.
  */
 import { copyBytes, giveBytes, invariant, takeBytes } from '../../base/runtime/index.ts';
+import { LongBlock } from './long-block.ts';
 
 const CHUNK_BYTES_MIN = 4 * 1024;
 const CHUNK_BYTES_MAX = 64 * 1024;
+/** A longer chunk is sent in pieces. */
+const LONG_BYTES = 2 * 1024 * 1024;
 const SPARE_MAX = 16;
+const NO_BYTES = new Uint8Array(0);
 
 interface Chunk {
   readonly backlog: Backlog;
+  /** Empty if the effects are only in `block`. */
   readonly bytes: Uint8Array<ArrayBuffer>;
+  /** Owns the memory of a long chunk. */
+  readonly block: LongBlock | undefined;
   /** The stream offset of its first byte. */
   readonly offset: number;
   length: number;
@@ -43,12 +50,17 @@ export class BacklogPool {
   begin(backlog: Backlog, offset: number, capacity: number): Chunk {
     const spare = capacity === CHUNK_BYTES_MAX ? this.#spare.pop() : undefined;
     const bytes = spare ?? takeBytes(capacity, capacity);
+    const block = capacity > LONG_BYTES ? LongBlock.of(bytes) : undefined;
+    return this.add(backlog, offset, bytes, block);
+  }
+
+  add(backlog: Backlog, offset: number, bytes: Chunk['bytes'], block: Chunk['block']): Chunk {
     const older = this.#newest;
-    const chunk: Chunk = { backlog, bytes, offset, length: 0, older, newer: undefined };
+    const chunk: Chunk = { backlog, bytes, block, offset, length: 0, older, newer: undefined };
     if (older === undefined) this.#oldest = chunk;
     else older.newer = chunk;
     this.#newest = chunk;
-    this.bytesUsed += capacity;
+    this.bytesUsed += (block ?? bytes).length;
     return chunk;
   }
 
@@ -63,13 +75,15 @@ export class BacklogPool {
   }
 
   /** Takes back a chunk that a backlog has dropped. */
-  release({ bytes, older, newer }: Chunk): void {
+  release({ bytes, block, older, newer }: Chunk): void {
     if (older === undefined) this.#oldest = newer;
     else older.newer = newer;
     if (newer === undefined) this.#newest = older;
     else newer.older = older;
-    this.bytesUsed -= bytes.length;
-    if (bytes.length === CHUNK_BYTES_MAX && this.#spare.length < SPARE_MAX) this.#spare.push(bytes);
+    this.bytesUsed -= (block ?? bytes).length;
+    if (block !== undefined) block.release();
+    else if (bytes.length === CHUNK_BYTES_MAX && this.#spare.length < SPARE_MAX)
+      this.#spare.push(bytes);
     else giveBytes(bytes);
   }
 }
@@ -84,6 +98,8 @@ export class Backlog {
   readBytes: Uint8Array = this.bytes;
   readStart = 0;
   readEnd = 0;
+  /** If set, that range is in this block. `readBytes` lacks it if it came from `appendBlock`. */
+  readBlock: LongBlock | undefined;
   readonly #pool: BacklogPool;
   #chunks: Chunk[] = [];
   /** The chunk being filled. */
@@ -103,7 +119,8 @@ export class Backlog {
   append(length: number): void {
     let last = this.#last;
     if (last === undefined || last.length + length > last.bytes.length) {
-      const wanted = last === undefined ? CHUNK_BYTES_MIN : last.bytes.length * 2;
+      const wanted =
+        last === undefined ? CHUNK_BYTES_MIN : Math.max(last.bytes.length * 2, CHUNK_BYTES_MIN);
       last = this.#begin(Math.max(length, Math.min(wanted, CHUNK_BYTES_MAX)));
     }
     this.bytes = last.bytes;
@@ -118,13 +135,26 @@ export class Backlog {
     copyBytes(source, start, this.bytes, this.at, end - start);
   }
 
+  /** Appends whole effects without a copy. The backlog releases the block. */
+  appendBlock(block: LongBlock): void {
+    const chunk = this.#pool.add(this, this.end, NO_BYTES, block);
+    this.#add(chunk);
+    chunk.length = block.length;
+    this.end += block.length;
+  }
+
   /** A copy of the effects from `offset` on, and of the others in their chunk. */
   copyFrom(offset: number): Backlog {
     const chunks = this.#chunks.filter((chunk) => chunk.offset + chunk.length > offset);
     const copy = new Backlog(this.#pool, chunks.at(0)?.offset ?? this.end);
     // Appending can make the pool drop and reuse the very chunks that are being read.
-    const pieces = chunks.map(({ bytes, length }) => bytes.slice(0, length));
-    for (const piece of pieces) copy.appendFrom(piece, 0, piece.length);
+    const pieces = chunks.map(
+      ({ bytes, block, length }) => block?.retain() ?? bytes.slice(0, length),
+    );
+    for (const piece of pieces) {
+      if (piece instanceof LongBlock) copy.appendBlock(piece);
+      else copy.appendFrom(piece, 0, piece.length);
+    }
     return copy;
   }
 
@@ -157,6 +187,7 @@ export class Backlog {
     }
     const chunk = chunks[low];
     this.readBytes = chunk.bytes;
+    this.readBlock = chunk.block;
     this.readStart = (offset - chunk.offset) | 0;
     this.readEnd = chunk.length;
     return true;
@@ -183,7 +214,10 @@ export class Backlog {
 
   #begin(capacity: number): Chunk {
     invariant(this.end >= this.start, 'a backlog ends before its start');
-    const chunk = this.#pool.begin(this, this.end, capacity);
+    return this.#add(this.#pool.begin(this, this.end, capacity));
+  }
+
+  #add(chunk: Chunk): Chunk {
     this.#chunks.push(chunk);
     this.#last = chunk;
     this.#pool.shrink();

@@ -46,6 +46,11 @@ export class ChangedKeys {
     return this.#keys[index];
   }
 
+  /** The memory that the domains of its keys use. */
+  get domainBytes(): number {
+    return this.#domains.reduce((sum, { bytes }) => sum + bytes, 0);
+  }
+
   hasDomain(domain: Domain): boolean {
     return this.#domains.includes(domain);
   }
@@ -87,15 +92,32 @@ export class ChangedKeys {
     return key;
   }
 
+  /** Forgets all keys but these. `hasDomain` still counts them. */
+  keepOnly(kept: readonly ChangedKey[]): void {
+    const names = this.#names.bytes.slice(0, this.#names.length);
+    const copies = kept.map((key) => ({ ...key }));
+    for (const key of kept) key.edits = undefined;
+    this.#forget();
+    this.#names.length = 0;
+    for (const { domain, start, length, isCollection, earlier, edits, ranges } of copies) {
+      const key = this.add(domain, names, start, length);
+      Object.assign(key, { isCollection, earlier, edits, ranges });
+    }
+  }
+
   clear(): void {
     if (this.#keys.length > SPARE_MAX) this.#keys.length = this.count = SPARE_MAX;
+    this.#forget();
+    while (this.#domains.pop() !== undefined);
+    this.#names.clear();
+  }
+
+  #forget(): void {
     while (this.count > 0) {
       const key = this.#keys[--this.count];
       key.edits?.clear();
       key.earlier = key.ranges = key.alike = undefined;
     }
-    while (this.#domains.pop() !== undefined);
-    this.#names.clear();
     this.#index = undefined;
   }
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import fc from 'fast-check';
-import { checksumOf } from './checksum.ts';
+import { checksumOf, RunningChecksum } from './checksum.ts';
 
 const bytes = fc.uint8Array({ minLength: 1, maxLength: 300 });
 
@@ -12,6 +12,19 @@ test('the checksum does not depend on the offset in the buffer', () => {
       const sum = checksumOf(content, 0, content.length, seed);
       expect(checksumOf(elsewhere, offset, offset + content.length, seed)).toBe(sum);
       expect(sum).toBe(sum >>> 0);
+    }),
+  );
+});
+
+test('a running checksum is the same however its bytes are divided', () => {
+  const pieces = fc.array(fc.uint8Array({ maxLength: 100, size: 'max' }));
+  fc.assert(
+    fc.property(pieces, fc.integer(), (all, seed) => {
+      const running = new RunningChecksum(seed);
+      for (const piece of all)
+        running.add(Buffer.concat([Buffer.of(7), piece]), 1, 1 + piece.length);
+      const whole = Buffer.concat(all);
+      expect(running.value).toBe(checksumOf(whole, 0, whole.length, seed));
     }),
   );
 });

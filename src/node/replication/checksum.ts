@@ -34,3 +34,44 @@ export function checksumOf(bytes: Uint8Array, start: number, end: number, seed: 
   for (; at < end; at++) a = mix(a, bytes[at], 1);
   return mix(mix(a, b, c), d, end - start) >>> 0;
 }
+
+/** Computes the same checksum from consecutive pieces of any length. */
+export class RunningChecksum {
+  readonly #lanes: Int32Array;
+  /** The bytes after the last whole step. */
+  readonly #rest = new Uint8Array(STEP_BYTES);
+  #length = 0;
+
+  constructor(seed: number) {
+    this.#lanes = Int32Array.of(seed, 1, 2, 3);
+  }
+
+  add(bytes: Uint8Array, start: number, end: number): void {
+    const held = this.#length % STEP_BYTES;
+    const from = Math.min(end, start + ((STEP_BYTES - held) % STEP_BYTES));
+    this.#length += end - start;
+    this.#rest.set(bytes.subarray(start, from), held);
+    if (held + from - start === STEP_BYTES) this.#addSteps(this.#rest, 0, STEP_BYTES);
+    const to = end - ((end - from) % STEP_BYTES);
+    this.#addSteps(bytes, from, to);
+    this.#rest.set(bytes.subarray(to, end));
+  }
+
+  get value(): number {
+    const [first, b, c, d] = this.#lanes;
+    const rest = this.#rest.subarray(0, this.#length % STEP_BYTES);
+    const a = rest.reduce((lane, byte) => mix(lane, byte, 1), first);
+    return mix(mix(a, b, c), d, this.#length) >>> 0;
+  }
+
+  #addSteps(bytes: Uint8Array, start: number, end: number): void {
+    const view = viewOf(bytes);
+    const lanes = this.#lanes;
+    for (let at = start | 0; at < end; at += STEP_BYTES) {
+      lanes[0] = mix(lanes[0], view.getInt32(at, true), view.getInt32(at + 4, true));
+      lanes[1] = mix(lanes[1], view.getInt32(at + 8, true), view.getInt32(at + 12, true));
+      lanes[2] = mix(lanes[2], view.getInt32(at + 16, true), view.getInt32(at + 20, true));
+      lanes[3] = mix(lanes[3], view.getInt32(at + 24, true), view.getInt32(at + 28, true));
+    }
+  }
+}

@@ -4,6 +4,7 @@ import { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Backlog } from './backlog.ts';
 import { writeFrame } from './frames.ts';
 import { ROW_BYTES, writeRow } from './rows.ts';
+import type { SourceOutput } from './source-output.ts';
 
 const TABLE_BYTES = 128 * ROW_BYTES;
 /** The approximate limit of a frame, unless a single effect is larger. */
@@ -12,16 +13,17 @@ const EFFECTS_BYTES = 48 * 1024;
 const ALONE_BYTES = 16 * 1024;
 
 export class DataFrames {
-  readonly #out: OutputBuffer;
+  readonly #output: SourceOutput;
   readonly #table = new OutputBuffer(TABLE_BYTES);
   readonly #effects = new OutputBuffer(EFFECTS_BYTES);
 
-  constructor(out: OutputBuffer) {
-    this.#out = out;
+  constructor(output: SourceOutput) {
+    this.#output = output;
   }
 
   /**
-   * Adds a stream's effects from `offset` on, up to about one frame.
+   * Adds a stream's effects from `offset` on, up to about one frame. The output must not be in a
+   * long frame, and may be afterwards.
    *
    * @returns the offset after them; unchanged if the backlog has nothing there
    */
@@ -31,7 +33,16 @@ export class DataFrames {
     const pieces: Uint8Array[] = [];
     let end = offset;
     while (end - offset < EFFECTS_BYTES && backlog.read(end)) {
-      const { readBytes, readStart, readEnd } = backlog;
+      const { readBytes, readStart, readEnd, readBlock } = backlog;
+      if (readBlock !== undefined) {
+        if (end > offset) break;
+        end += readEnd - readStart;
+        this.write();
+        writeRow(this.#table, shard, epoch, offset, end - offset, end === backlog.end);
+        this.#output.beginLong(this.#table.view(), readBlock, readStart);
+        this.#table.clear();
+        return end;
+      }
       if (isAlone) pieces.push(readBytes.subarray(readStart, readEnd));
       else this.#effects.append(readBytes, readStart, readEnd);
       end += readEnd - readStart;
@@ -49,7 +60,7 @@ export class DataFrames {
   }
 
   #write(effects: readonly Uint8Array[]): void {
-    writeFrame(this.#out, ['DATA', this.#table.view(), effects]);
+    writeFrame(this.#output.out, ['DATA', this.#table.view(), effects]);
     this.#table.clear();
     this.#effects.clear();
   }

@@ -15,6 +15,7 @@ import {
   markRenewed,
   overwriteCopy,
   PATCHED_BYTES_MIN,
+  setInSteps,
 } from '../../engine/index.ts';
 import { invariant } from '../../base/runtime/index.ts';
 import { slotIn } from '../slots.ts';
@@ -132,6 +133,23 @@ export class EffectApplier {
       at = next;
     }
     if (runStart < end) this.apply(held, effects, runStart, end);
+  }
+
+  /** Applies the valid effect at `at` if it sets a string, and that fits; returns whether it did. */
+  *storeInSteps(effects: Uint8Array, at: number): Generator<undefined, boolean> {
+    const reader = this.#reader;
+    const end = reader.next(effects, at, effects.length);
+    const { keyStart, valueStart, deadlineMs, namespace } = reader;
+    const domain = this.#spaces.numbered(namespace);
+    if (domain === undefined || reader.isRemoval || reader.isEdit || reader.isPatch) return false;
+    const [key, value] = [
+      effects.subarray(keyStart, valueStart),
+      effects.subarray(valueStart, end),
+    ];
+    const { engine } = this.#spaces;
+    const ref = yield* setInSteps(engine, domain, key, value, { deadlineMs, isCopy: true });
+    if (ref !== 0) this.#onApplied(domain, effects, keyStart, valueStart);
+    return ref !== 0;
   }
 
   #applyAll(held: HeldShard, effects: Uint8Array, start: number, end: number): void {

@@ -93,6 +93,23 @@ export function appendRecord(
   out.length += length;
 }
 
+/** Appends a SET or SETEX without the bytes of its value, which must follow. */
+export function appendRecordHead(
+  out: OutputBuffer,
+  namespace: number,
+  arena: Engine['arena'],
+  ref: number,
+): void {
+  const keyLength = arena.keyLength(ref);
+  const deadlineMs = arena.deadline(ref);
+  const length = bytesOfSet(keyLength, 0, deadlineMs);
+  out.reserve(length);
+  const { bytes, length: at } = out;
+  writeSet(bytes, at, namespace, arena.octets(ref), arena.keyStart(ref), keyLength, 0, deadlineMs);
+  out.words.setInt32(at + 8, arena.valueLength(ref));
+  out.length += length;
+}
+
 export function bytesOfEdit(keyLength: number, editsLength: number): number {
   return SETEX_HEADER_BYTES + keyLength + editsLength;
 }

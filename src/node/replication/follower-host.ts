@@ -1,7 +1,17 @@
 /** What a `FollowerLink` needs of its node. */
-import type { NodeId } from '../../model/index.ts';
+import type { NodeId, ShardId } from '../../model/index.ts';
+import type { Domain } from '../../engine/index.ts';
 import type { Runtime } from '../../base/runtime/index.ts';
 import type { HeldShard } from './held-shard.ts';
+
+/** Suspended scripts, transactions and commands that read this node's replicas. */
+export interface ReplicaReaders {
+  /** False if there are none. */
+  readonly isUsed: boolean;
+  readIn(shard: ShardId): readonly Domain[];
+  /** Runs them to their end, now. */
+  finishReads(shards: Iterable<ShardId>): void;
+}
 
 export interface FollowerHost {
   readonly runtime: Runtime;
@@ -10,11 +20,16 @@ export interface FollowerHost {
   /** The proof of cluster membership to present to that node. */
   credentialFor(node: NodeId): string;
   readonly rules: FollowerRules;
+  readonly readers?: ReplicaReaders | undefined;
+  /** The domain of a namespace number in an effect. */
+  domainOf(namespace: number): Domain | undefined;
   /** Called before a frame's effects are applied. */
   begin(): void;
   /** Applies the next effects, `effects[start, end)`; false if they are invalid. */
   apply(held: HeldShard, effects: Uint8Array, start: number, end: number): boolean;
   isValid(held: HeldShard, effects: Uint8Array, start: number, end: number): boolean;
+  /** Applies the valid effect at `start` if it sets a long string; false if it has not. */
+  storeInSteps(held: HeldShard, effects: Uint8Array, start: number): Generator<undefined, boolean>;
   /** Prepares for a full sync. Calls `done` when ready, unless it was called again meanwhile. */
   beginSync(held: HeldShard, done: () => void): void;
   /** The share of memory still available to replica data. */
@@ -35,6 +50,8 @@ export interface FollowerHost {
 export interface FollowerRules {
   /** Whether a frame of this epoch is accepted. */
   takesEpoch(held: HeldShard, epoch: number): boolean;
+  /** Whether effects wait for the suspended work that reads their namespace. */
+  awaitsReaders(): boolean;
   /**
    * The time up to which a replica is current once it has applied all that was reported.
    *
@@ -45,5 +62,6 @@ export interface FollowerRules {
 
 export const FOLLOWER_RULES: FollowerRules = Object.freeze({
   takesEpoch: (held: HeldShard, epoch: number) => epoch === held.epoch && epoch >= held.epochMin,
+  awaitsReaders: () => true,
   freshAtUs: (coveredUs: number) => coveredUs,
 });

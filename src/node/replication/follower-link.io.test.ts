@@ -1,3 +1,4 @@
+import { fail } from 'node:assert/strict';
 import { expect, it, onTestFinished } from 'vitest';
 import { asEpoch, asShardId, nodeIdOfName } from '../../model/index.ts';
 import {
@@ -25,12 +26,14 @@ const hostOf = (runtime: Runtime, applied: string[] = []) => ({
   nodeId: nodeIdOfName('follower'),
   credentialFor: () => '',
   rules: FOLLOWER_RULES,
+  domainOf: () => undefined,
   begin() {},
   apply: (_: unknown, effects: Uint8Array, start: number, end: number) => {
     applied.push(Buffer.from(effects.subarray(start, end)).toString());
     return true;
   },
   isValid: () => true,
+  storeInSteps: () => fail('no frame is long'),
   freeShare: () => 1,
   onReached: () => {},
   onWhole: () => {},

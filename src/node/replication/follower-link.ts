@@ -5,7 +5,7 @@
  * applied if they continue at exactly this node's offset. Anything else means that bytes were lost,
  * and closes the connection: the next one presents this node's position again.
  */
-import { asEpoch, type NodeId, type ShardId } from '../../model/index.ts';
+import type { NodeId, ShardId } from '../../model/index.ts';
 import {
   OutputBuffer,
   type Address,
@@ -18,6 +18,7 @@ import {
 import {
   KNOWS_COLLECTIONS,
   KNOWS_ONE_SHARD,
+  partsOf,
   REPLICATION_VERSION,
   writeFrame,
   type Frame,
@@ -26,10 +27,10 @@ import { CopyRetries } from './copy-retries.ts';
 import type { FollowerHost } from './follower-host.ts';
 import type { HeldShard } from './held-shard.ts';
 import type { LinkFacts } from './link-facts.ts';
-import { AT_ONCE_BYTES, endOfStep } from './long-frame.ts';
-import { PacedFrames, type FrameWork } from './paced-frames.ts';
+import { applyInSteps, AT_ONCE_BYTES, awaitReaders } from './long-frame.ts';
+import { PacedFrames, type FrameWork, type Steps } from './paced-frames.ts';
 import { RowReader, writeRow } from './rows.ts';
-import { NOTHING as NOWHERE, type StreamPosition } from './stream-history.ts';
+import { NOTHING as NOWHERE } from './stream-history.ts';
 
 const NOTHING = new Uint8Array(0);
 
@@ -183,6 +184,8 @@ export class FollowerLink {
     const frames = new PacedFrames(runtime, connection, {
       isOpen: () => this.#connection === connection,
       take: (frame) => this.#take(frame),
+      takeLong: (frame) => this.#takeLong(frame.bytes(1), frame.bytes(2)),
+      endWait: () => this.#host.readers?.finishReads(this.#shards.keys()),
       lose,
       fail,
     });
@@ -252,7 +255,7 @@ export class FollowerLink {
 
   #take(frame: Frame): string | undefined {
     if (!this.#isWelcome) return this.#takeWelcome(frame);
-    if (frame.name === 'DATA') return this.#takeData(frame);
+    if (frame.name === 'DATA') return this.#takeData(frame.bytes(1), frame.bytes(2));
     if (frame.name === 'TICK') return this.#takeTick(frame);
     if (frame.name === 'ASK') {
       this.#ackNow();
@@ -322,6 +325,7 @@ export class FollowerLink {
   #takeCopy(followed: Followed, frame: Frame): string | undefined {
     const { held } = followed;
     if (!this.#takes(held, frame.number(2))) return undefined;
+    this.#host.readers?.finishReads([held.id]);
     const copying: Copying = {
       copy: frame.number(3),
       state: 'preparing',
@@ -400,13 +404,25 @@ export class FollowerLink {
     });
   }
 
-  #takeData(frame: Frame): string | undefined {
-    const effects = frame.bytes(2);
-    const work = this.#takeRows(frame.bytes(1), effects);
-    return effects.length <= AT_ONCE_BYTES ? work.next().value : this.#frames?.takeInSteps(work);
+  #takeData(table: Uint8Array, effects: Uint8Array): string | undefined {
+    if (this.#host.readers?.isUsed !== true) return this.#takeRows(table, effects).next().value;
+    const [ownTable, ownEffects] = [new Uint8Array(table), new Uint8Array(effects)];
+    return this.#frames?.takeInSteps(this.#takeLong(ownTable, ownEffects), true);
   }
 
-  /** It yields only if `effects` are long. */
+  *#takeLong(table: Uint8Array, effects: Uint8Array): FrameWork {
+    if (!this.#isWelcome) return 'no WELCOME';
+    const work = this.#takeRows(table, effects);
+    for (let next = work.next(); ; next = work.next()) {
+      if (next.done === true) return next.value;
+      // Neither end must take the paused connection for a dead one.
+      this.#receivedAtUs = this.#host.runtime.clock.monotonicUs();
+      if (this.#receivedAtUs - this.#ackedAtUs > SILENCE_US_MAX) this.#writeAck(NOTHING);
+      yield next.value;
+    }
+  }
+
+  /** It yields only if `effects` are long, or some work is suspended. */
   *#takeRows(table: Uint8Array, effects: Uint8Array): FrameWork {
     const rows = this.#rows;
     if (!rows.begin(table)) return 'DATA frame without a table';
@@ -422,13 +438,15 @@ export class FollowerLink {
       const { held } = followed;
       if (!this.#takes(held, epoch)) continue;
       if (offset !== held.backlog.end) return "effects do not continue from this node's offset";
-      const isApplied =
-        end - start > AT_ONCE_BYTES && held.isWhole
-          ? yield* this.#applyInSteps(held, effects, start, end)
-          : this.#apply(held, effects, start, end);
+      const isLong = end - start > AT_ONCE_BYTES;
+      if (!isLong && this.#host.readers?.isUsed === true) {
+        yield* awaitReaders(this.#host, held, effects.subarray(start, end));
+        this.#host.begin();
+      }
+      const isApplied = isLong
+        ? yield* this.#applyInSteps(held, effects.subarray(start, end))
+        : this.#applyAtOnce(held, effects, start, end);
       if (!isApplied) return 'malformed effects';
-      if (held.isWatched) held.backlog.appendFrom(effects, start, end);
-      else held.backlog.skip(end - start);
       this.#finishCopy(followed);
       if (rows.isLast) this.#hasAll(held);
       this.#ackSoon(followed);
@@ -437,28 +455,18 @@ export class FollowerLink {
     return undefined;
   }
 
-  *#applyInSteps(
-    held: HeldShard,
-    effects: Uint8Array,
-    start: number,
-    end: number,
-  ): Generator<undefined, boolean> {
-    const host = this.#host;
-    if (!host.isValid(held, effects, start, end)) return false;
-    held.isHalfApplied = true;
-    try {
-      for (let at = start; at < end;) {
-        yield;
-        host.begin();
-        if (!this.#apply(held, effects, at, (at = endOfStep(effects, at, end)))) held.lack();
-        // Neither end must take the paused connection for a dead one.
-        this.#receivedAtUs = host.runtime.clock.monotonicUs();
-        if (this.#receivedAtUs - this.#ackedAtUs > SILENCE_US_MAX) this.#writeAck(NOTHING);
-      }
-    } finally {
-      held.isHalfApplied = false;
-    }
+  #applyAtOnce(held: HeldShard, effects: Uint8Array, start: number, end: number): boolean {
+    if (!this.#apply(held, effects, start, end)) return false;
+    if (held.isWatched) held.backlog.appendFrom(effects, start, end);
+    else held.backlog.skip(end - start);
     return true;
+  }
+
+  *#applyInSteps(held: HeldShard, effects: Uint8Array): Steps<boolean> {
+    const wasLacking = held.isLacking;
+    const isApplied = yield* applyInSteps(this.#host, held, effects);
+    if (held.isLacking && !wasLacking) this.#reportLacking(held);
+    return isApplied;
   }
 
   #takeTick(frame: Frame): string | undefined {
@@ -557,18 +565,4 @@ export class FollowerLink {
     if (this.#out.length === 0 || this.#connection === undefined) return;
     this.#connection.send(this.#out);
   }
-}
-
-/** Parses the history of a `STREAM` frame; undefined if it is invalid. */
-function partsOf(frame: Frame): StreamPosition[] | undefined {
-  const parts: StreamPosition[] = [];
-  for (let index = 4; index + 1 < frame.count; index += 2) {
-    const epoch = frame.number(index);
-    const offset = frame.number(index + 1);
-    const before = parts.at(-1) ?? { epoch: -1, offset: 0 };
-    const isInOrder = epoch > before.epoch && offset >= before.offset;
-    if (!isInOrder || epoch > frame.number(2)) return undefined;
-    parts.push({ epoch: asEpoch(epoch), offset });
-  }
-  return parts.length === 0 ? undefined : parts;
 }

@@ -45,7 +45,6 @@ import {
   ARGUMENT_BYTES_CEILING,
   INCOMPLETE,
   REQUEST,
-  type RequestParser,
   RequestReader,
   writeArrayHeader,
   writeBulk,
@@ -53,10 +52,14 @@ import {
   writeBulkPieces,
   writeBulkText,
 } from '../../base/resp/index.ts';
-import { asShardId, SLOT_COUNT, type ShardId } from '../../model/index.ts';
+import { asEpoch, asShardId, SLOT_COUNT, type ShardId } from '../../model/index.ts';
 import type { OutputBuffer } from '../../base/runtime/index.ts';
 import { parseSmallInteger } from '../exec/numbers.ts';
-import { checksumOf } from './checksum.ts';
+import type { RequestArguments } from '../exec/request.ts';
+import { checksumOf, RunningChecksum } from './checksum.ts';
+import { PIECE_BYTES } from './long-block.ts';
+import { AT_ONCE_BYTES } from './long-frame.ts';
+import type { StreamPosition } from './stream-history.ts';
 
 export const REPLICATION_VERSION = 8;
 /** A follower that omits this from `HELLO` runs a release without collections. */
@@ -71,6 +74,8 @@ const ARGUMENT_COUNT_MAX = 64 * 1024;
 /** Under load nearly every frame spans reads: allocating for each would trigger GCs. */
 const CARRY_BYTES_KEPT = 512 * 1024;
 const LINE_END_BYTES = 2;
+const LINE_END = Buffer.from('\r\n');
+export const CORRUPT = 'corrupt or invalid frame';
 /** Longer than any frame's name. */
 const NAME_BYTES_MAX = 32;
 /** An array of byte arrays is concatenated into one argument. */
@@ -79,6 +84,13 @@ export type FrameArgument = string | number | Uint8Array | readonly Uint8Array[]
 /** Appends a frame. Its first argument is its name, in ASCII. */
 export function writeFrame(out: OutputBuffer, args: readonly [string, ...FrameArgument[]]): void {
   writeArrayHeader(out, args.length + 1);
+  const start = writeArguments(out, args);
+  const end = out.length - LINE_END_BYTES;
+  writeBulkInteger(out, checksumOf(out.bytes, start, end, args.length));
+}
+
+/** Returns where the checksummed bytes begin. */
+function writeArguments(out: OutputBuffer, args: readonly [string, ...FrameArgument[]]): number {
   let start = 0;
   for (const arg of args) {
     if (typeof arg === 'number' && Number.isSafeInteger(arg)) writeBulkInteger(out, arg);
@@ -87,16 +99,43 @@ export function writeFrame(out: OutputBuffer, args: readonly [string, ...FrameAr
     else writeBulkPieces(out, arg);
     if (start === 0) start = out.length - LINE_END_BYTES - args[0].length;
   }
-  const end = out.length - LINE_END_BYTES;
-  writeBulkInteger(out, checksumOf(out.bytes, start, end, args.length));
+  return start;
+}
+
+/** Writes a frame whose last argument comes in pieces. `out` may be emptied in between. */
+export class FrameInPieces {
+  readonly #out: OutputBuffer;
+  readonly #checksum: RunningChecksum;
+  #bytesLeft: number;
+
+  /** @param length the length of the argument that follows `args`; above 0 */
+  constructor(out: OutputBuffer, args: readonly [string, ...FrameArgument[]], length: number) {
+    this.#out = out;
+    this.#bytesLeft = length;
+    this.#checksum = new RunningChecksum(args.length + 1);
+    writeArrayHeader(out, args.length + 2);
+    const start = writeArguments(out, args);
+    out.append(Buffer.from(`$${length}\r\n`));
+    this.#checksum.add(out.bytes, start, out.length);
+  }
+
+  /** Call after appending a piece to `out`. The last one ends the frame. */
+  added(length: number): void {
+    const out = this.#out;
+    this.#checksum.add(out.bytes, out.length - length, out.length);
+    this.#bytesLeft -= length;
+    if (this.#bytesLeft > 0) return;
+    out.append(LINE_END);
+    writeBulkInteger(out, this.#checksum.value);
+  }
 }
 
 /** A received frame, valid until the handler returns. */
 export class Frame {
   name = '';
-  readonly #request: RequestParser;
+  readonly #request: RequestArguments;
 
-  constructor(request: RequestParser) {
+  constructor(request: RequestArguments) {
     this.#request = request;
   }
 
@@ -137,11 +176,39 @@ export class Frame {
     const { argumentBytes, starts, ends } = this.#request;
     const expected = parseSmallInteger(argumentBytes, starts[count], ends[count]);
     if (expected !== checksumOf(argumentBytes, starts[0], ends[count - 1], count)) return false;
+    this.#readName();
+    return true;
+  }
+
+  /** Like `checks`, for a long frame. */
+  *checksInSteps(): Generator<undefined, boolean> {
+    const { count } = this;
+    const { argumentBytes, starts, ends } = this.#request;
+    const checksum = new RunningChecksum(count);
+    const end = ends[count - 1];
+    for (let at = starts[0]; at < end; at += PIECE_BYTES) {
+      checksum.add(argumentBytes, at, Math.min(end, at + PIECE_BYTES));
+      yield;
+    }
+    return checksum.value === parseSmallInteger(argumentBytes, starts[count], ends[count]);
+  }
+
+  /** If this is a long `DATA` frame: a copy that stays valid after `FrameReader.giveAway`. */
+  asLongData(): Frame | undefined {
+    if (this.count !== 3) return undefined;
+    const { argumentBytes, starts, ends, argumentCount } = this.#request;
+    if (ends[2] - starts[2] <= AT_ONCE_BYTES) return undefined;
+    const frame = new Frame({ argumentBytes, starts, ends, argumentCount });
+    frame.#readName();
+    return frame.name === 'DATA' ? frame : undefined;
+  }
+
+  #readName(): void {
+    const { argumentBytes, starts, ends } = this.#request;
     this.name = '';
     // Decoding a view of so few bytes costs more than all other checks of a short frame.
     const end = Math.min(ends[0], starts[0] + NAME_BYTES_MAX);
     for (let at = starts[0]; at < end; at++) this.name += String.fromCharCode(argumentBytes[at]);
-    return true;
   }
 }
 
@@ -151,15 +218,18 @@ export class FrameReader {
   readonly #frame: Frame;
   readonly #onFrame: (frame: Frame) => string | undefined;
   readonly #hasEnough: () => boolean;
+  readonly #onLongData: ((frame: Frame) => string | undefined) | undefined;
 
   /**
    * @param onFrame returns an error message if the frame is invalid
    * @param hasEnough whether to pause before the next frame, until `resume`
+   * @param onLongData replaces `onFrame` for long `DATA` frames, and must verify them itself
    */
   constructor(
     frameBytesMax: number,
     onFrame: (frame: Frame) => string | undefined,
     hasEnough: () => boolean = () => false,
+    onLongData?: (frame: Frame) => string | undefined,
   ) {
     const limits = {
       argumentCountMax: ARGUMENT_COUNT_MAX,
@@ -171,6 +241,7 @@ export class FrameReader {
     this.#frame = new Frame(this.#reader.request);
     this.#onFrame = onFrame;
     this.#hasEnough = hasEnough;
+    this.#onLongData = onLongData;
   }
 
   /** @returns the reason to close the connection, if any */
@@ -190,11 +261,30 @@ export class FrameReader {
       const code = this.#reader.next();
       if (code === INCOMPLETE) break;
       if (code !== REQUEST) return this.#reader.request.errorText;
-      if (!this.#frame.checks()) return 'corrupt or invalid frame';
-      const message = this.#onFrame(this.#frame);
+      const message = this.#take(this.#frame);
       if (message !== undefined) return message;
     }
     this.#reader.finish();
     return undefined;
   }
+
+  #take(frame: Frame): string | undefined {
+    const long = this.#onLongData && frame.asLongData();
+    if (long !== undefined) return this.#onLongData?.(long);
+    return frame.checks() ? this.#onFrame(frame) : CORRUPT;
+  }
+}
+
+/** Parses the history of a `STREAM` frame; undefined if it is invalid. */
+export function partsOf(frame: Frame): StreamPosition[] | undefined {
+  const parts: StreamPosition[] = [];
+  for (let index = 4; index + 1 < frame.count; index += 2) {
+    const epoch = frame.number(index);
+    const offset = frame.number(index + 1);
+    const before = parts.at(-1) ?? { epoch: -1, offset: 0 };
+    const isInOrder = epoch > before.epoch && offset >= before.offset;
+    if (!isInOrder || epoch > frame.number(2)) return undefined;
+    parts.push({ epoch: asEpoch(epoch), offset });
+  }
+  return parts.length === 0 ? undefined : parts;
 }

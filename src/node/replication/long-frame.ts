@@ -1,12 +1,20 @@
 /**
- * A follower applies a long run of effects in steps, and serves its clients in between. The run may
- * be one transaction, so the shard must never be seen half changed:
+ * A follower verifies and applies a long run of effects in steps, and serves its clients in between.
+ * The run may be one transaction, so the shard must never be seen half changed:
  *
+ * - Nothing is applied until the whole frame has arrived, and all its effects are known to be valid.
  * - It serves no replica reads meanwhile: see `HeldShard.isHalfApplied`.
  * - Its position advances only at the end.
  * - Whatever reads that position or changes the shard's role first applies the rest at once.
+ *
+ * A run of any length first waits for suspended work that reads one of its namespaces in the shard.
+ * Later frames wait behind it.
  */
 import { EffectReader } from './effects.ts';
+import type { FollowerHost } from './follower-host.ts';
+import type { HeldShard } from './held-shard.ts';
+import type { Steps } from './paced-frames.ts';
+import { LongBlock, PIECE_BYTES } from './long-block.ts';
 
 /** A shorter run is applied at once, which takes a few milliseconds. */
 export const AT_ONCE_BYTES = 128 * 1024;
@@ -14,9 +22,76 @@ const STEP_BYTES = 8 * 1024;
 
 const reader = new EffectReader();
 
-/** The end of the step that begins at `start`, within valid effects. */
-export function endOfStep(effects: Uint8Array, start: number, end: number): number {
+/** Applies the effects and advances the position; false if they are invalid, and none is applied. */
+export function* applyInSteps(
+  host: FollowerHost,
+  held: HeldShard,
+  effects: Uint8Array,
+): Steps<boolean> {
+  const { length } = effects;
+  const namespaces = new Set<number>();
+  for (let at = 0; at < length;) {
+    const end = endOfStep(effects, at, namespaces);
+    if (end === -1 || !host.isValid(held, effects, at, end)) return false;
+    at = end;
+    yield;
+  }
+  // The members cannot change meanwhile: a new map first finishes the frame.
+  const block = held.isWatched ? yield* copyOf(effects) : undefined;
+  yield* untilUnread(host, held, namespaces);
+  held.isHalfApplied = true;
+  try {
+    for (let at = 0; at < length;) {
+      yield;
+      host.begin();
+      const end = endOfStep(effects, at);
+      const isStored = end - at > PIECE_BYTES && (yield* host.storeInSteps(held, effects, at));
+      if (!isStored && !host.apply(held, effects, at, end)) held.lack();
+      at = end;
+    }
+  } finally {
+    held.isHalfApplied = false;
+  }
+  if (block === undefined) held.backlog.skip(length);
+  else held.backlog.appendBlock(block);
+  return true;
+}
+
+/** Waits until a short run of effects may be applied. */
+export function* awaitReaders(
+  host: FollowerHost,
+  held: HeldShard,
+  effects: Uint8Array,
+): Steps<void> {
+  const namespaces = new Set<number>();
+  for (let at = 0; at !== -1 && at < effects.length;) at = endOfStep(effects, at, namespaces);
+  yield* untilUnread(host, held, namespaces);
+}
+
+function* untilUnread(host: FollowerHost, { id }: HeldShard, namespaces: Set<number>): Steps<void> {
+  const domains = new Set([...namespaces].map((namespace) => host.domainOf(namespace)));
+  const isRead = (): boolean => host.readers?.readIn(id).some((it) => domains.has(it)) === true;
+  while (host.rules.awaitsReaders() && isRead()) yield 'waiting';
+}
+
+function* copyOf(effects: Uint8Array): Generator<undefined, LongBlock> {
+  const block = new LongBlock();
+  while (block.length < effects.length) {
+    block.append(effects, block.length, Math.min(effects.length, block.length + PIECE_BYTES));
+    yield;
+  }
+  return block;
+}
+
+/** The end of the step that begins at `start`; -1 if it is malformed. A long effect is a step. */
+function endOfStep(effects: Uint8Array, start: number, namespaces?: Set<number>): number {
   let at = start;
-  while (at < end && at - start < STEP_BYTES) at = reader.next(effects, at, end);
+  while (at < effects.length && at - start < STEP_BYTES) {
+    const next = reader.next(effects, at, effects.length);
+    if (next === -1) return -1;
+    if (at > start && next - at > STEP_BYTES) break;
+    namespaces?.add(reader.namespace);
+    at = next;
+  }
   return at;
 }

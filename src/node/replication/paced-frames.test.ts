@@ -1,3 +1,4 @@
+import { fail } from 'node:assert/strict';
 import { expect, it, onTestFinished } from 'vitest';
 import { OutputBuffer, type Connection, type Listener } from '../../base/runtime/index.ts';
 import { createRuntime } from '../../base/runtime/node/index.ts';
@@ -42,6 +43,8 @@ async function taken(name: string, isCutOff = false): Promise<readonly number[][
         turns.at(-1)?.push(frame.number(1));
         return undefined;
       },
+      takeLong: () => fail('no frame is long'),
+      endWait() {},
       lose: (message) => reject(new Error(message)),
       fail: reject,
     });

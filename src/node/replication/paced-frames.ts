@@ -2,10 +2,10 @@
  * Processes a connection's frames, but spends only about half a millisecond per event loop turn on
  * full sync records, so that clients are served in between. The connection is paused meanwhile.
  * Stream frames are not paced: a replica on a busy machine would never catch up. Only a long one is
- * applied over several turns: see `long-frame.ts`.
+ * verified and applied over several turns: see `long-frame.ts`.
  */
 import { isRecoverable, type Connection, type Runtime } from '../../base/runtime/index.ts';
-import { FRAME_BYTES_MAX, FrameReader, type Frame } from './frames.ts';
+import { CORRUPT, FRAME_BYTES_MAX, FrameReader, type Frame } from './frames.ts';
 
 /** No further frame is started once full sync frames have taken this long. */
 const TURN_US = 500;
@@ -15,14 +15,22 @@ const FRAMES_A_TURN = 64;
 const FIRST_SLICE_US = 5000;
 const SLICE_US = 2000;
 
+const WAIT_MS = 1;
+
+/** It yields `waiting` if it cannot continue yet. */
+export type Steps<Result> = Generator<'waiting' | undefined, Result>;
 /** Handles a frame in steps. It returns an error message if the frame is invalid. */
-export type FrameWork = Generator<undefined, string | undefined>;
+export type FrameWork = Steps<string | undefined>;
 
 export interface FrameReceiver {
   /** Whether the connection's frames are still wanted. */
   isOpen(): boolean;
   /** Returns an error message if the frame is invalid. */
   take(frame: Frame): string | undefined;
+  /** The same for a long `DATA` frame. No other frame is taken until it is done. */
+  takeLong(frame: Frame): FrameWork;
+  /** Ends whatever the current frame is waiting for, now. */
+  endWait(): void;
   /** Called when the connection must be closed. */
   lose(message: string): void;
   /** Called when parsing or handling a frame throws outside the connection's own callback. */
@@ -44,6 +52,7 @@ export class PacedFrames {
   #isEnding = false;
   /** The rest of a long frame. */
   #work: FrameWork | undefined;
+  #isWorkWaiting = false;
 
   constructor(
     runtime: Pick<Runtime, 'clock' | 'timers'>,
@@ -57,6 +66,7 @@ export class PacedFrames {
       FRAME_BYTES_MAX,
       (frame) => this.#take(frame),
       () => this.#hasEnough(),
+      (frame) => this.takeInSteps(this.#takeLong(frame)),
     );
   }
 
@@ -72,13 +82,21 @@ export class PacedFrames {
     if (message !== undefined) this.#taker.lose(message);
   }
 
-  /** Handles the current frame, if need be over several turns, and no other until it is done. */
-  takeInSteps(work: FrameWork): string | undefined {
+  *#takeLong(frame: Frame): FrameWork {
+    return (yield* frame.checksInSteps()) ? yield* this.#taker.takeLong(frame) : CORRUPT;
+  }
+
+  /**
+   * Handles the current frame, if need be over several turns, and no other until it is done.
+   *
+   * @param isCopy whether the work has its own copy of the frame
+   */
+  takeInSteps(work: FrameWork, isCopy = false): string | undefined {
     this.#work = work;
     const message = this.#continue(FIRST_SLICE_US);
     if (!this.#isInFrame()) return message;
     // A frame that fits the transport's buffer is not long.
-    if (!this.#reader.giveAway()) return this.#continue(Infinity);
+    if (!isCopy && !this.#reader.giveAway()) return this.#continue(Infinity);
     this.#isWaiting = true;
     this.#resumeSoon();
     return undefined;
@@ -103,7 +121,9 @@ export class PacedFrames {
     this.#work = undefined;
     for (let next = work?.next(); next !== undefined; next = work?.next()) {
       if (next.done === true) return next.value;
-      if (clock.monotonicUs() >= untilUs) break;
+      this.#isWorkWaiting = next.value === 'waiting';
+      if (this.#isWorkWaiting && sliceUs === Infinity) this.#taker.endWait();
+      else if (this.#isWorkWaiting || clock.monotonicUs() >= untilUs) break;
     }
     this.#work = work;
     return undefined;
@@ -158,7 +178,10 @@ export class PacedFrames {
   };
 
   #resumeSoon(): void {
-    if (!this.#willResume) this.#runtime.timers.defer(this.#resume);
+    if (this.#willResume) return;
+    const { timers } = this.#runtime;
+    if (this.#isWorkWaiting && this.#isInFrame()) timers.after(WAIT_MS, this.#resume);
+    else timers.defer(this.#resume);
     this.#willResume = true;
   }
 

@@ -2,7 +2,12 @@
 import type { NodeId, ShardId } from '../../model/index.ts';
 import type { Runtime } from '../../base/runtime/index.ts';
 import type { ApplierOptions } from './effect-applier.ts';
-import { FOLLOWER_RULES, type FollowerHost, type FollowerRules } from './follower-host.ts';
+import {
+  FOLLOWER_RULES,
+  type FollowerHost,
+  type FollowerRules,
+  type ReplicaReaders,
+} from './follower-host.ts';
 import type { HeldShard } from './held-shard.ts';
 import { SOURCE_RULES, type SourceHost, type SourceRules } from './source-rules.ts';
 import { SPLIT_RULES, type SplitRules } from './split.ts';
@@ -43,6 +48,8 @@ export interface ReplicationOptions extends ApplierOptions {
   readonly isOverloaded: () => boolean;
   /** See `SourceHost`. Absent: no work is ever suspended. */
   readonly isHalfWritten?: SourceHost['isHalfWritten'];
+  /** Absent: no work is ever suspended. */
+  readonly readers?: ReplicaReaders;
   readonly rules?: Partial<ReplicationRules>;
 }
 

@@ -115,6 +115,12 @@ export class ShardData {
     return true;
   }
 
+  /** See `FollowerHost`. */
+  *storeInSteps(held: HeldShard, effects: Uint8Array, at: number): Generator<undefined, boolean> {
+    const isPlain = !this.#resyncs.has(held.id) && !this.#host.rules.skipsOtherSlots(held);
+    return isPlain && (yield* this.#applier.storeInSteps(effects, at));
+  }
+
   /** Prepares for a full sync. Old records stay until it replaces them, unless obsolete. */
   beginSync(held: HeldShard, done: () => void): void {
     invariant(held.role !== 'primary', 'a full sync would replace the data of a primary');

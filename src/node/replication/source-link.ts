@@ -13,8 +13,8 @@ import { asNodeId, type NodeId, type ShardId } from '../../model/index.ts';
 import type { Domain } from '../../engine/index.ts';
 import {
   invariant,
-  OutputBuffer,
   type Connection,
+  type OutputBuffer,
   type SystemError,
   type Timer,
 } from '../../base/runtime/index.ts';
@@ -36,13 +36,10 @@ import { answerCall, isCall, refusalOf } from './greeting.ts';
 import type { LinkFacts } from './link-facts.ts';
 import { LoadBackoff, Pacer, REST_US_OVERLOADED, StepSize } from './pacing.ts';
 import { RowReader } from './rows.ts';
+import { SourceOutput, TURN_BYTES } from './source-output.ts';
 import type { SourceHost } from './source-rules.ts';
 import { ELEMENTS_PRICE, RESTS_A_STEP, shardsBySlot, ShardWalk } from './shard-records.ts';
 
-/** The most that may be queued on the connection. */
-const QUEUED_BYTES_MAX = 1024 * 1024;
-/** The most sent in one turn, so that other connections are served too. */
-const TURN_BYTES = 512 * 1024;
 const ITEMS_BYTES = 48 * 1024;
 /** How long a step of a full sync waits for the previous one to be applied. */
 const STEP_US_MAX = 4000;
@@ -62,12 +59,13 @@ export class SourceLink {
   readonly #host: SourceHost;
   readonly #connection: Connection;
   readonly #reader: FrameReader;
-  readonly #out = OutputBuffer.borrowing(64 * 1024);
+  readonly #output: SourceOutput;
+  readonly #out: OutputBuffer;
   readonly #following = new Map<ShardId, Following>();
   /** Shards for which the follower has reported `LACKS`. */
   readonly #lacking = new Set<ShardId>();
   readonly #items: CopyItems;
-  readonly #data = new DataFrames(this.#out);
+  readonly #data: DataFrames;
   readonly #rows = new RowReader();
   /** Whether to send `ASK` after the pending effects. */
   #isAsking = false;
@@ -95,6 +93,9 @@ export class SourceLink {
     this.#host = host;
     this.#items = new CopyItems(host.spaces, host.pieceBytes);
     this.#connection = connection;
+    this.#output = new SourceOutput(connection, () => this.pump());
+    this.#out = this.#output.out;
+    this.#data = new DataFrames(this.#output);
     this.#sinceMs = Math.floor(host.runtime.clock.wallUs() / 1000);
     this.#reader = new FrameReader(FOLLOWER_FRAME_BYTES_MAX, (frame) => this.#take(frame));
     connection.start({
@@ -146,6 +147,7 @@ export class SourceLink {
       : 'follower disconnected';
     const from = this.node ?? this.remote;
     runtime.log.write(isStranger ? 'warn' : 'debug', event, { from, reason: message });
+    this.#output.close();
     this.#connection.destroy();
     onClose(this);
   }
@@ -341,9 +343,10 @@ export class SourceLink {
   pumpNow(): void {
     if (this.#isClosed) return;
     let budget = TURN_BYTES;
-    while (this.#connection.bytesQueued + this.#out.length < QUEUED_BYTES_MAX) {
+    while (this.#output.hasRoom) {
       const before = this.#out.length;
       this.#writeData();
+      if (this.#output.isInLongFrame) break;
       this.#stepWalk();
       if (this.#out.length === before && !this.#isWalkRunnable()) {
         this.#writeAsk();
@@ -392,7 +395,7 @@ export class SourceLink {
 
   /** Sends the effects below `offset` before the backlog drops them, if the network keeps up. */
   sendAhead(backlog: Backlog, offset: number): void {
-    if (this.#isClosed || this.#connection.bytesQueued >= QUEUED_BYTES_MAX) return;
+    if (this.#isClosed || this.#output.isBehind) return;
     for (const following of this.#following.values()) {
       if (following.held.backlog !== backlog || following.cursor >= offset) continue;
       if (following.state === 'streaming') this.#collect(following);
@@ -416,7 +419,7 @@ export class SourceLink {
   #collect(following: Following): void {
     const { held, epoch } = following;
     const { backlog } = held;
-    while (this.#out.length < QUEUED_BYTES_MAX && following.cursor < backlog.end) {
+    while (!this.#output.isFull && following.cursor < backlog.end) {
       const next = this.#data.add(held.id, epoch, following.cursor, backlog);
       invariant(
         next >= following.cursor && next <= backlog.end,
@@ -456,9 +459,7 @@ export class SourceLink {
     return following.walk === 'waiting' && this.#mayStep(following);
   }
 
-  #isPaused({ held }: Following): boolean {
-    return this.#host.throttleOf(held.id) === 0;
-  }
+  readonly #isPaused = ({ held }: Following): boolean => this.#host.throttleOf(held.id) === 0;
 
   #mayStep({ held, credit }: Following): boolean {
     const { throttleOf, isHalfWritten, runtime } = this.#host;
@@ -593,6 +594,6 @@ export class SourceLink {
   }
 
   #send(): void {
-    if (this.#out.length > 0 && !this.#isClosed) this.#connection.send(this.#out);
+    if (!this.#isClosed) this.#output.send();
   }
 }

@@ -13,6 +13,7 @@ import {
   writeSet,
 } from './effects.ts';
 import type { HeldShard } from './held-shard.ts';
+import { LongBlock } from './long-block.ts';
 import type { ReplicationOptions, ReplicationRules } from './replication-options.ts';
 import type { SourceLink } from './source-link.ts';
 import { AtomicEffects, type BlockWriter } from './atomic-effects.ts';
@@ -89,12 +90,12 @@ export class StreamWriter implements BlockWriter {
     this.#author = undefined;
   }
 
-  writeBlock(held: HeldShard, effects: OutputBuffer | undefined): void {
+  writeBlock(held: HeldShard, effects: OutputBuffer | LongBlock | undefined): void {
     const { backlog } = held;
     this.#noteGrowth(held);
-    if (effects !== undefined && held.isWatched)
-      backlog.appendFrom(effects.bytes, 0, effects.length);
-    else backlog.skip(effects?.length ?? 1);
+    if (effects === undefined || !held.isWatched) backlog.skip(effects?.length ?? 1);
+    else if (effects instanceof LongBlock) backlog.appendBlock(effects.retain());
+    else backlog.appendFrom(effects.bytes, 0, effects.length);
     this.#pumpSoon(effects?.length ?? GATHER_BYTES);
     this.#author?.noteWrite(held);
   }
@@ -126,6 +127,7 @@ export class StreamWriter implements BlockWriter {
     // An eviction must not overtake the earlier changes of a transaction or script. One in another
     // keyspace must not wait for its end, because that keyspace's own writes do not.
     if (this.#block?.hasChanged(held, domain) === true) {
+      this.#block.hasRemovals = true;
       this.#block.note(held, domain, bytes, start, start + length, undefined);
       return;
     }

@@ -15,11 +15,13 @@ import {
   writeNull,
   writeSetHeader,
 } from '../../base/resp/index.ts';
-import type { OutputBuffer } from '../../base/runtime/index.ts';
+import { Continuations, type OutputBuffer } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
 
 /** Free Lua stack slots that Redis needs for each level of nesting. */
 const SLOTS_A_LEVEL = 6;
+/** About the most that is written between two pauses. */
+const SLICE_BYTES = 1024 * 1024;
 const TOO_DEEP = 'ERR reached lua stack limit';
 const [PLUS, CR, LF, SPACE] = [0x2b, 0x0d, 0x0a, 0x20];
 const OPEN_PARENTHESIS = 0x28;
@@ -42,6 +44,8 @@ export class LuaToReply {
   readonly #marks: ReadonlyArray<{ mark: Mark; name: number; type: number }>;
   readonly #format: number;
   readonly #string: number;
+  /** An exception discards the machine, so nothing stale is left here. */
+  readonly #rest = new Continuations();
   #resp: 2 | 3 = 2;
   #bytesMax = 0;
 
@@ -54,34 +58,55 @@ export class LuaToReply {
   }
 
   /**
-   * Writes the value on top of the stack.
+   * Writes the value on top of the stack. False if it has paused, because the script is to be
+   * suspended; `resume` then continues.
    *
    * @param resp the RESP version that the script selected
    * @param bytesMax the limit for all replies of the batch
    */
-  write(call: Call, resp: 2 | 3, bytesMax: number): void {
+  write(call: Call, resp: 2 | 3, bytesMax: number): boolean {
     this.#resp = resp;
     this.#bytesMax = bytesMax;
     this.#write(call, this.#lua.slotOf(-1), this.#lua.top);
+    return !this.#rest.isSuspended;
   }
 
-  /**
-   * Iterative, because arrays may nest as deeply as Lua's stack allows, which exceeds ours.
-   *
-   * @param slots how much of Lua's stack Redis would use at this point
-   */
+  resume(): boolean {
+    this.#lua.calls.isSuspensionDue = false;
+    this.#rest.resume();
+    return !this.#rest.isSuspended;
+  }
+
+  #mustPause(): boolean {
+    return this.#rest.isSuspended || this.#lua.calls.isSuspensionDue;
+  }
+
+  /** @param slots how much of Lua's stack Redis would use at this point */
   #write(call: Call, slot: number, slots: number): void {
+    const length = this.#writeOne(call, slot, slots);
+    if (length > 0) this.#writeItems(call, slots, this.#heap.objectAt(slot), length, 0, undefined);
+  }
+
+  /** Iterative, because arrays may nest as deeply as Lua's stack allows, which exceeds ours. */
+  #writeItems(
+    call: Call,
+    slots: number,
+    table: number,
+    length: number,
+    written: number,
+    outer: Array<readonly [table: number, length: number, written: number]> | undefined,
+  ): void {
     const heap = this.#heap;
-    let length = this.#writeOne(call, slot, slots);
-    if (length === 0) return;
-    let table = heap.objectAt(slot);
-    let written = 0;
-    let outer: Array<readonly [table: number, length: number, written: number]> | undefined;
     for (;;) {
       while (written === length) {
         const around = outer?.pop();
         if (around === undefined) return;
         [table, length, written] = around;
+      }
+      if (this.#mustPause()) {
+        growAhead(call.out);
+        this.#rest.add(this.#writeItems.bind(this, call, slots, table, length, written, outer));
+        return;
       }
       const item = heap.itemOf(table, ++written);
       const itemLength = this.#writeOne(call, item, slots + 1 + (outer?.length ?? 0));
@@ -185,13 +210,26 @@ export class LuaToReply {
       if (heap.typeAt(heap.valueAt(table, position)) !== LUA_TYPE.nil) count++;
     }
     (isMap ? writeMapHeader : writeSetHeader)(call.out, count, call.version);
-    for (let position = 0; position < positions; position++) {
+    this.#writeEntriesFrom(call, table, isMap, slots, 0);
+  }
+
+  #writeEntriesFrom(call: Call, table: number, isMap: boolean, slots: number, from: number): void {
+    const heap = this.#heap;
+    const rest = this.#rest;
+    const positions = heap.positionsOf(table);
+    for (let position = from; position < positions; position++) {
+      if (this.#mustPause()) {
+        growAhead(call.out);
+        rest.add(this.#writeEntriesFrom.bind(this, call, table, isMap, slots, position));
+        return;
+      }
       const value = heap.valueAt(table, position);
       if (heap.typeAt(value) === LUA_TYPE.nil) continue;
       if (position < heap.itemCountOf(table)) writeInteger(call.out, position + 1);
       else this.#write(call, heap.keyOf(value), slots + (isMap ? 3 : 2));
-      if (isMap) this.#write(call, value, slots + 2);
-      else this.#lua.step();
+      if (!isMap) this.#lua.step();
+      else if (rest.isSuspended) rest.add(this.#write.bind(this, call, value, slots + 2));
+      else this.#write(call, value, slots + 2);
     }
   }
 
@@ -204,6 +242,12 @@ export class LuaToReply {
     const format = this.#lua.textAt(this.#heap.fieldOf(table, this.#format)).slice(0, 3).padEnd(3);
     writeEncoded(out, Buffer.from(`=${text.length + 4}\r\n${format}:${text}\r\n`, 'latin1'));
   }
+}
+
+/** Grows a large buffer by more than its usual doubling, which would copy half of the reply at once. */
+function growAhead(out: OutputBuffer): void {
+  if (out.length > SLICE_BYTES && out.bytes.length - out.length < SLICE_BYTES)
+    out.reserve(5 * out.length);
 }
 
 /** @param text the error with its code, with or without the leading dash of RESP */

@@ -13,6 +13,7 @@ import type { AtomicExecution } from '../exec/atomic-execution.ts';
 import { SavedRequest } from '../exec/saved-request.ts';
 import type { NodeSettings } from '../settings.ts';
 import type { FoundFunction } from './function-libraries.ts';
+import type { LuaToReply } from './lua-to-reply.ts';
 import type { ScriptHost } from './redis-library.ts';
 import type { Script } from './script-cache.ts';
 import { ScriptRequest } from './script-request.ts';
@@ -73,6 +74,8 @@ export class NodeHost implements ScriptHost {
   #database = 0;
   /** Whether the script is a part of a transaction. */
   #isPart = false;
+  /** Whether it has returned, and was suspended while its reply was being written. */
+  #isReplying = false;
   /** The command that runs the script. */
   #commandName = '';
   #mayWrite = false;
@@ -109,8 +112,12 @@ export class NodeHost implements ScriptHost {
     atomic.stopped(call, 'script-memory');
   }
 
-  /** Atomically calls the function on the stack, between the error handler and its arguments. */
-  run(call: Call, { script, mayWrite, slot }: ScriptCall, lua: LuaMachine): Outcome {
+  /**
+   * Atomically calls the function on the stack, between the error handler and its arguments, and
+   * writes its return value.
+   */
+  run(call: Call, of: ScriptCall, lua: LuaMachine, reply: LuaToReply): Outcome {
+    const { script, mayWrite, slot } = of;
     const { atomic } = this.#node;
     const { memory } = atomic;
     const { onFull } = script.heading;
@@ -122,7 +129,7 @@ export class NodeHost implements ScriptHost {
     this.#commandName = call.commandName;
     this.#mayWrite = mayWrite && script.heading.mayWrite;
     this.#slot = slot;
-    this.#wasRefused = false;
+    this.#wasRefused = this.#isReplying = false;
     this.respVersion = 2;
     this.#isPart = atomic.isRunning;
     if (!this.#isPart) {
@@ -139,7 +146,7 @@ export class NodeHost implements ScriptHost {
       const needsMemory =
         mayWrite && onFull === 'refuse' && (slot !== undefined || this.#ownsKeys());
       const isRefused = needsMemory && !memory.admitsDeclaredScript(call);
-      outcome = isRefused ? 'refused' : this.#outcomeOf(lua.start(lua.top - 2, 1));
+      outcome = isRefused ? 'refused' : this.#outcomeOf(call, lua.start(lua.top - 2, 1), reply);
     } finally {
       this.#leave(call, outcome);
     }
@@ -147,23 +154,28 @@ export class NodeHost implements ScriptHost {
   }
 
   /** Continues a suspended script. */
-  resume(call: Call, lua: LuaMachine): Outcome {
+  resume(call: Call, lua: LuaMachine, reply: LuaToReply): Outcome {
     this.#node.scripts.isRunning = true;
     this.#outer.restore(call);
     let outcome: Outcome = 'failed';
     try {
       const { abortedWith } = this.#node.atomic;
       if (abortedWith !== undefined) throw new ScriptEnded(abortedWith);
-      outcome = this.#outcomeOf(lua.resume());
+      if (this.#isReplying) outcome = reply.resume() ? 'returned' : 'suspended';
+      else outcome = this.#outcomeOf(call, lua.resume(), reply);
     } finally {
       this.#leave(call, outcome);
     }
     return outcome;
   }
 
-  #outcomeOf(hasReturned: boolean | undefined): Outcome {
+  #outcomeOf(call: Call, hasReturned: boolean | undefined, reply: LuaToReply): Outcome {
     if (hasReturned === undefined) return 'suspended';
-    if (hasReturned) return 'returned';
+    if (hasReturned) {
+      call.failed = false;
+      this.#isReplying = !reply.write(call, this.respVersion, this.#node.settings.scriptBytesMax);
+      return this.#isReplying ? 'suspended' : 'returned';
+    }
     if (this.#wasRefused) this.#node.atomic.cutShort();
     return 'failed';
   }
@@ -176,7 +188,9 @@ export class NodeHost implements ScriptHost {
       this.#outer.restore(call);
       return;
     }
+    const isErrorReply = outcome === 'returned' && call.failed;
     this.#outer.release(call);
+    call.failed = isErrorReply;
     atomic.running = undefined;
     atomic.memory.allowsOom = false;
     if (atomic.isOutOfMemory) atomic.stopped(call, 'memory');

@@ -4,6 +4,8 @@ import { latin1 } from '../exec/call.ts';
 
 const [CR, MINUS, ZERO] = [0x0d, 0x2d, 0x30];
 
+const ITEMS_AT_ONCE = 4096;
+
 const [INTEGER, BULK, ARRAY, STATUS] = [0x3a, 0x24, 0x2a, 0x2b];
 
 /** The node has just written the reply, so it is complete and needs no validation. */
@@ -28,11 +30,16 @@ export class ReplyToLua {
     if (bytes[0] === ARRAY && bytes[1] !== MINUS) {
       this.#at = 1;
       const count = this.#number();
+      if (count > ITEMS_AT_ONCE) return this.#pushLongArray(count, next);
       this.#lua.newTable(count);
       return this.#pushItems(1, count, next);
     }
     this.#pushNext();
     return next(bytes[0] === MINUS);
+  }
+
+  #pushLongArray(count: number, next: (isError: boolean) => number): number {
+    return this.#lua.long.newTableThen(count, () => this.#pushItems(1, count, next));
   }
 
   /** Fills the table of an array that is the whole reply. */
@@ -41,10 +48,32 @@ export class ReplyToLua {
     const { calls } = lua;
     for (let item = first; item <= count; item++) {
       if (calls.isSuspensionDue && calls.canSuspend) return this.#pushLater(item, count, next);
-      this.#pushNext();
+      if (item > ITEMS_AT_ONCE) this.#pushOneOfMany();
+      else this.#pushNext();
+      if (calls.isSuspended) return this.#storeLater(item, count, next);
       lua.setItem(-2, item);
     }
     return next(false);
+  }
+
+  /** Like `#pushNext`, but the script may be suspended while Lua's table of strings grows. */
+  #pushOneOfMany(): void {
+    const bytes = this.#bytes;
+    if (bytes[this.#at] !== BULK || bytes[this.#at + 1] === MINUS) {
+      this.#pushNext();
+      return;
+    }
+    this.#at++;
+    const length = this.#number();
+    this.#lua.long.pushBytes(bytes, this.#at, this.#at + length);
+    this.#at += length + 2;
+  }
+
+  #storeLater(item: number, count: number, next: (isError: boolean) => number): number {
+    return this.#lua.calls.continueWith(() => {
+      this.#lua.setItem(-2, item);
+      return this.#pushItems(item + 1, count, next);
+    });
   }
 
   #pushLater(first: number, count: number, next: (isError: boolean) => number): number {

@@ -8,11 +8,13 @@
  */
 import type { FunctionLibrary } from '../../model/index.ts';
 import { Sandbox, type LuaLibrary, type LuaMachine } from '../../base/lua/index.ts';
+import { writeBulkText } from '../../base/resp/index.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
 import type { Session } from '../connection/session.ts';
 import type { FoundFunction } from './function-libraries.ts';
 import { LibraryLoader, type LoadedLibrary } from './library-loader.ts';
+import { ARGUMENTS_AT_ONCE, COMPILED_AT_ONCE_BYTES, LongStart, SOURCE } from './long-start.ts';
 import { LuaToReply, writeFailure } from './lua-to-reply.ts';
 import {
   NodeHost,
@@ -32,6 +34,9 @@ interface Machine {
   readonly sandbox: Sandbox;
   readonly host: NodeHost;
   readonly reply: LuaToReply;
+  readonly longStart: LongStart;
+  /** Replaces the reply of a script that has ended, or was only compiled. */
+  replyInstead: ((call: Call) => void) | undefined;
   /** The addresses of these names. */
   readonly names: { readonly keys: number; readonly argv: number };
   /** Each script's handle for its compiled function. */
@@ -47,7 +52,6 @@ const CACHES_BYTES_MAX = 128 * 1024 * 1024;
 const MACHINES_MAX = 16;
 /** A larger machine is discarded after use, since its memory never shrinks. */
 const MACHINE_BYTES_KEPT = 32 * 1024 * 1024;
-const SOURCE = '@user_script';
 
 export class Scripts {
   /** Whether a script is executing. */
@@ -112,23 +116,27 @@ export class Scripts {
     machine.functions.delete(script);
   }
 
-  /** `SCRIPT LOAD`. Returns undefined after an error reply. */
-  load(call: Call, index: number): Script | undefined {
+  /** `SCRIPT LOAD`, with its reply. */
+  load(call: Call, index: number): void {
     const script = this.of(call, index);
     const cache = this.#cacheOf(call.session);
     if (!cache.canKeep(script)) {
       call.fail(
         `ERR loaded scripts exceed ${LOADED_BYTES_MAX} bytes: remove them with SCRIPT FLUSH`,
       );
-      return undefined;
+      return;
+    }
+    const keep = (): void => {
+      cache.keep(script);
+      writeBulkText(call.out, script.sha);
+    };
+    if (isLong(script)) {
+      this.run(call, { script, mayWrite: false, keysStart: 0, keysEnd: 0, slot: undefined }, keep);
+      return;
     }
     const compile = (machine: Machine) => this.#functionOf(call, machine, script);
-    if (this.#use(call, tenantOf(call.session), compile) === undefined) {
-      cache.forget(script);
-      return undefined;
-    }
-    cache.keep(script);
-    return script;
+    if (this.#use(call, tenantOf(call.session), compile) === undefined) cache.forget(script);
+    else keep();
   }
 
   /** `SCRIPT FLUSH`: forgets the scripts of the client's tenant. */
@@ -173,8 +181,12 @@ export class Scripts {
     machine.libraries.delete(library);
   }
 
-  /** Executes the script or function, and replies with its return value. */
-  run(call: Call, of: ScriptCall): void {
+  /**
+   * Executes the script or function, and replies with its return value.
+   *
+   * @param onLoaded if given, a long script is only compiled, and this replies
+   */
+  run(call: Call, of: ScriptCall, onLoaded?: () => void): void {
     const { script } = of;
     const isScript = 'sha' in script;
     const tenant = tenantOf(call.session);
@@ -185,6 +197,11 @@ export class Scripts {
       const { sandbox, host, names } = machine;
       const { lua } = sandbox;
       lua.top = 0;
+      const isToCompile = isScript && isLong(script) && !machine.functions.has(script);
+      if (isToCompile || onLoaded !== undefined || call.count > ARGUMENTS_AT_ONCE) {
+        this.#startLong(call, machine, of, onLoaded);
+        return;
+      }
       const kept = isScript
         ? this.#functionOf(call, machine, script)
         : callbackOf(call, machine, script);
@@ -195,15 +212,53 @@ export class Scripts {
       if (isScript) sandbox.setGlobal(names.keys);
       pushArguments(call, lua, of.keysEnd, call.count);
       if (isScript) sandbox.setGlobal(names.argv);
-      this.#conclude(call, machine, script, host.run(call, of, lua));
+      this.#conclude(call, machine, script, host.run(call, of, lua, machine.reply));
     });
     if (!isPart && atomic.rest.isSuspended) suspensions.add(call, replyStart);
   }
 
+  #startLong(
+    call: Call,
+    machine: Machine,
+    of: ScriptCall,
+    onLoaded: (() => void) | undefined,
+  ): void {
+    const { script, keysStart, keysEnd } = of;
+    const { sandbox, host, functions } = machine;
+    const isScript = 'sha' in script;
+    const code = !isScript
+      ? callbackOf(call, machine, script)
+      : isLong(script)
+        ? (functions.get(script) ?? script.body.subarray(script.heading.bytes))
+        : this.#functionOf(call, machine, script);
+    if (code === undefined) return;
+    const cache = this.#cacheOf(call.session);
+    const replyStart = call.out.length;
+    const replyInstead = (write: () => void): void => {
+      machine.replyInstead = ({ out }) => {
+        out.length = replyStart;
+        write();
+      };
+    };
+    const onCompiled = (result: number | string): void => {
+      if (!isScript) return;
+      if (typeof result === 'number') functions.set(script, result);
+      else replyInstead(() => refuseSource(call, cache, script, compileError(result)));
+    };
+    if (onLoaded !== undefined) replyInstead(onLoaded);
+    if (!this.#node.atomic.isRunning) call.load(call.keep());
+    const request = onLoaded === undefined ? call.view() : undefined;
+    const globals = isScript ? machine.names : undefined;
+    sandbox.pushHandler();
+    machine.longStart.push({ code, onCompiled, request, keysStart, keysEnd, globals });
+    this.#conclude(call, machine, script, host.run(call, of, sandbox.lua, machine.reply));
+  }
+
   #conclude(call: Call, machine: Machine, script: ScriptCall['script'], outcome: Outcome): void {
-    const { sandbox, host } = machine;
+    const { sandbox, host, replyInstead } = machine;
+    if (outcome !== 'suspended') machine.replyInstead = undefined;
     if (outcome === 'returned') {
-      machine.reply.write(call, host.respVersion, this.#node.settings.scriptBytesMax);
+      replyInstead?.(call);
     } else if (outcome === 'suspended') {
       this.#continueLater(call, machine, script);
     } else if (outcome === 'refused') {
@@ -221,7 +276,12 @@ export class Scripts {
     this.#node.atomic.rest.add(() => {
       machine.isBusy = false;
       try {
-        this.#conclude(call, machine, script, machine.host.resume(call, machine.sandbox.lua));
+        this.#conclude(
+          call,
+          machine,
+          script,
+          machine.host.resume(call, machine.sandbox.lua, machine.reply),
+        );
         this.#dropIfWorn(machine);
       } catch (error) {
         this.#fail(call, machine, replyStart, error);
@@ -330,6 +390,8 @@ export class Scripts {
       sandbox,
       host,
       reply,
+      longStart: new LongStart(sandbox),
+      replyInstead: undefined,
       names,
       functions: new Map(),
       loader,
@@ -349,9 +411,13 @@ export class Scripts {
     const { bytes, problem } = script.heading;
     const isFine = problem === undefined && lua.load(script.body.subarray(bytes), SOURCE);
     if (!isFine) {
-      call.fail(problem ?? `ERR Error compiling script (new function): ${lua.text(-1)}`);
+      refuseSource(
+        call,
+        this.#cacheOf(call.session),
+        script,
+        problem ?? compileError(lua.text(-1)),
+      );
       lua.top = 0;
-      this.#cacheOf(call.session).forget(script);
       return undefined;
     }
     const kept = lua.keep();
@@ -363,6 +429,17 @@ export class Scripts {
 /** A standalone node has one tenant. */
 export function tenantOf({ namespace }: Session): number {
   return namespace?.tenant.record.number ?? 0;
+}
+
+/** Whether it is compiled in steps. */
+const isLong = ({ body, heading }: Script): boolean =>
+  body.length > COMPILED_AT_ONCE_BYTES && heading.problem === undefined;
+
+const compileError = (text: string): string => `ERR Error compiling script (new function): ${text}`;
+
+function refuseSource(call: Call, cache: ScriptCache, script: Script, error: string): void {
+  call.fail(error);
+  cache.forget(script);
 }
 
 const functionsKey = (tenant: number): number => -1 - tenant;

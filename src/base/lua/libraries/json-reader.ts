@@ -9,6 +9,7 @@ import type { LuaHeap } from '../heap.ts';
 import type { LuaMachine } from '../machine.ts';
 import { DecimalReader, NEGATIVE_NAN } from '../numbers.ts';
 import type { JsonSettings } from './json.ts';
+import { PausingWork } from './pausing-work.ts';
 import { BATCH_MAX, collectFields, collectItems } from './table-builder.ts';
 
 /** Token names, as shown in errors. */
@@ -62,6 +63,7 @@ const UTF_16 = 'JSON parser does not support UTF-16 or UTF-32';
 export class JsonReader {
   readonly #lua: LuaMachine;
   readonly #heap: LuaHeap;
+  readonly #work: PausingWork;
   readonly #decimal = new DecimalReader();
   readonly #unescaped = new OutputBuffer(UNESCAPED_BYTES, UNESCAPED_BYTES_KEPT);
   #depthMax = 0;
@@ -74,10 +76,11 @@ export class JsonReader {
   constructor(lua: LuaMachine) {
     this.#lua = lua;
     this.#heap = lua.heap;
+    this.#work = new PausingWork(lua);
   }
 
-  /** Decodes the first argument and pushes the value. */
-  decode(settings: JsonSettings): void {
+  /** Decodes the first argument and returns the value, as a host function. */
+  decode(settings: JsonSettings): number {
     const lua = this.#lua;
     const heap = this.#heap;
     const string = lua.checkString(1);
@@ -89,10 +92,15 @@ export class JsonReader {
     this.#depthMax = settings.readDepthMax;
     this.#areInvalidNumbersRead = settings.areInvalidNumbersRead;
     this.#start = this.#at = start;
+    this.#work.begin();
     this.#finishValue(this.#next(), 0);
-    const last = this.#next();
-    if (last !== 'T_END') this.#refuse('the end', last);
+    return this.#work.andThen(this.#end);
   }
+
+  readonly #end = (): number => {
+    const last = this.#next();
+    return last === 'T_END' ? 1 : this.#refuse('the end', last);
+  };
 
   #refuse(expected: string, token: Token): never {
     const place = this.#tokenAt - this.#start + 1;
@@ -102,6 +110,7 @@ export class JsonReader {
   /** Parses the rest of the value that starts with this token, and leaves it on the stack. */
   #finishValue(token: Token, depth: number): void {
     if (token === 'T_STRING' || token === 'T_NUMBER') return;
+    this.#lua.step();
     if (token === 'T_OBJ_BEGIN') this.#pushObject(this.#deeper(depth));
     else if (token === 'T_ARR_BEGIN') this.#pushArray(this.#deeper(depth));
     else if (token !== 'T_BOOLEAN' && token !== 'T_NULL') this.#refuse('value', token);
@@ -122,37 +131,76 @@ export class JsonReader {
   }
 
   #pushObject(depth: number): void {
-    const lua = this.#lua;
     const batch = this.#batchSize();
-    let count = 0;
-    for (let isLast = this.#takesEnd(OBJECT_END); ; count++) {
+    const isEmpty = this.#takesEnd(OBJECT_END);
+    if (isEmpty || batch === 0) collectFields(this.#lua, 0);
+    if (isEmpty) return;
+    this.#pushField(depth);
+    this.#pushFields(depth, batch, 1);
+  }
+
+  #pushField(depth: number): void {
+    let token = this.#next();
+    if (token !== 'T_STRING') this.#refuse('object key string', token);
+    token = this.#next();
+    if (token !== 'T_COLON') this.#refuse('colon', token);
+    this.#finishValue(this.#next(), depth);
+  }
+
+  /**
+   * Continues after the field with the number `from`, counted from 1.
+   *
+   * @param stored equals `from` if that is no longer on the stack
+   */
+  #pushFields(depth: number, batch: number, from: number, stored = 0): void {
+    const lua = this.#lua;
+    for (let count = from; !this.#pauses(false, depth, batch, count, stored); count++) {
+      if (count > batch && count > stored && !this.#work.setPair(count)) {
+        this.#work.add(this.#pushFields.bind(this, depth, batch, count, count));
+        return;
+      }
+      const token = this.#next();
+      const isLast = token === 'T_OBJ_END';
+      if (!isLast && token !== 'T_COMMA') this.#refuse('comma or object end', token);
       if (count === batch || (isLast && count < batch)) collectFields(lua, count);
       if (isLast) return;
-      let token = this.#next();
-      if (token !== 'T_STRING') this.#refuse('object key string', token);
-      token = this.#next();
-      if (token !== 'T_COLON') this.#refuse('colon', token);
-      this.#finishValue(this.#next(), depth);
-      if (count >= batch) lua.setPair(-3);
-      token = this.#next();
-      isLast = token === 'T_OBJ_END';
-      if (!isLast && token !== 'T_COMMA') this.#refuse('comma or object end', token);
+      this.#pushField(depth);
     }
   }
 
   #pushArray(depth: number): void {
-    const lua = this.#lua;
     const batch = this.#batchSize();
-    let count = 0;
-    for (let isLast = this.#takesEnd(ARRAY_END); ; count++) {
+    const isEmpty = this.#takesEnd(ARRAY_END);
+    if (isEmpty || batch === 0) collectItems(this.#lua, 0);
+    if (isEmpty) return;
+    this.#finishValue(this.#next(), depth);
+    this.#pushItems(depth, batch, 1);
+  }
+
+  /** Like `#pushFields`. */
+  #pushItems(depth: number, batch: number, from: number, stored = 0): void {
+    const lua = this.#lua;
+    for (let count = from; !this.#pauses(true, depth, batch, count, stored); count++) {
+      if (count > batch && count > stored && !this.#work.setItem(count)) {
+        this.#work.add(this.#pushItems.bind(this, depth, batch, count, count));
+        return;
+      }
+      const token = this.#next();
+      const isLast = token === 'T_ARR_END';
+      if (!isLast && token !== 'T_COMMA') this.#refuse('comma or array end', token);
       if (count === batch || (isLast && count < batch)) collectItems(lua, count);
       if (isLast) return;
       this.#finishValue(this.#next(), depth);
-      if (count >= batch) lua.setItem(-2, count + 1);
-      const token = this.#next();
-      isLast = token === 'T_ARR_END';
-      if (!isLast && token !== 'T_COMMA') this.#refuse('comma or array end', token);
     }
+  }
+
+  /** Whether a table's loop must return now. It then continues later. */
+  #pauses(isArray: boolean, depth: number, batch: number, count: number, stored: number): boolean {
+    if (!this.#work.mustPause()) return false;
+    this.#work.add(
+      (isArray ? this.#pushItems : this.#pushFields).bind(this, depth, batch, count, stored),
+    );
+    return true;
   }
 
   /** Consumes the closing bracket of an empty table, if it is next. */

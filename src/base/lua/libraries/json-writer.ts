@@ -4,6 +4,7 @@ import { LUA_TYPE, typeName, type LuaHeap } from '../heap.ts';
 import { STACK_SLOTS_MAX, type LuaMachine } from '../machine.ts';
 import { NUMBER_BYTES_MAX, putNumber } from '../numbers.ts';
 import type { JsonSettings } from './json.ts';
+import { PausingWork } from './pausing-work.ts';
 import type { SharedTables } from './shared-tables.ts';
 
 const TEXT_BYTES = 1024;
@@ -32,22 +33,27 @@ export class JsonWriter {
   readonly #lua: LuaMachine;
   readonly #heap: LuaHeap;
   readonly #shared: SharedTables;
+  readonly #work: PausingWork;
+  readonly #returnOutput = (): number => this.#work.returnBytes(this.#out);
 
   constructor(lua: LuaMachine, shared: SharedTables) {
     this.#lua = lua;
     this.#heap = lua.heap;
     this.#shared = shared;
+    this.#work = new PausingWork(lua, () => this.#out.clear());
   }
 
-  /** Pushes the first argument as JSON. */
-  encode(settings: JsonSettings): void {
-    const out = this.#out;
+  /** Returns the first argument as JSON, as a host function. */
+  encode(settings: JsonSettings): number {
+    this.#work.begin();
+    this.#out.length = 0;
     try {
       this.#write(settings, this.#lua.slotOf(1), 0, 1);
-      this.#lua.pushBytes(out.bytes, 0, out.length);
-    } finally {
-      out.clear();
+    } catch (error) {
+      this.#out.clear();
+      throw error;
     }
+    return this.#work.andThen(this.#returnOutput);
   }
 
   /** @param slots the Lua stack slots that Redis would be using at this point */
@@ -128,24 +134,55 @@ export class JsonWriter {
     const heap = this.#heap;
     const table = this.#shared.contentsOf(heap.objectAt(slot));
     const length = this.#arrayLength(settings, table);
-    if (length <= 0) {
-      this.#writeObject(settings, table, depth, slots);
+    if (length > 0) {
+      this.#writeItems(settings, table, depth, slots, 1, length);
       return;
     }
-    for (let index = 1; index <= length; index++) {
+    this.#writeByte(OBJECT_BEGIN);
+    this.#writeFields(settings, table, depth, slots, 0, true);
+  }
+
+  #writeItems(
+    settings: JsonSettings,
+    table: number,
+    depth: number,
+    slots: number,
+    from: number,
+    length: number,
+  ): void {
+    const heap = this.#heap;
+    for (let index = from; ; index++) {
+      if (this.#work.mustPause()) {
+        this.#work.add(this.#writeItems.bind(this, settings, table, depth, slots, index, length));
+        return;
+      }
+      if (index > length) break;
       this.#writeByte(index === 1 ? ARRAY_BEGIN : COMMA);
       this.#write(settings, heap.itemOf(table, index), depth, slots + 1);
     }
     this.#writeByte(ARRAY_END);
   }
 
-  #writeObject(settings: JsonSettings, table: number, depth: number, slots: number): void {
+  #writeFields(
+    settings: JsonSettings,
+    table: number,
+    depth: number,
+    slots: number,
+    from: number,
+    isEmptySoFar: boolean,
+  ): void {
     const heap = this.#heap;
     const items = heap.itemCountOf(table);
     const positions = heap.positionsOf(table);
-    let isFirst = true;
-    this.#writeByte(OBJECT_BEGIN);
-    for (let position = 0; position < positions; position++) {
+    let isFirst = isEmptySoFar;
+    for (let position = from; ; position++) {
+      if (this.#work.mustPause()) {
+        this.#work.add(
+          this.#writeFields.bind(this, settings, table, depth, slots, position, isFirst),
+        );
+        return;
+      }
+      if (position === positions) break;
       const value = heap.valueAt(table, position);
       if (heap.typeAt(value) === LUA_TYPE.nil) continue;
       if (!isFirst) this.#writeByte(COMMA);

@@ -113,13 +113,11 @@ export function jsonLibrary(lua: LuaMachine, shared: SharedTables): JsonLibrary 
   const functions: Readonly<Record<string, LuaFunction>> = {
     encode: withSettings((settings, count) => {
       expectOne(count);
-      writer.encode(settings);
-      return 1;
+      return writer.encode(settings);
     }),
     decode: withSettings((settings, count) => {
       expectOne(count);
-      reader.decode(settings);
-      return 1;
+      return reader.decode(settings);
     }),
     encode_sparse_array: setter(3, (settings) => {
       setSwitch(settings, 'isSparseConverted', 1);

@@ -2,6 +2,7 @@
 import { OutputBuffer, viewOf } from '../../runtime/index.ts';
 import { LUA_TYPE, type LuaHeap } from '../heap.ts';
 import type { LuaMachine } from '../machine.ts';
+import { PausingWork } from './pausing-work.ts';
 import type { SharedTables } from './shared-tables.ts';
 
 /** Deeper tables are encoded as nil. */
@@ -19,22 +20,34 @@ export class PackWriter {
   readonly #lua: LuaMachine;
   readonly #heap: LuaHeap;
   readonly #shared: SharedTables;
+  readonly #work: PausingWork;
+  readonly #returnOutput = (): number => this.#work.returnBytes(this.#out);
 
   constructor(lua: LuaMachine, shared: SharedTables) {
     this.#lua = lua;
     this.#heap = lua.heap;
     this.#shared = shared;
+    this.#work = new PausingWork(lua, () => this.#out.clear());
   }
 
-  /** Pushes one string with all the arguments. */
-  pack(count: number): void {
-    const out = this.#out;
+  /** Returns one string with all the arguments, as a host function. */
+  pack(count: number): number {
+    this.#work.begin();
+    this.#out.length = 0;
     try {
-      for (let index = 1; index <= count; index++) this.#write(this.#lua.slotOf(index), 0);
-      this.#lua.pushBytes(out.bytes, 0, out.length);
-    } finally {
-      out.clear();
+      this.#writeArguments(1, count);
+    } catch (error) {
+      this.#out.clear();
+      throw error;
     }
+    return this.#work.andThen(this.#returnOutput);
+  }
+
+  #writeArguments(from: number, count: number): void {
+    let index = from;
+    for (; index <= count && !this.#work.mustPause(); index++)
+      this.#write(this.#lua.slotOf(index), 0);
+    if (index <= count) this.#work.add(this.#writeArguments.bind(this, index, count));
   }
 
   #write(slot: number, depth: number): void {
@@ -132,20 +145,34 @@ export class PackWriter {
     if (entries <= 15) this.#code((isArray ? 0x90 : 0x80) | entries);
     else if (entries <= 0xffff) this.#sized(isArray ? 0xdc : 0xde, 2, entries);
     else this.#sized(isArray ? 0xdd : 0xdf, 4, entries);
-    if (!isArray) this.#writePairs(table, depth + 1);
-    else for (let at = 1; at <= entries; at++) this.#write(heap.itemOf(table, at), depth + 1);
+    if (isArray) this.#writeItems(table, depth + 1, 1, entries);
+    else this.#writePairs(table, depth + 1, 0);
   }
 
-  #writePairs(table: number, depth: number): void {
+  #writeItems(table: number, depth: number, from: number, count: number): void {
+    let at = from;
+    for (; at <= count && !this.#work.mustPause(); at++)
+      this.#write(this.#heap.itemOf(table, at), depth);
+    if (at <= count) this.#work.add(this.#writeItems.bind(this, table, depth, at, count));
+  }
+
+  #writePairs(table: number, depth: number, from: number): void {
     const heap = this.#heap;
     const items = heap.itemCountOf(table);
     const positions = heap.positionsOf(table);
-    for (let position = 0; position < positions; position++) {
+    const work = this.#work;
+    for (let position = from; position < positions; position++) {
+      if (work.mustPause()) {
+        work.add(this.#writePairs.bind(this, table, depth, position));
+        return;
+      }
       const value = heap.valueAt(table, position);
       if (heap.typeAt(value) === LUA_TYPE.nil) continue;
       if (position < items) this.#writeInteger(position + 1);
       else this.#write(heap.keyOf(value), depth);
-      this.#write(value, depth);
+      // A key can be a table too.
+      if (work.isSuspended) work.add(this.#write.bind(this, value, depth));
+      else this.#write(value, depth);
     }
   }
 }

@@ -1,8 +1,10 @@
 /** `cmsgpack`: MessagePack encoding and decoding, compatible with lua-cmsgpack 0.4. */
 import { viewOf } from '../../runtime/index.ts';
+import { LUA_TYPE } from '../heap.ts';
 import type { LuaFunction, LuaMachine } from '../machine.ts';
 import { toInt } from '../numbers.ts';
 import { PackWriter } from './message-pack-writer.ts';
+import { PausingWork } from './pausing-work.ts';
 import type { SharedTables } from './shared-tables.ts';
 
 const FIELDS_ON_STACK = 3;
@@ -17,10 +19,12 @@ class PackReader {
   /** Addresses of the next byte and of the end. */
   at = 0;
   end = 0;
+  readonly work: PausingWork;
   readonly #lua: LuaMachine;
 
   constructor(lua: LuaMachine) {
     this.#lua = lua;
+    this.work = new PausingWork(lua);
   }
 
   get #view(): DataView {
@@ -41,8 +45,21 @@ class PackReader {
     return bytes === 2 ? this.#view.getUint16(at) : this.#view.getUint32(at);
   }
 
+  /** Pushes up to `limit` values. */
+  pushValues(limit: number): void {
+    for (let left = limit; left > 0; left--) {
+      if (this.work.isSuspended) {
+        this.work.add(this.pushValues.bind(this, left));
+        return;
+      }
+      if (this.at >= this.end) return;
+      if (!this.#lua.checkStack(1)) this.#lua.failHere(TOO_MANY);
+      this.#push();
+    }
+  }
+
   /** Pushes the next value. */
-  push(): void {
+  #push(): void {
     const lua = this.#lua;
     lua.step();
     const code = lua.heap.bytes[this.#take(1)];
@@ -117,15 +134,36 @@ class PackReader {
     if (!lua.checkStack(FIELDS_ON_STACK))
       lua.failHere('stack overflow (in function mp_decode_to_lua_array)');
     lua.newTable();
-    for (let at = 1; at <= items; at++) {
-      this.push();
-      if (isArray) {
-        lua.setItem(-2, at);
-      } else {
-        this.push();
-        lua.setAnyPair(-3);
+    this.#fill(isArray ? items : 2 * items, isArray, 0);
+  }
+
+  /**
+   * @param from how many of the keys and values have been pushed
+   * @param stored equals `from` if the last is no longer on the stack
+   */
+  #fill(count: number, isArray: boolean, from: number, stored = 0): void {
+    for (let pushed = from; ; pushed++) {
+      if (this.work.mustPause()) {
+        this.work.add(this.#fill.bind(this, count, isArray, pushed, stored));
+        return;
       }
+      if (pushed > stored && !this.#store(isArray, pushed)) {
+        this.work.add(this.#fill.bind(this, count, isArray, pushed, pushed));
+        return;
+      }
+      if (pushed === count) return;
+      this.#push();
     }
+  }
+
+  /** See `PausingWork.setItem`. */
+  #store(isArray: boolean, pushed: number): boolean {
+    if (isArray) return this.work.setItem(pushed);
+    if (pushed % 2 === 1) return true;
+    const lua = this.#lua;
+    const type = lua.typeOf(-2);
+    const isNaN = type === LUA_TYPE.number && Number.isNaN(lua.number(-2));
+    return type === LUA_TYPE.nil || isNaN ? lua.long.refuseKey(-3) : this.work.setPair(pushed / 2);
   }
 }
 
@@ -137,23 +175,25 @@ export function messagePackLibrary(
   const writer = new PackWriter(lua, shared);
   /**
    * Pushes up to `limit` values from the string in the first argument, and drops the other
-   * arguments. Returns the offset of the next value, or -1.
+   * arguments. Then it calls `next`.
    */
-  const unpack = (string: number, offset: number, limit: number): number => {
+  const unpack = (string: number, offset: number, limit: number, next: () => number): number => {
     const start = lua.heap.startOf(string);
     reader.at = start + offset;
     reader.end = start + lua.heap.lengthOf(string);
     lua.top = 1;
-    for (let values = 0; reader.at < reader.end && values < limit; values++) {
-      if (!lua.checkStack(1)) lua.failHere(TOO_MANY);
-      reader.push();
-    }
-    return reader.at < reader.end ? reader.at - start : -1;
+    reader.work.begin();
+    reader.pushValues(limit);
+    return reader.work.andThen(next);
   };
-  const unpackAll = (): number => {
-    unpack(lua.checkString(1), 0, INT_MAX);
-    return lua.top - 1;
+  const returnValues = (): number => lua.top - 1;
+  /** The offset of the next value, or -1, is the first result, and replaces the string. */
+  const returnWithOffset = (): number => {
+    lua.pushNumber(reader.at < reader.end ? reader.at - lua.heap.startOf(lua.objectOf(1)) : -1);
+    lua.replace(1);
+    return lua.top;
   };
+  const unpackAll = (): number => unpack(lua.checkString(1), 0, INT_MAX, returnValues);
   const unpackFrom = (limit: number, offset: number): number => {
     if (limit === 0 && offset === 0) return unpackAll();
     const string = lua.checkString(1);
@@ -165,16 +205,12 @@ export function messagePackLibrary(
     if (offset > length) {
       lua.failHere(`Start offset ${toInt(offset)} greater than input length ${length}.`);
     }
-    // The offset is the first result, and replaces the string.
-    lua.pushNumber(unpack(string, offset, limit));
-    lua.replace(1);
-    return lua.top;
+    return unpack(string, offset, limit, returnWithOffset);
   };
   return {
     pack: (count) => {
       if (count === 0) lua.badArgument(0, 'MessagePack pack needs input.');
-      writer.pack(count);
-      return 1;
+      return writer.pack(count);
     },
     unpack: unpackAll,
     unpack_one: () => unpackFrom(1, lua.checkLong(2, 0)),

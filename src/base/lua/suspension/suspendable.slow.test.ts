@@ -37,6 +37,9 @@ function run(program: string, isSuspended: boolean): Outcome {
 const PRELUDE = `
 local function spin() local sum = 0.5 for i = 1, 60000 do sum = sum + i % 7 end return sum end
 local function list(n) local t = {} for i = 1, n do t[i] = i * 7919 % 10007 end return t end
+local function nested()
+  local t = {list(25000), {}} for i = 3, 5000 do t[2]['k' .. i], t[2]['l' .. i] = i, i t[i] = {a = {i, {}}, b = 'v' .. i, c = {[2.5] = true}} end return t
+end
 local function with(name) return setmetatable({}, {[name] = spin}) end
 local function handled(...)
   local args = {...}
@@ -97,6 +100,29 @@ describe.each(Object.entries(PLACES))('in %s', (_, program) => {
     expect(suspended.checksLateMax).toBeLessThanOrEqual(1);
   });
 });
+
+const CODECS = {
+  'cjson.encode': 'return cjson.encode(nested())',
+  'cjson.decode': 'return cmsgpack.pack(cjson.decode(cjson.encode(nested())))',
+  'cjson, with errors after a suspension': `local t = nested() local text = cjson.encode(t) t[#t + 1] = spin
+    return select(2, pcall(cjson.encode, t)) .. select(2, pcall(cjson.decode, text .. "]"))
+      .. select(2, pcall(cjson.decode, text:sub(1, -9))) .. cjson.encode(cjson.decode("[[1],2]"))`,
+  'cmsgpack.pack': 'return cmsgpack.pack(nested(), {[list(30000)] = list(30000)}, 1)',
+  'cmsgpack.unpack': `local packed = cmsgpack.pack(nested(), list(30000), 1)
+    return cjson.encode({cmsgpack.unpack(packed)}) .. cjson.encode({cmsgpack.unpack_limit(packed, 2)})`,
+};
+
+test.each(Object.entries(CODECS))(
+  'one call of %s is suspended, with the same result @all',
+  (_, program) => {
+    const [plain, suspended] = [run(program, false), run(program, true)];
+    expect(plain.result).toMatch(/^true /);
+    expect(suspended.result === plain.result).toBe(true);
+    // A step of Lua's collector within such a call is not suspended.
+    expect(suspended.checksLateMax).toBeLessThanOrEqual(8);
+    expect(suspended.suspensions).toBeGreaterThan(plain.checks * 0.7);
+  },
+);
 
 test('recursion is limited although suspended frames leave the native stack', () => {
   const program = 'return string.find(string.rep("a", 1e5), string.rep("a?", 1e5) .. "b")';

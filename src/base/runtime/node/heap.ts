@@ -4,7 +4,6 @@
  * generation also grows to 48 MB when many objects survive, as those of new clients do.
  */
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { openConnections } from './connection.ts';
 
 const MB = 1_000_000;
@@ -16,7 +15,7 @@ const YOUNG_BYTES_ENOUGH = 6 * MB;
 const GARBAGE_BYTES_MIN = 12 * MB;
 /** Approximate heap usage of a connection. */
 const CONNECTION_BYTES = 4000;
-/** A collection can take a tenth of a second. */
+/** A collection can take a tenth of a second of CPU time. */
 const COLLECTIONS_GAP_MS = 20_000;
 /** A process is quiet below this event loop utilization. */
 const QUIET_SHARE = 0.5;
@@ -25,10 +24,15 @@ const WAIT_MS_MAX = 10_000;
 /** After a longer stall, as from a script, do not delay clients further with a collection. */
 const HELD_MS_MAX = 25;
 
-function collectGarbage(): void {
-  setFlagsFromString('--expose-gc');
-  runInNewContext('gc()');
-  setFlagsFromString('--no-expose-gc');
+/** V8 starts a collection once 64 MiB of buffers were allocated since the last. */
+const TRIGGER_BYTES = 80 * MB;
+
+/**
+ * Starts an incremental collection: `gc()` would stall all clients for 60 ms. The buffer is never
+ * written, so it takes no memory.
+ */
+function startCollection(): void {
+  new ArrayBuffer(TRIGGER_BYTES).transfer(0);
 }
 
 /** A sample of the heap and the load. */
@@ -88,6 +92,8 @@ export function keepHeapSmall(): void {
   // V8 discards nearly all compiled code the first time that a buffer is freed, as `giveBytes` does
   // for the first large request. Now there is none to discard.
   new ArrayBuffer(1).transfer(0);
+  // Compaction is not incremental. The default of 4 MB takes 20 ms.
+  setFlagsFromString('--compaction-max-evacuated-bytes-mb=1');
   setInterval(limitYoungSpace, YOUNG_TICK_MS).unref();
   const watch = new GarbageWatch();
   let before = performance.eventLoopUtilization();
@@ -104,10 +110,11 @@ export function keepHeapSmall(): void {
       heldMs: Math.min(active, active + idle - TICK_MS),
     };
   };
+  let isCollecting = false;
   setInterval(() => {
-    if (!watch.isTime(sample())) return;
-    collectGarbage();
-    watch.collected(sample());
+    if (isCollecting) watch.collected(sample());
+    isCollecting = !isCollecting && watch.isTime(sample());
+    if (isCollecting) startCollection();
   }, TICK_MS).unref();
 }
 

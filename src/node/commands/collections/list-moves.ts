@@ -5,6 +5,7 @@ import { OutputBuffer } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import type { KeyPositions } from '../../exec/command.ts';
 import { ERRORS } from '../../exec/errors.ts';
+import { countedSources, withManySources } from '../../exec/many-sources.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import {
   create,
@@ -154,6 +155,6 @@ export const LIST_MOVE_COMMANDS: readonly NodeCommand[] = [
     since: '7.0.0',
     complexity: 'O(K+N) with K keys and N elements returned',
     syntax: 'numkeys key [key ...] <LEFT | RIGHT> [COUNT count]',
-    run: lmpop,
+    run: withManySources(lmpop, countedSources),
   },
 ];

@@ -6,6 +6,7 @@ import { ERRORS } from '../../exec/errors.ts';
 import { HashIndex, INDEXED_BYTES } from '../../exec/hash-index.ts';
 import type { LongReply } from '../../exec/long-reply.ts';
 import type { Maker } from '../../exec/maker.ts';
+import { countedSources, keysFromArgument, withManySources } from '../../exec/many-sources.ts';
 import { WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
 import type { Workspace } from '../../exec/working-memory.ts';
 import { combinedSize } from '../../exec/growth.ts';
@@ -263,7 +264,7 @@ function replying(operation: Operation, summary: string): NodeCommand {
     complexity: COST,
     syntax: 'key [key ...]',
     mayBeSlow: true,
-    run: (call, node) => reply(call, node, operation),
+    run: withManySources((call, node) => reply(call, node, operation), keysFromArgument(1)),
   };
 }
 
@@ -285,7 +286,7 @@ function storing(operation: Operation, summary: string): NodeCommand {
     syntax: 'destination key [key ...]',
     mayBeSlow: true,
     extraBytesOf: (call) => combinedSize(call, operation, 2),
-    run: (call, node) => store(call, node, operation),
+    run: withManySources((call, node) => store(call, node, operation), keysFromArgument(2)),
   };
 }
 
@@ -309,6 +310,6 @@ export const SET_OPERATION_COMMANDS: readonly NodeCommand[] = [
     complexity: COST,
     syntax: 'numkeys key [key ...] [LIMIT limit]',
     mayBeSlow: true,
-    run: sintercard,
+    run: withManySources(sintercard, countedSources),
   },
 ];

@@ -11,6 +11,7 @@ import { ERRORS } from '../../exec/errors.ts';
 import { HashIndex } from '../../exec/hash-index.ts';
 import type { LongReply } from '../../exec/long-reply.ts';
 import type { Maker } from '../../exec/maker.ts';
+import { withManySources, type SourceKeys } from '../../exec/many-sources.ts';
 import { WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
 import type { Workspace } from '../../exec/working-memory.ts';
 import { WrongTypeError } from '../../exec/wrong-type.ts';
@@ -318,6 +319,26 @@ function* writeCount(
   writeInteger(out, count);
 }
 
+const PLAIN_WEIGHT = /^-?\d{1,15}(\.\d{1,15})?$/;
+/** `AGGREGATE` with its value, and `WITHSCORES`. */
+const BEFORE_WEIGHTS_MAX = 3;
+
+/** @param at the argument `numkeys` */
+const countedAt =
+  (at: number) =>
+  (call: Call): SourceKeys => {
+    const keys = { first: at + 1, end: at + 1 + numberAt(call, at), isCounted: true };
+    for (
+      let option = keys.end;
+      option <= keys.end + BEFORE_WEIGHTS_MAX && option < call.count;
+      option++
+    ) {
+      if (call.is(option, 'weights'))
+        return { ...keys, paired: { first: option + 1, valid: PLAIN_WEIGHT } };
+    }
+    return keys;
+  };
+
 const COST = 'O(N*log(N)) with N members in total';
 const AGGREGATE = '[WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]';
 const SYNTAX: Readonly<Record<Operation, string>> = {
@@ -340,7 +361,7 @@ function replying(operation: Operation, summary: string): NodeCommand {
     complexity: COST,
     syntax: `${SYNTAX[operation]} [WITHSCORES]`,
     mayBeSlow: true,
-    run: (call, node) => reply(call, node, operation),
+    run: withManySources((call, node) => reply(call, node, operation), countedAt(1)),
   };
 }
 
@@ -362,7 +383,7 @@ function storing(operation: Operation, since: string, summary: string): NodeComm
     syntax: `destination ${SYNTAX[operation]}`,
     mayBeSlow: true,
     extraBytesOf: (call) => combinedSize(call, operation, 3, 3 + numberAt(call, 2)),
-    run: (call, node) => store(call, node, operation),
+    run: withManySources((call, node) => store(call, node, operation), countedAt(2)),
   };
 }
 
@@ -390,6 +411,6 @@ export const SORTED_SET_OPERATION_COMMANDS: readonly NodeCommand[] = [
     complexity: COST,
     syntax: 'numkeys key [key ...] [LIMIT limit]',
     mayBeSlow: true,
-    run: zintercard,
+    run: withManySources(zintercard, countedAt(1)),
   },
 ];

@@ -10,6 +10,7 @@ import type { OutputBuffer } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { removeInPlace } from './removals.ts';
 import { ERRORS } from '../../exec/errors.ts';
+import { countedSources, withManySources } from '../../exec/many-sources.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { editExisting } from './access.ts';
 import { countedKeys } from './counted-keys.ts';
@@ -182,6 +183,6 @@ export const SORTED_SET_POP_COMMANDS: readonly NodeCommand[] = [
     since: '7.0.0',
     complexity: 'O(K+M*log(N)) with K keys, M members returned and N in the set',
     syntax: 'numkeys key [key ...] <MIN | MAX> [COUNT count]',
-    run: zmpop,
+    run: withManySources(zmpop, countedSources),
   },
 ];

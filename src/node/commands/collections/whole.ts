@@ -10,6 +10,7 @@ import {
   type Stream,
 } from '../../../engine/index.ts';
 import { writeBulkHeader, writeInteger } from '../../../base/resp/index.ts';
+import { makeRoom, runAtomically } from '../../exec/atomic-command.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import type { LongReply } from '../../exec/long-reply.ts';
@@ -19,7 +20,7 @@ import { removeOld, type Plan } from '../../exec/store-in-steps.ts';
 import type { NodeParts } from '../../node-parts.ts';
 import { DumpWriter, type CollectionName } from '../../../base/rdb/index.ts';
 import { writeStreamDump } from '../streams/dump-writing.ts';
-import { create, reserveElements, mayCreate } from './access.ts';
+import { create, reservedFor, reserveElements, mayCreate } from './access.ts';
 import { putScored } from './scored-members.ts';
 import { eachOf } from './walks.ts';
 
@@ -143,6 +144,64 @@ function canReplicateByName({ engine, domain, slot }: Call, node: NodeParts, ref
   // A follower in a full sync may not have the source yet, and only learns the end state of a step.
   const held = node.atomic.isRunning ? node.cluster?.replication.ofSlot(slot) : undefined;
   return [...(held?.followers.values() ?? [])].every(({ isCaughtUp }) => isCaughtUp);
+}
+
+/** `copyParts` takes about a millisecond for each megabyte. */
+const PARTS_AT_ONCE_BYTES = 4 * 1024 * 1024;
+/** A follower copies by name in one step, so it is sent the elements, unless they are too many. */
+const BY_CONTENTS_BYTES_MAX = 64 * 1024 * 1024;
+const DESCRIBED_BYTES = 32 * 1024;
+
+/** Whether `copyPartsInSteps` should copy this record, if `copyInSteps` does not. */
+export function hasManyParts({ engine: { arena } }: Call, ref: number): boolean {
+  return arena.isCollection(ref) && arena.partBytes(ref) > PARTS_AT_ONCE_BYTES;
+}
+
+/** Like `copyParts`, as a part of a transaction or script that may be suspended. Replies with 1. */
+export function copyPartsInSteps(call: Call, node: NodeParts, ref: number): void {
+  if (!call.fitsLimits(2, 0) || !mayCreate(call, node)) return;
+  // Touch it so that other keys are evicted first.
+  call.engine.touch(call.domain, ref);
+  runAtomically(call, node, copyAllParts(call, node, call.engine.arena.partBytes(ref)));
+}
+
+function* copyAllParts(call: Call, node: NodeParts, partBytes: number): Work {
+  const { engine, domain } = call;
+  const { collections } = engine;
+  const hasRoom = yield* makeRoom(call, reservedFor(partBytes + RECORD_BYTES, call.count));
+  // Freeing memory may have moved or evicted the source.
+  const copied = hasRoom && call.find(1) !== 0 && (yield* collections.copyParts(call.find(1)));
+  const from = copied && engine.reserve(domain, call.length(2), RECORD_BYTES) ? call.find(1) : 0;
+  if (!copied || from === 0) {
+    for (const { top, depth } of copied ? copied.trees : [])
+      collections.store.leftovers.add(top, depth);
+    call.fail(ERRORS.outOfMemory);
+    return;
+  }
+  const isFollowed = node.cluster?.replication.ofSlot(call.slot)?.isWatched === true;
+  const isByName =
+    canReplicateByName(call, node, from) && (!isFollowed || partBytes > BY_CONTENTS_BYTES_MAX);
+  const { bytes, starts } = call;
+  const record = collections.copyRecord(domain, from, bytes, starts[2], call.length(2));
+  const ref = collections.attach(domain, record, copied);
+  const { journal } = collections.store;
+  if (isByName) journal.becomes(EDIT.same, bytes, starts[1], call.length(1));
+  else if (journal.isOn) yield* replicateContents(call, ref);
+  call.changed(2, call.find(2));
+  call.replyInteger(1);
+}
+
+/** Replicates the collection at key 2, except for its last elements, which stay in the journal. */
+function* replicateContents(call: Call, ref: number): Work {
+  const { collections } = call.engine;
+  const { journal } = collections.store;
+  journal.begin(collections.typeOf(ref), collections.flagsOf(ref));
+  for (let cursor = 0; ;) {
+    cursor = collections.describeSome(call.find(2), cursor, journal, DESCRIBED_BYTES);
+    if (cursor === 0) return;
+    call.replicateOnly(2, call.find(2));
+    yield;
+  }
 }
 
 /** Copies a collection within one database, part by part. */

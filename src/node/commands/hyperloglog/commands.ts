@@ -1,10 +1,11 @@
 /** HyperLogLogs: strings that estimate cardinality, with a standard error of 0.81%. */
 import { copyBytes } from '../../../base/runtime/index.ts';
 import { SHARD_ROLE } from '../../cluster/routing.ts';
+import { runAtomically } from '../../exec/atomic-command.ts';
 import type { Call } from '../../exec/call.ts';
 import { batched } from '../../exec/batches.ts';
 import type { LongReply } from '../../exec/long-reply.ts';
-import { WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
+import { atOnce, WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { Draft } from './draft.ts';
 import {
@@ -33,6 +34,10 @@ const FEW_ELEMENTS = 16;
 const PATCHED_ELEMENTS_MAX = 256;
 /** Keys between two checks of the time. */
 const MERGED_TOGETHER = 8;
+const LOOKUPS_A_MERGE = 32;
+const MERGED_AT_ONCE = 64;
+/** Limits the keys that are remembered, so that their repetitions can be skipped. */
+const REMEMBERED_MAX = 16_384;
 
 const draft = new Draft();
 /** One register per byte. */
@@ -115,30 +120,56 @@ function storeDraft(call: Call): boolean {
   return true;
 }
 
+/** The union of all keys. */
+interface Union {
+  readonly registers: Uint8Array;
+  hasDense: boolean;
+}
+
 /**
- * Sets `registers` to the union of all keys, without yielding. Returns their records, or undefined
- * after an error reply.
+ * Merges all keys, and calls `use` unless that fails. Many keys are an atomic command.
  *
  * @param firstRef the record of key 1, which was already read
  */
-function unite(call: Call, node: NodeParts, firstRef: number): Set<number> | undefined {
-  const refs = new Set<number>();
-  const work = new WorkInSteps(node, [], (reply) => mergeAll(call, firstRef, refs, reply));
-  work.isAtOnce = work.holdsRecords = true;
-  node.longCommands.start(call, work);
-  return work.failure === undefined ? refs : undefined;
+function unite(call: Call, node: NodeParts, firstRef: number, use: (union: Union) => void): void {
+  const isLong = call.count > MERGED_AT_ONCE && node.cluster !== undefined;
+  const union = { registers: isLong ? new Uint8Array(REGISTERS) : registers, hasDense: false };
+  const work = new WorkInSteps(node, [], (reply) => mergeAll(call, firstRef, union, reply));
+  work.isAtOnce = true;
+  work.holdsRecords = !isLong;
+  const uniting = startAndUse(call, node, work, () => use(union));
+  if (isLong) runAtomically(call, node, uniting);
+  else atOnce(uniting);
 }
 
-function* mergeAll(call: Call, firstRef: number, refs: Set<number>, reply: LongReply): Work {
-  const { arena } = call.engine;
-  registers.fill(0);
-  for (let index = 1; index < call.count && reply.failure === undefined; index++) {
+function* startAndUse(call: Call, node: NodeParts, work: WorkInSteps, use: () => void): Work {
+  node.longCommands.start(call, work);
+  yield;
+  if (work.failure === undefined) use();
+}
+
+function* mergeAll(call: Call, firstRef: number, union: Union, reply: LongReply): Work {
+  const { engine } = call;
+  const { arena } = engine;
+  const merged = new Set<number>();
+  let { relocations } = engine;
+  union.registers.fill(0);
+  for (let index = 1, cost = 0; index < call.count && reply.failure === undefined; index++) {
+    if (++cost >= MERGED_TOGETHER * LOOKUPS_A_MERGE) {
+      yield;
+      cost = 0;
+      // Another record may be in the place of one that has moved.
+      if (engine.relocations !== relocations || merged.size > REMEMBERED_MAX) merged.clear();
+      ({ relocations } = engine);
+    }
     const ref = index === 1 ? firstRef : call.read(index);
-    if (ref === 0 || refs.has(ref)) continue;
-    if (refs.add(ref).size % MERGED_TOGETHER === 0) yield;
+    if (ref === 0 || merged.has(ref)) continue;
+    merged.add(ref);
+    cost += LOOKUPS_A_MERGE;
     const [start, length] = [arena.valueStart(ref), arena.valueLength(ref)];
     if (!isValid(call, ref)) reply.failure = NOT_ONE;
-    else if (!mergeInto(registers, arena.octets(ref), start, length)) reply.failure = CORRUPT;
+    else if (!mergeInto(union.registers, arena.octets(ref), start, length)) reply.failure = CORRUPT;
+    else union.hasDense ||= isDense(call, ref);
   }
 }
 
@@ -153,10 +184,11 @@ function pfcount(call: Call, node: NodeParts): void {
       return;
     }
   }
-  if (unite(call, node, ref) === undefined) return;
-  const count = estimate(registers);
-  if (isSingle) remember(call, node, ref, count);
-  call.replyInteger(count);
+  unite(call, node, ref, (union) => {
+    const count = estimate(union.registers);
+    if (isSingle) remember(call, node, ref, count);
+    call.replyInteger(count);
+  });
 }
 
 /**
@@ -176,12 +208,12 @@ function remember(call: Call, { cluster }: NodeParts, ref: number, count: number
 }
 
 function pfmerge(call: Call, node: NodeParts): void {
-  const refs = unite(call, node, call.read(1));
-  if (refs === undefined) return;
-  loadDraft(call, call.find(1));
-  if ([...refs].some((ref) => isDense(call, ref))) draft.setDense(registers);
-  else draft.raiseAll(registers);
-  if (storeDraft(call)) call.ok();
+  unite(call, node, call.read(1), (union) => {
+    loadDraft(call, call.find(1));
+    if (union.hasDense) draft.setDense(union.registers);
+    else draft.raiseAll(union.registers);
+    if (storeDraft(call)) call.ok();
+  });
 }
 
 const DENSE_ESTIMATE_BYTES = 12 * 1024;

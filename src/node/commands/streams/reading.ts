@@ -9,6 +9,8 @@ import {
 } from '../../../base/resp/index.ts';
 import type { OutputBuffer } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
+import { mayHoldKeys } from '../../exec/held-keys.ts';
+import { withManySources, type SourceKeys } from '../../exec/many-sources.ts';
 import type { RequestArguments } from '../../exec/request.ts';
 import { WorkInSteps } from '../../exec/work-in-steps.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
@@ -146,6 +148,8 @@ export function writeStreamName(
 
 function xread(call: Call, node: NodeParts): void {
   const options = parseRead(call, false);
+  const mayBlock = options?.blockMs !== undefined;
+  if (mayBlock && !mayHoldKeys(call, node, options.end - options.first)) return;
   const ids = options && idsToReadAfter(call, options);
   if (options === undefined || ids === undefined || readAfter(call, node, options, ids)) return;
   const { version } = call;
@@ -161,6 +165,16 @@ function xread(call: Call, node: NodeParts): void {
     // Resolve `$` and `+`, so that a request that resumes on another node misses no entry.
     request: withIds(call, end, ids),
   });
+}
+
+const PLAIN_ID = /^(\$|\+|\d{1,15}(-\d{1,15})?)$/;
+
+/** A client that blocks waits for the missing streams too. */
+function streamsOf(call: Call, { atomic }: NodeParts): SourceKeys | undefined {
+  const { first = 0, count = 0 } = call.command?.keysOf(call) ?? {};
+  const mayBlock = !atomic.isRunning && BLOCK_TIMEOUT.indexIn(call) !== undefined;
+  if (mayBlock || first + 2 * count !== call.count) return undefined;
+  return { first, end: first + count, paired: { first: first + count, valid: PLAIN_ID } };
 }
 
 /** A copy of the request with `ids` as its arguments from `from` on. */
@@ -192,6 +206,6 @@ export const STREAM_READ_COMMANDS: readonly NodeCommand[] = [
     mayBeSlow: true,
     proxy: 'blocking',
     timeout: BLOCK_TIMEOUT,
-    run: xread,
+    run: withManySources(xread, streamsOf),
   },
 ];

@@ -1,4 +1,5 @@
 /** A long script or transaction causes no failover and no timeout, even if it blocks its node. */
+import assert from 'node:assert/strict';
 import { describe, expect, test } from 'vitest';
 import { heldMs, LEASE_TIMES } from '../../../../model/index.ts';
 import { OutputBuffer, type Connection, type Runtime } from '../../../../base/runtime/index.ts';
@@ -13,9 +14,10 @@ const FAILOVER_MS = heldMs(LEASE_TIMES) + 100;
 
 const SPIN = "for _ = 1, tonumber(ARGV[1]) do end return 'done'";
 
-/** Connects to a node and returns a function that blocks it: replica reads are not suspended. */
+/** Connects to a node and returns a function that blocks it, as work does that cannot be suspended. */
 function blockerOf(cluster: ScriptedCluster, name: string) {
   const key = ['a', 'b', 'c'].find((it) => cluster.nodeOf(it, 'replica') === name) ?? '';
+  (cluster.nodes.get(name) ?? assert.fail()).atomic.mayPause = false;
   const client = cluster.connect(name);
   client.send(['READONLY']);
   cluster.until(() => client.replies.shift() === 'OK');

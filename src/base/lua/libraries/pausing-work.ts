@@ -1,0 +1,103 @@
+/**
+ * Lets a recursive host function, such as `cjson.encode`, be suspended with its program.
+ *
+ * Each of its loops begins an iteration with `mustPause`. If that is set, it passes its rest to `add`
+ * and returns, and so do the loops around it. A short call allocates nothing for this.
+ */
+import { Continuations, copyBytes, type OutputBuffer } from '../../runtime/index.ts';
+import type { LuaMachine } from '../machine.ts';
+
+/** Copying a byte to fresh memory costs as much as copying this many otherwise. */
+const FRESH_PRICE = 16;
+const PIECE_BYTES = 256 * 1024;
+/** A larger table takes long to grow. */
+const ENTRIES_AT_ONCE = 1024;
+
+export class PausingWork extends Continuations {
+  readonly #lua: LuaMachine;
+  readonly #cleanUp: () => void;
+  #isUsed = false;
+
+  /** @param cleanUp called if an error ends the work after a suspension */
+  constructor(lua: LuaMachine, cleanUp: () => void = () => {}) {
+    super();
+    this.#lua = lua;
+    this.#cleanUp = cleanUp;
+  }
+
+  /** Drops the rest of an earlier call that has failed. */
+  begin(): void {
+    if (this.#isUsed) this.clear();
+    this.#isUsed = false;
+  }
+
+  mustPause(): boolean {
+    const { calls } = this.#lua;
+    return this.isSuspended || (calls.isSuspensionDue && calls.canSuspend);
+  }
+
+  /**
+   * Pops the value with this number, counted from 1, into the table below it. False if the work was
+   * suspended while the table grew: the loop must then add what follows the store, and return.
+   */
+  setItem(number: number): boolean {
+    const isGrowing = number > ENTRIES_AT_ONCE && ((number - 1) & (number - 2)) === 0;
+    if (isGrowing) this.#lua.long.set(-2, number);
+    else this.#lua.setItem(-2, number);
+    return !isGrowing || this.#goesOn();
+  }
+
+  /** The same for a valid key and a value. */
+  setPair(number: number): boolean {
+    if (number > ENTRIES_AT_ONCE) this.#lua.long.set(-3);
+    else this.#lua.setPair(-3);
+    return this.#goesOn();
+  }
+
+  #goesOn(): boolean {
+    return !this.#lua.calls.isSuspended;
+  }
+
+  /** Calls `next` when the work is done. The host function must return what this returns. */
+  andThen(next: () => number): number {
+    return this.isSuspended ? this.#suspend(next) : next();
+  }
+
+  #suspend(next: () => number): number {
+    this.#isUsed = true;
+    const { calls } = this.#lua;
+    if (!calls.isSuspended) calls.suspend();
+    return calls.continueWith(() => {
+      try {
+        this.resume();
+      } catch (error) {
+        this.#cleanUp();
+        throw error;
+      }
+      return this.andThen(next);
+    });
+  }
+
+  /** Pushes the buffer's content as the host function's result, and empties the buffer. */
+  returnBytes(out: OutputBuffer): number {
+    const lua = this.#lua;
+    if (out.length > PIECE_BYTES) return this.#returnLong(out, lua.scratchFor(out.length), 0);
+    lua.pushBytes(out.bytes, 0, out.length);
+    out.clear();
+    return 1;
+  }
+
+  #returnLong(out: OutputBuffer, address: number, from: number): number {
+    const lua = this.#lua;
+    const { length } = out;
+    for (let at = from; ; at += PIECE_BYTES) {
+      if (this.mustPause()) return lua.calls.suspendThen(() => this.#returnLong(out, address, at));
+      if (at >= length) break;
+      copyBytes(out.bytes, at, lua.heap.bytes, address + at, Math.min(PIECE_BYTES, length - at));
+      lua.step(PIECE_BYTES * FRESH_PRICE);
+    }
+    out.clear();
+    lua.pushPart(address, length);
+    return 1;
+  }
+}
