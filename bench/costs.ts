@@ -97,7 +97,7 @@ console.log(`${describeMachine()}\n${size} elements; stalls in ms of CPU time`);
 
 if (['commands', 'lua', 'script', 'share', 'libraries'].some((row) => rows.has(row))) {
   await using cluster = await CostCluster.start(0);
-  const [client] = await cluster.tenant('heavy', []);
+  const [client] = await cluster.tenant('heavy', ['--script-timeout', '10s']);
   if (rows.has('commands')) {
     const [longest] = await runCommands(cluster, client, matched ?? WORST);
     table.push([`longest stall of another tenant, commands on ${size} elements`, longest, '25 ms']);

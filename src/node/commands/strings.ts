@@ -58,8 +58,8 @@ function get(call: Call): void {
 }
 
 function set(call: Call, node: NodeParts): void {
-  if (call.count === 3) {
-    setArgument(call, node, 2, 0);
+  if (call.count === 3 && call.length(2) <= LONG_STRING_BYTES) {
+    if (call.storeArgument(1, 2, 0)) call.ok();
     return;
   }
   const options = parseValueOptions(call, 3, 'set');

@@ -33,7 +33,7 @@ export interface SuspendedWorkHost {
     | {
         isOpen: boolean;
         readonly routing: Pick<Routing, 'shardRoleOf' | 'shardBySlot'>;
-        readonly replication: Pick<Replication, 'ofSlot'> & {
+        readonly replication: Pick<Replication, 'ofSlot' | 'readEnded'> & {
           readonly writer: Pick<StreamWriter, 'exchangeBlock' | 'pump'>;
         };
       }

@@ -132,6 +132,7 @@ export class Suspensions {
     if (!session.domain.isLeaving) node.serveWaiting();
     node.longCommands.unlocked();
     node.cluster?.replication.writer.pump();
+    if (work.isOnReplica) node.cluster?.replication.readEnded();
     this.#actOnDeferred();
     for (const client of node.blocked.of('namespace')) {
       const own = client.namespace ?? namespace;

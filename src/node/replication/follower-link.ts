@@ -136,6 +136,11 @@ export class FollowerLink {
     this.#frames?.finish();
   }
 
+  /** Continues with the frames that wait for suspended work. */
+  wake(): void {
+    this.#frames?.wake();
+  }
+
   close(): void {
     this.finishFrame();
     this.#isClosed = true;

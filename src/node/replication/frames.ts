@@ -244,6 +244,10 @@ export class FrameReader {
     this.#onLongData = onLongData;
   }
 
+  get bytesBuffered(): number {
+    return this.#reader.bytesCarried;
+  }
+
   /** @returns the reason to close the connection, if any */
   push(bytes: Uint8Array, start: number, end: number): string | undefined {
     this.#reader.push(bytes, start, end);

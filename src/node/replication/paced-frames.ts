@@ -16,6 +16,8 @@ const FIRST_SLICE_US = 5000;
 const SLICE_US = 2000;
 
 const WAIT_MS = 1;
+/** Frames behind one that waits are read up to this size, so that `wake` can handle them all. */
+const READ_AHEAD_BYTES = 4 * 1024 * 1024;
 
 /** It yields `waiting` if it cannot continue yet. */
 export type Steps<Result> = Generator<'waiting' | undefined, Result>;
@@ -169,7 +171,19 @@ export class PacedFrames {
 
   #after(message: string | undefined): void {
     if (message !== undefined) this.#taker.lose(message);
-    else if (this.#isWaiting) this.#connection.pause();
+    else if (this.#isWaiting && !this.#readsAhead()) this.#connection.pause();
+  }
+
+  #readsAhead(): boolean {
+    return this.#isWorkWaiting && this.#isInFrame() && this.#reader.bytesBuffered < READ_AHEAD_BYTES;
+  }
+
+  /** Call when the reason for a wait has ended, before another can begin. */
+  wake(): void {
+    if (!this.#isWorkWaiting || !this.#isInFrame()) return;
+    const message = this.#attempt(() => this.#continue(SLICE_US));
+    if (message !== undefined) this.#taker.lose(message);
+    else if (!this.#isInFrame()) this.#takeBuffered();
   }
 
   readonly #endTurn = (): void => {
@@ -191,11 +205,15 @@ export class PacedFrames {
       const message = this.#attempt(() => this.#continue(SLICE_US));
       if (message !== undefined) this.#taker.lose(message);
       this.#resumeSoon();
-      return;
+    } else {
+      this.#takeBuffered();
     }
+  };
+
+  #takeBuffered(): void {
     if (!this.#taker.isOpen()) return;
     this.#isWaiting = false;
     this.#after(this.#takeRest());
-    if (!this.#isWaiting) this.#connection.resume();
-  };
+    if (!this.#isWaiting || this.#readsAhead()) this.#connection.resume();
+  }
 }

@@ -190,6 +190,11 @@ export class Replication {
     for (const link of this.#links.values()) link.finishFrame();
   }
 
+  /** Call when suspended work on a replica has ended: the stream goes before the next such work. */
+  readEnded(): void {
+    for (const link of this.#links.values()) link.wake();
+  }
+
   stop(done: () => void): void {
     this.finishFrames();
     this.#data.stop();

@@ -125,7 +125,7 @@ describe('a long script on a replica', () => {
       cluster.until(() => reader.replies.length > 0);
       return reader.replies;
     };
-    return { world, replica, resultAfterWrite };
+    return { world, replica, reader, resultAfterWrite };
   }
 
   test('sees no later write, while other tenants are served and replicated', () => {
@@ -151,6 +151,16 @@ describe('a long script on a replica', () => {
     expect(resultAfterWrite(fence)).toEqual(['old,old']);
     expect(positions).toEqual([positions[1], positions[1], false]);
     world.expectReplicated();
+  });
+
+  test('lets the next one see all writes that have arrived meanwhile @all', () => {
+    const { world, reader } = reading();
+    const writer = world.connect('slow');
+    reader.send(['EVAL_RO', script, '1', FIRST]);
+    for (const value of ['1', '2', '3', '4']) world.ask(writer, ['SET', FIRST, value]);
+    expect(reader.replies).toEqual([]);
+    world.cluster.until(() => reader.replies.length === 2);
+    expect(reader.replies).toEqual(['old,old', '4,4']);
   });
 
   test('catches a mutant whose stream does not wait', () => {
