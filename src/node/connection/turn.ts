@@ -11,6 +11,7 @@
  *
  * While several tenants are active, turns are short and scheduled fairly: see `tenant-turns.ts`.
  */
+import { HEALTH_COMMAND } from '../../model/index.ts';
 import { PREFETCHED_MAX, type Domain, type Engine } from '../../engine/index.ts';
 import { RequestSkimmer, type RequestPrefetcher } from '../../base/resp/index.ts';
 import { copyBytes, Queue, withView, type Runtime } from '../../base/runtime/index.ts';
@@ -138,7 +139,7 @@ export class Turn implements RequestPrefetcher {
   gather(session: Session, bytes: Uint8Array, start: number, end: number): boolean {
     const length = end - start;
     const owner = ownerOf(session);
-    if (owner !== this.#owner) this.#switchOwner(owner);
+    if (owner !== this.#owner && !isProbe(session)) this.#switchOwner(owner);
     if (this.#isRunning) return false;
     if (length > PIECE_BYTES_MAX) {
       this.queueIfShared();
@@ -283,7 +284,7 @@ export class Turn implements RequestPrefetcher {
       task();
     };
     this.#scheduled++;
-    this.#sharedTurns = SHARED_TURNS;
+    this.#sharedTurns = Math.max(this.#sharedTurns, 1);
     this.#tenantTurns.add(tenant, { takeTurn }, true, this.#clock.monotonicUs());
     this.#endSoon();
   }
@@ -319,7 +320,7 @@ export class Turn implements RequestPrefetcher {
     }
     if (this.#tenantTurns.length > 0) this.#serveTenants();
     if (this.#quietTurns > 0) this.#quietTurns--;
-    else if (this.#sharedTurns > 0) this.#sharedTurns--;
+    else if (this.#sharedTurns > 0 && this.#scheduled === 0) this.#sharedTurns--;
     this.#isEnding = false;
     this.#begin();
     const waiting = this.#unserved.length + this.#served.length + this.#tenantTurns.length;
@@ -417,6 +418,11 @@ export class Turn implements RequestPrefetcher {
     }
     return requests;
   }
+}
+
+/** Each proxy probes each node every second. That must not shorten the turns of a single tenant. */
+function isProbe({ origin, lastCommand }: Session): boolean {
+  return origin.kind === 'proxy' && lastCommand === HEALTH_COMMAND;
 }
 
 function ownerOf({ namespace }: Session): Owner {
