@@ -12,7 +12,7 @@ export const POOLED_BYTES_MIN = 2 ** SHIFT_MIN;
 export const POOLED_BYTES_MAX = 2 ** SHIFT_MAX;
 /** Each size keeps at least `KEPT_MIN` arrays, or as many as fit in `KEPT_BYTES`. */
 const KEPT_MIN = 2;
-const KEPT_BYTES = 256 * 1024;
+const KEPT_BYTES = 512 * 1024;
 /** Missing on Node 20, where a service's tests may run an in-memory cache. */
 const CAN_FREE = 'transfer' in ArrayBuffer.prototype;
 

@@ -4,22 +4,18 @@
  * They may arrive in any order, and a long one in parts. Replies that are in order go to `ready` at
  * once and can be sent; early ones are buffered.
  */
-import { invariant, OutputBuffer } from '../../base/runtime/index.ts';
+import { invariant, type OutputBuffer } from '../../base/runtime/index.ts';
 
-/** A reply, or its beginning, that waits for an earlier one. */
-interface EarlyReply {
-  readonly bytes: OutputBuffer;
-  isWhole: boolean;
+/** Lends empty buffers. Allocating one costs as much as forwarding a reply. */
+export interface BufferPool {
+  take(): OutputBuffer;
+  recycle(output: OutputBuffer): void;
 }
-
-const EARLY_BYTES = 256;
-/** Buffers up to this size are reused: allocating one costs as much as forwarding the replies. */
-export const FORWARDED_BYTES_KEPT = 8 * 1024;
 
 /** The forwarded replies that one client waits for. */
 export class ForwardedReplies {
   /** The bytes that can be sent to the client. */
-  ready = OutputBuffer.borrowing(EARLY_BYTES, FORWARDED_BYTES_KEPT);
+  ready: OutputBuffer;
   /** Whether the client's next requests must wait for all these replies. */
   isLast = false;
   /** The size of the forwarded requests. */
@@ -30,11 +26,19 @@ export class ForwardedReplies {
   count = 0;
   /** Each reply's offset in the local output. Never truncated: setting `length` costs 0.2 µs. */
   readonly #places: number[] = [];
-  readonly #early = new Map<number, EarlyReply>();
+  /** By number: what has arrived of each early reply, and whether that is all of it. */
+  readonly #early: Array<OutputBuffer | undefined> = [];
+  readonly #isWhole: boolean[] = [];
+  readonly #pool: BufferPool;
   /** The number of the next reply in order. */
   #next = 0;
   /** How much of the local output is already in `ready`. */
   #ownBytes = 0;
+
+  constructor(pool: BufferPool) {
+    this.#pool = pool;
+    this.ready = pool.take();
+  }
 
   get areComplete(): boolean {
     return this.#next === this.count;
@@ -47,6 +51,8 @@ export class ForwardedReplies {
       'a reply is expected out of order',
     );
     this.#places[this.count] = at;
+    this.#early[this.count] = undefined;
+    this.#isWhole[this.count] = false;
     return this.count++;
   }
 
@@ -72,7 +78,7 @@ export class ForwardedReplies {
     this.ready.append(bytes, start, end);
     if (!isWhole) return;
     this.#next++;
-    while (this.#early.size > 0 && this.#takeEarly(own)) this.#next++;
+    while (this.#next < this.count && this.#takeEarly(own)) this.#next++;
   }
 
   /** Appends the rest of the local output, once all replies have arrived. */
@@ -84,30 +90,26 @@ export class ForwardedReplies {
   clear(): void {
     this.count = this.#next = this.#ownBytes = this.earlyBytes = this.requestBytes = 0;
     this.isLast = false;
-    if (this.#early.size > 0) this.#early.clear();
   }
 
   #keep(number: number, bytes: Uint8Array, start: number, end: number, isWhole: boolean): void {
-    let early = this.#early.get(number);
-    if (early === undefined) {
-      early = { bytes: new OutputBuffer(Math.max(end - start, 1)), isWhole };
-      this.#early.set(number, early);
-    } else invariant(!early.isWhole, 'data follows the end of a reply');
-    early.bytes.append(bytes, start, end);
-    early.isWhole = isWhole;
+    invariant(!this.#isWhole[number], 'data follows the end of a reply');
+    (this.#early[number] ??= this.#pool.take()).append(bytes, start, end);
+    this.#isWhole[number] = isWhole;
     this.earlyBytes += end - start;
   }
 
   /** Moves the buffered part of the next reply to `ready`; returns whether it is complete. */
   #takeEarly(own: OutputBuffer): boolean {
-    const early = this.#early.get(this.#next);
+    const early = this.#early[this.#next];
     if (early === undefined) return false;
-    this.#early.delete(this.#next);
+    this.#early[this.#next] = undefined;
     this.#begin(own);
-    const { bytes, length } = early.bytes;
-    this.ready.append(bytes, 0, length);
-    this.earlyBytes -= length;
-    return early.isWhole;
+    this.ready.append(early.bytes, 0, early.length);
+    this.earlyBytes -= early.length;
+    early.clear();
+    this.#pool.recycle(early);
+    return this.#isWhole[this.#next];
   }
 
   /** Appends the local output that precedes the next reply. */

@@ -14,7 +14,7 @@ import {
   SharedOutput,
   withView,
 } from '../../base/runtime/index.ts';
-import { FORWARDED_BYTES_KEPT, ForwardedReplies } from './forwarded-replies.ts';
+import { ForwardedReplies } from './forwarded-replies.ts';
 import { LentValues } from './lent-values.ts';
 
 const PARKED_BYTES = 256 * 1024;
@@ -22,8 +22,10 @@ const PARKED_BYTES = 256 * 1024;
 const PIECE_HEADER_BYTES = 8;
 /** Longer output is sent without copying. */
 const FITTED_BYTES_MAX = 16 * 1024;
-const KEPT_BYTES = 512;
-const SPARE_MAX = 256;
+/** A spare buffer starts with this size, and keeps up to the second. */
+const SPARE_BYTES = 1024;
+const SPARE_BYTES_KEPT = 8 * 1024;
+const SPARE_MAX = 512;
 
 /** Where a client's parked pieces are. */
 export interface Pieces {
@@ -107,7 +109,7 @@ export class Outputs {
 
   /** Lends an empty buffer until `recycle`. */
   take(): OutputBuffer {
-    return this.#spare.pop() ?? OutputBuffer.borrowing(KEPT_BYTES, FORWARDED_BYTES_KEPT);
+    return this.#spare.pop() ?? OutputBuffer.borrowing(SPARE_BYTES, SPARE_BYTES_KEPT);
   }
 
   /** Takes back a buffer whose content was sent. */
@@ -118,7 +120,7 @@ export class Outputs {
 
   /** For forwarded replies, until `recycleForwarded`. */
   takeForwarded(): ForwardedReplies {
-    return this.#spareForwarded.pop() ?? new ForwardedReplies();
+    return this.#spareForwarded.pop() ?? new ForwardedReplies(this);
   }
 
   /** It must be empty, with no reply still expected. */
