@@ -9,9 +9,8 @@ import type { Call } from '../../exec/call.ts';
 import type { Uses } from './key-counters.ts';
 import { KEY_BYTES_KEPT, type HotKeyTracker, type TrackedKey } from './tracker.ts';
 
-const NOTES_MAX = 512;
-/** Enough for all samples, unless keys are long. */
-const KEYS_BYTES = 32 * 1024;
+/** Clients wait while a batch is counted, so a longer one shows in their p99. */
+const NOTES_MAX = 32;
 
 interface Note extends Uses {
   id: number;
@@ -39,13 +38,13 @@ const newNote = (): Note => ({
 export class SampleBuffer {
   /** Reused after each batch. */
   readonly #notes: Note[] = [];
-  readonly #keys = withView(new Uint8Array(KEYS_BYTES));
+  readonly #keys = withView(new Uint8Array(NOTES_MAX * KEY_BYTES_KEPT));
   #count = 0;
   #keysEnd = 0;
 
   /** Whether `countIn` must be called before the next `add`. */
   get isFull(): boolean {
-    return this.#count === NOTES_MAX || this.#keysEnd + KEY_BYTES_KEPT > KEYS_BYTES;
+    return this.#count === NOTES_MAX;
   }
 
   /** @param id of the key in this argument, and its domain */
