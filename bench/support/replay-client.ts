@@ -2,12 +2,17 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { ReplySkimmer, SKIMMED_ERROR, SKIMMED_NULL } from '../../src/base/resp/index.ts';
+import {
+  encodeRequest,
+  ReplySkimmer,
+  SKIMMED_ERROR,
+  SKIMMED_NULL,
+} from '../../src/base/resp/index.ts';
+import { OutputBuffer } from '../../src/base/runtime/index.ts';
 import { slotOfKey } from '../../src/model/index.ts';
 import type { Request } from './application-mixes.ts';
 
 const CONNECTIONS = 48;
-const CRLF = Buffer.from('\r\n');
 
 export interface Endpoint {
   /** The port that serves each slot. */
@@ -31,16 +36,12 @@ interface Batch {
   readonly requests: readonly Request[];
 }
 
+const encoded = new OutputBuffer(4 * 1024 ** 2);
+
 function batchOf(requests: readonly Request[]): Batch {
-  const parts = requests.flatMap(({ args }) => [
-    Buffer.from(`*${args.length}\r\n`),
-    ...args.flatMap((arg) =>
-      typeof arg === 'string'
-        ? [Buffer.from(`$${arg.length}\r\n${arg}\r\n`)]
-        : [Buffer.from(`$${arg.length}\r\n`), arg, CRLF],
-    ),
-  ]);
-  return { bytes: Buffer.concat(parts), requests };
+  encoded.clear();
+  for (const { args } of requests) encodeRequest(encoded, args);
+  return { bytes: Buffer.from(encoded.view()), requests };
 }
 
 interface Counts {
