@@ -1,6 +1,7 @@
 /** Large values are sent from their records. A slow reader must get them as they were when it asked. */
 import { deepStrictEqual, ok } from 'node:assert';
 import { createHash } from 'node:crypto';
+import { connect } from 'node:net';
 import { expect, test } from 'vitest';
 import { startCacheNode, type RunningNode } from '../harness/cache-node.ts';
 import { elementsOf, WireClient, type Request } from '../harness/wire-client.ts';
@@ -101,5 +102,31 @@ test('large values keep their place among other replies, and errors replace them
     ['GET', 'a longer name'],
   ]);
   expect(skipped).toEqual([]);
+  expect(running.node.engine.arena.loans.areOut).toBe(false);
+});
+
+test('pipelined large values are those of their moment, and arrive before a blocking command ends @all', async () => {
+  await using running = await startCacheNode({});
+  await using client = await WireClient.to(running.port);
+  const [first, second] = ['first', 'second'].map((name) => valueOf(name, SIZES[0]));
+  await client.exchange([
+    ['SET', 'a', first],
+    ['SET', 'b', first],
+  ]);
+  const replies = await client.exchange([
+    ['GET', 'a'],
+    ['SETRANGE', 'a', '0', '!'],
+    ['GET', 'b'],
+    ['SET', 'b', second],
+    ['GET', 'b'],
+  ]);
+  ok([0, 2].every((at) => replies[at].equals(bulkOf(first))) && replies[4].equals(bulkOf(second)));
+
+  const socket = connect(running.port, '127.0.0.1');
+  let bytes = 0;
+  socket.on('data', ({ length }) => (bytes += length));
+  socket.write('GET b\r\nBLPOP none 0\r\n');
+  await expect.poll(() => bytes, { timeout: 30_000 }).toBe(bulkOf(second).length);
+  socket.destroy();
   expect(running.node.engine.arena.loans.areOut).toBe(false);
 });

@@ -58,6 +58,8 @@ export class RequestReader {
   #borrowed = 0;
   /** The scout that has seen the carry since the last `finish`. */
   #carryPrefetcher: RequestPrefetcher | undefined;
+  /** See `readMore`. */
+  #keepsCarry = false;
 
   readonly #bytesKept: number;
 
@@ -149,18 +151,28 @@ export class RequestReader {
   }
 
   /**
-   * After `finish`: reads more of a long request straight into the carry, which saves a copy.
+   * After `finish`: reads more of a long request straight into the carry, which saves a copy. Until
+   * `endReading`, the carry keeps its size, so that the next long request can be read in the same way.
    *
    * @returns the number of bytes, which `next` then parses
    */
   readMore(source: Pick<DirectTransfer, 'readMore'>): number {
-    if (this.bytesCarried < DIRECT_BYTES_MIN || !this.request.isInsideRequest) return 0;
-    const requestEnd = this.#carryStart + this.request.bytesNeeded;
-    const end = Math.min(this.#carry.length, requestEnd + TAIL_BYTES);
-    if (end - this.#carryEnd < DIRECT_BYTES_MIN) return 0;
+    const end = Math.min(this.#carry.length, this.request.bytesNeeded + TAIL_BYTES);
+    if (end - this.bytesCarried < DIRECT_BYTES_MIN || !this.request.isInsideRequest) return 0;
+    if (this.#carryStart > 0) this.#carry.copyWithin(0, this.#carryStart, this.#carryEnd);
+    this.#carryEnd -= this.#carryStart;
+    this.#carryStart = 0;
     const count = source.readMore(this.#carry, this.#carryEnd, end);
     this.#carryEnd += count;
+    this.#keepsCarry ||= count > 0;
     return count;
+  }
+
+  /** Call after the last `readMore`. Returns whether `finish` must be called again. */
+  endReading(): boolean {
+    const keptCarry = this.#keepsCarry;
+    this.#keepsCarry = false;
+    return keptCarry;
   }
 
   #nextCarried(): ParseCode {
@@ -249,6 +261,7 @@ export class RequestReader {
       this.#carryStart = 0;
       this.#carryEnd = 0;
     }
+    if (this.#keepsCarry && !this.#isSparse) return;
     if (this.#isSparse && this.#carryStart === 0 && needed >= COPIED_BYTES_MAX) return;
     if (this.#carry.length <= Math.max(this.#bytesKept, needed * 4)) return;
     const large = this.#carry;

@@ -140,8 +140,12 @@ export interface Insertion {
 
 /** Transfers that save a copy of large values. */
 export interface DirectTransfer {
-  /** Like `Connection.send`, with values inserted in order. It releases each of them. */
+  /**
+   * Like `Connection.send`, with values inserted in order. It releases each of them. The write may be
+   * delayed until `flush`, `send` or `close`, to share a system call with the next one.
+   */
   sendWith(output: OutputBuffer, insertions: readonly Insertion[]): void;
+  flush(): void;
   /**
    * Within `onData`: reads input that has already arrived after that call's into
    * `bytes[start, end)`. Returns the number of bytes, which may be 0 for any reason.

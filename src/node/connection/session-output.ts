@@ -93,6 +93,8 @@ export abstract class SessionOutput {
   #betweenParts: OutputBuffer | undefined;
   /** Messages that arrived during its own batch. They follow the replies. */
   #ownPushes: OutputBuffer | undefined;
+  /** Whether the connection may still be delaying replies with lent values. */
+  #hasLent = false;
 
   constructor(node: OutputHost, connection: Connection) {
     this.#node = node;
@@ -146,6 +148,7 @@ export abstract class SessionOutput {
 
   /** Ends a batch, and leaves `node.out` empty. */
   protected endWriting(): void {
+    if (this.#hasLent) this.#flushLent();
     // A large batch may already have been moved to a kept buffer.
     if (this.hasKept()) return;
     this.writePushes();
@@ -410,11 +413,26 @@ export abstract class SessionOutput {
     this.bytesSent += bytes;
     node.stats.outputBytes += bytes;
     if (this.namespace !== undefined) this.moved(bytes);
-    if (lent === undefined) this.connection.send(output);
-    else this.connection.direct?.sendWith(output, lent.take());
+    if (lent === undefined) {
+      this.connection.send(output);
+    } else {
+      this.connection.direct?.sendWith(output, lent.take());
+      this.#hasLent = true;
+      if (!this.isWriting()) this.#flushLent();
+    }
+    this.#checkQueued();
+  }
+
+  #flushLent(): void {
+    this.#hasLent = false;
+    this.connection.direct?.flush();
+    this.#checkQueued();
+  }
+
+  #checkQueued(): void {
     const queuedBytes = this.connection.bytesQueued;
     if (queuedBytes === 0) return;
-    const isClogged = queuedBytes > node.settings.outputBytesPaused;
+    const isClogged = queuedBytes > this.#node.settings.outputBytesPaused;
     if (isClogged && !this.stuckOutput.isStuck) this.connection.pause();
     this.unreadGrew();
   }

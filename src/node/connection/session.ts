@@ -44,6 +44,9 @@ const INPUT_BYTES_KEPT = 512;
 /** Less input than this does not trigger a check of the total. */
 const INPUT_BYTES_FREE = 64 * 1024;
 
+/** Long requests that are read in a row, each straight into the buffer of the one before. */
+const DIRECT_READS_MAX = 8;
+
 /** The state of `CLIENT REPLY`. */
 export type ReplyMode = 'on' | 'off' | 'skip-next' | 'skip-this';
 
@@ -224,10 +227,14 @@ export class Session extends SessionOutput implements ConnectionHandler {
 
   #readMore(): void {
     const { direct } = this.connection;
-    if (direct === undefined || this.#isGathered || this.closed || this.#isWaiting()) return;
-    const bytes = this.reader.readMore(direct);
-    this.#countInput(bytes);
-    if (bytes > 0) this.#continue();
+    if (direct === undefined || this.#isGathered) return;
+    for (let reads = 0; reads < DIRECT_READS_MAX && !this.closed && !this.#isWaiting(); reads++) {
+      const bytes = this.reader.readMore(direct);
+      if (bytes === 0) break;
+      this.#countInput(bytes);
+      this.#continue();
+    }
+    if (this.reader.endReading() && !this.closed) this.#finishInput();
   }
 
   /** Whether the reply may have `LentValues`: only that of the request that was just read. */

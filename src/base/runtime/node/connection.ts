@@ -49,6 +49,9 @@ const LENT_BYTES_MAX = 16 * 1024;
 /** How much of lent output is copied and queued, to learn when the socket takes more. */
 const PROBE_BYTES = 4096;
 
+/** Replies with lent values are written together, up to this size. */
+const DELAYED_BYTES_MAX = 1024 * 1024;
+
 /** Reused for each write, until one completes asynchronously. */
 let spareRequest: WriteRequest = createWriteRequest();
 
@@ -146,8 +149,9 @@ export class HandleConnection implements Connection, CoalescedConnection, Direct
       output.clear();
       return;
     }
-    if (this.#isWriting) {
+    if (this.#isWriting || this.#waiting !== undefined) {
       (this.#waiting ??= new WaitingOutput()).add(output);
+      this.flush();
       return;
     }
     if (output.length > LENT_BYTES_MAX && output.keepsArray && this.secured === undefined) {
@@ -161,12 +165,20 @@ export class HandleConnection implements Connection, CoalescedConnection, Direct
   }
 
   sendWith(output: OutputBuffer, insertions: readonly Insertion[]): void {
-    const waiting = this.#isWriting ? (this.#waiting ??= new WaitingOutput()) : new WaitingOutput();
-    const isOpen = !this.#closing && !this.#closed;
-    if (isOpen) waiting.addWith(output, insertions);
-    else for (const { value } of insertions) value.release();
+    if (this.#closing || this.#closed) {
+      for (const { value } of insertions) value.release();
+    } else {
+      (this.#waiting ??= new WaitingOutput()).addWith(output, insertions);
+      if (this.#waiting.bytes >= DELAYED_BYTES_MAX) this.flush();
+    }
     output.clear();
-    if (isOpen && !this.#isWriting) this.#write(waiting);
+  }
+
+  flush(): void {
+    const waiting = this.#waiting;
+    if (waiting === undefined || this.#isWriting || this.#closing) return;
+    this.#waiting = undefined;
+    this.#write(waiting);
   }
 
   readMore(bytes: Uint8Array, start: number, end: number): number {
@@ -275,6 +287,7 @@ export class HandleConnection implements Connection, CoalescedConnection, Direct
 
   close(): void {
     if (this.#closing || this.#closed) return;
+    this.flush();
     this.#closing = true;
     if (!this.#isWriting) this.#finish();
   }
