@@ -29,10 +29,10 @@ const TRIGGER_BYTES = 80 * MB;
 
 /**
  * Starts an incremental collection: `gc()` would stall all clients for 60 ms. The buffer is never
- * written, so it takes no memory.
+ * written, so it takes no memory. It is not detached: see `giveBytes`.
  */
 function startCollection(): void {
-  new ArrayBuffer(TRIGGER_BYTES).transfer(0);
+  Buffer.allocUnsafeSlow(TRIGGER_BYTES);
 }
 
 /** A sample of the heap and the load. */
@@ -89,9 +89,6 @@ export class GarbageWatch {
 
 /** Call once all code is loaded. Also overrides the start-up settings of `bin/cachectl.js`. */
 export function keepHeapSmall(): void {
-  // V8 discards nearly all compiled code the first time that a buffer is freed, as `giveBytes` does
-  // for the first large request. Now there is none to discard.
-  new ArrayBuffer(1).transfer(0);
   // Compaction is not incremental. The default of 4 MB takes 20 ms.
   setFlagsFromString('--compaction-max-evacuated-bytes-mb=1');
   setInterval(limitYoungSpace, YOUNG_TICK_MS).unref();
