@@ -30,6 +30,14 @@ describe('a request skimmer', () => {
     );
   });
 
+  it.each(['EVAL', 'evalsha', 'EVAL_RO', 'Fcall'])('finds the first key of %s', (name) => {
+    const stream = latin1(multibulk(name, 'script', '2', 'first', 'second'));
+    const skimmer = new RequestSkimmer();
+    expect(skimmer.next(stream, 0, stream.length)).toBe(stream.length);
+    const key = stream.subarray(skimmer.keyStart, skimmer.keyStart + skimmer.keyLength);
+    expect(Buffer.from(key).toString()).toBe('first');
+  });
+
   it('advances or stops on arbitrary bytes, and stays in bounds', () => {
     const byte = fc.constantFrom(...Buffer.from('*$\r\n0123459-:a'), 0, 255);
     const piece = fc.oneof(

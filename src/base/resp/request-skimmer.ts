@@ -11,8 +11,16 @@ import { NO_HEADER, numberOf, shortHeaderAt, sizeOf } from './short-header.ts';
 /** Skimming a longer request costs more than fetching its first key. */
 const ARGUMENTS_MAX = 99;
 
+/** The first four letters of `EVAL`, `EVALSHA`, `FCALL` and their read-only variants. */
+const [EVAL, FCAL] = [0x6c_61_76_65, 0x6c_61_63_66];
+
+function isScript(nameStart: number): boolean {
+  const lower = nameStart | 0x20_20_20_20;
+  return lower === EVAL || lower === FCAL;
+}
+
 export class RequestSkimmer {
-  /** After `next`: the second argument, which is the key of most commands; -1 if absent. */
+  /** After `next`: a script's first key, or else the second argument, as in most commands; -1 if absent. */
   keyStart = -1;
   keyLength = 0;
 
@@ -28,12 +36,16 @@ export class RequestSkimmer {
     const count = numberOf(first);
     if (count < 0 || count > ARGUMENTS_MAX) return -1;
     let position = (at + sizeOf(first)) | 0;
+    let keyIndex = 1;
     this.keyStart = -1;
     for (let index = 0; index < count; index++) {
       const header = shortHeaderAt(view, position, end, DOLLAR);
       if (header === NO_HEADER) return -1;
       position = (position + sizeOf(header)) | 0;
-      if (index === 1) {
+      if (index === 0) {
+        if (count > 2 && position + 4 <= end && isScript(view.getInt32(position, true)))
+          keyIndex = 3;
+      } else if (index === keyIndex) {
         this.keyStart = position;
         this.keyLength = numberOf(header);
       }

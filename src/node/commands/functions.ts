@@ -37,7 +37,7 @@ const OK = (out: OutputBuffer): void => writeEncoded(out, REPLIES.ok);
 const DEFAULT = { name: DEFAULT_TENANT, number: 0 };
 
 function fcall(call: Call, node: NodeParts, mayWrite: boolean): void {
-  const found = node.functions.find(tenantOf(call.session), call.word(1));
+  const found = node.functions.named(tenantOf(call.session), call, 1);
   if (found === undefined) {
     call.fail('ERR Function not found');
     return;

@@ -20,6 +20,7 @@ import {
   type Push,
 } from '../../model/index.ts';
 import type { Runtime } from '../../base/runtime/index.ts';
+import type { Arguments } from '../exec/request.ts';
 import type { LeaderReports } from '../observability/reports/leader-reports.ts';
 import type { LibraryEdit } from './library-edits.ts';
 import { headingOfFlags, type Heading } from './shebang.ts';
@@ -27,6 +28,7 @@ import { headingOfFlags, type Heading } from './shebang.ts';
 export interface FoundFunction extends LibraryFunction {
   readonly library: FunctionLibrary;
   readonly heading: Heading;
+  readonly lowerName: string;
 }
 
 export interface LibraryChange {
@@ -54,6 +56,8 @@ class TenantLibraries {
   readonly byName = new Map<string, FunctionLibrary>();
   /** By name in lower case. */
   readonly functions = new Map<string, FoundFunction>();
+  /** Functions that were called, by a hash of the name, so that a call need not create a string. */
+  readonly called = new Map<number, FoundFunction>();
   /** As `bytesOfLibraries` counts, if there are any. */
   bytes = 1;
   /** In a cluster: the digest of the libraries, and those of the tenant's record. */
@@ -82,6 +86,7 @@ class TenantLibraries {
 const NONE = new TenantLibraries();
 /** A change that keeps conflicting with others is abandoned after this long. */
 const CHANGE_US_MAX = 10_000_000;
+const UPPER_TO_LOWER = 0x20;
 const RETRY_MS = 5;
 const ECHOES_MAX = 10_000;
 
@@ -112,6 +117,21 @@ export class FunctionLibraries {
     return this.#of(tenant).functions.get(name);
   }
 
+  /** The function that an argument names, ignoring case. */
+  named(tenant: number, request: Arguments, index: number): FoundFunction | undefined {
+    const { called } = this.#of(tenant);
+    const { bytes, starts, ends } = request;
+    let hash = 0;
+    for (let at = starts[index]; at < ends[index]; at++) {
+      hash = (Math.imul(hash, 31) + (bytes[at] | UPPER_TO_LOWER)) | 0;
+    }
+    const known = called.get(hash);
+    if (known !== undefined && request.is(index, known.lowerName)) return known;
+    const found = this.find(tenant, request.word(index));
+    if (found !== undefined) called.set(hash, found);
+    return found;
+  }
+
   #of(tenant: number): TenantLibraries {
     return this.#tenants.get(tenant) ?? NONE;
   }
@@ -128,6 +148,7 @@ export class FunctionLibraries {
     const own = this.#tenants.get(tenant) ?? new TenantLibraries();
     const { byName, functions } = own;
     own.bytes = own.bytesAfter(delta);
+    own.called.clear();
     for (const name of [...delta.removed, ...delta.libraries.map((library) => library.name)]) {
       const present = byName.get(name);
       if (present === undefined) continue;
@@ -139,7 +160,8 @@ export class FunctionLibraries {
       byName.set(library.name, library);
       for (const one of library.functions) {
         const heading = headingOfFlags(one.flags);
-        functions.set(one.name.toLowerCase(), { ...one, library, heading });
+        const lowerName = one.name.toLowerCase();
+        functions.set(lowerName, { library, heading, lowerName, ...one });
       }
     }
     if (byName.size === 0) this.#tenants.delete(tenant);

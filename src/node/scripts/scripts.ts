@@ -460,9 +460,12 @@ function callbackOf(
   machine: Machine,
   { library, name }: FoundFunction,
 ): number | undefined {
-  const loaded = machine.libraries.get(library) ?? loadLibrary(call, machine, library.code);
-  if (loaded === undefined) return undefined;
-  machine.libraries.set(library, loaded);
+  let loaded = machine.libraries.get(library);
+  if (loaded === undefined) {
+    loaded = loadLibrary(call, machine, library.code);
+    if (loaded === undefined) return undefined;
+    machine.libraries.set(library, loaded);
+  }
   const callback = loaded.callbacks.get(name);
   if (callback === undefined)
     call.fail(`ERR the library ${library.name} no longer registers ${name}`);
