@@ -15,17 +15,20 @@ export function optimizeRequestPath(sources: string): Plugin {
     id.startsWith(root) && REQUEST_PATH.test(id.slice(root.length));
   return {
     name: 'optimize-request-path',
-    enforce: 'post',
+    enforce: 'pre',
     outputOptions: (options) => ({ ...options, topLevelVar: false }),
     transform: (code, id) => (isOnPath(id) ? withPlainFields(code) : undefined),
-    generateBundle(_, bundle) {
-      const all = Object.values(bundle).filter((file) => file.type === 'chunk');
-      const imports = new Map(all.map((chunk) => [chunk.fileName, chunk.imports]));
-      const chunks = all.filter(
-        ({ moduleIds, fileName }) => moduleIds.some(isOnPath) && !isInCycle(fileName, imports),
-      );
-      const codes = withConstantBindings(new Map(chunks.map((it) => [it.fileName, it.code])));
-      for (const chunk of chunks) chunk.code = codes.get(chunk.fileName) ?? chunk.code;
+    generateBundle: {
+      order: 'post',
+      handler(_, bundle) {
+        const all = Object.values(bundle).filter((file) => file.type === 'chunk');
+        const imports = new Map(all.map((chunk) => [chunk.fileName, chunk.imports]));
+        const chunks = all.filter(
+          ({ moduleIds, fileName }) => moduleIds.some(isOnPath) && !isInCycle(fileName, imports),
+        );
+        const codes = withConstantBindings(new Map(chunks.map((it) => [it.fileName, it.code])));
+        for (const chunk of chunks) chunk.code = codes.get(chunk.fileName) ?? chunk.code;
+      },
     },
   };
 }

@@ -6,10 +6,12 @@ import { expect, test } from 'vitest';
 import { withConstantBindings } from './constant-bindings.ts';
 import { withPlainFields } from './plain-fields.ts';
 
-function outputOf(files: Iterable<readonly [string, string]>): string {
+function outputOf(files: Iterable<readonly [string, string]>, ...flags: string[]): string {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'cachectl-optimize-'));
   for (const [name, code] of files) writeFileSync(join(folder.path, name), code);
-  return execFileSync(process.execPath, [join(folder.path, 'main.mjs')], { encoding: 'utf8' });
+  return execFileSync(process.execPath, [...flags, join(folder.path, 'main.mjs')], {
+    encoding: 'utf8',
+  });
 }
 
 test('private members of related and nested classes do not collide', () => {
@@ -34,7 +36,26 @@ test('private members of related and nested classes do not collide', () => {
     console.log(new Derived().describe().join());`;
   const plain = withPlainFields(code);
   expect(outputOf([['main.mjs', plain]])).toBe('1,#own,,1,inner,base,2,derived\n');
-  expect(plain).toMatch(/class Base \{\s+maybe\$Base;\s+static/);
+  expect(plain).toMatch(/class Base \{\s+maybe\$Base = [^;]*;\s+static/);
+});
+
+test('fields keep their values, and a total that outgrows 2^31 keeps its shape', () => {
+  const code = `
+    class Counts {
+      bytesRead = 0; #sinceUs = 0; small = 0; #step = 2; twice = this.#step * 2; unset; #given;
+      constructor(given) { this.#given = given; }
+      add(by) { this.bytesRead += by; this.#sinceUs += by; }
+      all() { return [this.bytesRead, this.#sinceUs, this.twice, this.unset, this.#given].join(); }
+    }
+    const [idle, busy] = [new Counts('a'), new Counts('b')];
+    busy.add(2 ** 31);
+    const isSame = () => eval('%HaveSameMap(idle, busy)');
+    const afterTotal = isSame();
+    busy.small += 2 ** 31;
+    console.log(afterTotal, isSame(), idle.all(), busy.all());`;
+  expect(outputOf([['main.mjs', withPlainFields(code)]], '--allow-natives-syntax')).toBe(
+    'true false 0,0,4,,a 2147483648,2147483648,4,,b\n',
+  );
 });
 
 test('code that cannot be rewritten fails the build', () => {

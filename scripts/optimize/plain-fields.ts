@@ -6,10 +6,33 @@
  * Private fields must be declared, so private members become ordinary ones: `#head` of `Queue` is `head$Queue`.
  *
  * This makes them enumerable. Instances must not be serialized, logged or spread.
+ *
+ * V8 also assumes that a field stays constant, and that a small integer stays one. When that ends, it
+ * discards all code that uses the field, which is often the whole request path. So a field that is not
+ * `readonly` is written twice at the start, and a time or a total starts as a double.
  */
-import { Visitor, type Class, type PropertyKey } from 'oxc-parser';
+import {
+  Visitor,
+  type Class,
+  type Expression,
+  type PropertyDefinition,
+  type PropertyKey,
+} from 'oxc-parser';
 import { edited, parse, type Edit } from './edits.ts';
 
+/** Matches `Class.field` for numbers that become fractional or exceed 2^31. */
+const DOUBLES = new RegExp(
+  [
+    /(Us|Ms)(Max|Before)?$/,
+    /\.(bytes(Read|Sent|Written|Moved|Resident|Live|Reserved)?|(payload|capacity)Bytes)$/,
+    /\.(hits|misses|operations|changes|sampleBelow)$/,
+    /^(Ghost|Miniature|NodeStats|LatencyHistogram)\./,
+  ]
+    .map(({ source }) => source)
+    .join('|'),
+);
+
+/** @param code TypeScript */
 export function withPlainFields(code: string): string {
   const edits: Edit[] = [];
   const enclosing: Class[] = [];
@@ -18,9 +41,9 @@ export function withPlainFields(code: string): string {
     const assigned = assignedByConstructor(node);
     for (const member of node.body.body) {
       if (member.type !== 'PropertyDefinition' || member.static || member.computed) continue;
-      if (member.value === null && assigned.includes(nameOf(member.key))) {
-        edits.push({ start: member.start, end: member.end, text: '' });
-      }
+      const later = member.value === null ? assigned.get(nameOf(member.key)) : undefined;
+      if (later !== undefined) edits.push({ start: member.start, end: member.end, text: '' });
+      if (!member.readonly && !member.declare) edits.push(...generalized(node, member, later));
     }
   };
   const leave = (): void => void enclosing.pop();
@@ -36,11 +59,36 @@ export function withPlainFields(code: string): string {
       const owner = enclosing.findLast(({ body }) =>
         body.body.some((member) => 'key' in member && nameOf(member.key) === `#${name}`),
       );
-      if (!owner?.id) throw new Error(`the class of #${name} needs a name`);
-      edits.push({ start, end, text: `${name}$${owner.id.name}` });
+      edits.push({ start, end, text: plainName(owner, name) });
     },
-  }).visit(parse(code));
+  }).visit(parse(code, 'ts'));
   return edited(code, edits);
+}
+
+function plainName(owner: Class | undefined, name: string): string {
+  if (!owner?.id) throw new Error(`the class of #${name} needs a name`);
+  return `${name}$${owner.id.name}`;
+}
+
+/**
+ * Adds a write before the field's first one.
+ *
+ * @param later the value that the constructor assigns, if the field has no initializer
+ */
+function generalized(
+  owner: Class,
+  { key, value, end }: PropertyDefinition,
+  later?: Expression,
+): Edit[] {
+  if (key.type !== 'Identifier' && key.type !== 'PrivateIdentifier') return [];
+  const field = `this.${key.type === 'Identifier' ? key.name : plainName(owner, key.name)}`;
+  const first = value ?? later;
+  if (first === undefined) return [{ start: end - 1, end, text: ` = ${field} = undefined;` }];
+  const isNumber = first.type === 'Literal' && typeof first.value === 'number';
+  if (isNumber && DOUBLES.test(`${owner.id?.name}.${key.name}`)) {
+    return [{ ...first, text: `(${field} = 0.5, ${first.raw})` }];
+  }
+  return [{ start: first.start, end: first.start, text: `${field} = ` }];
 }
 
 function nameOf(key: PropertyKey): string {
@@ -49,17 +97,18 @@ function nameOf(key: PropertyKey): string {
 }
 
 /** Only assignments outside any condition count: all instances must get the same fields in the same order. */
-function assignedByConstructor({ body }: Class): string[] {
+function assignedByConstructor({ body }: Class): Map<string, Expression> {
   const statements = body.body.flatMap((member) =>
     member.type === 'MethodDefinition' && member.kind === 'constructor'
       ? (member.value.body?.body ?? [])
       : [],
   );
-  return statements.flatMap((statement) => {
+  const entries = statements.flatMap((statement): Array<[string, Expression]> => {
     if (statement.type !== 'ExpressionStatement') return [];
     if (statement.expression.type !== 'AssignmentExpression') return [];
-    const { left } = statement.expression;
+    const { left, right } = statement.expression;
     if (left.type !== 'MemberExpression' || left.computed) return [];
-    return left.object.type === 'ThisExpression' ? [nameOf(left.property)] : [];
+    return left.object.type === 'ThisExpression' ? [[nameOf(left.property), right]] : [];
   });
+  return new Map(entries);
 }

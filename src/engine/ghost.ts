@@ -78,23 +78,28 @@ export interface PolicyEstimate {
   readonly hitRate: number | undefined;
 }
 
-interface Miniature {
+class Miniature {
   /** Undefined: the policy that is in use. */
   readonly policyName: PolicyName | undefined;
   readonly capacityFactor: number;
-  capacityBytes: number;
+  capacityBytes = 0;
   /** Created on the first sampled key, because many tenants are never used. */
   cache: MiniatureCache | undefined;
   /** A key is sampled if `spreadOf(hash)` is below this. */
-  sampleBelow: number;
+  sampleBelow = 0;
   /** Reads of sampled keys. All counts decay over time. */
-  readsSampled: number;
+  readsSampled = 0;
   /** Sampled reads that missed in the miniature, and in the real cache. */
-  misses: number;
-  missesOfOwn: number;
+  misses = 0;
+  missesOfOwn = 0;
   /** The reads and real misses that an unbiased sample would contain. */
-  readsExpected: number;
-  missesExpected: number;
+  readsExpected = 0;
+  missesExpected = 0;
+
+  constructor(capacityFactor: number, policyName?: PolicyName) {
+    this.capacityFactor = capacityFactor;
+    this.policyName = policyName;
+  }
 }
 
 export class Ghost {
@@ -133,21 +138,10 @@ export class Ghost {
    */
   constructor(policy: EvictionPolicy, others: readonly PolicyName[] = []) {
     this.#policy = policy;
-    const kinds: ReadonlyArray<Pick<Miniature, 'capacityFactor' | 'policyName'>> = [
-      ...OTHER_FACTORS.map((capacityFactor) => ({ capacityFactor, policyName: undefined })),
-      ...others.map((policyName) => ({ capacityFactor: 1, policyName })),
+    this.#miniatures = [
+      ...OTHER_FACTORS.map((factor) => new Miniature(factor)),
+      ...others.map((policyName) => new Miniature(1, policyName)),
     ];
-    this.#miniatures = kinds.map((kind) => ({
-      ...kind,
-      cache: undefined,
-      capacityBytes: 0,
-      sampleBelow: 0,
-      readsSampled: 0,
-      misses: 0,
-      missesOfOwn: 0,
-      readsExpected: 0,
-      missesExpected: 0,
-    }));
   }
 
   /** Whether keys have been sampled since it was made. */

@@ -457,7 +457,7 @@ export class CacheNode implements NodeParts {
         durationUs,
       );
     }
-    if (slowlogUs >= 0 && durationUs >= slowlogUs && !command.spec.flags.includes('skip_slowlog')) {
+    if (slowlogUs >= 0 && durationUs >= slowlogUs && !command.skipsSlowLog) {
       this.slowLog.add(request(), durationUs, slowlogLength);
     }
   }

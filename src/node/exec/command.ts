@@ -63,6 +63,14 @@ export class Command {
   /** Whether it concerns only its own connection, and so works while the node is starting. */
   readonly isOfConnection: boolean;
   readonly isAtOnce: boolean;
+  readonly isBlocking: boolean;
+  readonly skipsSlowLog: boolean;
+  /** Whether it runs or manages scripts or functions. */
+  readonly isOfScripting: boolean;
+  readonly isAlwaysAllowed: boolean;
+  readonly checksSizes: boolean;
+  readonly channels: CommandSpec['channels'];
+  readonly needsAllKeys: NonNullable<CommandSpec['needsAllKeys']>;
   readonly isNotForScripts: boolean;
   readonly notInTransaction: string | undefined;
   readonly isStateless: boolean;
@@ -111,6 +119,12 @@ export class Command {
     this.family = COMMAND_GROUPS.indexOf(spec.group);
     this.isOfConnection = spec.isOfConnection ?? (!this.needsAuth || isOfConnection(spec));
     this.isAtOnce = spec.isAtOnce ?? false;
+    this.isBlocking = spec.flags.includes('blocking');
+    this.skipsSlowLog = spec.flags.includes('skip_slowlog');
+    this.isOfScripting = spec.group === 'scripting';
+    this.isAlwaysAllowed = spec.isAlwaysAllowed ?? false;
+    this.checksSizes = spec.checksSizes ?? false;
+    this.channels = spec.channels;
     this.isNotForScripts = spec.flags.includes('noscript');
     this.notInTransaction = spec.notInTransaction;
     this.isStateless = spec.isStateless ?? false;
@@ -120,11 +134,12 @@ export class Command {
     this.isScript = spec.counted !== undefined;
     const touchesData = this.isWrite || spec.flags.includes('readonly');
     this.isOnAllKeys = !this.hasKeys && touchesData;
+    this.needsAllKeys = spec.needsAllKeys ?? this.isOnAllKeys;
     this.isOfChannels = this.#keys.areChannels;
     const isPublishing = spec.channels === 'publishes';
     this.writesOrPublishes = this.isWrite || isPublishing;
     this.isOperation = spec.isOperation ?? (touchesData || isPublishing);
-    const isScripting = spec.group === 'scripting' && !spec.flags.includes('allow_busy');
+    const isScripting = this.isOfScripting && !spec.flags.includes('allow_busy');
     this.isWork = this.isOperation || isScripting;
     this.isExec = spec.proxy === 'exec';
     const hasDataKeys = this.hasKeys && !this.isOfChannels;
@@ -132,10 +147,7 @@ export class Command {
     this.proxy = spec.proxy ?? (this.hasOneKey ? 'key' : 'slot');
     this.writesOtherDatabase = spec.writesOtherDatabase ?? false;
     this.extraBytesOf = spec.extraBytesOf;
-    invariant(
-      !this.isStateless || !spec.flags.includes('blocking'),
-      'a blocking command is declared stateless',
-    );
+    invariant(!this.isStateless || !this.isBlocking, 'a blocking command is declared stateless');
     this.isPlain = spec.run !== undefined && spec.subcommands === undefined;
     this.subcommands = new Map(subcommands.map((command) => [command.spec.name, command]));
   }

@@ -50,7 +50,7 @@ export function combinedSize(
 export function growthOf(call: Call, command: Command, valueBytesMax: number): number {
   if (!command.mayGrow) return 0;
   const { starts, ends, count } = call;
-  const first = command.spec.group === 'scripting' ? 2 : 0;
+  const first = command.isOfScripting ? 2 : 0;
   const ownBytes = (ends[count - 1] - starts[first]) * ROUNDING + count * ARGUMENT_BYTES;
   const extraBytes = command.extraBytesOf?.(call, valueBytesMax) ?? 0;
   return Math.ceil(ownBytes + Math.max(0, extraBytes));

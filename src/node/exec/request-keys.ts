@@ -74,7 +74,7 @@ export class RequestKeys {
   /** The distance between keys of the first run. */
   readonly step: number;
   count = 0;
-  readonly #runs: readonly KeyPositions[];
+  readonly #runs: readonly Run[];
   readonly #destinationOf: KeySpec['destinationOf'];
   /** Whether `find` has nothing to do, as for most commands. */
   readonly #isFixed: boolean;
@@ -91,7 +91,7 @@ export class RequestKeys {
       runs.length <= 2 && (second?.step ?? 1) === 1,
       'a command declares unsupported runs of keys',
     );
-    this.#runs = runs;
+    this.#runs = runs.map(runOf);
     this.#destinationOf = spec.destinationOf;
     this.step = first?.step ?? 1;
     this.#firstAccess = keyAccess(first?.access ?? '');
@@ -138,7 +138,7 @@ export class RequestKeys {
   }
 
   #search(request: Arguments): void {
-    const [first] = this.#runs;
+    const first = this.#runs[0];
     if (first.behind === undefined) {
       this.#first = first.first;
       this.#firstCount = countOf(first, request);
@@ -162,10 +162,21 @@ function runsOf({ keys = [], counted, routesItself }: KeySpec): readonly KeyPosi
   return [{ first: at + 1, last: at + 1, step: 1, countAt: at, access }];
 }
 
+/** All runs get the same fields, so that reading them is monomorphic. */
+const runOf = ({ first, last, step, countAt, behind, accessOf }: KeyPositions) => ({
+  first,
+  last,
+  step,
+  countAt,
+  behind,
+  accessOf,
+});
+type Run = ReturnType<typeof runOf>;
+
 const isOneKey = ({ first, last, countAt, behind }: KeyPositions): boolean =>
   first === last && countAt === undefined && behind === undefined;
 
-function countOf({ first, last, step, countAt }: KeyPositions, request: Arguments): number {
+function countOf({ first, last, step, countAt }: Run, request: Arguments): number {
   const { bytes, starts, ends, count } = request;
   if (countAt === undefined) {
     const lastGiven = last < 0 ? count + last : last;

@@ -163,7 +163,7 @@ export class Transaction implements QueuedRequest {
     this.deniesOom ||= command.deniesOom;
     this.#hasKeylessScript ||= command.isScript && slot === NO_SLOT;
     this.isStateless &&= command.isStateless;
-    this.isOnKeys &&= command.isStateless || command.spec.flags.includes('blocking');
+    this.isOnKeys &&= command.isStateless || command.isBlocking;
     if (slot !== NO_SLOT) {
       if (this.commonSlot === NO_SLOT) this.commonSlot = slot;
       else if (this.commonSlot !== slot) this.isAcrossSlots = true;

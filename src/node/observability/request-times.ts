@@ -60,7 +60,7 @@ export class RequestTimes {
 interface TimedCommand {
   readonly fullName: string;
   readonly isOperation?: boolean;
-  readonly spec?: { readonly flags: readonly string[] };
+  readonly isBlocking?: boolean;
 }
 
 /** The requests of one timed read. */
@@ -84,10 +84,10 @@ export class TimedRead {
   }
 
   /** Counts a request that was executed, or refused after a wait. */
-  replied({ fullName, isOperation, spec }: TimedCommand): void {
+  replied({ fullName, isOperation, isBlocking }: TimedCommand): void {
     if (fullName === 'get') this.#gets++;
     else if (fullName === 'set') this.#sets++;
-    else if (isOperation === true && spec?.flags.includes('blocking') !== true) this.#others++;
+    else if (isOperation === true && isBlocking !== true) this.#others++;
   }
 
   /**

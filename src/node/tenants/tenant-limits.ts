@@ -60,7 +60,7 @@ export class TenantLimits {
     const wasSeen = call.session.origin.isPrechecked && !way.isAtomic;
     if (!wasSeen) return requests.allows(call, command);
     // A proxy resends a blocked command when the shard moves, long after checking it.
-    const mayBeOld = !command.isStateless && command.spec.flags.includes('blocking');
+    const mayBeOld = command.isBlocking;
     return (!mayBeOld || requests.stillAllows(call, command)) && requests.allowsScan(call, command);
   }
 

@@ -111,7 +111,7 @@ export class Access {
 
   /** Undefined if the request is allowed. */
   denialOf(call: Arguments, command: Command): Denial | undefined {
-    if (command.spec.isAlwaysAllowed === true) return undefined;
+    if (command.isAlwaysAllowed) return undefined;
     let denial: Denial | undefined;
     for (const set of this.#sets) {
       if (!set.allows(call, command)) continue;
@@ -137,7 +137,7 @@ export class Access {
 }
 
 function denialIn(set: CompiledSet, call: Arguments, command: Command): Denial | undefined {
-  const { channels, needsAllKeys = command.isOnAllKeys } = command.spec;
+  const { channels, needsAllKeys } = command;
   const { bytes, starts, ends } = call;
   const keys = command.keysOf(call);
   for (let key = 0; key < keys.count && !keys.areChannels && !set.hasAllKeys; key++) {

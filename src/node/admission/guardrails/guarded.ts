@@ -30,7 +30,7 @@ export interface GuardedCommand {
   /** Whether it can store new data. */
   readonly deniesOom: boolean;
   readonly changesKeys: boolean;
-  readonly spec: { readonly checksSizes?: boolean };
+  readonly checksSizes?: boolean;
   keysOf(request: Arguments): RequestKeys;
   mayCreate(access: KeyAccess): boolean;
   scanSizeOf(call: GuardedCall): number;

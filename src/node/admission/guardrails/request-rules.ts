@@ -80,7 +80,7 @@ export class RequestRules {
   /** Whether a request may be executed; otherwise it replies with an error. */
   allows(call: GuardedCall, command: GuardedCommand): boolean {
     if (!this.#allowsCommand(call, command)) return false;
-    const stores = command.changesKeys && command.spec.checksSizes !== true;
+    const stores = command.changesKeys && command.checksSizes !== true;
     if (stores && !this.fits(call, command)) return false;
     return this.allowsScan(call, command);
   }
