@@ -1,15 +1,13 @@
 /**
- * A client process that exceeds its quota: see `isolation.ts`. It prints the admitted rate of
- * requests, value bytes or connections.
+ * A client process that exceeds its quota: see `isolation.ts`.
  *
- *     node bench/support/isolation-flood.ts KIND PORT TENANT RATE SECONDS
+ *     node bench/support/isolation-flood.ts KIND PORT RATE SECONDS
  *
- * The secret is `CACHECTL_SECRET`. It retries refused requests immediately.
+ * The tenant is named KIND, and its secret is `CACHECTL_SECRET`. It retries refused requests immediately.
  */
 import { connect, type Socket } from 'node:net';
-import { performance } from 'node:perf_hooks';
 
-const [kind = '', port = '', tenant = '', rate = '', seconds = ''] = process.argv.slice(2);
+const [kind = '', port = '', rate = '', seconds = ''] = process.argv.slice(2);
 const secret = process.env['CACHECTL_SECRET'] ?? '';
 const LANES = 50;
 const TICK_MS = 5;
@@ -27,19 +25,14 @@ const request = (...words: ReadonlyArray<string | Buffer>): Buffer =>
     ]),
   ]);
 
-const LOGIN = request('AUTH', tenant, secret);
+const LOGIN = request('AUTH', kind, secret);
 const GET = request('GET', 'key:1');
 const REQUESTS: Readonly<Record<string, () => Buffer>> = {
   scripts: () => request('EVAL', SCRIPT, '1', 'key:1'),
   values: () => request('SET', `large:${Math.floor(Math.random() * 20)}`, VALUE),
 };
 
-let admitted = 0;
 let due = 0;
-/** Timing starts at the first reply, because the first login is slow. */
-let untilMs: number | undefined;
-const begin = (): unknown => (untilMs ??= performance.now() + Number(seconds) * 1000);
-const isOver = (): boolean => performance.now() >= (untilMs ?? Infinity);
 
 /** Sends its next request once the last one is answered. */
 class Lane {
@@ -49,13 +42,7 @@ class Lane {
   constructor() {
     this.#socket = connect(Number(port), '127.0.0.1');
     this.#socket.write(LOGIN);
-    let isLoggedIn = false;
-    this.#socket.on('data', (reply) => {
-      begin();
-      if (isLoggedIn && reply[0] !== 0x2d) admitted++;
-      isLoggedIn = true;
-      this.#isBusy = false;
-    });
+    this.#socket.on('data', () => (this.#isBusy = false));
     this.#socket.on('error', () => {});
   }
 
@@ -65,10 +52,6 @@ class Lane {
     this.#socket.write(bytes);
     return true;
   }
-
-  close(): void {
-    this.#socket.destroy();
-  }
 }
 
 /** Connects, logs in, sends one request, and disconnects. */
@@ -77,13 +60,8 @@ function visit(): void {
   let text = '';
   socket.on('error', () => {});
   socket.on('data', (reply) => {
-    begin();
     text += String(reply);
-    if (text.startsWith('-')) socket.destroy();
-    else if (text.length > '+OK\r\n'.length) {
-      admitted++;
-      socket.destroy();
-    }
+    if (text.startsWith('-') || text.length > '+OK\r\n'.length) socket.destroy();
   });
   socket.write(Buffer.concat([LOGIN, GET]));
 }
@@ -91,7 +69,7 @@ function visit(): void {
 const make = REQUESTS[kind];
 const lanes = kind === 'connections' ? [] : Array.from({ length: LANES }, () => new Lane());
 let next = 0;
-const timer = setInterval(() => {
+setInterval(() => {
   due += (Number(rate) * TICK_MS) / 1000;
   for (; due >= 1; due--) {
     if (kind === 'connections') visit();
@@ -99,8 +77,5 @@ const timer = setInterval(() => {
       for (let tries = 0; tries < LANES && !lanes[next++ % LANES].send(make()); tries++);
     }
   }
-  if (!isOver()) return;
-  clearInterval(timer);
-  for (const lane of lanes) lane.close();
-  process.stdout.write(`${admitted / Number(seconds)}\n`);
 }, TICK_MS);
+setTimeout(() => process.exit(), Number(seconds) * 1000);

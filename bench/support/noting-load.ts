@@ -19,6 +19,12 @@ const CONNECTIONS = 50;
 /** The generator polls continuously, so a longer gap between polls is a stall of its own. */
 const STALL_MS = 0.2;
 const GIVEN_UP_MS = 30_000;
+/** A generator that shares its core wakes this long before a request is due. */
+const WAKE_EARLY_MS = 0.02;
+/** It also sleeps between polls once a reply is this late, so that it never stops the others. */
+const LATE = { afterMs: 0.15, napMs: 0.03 } as const;
+/** Never modified, so waiting on it is a sleep. */
+const unchanging = new Int32Array(new SharedArrayBuffer(4));
 
 export const NOTED_WORKLOAD: Workload = {
   keyCount: 100_000,
@@ -31,11 +37,15 @@ export const NOTED_WORKLOAD: Workload = {
 };
 
 export class NotingLoad extends Driver {
+  /** Whether it sleeps between requests, to leave its core to other processes. */
+  sharesCore = false;
   readonly #runtime: Runtime;
   readonly #writer = new RequestWriter(NOTED_WORKLOAD);
   #waits: Span[] = [];
   #stalls: Span[] = [];
   #polledAtMs = 0;
+  #startMs = 0;
+  #intervalMs = 0;
   #isRunning = false;
   #streams = 0;
 
@@ -57,12 +67,13 @@ export class NotingLoad extends Driver {
   async measure(ratePerSecond: number, durationMs: number): Promise<Span[]> {
     this.#waits = [];
     this.#stalls = [];
-    this.#polledAtMs = performance.now();
-    this.#isRunning = true;
-    this.#poll();
+    this.#intervalMs = 1000 / ratePerSecond;
     const source = new LoadSource(NOTED_WORKLOAD, this.#writer, this.#streams++);
     const shape = { pipeline: 1, requests: Infinity, stallMs: GIVEN_UP_MS };
     const order = { ...shape, source, durationMs, ratePerSecond };
+    this.#startMs = this.#polledAtMs = performance.now();
+    this.#isRunning = true;
+    this.#poll();
     await new Promise((resolve) => this.run(order, resolve));
     this.#isRunning = false;
     return withoutStalled(this.#waits, this.#stalls);
@@ -79,8 +90,16 @@ export class NotingLoad extends Driver {
     const gapMs = nowMs - this.#polledAtMs;
     // The delayed requests arrive in a burst, which takes the server about as long again.
     if (gapMs > STALL_MS) this.#stalls.push({ startMs: this.#polledAtMs, endMs: nowMs + gapMs });
-    this.#polledAtMs = nowMs;
+    const sleepMs = this.sharesCore ? this.#sleepMs(nowMs) : 0;
+    this.#polledAtMs = nowMs + sleepMs;
+    if (sleepMs > 0) Atomics.wait(unchanging, 0, 0, sleepMs);
     if (this.#isRunning) this.#runtime.timers.defer(() => this.#poll());
+  }
+
+  #sleepMs(nowMs: number): number {
+    const unansweredDueMs = this.#startMs + this.#waits.length * this.#intervalMs;
+    if (nowMs - unansweredDueMs > LATE.afterMs) return LATE.napMs;
+    return Math.max(0, unansweredDueMs - WAKE_EARLY_MS - nowMs);
   }
 }
 
