@@ -11,6 +11,7 @@ import { flagsOf } from '../cli/input/settings.ts';
 import { versionsOf } from '../cli/admin/versions.ts';
 
 const COLOURS = { ok: 'green', warning: 'yellow', failure: 'red' } as const;
+const RECENT_MS = 3_600_000;
 const { tenant, secret } = clientSettings;
 
 export default class Doctor extends HealthCommand {
@@ -77,6 +78,10 @@ export default class Doctor extends HealthCommand {
       status,
       nowMs,
     );
+    const { events: interruptions } = await this.ask(flags, 'event.list', {
+      operation: 'transaction.interrupted',
+      sinceMs: nowMs - RECENT_MS,
+    });
     return {
       nowMs,
       status,
@@ -88,6 +93,7 @@ export default class Doctor extends HealthCommand {
       versions,
       probes,
       stoppedProxies: stopped,
+      interruptions,
     };
   }
 

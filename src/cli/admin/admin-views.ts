@@ -32,7 +32,19 @@ const right = 'right' as const;
 export const when = (atMs: number) => new Date(atMs).toISOString().replace('T', ' ').slice(0, 19);
 const limit = (bytes: number | undefined) => (bytes === undefined ? undefined : formatSize(bytes));
 
+const time = (ms: number | undefined) => (ms === undefined ? undefined : formatDuration(ms));
+
+/** The limits that few tenants have. Without `--output wide`, those that are set are shown. */
+const RARE_LIMITS: Readonly<Record<string, (tenant: TenantView) => string | number | undefined>> = {
+  connections: ({ maxConnections }) => maxConnections,
+  bandwidth: ({ maxBandwidthBytes }) => limit(maxBandwidthBytes),
+  cpu: ({ maxCpu }) => maxCpu,
+  'script timeout': ({ scriptTimeoutMs }) => time(scriptTimeoutMs),
+  'hard timeout': ({ scriptHardTimeoutMs }) => time(scriptHardTimeoutMs),
+};
+
 export function tenantReport(tenants: readonly TenantView[]): Report {
+  const rare = Object.entries(RARE_LIMITS);
   return {
     kind: 'TenantList',
     data: tenants,
@@ -45,8 +57,11 @@ export function tenantReport(tenants: readonly TenantView[]): Report {
         { title: 'replicas', align: right },
         { title: 'ack' },
         { title: 'secret' },
-        { title: 'connections', align: right, wide: true },
-        { title: 'bandwidth', align: right, wide: true },
+        ...rare.map(([title, of]) => ({
+          title,
+          align: right,
+          wide: tenants.every((tenant) => of(tenant) === undefined),
+        })),
         { title: 'created', wide: true },
         { title: 'revision', align: right, wide: true },
       ],
@@ -58,8 +73,7 @@ export function tenantReport(tenants: readonly TenantView[]): Report {
         tenant.replicas,
         tenant.ack,
         tenant.hasSecret ? 'yes' : 'no',
-        tenant.maxConnections,
-        limit(tenant.maxBandwidthBytes),
+        ...rare.map(([, of]) => of(tenant)),
         when(tenant.createdAtMs),
         tenant.revision,
       ]),

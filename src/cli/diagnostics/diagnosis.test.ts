@@ -102,6 +102,7 @@ const HEALTHY: Facts = {
   tenants: [],
   usage: [],
   stoppedProxies: [],
+  interruptions: [],
   versions: new Map([['1.0.0', ['n1', 'n2']]]),
   probes: new Map([...['n1', 'n2'].map((name) => [name, locked] as const)]),
 };
@@ -259,6 +260,13 @@ describe('a diagnosis', () => {
 
   test('warns of proxies that have stopped', () => {
     expect(found({ stoppedProxies: ['p1'] })).toEqual([{ check: 'proxies', result: 'warning' }]);
+  });
+
+  test('warns of scripts that were stopped after a write', () => {
+    const interruptions = [{ subject: 'tenant shop', words: 'It exceeded script-hard-timeout.' }];
+    expect(found({ interruptions })).toEqual([{ check: 'scripts', result: 'warning' }]);
+    const { finding } = diagnose({ ...HEALTHY, interruptions }).at(-1) ?? {};
+    expect(finding).toMatch(/tenant shop.*script-hard-timeout$/);
   });
 
   test('warns of mixed versions, and fails if a node is unreachable', () => {

@@ -10,6 +10,7 @@ import { few, plural } from '../../model/few.ts';
 import { isLoopback } from '../../model/loopback.ts';
 import type {
   ClusterStatus,
+  EventView,
   NodeView,
   Plan,
   ShardView,
@@ -50,6 +51,8 @@ export interface Facts {
   readonly usage: readonly TenantLoadView[] | undefined;
   readonly versions: VersionsFound;
   readonly stoppedProxies: readonly string[];
+  /** The recent events of scripts and transactions that were stopped after a write, newest first. */
+  readonly interruptions: ReadonlyArray<Pick<EventView, 'subject' | 'words'>>;
   /** For each node that is up, by name: its probe, or why that failed. */
   readonly probes: ReadonlyMap<string, Probe | Error>;
 }
@@ -83,6 +86,7 @@ export function diagnose(facts: Facts): Check[] {
     clocks(facts),
     access(facts),
     ...certificates(facts),
+    ...scripts(facts),
   ];
 }
 
@@ -389,6 +393,15 @@ function quotasOf(tenant: TenantView, usage: TenantLoadView | undefined): Quota[
     ...quota(usage.bandwidthPerSecond, maxBandwidthBytes, 'bandwidth per second', roughSize),
     ...quota(Math.round((usage.processorUsPerSecond ?? 0) / 1000) / 1000, tenant.maxCpu, 'cores'),
   ];
+}
+
+function scripts({ interruptions }: Facts): Check[] {
+  if (interruptions.length === 0) return [];
+  const tenants = few([...new Set(interruptions.map(({ subject }) => subject))]);
+  const latest = interruptions[0].words.replace(/\.$/, '');
+  const finding = `scripts or transactions of ${tenants} were stopped in the last hour. ${latest}`;
+  const remedy = 'Check the keys that they write: cachectl event list --operation transaction';
+  return [warning('scripts', finding, remedy)];
 }
 
 function crossSlots({ status, nowMs }: Facts): Check {
