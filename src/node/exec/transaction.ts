@@ -19,11 +19,11 @@ export interface QueuedRequest extends RequestArguments {
 type GrowthOf = (call: Call, command: Command) => number;
 
 interface Queued {
-  readonly command: Command;
-  readonly slot: number;
+  command: Command;
+  slot: number;
   /** The index of its first argument among those of the transaction. */
-  readonly first: number;
-  readonly count: number;
+  first: number;
+  count: number;
 }
 
 /** The memory overhead of a request, and of an argument. */
@@ -63,7 +63,9 @@ export class Transaction implements QueuedRequest {
   starts = new Int32Array(ARGUMENTS_INITIAL);
   ends = new Int32Array(ARGUMENTS_INITIAL);
   readonly #out = new OutputBuffer(BUFFER_BYTES);
+  /** The first `#count` are queued. The rest are kept for reuse: emptying an array is slow. */
   readonly #requests: Queued[] = [];
+  #count = 0;
   /** Where each argument begins, and its length. */
   #places = new Int32Array(ARGUMENTS_INITIAL * 2);
   #arguments = 0;
@@ -80,7 +82,7 @@ export class Transaction implements QueuedRequest {
 
   /** Its approximate memory use. */
   get bytes(): number {
-    const own = this.#requests.length * REQUEST_BYTES + this.#arguments * ARGUMENT_BYTES;
+    const own = this.#count * REQUEST_BYTES + this.#arguments * ARGUMENT_BYTES;
     return own + this.#out.bytes.length;
   }
 
@@ -91,7 +93,7 @@ export class Transaction implements QueuedRequest {
   }
 
   get count(): number {
-    return this.#requests.length;
+    return this.#count;
   }
 
   get argumentBytes(): Uint8Array {
@@ -148,8 +150,13 @@ export class Transaction implements QueuedRequest {
       this.#places[(first + index) * 2 + 1] = ends[index] - starts[index];
     }
     out.length += length;
-    if (command.isWrite) this.#lastWrite = this.#requests.length;
-    this.#requests.push({ command, slot, first, count });
+    if (command.isWrite) this.#lastWrite = this.#count;
+    if (this.#count === this.#requests.length) this.#requests.push({ command, slot, first, count });
+    const request = this.#requests[this.#count++];
+    request.command = command;
+    request.slot = slot;
+    request.first = first;
+    request.count = count;
     this.#note(command, slotOf(call, command));
     const growthBytes = this.#growthOf(call, command);
     this.growthBytes += growthBytes;
@@ -201,7 +208,7 @@ export class Transaction implements QueuedRequest {
     this.#lastWrite = -1;
     this.unknownCommand = this.quotaRefusal = undefined;
     this.typical = this.#at = undefined;
-    this.#out.length = this.#requests.length = this.#arguments = 0;
+    this.#out.length = this.#count = this.#arguments = 0;
   }
 }
 
