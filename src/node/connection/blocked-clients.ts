@@ -7,6 +7,7 @@
  */
 import type { Runtime, Timer } from '../../base/runtime/index.ts';
 import type { RequestArguments } from '../exec/request.ts';
+import { TransientSet } from './transient-set.ts';
 
 /** Why a request cannot be admitted yet. It has not been charged to its tenant. */
 const ADMISSION_REASONS = [
@@ -92,7 +93,7 @@ interface Client {
 export class BlockedClients<Session extends Client> {
   readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;
   /** In the order in which they were blocked. */
-  readonly #queues = new Map<BlockReason, Set<Session>>();
+  readonly #queues = new Map<BlockReason, TransientSet<Session>>();
 
   constructor(runtime: Pick<Runtime, 'clock' | 'timers'>) {
     this.#runtime = runtime;
@@ -107,7 +108,7 @@ export class BlockedClients<Session extends Client> {
 
   /** The clients blocked for this reason, oldest first. */
   of(reason: BlockReason): Session[] {
-    return [...(this.#queues.get(reason) ?? [])];
+    return this.#queues.get(reason)?.toArray() ?? [];
   }
 
   /** For `Session.block`. */
@@ -125,8 +126,9 @@ export class BlockedClients<Session extends Client> {
       deadlineMs === Infinity
         ? undefined
         : timers.after(Math.max(0, deadlineMs - nowMs), onTimeout);
-    const queue = this.#queues.get(reason) ?? new Set();
-    this.#queues.set(reason, queue.add(session));
+    const queue = this.#queues.get(reason) ?? new TransientSet();
+    queue.add(session);
+    this.#queues.set(reason, queue);
     return { block, reason, deadlineMs, retry, timer };
   }
 

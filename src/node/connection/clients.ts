@@ -12,6 +12,7 @@ import type { DataPath } from '../observability/reports/data-path.ts';
 import type { NodeSettings } from '../settings.ts';
 import type { SessionHost } from './session-host.ts';
 import { Session } from './session.ts';
+import { TransientSet } from './transient-set.ts';
 import { INPUT_FULL_REPLY, MAX_CLIENTS_REPLY, TurnedAway } from './turned-away.ts';
 
 export interface ClientsHost extends SessionHost {
@@ -43,7 +44,7 @@ export class Clients {
   readonly #out = new OutputBuffer(4096);
   readonly #turnedAway = new TurnedAway();
   /** Oldest first; see `lingers`. */
-  readonly #lingering = new Set<Session>();
+  readonly #lingering = new TransientSet<Session>();
   /** A proxy starts elsewhere, so that ids are unique among all proxies. */
   nextId = 1;
 
@@ -62,9 +63,9 @@ export class Clients {
     }
     if (node.sessions.size >= node.settings.clientsMax) {
       // The limit also bounds the open files.
-      const [oldest] = this.#lingering;
-      oldest.destroy();
-      oldest.onClose(undefined);
+      const oldest = this.#lingering.first;
+      oldest?.destroy();
+      oldest?.onClose(undefined);
     }
     const session = new Session(node, this.nextId++, connection, isToReplica);
     const refusal = node.admit(session);

@@ -395,6 +395,8 @@ export class HandleConnection implements Connection, CoalescedConnection, Direct
     this.#waiting = undefined;
     openConnections.count--;
     this.#handler.onClose(this.#error);
+    // A closed socket often outlives minor garbage collections, which would copy its handler too.
+    this.#handler = noHandler;
   }
 }
 

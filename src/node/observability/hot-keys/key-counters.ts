@@ -22,8 +22,8 @@ export type Metric = 'operations' | 'bytes' | 'microseconds';
 
 export interface Counter<Key> extends Uses {
   /** A hash that identifies the key. */
-  readonly id: number;
-  readonly key: Key;
+  id: number;
+  key: Key;
 }
 
 /** Counters in a set: few, so that one short scan finds the key or the lowest. */
@@ -77,9 +77,13 @@ export class KeyCounters<Key> {
     if (times > 1 && this.#random() * times >= 1) return;
     ids[lowest] = id;
     ranks[lowest] += weight;
-    const counter = newCounter(id, keyOf());
+    // Reused, because a new one would live long enough for the garbage collector to copy it.
+    const key = keyOf();
+    const counter = (this.#counters[lowest] ??= newCounter(id, key));
+    counter.id = id;
+    counter.key = key;
+    counter.operations = counter.reads = counter.bytes = counter.microseconds = 0;
     addUses(counter, uses, times);
-    this.#counters[lowest] = counter;
   }
 
   get isEmpty(): boolean {
@@ -93,7 +97,7 @@ export class KeyCounters<Key> {
     return highest;
   }
 
-  /** The highest first. */
+  /** The highest first. `add` changes them, unless `clear` is called before. */
   top(count: number): Array<Counter<Key>> {
     const metric = this.#metric;
     this.#ranked ??= this.#counters

@@ -62,8 +62,10 @@ export class HotKeyTracker {
       this.#byTenant.set(tenant, keys);
     }
     keys ??= this.#others;
-    keys.operations.add(nowMs, id, uses, keyOf);
-    keys.bytes.add(nowMs, id, uses, keyOf);
+    let key: TrackedKey | undefined;
+    const sharedKey = (): TrackedKey => (key ??= keyOf());
+    keys.operations.add(nowMs, id, uses, sharedKey);
+    keys.bytes.add(nowMs, id, uses, sharedKey);
   }
 
   /** Whether any key may have reached this rate over the last few seconds. */
