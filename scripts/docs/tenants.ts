@@ -32,7 +32,7 @@ Quotas apply to the whole cluster. The meta leader divides them among nodes and 
 
 - **An operation** is a script, a \`PING\`, or a command that reads, writes or publishes, however many keys it has. A transaction counts each command, but is refused only at its first; the rest are throttled.
 - **Overshoot.** A tenant gets at most 105% of a rate over ten seconds, and about 200% in one second, except without a meta leader and for 3 seconds after a node takes over shards.
-- **Debt.** One request can exceed a bandwidth or CPU quota, and the tenant then repays the excess: bandwidth for at most 30 seconds, and CPU in full. Requests through a proxy do not wait for CPU debt: they pass until it reaches a second.
+- **Debt.** One request can exceed a bandwidth or CPU quota, and the tenant then repays the excess: bandwidth for at most 30 seconds, and CPU in full. Refused requests add no debt. Requests through a proxy do not wait for CPU debt: they pass until it reaches a second.
 - **Bandwidth** counts every command. Clients can still connect when it is used up: \`AUTH\`, \`HELLO\` and \`SELECT\` always pass, and commands such as \`INFO\` pass within a small overdraft.
 - **Bursts.** An idle node or proxy accepts a jump to about 2.5 times an equal share of the quota. Steady bursts of up to a fifth of a second's share pass at the full rate, and those of up to half a second's at about half of it. Larger ones are partly refused.
 - **Connections** never exceed the quota. A login waits up to 2.5 seconds for its node's share to grow. A client that does not log in is refused at its first data command.
@@ -80,7 +80,7 @@ A namespace's rule overrides the tenant's. Give locks and rate limiters a namesp
 
 On an overloaded node, a tenant with \`--priority high\` gets four times the CPU time of a \`normal\` one, and a \`low\` tenant a quarter. If a tenant's clients wait for 100 ms, lower-priority tenants above their share get \`-OVERLOADED\` for one second. Administrative commands are never shed.
 
-Scripts and other slow commands may delay a busy tenant of higher priority for 100 ms at once, and then only for their share of the time: 6% for \`low\` against \`high\`, and 20% between adjacent priorities. Further slow commands wait, or get \`-OVERLOADED\` after a second. Fast commands are still served.
+Scripts and other slow commands may delay a busy tenant of higher priority only for a share of the time: 20% between adjacent priorities, and 2% for \`low\` against \`high\`, with bursts of 100 ms and 10 ms. Further slow commands wait, or get \`-OVERLOADED\` after a second; fast commands are still served. A running script waits too, so it can take 5 or 50 times as long, and its namespace stays blocked meanwhile.
 
 ## Usage reports
 

@@ -143,6 +143,8 @@ export class Session extends SessionOutput implements ConnectionHandler {
   overdraftBytes = 0;
   /** The `commandCount` of the last request that a quota refused. */
   lastRefusedCommand = 0;
+  /** Refusals for which its pause was postponed. */
+  refusalsUnpaused = 0;
   /** Input that its tenant's bandwidth has not been charged for. */
   #bytesUncharged = 0;
   /** Whether buffered requests wait for its output to drain. */

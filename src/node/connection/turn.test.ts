@@ -6,10 +6,15 @@ import { tenantOf } from '../cluster/test-support.ts';
 /** A command reads the clock twice. */
 const TICK_US = 2;
 const COMMAND_US = 2 * TICK_US;
-const FLOOD = Array.from({ length: 3000 }, () => ['GET', 'none']);
+const floodOf = (...request: string[]): string[][] => Array.from({ length: 3000 }, () => request);
+const FLOOD = floodOf('GET', 'none');
 
-/** The time of the most commands of a flood that are executed before any of them is answered. */
-function longestTurnUs(world: NodeWorld, eachMs: () => void): number {
+/** The most requests of a flood that are read before any of them is answered. */
+function longestTurn(
+  world: NodeWorld,
+  flood: readonly string[][],
+  eachMs = (): void => {},
+): number {
   const { turn, stats } = world.cacheNode;
   const park = turn.park.bind(turn);
   const first = stats.commands;
@@ -19,31 +24,58 @@ function longestTurnUs(world: NodeWorld, eachMs: () => void): number {
     before = stats.commands;
     park(output);
   });
-  world.send(...FLOOD);
+  world.send(...flood);
   for (let ms = 0; ms < 100; ms++) {
     eachMs();
     world.run(1);
   }
-  expect(stats.commands - first).toBeGreaterThanOrEqual(FLOOD.length);
-  return longest * COMMAND_US;
+  expect(stats.commands - first).toBeGreaterThanOrEqual(flood.length);
+  return longest;
 }
 
-test('turns are short beside a quiet tenant, and long again once it is idle', () => {
+/** A node on which a second tenant has just sent a request. */
+function besideQuiet(): { world: NodeWorld; askQuietly: () => void } {
   const world = new NodeWorld({ tickUs: TICK_US });
   world.pushTenants(2, [tenantOf('default', 0), tenantOf('quiet', 1)]);
-  // From now on all commands are timed.
-  world.request('CONFIG', 'SET', 'latency-monitor-threshold', '1000');
+  world.request('PING');
   world.run(50);
   const quiet = world.connect('node', ['AUTH', 'quiet', 'any']);
   world.run(50);
   const askQuietly = (): void => quiet.send(['GET', 'none']);
   askQuietly();
   world.run(50);
-  expect(longestTurnUs(world, askQuietly)).toBeLessThan(60);
+  return { world, askQuietly };
+}
+
+test('turns are short beside a quiet tenant, and long again once it is idle', () => {
+  const { world, askQuietly } = besideQuiet();
+  // From now on all commands are timed.
+  world.request('CONFIG', 'SET', 'latency-monitor-threshold', '1000');
+  world.run(5);
+  expect(longestTurn(world, FLOOD, askQuietly) * COMMAND_US).toBeLessThan(60);
   for (let request = 0; request < 2500; request++) {
     world.request('PING');
     world.run(1);
   }
   expect(world.cacheNode.turn.isShared).toBe(false);
-  expect(longestTurnUs(world, () => {})).toBeGreaterThan(500);
+  expect(longestTurn(world, FLOOD) * COMMAND_US).toBeGreaterThan(500);
+});
+
+test.each([
+  ['executed', FLOOD],
+  ['rejected', floodOf('GET')],
+  ['unknown', floodOf('NOTHING')],
+  ['queued', [['MULTI'], ...FLOOD]],
+])('requests that are %s end a turn beside a quiet tenant', (_, flood) => {
+  const { world, askQuietly } = besideQuiet();
+  expect(longestTurn(world, flood, askQuietly)).toBeLessThan(150);
+});
+
+test('turns stay short between the requests of a quiet tenant, however many turns there are', () => {
+  const { world } = besideQuiet();
+  for (let batch = 0; batch < 1100; batch++) {
+    world.request('PING');
+    world.run(0.1);
+  }
+  expect(longestTurn(world, FLOOD)).toBeLessThan(150);
 });

@@ -37,8 +37,13 @@ const SHARED = { clientUs: 250, turnUs: 500 } as const;
  * until the turn ends, so this is the delay that the others cause it.
  */
 const BESIDE_QUIET = { clientUs: 30, turnUs: 40 } as const;
-/** For how many turns that lasts after such a tenant's request. */
-const QUIET_TURNS = 1000;
+/** For how long that lasts after such a tenant's request. */
+const QUIET_US = 250_000;
+/**
+ * While tenants share the node, the clock is read after this many requests, whether they were
+ * executed, queued, refused or forwarded.
+ */
+const UNTIMED_MAX = 8;
 /** A longer send was probably preempted. */
 const SEND_US_MAX = 30;
 /** For how many turns the node counts as shared after input from another tenant. */
@@ -91,8 +96,11 @@ export class Turn implements RequestPrefetcher {
   #owner: Owner | undefined;
   /** For how many more turns the node counts as shared. */
   #sharedTurns = 0;
-  /** For how many more turns `BESIDE_QUIET` applies, and the tenant that was served last. */
-  #quietTurns = 0;
+  /** Requests of the current client since the clock was read. */
+  #untimed = 0;
+  /** Whether `BESIDE_QUIET` applies, until when, and the tenant that was served last. */
+  #hasQuiet = false;
+  #quietUntilUs = 0;
   #servedLast: Owner | undefined;
   /** The average time to send one client's replies: often more than its requests took. */
   #sendUs = 0;
@@ -161,7 +169,7 @@ export class Turn implements RequestPrefetcher {
   }
 
   #limits(): typeof SHARED | typeof BESIDE_QUIET {
-    return this.#quietTurns > 0 ? BESIDE_QUIET : SHARED;
+    return this.#hasQuiet ? BESIDE_QUIET : SHARED;
   }
 
   /** The first tenant after startup does not make the node shared. */
@@ -200,9 +208,13 @@ export class Turn implements RequestPrefetcher {
     this.isOver ||= this.#tenantTurns.mustWait(owner, this.#limits().clientUs);
     const isServed = !this.isOver;
     const sinceUs = isServed ? this.#clock.monotonicUs() : 0;
+    if (isServed) this.#sinceUs = sinceUs;
     session.takeGathered(this.#bytes, start, end);
     if (!isServed) return;
-    if (owner !== this.#servedLast) this.#quietTurns = QUIET_TURNS;
+    if (owner !== this.#servedLast) {
+      this.#hasQuiet = true;
+      this.#quietUntilUs = sinceUs + QUIET_US;
+    }
     this.#charge(owner, this.#clock.monotonicUs() - sinceUs);
   }
 
@@ -218,12 +230,19 @@ export class Turn implements RequestPrefetcher {
 
   /** Call before each request. Prefetches the keys of the following ones, if not done yet. */
   requestCame({ domain, reader }: Session): void {
+    if (this.#sharedTurns > 0 && ++this.#untimed === UNTIMED_MAX) this.#checkTime();
     if (this.#prefetched > 0) {
       this.#prefetched--;
     } else if (this.#engine.isLarge) {
       this.#domain = domain;
       this.#prefetched = reader.lookAhead(this);
     }
+  }
+
+  #checkTime(): void {
+    this.#untimed = 0;
+    const nowUs = this.#clock.monotonicUs();
+    this.timed(nowUs, nowUs);
   }
 
   /** Sends the session's replies at the end. */
@@ -281,6 +300,7 @@ export class Turn implements RequestPrefetcher {
   schedule({ tenant }: { readonly tenant: Owner }, task: () => void): void {
     const takeTurn = (): void => {
       this.#scheduled--;
+      this.cpu.admitted();
       task();
     };
     this.#scheduled++;
@@ -291,6 +311,7 @@ export class Turn implements RequestPrefetcher {
 
   #begin(): void {
     this.#sinceUs = undefined;
+    this.#untimed = 0;
     this.isOver = this.isSkipped;
   }
 
@@ -319,7 +340,7 @@ export class Turn implements RequestPrefetcher {
       this.#sendReplies();
     }
     if (this.#tenantTurns.length > 0) this.#serveTenants();
-    if (this.#quietTurns > 0) this.#quietTurns--;
+    if (this.#hasQuiet) this.#hasQuiet = this.#clock.monotonicUs() < this.#quietUntilUs;
     else if (this.#sharedTurns > 0 && this.#scheduled === 0) this.#sharedTurns--;
     this.#isEnding = false;
     this.#begin();
@@ -337,6 +358,7 @@ export class Turn implements RequestPrefetcher {
       const next = this.#tenantTurns.take();
       if (next === undefined) break;
       this.#begin();
+      this.#sinceUs = nowUs;
       this.cpu.enter(next.owner instanceof TenantState ? next.owner : undefined);
       next.client.takeTurn();
       this.cpu.enter(undefined);
@@ -352,7 +374,7 @@ export class Turn implements RequestPrefetcher {
   #sendReplies(): void {
     const parked = this.#parked.length;
     this.#sendPushes();
-    const isTimed = parked > 0 && this.#quietTurns > 0;
+    const isTimed = parked > 0 && this.#hasQuiet;
     const sinceUs = isTimed ? this.#clock.monotonicUs() : 0;
     for (let left = parked; left > 0; left--) this.#parked.take()?.sendParked();
     if (isTimed) {

@@ -290,6 +290,7 @@ export class LongCommands {
     const startUs = clock.monotonicUs();
     const { cpu } = this.#node.turn;
     const outer = cpu.enter(running.session.namespace?.tenant);
+    cpu.admitted();
     const isDone = running.isReplying ? this.#replyMore(running) : this.#step(running);
     cpu.enter(outer);
     running.tookUs += clock.monotonicUs() - startUs;

@@ -4,7 +4,9 @@
  *
  * Atomicity concerns one keyspace. So work that outlasts its first slice is suspended, and its
  * namespace is locked on this node until it ends. Its slices take their turns among the tenant's
- * requests, and are charged like them. Nothing sees or acts on half of it:
+ * requests, and are charged like them. A script also waits between slices while it delays a tenant
+ * of higher priority, unless the cluster or another tenant waits for it. Nothing sees or acts on
+ * half of it:
  *
  * - **Requests** that use the namespace's keys are blocked, and resume in order. Its commands that
  *   already run in steps are paused, and clients blocked on its keys are served at the end.
@@ -43,6 +45,8 @@ import { SuspendedWork, type SuspendedWorkHost } from './suspended-work.ts';
 /** Each holds a Lua machine and its replies. Further scripts and transactions wait. */
 const SUSPENDED_MAX = 16;
 const SUSPENDED_PER_TENANT_MAX = 2;
+/** How often a waiting script rechecks whether it still has to wait. */
+const RECHECK_MS = 20;
 const DELETED = 'ERR the tenant or namespace of this connection was deleted';
 
 export interface SuspensionsHost extends SuspendedWorkHost {
@@ -73,6 +77,8 @@ export class Suspensions {
   readonly #node: SuspensionsHost;
   readonly #works = new Map<NamespaceState, SuspendedWork>();
   #deferred: Deferred[] = [];
+  /** Work that a full sync has waited for. */
+  readonly #delayingSync = new WeakSet<SuspendedWork>();
   #isStopped = false;
   #whenStopped: (() => void) | undefined;
 
@@ -108,9 +114,23 @@ export class Suspensions {
   #schedule(work: SuspendedWork): void {
     this.#node.turn.schedule(work.namespace, () => {
       if (work.isDone) return;
-      if (work.runSlice()) this.#end(work);
+      const waitMs = Math.min(this.#waitMs(work), RECHECK_MS);
+      if (waitMs > 0) this.#node.runtime.timers.after(waitMs, () => this.#schedule(work));
+      else if (work.runSlice()) this.#end(work);
       else this.#schedule(work);
     });
+  }
+
+  #waitMs(work: SuspendedWork): number {
+    const { tenant } = work.namespace;
+    if (!tenant.isOutranked || work.atomic.running === undefined) return 0;
+    const isAwaited =
+      this.#isStopped ||
+      this.#works.size >= SUSPENDED_MAX ||
+      this.#delayingSync.has(work) ||
+      this.#deferred.some(({ awaited }) => awaited.includes(work));
+    if (isAwaited || work.atomic.abortedWith !== undefined) return 0;
+    return tenant.priorityDebt.waitMs(this.#node.runtime.clock.monotonicUs());
   }
 
   #finish(work: SuspendedWork): void {
@@ -205,7 +225,10 @@ export class Suspensions {
 
   /** Whether the shard's records may have changes that are not in its stream yet. */
   isHalfWritten(shard: ShardId): boolean {
-    return this.isUsed && this.#using(shard).some((it) => it.hasWritten || it.atomic.isStoring);
+    if (!this.isUsed) return false;
+    const writing = this.#using(shard).filter((it) => it.hasWritten || it.atomic.isStoring);
+    for (const work of writing) this.#delayingSync.add(work);
+    return writing.length > 0;
   }
 
   /** The domains that suspended work reads in this node's replica of the shard. */

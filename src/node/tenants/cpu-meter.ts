@@ -32,6 +32,7 @@ export class CpuMeter {
   readonly #recent = new Set<Span>();
   #tenant: TenantState | undefined;
   #sinceUs = 0;
+  #isAdmitted = false;
   /** The last reading of the process's CPU time, and when it was taken. */
   #usedUs = 0;
   #readAtUs = -Infinity;
@@ -58,14 +59,22 @@ export class CpuMeter {
     this.#switchTo(this.#tenant);
   }
 
-  /** Call when a request of this tenant is admitted. */
+  /** Records that the current span executes admitted work, which is charged in full. */
+  admitted(): void {
+    this.#isAdmitted = true;
+  }
+
+  /** Call when a request of this tenant is admitted. It has waited for at most one span. */
   served(tenant: TenantState): void {
+    let longest: Span | undefined;
     for (const span of this.#recent) {
-      if (span.tenant.weight >= tenant.weight) continue;
-      const nowUs = this.#runtime.clock.monotonicUs();
-      span.tenant.priorityDebt.add(tenant, span.durationUs, nowUs);
-      this.#forget(span);
+      const isLonger = span.durationUs > (longest?.durationUs ?? 0);
+      if (isLonger && span.tenant.weight < tenant.weight) longest = span;
     }
+    if (longest === undefined) return;
+    const nowUs = this.#runtime.clock.monotonicUs();
+    longest.tenant.priorityDebt.add(tenant, longest.durationUs, nowUs);
+    this.#forget(longest);
   }
 
   #switchTo(next: TenantState | undefined): void {
@@ -82,10 +91,12 @@ export class CpuMeter {
     if (this.#tenant !== undefined) this.#charge(this.#tenant, durationUs, nowUs);
     this.#tenant = next;
     this.#sinceUs = nowUs;
+    this.#isAdmitted = false;
   }
 
   #charge(tenant: TenantState, durationUs: number, nowUs: number): void {
-    tenant.cpuQuota?.charge(durationUs, nowUs);
+    if (this.#isAdmitted) tenant.cpuQuota?.charge(durationUs, nowUs);
+    else tenant.cpuQuota?.chargeOverhead(durationUs, nowUs);
     if (!tenant.isOutranked || durationUs < LONG_SPAN_US) return;
     const span = { tenant, durationUs };
     this.#recent.add(span);

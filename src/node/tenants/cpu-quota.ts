@@ -5,6 +5,9 @@
 import { RecentRate } from '../observability/reports/recent-rate.ts';
 import type { TokenBucket } from './token-bucket.ts';
 
+/** A request waits for CPU debt of up to this long, and is refused beyond it. */
+export const CPU_WAIT_MS_MAX = 1000;
+
 export class CpuQuota {
   /** By the monotonic clock. */
   readonly bucket: TokenBucket;
@@ -19,6 +22,14 @@ export class CpuQuota {
   charge(durationUs: number, nowUs: number): void {
     this.#usedUs += durationUs;
     this.bucket.charge(durationUs, nowUs);
+  }
+
+  /**
+   * Charges time in which nothing was executed, such as parsing a refused request. It adds no debt
+   * while requests are refused, so that retries cannot lock the tenant out.
+   */
+  chargeOverhead(durationUs: number, nowUs: number): void {
+    if (this.waitMs(nowUs) <= CPU_WAIT_MS_MAX) this.charge(durationUs, nowUs);
   }
 
   /** How long until the debt is repaid; 0: there is none. */

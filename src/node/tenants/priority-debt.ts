@@ -1,12 +1,19 @@
 /**
- * Limits how long a tenant's slow commands may delay tenants of a higher priority: to its weighted
- * share of the time, plus one burst. The debt lapses once the delayed tenant is idle. Pure.
+ * Limits how long a tenant's slow commands may delay tenants of a higher priority: to a share of
+ * the time, plus one burst. The debt lapses once the delayed tenant is idle. Pure.
  */
 
-/** The delay that is tolerated at once. */
-const BURST_US = 100_000;
-/** How long to wait for the sockets to show whether a long command has delayed anyone. */
-const SETTLE_MS = 2;
+import { PRIORITY_WEIGHTS } from '../../model/index.ts';
+
+/**
+ * The share of the time between adjacent priorities, and of `low` beside `high`. The latter is a third
+ * of its weighted share, because clients that wait for each reply keep a node only a third busy.
+ */
+const SHARES = { adjacent: 0.2, distant: 0.02 } as const;
+/** The share of this much time may be used at once. */
+const BURST_US = 500_000;
+/** After this much execution, wait for the sockets to show whether it has delayed anyone. */
+const SETTLE = { afterUs: 100_000, waitMs: 2 } as const;
 /** A tenant counts as idle this long after its last operation. */
 const IDLE_US = 1_000_000;
 
@@ -33,9 +40,9 @@ export class PriorityDebt {
     this.#repaidAtUs = fromUs + durationUs / this.#shareBeside(delayed);
   }
 
-  /** How long until the owner may start another slow command; 0: now. */
+  /** How long until the owner may start another slow command or slice; 0: now. */
   waitMs(nowUs: number): number {
-    const leastMs = this.unsettledUs >= BURST_US ? SETTLE_MS : 0;
+    const leastMs = this.unsettledUs >= SETTLE.afterUs ? SETTLE.waitMs : 0;
     const delayed = this.#delayed;
     if (delayed === undefined) return leastMs;
     if (nowUs - delayed.servedAtUs > IDLE_US || delayed.weight <= this.#owner.weight) {
@@ -43,11 +50,12 @@ export class PriorityDebt {
       this.#repaidAtUs = -Infinity;
       return leastMs;
     }
-    const allowedAtUs = this.#repaidAtUs - BURST_US / this.#shareBeside(delayed);
+    const allowedAtUs = this.#repaidAtUs - BURST_US;
     return Math.max(leastMs, Math.ceil((allowedAtUs - nowUs) / 1000));
   }
 
   #shareBeside(other: Weighted): number {
-    return this.#owner.weight / (this.#owner.weight + other.weight);
+    const { low, high } = PRIORITY_WEIGHTS;
+    return other.weight / this.#owner.weight < high / low ? SHARES.adjacent : SHARES.distant;
   }
 }

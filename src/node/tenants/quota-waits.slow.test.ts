@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { Tenant } from '../../model/index.ts';
 import { NodeWorld } from '../../../test/harness/simulated/node.ts';
 import { tenantOf } from '../cluster/test-support.ts';
@@ -54,6 +54,15 @@ test('every throttled request eventually gets a reply', () => {
   world.run(3000);
   expect(count(world, /\r\n/g)).toBe(2002);
   expect(world.received.join('').endsWith('$4\r\nlast\r\n')).toBe(true);
+});
+
+test('a pipeline over the quota is not paused after each rejection', () => {
+  const world = limited();
+  using pauses = vi.spyOn(world.cacheNode.blocked, 'add');
+  world.send(...Array.from({ length: 2 * QUOTA }, () => ['GET', 'key']));
+  world.run(3000);
+  expect(pauses.mock.calls.length).toBeGreaterThan(0);
+  expect(pauses.mock.calls.length).toBeLessThan(count(world, /-QUOTA/g) / 10);
 });
 
 test('a burst is allowed for a tenant that is otherwise far below its quota', () => {

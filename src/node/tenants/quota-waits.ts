@@ -22,6 +22,13 @@ import type { TenantState } from './tenant-state.ts';
 const FRAME_BYTES = 10;
 /** Limits the pause, so that a client that obeys `retry-after-ms` is not delayed for long. */
 const WAIT_MS_MAX = 1000;
+/**
+ * A pipeline is paused after this many refusals, or at its end. Each pause costs a timer, a send and
+ * a turn: as much as twenty refusals.
+ */
+const REFUSALS_A_PAUSE = 16;
+/** A larger request is followed by a pause at once, so that the next one is not read. */
+const UNPAUSED_BYTES_MAX = 4096;
 /** How often a blocked transaction rechecks its debt, since the share may have grown. */
 const RECHECK_MS = 100;
 
@@ -64,6 +71,9 @@ export function refuseAndPause(call: Call, refusal: string, waitMs: number): voi
   session.refused(bytesOf(call) + out.length - replyStart);
   session.lastRefusedCommand = session.commandCount;
   if (waitMs === 0) return;
+  const isPipelined = session.reader.hasMore && bytesOf(call) <= UNPAUSED_BYTES_MAX;
+  if (isPipelined && ++session.refusalsUnpaused < REFUSALS_A_PAUSE) return;
+  session.refusalsUnpaused = 0;
   session.block({ reason: 'quota', timeoutMs: Math.min(waitMs, WAIT_MS_MAX) });
   session.connection.pause();
 }

@@ -11,12 +11,11 @@ import type { Command } from '../exec/command.ts';
 import type { NamespaceRules } from '../admission/guardrails/namespace-rules.ts';
 import type { DataPath } from '../observability/reports/data-path.ts';
 import type { CpuMeter } from './cpu-meter.ts';
+import { CPU_WAIT_MS_MAX } from './cpu-quota.ts';
 import { refuseAndPause, refusesForQuota, throttle } from './quota-waits.ts';
 import { overloaded, type TenantState } from './tenant-state.ts';
 import type { Tenants } from './tenants.ts';
 
-/** A request waits for CPU debt of up to this long, and is refused beyond it. */
-const CPU_WAIT_MS_MAX = 1000;
 /** How often a waiting request rechecks the debt, since the share may have grown. */
 const CPU_RECHECK_MS = 100;
 
@@ -124,10 +123,13 @@ export class TenantLimits {
     if (isSlow) cpu.flush();
     const quotaMs = tenant.cpuQuota?.waitMs(cpu.nowUs) ?? 0;
     const waitMs = Math.max(quotaMs, isSlow ? tenant.priorityDebt.waitMs(cpu.nowUs) : 0);
-    if (waitMs === 0) return true;
     // The commands of a transaction were admitted when they were queued.
-    if (waitMs <= CPU_WAIT_MS_MAX || command.isExec) {
-      if (isShared) return true;
+    const mayWait = waitMs <= CPU_WAIT_MS_MAX || command.isExec;
+    if (waitMs === 0 || (mayWait && isShared)) {
+      cpu.admitted();
+      return true;
+    }
+    if (mayWait) {
       const timeoutMs = Math.min(waitMs, CPU_RECHECK_MS);
       session.block({ reason: 'cpu', request: call.keep(), timeoutMs });
       return false;
@@ -138,8 +140,6 @@ export class TenantLimits {
     if (isQuota) tenant.countRefusal('cpu', this.#host.nowUs);
     else this.#host.dataPath.refused('OVERLOADED', tenant);
     const refusal = isQuota ? `QUOTA cpu retry-after-ms=${waitMs}` : overloaded(waitMs);
-    // Otherwise a flood of refusals would keep the tenant in debt forever.
-    cpu.enter(undefined);
     if (isShared) call.fail(refusal);
     else refuseAndPause(call, refusal, CPU_RECHECK_MS);
     return false;

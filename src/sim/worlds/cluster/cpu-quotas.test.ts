@@ -94,8 +94,9 @@ test.each(['n1', 'p1'])('low-priority scripts at %s yield 90% of CPU to high pri
   const low = world.clients('batch', { priority: 'low', scriptTimeoutMs: SCRIPT_MS }, host);
   const high = world.clients('shop', { priority: 'high' }, host, 2);
   world.repeat(6000, [low, ENDLESS], [high, ['GET', 'k']]);
-  expect(scriptMs(low)).toBeGreaterThan(200);
-  expect(scriptMs(low)).toBeLessThanOrEqual(600);
+  // Such clients keep a node about a third busy, and 10% of that is 200 ms.
+  expect(scriptMs(low)).toBeGreaterThanOrEqual(100);
+  expect(scriptMs(low)).toBeLessThan(200);
   expect(count(high, /OVERLOADED/)).toBe(0);
 
   // Without contention it can use the whole node.
@@ -103,6 +104,29 @@ test.each(['n1', 'p1'])('low-priority scripts at %s yield 90% of CPU to high pri
   low[0].replies.length = 0;
   world.repeat(500, [low, ENDLESS]);
   expect(scriptMs(low)).toBeGreaterThanOrEqual(350);
+});
+
+test.each([
+  ['', ENDLESS],
+  [', also after a write @all', WRITING],
+])('a script waits between slices only while a higher priority is busy%s', (_, script) => {
+  const world = new CpuWorld();
+  const limits = { scriptTimeoutMs: 60, scriptHardTimeoutMs: 60 };
+  const [low] = world.clients('batch', { priority: 'low', ...limits });
+  const high = world.clients('shop', { priority: 'high' });
+  low.send(script);
+  world.repeat(1000, [high, ['GET', 'k']]);
+  expect(low.replies).toEqual([]);
+  world.run(1200);
+  expect(count([low], /took longer/)).toBe(1);
+
+  // Once its debt is repaid, an occasional request does not slow it down.
+  world.run(1000);
+  low.send(script);
+  world.run(30);
+  high[0].send(['GET', 'k']);
+  world.run(100);
+  expect(count([low], /took longer/)).toBe(2);
 });
 
 test('script timeouts apply to their tenant alone, until they are removed', () => {
