@@ -98,19 +98,24 @@ export function readStream(reader: RdbReader, code: number): DumpedStream | unde
  * Yields the entries of each listpack. A damaged stream ends with undefined.
  *
  * @param mayUnpack asked before a large listpack's objects take this many bytes; false ends it too
+ * @param isReused whether the entries' content may be overwritten by the next listpack's. A buffer for
+ *   each of very many would cause full garbage collections.
  */
 export function* streamNodesOf(
   reader: RdbReader,
   mayUnpack: (bytes: number) => boolean = () => true,
+  isReused = false,
 ): Generator<DumpedEntry[] | undefined, void> {
+  const list = new Span();
+  const reused = isReused ? new Parts() : undefined;
   for (let left = reader.length(); left !== 0; left--) {
     const entries: DumpedEntry[] = [];
     const first = Number.isNaN(left) ? undefined : reader.string();
-    const packed = reader.string();
+    reused?.clear();
     const isSound =
+      reader.locate(list) &&
       first?.length === ID_BYTES &&
-      packed !== undefined &&
-      unpack(first, packed, entries, mayUnpack);
+      unpack(first, list, reused ?? new Parts(), entries, mayUnpack);
     yield isSound ? entries : undefined;
     if (!isSound) return;
   }
@@ -223,13 +228,11 @@ function integerAt(parts: Parts, index: number): number {
 /** Adds the entries of a listpack; false if it is damaged. */
 function unpack(
   first: Buffer,
-  packed: Buffer,
+  list: Span,
+  parts: Parts,
   entries: DumpedEntry[],
   mayUnpack: (bytes: number) => boolean,
 ): boolean {
-  const list = new Span();
-  const parts = new Parts();
-  list.set(packed);
   parts.sizeMax = UNPACKED_BYTES;
   let next = readListpack(list, parts);
   while (next !== COMPLETE) {

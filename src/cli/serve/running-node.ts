@@ -4,6 +4,7 @@ import {
   NODE_SETTINGS,
   NodeMetrics,
   WarmUp,
+  warmUpLua,
   type MakeProxyHook,
   type MakeNode,
   type NodeOptions,
@@ -139,6 +140,7 @@ export async function runNode(
     options.skipsWarmUp !== true
   ) {
     const makeNode: MakeNode = (...given) => new CacheNode(...given);
+    warmUpLua();
     warmUp = new WarmUp(runtime, makeNode, () => (warmUp = undefined));
   }
   let closed: Promise<void> | undefined;

@@ -69,7 +69,7 @@ function* validate(
     refusal = node.longCommands.memory.refusalOf(objectBytes, workingBytesOf(size));
     return refusal === undefined;
   };
-  for (const entries of streamNodesOf(reader, mayUnpack)) {
+  for (const entries of streamNodesOf(reader, mayUnpack, true)) {
     if (entries === undefined) return refusal ?? malformed();
     if (!areAscending(entries, state.lastId, lastId)) return malformed();
     refusal = check?.(longestIn(entries));
@@ -136,7 +136,7 @@ export function* restoreStream(
 
 /** The stream is edited again after each yield. */
 function* fill(stream: Stream, reader: RdbReader, dumped: StreamState): Work {
-  for (const entries of streamNodesOf(reader)) {
+  for (const entries of streamNodesOf(reader, undefined, true)) {
     for (const entry of entries ?? []) addEntry(stream, entry);
     yield;
   }
