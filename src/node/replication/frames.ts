@@ -144,6 +144,12 @@ export class Frame {
     return this.#request.argumentCount - 1;
   }
 
+  /** About its size in bytes. */
+  get length(): number {
+    const { starts, ends } = this.#request;
+    return ends[this.count] - starts[0];
+  }
+
   text(index: number): string {
     return Buffer.from(this.bytes(index)).toString('utf8');
   }

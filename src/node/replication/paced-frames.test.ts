@@ -10,12 +10,12 @@ const A_TURN_MAX = 64;
 const ALL = Array.from({ length: FRAMES }, (_, number) => number);
 
 /** Receives frames of this name. Returns their numbers, grouped by the turn that handled them. */
-async function taken(name: string, isCutOff = false): Promise<readonly number[][]> {
+async function taken(name: string, isCutOff = false, padding = ''): Promise<readonly number[][]> {
   const { network, timers, clock } = createRuntime({ log: { level: 'silent' } });
   const listener = await new Promise<Listener>((resolve, reject) => {
     const onConnection = (connection: Connection): void => {
       const out = new OutputBuffer(1024);
-      for (const number of ALL) writeFrame(out, [name, number]);
+      for (const number of ALL) writeFrame(out, [name, number, padding]);
       connection.start({ onData() {}, onDrain() {}, onEnd() {}, onClose() {} });
       connection.send(out);
       connection.close();
@@ -30,6 +30,8 @@ async function taken(name: string, isCutOff = false): Promise<readonly number[][
   onTestFinished(() => connection.destroy());
 
   let isOver = false;
+  /** Each byte of padding takes a microsecond. */
+  let nowUs = 0;
   const turns: number[][] = [];
   const count = (): void => {
     turns.push([]);
@@ -37,9 +39,11 @@ async function taken(name: string, isCutOff = false): Promise<readonly number[][
   };
   count();
   await new Promise<void>((resolve, reject) => {
-    const frames = new PacedFrames({ timers, clock }, connection, {
+    const timed = { ...clock, monotonicUs: () => nowUs };
+    const frames = new PacedFrames({ timers, clock: timed }, connection, {
       isOpen: () => true,
       take: (frame) => {
+        nowUs += padding.length;
         turns.at(-1)?.push(frame.number(1));
         return undefined;
       },
@@ -68,6 +72,12 @@ it('a burst of full sync frames is handled in order, a limited number per turn',
   const turns = await taken('ITEMS');
   expect(turns.flat()).toEqual(ALL);
   expect(Math.max(...turns.map((turn) => turn.length))).toBeLessThanOrEqual(A_TURN_MAX);
+});
+
+it('a backlog of stream frames is handled in order, for a limited time in each turn', async () => {
+  const turns = await taken('DATA', false, 'x'.repeat(1000));
+  expect(turns.flat()).toEqual(ALL);
+  expect(Math.max(...turns.map((turn) => turn.length))).toBeLessThan(80);
 });
 
 it.each([

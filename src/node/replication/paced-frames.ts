@@ -1,7 +1,7 @@
 /**
  * Processes a connection's frames, but spends only about half a millisecond per event loop turn on
  * full sync records, so that clients are served in between. The connection is paused meanwhile.
- * Stream frames are not paced: a replica on a busy machine would never catch up. Only a long one is
+ * Stream frames get much more, or a replica on a busy machine would never catch up. A long one is
  * verified and applied over several turns: see `long-frame.ts`.
  */
 import { isRecoverable, type Connection, type Runtime } from '../../base/runtime/index.ts';
@@ -11,6 +11,9 @@ import { CORRUPT, FRAME_BYTES_MAX, FrameReader, type Frame } from './frames.ts';
 const TURN_US = 500;
 /** The limit if the clock stands still, as in the simulator. */
 const FRAMES_A_TURN = 64;
+/** Stream frames are timed after this many bytes, and then get this long in the turn. */
+const UNTIMED_BYTES = 64 * 1024;
+const STREAM_US = 4000;
 /** The time for a long frame in each turn. Most need no second one. */
 const FIRST_SLICE_US = 5000;
 const SLICE_US = 2000;
@@ -48,6 +51,9 @@ export class PacedFrames {
   #isCounting = false;
   #copyingUs = 0;
   #copyFrames = 0;
+  #untimedBytes = 0;
+  /** When stream frames must stop for this turn; undefined while they are not timed. */
+  #streamUntilUs: number | undefined;
   /** Whether the remaining frames wait for the next turn. */
   #isWaiting = false;
   #willResume = false;
@@ -146,7 +152,14 @@ export class PacedFrames {
   }
 
   #take(frame: Frame): string | undefined {
-    if (frame.name !== 'ITEMS') return this.#taker.take(frame);
+    if (frame.name !== 'ITEMS') {
+      this.#untimedBytes += frame.length;
+      if (this.#untimedBytes > UNTIMED_BYTES && this.#streamUntilUs === undefined) {
+        this.#streamUntilUs = this.#runtime.clock.monotonicUs() + STREAM_US;
+        this.#runtime.timers.defer(this.#endStreamTurn);
+      }
+      return this.#taker.take(frame);
+    }
     if (!this.#isCounting) {
       this.#isCounting = true;
       this.#copyingUs = this.#copyFrames = 0;
@@ -163,8 +176,12 @@ export class PacedFrames {
   #hasEnough(): boolean {
     if (this.#isEnding) this.finish();
     if (this.#isInFrame() || !this.#taker.isOpen()) return true;
-    if (this.#isEnding || !this.#isCounting) return false;
-    if (this.#copyingUs < TURN_US && this.#copyFrames < FRAMES_A_TURN) return false;
+    if (this.#isEnding) return false;
+    const untilUs = this.#streamUntilUs;
+    const isOver =
+      (this.#isCounting && (this.#copyingUs >= TURN_US || this.#copyFrames >= FRAMES_A_TURN)) ||
+      (untilUs !== undefined && this.#runtime.clock.monotonicUs() >= untilUs);
+    if (!isOver) return false;
     this.#isWaiting = true;
     return true;
   }
@@ -188,6 +205,12 @@ export class PacedFrames {
 
   readonly #endTurn = (): void => {
     this.#isCounting = false;
+    if (this.#isWaiting) this.#resumeSoon();
+  };
+
+  readonly #endStreamTurn = (): void => {
+    this.#streamUntilUs = undefined;
+    this.#untimedBytes = 0;
     if (this.#isWaiting) this.#resumeSoon();
   };
 
