@@ -1,107 +1,179 @@
 /**
- * Throughput of the SDK and its near cache, compared with other clients and `lru-cache`.
+ * The SDK compared with other caching libraries, where six processes share a cache.
  *
- *     npm run bench -- sdk [--rounds 7] [--ms 1000]
- *     npm run bench -- sdk --against bentocache,cacheable,cache-manager
+ *     npm run bench -- sdk [--against bentocache,cacheable,cache-manager]
  *
- * The second form compares it with read-through libraries: see `support/sdk-against.ts`.
- *
- * The node has one core and the clients the other, each in its own process. Rounds alternate, so
- * that a slow period affects all alike, and the figures are medians.
+ * The SDK has a cachectl node, and the others a redis-server. They are installed from npm.
  */
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { z } from 'zod';
 import { median } from '../src/tools/load/index.ts';
-import { connect } from '../src/sdk/connect.ts';
+import { folder, installFromNpm } from '../scripts/libraries/packages.ts';
 import { ClientProcess } from './support/client-process.ts';
-import { CLIENT_CORE, describeMachine, startNode } from './support/redis-servers.ts';
-import { keyOf, type Order, type Sample, sampleSchema } from './support/sdk-client.ts';
-import { compareCaches, RIVALS } from './support/sdk-against.ts';
-import { CONTENDERS } from './support/sdk-contenders.ts';
-import { compareNearHits } from './support/sdk-near.ts';
+import { startRedisServer } from '../test/harness/redis-server.ts';
+import { describeMachine, startNode } from './support/redis-servers.ts';
 
-const { values: flags } = parseArgs({
-  options: {
-    rounds: { type: 'string', default: '7' },
-    ms: { type: 'string', default: '1000' },
-    against: { type: 'string' },
-  },
-});
-const rounds = Number(flags.rounds);
-const ms = Number(flags.ms);
-if (!(rounds >= 1 && rounds % 1 === 0 && ms >= 1)) {
-  console.error('usage: npm run bench -- sdk [--rounds N] [--ms N]');
-  process.exit(2);
+const PROCESSES = 6;
+const LOAD_MS = 300;
+const ROUNDS = 20;
+/** How long a load has been in flight when the source changes. */
+const CHANGE_MS = 50;
+const HITS = { verb: 'hits', ms: 1_000, inFlight: 50 } as const;
+
+const readSchema = z.object({ found: z.string().nullable(), loads: z.number(), ms: z.number() });
+const hitsSchema = z.object({ callsPerSecond: z.number() });
+
+const RIVALS = ['bentocache', 'cacheable', 'cache-manager'] as const;
+type Name = 'cachectl' | (typeof RIVALS)[number];
+
+interface Figures {
+  readonly loads: number;
+  readonly failedMs: number;
+  /** How many of the reads after a deletion returned the stale value. */
+  readonly oldOfLoad: string;
+  readonly oldOfMemory: string;
+  readonly hitsOfServer: number;
+  readonly hitsOfMemory: number;
 }
-if (flags.against !== undefined) {
-  const names = flags.against.split(',');
-  const unknown = names.filter((name) => !RIVALS.some((rival) => rival === name));
-  if (unknown.length > 0) {
-    console.error(`unknown: ${unknown.join(', ')}; known are ${RIVALS.join(', ')}`);
-    process.exit(2);
+
+class Processes implements Disposable {
+  readonly #all: readonly ClientProcess[];
+
+  private constructor(all: readonly ClientProcess[]) {
+    this.#all = all;
   }
-  console.log(`${describeMachine()}\n`);
-  await compareCaches(RIVALS.filter((rival) => names.includes(rival)));
-  process.exit(0);
-}
-const LOAD = { inFlight: 200, keys: 10_000, valueBytes: 100 } as const;
 
-async function fill(port: number): Promise<void> {
-  await using cache = await connect({ seeds: [`127.0.0.1:${port}`], timeout: '30s' });
-  const value = 'v'.repeat(LOAD.valueBytes);
-  await cache.setMany(Array.from({ length: LOAD.keys }, (_, number) => [keyOf(number), value]));
-}
-
-interface Client {
-  readonly name: string;
-  readonly process: ClientProcess;
-  readonly samples: Record<Order['verb'], Sample[]>;
-}
-
-async function startClient(name: string, port: number): Promise<Client> {
-  const program = join(import.meta.dirname, 'support/sdk-client.ts');
-  const command = ['taskset', '-c', `${CLIENT_CORE}`, process.execPath, program, name, `${port}`];
-  const own = await ClientProcess.start(command);
-  return { name, process: own, samples: { get: [], set: [] } };
-}
-
-function show(clients: readonly Client[], verb: Order['verb']): void {
-  const rows = clients.map(({ name, samples }) => ({
-    name,
-    callsPerSecond: median(samples[verb].map(({ callsPerSecond }) => callsPerSecond)),
-    cpuUs: median(samples[verb].map(({ cpuUs }) => cpuUs)),
-  }));
-  const [ours, ...others] = rows;
-  for (const { name, callsPerSecond, cpuUs } of rows) {
-    const cells = [Math.round(callsPerSecond).toLocaleString('en'), cpuUs.toFixed(2)];
-    console.log(`| ${verb} | ${name} | ${cells.join(' | ')} |`);
+  static async start(name: Name, port: number, layers: 'memory' | 'server', count = PROCESSES) {
+    const program = join(folder, 'compare', 'process.js');
+    const client = join(import.meta.dirname, '..', 'src', 'sdk', 'connect.ts');
+    const env = [`TRY_PORT=${port}`, `CACHECTL_CLIENT=${client}`];
+    const command = ['env', ...env, process.execPath, '--no-warnings', program, name, layers];
+    return new Processes(
+      await Promise.all(Array.from({ length: count }, () => ClientProcess.start(command))),
+    );
   }
-  const speed = ours.callsPerSecond / Math.max(...others.map((other) => other.callsPerSecond));
-  const cost = ours.cpuUs / Math.min(...others.map(({ cpuUs }) => cpuUs));
-  console.log(`| | to the best | **${speed.toFixed(2)}×** | **${cost.toFixed(2)}×** |`);
+
+  get first(): ClientProcess {
+    return this.#all[0];
+  }
+
+  /** Reads from all processes at once. */
+  async readAll(key: string, order: { changesAtMs?: number; loadMs: number; fails?: boolean }) {
+    const answers = await Promise.all(
+      this.#all.map((one) => one.ask({ verb: 'read', key, ...order })),
+    );
+    return answers.map((answer) => readSchema.parse(answer));
+  }
+
+  [Symbol.dispose](): void {
+    for (const one of this.#all) one.kill();
+  }
 }
 
-console.log(`${describeMachine()}\n`);
-const node = await startNode('cachectl');
-const clients: Client[] = [];
-try {
-  await fill(node.port);
-  for (const name of Object.keys(CONTENDERS)) clients.push(await startClient(name, node.port));
+async function measure(name: Name, port: number): Promise<Figures> {
+  using processes = await Processes.start(name, port, 'memory');
+  using other = await Processes.start(name, port, 'memory', 1);
+  const loads: number[] = [];
+  const failures: number[] = [];
+  let [oldOfLoad, oldOfMemory] = [0, 0];
+  const countOld = async (key: string): Promise<number> => {
+    const answers = await processes.readAll(key, { loadMs: 1 });
+    return answers.filter(({ found }) => found === 'old').length;
+  };
   // The first round warms up.
-  for (let round = 0; round <= rounds; round++) {
-    for (const verb of ['set', 'get'] as const) {
-      for (const client of clients) {
-        const order: Order = { verb, ms, ...LOAD };
-        const sample = sampleSchema.parse(await client.process.ask(order));
-        if (round > 0) client.samples[verb].push(sample);
+  for (let round = 0; round <= 3; round++) {
+    const missing = await processes.readAll(`missing:${round}`, { loadMs: LOAD_MS });
+    const failed = await processes.readAll(`failing:${round}`, { loadMs: LOAD_MS, fails: true });
+    if (round === 0) continue;
+    loads.push(missing.reduce((sum, answer) => sum + answer.loads, 0));
+    failures.push(Math.max(...failed.map(({ ms }) => ms)));
+  }
+  for (let round = 0; round < ROUNDS; round++) {
+    // The source changes while a load of the stale value is in flight.
+    const changesAtMs = Date.now() + CHANGE_MS;
+    const loading = processes.readAll(`load:${round}`, { changesAtMs, loadMs: 2 * CHANGE_MS });
+    await sleep(CHANGE_MS + 1);
+    await other.first.ask({ verb: 'delete', key: `load:${round}` });
+    await loading;
+    await sleep(50);
+    oldOfLoad += await countOld(`load:${round}`);
+    await processes.readAll(`memory:${round}`, { changesAtMs: Number.MAX_SAFE_INTEGER, loadMs: 1 });
+    await sleep(50);
+    await processes.first.ask({ verb: 'delete', key: `memory:${round}` });
+    await sleep(50);
+    oldOfMemory += await countOld(`memory:${round}`);
+  }
+  return {
+    loads: median(loads),
+    failedMs: median(failures),
+    oldOfLoad: `${oldOfLoad} of ${ROUNDS * PROCESSES}`,
+    oldOfMemory: `${oldOfMemory} of ${ROUNDS * PROCESSES}`,
+    hitsOfServer: await countHits(name, port, 'server'),
+    hitsOfMemory: await countHits(name, port, 'memory'),
+  };
+}
+
+async function countHits(name: Name, port: number, layers: 'memory' | 'server'): Promise<number> {
+  using processes = await Processes.start(name, port, layers, 1);
+  const key = `hit:${layers}`;
+  const samples: number[] = [];
+  for (let round = 0; round <= 3; round++) {
+    await processes.readAll(key, { loadMs: 1 });
+    await sleep(20);
+    const { callsPerSecond } = hitsSchema.parse(await processes.first.ask({ ...HITS, key }));
+    if (round > 0) samples.push(callsPerSecond);
+  }
+  return median(samples);
+}
+
+const ROWS: ReadonlyArray<readonly [string, (figures: Figures) => number | string]> = [
+  [`loads for one miss in ${PROCESSES} processes`, ({ loads }) => loads],
+  [
+    `last answer where the load fails after ${LOAD_MS} ms`,
+    (one) => `${Math.round(one.failedMs)} ms`,
+  ],
+  ['old values after a deletion while they were loaded', ({ oldOfLoad }) => oldOfLoad],
+  ['old values 50 ms after a deletion by another process', ({ oldOfMemory }) => oldOfMemory],
+  ['hits a second, from the server', (one) => Math.round(one.hitsOfServer).toLocaleString('en')],
+  ['hits a second, from memory', (one) => Math.round(one.hitsOfMemory).toLocaleString('en')],
+];
+
+async function compareCaches(rivals: ReadonlyArray<(typeof RIVALS)[number]>): Promise<void> {
+  installFromNpm();
+  const all: ReadonlyMap<Name, Figures> = await measureAll(['cachectl', ...rivals]);
+  console.log(`| | ${[...all.keys()].join(' | ')} |\n|${' --- |'.repeat(all.size + 1)}`);
+  for (const [label, pick] of ROWS) {
+    console.log(`| ${label} | ${Array.from(all.values(), pick).join(' | ')} |`);
+  }
+}
+
+async function measureAll(names: readonly Name[]): Promise<ReadonlyMap<Name, Figures>> {
+  const all = new Map<Name, Figures>();
+  for (const name of names) {
+    if (name === 'cachectl') {
+      const node = await startNode(name);
+      try {
+        all.set(name, await measure(name, node.port));
+      } finally {
+        await node.stop();
       }
+    } else {
+      await using redis = await startRedisServer();
+      all.set(name, await measure(name, redis.port));
     }
   }
-  console.log(`${LOAD.inFlight} calls in flight, values of ${LOAD.valueBytes} B.\n`);
-  console.log('| | client | calls/s | CPU µs a call |\n| --- | --- | --: | --: |');
-  for (const verb of ['get', 'set'] as const) show(clients, verb);
-  await compareNearHits(node.port, rounds);
-} finally {
-  for (const client of clients) client.process.kill();
-  await node.stop();
+  return all;
 }
+
+const { values } = parseArgs({ options: { against: { type: 'string', default: RIVALS.join() } } });
+const names = values.against.split(',');
+const unknown = names.filter((name) => !RIVALS.some((rival) => rival === name));
+if (unknown.length > 0) {
+  console.error(`unknown: ${unknown.join(', ')}; known are ${RIVALS.join(', ')}`);
+  process.exit(2);
+}
+console.log(`${describeMachine()}\n`);
+await compareCaches(RIVALS.filter((rival) => names.includes(rival)));
+process.exit(0);

@@ -14,7 +14,7 @@ describe('npm scripts', () => {
   });
 
   it.each([
-    ['bench', 'outage'],
+    ['bench', 'deployed'],
     ['try', 'upgrade'],
   ])('%s lists its entry points, each with a summary', (family, known) => {
     const { status, stdout } = run(family);

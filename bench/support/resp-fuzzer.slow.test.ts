@@ -2,7 +2,6 @@ import { expect, test } from 'vitest';
 import { collect } from './collect.ts';
 import { RespFuzzer } from './resp-fuzzer.ts';
 
-/** `npm run bench -- fuzz-resp` runs 100 times as many. */
 const INPUTS = 10_000;
 
 function bytesHeld(): number {

@@ -1,14 +1,12 @@
 /**
- * A process with one third-party cluster client under an open-loop load. Latency counts from each
+ * A process with ioredis' cluster client under an open-loop load. Latency counts from each
  * request's scheduled time, so it includes the queueing behind a stall.
  *
  * An IPC message ends a phase, and is answered with its results. Latencies go into a histogram,
  * because sorting them would delay the next requests.
  */
-import type { z } from 'zod';
-import { watchChannels } from './steady-channels.ts';
-import { clientPlanSchema, type MessagesSeen, type Phase } from './steady-plan.ts';
-import { STOCK_CLIENTS } from './steady-stock.ts';
+import { Cluster } from 'ioredis';
+import { clientPlanSchema, type ClientPlan, type Phase } from './steady-plan.ts';
 
 const TICK_MS = 1;
 /** Limits the backlog in the first phase, while the client's code is not compiled yet. */
@@ -20,7 +18,7 @@ const BUCKETS = 100_000;
 
 /** Runs in the child process. */
 async function serve(
-  plan: z.infer<typeof clientPlanSchema>,
+  plan: ClientPlan,
   answer: (phase: Phase, isLast: boolean) => void,
 ): Promise<void> {
   const value = 'w'.repeat(plan.valueBytes);
@@ -28,13 +26,11 @@ async function serve(
   let count = 0;
   let max = 0;
   let errors = 0;
-  let gap = 0;
   let errorCounts: Record<string, number> = {};
   let phaseAtMs = performance.now();
   let sent = 0;
   let startedAtMs = performance.now();
   let isWarm = false;
-  let messages = (): MessagesSeen => ({ published: 0, lost: 0, twice: 0 });
   const tick = (): void => {
     const nowMs = performance.now();
     const lateMs = nowMs - startedAtMs - (sent / plan.opsPerSecond) * 1000;
@@ -44,18 +40,12 @@ async function serve(
     const due = Math.floor(((nowMs - startedAtMs) / 1000) * plan.opsPerSecond);
     for (; sent < due; sent++) send(startedAtMs + (sent / plan.opsPerSecond) * 1000);
   };
-  const ask = (key: string): Promise<unknown> => {
-    if (Math.random() < plan.reads) return client.get(key);
-    const isTransaction = Math.random() < plan.transactions;
-    return isTransaction ? client.transact(key, value) : client.set(key, value);
-  };
+  const ask = (key: string): Promise<unknown> =>
+    Math.random() < plan.reads ? client.get(key) : client.set(key, value);
   const send = (dueAtMs: number): void => {
     const key = `key:${Math.floor(Math.random() * plan.keys)}`;
     const again = (): void => {
-      client.set(key, value).then(
-        () => (gap = Math.max(gap, performance.now() - dueAtMs)),
-        () => setTimeout(again, AGAIN_MS),
-      );
+      client.set(key, value).catch(() => setTimeout(again, AGAIN_MS));
     };
     ask(key).then(
       () => {
@@ -63,7 +53,6 @@ async function serve(
         took[Math.min(BUCKETS - 1, Math.floor(ms / BUCKET_MS))]++;
         count++;
         max = Math.max(max, ms);
-        gap = Math.max(gap, ms);
       },
       (error: unknown) => {
         errors++;
@@ -89,31 +78,25 @@ async function serve(
       p99: at(0.99),
       max,
       errors,
-      gap,
       errorCounts,
-      messages: messages(),
     };
     answer(phase, message === 'end');
     took.fill(0);
     count = 0;
     max = 0;
     errors = 0;
-    gap = 0;
     errorCounts = {};
     phaseAtMs = performance.now();
   });
-  const client = await STOCK_CLIENTS[plan.client](plan);
-  if (plan.hasChannels) messages = await watchChannels(plan.client, plan.port);
+  const client = new Cluster([{ host: '127.0.0.1', port: plan.port }]).on('error', () => {});
+  await new Promise((resolve) => client.once('ready', resolve));
   startedAtMs = performance.now();
   setInterval(tick, TICK_MS);
 }
 
 /** The error's text without slots and addresses, so that errors can be grouped. */
-function messageOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  // Some errors of node-redis have no message.
-  return (error.message || error.constructor.name).replaceAll(/\d{3,}/g, 'N');
-}
+const messageOf = (error: unknown): string =>
+  (error instanceof Error ? error.message : String(error)).replaceAll(/\d{3,}/g, 'N');
 
 process.once('message', (plan) => {
   void serve(clientPlanSchema.parse(plan), (phase, isLast) => {

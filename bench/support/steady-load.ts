@@ -7,7 +7,6 @@ import { phaseSchema, type ClientPlan, type Phase } from './steady-plan.ts';
 
 const CATCH_UP_SECONDS_MAX = 30;
 const CAUGHT_UP_MS = 20;
-const BEGUN_GAP_MS = 200;
 
 export class SteadyClient {
   readonly #child = fork(join(import.meta.dirname, 'steady-client.ts'));
@@ -15,7 +14,7 @@ export class SteadyClient {
   constructor(plan: ClientPlan) {
     this.#child.send(plan);
     this.#child.on('exit', (code) => {
-      if (code !== 0) throw new Error(`the client ${plan.client ?? 'ioredis'} has ended early`);
+      if (code !== 0) throw new Error('the client has ended early');
     });
   }
 
@@ -25,12 +24,6 @@ export class SteadyClient {
     this.#child.send(isLast ? 'end' : 'next');
     const messages: unknown[] = await answer;
     return phaseSchema.parse(messages[0]);
-  }
-
-  /** Waits for its first calls. */
-  async untilBegun(): Promise<void> {
-    do await sleep(BEGUN_GAP_MS);
-    while ((await this.phase()).operations === 0);
   }
 
   /** Waits until it keeps up with its schedule, after connecting and compiling. */

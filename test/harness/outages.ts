@@ -5,7 +5,6 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster, Redis } from 'ioredis';
-import { z } from 'zod';
 import { testFiles } from '../../src/base/runtime/node/tls/test-support.ts';
 import { connect } from '../../src/sdk/connect.ts';
 import { ClientLoad, type LoadClient } from './client-load.ts';
@@ -13,8 +12,7 @@ import { ClusterProcesses } from './cluster-processes.ts';
 import { MetadataStoreServers } from './metadata-stores.ts';
 import { until } from './until.ts';
 
-export const OUTAGES = ['peers down', 'etcd peers down', 'etcd down', 'etcd full'] as const;
-export type Outage = (typeof OUTAGES)[number];
+export type Outage = 'peers down' | 'etcd down';
 
 export interface Survival {
   readonly calls: number;
@@ -23,7 +21,6 @@ export interface Survival {
   /** Keys whose acknowledged writes were lost. */
   readonly faults: readonly string[];
   readonly failovers: number;
-  readonly longestMs: number;
   /** Whether a metadata change was refused during the outage, which proves that it took effect. */
   readonly wasChangeRefused: boolean;
 }
@@ -33,12 +30,12 @@ const LOAD = { workers: 2, keysAWorker: 50, gapMs: 20 };
 const ETCD_MEMBERS = [1, 2, 3];
 /** Longer than a lease and the time for which clients are blocked. */
 const LEASES_EXPIRE_MS = 2000;
+const OUTAGE_MS = 6000;
+/** Also for ioredis' slot refresh. A busy machine can exceed the defaults without an outage. */
+const TIMEOUT_MS = 30_000;
 
 export interface OutageOptions {
   readonly replicas: number;
-  readonly forMs: number;
-  /** Also for ioredis' slot refresh. A busy machine can exceed the defaults without an outage. */
-  readonly sdkTimeoutMs?: number;
   /** TLS only, an admin token, and clients that log in as an ACL user. */
   readonly isProduction?: boolean;
 }
@@ -58,7 +55,7 @@ const redisOptionsOf = ({ user, password, ca }: Access) => ({
 });
 
 export async function survive(outage: Outage, options: OutageOptions): Promise<Survival> {
-  const { replicas, forMs, sdkTimeoutMs, isProduction = false } = options;
+  const { replicas, isProduction = false } = options;
   await using store =
     outage === 'peers down' ? undefined : await MetadataStoreServers.start('etcd');
   const shape = { nodes: 3, replicas, nodeFlags: ['--memory', '64mb'], storeOf: () => store?.url };
@@ -84,85 +81,42 @@ export async function survive(outage: Outage, options: OutageOptions): Promise<S
     ca: tls && readFileSync(tls.ca, 'utf8'),
   };
   for (const { port } of [proxy, ...cluster.nodes]) await untilServed(port, access);
-  const clients = async () => clientsOf(cluster, proxy.port, access, sdkTimeoutMs);
+  const clients = async () => clientsOf(cluster, proxy.port, access);
   await using before = new ClientLoad(await clients(), LOAD);
   await sleep(1000);
 
-  const end = await begin(outage, cluster, store);
+  const end = await begin(cluster, store);
   const change = cluster.cachectl('tenant', 'create', 'late', '--timeout', '1s');
   await sleep(LEASES_EXPIRE_MS);
   await using during = new ClientLoad(await clients(), LOAD);
-  const [{ exit }] = await Promise.all([change, sleep(forMs - LEASES_EXPIRE_MS)]);
+  const [{ exit }] = await Promise.all([change, sleep(OUTAGE_MS - LEASES_EXPIRE_MS)]);
   await end();
   await cluster.untilHealthy();
   await sleep(LEASES_EXPIRE_MS);
 
   const loads = [before, during];
   await Promise.all(loads.map(async (load) => load.stop()));
-  const took = loads.flatMap((load) => load.took);
   const { receipts } = await cluster.ask('receipt.list', {});
   return {
-    calls: took.length,
+    calls: before.took.length + during.took.length,
     errors: { ...before.errorMessages, ...during.errorMessages },
     faults: loads.flatMap((load) => load.faults([])),
     failovers: receipts.length,
-    longestMs: Math.round(took.reduce((most, { ms }) => Math.max(most, ms), 0)),
     wasChangeRefused: exit !== 0,
   };
 }
 
 /** @returns a function that ends the outage */
 async function begin(
-  outage: Outage,
   cluster: ClusterProcesses,
   store: MetadataStoreServers | undefined,
 ): Promise<() => Promise<unknown>> {
-  if (store === undefined || outage === 'etcd peers down') {
+  if (store === undefined) {
     await cluster.kill(...cluster.metas);
     return async () => cluster.start(...cluster.metas);
   }
-  if (outage === 'etcd down') {
-    await Promise.all(ETCD_MEMBERS.map(async (member) => store.killMember(member)));
-    return async () => Promise.all(ETCD_MEMBERS.map(async (member) => store.startMember(member)));
-  }
-  // A full store still confirms its leader, but no other peer can succeed it.
-  const leader = await cluster.leader();
-  await fill(store);
-  await cluster.kill(leader);
-  return async () => {
-    await free(store);
-    await cluster.start(leader);
-  };
-}
-
-async function callEtcd(port: number, path: string, body: object): Promise<Response> {
-  return fetch(`http://${HOST}:${port}/v3/${path}`, { method: 'POST', body: JSON.stringify(body) });
-}
-
-const base64 = (text: string): string => Buffer.from(text).toString('base64');
-
-async function fill({ ports }: MetadataStoreServers): Promise<void> {
-  const value = base64('x'.repeat(60_000));
-  for (let index = 0; index < 2000; index++) {
-    const answer = await callEtcd(ports[0], 'kv/put', { key: base64(`filler/${index}`), value });
-    if ((await answer.text()).includes('space exceeded')) return;
-  }
-  throw new Error('etcd did not run out of space');
-}
-
-const headerSchema = z.object({ header: z.object({ revision: z.string() }) });
-const alarmsSchema = z.object({ alarms: z.array(z.looseObject({})) });
-
-async function free({ ports }: MetadataStoreServers): Promise<void> {
-  const range = { key: base64('filler/'), range_end: base64('filler0') };
-  const deleted = await callEtcd(ports[0], 'kv/deleterange', range);
-  const { revision } = headerSchema.parse(await deleted.json()).header;
-  await callEtcd(ports[0], 'kv/compaction', { revision, physical: true });
-  for (const port of ports) await callEtcd(port, 'maintenance/defragment', {});
-  const listed = await callEtcd(ports[0], 'maintenance/alarm', { action: 'GET' });
-  for (const alarm of alarmsSchema.parse(await listed.json()).alarms) {
-    await callEtcd(ports[0], 'maintenance/alarm', { ...alarm, action: 'DEACTIVATE' });
-  }
+  await Promise.all(ETCD_MEMBERS.map(async (member) => store.killMember(member)));
+  return async () => Promise.all(ETCD_MEMBERS.map(async (member) => store.startMember(member)));
 }
 
 /** A new tenant takes a moment to reach every process. */
@@ -177,12 +131,10 @@ async function clientsOf(
   { nodes }: ClusterProcesses,
   proxyPort: number,
   access: Access,
-  timeout: number | undefined,
 ): Promise<LoadClient[]> {
   const { password, ca } = access;
   const login = redisOptionsOf(access);
   const seeds = nodes.map(({ port }) => ({ host: HOST, port }));
-  const refresh = timeout === undefined ? {} : { slotsRefreshTimeout: timeout };
   const ofIoredis = (name: string, client: Redis | Cluster): LoadClient => ({
     name,
     isQuorum: false,
@@ -196,10 +148,11 @@ async function clientsOf(
     secret: password,
     ...(ca === undefined ? {} : { tls: { ca } }),
     onReadError: 'throw',
-    ...(timeout === undefined ? {} : { timeout, connectTimeout: timeout }),
+    timeout: TIMEOUT_MS,
+    connectTimeout: TIMEOUT_MS,
   });
   return [
-    ofIoredis('ioredis', new Cluster(seeds, { redisOptions: login, ...refresh })),
+    ofIoredis('ioredis', new Cluster(seeds, { redisOptions: login, slotsRefreshTimeout: TIMEOUT_MS })),
     ofIoredis('proxy', new Redis({ host: HOST, port: proxyPort, ...login })),
     {
       name: 'sdk',

@@ -5,25 +5,16 @@ import { storeIsMissing } from '../harness/metadata-stores.ts';
 import { survive } from '../harness/outages.ts';
 import { WireClient } from '../harness/wire-client.ts';
 
-const BRIEF = { forMs: 6000, sdkTimeoutMs: 30_000 };
 const UNHARMED = { errors: {}, faults: [], failovers: 0, wasChangeRefused: true };
 
 test('no call fails while all meta peers are down, with TLS, an ACL user and no replicas', async () => {
-  const {
-    calls,
-    longestMs: _longest,
-    ...survival
-  } = await survive('peers down', { ...BRIEF, replicas: 0, isProduction: true });
+  const { calls, ...survival } = await survive('peers down', { replicas: 0, isProduction: true });
   expect(survival).toEqual(UNHARMED);
   expect(calls).toBeGreaterThan(0);
 });
 
 test.skipIf(storeIsMissing('etcd'))('no call fails while etcd is down @all', async () => {
-  const {
-    calls,
-    longestMs: _longest,
-    ...survival
-  } = await survive('etcd down', { ...BRIEF, replicas: 1 });
+  const { calls, ...survival } = await survive('etcd down', { replicas: 1 });
   expect(survival).toEqual(UNHARMED);
   expect(calls).toBeGreaterThan(0);
 });
