@@ -5,6 +5,8 @@ import { Absent } from './absent.tsx';
 import type { LiveState } from './live.ts';
 import { Mark } from './mark.tsx';
 import { goodShare } from './objectives.ts';
+import { Card } from './card.tsx';
+import { Table } from './table.tsx';
 
 const share = new Intl.NumberFormat('en', { style: 'percent', maximumFractionDigits: 3 });
 const left = new Intl.NumberFormat('en', { style: 'percent', maximumFractionDigits: 1 });
@@ -13,38 +15,23 @@ const rate = new Intl.NumberFormat('en', { maximumFractionDigits: 1 });
 export function BudgetsView({ liveState }: { readonly liveState: LiveState }) {
   const objectives = liveState.answers['v1/objectives']?.objectives;
   return (
-    <section class="card" aria-labelledby="budgets-title">
-      <h2 id="budgets-title">Error budgets</h2>
+    <Card title="Error budgets">
       <Absent {...{ liveState }} path="v1/objectives" what="objectives" />
       {objectives?.length === 0 && <p class="quiet">No tenant has an objective yet.</p>}
       {objectives !== undefined && objectives.length > 0 && (
         <>
-          <div class="scroll">
-            <table>
-              <thead>
-                <tr>
-                  <th scope="col">Tenant</th>
-                  <th scope="col">Objective</th>
-                  <th scope="col">State</th>
-                  <th scope="col">Current</th>
-                  <th scope="col">Budget left</th>
-                  <th scope="col">Burn rate</th>
-                </tr>
-              </thead>
-              <tbody>
-                {objectives.map((objective) => (
-                  <Row key={`${objective.tenant} ${objective.kind}`} {...objective} />
-                ))}
-              </tbody>
-            </table>
-          </div>
+          <Table titles={['Tenant', 'Objective', 'State', 'Current', 'Budget left', 'Burn rate']}>
+            {objectives.map((objective) => (
+              <Row key={`${objective.tenant} ${objective.kind}`} {...objective} />
+            ))}
+          </Table>
           <p class="quiet">
             A burn rate of 1 uses up the budget in exactly one period; a rate of 10, in a tenth of
             it.
           </p>
         </>
       )}
-    </section>
+    </Card>
   );
 }
 

@@ -6,6 +6,8 @@ import { Events } from './events.tsx';
 import type { LiveState } from './live.ts';
 import { Mark } from './mark.tsx';
 import { Share } from './share.tsx';
+import { Card } from './card.tsx';
+import { Table } from './table.tsx';
 
 export function ChangesView({ liveState }: { readonly liveState: LiveState }) {
   const { answers } = liveState;
@@ -26,52 +28,35 @@ function Moves({ moves }: { readonly moves: readonly MoveView[] }) {
   const steer = (id: number, verb: 'pause' | 'resume') =>
     execute(async () => api.ask<'move.pause'>('POST', `v1/moves/${id}/${verb}`, {}));
   return (
-    <section class="card" aria-labelledby="moves-title">
-      <h2 id="moves-title">Moves</h2>
+    <Card title="Moves">
       {moves.length === 0 ? (
         <p class="quiet">No moves in progress.</p>
       ) : (
-        <div class="scroll">
-          <table>
-            <thead>
-              <tr>
-                <th scope="col">Shard</th>
-                <th scope="col">Route</th>
-                <th scope="col">Reason</th>
-                <th scope="col">Phase</th>
-                <th scope="col">Copied</th>
-                <th scope="col" class="pinned">
-                  <span class="unseen">Actions</span>
-                </th>
-              </tr>
-            </thead>
-            <tbody>
-              {moves.map((move) => (
-                <tr key={move.id}>
-                  <td>{move.shard}</td>
-                  <td>{wayOf(move)}</td>
-                  <td>{move.reason}</td>
-                  <td>{move.isPaused ? `${move.phase}, paused` : move.phase}</td>
-                  <td>
-                    <Share part={move.copiedBytes} whole={move.totalBytes} write={roughSize} />
-                    {move.etaMs !== null && `, ${roughTime(move.etaMs)} to go`}
-                  </td>
-                  <td class="pinned">
-                    <button
-                      type="button"
-                      aria-label={`${move.isPaused ? 'Resume' : 'Pause'} the move of shard ${move.shard}`}
-                      onClick={() => steer(move.id, move.isPaused ? 'resume' : 'pause')}
-                    >
-                      {move.isPaused ? 'Resume' : 'Pause'}
-                    </button>
-                  </td>
-                </tr>
-              ))}
-            </tbody>
-          </table>
-        </div>
+        <Table titles={['Shard', 'Route', 'Reason', 'Phase', 'Copied']} hasActions>
+          {moves.map((move) => (
+            <tr key={move.id}>
+              <td>{move.shard}</td>
+              <td>{wayOf(move)}</td>
+              <td>{move.reason}</td>
+              <td>{move.isPaused ? `${move.phase}, paused` : move.phase}</td>
+              <td>
+                <Share part={move.copiedBytes} whole={move.totalBytes} write={roughSize} />
+                {move.etaMs !== null && `, ${roughTime(move.etaMs)} to go`}
+              </td>
+              <td class="pinned">
+                <button
+                  type="button"
+                  aria-label={`${move.isPaused ? 'Resume' : 'Pause'} the move of shard ${move.shard}`}
+                  onClick={() => steer(move.id, move.isPaused ? 'resume' : 'pause')}
+                >
+                  {move.isPaused ? 'Resume' : 'Pause'}
+                </button>
+              </td>
+            </tr>
+          ))}
+        </Table>
       )}
-    </section>
+    </Card>
   );
 }
 
@@ -92,8 +77,7 @@ function Rollouts({ rollouts, nodes }: RolloutsProps) {
       return api.ask<'rollout.pause'>('POST', path, { ifRevision: revision });
     });
   return (
-    <section class="card" aria-labelledby="rollouts-title">
-      <h2 id="rollouts-title">Configuration rollouts</h2>
+    <Card title="Configuration rollouts">
       {rollouts.length === 0 && <p class="quiet">No rollouts yet.</p>}
       <ul class="rows">
         {rollouts.map((rollout) => {
@@ -126,6 +110,6 @@ function Rollouts({ rollouts, nodes }: RolloutsProps) {
           );
         })}
       </ul>
-    </section>
+    </Card>
   );
 }

@@ -4,7 +4,8 @@ import { useState } from 'preact/hooks';
 import type { CurveView } from '../meta/admin/index.ts';
 import { roughSize } from '../meta/admin/format.ts';
 import { useCluster } from './cluster-context.ts';
-import { Fault } from './dialog.tsx';
+import { Fault, useAttempt } from './dialog.tsx';
+import { TableHead } from './table.tsx';
 
 const WIDTH = 320;
 const HEIGHT = 80;
@@ -12,20 +13,15 @@ const HEIGHT = 80;
 export function CurvePlot({ name }: { readonly name: string }) {
   const { api } = useCluster();
   const [curve, setCurve] = useState<CurveView>();
-  const [error, setError] = useState<unknown>();
-  const ask = async () => {
-    setError(undefined);
-    try {
-      const path = `v1/tenants/${encodeURIComponent(name)}/curve`;
-      setCurve((await api.ask<'tenant.curve'>('GET', path)).curve);
-    } catch (fault) {
-      setError(fault);
-    }
-  };
+  const { error, attempt } = useAttempt();
+  const ask = attempt(async () => {
+    const path = `v1/tenants/${encodeURIComponent(name)}/curve`;
+    setCurve((await api.ask<'tenant.curve'>('GET', path)).curve);
+  });
   return (
     <details
       onToggle={({ currentTarget }) => {
-        if (currentTarget.open) void ask();
+        if (currentTarget.open) ask();
       }}
     >
       <summary>Hit rate by memory</summary>
@@ -63,12 +59,7 @@ function Drawn({
         </text>
       </svg>
       <table>
-        <thead>
-          <tr>
-            <th scope="col">Memory</th>
-            <th scope="col">Hits</th>
-          </tr>
-        </thead>
+        <TableHead titles={['Memory', 'Hits']} />
         <tbody>
           {points.map(({ memoryBytes, hitRate }) => (
             <tr key={memoryBytes}>

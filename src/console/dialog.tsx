@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact';
-import { useLayoutEffect, useRef } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { ApiError } from './api.ts';
 import { Mark } from './mark.tsx';
 
@@ -29,6 +29,49 @@ export function Dialog({ title, close, children }: Props) {
       {children}
     </dialog>
   );
+}
+
+interface FormProps extends Props {
+  /** The label of the submit button. */
+  readonly action: string;
+  readonly error: unknown;
+  readonly submit: (form: FormData) => void;
+}
+
+export function FormDialog({ title, close, action, error, submit, children }: FormProps) {
+  return (
+    <Dialog {...{ title, close }}>
+      <form
+        onSubmit={(event) => {
+          event.preventDefault();
+          submit(new FormData(event.currentTarget));
+        }}
+      >
+        {children}
+        {error !== undefined && <Fault {...{ error }} />}
+        <div class="actions">
+          <button type="submit" class="primary">
+            {action}
+          </button>
+          <button type="button" onClick={close}>
+            Cancel
+          </button>
+        </div>
+      </form>
+    </Dialog>
+  );
+}
+
+/** `attempt` wraps a request as an event handler. `error` is that of the last request, if it failed. */
+export function useAttempt() {
+  const [error, setError] = useState<unknown>();
+  const attempt =
+    <Args extends unknown[]>(request: (...args: Args) => Promise<void>) =>
+    (...args: Args): void => {
+      setError(undefined);
+      request(...args).catch(setError);
+    };
+  return { error, attempt };
 }
 
 /** The warnings of a plan or a completed change. */

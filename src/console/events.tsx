@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { EventView } from '../meta/admin/index.ts';
 import { clockTime, dateAndTime } from './format.ts';
+import { Card } from './card.tsx';
 
 interface Props {
   readonly events: readonly EventView[] | undefined;
@@ -32,8 +33,7 @@ export function Events({ events = NONE, shown, isWhole = false }: Props) {
   const found = events.filter((event) => (!areOfPeople || isOfPerson(event)) && has(event, words));
   const groups = Map.groupBy(found, ({ revision, operation }) => `${revision} ${operation}`);
   return (
-    <section class="card" aria-labelledby="events-title">
-      <h2 id="events-title">Events</h2>
+    <Card title="Events">
       {isWhole && (
         <div class="line">
           <input
@@ -69,6 +69,6 @@ export function Events({ events = NONE, shown, isWhole = false }: Props) {
           </li>
         ))}
       </ol>
-    </section>
+    </Card>
   );
 }

@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks';
 import type { ShardView } from '../meta/admin/index.ts';
 import { copyState, lagOf, roughTime } from '../meta/admin/format.ts';
 import { useCluster } from './cluster-context.ts';
-import { Dialog, Fault } from './dialog.tsx';
+import { Dialog, Fault, useAttempt } from './dialog.tsx';
 
 interface Props {
   readonly shard: ShardView;
@@ -17,17 +17,13 @@ export function FailoverDialog({ shard, close }: Props) {
   const replicas = copies.filter(({ role, isAlive }) => role === 'replica' && isAlive);
   const best = replicas.find(({ isCaughtUp }) => isCaughtUp) ?? replicas[0];
   const [to, setTo] = useState(best?.node);
-  const [error, setError] = useState<unknown>();
+  const { error, attempt } = useAttempt();
   const target = replicas.find(({ node }) => node === to);
-  const submit = async () => {
-    try {
-      await api.ask<'shard.failover'>('POST', `v1/shards/${id}/failover`, { to });
-      refresh();
-      close();
-    } catch (fault) {
-      setError(fault);
-    }
-  };
+  const submit = attempt(async () => {
+    await api.ask<'shard.failover'>('POST', `v1/shards/${id}/failover`, { to });
+    refresh();
+    close();
+  });
   return (
     <Dialog title={`Fail over shard ${id}`} {...{ close }}>
       {target === undefined ? (
@@ -57,7 +53,7 @@ export function FailoverDialog({ shard, close }: Props) {
       {error !== undefined && <Fault {...{ error }} />}
       <div class="actions">
         {target !== undefined && (
-          <button type="button" class="primary" onClick={() => void submit()}>
+          <button type="button" class="primary" onClick={submit}>
             Switch to {target.name}
           </button>
         )}

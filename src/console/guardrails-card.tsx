@@ -1,7 +1,8 @@
 /** The guardrails of all tenants, and their violations. */
 import { clockTime, count } from './format.ts';
 import type { LiveState } from './live.ts';
-import { Table } from './table.tsx';
+import { PlainTable } from './table.tsx';
+import { Card } from './card.tsx';
 
 export function GuardrailsCard({ liveState }: { readonly liveState: LiveState }) {
   const guardrails = liveState.answers['v1/guardrails']?.guardrails;
@@ -16,13 +17,12 @@ export function GuardrailsCard({ liveState }: { readonly liveState: LiveState })
       : `${count(met.count)}, last at ${clockTime(met.lastMs)} from ${met.example.client}`,
   ]);
   return (
-    <section class="card" aria-labelledby="guardrails-title">
-      <h2 id="guardrails-title">Guardrails</h2>
+    <Card title="Guardrails">
       {rows.length === 0 ? (
         <p class="quiet">None are set. See cachectl tenant guardrail set.</p>
       ) : (
-        <Table titles={['Applies to', 'Rule', 'Value', 'Mode', 'Violations']} {...{ rows }} />
+        <PlainTable titles={['Applies to', 'Rule', 'Value', 'Mode', 'Violations']} {...{ rows }} />
       )}
-    </section>
+    </Card>
   );
 }

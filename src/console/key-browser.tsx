@@ -5,7 +5,8 @@ import { roughSize, roughTime } from '../meta/admin/format.ts';
 import type { KeyListRequest, ListedKey, Page, ValueRow } from '../meta/http/key-routes.ts';
 import { useCluster } from './cluster-context.ts';
 import { Fault, textOf } from './dialog.tsx';
-import { Table } from './table.tsx';
+import { PlainTable } from './table.tsx';
+import { Card } from './card.tsx';
 
 /** `run` changes with each submit, so that a repeated search starts again. */
 type Search = Omit<KeyListRequest, 'cursor'> & { readonly run: number };
@@ -21,8 +22,7 @@ export function KeyBrowser() {
     setSearch({ login, secret, pattern: pattern || '*', run: (search?.run ?? 0) + 1 });
   };
   return (
-    <section class="card" aria-labelledby="browser-title">
-      <h2 id="browser-title">Browse keys</h2>
+    <Card title="Browse keys">
       <form class="line" onSubmit={submit}>
         <label>
           Login
@@ -51,7 +51,7 @@ export function KeyBrowser() {
       ) : (
         <Keys key={search.run} {...{ search }} />
       )}
-    </section>
+    </Card>
   );
 }
 
@@ -153,7 +153,7 @@ function Paged<Item>({ titles, load, rowOf }: PagedProps<Item>) {
           {page.next === null ? 'Nothing found.' : 'Nothing on this page; there are more.'}
         </p>
       ) : (
-        <Table {...{ titles }} rows={page.items.map(rowOf)} />
+        <PlainTable {...{ titles }} rows={page.items.map(rowOf)} />
       )}
       {(cursors.length > 1 || next !== null) && (
         <p class="line">

@@ -13,6 +13,7 @@ import type { LiveState } from './live.ts';
 import { Mark } from './mark.tsx';
 import { dateAndTime } from './format.ts';
 import { whyCommand } from './why-command.ts';
+import { Card } from './card.tsx';
 
 interface Wanted {
   readonly key: string;
@@ -32,8 +33,7 @@ export function KeyFinder({ liveState }: { readonly liveState: LiveState }) {
   };
   const tenants = liveState.answers['v1/tenants']?.tenants ?? [];
   return (
-    <section class="card" aria-labelledby="finder-title">
-      <h2 id="finder-title">Find a key</h2>
+    <Card title="Find a key">
       <form class="line" onSubmit={find}>
         <label class="wide">
           Key
@@ -51,7 +51,7 @@ export function KeyFinder({ liveState }: { readonly liveState: LiveState }) {
         <button type="submit">Find</button>
       </form>
       {wanted !== undefined && <Found {...{ liveState, wanted }} />}
-    </section>
+    </Card>
   );
 }
 

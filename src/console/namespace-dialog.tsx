@@ -4,7 +4,7 @@ import type { NamespaceView } from '../meta/admin/index.ts';
 import { formatSize, parseSize, SIZE_FORM } from '../model/quantities.ts';
 import { ApiError } from './api.ts';
 import { useCluster } from './cluster-context.ts';
-import { Dialog, Fault, SavedDialog, textOf } from './dialog.tsx';
+import { FormDialog, SavedDialog, textOf, useAttempt } from './dialog.tsx';
 
 interface Props {
   readonly namespace: NamespaceView;
@@ -14,50 +14,31 @@ interface Props {
 export function NamespaceDialog({ namespace, close }: Props) {
   const { tenant, name, maxMemoryBytes: before, revision } = namespace;
   const { api } = useCluster();
-  const [error, setError] = useState<unknown>();
+  const { error, attempt } = useAttempt();
   const [warnings, setWarnings] = useState<readonly string[]>([]);
-  const save = async (text: string) => {
-    try {
-      const maxMemoryBytes = text === '' ? null : parseSize(text);
-      if (maxMemoryBytes === undefined) {
-        throw new ApiError(`Memory is '${text}', which is not ${SIZE_FORM}`, 400);
-      }
-      const path = `v1/tenants/${tenant}/namespaces/${name}`;
-      const body = { maxMemoryBytes, ifRevision: revision };
-      const changed = await api.ask<'namespace.update'>('PATCH', path, body);
-      if (changed.warnings.length === 0) close();
-      else setWarnings(changed.warnings);
-    } catch (fault) {
-      setError(fault);
+  const submit = attempt(async (form: FormData) => {
+    const text = textOf(form, 'memory');
+    const maxMemoryBytes = text === '' ? null : parseSize(text);
+    if (maxMemoryBytes === undefined) {
+      throw new ApiError(`Memory is '${text}', which is not ${SIZE_FORM}`, 400);
     }
-  };
+    const path = `v1/tenants/${tenant}/namespaces/${name}`;
+    const body = { maxMemoryBytes, ifRevision: revision };
+    const changed = await api.ask<'namespace.update'>('PATCH', path, body);
+    if (changed.warnings.length === 0) close();
+    else setWarnings(changed.warnings);
+  });
   if (warnings.length > 0) return <SavedDialog {...{ warnings, close }} />;
   return (
-    <Dialog title={`Namespace ${tenant}/${name}`} {...{ close }}>
-      <form
-        onSubmit={(event) => {
-          event.preventDefault();
-          void save(textOf(new FormData(event.currentTarget), 'memory'));
-        }}
-      >
-        <label>
-          Memory, such as 64mb (empty for the quota of the tenant)
-          <input
-            name="memory"
-            autocomplete="off"
-            defaultValue={before === undefined ? '' : formatSize(before)}
-          />
-        </label>
-        {error !== undefined && <Fault {...{ error }} />}
-        <div class="actions">
-          <button type="submit" class="primary">
-            Save
-          </button>
-          <button type="button" onClick={close}>
-            Cancel
-          </button>
-        </div>
-      </form>
-    </Dialog>
+    <FormDialog title={`Namespace ${tenant}/${name}`} action="Save" {...{ error, submit, close }}>
+      <label>
+        Memory, such as 64mb (empty for the quota of the tenant)
+        <input
+          name="memory"
+          autocomplete="off"
+          defaultValue={before === undefined ? '' : formatSize(before)}
+        />
+      </label>
+    </FormDialog>
   );
 }

@@ -6,7 +6,8 @@ import { useCluster } from './cluster-context.ts';
 import { Fault } from './dialog.tsx';
 import type { LiveState } from './live.ts';
 import { NamespaceDialog } from './namespace-dialog.tsx';
-import { Table } from './table.tsx';
+import { PlainTable } from './table.tsx';
+import { Card } from './card.tsx';
 
 export function NamespacesCard({ liveState: { answers } }: { readonly liveState: LiveState }) {
   const { api } = useCluster();
@@ -29,9 +30,9 @@ export function NamespacesCard({ liveState: { answers } }: { readonly liveState:
     };
   }, [api, tenant, total, edits]);
   return (
-    <section class="card" aria-labelledby="namespaces-title">
-      <div class="line">
-        <h2 id="namespaces-title">Namespaces</h2>
+    <Card
+      title="Namespaces"
+      controls={
         <select
           aria-label="Namespaces of"
           value={tenant}
@@ -41,10 +42,11 @@ export function NamespacesCard({ liveState: { answers } }: { readonly liveState:
             <option key={name}>{name}</option>
           ))}
         </select>
-      </div>
+      }
+    >
       {found.error !== undefined && <Fault error={found.error} />}
       <NamespaceTable namespaces={found.namespaces ?? []} onEdited={() => setEdits(edits + 1)} />
-    </section>
+    </Card>
   );
 }
 
@@ -73,7 +75,7 @@ export function NamespaceTable({ namespaces, onEdited }: TableProps) {
   });
   return (
     <>
-      <Table titles={['Name', 'Memory limit', 'Keys are in', 'Actions']} {...{ rows }} />
+      <PlainTable titles={['Name', 'Memory limit', 'Keys are in', 'Actions']} {...{ rows }} />
       {edited !== undefined && <NamespaceDialog namespace={edited} {...{ close }} />}
     </>
   );

@@ -5,6 +5,7 @@ import { moveSourceOf, roughSize, roughTime } from '../meta/admin/format.ts';
 import { useCluster } from './cluster-context.ts';
 import { Dialog, Fault, Warnings } from './dialog.tsx';
 import { counted } from './format.ts';
+import { TableHead } from './table.tsx';
 
 /** Further moves are only counted. */
 const ROWS_MAX = 500;
@@ -97,17 +98,7 @@ function Moves({ moves }: Pick<Plan, 'moves'>) {
     // oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex -- for keyboard scrolling
     <section class="scroll" tabIndex={0} aria-label="Planned moves">
       <table>
-        <thead>
-          <tr>
-            <th scope="col">Shard</th>
-            <th scope="col">From</th>
-            <th scope="col">To</th>
-            <th scope="col">As</th>
-            <th scope="col" class="number">
-              Bytes
-            </th>
-          </tr>
-        </thead>
+        <TableHead titles={['Shard', 'From', 'To', 'As', 'Bytes']} numbers={['Bytes']} />
         <tbody>
           {moves.slice(0, ROWS_MAX).map((move) => (
             <tr key={`${move.shard} ${move.to}`}>

@@ -7,6 +7,8 @@ import { Share } from './share.tsx';
 import { SlowCommands } from './slow-commands.tsx';
 import { errorMeaning } from './error-meanings.ts';
 import { clockTime, count } from './format.ts';
+import { Card } from './card.tsx';
+import { Table } from './table.tsx';
 
 interface Props {
   readonly liveState: LiveState;
@@ -30,14 +32,13 @@ export function RequestsView({ liveState, status, chosen }: Props) {
           <a href="#requests">Show all nodes</a>
         </p>
       )}
-      <section class="card" aria-labelledby="slow-title">
-        <h2 id="slow-title">Slow commands</h2>
+      <Card title="Slow commands">
         <Absent {...{ liveState }} path="v1/slowlog" what="slow log" />
         {slowLog !== undefined && (
           <SlowCommands commands={slowLog.slowCommands.filter(({ node }) => names.has(node))} />
         )}
         {silent.length > 0 && <p class="quiet">No data from {silent.join(', ')}.</p>}
-      </section>
+      </Card>
       <Errors {...{ nodes }} />
       <Clients {...{ nodes }} />
     </>
@@ -60,88 +61,64 @@ function Errors({ nodes }: NodesProps) {
     }))
     .toSorted((one, other) => other.lastMs - one.lastMs);
   return (
-    <section class="card" aria-labelledby="errors-title">
-      <h2 id="errors-title">Errors</h2>
+    <Card title="Errors">
       {kinds.length === 0 ? (
         <p class="quiet">No failed requests.</p>
       ) : (
-        <div class="scroll">
-          <table>
-            <thead>
-              <tr>
-                <th scope="col">Error</th>
-                <th scope="col" class="number">
-                  Times
-                </th>
-                <th scope="col">Last</th>
-                <th scope="col">Meaning</th>
-                <th scope="col">Nodes and proxies</th>
-              </tr>
-            </thead>
-            <tbody>
-              {kinds.map((kind) => (
-                <tr key={kind.code}>
-                  <th scope="row">{kind.code}</th>
-                  <td class="number">{count(kind.count)}</td>
-                  <td>{clockTime(kind.lastMs)}</td>
-                  <td class="words">{errorMeaning(kind.code)}</td>
-                  <td>{kind.names}</td>
-                </tr>
-              ))}
-            </tbody>
-          </table>
-        </div>
+        <Table
+          titles={['Error', 'Times', 'Last', 'Meaning', 'Nodes and proxies']}
+          numbers={['Times']}
+        >
+          {kinds.map((kind) => (
+            <tr key={kind.code}>
+              <th scope="row">{kind.code}</th>
+              <td class="number">{count(kind.count)}</td>
+              <td>{clockTime(kind.lastMs)}</td>
+              <td class="words">{errorMeaning(kind.code)}</td>
+              <td>{kind.names}</td>
+            </tr>
+          ))}
+        </Table>
       )}
-    </section>
+    </Card>
   );
 }
 
 function Clients({ nodes }: NodesProps) {
   return (
-    <section class="card" aria-labelledby="clients-title">
-      <h2 id="clients-title">Clients</h2>
-      <div class="scroll">
-        <table>
-          <thead>
-            <tr>
-              <th scope="col">Node or proxy</th>
-              <th scope="col">Connected</th>
-              <th scope="col" class="number">
-                Operations per second
-              </th>
-              <th scope="col" class="number">
-                Refused
-              </th>
-              <th scope="col" class="number">
-                Disconnected as slow
-              </th>
-            </tr>
-          </thead>
-          <tbody>
-            {nodes.map(({ id, name, clients, opsPerSecond }) => (
-              <tr key={id}>
-                <th scope="row">
-                  <a href={addressOf({ node: id })}>{name}</a>
-                </th>
-                {clients === undefined ? (
-                  <td colSpan={4} class="quiet">
-                    not known
-                  </td>
-                ) : (
-                  <>
-                    <td>
-                      <Share part={clients.connected} whole={clients.max} isLimit write={count} />
-                    </td>
-                    <td class="number">{count(opsPerSecond)}</td>
-                    <td class="number">{count(clients.refused)}</td>
-                    <td class="number">{count(clients.endedUnread)}</td>
-                  </>
-                )}
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      </div>
-    </section>
+    <Card title="Clients">
+      <Table
+        titles={[
+          'Node or proxy',
+          'Connected',
+          'Operations per second',
+          'Refused',
+          'Disconnected as slow',
+        ]}
+        numbers={['Operations per second', 'Refused', 'Disconnected as slow']}
+      >
+        {nodes.map(({ id, name, clients, opsPerSecond }) => (
+          <tr key={id}>
+            <th scope="row">
+              <a href={addressOf({ node: id })}>{name}</a>
+            </th>
+            {clients === undefined ? (
+              <td colSpan={4} class="quiet">
+                not known
+              </td>
+            ) : (
+              <>
+                <td>
+                  <Share part={clients.connected} whole={clients.max} isLimit write={count} />
+                </td>
+                <td class="number">{count(opsPerSecond)}</td>
+                <td class="number">{count(clients.refused)}</td>
+                <td class="number">{count(clients.endedUnread)}</td>
+              </>
+            )}
+          </tr>
+        ))}
+      </Table>
+    </Card>
   );
 }

@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks';
 import { roughLatency } from '../meta/admin/format.ts';
 import type { SlowCommandView } from '../meta/admin/index.ts';
 import { clockTime } from './format.ts';
+import { TableHead } from './table.tsx';
 
 interface Props {
   readonly commands: readonly SlowCommandView[];
@@ -17,22 +18,19 @@ export function SlowCommands({ commands }: Props) {
   return (
     <div class="scroll">
       <table>
-        <thead>
-          <tr>
-            <th scope="col">Calls</th>
-            <th scope="col">Last</th>
-            <th scope="col" class="number">
-              Total
-            </th>
-            <th scope="col" class="number">
-              Slowest
-            </th>
-            <th scope="col">Command</th>
-            <th scope="col">Key of the slowest</th>
-            <th scope="col">Tenant</th>
-            <th scope="col">Nodes</th>
-          </tr>
-        </thead>
+        <TableHead
+          titles={[
+            'Calls',
+            'Last',
+            'Total',
+            'Slowest',
+            'Command',
+            'Key of the slowest',
+            'Tenant',
+            'Nodes',
+          ]}
+          numbers={['Total', 'Slowest']}
+        />
         {groups
           .toSorted(([, one], [, other]) => totalUs(other) - totalUs(one))
           .map(([name, group]) => (

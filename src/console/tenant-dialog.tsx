@@ -16,7 +16,7 @@ import {
 import type { TenantView } from '../meta/admin/index.ts';
 import { ApiError } from './api.ts';
 import { useCluster } from './cluster-context.ts';
-import { Dialog, Fault, SavedDialog, textOf } from './dialog.tsx';
+import { FormDialog, SavedDialog, textOf, useAttempt } from './dialog.tsx';
 import { SecretDialog } from './secret-dialog.tsx';
 
 const POLICIES = [
@@ -56,120 +56,98 @@ interface Props {
 
 export function TenantDialog({ tenant, close }: Props) {
   const { api, refresh } = useCluster();
-  const [error, setError] = useState<unknown>();
+  const { error, attempt } = useAttempt();
   const [secret, setSecret] = useState<string>();
   /** The warnings returned by the last save. */
   const [warnings, setWarnings] = useState<readonly string[]>([]);
-  const renew = async ({ name, revision }: TenantView) => {
-    setError(undefined);
-    try {
-      const path = `v1/tenants/${encodeURIComponent(name)}/rotate-secret`;
-      const body = { ifRevision: revision };
-      setSecret((await api.ask<'tenant.rotate-secret'>('POST', path, body)).secret);
-      refresh();
-    } catch (fault) {
-      setError(fault);
+  const renew = attempt(async ({ name, revision }: TenantView) => {
+    const path = `v1/tenants/${encodeURIComponent(name)}/rotate-secret`;
+    const body = { ifRevision: revision };
+    setSecret((await api.ask<'tenant.rotate-secret'>('POST', path, body)).secret);
+    refresh();
+  });
+  const submit = attempt(async (form: FormData) => {
+    if (tenant === undefined) {
+      const layout = form.has('oneShard') ? { oneShard: true } : {};
+      const body = { name: textOf(form, 'name'), ...settingsOf(form, tenant), ...layout };
+      const made = await api.ask<'tenant.create'>('POST', 'v1/tenants', body);
+      setWarnings(made.warnings ?? []);
+      setSecret(made.secret);
+    } else {
+      const path = `v1/tenants/${encodeURIComponent(tenant.name)}`;
+      const body = { ...settingsOf(form, tenant), ifRevision: tenant.revision };
+      const changed = await api.ask<'tenant.update'>('PATCH', path, body);
+      if (changed.warnings.length === 0) close();
+      else setWarnings(changed.warnings);
     }
-  };
-  const save = async (form: FormData) => {
-    setError(undefined);
-    try {
-      if (tenant === undefined) {
-        const layout = form.has('oneShard') ? { oneShard: true } : {};
-        const body = { name: textOf(form, 'name'), ...settingsOf(form, tenant), ...layout };
-        const made = await api.ask<'tenant.create'>('POST', 'v1/tenants', body);
-        setWarnings(made.warnings ?? []);
-        setSecret(made.secret);
-      } else {
-        const path = `v1/tenants/${encodeURIComponent(tenant.name)}`;
-        const body = { ...settingsOf(form, tenant), ifRevision: tenant.revision };
-        const changed = await api.ask<'tenant.update'>('PATCH', path, body);
-        if (changed.warnings.length === 0) close();
-        else setWarnings(changed.warnings);
-      }
-      refresh();
-    } catch (fault) {
-      setError(fault);
-    }
-  };
+    refresh();
+  });
   if (secret !== undefined) return <SecretDialog {...{ secret, warnings, close }} />;
   if (warnings.length > 0) return <SavedDialog {...{ warnings, close }} />;
   return (
-    <Dialog title={tenant === undefined ? 'New tenant' : `Tenant ${tenant.name}`} {...{ close }}>
-      <form
-        onSubmit={(event) => {
-          event.preventDefault();
-          void save(new FormData(event.currentTarget));
-        }}
-      >
-        {tenant === undefined && (
-          <label>
-            Name
-            <input name="name" required maxLength={63} autocomplete="off" />
-          </label>
-        )}
+    <FormDialog
+      title={tenant === undefined ? 'New tenant' : `Tenant ${tenant.name}`}
+      action={tenant === undefined ? 'Create' : 'Save'}
+      {...{ error, submit, close }}
+    >
+      {tenant === undefined && (
         <label>
-          Eviction policy
-          <select name="policy">
-            {POLICIES.map((policy) => (
-              <option key={policy} selected={policy === tenant?.policy}>
-                {policy}
-              </option>
-            ))}
-          </select>
+          Name
+          <input name="name" required maxLength={63} autocomplete="off" />
         </label>
-        <label>
-          <input
-            type="checkbox"
-            name="oneShard"
-            defaultChecked={tenant?.oneShard === true}
-            disabled={tenant !== undefined}
-          />
-          One shard, like a single Redis (cannot be changed later)
-        </label>
-        <label>
-          Replicas (shards are shared, so the highest count of all tenants applies)
-          <input
-            name="replicas"
-            type="number"
-            min={0}
-            max={8}
-            defaultValue={String(tenant?.replicas ?? '')}
-          />
-        </label>
-        <fieldset>
-          <legend>Limits (empty for unlimited)</legend>
-          {limits.map((name) => (
-            <label key={name}>
-              {LIMITS[name].title}
-              <input {...{ name }} autocomplete="off" defaultValue={shown(name, tenant?.[name])} />
-            </label>
+      )}
+      <label>
+        Eviction policy
+        <select name="policy">
+          {POLICIES.map((policy) => (
+            <option key={policy} selected={policy === tenant?.policy}>
+              {policy}
+            </option>
           ))}
-        </fieldset>
-        {tenant !== undefined && (
-          <details>
-            <summary>New secret</summary>
-            <p>
-              {tenant.hasSecret
-                ? 'Clients that use the old secret will be rejected.'
-                : 'Clients without the secret will be rejected.'}
-            </p>
-            <button type="button" onClick={() => void renew(tenant)}>
-              Rotate secret
-            </button>
-          </details>
-        )}
-        {error !== undefined && <Fault {...{ error }} />}
-        <div class="actions">
-          <button type="submit" class="primary">
-            {tenant === undefined ? 'Create' : 'Save'}
+        </select>
+      </label>
+      <label>
+        <input
+          type="checkbox"
+          name="oneShard"
+          defaultChecked={tenant?.oneShard === true}
+          disabled={tenant !== undefined}
+        />
+        One shard, like a single Redis (cannot be changed later)
+      </label>
+      <label>
+        Replicas (shards are shared, so the highest count of all tenants applies)
+        <input
+          name="replicas"
+          type="number"
+          min={0}
+          max={8}
+          defaultValue={String(tenant?.replicas ?? '')}
+        />
+      </label>
+      <fieldset>
+        <legend>Limits (empty for unlimited)</legend>
+        {limits.map((name) => (
+          <label key={name}>
+            {LIMITS[name].title}
+            <input {...{ name }} autocomplete="off" defaultValue={shown(name, tenant?.[name])} />
+          </label>
+        ))}
+      </fieldset>
+      {tenant !== undefined && (
+        <details>
+          <summary>New secret</summary>
+          <p>
+            {tenant.hasSecret
+              ? 'Clients that use the old secret will be rejected.'
+              : 'Clients without the secret will be rejected.'}
+          </p>
+          <button type="button" onClick={() => renew(tenant)}>
+            Rotate secret
           </button>
-          <button type="button" onClick={close}>
-            Cancel
-          </button>
-        </div>
-      </form>
-    </Dialog>
+        </details>
+      )}
+    </FormDialog>
   );
 }
 

@@ -11,6 +11,7 @@ import { usePolled } from './polled.ts';
 import { SlowCommands } from './slow-commands.tsx';
 import { TenantDialog } from './tenant-dialog.tsx';
 import { TenantPlots } from './tenant-plots.tsx';
+import { Card } from './card.tsx';
 
 const POLL_MS = 3000;
 
@@ -53,10 +54,9 @@ export function TenantPage({ name, isRestricted }: Props) {
       <Notices {...answer} />
       <TenantPlots {...{ tenant }} />
       <SlowCard {...{ name }} />
-      <section class="card" aria-labelledby="namespaces-title">
-        <h2 id="namespaces-title">Namespaces</h2>
+      <Card title="Namespaces">
         <NamespaceTable {...{ namespaces }} onEdited={reload} />
-      </section>
+      </Card>
       {!isRestricted && (
         <div class="card curve-card">
           <CurvePlot {...{ name }} />
@@ -89,10 +89,9 @@ function SlowCard({ name }: { readonly name: string }) {
   if (answer === undefined) return null;
   const { slowCommands, silentNodes } = answer;
   return (
-    <section class="card" aria-labelledby="slow-title">
-      <h2 id="slow-title">Slow commands</h2>
+    <Card title="Slow commands">
       <SlowCommands commands={slowCommands} />
       {silentNodes.length > 0 && <p class="quiet">No data from {silentNodes.join(', ')}.</p>}
-    </section>
+    </Card>
   );
 }

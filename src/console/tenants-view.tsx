@@ -12,6 +12,8 @@ import { TenantDialog } from './tenant-dialog.tsx';
 import { count } from './format.ts';
 import { TokensCard } from './tokens-card.tsx';
 import { UsersCard } from './users-card.tsx';
+import { Card } from './card.tsx';
+import { Table } from './table.tsx';
 
 /** The maximum number of rows shown; the filter finds the others. */
 const ROWS_MAX = 200;
@@ -27,51 +29,47 @@ export function TenantsView({ liveState }: { readonly liveState: LiveState }) {
   const found = tenants.filter(({ name }) => name.includes(part));
   return (
     <>
-      <section class="card" aria-labelledby="tenants-title">
-        <div class="line">
-          <h2 id="tenants-title">Tenants</h2>
-          <input
-            type="search"
-            aria-label="Filter by name"
-            placeholder="Filter by name"
-            value={part}
-            onInput={({ currentTarget }) => setPart(currentTarget.value)}
-          />
-          <button type="button" class="primary end" onClick={() => setOpened('new')}>
-            New tenant
-          </button>
-        </div>
-        <div class="scroll">
-          <table>
-            <thead>
-              <tr>
-                <th scope="col">Name</th>
-                <th scope="col">Memory</th>
-                <th scope="col">Operations per second</th>
-                <th scope="col">Connections</th>
-                <th scope="col">Bytes per second</th>
-                <th scope="col">CPU cores</th>
-                <th scope="col">Refused in the last minute</th>
-                <th scope="col">Eviction</th>
-                <th scope="col">Secret</th>
-                <th scope="col" class="pinned">
-                  <span class="unseen">Actions</span>
-                </th>
-              </tr>
-            </thead>
-            <tbody>
-              {found.slice(0, ROWS_MAX).map((tenant) => (
-                <Row
-                  key={tenant.name}
-                  {...{ tenant }}
-                  load={loads.get(tenant.name)}
-                  losses={losses.filter((loss) => loss.tenant === tenant.name)}
-                  onEdit={() => setOpened(tenant)}
-                />
-              ))}
-            </tbody>
-          </table>
-        </div>
+      <Card
+        title="Tenants"
+        controls={
+          <>
+            <input
+              type="search"
+              aria-label="Filter by name"
+              placeholder="Filter by name"
+              value={part}
+              onInput={({ currentTarget }) => setPart(currentTarget.value)}
+            />
+            <button type="button" class="primary end" onClick={() => setOpened('new')}>
+              New tenant
+            </button>
+          </>
+        }
+      >
+        <Table
+          titles={[
+            'Name',
+            'Memory',
+            'Operations per second',
+            'Connections',
+            'Bytes per second',
+            'CPU cores',
+            'Refused in the last minute',
+            'Eviction',
+            'Secret',
+          ]}
+          hasActions
+        >
+          {found.slice(0, ROWS_MAX).map((tenant) => (
+            <Row
+              key={tenant.name}
+              {...{ tenant }}
+              load={loads.get(tenant.name)}
+              losses={losses.filter((loss) => loss.tenant === tenant.name)}
+              onEdit={() => setOpened(tenant)}
+            />
+          ))}
+        </Table>
         {found.length > ROWS_MAX && <p class="quiet">and {found.length - ROWS_MAX} more</p>}
         {answers['v1/tenants']?.isMore === true && (
           <p class="quiet">Not all tenants are shown: see cachectl tenant list.</p>
@@ -82,7 +80,7 @@ export function TenantsView({ liveState }: { readonly liveState: LiveState }) {
             close={() => setOpened(undefined)}
           />
         )}
-      </section>
+      </Card>
       <AdviceCard {...{ liveState }} />
       <NamespacesCard {...{ liveState }} />
       <GuardrailsCard {...{ liveState }} />
@@ -97,15 +95,14 @@ function AdviceCard({ liveState: { answers } }: { readonly liveState: LiveState 
   const advice = answers['v1/advice']?.advice ?? [];
   if (advice.length === 0) return null;
   return (
-    <section class="card" aria-labelledby="advice-title">
-      <h2 id="advice-title">Advice</h2>
+    <Card title="Advice">
       <ul>
         {advice.slice(0, ADVICE_MAX).map((one) => (
           <li key={`${one.tenant} ${one.kind}`}>{describeAdvice(one)}</li>
         ))}
       </ul>
       {advice.length > ADVICE_MAX && <p class="quiet">and {advice.length - ADVICE_MAX} more</p>}
-    </section>
+    </Card>
   );
 }
 

@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import type { AdminTokenView } from '../meta/admin/index.ts';
 import { ApiError } from './api.ts';
 import { useCluster } from './cluster-context.ts';
-import { Dialog, Fault, textOf } from './dialog.tsx';
+import { FormDialog, textOf, useAttempt } from './dialog.tsx';
 import { SecretDialog } from './secret-dialog.tsx';
 
 const DAY_MS = 86_400_000;
@@ -27,51 +27,30 @@ interface Props {
 
 export function TokenDialog({ token, tenants, close }: Props) {
   const { api, refresh } = useCluster();
-  const [error, setError] = useState<unknown>();
+  const { error, attempt } = useAttempt();
   const [secret, setSecret] = useState<string>();
-  const attempt = async (change: () => Promise<void>) => {
-    setError(undefined);
-    try {
-      await change();
-      refresh();
-    } catch (fault) {
-      setError(fault);
+  const submit = attempt(async (form: FormData) => {
+    if (token === undefined) {
+      setSecret((await api.ask<'token.create'>('POST', 'v1/tokens', inputOf(form))).secret);
+    } else {
+      await api.ask<'token.delete'>('DELETE', `v1/tokens/${encodeURIComponent(token.name)}`, {});
+      close();
     }
-  };
-  const create = async (form: FormData) => {
-    const made = await api.ask<'token.create'>('POST', 'v1/tokens', inputOf(form));
-    setSecret(made.secret);
-  };
-  const remove = async ({ name }: AdminTokenView) => {
-    await api.ask<'token.delete'>('DELETE', `v1/tokens/${encodeURIComponent(name)}`, {});
-    close();
-  };
+    refresh();
+  });
   if (secret !== undefined) return <SecretDialog {...{ secret, close }} />;
   return (
-    <Dialog title={token === undefined ? 'New token' : `Token ${token.name}`} {...{ close }}>
-      <form
-        onSubmit={(event) => {
-          event.preventDefault();
-          const form = new FormData(event.currentTarget);
-          void attempt(async () => (token === undefined ? create(form) : remove(token)));
-        }}
-      >
-        {token === undefined ? (
-          <Fields {...{ tenants }} />
-        ) : (
-          <p>Requests with this token will be rejected.</p>
-        )}
-        {error !== undefined && <Fault {...{ error }} />}
-        <div class="actions">
-          <button type="submit" class="primary">
-            {token === undefined ? 'Create' : `Delete ${token.name}`}
-          </button>
-          <button type="button" onClick={close}>
-            Cancel
-          </button>
-        </div>
-      </form>
-    </Dialog>
+    <FormDialog
+      title={token === undefined ? 'New token' : `Token ${token.name}`}
+      action={token === undefined ? 'Create' : `Delete ${token.name}`}
+      {...{ error, submit, close }}
+    >
+      {token === undefined ? (
+        <Fields {...{ tenants }} />
+      ) : (
+        <p>Requests with this token will be rejected.</p>
+      )}
+    </FormDialog>
   );
 }
 

@@ -4,6 +4,8 @@ import type { AdminTokenView } from '../meta/admin/index.ts';
 import { dateAndTime } from './format.ts';
 import type { LiveState } from './live.ts';
 import { TokenDialog } from './token-dialog.tsx';
+import { Card } from './card.tsx';
+import { Table } from './table.tsx';
 
 export function TokensCard({ liveState: { answers, absent } }: { readonly liveState: LiveState }) {
   const [opened, setOpened] = useState<AdminTokenView | 'new'>();
@@ -11,52 +13,38 @@ export function TokensCard({ liveState: { answers, absent } }: { readonly liveSt
   const tokens = answers['v1/tokens']?.tokens ?? [];
   const tenants = answers['v1/tenants']?.tenants.map(({ name }) => name) ?? [];
   return (
-    <section class="card" aria-labelledby="tokens-title">
-      <div class="line">
-        <h2 id="tokens-title">Tokens</h2>
+    <Card
+      title="Tokens"
+      controls={
         <button type="button" class="primary end" onClick={() => setOpened('new')}>
           New token
         </button>
-      </div>
+      }
+    >
       {tokens.length === 0 ? (
         <p class="quiet">
           No tokens have been created. Those in the meta peers' settings are not listed.
         </p>
       ) : (
-        <div class="scroll">
-          <table>
-            <thead>
-              <tr>
-                <th scope="col">Name</th>
-                <th scope="col">Role</th>
-                <th scope="col">Scope</th>
-                <th scope="col">Expires</th>
-                <th scope="col" class="pinned">
-                  <span class="unseen">Actions</span>
-                </th>
-              </tr>
-            </thead>
-            <tbody>
-              {tokens.map((token) => (
-                <tr key={token.id}>
-                  <th scope="row">{token.name}</th>
-                  <td>{token.role}</td>
-                  <td>{token.tenant ?? 'the cluster'}</td>
-                  <td>{token.endsAtMs === undefined ? 'never' : dateAndTime(token.endsAtMs)}</td>
-                  <td class="pinned">
-                    <button
-                      type="button"
-                      aria-label={`Delete the token ${token.name}`}
-                      onClick={() => setOpened(token)}
-                    >
-                      Delete
-                    </button>
-                  </td>
-                </tr>
-              ))}
-            </tbody>
-          </table>
-        </div>
+        <Table titles={['Name', 'Role', 'Scope', 'Expires']} hasActions>
+          {tokens.map((token) => (
+            <tr key={token.id}>
+              <th scope="row">{token.name}</th>
+              <td>{token.role}</td>
+              <td>{token.tenant ?? 'the cluster'}</td>
+              <td>{token.endsAtMs === undefined ? 'never' : dateAndTime(token.endsAtMs)}</td>
+              <td class="pinned">
+                <button
+                  type="button"
+                  aria-label={`Delete the token ${token.name}`}
+                  onClick={() => setOpened(token)}
+                >
+                  Delete
+                </button>
+              </td>
+            </tr>
+          ))}
+        </Table>
       )}
       {opened !== undefined && (
         <TokenDialog
@@ -65,6 +53,6 @@ export function TokensCard({ liveState: { answers, absent } }: { readonly liveSt
           close={() => setOpened(undefined)}
         />
       )}
-    </section>
+    </Card>
   );
 }

@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks';
 import type { UserView } from '../meta/admin/index.ts';
 import { useCluster } from './cluster-context.ts';
-import { Dialog, Fault, textOf } from './dialog.tsx';
+import { FormDialog, textOf, useAttempt } from './dialog.tsx';
 import { SecretDialog } from './secret-dialog.tsx';
 
 /** How long the old secret stays valid after a rotation. */
@@ -18,92 +18,74 @@ interface Props {
 
 export function UserDialog({ user, tenants, close }: Props) {
   const { api, refresh } = useCluster();
-  const [error, setError] = useState<unknown>();
+  const { error, attempt } = useAttempt();
   const [secret, setSecret] = useState<string>();
-  const attempt = async (change: () => Promise<string | null | undefined>) => {
-    setError(undefined);
-    try {
-      const made = await change();
-      refresh();
-      if (typeof made === 'string') setSecret(made);
-      else close();
-    } catch (fault) {
-      setError(fault);
-    }
+  const finish = (made?: string | null) => {
+    refresh();
+    if (typeof made === 'string') setSecret(made);
+    else close();
   };
-  const save = async (form: FormData) => {
+  const submit = attempt(async (form: FormData) => {
     const rules = textOf(form, 'rules');
     if (user === undefined) {
       const path = usersOf(textOf(form, 'tenant'));
       const body = { name: textOf(form, 'name'), rules };
-      return (await api.ask<'user.create'>('POST', path, body)).secret;
+      finish((await api.ask<'user.create'>('POST', path, body)).secret);
+    } else {
+      await api.ask<'user.update'>('PATCH', pathOf(user), { rules, ifRevision: user.revision });
+      finish();
     }
-    await api.ask<'user.update'>('PATCH', pathOf(user), { rules, ifRevision: user.revision });
-    return undefined;
-  };
-  const renew = async (of: UserView) => {
+  });
+  const renew = attempt(async (of: UserView) => {
     const body = { overlapMs: OVERLAP_MS, ifRevision: of.revision };
     const path = `${pathOf(of)}/rotate-secret`;
-    return (await api.ask<'user.rotate-secret'>('POST', path, body)).secret;
-  };
-  const remove = async (of: UserView) => {
+    finish((await api.ask<'user.rotate-secret'>('POST', path, body)).secret);
+  });
+  const remove = attempt(async (of: UserView) => {
     await api.ask<'user.delete'>('DELETE', pathOf(of), { ifRevision: of.revision });
-    return undefined;
-  };
+    finish();
+  });
   if (secret !== undefined) return <SecretDialog {...{ secret, close }} />;
   return (
-    <Dialog title={user === undefined ? 'New user' : `User ${titleOf(user)}`} {...{ close }}>
-      <form
-        onSubmit={(event) => {
-          event.preventDefault();
-          const form = new FormData(event.currentTarget);
-          void attempt(async () => save(form));
-        }}
-      >
-        {user === undefined && (
-          <>
-            <label>
-              Name
-              <input name="name" required maxLength={63} autocomplete="off" />
-            </label>
-            <label>
-              Tenant
-              <select name="tenant">
-                {tenants.map((name) => (
-                  <option key={name}>{name}</option>
-                ))}
-              </select>
-            </label>
-          </>
-        )}
-        <label>
-          ACL rules, such as +@read ~sess:*
-          <input name="rules" required autocomplete="off" defaultValue={user?.rules} />
-        </label>
-        {user !== undefined && (
-          <details>
-            <summary>Rotate secret or delete user</summary>
-            <p>The old secret stays valid for one day.</p>
-            <button type="button" onClick={() => void attempt(async () => renew(user))}>
-              Rotate secret
-            </button>
-            <p>Its connections are closed, and it can no longer log in.</p>
-            <button type="button" onClick={() => void attempt(async () => remove(user))}>
-              Delete {titleOf(user)}
-            </button>
-          </details>
-        )}
-        {error !== undefined && <Fault {...{ error }} />}
-        <div class="actions">
-          <button type="submit" class="primary">
-            {user === undefined ? 'Create' : 'Save'}
+    <FormDialog
+      title={user === undefined ? 'New user' : `User ${titleOf(user)}`}
+      action={user === undefined ? 'Create' : 'Save'}
+      {...{ error, submit, close }}
+    >
+      {user === undefined && (
+        <>
+          <label>
+            Name
+            <input name="name" required maxLength={63} autocomplete="off" />
+          </label>
+          <label>
+            Tenant
+            <select name="tenant">
+              {tenants.map((name) => (
+                <option key={name}>{name}</option>
+              ))}
+            </select>
+          </label>
+        </>
+      )}
+      <label>
+        ACL rules, such as +@read ~sess:*
+        <input name="rules" required autocomplete="off" defaultValue={user?.rules} />
+      </label>
+      {user !== undefined && (
+        <details>
+          <summary>Rotate secret or delete user</summary>
+          <p>The old secret stays valid for one day.</p>
+          <button type="button" onClick={() => renew(user)}>
+            Rotate secret
           </button>
-          <button type="button" onClick={close}>
-            Cancel
+          <p>Its connections are closed, and it can no longer log in.</p>
+          <button type="button" onClick={() => remove(user)}>
+            Delete {titleOf(user)}
           </button>
-        </div>
-      </form>
-    </Dialog>
+        </details>
+      )}
+    </FormDialog>
   );
 }
 

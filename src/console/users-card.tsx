@@ -3,6 +3,8 @@ import { useState } from 'preact/hooks';
 import type { UserView } from '../meta/admin/index.ts';
 import type { LiveState } from './live.ts';
 import { titleOf, UserDialog } from './user-dialog.tsx';
+import { Card } from './card.tsx';
+import { Table } from './table.tsx';
 
 const ROWS_MAX = 200;
 
@@ -12,48 +14,35 @@ export function UsersCard({ liveState: { answers, absent } }: { readonly liveSta
   const users = answers['v1/users']?.users ?? [];
   const tenants = answers['v1/tenants']?.tenants.map(({ name }) => name) ?? [];
   return (
-    <section class="card" aria-labelledby="users-title">
-      <div class="line">
-        <h2 id="users-title">Users</h2>
+    <Card
+      title="Users"
+      controls={
         <button type="button" class="primary end" onClick={() => setOpened('new')}>
           New user
         </button>
-      </div>
+      }
+    >
       {users.length === 0 ? (
         <p class="quiet">The tenant's secret grants full access to the tenant.</p>
       ) : (
-        <div class="scroll">
-          <table>
-            <thead>
-              <tr>
-                <th scope="col">Name</th>
-                <th scope="col">Rules</th>
-                <th scope="col">Secrets</th>
-                <th scope="col" class="pinned">
-                  <span class="unseen">Actions</span>
-                </th>
-              </tr>
-            </thead>
-            <tbody>
-              {users.slice(0, ROWS_MAX).map((user) => (
-                <tr key={titleOf(user)}>
-                  <th scope="row">{titleOf(user)}</th>
-                  <td>{user.isOn ? <code>{user.rules}</code> : 'disabled'}</td>
-                  <td>{user.isOpen === true ? 'none needed' : user.secrets}</td>
-                  <td class="pinned">
-                    <button
-                      type="button"
-                      aria-label={`Edit ${titleOf(user)}`}
-                      onClick={() => setOpened(user)}
-                    >
-                      Edit
-                    </button>
-                  </td>
-                </tr>
-              ))}
-            </tbody>
-          </table>
-        </div>
+        <Table titles={['Name', 'Rules', 'Secrets']} hasActions>
+          {users.slice(0, ROWS_MAX).map((user) => (
+            <tr key={titleOf(user)}>
+              <th scope="row">{titleOf(user)}</th>
+              <td>{user.isOn ? <code>{user.rules}</code> : 'disabled'}</td>
+              <td>{user.isOpen === true ? 'none needed' : user.secrets}</td>
+              <td class="pinned">
+                <button
+                  type="button"
+                  aria-label={`Edit ${titleOf(user)}`}
+                  onClick={() => setOpened(user)}
+                >
+                  Edit
+                </button>
+              </td>
+            </tr>
+          ))}
+        </Table>
       )}
       {users.length > ROWS_MAX && <p class="quiet">and {users.length - ROWS_MAX} more</p>}
       {opened !== undefined && (
@@ -63,6 +52,6 @@ export function UsersCard({ liveState: { answers, absent } }: { readonly liveSta
           close={() => setOpened(undefined)}
         />
       )}
-    </section>
+    </Card>
   );
 }
