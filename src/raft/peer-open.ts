@@ -1,7 +1,6 @@
 /**
  * Starts a peer: opens its snapshots and its log, reconciles them, and restores the state machine.
  */
-import { SystemError } from '../base/runtime/index.ts';
 import type { Address, Runtime } from '../base/runtime/index.ts';
 import { encodeConfiguration, initialConfiguration } from '../base/wal/configuration.ts';
 import { RaftCore } from './core.ts';
@@ -14,17 +13,15 @@ import { reconcile } from './recovery.ts';
 import { RAFT_RULES } from './rules.ts';
 import type { Rules } from './rules.ts';
 import { SESSION_LIMITS, SESSION_RULES, SessionStateMachine } from './sessions.ts';
-import type { SessionLimits, SessionRules } from './sessions.ts';
+import type { SessionRules } from './sessions.ts';
 import { openSnapshotStore } from './snapshot-store.ts';
 import type { FileSnapshotStore, SnapshotStoreOpening } from './snapshot-store.ts';
-import { runCoroutine, waitFor } from '../base/runtime/coroutine.ts';
+import { waitFor } from '../base/runtime/coroutine.ts';
 import type { Coroutine } from '../base/runtime/coroutine.ts';
 import type { LogBatch, LogContents, StateMachine, Transport } from './stores.ts';
-import { asIndex, asTerm } from './types.ts';
-import type { ClusterId, PeerId } from './types.ts';
-import { StorageError } from '../base/wal/storage-error.ts';
-import { openLog } from '../base/wal/open.ts';
-import type { LogOpening, OpenedLog } from '../base/wal/open.ts';
+import { asIndex, asTerm, type ClusterId, type PeerId } from './types.ts';
+import { type StorageError, runStorageSteps } from '../base/wal/storage-error.ts';
+import { openLog, type LogOpening, type OpenedLog } from '../base/wal/open.ts';
 import type { SyncReport } from '../base/wal/log.ts';
 
 export interface PeerOptions {
@@ -42,7 +39,6 @@ export interface PeerOptions {
    */
   readonly bootstrap?: ReadonlyMap<PeerId, Address>;
   readonly limits?: Partial<RaftLimits>;
-  readonly sessionLimits?: Partial<SessionLimits>;
   /** Entries between snapshots. Default: 10,000. */
   readonly snapshotEntries?: number;
   /** Bytes of commands that also trigger a snapshot. Default: 64 MiB. */
@@ -76,22 +72,13 @@ const SNAPSHOT_DEFAULTS = Object.freeze({
 });
 
 export function openPeer(options: PeerOptions, done: (opening: PeerOpening) => void): void {
-  runCoroutine(openSteps(options), (outcome) => {
-    if ('value' in outcome) {
-      done({ error: undefined, peer: outcome.value });
-      return;
-    }
-    const { thrown } = outcome;
-    const { directory } = options;
-    if (thrown instanceof StorageError) {
-      done({ error: thrown });
-    } else if (thrown instanceof SystemError) {
-      const message = `the data of peer ${options.peer} in ${directory} cannot be opened: ${thrown.message}`;
-      done({ error: new StorageError('unusable', directory, message) });
-    } else {
-      throw thrown;
-    }
-  });
+  const { peer, directory } = options;
+  runStorageSteps(
+    openSteps(options),
+    directory,
+    ({ message }) => `the data of peer ${peer} in ${directory} cannot be opened: ${message}`,
+    (opened) => done(opened.error ? opened : { error: undefined, peer: opened.value }),
+  );
 }
 
 function* openSteps(options: PeerOptions): Coroutine<RaftPeer> {
@@ -170,11 +157,10 @@ function* begin(
   if (first !== undefined) yield* waitFor((done) => log.append(first, done));
   const contents = first === undefined ? reconciled : { ...reconciled, ...first };
   options.onRecovered?.(contents);
-  const machine = new SessionStateMachine(
-    options.stateMachine,
-    { ...SESSION_LIMITS, ...options.sessionLimits },
-    { ...SESSION_RULES, ...options.sessionRules },
-  );
+  const machine = new SessionStateMachine(options.stateMachine, SESSION_LIMITS, {
+    ...SESSION_RULES,
+    ...options.sessionRules,
+  });
   if (snapshot !== undefined) yield* restoreSteps(machine, snapshots, snapshot);
   const limits = { ...RAFT_LIMITS, ...options.limits };
   const core = new RaftCore({

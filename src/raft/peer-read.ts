@@ -4,15 +4,14 @@
  * All entries of its log are applied. Only the group could tell which were committed, but they
  * include every write that was committed with this peer's acknowledgement.
  */
-import { SystemError } from '../base/runtime/index.ts';
 import type { Runtime } from '../base/runtime/index.ts';
 import { restoreSteps } from './peer-machine.ts';
 import { openLogOf, openSnapshots } from './peer-open.ts';
 import { reconcile } from './recovery.ts';
 import { SESSION_LIMITS, SESSION_RULES, SessionStateMachine } from './sessions.ts';
-import { runCoroutine, waitFor, type Coroutine } from '../base/runtime/coroutine.ts';
+import { waitFor, type Coroutine } from '../base/runtime/coroutine.ts';
 import type { StateMachine } from './stores.ts';
-import { StorageError } from '../base/wal/storage-error.ts';
+import { StorageError, runStorageSteps } from '../base/wal/storage-error.ts';
 import { ownerSteps } from './log-owner.ts';
 
 export interface StoppedPeer {
@@ -28,15 +27,12 @@ export function readStoppedPeer(
   peer: StoppedPeer,
   done: (error: StorageError | undefined) => void,
 ): void {
-  runCoroutine(readSteps(peer), (outcome) => {
-    if ('value' in outcome) done(undefined);
-    else if (outcome.thrown instanceof StorageError) done(outcome.thrown);
-    else if (outcome.thrown instanceof SystemError) {
-      const { directory } = peer;
-      const message = `the state in ${directory} cannot be read: ${outcome.thrown.message}`;
-      done(new StorageError('unusable', directory, message));
-    } else throw outcome.thrown;
-  });
+  runStorageSteps(
+    readSteps(peer),
+    peer.directory,
+    ({ message }) => `the state in ${peer.directory} cannot be read: ${message}`,
+    ({ error }) => done(error),
+  );
 }
 
 function* readSteps({ runtime, directory, stateMachine }: StoppedPeer): Coroutine<void> {

@@ -6,7 +6,6 @@
  */
 import { crc32 } from 'node:zlib';
 import type { Runtime } from '../base/runtime/index.ts';
-import { SystemError } from '../base/runtime/index.ts';
 import { EMPTY_CONFIGURATION } from '../base/wal/configuration.ts';
 import { SEED_INDEX } from './bootstrap.ts';
 import { SESSION_LIMITS, SESSION_RULES, SessionStateMachine } from './sessions.ts';
@@ -15,10 +14,10 @@ import {
   type FileSnapshotStore,
   type SnapshotStoreOpening,
 } from './snapshot-store.ts';
-import { runCoroutine, waitFor, type Coroutine } from '../base/runtime/coroutine.ts';
+import { waitFor, type Coroutine } from '../base/runtime/coroutine.ts';
 import type { StateMachine } from './stores.ts';
 import { asIndex, asTerm, type ClusterId, type Configuration } from './types.ts';
-import { StorageError } from '../base/wal/storage-error.ts';
+import { StorageError, runStorageSteps } from '../base/wal/storage-error.ts';
 
 export interface SeedOptions {
   readonly runtime: Runtime;
@@ -42,14 +41,12 @@ export function runSeeding(
   directory: string,
   done: (error: StorageError | undefined) => void,
 ): void {
-  runCoroutine(steps, (outcome) => {
-    if ('value' in outcome) done(undefined);
-    else if (outcome.thrown instanceof StorageError) done(outcome.thrown);
-    else if (outcome.thrown instanceof SystemError) {
-      const message = `the state cannot be written to ${directory}: ${outcome.thrown.message}`;
-      done(new StorageError('unusable', directory, message));
-    } else throw outcome.thrown;
-  });
+  runStorageSteps(
+    steps,
+    directory,
+    ({ message }) => `the state cannot be written to ${directory}: ${message}`,
+    ({ error }) => done(error),
+  );
 }
 
 function* seedSteps(options: SeedOptions): Coroutine<void> {

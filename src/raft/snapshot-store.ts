@@ -12,12 +12,12 @@ import { crc32 } from 'node:zlib';
 import { invariant, SystemError } from '../base/runtime/index.ts';
 import type { AppendFile, FileLock } from '../base/runtime/index.ts';
 import { ByteReader, ByteWriter } from '../base/runtime/byte-codec.ts';
-import { runCoroutine, type Coroutine, waitFor } from '../base/runtime/coroutine.ts';
+import { type Coroutine, waitFor, runCoroutine } from '../base/runtime/coroutine.ts';
 import type { SnapshotSink, SnapshotStore } from './stores.ts';
 import type { ClusterId, SnapshotMetadata } from './types.ts';
 import type { LogRuntime } from '../base/wal/log.ts';
 import { isDirectoryFixture, lockDirectory } from '../base/wal/directory.ts';
-import { remedyFor, StorageError } from '../base/wal/storage-error.ts';
+import { remedyFor, StorageError, runStorageSteps } from '../base/wal/storage-error.ts';
 import { decodeSnapshotMetadata, encodeSnapshotMetadata } from '../base/wal/format.ts';
 
 export interface SnapshotStoreOptions {
@@ -41,22 +41,14 @@ export function openSnapshotStore(
   options: SnapshotStoreOptions,
   done: (opening: SnapshotStoreOpening) => void,
 ): void {
-  runCoroutine(new Opening(runtime, options).steps(), (outcome) => {
-    if ('value' in outcome) {
-      done({ error: undefined, store: outcome.value });
-      return;
-    }
-    const { thrown } = outcome;
-    const { directory } = options;
-    if (thrown instanceof StorageError) {
-      done({ error: thrown });
-    } else if (thrown instanceof SystemError) {
-      const message = `the snapshots in ${directory} cannot be opened: ${thrown.message}. ${remedyFor(thrown.code)}`;
-      done({ error: new StorageError('unusable', directory, message) });
-    } else {
-      throw thrown;
-    }
-  });
+  const { directory } = options;
+  runStorageSteps(
+    new Opening(runtime, options).steps(),
+    directory,
+    ({ message, code }) =>
+      `the snapshots in ${directory} cannot be opened: ${message}. ${remedyFor(code)}`,
+    (opened) => done(opened.error ? opened : { error: undefined, store: opened.value }),
+  );
 }
 
 type Finish = (error: SystemError | undefined) => void;

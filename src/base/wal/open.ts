@@ -5,9 +5,8 @@
  * `onDamage` is `repair`. Then the entries before the damage are rewritten, the damaged segments
  * are renamed, and the lost entries must be replicated again (`LogContents.lostThrough`).
  */
-import { SystemError } from '../runtime/index.ts';
 import type { FileLock } from '../runtime/index.ts';
-import { inPortions, runCoroutine, type Coroutine, waitFor } from '../runtime/coroutine.ts';
+import { inPortions, type Coroutine, waitFor } from '../runtime/coroutine.ts';
 import {
   type LogContents,
   asTerm,
@@ -17,7 +16,7 @@ import {
 } from './records.ts';
 import { type LogRuntime, type LogSettings, segmentName, WriteAheadLog } from './log.ts';
 import { isDirectoryFixture, lockDirectory } from './directory.ts';
-import { remedyFor, StorageError } from './storage-error.ts';
+import { remedyFor, StorageError, runStorageSteps } from './storage-error.ts';
 import { readSegmentHeader, STORE_ID_BYTES } from './format.ts';
 import { LOG_START, recoverLog, type Recovery, type Segment } from './recovery.ts';
 
@@ -57,16 +56,14 @@ export function openLog(
   options: LogOptions,
   done: (opening: LogOpening) => void,
 ): void {
-  runCoroutine(new Opening(runtime, options).steps(), (outcome) => {
-    if ('value' in outcome) {
-      done({ ...outcome.value, error: undefined });
-      return;
-    }
-    const { thrown } = outcome;
-    if (thrown instanceof StorageError) done({ error: thrown });
-    else if (thrown instanceof SystemError) done({ error: unusable(options.directory, thrown) });
-    else throw thrown;
-  });
+  const { directory } = options;
+  runStorageSteps(
+    new Opening(runtime, options).steps(),
+    directory,
+    ({ message, code }) =>
+      `the log in ${directory} cannot be opened: ${message}. ${remedyFor(code)}`,
+    (opened) => done(opened.error ? opened : { ...opened.value, error: undefined }),
+  );
 }
 
 const NAME = /^(\d{8,15})\.wal(\.new|\.damaged)?$/;
@@ -271,11 +268,6 @@ class Opening {
       log.write('warn', `the log is damaged: ${what}`, { path, offset, reason });
     }
   }
-}
-
-function unusable(directory: string, error: SystemError): StorageError {
-  const message = `the log in ${directory} cannot be opened: ${error.message}. ${remedyFor(error.code)}`;
-  return new StorageError('unusable', directory, message, error);
 }
 
 function hex(bytes: Uint8Array): string {

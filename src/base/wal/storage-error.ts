@@ -1,4 +1,6 @@
 /** Errors of the log and snapshot directories. Messages name the file and the remedy. */
+import { runCoroutine, type Coroutine } from '../runtime/coroutine.ts';
+import { SystemError } from '../runtime/index.ts';
 
 /**
  * - `locked`: a running process uses the directory.
@@ -21,6 +23,27 @@ export class StorageError extends Error {
     this.code = code;
     this.path = path;
   }
+}
+
+/**
+ * Runs steps that use a directory. A disk error becomes an `unusable` error, and any other exception
+ * except a `StorageError` is rethrown.
+ *
+ * @param describe the message for a disk error
+ */
+export function runStorageSteps<Result>(
+  steps: Coroutine<Result>,
+  directory: string,
+  describe: (error: SystemError) => string,
+  done: (outcome: { error: undefined; value: Result } | { error: StorageError }) => void,
+): void {
+  runCoroutine(steps, (outcome) => {
+    if ('value' in outcome) return done({ error: undefined, value: outcome.value });
+    const { thrown } = outcome;
+    if (thrown instanceof StorageError) return done({ error: thrown });
+    if (!(thrown instanceof SystemError)) throw thrown;
+    done({ error: new StorageError('unusable', directory, describe(thrown), thrown) });
+  });
 }
 
 /** The remedy for a disk error, by its POSIX code. */
