@@ -12,9 +12,10 @@ import {
   type MetricSample,
   type MetricSteps,
   type Objective,
+  metricRow,
+  tlsMetrics,
 } from '../model/index.ts';
 import type { PeerStatus } from '../raft/index.ts';
-import type { TlsFacts } from '../base/runtime/index.ts';
 import { DATA_PATH_METRICS } from './data-path-metrics.ts';
 import type { ObjectiveStatus } from './objectives/index.ts';
 import type { MetaPeer } from './peer.ts';
@@ -26,36 +27,15 @@ interface PeerView {
 
 type Row = MetricRow<PeerView>;
 
-const row =
-  (type: Row['type']) =>
-  (name: string, help: string, read: Row['read'], labels: readonly string[] = []): Row => ({
-    name: `cachectl_${name}`,
-    type,
-    help,
-    labels,
-    read,
-  });
-const counter = row('counter');
-const gauge = row('gauge');
+const counter = metricRow<PeerView>('counter');
+const gauge = metricRow<PeerView>('gauge');
 
 const BY_OBJECTIVE = ['tenant', 'objective'];
 const BY_LOSS = ['tenant', 'kind'];
 const LOSSES_SHOWN = 100;
 
-const endOf = (tls: TlsFacts | undefined): number | undefined =>
-  tls?.certificateEndsMs === undefined ? undefined : tls.certificateEndsMs / 1000;
-
 export const META_METRICS: readonly Row[] = [
-  gauge(
-    'certificate_end_seconds',
-    'Earliest expiry of the certificates that the process depends on, in Unix seconds.',
-    ({ peer }) => endOf(peer.runtime.network.tls),
-  ),
-  counter(
-    'plain_members_total',
-    'Plaintext connections to other cluster members, if the process has certificates.',
-    ({ peer }) => peer.runtime.network.tls?.plainMembers,
-  ),
+  ...tlsMetrics<PeerView>(({ peer }) => peer.runtime.network.tls),
   gauge('raft_term', 'Current Raft term.', ({ raft }) => raft.term),
   gauge('raft_leading', 'Whether the peer is the leader: 1 or 0.', ({ peer }) =>
     Number(peer.isLeading),

@@ -3,6 +3,7 @@
  */
 import { CachectlError, type AdminToken } from '../model/index.ts';
 import { isRead } from './admin/reads.ts';
+import { isObject } from '../base/runtime/json.ts';
 
 /** Operations that need the role `admin`, mostly because they grant access or reveal secrets. */
 const OF_ADMINS: ReadonlySet<string> = new Set([
@@ -100,7 +101,3 @@ const isOfProcess = (method: string): boolean =>
 
 const forbidden = (message: string): CachectlError =>
   new CachectlError('ERR_CACHECTL_FORBIDDEN', message);
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}

@@ -4,6 +4,8 @@
  *
  * Labels never contain a key. User-defined label values are capped, and the rest count as `OTHER`.
  */
+import type { TlsFacts } from '../base/runtime/index.ts';
+
 export type Labels = Readonly<Record<string, string>>;
 
 export interface MetricSample {
@@ -22,6 +24,34 @@ export interface MetricRow<View> {
   /** One number, a sample per label combination, or undefined if it does not apply. */
   read(view: View): number | readonly MetricSample[] | undefined;
 }
+
+/** Returns a function that defines rows of this type. It adds the prefix to their names. */
+export const metricRow =
+  <View>(type: MetricRow<View>['type']) =>
+  (name: string, help: string, read: MetricRow<View>['read'], labels: readonly string[] = []) => ({
+    name: `cachectl_${name}`,
+    type,
+    help,
+    labels,
+    read,
+  });
+
+/** The rows that every kind of process has. */
+export const tlsMetrics = <View>(tlsOf: (view: View) => TlsFacts | undefined) => [
+  metricRow<View>('gauge')(
+    'certificate_end_seconds',
+    'Earliest expiry of the certificates that the process depends on, in Unix seconds.',
+    (view) => {
+      const endsMs = tlsOf(view)?.certificateEndsMs;
+      return endsMs === undefined ? undefined : endsMs / 1000;
+    },
+  ),
+  metricRow<View>('counter')(
+    'plain_members_total',
+    'Plaintext connections to other cluster members, if the process has certificates.',
+    (view) => tlsOf(view)?.plainMembers,
+  ),
+];
 
 /** A row that was read. */
 export interface Metric extends Omit<MetricRow<never>, 'read' | 'labels'> {

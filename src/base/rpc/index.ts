@@ -17,3 +17,4 @@ export type { RpcSession } from './server-session.ts';
 export { TLS_REQUIRED } from './client-link.ts';
 export { GROUP_TOPIC, type ServerGroup } from './server-group.ts';
 export { RpcClient, type RpcClientOptions, type RpcClientState } from './client.ts';
+export { isSameToken } from './token.ts';

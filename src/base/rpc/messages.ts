@@ -8,6 +8,7 @@
 import { CachectlError, ERRORS, type ErrorCode } from '../../model/errors.ts';
 import { type Reply, replyText, writeBulkText, writePushHeader } from '../resp/index.ts';
 import { OutputBuffer } from '../runtime/index.ts';
+import { isObject } from '../runtime/json.ts';
 
 export type RpcOutcome =
   | { readonly ok: true; readonly body: unknown }
@@ -101,8 +102,4 @@ function decodeError(status: string, body: unknown): CachectlError {
 
 function isErrorCode(text: string): text is ErrorCode {
   return Object.hasOwn(ERRORS, text);
-}
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

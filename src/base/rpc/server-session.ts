@@ -39,7 +39,6 @@ export interface RpcSession {
   /** Unique within a server. */
   readonly id: number;
   readonly remote: Address;
-  readonly isAuthenticated: boolean;
   /** The client's admin token, or undefined if it used the cluster's shared token. */
   readonly holder?: AdminToken | undefined;
   /** Bytes not yet written to the network. */
@@ -120,10 +119,6 @@ export class ServerSession implements RpcSession, ConnectionHandler {
 
   get remote(): Address {
     return this.#connection.remote;
-  }
-
-  get isAuthenticated(): boolean {
-    return this.#isAuthenticated;
   }
 
   get holder(): AdminToken | undefined {

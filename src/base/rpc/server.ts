@@ -1,5 +1,4 @@
 /** Serves calls on connections that the caller accepts, so the port can be shared. */
-import { createHash, timingSafeEqual } from 'node:crypto';
 import { LoginAttempts, type AdminToken } from '../../model/index.ts';
 import { writeError } from '../resp/index.ts';
 import { OutputBuffer } from '../runtime/index.ts';
@@ -7,6 +6,7 @@ import type { Connection, Runtime, Timer } from '../runtime/index.ts';
 import { RPC_SERVER_LIMITS, type RpcServerLimits } from './limits.ts';
 import type { RpcOutcome } from './messages.ts';
 import { type RpcSession, ServerSession } from './server-session.ts';
+import { isSameToken } from './token.ts';
 
 export interface RpcHandler {
   /**
@@ -40,7 +40,7 @@ export class RpcServer {
   readonly limits: RpcServerLimits;
   readonly #runtime: ServerRuntime;
   readonly #handler: RpcHandler;
-  readonly #tokenHash: Uint8Array | undefined;
+  readonly #token: string | undefined;
   readonly #holderOf: (token: string) => AdminToken | undefined;
   readonly #sessions = new Set<ServerSession>();
   readonly #guesses: LoginAttempts;
@@ -54,7 +54,7 @@ export class RpcServer {
     this.#guesses = new LoginAttempts(runtime, REFUSAL_MS_MAX);
     this.#handler = handler;
     this.#holderOf = options.holderOf ?? (() => undefined);
-    this.#tokenHash = options.token === undefined ? undefined : hashOf(options.token);
+    this.#token = options.token;
     this.#watchIdle();
   }
 
@@ -76,7 +76,7 @@ export class RpcServer {
       return;
     }
     this.#lastId++;
-    const isOpenToAll = this.#tokenHash === undefined;
+    const isOpenToAll = this.#token === undefined;
     const owner = {
       limits: this.limits,
       isToken: (text: string) => this.#isToken(text),
@@ -104,7 +104,7 @@ export class RpcServer {
 
   /** Compares hashes, so that the time does not depend on the token or its length. */
   #isToken(text: string): boolean {
-    return this.#tokenHash === undefined || timingSafeEqual(hashOf(text), this.#tokenHash);
+    return this.#token === undefined || isSameToken(text, this.#token);
   }
 
   #watchIdle(): void {
@@ -116,8 +116,4 @@ export class RpcServer {
       this.#watchIdle();
     });
   }
-}
-
-function hashOf(token: string): Uint8Array {
-  return createHash('sha256').update(token).digest();
 }

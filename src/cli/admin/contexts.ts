@@ -7,6 +7,7 @@ import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { CachectlError } from '../../model/errors.ts';
 import { suggest } from '../../model/suggest.ts';
+import { isObject } from '../../base/runtime/json.ts';
 
 export interface Context {
   /** `host:port`, comma-separated. */
@@ -96,10 +97,6 @@ function damaged(path: string, cause: unknown): CachectlError {
   return new CachectlError('ERR_CACHECTL_CONFIG_FILE', `${path}: ${reason}`, {
     hint: 'Correct the file, or remove it and add your contexts again.',
   });
-}
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 export function noContext(name: string, known: Contexts['contexts']): CachectlError {

@@ -7,6 +7,7 @@ import { request } from 'node:https';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { CachectlError } from '../../model/errors.ts';
+import { parseJson } from '../../base/runtime/json.ts';
 
 const TIMEOUT_MS = 5000;
 const BODY_BYTES_MAX = 16 * 1024 * 1024;
@@ -57,7 +58,7 @@ export async function firstToGo(set: string, directory: string): Promise<number>
       hint: `The pod's service account needs permission to get the StatefulSet ${set}.`,
     });
   }
-  const found = answerSchema.safeParse(parsed(text));
+  const found = answerSchema.safeParse(parseJson(text));
   if (!found.success) {
     throw new CachectlError('ERR_CACHECTL_FAILED', `the response for ${path} is not a StatefulSet`);
   }
@@ -77,14 +78,6 @@ function readAccount(path: string): string {
         hint: 'Set serviceAccountName, and leave automountServiceAccountToken enabled.',
       },
     );
-  }
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
   }
 }
 

@@ -6,13 +6,16 @@ import { z } from 'zod';
 import { CachectlError } from '../../model/index.ts';
 import { isMoveOver } from '../../model/move-phase.ts';
 import type { CallHandler } from '../peer.ts';
-import type { OperationInput, OperationName, OperationOutput } from './schemas.ts';
+import type { OperationName } from './schemas.ts';
 import type { AdminService } from './service.ts';
+import { nodeViewSchema, moveViewSchema } from './views.ts';
 
 /** Like all methods `node.*` outside the admin API, it needs the role `join`. */
 export const DEPART_METHOD = 'node.depart';
 
 const inputSchema = z.object({ nodes: z.array(z.string()).max(1000) });
+const nodesSchema = z.object({ nodes: z.array(nodeViewSchema) });
+const movesSchema = z.object({ moves: z.array(moveViewSchema) });
 
 export const departureSchema = z.object({
   nodes: z.array(
@@ -33,25 +36,17 @@ export type Departure = z.infer<typeof departureSchema>;
 export function departCall(service: Pick<AdminService, 'call'>): CallHandler {
   return (body, answer, session) => {
     const caller = { name: `rpc ${session?.remote.host}` };
-    const call = <Name extends OperationName>(
-      name: Name,
-      input: OperationInput<Name>,
-      next: (output: OperationOutput<Name>) => void,
-    ): void =>
+    const call = (name: OperationName, input: object, next: (output: unknown) => void): void =>
       service.call(caller, name, input, (outcome) =>
-        // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the output of that operation
-        outcome.ok ? next(outcome.body as OperationOutput<Name>) : answer(outcome),
+        outcome.ok ? next(outcome.body) : answer(outcome),
       );
     const drain = ([node, ...others]: readonly string[]): void => {
       if (node !== undefined) call('node.drain', { node, isLeaving: true }, () => drain(others));
       else call('node.list', {}, (nodes) => call('move.list', {}, (moves) => report(nodes, moves)));
     };
-    const report = (
-      listed: OperationOutput<'node.list'>,
-      moved: OperationOutput<'move.list'>,
-    ): void => {
-      const moves = moved.moves.filter((move) => !isMoveOver(move));
-      const nodes = listed.nodes.map((node) => ({
+    const report = (listed: unknown, moved: unknown): void => {
+      const moves = movesSchema.parse(moved).moves.filter((move) => !isMoveOver(move));
+      const nodes = nodesSchema.parse(listed).nodes.map((node) => ({
         id: node.id,
         name: node.name,
         isStopped: node.isStopped === true,

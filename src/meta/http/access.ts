@@ -8,12 +8,12 @@
  * Without a cluster token only this machine is served, and no cross-origin request: a browser on
  * the operator's machine would send one for any site.
  */
-import { createHash, timingSafeEqual } from 'node:crypto';
 import type { FastifyRequest } from 'fastify';
 import { CachectlError, isLoopback, LoginAttempts, type AdminToken } from '../../model/index.ts';
 import { OPERATIONS } from '../admin/index.ts';
 import type { MetaPeer } from '../peer.ts';
 import { isOfConsole } from './console.ts';
+import { isSameToken } from '../../base/rpc/index.ts';
 
 export type TokenSource = Pick<MetaPeer, 'runtime' | 'tokens'>;
 
@@ -77,8 +77,7 @@ export class HttpAccess {
       return holder === undefined ? refusalWithoutToken(request) : undefined;
     }
     if (given === undefined) return tokenError('this cluster requires a token');
-    const isValid =
-      holder !== undefined || timingSafeEqual(hashOf(given), hashOf(this.#clusterToken));
+    const isValid = holder !== undefined || isSameToken(given, this.#clusterToken);
     await new Promise<void>((resolve) => {
       this.#logins.tried(request.ip, holder?.id ?? '', isValid, resolve);
     });
@@ -104,10 +103,6 @@ function refusalWithoutToken({ headers }: FastifyRequest): CachectlError | undef
 function tokenIn({ headers }: FastifyRequest): string | undefined {
   const [scheme, given] = (headers.authorization ?? '').split(' ');
   return scheme?.toLowerCase() === 'bearer' ? given : undefined;
-}
-
-function hashOf(token: string): Uint8Array {
-  return createHash('sha256').update(token).digest();
 }
 
 function hostOf(text: string): string {

@@ -16,6 +16,7 @@ import { serveConsole } from './console.ts';
 import { serveKeys, type KeyBrowser } from './key-routes.ts';
 import { takeJsonBodies } from './request-bodies.ts';
 import { headOfChanges, streamChanges } from './watch-stream.ts';
+import { isObject } from '../../base/runtime/json.ts';
 
 /** Request body limit. A config document with a thousand settings takes a tenth of it. */
 const BODY_BYTES_MAX = 1024 * 1024;
@@ -265,8 +266,4 @@ async function answerError(
   if (status === 401) void reply.header('www-authenticate', 'Bearer');
   const shown = { code, message, hint, ...(details === undefined ? {} : { details }) };
   return reply.code(status).send({ error: shown });
-}
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

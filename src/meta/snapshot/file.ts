@@ -6,6 +6,7 @@ import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import { revisionSchema } from '../../model/index.ts';
 import type { Entry } from '../store/index.ts';
+import { parseJson } from '../../base/runtime/json.ts';
 
 const FORMAT = 'cachectl metadata snapshot';
 const VERSION = 1;
@@ -75,14 +76,6 @@ function headFault(head: unknown): string {
   return version === VERSION
     ? 'its first line is damaged'
     : `it has version ${JSON.stringify(version)}, and this release supports version ${VERSION}`;
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
 
 function sha256(text: string): string {

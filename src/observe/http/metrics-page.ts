@@ -4,12 +4,12 @@
  * It is rendered in short steps, between which the process serves clients. Concurrent scrapes share
  * one page, which is rendered at most once a second.
  */
-import { createHash, timingSafeEqual } from 'node:crypto';
 import { setImmediate as otherWork } from 'node:timers/promises';
 import { collectDefaultMetrics, Registry } from '@prometheus-io/client';
 import type { Metric, MetricSteps } from '../../model/index.ts';
 import { measureLoopLag } from './loop-lag.ts';
 import { MetricsText, type TextMetric, type TextSample } from './metrics-text.ts';
+import { isSameToken } from '../../base/rpc/index.ts';
 
 /** The response to a scrape. */
 export interface Page {
@@ -92,7 +92,7 @@ export class MetricsPage {
   admits(authorization: string | undefined): boolean {
     const [scheme, given] = (authorization ?? '').split(' ');
     if (this.#token === undefined || scheme.toLowerCase() !== 'bearer') return false;
-    return given !== undefined && timingSafeEqual(hashOf(given), hashOf(this.#token));
+    return given !== undefined && isSameToken(given, this.#token);
   }
 
   /** @param accept the request's `Accept` header */
@@ -152,8 +152,4 @@ function ofLibrary({ name, type, help, values }: LibraryMetric): TextMetric {
   }));
   // `promtool check metrics` rejects names that end with their type.
   return { name: name.replace(new RegExp(`_${type}$`), ''), type, help, samples };
-}
-
-function hashOf(token: string): Uint8Array {
-  return createHash('sha256').update(token).digest();
 }

@@ -4,22 +4,16 @@
  */
 import { availableParallelism } from 'node:os';
 import { CachectlError, SLOT_COUNT, slotOfKey } from '../../model/index.ts';
-import { Fleet } from './fleet.ts';
+import { Fleet, type FleetPlan } from './fleet.ts';
 import type { Target } from './lane.ts';
 import { readCpuTime } from './process-cpu.ts';
 import { type ServerFacts, askForFacts } from './server-facts.ts';
 import { median } from './statistics.ts';
 import { type Tally, addSerial, createTally } from './tally.ts';
-import { KEY_PREFIX, keyBytesMin, type Workload } from './workload.ts';
+import { KEY_PREFIX, keyBytesMin } from './workload.ts';
 
-export interface BenchPlan {
-  /** One, or two to compare. */
-  readonly targets: readonly Target[];
-  readonly workload: Workload;
-  readonly connections: number;
-  readonly pipeline: number;
-  readonly threads: number;
-  readonly stallMs: number;
+/** `targets` has one server, or two to compare. */
+export interface BenchPlan extends FleetPlan {
   readonly isFilledFirst: boolean;
   readonly warmUpMs: number;
   readonly rounds: number;

@@ -9,9 +9,10 @@ import {
   type MetricRow,
   type MetricSample,
   type MetricSteps,
+  metricRow,
+  tlsMetrics,
 } from '../../../model/index.ts';
 import type { MemoryReport } from '../../../engine/index.ts';
-import type { TlsFacts } from '../../../base/runtime/index.ts';
 import type { FamilyCounts } from '../../tenants/tenant-state.ts';
 import type { Command } from '../../exec/command.ts';
 import { COMMAND_GROUPS } from '../../exec/groups.ts';
@@ -52,18 +53,9 @@ interface ShardView {
 type Row = MetricRow<NodeView>;
 type Read = Row['read'];
 
-const row =
-  (type: Row['type']) =>
-  (name: string, help: string, read: Read, labels: readonly string[] = []): Row => ({
-    name: `cachectl_${name}`,
-    type,
-    help,
-    labels,
-    read,
-  });
-const counter = row('counter');
-const gauge = row('gauge');
-const histogram = row('histogram');
+const counter = metricRow<NodeView>('counter');
+const gauge = metricRow<NodeView>('gauge');
+const histogram = metricRow<NodeView>('histogram');
 
 const ofFamilies =
   (name: keyof FamilyCounts): Read =>
@@ -97,20 +89,8 @@ const BY_FAMILY = ['tenant', 'family'];
 const BY_COMMAND = ['command', 'family'];
 const BY_SHARD = ['shard', 'role'];
 
-const endOf = (tls: TlsFacts | undefined): number | undefined =>
-  tls?.certificateEndsMs === undefined ? undefined : tls.certificateEndsMs / 1000;
-
 export const NODE_METRICS: readonly Row[] = [
-  gauge(
-    'certificate_end_seconds',
-    'Earliest expiry of the certificates that the process depends on, in Unix seconds.',
-    ({ node }) => endOf(node.runtime.network.tls),
-  ),
-  counter(
-    'plain_members_total',
-    'Plaintext connections to other cluster members, if the process has certificates.',
-    ({ node }) => node.runtime.network.tls?.plainMembers,
-  ),
+  ...tlsMetrics<NodeView>(({ node }) => node.runtime.network.tls),
   gauge(
     'warm_restart_keys',
     'Saved keys that were loaded or dropped at the start. Only with --warm-restart.',
