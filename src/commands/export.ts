@@ -1,4 +1,4 @@
-import { Args, Flags, type Interfaces } from '@oclif/core';
+import { Flags, type Interfaces } from '@oclif/core';
 import { CachectlError } from '../model/errors.ts';
 import { RdbFileWriter } from '../base/rdb/index.ts';
 import { clock } from '../base/runtime/node/clock.ts';
@@ -27,6 +27,7 @@ import {
   type Route,
 } from '../cli/transfer/transfer-command.ts';
 import { copyReport, sumOfKeys } from '../cli/transfer/transfer-report.ts';
+import { textArgument } from '../cli/input/arguments.ts';
 
 type ExportFlags = Interfaces.InferredFlags<typeof Export.flags>;
 
@@ -47,12 +48,9 @@ export default class Export extends TransferCommand {
     "<%= config.bin %> export redis://old:6379 --live --tenant shop --match 'shop:*' --map-db 0=3",
   ];
   static override args = {
-    target: Args.string({
-      description:
-        'RDB file, or redis://[USER[:PASSWORD]@]HOST[:PORT][/DATABASE] of a server, a Sentinel or any node of a cluster. Use rediss:// for TLS.',
-      required: true,
-      ignoreStdin: true,
-    }),
+    target: textArgument(
+      'RDB file, or redis://[USER[:PASSWORD]@]HOST[:PORT][/DATABASE] of a server, a Sentinel or any node of a cluster. Use rediss:// for TLS.',
+    ),
   };
   static override flags = {
     format: Flags.option({

@@ -1,4 +1,4 @@
-import { Args, Flags, type Interfaces } from '@oclif/core';
+import { Flags, type Interfaces } from '@oclif/core';
 import { CachectlError } from '../model/errors.ts';
 import { clientRuntime } from '../base/runtime/node/client.ts';
 import { processor } from '../base/runtime/node/clock.ts';
@@ -22,6 +22,7 @@ import { Plan } from '../cli/transfer/selection-flags.ts';
 import { TenantAccess } from '../cli/transfer/tenant-access.ts';
 import { TransferCommand, transferFlags, type Route } from '../cli/transfer/transfer-command.ts';
 import { checkReport, sumOfKeys } from '../cli/transfer/transfer-report.ts';
+import { textArgument } from '../cli/input/arguments.ts';
 
 const runtime: LocalRuntime = {
   ...clientRuntime,
@@ -51,12 +52,9 @@ export default class Import extends TransferCommand {
     '<%= config.bin %> import shop.tar --all-namespaces --tenant shop',
   ];
   static override args = {
-    source: Args.string({
-      description:
-        'RDB file, AOF or AOF directory, backup of a tenant, or redis://[USER[:PASSWORD]@]HOST[:PORT][/DATABASE] of a server, a Sentinel or any node of a cluster. Use rediss:// for TLS.',
-      required: true,
-      ignoreStdin: true,
-    }),
+    source: textArgument(
+      'RDB file, AOF or AOF directory, backup of a tenant, or redis://[USER[:PASSWORD]@]HOST[:PORT][/DATABASE] of a server, a Sentinel or any node of a cluster. Use rediss:// for TLS.',
+    ),
   };
   static override flags = {
     check: Flags.boolean({

@@ -1,4 +1,3 @@
-import { Args } from '@oclif/core';
 import { CachectlError, EXIT } from '../model/errors.ts';
 import { placeOfKey } from '../meta/admin/key-text.ts';
 import { AdminCommand, adminFlags, timeoutOf } from '../cli/admin/admin-command.ts';
@@ -8,6 +7,7 @@ import { askForKey, type Answer } from '../cli/diagnostics/key-facts.ts';
 import { describeKey, reasonsWhy, type KeyLocation } from '../cli/diagnostics/key-report.ts';
 import { pause } from '../cli/output/pause.ts';
 import { flagsOf } from '../cli/input/settings.ts';
+import { textArgument } from '../cli/input/arguments.ts';
 
 /** The leader may learn of a new primary slightly later than the nodes do. */
 const TRIES = 5;
@@ -31,9 +31,7 @@ export default class Why extends AdminCommand {
     '<%= config.bin %> why cart:7 --tenant shop',
     '<%= config.bin %> why session:42 --json',
   ];
-  static override args = {
-    key: Args.string({ description: 'Key, in UTF-8.', required: true, ignoreStdin: true }),
-  };
+  static override args = { key: textArgument('Key, in UTF-8.') };
   static override flags = {
     ...flagsOf({ tenant: clientSettings.tenant, secret: clientSettings.secret }),
     ...adminFlags,

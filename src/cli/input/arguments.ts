@@ -1,7 +1,13 @@
-/** Numeric positional arguments. */
+/** Positional arguments. Without `ignoreStdin`, oclif would read a missing one from standard input. */
 import { Args } from '@oclif/core';
 import { asShardId, type ShardId } from '../../model/ids.ts';
 import { badValue, count, duration, type Range } from './kinds.ts';
+
+export const textArgument = (description: string) =>
+  Args.string({ description, required: true, ignoreStdin: true });
+
+export const optionalArgument = (description: string) =>
+  Args.string({ description, ignoreStdin: true });
 
 function numberOf(place: string, text: string, max: number): number {
   const kind = count({ min: 0, max });

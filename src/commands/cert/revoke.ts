@@ -1,15 +1,14 @@
-import { Args, Flags } from '@oclif/core';
+import { Flags } from '@oclif/core';
 import { BaseCommand, outputFlags } from '../../cli/base-command.ts';
 import { writtenReport } from '../../cli/tls/certificate-flags.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class CertRevoke extends BaseCommand {
   static override summary = "Revoke a certificate by adding it to the CA's revocation list (CRL).";
   static override description =
     'Processes that have the list as --tls-crl then reject the certificate.';
   static override examples = ['<%= config.bin %> cert revoke certs/billing.crt --dir certs'];
-  static override args = {
-    file: Args.string({ description: 'Certificate file.', required: true, ignoreStdin: true }),
-  };
+  static override args = { file: textArgument('Certificate file.') };
   static override flags = {
     dir: Flags.string({ summary: 'Directory of the CA.', default: 'certs' }),
     ...outputFlags,

@@ -1,4 +1,4 @@
-import { Args, Flags } from '@oclif/core';
+import { Flags } from '@oclif/core';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { guardOf, revisionFlag } from '../../cli/admin/guard.ts';
 import {
@@ -7,6 +7,7 @@ import {
   rolloutFlags,
   rolloutTermsOf,
 } from '../../cli/admin/config-input.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class ConfigApply extends AdminCommand {
   static override summary = 'Replace the settings of a config document with a YAML file.';
@@ -18,9 +19,7 @@ export default class ConfigApply extends AdminCommand {
     '<%= config.bin %> config get limits > limits.yaml',
     '<%= config.bin %> config apply limits -f limits.yaml',
   ];
-  static override args = {
-    name: Args.string({ description: 'Name of the document.', required: true, ignoreStdin: true }),
-  };
+  static override args = { name: textArgument('Name of the document.') };
   static override flags = {
     file: Flags.string({
       char: 'f',

@@ -1,7 +1,7 @@
-import { Args } from '@oclif/core';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { confirmOrRefuse, yesFlag } from '../../cli/input/confirm.ts';
 import { guardOf, revisionFlag } from '../../cli/admin/guard.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class ConfigDelete extends AdminCommand {
   static override summary = 'Delete a config document.';
@@ -9,9 +9,7 @@ export default class ConfigDelete extends AdminCommand {
     'All nodes immediately revert to the settings they were started with. To revert in waves, ' +
     'unset the settings with config set first.';
   static override examples = ['<%= config.bin %> config delete limits --yes'];
-  static override args = {
-    name: Args.string({ description: 'Name of the document.', required: true, ignoreStdin: true }),
-  };
+  static override args = { name: textArgument('Name of the document.') };
   static override flags = { 'if-revision': revisionFlag, yes: yesFlag, ...adminFlags };
 
   async run(): Promise<void> {

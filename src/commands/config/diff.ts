@@ -1,7 +1,7 @@
-import { Args } from '@oclif/core';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { describeChanges } from '../../cli/admin/admin-views.ts';
 import { countFlag } from '../../cli/input/flags.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class ConfigDiff extends AdminCommand {
   static override summary = 'Show what changed between two versions of a config document.';
@@ -9,9 +9,7 @@ export default class ConfigDiff extends AdminCommand {
     '<%= config.bin %> config diff limits',
     '<%= config.bin %> config diff limits --from 2 --to 5',
   ];
-  static override args = {
-    name: Args.string({ description: 'Name of the document.', required: true, ignoreStdin: true }),
-  };
+  static override args = { name: textArgument('Name of the document.') };
   static override flags = {
     from: countFlag({ min: 0 })({
       summary: 'Older version. Default: the one before --to.',

@@ -1,6 +1,6 @@
-import { Args } from '@oclif/core';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { versionFlag } from '../../cli/input/flags.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class ConfigGet extends AdminCommand {
   static override summary = 'Show the settings of a config document, as YAML for config apply.';
@@ -9,9 +9,7 @@ export default class ConfigGet extends AdminCommand {
     '<%= config.bin %> config get limits --version 3',
     '<%= config.bin %> config get limits --json',
   ];
-  static override args = {
-    name: Args.string({ description: 'Name of the document.', required: true, ignoreStdin: true }),
-  };
+  static override args = { name: textArgument('Name of the document.') };
   static override flags = { version: versionFlag, ...adminFlags };
 
   async run(): Promise<void> {

@@ -9,6 +9,7 @@ import {
   rolloutFlags,
   rolloutTermsOf,
 } from '../../cli/admin/config-input.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class ConfigSet extends AdminCommand {
   static override summary = 'Change settings of running nodes, in waves.';
@@ -22,7 +23,7 @@ export default class ConfigSet extends AdminCommand {
     '<%= config.bin %> config set limits --unset idle-timeout',
   ];
   static override args = {
-    name: Args.string({ description: 'Name of the document.', required: true, ignoreStdin: true }),
+    name: textArgument('Name of the document.'),
     settings: Args.string({
       description: 'Settings, as NAME=VALUE.',
       ignoreStdin: true,

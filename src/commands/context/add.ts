@@ -1,11 +1,12 @@
 import { resolve } from 'node:path';
-import { Args, Flags } from '@oclif/core';
+import { Flags } from '@oclif/core';
 import { CachectlError } from '../../model/errors.ts';
 import { BaseCommand, outputFlags } from '../../cli/base-command.ts';
 import { contextName } from '../../cli/admin/cluster-target.ts';
 import { contextReport } from '../../cli/admin/context-report.ts';
 import { readContexts, writeContexts } from '../../cli/admin/contexts.ts';
 import { addresses, badValue, filePath } from '../../cli/input/kinds.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class ContextAdd extends BaseCommand {
   static override summary =
@@ -16,9 +17,7 @@ export default class ContextAdd extends BaseCommand {
     '<%= config.bin %> context add prod --meta 10.0.0.1:7500,10.0.0.2:7500,10.0.0.3:7500',
     'CACHECTL_ADMIN_TOKEN=… <%= config.bin %> context add prod --meta m1:7500 --save-token',
   ];
-  static override args = {
-    name: Args.string({ description: 'Name of the context.', required: true, ignoreStdin: true }),
-  };
+  static override args = { name: textArgument('Name of the context.') };
   static override flags = {
     meta: Flags.string({
       summary: 'Meta peers of the cluster.',

@@ -1,14 +1,12 @@
-import { Args } from '@oclif/core';
 import { BaseCommand, outputFlags } from '../../cli/base-command.ts';
 import { contextReport } from '../../cli/admin/context-report.ts';
 import { noContext, readContexts, writeContexts } from '../../cli/admin/contexts.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class ContextUse extends BaseCommand {
   static override summary = 'Set the current context.';
   static override examples = ['<%= config.bin %> context use prod'];
-  static override args = {
-    name: Args.string({ description: 'Name of the context.', required: true, ignoreStdin: true }),
-  };
+  static override args = { name: textArgument('Name of the context.') };
   static override flags = outputFlags;
 
   async run(): Promise<void> {

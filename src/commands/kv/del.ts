@@ -1,15 +1,13 @@
-import { Args } from '@oclif/core';
 import { BaseCommand, outputFlags } from '../../cli/base-command.ts';
 import { callFlags, noKey, readCallSettings, withCache } from '../../cli/data/data-client.ts';
 import { flagsOf } from '../../cli/input/settings.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class KvDel extends BaseCommand {
   static override summary = 'Delete a key.';
   static override description = 'Exits with 3 if the key does not exist.';
   static override examples = ['<%= config.bin %> kv del greeting'];
-  static override args = {
-    key: Args.string({ description: 'Key, in UTF-8.', required: true, ignoreStdin: true }),
-  };
+  static override args = { key: textArgument('Key, in UTF-8.') };
   static override flags = { ...flagsOf(callFlags), ...outputFlags };
 
   async run(): Promise<void> {

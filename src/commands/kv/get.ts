@@ -1,8 +1,8 @@
-import { Args } from '@oclif/core';
 import { BaseCommand, outputFlags } from '../../cli/base-command.ts';
 import { callFlags, noKey, readCallSettings, withCache } from '../../cli/data/data-client.ts';
 import { flagsOf } from '../../cli/input/settings.ts';
 import { writeOutput } from '../../cli/output/standard-output.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class KvGet extends BaseCommand {
   static override summary = 'Print the value of a key.';
@@ -14,9 +14,7 @@ export default class KvGet extends BaseCommand {
     '<%= config.bin %> kv get photo > photo.jpg',
     '<%= config.bin %> kv get greeting --json',
   ];
-  static override args = {
-    key: Args.string({ description: 'Key, in UTF-8.', required: true, ignoreStdin: true }),
-  };
+  static override args = { key: textArgument('Key, in UTF-8.') };
   static override flags = { ...flagsOf(callFlags), ...outputFlags };
 
   async run(): Promise<void> {

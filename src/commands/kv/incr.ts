@@ -1,8 +1,8 @@
-import { Args } from '@oclif/core';
 import { BaseCommand, outputFlags } from '../../cli/base-command.ts';
 import { callFlags, readCallSettings, withCache } from '../../cli/data/data-client.ts';
 import { countFlag } from '../../cli/input/flags.ts';
 import { flagsOf } from '../../cli/input/settings.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class KvIncr extends BaseCommand {
   static override summary = 'Increment the integer in a key, and print the result.';
@@ -11,9 +11,7 @@ export default class KvIncr extends BaseCommand {
     '<%= config.bin %> kv incr visits',
     '<%= config.bin %> kv incr stock --by=-3',
   ];
-  static override args = {
-    key: Args.string({ description: 'Key, in UTF-8.', required: true, ignoreStdin: true }),
-  };
+  static override args = { key: textArgument('Key, in UTF-8.') };
   static override flags = {
     by: countFlag({ min: Number.MIN_SAFE_INTEGER, max: Number.MAX_SAFE_INTEGER })({
       summary: 'Number to add. --by=-1 subtracts one.',

@@ -1,11 +1,12 @@
 import { buffer } from 'node:stream/consumers';
-import { Args, Flags } from '@oclif/core';
+import { Flags } from '@oclif/core';
 import { CachectlError } from '../../model/errors.ts';
 import type { SetOptions } from '../../sdk/index.ts';
 import { BaseCommand, outputFlags } from '../../cli/base-command.ts';
 import { callFlags, noKey, readCallSettings, withCache } from '../../cli/data/data-client.ts';
 import { durationFlag } from '../../cli/input/flags.ts';
 import { flagsOf } from '../../cli/input/settings.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class KvSet extends BaseCommand {
   static override summary = 'Set a key to a value.';
@@ -18,12 +19,8 @@ export default class KvSet extends BaseCommand {
     '<%= config.bin %> kv set lock me --nx --ttl 30s',
   ];
   static override args = {
-    key: Args.string({ description: 'Key, in UTF-8.', required: true, ignoreStdin: true }),
-    value: Args.string({
-      description: 'Value, in UTF-8, or - to read raw bytes from standard input.',
-      required: true,
-      ignoreStdin: true,
-    }),
+    key: textArgument('Key, in UTF-8.'),
+    value: textArgument('Value, in UTF-8, or - to read raw bytes from standard input.'),
   };
   static override flags = {
     ttl: durationFlag({ min: 1 })({ summary: 'TTL of the key. Default: no expiry.' }),

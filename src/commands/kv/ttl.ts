@@ -1,8 +1,8 @@
-import { Args } from '@oclif/core';
 import { formatDuration } from '../../model/quantities.ts';
 import { BaseCommand, outputFlags } from '../../cli/base-command.ts';
 import { callFlags, noKey, readCallSettings, withCache } from '../../cli/data/data-client.ts';
 import { flagsOf } from '../../cli/input/settings.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class KvTtl extends BaseCommand {
   static override summary = 'Print the time until a key expires.';
@@ -10,9 +10,7 @@ export default class KvTtl extends BaseCommand {
     "Prints a duration such as 599s or 1250ms, or 'never' (null in JSON) for a key that does " +
     'not expire. Exits with 3 if the key does not exist.';
   static override examples = ['<%= config.bin %> kv ttl session:42'];
-  static override args = {
-    key: Args.string({ description: 'Key, in UTF-8.', required: true, ignoreStdin: true }),
-  };
+  static override args = { key: textArgument('Key, in UTF-8.') };
   static override flags = { ...flagsOf(callFlags), ...outputFlags };
 
   async run(): Promise<void> {

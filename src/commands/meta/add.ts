@@ -1,17 +1,13 @@
-import { Args } from '@oclif/core';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { peerReport } from '../../cli/admin/admin-views.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class MetaAdd extends AdminCommand {
   static override summary = 'Add a meta peer that was started without --peers.';
   static override examples = ['<%= config.bin %> meta add m4 127.0.0.1:7503'];
   static override args = {
-    name: Args.string({ description: 'Name of the peer.', required: true, ignoreStdin: true }),
-    address: Args.string({
-      description: 'Address of the peer, host:port.',
-      required: true,
-      ignoreStdin: true,
-    }),
+    name: textArgument('Name of the peer.'),
+    address: textArgument('Address of the peer, host:port.'),
   };
   static override flags = { ...adminFlags };
 

@@ -1,15 +1,13 @@
-import { Args } from '@oclif/core';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { peerReport } from '../../cli/admin/admin-views.ts';
 import { settledPeers } from '../../cli/admin/settled-peers.ts';
 import { confirmOrRefuse, yesFlag } from '../../cli/input/confirm.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class MetaRemove extends AdminCommand {
   static override summary = 'Remove a meta peer from the group.';
   static override examples = ['<%= config.bin %> meta remove m3'];
-  static override args = {
-    name: Args.string({ description: 'Name of the peer.', required: true, ignoreStdin: true }),
-  };
+  static override args = { name: textArgument('Name of the peer.') };
   static override flags = { yes: yesFlag, ...adminFlags };
 
   async run(): Promise<void> {

@@ -1,7 +1,7 @@
-import { Args } from '@oclif/core';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { peerReport } from '../../cli/admin/admin-views.ts';
 import { leaderOf, settledPeers } from '../../cli/admin/settled-peers.ts';
+import { optionalArgument } from '../../cli/input/arguments.ts';
 
 export default class MetaTransferLeader extends AdminCommand {
   static override summary = 'Transfer leadership to another meta peer.';
@@ -10,11 +10,7 @@ export default class MetaTransferLeader extends AdminCommand {
     '<%= config.bin %> meta transfer-leader m2',
   ];
   static override args = {
-    to: Args.string({
-      description: 'Name of the new leader. Default: the peer with the most complete log.',
-      required: false,
-      ignoreStdin: true,
-    }),
+    to: optionalArgument('Name of the new leader. Default: the peer with the most complete log.'),
   };
   static override flags = { ...adminFlags };
 

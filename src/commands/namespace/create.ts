@@ -1,7 +1,8 @@
-import { Args, Flags } from '@oclif/core';
+import { Flags } from '@oclif/core';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { namespaceReport } from '../../cli/admin/admin-views.ts';
 import { sizeFlag } from '../../cli/input/flags.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class NamespaceCreate extends AdminCommand {
   static override summary = 'Create a namespace: a key space of a tenant.';
@@ -11,8 +12,8 @@ export default class NamespaceCreate extends AdminCommand {
     '<%= config.bin %> namespace create shop jobs --one-shard',
   ];
   static override args = {
-    tenant: Args.string({ description: 'Name of the tenant.', required: true, ignoreStdin: true }),
-    name: Args.string({ description: 'Name of the namespace.', required: true, ignoreStdin: true }),
+    tenant: textArgument('Name of the tenant.'),
+    name: textArgument('Name of the namespace.'),
   };
   static override flags = {
     'max-memory': sizeFlag({ min: 1024 ** 2 })({

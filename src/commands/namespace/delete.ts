@@ -1,14 +1,14 @@
-import { Args } from '@oclif/core';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { guardOf, revisionFlag } from '../../cli/admin/guard.ts';
 import { confirmOrRefuse, yesFlag } from '../../cli/input/confirm.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class NamespaceDelete extends AdminCommand {
   static override summary = 'Delete a namespace and all its keys.';
   static override examples = ['<%= config.bin %> namespace delete shop carts --yes'];
   static override args = {
-    tenant: Args.string({ description: 'Name of the tenant.', required: true, ignoreStdin: true }),
-    name: Args.string({ description: 'Name of the namespace.', required: true, ignoreStdin: true }),
+    tenant: textArgument('Name of the tenant.'),
+    name: textArgument('Name of the namespace.'),
   };
   static override flags = { 'if-revision': revisionFlag, yes: yesFlag, ...adminFlags };
 

@@ -1,13 +1,11 @@
-import { Args } from '@oclif/core';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { namespaceReport } from '../../cli/admin/admin-views.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class NamespaceList extends AdminCommand {
   static override summary = 'List the namespaces of a tenant.';
   static override examples = ['<%= config.bin %> namespace list shop'];
-  static override args = {
-    tenant: Args.string({ description: 'Name of the tenant.', required: true, ignoreStdin: true }),
-  };
+  static override args = { tenant: textArgument('Name of the tenant.') };
   static override flags = { ...adminFlags };
 
   async run(): Promise<void> {

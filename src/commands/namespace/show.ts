@@ -1,13 +1,13 @@
-import { Args } from '@oclif/core';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { namespaceReport } from '../../cli/admin/admin-views.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class NamespaceShow extends AdminCommand {
   static override summary = 'Show a namespace.';
   static override examples = ['<%= config.bin %> namespace show shop carts'];
   static override args = {
-    tenant: Args.string({ description: 'Name of the tenant.', required: true, ignoreStdin: true }),
-    name: Args.string({ description: 'Name of the namespace.', required: true, ignoreStdin: true }),
+    tenant: textArgument('Name of the tenant.'),
+    name: textArgument('Name of the namespace.'),
   };
   static override flags = { ...adminFlags };
 

@@ -1,9 +1,9 @@
-import { Args } from '@oclif/core';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { namespaceReport } from '../../cli/admin/admin-views.ts';
 import { guardOf, revisionFlag } from '../../cli/admin/guard.ts';
 import { limitFlag } from '../../cli/input/flags.ts';
 import { size } from '../../cli/input/kinds.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class NamespaceUpdate extends AdminCommand {
   static override summary = 'Change the memory quota of a namespace. The value none removes it.';
@@ -12,8 +12,8 @@ export default class NamespaceUpdate extends AdminCommand {
     '<%= config.bin %> namespace update shop carts --max-memory none',
   ];
   static override args = {
-    tenant: Args.string({ description: 'Name of the tenant.', required: true, ignoreStdin: true }),
-    name: Args.string({ description: 'Name of the namespace.', required: true, ignoreStdin: true }),
+    tenant: textArgument('Name of the tenant.'),
+    name: textArgument('Name of the namespace.'),
   };
   static override flags = {
     'max-memory': limitFlag(size({ min: 1024 ** 2 }))({

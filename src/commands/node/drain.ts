@@ -1,10 +1,11 @@
-import { Args, Flags } from '@oclif/core';
+import { Flags } from '@oclif/core';
 import type { NodeView } from '../../meta/admin/index.ts';
 import { adminFlags } from '../../cli/admin/admin-command.ts';
 import { nodeReport, planReport } from '../../cli/admin/admin-views.ts';
 import { DrainCommand } from '../../cli/admin/drain-command.ts';
 import { guardOf, revisionFlag } from '../../cli/admin/guard.ts';
 import { waitFlag } from '../../cli/admin/wait-for-moves.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class NodeDrain extends DrainCommand {
   static override summary = 'Move the shards of a node to other nodes without losing data.';
@@ -17,13 +18,7 @@ export default class NodeDrain extends DrainCommand {
     '<%= config.bin %> node drain n1 --wait',
     '<%= config.bin %> node drain n1 --dry-run',
   ];
-  static override args = {
-    node: Args.string({
-      description: 'Name or id of the node.',
-      required: true,
-      ignoreStdin: true,
-    }),
-  };
+  static override args = { node: textArgument('Name or id of the node.') };
   static override flags = {
     'dry-run': Flags.boolean({
       summary: 'Only show where the shards would move.',

@@ -1,4 +1,4 @@
-import { Args, Flags } from '@oclif/core';
+import { Flags } from '@oclif/core';
 import { CachectlError } from '../../model/errors.ts';
 import { AdminClient } from '../../cli/admin/admin-client.ts';
 import { adminFlags, timeoutOf } from '../../cli/admin/admin-command.ts';
@@ -9,6 +9,7 @@ import { word } from '../../cli/input/kinds.ts';
 import { readSettings, setting } from '../../cli/input/settings.ts';
 import { firstToGo, podOf } from '../../cli/admin/stateful-set.ts';
 import { nodesNamed, wholeName } from '../../cli/processes/whole-name.ts';
+import { optionalArgument } from '../../cli/input/arguments.ts';
 
 const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
 /** Less than the one-hour termination grace period in deploy/kubernetes. */
@@ -23,10 +24,7 @@ export default class NodeLeave extends DrainCommand {
     "stops. Without an admin token, it uses the node's CACHECTL_META_TOKEN.";
   static override examples = ['<%= config.bin %> node leave cachectl-node-3'];
   static override args = {
-    node: Args.string({
-      description: 'Name of the node and its pod. Default: CACHECTL_NAME.',
-      ignoreStdin: true,
-    }),
+    node: optionalArgument('Name of the node and its pod. Default: CACHECTL_NAME.'),
   };
   static override flags = {
     account: Flags.string({

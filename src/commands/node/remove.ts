@@ -1,9 +1,10 @@
-import { Args, Flags } from '@oclif/core';
+import { Flags } from '@oclif/core';
 import type { OperationOutput } from '../../meta/admin/index.ts';
 import { adminFlags } from '../../cli/admin/admin-command.ts';
 import { guardOf, revisionFlag } from '../../cli/admin/guard.ts';
 import { confirmOrRefuse, yesFlag } from '../../cli/input/confirm.ts';
 import { DrainCommand } from '../../cli/admin/drain-command.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class NodeRemove extends DrainCommand {
   static override summary = 'Remove a node that is stopped and holds no shards.';
@@ -15,13 +16,7 @@ export default class NodeRemove extends DrainCommand {
     '<%= config.bin %> node remove n1 --yes',
     '<%= config.bin %> node remove n1 --force --yes',
   ];
-  static override args = {
-    node: Args.string({
-      description: 'Name or id of the node.',
-      required: true,
-      ignoreStdin: true,
-    }),
-  };
+  static override args = { node: textArgument('Name or id of the node.') };
   static override flags = {
     force: Flags.boolean({
       summary: 'Reassign its shards to other nodes, even if data is lost.',

@@ -1,20 +1,14 @@
-import { Args } from '@oclif/core';
 import { plural } from '../../model/few.ts';
 import { formatAddress } from '../../model/quantities.ts';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import type { NodeView } from '../../meta/admin/index.ts';
 import { roughSize, shardReport, stateOf } from '../../cli/admin/admin-views.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class NodeShow extends AdminCommand {
   static override summary = 'Show a node with its clients, errors and shards.';
   static override examples = ['<%= config.bin %> node show n1'];
-  static override args = {
-    node: Args.string({
-      description: 'Name or id of the node.',
-      required: true,
-      ignoreStdin: true,
-    }),
-  };
+  static override args = { node: textArgument('Name or id of the node.') };
   static override flags = { ...adminFlags };
 
   async run(): Promise<void> {

@@ -1,4 +1,4 @@
-import { Args, Flags } from '@oclif/core';
+import { Flags } from '@oclif/core';
 import { plural } from '../../model/few.ts';
 import { CachectlError } from '../../model/errors.ts';
 import type { RolloutView } from '../../meta/admin/index.ts';
@@ -6,6 +6,7 @@ import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { rolloutReport } from '../../cli/admin/admin-views.ts';
 import { pause } from '../../cli/output/pause.ts';
 import { withProgress } from '../../cli/output/progress.ts';
+import { optionalArgument } from '../../cli/input/arguments.ts';
 
 const POLL_MS = 500;
 
@@ -18,11 +19,7 @@ export default class RolloutStatus extends AdminCommand {
     '<%= config.bin %> rollout status limits --wait',
   ];
   static override args = {
-    document: Args.string({
-      description: 'Name of the config document. Default: all documents.',
-      required: false,
-      ignoreStdin: true,
-    }),
+    document: optionalArgument('Name of the config document. Default: all documents.'),
   };
   static override flags = {
     wait: Flags.boolean({ summary: 'Wait until the nodes have the new version.' }),

@@ -1,7 +1,8 @@
-import { Args, Flags } from '@oclif/core';
+import { Flags } from '@oclif/core';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { durationFlag } from '../../cli/input/flags.ts';
 import { CachectlError } from '../../model/errors.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 const TIMEOUT_MS_MAX = 7 * 86_400_000;
 
@@ -20,9 +21,7 @@ export default class SimLive extends BaseCommand {
     '<%= config.bin %> sim live scenarios/service/primary-dies.yaml -- python3 check.py',
     '<%= config.bin %> sim live failover.yaml --wait-ready --timeout 10m -- go test ./...',
   ];
-  static override args = {
-    scenario: Args.string({ description: 'Scenario file.', required: true, ignoreStdin: true }),
-  };
+  static override args = { scenario: textArgument('Scenario file.') };
   static override flags = {
     timeout: durationFlag({ min: 1, max: TIMEOUT_MS_MAX })({
       summary: "Time limit for the command. Default: the scenario's duration plus 1m.",

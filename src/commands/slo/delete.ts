@@ -1,14 +1,12 @@
-import { Args } from '@oclif/core';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { confirmOrRefuse, yesFlag } from '../../cli/input/confirm.ts';
 import { guardOf, revisionFlag } from '../../cli/admin/guard.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class SloDelete extends AdminCommand {
   static override summary = 'Delete the objectives of a tenant and their history.';
   static override examples = ['<%= config.bin %> slo delete shop --yes'];
-  static override args = {
-    tenant: Args.string({ description: 'Name of the tenant.', required: true, ignoreStdin: true }),
-  };
+  static override args = { tenant: textArgument('Name of the tenant.') };
   static override flags = { 'if-revision': revisionFlag, yes: yesFlag, ...adminFlags };
 
   async run(): Promise<void> {

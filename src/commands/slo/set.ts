@@ -1,9 +1,9 @@
-import { Args } from '@oclif/core';
 import { asRevision } from '../../model/ids.ts';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { guardOf, revisionFlag } from '../../cli/admin/guard.ts';
 import { objectiveFlags, objectivesAfter } from '../../cli/tenants/objective-flags.ts';
 import { objectiveReport } from '../../cli/tenants/objective-report.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class SloSet extends AdminCommand {
   static override summary = 'Set objectives of a tenant. The value none removes one.';
@@ -14,9 +14,7 @@ export default class SloSet extends AdminCommand {
     '<%= config.bin %> slo set shop --latency 99% --within 5ms --hit-rate 90% --period 7d',
     '<%= config.bin %> slo set shop --hit-rate none',
   ];
-  static override args = {
-    tenant: Args.string({ description: 'Name of the tenant.', required: true, ignoreStdin: true }),
-  };
+  static override args = { tenant: textArgument('Name of the tenant.') };
   static override flags = { ...objectiveFlags, 'if-revision': revisionFlag, ...adminFlags };
 
   async run(): Promise<void> {

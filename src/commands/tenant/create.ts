@@ -1,8 +1,9 @@
-import { Args, Flags } from '@oclif/core';
+import { Flags } from '@oclif/core';
 import { CachectlError } from '../../model/errors.ts';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { canPrompt, promptContext } from '../../cli/input/confirm.ts';
 import { askForSettings, settingsOf, tenantFlags } from '../../cli/tenants/tenant-flags.ts';
+import { optionalArgument } from '../../cli/input/arguments.ts';
 
 export default class TenantCreate extends AdminCommand {
   static override summary = 'Create a tenant, with its default namespace and a secret.';
@@ -13,9 +14,7 @@ export default class TenantCreate extends AdminCommand {
     '<%= config.bin %> tenant create jobs --one-shard --policy noeviction',
     '<%= config.bin %> tenant create shop --json | jq -r .data.secret',
   ];
-  static override args = {
-    name: Args.string({ description: 'Name of the tenant.', ignoreStdin: true }),
-  };
+  static override args = { name: optionalArgument('Name of the tenant.') };
   static override flags = {
     ...tenantFlags,
     'one-shard': Flags.boolean({

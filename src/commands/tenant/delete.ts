@@ -1,7 +1,7 @@
-import { Args } from '@oclif/core';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { guardOf, revisionFlag } from '../../cli/admin/guard.ts';
 import { confirmOrRefuse, yesFlag } from '../../cli/input/confirm.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class TenantDelete extends AdminCommand {
   static override summary = 'Delete a tenant with its namespaces and all their keys.';
@@ -9,9 +9,7 @@ export default class TenantDelete extends AdminCommand {
     '<%= config.bin %> tenant delete shop',
     '<%= config.bin %> tenant delete shop --yes',
   ];
-  static override args = {
-    name: Args.string({ description: 'Name of the tenant.', required: true, ignoreStdin: true }),
-  };
+  static override args = { name: textArgument('Name of the tenant.') };
   static override flags = { 'if-revision': revisionFlag, yes: yesFlag, ...adminFlags };
 
   async run(): Promise<void> {

@@ -1,7 +1,7 @@
-import { Args } from '@oclif/core';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { tenantReport } from '../../cli/admin/admin-views.ts';
 import { confirmRotation, rotationFlags } from '../../cli/tenants/rotation-flags.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class TenantRotateSecret extends AdminCommand {
   static override summary = 'Rotate the secret of a tenant. The old secret stops working.';
@@ -10,9 +10,7 @@ export default class TenantRotateSecret extends AdminCommand {
     '<%= config.bin %> tenant rotate-secret shop --overlap 24h',
     '<%= config.bin %> tenant rotate-secret shop --end-overlap --disconnect --yes',
   ];
-  static override args = {
-    name: Args.string({ description: 'Name of the tenant.', required: true, ignoreStdin: true }),
-  };
+  static override args = { name: textArgument('Name of the tenant.') };
   static override flags = { ...rotationFlags, ...adminFlags };
 
   async run(): Promise<void> {

@@ -1,7 +1,8 @@
-import { Args, Flags } from '@oclif/core';
+import { Flags } from '@oclif/core';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { describeCurve } from '../../cli/tenants/curve-report.ts';
 import { describeTenant } from '../../cli/tenants/tenant-report.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class TenantShow extends AdminCommand {
   static override summary = 'Show a tenant: quotas, usage and namespaces.';
@@ -9,9 +10,7 @@ export default class TenantShow extends AdminCommand {
     '<%= config.bin %> tenant show shop',
     '<%= config.bin %> tenant show shop --curve',
   ];
-  static override args = {
-    name: Args.string({ description: 'Name of the tenant.', required: true, ignoreStdin: true }),
-  };
+  static override args = { name: textArgument('Name of the tenant.') };
   static override flags = {
     curve: Flags.boolean({
       summary: 'Show the estimated hit rate for other memory sizes instead.',

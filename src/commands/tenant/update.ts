@@ -1,10 +1,11 @@
-import { Args, Flags } from '@oclif/core';
+import { Flags } from '@oclif/core';
 import { CachectlError } from '../../model/errors.ts';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { tenantReport } from '../../cli/admin/admin-views.ts';
 import { rolloutFlags, rolloutTermsOf } from '../../cli/admin/config-input.ts';
 import { guardOf, revisionFlag } from '../../cli/admin/guard.ts';
 import { changesOf, tenantFlags } from '../../cli/tenants/tenant-flags.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class TenantUpdate extends AdminCommand {
   static override summary = 'Change settings of a tenant. The value none removes a limit.';
@@ -13,9 +14,7 @@ export default class TenantUpdate extends AdminCommand {
     '<%= config.bin %> tenant update shop --max-qps none --if-revision 42',
     '<%= config.bin %> tenant update shop --policy lru --in-waves --bake 10m',
   ];
-  static override args = {
-    name: Args.string({ description: 'Name of the tenant.', required: true, ignoreStdin: true }),
-  };
+  static override args = { name: textArgument('Name of the tenant.') };
   static override flags = {
     ...tenantFlags,
     'in-waves': Flags.boolean({

@@ -1,7 +1,8 @@
-import { Args, Flags } from '@oclif/core';
+import { Flags } from '@oclif/core';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { durationFlag, timeBefore } from '../../cli/input/flags.ts';
 import { billReport } from '../../cli/tenants/bill-report.ts';
+import { optionalArgument } from '../../cli/input/arguments.ts';
 
 const DAY_MS = 86_400_000;
 
@@ -14,12 +15,7 @@ export default class TenantUsage extends AdminCommand {
     '<%= config.bin %> tenant usage --since 30d -o csv > bill.csv',
     '<%= config.bin %> tenant usage shop --since 7d --daily',
   ];
-  static override args = {
-    name: Args.string({
-      description: 'Name of the tenant. Default: all tenants.',
-      ignoreStdin: true,
-    }),
-  };
+  static override args = { name: optionalArgument('Name of the tenant. Default: all tenants.') };
   static override flags = {
     since: durationFlag({ min: 0, max: 93 * DAY_MS })({
       summary: 'How far back to report.',

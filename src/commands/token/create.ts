@@ -1,7 +1,8 @@
-import { Args, Flags } from '@oclif/core';
+import { Flags } from '@oclif/core';
 import { ROLES } from '../../model/admin-token.ts';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { durationFlag } from '../../cli/input/flags.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class TokenCreate extends AdminCommand {
   static override summary = 'Create a token for a person, a program, a node or a proxy.';
@@ -14,9 +15,7 @@ export default class TokenCreate extends AdminCommand {
     '<%= config.bin %> token create shop-ci --role admin --tenant shop --expires 30d',
     '<%= config.bin %> token create web-proxies --role join',
   ];
-  static override args = {
-    name: Args.string({ description: 'Name of the token.', required: true, ignoreStdin: true }),
-  };
+  static override args = { name: textArgument('Name of the token.') };
   static override flags = {
     role: Flags.option({ summary: 'Role of the token.', options: ROLES, required: true })(),
     tenant: Flags.string({ summary: 'Restrict the token to this tenant.' }),

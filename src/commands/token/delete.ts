@@ -1,13 +1,11 @@
-import { Args } from '@oclif/core';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { confirmOrRefuse, yesFlag } from '../../cli/input/confirm.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class TokenDelete extends AdminCommand {
   static override summary = 'Delete a token, revoking its access.';
   static override examples = ['<%= config.bin %> token delete alice --yes'];
-  static override args = {
-    name: Args.string({ description: 'Name of the token.', required: true, ignoreStdin: true }),
-  };
+  static override args = { name: textArgument('Name of the token.') };
   static override flags = { yes: yesFlag, ...adminFlags };
 
   async run(): Promise<void> {

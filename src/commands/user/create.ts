@@ -1,6 +1,7 @@
-import { Args, Flags } from '@oclif/core';
+import { Flags } from '@oclif/core';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { unknownNames } from '../../cli/tenants/user-report.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class UserCreate extends AdminCommand {
   static override summary = 'Create an ACL user of a tenant, with a secret.';
@@ -12,8 +13,8 @@ export default class UserCreate extends AdminCommand {
     "<%= config.bin %> user create shop writer --rules '+@all -@dangerous ~cart:* &cart:*'",
   ];
   static override args = {
-    tenant: Args.string({ description: 'Name of the tenant.', required: true, ignoreStdin: true }),
-    name: Args.string({ description: 'Name of the user.', required: true, ignoreStdin: true }),
+    tenant: textArgument('Name of the tenant.'),
+    name: textArgument('Name of the user.'),
   };
   static override flags = {
     rules: Flags.string({ summary: 'ACL rules of the user.', required: true }),

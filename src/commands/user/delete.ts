@@ -1,14 +1,14 @@
-import { Args } from '@oclif/core';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { confirmOrRefuse, yesFlag } from '../../cli/input/confirm.ts';
 import { guardOf, revisionFlag } from '../../cli/admin/guard.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class UserDelete extends AdminCommand {
   static override summary = 'Delete a user and close its connections.';
   static override examples = ['<%= config.bin %> user delete shop reports --yes'];
   static override args = {
-    tenant: Args.string({ description: 'Name of the tenant.', required: true, ignoreStdin: true }),
-    name: Args.string({ description: 'Name of the user.', required: true, ignoreStdin: true }),
+    tenant: textArgument('Name of the tenant.'),
+    name: textArgument('Name of the user.'),
   };
   static override flags = { 'if-revision': revisionFlag, yes: yesFlag, ...adminFlags };
 

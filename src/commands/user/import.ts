@@ -1,10 +1,11 @@
-import { Args, Flags } from '@oclif/core';
+import { Flags } from '@oclif/core';
 import { plural } from '../../model/few.ts';
 import { CachectlError } from '../../model/errors.ts';
 import { readAclFile, type ListedUser } from '../../cli/tenants/acl-file.ts';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { readInput } from '../../cli/input/input.ts';
 import { unknownNames, userReport } from '../../cli/tenants/user-report.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 /** Redis's user for clients that give no name. Here the tenant itself has that role. */
 const NAMELESS = 'default';
@@ -20,12 +21,8 @@ export default class UserImport extends AdminCommand {
     'redis-cli ACL LIST | <%= config.bin %> user import shop -',
   ];
   static override args = {
-    tenant: Args.string({ description: 'Name of the tenant.', required: true, ignoreStdin: true }),
-    file: Args.string({
-      description: 'ACL file, or - for standard input.',
-      required: true,
-      ignoreStdin: true,
-    }),
+    tenant: textArgument('Name of the tenant.'),
+    file: textArgument('ACL file, or - for standard input.'),
   };
   static override flags = {
     'dry-run': Flags.boolean({ summary: 'Only validate the file.' }),

@@ -1,13 +1,11 @@
-import { Args } from '@oclif/core';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { userReport } from '../../cli/tenants/user-report.ts';
+import { optionalArgument } from '../../cli/input/arguments.ts';
 
 export default class UserList extends AdminCommand {
   static override summary = 'List the users of one tenant or of all tenants.';
   static override examples = ['<%= config.bin %> user list shop'];
-  static override args = {
-    tenant: Args.string({ description: 'Name of the tenant.', ignoreStdin: true }),
-  };
+  static override args = { tenant: optionalArgument('Name of the tenant.') };
   static override flags = { ...adminFlags };
 
   async run(): Promise<void> {

@@ -1,7 +1,7 @@
-import { Args } from '@oclif/core';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { userReport } from '../../cli/tenants/user-report.ts';
 import { confirmRotation, rotationFlags } from '../../cli/tenants/rotation-flags.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class UserRotateSecret extends AdminCommand {
   static override summary = 'Rotate the secret of a user. The old secret stops working.';
@@ -11,8 +11,8 @@ export default class UserRotateSecret extends AdminCommand {
     '<%= config.bin %> user rotate-secret shop reports --end-overlap --disconnect --yes',
   ];
   static override args = {
-    tenant: Args.string({ description: 'Name of the tenant.', required: true, ignoreStdin: true }),
-    name: Args.string({ description: 'Name of the user.', required: true, ignoreStdin: true }),
+    tenant: textArgument('Name of the tenant.'),
+    name: textArgument('Name of the user.'),
   };
   static override flags = { ...rotationFlags, ...adminFlags };
 

@@ -1,13 +1,13 @@
-import { Args } from '@oclif/core';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { userReport } from '../../cli/tenants/user-report.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class UserShow extends AdminCommand {
   static override summary = 'Show a user.';
   static override examples = ['<%= config.bin %> user show shop reports'];
   static override args = {
-    tenant: Args.string({ description: 'Name of the tenant.', required: true, ignoreStdin: true }),
-    name: Args.string({ description: 'Name of the user.', required: true, ignoreStdin: true }),
+    tenant: textArgument('Name of the tenant.'),
+    name: textArgument('Name of the user.'),
   };
   static override flags = { ...adminFlags };
 

@@ -1,7 +1,8 @@
-import { Args, Flags } from '@oclif/core';
+import { Flags } from '@oclif/core';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { guardOf, revisionFlag } from '../../cli/admin/guard.ts';
 import { unknownNames, userReport } from '../../cli/tenants/user-report.ts';
+import { textArgument } from '../../cli/input/arguments.ts';
 
 export default class UserUpdate extends AdminCommand {
   static override summary = 'Replace the ACL rules of a user.';
@@ -11,8 +12,8 @@ export default class UserUpdate extends AdminCommand {
     '<%= config.bin %> user update shop reports --rules off',
   ];
   static override args = {
-    tenant: Args.string({ description: 'Name of the tenant.', required: true, ignoreStdin: true }),
-    name: Args.string({ description: 'Name of the user.', required: true, ignoreStdin: true }),
+    tenant: textArgument('Name of the tenant.'),
+    name: textArgument('Name of the user.'),
   };
   static override flags = {
     rules: Flags.string({ summary: 'ACL rules of the user.', required: true }),

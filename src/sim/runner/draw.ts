@@ -40,6 +40,22 @@ export function drawPeers(seed: number, names: readonly string[], zones: number)
   }));
 }
 
+/** The lease margin covers a drift of 10% in either direction. */
+export const DRIFT_PPM_MAX = 95_000;
+
+/** Except in the `unchanged` share of runs, clocks drift almost as much as leases must tolerate. */
+export function withMaxDrift(
+  peers: PeerSettings[],
+  stream: Stream,
+  unchanged: Ratio,
+): PeerSettings[] {
+  if (stream.chance(unchanged, 0)) return peers;
+  return peers.map((peer, i) => ({
+    ...peer,
+    driftPpm: stream.pick([-DRIFT_PPM_MAX, 0, DRIFT_PPM_MAX], 1, i),
+  }));
+}
+
 function drawLatency(draws: Draws, minUsMax: number, spreadUsMax: number): Latency {
   return {
     shape: draws.pick(['uniform', 'exponential', 'bimodal'] as const),

@@ -1,13 +1,11 @@
 import { readFileSync } from 'node:fs';
-import { Args } from '@oclif/core';
 import { BaseCommand, outputFlags } from '../../../cli/base-command.ts';
+import { textArgument } from '../../../cli/input/arguments.ts';
 
 export default class MetaSnapshotInspect extends BaseCommand {
   static override summary = 'Verify a snapshot file and show its contents.';
   static override examples = ['<%= config.bin %> meta snapshot inspect cluster.snapshot'];
-  static override args = {
-    file: Args.string({ description: 'Snapshot file.', required: true, ignoreStdin: true }),
-  };
+  static override args = { file: textArgument('Snapshot file.') };
   static override flags = outputFlags;
 
   async run(): Promise<void> {

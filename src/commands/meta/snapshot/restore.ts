@@ -1,4 +1,4 @@
-import { Args, Flags } from '@oclif/core';
+import { Flags } from '@oclif/core';
 import { CachectlError } from '../../../model/errors.ts';
 import type { MetaPeerOptions } from '../../../meta/index.ts';
 import type { StoreAddress } from '../../../meta/external/index.ts';
@@ -6,6 +6,7 @@ import { BaseCommand, outputFlags } from '../../../cli/base-command.ts';
 import { metaSettings } from '../../../cli/serve/meta-settings.ts';
 import { fileOf, flagsOf, readSettings } from '../../../cli/input/settings.ts';
 import { storeNetworkOf } from '../../../cli/serve/store-network.ts';
+import { textArgument } from '../../../cli/input/arguments.ts';
 
 const { name, peers, cluster, 'data-dir': dataDir, store } = metaSettings;
 const { 'store-ca': ca, 'store-cert': cert, 'store-key': key } = metaSettings;
@@ -29,9 +30,7 @@ export default class MetaSnapshotRestore extends BaseCommand {
     '<%= config.bin %> meta snapshot restore FILE --name m1 --data-dir m1 --peers m1=…,m2=…',
     '<%= config.bin %> meta snapshot restore FILE --store etcd://127.0.0.1:2379/cachectl',
   ];
-  static override args = {
-    file: Args.string({ description: 'Snapshot file.', required: true, ignoreStdin: true }),
-  };
+  static override args = { file: textArgument('Snapshot file.') };
   static override flags = {
     config: Flags.string({ summary: 'YAML file of settings, as for `meta start`.' }),
     ...flagsOf(settings),

@@ -1,7 +1,8 @@
-import { Args, Flags } from '@oclif/core';
+import { Flags } from '@oclif/core';
 import type { StoppedState } from '../../../meta/snapshot/index.ts';
 import { clock } from '../../../base/runtime/node/clock.ts';
 import { AdminCommand, adminFlags } from '../../../cli/admin/admin-command.ts';
+import { textArgument } from '../../../cli/input/arguments.ts';
 
 export default class MetaSnapshotSave extends AdminCommand {
   static override summary = 'Back up all metadata to a file.';
@@ -13,9 +14,7 @@ export default class MetaSnapshotSave extends AdminCommand {
     '<%= config.bin %> meta snapshot save cluster.snapshot',
     '<%= config.bin %> meta snapshot save cluster.snapshot --data-dir m1',
   ];
-  static override args = {
-    file: Args.string({ description: 'File to write.', required: true, ignoreStdin: true }),
-  };
+  static override args = { file: textArgument('File to write.') };
   static override flags = {
     'data-dir': Flags.string({
       summary: 'Data directory of a stopped meta peer, to read instead.',

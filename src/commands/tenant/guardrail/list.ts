@@ -1,6 +1,6 @@
-import { Args } from '@oclif/core';
 import { AdminCommand, adminFlags } from '../../../cli/admin/admin-command.ts';
 import { guardrailReport } from '../../../cli/tenants/guardrail-report.ts';
+import { optionalArgument } from '../../../cli/input/arguments.ts';
 
 export default class TenantGuardrailList extends AdminCommand {
   static override summary = 'List guardrails and their violations.';
@@ -8,12 +8,7 @@ export default class TenantGuardrailList extends AdminCommand {
     '<%= config.bin %> tenant guardrail list',
     '<%= config.bin %> tenant guardrail list shop --json',
   ];
-  static override args = {
-    tenant: Args.string({
-      description: 'Name of the tenant. Default: all tenants.',
-      ignoreStdin: true,
-    }),
-  };
+  static override args = { tenant: optionalArgument('Name of the tenant. Default: all tenants.') };
   static override flags = { ...adminFlags };
 
   async run(): Promise<void> {

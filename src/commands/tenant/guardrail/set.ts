@@ -5,6 +5,7 @@ import { AdminCommand, adminFlags } from '../../../cli/admin/admin-command.ts';
 import { guardOf, revisionFlag } from '../../../cli/admin/guard.ts';
 import { guardrailReport } from '../../../cli/tenants/guardrail-report.ts';
 import { unknownNames } from '../../../cli/tenants/user-report.ts';
+import { textArgument } from '../../../cli/input/arguments.ts';
 
 export default class TenantGuardrailSet extends AdminCommand {
   static override summary = 'Set guardrails for the requests and keys of a tenant.';
@@ -18,7 +19,7 @@ export default class TenantGuardrailSet extends AdminCommand {
     '<%= config.bin %> tenant guardrail set shop max-ttl=none',
   ];
   static override args = {
-    tenant: Args.string({ description: 'Name of the tenant.', required: true, ignoreStdin: true }),
+    tenant: textArgument('Name of the tenant.'),
     rules: Args.string({
       description: 'Rules, as NAME=VALUE. Pass only NAME to change the mode of a rule.',
       required: true,

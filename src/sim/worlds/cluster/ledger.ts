@@ -10,9 +10,9 @@ import { OracleViolation, type Simulation } from '../../kernel/simulation.ts';
 import type { Cells } from './cells.ts';
 import { extentOf, type Copy, type Extent, type NodesView } from './copies.ts';
 import { uncoveredUntilUs } from './suspended-clocks.ts';
-import { DRIFT_PPM_MAX } from './scenario.ts';
 import type { ObservedNode } from './observed-node.ts';
 import { ShardChecker, type Lead } from './shard-checker.ts';
+import { DRIFT_PPM_MAX } from '../../runner/draw.ts';
 
 /** The last observed state of a shard on a node. */
 interface Seen {

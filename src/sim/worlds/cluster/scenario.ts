@@ -7,10 +7,12 @@ import {
   drawNetwork,
   drawPeers,
   type FaultProfile,
+  withMaxDrift,
+  DRIFT_PPM_MAX,
 } from '../../runner/draw.ts';
 import { NEVER, Stream, type Draws } from '../../kernel/keyed-random.ts';
 import type { Fault } from '../../faults/index.ts';
-import { SCENARIO_VERSION, type PeerSettings, type Scenario } from '../../runner/scenario.ts';
+import { SCENARIO_VERSION, type Scenario } from '../../runner/scenario.ts';
 import { drawFinalizeMs, drawOutages } from './outages.ts';
 
 const count = z.int().min(0);
@@ -169,8 +171,6 @@ const FINALIZE_ID = 610_000;
 export const STALLS = 9;
 export const STALL_MS = 200;
 export const STALL_EVERY_MS = 300;
-/** The lease margin covers a drift of 10% in either direction. */
-export const DRIFT_PPM_MAX = 95_000;
 /** The longest true time for which a node may act as primary without a lease renewal. */
 export const LEASE_US_MAX =
   ((LEASE_TIMES.leaseMs - LEASE_TIMES.marginMs) * 1000) / (1 - DRIFT_PPM_MAX / 1_000_000);
@@ -227,7 +227,7 @@ export function drawCommonScenario(seed: number, peerCount?: number): ClusterSce
   const nodeNames = numbered('n', nodes);
   const proxies = new Stream(seed, 'cluster: proxies').chance([1, 3], 0) ? ['x1'] : [];
   const names = [...META_PEERS, ...nodeNames, ...numbered('c', CLIENTS), ADMINISTRATOR, ...proxies];
-  const peers = withMaxDrift(seed, drawPeers(seed, names, 3));
+  const peers = withMaxDrift(drawPeers(seed, names, 3), new Stream(seed, 'cluster: drift'), [2, 3]);
   const faultable = peers.filter(({ name }) => !isClient(name) && name !== ADMINISTRATOR);
   const options = drawOptions(seed, nodeNames);
   const unaware = drawUnaware(seed, nodeNames);
@@ -263,16 +263,6 @@ function drawNodeCount(seed: number, peerCount: number | undefined): number {
   return stream.chance([1, 8], 0)
     ? stream.between(NODES_MIN, NODES_MAX, 1)
     : stream.between(NODES_MIN, 5, 2);
-}
-
-/** In a third of the runs, clocks drift as fast as leases must tolerate. */
-function withMaxDrift(seed: number, peers: readonly PeerSettings[]): PeerSettings[] {
-  const stream = new Stream(seed, 'cluster: drift');
-  if (stream.chance([2, 3], 0)) return [...peers];
-  return peers.map((peer, i) => ({
-    ...peer,
-    driftPpm: stream.pick([-DRIFT_PPM_MAX, 0, DRIFT_PPM_MAX], 1, i),
-  }));
 }
 
 /**

@@ -28,8 +28,9 @@ import { OracleViolation } from '../../kernel/simulation.ts';
 import { has, isFurther, livesStill, type Copy, type Extent, type NodesView } from './copies.ts';
 import type { KeyRead, KeyWrite } from './key-history.ts';
 import { mayHaveLostCoverage } from './suspended-clocks.ts';
-import { BOUND_MS, DRIFT_PPM_MAX, LEASE_US_MAX, type Promised } from './scenario.ts';
+import { BOUND_MS, LEASE_US_MAX, type Promised } from './scenario.ts';
 import { ShardStreams, type Place } from './streams.ts';
+import { DRIFT_PPM_MAX } from '../../runner/draw.ts';
 
 /** A client's write and its fate. */
 export interface TrackedWrite extends KeyWrite {

@@ -7,10 +7,11 @@ import {
   drawNetwork,
   drawPeers,
   type FaultProfile,
+  withMaxDrift,
 } from '../../runner/draw.ts';
 import { NEVER, Stream, type Draws } from '../../kernel/keyed-random.ts';
 import type { Fault } from '../../faults/index.ts';
-import { SCENARIO_VERSION, type PeerSettings, type Scenario } from '../../runner/scenario.ts';
+import { SCENARIO_VERSION, type Scenario } from '../../runner/scenario.ts';
 
 const count = z.int().min(0);
 const base = { id: count, client: count, thinkMs: count };
@@ -114,8 +115,6 @@ const CUT_OFF_ID = 100_000;
 /** Separate id ranges for the other targeted faults. */
 const LOST_DISK_ID = 200_000;
 const ISLAND_ID = 300_000;
-/** The lease margin covers a drift of 10% in either direction. */
-export const DRIFT_PPM_MAX = 95_000;
 
 /** Where the metadata is stored: on the peers' disks, or in an external store. */
 export type Keeper = 'peers' | 'store';
@@ -146,7 +145,7 @@ export function drawControlScenario(
     ...numbered('c', CLIENTS),
     ...numbered('t', TENANT_CLIENTS),
   ];
-  const peers = driftFar(seed, drawPeers(seed, names, 3));
+  const peers = withMaxDrift(drawPeers(seed, names, 3), new Stream(seed, 'control: drift'), [1, 2]);
   const troubled = peers.filter(({ name }) => !isClient(name));
   return {
     version: SCENARIO_VERSION,
@@ -173,16 +172,6 @@ export function drawControlScenario(
       ...drawTenantOperations(seed),
     ],
   };
-}
-
-/** In half of the runs, clocks drift almost as much as leases must tolerate. */
-function driftFar(seed: number, peers: readonly PeerSettings[]): PeerSettings[] {
-  const stream = new Stream(seed, 'control: drift');
-  if (stream.chance([1, 2], 0)) return [...peers];
-  return peers.map((peer, i) => ({
-    ...peer,
-    driftPpm: stream.pick([-DRIFT_PPM_MAX, 0, DRIFT_PPM_MAX], 1, i),
-  }));
 }
 
 /**
@@ -281,14 +270,9 @@ function drawOptions(seed: number, nodes: number): ControlOptions {
 function drawClientOperations(seed: number): ControlOperation[] {
   const stream = new Stream(seed, 'control: operations');
   const paceMs = stream.between(20, 500, 0);
-  const operations: ControlOperation[] = [];
-  for (let client = 0; client < CLIENTS; client += 1) {
-    for (let i = 0; i < OPERATIONS_A_CLIENT; i += 1) {
-      const id = client * OPERATIONS_A_CLIENT + i;
-      operations.push(drawClientOperation(id, client, paceMs, stream.sequence(1, id)));
-    }
-  }
-  return operations;
+  return Array.from({ length: CLIENTS * OPERATIONS_A_CLIENT }, (_, id) =>
+    drawClientOperation(id, Math.floor(id / OPERATIONS_A_CLIENT), paceMs, stream.sequence(1, id)),
+  );
 }
 
 function drawClientOperation(

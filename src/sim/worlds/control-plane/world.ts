@@ -40,7 +40,6 @@ import {
   controlOperation,
   controlOptions,
   drawControlScenario,
-  DRIFT_PPM_MAX,
   EXTERNAL_FAULTS,
   isClient,
   isStoreMember,
@@ -55,6 +54,7 @@ import { storeModel } from './store-model.ts';
 import { TenantClient } from './tenant-client.ts';
 import { tenantModel } from './tenant-model.ts';
 import { StoreWatcher } from './watcher.ts';
+import { DRIFT_PPM_MAX } from '../../runner/draw.ts';
 
 const CLUSTER = 'sim';
 const PORT = 7500;

@@ -4,7 +4,6 @@ import type { LeaseTimes } from '../../../model/index.ts';
 import { asPeerId } from '../../../raft/index.ts';
 import { controlPlaneWorldWith, type ControlBugs } from '../control-plane/index.ts';
 import {
-  DRIFT_PPM_MAX,
   STORE_MEMBERS,
   type ControlOperation,
   type ControlOptions,
@@ -19,6 +18,7 @@ import {
   until,
   type Script,
 } from './test-support.ts';
+import { DRIFT_PPM_MAX } from '../../runner/draw.ts';
 
 const NODES = ['n1', 'n2', 'n3'];
 

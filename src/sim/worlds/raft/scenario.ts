@@ -162,14 +162,9 @@ function drawOptions(seed: number, voters: number): RaftOptions {
 function drawRegisterOperations(seed: number): RaftOperation[] {
   const stream = new Stream(seed, 'raft: operations');
   const paceMs = stream.between(5, 120, 0);
-  const operations: RaftOperation[] = [];
-  for (let client = 0; client < CLIENTS; client += 1) {
-    for (let i = 0; i < OPERATIONS_A_CLIENT; i += 1) {
-      const id = client * OPERATIONS_A_CLIENT + i;
-      operations.push(drawRegisterOperation(id, client, paceMs, stream.sequence(1, id)));
-    }
-  }
-  return operations;
+  return Array.from({ length: CLIENTS * OPERATIONS_A_CLIENT }, (_, id) =>
+    drawRegisterOperation(id, Math.floor(id / OPERATIONS_A_CLIENT), paceMs, stream.sequence(1, id)),
+  );
 }
 
 function drawRegisterOperation(
