@@ -12,6 +12,7 @@ import type { KeySpaces } from './key-spaces.ts';
 import type { Destination } from './link.ts';
 import type { OtherProxies } from './other-proxies.ts';
 import { isSentinelEvent } from './sentinel-events.ts';
+import { isList } from '../base/resp/index.ts';
 
 /** The prefix of keyspace event channels. */
 const EVENTS = '__key';
@@ -197,8 +198,6 @@ function wordsOf(call: Call, from: number): string[] {
     call.word(from + index),
   );
 }
-
-const isList = (reply: Reply | undefined): reply is readonly Reply[] => Array.isArray(reply);
 
 function listOf(reply: Reply | undefined): readonly Reply[] {
   return isList(reply) ? reply : [];

@@ -1,8 +1,8 @@
 /** Scans one node for the keys with a prefix, in pages, so that it serves other clients meanwhile. */
 import { CachectlError } from '../model/errors.ts';
-import type { Reply } from '../base/resp/index.ts';
+import { type Reply, isList } from '../base/resp/index.ts';
 import type { Address } from '../base/runtime/index.ts';
-import { isArray, type Router } from './nodes/index.ts';
+import { type Router } from './nodes/index.ts';
 
 const COUNT = '1000';
 const DONE = '0';
@@ -20,8 +20,8 @@ export async function* keysOf(
     const reply = await new Promise<Reply>((resolve, reject) => {
       router.callNode(node, args, timeoutMs, resolve, reject);
     });
-    const [next, keys] = isArray(reply) ? reply : [];
-    if (!(next instanceof Uint8Array) || !isArray(keys)) {
+    const [next, keys] = isList(reply) ? reply : [];
+    if (!(next instanceof Uint8Array) || !isList(keys)) {
       throw new CachectlError('ERR_CACHECTL_SERVER', 'the node sent an invalid reply to SCAN');
     }
     cursor = Buffer.from(next).toString();

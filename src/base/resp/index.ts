@@ -14,45 +14,14 @@
  * Start with `request-parser.ts`, `writer.ts` and `reply-parser.ts`.
  */
 
-export { ClientConnection, type ReplyDecoder } from './client-connection.ts';
-export {
-  ARGUMENT_BYTES_CEILING,
-  REPLY_LIMITS,
-  type ReplyLimits,
-  REQUEST_BYTES_CEILING,
-  REQUEST_LIMITS,
-  type RequestLimits,
-} from './limits.ts';
-export { INCOMPLETE, OVERSIZED, PROTOCOL_ERROR, REQUEST, RequestParser } from './request-parser.ts';
-export { parseInteger, putIntegerAtEnd } from './integer.ts';
-export { type ReplyCode, PUSH, REPLY, ReplyParser } from './reply-parser.ts';
-export { type Reply, ReplyError, ReplyMap, ReplySet, replyText, VerbatimText } from './reply.ts';
-export { ReplySkimmer, SKIMMED_ERROR, SKIMMED_NULL } from './reply-skimmer.ts';
-export { encodeRequest } from './request-encoder.ts';
-export { RequestReader, type RequestPrefetcher } from './request-reader.ts';
-export { RequestSkimmer } from './request-skimmer.ts';
-export {
-  doubleText,
-  REPLIES,
-  type RespVersion,
-  writeArrayHeader,
-  writeBigInteger,
-  writeBigNumber,
-  writeBoolean,
-  writeBulk,
-  writeBulkHeader,
-  writeBulkInteger,
-  writeBulkPieces,
-  writeBulkText,
-  writeDouble,
-  writeEncoded,
-  writeError,
-  writeInteger,
-  writeMapHeader,
-  writeNull,
-  writeNullArray,
-  writePushHeader,
-  writeSetHeader,
-  writeSimpleString,
-  writeVerbatim,
-} from './writer.ts';
+export * from './client-connection.ts';
+export * from './integer.ts';
+export * from './limits.ts';
+export * from './reply-parser.ts';
+export * from './reply-skimmer.ts';
+export * from './reply.ts';
+export * from './request-encoder.ts';
+export * from './request-parser.ts';
+export * from './request-reader.ts';
+export * from './request-skimmer.ts';
+export * from './writer.ts';

@@ -90,3 +90,5 @@ export function replyText(reply: Reply): string | undefined {
   if (reply instanceof Uint8Array) return decoder.decode(reply);
   return reply instanceof VerbatimText ? reply.text : undefined;
 }
+
+export const isList = (reply: Reply | undefined): reply is readonly Reply[] => Array.isArray(reply);

@@ -1,7 +1,7 @@
 /** How the key browser reads a value of each type, a page at a time, as text. Pure. */
 import { isUtf8 } from 'node:buffer';
 import type { Page, ValueRow } from '../../meta/http/key-routes.ts';
-import { replyText, type Reply } from '../../base/resp/index.ts';
+import { replyText, type Reply, isList } from '../../base/resp/index.ts';
 
 /** The elements of a page. A page whose reply is too large is read again with the next size. */
 export const PAGE_SIZES = [50, 8, 1];
@@ -13,8 +13,6 @@ export interface PageRequest {
   readonly request: ReadonlyArray<string | Uint8Array>;
   read(reply: Reply): Page<ValueRow>;
 }
-
-const isList = (reply: Reply | undefined): reply is readonly Reply[] => Array.isArray(reply);
 
 export const itemsOf = (reply: Reply | undefined): readonly Reply[] => (isList(reply) ? reply : []);
 

@@ -14,6 +14,7 @@ import {
   rolloutSchema,
   shardSchema,
   tenantSchema,
+  plural,
 } from '../../model/index.ts';
 import { certificateProblems } from './certificates.ts';
 import { dataPathStatus } from './data-path.ts';
@@ -172,9 +173,9 @@ function* problemsOf(
   else if (shards.length === 0) yield 'no shard has been assigned to a node yet';
   const silent = peers.filter(({ isReachable }) => !isReachable).map(({ name }) => name);
   if (silent.length > 0)
-    yield `${countOf(silent.length, 'meta peer')} cannot be reached: ${few(silent)}`;
+    yield `${plural(silent.length, 'meta peer')} cannot be reached: ${few(silent)}`;
   const dead = nodes.filter(({ isAlive }) => !isAlive).map(({ name }) => name);
-  if (dead.length > 0) yield `${countOf(dead.length, 'node')} down: ${few(dead)}`;
+  if (dead.length > 0) yield `${plural(dead.length, 'node')} down: ${few(dead)}`;
   for (const node of nodes) {
     const message = refusalOf(node);
     if (message !== undefined) yield `${message}. Upgrade it, or revert the change: ${GO_BACK}`;
@@ -182,13 +183,13 @@ function* problemsOf(
   const named = (health: ShardView['health']) =>
     shards.filter((shard) => shard.health === health).map(({ id }) => String(id));
   const down = named('down');
-  if (down.length > 0) yield `${countOf(down.length, 'shard')} unavailable: ${few(down)}`;
+  if (down.length > 0) yield `${plural(down.length, 'shard')} unavailable: ${few(down)}`;
   // The others are degraded because their primary is silent, which `servingProblems` reports.
   const degraded = shards
     .filter(({ health, copies }) => health === 'degraded' && !isReplicated(copies, replicas))
     .map(({ id }) => String(id));
   if (degraded.length > 0) {
-    yield `${countOf(degraded.length, 'shard')} under-replicated: ${few(degraded)}`;
+    yield `${plural(degraded.length, 'shard')} under-replicated: ${few(degraded)}`;
   }
 }
 
@@ -272,8 +273,4 @@ function* burningBudgets(context: Reading): Generator<string> {
   if (burning.length === 0) return;
   const names = few(burning.map(({ tenant, kind }) => `${kind} of ${tenant}`));
   yield `error budgets are burning too fast: ${names}. See: cachectl slo`;
-}
-
-function countOf(count: number, what: string): string {
-  return `${count} ${what}${count === 1 ? '' : 's'}`;
 }

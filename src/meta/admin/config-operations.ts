@@ -2,14 +2,8 @@
 import { z } from 'zod';
 import { configValuesSchema, nameSchema, revisionSchema } from '../../model/index.ts';
 import { limit, message, rolloutFields, version } from './fields.ts';
-import { guardedFields, operation, writtenFields } from './operation.ts';
+import { guardedFields, operation, GONE, STALE, written } from './operation.ts';
 import { configChangeSchema, configViewSchema, rolloutViewSchema } from './views.ts';
-
-const GONE = ['ERR_CACHECTL_NOT_FOUND'] as const;
-const STALE = ['ERR_CACHECTL_NOT_FOUND', 'ERR_CACHECTL_CONFLICT'] as const;
-
-const written = <Shape extends z.ZodRawShape>(shape: Shape) =>
-  z.strictObject({ ...shape, ...writtenFields });
 
 const configWritten = written({
   config: configViewSchema,

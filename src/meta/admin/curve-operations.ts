@@ -1,9 +1,8 @@
 /** Rows of the table in `schemas.ts`: tenants' hit rates with other memory limits or policies. */
 import { z } from 'zod';
 import { evictionPolicySchema, nameSchema, revisionSchema } from '../../model/index.ts';
-import { operation } from './operation.ts';
+import { operation, GONE } from './operation.ts';
 
-const GONE = ['ERR_CACHECTL_NOT_FOUND'] as const;
 const count = z.int().min(0);
 const share = z.number().min(0).max(1);
 

@@ -6,10 +6,8 @@ import {
   nameSchema,
   revisionSchema,
 } from '../../model/index.ts';
-import { guardedFields, operation, writtenFields } from './operation.ts';
+import { guardedFields, operation, writtenFields, GONE, STALE } from './operation.ts';
 
-const GONE = ['ERR_CACHECTL_NOT_FOUND'] as const;
-const STALE = ['ERR_CACHECTL_NOT_FOUND', 'ERR_CACHECTL_CONFLICT'] as const;
 const count = z.int().min(0);
 const mode = z.enum(GUARDRAIL_MODES);
 

@@ -14,6 +14,7 @@ import {
   type NodeId,
   type NodeRecord,
   type Shard,
+  plural,
 } from '../../model/index.ts';
 import { type Draft, settled, type Stored } from '../change/index.ts';
 import {
@@ -72,7 +73,7 @@ export const nodeWrites = {
       .map(({ value }) => value)
       .filter((shard) => roleOf(shard, id) !== undefined);
     if (held.length > 0 && !force) {
-      const message = `node '${name}' still holds ${counted(held.length, 'shard')}`;
+      const message = `node '${name}' still holds ${plural(held.length, 'shard')}`;
       const forced = 'or, if the node is permanently lost, discard them with --force';
       throw conflict(message, `Move them away first: cachectl node drain ${name}; ${forced}.`);
     }
@@ -110,7 +111,7 @@ function giveUp(context: Writing, node: NodeRecord, held: readonly Shard[]): num
   if (isEarly && !fleet.state.isRestoring) {
     const message =
       node.state === 'down' && isFenced
-        ? `${counted(waiting, 'shard')} of node '${name}' are failing over to their replicas`
+        ? `${plural(waiting, 'shard')} of node '${name}' are failing over to their replicas`
         : `node '${name}' is being declared dead`;
     throw conflict(message, 'Try again in a moment.');
   }
@@ -134,7 +135,7 @@ function giveUp(context: Writing, node: NodeRecord, held: readonly Shard[]): num
   if (lost.length > 0) {
     const which = `${lost.slice(0, 10).join(', ')}${lost.length > 10 ? ', …' : ''}`;
     warnings.push(
-      `${counted(lost.length, 'shard')} (${which}) had no other copy: their data is lost, and they restart empty on other nodes`,
+      `${plural(lost.length, 'shard')} (${which}) had no other copy: their data is lost, and they restart empty on other nodes`,
     );
   }
   const atRisk = held.filter(
@@ -142,13 +143,11 @@ function giveUp(context: Writing, node: NodeRecord, held: readonly Shard[]): num
   );
   if (atRisk.length > 0 && !fleet.state.isRestoring) {
     warnings.push(
-      `the other copies of ${counted(atRisk.length, 'shard')} are on nodes that are down: unless those return with their data, it is lost`,
+      `the other copies of ${plural(atRisk.length, 'shard')} are on nodes that are down: unless those return with their data, it is lost`,
     );
   }
   return lost.length;
 }
-
-const counted = (count: number, what: string) => `${count} ${what}${count === 1 ? '' : 's'}`;
 
 /** @param text a node's name or id */
 export function readNode(draft: Draft, text: string): Stored<NodeRecord> {
@@ -295,7 +294,7 @@ export function warnOfNowhereToGo(
     const all = stuck.length === shards.length ? 'none' : `${stuck.length} of ${shards.length}`;
     warnings.push(
       all === 'none'
-        ? `no other node can take any of its ${counted(shards.length, 'shard')}; they stay until one can`
+        ? `no other node can take any of its ${plural(shards.length, 'shard')}; they stay until one can`
         : `no other node can take ${all} shards; they stay until one can`,
     );
   }
@@ -303,7 +302,7 @@ export function warnOfNowhereToGo(
   const copies = Math.max(...shards.map((shard) => holders(shard).length));
   if (others.length > 0 && !zones.has(node.zone) && zones.size < copies) {
     warnings.push(
-      `it is the last node of zone '${node.zone}': ${copies} copies of a shard have ${counted(zones.size, 'zone')} left`,
+      `it is the last node of zone '${node.zone}': ${copies} copies of a shard have ${plural(zones.size, 'zone')} left`,
     );
   }
   const reported = (id: NodeId) => fleet.members.get(id)?.heartbeat?.usedBytes;

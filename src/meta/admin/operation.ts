@@ -61,6 +61,14 @@ export const writtenFields = {
   warnings: z.array(z.string()),
 };
 
+/** The output of a write. */
+export const written = <Shape extends z.ZodRawShape>(shape: Shape) =>
+  z.strictObject({ ...shape, ...writtenFields });
+
+/** The errors of an operation on one record, without and with `ifRevision`. */
+export const GONE = ['ERR_CACHECTL_NOT_FOUND'] as const;
+export const STALE = ['ERR_CACHECTL_NOT_FOUND', 'ERR_CACHECTL_CONFLICT'] as const;
+
 /** Fields of operations whose lists may be long. */
 export const pageFields = {
   after: z

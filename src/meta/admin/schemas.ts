@@ -20,7 +20,15 @@ import * as fields from './fields.ts';
 import { CONFIG_OPERATIONS } from './config-operations.ts';
 import { CURVE_OPERATIONS } from './curve-operations.ts';
 import { GUARDRAIL_OPERATIONS } from './guardrail-operations.ts';
-import { guardedFields, operation, pageFields, writeFields, writtenFields } from './operation.ts';
+import {
+  guardedFields,
+  operation,
+  pageFields,
+  writeFields,
+  GONE,
+  STALE,
+  written,
+} from './operation.ts';
 import {
   failoverSettingsSchema,
   eventViewSchema,
@@ -46,12 +54,6 @@ import { STOP_OPERATIONS } from './stop-operations.ts';
 import { TOKEN_OPERATIONS } from './token-operations.ts';
 import { rotationFields, secretHash, USER_OPERATIONS } from './user-operations.ts';
 import { WORK_OPERATIONS } from './work-operations.ts';
-
-const GONE = ['ERR_CACHECTL_NOT_FOUND'] as const;
-const STALE = ['ERR_CACHECTL_NOT_FOUND', 'ERR_CACHECTL_CONFLICT'] as const;
-
-const written = <Shape extends z.ZodRawShape>(shape: Shape) =>
-  z.strictObject({ ...shape, ...writtenFields });
 
 const settings = tenantSettingsSchema.shape;
 const priority = prioritySchema.optional().meta({

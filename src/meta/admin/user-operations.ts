@@ -8,10 +8,8 @@ import {
   userSchema,
 } from '../../model/index.ts';
 import { overlapEndsAtMs } from './fields.ts';
-import { guardedFields, operation, writeFields, writtenFields } from './operation.ts';
+import { guardedFields, operation, writeFields, writtenFields, GONE, STALE } from './operation.ts';
 
-const GONE = ['ERR_CACHECTL_NOT_FOUND'] as const;
-const STALE = ['ERR_CACHECTL_NOT_FOUND', 'ERR_CACHECTL_CONFLICT'] as const;
 const DAY_MS = 86_400_000;
 
 /** Shows only the number of secrets. */

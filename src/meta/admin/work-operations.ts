@@ -7,7 +7,7 @@ import {
   workloadSchema,
 } from '../../model/index.ts';
 import { limit, nodeName, nowMs, sinceMs } from './fields.ts';
-import { operation } from './operation.ts';
+import { operation, GONE } from './operation.ts';
 import {
   historySpanSchema,
   hotKeyViewSchema,
@@ -16,8 +16,6 @@ import {
   silentNodesSchema,
   tenantDayViewSchema,
 } from './views.ts';
-
-const GONE = ['ERR_CACHECTL_NOT_FOUND'] as const;
 
 export const WORK_OPERATIONS = [
   operation(

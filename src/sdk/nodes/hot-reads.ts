@@ -10,11 +10,10 @@
  *
  * Memory is bounded by the number of hot keys that a node reports, and by a value size limit.
  */
-import { type Reply, replyText } from '../../base/resp/index.ts';
+import { type Reply, replyText, isList } from '../../base/resp/index.ts';
 import { boottimeUs, type ClientRuntime } from '../../base/runtime/index.ts';
 import type { Argument } from './call.ts';
 import { freshMsIn } from '../reads/lease-protocol.ts';
-import { isArray } from './topology.ts';
 
 const VALUE_BYTES_MAX = 64 * 1024;
 /** How long replicas are skipped after one was too far behind. */
@@ -47,8 +46,8 @@ export class HotReads {
 
   /** Handles a push. Each report lists all of the node's hot keys. */
   onPush(node: string, push: Reply): void {
-    const [kind = null, keys] = isArray(push) ? push : [];
-    if (kind === null || replyText(kind) !== PUSH || !isArray(keys)) return;
+    const [kind = null, keys] = isList(push) ? push : [];
+    if (kind === null || replyText(kind) !== PUSH || !isList(keys)) return;
     const texts = keys.flatMap((key) => (key instanceof Uint8Array ? textOf(key) : []));
     // This client may have written the key just before it became hot.
     for (const text of texts) if (!this.#has(text)) this.#noteWrite(text);
@@ -132,7 +131,7 @@ export class HotReads {
 
 /** The value of a `hit`, and how long it stays fresh: its TTL minus the grace period. */
 function freshIn(reply: Reply, graceMs: number) {
-  const [state = null, value, leftMs] = isArray(reply) ? reply : [];
+  const [state = null, value, leftMs] = isList(reply) ? reply : [];
   if (state === null || replyText(state) !== 'hit') return undefined;
   if (!(value instanceof Uint8Array)) return undefined;
   return { value, freshMs: freshMsIn(value, leftMs, graceMs) };

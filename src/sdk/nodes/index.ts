@@ -12,5 +12,4 @@ export { Dialer } from './dialer.ts';
 export { Gates } from './gate.ts';
 export { nameOf } from './node-errors.ts';
 export { type NodeStatus, Router } from './router.ts';
-export { isArray } from './topology.ts';
 export { wireKey } from './key-bytes.ts';

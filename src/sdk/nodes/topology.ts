@@ -1,6 +1,6 @@
 /** Which node serves which slot, as far as this client knows. Pure. */
 import { SLOT_COUNT } from '../../model/slots.ts';
-import { type Reply, ReplyError, ReplyMap, replyText } from '../../base/resp/index.ts';
+import { type Reply, ReplyError, ReplyMap, replyText, isList } from '../../base/resp/index.ts';
 import type { Address } from '../../base/runtime/index.ts';
 
 const NO_OWNER = -1;
@@ -60,7 +60,7 @@ export class Topology {
    *   which changes nothing
    */
   setSlots(reply: Reply, asked: Address): boolean | undefined {
-    if (!isArray(reply) || reply.length === 0) return undefined;
+    if (!isList(reply) || reply.length === 0) return undefined;
     const ranges = reply.map((range) => readRange(range, asked));
     if (!ranges.every((range) => range !== undefined)) return undefined;
     this.#nodes = [];
@@ -107,7 +107,7 @@ interface Replica extends Address {
 
 /** `[first, last, [host, port, …], …replicas]` */
 function readRange(range: Reply, asked: Address): SlotRange | undefined {
-  if (!isArray(range)) return undefined;
+  if (!isList(range)) return undefined;
   const [first, last, primary, ...others] = range;
   if (typeof first !== 'number' || typeof last !== 'number') return undefined;
   if (first < 0 || last < first || last >= SLOT_COUNT) return undefined;
@@ -121,7 +121,7 @@ function readRange(range: Reply, asked: Address): SlotRange | undefined {
 }
 
 function readNode(entry: Reply | undefined, asked: Address): Address | undefined {
-  if (!isArray(entry)) return undefined;
+  if (!isList(entry)) return undefined;
   const [host, port] = entry;
   if (typeof port !== 'number' || port < 1 || port > PORT_MAX) return undefined;
   const named = host === null ? '' : replyText(host);
@@ -130,18 +130,14 @@ function readNode(entry: Reply | undefined, asked: Address): Address | undefined
 
 /** Host, port and id are followed by a map of metadata, which is a flat list in RESP2. */
 function readZone(entry: Reply | undefined): string | undefined {
-  const [, , , facts] = isArray(entry) ? entry : [];
-  const pairs = facts instanceof ReplyMap ? facts.pairs.flat() : isArray(facts) ? facts : [];
+  const [, , , facts] = isList(entry) ? entry : [];
+  const pairs = facts instanceof ReplyMap ? facts.pairs.flat() : isList(facts) ? facts : [];
   const at = pairs.findIndex((name, index) => index % 2 === 0 && textOf(name) === ZONE_FIELD);
   return at < 0 ? undefined : textOf(pairs[at + 1]);
 }
 
 function textOf(reply: Reply | undefined): string | undefined {
   return reply === undefined || reply === null ? undefined : replyText(reply);
-}
-
-export function isArray(reply: Reply | undefined): reply is readonly Reply[] {
-  return Array.isArray(reply);
 }
 
 export interface Redirection {

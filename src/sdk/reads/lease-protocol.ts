@@ -6,10 +6,9 @@
  * loads for itself, with an empty token.
  */
 import { CachectlError } from '../../model/errors.ts';
-import { type Reply, replyText } from '../../base/resp/index.ts';
+import { type Reply, replyText, isList } from '../../base/resp/index.ts';
 import type { Clock } from '../../base/runtime/index.ts';
 import type { Argument, Ask } from '../nodes/call.ts';
-import { isArray } from '../nodes/topology.ts';
 import { DURATION_MS_MAX } from '../values.ts';
 import type { Found } from './fill.ts';
 import { markedGraceMs } from './grace-mark.ts';
@@ -156,13 +155,13 @@ export class LeaseProtocol {
 
 /** The token in a `LEASE.GET` reply, if any. */
 export function tokenIn([name]: readonly Argument[], reply: Reply): string | undefined {
-  const token = name === 'LEASE.GET' && isArray(reply) ? reply[3] : undefined;
+  const token = name === 'LEASE.GET' && isList(reply) ? reply[3] : undefined;
   return token === undefined || token === null ? undefined : replyText(token);
 }
 
 /** Whether another client loads the key that was asked for. */
 export function isLoadedElsewhere([name]: readonly Argument[], reply: Reply): boolean {
-  if (name !== 'LEASE.GET' || !isArray(reply)) return false;
+  if (name !== 'LEASE.GET' || !isList(reply)) return false;
   const [state = null] = reply;
   return state !== null && replyText(state) === 'miss-wait';
 }
@@ -175,7 +174,7 @@ export function freshMsIn(value: Uint8Array, leftMs: Reply | undefined, windowMs
 
 /** @param reply state, value, milliseconds, token */
 function readAnswer(reply: Reply): Answer {
-  const [name, value, leftMs, token] = isArray(reply) ? reply : [];
+  const [name, value, leftMs, token] = isList(reply) ? reply : [];
   return {
     state: (name === undefined || name === null ? undefined : replyText(name)) ?? '',
     value: value instanceof Uint8Array ? value : undefined,

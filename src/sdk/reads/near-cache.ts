@@ -11,11 +11,10 @@
  * - Memory is limited in bytes, and the nodes' engine evicts (tinylfu).
  */
 import { type Domain, Engine } from '../../engine/index.ts';
-import { type Reply, replyText } from '../../base/resp/index.ts';
+import { type Reply, replyText, isList } from '../../base/resp/index.ts';
 import { boottimeUs, type ClientRuntime, copyBytes, type Timer } from '../../base/runtime/index.ts';
 import { keyBytes } from '../nodes/key-bytes.ts';
 import type { Argument } from '../nodes/call.ts';
-import { isArray } from '../nodes/topology.ts';
 import { CLAIM_WINDOW_MS, freshMsIn } from './lease-protocol.ts';
 
 export interface NearSettings {
@@ -79,7 +78,7 @@ export class NearCache {
   learn([name, key, , window]: readonly Argument[], reply: Reply): void {
     if (name === 'GET' && reply instanceof Uint8Array) {
       this.#keep(this.#plain, key, reply, Infinity);
-    } else if (name === 'LEASE.GET' && isArray(reply)) {
+    } else if (name === 'LEASE.GET' && isList(reply)) {
       const [state, value, leftMs] = reply;
       if (state === null || replyText(state) !== 'hit' || !(value instanceof Uint8Array)) return;
       this.#keep(this.#fresh, key, value, freshMsIn(value, leftMs, Number(window)));
@@ -88,10 +87,10 @@ export class NearCache {
 
   /** Handles an invalidation: the changed keys, or null for all. */
   onPush(push: Reply): void {
-    if (!isArray(push)) return;
+    if (!isList(push)) return;
     const [kind, keys] = push;
     if (kind === null || replyText(kind) !== 'invalidate') return;
-    if (!isArray(keys)) {
+    if (!isList(keys)) {
       this.clear();
       return;
     }

@@ -5,11 +5,10 @@
  * Each caller gets its own value, decoded from the same bytes, so mutations are not shared.
  */
 import { CachectlError } from '../../model/errors.ts';
-import { type Reply, replyText } from '../../base/resp/index.ts';
+import { type Reply, replyText, isList } from '../../base/resp/index.ts';
 import type { ClientRuntime } from '../../base/runtime/index.ts';
 import { codecs } from '../codecs.ts';
 import type { Argument } from '../nodes/call.ts';
-import { isArray } from '../nodes/topology.ts';
 import { PORTION_MAX } from '../portions.ts';
 import { type Signal, untilAborted } from '../signals.ts';
 import type { CachedValues } from './cached-values.ts';
@@ -253,7 +252,7 @@ export class Reader {
 
   /** Handles the push by which a node wakes clients that wait for another's load. */
   onPush(push: Reply): void {
-    const [kind = null, key = null] = isArray(push) ? push : [];
+    const [kind = null, key = null] = isList(push) ? push : [];
     if (kind === null || replyText(kind) !== 'lease' || key === null) return;
     this.#flights.get(replyText(key) ?? '')?.wake();
   }

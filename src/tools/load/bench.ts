@@ -10,7 +10,7 @@ import { readCpuTime } from './process-cpu.ts';
 import { type ServerFacts, askForFacts } from './server-facts.ts';
 import { median } from './statistics.ts';
 import { type Tally, addSerial, createTally } from './tally.ts';
-import { KEY_PREFIX, keyBytesMin } from './workload.ts';
+import { KEY_PREFIX, keyBytesMin, type Workload } from './workload.ts';
 
 /** `targets` has one server, or two to compare. */
 export interface BenchPlan extends FleetPlan {

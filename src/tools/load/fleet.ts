@@ -4,7 +4,7 @@ import { extname } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { CachectlError } from '../../model/index.ts';
 import type { Target } from './lane.ts';
-import type { Report, Task, ThreadPlan } from './messages.ts';
+import type { LoadOrder, Report, Task, ThreadPlan } from './messages.ts';
 import { type Tally, addParallel, createTally } from './tally.ts';
 import type { Workload } from './workload.ts';
 
@@ -18,14 +18,6 @@ export interface FleetPlan {
   readonly threads: number;
   /** A task is aborted after a thread gets no reply for this long. */
   readonly stallMs: number;
-}
-
-export interface LoadOrder {
-  /** Runs of the same round send the same requests, whatever their target. */
-  readonly round: number;
-  readonly requests: number;
-  readonly durationMs: number;
-  readonly ratePerSecond: number | undefined;
 }
 
 /** The worker has this file's extension: `.ts` in development, `.js` once compiled. */

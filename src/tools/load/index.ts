@@ -12,7 +12,8 @@
  * `source.ts` (the requests).
  */
 export { type BenchPlan, type ServerResult, runBench, threadsByDefault } from './bench.ts';
-export { Fleet, type FleetPlan, type LoadOrder } from './fleet.ts';
+export { Fleet, type FleetPlan } from './fleet.ts';
+export type { LoadOrder } from './messages.ts';
 export type { Target } from './lane.ts';
 export { readCpuTime } from './process-cpu.ts';
 export { median } from './statistics.ts';

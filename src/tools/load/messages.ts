@@ -25,14 +25,17 @@ interface FillTask {
   readonly end: number;
 }
 
-interface LoadTask {
-  readonly kind: 'load';
-  readonly target: number;
+export interface LoadOrder {
   /** Runs of the same round and thread draw the same requests, whatever their target. */
   readonly round: number;
   readonly requests: number;
   readonly durationMs: number;
   readonly ratePerSecond: number | undefined;
+}
+
+interface LoadTask extends LoadOrder {
+  readonly kind: 'load';
+  readonly target: number;
 }
 
 export type Report =

@@ -1,6 +1,6 @@
 /** Facts about a server, queried once before the benchmark. */
 import { CachectlError, isLoopback } from '../../model/index.ts';
-import { type Reply, ReplyError, replyText } from '../../base/resp/index.ts';
+import { type Reply, ReplyError, replyText, isList } from '../../base/resp/index.ts';
 import { exchange, nameOf, readInfo } from './exchange.ts';
 import type { Target } from './lane.ts';
 import { readCpuTime } from './process-cpu.ts';
@@ -54,8 +54,4 @@ function servedBy(id: Reply, slots: Reply): ServerFacts['serves'] {
     return isList(primary) && replyText(primary[2]) === ownId;
   });
   return (slot) => own.some(([first, last]) => slot >= Number(first) && slot <= Number(last));
-}
-
-function isList(reply: Reply): reply is readonly Reply[] {
-  return Array.isArray(reply);
 }

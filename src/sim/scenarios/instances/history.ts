@@ -9,6 +9,7 @@ import {
   ReplySet,
   replyText,
   type Reply,
+  isList,
 } from '../../../base/resp/index.ts';
 import type { Connection, ConnectionHandler, OutputBuffer } from '../../../base/runtime/index.ts';
 
@@ -220,8 +221,6 @@ function elementsOf(reply: Reply): readonly Reply[] {
   if (reply instanceof ReplySet) return reply.members;
   return isList(reply) ? reply : [];
 }
-
-const isList = (reply: Reply): reply is readonly Reply[] => Array.isArray(reply);
 
 function textOf(reply: Reply): string {
   if (reply === null) return '(nil)';

@@ -12,6 +12,7 @@ import {
   ReplyParser,
   replyText,
   type Reply,
+  isList,
 } from '../../../base/resp/index.ts';
 import {
   OutputBuffer,
@@ -37,8 +38,6 @@ const POLL_MS = 20;
 const RETRY_MS = 100;
 /** The slack covers the node's 100 ms check interval and message latency. */
 const STALE_US_MAX = LEASE_US_MAX + 300_000;
-
-const isList = (reply: Reply): reply is Reply[] => Array.isArray(reply);
 
 /** A connection with its cached values, which are dropped when it closes. */
 class Line {

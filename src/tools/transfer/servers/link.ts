@@ -5,17 +5,16 @@ import {
   ReplyError,
   ReplyParser,
   type Reply,
+  isList,
 } from '../../../base/resp/index.ts';
 import type { Address, ClientRuntime, OutputBuffer, Timer } from '../../../base/runtime/index.ts';
-import { isArray } from '../../../sdk/nodes/topology.ts';
 
 export type Request = ReadonlyArray<Uint8Array | string>;
 
 /** The code of a synthetic connection error. No server sends a code in lower case. */
 export const LOST = 'lost';
 
-export const itemsOf = (reply: Reply | undefined): readonly Reply[] =>
-  isArray(reply) ? reply : [];
+export const itemsOf = (reply: Reply | undefined): readonly Reply[] => (isList(reply) ? reply : []);
 
 export const bytesOf = (reply: Reply | undefined): Buffer =>
   Buffer.isBuffer(reply) ? reply : Buffer.from(reply instanceof Uint8Array ? reply : []);
@@ -95,5 +94,5 @@ export class ServerLink {
 const MESSAGE = Buffer.from('pmessage');
 
 function isMessage(reply: Reply): boolean {
-  return isArray(reply) && reply.length === 4 && MESSAGE.equals(bytesOf(reply[0]));
+  return isList(reply) && reply.length === 4 && MESSAGE.equals(bytesOf(reply[0]));
 }
