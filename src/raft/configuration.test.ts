@@ -19,8 +19,7 @@ import {
 } from '../base/wal/configuration.ts';
 import { quorumsIntersect } from './checker/properties.ts';
 import { addressesOf, configurationOf } from './testing/solo.ts';
-import { asPeerId } from './types.ts';
-import type { Configuration, PeerId } from './types.ts';
+import { asPeerId, type Configuration, type PeerId } from './types.ts';
 
 const PEERS = ['a', 'b', 'c', 'd', 'e', 'f'].map(asPeerId);
 const ADDRESSES = addressesOf(PEERS.join(' '));

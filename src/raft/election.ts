@@ -14,8 +14,7 @@
  */
 import { isVoter, membersOf } from '../base/wal/configuration.ts';
 import type { Role } from './effects.ts';
-import { quorumVote } from './quorum.ts';
-import type { VoteResult } from './quorum.ts';
+import { quorumVote, type VoteResult } from './quorum.ts';
 import type { RaftState } from './state.ts';
 import { asTerm } from './types.ts';
 import type { PeerId, PreVote, PreVoteResponse, Term, Vote, VoteResponse } from './types.ts';

@@ -7,15 +7,15 @@
 import { invariant } from '../base/runtime/invariant.ts';
 import { SnapshotReceiver } from './snapshot-receiver.ts';
 import type { RaftState } from './state.ts';
-import { asIndex } from './types.ts';
-import type {
-  Append,
-  Heartbeat,
-  Index,
-  PeerId,
-  Position,
-  SnapshotChunk,
-  SnapshotMetadata,
+import {
+  asIndex,
+  type Append,
+  type Heartbeat,
+  type Index,
+  type PeerId,
+  type Position,
+  type SnapshotChunk,
+  type SnapshotMetadata,
 } from './types.ts';
 
 export class Follower {

@@ -13,16 +13,16 @@ import { quorumReached, quorumVote } from './quorum.ts';
 import { ReadRounds } from './read-index.ts';
 import { Replication } from './replication.ts';
 import type { RaftState } from './state.ts';
-import { asIndex } from './types.ts';
-import type {
-  AppendAccepted,
-  AppendRejected,
-  EntryKind,
-  HeartbeatResponse,
-  Index,
-  PeerId,
-  RefusalReason,
-  SnapshotResponse,
+import {
+  asIndex,
+  type AppendAccepted,
+  type AppendRejected,
+  type EntryKind,
+  type HeartbeatResponse,
+  type Index,
+  type PeerId,
+  type RefusalReason,
+  type SnapshotResponse,
 } from './types.ts';
 
 const NO_BYTES = new Uint8Array(0);

@@ -1,6 +1,5 @@
 /** Reads which peer owns a log directory, without opening the log. */
-import { SystemError } from '../base/runtime/index.ts';
-import type { Disk } from '../base/runtime/index.ts';
+import { SystemError, type Disk } from '../base/runtime/index.ts';
 import { runCoroutine, type Coroutine, waitFor } from '../base/runtime/coroutine.ts';
 import { asClusterId, asPeerId, type ClusterId, type PeerId } from './types.ts';
 import { readSegmentHeader, SEGMENT_HEADER_BYTES_MAX } from '../base/wal/format.ts';

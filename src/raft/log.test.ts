@@ -4,8 +4,7 @@ import { EMPTY_CONFIGURATION, encodeConfiguration } from '../base/wal/configurat
 import { RaftLog } from './log.ts';
 import { RAFT_RULES } from './rules.ts';
 import { configurationOf, entriesOf } from './testing/solo.ts';
-import { asIndex, asTerm } from './types.ts';
-import type { Entry, SnapshotMetadata } from './types.ts';
+import { asIndex, asTerm, type Entry, type SnapshotMetadata } from './types.ts';
 
 function logOf(terms: readonly number[]): RaftLog {
   return new RaftLog(undefined, entriesOf(terms), RAFT_RULES.storedThrough);

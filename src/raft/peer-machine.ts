@@ -8,8 +8,7 @@
 import { crc32 } from 'node:zlib';
 import { invariant, SystemError } from '../base/runtime/index.ts';
 import type { SessionAnswer, SessionStateMachine } from './sessions.ts';
-import { runCoroutine, waitFor } from '../base/runtime/coroutine.ts';
-import type { Coroutine } from '../base/runtime/coroutine.ts';
+import { runCoroutine, waitFor, type Coroutine } from '../base/runtime/coroutine.ts';
 import type { SnapshotStore } from './stores.ts';
 import type { Entry, Index, SnapshotMetadata } from './types.ts';
 

@@ -8,8 +8,7 @@
  */
 import type { ProposalOutcome } from './effects.ts';
 import type { SessionAnswer, SessionCommand } from './sessions.ts';
-import { asIndex } from './types.ts';
-import type { Index, PeerId, RefusalReason } from './types.ts';
+import { asIndex, type Index, type PeerId, type RefusalReason } from './types.ts';
 
 export type SubmitOutcome =
   | { readonly kind: 'answered'; readonly answer: SessionAnswer }

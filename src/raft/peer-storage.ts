@@ -5,8 +5,7 @@
  * A log batch waits only for a snapshot that is being installed. Completions are reported in order,
  * by the highest finished sequence number. The first error is final.
  */
-import { invariant } from '../base/runtime/index.ts';
-import type { SystemError } from '../base/runtime/index.ts';
+import { invariant, type SystemError } from '../base/runtime/index.ts';
 import type { Persist, ReceivedChunk } from './effects.ts';
 import type { LogStore, SnapshotSink, SnapshotStore } from './stores.ts';
 

@@ -26,10 +26,8 @@ import { PeerMachine } from './peer-machine.ts';
 import { PendingProposals, PendingReads } from './peer-requests.ts';
 import type { ReadOutcome, SubmitOutcome } from './peer-requests.ts';
 import { PeerStorage } from './peer-storage.ts';
-import { Proposer } from './proposer.ts';
-import type { ProposeOutcome } from './proposer.ts';
-import { encodeCommand } from './sessions.ts';
-import type { SessionCommand, SessionStateMachine } from './sessions.ts';
+import { Proposer, type ProposeOutcome } from './proposer.ts';
+import { encodeCommand, type SessionCommand, type SessionStateMachine } from './sessions.ts';
 import type { LogStore, SnapshotStore, Transport } from './stores.ts';
 import type { Configuration, Index, PeerId, RefusalReason, Term } from './types.ts';
 

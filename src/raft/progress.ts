@@ -15,8 +15,7 @@
  */
 import { invariant } from '../base/runtime/invariant.ts';
 import type { Inflights } from './inflights.ts';
-import { asIndex } from './types.ts';
-import type { Index, SnapshotMetadata } from './types.ts';
+import { asIndex, type Index, type SnapshotMetadata } from './types.ts';
 
 interface ChunkInFlight {
   readonly offset: number;

@@ -4,8 +4,7 @@ import { makeConfiguration } from '../base/wal/configuration.ts';
 import { majorityReached, majorityVote, quorumReached, quorumVote, UNBOUNDED } from './quorum.ts';
 import type { VoteResult } from './quorum.ts';
 import { RAFT_RULES } from './rules.ts';
-import { asPeerId } from './types.ts';
-import type { Configuration, PeerId } from './types.ts';
+import { asPeerId, type Configuration, type PeerId } from './types.ts';
 
 const PEERS = ['a', 'b', 'c', 'd', 'e', 'f', 'g'].map(asPeerId);
 const ADDRESSES = new Map(PEERS.map((peer, at) => [peer, { host: 'h', port: at + 1 }]));

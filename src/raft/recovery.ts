@@ -9,9 +9,8 @@
  * - Otherwise the snapshot came from a leader and was about to replace the log, or the entry was
  *   lost. All of the log's entries are discarded.
  */
-import { asTerm } from './types.ts';
+import { asTerm, type SnapshotMetadata } from './types.ts';
 import type { LogContents } from './stores.ts';
-import type { SnapshotMetadata } from './types.ts';
 
 export interface Recovered {
   /** What the core starts from, once `repair` is durable. `snapshot` is the store's newest. */

@@ -11,14 +11,14 @@ import { Inflights } from './inflights.ts';
 import { entryBytes } from './log.ts';
 import { Progress } from './progress.ts';
 import type { RaftState } from './state.ts';
-import { asIndex } from './types.ts';
-import type {
-  AppendAccepted,
-  AppendRejected,
-  Index,
-  PeerId,
-  SnapshotMetadata,
-  SnapshotResponse,
+import {
+  asIndex,
+  type AppendAccepted,
+  type AppendRejected,
+  type Index,
+  type PeerId,
+  type SnapshotMetadata,
+  type SnapshotResponse,
 } from './types.ts';
 
 export class Replication {

@@ -9,18 +9,18 @@ import type { Tally } from './election.ts';
 import { isJoint, isVoter } from '../base/wal/configuration.ts';
 import type { SortNumbers } from './quorum.ts';
 import type { RaftLog } from './log.ts';
-import { asIndex } from './types.ts';
-import type {
-  Append,
-  Configuration,
-  HardState,
-  Heartbeat,
-  Index,
-  Message,
-  PeerId,
-  Position,
-  SnapshotMetadata,
-  Term,
+import {
+  asIndex,
+  type Append,
+  type Configuration,
+  type HardState,
+  type Heartbeat,
+  type Index,
+  type Message,
+  type PeerId,
+  type Position,
+  type SnapshotMetadata,
+  type Term,
 } from './types.ts';
 
 /**

@@ -9,8 +9,7 @@
  */
 import { crc32 } from 'node:zlib';
 
-import { invariant, SystemError } from '../base/runtime/index.ts';
-import type { AppendFile, FileLock } from '../base/runtime/index.ts';
+import { invariant, SystemError, type AppendFile, type FileLock } from '../base/runtime/index.ts';
 import { ByteReader, ByteWriter } from '../base/runtime/byte-codec.ts';
 import { type Coroutine, waitFor, runCoroutine } from '../base/runtime/coroutine.ts';
 import type { SnapshotSink, SnapshotStore } from './stores.ts';

@@ -10,15 +10,15 @@ import { RaftLog } from './log.ts';
 import { Outbox } from './outbox.ts';
 import type { Rules } from './rules.ts';
 import type { LogContents } from './stores.ts';
-import { asTerm } from './types.ts';
-import type {
-  ClusterId,
-  Configuration,
-  HardState,
-  Message,
-  PeerId,
-  Position,
-  Term,
+import {
+  asTerm,
+  type ClusterId,
+  type Configuration,
+  type HardState,
+  type Message,
+  type PeerId,
+  type Position,
+  type Term,
 } from './types.ts';
 
 type Without<T, Keys extends PropertyKey> = T extends unknown ? Omit<T, Keys> : never;

@@ -4,8 +4,7 @@
  * Any invalid input closes the connection with an error that gives the reason. The sender
  * reconnects, and Raft resends what was lost.
  */
-import { OutputBuffer } from '../base/runtime/index.ts';
-import type { Connection, Runtime, Timer } from '../base/runtime/index.ts';
+import { OutputBuffer, type Connection, type Runtime, type Timer } from '../base/runtime/index.ts';
 import {
   INCOMPLETE,
   REQUEST,

@@ -7,15 +7,15 @@
  * - A connection that answers no ping is closed, even if the kernel considers it healthy: after a
  *   partition, TCP may wait minutes before it retransmits.
  */
-import { OutputBuffer } from '../base/runtime/index.ts';
-import type {
-  Address,
-  ConnectAttempt,
-  ConnectHandler,
-  Connection,
-  Runtime,
-  SystemError,
-  Timer,
+import {
+  OutputBuffer,
+  type Address,
+  type ConnectAttempt,
+  type ConnectHandler,
+  type Connection,
+  type Runtime,
+  type SystemError,
+  type Timer,
 } from '../base/runtime/index.ts';
 import {
   INCOMPLETE,

@@ -16,13 +16,13 @@ import {
   writeEncoded,
   writeError,
 } from '../resp/index.ts';
-import { OutputBuffer } from '../runtime/index.ts';
-import type {
-  Address,
-  Connection,
-  ConnectionHandler,
-  Runtime,
-  SystemError,
+import {
+  OutputBuffer,
+  type Address,
+  type Connection,
+  type ConnectionHandler,
+  type Runtime,
+  type SystemError,
 } from '../runtime/index.ts';
 import type { RpcServerLimits } from './limits.ts';
 import {

@@ -1,6 +1,5 @@
 /** Locks a directory for one process. */
-import { SystemError } from '../runtime/index.ts';
-import type { Disk, FileLock } from '../runtime/index.ts';
+import { SystemError, type Disk, type FileLock } from '../runtime/index.ts';
 import { type Coroutine, waitFor } from '../runtime/coroutine.ts';
 import { StorageError } from './storage-error.ts';
 

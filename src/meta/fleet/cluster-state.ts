@@ -86,8 +86,7 @@ import {
   type User,
   type WitnessRecord,
 } from '../../model/index.ts';
-import { invariant } from '../../base/runtime/index.ts';
-import type { Log } from '../../base/runtime/index.ts';
+import { invariant, type Log } from '../../base/runtime/index.ts';
 import type { Compare, StoreView, WatchEvent } from '../store/index.ts';
 import { EventIndex } from './event-index.ts';
 import { ReceiptIndex } from './receipt-index.ts';

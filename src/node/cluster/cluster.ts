@@ -36,8 +36,8 @@ import {
   HeartbeatReport,
   HotKeyReports,
   RegularReports,
+  type NodeReport,
 } from '../observability/reports/index.ts';
-import type { NodeReport } from '../observability/reports/index.ts';
 import { Auth, Secrets, Shedding, TenantLimits, Tenants } from '../tenants/index.ts';
 import { Outage } from '../outage/index.ts';
 import { BusyNodes } from './busy-nodes.ts';

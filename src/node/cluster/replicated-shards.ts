@@ -1,13 +1,4 @@
 /** Adapts replication to the control plane: applies the leader's pushes and reports progress. */
-import type {
-  MapNode,
-  NodeId,
-  Push,
-  ShardId,
-  ShardMap,
-  ReachedPosition,
-  ShardReport,
-} from '../../model/index.ts';
 import { invariant } from '../../base/runtime/index.ts';
 import {
   asEpoch,
@@ -16,6 +7,13 @@ import {
   replicaSet,
   roleOf,
   shardWeights,
+  type MapNode,
+  type NodeId,
+  type Push,
+  type ShardId,
+  type ShardMap,
+  type ReachedPosition,
+  type ShardReport,
 } from '../../model/index.ts';
 import type { Replication, StreamPosition } from '../replication/index.ts';
 import type { ReportPositions } from './push-answers.ts';

@@ -5,8 +5,7 @@
  * code. Tests with fault injection must catch each of them.
  */
 import { makeConfiguration } from '../../base/wal/configuration.ts';
-import { RAFT_RULES } from '../rules.ts';
-import type { Durability, Rules } from '../rules.ts';
+import { RAFT_RULES, type Durability, type Rules } from '../rules.ts';
 import type { RaftLog } from '../log.ts';
 import type { SessionRules } from '../sessions.ts';
 import { asIndex } from '../types.ts';

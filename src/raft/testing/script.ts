@@ -30,13 +30,10 @@
  *
  * The checker also verifies Raft's invariants after every step.
  */
-import { RAFT_LIMITS } from '../options.ts';
-import type { RaftLimits } from '../options.ts';
-import { RAFT_RULES } from '../rules.ts';
-import type { Rules } from '../rules.ts';
+import { RAFT_LIMITS, type RaftLimits } from '../options.ts';
+import { RAFT_RULES, type Rules } from '../rules.ts';
 import type { Effects, Input } from '../effects.ts';
-import { asClusterId, asIndex, asPeerId, asTerm } from '../types.ts';
-import type { Message, PeerId } from '../types.ts';
+import { asClusterId, asIndex, asPeerId, asTerm, type Message, type PeerId } from '../types.ts';
 import { MUTANTS } from './mutants.ts';
 import { TestPeer } from './peer.ts';
 import { addressesOf, configurationOf, entriesOf } from './solo.ts';

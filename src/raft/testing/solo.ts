@@ -6,10 +6,8 @@
 import { encodeConfiguration, makeConfiguration } from '../../base/wal/configuration.ts';
 import { RaftCore } from '../core.ts';
 import type { Effects, Input, Persist } from '../effects.ts';
-import { RAFT_LIMITS } from '../options.ts';
-import type { RaftLimits } from '../options.ts';
-import { RAFT_RULES } from '../rules.ts';
-import type { Rules } from '../rules.ts';
+import { RAFT_LIMITS, type RaftLimits } from '../options.ts';
+import { RAFT_RULES, type Rules } from '../rules.ts';
 import type { MessageBody } from '../state.ts';
 import { asClusterId, asIndex, asPeerId, asTerm } from '../types.ts';
 import type { Configuration, Entry, Message, PeerId } from '../types.ts';

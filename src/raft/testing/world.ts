@@ -6,14 +6,11 @@
  * the simulator, which also covers the shell, the log files and the wire protocol.
  */
 import { InvariantError } from '../../base/runtime/invariant.ts';
-import { encodeCommand, SESSION_RULES } from '../sessions.ts';
-import type { SessionRules } from '../sessions.ts';
+import { encodeCommand, SESSION_RULES, type SessionRules } from '../sessions.ts';
 import type { Effects, Input } from '../effects.ts';
 import type { RaftChecker } from '../checker/checker.ts';
-import { RAFT_LIMITS } from '../options.ts';
-import type { RaftLimits } from '../options.ts';
-import { RAFT_RULES } from '../rules.ts';
-import type { Rules } from '../rules.ts';
+import { RAFT_LIMITS, type RaftLimits } from '../options.ts';
+import { RAFT_RULES, type Rules } from '../rules.ts';
 import { asClusterId, asIndex, asPeerId } from '../types.ts';
 import type { Configuration, Message, PeerId } from '../types.ts';
 import { Dice } from './dice.ts';

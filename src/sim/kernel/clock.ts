@@ -3,8 +3,7 @@
  * machine is suspended the monotonic clock stops, and the wall clock may or may not keep running.
  * Rates are integer parts per million, so that local times are exact on every machine.
  */
-import { invariant } from '../../base/runtime/index.ts';
-import type { Clock } from '../../base/runtime/index.ts';
+import { invariant, type Clock } from '../../base/runtime/index.ts';
 import type { EventQueue } from './event-queue.ts';
 
 const MILLION = 1_000_000;

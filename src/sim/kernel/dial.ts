@@ -1,10 +1,10 @@
 /** A connection attempt. It is retried until both directions of the link are up. */
-import { SystemError } from '../../base/runtime/index.ts';
-import type {
-  Address,
-  ConnectAttempt,
-  ConnectHandler,
-  Security,
+import {
+  SystemError,
+  type Address,
+  type ConnectAttempt,
+  type ConnectHandler,
+  type Security,
 } from '../../base/runtime/index.ts';
 import type { Endpoint } from './connection.ts';
 import type { SimEvent } from './event-queue.ts';

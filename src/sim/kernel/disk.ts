@@ -8,8 +8,7 @@
 import { invariant, SystemError } from '../../base/runtime/index.ts';
 import type { AppendFile, Disk, Done, FileLock } from '../../base/runtime/index.ts';
 import { everyChoice } from './crash-states.ts';
-import { FileTree, SECTOR_BYTES } from './disk-files.ts';
-import type { Choose, DiskImage, SimFile } from './disk-files.ts';
+import { FileTree, SECTOR_BYTES, type Choose, type DiskImage, type SimFile } from './disk-files.ts';
 
 export type DiskCallKind =
   | 'openAppend'

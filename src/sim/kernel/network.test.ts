@@ -1,7 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { OutputBuffer } from '../../base/runtime/index.ts';
-import type { Connection, Runtime } from '../../base/runtime/index.ts';
+import { OutputBuffer, type Connection, type Runtime } from '../../base/runtime/index.ts';
 import { CALM_NETWORK, type NetworkSettings } from './network.ts';
 import type { SimProcess } from './process.ts';
 import { Simulation } from './simulation.ts';

@@ -2,8 +2,7 @@
  * The shared state of a simulated ZooKeeper: a log of committed transactions. Each member applies
  * them with its own lag, and serves reads from what it has applied.
  */
-import type { ZooKeeperOperation } from '../../../meta/external/zookeeper-codec.ts';
-import { FAULTS } from '../../../meta/external/zookeeper-codec.ts';
+import { FAULTS, type ZooKeeperOperation } from '../../../meta/external/zookeeper-codec.ts';
 
 interface Node {
   readonly bytes: Uint8Array;
