@@ -165,13 +165,13 @@ function request(xid: number, type: number): ByteWriter {
   return writer;
 }
 
-function framed(content: ByteWriter): Uint8Array {
+export function framed(content: ByteWriter): Uint8Array {
   const writer = new ByteWriter();
   writer.bytes(content.finish());
   return writer.finish();
 }
 
-function writeMultiHeader(writer: ByteWriter, type: number, isLast: boolean): void {
+export function writeMultiHeader(writer: ByteWriter, type: number, isLast: boolean): void {
   writer.uint32(type);
   writer.uint8(isLast ? 1 : 0);
   writer.uint32(-1);

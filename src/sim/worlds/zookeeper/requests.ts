@@ -1,5 +1,5 @@
 /** The server's side of `src/meta/external/zookeeper-codec.ts`: requests in, replies out. */
-import { FAULTS, TYPES, type ZooKeeperOperation } from '../../../meta/external/zookeeper-codec.ts';
+import { FAULTS, TYPES, type ZooKeeperOperation, framed, writeMultiHeader } from '../../../meta/external/zookeeper-codec.ts';
 import { ByteReader, ByteWriter } from '../../../base/runtime/byte-codec.ts';
 import { invariant } from '../../../base/runtime/index.ts';
 import type { Outcome } from './data.ts';
@@ -89,27 +89,15 @@ export function writeOutcomes(
   const isDone = outcomes.every(({ fault }) => fault === FAULTS.none);
   for (const [index, { kind, path }] of operations.entries()) {
     const { fault, version } = outcomes[index];
-    writeHeader(writer, isDone ? TYPES[kind] : TYPES.error, false);
+    writeMultiHeader(writer, isDone ? TYPES[kind] : TYPES.error, false);
     if (!isDone) writer.uint32(fault);
     else if (kind === 'create') writer.text(path);
     else if (kind === 'setData') writeStat(writer, version);
   }
-  writeHeader(writer, TYPES.error, true);
-}
-
-function writeHeader(writer: ByteWriter, type: number, isLast: boolean): void {
-  writer.uint32(type);
-  writer.uint8(isLast ? 1 : 0);
-  writer.uint32(-1);
+  writeMultiHeader(writer, TYPES.error, true);
 }
 
 /** A `Stat` of 68 bytes, of which cachectl reads only the version. */
 function writeStat(writer: ByteWriter, version: number): void {
   for (let number = 0; number < 17; number++) writer.uint32(number === 8 ? version : 0);
-}
-
-function framed(content: ByteWriter): Uint8Array {
-  const writer = new ByteWriter();
-  writer.bytes(content.finish());
-  return writer.finish();
 }
