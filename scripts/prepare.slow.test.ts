@@ -1,16 +1,8 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import {
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { testDirectory } from '../test/harness/directories.ts';
 
 const BUILD = `
   import { appendFileSync, mkdirSync } from 'node:fs';
@@ -20,8 +12,7 @@ const BUILD = `
 
 /** A checkout with the real `prepare` script, whose build and command only print a word. */
 function checkout(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'cachectl-prepare-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = testDirectory();
   mkdirSync(join(folder, 'node_modules', 'typescript'), { recursive: true });
   for (const file of ['prepare.js', 'install.js']) {
     cpSync(join(import.meta.dirname, file), join(folder, 'scripts', file));

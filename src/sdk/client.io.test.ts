@@ -9,29 +9,11 @@ import {
   startRedisServer,
   type RedisServer,
 } from '../../test/harness/redis-server.ts';
-import { startCachectl } from '../../test/harness/cachectl.ts';
 import { slotOfKey } from '../model/index.ts';
 import { clientRuntime } from '../base/runtime/node/client.ts';
 import { connect } from './connect.ts';
 import { CacheClient, type CacheOptions, DEFAULTS } from './index.ts';
-
-/** Tests share a machine, so those that do not test timing use generous timeouts. */
-const CALM = { timeout: '10s', connectTimeout: '10s', onReadError: 'throw' } as const;
-
-interface Server extends AsyncDisposable {
-  readonly port: number;
-}
-
-const SERVERS: ReadonlyArray<readonly [name: string, start: () => Promise<Server>]> = [
-  ['cachectl', startNode],
-  ...(redisServerIsMissing() ? [] : [['redis-server', () => startRedisServer()] as const]),
-];
-
-async function startNode(): Promise<Server> {
-  const started = startCachectl(['node', 'start', '--listen', '127.0.0.1:0']);
-  const [, port] = await started.line(/serves .*:(\d+)/);
-  return { port: Number(port), [Symbol.asyncDispose]: () => started[Symbol.asyncDispose]() };
-}
+import { CALM, SERVERS, type Server, startNode } from '../../test/harness/sdk-servers.ts';
 
 describe.each(SERVERS)('a client of %s', (_, start) => {
   let server: Server;

@@ -1,10 +1,10 @@
 /** Calls the handlers as Next.js does. `npm run try -- next` tests them with Next.js itself. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { MemoryCache } from '../memory/index.ts';
 import { incrementalCacheHandler, useCacheHandler, type UseCacheEntry } from './next.ts';
+import { testDirectory } from '../../test/harness/directories.ts';
 
 /** A read that times out is a miss, and a busy machine can exceed the default timeout. */
 const PATIENT = { timeout: '30s' } as const;
@@ -83,8 +83,7 @@ test('pages are shared with all their data, and are invalidated by their tags', 
 test('a build has its own pages, and shares fetches and tags with other builds', async () => {
   const Handler = incrementalCacheHandler(new MemoryCache().connect(PATIENT));
   const handlerOf = (buildId: string) => {
-    const directory = mkdtempSync(join(tmpdir(), 'cachectl-next-'));
-    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const directory = testDirectory();
     writeFileSync(join(directory, 'BUILD_ID'), buildId);
     return new Handler({ serverDistDir: join(directory, 'server') });
   };

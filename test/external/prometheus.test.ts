@@ -1,13 +1,12 @@
 /** The alert rules and the dashboard in deploy/, checked by a real Prometheus. */
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { META_METRICS } from '../../src/meta/index.ts';
 import { NODE_METRICS } from '../../src/node/index.ts';
@@ -21,9 +20,9 @@ import {
 } from '../harness/prometheus.ts';
 import { freePort } from '../harness/redis-server.ts';
 import { until } from '../harness/until.ts';
+import { suiteDirectory } from '../harness/directories.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'cachectl-watched-'));
-afterAll(() => rmSync(root, { recursive: true }));
+const root = suiteDirectory();
 
 const deploy = join(import.meta.dirname, '../../deploy');
 const ruleFile = join(deploy, 'prometheus/cachectl-alerts.yaml');

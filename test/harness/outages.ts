@@ -152,7 +152,10 @@ async function clientsOf(
     connectTimeout: TIMEOUT_MS,
   });
   return [
-    ofIoredis('ioredis', new Cluster(seeds, { redisOptions: login, slotsRefreshTimeout: TIMEOUT_MS })),
+    ofIoredis(
+      'ioredis',
+      new Cluster(seeds, { redisOptions: login, slotsRefreshTimeout: TIMEOUT_MS }),
+    ),
     ofIoredis('proxy', new Redis({ host: HOST, port: proxyPort, ...login })),
     {
       name: 'sdk',

@@ -1,11 +1,10 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { readSettingsFile } from './config-input.ts';
+import { suiteDirectory } from '../../../test/harness/directories.ts';
 
-const directory = mkdtempSync(join(tmpdir(), 'cachectl-config-input-'));
-afterAll(() => rmSync(directory, { recursive: true, force: true }));
+const directory = suiteDirectory();
 
 async function read(bytes: Uint8Array | string) {
   const path = join(directory, 'limits.yaml');

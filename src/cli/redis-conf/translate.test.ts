@@ -1,16 +1,15 @@
 /** What a node does when it is started from a `redis.conf`. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { afterAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { nodeOptions, SimWorld } from '../../../test/harness/simulated/world.ts';
 import { nodeOptionsOf, type NodeSettingValues } from '../serve/node-settings.ts';
 import { pointToEquivalents } from './server-flags.ts';
 import { translateRedisConf } from './translate.ts';
+import { suiteDirectory } from '../../../test/harness/directories.ts';
 
 const MIB = 1024 ** 2;
-const root = mkdtempSync(join(tmpdir(), 'cachectl-conf-'));
-afterAll(() => rmSync(root, { recursive: true }));
+const root = suiteDirectory();
 
 type Files = Readonly<Record<string, string | Buffer>>;
 

@@ -1,20 +1,12 @@
-import {
-  appendFileSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { appendFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { ClusterDirectory } from './cluster-directory.ts';
 import type { Machine } from './inventory.ts';
+import { testDirectory } from '../../../test/harness/directories.ts';
 
 test('a failed init removes its own files, and keeps existing ones', async () => {
-  const path = mkdtempSync(join(tmpdir(), 'cachectl-init-'));
-  onTestFinished(() => rmSync(path, { recursive: true }));
+  const path = testDirectory();
   writeFileSync(join(path, 'notes.txt'), 'mine');
   const directory = new ClusterDirectory(path, join(path, 'no-templates'));
   await expect(directory.create([])).rejects.toThrow('ENOENT');
@@ -22,8 +14,7 @@ test('a failed init removes its own files, and keeps existing ones', async () =>
 });
 
 test("new machines get the others' edits, and a removal changes only the lists of peers", async () => {
-  const path = mkdtempSync(join(tmpdir(), 'cachectl-init-'));
-  onTestFinished(() => rmSync(path, { recursive: true }));
+  const path = testDirectory();
   const directory = new ClusterDirectory(path, join(import.meta.dirname, '../../../deploy'));
   const [one, two, three, four] = [1, 2, 3, 4].map((at) => {
     return { host: `10.0.0.${at}`, meta: `m${at}`, node: `n${at}`, memory: '1gb' };

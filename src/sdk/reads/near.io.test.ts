@@ -1,30 +1,12 @@
 /** The near cache, against a real node and under simulated faults. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { startCachectl, type Started } from '../../../test/harness/cachectl.ts';
-import { redisServerIsMissing, startRedisServer } from '../../../test/harness/redis-server.ts';
 import { clientRuntime } from '../../base/runtime/node/client.ts';
 import { connect } from '../connect.ts';
 import { CacheClient } from '../index.ts';
 import { NearCache } from './near-cache.ts';
 import { countTimers } from '../test-support.ts';
 import { SdkWorld } from '../../../test/harness/simulated/sdk.ts';
-
-const CALM = { timeout: '10s', connectTimeout: '10s', onReadError: 'throw' } as const;
-
-async function startNode() {
-  const started: Started = startCachectl(['node', 'start', '--listen', '127.0.0.1:0']);
-  const [, port] = await started.line(/serves .*:(\d+)/);
-  return { port: Number(port), [Symbol.asyncDispose]: () => started[Symbol.asyncDispose]() };
-}
-
-interface Server extends AsyncDisposable {
-  readonly port: number;
-}
-
-const SERVERS: ReadonlyArray<readonly [name: string, start: () => Promise<Server>]> = [
-  ['cachectl', startNode],
-  ...(redisServerIsMissing() ? [] : [['redis-server', () => startRedisServer()] as const]),
-];
+import { CALM, SERVERS, type Server, startNode } from '../../../test/harness/sdk-servers.ts';
 
 describe.each(SERVERS)('a near cache of %s', (_name, start) => {
   let server: Server;

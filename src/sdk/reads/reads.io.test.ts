@@ -1,30 +1,11 @@
 /** Read-through against a node, and against Redis, which has no fill leases. */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { getEventListeners } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, expectTypeOf, test, vi } from 'vitest';
-import { startCachectl } from '../../../test/harness/cachectl.ts';
-import { redisServerIsMissing, startRedisServer } from '../../../test/harness/redis-server.ts';
 import { connect } from '../connect.ts';
 import { type CacheClient, codecs } from '../index.ts';
-
-const CALM = { timeout: '10s', connectTimeout: '10s', onReadError: 'throw' } as const;
-
-interface Server extends AsyncDisposable {
-  readonly port: number;
-}
-
-async function startNode(): Promise<Server> {
-  const started = startCachectl(['node', 'start', '--listen', '127.0.0.1:0']);
-  const [, port] = await started.line(/serves .*:(\d+)/);
-  return { port: Number(port), [Symbol.asyncDispose]: () => started[Symbol.asyncDispose]() };
-}
-
-const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
-
-const SERVERS: ReadonlyArray<readonly [name: string, start: () => Promise<Server>]> = [
-  ['cachectl', startNode],
-  ...(redisServerIsMissing() ? [] : [['redis-server', () => startRedisServer()] as const]),
-];
+import { CALM, SERVERS, type Server } from '../../../test/harness/sdk-servers.ts';
 
 describe.each(SERVERS)('reads through %s', (name, start) => {
   let server: Server;

@@ -1,20 +1,19 @@
 /** `sim capture` on real processes, and `sim drill` as a CI job runs it. */
 import { once } from 'node:events';
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Cluster, Redis } from 'ioredis';
-import { afterAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { SeededRandom } from '../../../src/tools/load/random.ts';
 import { Zipf } from '../../../src/tools/load/zipf.ts';
 import { Source } from '../../../src/sim/scenarios/scenario-source.ts';
 import { readServiceFile } from '../../../src/sim/scenarios/service/index.ts';
 import { cachectl, startCachectl } from '../../harness/cachectl.ts';
 import { ClusterProcesses } from '../../harness/cluster-processes.ts';
+import { suiteDirectory } from '../../harness/directories.ts';
 
 const SLOW = { timeout: 600_000 };
-const directory = mkdtempSync(join(tmpdir(), 'cachectl-drill-'));
-afterAll(() => rmSync(directory, { recursive: true }));
+const directory = suiteDirectory();
 
 const sim = async (args: readonly string[], environment = {}) =>
   cachectl(['sim', ...args], environment);

@@ -2,18 +2,15 @@
  * Most tests run the sources, while users run the bundle that `scripts/optimize` rewrites. A trace
  * hash covers every event and random draw of a run, so equal hashes show equal behaviour.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { runScenarioAsync } from '../../../src/sim/runner/run.ts';
 import { WORLDS } from '../../../src/sim/worlds/index.ts';
 import { startCachectl } from '../../harness/cachectl.ts';
 import { IS_ALL } from '../../harness/effort.ts';
+import { suiteDirectory } from '../../harness/directories.ts';
 
 const SEED = 7;
-const failures = mkdtempSync(join(tmpdir(), 'cachectl-hashes-'));
-afterAll(() => rmSync(failures, { recursive: true }));
+const failures = suiteDirectory();
 
 const worlds = WORLDS.filter(({ name }) => IS_ALL || name === 'cluster');
 

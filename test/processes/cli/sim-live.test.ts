@@ -1,14 +1,13 @@
 /** `sim live`: real clusters driven by a timeline, and cleanup however a run ends. */
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { startCachectl } from '../../harness/cachectl.ts';
 import { redisPyIsMissing } from '../../harness/python.ts';
+import { suiteDirectory } from '../../harness/directories.ts';
 
 const example = join(import.meta.dirname, '../../../examples/live-failover');
-const root = mkdtempSync(join(tmpdir(), 'cachectl-sim-live-'));
-afterAll(() => rmSync(root, { recursive: true, force: true }));
+const root = suiteDirectory();
 
 const ONE_NODE = 'cluster: { peers: 1, nodes: 1, replicas: 0, shards: 1, lease: 5s }';
 /** Starts an orphaned daemon that has its own process group and ignores SIGTERM. */

@@ -1,11 +1,11 @@
 /** The simulator's CLI: campaigns, scenario files and their errors. */
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { afterAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { cachectl, startCachectl } from '../../harness/cachectl.ts';
+import { suiteDirectory } from '../../harness/directories.ts';
 
 /** Generous: the amount of work is fixed, but the machine may be busy. */
 const TIMEOUT_MS = 900_000;
@@ -13,8 +13,7 @@ const TIMEOUT_MS = 900_000;
 const SEEDS = 50;
 const SEEDS_TWICE = 10;
 
-const directory = mkdtempSync(join(tmpdir(), 'cachectl-sim-'));
-afterAll(() => rmSync(directory, { recursive: true }));
+const directory = suiteDirectory();
 const regressions = join(import.meta.dirname, '../../../scenarios/regressions');
 const regression = join(regressions, 'greeting-altered-on-its-way.json');
 

@@ -1,8 +1,7 @@
 /** Required client certificates, and logins by certificate. The tests run in order. */
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect as connectSecurely } from 'node:tls';
 import { promisify } from 'node:util';
@@ -14,12 +13,12 @@ import { cachectl, exchange, startCachectl } from '../../harness/cachectl.ts';
 import { ClusterProcesses } from '../../harness/cluster-processes.ts';
 import { freePorts, redisServerIsMissing } from '../../harness/redis-server.ts';
 import { until } from '../../harness/until.ts';
+import { suiteDirectory } from '../../harness/directories.ts';
 
 const host = '127.0.0.1';
 const KEYS = Array.from({ length: 20 }, (_, index) => `key:${index}`);
 const REQUIRED = ['--tls-auth-clients', 'yes', '--tls-auth-clients-user', 'CN'];
-const directory = mkdtempSync(join(tmpdir(), 'cachectl-certificates-'));
-afterAll(() => rmSync(directory, { recursive: true }));
+const directory = suiteDirectory();
 
 const filesOf = (name: string) => ({
   ca: join(directory, 'ca.crt'),

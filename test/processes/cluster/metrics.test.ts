@@ -1,16 +1,14 @@
 /** The Prometheus metrics of real processes. */
-import { mkdtempSync, rmSync } from 'node:fs';
 import { request } from 'node:http';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { cachectl, exchange, startCachectl } from '../../harness/cachectl.ts';
 import { freePort } from '../../harness/redis-server.ts';
+import { suiteDirectory } from '../../harness/directories.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'cachectl-metrics-'));
-afterAll(() => rmSync(root, { recursive: true }));
+const root = suiteDirectory();
 
 async function ask(port: number, path: string, headers: Readonly<Record<string, string>> = {}) {
   return new Promise<{ status: number | undefined; type: string | undefined; body: string }>(

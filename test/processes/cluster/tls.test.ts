@@ -1,14 +1,12 @@
 /** Stock clients over TLS, in a cluster that also uses TLS internally. */
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { connect as connectSecurely } from 'node:tls';
 import { promisify } from 'node:util';
 import { Cluster } from 'ioredis';
 import { createCluster } from 'redis';
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { testFiles, type TestFiles } from '../../../src/base/runtime/node/tls/test-support.ts';
 import { connect } from '../../../src/sdk/connect.ts';
 import { cachectl, startCachectl } from '../../harness/cachectl.ts';
@@ -16,6 +14,7 @@ import { ClusterProcesses } from '../../harness/cluster-processes.ts';
 import { glideOrNothing } from '../../harness/glide.ts';
 import { redisPyIsMissing, runPython } from '../../harness/python.ts';
 import { redisServerIsMissing } from '../../harness/redis-server.ts';
+import { testDirectory } from '../../harness/directories.ts';
 
 const run = promisify(execFile);
 const host = '127.0.0.1';
@@ -108,8 +107,7 @@ it('the SDK and the CLI', async () => {
 });
 
 it('a command without a CA is told to pass --tls-ca, with or without a token', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'cachectl-tls-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = testDirectory();
   await using peer = startCachectl([
     ...['meta', 'start', '--name', 'm1', '--listen', `${host}:0`, '--data-dir', directory],
     ...['--tls-cert', files.cert, '--tls-key', files.key, '--tls-ca', files.ca],

@@ -18,11 +18,12 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { buildPackages } from '../../../scripts/packages.ts';
 import { installed } from '../../../scripts/test-program.ts';
 import { startCachectl } from '../../harness/cachectl.ts';
 import { SDK_PROGRAMS } from '../../harness/sdk-pages.ts';
+import { testDirectory } from '../../harness/directories.ts';
 
 const root = join(import.meta.dirname, '../../..');
 let app: string;
@@ -237,8 +238,7 @@ test('the client works without dependencies, and with only the network permissio
 test('the first example of docs/sdk.md runs as plain JavaScript after the install it describes @all', async () => {
   await using started = startCachectl(['node', 'start', '--listen', '127.0.0.1:0']);
   const [, port] = await started.line(/serves .*:(\d+)/);
-  const folder = mkdtempSync(join(tmpdir(), 'cachectl-sdk-page-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = testDirectory();
   const page = readFileSync(join(root, 'docs', 'sdk.md'), 'utf8');
   const [install, program] = Array.from(
     page.matchAll(/^```.+\n([^]*?)^```$/gm),

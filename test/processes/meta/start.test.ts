@@ -1,13 +1,12 @@
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { cachectl, exchange, startCachectl } from '../../harness/cachectl.ts';
 import { freePort } from '../../harness/redis-server.ts';
 import { sampled } from '../../harness/effort.ts';
+import { suiteDirectory } from '../../harness/directories.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'cachectl-meta-start-'));
-afterAll(() => rmSync(root, { recursive: true }));
+const root = suiteDirectory();
 
 let directories = 0;
 const newDirectory = () => join(root, `d${directories++}`);

@@ -1,14 +1,13 @@
 /** `node start --redis-conf`, `--unix-socket` and `--check`, with real processes and Redis' own files. */
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { connect as connectTls } from 'node:tls';
 import fc from 'fast-check';
-import { afterAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { testFiles } from '../../../src/base/runtime/node/tls/test-support.ts';
 import { splitArguments } from '../../../src/cli/redis-conf/read.ts';
 import { translateRedisConf } from '../../../src/cli/redis-conf/translate.ts';
@@ -16,10 +15,10 @@ import { cachectl, startCachectl } from '../../harness/cachectl.ts';
 import { runs } from '../../harness/effort.ts';
 import { freePort, redisServerIsMissing, startRedisServer } from '../../harness/redis-server.ts';
 import { elementsOf, WireClient } from '../../harness/wire-client.ts';
+import { suiteDirectory } from '../../harness/directories.ts';
 
 const DEBIAN = '/etc/redis/redis.conf';
-const directory = mkdtempSync(join(tmpdir(), 'cachectl-conf-'));
-afterAll(() => rmSync(directory, { recursive: true }));
+const directory = suiteDirectory();
 
 function fileWith(name: string, ...lines: string[]): string {
   writeFileSync(join(directory, name), lines.join('\n'));

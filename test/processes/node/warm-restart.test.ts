@@ -4,19 +4,18 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { startProduction } from '../../conformance/shapes.ts';
 import { until } from '../../harness/until.ts';
 import { startCachectl, type Started } from '../../harness/cachectl.ts';
 import { freePort, freePorts } from '../../harness/redis-server.ts';
 import { describeSampleData, writeSampleData } from '../../harness/sample-data.ts';
 import { WireClient } from '../../harness/wire-client.ts';
+import { suiteDirectory } from '../../harness/directories.ts';
 
 const SAMPLE_KEYS = 66;
-const root = mkdtempSync(join(tmpdir(), 'cachectl-warm-'));
-afterAll(() => rmSync(root, { recursive: true }));
+const root = suiteDirectory();
 
 /** A standalone node across restarts. */
 class Node implements AsyncDisposable {

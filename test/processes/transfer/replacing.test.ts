@@ -1,20 +1,18 @@
 /** A key on the target is replaced atomically, or left unchanged. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { stagingKeyOf } from '../../../src/tools/transfer/sinks/staging-key.ts';
 import { startCacheNode } from '../../harness/cache-node.ts';
 import { cachectl } from '../../harness/cachectl.ts';
 import { redisServerIsMissing, startRedisServer } from '../../harness/redis-server.ts';
 import { clientOf, collectionOf, COLLECTIONS, contentsOf, itemsOf, send } from './data.ts';
 import { at, urlOf } from './run.ts';
+import { suiteDirectory } from '../../harness/directories.ts';
 
 const MIB = 1024 ** 2;
 const DAY_MS = 86_400_000;
 
-const directory = mkdtempSync(join(tmpdir(), 'cachectl-replacing-'));
-afterAll(() => rmSync(directory, { recursive: true }));
+const directory = suiteDirectory();
 
 describe.skipIf(redisServerIsMissing())('a target that runs out of memory', () => {
   // The smaller value is written with one RESTORE, and the larger one in chunks.

@@ -2,10 +2,9 @@
  * Each sample file gives the values that `redis-server` loads from it. If a file is too new for
  * that server, only key counts are compared: put a newer one first in `PATH` to compare values.
  */
-import { cpSync, existsSync, globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, existsSync, globSync, mkdtempSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { afterAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { openInput } from '../../../src/cli/transfer/files.ts';
 import { createRuntime } from '../../../src/base/runtime/node/index.ts';
 import { idleTimers } from '../../../src/base/runtime/node/idle-timers.ts';
@@ -20,13 +19,13 @@ import {
 import { startCacheNode } from '../../harness/cache-node.ts';
 import { redisServerIsMissing, startRedisServer } from '../../harness/redis-server.ts';
 import { contentsOf } from './data.ts';
+import { suiteDirectory } from '../../harness/directories.ts';
 
 const samples = join(import.meta.dirname, '../../../../shared/rdb');
 const names = existsSync(samples) ? globSync('**/*.{rdb,aof}', { cwd: samples }).toSorted() : [];
 if (names.length === 0) process.stderr.write(`${samples} is missing: its files are not tested\n`);
 const REFUSED = /Can't handle RDB format version|Wrong signature|Unknown command/;
-const directory = mkdtempSync(join(tmpdir(), 'cachectl-samples-'));
-afterAll(() => rmSync(directory, { recursive: true }));
+const directory = suiteDirectory();
 
 /** The key count that servers of several releases load from it, per the samples' README. */
 function listedKeys(name: string): number {

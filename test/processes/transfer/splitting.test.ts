@@ -1,9 +1,8 @@
 /** `--match`, `--exclude` and `--map-db` with a shared Redis, and how a transfer connects to it. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
-import { afterAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { testFiles } from '../../../src/base/runtime/node/tls/test-support.ts';
 import { cachectl } from '../../harness/cachectl.ts';
 import { until } from '../../harness/until.ts';
@@ -12,12 +11,12 @@ import { EFFORT, IS_CAMPAIGN } from '../../harness/effort.ts';
 import { freePort, redisServerIsMissing, startRedisServer } from '../../harness/redis-server.ts';
 import { clientOf, contentsOf, fill, send, type Words } from './data.ts';
 import { at, startLive, urlOf } from './run.ts';
+import { suiteDirectory } from '../../harness/directories.ts';
 
 const DATABASES = [0, 1, 2, 3];
 /** Each run starts servers and commands, and all must fit into the timeout of one test. */
 const RUNS = Math.min(EFFORT, 12);
-const directory = mkdtempSync(join(tmpdir(), 'cachectl-split-'));
-afterAll(() => rmSync(directory, { recursive: true }));
+const directory = suiteDirectory();
 
 const choices = fc.record({
   match: fc.subarray(['string:*', 'h?sh:*', '*:[1-3]*', '*t:*'], { minLength: 1, maxLength: 2 }),

@@ -1,14 +1,14 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { Cluster, Redis } from 'ioredis';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { Source } from '../scenario-source.ts';
 import { scenario, simulate } from '../service/simulate.ts';
 import { drawFaults } from './random-faults.ts';
 import { readWithInstances } from './simulate-service.ts';
 import { failureOf, logOf, tiny } from './test-support.ts';
+import { testDirectory } from '../../../../test/harness/directories.ts';
 
 const partition = {
   at: '500ms',
@@ -114,8 +114,7 @@ test('a non-cluster client on a node is pointed to the proxies', async () => {
 });
 
 test('under npm, reruns print nothing, and the replay command does not rely on its PATH', () => {
-  const project = mkdtempSync(join(tmpdir(), 'cachectl-'));
-  onTestFinished(() => rmSync(project, { recursive: true }));
+  const project = testDirectory();
   const bin = join(project, 'node_modules', '.bin');
   mkdirSync(bin, { recursive: true });
   symlinkSync(process.execPath, join(bin, 'node'));

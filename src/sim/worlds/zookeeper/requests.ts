@@ -1,5 +1,11 @@
 /** The server's side of `src/meta/external/zookeeper-codec.ts`: requests in, replies out. */
-import { FAULTS, TYPES, type ZooKeeperOperation, framed, writeMultiHeader } from '../../../meta/external/zookeeper-codec.ts';
+import {
+  FAULTS,
+  TYPES,
+  type ZooKeeperOperation,
+  framed,
+  writeMultiHeader,
+} from '../../../meta/external/zookeeper-codec.ts';
 import { ByteReader, ByteWriter } from '../../../base/runtime/byte-codec.ts';
 import { invariant } from '../../../base/runtime/index.ts';
 import type { Outcome } from './data.ts';
