@@ -2,28 +2,41 @@
 import { expect, test } from 'vitest';
 import { TenantWorld } from '../../../test/harness/simulated/tenants.ts';
 
-function settled(world: TenantWorld): TenantWorld {
+function worldOfShop(): TenantWorld {
+  const world = new TenantWorld();
   const client = world.client('shop:app');
-  client.ask(['PING']);
-  expect(world.cacheNode.turn.isShared).toBe(true);
-  for (let turn = 0; turn < 2000 && world.cacheNode.turn.isShared; turn++) client.ask(['PING']);
+  client.ask(['GET', '{a}']);
   expect(world.cacheNode.turn.isShared).toBe(false);
   return world;
 }
 
-test("a proxy's health probes do not count as another tenant, but its requests do", () => {
-  const world = new TenantWorld();
+test('logins and health probes do not count as another tenant', () => {
+  const world = worldOfShop();
   const [{ bootId }] = world.leader.nodes();
-  const probe = world.connect('node', ['CARRY', bootId, '0', '2', 'PROXY'], ['HEALTH']);
-  const { turn } = settled(world).cacheNode;
-  probe.ask(['HEALTH']);
-  expect(turn.isShared).toBe(false);
-  for (const _ of [1, 2]) probe.ask(['PING']);
-  expect(turn.isShared).toBe(true);
+  const probe = world.connect('node', ['CARRY', bootId, '0', '2', 'PROXY']);
+  for (let round = 0; round < 20; round++) {
+    probe.ask(['HEALTH']);
+    const client = world.client();
+    client.ask(['CLIENT', 'SETINFO', 'LIB-NAME', 'library']);
+    client.ask(['AUTH', 'shop:app', 'any']);
+    client.ask(['GET', '{a}']);
+    expect(world.cacheNode.turn.isShared).toBe(false);
+  }
+});
+
+test.each([
+  ['one keyed request', [['GET', '{a}']]],
+  ['many requests without keys', Array.from({ length: 10 }, () => ['PING'])],
+  ['a long request', [['ECHO', 'x'.repeat(1000)]]],
+])('a new client of another tenant counts with %s', (_, requests) => {
+  const world = worldOfShop();
+  const client = world.client();
+  for (const request of requests) client.ask(request);
+  expect(world.cacheNode.turn.isShared).toBe(true);
 });
 
 test('suspended work shortens turns only while it lasts', () => {
-  const world = settled(new TenantWorld());
+  const world = worldOfShop();
   const { turn } = world.cacheNode;
   const seen: boolean[] = [];
   const slice = (): void => {

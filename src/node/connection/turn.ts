@@ -28,6 +28,9 @@ const PUSHED_BYTES_MAX = 16 * 1024 * 1024;
 /** Longer input is not worth copying: it has enough requests to prefetch, or large ones. */
 const PIECE_BYTES_MAX = 4 * 1024;
 
+/** The most that counts as a new connection's handshake. */
+const HANDSHAKE = { commands: 8, bytes: 512 } as const;
+
 /** A running command is never interrupted, however long it takes. */
 const TURN_US_MAX = 10_000;
 /** The limits while tenants share the node: for one client, and for all queued ones. */
@@ -146,8 +149,7 @@ export class Turn implements RequestPrefetcher {
   /** Buffers a client's input until the end of the turn; false if the caller must handle it now. */
   gather(session: Session, bytes: Uint8Array, start: number, end: number): boolean {
     const length = end - start;
-    const owner = ownerOf(session);
-    if (owner !== this.#owner && !isProbe(session)) this.#switchOwner(owner);
+    if (session.keyRequests > 0 || !isIncidental(session, length)) this.#noteOwner(session);
     if (this.#isRunning) return false;
     if (length > PIECE_BYTES_MAX) {
       this.queueIfShared();
@@ -173,7 +175,9 @@ export class Turn implements RequestPrefetcher {
   }
 
   /** The first tenant after startup does not make the node shared. */
-  #switchOwner(owner: Owner): void {
+  #noteOwner(session: Session): void {
+    const owner = ownerOf(session);
+    if (owner === this.#owner) return;
     if (this.#owner !== undefined) this.#sharedTurns = SHARED_TURNS;
     this.#owner = owner;
   }
@@ -192,8 +196,10 @@ export class Turn implements RequestPrefetcher {
         this.#domain = session.domain;
         this.#prefetched = this.prefetcher(this.#bytes, start, end);
       }
+      const hadKeys = session.keyRequests > 0;
       if (this.#sharedTurns === 0) session.takeGathered(this.#bytes, start, end);
       else this.#takeShared(session, start, end);
+      if (!hadKeys && session.keyRequests > 0) this.#noteOwner(session);
       start = end;
     }
     this.#isRunning = false;
@@ -442,9 +448,13 @@ export class Turn implements RequestPrefetcher {
   }
 }
 
-/** Each proxy probes each node every second. That must not shorten the turns of a single tenant. */
-function isProbe({ origin, lastCommand }: Session): boolean {
-  return origin.kind === 'proxy' && lastCommand === HEALTH_COMMAND;
+/**
+ * Whether the input of a client that has used no key is a handshake, or a proxy's health probe. Both
+ * come from the default tenant, and must not shorten the turns of the only active one.
+ */
+function isIncidental({ origin, lastCommand, commandCount }: Session, bytes: number): boolean {
+  if (origin.kind === 'proxy' && lastCommand === HEALTH_COMMAND) return true;
+  return commandCount < HANDSHAKE.commands && bytes <= HANDSHAKE.bytes;
 }
 
 function ownerOf({ namespace }: Session): Owner {
