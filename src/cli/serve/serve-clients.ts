@@ -86,7 +86,7 @@ export async function serveClients(served: Served): Promise<void> {
     throw error;
   }
   const { node, failed, dismissed, http, stop } = running;
-  keepHeapSmall();
+  keepHeapSmall(node.cluster !== undefined && node.proxyHook === undefined);
   ignoreStreamErrors(node.runtime.log);
   const at = listenText(node.address);
   const byTls = node.tlsAddress === undefined ? '' : `, TLS at ${address.format(node.tlsAddress)}`;

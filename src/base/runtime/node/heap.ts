@@ -87,10 +87,28 @@ export class GarbageWatch {
   }
 }
 
-/** Call once all code is loaded. Also overrides the start-up settings of `bin/cachectl.js`. */
-export function keepHeapSmall(): void {
-  // Compaction is not incremental. The default of 4 MB takes 20 ms.
-  setFlagsFromString('--compaction-max-evacuated-bytes-mb=1');
+/**
+ * V8 finishes a collection in one pause of 50 ms if the heap and new buffers outgrow its limit while
+ * it is marking. So the limit is raised, and marking still starts once the heap has grown by half.
+ */
+function shortenPauses(): void {
+  setFlagsFromString('--heap-growing-percent=300');
+  setFlagsFromString('--incremental-marking-hard-trigger=18');
+  setFlagsFromString('--no-compact');
+}
+
+/**
+ * Call once all code is loaded. Also overrides the start-up settings of `bin/cachectl.js`.
+ *
+ * @param isolatesTenants whether one tenant's garbage must not stall the others. Only the collections
+ *   that this module starts then compact the heap.
+ */
+export function keepHeapSmall(isolatesTenants = false): void {
+  if (isolatesTenants) shortenPauses();
+  // Compaction is not incremental. The defaults of 4 to 12 MB take 20 ms and more.
+  for (const mode of ['', '-for-optimize-memory', '-for-reduce-memory']) {
+    setFlagsFromString(`--compaction-max-evacuated-bytes-mb${mode}=1`);
+  }
   setInterval(limitYoungSpace, YOUNG_TICK_MS).unref();
   const watch = new GarbageWatch();
   let before = performance.eventLoopUtilization();
@@ -110,7 +128,11 @@ export function keepHeapSmall(): void {
   let isCollecting = false;
   setInterval(() => {
     if (isCollecting) watch.collected(sample());
-    isCollecting = !isCollecting && watch.isTime(sample());
+    const wasCollecting = isCollecting;
+    isCollecting = !wasCollecting && watch.isTime(sample());
+    if (isolatesTenants && isCollecting !== wasCollecting) {
+      setFlagsFromString(isCollecting ? '--compact' : '--no-compact');
+    }
     if (isCollecting) startCollection();
   }, TICK_MS).unref();
 }
