@@ -13,6 +13,8 @@ import { KEY_LENGTH_MAX } from './record-sizes.ts';
 
 /** Larger batches overlap more cache misses, as long as they fit in a core's cache. */
 export const PREFETCHED_MAX = 64;
+/** The request that fills a batch may have further keys. */
+const CAPACITY = 2 * PREFETCHED_MAX;
 const ABSENT = -1;
 
 export class PrefetchedKeys {
@@ -20,15 +22,15 @@ export class PrefetchedKeys {
   readonly #hash: KeyHash;
   #bytes: Uint8Array | undefined;
   #count = 0;
-  readonly #lengths = new Int32Array(PREFETCHED_MAX);
-  readonly #hashes = new Int32Array(PREFETCHED_MAX);
+  readonly #lengths = new Int32Array(CAPACITY);
+  readonly #hashes = new Int32Array(CAPACITY);
   readonly #domains: Domain[] = [];
   readonly #keys: KeyBatch = {
-    starts: new Int32Array(PREFETCHED_MAX),
-    tags: new Int32Array(PREFETCHED_MAX),
-    records: new Int32Array(PREFETCHED_MAX),
-    left: new Int32Array(PREFETCHED_MAX),
-    candidates: new Int32Array(PREFETCHED_MAX),
+    starts: new Int32Array(CAPACITY),
+    tags: new Int32Array(CAPACITY),
+    records: new Int32Array(CAPACITY),
+    left: new Int32Array(CAPACITY),
+    candidates: new Int32Array(CAPACITY),
   };
   /** `Arena.freed` at the time of the lookup; -1 before it. */
   #freedBefore = -1;
@@ -48,9 +50,21 @@ export class PrefetchedKeys {
     this.#bytes = bytes;
   }
 
-  /** Adds a key of the current buffer, at most `PREFETCHED_MAX` times. Positions start at 0. */
+  get isFull(): boolean {
+    return this.#count >= PREFETCHED_MAX;
+  }
+
+  /** Whether the keys at these offsets are next in the batch, and their records are known. */
+  areNext(bytes: Uint8Array, first: number, second: number): boolean {
+    if (bytes !== this.#bytes || this.#freedBefore !== this.#arena.freed) return false;
+    const { starts } = this.#keys;
+    const at = starts[this.#at] === first ? this.#at : this.#at + 1;
+    return at + 1 < this.#count && starts[at] === first && starts[at + 1] === second;
+  }
+
+  /** Adds a key of the current buffer. Positions start at 0. */
   add(domain: Domain, start: number, length: number): void {
-    if (this.#bytes === undefined || length > KEY_LENGTH_MAX) return;
+    if (this.#bytes === undefined || length > KEY_LENGTH_MAX || this.#count === CAPACITY) return;
     const at = this.#count;
     this.#hashes[at] = this.#hash.of(this.#bytes, start, length);
     this.#domains[at] = domain;

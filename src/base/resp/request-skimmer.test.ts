@@ -38,6 +38,16 @@ describe('a request skimmer', () => {
     expect(Buffer.from(key).toString()).toBe('first');
   });
 
+  it('finds the further keys of MGET, and of no other command', () => {
+    const stream = latin1(multibulk('mGet', 'a', 'bb', 'ccc') + multibulk('MSET', 'a', 'bb'));
+    const skimmer = new RequestSkimmer();
+    const next = skimmer.next(stream, 0, stream.length);
+    const text = Buffer.from(stream).toString();
+    expect([...skimmer.moreKeys.subarray(0, 2 * skimmer.moreKeyCount)]).toEqual([text.indexOf('bb'), 2, text.indexOf('ccc'), 3]);
+    skimmer.next(stream, next, stream.length);
+    expect(skimmer.moreKeyCount).toBe(0);
+  });
+
   it('advances or stops on arbitrary bytes, and stays in bounds', () => {
     const byte = fc.constantFrom(...Buffer.from('*$\r\n0123459-:a'), 0, 255);
     const piece = fc.oneof(

@@ -18,8 +18,8 @@ const LONG_REPLY_BYTES = 1024 * 1024;
 const TOGETHER_MIN = 4;
 
 function mget(call: Call, node: NodeParts): void {
-  const { engine } = call;
-  if (call.count <= TOGETHER_MIN || !engine.isLarge) {
+  const { engine, bytes, starts, count } = call;
+  if (count <= TOGETHER_MIN || !engine.isLarge || engine.prefetched.areNext(bytes, starts[1], starts[2])) {
     replyValues(call, node, false);
     return;
   }

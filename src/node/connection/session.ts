@@ -565,10 +565,11 @@ export class Session extends SessionOutput implements ConnectionHandler {
         node.turn.deferToNext(this, this.commandCount > this.#countBefore);
         return;
       }
+      node.turn.lookAhead(this);
       const code = reader.next();
       if (code !== INCOMPLETE) this.requestsRead++;
       if (code === REQUEST) {
-        node.turn.requestCame(this);
+        node.turn.requestCame();
         node.execute(this, reader.request);
         if (node.out.length >= SEND_BYTES || node.outputs.lent.bytes > 0 || this.mustSettle()) {
           this.writePushes();

@@ -234,15 +234,17 @@ export class Turn implements RequestPrefetcher {
     if (!this.#isRunning) this.forget();
   }
 
-  /** Call before each request. Prefetches the keys of the following ones, if not done yet. */
-  requestCame({ domain, reader }: Session): void {
+  /** Call before parsing a request. Prefetches its keys and those of the following ones, if not done yet. */
+  lookAhead({ domain, reader }: Session): void {
+    if (this.#prefetched > 0 || !this.#engine.isLarge) return;
+    this.#domain = domain;
+    this.#prefetched = reader.lookAhead(this);
+  }
+
+  /** Call before executing a request. */
+  requestCame(): void {
     if (this.#sharedTurns > 0 && ++this.#untimed === UNTIMED_MAX) this.#checkTime();
-    if (this.#prefetched > 0) {
-      this.#prefetched--;
-    } else if (this.#engine.isLarge) {
-      this.#domain = domain;
-      this.#prefetched = reader.lookAhead(this);
-    }
+    if (this.#prefetched > 0) this.#prefetched--;
   }
 
   #checkTime(): void {
@@ -415,7 +417,7 @@ export class Turn implements RequestPrefetcher {
     let seen = this.#skim(bytes, start, end, this.#domain, PREFETCHED_MAX);
     if (bytes === this.#bytes) {
       let from = this.#pieceEnd;
-      for (let at = 0; seen < PREFETCHED_MAX; at++) {
+      for (let at = 0; seen < PREFETCHED_MAX && !prefetched.isFull; at++) {
         const session = this.#sessions.at(at);
         if (session === undefined) break;
         const to = this.#ends.at(at) ?? from;
@@ -441,7 +443,10 @@ export class Turn implements RequestPrefetcher {
     while (position !== -1) {
       requests++;
       if (skimmer.keyStart !== -1) prefetched.add(domain, skimmer.keyStart, skimmer.keyLength);
-      if (requests === requestsMax) break;
+      for (let at = 0; at < 2 * skimmer.moreKeyCount; at += 2) {
+        prefetched.add(domain, skimmer.moreKeys[at], skimmer.moreKeys[at + 1]);
+      }
+      if (requests === requestsMax || prefetched.isFull) break;
       position = skimmer.next(bytes, position, end);
     }
     return requests;

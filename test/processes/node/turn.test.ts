@@ -10,15 +10,16 @@ import { WireClient } from '../../harness/wire-client.ts';
 
 const CLIENTS = 24;
 const KEYS = 5;
+const ALL_KEYS = Array.from({ length: KEYS }, (_, key) => key);
 
 interface Step {
-  readonly name: 'SET' | 'GET' | 'APPEND' | 'DEL' | 'PING';
+  readonly name: 'SET' | 'GET' | 'MGET' | 'APPEND' | 'DEL' | 'PING';
   readonly key: number;
   readonly length: number;
 }
 
 const step: fc.Arbitrary<Step> = fc.record({
-  name: fc.constantFrom('SET', 'GET', 'APPEND', 'DEL', 'PING'),
+  name: fc.constantFrom('SET', 'GET', 'MGET', 'APPEND', 'DEL', 'PING'),
   key: fc.nat(KEYS - 1),
   // Most reads are batched; some are too long for that, and some arrive in several parts.
   length: fc.oneof({ weight: 9, arbitrary: fc.nat(200) }, fc.constantFrom(5000, 150_000)),
@@ -34,6 +35,7 @@ class Model {
   }
 
   request({ name, key, length }: Step): string[] {
+    if (name === 'MGET') return [name, ...ALL_KEYS.map((at) => `client${this.#client}:${at}`)];
     const value = String.fromCodePoint(0x61 + this.#client).repeat(length);
     const words = name === 'PING' ? [name] : [name, `client${this.#client}:${key}`];
     return name === 'SET' || name === 'APPEND' ? [...words, value] : words;
@@ -43,6 +45,9 @@ class Model {
     const before = this.#values.get(key);
     const added = String.fromCodePoint(0x61 + this.#client).repeat(length);
     if (name === 'PING') return '+PONG\r\n';
+    if (name === 'MGET') {
+      return `*${KEYS}\r\n${ALL_KEYS.map((at) => this.reply({ name: 'GET', key: at, length })).join('')}`;
+    }
     if (name === 'GET') {
       return before === undefined ? '$-1\r\n' : `$${before.length}\r\n${before}\r\n`;
     }
