@@ -3,7 +3,7 @@ import { Arena } from './arena.ts';
 import { placeBytesOf, OVERALLOCATED, VALUE_LENGTH_MASK } from './record-sizes.ts';
 
 /** A shorter string is cheap enough to copy whenever it grows. */
-const OVERALLOCATED_BYTES_MIN = 512;
+export const OVERALLOCATED_BYTES_MIN = 512;
 
 /** Replicas are sent only the changed part of a string of this length or more. */
 export const PATCHED_BYTES_MIN = 1024;

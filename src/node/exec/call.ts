@@ -227,14 +227,18 @@ export class Call extends Arguments {
     if (!this.fitsLimits(index, valueLength)) return false;
     const ref = this.find(index);
     if (ref !== 0 && this.engine.arena.valueLength(ref) === valueLength) return true;
-    const rules = this.session.namespace?.rules?.requests;
-    if (rules !== undefined && this.command !== undefined) {
-      if (!rules.allowsGrowth(this, this.command, valueLength)) return false;
-    }
+    if (!this.allowsGrowth(valueLength)) return false;
     if (ref !== 0 && fitsInPlace(this.engine.arena, ref, valueLength)) return true;
     if (this.engine.reserve(this.domain, this.length(index), valueLength, ref)) return true;
     this.fail(ERRORS.outOfMemory);
     return false;
+  }
+
+  /** Whether the guardrails let a value change to this length; otherwise replies with an error. */
+  allowsGrowth(valueLength: number): boolean {
+    const rules = this.session.namespace?.rules?.requests;
+    if (rules === undefined || this.command === undefined) return true;
+    return rules.allowsGrowth(this, this.command, valueLength);
   }
 
   /** Resizes the value of the key in this argument, after `reserve`; see `Engine.resize`. */

@@ -1,9 +1,11 @@
 /** HyperLogLogs: strings that estimate cardinality, with a standard error of 0.81%. */
 import { copyBytes } from '../../../base/runtime/index.ts';
+import { OVERALLOCATED_BYTES_MIN } from '../../../engine/index.ts';
 import { SHARD_ROLE } from '../../cluster/routing.ts';
 import { runAtomically } from '../../exec/atomic-command.ts';
 import type { Call } from '../../exec/call.ts';
 import { batched } from '../../exec/batches.ts';
+import { ERRORS } from '../../exec/errors.ts';
 import type { LongReply } from '../../exec/long-reply.ts';
 import { atOnce, WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
@@ -81,7 +83,7 @@ function pfadd(call: Call): void {
     if (draft.raise(index, rank)) isChanged = true;
   }
   if (!isChanged && !draft.isCorrupt) call.replyInteger(0);
-  else if (storeDraft(call)) call.replyInteger(1);
+  else if (storeDraft(call, ref)) call.replyInteger(1);
 }
 
 function addInPlace(call: Call, ref: number): void {
@@ -107,17 +109,36 @@ function loadDraft({ engine: { arena } }: Call, ref: number): void {
   else draft.load(arena.octets(ref), arena.valueStart(ref), arena.valueLength(ref));
 }
 
-/** Stores the draft at key 1, which keeps its TTL; false after an error reply. */
-function storeDraft(call: Call): boolean {
+/**
+ * Stores the draft at key 1, which keeps its TTL; false after an error reply.
+ *
+ * @param old the key's record, or 0
+ */
+function storeDraft(call: Call, old: number): boolean {
   const { bytes, length, isCorrupt } = draft;
-  if (isCorrupt) call.fail(CORRUPT);
-  if (isCorrupt || !call.reserve(1, length)) return false;
+  if (isCorrupt) {
+    call.fail(CORRUPT);
+    return false;
+  }
+  bytes[STALE_AT] |= STALE;
+  if (length < OVERALLOCATED_BYTES_MIN) return storeShortDraft(call, old);
+  if (!call.reserve(1, length)) return false;
   const { arena } = call.engine;
   const ref = call.resize(1, length);
-  bytes[STALE_AT] |= STALE;
   copyBytes(bytes, 0, arena.octets(ref), arena.valueStart(ref), length);
   call.changed(1, ref);
   return true;
+}
+
+/** A short value gets no spare capacity from `resize`, and replacing it is faster. */
+function storeShortDraft(call: Call, old: number): boolean {
+  const { bytes, length } = draft;
+  const { arena } = call.engine;
+  const isResized = old === 0 || arena.valueLength(old) !== length;
+  if (!call.fitsLimits(1, length) || (isResized && !call.allowsGrowth(length))) return false;
+  if (call.store(1, bytes, 0, length, old === 0 ? 0 : arena.deadline(old))) return true;
+  call.fail(ERRORS.outOfMemory);
+  return false;
 }
 
 /** The union of all keys. */
@@ -209,10 +230,11 @@ function remember(call: Call, { cluster }: NodeParts, ref: number, count: number
 
 function pfmerge(call: Call, node: NodeParts): void {
   unite(call, node, call.read(1), (union) => {
-    loadDraft(call, call.find(1));
+    const old = call.find(1);
+  loadDraft(call, old);
     if (union.hasDense) draft.setDense(union.registers);
     else draft.raiseAll(union.registers);
-    if (storeDraft(call)) call.ok();
+    if (storeDraft(call, old)) call.ok();
   });
 }
 
