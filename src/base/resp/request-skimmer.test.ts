@@ -43,7 +43,12 @@ describe('a request skimmer', () => {
     const skimmer = new RequestSkimmer();
     const next = skimmer.next(stream, 0, stream.length);
     const text = Buffer.from(stream).toString();
-    expect([...skimmer.moreKeys.subarray(0, 2 * skimmer.moreKeyCount)]).toEqual([text.indexOf('bb'), 2, text.indexOf('ccc'), 3]);
+    expect([...skimmer.moreKeys.subarray(0, 2 * skimmer.moreKeyCount)]).toEqual([
+      text.indexOf('bb'),
+      2,
+      text.indexOf('ccc'),
+      3,
+    ]);
     skimmer.next(stream, next, stream.length);
     expect(skimmer.moreKeyCount).toBe(0);
   });

@@ -47,7 +47,8 @@ export class RequestSkimmer {
       if (header === NO_HEADER) return -1;
       position = (position + sizeOf(header)) | 0;
       if (index === 0) {
-        const name = count > 2 && position + 4 <= end ? view.getInt32(position, true) | LOWER_CASE : 0;
+        const name =
+          count > 2 && position + 4 <= end ? view.getInt32(position, true) | LOWER_CASE : 0;
         if (name === EVAL || name === FCAL) keyIndex = 3;
         hasMoreKeys = name === MGET && count - 2 <= MORE_KEYS_MAX;
       } else if (index === keyIndex) {

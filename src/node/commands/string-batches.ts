@@ -19,7 +19,11 @@ const TOGETHER_MIN = 4;
 
 function mget(call: Call, node: NodeParts): void {
   const { engine, bytes, starts, count } = call;
-  if (count <= TOGETHER_MIN || !engine.isLarge || engine.prefetched.areNext(bytes, starts[1], starts[2])) {
+  if (
+    count <= TOGETHER_MIN ||
+    !engine.isLarge ||
+    engine.prefetched.areNext(bytes, starts[1], starts[2])
+  ) {
     replyValues(call, node, false);
     return;
   }

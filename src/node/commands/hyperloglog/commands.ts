@@ -231,7 +231,7 @@ function remember(call: Call, { cluster }: NodeParts, ref: number, count: number
 function pfmerge(call: Call, node: NodeParts): void {
   unite(call, node, call.read(1), (union) => {
     const old = call.find(1);
-  loadDraft(call, old);
+    loadDraft(call, old);
     if (union.hasDense) draft.setDense(union.registers);
     else draft.raiseAll(union.registers);
     if (storeDraft(call, old)) call.ok();
