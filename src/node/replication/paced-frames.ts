@@ -192,7 +192,9 @@ export class PacedFrames {
   }
 
   #readsAhead(): boolean {
-    return this.#isWorkWaiting && this.#isInFrame() && this.#reader.bytesBuffered < READ_AHEAD_BYTES;
+    return (
+      this.#isWorkWaiting && this.#isInFrame() && this.#reader.bytesBuffered < READ_AHEAD_BYTES
+    );
   }
 
   /** Call when the reason for a wait has ended, before another can begin. */
