@@ -42,7 +42,8 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 
 - Keys are limited to 64 KiB, and values to 64 MiB by default. \`proto-max-bulk-len\` raises the latter to at most 512 MiB, or 256 MiB in a cluster.
 - \`XREADGROUP\` returns at most 1,000 entries per stream, and about 10,000 in total.
-- In a cluster, outside transactions and scripts, \`SORT\` with \`BY\` or \`GET\` patterns, \`BITOP\`, \`PFCOUNT\` and \`PFMERGE\` are refused after 250 ms of CPU time. \`XAUTOCLAIM\` returns after 100 ms regardless of \`COUNT\`, and \`XCLAIM\` accepts 10,000 IDs.
+- In a cluster, outside transactions and scripts, \`SORT\` with \`BY\` or \`GET\` patterns is refused after 250 ms of CPU time. Large \`BITOP\`, \`PFCOUNT\` and \`PFMERGE\` commands, and set operations on thousands of keys, have the [time limits of a transaction](#scripts-and-transactions). \`XAUTOCLAIM\` returns after 100 ms regardless of \`COUNT\`, and \`XCLAIM\` accepts 10,000 IDs.
+- In a cluster, a client can watch, or block on, 10,000 keys. After a refused \`WATCH\`, the next \`EXEC\` is aborted.
 - In a cluster, \`MOVE\` accepts collections of up to 8 MiB.
 - \`SWAPDB\` fails the transactions of all clients that watch a key in either database.
 - HyperLogLogs have the same bytes as in Redis, with \`hll-sparse-max-bytes\` fixed at 3000. \`PFCOUNT\` does not count as a change for \`WATCH\` and tracking.
@@ -63,14 +64,15 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 
 Lua scripts return the same results and errors as in Redis, with the differences below. These also apply to [functions](functions.md).
 
-**Other clients.** Redis answers \`BUSY\` to all clients during a slow script. In a cluster, cachectl suspends a script, a transaction or a command with thousands of arguments every 2 ms, and serves other namespaces in between. It stays atomic:
+**Other clients.** Redis answers \`BUSY\` to all clients during a slow script. In a cluster, cachectl suspends a script, a transaction or a command with thousands of arguments or a value of megabytes every 2 ms, and serves other namespaces in between. It stays atomic:
 
 - Requests for keys of its own namespace on that node wait until it ends. \`PING\`, \`INFO\` and subscriptions do not.
 - Keys neither expire nor are evicted by other clients while it runs. Its messages and keyspace events are sent when it ends, up to 16 MiB.
 - \`SCRIPT KILL\` and \`FUNCTION KILL\`, sent to the node, stop the tenant's scripts that have not written.
+- On a replica, the namespace's next write from the primary waits until it ends, and so does all later replication from that node.
 - A node suspends two scripts or transactions of a tenant at a time, and 16 in all. Further ones wait.
 
-A standalone node and a read on a replica are not suspended, and block the node. So do compiling a script, loading a library, converting a script's result, and one call of \`cjson\`, \`cmsgpack\` or a command that does not run in steps.
+A standalone node does not suspend. In a cluster, only [some work](benchmarks.md#tenant-isolation) takes one step.
 
 **Time.** Time that a script spends suspended does not count. cachectl has two limits, and \`lua-time-limit\` and \`busy-reply-threshold\` are read-only:
 
