@@ -10,7 +10,13 @@
  * A request of many megabytes gets address space for all of it, so that it is not copied again.
  */
 
-import { giveBytes, invariant, takeBytes, type DirectTransfer } from '../runtime/index.ts';
+import {
+  copyBytes,
+  giveBytes,
+  invariant,
+  takeBytes,
+  type DirectTransfer,
+} from '../runtime/index.ts';
 import { REQUEST_LIMITS, type RequestLimits } from './limits.ts';
 import { INCOMPLETE, type ParseCode, RequestParser } from './request-parser.ts';
 
@@ -220,7 +226,7 @@ export class RequestReader {
       this.#carryStart = 0;
     }
     const from = this.#position;
-    this.#carry.set(this.#piece.subarray(from, from + count), this.#carryEnd);
+    copyBytes(this.#piece, from, this.#carry, this.#carryEnd, count);
     this.#carryEnd += count;
     this.#position += count;
     return count;

@@ -39,7 +39,10 @@ export class SessionWrites {
 
   /** Call when the replies have been sent or dropped. */
   repliesSent(): void {
-    this.unreported.length = 0;
+    const { unreported } = this;
+    // Setting the length frees the array's storage, which the next write would allocate again.
+    if (unreported.length === 1) unreported.pop();
+    else unreported.length = 0;
   }
 
   get needsReplicas(): boolean {

@@ -28,6 +28,9 @@ import { slotIn } from '../slots.ts';
 export { latin1, untilNul } from './request.ts';
 
 const NO_RANGES: Ranges = [];
+const NO_REPLY = new Uint8Array(0);
+/** The longest error whose reply is kept for reuse. */
+const ERROR_KEPT_MAX = 256;
 /** From this size on, `keep` takes a request's arrays from its connection instead of copying them. */
 const TAKEN_BYTES_MIN = 256 * 1024;
 /** The `starts` of requests that were taken. */
@@ -86,6 +89,8 @@ export class Call extends Arguments {
   eventsSent: Set<string> | undefined;
   /** Whether the request is a part of one whose conditions, such as `NX`, were found to hold. */
   isBatch = false;
+  #lastError: string | undefined;
+  #lastErrorReply: Uint8Array = NO_REPLY;
 
   constructor(node: CallHost, session: Session) {
     super();
@@ -331,8 +336,16 @@ export class Call extends Arguments {
     if (this.out === this.#node.out) this.lent.drop();
     this.#node.countError(text);
     this.session.namespace?.tenant.service?.failed(text);
+    writeEncoded(this.out, text === this.#lastError ? this.#lastErrorReply : this.#encode(text));
+  }
+
+  /** A flood of refusals repeats one text, and encoding it each time would mean more collections. */
+  #encode(text: string): Uint8Array {
     const line = text.replace(/[\r\n]+$/, '').replaceAll(/[\r\n]/g, ' ');
-    writeEncoded(this.out, Buffer.from(`-${line}\r\n`, 'latin1'));
+    const reply = Buffer.from(`-${line}\r\n`, 'latin1');
+    if (text.length > ERROR_KEPT_MAX) return reply;
+    this.#lastError = text;
+    return (this.#lastErrorReply = reply);
   }
 
   /** Like `fail`, for keys in different slots; see `CrossSlots`. */

@@ -67,7 +67,8 @@ export class NodeStats {
   /** @param text begins with the error's code */
   countError(text: string): void {
     this.errors++;
-    const [code] = text.split(' ', 1);
+    const end = text.indexOf(' ');
+    const code = end === -1 ? text : text.slice(0, end);
     const count = this.errorsByCode.get(code);
     if (count === undefined && this.errorsByCode.size >= ERROR_CODES_MAX) return;
     this.errorsByCode.set(code, (count ?? 0) + 1);

@@ -70,6 +70,10 @@ const SHED_WAIT_MS = 250;
 export const overloaded = (waitMs: number): string =>
   `OVERLOADED the node serves tenants of a higher priority first; retry-after-ms=${waitMs}`;
 
+const opsRefusal = (waitMs: number): string => `QUOTA ops retry-after-ms=${waitMs}`;
+/** By wait. A flood gets thousands of these a second, so they must not allocate. */
+const OPS_REFUSALS = Array.from({ length: 16 }, (_, waitMs) => opsRefusal(waitMs));
+
 export class TenantState {
   record: Tenant;
   readonly namespaces = new Map<string, NamespaceState>();
@@ -346,7 +350,8 @@ export class TenantState {
     if (!isOperation || operations === undefined || operations.take(nowUs)) return undefined;
     this.refused++;
     this.countRefusal('operations', nowUs);
-    return `QUOTA ops retry-after-ms=${operations.waitMs()}`;
+    const waitMs = operations.waitMs();
+    return OPS_REFUSALS.at(waitMs) ?? opsRefusal(waitMs);
   }
 
   /** How long until the bandwidth quota is out of debt. */
