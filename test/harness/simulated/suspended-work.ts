@@ -115,7 +115,8 @@ export class World {
       numbered: tenants.numbered.bind(tenants),
       numberOf: tenants.numberOf.bind(tenants),
     };
-    const isHalf = held.role !== 'primary' && has(FIRST) !== has(SECOND);
+    // Within a long frame a replica serves no reads, and reports no position until it has the rest.
+    const isHalf = held.role !== 'primary' && !held.isHalfApplied && has(FIRST) !== has(SECOND);
     return { isHalf, digest: () => digestShards(spaces, shardsBySlot([held])) };
   }
 
