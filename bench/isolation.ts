@@ -113,7 +113,9 @@ const setRealTime = (pid: number | undefined): boolean =>
 const isRealTime =
   setRealTime(process.pid) &&
   !values['usual-priority'] &&
-  servers.every(({ child }) => setRealTime(child?.pid));
+  // A busy real-time proxy would keep the node from their core.
+  !values.proxy &&
+  setRealTime(cluster.nodes[0].child?.pid);
 
 function startFlood(name: string): AsyncDisposable {
   const secret = secrets.get(name) ?? '';
