@@ -43,7 +43,6 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - Keys are limited to 64 KiB, and values to 64 MiB by default. \`proto-max-bulk-len\` raises the latter to at most 512 MiB, or 256 MiB in a cluster.
 - \`XREADGROUP\` returns at most 1,000 entries per stream, and about 10,000 in total.
 - In a cluster, outside transactions and scripts, \`SORT\` with \`BY\` or \`GET\` patterns is refused after 250 ms of CPU time. Large \`BITOP\`, \`PFCOUNT\` and \`PFMERGE\` commands, and set operations on thousands of keys, have the [time limits of a transaction](#scripts-and-transactions). \`XAUTOCLAIM\` returns after 100 ms regardless of \`COUNT\`, and \`XCLAIM\` accepts 10,000 IDs.
-- In a cluster, a client can watch, or block on, 10,000 keys. After a refused \`WATCH\`, the next \`EXEC\` is aborted.
 - In a cluster, \`MOVE\` accepts collections of up to 8 MiB.
 - \`SWAPDB\` fails the transactions of all clients that watch a key in either database.
 - HyperLogLogs have the same bytes as in Redis, with \`hll-sparse-max-bytes\` fixed at 3000. \`PFCOUNT\` does not count as a change for \`WATCH\` and tracking.

@@ -3,7 +3,6 @@ import { writeNullArray } from '../../base/resp/index.ts';
 import { CLUSTER_ERRORS } from '../cluster/routing.ts';
 import type { Call } from '../exec/call.ts';
 import { NO_SLOT, type Transaction } from '../exec/transaction.ts';
-import { mayHoldKeys } from '../exec/held-keys.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 
 const group = 'transactions';
@@ -99,13 +98,10 @@ function watch(call: Call, node: NodeParts): void {
     call.fail('ERR WATCH inside MULTI is not allowed');
     return;
   }
-  const isAllowed = mayHoldKeys(call, node, (session.watched?.watches.size ?? 0) + call.count - 1);
-  for (let index = 1; index < call.count && (isAllowed || session.watched === undefined); index++) {
+  for (let index = 1; index < call.count; index++) {
     node.watches.add(session, call.bytes, call.starts[index], call.ends[index], call.slot);
   }
-  if (isAllowed) call.ok();
-  // A pipelined transaction must not run without its guard.
-  else if (session.watched !== undefined) session.watched.hasChanged = true;
+  call.ok();
 }
 
 function unwatch(call: Call, node: NodeParts): void {

@@ -5,7 +5,6 @@ import type { OutputBuffer } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import type { KeyPositions } from '../../exec/command.ts';
 import { ERRORS } from '../../exec/errors.ts';
-import { mayHoldKeys } from '../../exec/held-keys.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { editExisting, isOfType, openToWrite } from './access.ts';
 import { countedKeys } from './counted-keys.ts';
@@ -44,7 +43,7 @@ interface Blocking {
 
 /** Serves the client now or blocks it. In a transaction or script, replies null instead. */
 function takeOrWait(call: Call, node: NodeParts, blocking: Blocking): void {
-  if (!mayHoldKeys(call, node, blocking.end - blocking.first) || blocking.take(call)) return;
+  if (blocking.take(call)) return;
   const { version } = call;
   if (node.atomic.isRunning) writeNullArray(call.out, version);
   else node.waiting.wait(call, { ...blocking, giveUp: (out) => writeNullArray(out, version) });

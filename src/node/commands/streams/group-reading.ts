@@ -11,7 +11,6 @@ import {
 } from '../../../engine/index.ts';
 import { writeArrayHeader, writeNullArray } from '../../../base/resp/index.ts';
 import type { Call } from '../../exec/call.ts';
-import { mayHoldKeys } from '../../exec/held-keys.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import {
   consumerOf,
@@ -240,8 +239,6 @@ function repeatedBytes(call: Call, { first, end }: ReadOptions): number {
 function xreadgroup(call: Call, node: NodeParts): void {
   const options = parseRead(call, true);
   if (options === undefined) return;
-  if (options.blockMs !== undefined && !mayHoldKeys(call, node, options.end - options.first))
-    return;
   const share = Math.ceil(DELIVERED_TOTAL_MAX / (options.end - options.first));
   options.count = Math.min(options.count, share);
   if (!fitsReply(call, node, repeatedBytes(call, options))) return;

@@ -9,7 +9,6 @@ import {
 } from '../../../base/resp/index.ts';
 import type { OutputBuffer } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
-import { mayHoldKeys } from '../../exec/held-keys.ts';
 import { withManySources, type SourceKeys } from '../../exec/many-sources.ts';
 import type { RequestArguments } from '../../exec/request.ts';
 import { WorkInSteps } from '../../exec/work-in-steps.ts';
@@ -148,8 +147,6 @@ export function writeStreamName(
 
 function xread(call: Call, node: NodeParts): void {
   const options = parseRead(call, false);
-  const mayBlock = options?.blockMs !== undefined;
-  if (mayBlock && !mayHoldKeys(call, node, options.end - options.first)) return;
   const ids = options && idsToReadAfter(call, options);
   if (options === undefined || ids === undefined || readAfter(call, node, options, ids)) return;
   const { version } = call;

@@ -188,22 +188,17 @@ test.each([1, 2])('a script stays suspended while its shard is split %i times @a
   expectCaughtUp(world);
 });
 
-test('a client can watch or block on 10,000 keys, and no more @all', () => {
+test('a client can watch or block on very many keys @all', () => {
   const world = new World();
   const client = world.connect('slow');
-  const keys = range(10_000, (at) => `{t}${at}`);
-  const tooMany = /^ERR a client can watch or block on at most 10000 keys, not 10001/;
+  const keys = range(12_000, (at) => `{t}${at}`);
   const transaction = [['MULTI'], ['INCR', FIRST], ['EXEC']];
   expect(world.ask(client, ['BLPOP', ...keys, '0.01'])).toBe('other');
-  expect(world.ask(client, ['BLPOP', ...keys, SECOND, '0.01'])).toMatch(tooMany);
-  const ids = range(10_001, () => '$');
-  expect(world.ask(client, ['XREAD', 'BLOCK', '1', 'STREAMS', ...keys, SECOND, ...ids])).toMatch(
-    tooMany,
-  );
-  expect(world.ask(client, ['WATCH', ...keys], ...transaction)).toBe('1');
-  expect(world.ask(client, ['WATCH', ...keys], ['WATCH', SECOND])).toMatch(tooMany);
-  expect(world.ask(client, ...transaction)).toBe('other');
-  expect(world.ask(client, ['WATCH', ...keys, SECOND], ...transaction)).toBe('other');
+  const ids = keys.map(() => '$');
+  expect(world.ask(client, ['XREAD', 'BLOCK', '1', 'STREAMS', ...keys, ...ids])).toBe('other');
+  expect(world.ask(client, ['WATCH', ...keys], ['WATCH', SECOND], ...transaction)).toBe('1');
+  world.ask(client, ['RPUSH', SECOND, 'a']);
+  expect(world.ask(client, ['BLPOP', ...keys, SECOND, '0'])).toBe(`${SECOND},a`);
 });
 
 describe('suspended work gives the reply of the same work in one turn @all', () => {
