@@ -76,7 +76,7 @@ export { PREFETCHED_MAX } from './prefetched-keys.ts';
 export { fitsInPlace, OVERALLOCATED_BYTES_MIN, PATCHED_BYTES_MIN } from './string-records.ts';
 export { DOMAIN_MAX, KEY_LENGTH_MAX, VALUE_LENGTH_MAX } from './record-sizes.ts';
 export { isOutdated, markOutdated, markRenewed } from './outdated-copies.ts';
-export { nextFieldMs } from './timed-root.ts';
+export { lastFieldMs, nextFieldMs } from './timed-root.ts';
 export { overwriteCopy } from './overwrite-copy.ts';
 export { canRenameInPlace, grownByRename, renameInPlace } from './rename.ts';
 export { KeyHash } from './hash.ts';

@@ -1,6 +1,7 @@
 /** `MULTI`, `EXEC`, `DISCARD` and `WATCH`. */
 import { writeNullArray } from '../../base/resp/index.ts';
 import { CLUSTER_ERRORS } from '../cluster/routing.ts';
+import { batched } from '../exec/batches.ts';
 import type { Call } from '../exec/call.ts';
 import { NO_SLOT, type Transaction } from '../exec/transaction.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
@@ -164,7 +165,9 @@ export const TRANSACTION_COMMANDS: readonly NodeCommand[] = [
     syntax: 'key [key ...]',
     isAtOnce: true,
     proxy: 'watch',
-    run: watch,
+    run: batched(watch, ({ session }) =>
+      session.transaction === undefined ? { first: 1, reply: 'last' } : undefined,
+    ),
   },
   {
     name: 'unwatch',

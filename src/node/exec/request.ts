@@ -56,8 +56,8 @@ export class Arguments {
     const first = starts[0];
     return {
       argumentBytes: bytes.slice(first, ends[count - 1]),
-      starts: starts.slice(0, count).map((start) => start - first),
-      ends: ends.slice(0, count).map((end) => end - first),
+      starts: shifted(starts, count, first),
+      ends: shifted(ends, count, first),
       argumentCount: count,
     };
   }
@@ -115,6 +115,12 @@ export class Arguments {
     for (let index = 2; index < this.count; index++) if (this.is(index, lowerCase)) return true;
     return false;
   }
+}
+
+function shifted(offsets: Int32Array, count: number, by: number): Int32Array {
+  const copy = new Int32Array(count);
+  for (let at = 0; at < count; at++) copy[at] = offsets[at] - by;
+  return copy;
 }
 
 /** Builds a request from Latin-1 strings. */

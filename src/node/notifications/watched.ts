@@ -16,9 +16,20 @@ export interface Watch {
   readonly epoch: number;
 }
 
+/** What `EXEC` checks in place of each key. The keys themselves are in `Watches`. */
+export interface FurtherWatches {
+  readonly domains: Set<Domain>;
+  /** By slot, as in `Watch`. */
+  readonly epochs: Map<number, number>;
+  /** When the first key expires. A new TTL is a change, so this needs no update. */
+  expiresAtMs: number;
+}
+
 export interface Watched {
   /** By domain and key. */
   readonly watches: Map<string, Watch>;
+  /** In a cluster, its keys beyond the first thousand. */
+  further: FurtherWatches | undefined;
   /** Whether any watched key has changed. */
   hasChanged: boolean;
   /** Their approximate memory use. */

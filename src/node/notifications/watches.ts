@@ -1,14 +1,18 @@
 /** `WATCH`: a client's transaction is aborted if a key that it watches has changed. */
 import { ledSince, type ShardMap } from '../../model/index.ts';
-import type { Domain, Engine } from '../../engine/index.ts';
+import { lastFieldMs, type Domain, type Engine } from '../../engine/index.ts';
 import { latin1 } from '../exec/call.ts';
-import type { Watch, Watcher } from './watched.ts';
+import { KeyTable } from './key-table.ts';
+import type { Watch, Watched, Watcher } from './watched.ts';
 
 /** The memory overhead of a watched key. */
 const WATCH_BYTES = 200;
+const FURTHER_WATCH_BYTES = 64;
+/** In a cluster, a client's further keys go into a table that is checked and dropped as a whole. */
+const SINGLE_WATCHES_MAX = 1024;
 
 export interface WatchesHost {
-  readonly engine: Pick<Engine, 'find' | 'hash'>;
+  readonly engine: Pick<Engine, 'find' | 'hash' | 'arena' | 'nowMs'>;
   readonly observers: { update(): void };
   /** Undefined: the node is standalone. */
   readonly cluster:
@@ -20,19 +24,30 @@ export class Watches {
   readonly #node: WatchesHost;
   /** By the key's hash. */
   readonly #byHash = new Map<number, Set<Watch>>();
+  /** A cluster has no `SWAPDB` and flushes key by key, so only `changed` consults these. */
+  readonly #tables = new Map<Domain, Map<Watched, KeyTable>>();
 
   constructor(node: WatchesHost) {
     this.#node = node;
   }
 
   get isUsed(): boolean {
-    return this.#byHash.size > 0;
+    return this.#byHash.size > 0 || this.#tables.size > 0;
   }
 
   /** @param slot the key's, in a cluster */
   add(session: Watcher, bytes: Uint8Array, start: number, end: number, slot: number): void {
     const { domain } = session;
-    const watched = (session.watched ??= { watches: new Map(), hasChanged: false, bytes: 0 });
+    const watched = (session.watched ??= {
+      watches: new Map(),
+      further: undefined,
+      hasChanged: false,
+      bytes: 0,
+    });
+    if (watched.watches.size >= SINGLE_WATCHES_MAX && this.#node.cluster !== undefined) {
+      this.#addFurther(watched, domain, bytes, start, end, slot);
+      return;
+    }
     const name = `${domain.id}:${latin1(bytes, start, end)}`;
     if (watched.watches.has(name)) return;
     // Removes an already expired key now, so that this does not count as a change later.
@@ -42,7 +57,7 @@ export class Watches {
       domain,
       key: bytes.slice(start, end),
       slot,
-      epoch: this.#epochOf(slot),
+      epoch: this.epochOf(slot),
     };
     watched.watches.set(name, watch);
     watched.bytes += WATCH_BYTES + end - start;
@@ -53,10 +68,44 @@ export class Watches {
     this.#node.observers.update();
   }
 
+  #addFurther(
+    watched: Watched,
+    domain: Domain,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    slot: number,
+  ): void {
+    const { engine } = this.#node;
+    const further = (watched.further ??= {
+      domains: new Set(),
+      epochs: new Map(),
+      expiresAtMs: Infinity,
+    });
+    const ref = engine.find(domain, bytes, start, end - start);
+    if (ref !== 0)
+      further.expiresAtMs = Math.min(further.expiresAtMs, expiresAtMs(engine.arena, ref));
+    if (!further.epochs.has(slot)) further.epochs.set(slot, this.epochOf(slot));
+    let table = this.#tables.get(domain)?.get(watched);
+    if (table === undefined) {
+      table = new KeyTable();
+      const tables = this.#tables.get(domain) ?? new Map<Watched, KeyTable>();
+      this.#tables.set(domain, tables.set(watched, table));
+      further.domains.add(domain);
+    }
+    const isNew = table.set(this.#hashOf(bytes, start, end), bytes, start, end, 1) === 0;
+    if (isNew) watched.bytes += FURTHER_WATCH_BYTES + end - start;
+  }
+
   /** Marks the watchers of the key in `bytes[start, end)`, which was changed or deleted. */
   changed(domain: Domain, bytes: Uint8Array, start: number, end: number): void {
-    for (const watch of this.#byHash.get(this.#hashOf(bytes, start, end)) ?? []) {
+    const hash = this.#hashOf(bytes, start, end);
+    for (const watch of this.#byHash.get(hash) ?? []) {
       if (isOf(watch, domain, bytes, start, end)) note(watch.session);
+    }
+    if (this.#tables.size === 0) return;
+    for (const [watched, table] of this.#tables.get(domain) ?? []) {
+      watched.hasChanged ||= table.get(hash, bytes, start, end) !== 0;
     }
   }
 
@@ -86,9 +135,12 @@ export class Watches {
     const { engine } = this.#node;
     for (const { domain, key, slot, epoch } of watched.watches.values()) {
       engine.find(domain, key, 0, key.length);
-      if (this.#epochOf(slot) !== epoch) return true;
+      if (this.epochOf(slot) !== epoch) return true;
     }
-    return watched.hasChanged;
+    const { further } = watched;
+    if (further === undefined) return watched.hasChanged;
+    for (const [slot, epoch] of further.epochs) if (this.epochOf(slot) !== epoch) return true;
+    return watched.hasChanged || further.expiresAtMs <= engine.nowMs;
   }
 
   /** Removes all watches of the client. */
@@ -99,11 +151,21 @@ export class Watches {
       others?.delete(watch);
       if (others?.size === 0) this.#byHash.delete(hash);
     }
+    if (session.watched?.further !== undefined) this.#dropTables(session.watched);
     session.watched = undefined;
     this.#node.observers.update();
   }
 
-  #epochOf(slot: number): number {
+  #dropTables(watched: Watched): void {
+    for (const domain of watched.further?.domains ?? []) {
+      const tables = this.#tables.get(domain);
+      tables?.delete(watched);
+      if (tables?.size === 0) this.#tables.delete(domain);
+    }
+  }
+
+  /** Since when the slot's primary has led it. */
+  epochOf(slot: number): number {
     const routing = this.#node.cluster?.routing;
     const shard = routing?.map.shards.at(routing.shardBySlot[slot]);
     return shard === undefined ? 0 : ledSince(shard);
@@ -112,6 +174,12 @@ export class Watches {
   #hashOf(bytes: Uint8Array, start: number, end: number): number {
     return this.#node.engine.hash.of(bytes, start, end - start);
   }
+}
+
+/** When the key expires, or the last field of its hash does; Infinity: never. */
+function expiresAtMs(arena: Engine['arena'], ref: number): number {
+  const fieldsMs = arena.isCollection(ref) ? lastFieldMs(arena, ref) : Infinity;
+  return Math.min(fieldsMs, arena.hasDeadline(ref) ? arena.deadline(ref) : Infinity);
 }
 
 function note({ watched }: Watcher): void {

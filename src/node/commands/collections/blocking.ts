@@ -5,7 +5,10 @@ import type { OutputBuffer } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import type { KeyPositions } from '../../exec/command.ts';
 import { ERRORS } from '../../exec/errors.ts';
+import { numberAt } from '../../exec/growth.ts';
+import { withManySources, type SourceKeys } from '../../exec/many-sources.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
+import { nextMarked, type Marks } from '../../notifications/index.ts';
 import { editExisting, isOfType, openToWrite } from './access.ts';
 import { countedKeys } from './counted-keys.ts';
 import { endIn, MOVE_KEYS, moveElement } from './list-moves.ts';
@@ -38,15 +41,21 @@ interface Blocking {
    * Tries to serve the client, and returns true if it replied. It fetches its cursor on each
    * attempt, because a long command may have taken over the previous one.
    */
-  readonly take: (call: Call) => boolean;
+  readonly take: (call: Call, marks: Marks) => boolean;
 }
 
 /** Serves the client now or blocks it. In a transaction or script, replies null instead. */
 function takeOrWait(call: Call, node: NodeParts, blocking: Blocking): void {
-  if (blocking.take(call)) return;
+  const awaited = node.waiting.prepare(call, blocking);
+  if (awaited === 'later' || blocking.take(call, awaited?.marks)) return;
   const { version } = call;
   if (node.atomic.isRunning) writeNullArray(call.out, version);
-  else node.waiting.wait(call, { ...blocking, giveUp: (out) => writeNullArray(out, version) });
+  else
+    node.waiting.wait(call, {
+      ...blocking,
+      awaited,
+      giveUp: (out) => writeNullArray(out, version),
+    });
 }
 
 /**
@@ -57,11 +66,12 @@ function fromFirst(
   call: Call,
   node: NodeParts,
   { first, end }: Pick<Blocking, 'first' | 'end'>,
+  marks: Marks,
   collection: Collection,
   pop: (key: number) => void,
 ): boolean {
   const isWaiting = node.waiting.isServing;
-  for (let key = first; key < end; key++) {
+  for (let key = nextMarked(marks, first); key < end; key = nextMarked(marks, key + 1)) {
     if (isWaiting && !isOfType(call, key, collection)) continue;
     if (!editExisting(call, key, collection)) continue;
     pop(key);
@@ -76,8 +86,8 @@ function popList(call: Call, node: NodeParts, end: End): void {
   if (Number.isNaN(timeoutMs)) return;
   const keys = { first: 1, end: last };
   const { collections } = call.engine;
-  const take = (its: Call, { list } = collections): boolean =>
-    fromFirst(its, node, keys, list, (key) => {
+  const take = (its: Call, marks: Marks, { list } = collections): boolean =>
+    fromFirst(its, node, keys, marks, list, (key) => {
       if (!mayPop(its, node, list, 1, end === 'left')) return;
       writeArrayHeader(its.out, 2);
       writeBulk(its.out, its.bytes, its.starts[key], its.ends[key]);
@@ -98,8 +108,8 @@ function popSet(call: Call, node: NodeParts, end: 'min' | 'max'): void {
   if (Number.isNaN(timeoutMs)) return;
   const keys = { first: 1, end: last };
   const { collections } = call.engine;
-  const take = (its: Call, { sortedSet: set } = collections): boolean =>
-    fromFirst(its, node, keys, set, (key) => {
+  const take = (its: Call, marks: Marks, { sortedSet: set } = collections): boolean =>
+    fromFirst(its, node, keys, marks, set, (key) => {
       const head = (out: OutputBuffer): void => {
         writeArrayHeader(out, 3);
         writeBulk(out, its.bytes, its.starts[key], its.ends[key]);
@@ -123,7 +133,8 @@ function moveOrWait(call: Call, node: NodeParts, from: End | undefined, to: End 
   const timeoutMs = timeoutIn(call, call.count - 1);
   if (Number.isNaN(timeoutMs)) return;
   const { collections } = call.engine;
-  const take = (its: Call, { list } = collections): boolean => {
+  const take = (its: Call): boolean => {
+    const { list } = collections;
     if (node.waiting.isServing && !isOfType(its, 1, list)) return false;
     if (!openToWrite(its, 1, list)) return false;
     moveElement(its, node, from, to);
@@ -145,8 +156,8 @@ function popMany(call: Call, node: NodeParts, isOfLists: boolean): void {
   if (Number.isNaN(timeoutMs)) return;
   const { collections } = call.engine;
   const collection = isOfLists ? collections.list : collections.sortedSet;
-  const take = (its: Call, { list, sortedSet } = collections): boolean =>
-    fromFirst(its, node, keys, isOfLists ? list : sortedSet, (key) => {
+  const take = (its: Call, marks: Marks, { list, sortedSet } = collections): boolean =>
+    fromFirst(its, node, keys, marks, isOfLists ? list : sortedSet, (key) => {
       const head = namedHead(its, key);
       if (side === 'min' || side === 'max') {
         popMembers(its, node, sortedSet, { key, end: side, count, isNested: true, head });
@@ -184,6 +195,13 @@ const SETS = {
 } as const;
 const WAITS = '; blocks until one is available';
 
+/** A transaction or script does not block, so there its missing keys can be skipped. */
+function sourcesOf(call: Call, { atomic }: NodeParts): SourceKeys | undefined {
+  if (!atomic.isRunning) return undefined;
+  if (call.command?.spec.timeout === TIMEOUT_LAST) return { first: 1, end: call.count - 1 };
+  return { first: 3, end: 3 + numberAt(call, 2), isCounted: true };
+}
+
 const popKeys: readonly KeyPositions[] = [
   { first: 1, last: -2, step: 1, access: 'RW access delete' },
 ];
@@ -201,7 +219,7 @@ export const BLOCKING_COMMANDS: readonly NodeCommand[] = [
     summary: `Removes and returns the first element of the first non-empty list${WAITS}.`,
     since: '2.0.0',
     syntax: 'key [key ...] timeout',
-    run: (call, node) => popList(call, node, 'left'),
+    run: withManySources((call, node) => popList(call, node, 'left'), sourcesOf),
   },
   {
     ...LISTS,
@@ -212,7 +230,7 @@ export const BLOCKING_COMMANDS: readonly NodeCommand[] = [
     summary: `Removes and returns the last element of the first non-empty list${WAITS}.`,
     since: '2.0.0',
     syntax: 'key [key ...] timeout',
-    run: (call, node) => popList(call, node, 'right'),
+    run: withManySources((call, node) => popList(call, node, 'right'), sourcesOf),
   },
   {
     ...LISTS,
@@ -248,7 +266,7 @@ export const BLOCKING_COMMANDS: readonly NodeCommand[] = [
     since: '7.0.0',
     syntax: 'timeout numkeys key [key ...] <LEFT | RIGHT> [COUNT count]',
     timeout: TIMEOUT_FIRST,
-    run: (call, node) => popMany(call, node, true),
+    run: withManySources((call, node) => popMany(call, node, true), sourcesOf),
   },
   {
     ...SETS,
@@ -259,7 +277,7 @@ export const BLOCKING_COMMANDS: readonly NodeCommand[] = [
     summary: `Removes and returns the lowest-scored member of the first non-empty sorted set${WAITS}.`,
     since: '5.0.0',
     syntax: 'key [key ...] timeout',
-    run: (call, node) => popSet(call, node, 'min'),
+    run: withManySources((call, node) => popSet(call, node, 'min'), sourcesOf),
   },
   {
     ...SETS,
@@ -270,7 +288,7 @@ export const BLOCKING_COMMANDS: readonly NodeCommand[] = [
     summary: `Removes and returns the highest-scored member of the first non-empty sorted set${WAITS}.`,
     since: '5.0.0',
     syntax: 'key [key ...] timeout',
-    run: (call, node) => popSet(call, node, 'max'),
+    run: withManySources((call, node) => popSet(call, node, 'max'), sourcesOf),
   },
   {
     ...SETS,
@@ -282,6 +300,6 @@ export const BLOCKING_COMMANDS: readonly NodeCommand[] = [
     since: '7.0.0',
     syntax: 'timeout numkeys key [key ...] <MIN | MAX> [COUNT count]',
     timeout: TIMEOUT_FIRST,
-    run: (call, node) => popMany(call, node, false),
+    run: withManySources((call, node) => popMany(call, node, false), sourcesOf),
   },
 ];

@@ -10,6 +10,7 @@ import {
   type Pending,
 } from '../../../engine/index.ts';
 import { writeArrayHeader, writeNullArray } from '../../../base/resp/index.ts';
+import { announceStep } from '../../cluster/busy-notice.ts';
 import type { Call } from '../../exec/call.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import {
@@ -78,6 +79,7 @@ function wantedOf(call: Call, { first, end, group, count }: ReadOptions): Wanted
 
 /** Replies with entries or an error. Returns false if there is nothing to reply with. */
 function read(call: Call, node: NodeParts, options: ReadOptions, isWaiting: boolean): boolean {
+  announceStep(node, options.end - options.first);
   const wanted = wantedOf(call, options);
   if (wanted === undefined) return true;
   const found = wanted.filter(({ isThere }) => isThere).length;
@@ -239,6 +241,9 @@ function repeatedBytes(call: Call, { first, end }: ReadOptions): number {
 function xreadgroup(call: Call, node: NodeParts): void {
   const options = parseRead(call, true);
   if (options === undefined) return;
+  const awaited = options.blockMs === undefined ? undefined : node.waiting.prepare(call, options);
+  if (awaited === 'later') return;
+  announceStep(node, options.end - options.first);
   const share = Math.ceil(DELIVERED_TOTAL_MAX / (options.end - options.first));
   options.count = Math.min(options.count, share);
   if (!fitsReply(call, node, repeatedBytes(call, options))) return;
@@ -250,7 +255,7 @@ function xreadgroup(call: Call, node: NodeParts): void {
     return;
   }
   node.waiting.wait(call, {
-    ...{ first, end, timeoutMs: blockMs },
+    ...{ first, end, timeoutMs: blockMs, awaited },
     take: (its) => read(its, node, options, true),
     giveUp: (out) => writeNullArray(out, version),
     // Deleting the stream deletes the group, which must unblock the client.

@@ -7,15 +7,17 @@ import {
   writeNullArray,
   type RespVersion,
 } from '../../../base/resp/index.ts';
-import type { OutputBuffer } from '../../../base/runtime/index.ts';
+import { OutputBuffer } from '../../../base/runtime/index.ts';
+import { announceStep } from '../../cluster/busy-notice.ts';
 import type { Call } from '../../exec/call.ts';
 import { withManySources, type SourceKeys } from '../../exec/many-sources.ts';
-import type { RequestArguments } from '../../exec/request.ts';
+import type { Arguments, RequestArguments } from '../../exec/request.ts';
 import { WorkInSteps } from '../../exec/work-in-steps.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
+import { nextMarked, type Marks } from '../../notifications/index.ts';
 import { open } from '../collections/access.ts';
 import { eachFrom } from '../collections/walks.ts';
-import { idIn, idText } from './ids.ts';
+import { idIn, idText, parseId } from './ids.ts';
 import { BLOCK_TIMEOUT, parseRead, type ReadOptions } from './read-options.ts';
 import { writeEntries, writeEntry } from './replies.ts';
 import { fitsReply } from '../collections/reply-sizes.ts';
@@ -27,11 +29,27 @@ const NEW_ONES =
   'ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> ' +
   '<consumer> option.';
 
-/** The id after which to read each stream; undefined after an error reply. */
-function idsToReadAfter(call: Call, { first, end }: ReadOptions): Uint8Array[] | undefined {
+const ZERO = 0x30;
+const scratchId = newId();
+
+/** By stream. Of very many streams, the missing ones have their id only in the request. */
+type Ids = Array<Uint8Array | undefined>;
+
+const isRelative = (request: Arguments, at: number): boolean =>
+  request.is(at, '$') || request.is(at, '+');
+
+/** The id after which to read each marked stream; undefined after an error reply. */
+function idsToReadAfter(
+  call: Call,
+  node: NodeParts,
+  { first, end }: ReadOptions,
+  marks: Marks,
+): Ids | undefined {
   const { stream } = call.engine.collections;
-  const ids: Uint8Array[] = [];
-  for (let key = first; key < end; key++) {
+  const ids: Ids = [];
+  let opened = 0;
+  for (let key = nextMarked(marks, first); key < end; key = nextMarked(marks, key + 1)) {
+    announceStep(node, ++opened);
     const isThere = open(call, key, stream);
     const at = key - first + end;
     if (call.is(at, '>')) {
@@ -40,8 +58,9 @@ function idsToReadAfter(call: Call, { first, end }: ReadOptions): Uint8Array[] |
     }
     const id = idToReadAfter(call, at, isThere ? stream : undefined);
     if (id === undefined) return undefined;
-    ids.push(id);
+    ids[key - first] = id;
   }
+  call.domain.misses += end - first - opened;
   return ids;
 }
 
@@ -72,18 +91,22 @@ function readAfter(
   call: Call,
   node: NodeParts,
   { first, end, count }: ReadOptions,
-  ids: readonly Uint8Array[],
+  ids: Ids,
+  marks: Marks,
 ): boolean {
   const { stream } = call.engine.collections;
   const found: Found[] = [];
   const seen = end - first > 1 ? new Set<number>() : undefined;
   let repeatedBytes = 0;
-  for (let key = first; key < end; key++) {
+  let opened = 0;
+  for (let key = nextMarked(marks, first); key < end; key = nextMarked(marks, key + 1)) {
     // For a blocked client, a key of another type is skipped instead of causing an error.
     const ref = call.find(key);
     if (ref === 0 || !call.engine.collections.isOfType(ref, stream.type)) continue;
     stream.open(ref);
-    const id = ids[key - first];
+    announceStep(node, ++opened);
+    const id = ids[key - first] ?? scratchId;
+    if (id === scratchId) parseId(call, key - first + end, id);
     if (compareIds(stream.lastId, 0, id, 0) <= 0) continue;
     const before = stream.entriesBefore(id, true);
     const left = Math.min(count, stream.count - before);
@@ -145,19 +168,29 @@ export function writeStreamName(
   writeBulk(out, name, start, end);
 }
 
+function prepare(call: Call, { waiting }: NodeParts, { first, end }: ReadOptions) {
+  // An invalid id is an error even if its stream is missing.
+  const isNeeded = (request: Arguments, key: number): boolean =>
+    !isRelative(request, key - first + end) && !parseId(request, key - first + end, scratchId);
+  return waiting.prepare(call, { first, end, isNeeded });
+}
+
 function xread(call: Call, node: NodeParts): void {
   const options = parseRead(call, false);
-  const ids = options && idsToReadAfter(call, options);
-  if (options === undefined || ids === undefined || readAfter(call, node, options, ids)) return;
+  if (options === undefined) return;
   const { version } = call;
   const { blockMs, first, end } = options;
+  const awaited = blockMs === undefined ? undefined : prepare(call, node, options);
+  if (awaited === 'later') return;
+  const ids = idsToReadAfter(call, node, options, awaited?.marks);
+  if (ids === undefined || readAfter(call, node, options, ids, awaited?.marks)) return;
   if (blockMs === undefined || node.atomic.isRunning) {
     writeNullArray(call.out, version);
     return;
   }
   node.waiting.wait(call, {
-    ...{ first, end, timeoutMs: blockMs },
-    take: (its) => readAfter(its, node, options, ids),
+    ...{ first, end, timeoutMs: blockMs, awaited },
+    take: (its, marks) => readAfter(its, node, options, ids, marks),
     giveUp: (out) => writeNullArray(out, version),
     // Resolve `$` and `+`, so that a request that resumes on another node misses no entry.
     request: withIds(call, end, ids),
@@ -175,18 +208,28 @@ function streamsOf(call: Call, { atomic }: NodeParts): SourceKeys | undefined {
 }
 
 /** A copy of the request with `ids` as its arguments from `from` on. */
-function withIds(call: Call, from: number, ids: readonly Uint8Array[]): RequestArguments {
-  const before = Array.from({ length: from }, (_, index) => call.copy(index));
-  const all = [...before, ...ids.map((id) => Buffer.from(idText(id)))];
-  const ends = new Int32Array(all.length);
-  let length = 0;
-  for (const [index, argument] of all.entries()) ends[index] = length += argument.length;
-  return {
-    argumentBytes: new Uint8Array(Buffer.concat(all)),
-    starts: ends.map((end, index) => end - all[index].length),
-    ends,
-    argumentCount: all.length,
-  };
+function withIds(call: Call, from: number, ids: Ids): RequestArguments {
+  const { bytes, count } = call;
+  const [starts, ends] = [new Int32Array(count), new Int32Array(count)];
+  const out = new OutputBuffer(call.ends[count - 1] - call.starts[0]);
+  /** Unchanged arguments are copied in runs. This one begins here. */
+  let run = call.starts[0];
+  for (let at = 0; at < count; at++) {
+    const id = at >= from && at - from < ids.length ? ids[at - from] : undefined;
+    starts[at] = out.length + call.starts[at] - run;
+    if (id !== undefined) {
+      out.append(bytes, run, call.starts[at]);
+      out.append(Buffer.from(idText(id)));
+      run = call.ends[at];
+    }
+    ends[at] = out.length + call.ends[at] - run;
+  }
+  out.append(bytes, run, call.ends[count - 1]);
+  // The other ids are valid, and of missing streams. `$` or `+` is then the beginning.
+  for (let at = from; at < count; at++) {
+    if (ends[at] - starts[at] === 1 && out.bytes[starts[at]] < ZERO) out.bytes[starts[at]] = ZERO;
+  }
+  return { argumentBytes: out.bytes, starts, ends, argumentCount: count };
 }
 
 export const STREAM_READ_COMMANDS: readonly NodeCommand[] = [
