@@ -46,9 +46,6 @@ export function startNodeOf(
   ]);
 }
 
-export function cachectlCommand(...args: readonly string[]): readonly string[] {
-  return [process.execPath, join(import.meta.dirname, '../../bin/cachectl.js'), ...args];
-}
 
 /**
  * Waits until the server replies.

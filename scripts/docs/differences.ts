@@ -46,7 +46,7 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - In a cluster, \`MOVE\` accepts collections of up to 8 MiB.
 - \`SWAPDB\` fails the transactions of all clients that watch a key in either database.
 - HyperLogLogs have the same bytes as in Redis, with \`hll-sparse-max-bytes\` fixed at 3000. \`PFCOUNT\` does not count as a change for \`WATCH\` and tracking.
-- Distances stored by \`STOREDIST\` can differ from those of Redis in their last digits.
+- Distances stored by \`STOREDIST\` can differ from those of Redis in their last digits. Scores and Lua numbers are printed with the fewest digits that parse to the same number; Redis occasionally prints one more.
 - \`HSCAN\`, \`SSCAN\` and \`ZSCAN\` restart after a failover, so they can repeat elements but skip none. Their cursors exceed 32 bits.
 - \`COMMAND INFO\` and \`COMMAND DOCS\` accept 2,000 names.
 - A node stops executing a client's commands at \`output-pause\` (1 MB) of unread replies. If the client sends a whole pipeline before it reads, as redis-py does, the node buffers requests up to an eighth of \`max-input\`, then replies up to \`max-unread\`, and then disconnects it.

@@ -5,8 +5,9 @@ import { proxySettings } from '../../src/cli/serve/proxy-settings.ts';
 import { environmentName, type Settings } from '../../src/cli/input/settings.ts';
 
 function rowsOf(settings: Settings): string[] {
-  return Object.entries(settings).map(([name, { kind, summary, default: fallback, secret }]) => {
-    const flag = secret ? '' : `\`--${name}\``;
+  return Object.entries(settings).map(([name, setting]) => {
+    const { kind, summary, default: fallback, secret, isSwitch } = setting;
+    const flag = secret ? '' : `\`--${isSwitch === true ? '[no-]' : ''}${name}\``;
     const shown = fallback === undefined ? '' : `\`${kind.format(fallback)}\``;
     const cells = [`\`${name}\``, flag, `\`${environmentName(name)}\``, shown, kind.form, summary];
     return `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
