@@ -13,7 +13,13 @@ function clientsOf(world: NodeWorld, names: readonly string[], first = 1) {
   world.pushTenants(first + 1, tenants);
   world.run(10);
   return names.map((name) => {
-    const ask = world.connect('node').asker(100);
+    const client = world.connect('node');
+    // Compiling takes simulated time, so the wait depends on the script.
+    const ask = (...request: string[]): string => {
+      client.send(request);
+      world.until(() => client.received.length > 0);
+      return client.take(0);
+    };
     expect(ask('AUTH', name, 'any')).toBe('+OK\r\n');
     return ask;
   });
