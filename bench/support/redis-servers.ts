@@ -46,7 +46,6 @@ export function startNodeOf(
   ]);
 }
 
-
 /**
  * Waits until the server replies.
  *
