@@ -44,9 +44,6 @@ function allocate(length: number): Uint8Array<ArrayBuffer> {
  * Returns an array that is no longer used. If the pool does not keep it, it is detached, which
  * frees its memory now. Left to V8, 1 MB values from many clients cause two full collections a
  * second.
- *
- * Detach nothing without need. The first time, V8 discards nearly all compiled code, and from then on
- * it checks each typed array access, which costs short commands about 5%.
  */
 export function giveBytes(bytes: Uint8Array<ArrayBuffer>): void {
   const shift = 31 - Math.clz32(bytes.length);

@@ -29,7 +29,7 @@ const TRIGGER_BYTES = 80 * MB;
 
 /**
  * Starts an incremental collection: `gc()` would stall all clients for 60 ms. The buffer is never
- * written, so it takes no memory. It is not detached: see `giveBytes`.
+ * written, so it takes no memory.
  */
 function startCollection(): void {
   Buffer.allocUnsafeSlow(TRIGGER_BYTES);
@@ -104,6 +104,10 @@ function shortenPauses(): void {
  *   that this module starts then compact the heap.
  */
 export function keepHeapSmall(isolatesTenants = false): void {
+  // V8 discards nearly all compiled code the first time that a buffer is detached, as `giveBytes` does.
+  // Recompiling under load takes 14 MB, which can break the memory bound, so it happens now.
+  // The price: V8 then checks each typed array access, about 5% of a short command.
+  new ArrayBuffer(1).transfer(0);
   if (isolatesTenants) shortenPauses();
   // Compaction is not incremental. The defaults of 4 to 12 MB take 20 ms and more.
   for (const mode of ['', '-for-optimize-memory', '-for-reduce-memory']) {
