@@ -42,6 +42,8 @@ export interface PartListener {
 export const SHUTDOWN_MESSAGES = { save: 'shutdown', noSave: 'shutdown nosave' } as const;
 /** Set for a proxy whose nodes save their data when it passes `SHUTDOWN` on. */
 export const SAVES_VARIABLE = 'CACHECTL_PARTS_SAVE';
+/** The number of proxies that share a standalone node's port. */
+export const PROXIES_VARIABLE = 'CACHECTL_PARTS_PROXIES';
 
 const STOP_MS = 10_000;
 const OUTPUT_LENGTH_MAX = 4000;

@@ -11,7 +11,7 @@ import { address } from '../input/kinds.ts';
 import { metaSettings } from '../serve/meta-settings.ts';
 import { nodeSettings, type NodeSettingValues } from '../serve/node-settings.ts';
 import { directoryOfProcess } from '../serve/data-directory.ts';
-import { SAVES_VARIABLE, type PartPlan } from './local-part.ts';
+import { PROXIES_VARIABLE, SAVES_VARIABLE, type PartPlan } from './local-part.ts';
 import { proxySettings } from '../serve/proxy-settings.ts';
 import { tlsSettings } from '../tls/tls-settings.ts';
 
@@ -75,7 +75,11 @@ export function standalonePlans(
     flags: readonly string[],
   ): PartPlan => ({
     ...{ role, name, address: place, http: '' },
-    environment: role === 'node' ? { ...environment, ...lock } : environment,
+    environment: {
+      ...environment,
+      ...(role === 'node' && lock),
+      ...(role === 'proxy' && { [PROXIES_VARIABLE]: `${proxies}` }),
+    },
     args: [role, 'start', `--name=${name}`, ...flags],
   });
   const isTlsOnly = values['tls-listen'] === listen;

@@ -3,10 +3,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { keepCompiledCode } from '../../base/runtime/node/compiled-code.ts';
 import { keepHeapSmall } from '../../base/runtime/node/heap.ts';
 import type { NodeRuntimeOptions } from '../../base/runtime/node/index.ts';
+import { isProxy } from '../../model/index.ts';
 import type { NodeOptions, NodeParts } from '../../node/index.ts';
 import type { Log, Network } from '../../base/runtime/index.ts';
 import { address } from '../input/kinds.ts';
-import { SAVES_VARIABLE, SHUTDOWN_MESSAGES } from '../processes/local-part.ts';
+import { PROXIES_VARIABLE, SAVES_VARIABLE, SHUTDOWN_MESSAGES } from '../processes/local-part.ts';
 import { DATA_FILE_MODE } from './data-directory.ts';
 import { ignoreStreamErrors } from './last-resort.ts';
 import { listenText } from './listen-error.ts';
@@ -144,6 +145,11 @@ function forClientsOnly(secure: Network, plain: Network): Network {
 
 const READY_POLL_MS = 20;
 
-async function untilReady({ proxyHook }: Pick<NodeParts, 'proxyHook'>): Promise<void> {
-  while (proxyHook?.isReady === false) await sleep(READY_POLL_MS, undefined, { ref: false });
+/** A proxy must also know its siblings, or it would miss their subscribers and clients. */
+async function untilReady({ proxyHook, cluster }: NodeParts): Promise<void> {
+  const expected = Number(process.env[PROXIES_VARIABLE] ?? 0);
+  const known = (): number => [...(cluster?.routing.nodes.values() ?? [])].filter(isProxy).length;
+  while (proxyHook?.isReady === false || known() < expected) {
+    await sleep(READY_POLL_MS, undefined, { ref: false });
+  }
 }
