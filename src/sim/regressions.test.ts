@@ -11,7 +11,7 @@ const folder = join(import.meta.dirname, '../../scenarios/regressions');
 const read = (file: string): string => readFileSync(join(folder, file), 'utf8');
 const open = (name: string) => parseFailureFile(read(`${name}.json`), name, WORLDS);
 const names = readdirSync(folder).flatMap((file) => /^(.*)\.json$/.exec(file)?.[1] ?? []);
-const [reaching] = read('README.md').split('## Not determined');
+const [reaching] = read('README.md').split('## Format samples');
 
 test('failure files of earlier releases open', () => {
   const worlds = new Set(names.map((name) => open(name).world.name));

@@ -61,9 +61,10 @@ test('a freeze is idempotent, and accepted only by the primary of its epoch', ()
   expect(freezes.freeze(push, MAP, SELF)).toBe(true);
 });
 
-test('a new map ends a freeze only if it changes the frozen shard', () => {
+test("a freeze outlasts another epoch's thaw, and a map that does not change its shard", () => {
   const freezes = new Freezes();
   freezes.freeze({ id: 5, shard: MOVED, epoch: EPOCH }, MAP, SELF);
+  expect(freezes.thaw({ id: 6, shard: MOVED, epoch: asEpoch(4) })).toBe(false);
   const elsewhere = changeShards(MAP, [{ id: asShardId(0), primary: OTHER, replicas: [] }]);
   expect(freezes.mapChanged(elsewhere)).toEqual([]);
   expect(freezes.frozenBy(MOVED)).toBe(5);

@@ -78,6 +78,7 @@ class Failover {
     settings: {
       shards?: number;
       ack?: string;
+      maxUnreplicated?: { ms?: number };
       isDeadAlive?: boolean;
       learners?: readonly NodeId[];
       facts?: LearnerFacts;
@@ -87,6 +88,7 @@ class Failover {
     const {
       shards = 1,
       ack = 'primary',
+      maxUnreplicated = {},
       isDeadAlive = false,
       learners = [],
       facts = {},
@@ -104,7 +106,7 @@ class Failover {
         replicas: copies.length,
         createdAtMs: 0,
       }),
-      put(METADATA_KEYS.tenant('shop'), tenantSchema.parse({ ...TENANT, ack })),
+      put(METADATA_KEYS.tenant('shop'), tenantSchema.parse({ ...TENANT, ack, maxUnreplicated })),
       ...[dead, ...replicas].map((node) =>
         putNode('n', { id: node, memoryBytes: 1, state: node === dead ? 'down' : 'up' }),
       ),
@@ -350,19 +352,24 @@ describe('a promotion', () => {
   });
 
   test.each([
-    ['primary', 1],
-    ['quorum', 2],
-    ['replica', 3],
-  ])('with ack level %s waits for %i of three replicas', (ack, needed) => {
-    const failover = new Failover({ ack });
-    failover.step();
-    for (const [index, node] of replicas.entries()) {
-      expect(promoted(failover.step(200))).toEqual([]);
-      failover.report(node, [{ epoch: 3, offset: index }]);
-      if (index + 1 === needed) break;
-    }
-    expect(promoted(failover.step(200))).toEqual([replicas[needed - 1]]);
-  });
+    [{ ack: 'primary' }, 1],
+    [{ ack: 'quorum' }, 2],
+    [{ ack: 'replica' }, 3],
+    [{ maxUnreplicated: { ms: 100 } }, 3],
+  ])(
+    'with %j waits for %i of three live replicas, also after the failover wait',
+    (tenant, needed) => {
+      const failover = new Failover(tenant);
+      failover.step();
+      for (const [index, node] of replicas.entries()) {
+        expect(promoted(failover.step(200))).toEqual([]);
+        if (index > 0) expect(promoted(failover.step(GONE_AFTER_MS))).toEqual([]);
+        failover.report(node, [{ epoch: 3, offset: index }]);
+        if (index + 1 === needed) break;
+      }
+      expect(promoted(failover.step(200))).toEqual([replicas[needed - 1]]);
+    },
+  );
 
   test('waits for a dead replica that may have acknowledged writes, but not forever', () => {
     const failover = new Failover({ ack: 'replica' });

@@ -409,6 +409,15 @@ describe('moves', () => {
     expect(model.nowUs - backAtUs).toBeLessThan(3_000_000);
   });
 
+  it('leave the old primary frozen until it has the map of its handover', () => {
+    const model = switching();
+    const { primary } = model.state.map.shards[0];
+    const own = model.nodes.findIndex(({ id }) => id === primary);
+    for (let rounds = 0; rounds < 30; rounds++) roundWithout(own)(model);
+    expect(model.state.map.shards[0].primary).not.toBe(primary);
+    expect(model.isAnythingFrozen).toBe(true);
+  });
+
   it('unblock writes if the target does not catch up, and retry', () => {
     const model = switching();
     const primary = model.state.map.shards[0].primary;

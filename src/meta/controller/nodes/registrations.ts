@@ -26,11 +26,11 @@ const WAITING_MAX = 10_000;
 
 export class Registrations {
   readonly #host: RegistrationHost;
-  readonly #commits: Commits;
+  readonly #commits: Pick<Commits, 'commit'>;
   #waiting: Waiting[] = [];
   #isBusy = false;
 
-  constructor(host: RegistrationHost, commits: Commits) {
+  constructor(host: RegistrationHost, commits: Pick<Commits, 'commit'>) {
     this.#host = host;
     this.#commits = commits;
   }

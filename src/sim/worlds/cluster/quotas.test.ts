@@ -5,6 +5,7 @@ import { AdminWorld } from '../../../../test/harness/simulated/meta.ts';
 import { slotOfKey } from '../../../model/index.ts';
 import type { SimClient } from '../../../../test/harness/simulated/client.ts';
 import { sampled } from '../../../../test/harness/effort.ts';
+import { QuotaChecker } from './quota-checker.ts';
 
 const NODES = ['n1', 'n2', 'n3'];
 const QPS = 1000;
@@ -192,6 +193,20 @@ describe('a quota of connections', () => {
       for (const client of [...pool, ...beyond]) client.use((connection) => connection.close());
       world.run(gapMs);
     }
+  });
+
+  test('may refuse below the quota, but only just after a burst at one node @all', () => {
+    const world = new QuotaWorld(0, { maxConnections: 30 });
+    const [process, node] = [world.process('n1'), world.cacheNodes.get('n1') ?? expect.fail()];
+    const checker = new QuotaChecker(world.simulation, new Map([[process, node]]));
+    const burst = world.pool('n1', 40);
+    world.run(100);
+    checker.stepped(process, node);
+    for (const client of burst) client.use((connection) => connection.close());
+    world.run(100);
+    checker.refusedConnection('shop');
+    world.run(3000);
+    expect(() => checker.refusedConnection('shop')).toThrow('it has 0 connections of 30');
   });
 
   test('is never exceeded, and its refusals are reported for a minute @all', () => {

@@ -513,6 +513,8 @@ test.each([
   expect(reported).toEqual([]);
   const handedOver = isHandedOver ? { handedOver: target.epoch } : {};
   world.change(target, { primary: idOf(copy.name), replicas: [idOf(source.name)], ...handedOver });
+  // The client's next command must not run while the map is only partly applied.
+  expect(reported).toEqual([]);
   world.run(10);
   expect(reported).toEqual([isHandedOver]);
 });

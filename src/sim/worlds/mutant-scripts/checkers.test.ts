@@ -1,12 +1,7 @@
-/** False alarms that checkers once raised. Each mutant undoes the fix in the checker. */
+/** False alarms that checkers once raised. A mutant undoes the fix in the checker. */
 import { expect, test, vi, type MockInstance } from 'vitest';
-import { asEpoch, asShardId } from '../../../model/index.ts';
-import { BacklogPool } from '../../../node/replication/backlog.ts';
-import { bytesOfDel, writeDel } from '../../../node/replication/effects.ts';
-import { HeldShard } from '../../../node/replication/held-shard.ts';
 import { Ledger } from '../cluster/ledger.ts';
 import { ShardChecker } from '../cluster/shard-checker.ts';
-import { ShardStreams } from '../cluster/streams.ts';
 import {
   assertCatches,
   META_PEERS,
@@ -69,19 +64,14 @@ test('a shard may restart empty while a primary that was replaced still runs', a
   });
 });
 
-test('a deletion of a missing key may depend on an unobserved part of the stream', () => {
-  const shard = { id: asShardId(0), slotFirst: 0, slotLast: 16_383, epoch: asEpoch(1) };
-  const roles = { primary: null, replicas: [], learners: [] };
-  const held = new HeldShard({ ...shard, ...roles }, 'primary', new BacklogPool(1024, () => {}));
-  const { backlog } = held;
-  const streams = new ShardStreams();
-  const deletion = { value: undefined, calledAtUs: 3, returnedAtUs: 4, isRefused: false };
-  backlog.append(bytesOfDel(1));
-  writeDel(backlog.bytes, backlog.at, 0, Buffer.from('k'), 0, 1);
-  streams.read(held, 0, 1);
-  const seen = backlog.end;
-  expect(streams.find('0/k', deletion)).toMatchObject({ kind: 'before', offset: seen });
-  backlog.skip(10);
-  streams.read(held, seen, 2);
-  expect(streams.find('0/k', deletion)).toMatchObject({ kind: 'unseen', offset: backlog.end });
+test('a cluster with tracking clients heals all of its nodes', async () => {
+  const play: ClusterScript['play'] = function* (cluster) {
+    for (let draw = 0; draw < 50; draw++) {
+      const core = cluster.subject.core(cluster.simulation.stream('core').sequence(draw));
+      expect(core.map(({ name }) => name)).toEqual(expect.arrayContaining(cluster.nodes));
+    }
+    yield cluster.write();
+  };
+  const { failure } = await runClusterScript({ options: { tracking: 'default' }, play }, 1);
+  expect(failure).toBeUndefined();
 });

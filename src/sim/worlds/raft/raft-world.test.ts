@@ -6,7 +6,9 @@ import { MUTANTS } from '../../../raft/testing/mutants.ts';
 import { parseScenarioFile } from '../../scenarios/scenario-file.ts';
 import { runScenario } from '../../runner/run.ts';
 import { scenarioSchema } from '../../runner/scenario.ts';
+import { calmScenario, Director, runScript, type Script } from '../mutant-scripts/test-support.ts';
 import { raftWorld, raftWorldWith } from './index.ts';
+import type { RaftOperation } from './scenario.ts';
 
 /** Runs are slow on a busy machine; they are bounded by events, not by time. */
 const TIMEOUT_MS = 300_000;
@@ -44,6 +46,44 @@ test.each(readdirSync(scenarios).filter((name) => name.endsWith('.yaml')))(
     }
   },
 );
+
+/** Runs a script on the voters m1 to m3 and the spare peer m4. */
+async function expectPasses(operations: RaftOperation[], play: (group: Director) => Script) {
+  const options = {
+    ...raftWorld.draw(1).options,
+    ...{ voters: 3, electionTimeoutMs: 300, heartbeatIntervalMs: 50, provesStability: true },
+  };
+  const scenario = calmScenario(raftWorld, 1, ['m1', 'm2', 'm3', 'm4'], options, operations);
+  const { failure } = await runScript(raftWorld, scenario, (simulation, subject) =>
+    play(new Director(simulation, subject)),
+  );
+  expect(failure).toBeUndefined();
+}
+
+test('a group with a learner, which may be about to vote, heals all of its peers', async () => {
+  const members = { voters: ['m1', 'm2', 'm3'], learners: ['m4'] };
+  await expectPasses(
+    [{ id: 0, client: 0, thinkMs: 2000, kind: 'change', ...members }],
+    function* (group) {
+      yield group.elapsed(3000);
+      for (let draw = 0; draw < 50; draw++) {
+        expect(group.subject.core(group.simulation.stream('core').sequence(draw))).toHaveLength(4);
+      }
+    },
+  );
+});
+
+test('leadership need not be stable while packets from before the calm are late', async () => {
+  await expectPasses([], function* (group) {
+    group.subject.healed(group.simulation.processes);
+    group.subject.settle();
+    const { leader } = group;
+    const heal = group.partition(leader);
+    yield group.elapsed(2000);
+    expect(group.leader).not.toBe(leader);
+    heal();
+  });
+});
 
 /** The campaign checks that random runs catch each mutant within this number of seeds. */
 const CAUGHT_WITHIN = {
