@@ -130,7 +130,8 @@ function take(port: number): boolean {
     return true;
   } catch {
     const nowMs = Date.now();
-    const isOver = nowMs - statSync(taken).mtimeMs > GIVEN_MS;
+    const { mtimeMs = nowMs } = statSync(taken, { throwIfNoEntry: false }) ?? {};
+    const isOver = nowMs - mtimeMs > GIVEN_MS;
     if (isOver) utimesSync(taken, nowMs / 1000, nowMs / 1000);
     return isOver;
   }
@@ -152,15 +153,15 @@ export async function freeBasePort(): Promise<number> {
 /** A port at which each of these offsets is free. */
 export async function freePorts(offsets: readonly number[]): Promise<number> {
   for (;;) {
-    const first = PORT_FIRST + Math.floor(Math.random() * PORTS);
+    const first = PORT_FIRST + Math.floor(Math.random() * (PORTS - Math.max(...offsets)));
     const ports = offsets.map((offset) => first + offset);
     const hundreds = ports.map((port) => Math.floor((port + BUS_PORT_OFFSET) / 100));
     if (hundreds.some((hundred) => HUNDREDS_OF_SAMPLES.has(hundred))) continue;
-    const looks = ports.flatMap((port) => [isFree(port), isFree(port + BUS_PORT_OFFSET)]);
-    if (!(await Promise.all(looks)).every(Boolean)) continue;
+    // Reserve first: a probe listens on the port, and would keep its owner from starting.
     const taken = ports.filter(take);
-    if (taken.length === ports.length) return first;
-    // Release the partial reservation.
+    const probe = (port: number) => [isFree(port), isFree(port + BUS_PORT_OFFSET)];
+    const isReserved = taken.length === ports.length;
+    if (isReserved && (await Promise.all(ports.flatMap(probe))).every(Boolean)) return first;
     for (const port of taken) rmdirSync(join(portsGiven, `${port}`));
   }
 }

@@ -3,9 +3,10 @@ import { once } from 'node:events';
 import { Redis } from 'ioredis';
 import { expect, it } from 'vitest';
 import { startCachectl, type Started } from '../../harness/cachectl.ts';
+import { freePort } from '../../harness/redis-server.ts';
 import { until } from '../../harness/until.ts';
 
-const READY = /serves 127\.0\.0\.1:(\d+)/;
+const READY = / serves /;
 
 function start(port: number): Started {
   return startCachectl([
@@ -14,8 +15,9 @@ function start(port: number): Started {
 }
 
 it('serves reads and writes on the same port again after kill -9 under load @all', async () => {
-  let node = start(0);
-  const port = Number((await node.line(READY))[1]);
+  const port = await freePort();
+  let node = start(port);
+  await node.line(READY);
   const client = new Redis({ port, retryStrategy: () => 10, maxRetriesPerRequest: null });
   client.on('error', () => {});
   let acknowledged = 0;
