@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import fc from 'fast-check';
 import { Redis } from 'ioredis';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   freePort,
   redisServerIsMissing,
@@ -14,6 +14,7 @@ import { clientRuntime } from '../base/runtime/node/client.ts';
 import { connect } from './connect.ts';
 import { CacheClient, type CacheOptions, DEFAULTS } from './index.ts';
 import { CALM, SERVERS, type Server, startNode } from '../../test/harness/sdk-servers.ts';
+import { until } from '../../test/harness/until.ts';
 
 describe.each(SERVERS)('a client of %s', (_, start) => {
   let server: Server;
@@ -297,9 +298,8 @@ describe.skipIf(redisServerIsMissing())('a client of a two-node Redis Cluster', 
     const bus = /@(\d+)/.exec(String(await admins[1].call('CLUSTER', 'NODES')))?.[1] ?? '';
     await admins[0].call('CLUSTER', 'MEET', '127.0.0.1', servers[1].port, bus);
     for (const admin of admins) {
-      const agree = async () =>
-        expect(String(await admin.call('CLUSTER', 'INFO'))).toMatch(/state:ok[^]*known_nodes:2/);
-      await vi.waitFor(agree, { timeout: 20_000 });
+      const isDone = (info: string) => /state:ok[^]*known_nodes:2/.test(info);
+      await until('the nodes have met', async () => admin.cluster('INFO'), { isDone });
     }
     cache = await connect({ seeds: [`127.0.0.1:${servers[1].port}`], ...CALM });
   }, 60_000);
@@ -323,13 +323,15 @@ describe.skipIf(redisServerIsMissing())('a client of a two-node Redis Cluster', 
   test('follows a MOVED redirect, and updates its slot map', async () => {
     const key = 'moving';
     const from = slotOf(key) < 8192 ? 0 : 1;
-    const target = String(await admins[1 - from].call('CLUSTER', 'MYID'));
-    for (const admin of [admins[1 - from], admins[from]]) {
-      await admin.call('CLUSTER', 'SETSLOT', slotOf(key), 'NODE', target);
+    const [source, target] = [admins[from], admins[1 - from]];
+    // Only an import raises the target's epoch. Without it, gossip could hand the slot back.
+    await target.cluster('SETSLOT', slotOf(key), 'IMPORTING', await source.cluster('MYID'));
+    for (const admin of [target, source]) {
+      await admin.cluster('SETSLOT', slotOf(key), 'NODE', await target.cluster('MYID'));
     }
     const before = cache.stats().redirections;
     expect(await cache.set(key, 'v')).toBe(true);
-    expect(await admins[1 - from].get(key)).toBe('v');
+    expect(await target.get(key)).toBe('v');
     for (let call = 0; call < 10; call++) await cache.get(key);
     expect(cache.stats().redirections - before).toBe(1);
   });

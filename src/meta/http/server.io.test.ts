@@ -419,7 +419,7 @@ describe('with a token configured', () => {
       const status = await statusFor('wrong').catch(() => 0);
       if (status !== 0) refused.push(status);
     });
-    await vi.waitFor(() => expect(refused.length).toBeGreaterThan(0));
+    await expect.poll(() => refused.length).toBeGreaterThan(0);
     expect(await statusFor('right')).toBe(200);
     expect(refused.length).toBeLessThan(guesses.length);
     await own.close();

@@ -170,6 +170,7 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
     value = 'new';
     await cache.delete('grace');
     expect(await cache.getOrSet({ ...options, load })).toBe('new');
+    await cache.get('grace');
     await sleep(40);
     value = 'newer';
     expect(await cache.getOrSet({ ...options, load, softTimeout: '10s' })).toBe('newer');
@@ -423,8 +424,9 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
 
   test("see their own client's deletes, even while an older load is in flight", async () => {
     const old = Promise.withResolvers<string>();
+    const { loads } = cache.stats();
     const before = cache.getOrSet({ key: 'own', load: () => old.promise });
-    await expect.poll(() => cache.stats().loads).toBeGreaterThan(0);
+    await expect.poll(() => cache.stats().loads).toBeGreaterThan(loads);
     await cache.delete('own');
     const after = cache.getOrSet({ key: 'own', load: () => 'new' });
     expect(await after).toBe('new');

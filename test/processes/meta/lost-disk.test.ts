@@ -16,6 +16,10 @@ test('after losing two of three disks, the group waits, and a restore from the t
   await using cluster = await ClusterProcesses.start(PEERS_ONLY);
   const [m1, m2, m3] = cluster.metas;
   expect((await cluster.cachectl('tenant', 'create', 'shop', ...PATIENT)).exit).toBe(0);
+  // A commit needs only two peers, and m1 may be the third.
+  await expect
+    .poll(async () => (await cluster.ask('meta.peers', {})).peers)
+    .toContainEqual(expect.objectContaining({ name: 'm1', behind: 0 }));
   await cluster.kill(m1, m2, m3);
   for (const name of ['m2', 'm3']) rmSync(join(cluster.directory, name), { recursive: true });
   await cluster.start(m2, m3);

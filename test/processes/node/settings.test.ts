@@ -221,9 +221,9 @@ const EFFECTS: readonly Effect[] = [
     live: ['slowlog-threshold', '0'],
     parameter: ['slowlog-log-slower-than', '0'],
     shows: async ({ ask }) => {
-      await ask('SLOWLOG', 'RESET');
-      await ask('PING');
-      return (await ask('SLOWLOG', 'GET', '1')).includes('PING');
+      // Several, because any one command is slow if the process is preempted during it.
+      for (let i = 0; i < 3; i++) await ask('PING');
+      return (await ask('SLOWLOG', 'GET', '3')).match(/PING/g)?.length === 3;
     },
   },
   {

@@ -1,5 +1,4 @@
 /** Client-side caching: which clients get which invalidations, when, and how often. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { startCacheNode, type RunningNode } from '../../harness/cache-node.ts';
 import { elementsOf, WireClient, type Argument } from '../../harness/wire-client.ts';
@@ -113,10 +112,7 @@ describe('default tracking mode', () => {
       isRead = String(await reader.ask('GET', short)) === '$1\r\nv\r\n';
       if (!isRead) await reported(reader);
     }
-    for (let i = 0; i < 100 && reader.pushes.length === 0; i++) {
-      await sleep(10);
-      await reader.ask('PING');
-    }
+    await expect.poll(() => reader.pushes).not.toEqual([]);
     expect(await reported(reader)).toEqual([short]);
     await reader.ask('GET', 'k');
     await writer.ask('FLUSHALL');
