@@ -2,7 +2,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { IS_ALL } from '../../test/harness/effort.ts';
 import { runScenarioAsync } from './runner/run.ts';
 import { parseFailureFile } from './scenarios/scenario-file.ts';
 import { WORLDS } from './worlds/index.ts';
@@ -11,17 +10,13 @@ const folder = join(import.meta.dirname, '../../scenarios/regressions');
 const read = (file: string): string => readFileSync(join(folder, file), 'utf8');
 const open = (name: string) => parseFailureFile(read(`${name}.json`), name, WORLDS);
 const names = readdirSync(folder).flatMap((file) => /^(.*)\.json$/.exec(file)?.[1] ?? []);
-const [reaching] = read('README.md').split('## Format samples');
 
 test('failure files of earlier releases open', () => {
   const worlds = new Set(names.map((name) => open(name).world.name));
   expect(worlds).toEqual(new Set(['cluster', 'raft', 'sdk', 'service']));
 });
 
-test.each(names.filter((name) => IS_ALL || reaching.includes(`\`${name}\``)))(
-  'the regression %s passes',
-  async (name) => {
-    const { failure, world } = open(name);
-    expect((await runScenarioAsync(world, failure.scenario)).failure).toBeUndefined();
-  },
-);
+test.each(names)('the regression %s passes @all', async (name) => {
+  const { failure, world } = open(name);
+  expect((await runScenarioAsync(world, failure.scenario)).failure).toBeUndefined();
+});

@@ -8,7 +8,8 @@ import { RAFT_RULES } from '../rules.ts';
 import { TestPeer } from '../testing/peer.ts';
 import { configurationOf, entriesOf } from '../testing/solo.ts';
 import { newChecker } from '../testing/violation.ts';
-import { asClusterId, asPeerId, asTerm } from '../types.ts';
+import { asClusterId, asIndex, asPeerId, asTerm } from '../types.ts';
+import { Durable } from './durable.ts';
 
 const COMMANDS = ['x', 'y'].map((command) => new TextEncoder().encode(command));
 
@@ -77,4 +78,26 @@ describe('the checker detects that', () => {
     leader.disk.entries = leader.disk.entries.slice(0, 1);
     expect(() => leader.start(0)).toThrow(/^disk-keeps-promises/);
   });
+});
+
+test('acknowledged entries may be missing after a snapshot only if it has another history', () => {
+  const configuration = configurationOf('a');
+  const hardState = { term: asTerm(2), vote: undefined };
+  const durable = new Durable();
+  durable.acknowledge({
+    hardState,
+    snapshot: undefined,
+    entries: entriesOf([1, 1, 1], 1, configuration),
+  });
+  const missingAfter = (term: number) => {
+    const snapshot = {
+      index: asIndex(2),
+      term: asTerm(term),
+      configuration,
+      sizeBytes: 0,
+      checksum: 0,
+    };
+    return durable.missingIn({ hardState, snapshot, entries: [], lostThrough: undefined });
+  };
+  expect([1, 2].map(missingAfter)).toEqual(['entry 3 of term 1', undefined]);
 });

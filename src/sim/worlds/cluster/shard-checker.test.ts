@@ -99,3 +99,15 @@ test("a receipt's bound counts from when the shard was last served, though its p
   serve('b', 2);
   expect(checker.lost).toMatchObject([{ loss: { fault: undefined } }]);
 });
+
+test('an unobserved write dates from its call, not from a long script that followed it', () => {
+  const { world, held, checker, serve, acknowledge } = afterWrite(['a'], [B]);
+  const seen = held.backlog.end;
+  world.run(5000);
+  held.backlog.skip(10);
+  checker.streams.read(held, seen, world.nowMs * 1000);
+  acknowledge({ promised: 'default', value: 'unobserved' });
+  checker.handedOver(FAILOVER);
+  serve('b', 2);
+  expect(checker.lost).toMatchObject([{ loss: { fault: undefined } }]);
+});

@@ -75,3 +75,26 @@ test('a cluster with tracking clients heals all of its nodes', async () => {
   const { failure } = await runClusterScript({ options: { tracking: 'default' }, play }, 1);
   expect(failure).toBeUndefined();
 });
+
+test('copies are compared by the latest map, though a paused peer leads after its successor @all', async () => {
+  const play: ClusterScript['play'] = function* (cluster) {
+    const { leader: first, subject } = cluster;
+    const { primary } = cluster.roles;
+    yield cluster.write();
+    const heal = cluster.partition(first);
+    yield until('another peer is elected', () => (subject.leader()?.name ?? first) !== first);
+    const second = cluster.process(cluster.leader);
+    // It needs two round trips to begin leading, and is paused before the second ends.
+    cluster.delay(META_PEERS, second.name, 40);
+    yield cluster.elapsed(60);
+    second.pause();
+    heal();
+    yield until('it has a successor', () => subject.leadingPeer() !== undefined);
+    yield* cluster.call('node.drain', { node: primary });
+    yield until('the shard has left', () => cluster.copyAt(primary) === undefined);
+    second.resume();
+    yield cluster.reached('cluster: a second leader takes over');
+    second.kill();
+  };
+  expect((await runClusterScript({ play }, 1)).failure).toBeUndefined();
+});
