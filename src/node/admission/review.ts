@@ -6,10 +6,12 @@
  * As in Redis, a subscriber that has lost a channel is disconnected, and a blocked client gets `NOPERM`.
  */
 import { DEFAULT_TENANT } from '../../model/index.ts';
+import { announceStep, type LongStepHost } from '../cluster/busy-notice.ts';
 import type { CommandTable } from '../exec/command-table.ts';
 import { subcommandOf } from '../exec/refusal.ts';
 import { Arguments, requestOf } from '../exec/request.ts';
 import type { Session } from '../connection/session.ts';
+import { CHANNEL_KINDS } from '../notifications/subscriptions.ts';
 import { denialFor } from './rights.ts';
 
 interface Listeners {
@@ -17,7 +19,7 @@ interface Listeners {
   remove(session: Session): void;
 }
 
-export interface ReviewHost {
+export interface ReviewHost extends LongStepHost {
   readonly table: Pick<CommandTable, 'find'>;
   readonly monitors: Listeners;
   readonly hotKeys: { readonly followers: Listeners };
@@ -35,12 +37,14 @@ export function reviewRights(node: ReviewHost, session: Session): void {
   if (hotKeys.followers.has(session) && !maySend('hotkeys', 'follow')) {
     hotKeys.followers.remove(session);
   }
-  const { channel = [], pattern = [], shardChannel = [] } = session.subscriptions?.names ?? {};
+  const { names } = session.subscriptions ?? {};
+  const [channel, pattern, shardChannel] = CHANNEL_KINDS.map((kind) => [...(names?.[kind] ?? [])]);
+  announceStep(node, channel.length + pattern.length + shardChannel.length);
   const mayListen =
     (!monitors.has(session) || maySend('monitor')) &&
-    [...channel].every((name) => maySend('subscribe', name)) &&
-    [...pattern].every((name) => maySend('psubscribe', name)) &&
-    [...shardChannel].every((name) => maySend('ssubscribe', name));
+    channel.every((name) => maySend('subscribe', name)) &&
+    pattern.every((name) => maySend('psubscribe', name)) &&
+    shardChannel.every((name) => maySend('ssubscribe', name));
   if (!mayListen) {
     monitors.remove(session);
     pubSub.leave(session);

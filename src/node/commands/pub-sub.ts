@@ -1,8 +1,9 @@
 /** Pub/Sub commands; see `notifications/pub-sub.ts`. */
 import { writeArrayHeader, writeBulk, writeInteger } from '../../base/resp/index.ts';
+import { announceStep } from '../cluster/busy-notice.ts';
 import type { Call } from '../exec/call.ts';
 import { globMatcher } from '../exec/glob.ts';
-import { writeChange } from '../notifications/pub-sub.ts';
+import { writeChange } from '../notifications/subscription-change.ts';
 import type { Session } from '../connection/session.ts';
 import type { ChannelKind } from '../notifications/subscriptions.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
@@ -24,6 +25,7 @@ function isShort(call: Call, node: NodeParts, index: number, kind: ChannelKind):
 
 function subscribe(call: Call, node: NodeParts, kind: ChannelKind): void {
   for (let index = 1; index < call.count; index++) if (!isShort(call, node, index, kind)) return;
+  if (node.pubSub.changeInSteps(call, kind, true)) return;
   // Earlier messages of the same transaction go to the earlier subscriptions.
   node.atomic.messages.send();
   for (let index = 1; index < call.count; index++) {
@@ -35,6 +37,7 @@ function subscribe(call: Call, node: NodeParts, kind: ChannelKind): void {
 
 function unsubscribe(call: Call, node: NodeParts, kind: ChannelKind): void {
   const { session } = call;
+  if (node.pubSub.changeInSteps(call, kind, false)) return;
   node.atomic.messages.send();
   const names =
     call.count > 1
@@ -75,7 +78,9 @@ function channels(call: Call, node: NodeParts, kind: ChannelKind): void {
     return;
   }
   const matches = call.count === 3 ? globMatcher(call.copy(2), { isOfChannels: true }) : () => true;
-  const names = [...(node.pubSub.audienceOf(call.session)?.[kind].keys() ?? [])]
+  const audience = node.pubSub.audienceOf(call.session);
+  announceStep(node, audience?.entries[kind].size ?? 0);
+  const names = (audience?.names(kind) ?? [])
     .map((name) => Buffer.from(name, 'latin1'))
     .filter((name) => matches(name) && call.session.user?.access?.hears(name) !== false);
   writeArrayHeader(call.out, names.length);
@@ -84,17 +89,22 @@ function channels(call: Call, node: NodeParts, kind: ChannelKind): void {
 
 function countSubscribers(call: Call, node: NodeParts, kind: ChannelKind): void {
   const audience = node.pubSub.audienceOf(call.session);
+  announceStep(node, call.count);
   writeArrayHeader(call.out, (call.count - 2) * 2);
   for (let index = 2; index < call.count; index++) {
     writeBulk(call.out, call.bytes, call.starts[index], call.ends[index]);
-    writeInteger(call.out, audience?.[kind].get(call.text(index))?.size ?? 0);
+    writeInteger(call.out, audience?.subscribers(kind, call.text(index)).size ?? 0);
   }
 }
 
 /** Excludes patterns that only proxies hold, to relay keyspace events. Proxies count their own. */
 function patternsOf(session: Session, node: NodeParts): number {
-  const patterns = node.pubSub.audienceOf(session)?.pattern.values() ?? [];
-  return [...patterns].filter((all) => [...all].some(({ origin }) => !origin.isShared)).length;
+  const audience = node.pubSub.audienceOf(session);
+  if (audience === undefined) return 0;
+  const isOfClient = (name: string): boolean =>
+    [...audience.subscribers('pattern', name)].some(({ origin }) => !origin.isShared);
+  announceStep(node, audience.matchers.size);
+  return [...audience.matchers.keys()].filter(isOfClient).length;
 }
 
 /** Node to node: delivers a message that was published on another node. */

@@ -71,6 +71,7 @@ export function runAtomically(call: Call, node: NodeParts, work: Work): void {
     atomic.slot = call.slot;
     atomic.beginBudget();
     atomic.begin();
+    atomic.isOneCommand = true;
   }
   call.eventsSent = new Set();
   advance();

@@ -76,6 +76,8 @@ export class AtomicExecution {
   isRunning = false;
   /** The kind of Lua code that it is in, also while it is suspended. */
   running: 'script' | 'function' | undefined;
+  /** Whether it is a command of its own, and no transaction or script: see `atomic-command.ts`. */
+  isOneCommand = false;
   /** In a cluster, the slot of its keys; undefined: it may use any. */
   slot: number | undefined;
   /** False while it cannot be suspended. */
@@ -151,6 +153,7 @@ export class AtomicExecution {
   /** Makes everything that runs until `end` atomic. */
   begin(): void {
     this.isRunning = true;
+    this.isOneCommand = false;
     this.#isCutShort = false;
     this.#headroomFailures = this.#node.engine.allocator.headroomFailures;
     this.#node.cluster?.replication.writer.beginAtomic();

@@ -33,6 +33,8 @@ export interface LongCommand {
   failure?: string | undefined;
   /** Whether it refers to records between steps, so that nothing else may run there. */
   readonly holdsRecords?: boolean;
+  /** Whether it always has a time limit: see `WorkInSteps.isAtOnce`. */
+  readonly isAtOnce?: boolean;
   /** Called before other clients run, while it is part of a transaction or script. */
   pause?(): void;
   /** Frees its resources if the command is abandoned. */
@@ -51,6 +53,7 @@ export interface LongCommandsHost {
   readonly turn: Pick<Turn, 'isOverloaded' | 'isShared' | 'cpu' | 'schedule'>;
   readonly atomic: AtomicExecution;
   readonly suspensions: { readonly isUsed: boolean; locks(session: Session): boolean };
+  readonly pubSub: { cancelChange(session: Session): void };
   beginBatch(): void;
   countError(text: string): void;
   /** Accounts for the time that a command has taken. */
@@ -141,7 +144,9 @@ export class LongCommands {
   #runAtomically(call: Call, work: LongCommand): void {
     const { atomic } = this.#node;
     do {
-      const limit = atomic.budget.exceeded(call.command?.isWrite);
+      const exceeded = atomic.budget.exceeded(call.command?.isWrite);
+      // The timeouts of scripts do not apply to a command that has no limit with fewer arguments.
+      const limit = atomic.isOneCommand && work.isAtOnce !== true ? undefined : exceeded;
       const failure = atomic.abortedWith ?? (limit && `ERR the command was stopped after ${limit}`);
       if (failure !== undefined) {
         work.end?.();
@@ -213,6 +218,7 @@ export class LongCommands {
 
   /** Call when the client's blocked request has been executed. */
   settled(session: Session): void {
+    this.#node.pubSub.cancelChange(session);
     this.stores.forget(session);
   }
 

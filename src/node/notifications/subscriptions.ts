@@ -1,23 +1,83 @@
 /** The subscription state of `pub-sub.ts`. */
-import type { GlobMatcher } from '../exec/glob.ts';
+import { globMatcher, type GlobMatcher } from '../exec/glob.ts';
 
 /** A cluster-wide channel, a pattern of such channels, or a shard channel. */
 export type ChannelKind = 'channel' | 'pattern' | 'shardChannel';
 
-/** Names are Latin-1. */
-export type Names<Value> = Record<ChannelKind, Map<string, Value>>;
+export const CHANNEL_KINDS = ['channel', 'pattern', 'shardChannel'] as const;
 
-/** The subscribers of one tenant. */
-export interface Audience<Client> {
-  readonly tenant: number;
-  readonly sessions: Names<Set<Client>>;
-  readonly matchers: Map<string, GlobMatcher>;
-}
+/** The memory overhead of a subscription. */
+export const SUBSCRIPTION_BYTES = 300;
 
-/** The subscriptions of one client. */
-export interface Subscriptions<Client> {
+/** The subscriptions of one client. Names are Latin-1. */
+export interface Subscriptions<Client extends Subscriber<Client>> {
   readonly audience: Audience<Client>;
   readonly names: Record<ChannelKind, Set<string>>;
   /** Their approximate memory use. */
   bytes: number;
+}
+
+interface Subscriber<Client extends Subscriber<Client>> {
+  readonly subscriptions: Subscriptions<Client> | undefined;
+}
+
+const NOBODY: ReadonlySet<never> = new Set();
+
+/**
+ * An index of one tenant's subscribers. A client's own `names` decide what it is subscribed to:
+ * while very many change in steps, the index also has entries that do not count yet, or any longer.
+ */
+export class Audience<Client extends Subscriber<Client>> {
+  readonly tenant: number;
+  readonly entries: Record<ChannelKind, Map<string, Set<Client>>> = {
+    channel: new Map(),
+    pattern: new Map(),
+    shardChannel: new Map(),
+  };
+  readonly matchers = new Map<string, GlobMatcher>();
+  /** The changes in steps that are in progress. */
+  unsettled = 0;
+
+  constructor(tenant: number) {
+    this.tenant = tenant;
+  }
+
+  get isUnused(): boolean {
+    return this.unsettled === 0 && CHANNEL_KINDS.every((kind) => this.entries[kind].size === 0);
+  }
+
+  has({ subscriptions }: Client, kind: ChannelKind, name: string): boolean {
+    return subscriptions?.audience === this && subscriptions.names[kind].has(name);
+  }
+
+  subscribers(kind: ChannelKind, name: string): ReadonlySet<Client> {
+    const clients = this.entries[kind].get(name);
+    if (clients === undefined || this.unsettled === 0) return clients ?? NOBODY;
+    return new Set([...clients].filter((client) => this.has(client, kind, name)));
+  }
+
+  /** The channels or patterns that have subscribers. */
+  names(kind: ChannelKind): string[] {
+    const all = [...this.entries[kind].keys()];
+    return this.unsettled === 0 ? all : all.filter((name) => this.subscribers(kind, name).size > 0);
+  }
+
+  add(client: Client, kind: ChannelKind, name: string): void {
+    const others = this.entries[kind].get(name);
+    if (others !== undefined) {
+      others.add(client);
+      return;
+    }
+    this.entries[kind].set(name, new Set([client]));
+    if (kind !== 'pattern') return;
+    this.matchers.set(name, globMatcher(Buffer.from(name, 'latin1'), { isOfChannels: true }));
+  }
+
+  remove(client: Client, kind: ChannelKind, name: string): void {
+    const others = this.entries[kind].get(name);
+    others?.delete(client);
+    if (others?.size !== 0) return;
+    this.entries[kind].delete(name);
+    if (kind === 'pattern') this.matchers.delete(name);
+  }
 }

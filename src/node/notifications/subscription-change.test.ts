@@ -1,0 +1,103 @@
+/** Very many subscriptions change in steps, but take effect at one moment. */
+import { describe, expect, test } from 'vitest';
+import type { SimClient } from '../../../test/harness/simulated/client.ts';
+import { NodeWorld } from '../../../test/harness/simulated/node.ts';
+
+const NAMES = Array.from({ length: 5000 }, (_, at) => `{t}${at}`);
+const [EARLY, LATE] = [NAMES[0], NAMES[4999]];
+const KINDS = [
+  ['subscribe', 'unsubscribe', 'publish', 'channel'],
+  ['psubscribe', 'punsubscribe', 'publish', 'pattern'],
+  ['ssubscribe', 'sunsubscribe', 'spublish', 'shardChannel'],
+] as const;
+
+describe.each(KINDS)('%s of very many names @all', (subscribe, unsubscribe, publish, kind) => {
+  const begin = () => {
+    const world = new NodeWorld();
+    const { longCommands, pubSub, sessions } = world.cacheNode;
+    const start = longCommands.start.bind(longCommands);
+    const client = world.connect('node');
+    const [session] = sessions.values();
+    const receivers = (name: string): string => world.mainClient.ask([publish, name, 'm']).trim();
+    /** Sends the request, and calls `act` when it has handled `EARLY` but not `LATE`. */
+    const during = (request: readonly string[], act: () => void, stepsBefore = 4): void => {
+      let [steps, isHeld] = [0, true];
+      longCommands.start = (call, work) => {
+        longCommands.start = start;
+        start(call, {
+          get isWaiting() {
+            return isHeld && steps === stepsBefore;
+          },
+          step: () => !(isHeld && steps === stepsBefore) && ++steps > 0 && work.step(),
+          reply: (out) => work.reply(out),
+        });
+      };
+      client.send(request);
+      world.run(100);
+      expect(steps).toBe(stepsBefore);
+      act();
+      isHeld = false;
+      world.run(100);
+    };
+    const isEmpty = (): boolean => pubSub.audienceOf(session) === undefined;
+    return { world, client, receivers, during, isEmpty, pubSub };
+  };
+  const messagesIn = ({ replies }: SimClient): number[] =>
+    replies.flatMap((reply, at) => (reply.includes('message') ? [at] : []));
+
+  test('is confirmed in order, and is not visible before', () => {
+    const { world, client, receivers, during, isEmpty } = begin();
+    client.ask([subscribe, '{t}old']);
+    client.replies.length = 0;
+    during([subscribe, ...NAMES, EARLY], () => {
+      expect([EARLY, LATE, '{t}old'].map(receivers)).toEqual([':0', ':0', ':1']);
+      expect(world.mainClient.ask(['PUBSUB', 'NUMPAT'])).toBe(`:${kind === 'pattern' ? 1 : 0}\r\n`);
+      expect(world.mainClient.ask(['PUBSUB', 'CHANNELS'])).not.toContain(EARLY);
+    });
+    expect(messagesIn(client)).toEqual([0]);
+    expect(client.replies.splice(0).slice(1)).toEqual([
+      ...NAMES.map((name, at) => `${subscribe},${name},${at + 2}`),
+      `${subscribe},${EARLY},5001`,
+    ]);
+    // It first copies the present names, in 10 steps.
+    const stillBoth = (): void => expect([EARLY, LATE].map(receivers)).toEqual([':1', ':1']);
+    during([unsubscribe, ...NAMES, '{t}never'], stillBoth, 14);
+    expect([EARLY, LATE, '{t}old'].map(receivers)).toEqual([':0', ':0', ':1']);
+    expect(messagesIn(client)).toEqual([0, 1, 5003]);
+    expect(client.replies.slice(2, -1)).toEqual([
+      ...NAMES.map((name, at) => `${unsubscribe},${name},${5000 - at}`),
+      `${unsubscribe},{t}never,1`,
+    ]);
+    client.ask([unsubscribe]);
+    expect(isEmpty()).toBe(true);
+  });
+
+  test('keeps names that are subscribed again while they are cleaned up', () => {
+    const { world, client, receivers, pubSub } = begin();
+    client.send([subscribe, ...NAMES], [unsubscribe], [subscribe, LATE], [subscribe, ...NAMES]);
+    client.send(['RESET'], [subscribe, ...NAMES], ['PING']);
+    world.run(500);
+    expect(client.replies).toHaveLength(4 * NAMES.length + 3);
+    expect(client.replies[2 * NAMES.length - 1]).toBe(`${unsubscribe},${LATE},0`);
+    expect(client.replies.at(-1)).toBe('pong,');
+    expect([EARLY, LATE].map(receivers)).toEqual([':1', ':1']);
+    expect(pubSub.count(kind)).toBe(NAMES.length);
+  });
+
+  test('leaves nothing behind after a disconnection, or a refusal of its second run', () => {
+    const { world, client, during, isEmpty } = begin();
+    const { admission } = world.cacheNode;
+    const admit = admission.admit.bind(admission);
+    during([subscribe, ...NAMES], () => {
+      admission.admit = (call) => {
+        admission.admit = admit;
+        call.fail('NOPERM revoked');
+        return false;
+      };
+    });
+    expect([client.replies, isEmpty()]).toEqual([['NOPERM revoked'], true]);
+    during([subscribe, ...NAMES], () => client.use((connection) => connection.close()));
+    world.run(200);
+    expect(isEmpty()).toBe(true);
+  });
+});
