@@ -9,6 +9,7 @@ import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { keysFromArgument, withManySources } from '../exec/many-sources.ts';
 import { atOnce, WorkInSteps, type Work } from '../exec/work-in-steps.ts';
 import { Workspace } from '../exec/working-memory.ts';
+import { KeyTable } from '../notifications/key-table.ts';
 import { bitKernels, BLOCK_BYTES } from './bit-kernels.ts';
 import { LONG_STRING_BYTES, storeLongString } from './long-strings.ts';
 
@@ -25,6 +26,8 @@ const LOOKUP_BYTES = 1024;
 const MENTIONS_MAX = 3;
 /** Combining more takes over 5 ms. Then the command is atomic, and can be suspended. */
 const COMBINED_AT_ONCE_BYTES = 8 * 1024 * 1024;
+const SOURCES_AT_ONCE = 4096;
+const SOURCES_TOGETHER = 256;
 
 /** The arguments with the sources that matter. The first source stays first. */
 function sourcesOf(call: Call): number[] {
@@ -40,6 +43,32 @@ function sourcesOf(call: Call): number[] {
     3,
     ...[...mentions.values()].flatMap(({ index, count }) => Array<number>(count).fill(index)),
   ];
+}
+
+/** Like `sourcesOf`, in steps. Records may move in between, so keys are compared by name. */
+function* combineMany(call: Call, node: NodeParts, operation: string): Work {
+  const { arena, hash } = call.engine;
+  const firstMentions = new KeyTable();
+  const counts = new Uint8Array(call.count);
+  let length = 0;
+  for (let index = 3; index < call.count; index++) {
+    if (index % SOURCES_TOGETHER === 0) yield;
+    const ref = call.string(call.read(index));
+    length = Math.max(length, ref && arena.valueLength(ref));
+    if (index === 3) continue;
+    const [start, end] = [call.starts[index], call.ends[index]];
+    const code = hash.of(call.bytes, start, end - start);
+    const first = firstMentions.get(code, call.bytes, start, end) || index;
+    if (first === index) firstMentions.set(code, call.bytes, start, end, index);
+    counts[first] += counts[first] === MENTIONS_MAX ? -1 : 1;
+  }
+  const sources = [3];
+  for (let index = 4; index < call.count; index++) {
+    for (let left = counts[index]; left > 0; left--) sources.push(index);
+  }
+  yield;
+  combineSources(call, node, operation, sources, length);
+  yield;
 }
 
 /** Adds one source. `OTHERS` holds the other sources' bits, or for `ONE` those seen twice. */
@@ -128,17 +157,34 @@ function bitop(call: Call, node: NodeParts): void {
     call.fail(`ERR BITOP ${name} must be called with at least two source keys.`);
     return;
   }
+  if (call.count > SOURCES_AT_ONCE) {
+    runAtomically(call, node, combineMany(call, node, operation));
+    return;
+  }
   const { arena } = call.engine;
   const sources = sourcesOf(call);
   const length = sources
     .map((index) => call.find(index))
     .reduce((most, ref) => Math.max(most, ref && arena.valueLength(ref)), 0);
+  combineSources(call, node, operation, sources, length);
+}
+
+/** @param length that of the longest source */
+function combineSources(
+  call: Call,
+  node: NodeParts,
+  operation: string,
+  sources: readonly number[],
+  length: number,
+): void {
   const refusal = node.longCommands.memory.refusalOf(length);
   if (refusal !== undefined) {
     call.fail(refusal);
     return;
   }
-  const isLong = node.cluster !== undefined && sources.length * length > COMBINED_AT_ONCE_BYTES;
+  const isMuch =
+    sources.length > SOURCES_AT_ONCE || sources.length * length > COMBINED_AT_ONCE_BYTES;
+  const isLong = node.cluster !== undefined && isMuch;
   const work = combineAndStore(call, node, { operation, sources, length, isLong });
   if (isLong) runAtomically(call, node, work);
   else atOnce(work);

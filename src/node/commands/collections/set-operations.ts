@@ -6,20 +6,23 @@ import { ERRORS } from '../../exec/errors.ts';
 import { HashIndex, INDEXED_BYTES } from '../../exec/hash-index.ts';
 import type { LongReply } from '../../exec/long-reply.ts';
 import type { Maker } from '../../exec/maker.ts';
-import { countedSources, keysFromArgument, withManySources } from '../../exec/many-sources.ts';
+import { countedSources, keysFromArgument } from '../../exec/many-sources.ts';
 import { WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
 import type { Workspace } from '../../exec/working-memory.ts';
 import { combinedSize } from '../../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { open } from './access.ts';
 import { countedKeys } from './counted-keys.ts';
+import { ManySets, withManySets } from './many-sets.ts';
 import { writeName } from './replies.ts';
 import { eachOf } from './walks.ts';
 import { storeWhole } from './whole.ts';
 import { SETS_SEARCHED, Sources } from './sources.ts';
 
 type Operation = 'inter' | 'union' | 'diff';
-type Sets = ReadonlyArray<FieldTable | undefined>;
+type Sets = ReadonlyArray<FieldTable | undefined> | ManySets;
+
+const cursorsOf = (sets: Sets): FieldTable[] => (sets instanceof ManySets ? [] : thereIn(sets));
 
 /** Opens a cursor on each set at arguments `[first, end)`; undefined for a missing key. */
 function openAll(call: Call, first: number, end: number): Array<FieldTable | undefined> {
@@ -41,8 +44,14 @@ function* combine(
   operation: Operation,
   sets: Sets,
   space: Workspace,
-  visit: (set: FieldTable) => boolean,
+  visit: (set: FieldTable | SortedSet) => boolean,
 ): Work {
+  if (sets instanceof ManySets) {
+    if (operation === 'inter') yield* sets.eachInAll(visit);
+    else if (operation === 'diff') yield* sets.eachOnlyInFirst(space, visit);
+    else yield* sets.eachInAny(space, visit);
+    return;
+  }
   const there = thereIn(sets);
   if (operation === 'inter' && sets.includes(undefined)) return;
   if (operation === 'diff' && sets[0] === undefined) return;
@@ -108,7 +117,9 @@ export const countOf = (sets: Counted): number =>
   sets.reduce((sum, set) => sum + (set?.count ?? 0), 0);
 
 /** The most working memory for the index that an operation on many sets uses. */
-export function indexBytesOf(operation: Operation, sets: Counted): number {
+export function indexBytesOf(operation: Operation, sets: Counted | ManySets): number {
+  // An atomic command claims no memory in advance.
+  if (sets instanceof ManySets) return 0;
   if (sets.length <= SETS_SEARCHED || operation === 'inter') return 0;
   return countOf(operation === 'diff' ? sets.slice(0, 1) : thereIn(sets)) * INDEXED_BYTES;
 }
@@ -163,10 +174,10 @@ export function* isInNone(
   return () => common.find(common.hashOf(first), hasFirst) === undefined;
 }
 
-function reply(call: Call, node: NodeParts, operation: Operation): void {
+function reply(call: Call, node: NodeParts, operation: Operation, many?: ManySets): void {
   const { version } = call;
-  const sets = openAll(call, 1, call.count);
-  const work = new WorkInSteps(node, thereIn(sets), (to, { space }) =>
+  const sets = many?.checked(false) ?? openAll(call, 1, call.count);
+  const work = new WorkInSteps(node, cursorsOf(sets), (to, { space }) =>
     writeAll(to, operation, sets, space, version),
   );
   work.space.expect(indexBytesOf(operation, sets));
@@ -196,12 +207,12 @@ export function thereIn<Of>(sets: ReadonlyArray<Of | undefined>): Of[] {
 }
 
 /** Replaces key 1 with the result, or deletes it if the result is empty. */
-function store(call: Call, node: NodeParts, operation: Operation): void {
-  const sets = openAll(call, 2, call.count);
+function store(call: Call, node: NodeParts, operation: Operation, many?: ManySets): void {
+  const sets = many?.checked(false) ?? openAll(call, 2, call.count);
   storeWhole(call, node, {
     key: 1,
     type: TYPE.set,
-    reads: thereIn(sets),
+    reads: cursorsOf(sets),
     event: `s${operation}store`,
     workingBytes: indexBytesOf(operation, sets),
     make: (maker, space) => putAll(maker, operation, sets, space),
@@ -216,7 +227,7 @@ function* putAll(maker: Maker, operation: Operation, sets: Sets, space: Workspac
   writeInteger(maker.reply.out, maker.elements);
 }
 
-function sintercard(call: Call, node: NodeParts): void {
+function sintercard(call: Call, node: NodeParts, many?: ManySets): void {
   const keys = countedKeys(call, 1);
   if (keys === 0) return;
   let limit = 0;
@@ -234,8 +245,8 @@ function sintercard(call: Call, node: NodeParts): void {
       return;
     }
   }
-  const sets = openAll(call, 2, after);
-  const work = new WorkInSteps(node, thereIn(sets), (to, { space }) =>
+  const sets = many?.checked(false) ?? openAll(call, 2, after);
+  const work = new WorkInSteps(node, cursorsOf(sets), (to, { space }) =>
     writeCount(to, sets, space, limit),
   );
   node.longCommands.start(call, work);
@@ -264,7 +275,10 @@ function replying(operation: Operation, summary: string): NodeCommand {
     complexity: COST,
     syntax: 'key [key ...]',
     mayBeSlow: true,
-    run: withManySources((call, node) => reply(call, node, operation), keysFromArgument(1)),
+    run: withManySets(
+      (call, node, many) => reply(call, node, operation, many),
+      keysFromArgument(1),
+    ),
   };
 }
 
@@ -286,7 +300,10 @@ function storing(operation: Operation, summary: string): NodeCommand {
     syntax: 'destination key [key ...]',
     mayBeSlow: true,
     extraBytesOf: (call) => combinedSize(call, operation, 2),
-    run: withManySources((call, node) => store(call, node, operation), keysFromArgument(2)),
+    run: withManySets(
+      (call, node, many) => store(call, node, operation, many),
+      keysFromArgument(2),
+    ),
   };
 }
 
@@ -310,6 +327,6 @@ export const SET_OPERATION_COMMANDS: readonly NodeCommand[] = [
     complexity: COST,
     syntax: 'numkeys key [key ...] [LIMIT limit]',
     mayBeSlow: true,
-    run: withManySources(sintercard, countedSources),
+    run: withManySets(sintercard, countedSources),
   },
 ];

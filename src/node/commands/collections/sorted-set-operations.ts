@@ -11,13 +11,14 @@ import { ERRORS } from '../../exec/errors.ts';
 import { HashIndex } from '../../exec/hash-index.ts';
 import type { LongReply } from '../../exec/long-reply.ts';
 import type { Maker } from '../../exec/maker.ts';
-import { withManySources, type SourceKeys } from '../../exec/many-sources.ts';
+import type { SourceKeys } from '../../exec/many-sources.ts';
 import { WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
 import type { Workspace } from '../../exec/working-memory.ts';
 import { WrongTypeError } from '../../exec/wrong-type.ts';
 import { COMBINE, combinedSize, numberAt } from '../../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { countedKeys } from './counted-keys.ts';
+import { ManySets, withManySets } from './many-sets.ts';
 import { MEMBER_BYTES, ScoredMembers } from './scored-members.ts';
 import {
   countOf,
@@ -36,6 +37,10 @@ import { SETS_SEARCHED, Sources } from './sources.ts';
 
 type Operation = 'union' | 'inter' | 'diff';
 type Source = SortedSet | FieldTable;
+type Opened = ReadonlyArray<Source | undefined> | ManySets;
+
+const cursorsOf = (sources: Opened): Source[] =>
+  sources instanceof ManySets ? [] : thereIn(sources);
 
 /** The score of a plain set's members. */
 const SCORE_OF_SET = 1;
@@ -110,11 +115,15 @@ function* combine(
   space: Workspace,
 ): Generator<undefined, ScoredMembers> {
   const members = new ScoredMembers(space);
+  if (sources instanceof ManySets) {
+    yield* combineMany(members, operation, sources, options, space);
+    return members;
+  }
   const weighted = sources.map((source, at) => ({ source, weight: options.weights[at] }));
   if (operation === 'union') {
     const there = weighted.filter((each): each is Weighted => each.source !== undefined);
-    if (there.length > SETS_SEARCHED) yield* uniteMany(members, there, options, space);
-    else yield* unite(members, there, options);
+    if (there.length <= SETS_SEARCHED) yield* unite(members, there, options);
+    else yield* uniteMany(members, there, options, new HashIndex(space, countOf(sources)));
     return members;
   }
   if (operation === 'inter') {
@@ -144,6 +153,29 @@ function* combine(
   return members;
 }
 
+function combineMany(
+  members: ScoredMembers,
+  operation: Operation,
+  many: ManySets,
+  options: Options,
+  space: Workspace,
+): Work {
+  const { weights } = options;
+  if (operation === 'union') {
+    return uniteMany(members, many.weighted(weights), options, new HashIndex(space, many.members));
+  }
+  let score = 0;
+  const add = (source: Source): boolean => {
+    members.add(source, operation === 'diff' ? scoreOf(source) : score);
+    return true;
+  };
+  if (operation === 'diff') return many.eachOnlyInFirst(space, add);
+  return many.eachInAll(add, (source, at, isFirst) => {
+    const own = finite(weights[at] * scoreOf(source));
+    score = isFirst ? own : aggregated(score, own, options);
+  });
+}
+
 interface Weighted {
   readonly source: Source;
   readonly weight: number;
@@ -169,11 +201,10 @@ function* unite(members: ScoredMembers, sources: readonly Weighted[], options: O
 /** Tracks members in an index instead of looking each up in every set. */
 function* uniteMany(
   members: ScoredMembers,
-  sources: readonly Weighted[],
+  sources: Iterable<Weighted>,
   options: Options,
-  space: Workspace,
+  places: HashIndex,
 ): Work {
-  const places = new HashIndex(space, countOf(sources.map(({ source }) => source)));
   for (const { source, weight } of sources) {
     const isSame = (place: number): boolean => members.isNamedLike(place, source);
     yield* eachOf(source, () => {
@@ -192,13 +223,13 @@ function* uniteMany(
 }
 
 interface Combined {
-  readonly sources: ReadonlyArray<Source | undefined>;
+  readonly sources: Opened;
   readonly options: Options;
   readonly operation: Operation;
 }
 
 function workingBytesOf({ operation, sources }: Combined): number {
-  const [first = 0, ...others] = thereIn(sources).map(
+  const [first = 0, ...others] = cursorsOf(sources).map(
     ({ bytes, count }) => bytes + count * MEMBER_BYTES,
   );
   const membersBytes = others.reduce(COMBINE[operation], first);
@@ -206,10 +237,15 @@ function workingBytesOf({ operation, sources }: Combined): number {
 }
 
 /** Parses `numkeys` at argument `at`, then the keys and options. */
-function combined(call: Call, operation: Operation, at: number): Combined | undefined {
+function combined(
+  call: Call,
+  operation: Operation,
+  at: number,
+  many?: ManySets,
+): Combined | undefined {
   const keys = keysFrom(call, at);
   if (keys === 0) return undefined;
-  const sources = openSources(call, at, keys);
+  const sources = many?.checked(true) ?? openSources(call, at, keys);
   const options = parseOptions(call, at + keys + 1, keys, operation, at > 1);
   return options && { sources, options, operation };
 }
@@ -229,11 +265,11 @@ function openSources(call: Call, at: number, keys: number): Array<Source | undef
   return opened;
 }
 
-function reply(call: Call, node: NodeParts, operation: Operation): void {
-  const found = combined(call, operation, 1);
+function reply(call: Call, node: NodeParts, operation: Operation, many?: ManySets): void {
+  const found = combined(call, operation, 1, many);
   if (found === undefined) return;
   const { version } = call;
-  const work = new WorkInSteps(node, thereIn(found.sources), (to, { space }) =>
+  const work = new WorkInSteps(node, cursorsOf(found.sources), (to, { space }) =>
     writeAll(to, found, space, version),
   );
   work.space.expect(workingBytesOf(found));
@@ -258,13 +294,13 @@ function* writeAll(
   });
 }
 
-function store(call: Call, node: NodeParts, operation: Operation): void {
-  const found = combined(call, operation, 2);
+function store(call: Call, node: NodeParts, operation: Operation, many?: ManySets): void {
+  const found = combined(call, operation, 2, many);
   if (found === undefined) return;
   storeWhole(call, node, {
     key: 1,
     type: TYPE.sortedSet,
-    reads: thereIn(found.sources),
+    reads: cursorsOf(found.sources),
     event: `z${operation}store`,
     workingBytes: workingBytesOf(found),
     make: (maker, space) => putAll(maker, found, space),
@@ -277,10 +313,10 @@ function* putAll(maker: Maker, found: Combined, space: Workspace): Work {
   yield* members.giveTo(maker);
 }
 
-function zintercard(call: Call, node: NodeParts): void {
+function zintercard(call: Call, node: NodeParts, many?: ManySets): void {
   const keys = keysFrom(call, 1);
   if (keys === 0) return;
-  const sources = openSources(call, 1, keys);
+  const sources = many?.checked(true) ?? openSources(call, 1, keys);
   let limit = Infinity;
   for (let at = keys + 2; at < call.count; at += 2) {
     if (!call.is(at, 'limit') || at + 1 === call.count) {
@@ -296,17 +332,15 @@ function zintercard(call: Call, node: NodeParts): void {
     }
     limit = given || Infinity;
   }
-  const work = new WorkInSteps(node, thereIn(sources), (to) => writeCount(to, sources, limit));
+  const work = new WorkInSteps(node, cursorsOf(sources), (to) => writeCount(to, sources, limit));
   node.longCommands.start(call, work);
 }
 
-function* writeCount(
-  { out }: LongReply,
-  sources: ReadonlyArray<Source | undefined>,
-  limit: number,
-): Work {
+function* writeCount({ out }: LongReply, sources: Opened, limit: number): Work {
   let count = 0;
-  if (!sources.includes(undefined)) {
+  if (sources instanceof ManySets) {
+    yield* sources.eachInAll(() => ++count < limit);
+  } else if (!sources.includes(undefined)) {
     const there = thereIn(sources);
     putSmallestFirst(there);
     const [first, ...others] = there;
@@ -361,7 +395,11 @@ function replying(operation: Operation, summary: string): NodeCommand {
     complexity: COST,
     syntax: `${SYNTAX[operation]} [WITHSCORES]`,
     mayBeSlow: true,
-    run: withManySources((call, node) => reply(call, node, operation), countedAt(1)),
+    run: withManySets(
+      (call, node, many) => reply(call, node, operation, many),
+      countedAt(1),
+      operation !== 'diff',
+    ),
   };
 }
 
@@ -383,7 +421,11 @@ function storing(operation: Operation, since: string, summary: string): NodeComm
     syntax: `destination ${SYNTAX[operation]}`,
     mayBeSlow: true,
     extraBytesOf: (call) => combinedSize(call, operation, 3, 3 + numberAt(call, 2)),
-    run: withManySources((call, node) => store(call, node, operation), countedAt(2)),
+    run: withManySets(
+      (call, node, many) => store(call, node, operation, many),
+      countedAt(2),
+      operation !== 'diff',
+    ),
   };
 }
 
@@ -411,6 +453,6 @@ export const SORTED_SET_OPERATION_COMMANDS: readonly NodeCommand[] = [
     complexity: COST,
     syntax: 'numkeys key [key ...] [LIMIT limit]',
     mayBeSlow: true,
-    run: withManySources(zintercard, countedAt(1)),
+    run: withManySets(zintercard, countedAt(1)),
   },
 ];
