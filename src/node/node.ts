@@ -195,7 +195,7 @@ export class CacheNode implements NodeParts {
         if (reason === 'evicted') this.stats.evicted++;
         this.cluster?.replication.removed(domain, octets, start, length);
         if (this.waiting.isUsed) {
-          this.waiting.changed(domain, octets, start, start + length, false);
+          this.waiting.changed(domain, octets, start, start + length, 0);
         }
         if (this.observers.isUsed) {
           this.observers.removed(domain, octets, start, start + length, reason);
@@ -553,7 +553,7 @@ export class CacheNode implements NodeParts {
       this.engine.collections.store.journal.out.clear();
     }
     this.fills.changed(domain, bytes, start, end);
-    if (this.waiting.isUsed) this.waiting.changed(domain, bytes, start, end, ref !== 0);
+    if (this.waiting.isUsed) this.waiting.changed(domain, bytes, start, end, ref);
     if (this.observers.isUsed) {
       this.observers.changed(domain, bytes, start, end, ref, writer, this.call);
     }

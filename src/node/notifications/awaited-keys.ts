@@ -42,8 +42,8 @@ export class AwaitedKeys {
   readonly arrival: number;
   /** Since when the primary had led the keys' shard when indexing began. */
   readonly epoch: number;
-  /** Whether a key has changed since `unmark`. */
-  hasChanged = false;
+  /** Whether the command has already found nothing, so that only changed keys are marked. */
+  wasTried = false;
   readonly #engine: Engine;
   readonly #arguments: Arguments;
   readonly #range: KeyRange;
@@ -73,6 +73,11 @@ export class AwaitedKeys {
   /** The number of distinct keys. */
   get size(): number {
     return this.#table.size;
+  }
+
+  /** The number of keys, with repetitions. */
+  get length(): number {
+    return this.#range.end - this.#range.first;
   }
 
   get isIndexed(): boolean {
@@ -108,19 +113,39 @@ export class AwaitedKeys {
     }
   }
 
+  has(bytes: Uint8Array, start: number, end: number): boolean {
+    const hash = this.#engine.hash.of(bytes, start, end - start);
+    return this.#table.get(hash, bytes, start, end) !== 0;
+  }
+
+  /** The names of its keys, possibly with repetitions. */
+  *names(): Generator<string> {
+    for (let key = this.#range.first; key < this.#range.end; key++) yield this.#arguments.text(key);
+  }
+
+  /** Whether the other names the same keys in the same order. */
+  isLike(other: AwaitedKeys): boolean {
+    return this.#keyBytes().equals(other.#keyBytes());
+  }
+
+  #keyBytes(): Buffer {
+    const { bytes, starts, ends } = this.#arguments;
+    const start = starts[this.#range.first];
+    return Buffer.from(bytes.buffer, bytes.byteOffset + start, ends[this.#range.end - 1] - start);
+  }
+
   /** Marks the key in `bytes[start, end)`, and returns whether it is one of these. */
   changed(hash: number, bytes: Uint8Array, start: number, end: number): boolean {
     if (this.session.hasEnded) this.#tooLate.add(latin1(bytes, start, end));
     const last = this.#table.get(hash, bytes, start, end);
     for (let key = last; key !== 0; key = this.#repeats[key]) this.marks[key] = 1;
-    this.hasChanged ||= last !== 0;
     return last !== 0;
   }
 
   /** Call when the command has found nothing. */
   unmark(): void {
     this.marks.fill(0);
-    this.hasChanged = false;
+    this.wasTried = true;
   }
 
   /** A client that has left must not take an element that arrived afterwards. */

@@ -14,6 +14,6 @@ export { KeyObservers } from './key-observers.ts';
 export { FillCoordinator } from './fill-coordinator.ts';
 export { PubSub } from './pub-sub.ts';
 export { Tracking } from './tracking.ts';
-export { nextMarked, type Marks } from './awaited-keys.ts';
+export { nextMarked, type AwaitedKeys, type Marks } from './awaited-keys.ts';
 export { WaitingClients } from './waiting-clients.ts';
 export { Watches } from './watches.ts';

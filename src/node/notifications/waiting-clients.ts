@@ -8,7 +8,7 @@
  * If a key's shard moves to another node, its blocked clients are redirected there.
  *
  * In a cluster, a client with very many keys has them in `awaited-keys.ts`. It joins a key's queue,
- * at the place of its arrival, only when that key changes.
+ * at the place of its arrival, only when that key changes, and leaves it after its next attempt.
  */
 import type { Collection, Domain, Engine } from '../../engine/index.ts';
 import { writeError } from '../../base/resp/index.ts';
@@ -23,9 +23,12 @@ import { WrongTypeError } from '../exec/wrong-type.ts';
 import type { Session } from '../connection/session.ts';
 import type { Turn } from '../connection/turn.ts';
 import { AwaitedKeys, type KeyRange, type Marks } from './awaited-keys.ts';
+import { countBlockingKeys } from './blocking-keys.ts';
 
 const UNBLOCKED = 'UNBLOCKED client unblocked via CLIENT UNBLOCK';
 const KEYS_AT_ONCE = 4096;
+/** A client with very many keys joins at most this many queues before it is next considered. */
+const JOINS_MAX = 256;
 
 /** What a blocked command waits for, and how it completes. */
 export interface Wanted {
@@ -57,11 +60,13 @@ interface Waiting extends Wanted {
   readonly arrival: number;
   /** The keys in whose queues it is. */
   names: string[];
+  /** With `awaited`: the changes of its keys since it was last considered. */
+  changes: number;
 }
 
 export interface WaitingClientsHost extends LongStepHost {
   readonly runtime: Pick<Runtime, 'timers'>;
-  readonly engine: Pick<Engine, 'hash'>;
+  readonly engine: Pick<Engine, 'arena' | 'collections' | 'hash'>;
   readonly atomic: { readonly isRunning: boolean };
   readonly longCommands: { start(call: Call, work: AwaitedKeys): void };
   readonly watches: { epochOf(slot: number): number };
@@ -103,21 +108,11 @@ export class WaitingClients {
     return this.#bySession.size > 0 || this.#awaited.size > 0;
   }
 
-  /**
-   * The number of keys with blocked clients, and of those whose deletion wakes a client. A client
-   * with very many keys adds all of them, even those that it shares with others.
-   */
+  /** The number of keys with blocked clients, and of those whose deletion wakes a client. */
   get keyCounts(): { readonly all: number; readonly wokenByRemoval: number } {
-    const waiting = [...this.#byKey.values()].filter((them) =>
-      [...them].some((it) => it.awaited === undefined),
-    );
-    const woken = waiting.filter((them) => [...them].some((it) => it.wakesOnRemoval === true));
-    const counts = { all: waiting.length, wokenByRemoval: woken.length };
-    for (const { awaited, wakesOnRemoval } of this.#bySession.values()) {
-      counts.all += awaited?.size ?? 0;
-      if (wakesOnRemoval === true) counts.wokenByRemoval += awaited?.size ?? 0;
-    }
-    return counts;
+    const clients = [...this.#bySession.values()];
+    const woken = clients.filter(({ wakesOnRemoval }) => wakesOnRemoval === true);
+    return { all: countBlockingKeys(clients), wokenByRemoval: countBlockingKeys(woken) };
   }
 
   /**
@@ -128,7 +123,7 @@ export class WaitingClients {
    */
   prepare(call: Call, range: KeyRange): AwaitedKeys | 'later' | undefined {
     if (range.end - range.first <= KEYS_AT_ONCE) return undefined;
-    const { cluster, atomic, watches, longCommands, runtime } = this.#node;
+    const { cluster, atomic, watches, longCommands } = this.#node;
     const { session, domain, slot } = call;
     // A replica does not report its changes here.
     if (atomic.isRunning || cluster?.routing.isPrimaryOf(slot) !== true) {
@@ -142,16 +137,26 @@ export class WaitingClients {
       return known;
     }
     const awaited = new AwaitedKeys(call, range, ++this.#arrivals, epoch);
+    longCommands.start(call, awaited);
+    this.runAgain(awaited);
+    return 'later';
+  }
+
+  /** Runs the request again when the client's steps have ended, and marks changed keys until then. */
+  runAgain(awaited: AwaitedKeys): void {
+    const { domain, session, request } = awaited;
+    if (session.closed) return;
     const others = this.#awaited.get(domain) ?? new Map<Session, AwaitedKeys>();
     this.#awaited.set(domain, others.set(session, awaited));
-    longCommands.start(call, awaited);
-    const dropIfUnused = (): void => {
-      if (this.#bySession.get(session)?.awaited !== awaited) this.#drop(awaited);
-    };
-    // The request runs again right after this block ends, if at all.
-    const onEnd = (): void => runtime.timers.defer(dropIfUnused);
-    session.block({ reason: 'steps', request: awaited.request, onEnd });
-    return 'later';
+    // The request usually runs right after this block ends. Otherwise `tick` drops the keys.
+    const onEnd = (): void => this.#node.runtime.timers.defer(() => this.#dropIfUnused(awaited));
+    session.block({ reason: 'steps', request, onEnd });
+  }
+
+  #dropIfUnused(awaited: AwaitedKeys): void {
+    const { session, request } = awaited;
+    const isHeld = session.blocked?.block.request?.argumentBytes === request.argumentBytes;
+    if (!isHeld && this.#bySession.get(session)?.awaited !== awaited) this.#drop(awaited);
   }
 
   #drop(awaited: AwaitedKeys): void {
@@ -173,7 +178,7 @@ export class WaitingClients {
     }
     const waiting: Waiting = {
       ...wanted,
-      ...{ session, domain, names, command },
+      ...{ session, domain, names, command, changes: 0 },
       request: wanted.request ?? awaited?.request ?? call.keep(),
       arrival: awaited?.arrival ?? ++this.#arrivals,
       slot: call.slot,
@@ -215,26 +220,41 @@ export class WaitingClients {
     }
   }
 
-  /** Marks the key in `bytes[start, end)` as ready after a change or a deletion. */
-  changed(domain: Domain, bytes: Uint8Array, start: number, end: number, isThere: boolean): void {
-    if (!isThere && this.#removalWaiters === 0) return;
+  /**
+   * Marks the key in `bytes[start, end)` as ready after a change or a deletion.
+   *
+   * @param ref the key's record; 0 if it was deleted
+   */
+  changed(domain: Domain, bytes: Uint8Array, start: number, end: number, ref: number): void {
+    if (ref === 0 && this.#removalWaiters === 0 && this.#awaited.size === 0) return;
     const name = nameOf(domain, bytes, start, end);
     const all = this.#awaited.size === 0 ? undefined : this.#awaited.get(domain);
     if (all !== undefined) {
       const hash = this.#node.engine.hash.of(bytes, start, end - start);
       for (const awaited of all.values()) {
-        if (awaited.changed(hash, bytes, start, end)) this.#join(awaited, name);
+        const blocked = this.#bySession.get(awaited.session);
+        const waiting = blocked?.awaited === awaited ? blocked : undefined;
+        if (waiting !== undefined && !this.#mayServe(ref, waiting)) continue;
+        if (!awaited.changed(hash, bytes, start, end) || waiting === undefined) continue;
+        if (++waiting.changes <= JOINS_MAX) this.#join(waiting, name);
       }
     }
-    if (!this.#byKey.has(name)) return;
+    if (!this.#byKey.has(name) || (ref === 0 && this.#removalWaiters === 0)) return;
     this.#ready.add(name);
     this.hasReady = true;
   }
 
-  #join(awaited: AwaitedKeys, name: string): void {
-    const waiting = this.#bySession.get(awaited.session);
+  /** Whether a key with this record can end the client's wait. It skips keys of other types. */
+  #mayServe(ref: number, { wakesOnRemoval, from }: Waiting): boolean {
+    if (wakesOnRemoval === true) return true;
+    const { arena, collections } = this.#node.engine;
+    if (ref === 0) return false;
+    return from === undefined ? arena.isCollection(ref) : collections.isOfType(ref, from.type);
+  }
+
+  #join(waiting: Waiting, name: string): void {
     const queue = this.#byKey.get(name) ?? new Set();
-    if (waiting?.awaited !== awaited || queue.has(waiting)) return;
+    if (queue.has(waiting)) return;
     const later = [...queue].filter(({ arrival }) => arrival > waiting.arrival);
     // In place, because the queue may be being served.
     for (const other of later) queue.delete(other);
@@ -280,10 +300,12 @@ export class WaitingClients {
       const emptied = new Set<Collection>();
       for (const waiting of this.#byKey.get(name) ?? []) {
         const { from, awaited } = waiting;
-        // One attempt covers all its ready keys.
-        if (awaited?.hasChanged === false) continue;
-        if (from !== undefined && emptied.has(from)) continue;
-        if (!this.#serveOne(call, waiting) && from !== undefined) emptied.add(from);
+        const isInAllQueues = waiting.changes <= JOINS_MAX;
+        waiting.changes = 0;
+        if (from !== undefined && emptied.has(from) && isInAllQueues) continue;
+        if (this.#serveOne(call, waiting)) continue;
+        if (from !== undefined) emptied.add(from);
+        if (awaited !== undefined) this.#leaveQueues(waiting);
       }
     }
   }
@@ -306,6 +328,9 @@ export class WaitingClients {
   tick(): void {
     const { cluster } = this.#node;
     if (cluster === undefined) return;
+    for (const all of this.#awaited.values()) {
+      for (const awaited of all.values()) this.#dropIfUnused(awaited);
+    }
     for (const waiting of [...this.#bySession.values()]) {
       if (!cluster.routing.isPrimaryOf(waiting.slot)) waiting.session.resume('key');
     }
@@ -315,12 +340,19 @@ export class WaitingClients {
     this.#bySession.delete(waiting.session);
     if (waiting.wakesOnRemoval === true) this.#removalWaiters--;
     if (waiting.awaited !== undefined) this.#drop(waiting.awaited);
+    this.#leaveQueues(waiting);
+  }
+
+  #leaveQueues(waiting: Waiting): void {
     announceStep(this.#node, waiting.names.length);
     for (const name of waiting.names) {
       const others = this.#byKey.get(name);
       others?.delete(waiting);
       if (others?.size === 0) this.#byKey.delete(name);
     }
+    if (waiting.awaited === undefined) return;
+    waiting.names = [];
+    waiting.changes = 0;
   }
 
   /** @returns false if there was nothing for the client */

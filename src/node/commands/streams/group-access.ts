@@ -21,9 +21,14 @@ export function openGroup(call: Call, key: number, group: number): Group | undef
   return open(call, key, stream) ? findGroup(stream, nameIn(call, group)) : undefined;
 }
 
+/** The size of a consumer and `rows` pending entries. */
+export function rowBytes(call: Call, consumer: number, rows: number): number {
+  return (rows + 1) * (ROW_BYTES + call.length(consumer));
+}
+
 /** Reserves memory for a consumer and `rows` pending entries. False after an error reply. */
 export function reserveRows(call: Call, key: number, consumer: number, rows: number): boolean {
-  return reserveElements(call, key, (rows + 1) * (ROW_BYTES + call.length(consumer)));
+  return reserveElements(call, key, rowBytes(call, consumer, rows));
 }
 
 /** Starts an edit of a group, which `finishGroup` ends. Undefined if it does not exist. */

@@ -1,4 +1,9 @@
-/** `XREADGROUP`: delivers each entry to one consumer of a group. */
+/**
+ * `XREADGROUP`: delivers each entry to one consumer of a group.
+ *
+ * Very many streams are read in steps, atomically (`exec/atomic-command.ts`). If the client must then
+ * block, its request runs again, and from then on reads only the streams that have changed.
+ */
 import {
   ID_BYTES,
   increment,
@@ -11,14 +16,20 @@ import {
 } from '../../../engine/index.ts';
 import { writeArrayHeader, writeNullArray } from '../../../base/resp/index.ts';
 import { announceStep } from '../../cluster/busy-notice.ts';
+import { makeRoom, runAtomically } from '../../exec/atomic-command.ts';
 import type { Call } from '../../exec/call.ts';
+import { ERRORS } from '../../exec/errors.ts';
+import { atOnce, type Work } from '../../exec/work-in-steps.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
+import { nextMarked, type AwaitedKeys, type Marks } from '../../notifications/index.ts';
+import { reservedFor } from '../collections/access.ts';
 import {
   consumerOf,
   editGroup,
   failNoGroup,
   finishGroup,
   reserveRows,
+  rowBytes,
   nameIn,
   openGroup,
 } from './group-access.ts';
@@ -40,6 +51,16 @@ const DELIVERED_MAX = 1000;
 /** The limit for all streams of a call together. Each may still deliver one entry. */
 const DELIVERED_TOTAL_MAX = 10_000;
 const IN_READING = ' in XREADGROUP with GROUP option';
+const STREAMS_AT_ONCE = 1024;
+const STREAMS_TOGETHER = 32;
+
+interface Attempt {
+  /** Whether an earlier attempt has found nothing. This one then changes nothing unless it replies. */
+  readonly isWaiting?: boolean;
+  /** Whether other tenants may run where it yields. */
+  readonly isInSteps?: boolean;
+  readonly marks?: Marks;
+}
 
 /** A request for one stream: new entries, or the consumer's pending entries after an id. */
 interface Wanted {
@@ -52,51 +73,89 @@ interface Wanted {
   readonly entries: number;
 }
 
-/** Resolves the request for each stream. Returns undefined after an error reply. */
-function wantedOf(call: Call, { first, end, group, count }: ReadOptions): Wanted[] | undefined {
+/** Resolves the request for one stream. Returns undefined after an error reply. */
+function wantedAt(
+  call: Call,
+  { first, end, group, count }: ReadOptions,
+  key: number,
+): Wanted | undefined {
   const { stream } = call.engine.collections;
-  const wanted: Wanted[] = [];
-  for (let key = first; key < end; key++) {
-    const found = openGroup(call, key, group);
-    const at = key - first + end;
-    if (found === undefined) {
-      failNoGroup(call, key, group, IN_READING);
-      return undefined;
-    }
-    if (call.is(at, '>')) {
-      const before = stream.entriesBefore(found.lastId, true);
-      const entries = Math.min(count, stream.count - before, DELIVERED_MAX);
-      wanted.push({ key, after: undefined, isThere: entries > 0, first: before, entries });
-      continue;
-    }
-    if (call.is(at, '$')) call.fail(NO_LAST);
-    const after = call.is(at, '$') ? undefined : idIn(call, at);
-    if (after === undefined) return undefined;
-    wanted.push({ key, after, isThere: true, first: 0, entries: 0 });
+  const found = openGroup(call, key, group);
+  const at = key - first + end;
+  if (found === undefined) {
+    failNoGroup(call, key, group, IN_READING);
+    return undefined;
   }
-  return wanted;
+  if (call.is(at, '>')) {
+    const before = stream.entriesBefore(found.lastId, true);
+    const entries = Math.min(count, stream.count - before, DELIVERED_MAX);
+    return { key, after: undefined, isThere: entries > 0, first: before, entries };
+  }
+  if (call.is(at, '$')) call.fail(NO_LAST);
+  const after = call.is(at, '$') ? undefined : idIn(call, at);
+  return after && { key, after, isThere: true, first: 0, entries: 0 };
 }
 
 /** Replies with entries or an error. Returns false if there is nothing to reply with. */
-function read(call: Call, node: NodeParts, options: ReadOptions, isWaiting: boolean): boolean {
-  announceStep(node, options.end - options.first);
-  const wanted = wantedOf(call, options);
-  if (wanted === undefined) return true;
-  const found = wanted.filter(({ isThere }) => isThere).length;
+function* read(
+  call: Call,
+  node: NodeParts,
+  options: ReadOptions,
+  { isWaiting = false, isInSteps = false, marks }: Attempt,
+): Generator<undefined, boolean> {
+  const { first, end, consumer } = options;
+  const wanted: Wanted[] = [];
+  let [found, rows, bytesMax] = [0, 0, 0];
+  for (let key = nextMarked(marks, first); key < end; key = nextMarked(marks, key + 1)) {
+    const each = wantedAt(call, options, key);
+    if (each === undefined) return true;
+    if (each.isThere) found++;
+    rows += each.entries + 1;
+    bytesMax += call.engine.arena.recordBytes(call.find(key));
+    if (wanted.push(each) % STREAMS_TOGETHER === 0) yield;
+    if (!isInSteps) announceStep(node, wanted.length);
+  }
   if (found === 0 && isWaiting) return false;
-  if (!fitsWanted(call, node, options, wanted)) return true;
-  const entries = wanted.reduce((sum, { entries: given }) => sum + given, wanted.length);
-  if (!reserveRows(call, options.first, options.consumer, entries)) return true;
+  const mayNotFit = bytesMax > node.clientMemory.replyBytesMax;
+  if (mayNotFit && !(yield* fitsWanted(call, node, options, wanted))) return true;
+  if (!isInSteps) {
+    if (!reserveRows(call, first, consumer, rows)) return true;
+  } else if (!(yield* makeRoom(call, reservedFor(rowBytes(call, consumer, rows), call.count)))) {
+    call.fail(ERRORS.outOfMemory);
+    return true;
+  }
   const replyStart = call.out.length;
   if (found > 0) writeStreamsHeader(call.out, call.version, found);
-  for (const each of wanted) {
-    if (readOne(call, options, each)) continue;
-    // The stream was evicted to free memory.
+  const streamsStart = call.out.length;
+  for (let done = 0; done < wanted.length; done++) {
+    const each = wanted[done];
+    // Other tenants may have taken the memory since the last yield.
+    const hasRoom = !isInSteps || hasRoomFor(call, options, each);
+    if (hasRoom && readOne(call, options, each)) {
+      if (isInSteps && (each.isThere || done % STREAMS_TOGETHER === 0)) yield;
+      continue;
+    }
+    const delivered = wanted.slice(0, done).filter(({ isThere }) => isThere).length;
+    const streams = call.out.bytes.slice(streamsStart, call.out.length);
     call.out.length = replyStart;
-    failNoGroup(call, each.key, options.group, IN_READING);
+    if (delivered > 0) {
+      // An error would lose what was delivered. The next call gets it instead.
+      writeStreamsHeader(call.out, call.version, delivered);
+      call.out.append(streams);
+    } else if (hasRoom) {
+      // The stream was evicted to free memory.
+      failNoGroup(call, each.key, options.group, IN_READING);
+    } else {
+      call.fail(ERRORS.outOfMemory);
+    }
     return true;
   }
   return found > 0;
+}
+
+function hasRoomFor(call: Call, { consumer }: ReadOptions, { entries }: Wanted): boolean {
+  const bytes = reservedFor(rowBytes(call, consumer, entries + 1), entries + 1);
+  return call.engine.reserveParts(call.domain, bytes);
 }
 
 function readOne(
@@ -195,68 +254,113 @@ function pendingAfter(
 }
 
 /** Whether the entries fit into a reply; otherwise it replies with an error. */
-function fitsWanted(
+function* fitsWanted(
   call: Call,
   node: NodeParts,
-  { group: groupAt, consumer, count }: ReadOptions,
+  options: ReadOptions,
   wanted: readonly Wanted[],
-): boolean {
-  const { arena, collections } = call.engine;
-  const { stream } = collections;
-  const { replyBytesMax } = node.clientMemory;
-  const bytesMax = wanted.reduce((sum, { key }) => sum + arena.recordBytes(call.find(key)), 0);
-  if (bytesMax <= replyBytesMax) return true;
+): Generator<undefined, boolean> {
   let bytes = 0;
-  for (const { key, after, entries } of wanted) {
-    const group = openGroup(call, key, groupAt);
-    if (group === undefined || bytes > replyBytesMax) break;
-    if (after === undefined) {
-      const first = stream.entriesBefore(group.lastId, true);
-      stream.walk(first, entries, 1, () => (bytes += entryBytes(stream)));
-      continue;
-    }
-    for (const { id } of pendingAfter(call, group, call.copy(consumer), after, count)) {
-      const before = stream.entriesBefore(id);
-      if (!stream.isFound) continue;
-      stream.seek(before);
-      bytes += entryBytes(stream);
-    }
+  for (const each of wanted) {
+    if (bytes > node.clientMemory.replyBytesMax) break;
+    if (!each.isThere) continue;
+    bytes += replyBytesOf(call, options, each);
+    yield;
   }
   return fitsReply(call, node, bytes);
 }
 
+function replyBytesOf(call: Call, options: ReadOptions, { key, after, entries }: Wanted): number {
+  const { stream } = call.engine.collections;
+  const group = openGroup(call, key, options.group);
+  let bytes = 0;
+  if (group === undefined) return 0;
+  if (after === undefined) {
+    const first = stream.entriesBefore(group.lastId, true);
+    stream.walk(first, entries, 1, () => (bytes += entryBytes(stream)));
+    return bytes;
+  }
+  const name = call.copy(options.consumer);
+  for (const { id } of pendingAfter(call, group, name, after, options.count)) {
+    const before = stream.entriesBefore(id);
+    if (!stream.isFound) continue;
+    stream.seek(before);
+    bytes += entryBytes(stream);
+  }
+  return bytes;
+}
+
 /** An upper bound on the history that is returned again because a stream is named repeatedly. */
-function repeatedBytes(call: Call, { first, end }: ReadOptions): number {
-  if (end - first === 1) return 0;
+function* repeatedBytes(call: Call, { first, end }: ReadOptions): Generator<undefined, number> {
   const seen = new Set<number>();
   let bytes = 0;
   for (let key = first; key < end; key++) {
     const ref = call.is(key - first + end, '>') ? 0 : call.find(key);
     if (ref !== 0 && seen.has(ref)) bytes += call.engine.arena.recordBytes(ref);
     seen.add(ref);
+    if (key % STREAMS_TOGETHER === 0) yield;
   }
   return bytes;
+}
+
+/** The first attempt, which reads all streams; see `read`. */
+function* readAll(
+  call: Call,
+  node: NodeParts,
+  options: ReadOptions,
+  isInSteps: boolean,
+): Generator<undefined, boolean> {
+  const repeated = options.end - options.first === 1 ? 0 : yield* repeatedBytes(call, options);
+  return !fitsReply(call, node, repeated) || (yield* read(call, node, options, { isInSteps }));
+}
+
+/** @param awaited the keys of a client that blocks if there is nothing to read */
+function* readInSteps(
+  call: Call,
+  node: NodeParts,
+  options: ReadOptions,
+  awaited: AwaitedKeys | undefined,
+): Work {
+  // Each stream has its own events.
+  call.eventsSent = undefined;
+  if (yield* readAll(call, node, options, true)) return;
+  if (awaited === undefined) {
+    writeNullArray(call.out, call.version);
+    return;
+  }
+  awaited.unmark();
+  // Suspended work cannot block on keys.
+  if (call.session.blocked !== undefined) node.waiting.runAgain(awaited);
 }
 
 function xreadgroup(call: Call, node: NodeParts): void {
   const options = parseRead(call, true);
   if (options === undefined) return;
-  const awaited = options.blockMs === undefined ? undefined : node.waiting.prepare(call, options);
-  if (awaited === 'later') return;
-  announceStep(node, options.end - options.first);
-  const share = Math.ceil(DELIVERED_TOTAL_MAX / (options.end - options.first));
-  options.count = Math.min(options.count, share);
-  if (!fitsReply(call, node, repeatedBytes(call, options))) return;
-  if (read(call, node, options, false)) return;
-  const { version } = call;
+  const { version, session } = call;
   const { blockMs, first, end } = options;
-  if (blockMs === undefined || node.atomic.isRunning) {
+  const awaited = blockMs === undefined ? undefined : node.waiting.prepare(call, options);
+  if (awaited === 'later') return;
+  options.count = Math.min(options.count, Math.ceil(DELIVERED_TOTAL_MAX / (end - first)));
+  const mayBlock = blockMs !== undefined && !node.atomic.isRunning;
+  const take = (its: Call, marks: Marks): boolean =>
+    atOnce(read(its, node, options, { isWaiting: true, marks }));
+  // A suspension uses up `CLIENT REPLY SKIP`, which would then not apply to the second run.
+  const mayRunAgain = awaited !== undefined && session.replyMode !== 'skip-this';
+  if (awaited?.wasTried === true) {
+    if (take(call, awaited.marks)) return;
+  } else if (mayBlock ? mayRunAgain : end - first > STREAMS_AT_ONCE) {
+    const replyStart = call.out.length;
+    runAtomically(call, node, readInSteps(call, node, options, awaited));
+    if (!mayBlock || session.blocked !== undefined || call.out.length > replyStart) return;
+  } else if (atOnce(readAll(call, node, options, false))) {
+    return;
+  }
+  if (!mayBlock) {
     writeNullArray(call.out, version);
     return;
   }
   node.waiting.wait(call, {
-    ...{ first, end, timeoutMs: blockMs, awaited },
-    take: (its) => read(its, node, options, true),
+    ...{ first, end, timeoutMs: blockMs, awaited, take },
     giveUp: (out) => writeNullArray(out, version),
     // Deleting the stream deletes the group, which must unblock the client.
     wakesOnRemoval: true,

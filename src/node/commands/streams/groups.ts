@@ -132,7 +132,7 @@ function destroyGroup(call: Call, { waiting }: NodeParts): void {
     call.emitEvent(KEY, 'xgroup-destroy');
     // Wake the clients that are blocked on this group.
     const { domain, bytes, starts, ends } = call;
-    if (waiting.isUsed) waiting.changed(domain, bytes, starts[KEY], ends[KEY], true);
+    if (waiting.isUsed) waiting.changed(domain, bytes, starts[KEY], ends[KEY], call.find(KEY));
   }
   writeInteger(call.out, edit === undefined ? 0 : 1);
 }

@@ -1,4 +1,7 @@
-/** `XREAD`: reads the entries after an id, optionally blocking. */
+/**
+ * `XREAD`: reads the entries after an id, optionally blocking. Very many existing streams are read
+ * in steps, atomically, as by `XREADGROUP`.
+ */
 import { compareIds, decrement, newId, type Stream } from '../../../engine/index.ts';
 import {
   writeArrayHeader,
@@ -9,12 +12,13 @@ import {
 } from '../../../base/resp/index.ts';
 import { OutputBuffer } from '../../../base/runtime/index.ts';
 import { announceStep } from '../../cluster/busy-notice.ts';
+import { runAtomically } from '../../exec/atomic-command.ts';
 import type { Call } from '../../exec/call.ts';
 import { withManySources, type SourceKeys } from '../../exec/many-sources.ts';
 import type { Arguments, RequestArguments } from '../../exec/request.ts';
-import { WorkInSteps } from '../../exec/work-in-steps.ts';
+import { atOnce, WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
-import { nextMarked, type Marks } from '../../notifications/index.ts';
+import { nextMarked, type AwaitedKeys, type Marks } from '../../notifications/index.ts';
 import { open } from '../collections/access.ts';
 import { eachFrom } from '../collections/walks.ts';
 import { idIn, idText, parseId } from './ids.ts';
@@ -25,6 +29,10 @@ import { Sources } from '../collections/sources.ts';
 
 /** A reply with more entries is built in steps. */
 const ENTRIES_AT_ONCE = 256;
+/** More streams get no cursor each, which would take kilobytes. */
+const STREAMS_AT_ONCE = 2048;
+const STREAMS_TOGETHER = 64;
+const ENTRIES_TOGETHER = 32;
 const NEW_ONES =
   'ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> ' +
   '<consumer> option.';
@@ -32,24 +40,34 @@ const NEW_ONES =
 const ZERO = 0x30;
 const scratchId = newId();
 
-/** By stream. Of very many streams, the missing ones have their id only in the request. */
+/** By stream. Of very many streams, most have their id only in the request. */
 type Ids = Array<Uint8Array | undefined>;
+
+/** What a client that blocks keeps from its first attempt. */
+interface Resolved {
+  readonly ids: Ids;
+  /** With `$` and `+` resolved, so that a request that resumes on another node misses no entry. */
+  readonly request: RequestArguments;
+}
+
+/** Between an attempt in steps and the next run of its request. */
+const resolved = new WeakMap<AwaitedKeys, Resolved>();
 
 const isRelative = (request: Arguments, at: number): boolean =>
   request.is(at, '$') || request.is(at, '+');
 
 /** The id after which to read each marked stream; undefined after an error reply. */
-function idsToReadAfter(
+function* idsToReadAfter(
   call: Call,
   node: NodeParts,
   { first, end }: ReadOptions,
   marks: Marks,
-): Ids | undefined {
-  const { stream } = call.engine.collections;
+): Generator<undefined, Ids | undefined> {
   const ids: Ids = [];
   let opened = 0;
   for (let key = nextMarked(marks, first); key < end; key = nextMarked(marks, key + 1)) {
-    announceStep(node, ++opened);
+    if (++opened % STREAMS_TOGETHER === 0) yield* afterStreams(node, opened);
+    const { stream } = call.engine.collections;
     const isThere = open(call, key, stream);
     const at = key - first + end;
     if (call.is(at, '>')) {
@@ -58,10 +76,17 @@ function idsToReadAfter(
     }
     const id = idToReadAfter(call, at, isThere ? stream : undefined);
     if (id === undefined) return undefined;
-    ids[key - first] = id;
+    // Keeping very many would cause long garbage collections.
+    if (opened <= STREAMS_AT_ONCE || isRelative(call, at)) ids[key - first] = id;
   }
   call.domain.misses += end - first - opened;
   return ids;
+}
+
+/** Only atomic work lets other tenants run where it yields. */
+function* afterStreams(node: NodeParts, count: number): Work {
+  if (node.atomic.isRunning) yield;
+  else announceStep(node, count);
 }
 
 /** `$` is the stream's last id, and `+` the id just before its last entry. */
@@ -87,24 +112,24 @@ interface Found {
 }
 
 /** Replies with the entries after these ids. Returns false if there are none. */
-function readAfter(
+function* readAfter(
   call: Call,
   node: NodeParts,
   { first, end, count }: ReadOptions,
   ids: Ids,
   marks: Marks,
-): boolean {
-  const { stream } = call.engine.collections;
+): Generator<undefined, boolean> {
   const found: Found[] = [];
   const seen = end - first > 1 ? new Set<number>() : undefined;
   let repeatedBytes = 0;
   let opened = 0;
   for (let key = nextMarked(marks, first); key < end; key = nextMarked(marks, key + 1)) {
+    if (++opened % STREAMS_TOGETHER === 0) yield* afterStreams(node, opened);
+    const { stream } = call.engine.collections;
     // For a blocked client, a key of another type is skipped instead of causing an error.
     const ref = call.find(key);
     if (ref === 0 || !call.engine.collections.isOfType(ref, stream.type)) continue;
     stream.open(ref);
-    announceStep(node, ++opened);
     const id = ids[key - first] ?? scratchId;
     if (id === scratchId) parseId(call, key - first + end, id);
     if (compareIds(stream.lastId, 0, id, 0) <= 0) continue;
@@ -118,10 +143,15 @@ function readAfter(
   if (found.length === 0) return false;
   if (!fitsReply(call, node, repeatedBytes)) return true;
   const isMuch = found.reduce((sum, { count: taken }) => sum + taken, 0) > ENTRIES_AT_ONCE;
+  if (found.length > STREAMS_AT_ONCE) {
+    yield* replyWithMany(call, node, found);
+    return true;
+  }
   if (isMuch && !node.waiting.isServing) {
     replyInSteps(call, node, found);
     return true;
   }
+  const { stream } = call.engine.collections;
   writeStreamsHeader(call.out, call.version, found.length);
   for (const { key, first: from, count: taken } of found) {
     writeStreamName(call.out, call.version, call.bytes, call.starts[key], call.ends[key]);
@@ -129,6 +159,30 @@ function readAfter(
     writeEntries(call.out, stream, from, taken);
   }
   return true;
+}
+
+function* replyWithMany(call: Call, node: NodeParts, found: readonly Found[]): Work {
+  const { out, version } = call;
+  const replyStart = out.length;
+  let entries = 0;
+  writeStreamsHeader(out, version, found.length);
+  for (const { key, first, count } of found) {
+    writeStreamName(out, version, call.bytes, call.starts[key], call.ends[key]);
+    writeArrayHeader(out, count);
+    for (let done = 0; done < count; done += ENTRIES_TOGETHER) {
+      const { stream } = call.engine.collections;
+      const together = Math.min(ENTRIES_TOGETHER, count - done);
+      stream.open(call.find(key));
+      stream.walk(first + done, together, 1, () => writeEntry(out, stream));
+      const bytes = out.length - replyStart;
+      if (bytes > node.clientMemory.replyBytesMax) {
+        out.length = replyStart;
+        fitsReply(call, node, bytes);
+        return;
+      }
+      yield* afterStreams(node, (entries += together));
+    }
+  }
 }
 
 function replyInSteps(call: Call, node: NodeParts, found: readonly Found[]): void {
@@ -175,25 +229,77 @@ function prepare(call: Call, { waiting }: NodeParts, { first, end }: ReadOptions
   return waiting.prepare(call, { first, end, isNeeded });
 }
 
+/** The first attempt. Returns undefined after a reply, and otherwise the ids to wait for. */
+function* readFirst(
+  call: Call,
+  node: NodeParts,
+  options: ReadOptions,
+  marks: Marks,
+): Generator<undefined, Ids | undefined> {
+  const ids = yield* idsToReadAfter(call, node, options, marks);
+  return ids === undefined || (yield* readAfter(call, node, options, ids, marks)) ? undefined : ids;
+}
+
+/** @param awaited the keys of a client that blocks if there is nothing to read */
+function* readInSteps(
+  call: Call,
+  node: NodeParts,
+  options: ReadOptions,
+  awaited: AwaitedKeys | undefined,
+): Work {
+  const ids = yield* readFirst(call, node, options, awaited?.marks);
+  // The reply may have begun in steps of its own.
+  yield;
+  if (ids === undefined) return;
+  if (awaited === undefined) {
+    writeNullArray(call.out, call.version);
+    return;
+  }
+  resolved.set(awaited, { ids, request: yield* withIds(call, options.end, ids) });
+  awaited.unmark();
+  // Suspended work cannot block on keys.
+  if (call.session.blocked !== undefined) node.waiting.runAgain(awaited);
+}
+
+function hasManyStreams({ first, end }: ReadOptions, marks: Marks): boolean {
+  let count = 0;
+  for (let key = nextMarked(marks, first); key < end; key = nextMarked(marks, key + 1)) {
+    if (++count > STREAMS_AT_ONCE) return true;
+  }
+  return false;
+}
+
 function xread(call: Call, node: NodeParts): void {
   const options = parseRead(call, false);
   if (options === undefined) return;
-  const { version } = call;
+  const { version, session } = call;
   const { blockMs, first, end } = options;
   const awaited = blockMs === undefined ? undefined : prepare(call, node, options);
   if (awaited === 'later') return;
-  const ids = idsToReadAfter(call, node, options, awaited?.marks);
-  if (ids === undefined || readAfter(call, node, options, ids, awaited?.marks)) return;
-  if (blockMs === undefined || node.atomic.isRunning) {
-    writeNullArray(call.out, version);
-    return;
+  const mayBlock = blockMs !== undefined && !node.atomic.isRunning;
+  // A suspension uses up `CLIENT REPLY SKIP`, which would then not apply to the second run.
+  const mayRunAgain = awaited !== undefined && session.replyMode !== 'skip-this';
+  let kept = awaited && resolved.get(awaited);
+  if (kept !== undefined) {
+    if (atOnce(readAfter(call, node, options, kept.ids, awaited?.marks))) return;
+  } else if ((!mayBlock || mayRunAgain) && hasManyStreams(options, awaited?.marks)) {
+    runAtomically(call, node, readInSteps(call, node, options, awaited));
+    kept = awaited && resolved.get(awaited);
+    if (kept === undefined || session.blocked !== undefined) return;
+  } else {
+    const ids = atOnce(readFirst(call, node, options, awaited?.marks));
+    if (ids === undefined) return;
+    if (!mayBlock) {
+      writeNullArray(call.out, version);
+      return;
+    }
+    kept = { ids, request: atOnce(withIds(call, end, ids)) };
   }
+  const { ids, request } = kept;
   node.waiting.wait(call, {
-    ...{ first, end, timeoutMs: blockMs, awaited },
-    take: (its, marks) => readAfter(its, node, options, ids, marks),
+    ...{ first, end, timeoutMs: blockMs ?? 0, awaited, request },
+    take: (its, marks) => atOnce(readAfter(its, node, options, ids, marks)),
     giveUp: (out) => writeNullArray(out, version),
-    // Resolve `$` and `+`, so that a request that resumes on another node misses no entry.
-    request: withIds(call, end, ids),
   });
 }
 
@@ -208,13 +314,14 @@ function streamsOf(call: Call, { atomic }: NodeParts): SourceKeys | undefined {
 }
 
 /** A copy of the request with `ids` as its arguments from `from` on. */
-function withIds(call: Call, from: number, ids: Ids): RequestArguments {
+function* withIds(call: Call, from: number, ids: Ids): Generator<undefined, RequestArguments> {
   const { bytes, count } = call;
   const [starts, ends] = [new Int32Array(count), new Int32Array(count)];
   const out = new OutputBuffer(call.ends[count - 1] - call.starts[0]);
   /** Unchanged arguments are copied in runs. This one begins here. */
   let run = call.starts[0];
   for (let at = 0; at < count; at++) {
+    if (at % STREAMS_AT_ONCE === 0) yield;
     const id = at >= from && at - from < ids.length ? ids[at - from] : undefined;
     starts[at] = out.length + call.starts[at] - run;
     if (id !== undefined) {
@@ -225,7 +332,7 @@ function withIds(call: Call, from: number, ids: Ids): RequestArguments {
     ends[at] = out.length + call.ends[at] - run;
   }
   out.append(bytes, run, call.ends[count - 1]);
-  // The other ids are valid, and of missing streams. `$` or `+` is then the beginning.
+  // The other ids are valid. `$` or `+` is that of a missing stream, and so its beginning.
   for (let at = from; at < count; at++) {
     if (ends[at] - starts[at] === 1 && out.bytes[starts[at]] < ZERO) out.bytes[starts[at]] = ZERO;
   }

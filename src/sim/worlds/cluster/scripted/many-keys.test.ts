@@ -157,12 +157,12 @@ describe('blocking on very many keys @all', () => {
     world.expectReplicated();
   });
 
-  test('tries a client once after a write to many of its keys', () => {
+  test('does not try a client after writes of another type to many of its keys', () => {
     const { world, during, write } = begin();
     const client = during(BLPOP, () => {});
     const admit = vi.spyOn(world.node().admission, 'admit');
     write(['MSET', ...KEYS.slice(0, 500).flatMap((key) => [key, '1'])]);
-    expect(admit.mock.calls.filter(([, { isBlocking }]) => isBlocking)).toHaveLength(1);
+    expect(admit.mock.calls.filter(([, { isBlocking }]) => isBlocking)).toHaveLength(0);
     write(['RPUSH', LATE, 'a']);
     expect(client.replies).toEqual([`${LATE},a`]);
   });
@@ -251,13 +251,30 @@ describe('blocking on very many keys @all', () => {
     expect(twice.replies).toEqual([`${FIRST},2-0,f,v,${FIRST},2-0,f,v`]);
   });
 
-  test('XREADGROUP, which reads in one step, sends a busy notice first', () => {
-    const { world, write } = begin();
-    const reports = world.node().cluster?.link?.reports ?? assert.fail();
-    const reportBusy = vi.spyOn(reports, 'reportBusy');
-    const keys = [...KEYS, ...KEYS];
-    write(['XREADGROUP', 'GROUP', 'g', 'c', 'STREAMS', ...keys, ...keys.map(() => '>')]);
-    expect(reportBusy).toHaveBeenCalledWith(world.node().settings.scriptHardMsMax);
+  test('INFO counts a key once, however many clients block on it', () => {
+    const { world, during } = begin();
+    during(BLPOP, () => {});
+    during(BLPOP, () => {});
+    during(['BLPOP', ...KEYS.slice(100), FIRST, '0'], () => {});
+    world.connect('slow').ask(['BLPOP', EARLY, FIRST, '{t}own', '0']);
+    world.connect('other').ask(['BLPOP', EARLY, '0']);
+    expect(world.node().waiting.keyCounts.all).toBe(KEYS.length + 3);
+  });
+
+  test('serves a client once, in its place, after more pushes than it joins queues for', () => {
+    const { world, during, write } = begin();
+    const pushed = KEYS.slice(0, 600);
+    // These find the first keys empty again, which makes the node skip later clients of those keys.
+    const earlier = world.connect('slow');
+    earlier.ask(['BLPOP', ...pushed.slice(0, -1), '0']);
+    const client = during(BLPOP, () => {});
+    write(
+      ['MULTI'],
+      ...pushed.map((key) => ['RPUSH', key, 'a']),
+      ['DEL', ...pushed.slice(0, -1)],
+      ['EXEC'],
+    );
+    expect([earlier.replies, client.replies]).toEqual([[], [`${KEYS[599]},a`]]);
   });
 
   test('XREADGROUP is woken by an entry and by a deletion', () => {
@@ -281,5 +298,95 @@ describe('blocking on very many keys @all', () => {
     const second = during(request, () => {});
     write(['DEL', MIDDLE]);
     expect(second.replies).toEqual([expect.stringMatching(/^NOGROUP/)]);
+  });
+});
+
+describe('XREADGROUP of very many streams @all', () => {
+  const STREAMS = KEYS.slice(0, 4200);
+  const LAST = STREAMS[4199];
+  const read = (...options: string[]): Request => [
+    ...['XREADGROUP', 'GROUP', 'g', 'c', ...options],
+    ...['STREAMS', ...STREAMS, ...STREAMS.map(() => '>')],
+  ];
+  const add = (key: string, id = '1-1'): Request => ['XADD', key, id, 'f', 'v'];
+  const begin = () => {
+    const world = new World(roomy, 100);
+    const writer = world.connect('slow');
+    const write = (...requests: Request[]): string => world.ask(writer, ...requests);
+    write(...STREAMS.map((key) => ['XGROUP', 'CREATE', key, 'g', '$', 'MKSTREAM']));
+    return { world, write, waiting: world.node().waiting };
+  };
+
+  test('lets other tenants run, and shows its own tenant only the result', () => {
+    const { world, write } = begin();
+    const neighbor = world.connect('other');
+    write(add(EARLY), add(LAST));
+    const client = world.begin([read(), ['PING']]);
+    expect(world.ask(neighbor, ['SET', EARLY, '1'])).toBe('OK');
+    expect(client.replies).toEqual([]);
+    expect(write(['XPENDING', LAST, 'g'])).toBe('1,1-1,1-1,c,1');
+    world.untilEnd();
+    expect(client.replies.splice(0)).toEqual([`${EARLY},1-1,f,v,${LAST},1-1,f,v`, 'PONG']);
+    expect(write(read())).toBe(NULL);
+    write(add(MIDDLE));
+    expect(write(['MULTI'], read('BLOCK', '0'), read('BLOCK', '0'), ['EXEC'])).toBe(
+      `${MIDDLE},1-1,f,v,${NULL}`,
+    );
+    world.untilEnd();
+    world.expectReplicated();
+  });
+
+  test('delivers nothing if a late stream has no group', () => {
+    const { write } = begin();
+    write(add(EARLY), ['DEL', LAST]);
+    expect(write(read())).toMatch(/^NOGROUP/);
+    write(['SET', LAST, '1']);
+    expect(write(read())).toMatch(/^WRONGTYPE/);
+    expect(write(['XPENDING', EARLY, 'g'])).toMatch(/^0,/);
+  });
+
+  test('blocks after its steps, and misses no write that waited for them', () => {
+    const { world, write, waiting } = begin();
+    const client = world.begin([read('BLOCK', '0'), ['PING']]);
+    write(add(MIDDLE));
+    world.cluster.until(() => client.replies.length === 2);
+    expect(client.replies.splice(0)).toEqual([`${MIDDLE},1-1,f,v`, 'PONG']);
+    expect(write(['XINFO', 'CONSUMERS', LAST, 'g'])).toMatch(/^name,c,/);
+    world.begin([read('BLOCK', '0')], client);
+    write(['DEL', LAST]);
+    world.cluster.until(() => client.replies.length === 1);
+    expect(client.replies.splice(0)).toEqual([expect.stringMatching(/^NOGROUP/)]);
+    write(['XGROUP', 'CREATE', LAST, 'g', '$', 'MKSTREAM']);
+    expect(world.ask(client, read('BLOCK', '50'))).toBe(NULL);
+    world.begin([read('BLOCK', '0')], client);
+    world.cluster.until(() => waiting.keyCounts.all > 0);
+    write(['FLUSHALL']);
+    world.cluster.until(() => client.replies.length === 1);
+    expect(client.replies).toEqual([expect.stringMatching(/^NOGROUP/)]);
+    world.cluster.run(200);
+    expect(waiting.isUsed).toBe(false);
+    world.expectReplicated();
+  });
+
+  test('XREAD too misses no write that waited for its steps', () => {
+    const { world, write, waiting } = begin();
+    write(add(MIDDLE));
+    const client = world.begin([
+      ['XREAD', 'BLOCK', '0', 'STREAMS', ...STREAMS, ...STREAMS.map(() => '$')],
+    ]);
+    write(add(MIDDLE, '2-1'));
+    world.cluster.until(() => client.replies.length === 1);
+    expect(client.replies).toEqual([`${MIDDLE},2-1,f,v`]);
+    world.cluster.run(200);
+    expect(waiting.isUsed).toBe(false);
+  });
+
+  test('gives nothing to a client that has left during its steps', () => {
+    const { world, write, waiting } = begin();
+    world.begin([read('BLOCK', '0', 'NOACK')]).use((connection) => connection.close());
+    write(add(MIDDLE));
+    world.cluster.run(200);
+    expect(waiting.isUsed).toBe(false);
+    expect(write(read())).toBe(`${MIDDLE},1-1,f,v`);
   });
 });
