@@ -1,11 +1,12 @@
 /**
  * What one tenant can cost the others: stalls, CPU share, resident memory and failovers.
  *
- *     npm run bench -- costs [--rows commands,lua,script,share,memory,failovers] [--match REGEX]
+ *     npm run bench -- costs [--rows commands,many,lua,script,share,memory,failovers] [--match REGEX]
  *
  * A stall is the node's CPU time while another tenant's `PING` waits. The commands come from the
  * command table (`test/conformance/costs.ts`). By default it runs the worst of each kind; `--match .`
- * runs all, which takes half an hour. The row `libraries` times `FUNCTION LOAD`. Linux only.
+ * runs all, which takes half an hour. The row `many` has very many keys or channels, and a replica.
+ * The row `libraries` times `FUNCTION LOAD`. Linux only.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -18,6 +19,7 @@ import {
   luaCases,
   residentRatio,
 } from './support/cost-limits.ts';
+import { scenes } from './support/cost-scenes.ts';
 import { CLIENT_CORE, describeMachine, startNode, pin } from './support/redis-servers.ts';
 
 const WORST = [
@@ -36,10 +38,14 @@ const REPLICATED = [
   /^(mset|zadd), .*many arguments, directly/,
   /^zunionstore, .*large value, in a transaction/,
 ];
+const WORST_OF_MANY = [
+  /^(xread|xreadgroup|sunion|zunionstore|bitop), /,
+  /woken|subscribe|^function/,
+];
 
 const { values: flags } = parseArgs({
   options: {
-    rows: { type: 'string', default: 'commands,lua,script,share,memory,failovers' },
+    rows: { type: 'string', default: 'commands,many,lua,script,share,memory,failovers' },
     size: { type: 'string', default: '1000000' },
     match: { type: 'string' },
   },
@@ -53,6 +59,17 @@ if (!(size >= 1000)) {
 const matched = flags.match === undefined ? undefined : [new RegExp(flags.match)];
 // Building the payloads takes seconds.
 const cases = rows.has('commands') || rows.has('failovers') ? costCases(size) : [];
+
+function printStalls(stalls: readonly number[], title: string, error: string): void {
+  const times = stalls.map((ms) => ms.toFixed(0).padStart(5)).join('');
+  console.log(`${times}  ${title} ${error.slice(0, 60)}`);
+}
+
+async function failoversOf({ cluster }: CostCluster): Promise<string> {
+  // Long enough for a lease to run out.
+  await sleep(2000);
+  return `${(await cluster.ask('receipt.list', {})).receipts.length}`;
+}
 
 /** Prints each command's stalls, and returns the longest on each node with its title. */
 async function runCommands(
@@ -82,8 +99,7 @@ async function runCommands(
         });
         for (const [at, ms] of stalls.entries())
           if (ms > longest[at].ms) longest[at] = { ms, title };
-        const times = stalls.map((ms) => ms.toFixed(0).padStart(5)).join('');
-        console.log(`${times}  ${title} ${error.slice(0, 60)}`);
+        printStalls(stalls, title, error);
       }
     }
   }
@@ -144,21 +160,44 @@ if (rows.has('memory')) {
   const ratio = `${(await residentRatio(size)).toFixed(2)}×`;
   table.push(['peak resident memory, relative to the documented bound', ratio, '1.0×']);
 }
+if (rows.has('many')) {
+  console.log('Very many keys or channels; the stalls of the primary and of the replica:');
+  await using cluster = await CostCluster.start(1);
+  const chosen = scenes(size).filter(({ title }) =>
+    (matched ?? WORST_OF_MANY).some((pattern) => pattern.test(title)),
+  );
+  const [client, ...others] = await cluster.tenant('heavy', [], 1 + chosen.length);
+  const settle = async () => client.send([['WAIT', '1', '20000']]);
+  let longest = { ms: 0, title: '' };
+  for (const [at, { title, setup, run }] of chosen.entries()) {
+    await client.send(setup());
+    await settle();
+    let error = '';
+    const stalls = await cluster.stallsDuring(async () => {
+      error = await run(client, others[at]);
+      await settle();
+    });
+    printStalls(stalls, title, error);
+    if (stalls[0] > longest.ms) longest = { ms: stalls[0], title };
+  }
+  const stall = `${longest.ms.toFixed(0)} ms (${longest.title})`;
+  table.push(
+    ['longest stall with very many keys or channels', stall, '25 ms'],
+    ['failovers at the default lease, during those', await failoversOf(cluster), '0'],
+  );
+}
 if (rows.has('failovers')) {
   console.log('With a replica; the stalls of the primary and of the replica:');
   await using cluster = await CostCluster.start(1);
   const [client] = await cluster.tenant('heavy', []);
   const [primary, replica] = await runCommands(cluster, client, matched ?? REPLICATED);
   await client.send([LONG_SCRIPT, ['WAIT', '1', '20000']]);
-  // Long enough for a lease to run out.
-  await sleep(2000);
-  const { receipts } = await cluster.cluster.ask('receipt.list', {});
   table.push(
     ['longest stall with a replica, on the primary', primary, '25 ms'],
     ['the same on the replica', replica, '25 ms'],
     [
       'failovers at the default lease, during those commands and the script',
-      `${receipts.length}`,
+      await failoversOf(cluster),
       '0',
     ],
   );

@@ -47,7 +47,19 @@ export class CostClient implements Disposable {
     const out = new OutputBuffer(256);
     for (const request of requests) encodeRequest(out, request);
     this.#socket.write(out.view());
-    while (this.#replies.length < requests.length) {
+    return this.#receive(requests.length);
+  }
+
+  /** For a request with this many replies, such as `SUBSCRIBE`. */
+  async skipReplies(request: Words, count: number): Promise<void> {
+    const out = new OutputBuffer(256);
+    encodeRequest(out, request);
+    this.#socket.write(out.view());
+    await this.#receive(count);
+  }
+
+  async #receive(count: number): Promise<Reply[]> {
+    while (this.#replies.length < count) {
       if (this.#socket.closed) throw new Error('the node has closed the connection');
       await new Promise<void>((resolve) => (this.#wake = resolve));
     }

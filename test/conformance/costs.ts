@@ -80,6 +80,8 @@ function repeating({ command, words }: Example, count: number): (() => Words) | 
   const match = [...syntax.matchAll(REPEATED)].at(-1);
   if (match === undefined || !/^]?$/.test(syntax.slice(match.index + match[0].length)))
     return undefined;
+  // Each stream needs an id: see `manyKeysCases`.
+  if (syntax.includes('STREAMS')) return undefined;
   const group = match[1].split(' ');
   const start = words.length - group.length;
   const isCounted = /num(keys|fields) \S+( \S+)? $/.test(syntax.slice(0, match.index));
@@ -146,6 +148,47 @@ function casesOf(example: Example, size: number, items: number): CostCase[] {
     }
   }
   return cases;
+}
+
+/** A request that names very many keys, each of which has a small value. */
+export interface ManyKeysCase {
+  readonly title: string;
+  readonly type: string;
+  readonly isWrite: boolean;
+  readonly words: () => Words;
+}
+
+export const manyKeysOf = (count: number): string[] => range(count, (at) => `${TAG}:many:${at}`);
+
+/** Requests that give each of these keys a value of one element. */
+export function* smallValueRequests(type: string, keys: readonly string[]): Generator<Words> {
+  const small = `${TAG}:small`;
+  yield ['FLUSHALL'];
+  if (type === 'string') yield ['SET', small, '1'];
+  else if (type === 'stream') yield ['XADD', small, '1-1', 'a', '1'];
+  else yield [ADDITIONS[type][0], small, ...ADDITIONS[type][1](0)];
+  if (type === 'stream') yield ['XGROUP', 'CREATE', small, 'group', '0'];
+  for (const key of keys) yield ['COPY', small, key];
+}
+
+/** A case for each command that takes a list of keys. */
+export function manyKeysCases(many: readonly string[]): ManyKeysCase[] {
+  const examples = EXAMPLES.filter(
+    ({ command: { isScript, spec }, keys }) =>
+      keys.length > 0 && !isScript && /\[(source)?key \.\.\.\]/.test(spec.syntax),
+  );
+  return examples.map(({ command: { spec, fullName, isWrite }, words, keys }) => {
+    const at = Math.max(...keys);
+    const type = words[at].split(':').at(-2) ?? '';
+    const isCounted = spec.syntax.includes('numkeys');
+    const rest = words.slice(at + 1);
+    const make = (): Words => [
+      ...(isCounted ? [...words.slice(0, at - 1), `${many.length}`] : words.slice(0, at)),
+      ...many,
+      ...(spec.group === 'stream' ? many.map(() => rest[0]) : rest),
+    ];
+    return { title: `${fullName}, ${type}, existing keys`, type, isWrite, words: make };
+  });
 }
 
 /** The cases by type of data, for values of `size` elements and requests of `items`. */

@@ -8,7 +8,10 @@ import {
   COST_WAYS,
   costCases,
   loadRequests,
+  manyKeysCases,
+  manyKeysOf,
   resetRequests,
+  smallValueRequests,
   type Words,
 } from '../../../test/conformance/costs.ts';
 import { IS_ALL } from '../../../test/harness/effort.ts';
@@ -54,7 +57,7 @@ class CostWorld extends NodeWorld {
       received.length =
         0;
     this.send(...requests);
-    for (let ms = 0; ms < 20_000 && replies.length < requests.length; ms += 2) this.run(2);
+    for (let ms = 0; ms < 120_000 && replies.length < requests.length; ms += 2) this.run(2);
     return replies.length < requests.length ? 'no reply' : (replies.at(-1) ?? '');
   }
 
@@ -116,3 +119,22 @@ test.each([...costCases(SIZE, SIZE)])(
     expect(excesses).toEqual([]);
   },
 );
+
+test('the costs of commands on very many existing keys are bounded @all', () => {
+  const world = new CostWorld();
+  const keys = manyKeysOf(SIZE);
+  const excesses: string[] = [];
+  let loaded: string | undefined;
+  for (const { title, type, isWrite, words } of manyKeysCases(keys)) {
+    if (loaded !== type) world.execute([...smallValueRequests(type, keys)]);
+    loaded = isWrite ? undefined : type;
+    const reply = world.execute([words()]);
+    const { visitsMax, visitsTotal, memory } = world;
+    if (/no reply|^(-?ERR|OOM|CROSSSLOT|WRONGTYPE|NOGROUP)/.test(reply.slice(0, 80)))
+      excesses.push(`${title}: ${reply}`);
+    if (memory.bytesUsed !== 0) excesses.push(`${title}: memory is still reserved`);
+    if (visitsMax > Math.max(VISITS_A_TURN_MAX, visitsTotal / 2))
+      excesses.push(`${title}: ${visitsMax} of ${visitsTotal} visits in one turn`);
+  }
+  expect(excesses).toEqual([]);
+});
