@@ -37,6 +37,8 @@ export class Audience<Client extends Subscriber<Client>> {
   readonly matchers = new Map<string, GlobMatcher>();
   /** The changes in steps that are in progress. */
   unsettled = 0;
+  /** Shared by the names that only this client has, so a set of one is never changed. */
+  readonly #alone = new WeakMap<Client, Set<Client>>();
 
   constructor(tenant: number) {
     this.tenant = tenant;
@@ -65,18 +67,24 @@ export class Audience<Client extends Subscriber<Client>> {
   add(client: Client, kind: ChannelKind, name: string): void {
     const others = this.entries[kind].get(name);
     if (others !== undefined) {
-      others.add(client);
+      if (others.size > 1) others.add(client);
+      else this.entries[kind].set(name, new Set([...others, client]));
       return;
     }
-    this.entries[kind].set(name, new Set([client]));
+    const alone = this.#alone.get(client) ?? new Set([client]);
+    this.#alone.set(client, alone);
+    this.entries[kind].set(name, alone);
     if (kind !== 'pattern') return;
     this.matchers.set(name, globMatcher(Buffer.from(name, 'latin1'), { isOfChannels: true }));
   }
 
   remove(client: Client, kind: ChannelKind, name: string): void {
     const others = this.entries[kind].get(name);
-    others?.delete(client);
-    if (others?.size !== 0) return;
+    if (others?.has(client) !== true) return;
+    if (others.size > 1) {
+      others.delete(client);
+      return;
+    }
     this.entries[kind].delete(name);
     if (kind === 'pattern') this.matchers.delete(name);
   }

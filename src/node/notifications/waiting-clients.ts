@@ -9,6 +9,7 @@
  *
  * In a cluster, a client with very many keys has them in `awaited-keys.ts`. It joins a key's queue,
  * at the place of its arrival, only when that key changes, and leaves it after its next attempt.
+ * After very many changes at once, a stream reader loses its place, and its request runs again.
  */
 import type { Collection, Domain, Engine } from '../../engine/index.ts';
 import { writeError } from '../../base/resp/index.ts';
@@ -300,6 +301,10 @@ export class WaitingClients {
       const emptied = new Set<Collection>();
       for (const waiting of this.#byKey.get(name) ?? []) {
         const { from, awaited } = waiting;
+        if (from === undefined && waiting.changes > KEYS_AT_ONCE) {
+          this.#retry(waiting);
+          continue;
+        }
         const isInAllQueues = waiting.changes <= JOINS_MAX;
         waiting.changes = 0;
         if (from !== undefined && emptied.has(from) && isInAllQueues) continue;
@@ -308,6 +313,12 @@ export class WaitingClients {
         if (awaited !== undefined) this.#leaveQueues(waiting);
       }
     }
+  }
+
+  /** A stream reader takes from all its changed keys, so very many need the steps of a new request. */
+  #retry({ session, request }: Waiting): void {
+    session.block({ reason: 'reply', request });
+    this.#node.turn.afterReplies(() => session.resume('reply'));
   }
 
   #isLocked(name: string): boolean {

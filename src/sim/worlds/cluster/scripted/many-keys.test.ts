@@ -7,6 +7,7 @@ import {
   World,
   type Request,
 } from '../../../../../test/harness/simulated/suspended-work.ts';
+import { WAYS } from '../../../../node/admission/ways.ts';
 import type { NodeOptions } from '../../../../node/index.ts';
 
 const KEYS = Array.from({ length: 9000 }, (_, at) => `{t}${at}`);
@@ -363,6 +364,25 @@ describe('XREADGROUP of very many streams @all', () => {
     write(['FLUSHALL']);
     world.cluster.until(() => client.replies.length === 1);
     expect(client.replies).toEqual([expect.stringMatching(/^NOGROUP/)]);
+    world.cluster.run(200);
+    expect(waiting.isUsed).toBe(false);
+    world.expectReplicated();
+  });
+
+  test('is woken in steps by a transaction that adds to all, and so is XREAD', () => {
+    const { world, write, waiting } = begin();
+    const xread = ['XREAD', 'BLOCK', '0', 'STREAMS', ...STREAMS, ...STREAMS.map(() => '$')];
+    const clients = [read('BLOCK', '0'), xread].map((request) => {
+      const client = world.begin([request]);
+      world.untilEnd();
+      return client;
+    });
+    const admit = vi.spyOn(world.node().admission, 'admit');
+    write(['MULTI'], ...STREAMS.map((key) => add(key)), ['EXEC']);
+    world.cluster.until(() => clients.every(({ replies }) => replies.length > 0));
+    const reply = STREAMS.map((key) => `${key},1-1,f,v`).join();
+    expect(clients.map(({ replies }) => replies)).toEqual([[reply], [reply]]);
+    expect(admit.mock.calls.some(([, , way]) => way === WAYS.woken)).toBe(false);
     world.cluster.run(200);
     expect(waiting.isUsed).toBe(false);
     world.expectReplicated();
