@@ -28,10 +28,11 @@ async function restoreWhenFull(policy: PolicyName, bytes: number) {
   await using client = await WireClient.to(node.port);
   await fill(client);
   const reply = String(await client.ask('RESTORE', 'list', '0', listOf(bytes)));
-  const info = String(await client.ask('INFO', 'everything'));
-  const figure = (name: string): number => Number(new RegExp(`${name}(\\d+)`).exec(info)?.[1]);
-  const length = Number(String(await client.ask('LLEN', 'list')).slice(1));
-  const size = Number(String(await client.ask('DBSIZE')).slice(1));
+  // Housekeeping also evicts, so only a transaction reads figures that add up.
+  const reads = [['MULTI'], ['LLEN', 'list'], ['DBSIZE'], ['INFO', 'everything'], ['EXEC']];
+  const state = String((await client.exchange(reads)).at(-1));
+  const figure = (name: string): number => Number(new RegExp(`${name}(\\d+)`).exec(state)?.[1]);
+  const [, length, size] = state.split('\r\n', 3).map((line) => Number(line.slice(1)));
   const strings = size - Math.sign(length) + figure('evicted_keys:');
   return { reply, length, strings, calls: figure('cmdstat_restore:calls=') };
 }
