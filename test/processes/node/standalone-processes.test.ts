@@ -55,6 +55,15 @@ afterAll(async () => {
   await node[Symbol.asyncDispose]();
 });
 
+// This comes first: a proxy learns of a later sibling up to a quarter of a second after it joins.
+test('each proxy knows the other as soon as the node serves', async () => {
+  await using far = await clientElsewhere(one);
+  await using near = await clientElsewhere(other);
+  await Promise.all([far, near].map(async (client) => client.ask('SUBSCRIBE', 'early')));
+  const counts = [one, other].map(async (client) => client.ask('PUBSUB', 'NUMSUB', 'early'));
+  for (const count of await Promise.all(counts)) expect(String(count)).toMatch(/:2\r\n$/);
+});
+
 test('every proxy serves, in plain text and over TLS', async () => {
   expect(String(await one.ask('SET', 'shared', 'value'))).toBe('+OK\r\n');
   expect(String(await other.ask('GET', 'shared'))).toBe('$5\r\nvalue\r\n');
