@@ -23,6 +23,7 @@ import {
   type Message,
   type RefusalReason,
   type SnapshotMetadata,
+  type Term,
 } from './types.ts';
 
 const ROUTE: Route = { cluster: asClusterId('green'), from: asPeerId('m1'), to: asPeerId('m2') };
@@ -32,12 +33,16 @@ const term = whole.map(asTerm);
 const index = whole.map(asIndex);
 const bytes = fc.uint8Array({ maxLength: 200 });
 const peer = fc.constantFrom('a', 'b', 'c', 'd', 'peer-5', 'x.y:z_1').map(asPeerId);
-const envelope = {
-  cluster: fc.constant(ROUTE.cluster),
-  from: fc.constant(ROUTE.from),
-  to: fc.constant(ROUTE.to),
-  term,
-};
+
+/** Messages of one kind on `ROUTE`, with any term and these other fields. */
+function messageOf<Kind extends Message['kind'], Fields extends object>(
+  kind: Kind,
+  fields: { [Key in keyof Fields]: fc.Arbitrary<Fields[Key]> },
+): fc.Arbitrary<Route & { kind: Kind; term: Term } & NoInfer<Fields>> {
+  return fc
+    .tuple(term, fc.record<Fields>(fields))
+    .map(([ofTerm, rest]) => ({ kind, ...ROUTE, term: ofTerm, ...rest }));
+}
 
 const entry: fc.Arbitrary<Entry> = fc.record({
   index,
@@ -76,89 +81,32 @@ const refusal = fc.constantFrom<RefusalReason | undefined>(
 
 /** One arbitrary per message kind. A missing kind is a compile error. */
 const byKind: { [Kind in Message['kind']]: fc.Arbitrary<Extract<Message, { kind: Kind }>> } = {
-  preVote: fc.record({
-    kind: fc.constant('preVote'),
-    ...envelope,
-    nextTerm: term,
-    lastIndex: index,
-    lastTerm: term,
-  }),
-  preVoteResponse: fc.record({
-    kind: fc.constant('preVoteResponse'),
-    ...envelope,
-    nextTerm: term,
-    granted: fc.boolean(),
-  }),
-  vote: fc.record({
-    kind: fc.constant('vote'),
-    ...envelope,
-    lastIndex: index,
-    lastTerm: term,
-    transfer: fc.boolean(),
-  }),
-  voteResponse: fc.record({
-    kind: fc.constant('voteResponse'),
-    ...envelope,
-    granted: fc.boolean(),
-  }),
-  append: fc.record({
-    kind: fc.constant('append'),
-    ...envelope,
+  preVote: messageOf('preVote', { nextTerm: term, lastIndex: index, lastTerm: term }),
+  preVoteResponse: messageOf('preVoteResponse', { nextTerm: term, granted: fc.boolean() }),
+  vote: messageOf('vote', { lastIndex: index, lastTerm: term, transfer: fc.boolean() }),
+  voteResponse: messageOf('voteResponse', { granted: fc.boolean() }),
+  append: messageOf('append', {
     previousIndex: index,
     previousTerm: term,
     entries: fc.array(entry, { maxLength: 8 }),
     commit: index,
   }),
-  appendAccepted: fc.record({ kind: fc.constant('appendAccepted'), ...envelope, match: index }),
-  appendRejected: fc.record({
-    kind: fc.constant('appendRejected'),
-    ...envelope,
+  appendAccepted: messageOf('appendAccepted', { match: index }),
+  appendRejected: messageOf('appendRejected', {
     previousIndex: index,
     hintIndex: index,
     hintTerm: term,
     lostEntries: fc.boolean(),
   }),
-  heartbeat: fc.record({
-    kind: fc.constant('heartbeat'),
-    ...envelope,
-    commit: index,
-    readContext: whole,
-  }),
-  heartbeatResponse: fc.record({
-    kind: fc.constant('heartbeatResponse'),
-    ...envelope,
-    readContext: whole,
-  }),
-  snapshotChunk: fc.record({
-    kind: fc.constant('snapshotChunk'),
-    ...envelope,
-    snapshot,
-    offset: whole,
-    bytes,
-  }),
-  snapshotResponse: fc.record({
-    kind: fc.constant('snapshotResponse'),
-    ...envelope,
-    index,
-    nextOffset: whole,
-  }),
-  timeoutNow: fc.record({ kind: fc.constant('timeoutNow'), ...envelope }),
-  propose: fc.record({
-    kind: fc.constant('propose'),
-    ...envelope,
-    proposal: whole,
-    commands: fc.array(bytes, { maxLength: 8 }),
-  }),
-  proposeResponse: fc.record({
-    kind: fc.constant('proposeResponse'),
-    ...envelope,
-    proposal: whole,
-    refused: refusal,
-  }),
-  readIndex: fc.record({ kind: fc.constant('readIndex'), ...envelope, readContext: whole }),
-  readIndexResponse: fc.record({
-    kind: fc.constant('readIndexResponse'),
-    ...envelope,
+  heartbeat: messageOf('heartbeat', { commit: index, readContext: whole }),
+  heartbeatResponse: messageOf('heartbeatResponse', { readContext: whole }),
+  snapshotChunk: messageOf('snapshotChunk', { snapshot, offset: whole, bytes }),
+  snapshotResponse: messageOf('snapshotResponse', { index, nextOffset: whole }),
+  timeoutNow: messageOf('timeoutNow', {}),
+  propose: messageOf('propose', { proposal: whole, commands: fc.array(bytes, { maxLength: 8 }) }),
+  proposeResponse: messageOf('proposeResponse', { proposal: whole, refused: refusal }),
+  readIndex: messageOf('readIndex', { readContext: whole }),
+  readIndexResponse: messageOf('readIndexResponse', {
     readContext: whole,
     index: fc.option(index, { nil: undefined }),
   }),
@@ -242,13 +190,17 @@ describe('a message', () => {
   });
 });
 
-/** The second argument of the only request in the buffer. */
-function framedIn(output: OutputBuffer): Uint8Array {
+/** The arguments of the only request that `write` produces. */
+function argumentsOf(write: (output: OutputBuffer) => void): Uint8Array[] {
+  const output = new OutputBuffer(64);
+  write(output);
   const reader = new RequestReader();
   reader.push(output.bytes, 0, output.length);
   expect(reader.next()).toBe(REQUEST);
-  const { argumentBytes, starts, ends } = reader.request;
-  return argumentBytes.slice(starts[1], ends[1]);
+  const { argumentBytes, argumentCount, starts, ends } = reader.request;
+  return Array.from({ length: argumentCount }, (_, at) =>
+    argumentBytes.slice(starts[at], ends[at]),
+  );
 }
 
 describe('a frame', () => {
@@ -263,9 +215,7 @@ describe('a frame', () => {
         number,
         fc.integer({ min: 1, max: 1000 }),
         (original, own, place, other) => {
-          const output = new OutputBuffer(64);
-          writeMessage(output, own, place, original);
-          const framed = framedIn(output);
+          const [, framed] = argumentsOf((output) => writeMessage(output, own, place, original));
           expect(unframed(framed, own, place)).toEqual(original);
           fc.pre(original.length > 0);
           expect(unframed(framed, own, place + other)).toBeUndefined();
@@ -278,9 +228,7 @@ describe('a frame', () => {
   test('is rejected if any bit is flipped', () => {
     fc.assert(
       fc.property(bytes, nonce, fc.nat(), (original, own, bit) => {
-        const output = new OutputBuffer(64);
-        writeMessage(output, own, 0, original);
-        const framed = framedIn(output);
+        const [, framed] = argumentsOf((output) => writeMessage(output, own, 0, original));
         framed[Math.floor(bit / 8) % framed.length] ^= 1 << (bit & 7);
         expect(unframed(framed, own, 0)).toBeUndefined();
         expect(unframed(framed.subarray(0, CHECKSUM_BYTES - 1), own, 0)).toBeUndefined();
@@ -298,17 +246,8 @@ describe('a handshake', () => {
     store,
     address: { host: 'h', port: 7 },
   };
-  const args = (): string[] => {
-    const output = new OutputBuffer(64);
-    writeHello(output, hello);
-    const reader = new RequestReader();
-    reader.push(output.bytes, 0, output.length);
-    expect(reader.next()).toBe(REQUEST);
-    const { argumentBytes, argumentCount, starts, ends } = reader.request;
-    return Array.from({ length: argumentCount }, (_, each) =>
-      Buffer.from(argumentBytes.subarray(starts[each], ends[each])).toString(),
-    );
-  };
+  const args = (): string[] =>
+    argumentsOf((output) => writeHello(output, hello)).map((arg) => Buffer.from(arg).toString());
 
   test('is parsed, even with extra arguments from a later version', () => {
     expect(parseHello(args())).toEqual(hello);

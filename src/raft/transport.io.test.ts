@@ -14,6 +14,7 @@ import { entry } from '../../test/harness/simulated/wal.ts';
 import { PeerTransport, TRANSPORT_LIMITS, type TransportOptions } from './transport.ts';
 import { asClusterId, asIndex, asPeerId, asTerm, type Message, type PeerId } from './types.ts';
 import { SimWorld } from '../../test/harness/simulated/world.ts';
+import { until } from '../../test/harness/until.ts';
 
 const START_MS = 10;
 const GREEN = asClusterId('green');
@@ -76,6 +77,12 @@ class Cluster extends SimWorld {
     });
     return this.peers.get(name) ?? expect.unreachable();
   }
+
+  /** Sends a message, and waits long enough for it to arrive. */
+  sendAndWait(from: Peer, sent: Message): void {
+    from.transport.send(sent);
+    this.run(100);
+  }
 }
 
 /** Two peers that know each other. */
@@ -103,15 +110,15 @@ function message(from: string, to: string, number: number, length = 10): Message
   };
 }
 
-/** Counts the peer's connection attempts from now on. */
-function countAttempts({ runtime: { network } }: Peer): () => number {
-  let count = 0;
+/** Records the times of the peer's connection attempts from now on. */
+function recordAttempts({ runtime: { network, clock } }: Peer): readonly number[] {
+  const timesUs: number[] = [];
   const connect = network.connect.bind(network);
   network.connect = (address, handler) => {
-    count += 1;
+    timesUs.push(clock.monotonicUs());
     return connect(address, handler);
   };
-  return () => count;
+  return timesUs;
 }
 
 const numbersOf = (received: readonly Message[]): number[] =>
@@ -138,31 +145,28 @@ describe('between two peers', () => {
   test('callbacks are never invoked synchronously', () => {
     const { cluster, a } = makePair();
     cluster.run(100);
-    a.transport.send(message('a', 'nobody', 1));
+    a.transport.send(message('a', 'unknown', 1));
     expect(a.unreachable).toEqual([]);
     cluster.run(1);
-    expect(a.unreachable).toEqual(['nobody']);
+    expect(a.unreachable).toEqual(['unknown']);
   });
 
   test('a peer that is down is reported unreachable, and reconnected when it returns', () => {
     const { cluster, a, b } = makePair();
     cluster.run(100);
-    a.transport.send(message('a', 'b', 999));
-    cluster.run(100);
+    cluster.sendAndWait(a, message('a', 'b', 999));
     b.process.kill();
     cluster.run(100);
     expect(new Set(a.unreachable)).toEqual(new Set(['b']));
     for (let number = 0; number < 600; number++) {
-      a.transport.send(message('a', 'b', number));
-      cluster.run(100);
+      cluster.sendAndWait(a, message('a', 'b', number));
     }
     expect(new Set(a.unreachable)).toEqual(new Set(['b']));
     // The failure is not logged again on each retry.
     expect(a.warnings.length).toBeLessThanOrEqual(2);
     b.process.start();
     cluster.run(TRANSPORT_LIMITS.retryMaxMs + 100);
-    a.transport.send(message('a', 'b', 1000));
-    cluster.run(100);
+    cluster.sendAndWait(a, message('a', 'b', 1000));
     expect(numbersOf(b.received)).toContain(1000);
     expect(numbersOf(b.received)).not.toContain(3);
   });
@@ -177,32 +181,20 @@ describe('between two peers', () => {
     expect(a.unreachable).toEqual(['b']);
     cluster.simulation.network.heal(link);
     cluster.run(10_000);
-    a.transport.send(message('a', 'b', 2));
-    cluster.run(100);
+    cluster.sendAndWait(a, message('a', 'b', 2));
     expect(numbersOf(b.received)).toEqual([2]);
   });
 
   test('connection attempts back off, with jitter', () => {
-    const attempts: number[] = [];
-    const times: number[][] = [];
-    for (const seed of [1, 2]) {
+    const times = [1, 2].map((seed) => {
       const { cluster, a, b } = makePair({}, seed);
       b.process.kill();
-      const seen: number[] = [];
-      const { network } = a.runtime;
-      const connect = network.connect.bind(network);
-      network.connect = (address, handler) => {
-        seen.push(cluster.simulation.queue.nowUs);
-        return connect(address, handler);
-      };
+      const attempts = recordAttempts(a);
       cluster.run(60_000);
-      attempts.push(seen.length);
-      times.push(seen);
-    }
-    for (const count of attempts) {
-      expect(count).toBeGreaterThan(25);
-      expect(count).toBeLessThan(70);
-    }
+      expect(attempts.length).toBeGreaterThan(25);
+      expect(attempts.length).toBeLessThan(70);
+      return attempts;
+    });
     expect(times[0]).not.toEqual(times[1]);
   });
 
@@ -248,10 +240,8 @@ describe('between two peers', () => {
     const a = cluster.addPeer('a', { limits: { queueBytesMax: 100 } }, ['b']);
     const b = cluster.addPeer('b');
     cluster.run(START_MS);
-    a.transport.send(message('a', 'b', 1, 5000));
-    cluster.run(100);
-    a.transport.send(message('a', 'b', 2, 5000));
-    cluster.run(100);
+    cluster.sendAndWait(a, message('a', 'b', 1, 5000));
+    cluster.sendAndWait(a, message('a', 'b', 2, 5000));
     expect(numbersOf(b.received)).toEqual([1, 2]);
   });
 });
@@ -315,8 +305,8 @@ test('under network faults, each message arrives at most once and unaltered', ()
 describe('a handshake is rejected with a reason on both sides', () => {
   const refusal = (options: Partial<TransportOptions>, dialled = 'b'): { a: Peer; b: Peer } => {
     const cluster = new Cluster();
-    const b = cluster.addPeer('b', {}, []);
-    const a = cluster.addPeer('a', options, []);
+    const b = cluster.addPeer('b');
+    const a = cluster.addPeer('a', options);
     cluster.run(START_MS);
     a.transport.setPeers(new Map([[asPeerId(dialled), addressOf('b')]]));
     cluster.run(5000);
@@ -340,7 +330,7 @@ describe('a handshake is rejected with a reason on both sides', () => {
 
   test('from a second peer with the same name, while the first is connected', () => {
     const cluster = new Cluster();
-    cluster.addPeer('b', {}, []);
+    cluster.addPeer('b');
     const first = cluster.addPeer('a', {}, ['b']);
     cluster.run(1000);
     const second = cluster.addPeer('a2', { peer: asPeerId('a') }, ['b']);
@@ -350,28 +340,26 @@ describe('a handshake is rejected with a reason on both sides', () => {
     // Once the first is gone, the second is accepted.
     first.process.kill();
     cluster.run(TRANSPORT_LIMITS.retryMaxMs + 100);
-    second.transport.send(message('a', 'b', 4));
-    cluster.run(100);
+    cluster.sendAndWait(second, message('a', 'b', 4));
     expect(numbersOf(cluster.peers.get('b')?.received ?? [])).toEqual([4]);
   });
 
   test('but not because of a peer that has lost power', () => {
     const cluster = new Cluster();
-    const b = cluster.addPeer('b', {}, []);
+    const b = cluster.addPeer('b');
     const first = cluster.addPeer('a', {}, ['b']);
     cluster.run(1000);
     first.process.losePower('keep');
     const second = cluster.addPeer('a2', { peer: asPeerId('a') }, ['b']);
     cluster.run(TRANSPORT_LIMITS.idleMaxMs * 2 + TRANSPORT_LIMITS.retryMaxMs);
-    second.transport.send(message('a', 'b', 4));
-    cluster.run(100);
+    cluster.sendAndWait(second, message('a', 'b', 4));
     expect(numbersOf(b.received)).toEqual([4]);
   });
 
   test('with an unsupported version or malformed input', () => {
     const cluster = new Cluster();
-    const b = cluster.addPeer('b', {}, []);
-    const stranger = cluster.addPeer('a', {}, []);
+    const b = cluster.addPeer('b');
+    const stranger = cluster.addPeer('a');
     const hello = (min: string, max: string): string => {
       const args = ['RAFT.HELLO', min, max, 'green', 'a', 'b', '0'.repeat(32), 'a', '7'];
       return `*${args.length}\r\n${args.map((arg) => `$${arg.length}\r\n${arg}\r\n`).join('')}`;
@@ -421,8 +409,8 @@ describe('a handshake is rejected with a reason on both sides', () => {
 
   test('above the connection limit, by closing the connection', () => {
     const cluster = new Cluster();
-    cluster.addPeer('b', { limits: { inboundMax: 2, greetingTimeoutMs: 60_000 } }, []);
-    const stranger = cluster.addPeer('a', {}, []);
+    cluster.addPeer('b', { limits: { inboundMax: 2, greetingTimeoutMs: 60_000 } });
+    const stranger = cluster.addPeer('a');
     let closed = 0;
     for (let count = 0; count < 5; count++) {
       stranger.runtime.network.connect(addressOf('b'), {
@@ -445,20 +433,18 @@ describe('a transport', () => {
   test('of a joining peer replies to peers that it does not know yet', () => {
     const cluster = new Cluster();
     const leader = cluster.addPeer('leader', {}, ['joiner']);
-    const joiner = cluster.addPeer('joiner', {}, []);
+    const joiner = cluster.addPeer('joiner');
     cluster.run(START_MS);
-    leader.transport.send(message('leader', 'joiner', 1));
-    cluster.run(100);
+    cluster.sendAndWait(leader, message('leader', 'joiner', 1));
     expect(numbersOf(joiner.received)).toEqual([1]);
-    joiner.transport.send(message('joiner', 'leader', 2));
-    cluster.run(100);
+    cluster.sendAndWait(joiner, message('joiner', 'leader', 2));
     expect(numbersOf(leader.received)).toEqual([2]);
     leader.process.kill();
     cluster.run(TRANSPORT_LIMITS.idleMaxMs * 2);
     joiner.unreachable.length = 0;
-    const attempts = countAttempts(joiner);
+    const attempts = recordAttempts(joiner);
     cluster.run(60_000);
-    expect(attempts()).toBe(0);
+    expect(attempts).toEqual([]);
     joiner.transport.send(message('joiner', 'leader', 3));
     cluster.run(1);
     expect(joiner.unreachable).toEqual(['leader']);
@@ -466,19 +452,17 @@ describe('a transport', () => {
 
   test('follows the configuration: it uses a new address and drops a removed peer', () => {
     const { cluster, a, b } = makePair();
-    const c = cluster.addPeer('c', { peer: asPeerId('b'), store: new Uint8Array(16) }, []);
+    const c = cluster.addPeer('c', { peer: asPeerId('b'), store: new Uint8Array(16) });
     cluster.run(100);
     a.transport.setPeers(new Map([[asPeerId('b'), addressOf('c')]]));
     cluster.run(100);
-    a.transport.send(message('a', 'b', 1));
-    cluster.run(100);
+    cluster.sendAndWait(a, message('a', 'b', 1));
     expect(numbersOf(c.received)).toEqual([1]);
     expect(b.received).toEqual([]);
     b.process.kill();
     cluster.run(100);
     a.transport.setPeers(new Map());
-    a.transport.send(message('a', 'b', 2));
-    cluster.run(100);
+    cluster.sendAndWait(a, message('a', 'b', 2));
     expect(numbersOf(c.received)).toEqual([1]);
     expect(a.unreachable).toContain('b');
   });
@@ -496,7 +480,7 @@ describe('a transport', () => {
     const { cluster, a, b } = makePair();
     cluster.run(100);
     let isStopped = false;
-    const attempts = countAttempts(a);
+    const attempts = recordAttempts(a);
     a.transport.stop(() => (isStopped = true));
     a.unreachable.length = 0;
     a.transport.send(message('a', 'b', 1));
@@ -505,7 +489,7 @@ describe('a transport', () => {
     expect(isStopped).toBe(true);
     expect([a.received, b.received, a.unreachable]).toEqual([[], [], []]);
     expect(b.unreachable).toContain('a');
-    expect(attempts()).toBe(0);
+    expect(attempts).toEqual([]);
   });
 });
 
@@ -524,15 +508,7 @@ test('delivers messages in order over real sockets', async () => {
   const [a, b] = transports;
   const count = 5000;
   const received: Message[] = [];
-  const arrived = new Promise<void>((resolve) => {
-    b.start({
-      onMessage: (each) => {
-        received.push(each);
-        if (received.length === count) resolve();
-      },
-      onUnreachable: () => undefined,
-    });
-  });
+  b.start({ onMessage: (each) => received.push(each), onUnreachable: () => undefined });
   a.start({ onMessage: () => undefined, onUnreachable: () => undefined });
   const address = await new Promise<Address>((resolve, reject) => {
     b.listen({ host: '127.0.0.1', port: 0 }, (error, bound) =>
@@ -541,7 +517,8 @@ test('delivers messages in order over real sockets', async () => {
   });
   a.setPeers(new Map([[asPeerId('b'), address]]));
   for (let number = 0; number < count; number++) a.send(message('a', 'b', number, number % 2000));
-  await arrived;
+  const isDone = (length: number): boolean => length >= count;
+  await until('all messages have arrived', () => received.length, { isDone });
   expect(numbersOf(received)).toEqual(Array.from({ length: count }, (_, number) => number));
   expect(received[4321]).toEqual(message('a', 'b', 4321, 4321 % 2000));
   await Promise.all(transports.map((each) => new Promise<void>((resolve) => each.stop(resolve))));

@@ -78,7 +78,7 @@ const STORIES = {
     campaign a
     deliver a>b preVote
     expect b term 1
-    expect b vote nobody
+    expect b vote none
     expect b>a sends preVoteResponse
   `,
   'an answer to an earlier pre-vote does not count for a later one': `
@@ -87,10 +87,8 @@ const STORIES = {
     deliver a>b preVote
     drop a>c preVote
     campaign c
-    deliver c>b preVote
-    deliver b>c
-    deliver c>b vote
-    deliver b>c
+    exchange c>b preVote
+    exchange c>b vote
     expect c leader
     deliver c>a append
     expect a term 2
@@ -103,8 +101,7 @@ const STORIES = {
   'a partitioned peer returns without having raised its term': `
     peers a b c
     elect a
-    cut c a
-    cut c b
+    isolate c
     pass 6000
     expect c preCandidate
     expect c term 2
@@ -127,8 +124,7 @@ const STORIES = {
   'a leader that hears from no majority steps down, and follows the next one': `
     peers a b c
     elect a
-    cut a b
-    cut a c
+    isolate a
     pass 800
     expect a follower
     pass 3000
@@ -143,7 +139,7 @@ const STORIES = {
     cut b>a
     cut c>a
     pass 4000
-    expect a follows nobody
+    expect a follows none
     heal
     pass 2000
     expect b leader
@@ -186,8 +182,7 @@ const STORIES = {
     peers a b c
     slow a
     campaign a
-    deliver a>b preVote
-    deliver b>a
+    exchange a>b preVote
     expect a candidate
     elect b
     expect a follows b
@@ -218,8 +213,7 @@ const STORIES = {
     elect a
     patience a 2000
     patience b 2000
-    cut a b
-    cut a c
+    isolate a
     pass 2400
     expect a leader
     expect b follows a
@@ -270,8 +264,7 @@ const STORIES = {
     peers a b c
     slow b
     campaign a
-    deliver a>b preVote
-    deliver b>a
+    exchange a>b preVote
     deliver a>b vote
     expect b vote a
     expect b>a sends voteResponse 0
@@ -281,12 +274,10 @@ const STORIES = {
   'a vote survives a crash': `
     peers a b c
     campaign a
-    deliver a>b preVote
-    deliver b>a
+    exchange a>b preVote
     deliver a>b vote
     expect b vote a
-    crash b
-    start b
+    restart b
     expect b vote a
     expect b term 2
     campaign c
@@ -297,11 +288,9 @@ const STORIES = {
     peers a b c
     slow b
     campaign a
-    deliver a>b preVote
-    deliver b>a
+    exchange a>b preVote
     deliver a>b vote
-    crash b
-    start b
+    restart b
     expect b term 1
     expect b>a sends voteResponse 0
   `,
@@ -311,10 +300,8 @@ const STORIES = {
     log b 1
     log c 1
     campaign a
-    deliver a>* preVote
-    deliver *>a
-    deliver a>* vote
-    deliver *>a
+    exchange a>* preVote
+    exchange a>* vote
     expect a leader
     expect a log 1 1 1 2
     expect a commit 0

@@ -72,8 +72,7 @@ const STORIES = {
     elect a
     cut a c
     change a voters=b,c
-    deliver a>b append
-    deliver b>a
+    exchange a>b append
     expect a outgoing a b c
     expect a commit 2
     pass 400
@@ -134,10 +133,8 @@ const STORIES = {
   'a leader accepts no change before it has committed an entry of its term': `
     peers a b c spare d
     campaign a
-    deliver a>b preVote
-    deliver b>a
-    deliver a>b vote
-    deliver b>a
+    exchange a>b preVote
+    exchange a>b vote
     expect a leader
     change a voters=a,b,c,d
     expect refused changePending
@@ -207,9 +204,7 @@ const STORIES = {
   'a configuration is reverted when its entry is truncated': `
     peers a b c learners d
     elect a
-    cut a b
-    cut a c
-    cut a d
+    isolate a
     change a voters=a,d
     expect a outgoing a b c
     crash a

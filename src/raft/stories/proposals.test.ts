@@ -19,8 +19,7 @@ const STORIES = {
     peers a b c
     elect a
     propose b x
-    crash a
-    start a
+    restart a
     deliver b>a propose
     deliver a>b proposeResponse
     expect refused notLeader
@@ -41,8 +40,7 @@ const STORIES = {
     peers a b c
     tight uncommittedBytesMax 60
     elect a
-    cut a b
-    cut a c
+    isolate a
     propose a 12345678901234567890123456789012345678901234567890
     expect accepted
     propose a x

@@ -29,10 +29,8 @@ const STORIES = {
     crash a
     pass 600
     campaign b
-    deliver b>c preVote
-    deliver c>b
-    deliver b>c vote
-    deliver c>b
+    exchange b>c preVote
+    exchange b>c vote
     expect b leader
     read b r
     expect read r pending
@@ -58,8 +56,7 @@ const STORIES = {
     repeat b>a heartbeatResponse
     expect read first 2
     drop a>c heartbeat
-    cut a b
-    cut a c
+    isolate a
     read a second
     heal
     deliver b>a heartbeatResponse
@@ -71,8 +68,7 @@ const STORIES = {
   'reads that are pending when leadership ends are refused': `
     peers a b c
     elect a
-    cut a b
-    cut a c
+    isolate a
     read a r
     pass 900
     expect a follower
@@ -96,8 +92,7 @@ const STORIES = {
     elect a
     transfer a b
     deliver a>b timeoutNow
-    cut a b
-    cut a c
+    isolate a
     settle
     expect b leader
     expect a leader

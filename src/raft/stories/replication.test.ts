@@ -18,16 +18,12 @@ const STORIES = {
     log b 1 1 1 1 1 1 1 1 1 1 4 4 4
     log c 1 1 1 1 1 1 1 1 1 1 2 2 2 2 2 2 3 3 3 3 3 3
     campaign a
-    deliver a>b preVote
-    deliver b>a
-    deliver a>b vote
-    deliver b>a
+    exchange a>b preVote
+    exchange a>b vote
     expect a leader
-    deliver a>c append
-    deliver c>a
+    exchange a>c append
     expect a>c probe
-    deliver a>c append
-    deliver c>a
+    exchange a>c append
     expect a>c replicate
     settle
     expect c log 1 1 1 1 1 1 1 1 1 1 4 4 4 5
@@ -69,8 +65,7 @@ const STORIES = {
     propose a y
     propose a z
     expect a>b sends append 3
-    deliver a>b
-    deliver b>a
+    exchange a>b
     settle
     expect b holds v w x y z
   `,
@@ -146,15 +141,11 @@ const STORIES = {
     log b 1 2
     log c 1 1 1 1
     campaign a
-    deliver a>b preVote
-    deliver b>a
-    deliver a>b vote
-    deliver b>a
-    deliver a>b append
-    deliver b>a
+    exchange a>b preVote
+    exchange a>b vote
+    exchange a>b append
     propose a x
-    deliver a>b append
-    deliver b>a
+    exchange a>b append
     expect a commit 4
     drop a>c append
     pass 50
@@ -169,11 +160,9 @@ const STORIES = {
     elect a
     slow a
     propose a x
-    deliver a>b append
-    deliver b>a
+    exchange a>b append
     expect a commit 2
-    deliver a>c append
-    deliver c>a
+    exchange a>c append
     expect a commit 3
     expect a holds
     write a
@@ -200,11 +189,9 @@ const STORIES = {
     crash a
     timeout c
     drop c>b preVote
-    deliver c>* preVote
-    deliver *>c
+    exchange c>* preVote
     drop c>b vote
-    deliver c>* vote
-    deliver *>c
+    exchange c>* vote
     expect c leader
     timeout c
     deliver c>b heartbeat
@@ -227,8 +214,7 @@ const STORIES = {
     deliver a>c append
     crash a
     timeout c
-    deliver c>b preVote
-    deliver b>c
+    exchange c>b preVote
     deliver c>b vote
     write b
     expect b>a sends appendAccepted 0
@@ -242,10 +228,8 @@ const STORIES = {
     log d 1
     log e 1 3
     campaign a
-    deliver a>* preVote
-    deliver *>a
-    deliver a>* vote
-    deliver *>a
+    exchange a>* preVote
+    exchange a>* vote
     expect a leader
     expect a term 3
     drop a>* append
@@ -269,8 +253,7 @@ const STORIES = {
   'a truncated entry that reappears after disk damage is not mistaken for the lost one': `
     peers a b c
     elect a
-    cut a b
-    cut a c
+    isolate a
     propose a x
     settle
     elect b

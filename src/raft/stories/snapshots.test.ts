@@ -40,13 +40,10 @@ const STORIES = {
     snapshot a
     start c
     timeout a
-    deliver a>c heartbeat
-    deliver c>a
-    deliver a>c append
-    deliver c>a
+    exchange a>c heartbeat
+    exchange a>c append
     expect a>c snapshot
-    deliver a>c snapshotChunk
-    deliver c>a
+    exchange a>c snapshotChunk
     drop a>c snapshotChunk
     pass 2000
     expect c holds one two three
@@ -73,8 +70,7 @@ const STORIES = {
   'a snapshot replaces all conflicting entries': `
     peers a b c
     elect a
-    cut a b
-    cut a c
+    isolate a
     propose a p q r s
     crash a
     elect b
@@ -101,10 +97,8 @@ const STORIES = {
     snapshot a
     start c
     timeout a
-    deliver a>c heartbeat
-    deliver c>a
-    deliver a>c append
-    deliver c>a
+    exchange a>c heartbeat
+    exchange a>c append
     repeat a>c snapshotChunk
     propose a y
     settle
@@ -138,8 +132,7 @@ const STORIES = {
     snapshot b
     propose a z
     settle
-    crash b
-    start b
+    restart b
     expect b holds x y
     pass 200
     expect b holds x y z

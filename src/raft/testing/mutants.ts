@@ -148,7 +148,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'deaf-leader-stays',
-    mistake: 'a leader that hears from nobody leads on (no CheckQuorum)',
+    mistake: 'a leader that hears from no follower keeps leading (no CheckQuorum)',
     seenIn: 'etcd at Cloudflare, 2020',
     rules: { mustStandDown: () => false },
   },

@@ -14,16 +14,19 @@
  *     patience a 2000       extends a's election timeout, as under overload
  *     deliver a>b [KIND]    delivers the messages in flight from a to b; `repeat` also keeps them
  *                           in flight, and `reverse` delivers the last one first
- *     drop a>b [KIND]       drops them; `a>*` and `*>b` match several links
+ *     exchange a>b [KIND]   `deliver a>b [KIND]`, then delivers all that b has sent to a
+ *     drop a>b [KIND]       drops messages; `a>*` and `*>b` match several links
  *     cut a b | cut a>b     partitions; `heal` ends them all; `lost a>b` reports b unreachable
+ *     isolate a             cuts a off from all other peers
  *     slow a                a's writes wait for `write a [COUNT]`, until `quick a`
  *     crash a, start a      keeps completed writes; in between, `damage a INDEX` loses entries
+ *     restart a             `crash a`, then `start a`
  *     propose a x y         read a r1        snapshot a       transfer a b
  *     change a voters=a,b learners=c
  *
  *     expect a leader|follower|candidate|preCandidate      expect a term 3, expect a vote b
  *     expect a log 1 1 2    expect a commit 3              expect a holds x y
- *     expect a follows b|nobody                            expect a voters a b / joint / learners c
+ *     expect a follows b|none                              expect a voters a b / joint / learners c
  *     expect a>b probe|replicate|snapshot|none             expect a>b sends KIND [COUNT]
  *     expect read r1 INDEX|pending|refused                 expect refused REASON, expect accepted
  *     catches MUTANT: REASON   with this mutant, the story fails with an error that includes REASON
@@ -126,6 +129,9 @@ class Stage {
         return void this.#step(who, { kind: 'patience', waitLimitUs: Number(rest[0]) * 1000 });
       case 'deliver':
         return this.#deliver(who, rest[0], false);
+      case 'exchange':
+        this.#deliver(who, rest[0], false);
+        return this.#deliver(who.split('>').toReversed().join('>'), undefined, false);
       case 'repeat':
         return this.#deliver(who, rest[0], true);
       case 'reverse':
@@ -136,6 +142,9 @@ class Stage {
         return void this.#take(who, rest[0], false);
       case 'cut':
         return this.#cut(who, rest[0]);
+      case 'isolate':
+        for (const other of this.#peers.keys()) if (other !== who) this.#cut(who, other);
+        return;
       case 'heal':
         return this.#cuts.clear();
       case 'lost': {
@@ -155,6 +164,9 @@ class Stage {
         return this.#peer(who).disk.loseFrom(asIndex(Number(rest[0])));
       case 'start':
         return this.#peer(who).start(this.#nowUs);
+      case 'restart':
+        this.#act('crash', [who]);
+        return this.#act('start', [who]);
       case 'propose':
         return this.#propose(who, rest);
       case 'read':
@@ -350,11 +362,11 @@ function describeIfNamed({ core, machine }: TestPeer, aspect: string): string {
     case 'term':
       return `term ${core.term}`;
     case 'vote':
-      return `vote ${core.vote ?? 'nobody'}`;
+      return `vote ${core.vote ?? 'none'}`;
     case 'commit':
       return `commit ${log.commit}`;
     case 'follows':
-      return `follows ${core.leader ?? 'nobody'}`;
+      return `follows ${core.leader ?? 'none'}`;
     case 'holds':
       return ['holds', ...machine.commands].join(' ');
     case 'log': {
