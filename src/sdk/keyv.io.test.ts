@@ -103,8 +103,8 @@ describe.each(versions)('Keyv %s', (version, create) => {
   });
 
   test('when the cache is unreachable, reads miss and writes emit an error', async () => {
-    const nobody = `127.0.0.1:${await freePort()}`;
-    const away = await connect({ seeds: [nobody], optional: true, connectTimeout: '50ms' });
+    const unused = `127.0.0.1:${await freePort()}`;
+    const away = await connect({ seeds: [unused], optional: true, connectTimeout: '50ms' });
     const keyv = create({ store: new KeyvStorage(away) });
     const errors: unknown[] = [];
     keyv.on('error', (error) => errors.push(error));

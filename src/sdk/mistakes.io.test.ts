@@ -135,7 +135,7 @@ async function outcomeOf(target: object, name: string, args: readonly unknown[])
     return await answer;
   } catch (error) {
     if (isPublished(error)) return undefined;
-    throw new Error(`${name} has rejected with an error of nobody's`, { cause: error });
+    throw new Error(`${name} has rejected with an undocumented error`, { cause: error });
   }
 }
 

@@ -7,6 +7,7 @@ import { Router } from './nodes/router.ts';
 
 interface World {
   readonly runtime: Runtime;
+  run(ms: number): void;
 }
 
 /** Settles with the result of `value` after a simulated delay, like a slow data source. */
@@ -40,10 +41,10 @@ export class Caller {
   readonly told: string[] = [];
   readonly #world: World;
 
-  constructor(world: World, options: Partial<CacheOptions> = {}) {
+  constructor(world: World, options: Partial<CacheOptions> = {}, runtime = world.runtime) {
     this.#world = world;
     const settings = readOptions({ seeds: ['node:7400'], ...options });
-    this.router = new Router(world.runtime, settings, {
+    this.router = new Router(runtime, settings, {
       onLost: (node) => this.told.push(`lost ${node}`),
       onRegained: (node) => this.told.push(`regained ${node}`),
       onMapChanged: () => this.told.push('map'),
@@ -73,6 +74,13 @@ export class Caller {
     };
     this.router.call(args[1], args, timeoutMs, settle, settle);
     return outcome;
+  }
+
+  /** Makes a call, and returns its result after `waitMs`. Undefined: it is still in flight. */
+  resultAfter(waitMs: number, args: readonly string[]): Outcome['result'] {
+    const outcome = this.call(args);
+    this.#world.run(waitMs);
+    return outcome.result;
   }
 
   #nowUs(): number {

@@ -13,6 +13,22 @@ import {
   scripted,
 } from '../test-support.ts';
 import { SdkWorld } from '../../../test/harness/simulated/sdk.ts';
+import type { Program } from '../../sim/index.ts';
+import type { CacheOptions } from '../options.ts';
+
+interface Setup extends Partial<CacheOptions> {
+  /** Default: a standalone node. */
+  readonly program?: Program;
+  readonly afterMs?: number;
+}
+
+/** A caller that has had `afterMs` to connect. */
+function open({ program, afterMs = 50, ...options }: Setup = {}) {
+  const world = new SdkWorld(program && { program });
+  const caller = new Caller(world, options);
+  world.run(afterMs);
+  return { world, caller };
+}
 
 describe('a link, in simulation', () => {
   test('settles every call once, on time and with its own reply under any fault, and then closes', () => {
@@ -39,7 +55,7 @@ describe('a link, in simulation', () => {
         });
         const { node, client, simulation } = world;
         const { runtime, running } = countTimers(world.runtime);
-        const caller = new Caller({ runtime });
+        const caller = new Caller(world, {}, runtime);
         world.run(2_500);
         const there = simulation.network.link(client, node);
         const written = new Map<number, Set<string>>();
@@ -78,9 +94,7 @@ describe('a link, in simulation', () => {
   });
 
   test('recovers soon after the node restarts', () => {
-    const world = new SdkWorld();
-    const caller = new Caller(world);
-    world.run(50);
+    const { world, caller } = open();
     expect(caller.opened).toBe('open');
     world.node.kill();
     world.run(10);
@@ -94,23 +108,17 @@ describe('a link, in simulation', () => {
     expect(caller.router.status()).toEqual([{ node: 'node:7400', state: 'lost' }]);
     world.node.start();
     world.run(2_100);
-    const after = caller.call(['GET', 'k']);
-    world.run(50);
-    expect(after.result).toBeNull();
+    expect(caller.resultAfter(50, ['GET', 'k'])).toBeNull();
     expect(caller.router.status()).toEqual([{ node: 'node:7400', state: 'connected' }]);
     expect(caller.told).toEqual(['map', 'lost node:7400', 'regained node:7400']);
   });
 
   test('drops the connection to an unresponsive node, and reconnects', () => {
-    const world = new SdkWorld();
+    const { world, caller } = open({ callsPerNodeMax: 1 });
     const { network } = world.simulation;
-    const caller = new Caller(world, { callsPerNodeMax: 1 });
-    world.run(50);
     const back = network.link(world.node, world.client);
     network.cut(back);
-    const lost = caller.call(['GET', 'k']);
-    world.run(1_900);
-    expect(lost.result).toMatchObject({
+    expect(caller.resultAfter(1_900, ['GET', 'k'])).toMatchObject({
       code: 'ERR_CACHECTL_TIMEOUT',
       message: 'node:7400 has not answered in time',
     });
@@ -118,15 +126,11 @@ describe('a link, in simulation', () => {
     world.run(200);
     network.heal(back);
     world.run(4_000);
-    const after = caller.call(['SET', 'k', 'v']);
-    world.run(250);
-    expect(after.result).toBe('OK');
+    expect(caller.resultAfter(250, ['SET', 'k', 'v'])).toBe('OK');
   });
 
   test('drops the connection to an unresponsive node even while new calls arrive', () => {
-    const world = new SdkWorld();
-    const caller = new Caller(world);
-    world.run(50);
+    const { world, caller } = open();
     world.simulation.network.cut(world.simulation.network.link(world.node, world.client));
     for (let call = 0; call < 10; call++) {
       expect(caller.router.status()).toMatchObject([{ state: 'connected' }]);
@@ -138,9 +142,7 @@ describe('a link, in simulation', () => {
   });
 
   test('waits for a silent node as long as the timeout of its calls, and no longer', () => {
-    const world = new SdkWorld();
-    const caller = new Caller(world);
-    world.run(50);
+    const { world, caller } = open();
     world.node.pause();
     const patient = caller.call(['SET', 'k', 'v'], 8000);
     caller.call(['GET', 'k']);
@@ -158,19 +160,15 @@ describe('a link, in simulation', () => {
   });
 
   test('fails fast while every call to a node times out', () => {
-    const world = new SdkWorld();
-    const caller = new Caller(world);
-    world.run(50);
+    const { world, caller } = open();
     world.simulation.network.cut(world.simulation.network.link(world.node, world.client));
     const late = Array.from({ length: 20 }, () => caller.call(['GET', 'k']));
     for (let waited = 0; waited < 100 && late.some(({ count }) => count === 0); waited++) {
       world.run(20);
     }
     expect(new Set(late.map(codeOf))).toEqual(new Set(['ERR_CACHECTL_TIMEOUT']));
-    const next = caller.call(['GET', 'k']);
-    world.run(1);
     const message = expect.stringContaining('temporarily skipped');
-    expect(next.result).toMatchObject({ message });
+    expect(caller.resultAfter(1, ['GET', 'k'])).toMatchObject({ message });
   });
 
   test.each([
@@ -179,9 +177,7 @@ describe('a link, in simulation', () => {
     ['a few calls too late', 0, 14, false],
   ])('decides whether to skip a node that answers %s', (_, inTime, late, isLeftAlone) => {
     const { program } = scripted(answering(':1\r\n'), { delayMs: () => 100 });
-    const world = new SdkWorld({ program });
-    const caller = new Caller(world);
-    world.run(500);
+    const { world, caller } = open({ program, afterMs: 500 });
     caller.call(['GET', 'k'], 50);
     world.run(101);
     for (let call = 0; call < inTime; call++) caller.call(['GET', 'k'], 200);
@@ -195,9 +191,7 @@ describe('a link, in simulation', () => {
   });
 
   test('rejects calls over the in-flight limit, until replies arrive', () => {
-    const world = new SdkWorld();
-    const caller = new Caller(world, { callsPerNodeMax: 3 });
-    world.run(50);
+    const { world, caller } = open({ callsPerNodeMax: 3 });
     world.node.pause();
     for (let call = 0; call < 5; call++) caller.call(['GET', `k${call}`]);
     const refused = 'ERR_CACHECTL_OVERLOADED';
@@ -213,15 +207,11 @@ describe('a link, in simulation', () => {
     expect(codeOf(caller.call(['GET', 'k']))).toBe(refused);
     world.node.resume();
     world.run(10);
-    const after = caller.call(['GET', 'k']);
-    world.run(10);
-    expect(after.result).toBeNull();
+    expect(caller.resultAfter(10, ['GET', 'k'])).toBeNull();
   });
 
   test('closes after the in-flight calls finish, and rejects new ones', () => {
-    const world = new SdkWorld();
-    const caller = new Caller(world);
-    world.run(50);
+    const { world, caller } = open();
     const last = caller.call(['SET', 'k', 'v']);
     let closed = 0;
     const close = () => caller.router.close(() => closed++);
@@ -237,9 +227,7 @@ describe('a link, in simulation', () => {
   });
 
   test("closes at the last call's deadline if the node does not respond", () => {
-    const world = new SdkWorld();
-    const caller = new Caller(world);
-    world.run(50);
+    const { world, caller } = open();
     world.node.pause();
     const last = caller.call(['SET', 'k', 'v'], 400);
     let closed = false;
@@ -253,9 +241,7 @@ describe('a link, in simulation', () => {
 
   test('batches the calls of one turn into a single write', () => {
     const { seen, program } = scripted(answering(':1\r\n'));
-    const world = new SdkWorld({ program });
-    const caller = new Caller(world);
-    world.run(50);
+    const { world, caller } = open({ program });
     const before = seen.pieces;
     for (let call = 0; call < 100; call++) caller.call(['GET', `k${call}`]);
     world.run(50);
@@ -269,9 +255,7 @@ describe('a link, in simulation', () => {
     [':1\r\n:2\r\n', undefined],
   ])('settles each call once on the malformed reply %j', (answer, text) => {
     const { program } = scripted(answering(answer));
-    const world = new SdkWorld({ program });
-    const caller = new Caller(world);
-    world.run(50);
+    const { world, caller } = open({ program });
     const [one, other] = [caller.call(['GET', 'a']), caller.call(['GET', 'b'])];
     world.run(300);
     expect([one.count, other.count]).toEqual([1, 1]);
@@ -281,9 +265,7 @@ describe('a link, in simulation', () => {
 
   test('reports why the connection ended', () => {
     const { program, seen } = scripted(answering(''));
-    const world = new SdkWorld({ program });
-    const caller = new Caller(world);
-    world.run(50);
+    const { world, caller } = open({ program });
     const ended = caller.call(['GET', 'k']);
     world.run(1);
     for (const connection of seen.open.get(7400) ?? []) connection.close();
@@ -303,9 +285,7 @@ describe('a link, in simulation', () => {
   });
 
   test('is reset when dropped with a write in flight, so that it cannot arrive later', () => {
-    const world = new SdkWorld();
-    const caller = new Caller(world);
-    world.run(50);
+    const { world, caller } = open();
     const { network } = world.simulation;
     const link = network.link(world.client, world.node);
     network.cut(link);
@@ -313,9 +293,7 @@ describe('a link, in simulation', () => {
     world.run(3000);
     network.heal(link);
     world.run(3000);
-    const read = caller.call(['GET', 'k']);
-    world.run(50);
-    expect(read.result).toBeNull();
+    expect(caller.resultAfter(50, ['GET', 'k'])).toBeNull();
   });
 
   test('accepts calls made from the callbacks of other calls, even while it breaks', () => {
@@ -330,8 +308,8 @@ describe('a link, in simulation', () => {
     };
     router.call('k', ['GET', 'k'], 250, callOn, callOn);
     world.run(100);
-    const nobodyAsked = 'node:7400: received an unexpected reply';
-    expect(ends).toEqual([1, nobodyAsked, 1, nobodyAsked]);
+    const unexpected = 'node:7400: received an unexpected reply';
+    expect(ends).toEqual([1, unexpected, 1, unexpected]);
   });
 
   test('sends TRACE.PARENT on each connection until the node rejects it', () => {
@@ -342,14 +320,10 @@ describe('a link, in simulation', () => {
       notified.push(parent);
       return parent === 'c' ? '-ERR unknown command\r\n' : ':1\r\n';
     });
-    const world = new SdkWorld({ program });
-    const caller = new Caller(world);
+    const { world, caller } = open({ program });
     const callIn = (traceParent: string): void => {
-      const call = caller.call(Object.assign(['GET', 'k'], { traceParent }));
-      world.run(5);
-      expect(call.result).toBe(7);
+      expect(caller.resultAfter(5, Object.assign(['GET', 'k'], { traceParent }))).toBe(7);
     };
-    world.run(50);
     for (const parent of ['a', 'b', 'c', 'd']) callIn(parent);
     world.simulation.network.resetConnections(world.client, world.node);
     world.run(300);
@@ -359,9 +333,7 @@ describe('a link, in simulation', () => {
 
   test('stays open while the node replies, however slowly, and while idle', () => {
     const { seen, program } = scripted(answering(':1\r\n'), { delayMs: () => 1_500 });
-    const world = new SdkWorld({ program });
-    const caller = new Caller(world);
-    world.run(10_000);
+    const { world, caller } = open({ program, afterMs: 10_000 });
     const impatient = caller.call(['GET', 'k'], 100);
     world.run(2_000);
     expect(codeOf(impatient)).toBe('ERR_CACHECTL_TIMEOUT');
@@ -379,10 +351,8 @@ describe('a link, in simulation', () => {
   });
 
   test('times out calls while it is still connecting', () => {
-    const world = new SdkWorld();
+    const { world, caller } = open();
     const { network } = world.simulation;
-    const caller = new Caller(world);
-    world.run(50);
     network.cut(network.link(world.client, world.node));
     network.resetConnections(world.client, world.node);
     world.run(100);
@@ -401,10 +371,8 @@ describe('a link, in simulation', () => {
       writes++;
       return '+OK\r\n';
     });
-    const world = new SdkWorld({ program });
+    const { world, caller } = open({ program });
     const { network } = world.simulation;
-    const caller = new Caller(world);
-    world.run(50);
     const there = network.link(world.client, world.node);
     network.cut(there);
     const value = 'x'.repeat(100_000);
@@ -415,9 +383,7 @@ describe('a link, in simulation', () => {
     world.run(1_000);
     // Only 256 KiB of the 10 MB was sent before backpressure set in.
     expect(writes).toBe(3);
-    const after = caller.call(['SET', 'k', 'v']);
-    world.run(50);
-    expect(after.result).toBe('OK');
+    expect(caller.resultAfter(50, ['SET', 'k', 'v'])).toBe('OK');
     const all = Array.from({ length: 100 }, (_, call) => caller.call(['SET', `k${call}`, value]));
     world.run(50);
     expect(new Set(all.map(({ result }) => result))).toEqual(new Set(['OK']));
@@ -427,7 +393,7 @@ describe('a link, in simulation', () => {
     const world = new SdkWorld();
     const dials: number[] = [];
     const runtime = countingDials(world.runtime, () => dials.push(world.simulation.queue.nowUs));
-    const caller = new Caller({ runtime });
+    const caller = new Caller(world, {}, runtime);
     world.run(50);
     const callOften = (milliseconds: number): number => {
       dials.length = 0;
@@ -442,9 +408,7 @@ describe('a link, in simulation', () => {
     expect(callOften(10_000)).toBeLessThanOrEqual(30);
     world.node.start();
     world.run(2_100);
-    const after = caller.call(['GET', 'k']);
-    world.run(50);
-    expect(after.result).toBeNull();
+    expect(caller.resultAfter(50, ['GET', 'k'])).toBeNull();
     world.node.kill();
     expect(callOften(500)).toBeGreaterThanOrEqual(4);
   });

@@ -26,7 +26,7 @@ describe('a call, in simulation', () => {
     );
     const world = new SdkWorld({ program });
     const { runtime, running } = countTimers(world.runtime);
-    const caller = new Caller({ runtime }, options);
+    const caller = new Caller(world, options, runtime);
     world.run(50);
     const attempts = (hedges: boolean): Attempts => new Attempts(runtime, caller.router, hedges);
     return { world, seen, asked, attempts, running };

@@ -14,14 +14,44 @@ import {
   withCopies,
 } from '../test-support.ts';
 import { SdkWorld } from '../../../test/harness/simulated/sdk.ts';
+import type { Program } from '../../sim/index.ts';
 
+const CLUSTER_DOWN = '-CLUSTERDOWN The cluster is down\r\n';
 const OLD_MAP = slotsAt([0, 0, 7400], [1, 16_383, 7404]);
+
+interface Setup extends Partial<CacheOptions> {
+  /** Default: a standalone node. */
+  readonly program?: Program;
+  readonly seed?: number;
+  readonly afterMs?: number;
+}
+
+/** A caller that has had `afterMs` to connect. */
+function open({ program, seed, afterMs = 50, ...options }: Setup) {
+  const world = new SdkWorld({ seed, ...(program && { program }) });
+  const caller = new Caller(world, options);
+  world.run(afterMs);
+  return { world, caller };
+}
+
+/** The key `down` fails, and the primary redirects all others. `asked` logs the map requests. */
+function failingPrimary() {
+  const asked: number[] = [];
+  const { program } = scripted(
+    ([name, key], port) => {
+      if (name === 'CLUSTER') asked.push(port);
+      if (name === 'CLUSTER') return allSlotsAt(7400);
+      if (key === 'down') return CLUSTER_DOWN;
+      return port === 7400 ? '-MOVED 1 node:7401\r\n' : '+OK\r\n';
+    },
+    { ports: [7400, 7401] },
+  );
+  return { program, asked };
+}
 
 describe('a router, in simulation', () => {
   test('says which seed could not be reached', () => {
-    const world = new SdkWorld();
-    const caller = new Caller(world, { seeds: ['node:7401'] });
-    world.run(10);
+    const { world, caller } = open({ seeds: ['node:7401'], afterMs: 10 });
     expect(caller.opened).toMatchObject({
       code: 'ERR_CACHECTL_CONNECT',
       message: 'node:7401: cannot connect: ECONNREFUSED',
@@ -41,9 +71,7 @@ describe('a router, in simulation', () => {
 
   test('fails with the auth error code if a seed rejects the login', () => {
     const { program } = scripted(() => '-NOAUTH Authentication required.\r\n');
-    const world = new SdkWorld({ program });
-    const caller = new Caller(world, { seeds: ['node:7401', 'node:7400'] });
-    world.run(10);
+    const { caller } = open({ program, seeds: ['node:7401', 'node:7400'], afterMs: 10 });
     expect(caller.opened).toMatchObject({
       code: 'ERR_CACHECTL_AUTH',
       message:
@@ -52,9 +80,7 @@ describe('a router, in simulation', () => {
   });
 
   test('opens if any seed is reachable', () => {
-    const world = new SdkWorld();
-    const caller = new Caller(world, { seeds: ['node:7401', 'node:7400', 'nowhere:1'] });
-    world.run(10);
+    const { caller } = open({ seeds: ['node:7401', 'node:7400', 'nowhere:1'], afterMs: 10 });
     expect(caller.opened).toBe('open');
   });
 
@@ -71,9 +97,7 @@ describe('a router, in simulation', () => {
       { ports: [7400, 7401] },
     );
     const seeds = ['node:7400', 'node:7401'];
-    const world = new SdkWorld({ program });
-    const caller = new Caller(world, { seeds });
-    world.run(20);
+    const { world, caller } = open({ program, seeds, afterMs: 20 });
     expect(caller.opened).toBe('open');
     hasMap = false;
     const early = new Caller(world, { seeds });
@@ -88,9 +112,7 @@ describe('a router, in simulation', () => {
     expect(early.opened).toBe('open');
     // A refresh that gets such a reply keeps the current map.
     hasMap = false;
-    const call = early.call(['GET', 'k']);
-    world.run(2_000);
-    expect(call.result).toBe(7401);
+    expect(early.resultAfter(2_000, ['GET', 'k'])).toBe(7401);
   });
 
   test('quickly finds the new nodes when all known nodes disappear at once', () => {
@@ -107,15 +129,11 @@ describe('a router, in simulation', () => {
       },
       { ports: [7400, ...old] },
     );
-    const world = new SdkWorld({ program });
-    const caller = new Caller(world);
-    world.run(1_500);
+    const { world, caller } = open({ program, afterMs: 1_500 });
     isOld = false;
     for (let at = 0; at < 200; at++) caller.call(['GET', `k${at}`]);
     world.run(1_000);
-    const after = caller.call(['GET', 'k']);
-    world.run(5);
-    expect(after.result).toBe(7400);
+    expect(caller.resultAfter(5, ['GET', 'k'])).toBe(7400);
   });
 
   test('leaves no timer behind when it is closed', () => {
@@ -123,7 +141,7 @@ describe('a router, in simulation', () => {
     const { program } = scripted(answering('-MOVED 1 node:7400\r\n'));
     const world = new SdkWorld({ program });
     const { runtime, running } = countTimers(world.runtime);
-    const caller = new Caller({ runtime });
+    const caller = new Caller(world, {}, runtime);
     world.run(50);
     caller.call(['GET', 'k']);
     world.run(20);
@@ -135,9 +153,7 @@ describe('a router, in simulation', () => {
 
   test('stops following a redirect loop', () => {
     const { seen, program } = scripted(answering('-MOVED 1 node:7400\r\n'));
-    const world = new SdkWorld({ program });
-    const caller = new Caller(world);
-    world.run(50);
+    const { world, caller } = open({ program });
     const call = caller.call(['GET', 'k']);
     const before = seen.requests;
     world.run(50);
@@ -156,9 +172,7 @@ describe('a router, in simulation', () => {
       maps++;
       return allSlotsAt(7400);
     });
-    const world = new SdkWorld({ program });
-    const caller = new Caller(world);
-    world.run(50);
+    const { world, caller } = open({ program });
     for (let round = 0; round < 100; round++) {
       for (let call = 0; call < 10; call++) caller.call(['GET', `k${call}`]);
       world.run(50);
@@ -171,20 +185,14 @@ describe('a router, in simulation', () => {
     'treats a server as standalone if it replies: %s',
     (message) => {
       const { program } = scripted(([name]) => (name === 'CLUSTER' ? `${message}\r\n` : ':7\r\n'));
-      const world = new SdkWorld({ program });
-      const caller = new Caller(world);
-      world.run(50);
-      const call = caller.call(['GET', 'k']);
-      world.run(50);
-      expect(call.result).toBe(7);
+      const { caller } = open({ program });
+      expect(caller.resultAfter(50, ['GET', 'k'])).toBe(7);
     },
   );
 
   test('rejects a malformed slot map', () => {
     const { program, seen } = scripted(() => '*1\r\n*3\r\n:0\r\n:99999\r\n*0\r\n');
-    const world = new SdkWorld({ program });
-    const caller = new Caller(world);
-    world.run(50);
+    const { caller } = open({ program });
     expect(caller.opened).toMatchObject({
       code: 'ERR_CACHECTL_SERVER',
       message: 'node:7400 did not return a slot map',
@@ -205,16 +213,10 @@ describe('a router, in simulation', () => {
       },
       { ports: [7400, 7401] },
     );
-    const world = new SdkWorld({ program });
-    const caller = new Caller(world);
-    world.run(1_500);
+    const { caller } = open({ program, afterMs: 1_500 });
     // The first redirect triggers a map refresh, which restores the old owner. The second comes too
     // soon to trigger another.
-    const calls = [1, 2, 3, 4].map(() => {
-      const call = caller.call(['GET', 'k0']);
-      world.run(5);
-      return call.result;
-    });
+    const calls = [1, 2, 3, 4].map(() => caller.resultAfter(5, ['GET', 'k0']));
     expect(calls).toEqual([7401, 7401, 7401, 7401]);
     expect(caller.router.redirections).toBe(2);
     expect(caller.told).toEqual(['map', 'map', 'map', 'map']);
@@ -227,18 +229,12 @@ describe('a router, in simulation', () => {
       ([name], port) => (name === 'CLUSTER' ? allSlotsAt(owner) : `:${port}\r\n`),
       { ports: [7400, 7401] },
     );
-    const world = new SdkWorld({ program });
-    const caller = new Caller(world);
-    world.run(1_500);
-    const before = caller.call(['GET', 'k']);
-    world.run(5);
-    expect(before.result).toBe(7401);
+    const { world, caller } = open({ program, afterMs: 1_500 });
+    expect(caller.resultAfter(5, ['GET', 'k'])).toBe(7401);
     owner = 7400;
     for (const connection of seen.open.get(7401) ?? []) connection.destroy();
     world.run(1_500);
-    const after = caller.call(['GET', 'k']);
-    world.run(5);
-    expect(after.result).toBe(7400);
+    expect(caller.resultAfter(5, ['GET', 'k'])).toBe(7400);
     expect(caller.router.redirections).toBe(0);
     expect(caller.told).toEqual(['map', 'lost node:7401', 'map']);
     expect(caller.router.status()).toEqual([{ node: 'node:7400', state: 'connected' }]);
@@ -260,9 +256,7 @@ describe('a router, in simulation', () => {
         caller.call(['GET', 'k']);
         world.run(50);
       }
-      const after = caller.call(['GET', 'k']);
-      world.run(5);
-      expect(after.result).toBe(7400);
+      expect(caller.resultAfter(5, ['GET', 'k'])).toBe(7400);
     },
   );
 
@@ -272,9 +266,7 @@ describe('a router, in simulation', () => {
       ([name], port) => (port === 7401 ? '' : name === 'CLUSTER' ? allSlotsAt(owner) : ':1\r\n'),
       { ports: [7400, 7401] },
     );
-    const world = new SdkWorld({ program });
-    const caller = new Caller(world);
-    world.run(50);
+    const { world, caller } = open({ program });
     const patient = caller.call(['GET', 'k'], 60_000);
     caller.call(['GET', 'k']);
     world.run(5000);
@@ -285,7 +277,7 @@ describe('a router, in simulation', () => {
   });
 
   test.each([
-    ['says that it serves nothing now', '-CLUSTERDOWN The cluster is down\r\n'],
+    ['says that it serves nothing now', CLUSTER_DOWN],
     ['does not answer', ''],
   ])('learns from other nodes the successor of a node that %s', (_, message) => {
     let isCutOff = false;
@@ -298,63 +290,35 @@ describe('a router, in simulation', () => {
     );
     for (let seed = 1; seed <= 10; seed++) {
       isCutOff = false;
-      const world = new SdkWorld({ program, seed });
-      const caller = new Caller(world, { seeds: ['node:7400', 'node:7401'] });
-      world.run(1_500);
+      const { caller } = open({ program, seed, seeds: ['node:7400', 'node:7401'], afterMs: 1_500 });
       isCutOff = true;
-      const lost = caller.call(['GET', 'k']);
-      world.run(600);
-      expect(lost.result).toBeInstanceOf(Error);
-      const after = caller.call(['GET', 'k']);
-      world.run(5);
-      expect(after.result).toBe(7401);
+      expect(caller.resultAfter(600, ['GET', 'k'])).toBeInstanceOf(Error);
+      expect(caller.resultAfter(5, ['GET', 'k'])).toBe(7401);
     }
   });
 
   test('refreshes the map soon after an error, and coalesces refreshes', () => {
-    let maps = 0;
-    const { program } = scripted(
-      ([name, key], port) => {
-        if (name === 'CLUSTER') maps++;
-        if (name === 'CLUSTER') return allSlotsAt(7400);
-        if (key === 'down') return '-CLUSTERDOWN The cluster is down\r\n';
-        return port === 7400 ? '-MOVED 1 node:7401\r\n' : '+OK\r\n';
-      },
-      { ports: [7400, 7401] },
-    );
-    const world = new SdkWorld({ program });
-    const caller = new Caller(world);
-    world.run(50);
+    const { program, asked } = failingPrimary();
+    const { world, caller } = open({ program });
     caller.call(['GET', 'down']);
     world.run(10);
-    expect(maps).toBe(2);
+    expect(asked).toHaveLength(2);
     // The second map equals the first, so there is no event.
     expect(caller.told).toEqual(['map']);
     for (const key of ['moved', 'down', 'moved']) {
       caller.call(['GET', key]);
       world.run(10);
     }
-    expect(maps).toBe(2);
+    expect(asked).toHaveLength(2);
     world.run(250);
-    expect(maps).toBe(3);
+    expect(asked).toHaveLength(3);
     world.run(2_000);
-    expect(maps).toBe(3);
+    expect(asked).toHaveLength(3);
   });
 
   test('deprioritizes a failing node for map refreshes, for a few seconds', () => {
-    const asked: number[] = [];
-    const { program } = scripted(
-      ([name, key], port) => {
-        if (name === 'CLUSTER') asked.push(port);
-        if (name === 'CLUSTER') return allSlotsAt(7400);
-        if (key === 'down') return '-CLUSTERDOWN The cluster is down\r\n';
-        return port === 7400 ? '-MOVED 1 node:7401\r\n' : '+OK\r\n';
-      },
-      { ports: [7400, 7401] },
-    );
-    const world = new SdkWorld({ program });
-    const caller = new Caller(world, { seeds: ['node:7400', 'node:7401'] });
-    world.run(50);
+    const { program, asked } = failingPrimary();
+    const { world, caller } = open({ program, seeds: ['node:7400', 'node:7401'] });
     const askedAfter = (key: string, times: number) => {
       asked.length = 0;
       for (let call = 0; call < times; call++) {
@@ -370,8 +334,8 @@ describe('a router, in simulation', () => {
 
   test.each([
     ['tells an old map late', 100, OLD_MAP],
-    ['refuses to tell it late', 100, '-CLUSTERDOWN The cluster is down\r\n'],
-    ['refuses to tell it', 0, '-CLUSTERDOWN The cluster is down\r\n'],
+    ['refuses to tell it late', 100, CLUSTER_DOWN],
+    ['refuses to tell it', 0, CLUSTER_DOWN],
   ])('asks other nodes for the map if one %s, and stops once it has it', (_, takesMs, message) => {
     const ports = [7400, 7401, 7402, 7403, 7404];
     let asked = 0;
@@ -387,9 +351,7 @@ describe('a router, in simulation', () => {
     );
     for (let seed = 1; seed <= 20; seed++) {
       hasMoved = false;
-      const world = new SdkWorld({ program, seed });
-      const caller = new Caller(world, { seeds: ports.map((port) => `node:${port}`) });
-      world.run(50);
+      const { world, caller } = open({ program, seed, seeds: ports.map((port) => `node:${port}`) });
       hasMoved = true;
       caller.call(['GET', 'k']);
       world.run(takesMs === 0 ? 20 : 80);
@@ -420,7 +382,7 @@ describe('a router, in simulation', () => {
               if (name === 'CLUSTER') maps++;
               if (does === 'breaks') for (const one of seen.open.get(port) ?? []) one.destroy();
               if (does === 'breaks' || does === 'is silent') return '';
-              if (does === 'refuses') return '-CLUSTERDOWN The cluster is down\r\n';
+              if (does === 'refuses') return CLUSTER_DOWN;
               if (name === 'CLUSTER') return allSlotsAt(owner);
               return port === owner ? `:${port}\r\n` : `-MOVED 1 node:${owner}\r\n`;
             },
@@ -428,7 +390,7 @@ describe('a router, in simulation', () => {
           );
           const world = new SdkWorld({ program, seed });
           const { runtime, running } = countTimers(world.runtime);
-          const caller = new Caller({ runtime }, { seeds: ports.map((port) => `node:${port}`) });
+          const caller = new Caller(world, { seeds: ports.map((port) => `node:${port}`) }, runtime);
           world.run(50);
           for (const [at, all] of before.entries()) {
             now = all;
@@ -443,9 +405,7 @@ describe('a router, in simulation', () => {
           world.run(5_000);
           caller.call(['GET', 'k']);
           world.run(2_500);
-          const found = caller.call(['GET', 'k']);
-          world.run(50);
-          strictEqual(found.result, 7402);
+          strictEqual(caller.resultAfter(50, ['GET', 'k']), 7402);
           strictEqual(caller.router.ownerOf('another'), 'node:7402');
           maps = 0;
           world.run(3_000);
@@ -475,14 +435,10 @@ describe('a router, in simulation', () => {
       },
       { ports: [7400, 7401] },
     );
-    const world = new SdkWorld({ program });
-    const caller = new Caller(world);
-    world.run(1_500);
+    const { caller } = open({ program, afterMs: 1_500 });
     expect(seen.open.get(7400)?.size).toBe(1);
     owner = 7401;
-    const moved = caller.call(['GET', 'k']);
-    world.run(1_500);
-    expect(moved.result).toBe(7401);
+    expect(caller.resultAfter(1_500, ['GET', 'k'])).toBe(7401);
     expect([seen.open.get(7400)?.size, seen.open.get(7401)?.size]).toEqual([0, 1]);
     expect(caller.router.status()).toEqual([{ node: 'node:7401', state: 'connected' }]);
   });
@@ -533,9 +489,7 @@ describe('a router, in simulation', () => {
       },
       { ports: [7400, 7401] },
     );
-    const world = new SdkWorld({ program });
-    const caller = new Caller(world, options);
-    world.run(50);
+    const { world, caller } = open({ program, ...options });
     const ignore = () => {};
     caller.router.callReplica('replica', 'k', ['GET', 'k'], 250, ignore, ignore);
     world.run(50);
@@ -558,9 +512,7 @@ describe('a router, in simulation', () => {
         name === 'CLUSTER' ? slotsAt([0, 5, 7400], [6, last, 7401]) : `:${port}\r\n`,
       { ports: [7400, 7401] },
     );
-    const world = new SdkWorld({ program });
-    const caller = new Caller(world);
-    world.run(50);
+    const { world, caller } = open({ program });
     const call = caller.call(['GET', 'k']);
     expect(call.result).toMatchObject({
       code: 'ERR_CACHECTL_CONNECT',
@@ -575,8 +527,6 @@ describe('a router, in simulation', () => {
     last = 16_383;
     world.run(5);
     expect(router.ownerOf('k')).toBe('node:7401');
-    const after = caller.call(['GET', 'k']);
-    world.run(5);
-    expect(after.result).toBe(7401);
+    expect(caller.resultAfter(5, ['GET', 'k'])).toBe(7401);
   });
 });

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import type { ClientRuntime, Connection } from '../../base/runtime/index.ts';
 import { CacheClient } from '../client.ts';
+import type { CacheOptions } from '../options.ts';
 import type { Duration } from '../values.ts';
 import type { CacheStore } from '../writes/index.ts';
 import type { LoadContext } from './read-options.ts';
@@ -10,9 +11,36 @@ import { SdkWorld } from '../../../test/harness/simulated/sdk.ts';
 
 const SEEDS = { seeds: ['node:7400'] };
 
+function connect(world: SdkWorld, options: Partial<CacheOptions> = {}): Promise<CacheClient> {
+  return world.settled(CacheClient.connect(world.runtime, { ...SEEDS, ...options }));
+}
+
+async function connectMany(world: SdkWorld, count: number): Promise<CacheClient[]> {
+  const clients: CacheClient[] = [];
+  while (clients.length < count) clients.push(await connect(world));
+  return clients;
+}
+
+/** A client and its connections, so that a test can pause or destroy them. */
+async function connectTracked(world: SdkWorld) {
+  const connections: Connection[] = [];
+  const network: ClientRuntime['network'] = {
+    connect: (address, { onConnect, onError }) =>
+      world.runtime.network.connect(address, {
+        onConnect: (connection) => {
+          connections.push(connection);
+          onConnect(connection);
+        },
+        onError,
+      }),
+  };
+  const cache = await world.settled(CacheClient.connect({ ...world.runtime, network }, SEEDS));
+  return { cache, connections };
+}
+
 test('a token that arrives too late is released, so that no read waits for it', async () => {
   const world = new SdkWorld();
-  const cache = await world.settled(CacheClient.connect(world.runtime, SEEDS));
+  const cache = await connect(world);
   const read = (): Promise<string> =>
     cache.getOrSet({ key: 'k', load: () => answerAfter(world, 20, () => 'loaded') });
   await world.settled(cache.get('k'));
@@ -39,9 +67,7 @@ test.each([
 ])('clients do not load serially when the source %s', async (_what, answer) => {
   const world = new SdkWorld();
   const clients = await Promise.all(
-    Array.from({ length: 8 }, () =>
-      world.settled(CacheClient.connect(world.runtime, { ...SEEDS, timeout: '1s' })),
-    ),
+    Array.from({ length: 8 }, () => connect(world, { timeout: '1s' })),
   );
   const sinceMs = world.nowMs;
   const load = (): Promise<unknown> => answerAfter(world, 500, answer);
@@ -52,22 +78,8 @@ test.each([
 
 test('when the loading client disconnects, one waiter loads for all', async () => {
   const world = new SdkWorld();
-  const connections: Connection[] = [];
-  const network: ClientRuntime['network'] = {
-    connect: (address, { onConnect, onError }) =>
-      world.runtime.network.connect(address, {
-        onConnect: (connection) => {
-          connections.push(connection);
-          onConnect(connection);
-        },
-        onError,
-      }),
-  };
-  const loader = await world.settled(CacheClient.connect({ ...world.runtime, network }, SEEDS));
-  const clients: CacheClient[] = [];
-  while (clients.length < 4) {
-    clients.push(await world.settled(CacheClient.connect(world.runtime, SEEDS)));
-  }
+  const { cache: loader, connections } = await connectTracked(world);
+  const clients = await connectMany(world, 4);
   loader.getOrSet({ key: 'k', load: () => new Promise(() => {}) }).catch(() => {});
   await world.pass(10);
   let loads = 0;
@@ -87,7 +99,7 @@ test.each([
   ['a namespace', (cache: CacheClient) => cache.namespace('é').delete(Buffer.from('k'))],
 ])('after %s with a key in bytes, a reader joins no earlier load', async (_, write) => {
   const world = new SdkWorld();
-  const cache = await world.settled(CacheClient.connect(world.runtime, SEEDS));
+  const cache = await connect(world);
   const read = (value: number): Promise<number> =>
     cache.getOrSet({ key: 'é:k', load: () => answerAfter(world, 200, () => value) });
   const first = read(1);
@@ -98,7 +110,7 @@ test.each([
 
 test('a write-through save that reads its own key does not wait for itself', async () => {
   const world = new SdkWorld();
-  const cache = await world.settled(CacheClient.connect(world.runtime, SEEDS));
+  const cache = await connect(world);
   const source = new Map([['k', 1]]);
   const seen: unknown[] = [];
   const store: CacheStore<number> = cache.store<number>({
@@ -120,10 +132,7 @@ test('a write-through save that reads its own key does not wait for itself', asy
 
 test("a read that waits for another client's load is notified when it ends", async () => {
   const world = new SdkWorld();
-  const clients: CacheClient[] = [];
-  while (clients.length < 4) {
-    clients.push(await world.settled(CacheClient.connect(world.runtime, SEEDS)));
-  }
+  const clients = await connectMany(world, 4);
   for (const key of ['first', 'second']) {
     const sinceMs = world.nowMs;
     const load = (): Promise<string> => answerAfter(world, 500, () => 'loaded');
@@ -134,10 +143,7 @@ test("a read that waits for another client's load is notified when it ends", asy
 
 test('a load that began before its namespace was cleared is not cached or shared', async () => {
   const world = new SdkWorld();
-  const clients = [
-    await world.settled(CacheClient.connect(world.runtime, SEEDS)),
-    await world.settled(CacheClient.connect(world.runtime, SEEDS)),
-  ];
+  const clients = await connectMany(world, 2);
   let source: string | undefined = 'old';
   const read = (by: CacheClient, key: string): Promise<unknown> => {
     const load = (): Promise<unknown> => {
@@ -166,8 +172,7 @@ test('a load that began before its namespace was cleared is not cached or shared
 
 test('a stale value is reloaded soon after a failed refresh', async () => {
   const world = new SdkWorld();
-  const cache = await world.settled(CacheClient.connect(world.runtime, SEEDS));
-  const other = await world.settled(CacheClient.connect(world.runtime, SEEDS));
+  const [cache, other] = await connectMany(world, 2);
   const options = { key: 'k', ttl: 100, jitter: 0, grace: '1h', refreshAhead: 0 } as const;
   const late = { ...options, loadTimeout: '15s' } as const;
   let [loads, isBroken] = [0, false];
@@ -209,7 +214,7 @@ test('the lease is released if an older node rejects a negative entry with tags'
     return args[3] === '' ? ':1\r\n' : '-ERR NEGATIVE takes an empty value and a time to live\r\n';
   };
   const world = new SdkWorld({ program: scripted(answer).program });
-  const cache = await world.settled(CacheClient.connect(world.runtime, SEEDS));
+  const cache = await connect(world);
   const options = { key: 'k', negativeTtl: '1m' };
   const load = (): undefined => undefined;
   expect(await world.settled(cache.getOrSet({ ...options, tags: ['a'], load }))).toBeUndefined();
@@ -220,14 +225,14 @@ test('the lease is released if an older node rejects a negative entry with tags'
 test('a service starts while the cache is down, and uses it once it is up', async () => {
   const world = new SdkWorld();
   world.node.kill();
-  const connect = (optional: boolean, awaitsSeeds = false): Promise<CacheClient> =>
+  const start = (optional: boolean, awaitsSeeds = false): Promise<CacheClient> =>
     world.settled(CacheClient.connect(world.runtime, { ...SEEDS, optional }, awaitsSeeds));
-  await expect(connect(false)).rejects.toMatchObject({ code: 'ERR_CACHECTL_CONNECT' });
+  await expect(start(false)).rejects.toMatchObject({ code: 'ERR_CACHECTL_CONNECT' });
   const sinceMs = world.nowMs;
-  await expect(connect(false, true)).rejects.toMatchObject({ code: 'ERR_CACHECTL_CONNECT' });
+  await expect(start(false, true)).rejects.toMatchObject({ code: 'ERR_CACHECTL_CONNECT' });
   expect(world.nowMs - sinceMs).toBeGreaterThan(1_800);
   expect(world.nowMs - sinceMs).toBeLessThan(2_100);
-  const cache = await connect(true);
+  const cache = await start(true);
   let loads = 0;
   const read = (): Promise<number> =>
     world.settled(cache.getOrSet({ key: 'k', load: () => ++loads }));
@@ -240,7 +245,7 @@ test('a service starts while the cache is down, and uses it once it is up', asyn
   expect([await read(), await read()]).toEqual([3, 3]);
   await world.settled(cache.close());
   world.node.kill();
-  const early = connect(false, true);
+  const early = start(false, true);
   world.node.start();
   await world.settled((await early).close());
 });
@@ -249,7 +254,7 @@ test.each([{}, { near: { maxBytes: '1mb' } }])(
   "freshness follows the writer's TTL, whatever the reader's grace (%o)",
   async (options) => {
     const world = new SdkWorld();
-    const cache = await world.settled(CacheClient.connect(world.runtime, { ...SEEDS, ...options }));
+    const cache = await connect(world, options);
     let source = 'old';
     let loads = 0;
     const read = (key: string, grace: Duration, ttl: Duration): Promise<string> => {
@@ -275,7 +280,7 @@ test.each([{}, { near: { maxBytes: '1mb' } }])(
 
 test('callers with different tags for a key do not invalidate it on every read', async () => {
   const world = new SdkWorld();
-  const cache = await world.settled(CacheClient.connect(world.runtime, SEEDS));
+  const cache = await connect(world);
   let loads = 0;
   const read = async (...tags: readonly string[]): Promise<void> => {
     await world.settled(cache.getOrSet({ key: 'k', tags, load: () => ++loads }));
@@ -294,7 +299,7 @@ test('callers with different tags for a key do not invalidate it on every read',
 
 test('a loader can set the TTL of its value, or skip caching it', async () => {
   const world = new SdkWorld();
-  const cache = await world.settled(CacheClient.connect(world.runtime, SEEDS));
+  const cache = await connect(world);
   const read = (key: string, load: (context: LoadContext) => unknown): Promise<unknown> =>
     world.settled(cache.getOrSet({ key, load, ttl: '1m', jitter: 0, refreshAhead: 0 }));
   const leftMs = async (key: string): Promise<number | undefined> => {
@@ -336,7 +341,7 @@ test('a loader can set the TTL of its value, or skip caching it', async () => {
 
 test('a load sees the value that it replaces', async () => {
   const world = new SdkWorld();
-  const cache = await world.settled(CacheClient.connect(world.runtime, SEEDS));
+  const cache = await connect(world);
   const seen: unknown[] = [];
   for (let version = 1; version <= 3; version++) {
     const load = ({ previous }: LoadContext): object => {
@@ -352,8 +357,7 @@ test('a load sees the value that it replaces', async () => {
 
 test('holdOff removes a value that was loaded from a lagging source', async () => {
   const world = new SdkWorld();
-  const cache = await world.settled(CacheClient.connect(world.runtime, SEEDS));
-  const other = await world.settled(CacheClient.connect(world.runtime, SEEDS));
+  const [cache, other] = await connectMany(world, 2);
   let replica = 'old';
   const read = async (): Promise<string> => {
     const value = await world.settled(other.getOrSet({ key: 'k', load: () => replica }));
@@ -378,8 +382,7 @@ test('holdOff removes a value that was loaded from a lagging source', async () =
 
 test('failed deletes and tag invalidations are retried once the cache is back', async () => {
   const world = new SdkWorld();
-  const cache = await world.settled(CacheClient.connect(world.runtime, SEEDS));
-  const other = await world.settled(CacheClient.connect(world.runtime, SEEDS));
+  const [cache, other] = await connectMany(world, 2);
   let version = 1;
   const read = (key: string): Promise<number> =>
     world.settled(other.getOrSet({ key, load: () => version, tags: [`tag of ${key}`] }));
@@ -406,7 +409,7 @@ test('one client loads for all after a tag was invalidated', async () => {
   const clients: CacheClient[] = [];
   for (let count = 0; count < 6; count++) {
     const near = count % 2 === 0 ? {} : { near: { maxBytes: '1mb' } };
-    clients.push(await world.settled(CacheClient.connect(world.runtime, { ...SEEDS, ...near })));
+    clients.push(await connect(world, near));
   }
   let loads = 0;
   const load = (): Promise<number> => answerAfter(world, 30, () => ++loads);
@@ -433,19 +436,8 @@ test.each(
   'a read after another client invalidated the $target shares no earlier $state reply',
   async ({ target, value, options }) => {
     const world = new SdkWorld();
-    const connections: Connection[] = [];
-    const network: ClientRuntime['network'] = {
-      connect: (address, { onConnect, onError }) =>
-        world.runtime.network.connect(address, {
-          onConnect: (connection) => {
-            connections.push(connection);
-            onConnect(connection);
-          },
-          onError,
-        }),
-    };
-    const reader = await world.settled(CacheClient.connect({ ...world.runtime, network }, SEEDS));
-    const writer = await world.settled(CacheClient.connect(world.runtime, SEEDS));
+    const { cache: reader, connections } = await connectTracked(world);
+    const writer = await connect(world);
     const read = (source: string | undefined) =>
       reader.getOrSet({
         ...{ key: 'k', tags: ['t'], ...options },

@@ -178,16 +178,16 @@ describe.each(SERVERS)('reads through %s', (name, start) => {
   });
 
   test("see other clients' writes, even during a refresh of the key", async () => {
-    const options = { key: 'anew', ttl: 20, jitter: 0, grace: '1h', refreshAhead: 0 };
+    const options = { key: 'replaced', ttl: 20, jitter: 0, grace: '1h', refreshAhead: 0 };
     await cache.getOrSet({ ...options, load: () => 'old' });
-    await cache.get('anew');
+    await cache.get('replaced');
     await sleep(40);
     let finish = (_value: string): void => {};
     const load = vi.fn<() => Promise<string>>(() => new Promise((resolve) => (finish = resolve)));
     expect(await cache.getOrSet({ ...options, load })).toBe('old');
     expect(await cache.getOrSet({ ...options, load })).toBe('old');
     expect(load).toHaveBeenCalledTimes(1);
-    await other.set('anew', '"new"');
+    await other.set('replaced', '"new"');
     expect(await cache.getOrSet({ ...options, load })).toBe('new');
     finish('late');
   });

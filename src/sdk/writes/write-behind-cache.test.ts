@@ -45,6 +45,13 @@ class Service {
     });
   }
 
+  /** Stores of separate clients. */
+  async stores(count: number, options: Partial<StoreOptions<unknown>> = {}) {
+    const stores: Array<CacheStore<unknown>> = [];
+    while (stores.length < count) stores.push(await this.store(options));
+    return stores;
+  }
+
   until<T>(promise: Promise<T>): Promise<T> {
     return this.world.settled(promise);
   }
@@ -71,7 +78,7 @@ describe('a write-behind write', () => {
 
   test('is not undone by a client that read the source earlier', async () => {
     const service = new Service();
-    const [own, other] = [await service.store(), await service.store()];
+    const [own, other] = await service.stores(2);
     service.source.set('deleted', 'old').set('evicted', 'old');
     expect(await service.until(own.get('deleted'))).toBe('old');
     await service.until(own.delete('deleted'));
@@ -91,7 +98,7 @@ describe('a write-behind write', () => {
     'reaches the cache in the same order as the source, tags %j',
     async (tags) => {
       const service = new Service();
-      const [own, other] = [await service.store({ tags }), await service.store({ tags })];
+      const [own, other] = await service.stores(2, { tags });
       for (let round = 0; round < 20; round++) {
         const key = `k${round}`;
         const writes = [own.set(key, 'first'), own.set(key, 'second'), own.delete(key)];
@@ -209,11 +216,7 @@ describe('a write-behind write', () => {
       await answerAfter(world, draws.below(30), () => {});
     };
     const options = { save, behind: { every: 10, attemptsMax: 1_000 } };
-    const stores = [
-      await service.store(options),
-      await service.store(options),
-      await service.store(options),
-    ];
+    const stores = await service.stores(3, options);
     const last = new Map<string, unknown>();
     for (let round = 0; round < 200; round++) {
       const key = `k${Math.floor(round / 4)}`;
@@ -278,11 +281,7 @@ describe('a write-behind write', () => {
       for (const [key, value] of writes) source.set(key, value);
     };
     const options = { save, behind: { every: 10 } };
-    const stores = [
-      await service.store(options),
-      await service.store(options),
-      await service.store(options),
-    ];
+    const stores = await service.stores(3, options);
     const last = new Map<string, unknown>();
     for (let round = 0; round < 150; round++) {
       if (draws.below(6) === 0) {

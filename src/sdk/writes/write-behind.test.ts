@@ -71,12 +71,27 @@ class Service {
       (value) => (outcome = { value }),
       (error: Error) => (outcome = { value: error }),
     );
-    for (let round = 0; outcome === undefined; round++) {
-      expect(round).toBeLessThan(1_000);
+    await this.until(() => outcome !== undefined);
+    return (outcome ?? expect.unreachable()).value;
+  }
+
+  /** Runs one event at a time until the condition holds. */
+  async until(isSo: () => boolean): Promise<void> {
+    for (let events = 0; !isSo(); events++) {
+      if (events === 1_000)
+        expect.fail(`not so with ${this.writes.length} queued: ${String(isSo)}`);
       await this.run(1);
     }
-    return outcome.value;
   }
+}
+
+/** A service whose process was killed with the write `k = 1` only in its journal. */
+async function killedWithUnsavedWrite(): Promise<Service> {
+  const service = new Service(10);
+  service.isSourceUp = false;
+  expect(await service.settle(service.writes.add('k', 1))).toBeUndefined();
+  service.machine.disk.kill();
+  return service;
 }
 
 test('no accepted write is lost when the process, machine, source or disk fails', async () => {
@@ -154,9 +169,9 @@ test('a key that is rewritten during its save is not marked as saved', async () 
   const service = new Service(10);
   const { writes } = service;
   await service.settle(writes.add('k', 1));
-  while (!service.isSaving) await service.run(1);
+  await service.until(() => service.isSaving);
   await service.settle(writes.add('k', 2));
-  while (service.isSaving) await service.run(1);
+  await service.until(() => !service.isSaving);
   service.isSourceUp = false;
   await service.run(20);
   service.machine.disk.kill();
@@ -209,10 +224,7 @@ test('a write that its codec rejects stays in the journal unchanged', async () =
 });
 
 test('an async codec failure on journal replay is reported by the next write', async () => {
-  const service = new Service(10);
-  service.isSourceUp = false;
-  expect(await service.settle(service.writes.add('k', 1))).toBeUndefined();
-  service.machine.disk.kill();
+  const service = await killedWithUnsavedWrite();
   const cause = new Error('late');
   service.codec = { encode: String, decode: () => Promise.reject(cause) as never };
   expect(await service.settle(service.start().add('l', 2))).toMatchObject({
@@ -222,10 +234,7 @@ test('an async codec failure on journal replay is reported by the next write', a
 });
 
 test('a journal that failed to load at startup is replayed later, even without new writes', async () => {
-  const service = new Service(10);
-  service.isSourceUp = false;
-  expect(await service.settle(service.writes.add('k', 1))).toBeUndefined();
-  service.machine.disk.kill();
+  const service = await killedWithUnsavedWrite();
   const { codec } = service;
   service.codec = { encode: String, decode: () => Promise.reject(new Error('now')) as never };
   expect(await service.settle(service.start().ready())).toBeInstanceOf(Error);
@@ -236,10 +245,7 @@ test('a journal that failed to load at startup is replayed later, even without n
 });
 
 test('a closed store stops retrying its journal', async () => {
-  const service = new Service(10);
-  service.isSourceUp = false;
-  await service.settle(service.writes.add('k', 1));
-  service.machine.disk.kill();
+  const service = await killedWithUnsavedWrite();
   let tries = 0;
   const decode = () => Promise.reject(new Error(`try ${(tries += 1)}`)) as never;
   service.codec = { encode: String, decode };
