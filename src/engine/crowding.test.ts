@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { DomainAccount } from './domain-account.ts';
 import type { Domain } from './domain.ts';
 import { Engine } from './engine.ts';
+import { store } from './test-support.ts';
 
 const MIB = 1024 ** 2;
 
@@ -19,8 +20,7 @@ function write(engine: Engine, domain: Domain, from: number, count: number): num
   const value = Buffer.alloc(1000);
   let stored = 0;
   for (let at = from; at < from + count; at++) {
-    const key = Buffer.from(`key:${at}`);
-    if (engine.set(domain, key, 0, key.length, value, 0, value.length, 0) !== 0) stored++;
+    if (store(engine, domain, `key:${at}`, value)) stored++;
   }
   return stored;
 }

@@ -2,22 +2,13 @@ import { ok, strictEqual } from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { EFFORT } from '../../test/harness/effort.ts';
-import type { Random } from '../base/runtime/index.ts';
 import { DomainAccount } from './domain-account.ts';
 import type { Domain } from './domain.ts';
 import { Engine } from './engine.ts';
 import { POLICY_NAMES } from './policy/index.ts';
+import { sequence, store } from './test-support.ts';
 
 const MIB = 1024 * 1024;
-
-function sequence(seed: number): Random {
-  let state = seed | 0;
-  const uint32 = (): number => {
-    state = (Math.imul(state, 1_664_525) + 1_013_904_223) | 0;
-    return (state ^ (state >>> 15)) >>> 0;
-  };
-  return { uint32, bytes: (length) => Uint8Array.from({ length }, () => uint32() & 255) };
-}
 
 function newEngine(memoryBytes = 8 * MIB): Engine {
   const engine = new Engine({ memoryBytes, random: sequence(5) });
@@ -26,8 +17,7 @@ function newEngine(memoryBytes = 8 * MIB): Engine {
 }
 
 function set(engine: Engine, domain: Domain, number: number, length: number): boolean {
-  const key = Buffer.from(`key:${number}`);
-  return engine.set(domain, key, 0, key.length, Buffer.alloc(length, 'v'), 0, length, 0) !== 0;
+  return store(engine, domain, `key:${number}`, Buffer.alloc(length, 'v'));
 }
 
 function has(engine: Engine, domain: Domain, number: number): boolean {

@@ -2,23 +2,13 @@ import { notStrictEqual, ok, strictEqual } from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { EFFORT, runs } from '../../test/harness/effort.ts';
-import type { Random } from '../base/runtime/index.ts';
 import type { Domain } from './domain.ts';
 import type { RemovalReason } from './engine-options.ts';
 import { Engine } from './engine.ts';
 import { POLICY_NAMES, type PolicyName } from './policy/index.ts';
+import { sequence, store } from './test-support.ts';
 
 const MIB = 1024 * 1024;
-
-/** A deterministic sequence: the engine's only source of randomness. */
-function sequence(seed: number): Random {
-  let state = seed | 0;
-  const uint32 = (): number => {
-    state = (Math.imul(state, 1_664_525) + 1_013_904_223) | 0;
-    return (state ^ (state >>> 15)) >>> 0;
-  };
-  return { uint32, bytes: (length) => Uint8Array.from({ length }, () => uint32() & 255) };
-}
 
 interface ModelItem {
   /** The size of its record, if it was resized. */
@@ -402,13 +392,9 @@ describe('the engine against a reference model', () => {
     const flooding = engine.addDomain(1, 'tinylfu');
     flooding.account.bytesMax = MIB;
     const value = Buffer.alloc(100, 'v');
-    for (let i = 0; i < 1000; i++) {
-      const key = keyOf(i);
-      engine.set(small, key, 0, key.length, value, 0, value.length, 0);
-    }
+    for (let i = 0; i < 1000; i++) store(engine, small, keyOf(i), value);
     for (let i = 0; i < 30_000; i++) {
-      const key = keyOf(i);
-      notStrictEqual(engine.set(flooding, key, 0, key.length, value, 0, value.length, 0), 0);
+      ok(store(engine, flooding, keyOf(i), value));
       ok(flooding.bytes <= MIB);
     }
     expect(small.items).toBe(1000);

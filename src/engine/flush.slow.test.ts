@@ -7,7 +7,7 @@ import type { Domain } from './domain.ts';
 import { Engine } from './engine.ts';
 import { TURN_BYTES } from './housekeeping.ts';
 import { POLICY_NAMES, type PolicyName } from './policy/index.ts';
-import { sequence } from './test-support.ts';
+import { sequence, store } from './test-support.ts';
 
 const MIB = 1024 * 1024;
 const DOMAINS = 3;
@@ -170,16 +170,20 @@ function steps(lengthMax: number): fc.Arbitrary<Step[]> {
   );
 }
 
+function runAll(model: Model, sequenceOfSteps: readonly Step[]): void {
+  for (const step of sequenceOfSteps) {
+    model.run(step);
+    model.check();
+  }
+  model.checkAll();
+}
+
 describe('incremental flushes and policy changes', () => {
   it('take effect immediately, resurrect no key, and keep the accounting exact', () => {
     fc.assert(
       fc.property(fc.constantFrom(...POLICY_NAMES), steps(300), (policy, sequenceOfSteps) => {
         const model = new Model(4 * MIB, policy);
-        for (const step of sequenceOfSteps) {
-          model.run(step);
-          model.check();
-        }
-        model.checkAll();
+        runAll(model, sequenceOfSteps);
         while (model.engine.maintain(TURN_BYTES) === 'behind');
         model.check();
         expect(model.engine.arena.bytesLive).toBe(model.account.bytes);
@@ -193,14 +197,7 @@ describe('incremental flushes and policy changes', () => {
       fc.property(
         fc.constantFrom('lru' as const, 'tinylfu' as const),
         steps(20_000),
-        (policy, sequenceOfSteps) => {
-          const model = new Model(MIB, policy);
-          for (const step of sequenceOfSteps) {
-            model.run(step);
-            model.check();
-          }
-          model.checkAll();
-        },
+        (policy, sequenceOfSteps) => runAll(new Model(MIB, policy), sequenceOfSteps),
       ),
       { numRuns: 5 * EFFORT },
     );
@@ -211,10 +208,7 @@ describe('incremental flushes and policy changes', () => {
     const other = engine.addDomain(0, 'noeviction');
     const domain = engine.addDomain(1, 'noeviction');
     const value = Buffer.alloc(200, 'v');
-    const set = (to: Domain, number: number): boolean => {
-      const key = Buffer.from(`key:${number}`);
-      return engine.set(to, key, 0, key.length, value, 0, value.length, 0) !== 0;
-    };
+    const set = (to: Domain, number: number): boolean => store(engine, to, `key:${number}`, value);
     set(other, 0);
     let count = 0;
     while (set(domain, count)) count++;
@@ -234,10 +228,10 @@ describe('incremental flushes and policy changes', () => {
     const kept = engine.addDomain(0, 'lru');
     const flushed = engine.addDomain(1, 'lru');
     const key = Buffer.from('key');
-    engine.set(kept, key, 0, key.length, value, 0, value.length, 0);
+    store(engine, kept, key, value);
     const items = new Set<number>();
     for (let round = 0; round < 17_000; round++) {
-      engine.set(flushed, key, 0, key.length, value, 0, value.length, 0);
+      store(engine, flushed, key, value);
       items.add(flushed.items);
       engine.flush(flushed);
     }
@@ -252,10 +246,8 @@ describe('incremental flushes and policy changes', () => {
     const engine = new Engine({ memoryBytes: MIB, random: sequence(9) });
     const domain = engine.addDomain(0, policy === 'lru' ? 'lfu' : 'lru');
     const value = Buffer.alloc(100, 'v');
-    const set = (number: number): boolean => {
-      const key = Buffer.from(`key:${number}`);
-      return engine.set(domain, key, 0, key.length, value, 0, value.length, 1_000_000) !== 0;
-    };
+    const set = (number: number): boolean =>
+      store(engine, domain, `key:${number}`, value, 1_000_000);
     for (let number = 0; number < 10_000; number++) set(number);
     const { evicted } = domain;
     engine.setPolicy(domain, policy);
@@ -276,8 +268,7 @@ describe('incremental flushes and policy changes', () => {
     const domain = engine.addDomain(0, 'lru');
     const value = Buffer.alloc(100, 'v');
     for (let number = 0; number < 5000; number++) {
-      const key = Buffer.from(`key:${number}`);
-      engine.set(domain, key, 0, key.length, value, 0, value.length, 0);
+      store(engine, domain, `key:${number}`, value);
       if (number % 100 === 0) {
         engine.setPolicy(domain, POLICY_NAMES[(number / 100) % POLICY_NAMES.length]);
         engine.maintain(2048);

@@ -5,7 +5,7 @@ import { Engine } from './engine.ts';
 import { TURN_BYTES } from './housekeeping.ts';
 import { OtherTables } from './other-tables.ts';
 import { CHUNK_BYTES, type PolicyName } from './policy/index.ts';
-import { sequence } from './test-support.ts';
+import { sequence, store } from './test-support.ts';
 
 const MIB = 1024 ** 2;
 const FREED_BYTES = 6000;
@@ -15,8 +15,7 @@ const keyOf = (at: number): Buffer => Buffer.from(`key:${`${at}`.padStart(7, '0'
 /** Writes as a command does. @returns whether the write was admitted and stored */
 function write(engine: Engine, domain: Domain, at: number, value: Buffer): boolean {
   if (engine.allocator.isFull(domain)) return false;
-  const key = keyOf(at);
-  return engine.set(domain, key, 0, key.length, value, 0, value.length, 0) !== 0;
+  return store(engine, domain, keyOf(at), value);
 }
 
 function tick(engine: Engine): void {

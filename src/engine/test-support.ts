@@ -1,5 +1,7 @@
 /** Shared helpers of the engine's tests. */
 import type { Random } from '../base/runtime/index.ts';
+import type { Domain } from './domain.ts';
+import type { Engine } from './engine.ts';
 
 /** A seeded generator, which is the engine's only source of randomness. */
 export function sequence(seed: number): Random {
@@ -9,4 +11,16 @@ export function sequence(seed: number): Random {
     return (state ^ (state >>> 15)) >>> 0;
   };
   return { uint32, bytes: (length) => Uint8Array.from({ length }, () => uint32() & 255) };
+}
+
+/** Sets a string, by default without an expiry. @returns whether it was stored */
+export function store(
+  engine: Engine,
+  domain: Domain,
+  key: string | Buffer,
+  value: Uint8Array,
+  deadlineMs = 0,
+): boolean {
+  const bytes = Buffer.from(key);
+  return engine.set(domain, bytes, 0, bytes.length, value, 0, value.length, deadlineMs) !== 0;
 }
