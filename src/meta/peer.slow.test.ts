@@ -21,6 +21,20 @@ function worldOfThree(settings: ConstructorParameters<typeof MetaWorld>[0] = {})
   return { world, nodes };
 }
 
+/** One shard, whose primary is `one` and whose replica is `two`. */
+function worldOfOneShard() {
+  const { world, nodes } = worldOfThree();
+  world.placeShards([{ primary: a, replicas: [b] }]);
+  return { world, one: nodes[0], two: nodes[1] };
+}
+
+/** Kills the primary once the leader has its heartbeats, and waits for the failover. */
+function failOver(world: MetaWorld, primary: StubNode): void {
+  world.run(1000);
+  primary.process.kill();
+  world.until('it is promoted', () => world.leader.state.map.epoch > 1);
+}
+
 const shardsOf = (world: MetaWorld): readonly Shard[] => world.leader.state.map.shards;
 
 function receiptsOf(world: MetaWorld): Receipt[] {
@@ -221,9 +235,7 @@ describe('a dead primary', () => {
     one.positions = [at(0, 900), at(1, 500)];
     two.positions = [at(0, 800), at(1, 300)];
     three.positions = [at(0, 700), at(1, 400)];
-    world.run(1000);
-    one.process.kill();
-    world.until('it is promoted', () => world.leader.state.map.epoch > 1);
+    failOver(world, one);
     const shards = shardsOf(world);
     expect(shards.map(({ primary }) => primary)).toEqual([b, c, b]);
     expect(shards.map(({ epoch }) => epoch)).toEqual([2, 2, 1]);
@@ -236,9 +248,7 @@ describe('a dead primary', () => {
   });
 
   test('leaves a receipt for what it may have acknowledged after its last heartbeat', () => {
-    const { world, nodes } = worldOfThree();
-    const [one, two] = nodes;
-    world.placeShards([{ primary: a, replicas: [b] }]);
+    const { world, one, two } = worldOfOneShard();
     one.positions = [at(0, 1000)];
     one.written = { bytesAWrite: 10, writesPerSecond: 400 };
     world.run(1000);
@@ -254,9 +264,7 @@ describe('a dead primary', () => {
   });
 
   test("that the leader never heard from leaves a receipt based on its successor's lag", () => {
-    const { world, nodes } = worldOfThree();
-    const [one, two] = nodes;
-    world.placeShards([{ primary: a, replicas: [b] }]);
+    const { world, one, two } = worldOfOneShard();
     one.positions = [at(0, 1000)];
     two.positions = [at(0, 900)];
     two.lagMs = 3000;
@@ -269,41 +277,31 @@ describe('a dead primary', () => {
   });
 
   test("leaves a receipt based on its own report if its successor's clock has stalled", () => {
-    const { world, nodes } = worldOfThree();
-    const [one, two] = nodes;
-    world.placeShards([{ primary: a, replicas: [b] }]);
+    const { world, one, two } = worldOfOneShard();
     one.positions = [at(0, 1000)];
     one.written = { bytesAWrite: 10, writesPerSecond: 4 };
     one.lagMs = 3000;
     two.positions = [at(0, 900)];
     two.lagMs = 200;
-    world.run(1000);
-    one.process.kill();
-    world.until('it is promoted', () => world.leader.state.map.epoch > 1);
+    failOver(world, one);
     const [{ msAtRisk, writesAtRisk }] = receiptsOf(world);
     expect(msAtRisk).toBeGreaterThanOrEqual(3000);
     expect(writesAtRisk).toBeGreaterThanOrEqual(10);
   });
 
   test('leaves a receipt with a nonzero window at risk even for an idle shard', () => {
-    const { world, nodes } = worldOfThree();
-    const [one, two] = nodes;
-    world.placeShards([{ primary: a, replicas: [b] }]);
+    const { world, one, two } = worldOfOneShard();
     one.positions = [at(0, 1000)];
     two.positions = [at(0, 1000)];
     two.lagMs = 500;
-    world.run(1000);
-    one.process.kill();
-    world.until('it is promoted', () => world.leader.state.map.epoch > 1);
+    failOver(world, one);
     const [{ writesAtRisk, bytesAtRisk, msAtRisk }] = receiptsOf(world);
     expect([writesAtRisk, bytesAtRisk]).toEqual([0, 0]);
     expect(msAtRisk).toBeGreaterThan(0);
   });
 
   test('that was only paused holds no lease when its replica is promoted', () => {
-    const { world, nodes } = worldOfThree();
-    const [one, two] = nodes;
-    world.placeShards([{ primary: a, replicas: [b] }]);
+    const { world, one, two } = worldOfOneShard();
     two.positions = [at(0, 1)];
     world.run(1000);
     one.process.pause();
@@ -367,9 +365,7 @@ describe('a dead primary', () => {
   });
 
   test('and a meta leader that dies with it are both replaced', () => {
-    const { world, nodes } = worldOfThree();
-    const [one, two] = nodes;
-    world.placeShards([{ primary: a, replicas: [b] }]);
+    const { world, one, two } = worldOfOneShard();
     two.positions = [at(0, 1)];
     world.run(500);
     one.process.kill();

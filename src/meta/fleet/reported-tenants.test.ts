@@ -1,29 +1,13 @@
 import { expect, test } from 'vitest';
-import {
-  asEpoch,
-  asRevision,
-  IDLE_TENANTS_REPORTED,
-  nodeIdOfName,
-  type HeartbeatCall,
-} from '../../model/index.ts';
+import { IDLE_TENANTS_REPORTED, nodeIdOfName, type HeartbeatCall } from '../../model/index.ts';
 import { ReportedTenants } from './reported-tenants.ts';
+import { heartbeatFrom, tenantUsage } from './test-support.ts';
 
 const MANY = 4 * IDLE_TENANTS_REPORTED;
 
 function heartbeat(tenants: readonly string[], bootId = 'one'): HeartbeatCall {
-  const nothing = { items: 0, opsPerSecond: 0, demandPerSecond: 0, connections: 0 };
-  const rest = { bandwidthPerSecond: 0, hits: 0, misses: 0, evicted: 0 };
-  return {
-    id: nodeIdOfName('a'),
-    bootId,
-    mapEpoch: asEpoch(0),
-    tenantsRevision: asRevision(0),
-    configVersion: '',
-    shards: [],
-    usedBytes: 0,
-    memoryBytes: 0,
-    tenants: tenants.map((tenant) => ({ tenant, bytes: 7, ...nothing, ...rest })),
-  };
+  const usages = tenants.map((tenant) => tenantUsage({ tenant, bytes: 7 }));
+  return heartbeatFrom(nodeIdOfName('a'), { bootId, tenants: usages });
 }
 
 const namesOf = ({ tenants }: HeartbeatCall): string[] => tenants.map(({ tenant }) => tenant);

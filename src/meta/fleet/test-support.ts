@@ -3,10 +3,12 @@ import {
   asRevision,
   heartbeatCallSchema,
   METADATA_KEYS,
+  moveSchema,
   nodeIdOfName,
   nodeRecordSchema,
   shardReportSchema,
   type HeartbeatCall,
+  type Move,
   type NodeId,
   type NodeRecord,
   type ReportCall,
@@ -50,6 +52,14 @@ export function shardReport(fields: Fields<ShardReport>): ShardReport {
     ...{ shard: 0, role: 'replica', epoch: 1, offset: 0, isCaughtUp: true, lagBytes: 0, lagMs: 0 },
     ...{ bytes: 0, items: 0, opsPerSecond: 0, bytesAWrite: 0, writesPerSecond: 0 },
     ...{ copiedBytes: 0, copyTotalBytes: 0, ...fields },
+  });
+}
+
+/** Default: a rebalance of shard 0 that is copying, with no source and no target. */
+export function moveRecord(fields: Fields<Move>): Move {
+  return moveSchema.parse({
+    ...{ id: 1, shard: 0, reason: 'rebalance', from: null, to: null, toPrimary: false },
+    ...{ phase: 'copying', isPaused: false, plan: 0, createdAtMs: 0, updatedAtMs: 0, ...fields },
   });
 }
 

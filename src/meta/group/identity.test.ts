@@ -77,7 +77,7 @@ class Story {
   }
 
   /** The recommended fix for a peer with a new disk: remove it, then add it again. */
-  addAnew({ name }: SimProcess): void {
+  addAgain({ name }: SimProcess): void {
     this.leader?.group.remove(name, () => {});
     this.world.run(STEP_MS);
     this.leader?.group.add(name, { host: name, port: PORT }, () => {});
@@ -115,7 +115,7 @@ const steps = fc.array(
     { weight: 3, arbitrary: fc.record({ kind: fc.constant('wipe'), peer }) },
     { weight: 1, arbitrary: fc.record({ kind: fc.constant('swap'), peer }) },
     { weight: 3, arbitrary: fc.record({ kind: fc.constant('write'), peer }) },
-    { weight: 2, arbitrary: fc.record({ kind: fc.constant('addAnew'), peer }) },
+    { weight: 2, arbitrary: fc.record({ kind: fc.constant('addAgain'), peer }) },
   ),
   { minLength: 4, maxLength: 10 },
 );
@@ -127,7 +127,7 @@ function play(story: Story, kind: string, process: SimProcess): void {
   else if (kind === 'start') story.start(process);
   else if (kind === 'wipe') story.wipe(process);
   else if (kind === 'swap') story.swap(process, next);
-  else if (kind === 'addAnew') story.addAnew(process);
+  else if (kind === 'addAgain') story.addAgain(process);
   else story.write();
 }
 
@@ -202,7 +202,7 @@ describe('a lost disk', () => {
     story.start(third);
     story.world.run(1000);
     expect(story.world.peers.get('m3')?.problem).toContain('cachectl meta remove m3');
-    story.addAnew(third);
+    story.addAgain(third);
     story.world.until('it has all', () => {
       const own = story.world.peers.get('m3');
       return own?.problem === undefined && own?.store.view().list('test/').length === 1;

@@ -49,7 +49,7 @@ test('a moved peer announces its address, and the others need no reconfiguration
   const world = new MetaWorld();
   const { leader } = world;
   const process = world.processes.find(({ name }) => name !== leader.name);
-  if (process === undefined) throw new Error('nobody follows');
+  if (process === undefined) throw new Error('there is no follower');
   process.kill();
   world.peers.delete(process.name);
   world.port = NEW_PORT;

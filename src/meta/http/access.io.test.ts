@@ -8,47 +8,36 @@ import { bootFingerprint, METADATA_KEYS, ROLES } from '../../model/index.ts';
 import { MetricsPage } from '../../observe/http/metrics-page.ts';
 import { RpcClient, type RpcOutcome } from '../../base/rpc/index.ts';
 import { createRuntime } from '../../base/runtime/node/index.ts';
-import { adminCalls, OPERATIONS, type Operation } from '../admin/index.ts';
+import { OPERATIONS, type Operation } from '../admin/index.ts';
 import { NODE_METHODS } from '../controller/index.ts';
 import { IDENTITY_METHOD } from '../group/index.ts';
-import { openMetaPeer, readMetaMetrics, type MetaPeer } from '../index.ts';
+import { readMetaMetrics, type MetaPeer } from '../index.ts';
 import type { Transaction } from '../store/index.ts';
 import { put } from '../store/test-support.ts';
 import { startHttp, type RunningHttp } from './server.ts';
-import { BOOT_ID, HeardNodes, until } from './test-support.ts';
+import { ANYWHERE, BOOT_ID, HeardNodes, openPeer } from './test-support.ts';
+import { until } from '../../../test/harness/until.ts';
 
 const CLUSTER_TOKEN = 'the-cluster-token';
 const directory = mkdtempSync(join(tmpdir(), 'cachectl-access-'));
 const runtime = createRuntime({ dataDirectory: directory, log: { level: 'silent' } });
-const anywhere = { host: '127.0.0.1', port: 0 };
 /** Credentials, and the prefixes of their stored hashes. */
 const secrets = [CLUSTER_TOKEN, BOOT_ID, 'scrypt$', 'sha256$'];
 
 let peer: MetaPeer;
 let http: RunningHttp;
 let nodes: HeardNodes;
-let beating: NodeJS.Timeout;
 
 beforeAll(async () => {
-  const options = {
-    ...{ name: 'm1', cluster: 'test', directory: 'meta', listen: anywhere, token: CLUSTER_TOKEN },
-    ...{ shardCount: 4, replicas: 1, initialNodes: 2, makeCalls: adminCalls },
-    bootstrap: new Map([['m1', { host: '127.0.0.1', port: 1 }]]),
-  };
-  peer = await new Promise((resolve, reject) => {
-    openMetaPeer(runtime, options, (opening) =>
-      opening.error === undefined ? resolve(opening.peer) : reject(opening.error),
-    );
-  });
+  peer = await openPeer(runtime, { token: CLUSTER_TOKEN });
   await new Promise((resolve) => peer.listen(resolve));
   const about = { role: 'meta', version: '1', token: undefined, death: undefined } as const;
   const metrics = new MetricsPage(() => readMetaMetrics(peer), about);
-  http = await startHttp(peer, { listen: anywhere, version: '1', metrics, token: CLUSTER_TOKEN });
+  http = await startHttp(peer, { listen: ANYWHERE, version: '1', metrics, token: CLUSTER_TOKEN });
   nodes = new HeardNodes(runtime, peer, CLUSTER_TOKEN);
-  beating = setInterval(() => ['n1', 'n2'].map((name) => nodes.beat(name)), 100);
   await nodes.register('n1');
   await nodes.register('n2');
-  await until(() => peer.state.map.shards.length > 0);
+  await until('shards are placed', () => peer.state.map.shards.length > 0);
   await create('tenant.create', { name: 'shop' });
   await create('tenant.create', { name: 'blog' });
   await create('tenant.rotate-secret', { name: 'shop', overlapMs: 60_000 });
@@ -61,7 +50,6 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  clearInterval(beating);
   nodes.close();
   await http.close();
   await new Promise<void>((resolve) => peer.stop(resolve));
@@ -77,7 +65,7 @@ async function admin(method: string, input: object): Promise<unknown> {
 /** Runs an operation that returns a new secret. */
 async function create(method: string, input: object): Promise<string> {
   const { secret } = z.object({ secret: z.string() }).parse(await admin(method, input));
-  await until(() => peer.state.revision === peer.store.view().revision);
+  await until('the state is current', () => peer.state.revision === peer.store.view().revision);
   secrets.push(secret, ...peer.state.adminTokens.keys());
   return secret;
 }

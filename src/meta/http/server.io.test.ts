@@ -10,31 +10,26 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { buildConsole } from '../../../scripts/console.ts';
 import { MetricsPage } from '../../observe/http/metrics-page.ts';
 import { createRuntime } from '../../base/runtime/node/index.ts';
-import { adminCalls, type OperationOutput } from '../admin/index.ts';
+import { type OperationOutput } from '../admin/index.ts';
 import { isRead } from '../admin/reads.ts';
-import { openMetaPeer, readMetaMetrics, type MetaPeer, type MetaPeerOptions } from '../index.ts';
+import { readMetaMetrics, type MetaPeer } from '../index.ts';
 import { startHttp, type RunningHttp } from './server.ts';
-import { HeardNodes, until, type Document } from './test-support.ts';
+import { ANYWHERE, HeardNodes, openPeer, type Document } from './test-support.ts';
+import { until } from '../../../test/harness/until.ts';
 
 const VERSION = '1.2.3';
 const directory = mkdtempSync(join(tmpdir(), 'cachectl-http-'));
 const runtime = createRuntime({ dataDirectory: directory, log: { level: 'silent' } });
-const anywhere = { host: '127.0.0.1', port: 0 };
 
 let peer: MetaPeer;
 let metrics: MetricsPage;
 let http: RunningHttp;
 let guarded: RunningHttp;
 let nodes: HeardNodes;
-let beating: NodeJS.Timeout;
 
 beforeAll(async () => {
   await buildConsole();
-  peer = await openPeer({
-    name: 'm1',
-    directory: 'meta',
-    bootstrap: new Map([['m1', { host: '127.0.0.1', port: 1 }]]),
-  });
+  peer = await openPeer(runtime);
   await new Promise<void>((resolve, reject) => {
     peer.listen((error) => (error === undefined ? resolve() : reject(error)));
   });
@@ -44,40 +39,24 @@ beforeAll(async () => {
     token: 'scraper',
     death: undefined,
   });
-  const settings = { listen: anywhere, version: VERSION, metrics };
+  const settings = { listen: ANYWHERE, version: VERSION, metrics };
   http = await startHttp(peer, { ...settings, token: undefined });
   guarded = await startHttp(peer, { ...settings, token: 'right' });
   nodes = new HeardNodes(runtime, peer);
-  beating = setInterval(() => {
-    nodes.beat('n1');
-    nodes.beat('n2');
-  }, 100);
   await nodes.register('n1');
   await nodes.register('n2');
-  await until(() => peer.state.map.shards.some(({ replicas }) => replicas.length > 0));
+  await until('replicas are placed', () =>
+    peer.state.map.shards.some(({ replicas }) => replicas.length > 0),
+  );
 });
 
 afterAll(async () => {
-  clearInterval(beating);
   nodes.close();
   await http.close();
   await guarded.close();
   await new Promise<void>((resolve) => peer.stop(resolve));
   rmSync(directory, { recursive: true });
 });
-
-function openPeer(
-  own: Pick<MetaPeerOptions, 'name' | 'directory' | 'bootstrap'>,
-): Promise<MetaPeer> {
-  const shape = { shardCount: 4, replicas: 1, initialNodes: 2 };
-  const options = { cluster: 'test', listen: anywhere, makeCalls: adminCalls, ...shape, ...own };
-  return new Promise((resolve, reject) => {
-    openMetaPeer(runtime, options, (opening) => {
-      if (opening.error === undefined) resolve(opening.peer);
-      else reject(opening.error);
-    });
-  });
-}
 
 interface Answer {
   readonly status: number;
@@ -143,7 +122,7 @@ class Client {
       delete rest[name];
     }
     const schema = operation.requestBody?.content['application/json']?.schema;
-    if (schema !== undefined) this.#judge(`request of ${id}`, schema, rest);
+    if (schema !== undefined) this.#validate(`request of ${id}`, schema, rest);
     else expect(rest).toEqual({});
     const body = schema === undefined ? {} : { body: JSON.stringify(rest) };
     const headers = schema === undefined ? {} : { 'content-type': 'application/json' };
@@ -151,12 +130,16 @@ class Client {
     const answer = await send(`${path}?${query.toString()}`, { method, headers, ...body }, port);
     const response = operation.responses[String(answer.status)];
     if (response === undefined) throw new Error(`${id} answers ${answer.status}: not described`);
-    this.#judge(`${id} ${answer.status}`, response.content['application/json'].schema, answer.body);
+    this.#validate(
+      `${id} ${answer.status}`,
+      response.content['application/json'].schema,
+      answer.body,
+    );
     if (answer.status < 300) this.called.add(id);
     return answer;
   }
 
-  #judge(what: string, schema: object, value: unknown): void {
+  #validate(what: string, schema: object, value: unknown): void {
     const validate = ajv.compile({ ...schema, components: this.document.components });
     expect(validate(value) ? [] : validate.errors, `${what}: ${JSON.stringify(value)}`).toEqual([]);
   }
@@ -171,15 +154,15 @@ async function connect(): Promise<Client> {
 test('a peer without a leader reports why, as the OpenAPI document specifies', async () => {
   const client = await connect();
   expect((await client.call('healthz')).status).toBe(200);
-  const nobody = { host: '127.0.0.1', port: 1 };
-  const alone = await openPeer({
+  const unreachable = { host: '127.0.0.1', port: 1 };
+  const alone = await openPeer(runtime, {
     name: 'm2',
     directory: 'alone',
-    bootstrap: new Map(['m1', 'm2', 'm3'].map((name) => [name, nobody])),
+    bootstrap: new Map(['m1', 'm2', 'm3'].map((name) => [name, unreachable])),
   });
-  const settings = { listen: anywhere, version: VERSION, metrics, token: undefined };
+  const settings = { listen: ANYWHERE, version: VERSION, metrics, token: undefined };
   const served = await startHttp(alone, settings);
-  await until(() => alone.problem !== undefined);
+  await until('it reports a problem', () => alone.problem !== undefined);
   const { status, body } = await client.call('healthz', {}, served.address.port);
   expect([status, body]).toEqual([503, expect.objectContaining({ problem: alone.problem })]);
   expect((await client.call('livez', {}, served.address.port)).status).toBe(200);
@@ -260,7 +243,8 @@ test('every operation conforms to the OpenAPI document', { timeout: 60_000 }, as
   await ok('node.drain', { node: 'n1' });
   await ok('node.undrain', { node: 'n1' });
   await nodes.register('n3');
-  await until(async () => (await client.call('node.remove', { node: 'n3' })).status === 200);
+  const remove = () => client.call('node.remove', { node: 'n3' });
+  await until('n3 is removed', remove, { isDone: ({ status }) => status === 200 });
   await ok('receipt.list', { shard: 0, sinceMs: 1, limit: 5 });
   await ok('config.apply', { name: 'limits', values: { 'max-value-size': '1mb' } });
   await ok('rollout.status', { document: 'limits' });
@@ -405,7 +389,7 @@ describe('with a token configured', () => {
 
   test('responses to wrong tokens are delayed, but valid requests are not', async () => {
     const own = await startHttp(peer, {
-      ...{ listen: anywhere, version: VERSION, metrics },
+      ...{ listen: ANYWHERE, version: VERSION, metrics },
       token: 'right',
     });
     const statusFor = async (token: string): Promise<number> => {

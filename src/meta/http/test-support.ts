@@ -3,24 +3,35 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { nodeIdOfName, roleOf, type NodeFacts } from '../../model/index.ts';
 import { RpcClient, type RpcOutcome } from '../../base/rpc/index.ts';
 import type { Runtime } from '../../base/runtime/index.ts';
-import type { MetaPeer } from '../index.ts';
+import { adminCalls } from '../admin/index.ts';
+import { openMetaPeer, type MetaPeer, type MetaPeerOptions } from '../index.ts';
 import { heartbeatFrom, shardReport } from '../fleet/test-support.ts';
 
 export const BOOT_ID = '0123456789abcdef';
 
-export async function until(isSo: () => boolean | Promise<boolean>): Promise<void> {
-  const deadlineMs = performance.now() + 60_000;
-  while (!(await isSo())) {
-    if (performance.now() > deadlineMs) throw new Error(`not within a minute: ${String(isSo)}`);
-    await sleep(10);
-  }
+export const ANYWHERE = { host: '127.0.0.1', port: 0 };
+
+/** Opens a peer that serves the admin API. Default: the only peer of a new cluster. */
+export function openPeer(runtime: Runtime, own: Partial<MetaPeerOptions> = {}): Promise<MetaPeer> {
+  const options = {
+    ...{ name: 'm1', cluster: 'test', directory: 'meta', listen: ANYWHERE },
+    ...{ shardCount: 4, replicas: 1, initialNodes: 2, makeCalls: adminCalls },
+    bootstrap: new Map([['m1', { host: '127.0.0.1', port: 1 }]]),
+    ...own,
+  };
+  return new Promise((resolve, reject) => {
+    openMetaPeer(runtime, options, (opening) =>
+      opening.error === undefined ? resolve(opening.peer) : reject(opening.error),
+    );
+  });
 }
 
-/** Stub nodes that register and send heartbeats over real sockets. Names are like `n1`. */
+/** Stub nodes that register over real sockets. Only `n1` and `n2` send heartbeats. */
 export class HeardNodes {
   readonly #peer: MetaPeer;
   readonly #client: RpcClient;
   readonly #registered = new Set<string>();
+  readonly #heartbeats = setInterval(() => ['n1', 'n2'].map((name) => this.#beat(name)), 100);
 
   constructor(runtime: Runtime, peer: MetaPeer, token?: string) {
     this.#peer = peer;
@@ -46,17 +57,20 @@ export class HeardNodes {
       bootId: BOOT_ID,
       version: '1',
     };
-    await until(async () => {
-      const outcome = await new Promise<RpcOutcome>((resolve) => {
+    const call = (): Promise<RpcOutcome> =>
+      new Promise((resolve) => {
         this.#client.call('node.register', { facts }, 5000, resolve, { isIdempotent: true });
       });
-      return outcome.ok;
-    });
+    const deadlineMs = performance.now() + 60_000;
+    for (let outcome = await call(); !outcome.ok; outcome = await call()) {
+      if (performance.now() > deadlineMs) throw outcome.error;
+      await sleep(10);
+    }
     this.#registered.add(name);
   }
 
   /** Sends a heartbeat, if the node has registered. */
-  beat(name: string): void {
+  #beat(name: string): void {
     if (!this.#registered.has(name)) return;
     const { map, revision } = this.#peer.state;
     const shards = map.shards.flatMap((shard) => {
@@ -72,6 +86,7 @@ export class HeardNodes {
   }
 
   close(): void {
+    clearInterval(this.#heartbeats);
     this.#client.close();
   }
 }

@@ -19,7 +19,14 @@ import {
 import type { KeyChange } from '../../store/index.ts';
 import { RAFT_LIMITS } from '../../../raft/options.ts';
 import { ClusterState } from '../../fleet/index.ts';
-import { watchOf, putNode, heartbeatFrom, shardReport, applyTo } from '../../fleet/test-support.ts';
+import {
+  watchOf,
+  putNode,
+  heartbeatFrom,
+  moveRecord,
+  shardReport,
+  applyTo,
+} from '../../fleet/test-support.ts';
 import type { LoopStep } from '../../change/index.ts';
 import { put } from '../../store/test-support.ts';
 import { CONTROLLER_RULES, type ControllerRules } from '../../rules.ts';
@@ -98,6 +105,12 @@ class Failover {
     if (isDeadAlive) this.alive.add(dead);
     const slots = shardSlots(shards);
     const copies = replicas.filter((node) => !learners.includes(node));
+    const { isLeaving = false, joinsAt } = facts;
+    const moves = learners.flatMap((node, index) => {
+      const id = index + 1;
+      if (joinsAt !== undefined) return moveRecord({ id, to: node, joinsAt });
+      return isLeaving ? moveRecord({ id, from: node, phase: 'dropping', leavesAt: 4 }) : [];
+    });
     const records: KeyChange[] = [
       put(METADATA_KEYS.epoch, 5),
       put(METADATA_KEYS.settings, {
@@ -120,20 +133,7 @@ class Failover {
           epoch: 3,
         }),
       ),
-      ...(facts.isLeaving === true ? learners : []).map((from, index) =>
-        put(METADATA_KEYS.move(index + 1), { ...MOVE, id: index + 1, from }),
-      ),
-      ...(facts.joinsAt === undefined ? [] : learners).map((to, index) =>
-        put(METADATA_KEYS.move(index + 1), {
-          ...MOVE,
-          id: index + 1,
-          from: null,
-          to,
-          phase: 'copying',
-          leavesAt: undefined,
-          joinsAt: facts.joinsAt,
-        }),
-      ),
+      ...moves.map((move) => put(METADATA_KEYS.move(move.id), move)),
     ];
     applyTo(this.state, records);
     this.loop = new PromotionLoop(LEASE_TIMES, { ...CONTROLLER_RULES, ...rules });
@@ -167,19 +167,6 @@ class Failover {
     this.reports.set(node, reportCallSchema.parse(report));
   }
 }
-
-const MOVE = {
-  shard: 0,
-  reason: 'rebalance',
-  to: null,
-  toPrimary: false,
-  phase: 'dropping',
-  leavesAt: 4,
-  isPaused: false,
-  plan: 0,
-  createdAtMs: 0,
-  updatedAtMs: 0,
-};
 
 const TENANT = { name: 'shop', number: 1, createdAtMs: 0 };
 
@@ -295,15 +282,18 @@ describe('a promotion', () => {
     }
   });
 
-  test('waits for a node that has just returned and whose offset is unknown', () => {
+  test.each([
+    ['a node that has just returned and whose offset is unknown', 'unheard'],
+    ['a replica in full sync, whose previous copy may be ahead', 'copying'],
+  ] as const)('waits for %s', (_, condition) => {
     const failover = new Failover();
-    const [back, ...others] = replicas;
-    failover.unheard.add(back);
+    const [late, ...others] = replicas;
+    failover[condition].add(late);
     failover.step();
     for (const node of others) failover.report(node, [{ epoch: 3, offset: 1 }]);
     expect(promoted(failover.step(400))).toEqual([]);
-    failover.report(back, [{ epoch: 3, offset: 2 }]);
-    expect(promoted(failover.step())).toEqual([back]);
+    failover.report(late, [{ epoch: 3, offset: 2 }]);
+    expect(promoted(failover.step())).toEqual([late]);
   });
 
   test('waits for a live node last heard seconds ago, which may be ahead by now', () => {
@@ -318,17 +308,6 @@ describe('a promotion', () => {
       for (const node of others) failover.report(node, [{ epoch: 3, offset: 100 }]);
       expect(promoted(failover.step(400))).toEqual(isAwaited ? [] : [others[0]]);
     }
-  });
-
-  test('waits for a replica in full sync, whose previous copy may be ahead', () => {
-    const failover = new Failover();
-    const [late, ...others] = replicas;
-    failover.copying.add(late);
-    failover.step();
-    for (const node of others) failover.report(node, [{ epoch: 3, offset: 1 }]);
-    expect(promoted(failover.step(400))).toEqual([]);
-    failover.report(late, [{ epoch: 3, offset: 2 }]);
-    expect(promoted(failover.step())).toEqual([late]);
   });
 
   test('is conditional on the dead node, the new primary and the epoch', () => {

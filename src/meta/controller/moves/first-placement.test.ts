@@ -50,7 +50,7 @@ describe('a new cluster', () => {
     world.commit({ compares: [], changes: [put(METADATA_KEYS.node(idOf('a')), draining)] });
     const copying = () =>
       [...world.leader.state.moves.values()].filter(({ phase }) => phase === 'copying').length;
-    world.until('moves are under way', () => copying() > 0);
+    world.until('moves are in progress', () => copying() > 0);
     const begun = [...world.leader.state.moves.keys()];
     const old = world.leader;
     world.processOf(old).kill();

@@ -16,6 +16,7 @@ import {
   heartbeatFrom,
   shardReport,
   applyTo,
+  moveRecord,
   nodeRecord,
 } from '../../fleet/test-support.ts';
 import type { LoopStep } from '../../change/index.ts';
@@ -84,19 +85,7 @@ function heartbeatOf(id: NodeId, facts: Facts): HeartbeatCall {
   });
 }
 
-const FAILED = {
-  id: 1,
-  shard: 0,
-  reason: 'repair',
-  from: null,
-  toPrimary: false,
-  phase: 'aborted',
-  isPaused: false,
-  plan: 0,
-  createdAtMs: 0,
-  updatedAtMs: 0,
-  error: NO_MEMORY,
-};
+const FAILED = moveRecord({ reason: 'repair', phase: 'aborted', error: NO_MEMORY });
 
 /** The source and target of each move that the loop starts on its second step. */
 function begunAt(seconds: number, facts: Facts): Array<readonly [NodeId | null, NodeId | null]> {

@@ -1,15 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import {
-  asEpoch,
-  asShardId,
-  moveSchema,
-  nodeIdOfName,
-  type Move,
-  type NodeId,
-} from '../../../model/index.ts';
+import { asEpoch, asShardId, nodeIdOfName, type Move, type NodeId } from '../../../model/index.ts';
 import { decideMove, NO_MEMORY, type MoveView } from './move-decision.ts';
 import { CONTROLLER_RULES } from '../../rules.ts';
-import { shardReport } from '../../fleet/test-support.ts';
+import { moveRecord, shardReport } from '../../fleet/test-support.ts';
 
 const [primary, ahead, behind, other] = ['p', 'a', 'b', 'o'].map(nodeIdOfName);
 const EPOCH = asEpoch(5);
@@ -18,22 +11,7 @@ function reportOf(offset: number, isLacking = false) {
   return shardReport({ epoch: EPOCH, offset, ...(isLacking && { isCaughtUp: false, isLacking }) });
 }
 
-function moveOf(facts: Partial<Move>): Move {
-  return moveSchema.parse({
-    id: 1,
-    shard: 0,
-    reason: 'rebalance',
-    from: null,
-    to: ahead,
-    toPrimary: false,
-    phase: 'copying',
-    isPaused: false,
-    plan: 0,
-    createdAtMs: 0,
-    updatedAtMs: 0,
-    ...facts,
-  });
-}
+const moveOf = (facts: Partial<Move>): Move => moveRecord({ to: ahead, ...facts });
 
 /** A shard whose replicas may be short of memory. */
 function viewOf(

@@ -14,72 +14,33 @@ import { MoveModel } from './test-support.ts';
 
 type Act = (model: MoveModel) => void;
 
+/** A weighted choice of `fc.oneof`: an act with a generated argument. */
+function actOf<T>(
+  weight: number,
+  argument: fc.Arbitrary<T>,
+  act: (model: MoveModel, argument: T) => void,
+) {
+  return { weight, arbitrary: argument.map<Act>((drawn) => (model) => act(model, drawn)) };
+}
+
+const none = fc.constant(undefined);
 const pick = fc.nat({ max: 11 });
+const twoPicks = fc.tuple(pick, pick);
+const pickAndFlag = fc.tuple(pick, fc.boolean());
 const acts: fc.Arbitrary<Act> = fc.oneof(
-  { weight: 8, arbitrary: fc.constant<Act>((model) => model.step('now')) },
-  {
-    weight: 1,
-    arbitrary: fc.constantFrom<Act>(
-      (model) => model.step('late'),
-      (model) => model.step('never'),
-    ),
-  },
-  { weight: 1, arbitrary: fc.constant<Act>((model) => model.lateCommit()) },
-  { weight: 1, arbitrary: fc.constant<Act>((model) => model.newLeader()) },
-  {
-    weight: 4,
-    arbitrary: fc
-      .integer({ min: 1, max: 900 })
-      .map<Act>((ms) => (model) => (model.nowUs += ms * 1000)),
-  },
-  {
-    weight: 8,
-    arbitrary: fc.record({ at: pick, isLost: fc.boolean() }).map<Act>(
-      ({ at, isLost }) =>
-        (model) =>
-          model.deliver(at, isLost && at % 3 === 0),
-    ),
-  },
-  { weight: 6, arbitrary: pick.map<Act>((at) => (model) => model.pushMap(at)) },
-  { weight: 8, arbitrary: pick.map<Act>((at) => (model) => model.heartbeat(at)) },
-  {
-    weight: 8,
-    arbitrary: fc.tuple(pick, pick).map<Act>(
-      ([at, shard]) =>
-        (model) =>
-          model.write(at, shard),
-    ),
-  },
-  {
-    weight: 10,
-    arbitrary: fc.tuple(pick, pick).map<Act>(
-      ([at, shard]) =>
-        (model) =>
-          model.follow(at, shard),
-    ),
-  },
-  {
-    weight: 1,
-    arbitrary: fc.tuple(pick, fc.boolean()).map<Act>(
-      ([at, isPaused]) =>
-        (model) =>
-          model.change(at, { isPaused }),
-    ),
-  },
-  {
-    weight: 1,
-    arbitrary: pick.map<Act>(
-      (at) => (model) => model.change(at, { phase: 'aborted', error: 'by hand' }),
-    ),
-  },
-  {
-    weight: 1,
-    arbitrary: fc.tuple(pick, fc.boolean()).map<Act>(
-      ([at, isAlive]) =>
-        (model) =>
-          model.setAlive(at, isAlive),
-    ),
-  },
+  actOf(8, none, (model) => model.step('now')),
+  actOf(1, fc.constantFrom('late', 'never'), (model, fate) => model.step(fate)),
+  actOf(1, none, (model) => model.lateCommit()),
+  actOf(1, none, (model) => model.newLeader()),
+  actOf(4, fc.integer({ min: 1, max: 900 }), (model, ms) => (model.nowUs += ms * 1000)),
+  actOf(8, pickAndFlag, (model, [at, isLost]) => model.deliver(at, isLost && at % 3 === 0)),
+  actOf(6, pick, (model, at) => model.pushMap(at)),
+  actOf(8, pick, (model, at) => model.heartbeat(at)),
+  actOf(8, twoPicks, (model, [at, shard]) => model.write(at, shard)),
+  actOf(10, twoPicks, (model, [at, shard]) => model.follow(at, shard)),
+  actOf(1, pickAndFlag, (model, [at, isPaused]) => model.change(at, { isPaused })),
+  actOf(1, pick, (model, at) => model.change(at, { phase: 'aborted', error: 'by hand' })),
+  actOf(1, pickAndFlag, (model, [at, isAlive]) => model.setAlive(at, isAlive)),
 );
 
 /** Runs every step once, in an order that makes progress; one node misses the map. */
@@ -160,7 +121,7 @@ describe('moves', () => {
 
   it('produce the planned map', () => {
     for (const replicas of [0, 1, 2]) {
-      const model = new MoveModel({ nodes: 4, shards: 16, replicas, rules: CONTROLLER_RULES });
+      const model = new MoveModel({ nodes: 4, shards: 16, replicas });
       model.begin(wanted(model, replicas));
       model.heal();
       expect(model.moves.every(({ phase }) => phase === 'done')).toBe(true);
@@ -169,7 +130,7 @@ describe('moves', () => {
   });
 
   it('empty a draining node, and assign nothing to it', () => {
-    const model = new MoveModel({ nodes: 4, shards: 16, replicas: 1, rules: CONTROLLER_RULES });
+    const model = new MoveModel({ nodes: 4, shards: 16, replicas: 1 });
     model.setState(0, 'draining');
     model.heal();
     const { id } = model.nodes[0];
@@ -178,7 +139,7 @@ describe('moves', () => {
   });
 
   it('copy to a node from one source at a time, skipping a paused source', () => {
-    const model = new MoveModel({ nodes: 4, shards: 9, replicas: 0, rules: CONTROLLER_RULES });
+    const model = new MoveModel({ nodes: 4, shards: 9, replicas: 0 });
     const to = model.nodes[3].id;
     const shards = beginAllTo(model, to);
     const copying = (): ReadonlyMap<NodeId | null, number> => {
@@ -205,7 +166,7 @@ describe('moves', () => {
   });
 
   it('copy only a few shards at a time while heartbeats are late', () => {
-    const model = new MoveModel({ nodes: 3, shards: 32, replicas: 0, rules: CONTROLLER_RULES });
+    const model = new MoveModel({ nodes: 3, shards: 32, replicas: 0 });
     beginAllTo(model, model.nodes[2].id);
     const copying = () => model.moves.filter(({ phase }) => phase === 'copying').length;
     model.heardAgoMs = 600;
@@ -221,31 +182,32 @@ describe('moves', () => {
   });
 
   it('start copying from the next source in the step that finishes the previous one', () => {
-    const model = new MoveModel({ nodes: 3, shards: 6, replicas: 0, rules: CONTROLLER_RULES });
+    const model = new MoveModel({ nodes: 3, shards: 6, replicas: 0 });
     beginAllTo(model, model.nodes[2].id);
-    while (!model.moves.every(isMoveOver)) {
+    const ownRound = (): void => {
       model.nowUs += 20_000;
       model.step('now');
       const phases = new Set(model.moves.map(({ phase }) => phase));
       expect(phases).not.toEqual(new Set(['done', 'pending']));
       for (const [index, node] of model.nodes.entries()) {
-        while (node.inbox.length > 0) model.deliver(index, false);
+        model.deliverAll(index);
         model.pushMap(index);
         for (const { id } of node.map.shards) model.follow(index, id);
         model.heartbeat(index);
       }
-    }
+    };
+    model.until(() => model.moves.every(isMoveOver), ownRound);
   });
 
   it('start switching together across sources, and leave out a stalled one after 10 s', () => {
-    const model = new MoveModel({ nodes: 4, shards: 9, replicas: 0, rules: CONTROLLER_RULES });
+    const model = new MoveModel({ nodes: 4, shards: 9, replicas: 0 });
     const { id: to } = model.nodes[3];
     const shards = beginAllTo(model, to);
     // A shard of the last source node.
     const hanging = shards[8].id;
     const phases = (): string[] => model.moves.map(({ phase }) => phase);
     const startedAtUs = model.nowUs;
-    while (!phases().includes('switching')) {
+    const ownRound = (): void => {
       model.nowUs += 20_000;
       model.step('now');
       for (const [index] of model.nodes.entries()) {
@@ -253,7 +215,8 @@ describe('moves', () => {
         for (const { id } of shards) if (id !== hanging) model.follow(index, id);
         model.heartbeat(index);
       }
-    }
+    };
+    model.until(() => phases().includes('switching'), ownRound);
     expect(phases().filter((phase) => phase === 'switching')).toHaveLength(8);
     expect(model.nowUs - startedAtUs).toBeGreaterThan(10_000_000);
     expect(model.nowUs - startedAtUs).toBeLessThan(11_000_000);
@@ -262,25 +225,25 @@ describe('moves', () => {
   });
 
   it('switch together, and leave out a lagging shard after 250 ms', () => {
-    const model = new MoveModel({ nodes: 3, shards: 4, replicas: 0, rules: CONTROLLER_RULES });
+    const model = new MoveModel({ nodes: 3, shards: 4, replicas: 0 });
     const [{ id: from }, , { id: to }] = model.nodes;
     const led = model.state.map.shards.filter(({ primary }) => primary === from);
     const [behind] = led;
     model.begin(
       led.map(({ id }) => ({ shard: id, reason: 'rebalance', from, to, toPrimary: true })),
     );
-    while (!model.moves.every(({ phase }) => phase === 'switching')) round(model);
+    model.until(() => model.moves.every(({ phase }) => phase === 'switching'), round);
     const phases = (): Set<string> => new Set(model.moves.map(({ phase }) => phase));
     model.write(0, behind.id);
     model.step('now');
-    while (model.nodes[2].inbox.length > 0) model.deliver(2, false);
+    model.deliverAll(2);
     model.step('now');
     for (const { id } of led) {
       model.deliver(0, false);
       if (id !== behind.id) model.follow(2, id);
     }
     model.step('now');
-    while (model.nodes[2].inbox.length > 0) model.deliver(2, false);
+    model.deliverAll(2);
     for (const waitedUs of [0, 249_000]) {
       model.nowUs += waitedUs;
       model.step('now');
@@ -294,14 +257,14 @@ describe('moves', () => {
   });
 
   it('do not drop a replica that the primary still counts', () => {
-    const model = new MoveModel({ nodes: 4, shards: 4, replicas: 1, rules: CONTROLLER_RULES });
+    const model = new MoveModel({ nodes: 4, shards: 4, replicas: 1 });
     const [shard] = model.state.map.shards;
     const { id: to } = model.nodes[3];
     const [from] = shard.replicas;
     const planned = { shard: shard.id, reason: 'rebalance', from, to, toPrimary: false } as const;
     model.begin([planned]);
-    const primary = model.nodes.findIndex(({ id }) => id === shard.primary);
-    while (model.moves[0].phase !== 'dropping') roundWithout(primary)(model);
+    const primary = model.indexOf(shard.primary);
+    model.until(() => model.moves[0].phase === 'dropping', roundWithout(primary));
     const leaving = (): readonly string[] => model.state.map.shards[shard.id].learners;
     expect(leaving()).toEqual([from]);
     for (let turn = 0; turn < 1000; turn++) roundWithout(primary)(model);
@@ -312,10 +275,10 @@ describe('moves', () => {
   });
 
   it('ignore what a node reported about its previous copy', () => {
-    const model = new MoveModel({ nodes: 4, shards: 1, replicas: 1, rules: CONTROLLER_RULES });
+    const model = new MoveModel({ nodes: 4, shards: 1, replicas: 1 });
     const [{ primary, replicas }] = model.state.map.shards;
-    const own = model.nodes.findIndex(({ id }) => id === primary);
-    const left = model.nodes.findIndex(({ id }) => id === replicas[0]);
+    const own = model.indexOf(primary);
+    const left = model.indexOf(replicas[0]);
     model.write(own, 0);
     model.follow(left, 0);
     model.heartbeat(left);
@@ -333,7 +296,7 @@ describe('moves', () => {
     };
     const planned = { shard: asShardId(0), reason: 'rebalance', toPrimary: false } as const;
     model.begin([{ ...planned, from: model.nodes[left].id, to: model.nodes[3].id }]);
-    while (model.moves[0].phase !== 'done') roundUnheard();
+    model.until(() => model.moves[0].phase === 'done', roundUnheard);
     model.begin([{ ...planned, from: primary, to: model.nodes[left].id, toPrimary: true }]);
     for (let turn = 0; turn < 50; turn++) roundUnheard();
     expect(model.moves[1].phase).toBe('copying');
@@ -344,11 +307,11 @@ describe('moves', () => {
 
   /** Runs until the move of the only shard is in the switching phase. */
   function switching(): MoveModel {
-    const model = new MoveModel({ nodes: 3, shards: 1, replicas: 1, rules: CONTROLLER_RULES });
+    const model = new MoveModel({ nodes: 3, shards: 1, replicas: 1 });
     const [shard] = model.state.map.shards;
     const planned = { shard: shard.id, reason: 'switch', from: null, toPrimary: true } as const;
     model.begin([{ ...planned, to: shard.replicas[0] }]);
-    while (model.moves[0].phase !== 'switching') round(model);
+    model.until(() => model.moves[0].phase === 'switching', round);
     return model;
   }
 
@@ -365,7 +328,7 @@ describe('moves', () => {
     }
     expect(model.isAnythingFrozen).toBe(true);
     model.change(0, { phase: 'aborted', error: 'by hand' });
-    while (model.isAnythingFrozen) round(model);
+    model.until(() => !model.isAnythingFrozen, round);
     for (const [index] of model.nodes.entries()) model.write(index, 0);
     const before = model.state.map;
     for (let turn = 0; turn < 9; turn++) model.lateCommit();
@@ -377,12 +340,12 @@ describe('moves', () => {
     const model = switching();
     const { shards } = model.state.map;
     const [primary, target] = [shards[0].primary, model.moves[0].to];
-    const own = model.nodes.findIndex(({ id }) => id === primary);
-    const dead = model.nodes.findIndex(({ id }) => id === target);
+    const own = model.indexOf(primary);
+    const dead = model.indexOf(target);
     for (let turn = 0; turn < 8; turn++) {
       model.nowUs += 100_000;
       model.step('now');
-      while (model.nodes[own].inbox.length > 0) model.deliver(own, false);
+      model.deliverAll(own);
       model.heartbeat(own);
       expect(model.isAnythingFrozen).toBe(false);
     }
@@ -393,10 +356,10 @@ describe('moves', () => {
   });
 
   it('do not make a returning node primary until clients have had time to reconnect', () => {
-    const model = new MoveModel({ nodes: 3, shards: 1, replicas: 1, rules: CONTROLLER_RULES });
+    const model = new MoveModel({ nodes: 3, shards: 1, replicas: 1 });
     const [shard] = model.state.map.shards;
     const [to] = shard.replicas;
-    const target = model.nodes.findIndex(({ id }) => id === to);
+    const target = model.indexOf(to);
     model.setAlive(target, false);
     round(model);
     model.nowUs += 2_000_000;
@@ -404,7 +367,7 @@ describe('moves', () => {
     round(model);
     const backAtUs = model.nowUs;
     model.begin([{ shard: shard.id, reason: 'switch', from: null, to, toPrimary: true }]);
-    while (model.state.map.shards[0].primary !== to) round(model);
+    model.until(() => model.state.map.shards[0].primary === to, round);
     expect(model.nowUs - backAtUs).toBeGreaterThan(2_000_000);
     expect(model.nowUs - backAtUs).toBeLessThan(3_000_000);
   });
@@ -412,7 +375,7 @@ describe('moves', () => {
   it('leave the old primary frozen until it has the map of its handover', () => {
     const model = switching();
     const { primary } = model.state.map.shards[0];
-    const own = model.nodes.findIndex(({ id }) => id === primary);
+    const own = model.indexOf(primary);
     for (let rounds = 0; rounds < 30; rounds++) roundWithout(own)(model);
     expect(model.state.map.shards[0].primary).not.toBe(primary);
     expect(model.isAnythingFrozen).toBe(true);
@@ -421,8 +384,8 @@ describe('moves', () => {
   it('unblock writes if the target does not catch up, and retry', () => {
     const model = switching();
     const primary = model.state.map.shards[0].primary;
-    const own = model.nodes.findIndex(({ id }) => id === primary);
-    const target = model.nodes.findIndex(({ id }) => id === model.moves[0].to);
+    const own = model.indexOf(primary);
+    const target = model.indexOf(model.moves[0].to);
     model.write(own, 0);
     model.step('now');
     model.deliver(target, false);
@@ -434,7 +397,7 @@ describe('moves', () => {
     model.step('now');
     expect(model.moves[0].phase).toBe('copying');
     model.step('now');
-    while (model.nodes[own].inbox.length > 0) model.deliver(own, false);
+    model.deliverAll(own);
     expect(model.isAnythingFrozen).toBe(false);
     model.heal();
     expect(model.moves[0].phase).toBe('done');

@@ -38,7 +38,7 @@ import {
 } from '../../fleet/test-support.ts';
 import { Change, type ControllerLoop, type NodePush } from '../../change/index.ts';
 import { put } from '../../store/test-support.ts';
-import type { ControllerRules } from '../../rules.ts';
+import { CONTROLLER_RULES, type ControllerRules } from '../../rules.ts';
 import { MoveLoop } from './moves.ts';
 import { RepairLoop } from './repair.ts';
 
@@ -102,10 +102,10 @@ export class MoveModel {
     nodes: number;
     shards: number;
     replicas: number;
-    rules: ControllerRules;
+    rules?: ControllerRules;
   }) {
     const { shards: shardCount, replicas } = settings;
-    this.#rules = settings.rules;
+    this.#rules = settings.rules ?? CONTROLLER_RULES;
     const names = Array.from({ length: settings.nodes }, (_, index) => `n${index}`);
     const records = names.map((name) => nodeRecord(name));
     const epoch = asEpoch(1);
@@ -130,6 +130,18 @@ export class MoveModel {
 
   get moves(): readonly Move[] {
     return [...this.state.moves.values()];
+  }
+
+  indexOf(id: NodeId | null): number {
+    return this.nodes.findIndex((node) => node.id === id);
+  }
+
+  /** Repeats `round` until the condition holds. */
+  until(isSo: () => boolean, round: (model: MoveModel) => void): void {
+    for (let rounds = 0; !isSo(); rounds++) {
+      if (rounds === 3000) throw new Error(`never ${String(isSo)}: ${JSON.stringify(this.moves)}`);
+      round(this);
+    }
   }
 
   newLeader(): void {
@@ -213,6 +225,11 @@ export class MoveModel {
     if (push !== undefined && !isLost && node.isAlive) this.#take(node, push);
   }
 
+  /** Delivers all of a node's pushes. */
+  deliverAll(index: number): void {
+    while (this.nodes[index].inbox.length > 0) this.deliver(index, false);
+  }
+
   pushMap(pick: number): void {
     const node = this.nodes[pick % this.nodes.length];
     if (!node.isAlive || node.map.epoch === this.state.map.epoch) return;
@@ -280,7 +297,7 @@ export class MoveModel {
       this.lateCommit();
       this.step('now');
       for (const [index, node] of this.nodes.entries()) {
-        while (node.inbox.length > 0) this.deliver(index, false);
+        this.deliverAll(index);
         this.pushMap(index);
         for (const { id } of node.map.shards) {
           this.write(index, id);

@@ -13,6 +13,7 @@ import { configOf } from '../../fleet/index.ts';
 import { watchOf, nodeRecord, heartbeatFrom, TestStore } from '../../fleet/test-support.ts';
 import { put } from '../../store/test-support.ts';
 import { RolloutLoop } from './rollouts.ts';
+import { putRollout } from './test-support.ts';
 
 const SECOND_US = 1_000_000;
 
@@ -90,24 +91,9 @@ class World extends TestStore {
     const count = 2 + (random.next() % 9);
     this.#growth = 1 + (random.next() % 100) / 5000;
     this.#nodes = Array.from({ length: count }, (_, at) => new NoisyNode(`n${at}`, random));
-    const documents = [1, 2].map((version) => {
-      const values = { 'max-clients': version };
-      return { name: 'main', version, values, author: '', message: '', createdAtMs: 0 };
-    });
-    const rollout: Rollout = {
-      document: 'main',
-      version: 2,
-      versionBefore: 1,
-      phase: 'canary',
-      isPaused: false,
-      nodes: [],
-      waveSinceMs: 0,
-    };
     this.commit([
       ...this.#nodes.map(({ id, record }) => put(METADATA_KEYS.node(id), record)),
-      ...documents.map((one) => put(METADATA_KEYS.configVersion('main', one.version), one)),
-      put(METADATA_KEYS.config('main'), documents[1]),
-      put(METADATA_KEYS.rollout('main'), rollout),
+      ...putRollout('max-clients'),
     ]);
   }
 

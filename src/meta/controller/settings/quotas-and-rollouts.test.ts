@@ -25,6 +25,7 @@ import type { ControllerLoop } from '../../change/index.ts';
 import { put } from '../../store/test-support.ts';
 import { QuotaLoop } from './quotas.ts';
 import { RolloutLoop } from './rollouts.ts';
+import { putRollout } from './test-support.ts';
 
 const NAMES = ['a', 'b', 'c', 'd'];
 
@@ -44,6 +45,10 @@ class Scene extends TestStore {
       this.commit([putNode(name)]);
       this.heartbeats.set(nodeIdOfName(name), heartbeatFrom(nodeIdOfName(name)));
     }
+  }
+
+  get rollout(): Rollout | undefined {
+    return this.state.rollouts.get('main');
   }
 
   put(key: string, record: unknown): void {
@@ -227,22 +232,7 @@ describe('the memory quota of a tenant', () => {
 describe('the rollout of a document', () => {
   function scene(): Scene {
     const made = new Scene();
-    for (const version of [1, 2]) {
-      const values = { 'max-value': version };
-      const document = { name: 'main', version, values, author: '', message: '', createdAtMs: 0 };
-      made.put(METADATA_KEYS.configVersion('main', version), document);
-      made.put(METADATA_KEYS.config('main'), document);
-    }
-    const rollout: Rollout = {
-      document: 'main',
-      version: 2,
-      versionBefore: 1,
-      phase: 'canary',
-      isPaused: false,
-      nodes: [],
-      waveSinceMs: 0,
-    };
-    made.put(METADATA_KEYS.rollout('main'), rollout);
+    made.commit(putRollout('max-value'));
     return made;
   }
 
@@ -251,6 +241,15 @@ describe('the rollout of a document', () => {
     for (const name of names) {
       const { version } = configOf(made.state, nodeIdOfName(name));
       made.change(name, { configVersion: version });
+    }
+  }
+
+  /** Each second, these nodes apply their config, and the loop takes a step. */
+  function runFor(made: Scene, loop: RolloutLoop, seconds: number, names = NAMES): void {
+    for (let second = 0; second < seconds; second++) {
+      apply(made, names);
+      made.step(loop);
+      made.nowUs += 1_000_000;
     }
   }
 
@@ -268,29 +267,22 @@ describe('the rollout of a document', () => {
       made.nowUs += 1_000_000;
     }
     expect([...sizes]).toEqual([1, 4]);
-    expect(made.state.rollouts.get('main')?.phase).toBe('done');
+    expect(made.rollout?.phase).toBe('done');
   });
 
   it('waits for the last node of a wave', () => {
     const made = scene();
     const loop = new RolloutLoop();
-    const phase = () => made.state.rollouts.get('main')?.phase;
-    while (phase() !== 'all') {
+    const phase = () => made.rollout?.phase;
+    for (let second = 0; phase() !== 'all'; second++) {
+      expect(second, `the phase is still ${phase()}`).toBeLessThan(60);
       made.step(loop);
       if (phase() !== 'all') apply(made);
       made.nowUs += 1_000_000;
     }
-    for (let second = 0; second < 8; second++) {
-      apply(made, NAMES.slice(1));
-      made.step(loop);
-      made.nowUs += 1_000_000;
-    }
+    runFor(made, loop, 8, NAMES.slice(1));
     expect(phase()).toBe('all');
-    for (let second = 0; second < 8; second++) {
-      apply(made);
-      made.step(loop);
-      made.nowUs += 1_000_000;
-    }
+    runFor(made, loop, 8);
     expect(phase()).toBe('done');
   });
 
@@ -299,14 +291,14 @@ describe('the rollout of a document', () => {
     const loop = new RolloutLoop();
     for (let second = 0; second < 8; second++) {
       made.step(loop);
-      const wave = made.state.rollouts.get('main')?.nodes ?? [];
+      const wave = made.rollout?.nodes ?? [];
       apply(
         made,
         NAMES.filter((name) => wave.includes(nodeIdOfName(name))),
       );
       made.nowUs += 1_000_000;
     }
-    expect(made.state.rollouts.get('main')?.phase).toBe('quarter');
+    expect(made.rollout?.phase).toBe('quarter');
   });
 
   it('is rolled back on all nodes if its canary dies', () => {
@@ -316,11 +308,11 @@ describe('the rollout of a document', () => {
     apply(made);
     made.nowUs += 1_000_000;
     made.step(loop);
-    const [canary] = made.state.rollouts.get('main')?.nodes ?? [];
+    const [canary] = made.rollout?.nodes ?? [];
     made.dead.add(canary);
     made.nowUs += 1_000_000;
     made.step(loop);
-    expect(made.state.rollouts.get('main')).toMatchObject({ phase: 'rolled-back', nodes: [] });
+    expect(made.rollout).toMatchObject({ phase: 'rolled-back', nodes: [] });
     for (const name of NAMES) {
       expect(configOf(made.state, nodeIdOfName(name)).values['max-value']).toBe(1);
     }
@@ -332,15 +324,10 @@ describe('the rollout of a document', () => {
   function inLastWave() {
     const made = scene();
     const loop = new RolloutLoop();
-    const phase = () => made.state.rollouts.get('main')?.phase;
-    const run = (seconds: number, names: readonly string[] = NAMES): void => {
-      for (let second = 0; second < seconds; second++) {
-        apply(made, names);
-        made.step(loop);
-        made.nowUs += 1_000_000;
-      }
-    };
-    while (phase() !== 'all') run(1);
+    const phase = () => made.rollout?.phase;
+    const run = (seconds: number, names = NAMES): void => runFor(made, loop, seconds, names);
+    for (let second = 0; second < 60 && phase() !== 'all'; second++) run(1);
+    expect(phase()).toBe('all');
     run(2);
     return { made, phase, run };
   }
@@ -389,18 +376,11 @@ describe('the rollout of a document', () => {
     made.heartbeats.clear();
     for (const id of IDS) made.dead.add(id);
     const next = new RolloutLoop();
-    for (let second = 0; second < 60; second++) {
-      made.step(next);
-      made.nowUs += 1_000_000;
-    }
-    expect(made.state.rollouts.get('main')?.phase).toBe('canary');
+    runFor(made, next, 60, []);
+    expect(made.rollout?.phase).toBe('canary');
     for (const [id, heartbeat] of heard) made.heartbeats.set(id, heartbeat);
     made.dead.clear();
-    for (let second = 0; second < 30; second++) {
-      apply(made);
-      made.step(next);
-      made.nowUs += 1_000_000;
-    }
-    expect(made.state.rollouts.get('main')?.phase).toBe('done');
+    runFor(made, next, 30);
+    expect(made.rollout?.phase).toBe('done');
   });
 });
