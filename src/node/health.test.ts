@@ -2,12 +2,7 @@ import { expect, test } from 'vitest';
 import { asRevision, parseHealth } from '../model/index.ts';
 import { NodeWorld } from '../../test/harness/simulated/node.ts';
 
-function ask(world: NodeWorld, ...words: string[]): string {
-  world.request(...words);
-  world.run(5);
-  return world.received.at(-1) ?? '';
-}
-
+const ask = (world: NodeWorld, ...words: string[]): string => world.mainClient.asker(5)(...words);
 const healthOf = (world: NodeWorld) => parseHealth(ask(world, 'HEALTH'));
 
 test('a node whose heartbeats get no reply is not serving, and reports that to the leader', () => {

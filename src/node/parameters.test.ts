@@ -2,12 +2,8 @@ import { expect, test } from 'vitest';
 import { PARAMETERS } from './parameters.ts';
 import { NodeWorld } from '../../test/harness/simulated/node.ts';
 
-function answersTo(world: NodeWorld, ...words: string[]): string {
-  world.received.length = 0;
-  world.request(...words);
-  world.run(5);
-  return world.received.join('');
-}
+const answersTo = (world: NodeWorld, ...words: string[]): string =>
+  world.mainClient.asker(5)(...words);
 
 const valueOf = (world: NodeWorld, name: string): string =>
   answersTo(world, 'CONFIG', 'GET', name).split('\r\n').at(-2) ?? '';

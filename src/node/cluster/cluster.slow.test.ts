@@ -83,12 +83,7 @@ test('a newly started node replies LOADING to remote clients until it has loaded
 
 test('connection setup commands work during LOADING, as in Redis', () => {
   const world = new NodeWorld({ receivesDetails: false });
-  const ask = (...args: string[]): string => {
-    const before = world.received.length;
-    world.request(...args);
-    world.run(1);
-    return world.received.slice(before).join('');
-  };
+  const ask = world.mainClient.asker(1);
   expect(ask('CLIENT', 'SETNAME', 'early')).toBe('+OK\r\n');
   expect(ask('HELLO', '2')).toMatch(/^\*14/);
   expect(ask('MULTI')).toBe('+OK\r\n');

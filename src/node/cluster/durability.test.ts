@@ -4,10 +4,27 @@ import {
   NodeWorld,
   type NodeWorldOptions,
 } from '../../../test/harness/simulated/node.ts';
-import { namespaceOf, tenantOf, tenantsPush } from './test-support.ts';
+import { tenantOf } from './test-support.ts';
 
 const SAFE: NodeWorldOptions = { isReplicated: true, ack: 'replica' };
 const REFUSED = '-NOREPLICAS Not enough good replicas to write.\r\n';
+
+/** A node that became the primary of a new epoch `agoMs` ago, and has no replica connected. */
+function promoted(agoMs: number): NodeWorld {
+  const world = new NodeWorld(SAFE);
+  world.run(5000);
+  world.lead(3);
+  world.run(agoMs);
+  return world;
+}
+
+/** A primary whose tenant allows 300 ms of unreplicated writes. */
+function withLagLimit(): NodeWorld {
+  const world = new NodeWorld({ isReplicated: true });
+  world.pushTenants(2, [tenantOf('default', 0, { maxUnreplicated: { ms: 300 } })]);
+  world.run(100);
+  return world;
+}
 
 describe('a write by a tenant that requires a replica ack', () => {
   test('is rejected if no replica is connected', () => {
@@ -19,10 +36,7 @@ describe('a write by a tenant that requires a replica ack', () => {
   });
 
   test('waits on a new primary for the replicas to connect', () => {
-    const world = new NodeWorld(SAFE);
-    world.run(5000);
-    world.lead(3);
-    world.run(1);
+    const world = promoted(1);
     world.request('SET', 'key', 'value');
     world.run(500);
     expect(world.received).toEqual([]);
@@ -49,10 +63,7 @@ describe('a write by a tenant that requires a replica ack', () => {
   });
 
   test('is rejected on a new primary whose replicas never connect', () => {
-    const world = new NodeWorld(SAFE);
-    world.run(5000);
-    world.lead(3);
-    world.run(3000);
+    const world = promoted(3000);
     world.request('SET', 'key', 'value');
     world.run(1);
     expect(world.received).toEqual([REFUSED]);
@@ -60,10 +71,7 @@ describe('a write by a tenant that requires a replica ack', () => {
 });
 
 test("FLUSHALL is rejected like any write when replica lag exceeds the tenant's limit", () => {
-  const world = new NodeWorld({ isReplicated: true });
-  const bounded = tenantOf('default', 0, { maxUnreplicated: { ms: 300 } });
-  world.leader.push('tenants', tenantsPush(2, [bounded], [namespaceOf('default', 'default', 0)]));
-  world.run(100);
+  const world = withLagLimit();
   world.request('SET', 'key', 'value');
   world.run(1000);
   world.request('FLUSHALL');
@@ -73,10 +81,7 @@ test("FLUSHALL is rejected like any write when replica lag exceeds the tenant's 
 });
 
 test('the maxUnreplicated window starts at the first unreplicated write', () => {
-  const world = new NodeWorld({ isReplicated: true });
-  const bounded = tenantOf('default', 0, { maxUnreplicated: { ms: 300 } });
-  world.leader.push('tenants', tenantsPush(2, [bounded], [namespaceOf('default', 'default', 0)]));
-  world.run(100);
+  const world = withLagLimit();
   for (let writes = 0; writes < 10; writes++) {
     world.request('SET', 'key', `${writes}`);
     world.run(50);

@@ -1,30 +1,14 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import {
-  asEpoch,
-  asNodeId,
-  asShardId,
-  changeShards,
-  shardSlots,
-  type ShardMap,
-} from '../../model/index.ts';
+import { asEpoch, asShardId, changeShards } from '../../model/index.ts';
 import { Freezes } from './freezes.ts';
+import { idOf, mapOf } from './test-support.ts';
 
-const [SELF, OTHER] = ['a', 'b'].map((digit) => asNodeId(digit.repeat(40)));
+const [SELF, OTHER] = ['a', 'b'].map(idOf);
 const EPOCH = asEpoch(3);
 const MOVED = asShardId(1);
 
-const MAP: ShardMap = {
-  epoch: EPOCH,
-  shards: shardSlots(3).map((slots, index) => ({
-    id: asShardId(index),
-    ...slots,
-    primary: SELF,
-    replicas: [OTHER],
-    learners: [],
-    epoch: EPOCH,
-  })),
-};
+const MAP = mapOf(EPOCH, [SELF, SELF, SELF], [OTHER]);
 
 const order = fc.record({
   kind: fc.constantFrom('freeze' as const, 'thaw' as const),

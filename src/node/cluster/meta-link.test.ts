@@ -137,8 +137,8 @@ describe('the link to the meta leader', () => {
     world.leader.push('tenants', { ...tenantsPush(10, [tenantOf('blog', 2)], []), ...since });
     world.run(500);
     expect(world.leader.details.at(-1)).toEqual(reported);
-    const mended = { ...tenantsPush(11, [tenantOf('shop', 1)], []), since: asRevision(10) };
-    world.leader.push('tenants', mended);
+    const corrected = { ...tenantsPush(11, [tenantOf('shop', 1)], []), since: asRevision(10) };
+    world.leader.push('tenants', corrected);
     world.run(500);
     expect(world.leader.details.at(-1)?.passedOver).toEqual([]);
   });

@@ -2,38 +2,20 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   asEpoch,
-  asNodeId,
   asShardId,
   roleOf,
   shardSlots,
   SLOT_COUNT,
-  type MapNode,
-  type NodeId,
   type Shard,
   type ShardMap,
 } from '../../model/index.ts';
 import { SHARD_ROLE, Routing } from './routing.ts';
+import { factsOf, idOf } from './test-support.ts';
 
-const IDS = ['a', 'b', 'c', 'd'].map((digit) => asNodeId(digit.repeat(40)));
+const DIGITS = ['a', 'b', 'c', 'd'];
+const IDS = DIGITS.map(idOf);
 const [SELF] = IDS;
-
-function nodeOf(id: NodeId, index: number): MapNode {
-  return {
-    id,
-    name: `n${index}`,
-    host: '127.0.0.1',
-    port: 7400 + index,
-    replicationPort: 17_400 + index,
-    zone: 'z1',
-    machine: 'm1',
-    weight: 1,
-    memoryBytes: 1024 ** 2,
-    bootId: '0'.repeat(16),
-    version: '0',
-  };
-}
-
-const NODES = IDS.map(nodeOf);
+const NODES = DIGITS.map((digit, index) => factsOf(digit, 7400 + index));
 
 /** Any valid map over a subset of four nodes, including shards without a primary. */
 const maps: fc.Arbitrary<ShardMap> = fc.integer({ min: 1, max: 40 }).chain((count) =>
@@ -63,71 +45,60 @@ const maps: fc.Arbitrary<ShardMap> = fc.integer({ min: 1, max: 40 }).chain((coun
 );
 
 const slot = fc.integer({ min: 0, max: SLOT_COUNT - 1 });
+const situations = fc.record({
+  isWrite: fc.boolean(),
+  takesStale: fc.boolean(),
+  isToReplica: fc.boolean(),
+  isLeased: fc.boolean(),
+  isLeaseDue: fc.boolean(),
+  isFresh: fc.boolean(),
+  isFrozen: fc.boolean(),
+  namesChannels: fc.boolean(),
+});
 
 describe('routing', () => {
   test('serves, redirects or rejects according to the map, the lease and the client', () => {
     fc.assert(
-      fc.property(
-        maps,
-        slot,
-        fc.boolean(),
-        fc.boolean(),
-        fc.boolean(),
-        fc.boolean(),
-        fc.boolean(),
-        fc.boolean(),
-        fc.boolean(),
-        fc.boolean(),
-        (
-          map,
+      fc.property(maps, slot, situations, (map, at, situation) => {
+        const { isWrite, takesStale, isToReplica, isLeased, isLeaseDue, isFresh, isFrozen } =
+          situation;
+        const isOfChannels = situation.namesChannels && !isWrite;
+        const routing = new Routing(SELF);
+        routing.apply(map, NODES);
+        const shard = map.shards.find((one) => one.slotFirst <= at && at <= one.slotLast);
+        if (shard === undefined) throw new Error('a map covers all slots');
+        routing.setFrozen(shard.id, isFrozen);
+        const verdict = routing.decide(
           at,
-          isWrite,
-          takesStale,
-          isToReplica,
-          isLeased,
-          isLeaseDue,
-          isFresh,
-          isFrozen,
-          is,
-        ) => {
-          const isOfChannels = is && !isWrite;
-          const routing = new Routing(SELF);
-          routing.apply(map, NODES);
-          const shard = map.shards.find((one) => one.slotFirst <= at && at <= one.slotLast);
-          if (shard === undefined) throw new Error('a map covers all slots');
-          routing.setFrozen(shard.id, isFrozen);
-          const verdict = routing.decide(
-            at,
-            { isWrite, takesStale, isToReplica, isOfChannels },
-            { isLeased, isLeaseDue, staleMs: () => (isFresh ? 10 : 11), staleMsMax: 10 },
-          );
-          const staleRead = takesStale && !isWrite;
-          const role = roleOf(shard, SELF);
-          const primary = NODES.find(({ id }) => id === shard.primary);
-          const moved =
-            primary === undefined
-              ? 'CLUSTERDOWN Hash slot not served'
-              : `MOVED ${at} 127.0.0.1:${primary.port}`;
-          if (isToReplica) {
-            const isServed = role === 'replica' && (isOfChannels || (staleRead && isFresh));
-            expect(verdict).toEqual(isServed ? { kind: 'serve' } : { kind: 'refuse', text: moved });
-          } else if (role === 'primary' && isLeased) {
-            const kind = isFrozen && !staleRead ? 'hold' : 'serve';
-            expect(verdict.kind).toBe(kind);
-          } else if ((role === 'primary' || role === 'replica') && staleRead && isFresh) {
-            expect(verdict.kind).toBe('serve');
-          } else if (role === 'primary' && isLeaseDue) {
-            expect(verdict).toEqual({ kind: 'hold', shard: shard.id });
-          } else {
-            const text = role === 'primary' ? 'CLUSTERDOWN The cluster is down' : moved;
-            expect(verdict).toEqual({ kind: 'refuse', text });
-          }
-          expect(routing.shardRoles[routing.shardBySlot[at]] === SHARD_ROLE.primary).toBe(
-            role === 'primary' && !isFrozen,
-          );
-          expect(routing.isPrimaryOf(at)).toBe(role === 'primary');
-        },
-      ),
+          { isWrite, takesStale, isToReplica, isOfChannels },
+          { isLeased, isLeaseDue, staleMs: () => (isFresh ? 10 : 11), staleMsMax: 10 },
+        );
+        const staleRead = takesStale && !isWrite;
+        const role = roleOf(shard, SELF);
+        const primary = NODES.find(({ id }) => id === shard.primary);
+        const moved =
+          primary === undefined
+            ? 'CLUSTERDOWN Hash slot not served'
+            : `MOVED ${at} 127.0.0.1:${primary.port}`;
+        if (isToReplica) {
+          const isServed = role === 'replica' && (isOfChannels || (staleRead && isFresh));
+          expect(verdict).toEqual(isServed ? { kind: 'serve' } : { kind: 'refuse', text: moved });
+        } else if (role === 'primary' && isLeased) {
+          const kind = isFrozen && !staleRead ? 'hold' : 'serve';
+          expect(verdict.kind).toBe(kind);
+        } else if ((role === 'primary' || role === 'replica') && staleRead && isFresh) {
+          expect(verdict.kind).toBe('serve');
+        } else if (role === 'primary' && isLeaseDue) {
+          expect(verdict).toEqual({ kind: 'hold', shard: shard.id });
+        } else {
+          const text = role === 'primary' ? 'CLUSTERDOWN The cluster is down' : moved;
+          expect(verdict).toEqual({ kind: 'refuse', text });
+        }
+        expect(routing.shardRoles[routing.shardBySlot[at]] === SHARD_ROLE.primary).toBe(
+          role === 'primary' && !isFrozen,
+        );
+        expect(routing.isPrimaryOf(at)).toBe(role === 'primary');
+      }),
       { numRuns: 500 },
     );
   });

@@ -237,7 +237,7 @@ describe('the topology', () => {
 
   test.each([
     ['all serve', {}, ['ok', 16_384, 0, 0]],
-    ['one is down whose shards nobody has taken over', { nodes: DOWN }, ['fail', 8192, 0, 8192]],
+    ['one is down and its shards have no new primary', { nodes: DOWN }, ['fail', 8192, 0, 8192]],
     ['the one that is asked has no lease', { isOpen: false }, ['fail', 8192, 8192, 0]],
     ['and the other is down', { isOpen: false, nodes: DOWN }, ['fail', 0, 8192, 8192]],
   ] as const)('reports slot counts when %s', (_title, change, wanted) => {

@@ -92,12 +92,7 @@ describe('fill leases', () => {
 
   test('can be taken over soon after a disconnect, and stay valid until then', () => {
     const world = new NodeWorld();
-    const ask = (...words: string[]): string => {
-      const before = world.received.length;
-      world.request(...words);
-      world.run(2);
-      return world.received.slice(before).join('');
-    };
+    const ask = world.mainClient.asker(2);
     const tokenOf = (key: string, isClosing: boolean): string => {
       const client = world.connect('node', ['LEASE.GET', key]);
       const reply = client.take(5);
@@ -107,8 +102,7 @@ describe('fill leases', () => {
     const [taken, unwanted] = [tokenOf('taken', true), tokenOf('unwanted', true)];
     tokenOf('live', false);
     expect(ask('LEASE.GET', 'taken', 'WAIT', '5000')).toBe('');
-    world.run(600);
-    expect(world.received.at(-1)).toContain('miss-won');
+    expect(world.mainClient.take(600)).toContain('miss-won');
     expect(ask('LEASE.SET', 'taken', taken, 'old')).toBe(':0\r\n');
     expect(ask('LEASE.SET', 'unwanted', unwanted, 'value')).toBe(':1\r\n');
     expect(ask('LEASE.GET', 'live')).toContain('miss-wait');
@@ -116,12 +110,7 @@ describe('fill leases', () => {
 
   test("are invalidated when the shard's epoch changes, even on the same node", () => {
     const world = new NodeWorld();
-    const ask = (...words: string[]): string => {
-      const before = world.received.length;
-      world.request(...words);
-      world.run(2);
-      return world.received.slice(before).join('');
-    };
+    const ask = world.mainClient.asker(2);
     const token = /\$16\r\n(\w+)/.exec(ask('LEASE.GET', 'k'))?.[1] ?? '';
     expect(ask('LEASE.GET', 'k')).toContain('miss-wait');
     world.lead(3);

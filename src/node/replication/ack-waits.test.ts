@@ -1,25 +1,18 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { asEpoch, asNodeId, asShardId } from '../../model/index.ts';
+import { asEpoch } from '../../model/index.ts';
 import { AckWaits } from './ack-waits.ts';
 import { BacklogPool } from './backlog.ts';
 import { HeldShard } from './held-shard.ts';
+import { idOf, mapOf } from '../cluster/test-support.ts';
 
-const REPLICAS = ['b', 'c', 'd'].map((digit) => asNodeId(digit.repeat(40)));
-const STRANGER = asNodeId('e'.repeat(40));
+const REPLICAS = ['b', 'c', 'd'].map(idOf);
+const STRANGER = idOf('e');
 const END = 1000;
 
 /** A shard whose replicas have acknowledged these offsets. */
 function shardWith(offsets: readonly number[]): HeldShard {
-  const shard = {
-    id: asShardId(0),
-    slotFirst: 0,
-    slotLast: 16_383,
-    epoch: asEpoch(1),
-    primary: asNodeId('a'.repeat(40)),
-    replicas: REPLICAS,
-    learners: [],
-  };
+  const [shard] = mapOf(1, [idOf('a')], REPLICAS).shards;
   const held = new HeldShard(shard, 'primary', new BacklogPool(4096, () => {}));
   held.lead(asEpoch(1), 0);
   held.replicas = REPLICAS;

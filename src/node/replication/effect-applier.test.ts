@@ -1,7 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EFFORT } from '../../../test/harness/effort.ts';
-import { asEpoch, asShardId, SLOT_COUNT } from '../../model/index.ts';
 import { Engine } from '../../engine/index.ts';
 import { giveBytes, POOLED_BYTES_MIN, takeAtLeast, withView } from '../../base/runtime/index.ts';
 import { BacklogPool } from './backlog.ts';
@@ -9,6 +8,7 @@ import { EffectApplier } from './effect-applier.ts';
 import { bytesOfDel, bytesOfSet, writeDel, writeSet } from './effects.ts';
 import { HeldShard } from './held-shard.ts';
 import { Resync } from './resync.ts';
+import { mapOf } from '../cluster/test-support.ts';
 
 const NOW_MS = 1_800_000_000_000;
 const NAMESPACE = 0;
@@ -81,15 +81,7 @@ function setUp() {
     numberOf: () => NAMESPACE,
     wasRemoved: (namespace: number) => namespace === REMOVED,
   };
-  const shard = {
-    id: asShardId(0),
-    slotFirst: 0,
-    slotLast: SLOT_COUNT - 1,
-    epoch: asEpoch(1),
-    primary: null,
-    replicas: [],
-    learners: [],
-  };
+  const [shard] = mapOf(1, [null]).shards;
   const held = new HeldShard(shard, 'replica', new BacklogPool(1024, () => {}));
   /** Each key's value and expiry time. */
   const contents = (): Map<number, string> => {

@@ -1,6 +1,6 @@
 import { fail } from 'node:assert/strict';
 import { expect, it, onTestFinished } from 'vitest';
-import { asEpoch, asShardId, nodeIdOfName } from '../../model/index.ts';
+import { nodeIdOfName } from '../../model/index.ts';
 import {
   OutputBuffer,
   type Connection,
@@ -16,6 +16,7 @@ import { FollowerLink } from './follower-link.ts';
 import { REPLICATION_VERSION, writeFrame } from './frames.ts';
 import { HeldShard } from './held-shard.ts';
 import { writeRow } from './rows.ts';
+import { mapOf } from '../cluster/test-support.ts';
 
 const SOURCE = nodeIdOfName('source');
 
@@ -75,15 +76,7 @@ it('retries after connection attempts that get no response', async () => {
 
 it('applies only data from the current epoch of the shard', async () => {
   const runtime = createRuntime({ log: { level: 'silent' } });
-  const shard = {
-    id: asShardId(0),
-    slotFirst: 0,
-    slotLast: 16_383,
-    epoch: asEpoch(3),
-    primary: SOURCE,
-    replicas: [],
-    learners: [],
-  };
+  const [shard] = mapOf(3, [SOURCE]).shards;
   const held = new HeldShard(shard, 'replica', new BacklogPool(1024, () => {}));
   const data = (epoch: number, effects: string) => {
     const table = new OutputBuffer(64);

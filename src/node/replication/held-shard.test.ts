@@ -1,18 +1,11 @@
 import { expect, test } from 'vitest';
-import { asEpoch, asShardId } from '../../model/index.ts';
+import { asEpoch } from '../../model/index.ts';
 import { BacklogPool } from './backlog.ts';
 import { HeldShard } from './held-shard.ts';
+import { mapOf } from '../cluster/test-support.ts';
 
 test("a primary's average write size excludes data replicated from earlier primaries", () => {
-  const shard = {
-    id: asShardId(0),
-    slotFirst: 0,
-    slotLast: 16_383,
-    epoch: asEpoch(1),
-    primary: null,
-    replicas: [],
-    learners: [],
-  };
+  const [shard] = mapOf(1, [null]).shards;
   const held = new HeldShard(shard, 'replica', new BacklogPool(1024, () => {}));
   const write = (bytes: number): void => {
     held.backlog.skip(bytes);

@@ -79,13 +79,13 @@ describe('request latency lasts until the reply is sent', () => {
   const world = new NodeWorld({ isReplicated: true, ack: 'replica' });
   const { leader } = world;
   world.follow([0], FIRST_EPOCH);
-  const countAnew = (since: number) => {
+  const restartCounting = (since: number) => {
     leader.push('objectives', { tenants: [{ tenant: 'default', since }] });
     world.run(10);
   };
 
   test('so it includes event loop delay, even if execution takes no time', () => {
-    countAnew(1);
+    restartCounting(1);
     const getOften = () => {
       for (let request = 0; request < 32; request++) {
         world.request('GET', 'a');
@@ -94,7 +94,7 @@ describe('request latency lasts until the reply is sent', () => {
     };
     getOften();
     expect(slowShare(world)).toBe(0);
-    countAnew(2);
+    restartCounting(2);
     world.node.callbackUs = 6000;
     getOften();
     world.node.callbackUs = 0;
@@ -102,7 +102,7 @@ describe('request latency lasts until the reply is sent', () => {
   });
 
   test("so it includes an earlier pipelined write's wait for a replica", () => {
-    countAnew(3);
+    restartCounting(3);
     for (let round = 0; round < 16; round++) {
       world.send(['SET', 'a', '1'], ...Array.from({ length: 15 }, () => ['GET', 'a']));
       world.run(50);

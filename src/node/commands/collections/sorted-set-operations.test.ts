@@ -17,11 +17,7 @@ const AGGREGATES = {
 // With few sets, members are looked up in the other sets; with many, they are recorded.
 test('ZUNIONSTORE gives each member the aggregate of its weighted scores', () => {
   const world = new NodeWorld();
-  const reply = (...request: string[]): string => {
-    world.request(...request);
-    world.run(1);
-    return world.received.splice(0).join('');
-  };
+  const reply = world.mainClient.asker(1);
   fc.assert(
     fc.property(
       fc.array(weighted, { minLength: 1, maxLength: 7 }),
