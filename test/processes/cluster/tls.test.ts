@@ -6,7 +6,7 @@ import { connect as connectSecurely } from 'node:tls';
 import { promisify } from 'node:util';
 import { Cluster } from 'ioredis';
 import { createCluster } from 'redis';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, assert, beforeAll, expect, it } from 'vitest';
 import { testFiles, type TestFiles } from '../../../src/base/runtime/node/tls/test-support.ts';
 import { connect } from '../../../src/sdk/connect.ts';
 import { cachectl, startCachectl } from '../../harness/cachectl.ts';
@@ -18,6 +18,8 @@ import { testDirectory } from '../../harness/directories.ts';
 
 const run = promisify(execFile);
 const host = '127.0.0.1';
+/** These tests are not about latency, and share the machine. */
+const TIMEOUT_MS = 30_000;
 const KEYS = Array.from({ length: 100 }, (_, index) => `key:${index}`);
 
 let files: TestFiles;
@@ -42,8 +44,30 @@ beforeAll(async () => {
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 
+const connectIoredis = () => new Cluster([{ host, port }], { redisOptions: { tls: { ca } } });
+
+const connectNodeRedis = async () =>
+  createCluster({
+    rootNodes: [{ url: `rediss://${host}:${port}` }],
+    defaults: { socket: { tls: true, ca } },
+  }).connect();
+
+const connectGlide = async () =>
+  glideOrNothing?.GlideClusterClient.createClient({
+    addresses: [{ host, port }],
+    useTLS: true,
+    requestTimeout: TIMEOUT_MS,
+    advancedConfiguration: {
+      connectionTimeout: 9_000,
+      tlsAdvancedConfiguration: { rootCertificates: ca },
+    },
+  });
+
+const connectSdk = async () =>
+  connect({ seeds: [`rediss://${host}:${port}`], tls: { ca }, timeout: TIMEOUT_MS });
+
 it('ioredis', async () => {
-  const client = new Cluster([{ host, port }], { redisOptions: { tls: { ca } } });
+  const client = connectIoredis();
   await Promise.all(KEYS.map((key) => client.set(key, `io ${key}`)));
   const values = await Promise.all(KEYS.map((key) => client.get(key)));
   expect(values).toEqual(KEYS.map((key) => `io ${key}`));
@@ -51,11 +75,7 @@ it('ioredis', async () => {
 });
 
 it('node-redis', async () => {
-  const client = createCluster({
-    rootNodes: [{ url: `rediss://${host}:${port}` }],
-    defaults: { socket: { tls: true, ca } },
-  });
-  await client.connect();
+  const client = await connectNodeRedis();
   await Promise.all(KEYS.map((key) => client.set(key, `nr ${key}`)));
   const values = await Promise.all(KEYS.map((key) => client.get(key)));
   expect(values).toEqual(KEYS.map((key) => `nr ${key}`));
@@ -82,15 +102,8 @@ it.skipIf(redisServerIsMissing())('redis-cli', async () => {
 });
 
 it.skipIf(glideOrNothing === undefined)('valkey-glide', async () => {
-  if (glideOrNothing === undefined) return;
-  const client = await glideOrNothing.GlideClusterClient.createClient({
-    addresses: [{ host, port }],
-    useTLS: true,
-    advancedConfiguration: {
-      connectionTimeout: 9_000,
-      tlsAdvancedConfiguration: { rootCertificates: ca },
-    },
-  });
+  const client = await connectGlide();
+  assert(client !== undefined);
   await Promise.all(KEYS.map((key) => client.set(key, `glide ${key}`)));
   const values = await Promise.all(KEYS.map((key) => client.get(key)));
   expect(values).toEqual(KEYS.map((key) => `glide ${key}`));
@@ -98,7 +111,7 @@ it.skipIf(glideOrNothing === undefined)('valkey-glide', async () => {
 });
 
 it('the SDK and the CLI', async () => {
-  await using cache = await connect({ seeds: [`rediss://${host}:${port}`], tls: { ca } });
+  await using cache = await connectSdk();
   await Promise.all(KEYS.map((key) => cache.set(key, `sdk ${key}`)));
   const values = await cache.getMany(KEYS);
   expect(values.map(String)).toEqual(KEYS.map((key) => `sdk ${key}`));
@@ -136,15 +149,9 @@ it('status and doctor reach nodes whose client ports are plaintext @all', async 
 });
 
 it('certificates are renewed under load, and no call fails @all', async () => {
-  const io = new Cluster([{ host, port }], { redisOptions: { tls: { ca } } });
-  const node = createCluster({
-    rootNodes: [{ url: `rediss://${host}:${port}` }],
-    defaults: { socket: { tls: true, ca } },
-  });
-  await node.connect();
-  // The machine may be busy.
-  const options = { seeds: [`rediss://${host}:${port}`], tls: { ca }, timeout: 30_000 };
-  await using sdk = await connect(options);
+  const io = connectIoredis();
+  const node = await connectNodeRedis();
+  await using sdk = await connectSdk();
   const errors: unknown[] = [];
   let [isOver, calls] = [false, 0];
   const repeat = async (call: () => Promise<unknown>): Promise<void> => {
@@ -158,20 +165,12 @@ it('certificates are renewed under load, and no call fails @all', async () => {
     repeat(async () => node.set(key, 'node')),
     repeat(async () => sdk.set(key, 'sdk')),
   ]);
-  const glide = await glideOrNothing?.GlideClusterClient.createClient({
-    addresses: [{ host, port }],
-    useTLS: true,
-    requestTimeout: options.timeout,
-    advancedConfiguration: {
-      connectionTimeout: 9_000,
-      tlsAdvancedConfiguration: { rootCertificates: ca },
-    },
-  });
+  const glide = await connectGlide();
   if (glide !== undefined) load.push(repeat(async () => glide.set('key:1', 'glide')));
   // New connections are opened throughout, too.
   load.push(
     repeat(async () => {
-      await using late = await connect(options);
+      await using late = await connectSdk();
       await late.get('key:1');
     }),
   );
