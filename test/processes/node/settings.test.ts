@@ -16,7 +16,7 @@ const MIB = 1024 ** 2;
 
 type LiveSettingName = keyof typeof LIVE_SETTINGS;
 
-/** A node whose wall clock the test controls. */
+/** A node whose clocks the test can advance. */
 interface World {
   readonly running: RunningNode;
   /** Connected before anything was set. */
@@ -39,7 +39,7 @@ interface Effect {
 }
 
 /** Whether a client that has sent only `sent` is disconnected after `milliseconds`. */
-async function isLetGo(world: World, milliseconds: number, sent: string): Promise<boolean> {
+async function isDisconnected(world: World, milliseconds: number, sent: string): Promise<boolean> {
   await using client = await WireClient.to(world.running.port);
   void client.exchangeBytes(Buffer.from(sent), 2);
   await sleep(150);
@@ -164,7 +164,7 @@ const EFFECTS: readonly Effect[] = [
     parameter: ['input-max', '1mb'],
     shows: (world) => {
       const begun = `*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$9000000\r\n${'x'.repeat(1.5 * MIB)}`;
-      return isLetGo(world, 0, begun);
+      return isDisconnected(world, 0, begun);
     },
   },
   {
@@ -210,12 +210,12 @@ const EFFECTS: readonly Effect[] = [
   {
     live: ['idle-timeout', '2s'],
     parameter: ['timeout', '2'],
-    shows: (world) => isLetGo(world, 20_000, ''),
+    shows: (world) => isDisconnected(world, 20_000, ''),
   },
   {
     live: ['request-timeout', '2s'],
     parameter: ['request-timeout', '2'],
-    shows: (world) => isLetGo(world, 20_000, '*2\r\n$3\r\nGET\r\n'),
+    shows: (world) => isDisconnected(world, 20_000, '*2\r\n$3\r\nGET\r\n'),
   },
   {
     live: ['slowlog-threshold', '0'],
@@ -346,10 +346,15 @@ function asPushed([name, value]: readonly [LiveSettingName, string]): Partial<No
 
 async function check(effect: Effect, set: (world: World) => Promise<void>): Promise<void> {
   let aheadMs = 0;
-  const wallUs = () => (Date.now() + aheadMs) * 1000;
-  await using running = await startCacheNode({ memoryBytes: 64 * MIB }, { wallUs });
+  // Both clocks: the node does not count a step of the wall clock alone as idle time.
+  const clock = {
+    wallUs: () => (Date.now() + aheadMs) * 1000,
+    monotonicUs: () => Math.floor((performance.now() + aheadMs) * 1000),
+  };
+  await using running = await startCacheNode({ memoryBytes: 64 * MIB }, clock);
   await using client = await WireClient.to(running.port);
-  let waitLimitMs = 200;
+  // A timeout takes effect within two ticks of 100 ms.
+  let waitLimitMs = 300;
   const world: World = {
     running,
     client,
