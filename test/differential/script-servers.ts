@@ -5,7 +5,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as fc from 'fast-check';
-import { startCachectl, type Started } from '../harness/cachectl.ts';
+import { startNode, type Started } from '../harness/cachectl.ts';
 import { startRedisServer, type RedisServer } from '../harness/redis-server.ts';
 import { WireClient } from '../harness/wire-client.ts';
 import type { ScriptOfCalls } from './script-calls.ts';
@@ -59,13 +59,9 @@ export class ScriptServers implements AsyncDisposable {
   }
 
   static async start(): Promise<ScriptServers> {
-    const node = startCachectl([
-      ...['node', 'start', '--listen', '127.0.0.1:0', '--log-level', 'error'],
-      ...['--script-timeout', `${SCRIPT_MS_MAX}ms`],
-    ]);
-    const port = Number((await node.line(/serves 127\.0\.0\.1:(\d+)/))[1]);
+    const node = await startNode('--log-level', 'error', '--script-timeout', `${SCRIPT_MS_MAX}ms`);
     const server = await startRedisServer();
-    const clients = [port, port, server.port].map((each) => WireClient.to(each));
+    const clients = [node, node, server].map(({ port }) => WireClient.to(port));
     const [ours, other, redis] = await Promise.all(clients);
     // Loading the interpreter takes 40 ms, once per process.
     await ours.ask('EVAL', 'return 1', '0');

@@ -4,15 +4,14 @@
  */
 import { spawnSync } from 'node:child_process';
 import { chromium, type Browser } from 'playwright-core';
+import { reportMissing } from './missing.ts';
 
 const QUIET = ['--disable-gpu', '--disable-background-networking', '--disable-component-update'];
 
 export function findBrowser(): string | undefined {
   const path = spawnSync('sh', ['-c', 'command -v chromium'], { encoding: 'utf8' }).stdout.trim();
   if (path !== '') return path;
-  const words = 'chromium is not installed (Debian: apt-get install chromium)';
-  if (process.env['CI'] === 'true') throw new Error(words);
-  process.stderr.write(`${words}: tests of the console are passed over\n`);
+  reportMissing('chromium', 'Debian: apt-get install chromium');
   return undefined;
 }
 

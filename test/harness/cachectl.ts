@@ -37,6 +37,12 @@ export interface Started extends AsyncDisposable {
   ended(): Promise<Ran>;
 }
 
+export interface StartedNode extends Started {
+  readonly port: number;
+  /** `host:port` */
+  readonly address: string;
+}
+
 type Environment = Readonly<Record<string, string | undefined>>;
 
 interface Options {
@@ -121,6 +127,13 @@ export function startCachectl(
       await closed;
     },
   };
+}
+
+/** Starts a standalone node on a free port, and waits until it serves. */
+export async function startNode(...flags: readonly string[]): Promise<StartedNode> {
+  const node = startCachectl(['node', 'start', '--listen', '127.0.0.1:0', ...flags]);
+  const [, address, port] = await node.line(/ serves (127\.0\.0\.1:(\d+))/);
+  return Object.assign(node, { address, port: Number(port) });
 }
 
 /** Sends bytes to a port of 127.0.0.1, and reads the reply up to a length or a regex match. */

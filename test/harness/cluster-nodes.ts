@@ -6,8 +6,10 @@ import {
   namespaceOf,
   tenantsPush,
 } from '../../src/node/cluster/test-support.ts';
-import { CacheNode, type ClusterOptions, type NodeOptions } from '../../src/node/index.ts';
+import type { CacheNode, ClusterOptions, NodeOptions } from '../../src/node/index.ts';
+import type { Address } from '../../src/base/runtime/index.ts';
 import { createRuntime } from '../../src/base/runtime/node/index.ts';
+import { runNode, type RunningNode } from './cache-node.ts';
 import { until } from './until.ts';
 
 export interface ClusterNodes extends AsyncDisposable {
@@ -16,6 +18,32 @@ export interface ClusterNodes extends AsyncDisposable {
   readonly ids: readonly NodeId[];
   /** The nodes as they appear in the shard map. */
   readonly known: readonly MapNode[];
+}
+
+/** The options of a small node or proxy that joins the leader at `meta`. */
+export function memberOptions(
+  meta: Address,
+  name: string,
+  options: Partial<ClusterOptions>,
+  settings: NodeOptions['settings'],
+): Omit<NodeOptions, 'listen'> {
+  return {
+    settings: { memoryBytes: 32 * 1024 ** 2, ...settings },
+    cluster: {
+      meta: [meta],
+      name,
+      zone: 'z1',
+      weight: 1,
+      machine: 'm1',
+      announceHost: '127.0.0.1',
+      replicationPort: 0,
+      backlogBytesMax: 1024 ** 2,
+      version: '0',
+      replicaLagMsMax: 1000,
+      settingsOf: () => ({ settings: {}, problems: [] }),
+      ...options,
+    },
+  };
 }
 
 /** `count` nodes that are registered and have tenants, but no map. */
@@ -28,35 +56,9 @@ export async function startClusterNodes(
   const leader = new TestLeader(runtime, { host: '127.0.0.1', port: 0 });
   const meta = await until('the leader listens', () => leader.address ?? false);
   const names = Array.from({ length: count }, (_, index) => `n${index + 1}`);
-  const nodes = names.map(
-    (name) =>
-      new CacheNode(
-        runtime,
-        {
-          listen: { host: '127.0.0.1', port: 0 },
-          settings: { memoryBytes: 32 * 1024 ** 2, ...settings },
-          cluster: {
-            meta: [meta],
-            name,
-            zone: 'z1',
-            weight: 1,
-            machine: 'm1',
-            announceHost: '127.0.0.1',
-            replicationPort: 0,
-            backlogBytesMax: 1024 ** 2,
-            version: '0',
-            replicaLagMsMax: 1000,
-            settingsOf: () => ({ settings: {}, problems: [] }),
-            ...options,
-          },
-        },
-        () => ({ pid: 0, residentBytes: 50e6, userCpuUs: 0, systemCpuUs: 0, version: '0' }),
-      ),
-  );
-  for (const node of nodes) {
-    await new Promise<void>((resolve, reject) => {
-      node.start((error) => (error === undefined ? resolve() : reject(error)));
-    });
+  const running: RunningNode[] = [];
+  for (const name of names) {
+    running.push(await runNode(runtime, memberOptions(meta, name, options, settings)));
   }
   await until('all nodes are registered', () => leader.registered.size === count);
   leader.push(
@@ -65,11 +67,11 @@ export async function startClusterNodes(
   );
   return {
     leader,
-    nodes,
+    nodes: running.map(({ node }) => node),
     ids: names.map(nodeIdOfName),
     known: leader.nodes(),
     [Symbol.asyncDispose]: async () => {
-      await Promise.all(nodes.map((node) => new Promise<void>((resolve) => node.stop(resolve))));
+      await Promise.all(running.map(async (node) => node[Symbol.asyncDispose]()));
       await new Promise<void>((resolve) => leader.close(resolve));
     },
   };

@@ -3,13 +3,13 @@
  * prints a notice and returns undefined, or throws under `CI=true`.
  */
 import type * as Glide from '@valkey/valkey-glide';
+import { reportMissing } from './missing.ts';
 
 async function load(): Promise<typeof Glide | undefined> {
   try {
     return await import('@valkey/valkey-glide');
   } catch (error) {
-    if (process.env['CI'] === 'true') throw error;
-    process.stderr.write('valkey-glide has no binary here: tests with it are passed over\n');
+    reportMissing('valkey-glide', `no binary for this platform: ${String(error)}`);
     return undefined;
   }
 }

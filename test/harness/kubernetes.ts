@@ -5,6 +5,7 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { parseAllDocuments } from 'yaml';
+import { reportMissing } from './missing.ts';
 
 const root = join(import.meta.dirname, '../..');
 const directory = join(root, 'deploy/kubernetes');
@@ -19,9 +20,7 @@ export interface Resource {
 
 export function kubectlIsMissing(): boolean {
   if (spawnSync('kubectl', ['kustomize', '--help']).status === 0) return false;
-  const words = 'kubectl is not installed (Debian: apt-get install kubernetes-client)';
-  if (process.env['CI'] === 'true') throw new Error(words);
-  process.stderr.write(`${words}: tests with it are passed over\n`);
+  reportMissing('kubectl', 'Debian: apt-get install kubernetes-client');
   return true;
 }
 

@@ -10,6 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePort } from './redis-server.ts';
 import { until } from './until.ts';
+import { reportMissing } from './missing.ts';
 
 export type StoreKind = 'etcd' | 'zookeeper' | 'consul';
 
@@ -29,8 +30,7 @@ export function storeIsMissing(kind: StoreKind): boolean {
       ? existsSync(ZOOKEEPER_JAR) && runs('java', '-version')
       : runs(kind, '--version');
   if (isThere) return false;
-  const words = `${kind} is not installed (${PACKAGES[kind]})`;
-  process.stderr.write(`${words}: tests of metadata in it are passed over\n`);
+  reportMissing(kind, PACKAGES[kind], { isOptional: true });
   return true;
 }
 

@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePort } from './redis-server.ts';
+import { reportMissing } from './missing.ts';
 
 /** Returns true, and prints a notice, if Prometheus is missing. Throws instead under `CI=true`. */
 export function prometheusIsMissing(): boolean {
@@ -12,9 +13,7 @@ export function prometheusIsMissing(): boolean {
     (name) => spawnSync(name, ['--version']).status === 0,
   );
   if (isThere) return false;
-  const words = 'prometheus is not installed (Debian: apt-get install prometheus)';
-  if (process.env['CI'] === 'true') throw new Error(words);
-  process.stderr.write(`${words}: tests that need it are passed over\n`);
+  reportMissing('prometheus', 'Debian: apt-get install prometheus');
   return true;
 }
 

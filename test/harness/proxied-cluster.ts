@@ -1,12 +1,17 @@
 /** A proxy in front of cache nodes, all in the test's process, on the real network and clock. */
 import { asEpoch, asShardId, shardSlots, type ShardMap } from '../../src/model/index.ts';
-import { CacheNode, type NodeOptions } from '../../src/node/index.ts';
+import type { NodeOptions } from '../../src/node/index.ts';
 import { namespaceOf, tenantOf, tenantsPush } from '../../src/node/cluster/test-support.ts';
 import { makeProxy } from '../../src/proxy/index.ts';
 import type { Network } from '../../src/base/runtime/index.ts';
 import { createRuntime } from '../../src/base/runtime/node/index.ts';
-import type { RunningNode } from './cache-node.ts';
-import { startClusterNodes, untilServing, type ClusterNodes } from './cluster-nodes.ts';
+import { runNode, type RunningNode } from './cache-node.ts';
+import {
+  memberOptions,
+  startClusterNodes,
+  untilServing,
+  type ClusterNodes,
+} from './cluster-nodes.ts';
 import { until } from './until.ts';
 
 export interface ProxiedCluster extends RunningNode {
@@ -44,34 +49,15 @@ export async function startProxiedCluster(
   const cluster = await startClusterNodes(nodes, {}, settings);
   const { address: meta } = cluster.leader;
   if (meta === undefined) throw new Error('the leader does not listen');
-  const node = new CacheNode(
+  const options = { replicationPort: undefined, ...(entry === undefined ? {} : { entry }) };
+  const proxy = await runNode(
     createRuntime({ log: { level: 'error' }, ...(network === undefined ? {} : { network }) }),
-    {
-      listen: { host: '127.0.0.1', port: 0 },
-      settings: { memoryBytes: 32 * 1024 ** 2, ...settings },
-      cluster: {
-        meta: [meta],
-        name: 'proxy',
-        zone: 'z1',
-        weight: 1,
-        machine: 'm1',
-        announceHost: '127.0.0.1',
-        replicationPort: undefined,
-        backlogBytesMax: 1024 ** 2,
-        version: '0',
-        replicaLagMsMax: 1000,
-        settingsOf: () => ({ settings: {}, problems: [] }),
-        ...(entry === undefined ? {} : { entry }),
-      },
-    },
-    () => ({ pid: 0, residentBytes: 0, userCpuUs: 0, systemCpuUs: 0, version: '0' }),
+    memberOptions(meta, 'proxy', options, settings),
     makeProxy,
   );
-  await new Promise<void>((resolve, reject) => {
-    node.start((error) => (error === undefined ? resolve() : reject(error)));
-  });
+  const { node, port } = proxy;
   await until('the proxy is registered', () => cluster.leader.registered.size === nodes + 1);
-  await beforeMap(node.address.port);
+  await beforeMap(port);
   cluster.leader.push('tenants', {
     ...tenantsPush(2, [tenantOf('default', 0)], [namespaceOf('default', 'default', 0)]),
     oneShard: [{ ...namespaceOf('default', 'jobs', 1), slot: 0 }],
@@ -84,11 +70,11 @@ export async function startProxiedCluster(
     () => node.proxyHook?.isReady === true && node.cluster?.isOpenNow() === true,
   );
   return {
-    port: node.address.port,
+    port,
     node,
     cluster,
     [Symbol.asyncDispose]: async () => {
-      await new Promise<void>((resolve) => node.stop(resolve));
+      await proxy[Symbol.asyncDispose]();
       await cluster[Symbol.asyncDispose]();
     },
   };

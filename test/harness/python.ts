@@ -4,6 +4,7 @@
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
+import { reportMissing } from './missing.ts';
 
 /** Debian's Python. Another one in `PATH` would have different packages. */
 export const PYTHON = '/usr/bin/python3';
@@ -11,9 +12,7 @@ export const PYTHON = '/usr/bin/python3';
 /** Returns true, and prints a notice, if redis-py is missing. Throws instead under `CI=true`. */
 export function redisPyIsMissing(): boolean {
   if (spawnSync(PYTHON, ['-c', 'import redis.cluster']).status === 0) return false;
-  const words = 'redis-py is not installed (Debian: apt-get install python3-redis)';
-  if (process.env['CI'] === 'true') throw new Error(words);
-  process.stderr.write(`${words}: tests with it are passed over\n`);
+  reportMissing('redis-py', 'Debian: apt-get install python3-redis');
   return true;
 }
 

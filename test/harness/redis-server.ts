@@ -16,6 +16,7 @@ import {
 import { createServer } from 'node:net';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
+import { reportMissing } from './missing.ts';
 
 export interface RedisServer extends AsyncDisposable {
   readonly port: number;
@@ -34,9 +35,7 @@ const HUNDREDS_OF_SAMPLES = new Set([264, 274, 281, 285, 295]);
 /** Returns true, and prints a notice, if `redis-server` is missing. Throws under `CI=true`. */
 export function redisServerIsMissing(): boolean {
   if (spawnSync('redis-server', ['--version']).status === 0) return false;
-  const words = 'redis-server is not installed (Debian: apt-get install redis-server)';
-  if (process.env['CI'] === 'true') throw new Error(words);
-  process.stderr.write(`${words}: tests that compare with it are passed over\n`);
+  reportMissing('redis-server', 'Debian: apt-get install redis-server');
   return true;
 }
 

@@ -11,6 +11,12 @@ export type Request = readonly Argument[];
 const PUSH = 0x3e;
 const REPLY_TIMEOUT_MS = 120_000;
 
+export function encodeAll(requests: readonly Request[]): Uint8Array {
+  const out = new OutputBuffer();
+  for (const request of requests) encodeRequest(out, request);
+  return out.view();
+}
+
 export class WireClient implements AsyncDisposable {
   /** Push messages, in order of arrival. */
   readonly pushes: Buffer[] = [];
@@ -51,9 +57,7 @@ export class WireClient implements AsyncDisposable {
 
   /** Sends requests in one write. Returns one reply each, or fewer if the connection closes. */
   async exchange(requests: readonly Request[]): Promise<Buffer[]> {
-    const out = new OutputBuffer();
-    for (const request of requests) encodeRequest(out, request);
-    return this.exchangeBytes(out.view(), requests.length);
+    return this.exchangeBytes(encodeAll(requests), requests.length);
   }
 
   async exchangeBytes(bytes: Uint8Array, replyCount: number): Promise<Buffer[]> {
@@ -100,11 +104,8 @@ export class WireClient implements AsyncDisposable {
   /** Like `askAll`, for several requests that are sent in one write. */
   async askSeveral(requests: readonly Request[]): Promise<Buffer[]> {
     const marker = `after ${this.#markers++}`;
-    const out = new OutputBuffer();
-    for (const request of requests) encodeRequest(out, request);
-    encodeRequest(out, ['PING', marker]);
     const replies: Buffer[] = [];
-    let bytes = out.view();
+    let bytes = encodeAll([...requests, ['PING', marker]]);
     for (;;) {
       const [reply] = await this.exchangeBytes(bytes, 1);
       if (reply === undefined || reply.includes(marker)) return replies;

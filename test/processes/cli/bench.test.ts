@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { cachectl, startCachectl, type Started } from '../../harness/cachectl.ts';
+import { cachectl, startCachectl, startNode, type StartedNode } from '../../harness/cachectl.ts';
 import { freePort, redisServerIsMissing, startRedisServer } from '../../harness/redis-server.ts';
 import { until } from '../../harness/until.ts';
 import { WireClient } from '../../harness/wire-client.ts';
@@ -8,12 +8,12 @@ import { sampled } from '../../harness/effort.ts';
 /** A short run: 500 keys, no warm-up, 2,000 requests. */
 const SHORT = ['--keys', '500', '--warm-up', '0', '--requests', '2000'];
 
-let node: Started;
+let node: StartedNode;
 let address: string;
 
 beforeAll(async () => {
-  node = startCachectl(['node', 'start', '--listen', '127.0.0.1:0', '--max-value-size', '100kb']);
-  address = (await node.line(/serves (?<address>\S+)$/)).groups?.['address'] ?? '';
+  node = await startNode('--max-value-size', '100kb');
+  ({ address } = node);
 });
 afterAll(() => node[Symbol.asyncDispose]());
 

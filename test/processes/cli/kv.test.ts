@@ -1,15 +1,15 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { nodesOf } from '../../../src/cli/data/data-client.ts';
-import { cachectl, startCachectl, type Started } from '../../harness/cachectl.ts';
+import { cachectl, startNode, type StartedNode } from '../../harness/cachectl.ts';
 import { ClusterProcesses } from '../../harness/cluster-processes.ts';
 import { freePort } from '../../harness/redis-server.ts';
 
-let node: Started;
+let node: StartedNode;
 let address: string;
 
 beforeAll(async () => {
-  node = startCachectl(['node', 'start', '--listen', '127.0.0.1:0']);
-  address = (await node.line(/serves (?<address>\S+)$/)).groups?.['address'] ?? '';
+  node = await startNode();
+  ({ address } = node);
 });
 afterAll(() => node[Symbol.asyncDispose]());
 
@@ -142,7 +142,7 @@ test('without an address, falls back to the local cluster if the default node is
   };
   const nobody = { address: undefined, cluster: undefined };
   expect(await nodesOf(nobody, 20_000, local)).toMatchObject([{ port }]);
-  const there = { ...local, node: { host: '127.0.0.1', port: Number(address.split(':')[1]) } };
+  const there = { ...local, node: { host: '127.0.0.1', port: node.port } };
   expect(await nodesOf(nobody, 20_000, there)).toEqual([there.node]);
   await cluster.kill(peer);
   expect(await nodesOf(nobody, 20_000, local)).toEqual([local.node]);

@@ -1,14 +1,14 @@
 /** Stock node-redis 6 against a node: every command family, in both protocols and modes. */
 import { BasicClientSideCache, createClient, createCluster } from 'redis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { startCachectl, type Started } from '../../harness/cachectl.ts';
+import { startNode, type StartedNode } from '../../harness/cachectl.ts';
 
-let node: Started;
+let node: StartedNode;
 let port: number;
 
 beforeAll(async () => {
-  node = startCachectl(['node', 'start', '--listen', '127.0.0.1:0', '--log-level', 'error']);
-  port = Number((await node.line(/serves 127\.0\.0\.1:(\d+)/))[1]);
+  node = await startNode('--log-level', 'error');
+  ({ port } = node);
 });
 
 afterAll(() => node[Symbol.asyncDispose]());

@@ -3,11 +3,10 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { asEpoch, asRevision, type NodeId, type ShardMap } from '../../../src/model/index.ts';
 import { mapOf } from '../../../src/node/cluster/test-support.ts';
-import { encodeRequest } from '../../../src/base/resp/index.ts';
-import { OutputBuffer } from '../../../src/base/runtime/index.ts';
 import { startClusterNodes, untilServing, type ClusterNodes } from '../../harness/cluster-nodes.ts';
+import { StringModel } from '../../harness/string-model.ts';
 import { until } from '../../harness/until.ts';
-import { WireClient } from '../../harness/wire-client.ts';
+import { encodeAll, WireClient } from '../../harness/wire-client.ts';
 
 /** The second of two shards has moved to the other node. */
 const STAYS = '{two}';
@@ -69,37 +68,12 @@ const request = fc.oneof(
   fc.constant(['ECHO', 'here']),
 );
 
-/** What a single Redis would answer. */
-function answer(values: Map<string, string>, [name, ...args]: readonly string[]): string {
-  const bulk = (value: string | undefined): string =>
-    value === undefined ? '$-1\r\n' : `$${value.length}\r\n${value}\r\n`;
-  const [first, second = ''] = args;
-  switch (name) {
-    case 'SET':
-      values.set(first, second);
-      return '+OK\r\n';
-    case 'GET':
-      return bulk(values.get(first));
-    case 'APPEND':
-      values.set(first, (values.get(first) ?? '') + second);
-      return `:${values.get(first)?.length}\r\n`;
-    case 'MGET':
-      return `*${args.length}\r\n${args.map((arg) => bulk(values.get(arg))).join('')}`;
-    case 'DEL':
-      return `:${args.filter((arg) => values.delete(arg)).length}\r\n`;
-    case 'EXISTS':
-      return `:${args.filter((arg) => values.has(arg)).length}\r\n`;
-    default:
-      return bulk(first);
-  }
-}
-
 test('all replies come, in order, as if the shard were still here', async () => {
-  const values = new Map<string, string>();
+  const model = new StringModel();
   await fc.assert(
     fc.asyncProperty(fc.array(request, { minLength: 2, maxLength: 60 }), async (requests) => {
       const replies = await old.exchange(requests);
-      expect(replies.map(String)).toEqual(requests.map((one) => answer(values, one)));
+      expect(replies.map(String)).toEqual(requests.map((one) => model.reply(one)));
     }),
     { numRuns: 100 },
   );
@@ -223,12 +197,9 @@ test('a new primary blocks forwarded requests until it receives the map', async 
 
 test('requests with suppressed replies are forwarded too', async () => {
   const muted = `${MOVED}muted`;
-  const out = new OutputBuffer();
-  encodeRequest(out, ['CLIENT', 'REPLY', 'SKIP']);
-  encodeRequest(out, ['SET', muted, 'x']);
-  encodeRequest(out, ['GET', muted]);
-  encodeRequest(out, ['ECHO', 'b']);
-  const replies = await old.exchangeBytes(out.view(), 2);
+  const skip = ['CLIENT', 'REPLY', 'SKIP'];
+  const bytes = encodeAll([skip, ['SET', muted, 'x'], ['GET', muted], ['ECHO', 'b']]);
+  const replies = await old.exchangeBytes(bytes, 2);
   expect(replies.map(String)).toEqual(['$1\r\nx\r\n', '$1\r\nb\r\n']);
 });
 

@@ -21,7 +21,7 @@ import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { buildPackages } from '../../../scripts/packages.ts';
 import { installed } from '../../../scripts/test-program.ts';
-import { startCachectl } from '../../harness/cachectl.ts';
+import { startNode } from '../../harness/cachectl.ts';
 import { SDK_PROGRAMS } from '../../harness/sdk-pages.ts';
 import { testDirectory } from '../../harness/directories.ts';
 
@@ -213,11 +213,10 @@ test('the client package includes the OpenTelemetry instrumentation', () => {
 });
 
 test('the client works without dependencies, and with only the network permission', async () => {
-  await using started = startCachectl(['node', 'start', '--listen', '127.0.0.1:0']);
-  const [, port] = await started.line(/serves .*:(\d+)/);
+  await using started = await startNode();
   const script = `
     const { connect } = await import('@cachectl/client');
-    const cache = await connect({ seeds: ['127.0.0.1:${port}'], timeout: '10s' });
+    const cache = await connect({ seeds: ['${started.address}'], timeout: '10s' });
     await cache.set('long', 'ü'.repeat(3000));
     console.log((await cache.get('long')).length);
     await cache.close();`;
@@ -236,8 +235,7 @@ test('the client works without dependencies, and with only the network permissio
 });
 
 test('the first example of docs/sdk.md runs as plain JavaScript after the install it describes @all', async () => {
-  await using started = startCachectl(['node', 'start', '--listen', '127.0.0.1:0']);
-  const [, port] = await started.line(/serves .*:(\d+)/);
+  await using started = await startNode();
   const folder = testDirectory();
   const page = readFileSync(join(root, 'docs', 'sdk.md'), 'utf8');
   const [install, program] = Array.from(
@@ -251,7 +249,7 @@ test('the first example of docs/sdk.md runs as plain JavaScript after the instal
     env,
     stdio: 'pipe',
   });
-  const slow = program.replace(":7400']", `:${port}'], timeout: '10s'`);
+  const slow = program.replace(":7400']", `:${started.port}'], timeout: '10s'`);
   writeFileSync(join(folder, 'hello.mjs'), slow);
   // Node 20, the oldest that the page names, has no `await using`.
   expect(program).not.toMatch(/\busing \w+ =/);
@@ -268,12 +266,11 @@ test('the installed command runs the scenario of README.md outside a checkout @a
 });
 
 test('the example service reads from the cache, and survives a cache outage @all', async () => {
-  await using started = startCachectl(['node', 'start', '--listen', '127.0.0.1:0']);
-  const [, port] = await started.line(/serves .*:(\d+)/);
+  await using started = await startNode();
   cpSync(join(root, 'examples', 'service'), service, { recursive: true });
   const example = spawn(process.execPath, ['server.js'], {
     cwd: service,
-    env: { CACHE: `127.0.0.1:${port}`, PORT: '0' },
+    env: { CACHE: started.address, PORT: '0' },
     stdio: ['ignore', 'pipe', 'ignore'],
   });
   const [url] = (await once(createInterface(example.stdout), 'line')) as [string];

@@ -6,23 +6,23 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { startCachectl, type Started } from '../../harness/cachectl.ts';
+import { startNode, type StartedNode } from '../../harness/cachectl.ts';
 
 const MIB = 1024 * 1024;
 /** Requests for 1 MB each: many times the output buffer limit of a connection. */
 const GETS = 300;
 const SMALL_GETS = 1_200_000;
 
-let node: Started;
+let node: StartedNode;
 let port: number;
 let onlooker: Socket;
 
 beforeAll(async () => {
-  node = startCachectl([
-    ...['node', 'start', '--listen', '127.0.0.1:0', '--memory', '64mb'],
-    ...['--request-timeout', '1s', '--max-value-size', '1mb', '--log-level', 'error'],
-  ]);
-  port = Number((await node.line(/serves 127\.0\.0\.1:(\d+)/))[1]);
+  node = await startNode(
+    ...['--memory', '64mb', '--request-timeout', '1s'],
+    ...['--max-value-size', '1mb', '--log-level', 'error'],
+  );
+  ({ port } = node);
   onlooker = connect(port, '127.0.0.1');
   await once(onlooker, 'connect');
 });
@@ -277,16 +277,12 @@ describe('overload', () => {
   });
 
   it('limits the total memory of partial commands across clients', async () => {
-    await using limited = startCachectl([
-      ...['node', 'start', '--listen', '127.0.0.1:0', '--max-input', '32mb'],
-      ...['--max-value-size', '16mb', '--log-level', 'error'],
-    ]);
-    const limitedPort = Number((await limited.line(/serves 127\.0\.0\.1:(\d+)/))[1]);
+    await using limited = await startNode('--max-input', '32mb', '--max-value-size', '16mb');
     const half = Buffer.concat([
       Buffer.from(`*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$${16 * MIB}\r\n`),
       Buffer.alloc(8 * MIB),
     ]);
-    const sockets = Array.from({ length: 12 }, () => connect(limitedPort, '127.0.0.1'));
+    const sockets = Array.from({ length: 12 }, () => connect(limited.port, '127.0.0.1'));
     const texts: string[] = [];
     await new Promise<void>((resolve) => {
       for (const socket of sockets) {
@@ -301,7 +297,7 @@ describe('overload', () => {
     });
     // A connection reset may arrive before the error message.
     expect(texts.some((text) => text.includes('max-input'))).toBe(true);
-    const small = connect(limitedPort, '127.0.0.1');
+    const small = connect(limited.port, '127.0.0.1');
     small.write('PING\r\n');
     expect(await readUntil(small, (text) => text.endsWith('\n'))).toBe('+PONG\r\n');
     expect(sockets.filter(({ closed }) => !closed).length).toBeGreaterThan(0);
@@ -309,18 +305,14 @@ describe('overload', () => {
   });
 
   it('refuses a connection over the limit with an error message', async () => {
-    await using limited = startCachectl([
-      ...['node', 'start', '--listen', '127.0.0.1:0', '--max-clients', '2'],
-      ...['--log-level', 'error'],
-    ]);
-    const limitedPort = Number((await limited.line(/serves 127\.0\.0\.1:(\d+)/))[1]);
-    const held = [connect(limitedPort, '127.0.0.1'), connect(limitedPort, '127.0.0.1')];
+    await using limited = await startNode('--max-clients', '2');
+    const held = [connect(limited.port, '127.0.0.1'), connect(limited.port, '127.0.0.1')];
     await Promise.all(held.map((socket) => once(socket, 'connect')));
     for (const socket of held) {
       socket.write('PING\r\n');
       expect(await readUntil(socket, (text) => text.endsWith('\n'))).toBe('+PONG\r\n');
     }
-    const third = connect(limitedPort, '127.0.0.1');
+    const third = connect(limited.port, '127.0.0.1');
     expect(await readUntil(third, () => false)).toBe('-ERR max number of clients reached\r\n');
     for (const socket of held) socket.destroy();
   });

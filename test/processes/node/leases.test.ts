@@ -5,19 +5,17 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { startCachectl, type Started } from '../../harness/cachectl.ts';
+import { startNode, type StartedNode } from '../../harness/cachectl.ts';
 import { redisServerIsMissing } from '../../harness/redis-server.ts';
 
 const page = readFileSync(join(import.meta.dirname, '../../../docs/leases.md'), 'utf8');
 const PYTHON = '/usr/bin/python3';
 
-let started: Started;
-let port: string;
+let node: StartedNode;
 beforeAll(async () => {
-  started = startCachectl(['node', 'start', '--listen', '127.0.0.1:0']);
-  [, port] = await started.line(/serves .*:(\d+)/);
+  node = await startNode();
 });
-afterAll(() => started[Symbol.asyncDispose]());
+afterAll(() => node[Symbol.asyncDispose]());
 
 function blocks(language: string): string[] {
   return [...page.matchAll(/```(\w+)\n([^]*?)```/g)]
@@ -35,7 +33,7 @@ test.skipIf(redisServerIsMissing()).each(blocks('console'))('redis-cli shows: %s
   for (const exchange of transcript.split(/^> /m).slice(1)) {
     const [command, ...lines] = exchange.trimEnd().split('\n');
     const words = real(command).split(' ');
-    const args = ['-p', port, '--no-raw', ...words];
+    const args = ['-p', `${node.port}`, '--no-raw', ...words];
     const reply = execFileSync('redis-cli', args, { encoding: 'utf8' }).trimEnd();
     const token = /"([0-9a-f]{16})"/;
     const shown = token.exec(lines.join('\n'))?.[1];
@@ -51,7 +49,7 @@ test.skipIf(!hasRedisPy)('the Python example loads once for twenty threads', () 
   const script = `
 import redis, threading, time
 ${blocks('python').join('\n')}
-cache = redis.Redis(port=${port})
+cache = redis.Redis(port=${node.port})
 loads = []
 def load():
     loads.append(1)
@@ -59,7 +57,7 @@ def load():
     return {"name": "Ada"}
 found = []
 def one():
-    found.append(cached(redis.Redis(port=${port}), "user:9", load))
+    found.append(cached(redis.Redis(port=${node.port}), "user:9", load))
 threads = [threading.Thread(target=one) for _ in range(20)]
 for thread in threads: thread.start()
 for thread in threads: thread.join()
@@ -73,7 +71,7 @@ print(cached(cache, "user:0", lambda: None), cached(cache, "user:0", load), cach
 test('a blocked LEASE.GET returns when the key is filled or released, or on timeout', async () => {
   await using stack = new AsyncDisposableStack();
   const open = (): Redis => {
-    const client = new Redis(Number(port));
+    const client = new Redis(node.port);
     stack.defer(() => client.disconnect());
     return client;
   };
@@ -93,9 +91,9 @@ test('a blocked LEASE.GET returns when the key is filled or released, or on time
 });
 
 test('in RESP3, a client that got miss-wait is notified by a push', async () => {
-  const holder = new Redis(Number(port));
+  const holder = new Redis(node.port);
   const [, , , token] = (await holder.call('LEASE.GET', 'p')) as string[];
-  const socket = connect(Number(port), '127.0.0.1');
+  const socket = connect(node.port, '127.0.0.1');
   socket.write('HELLO 3\r\nLEASE.GET p\r\n');
   let heard = '';
   for await (const chunk of socket) {
@@ -109,7 +107,7 @@ test('in RESP3, a client that got miss-wait is notified by a push', async () => 
 });
 
 test('every write invalidates a lease token, but expiry does not', async () => {
-  const client = new Redis(Number(port));
+  const client = new Redis(node.port);
   const win = async (...options: string[]): Promise<string> => {
     const [, , , token] = (await client.call('LEASE.GET', 'k', ...options)) as string[];
     return token;

@@ -4,23 +4,16 @@ import { text } from 'node:stream/consumers';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { CacheNode } from '../../../src/node/index.ts';
-import { encodeRequest } from '../../../src/base/resp/index.ts';
-import { OutputBuffer } from '../../../src/base/runtime/index.ts';
 import {
   roundRobin,
   startProxiedCluster,
   type ProxiedCluster,
 } from '../../harness/proxied-cluster.ts';
+import { StringModel } from '../../harness/string-model.ts';
 import { until } from '../../harness/until.ts';
-import { WireClient, type Request } from '../../harness/wire-client.ts';
+import { encodeAll, WireClient } from '../../harness/wire-client.ts';
 
 let proxied: ProxiedCluster;
-
-function encodeAll(requests: readonly Request[]): Uint8Array {
-  const out = new OutputBuffer();
-  for (const words of requests) encodeRequest(out, words);
-  return out.view();
-}
 
 beforeAll(async () => {
   proxied = await startProxiedCluster();
@@ -53,54 +46,14 @@ const request = fc.oneof(
   fc.constantFrom(['SELECT', '0'], ['SELECT', '1']),
 );
 
-/** What a single Redis would answer. */
-function answer(
-  databases: Array<Map<string, string>>,
-  at: { database: number },
-  words: readonly string[],
-) {
-  const [name, ...args] = words;
-  const values = databases[at.database];
-  const bulk = (found: string | undefined): string =>
-    found === undefined ? '$-1\r\n' : `$${found.length}\r\n${found}\r\n`;
-  const [first, second = ''] = args;
-  switch (name) {
-    case 'SET':
-      values.set(first, second);
-      return '+OK\r\n';
-    case 'GET':
-      return bulk(values.get(first));
-    case 'APPEND':
-      values.set(first, (values.get(first) ?? '') + second);
-      return `:${values.get(first)?.length}\r\n`;
-    case 'MGET':
-      return `*${args.length}\r\n${args.map((arg) => bulk(values.get(arg))).join('')}`;
-    case 'MSET':
-      for (let index = 0; index < args.length; index += 2) values.set(args[index], args[index + 1]);
-      return '+OK\r\n';
-    case 'DEL':
-      return `:${args.filter((arg) => values.delete(arg)).length}\r\n`;
-    case 'EXISTS':
-      return `:${args.filter((arg) => values.has(arg)).length}\r\n`;
-    case 'DBSIZE':
-      return `:${values.size}\r\n`;
-    case 'SELECT':
-      at.database = Number(first);
-      return '+OK\r\n';
-    default:
-      return bulk(first);
-  }
-}
-
 test('any pipeline gets one reply per request, in order', async () => {
   await using client = await WireClient.to(proxied.port);
   await fc.assert(
     fc.asyncProperty(fc.array(request, { minLength: 1, maxLength: 40 }), async (requests) => {
-      const databases = [new Map<string, string>(), new Map<string, string>()];
-      const at = { database: 0 };
+      const model = new StringModel();
       await client.exchange([['FLUSHALL'], ['SELECT', '0']]);
       const replies = await client.exchange(requests);
-      expect(replies.map(String)).toEqual(requests.map((one) => answer(databases, at, one)));
+      expect(replies.map(String)).toEqual(requests.map((one) => model.reply(one)));
     }),
     { numRuns: 150 },
   );

@@ -14,19 +14,17 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connect, type CacheClient, type CacheStore } from '../../../src/sdk/connect.ts';
-import { startCachectl, type Started } from '../../harness/cachectl.ts';
+import { startNode, type StartedNode } from '../../harness/cachectl.ts';
 
 const WRITES = 300;
 
-let node: Started;
-let port: string;
+let node: StartedNode;
 let cache: CacheClient;
 let directory: string;
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'cachectl-journal-'));
-  node = startCachectl(['node', 'start', '--listen', '127.0.0.1:0']);
-  [, port] = await node.line(/serves .*:(\d+)/);
-  cache = await connect({ seeds: [`127.0.0.1:${port}`], timeout: '20s' });
+  node = await startNode();
+  cache = await connect({ seeds: [node.address], timeout: '20s' });
 });
 afterAll(async () => {
   await cache.close();
@@ -38,7 +36,7 @@ afterAll(async () => {
 function program(journal: string): string {
   return `
     import { connect } from ${JSON.stringify(join(import.meta.dirname, '../../../src/sdk/connect.ts'))};
-    const cache = await connect({ seeds: ['127.0.0.1:${port}'], timeout: '20s', connectTimeout: '20s' });
+    const cache = await connect({ seeds: ['${node.address}'], timeout: '20s', connectTimeout: '20s' });
     const store = cache.store({
       load: () => undefined,
       save: () => new Promise(() => {}),

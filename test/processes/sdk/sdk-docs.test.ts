@@ -7,22 +7,20 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { startCachectl, type Started } from '../../harness/cachectl.ts';
+import { startNode, type StartedNode } from '../../harness/cachectl.ts';
 import { freePort } from '../../harness/redis-server.ts';
 import { SDK_PROGRAMS } from '../../harness/sdk-pages.ts';
 
 const root = join(import.meta.dirname, '../../..');
 const sdk = join(root, 'src', 'sdk');
 
-let node: Started;
-let port: string;
+let node: StartedNode;
 let directory: string;
 beforeAll(async () => {
   // Inside the repository, so that packages resolve.
   mkdirSync(join(root, '.cache'), { recursive: true });
   directory = mkdtempSync(join(root, '.cache', 'docs-'));
-  node = startCachectl(['node', 'start', '--listen', '127.0.0.1:0']);
-  [, port] = await node.line(/serves .*:(\d+)/);
+  node = await startNode();
 });
 afterAll(async () => {
   await node[Symbol.asyncDispose]();
@@ -33,13 +31,13 @@ test.each(SDK_PROGRAMS)(
   'the program in %s runs, and prints the documented output @all',
   async (page, own) => {
     const program = own
+      .replaceAll('3000', String(await freePort()))
       .replaceAll("'@cachectl/client'", `'${join(sdk, 'connect.ts')}'`)
       .replaceAll("'@cachectl/client/keyv'", `'${join(sdk, 'keyv.ts')}'`)
       .replaceAll("'@cachectl/client/fastify'", `'${join(sdk, 'fastify.ts')}'`)
       .replaceAll("'@cachectl/client/memory'", `'${join(root, 'src', 'memory', 'index.ts')}'`)
       .replaceAll("'@cachectl/client/otel'", `'${join(sdk, 'otel.ts')}'`)
-      .replaceAll('127.0.0.1:7400', `127.0.0.1:${port}`)
-      .replaceAll('3000', String(await freePort()));
+      .replaceAll('127.0.0.1:7400', node.address);
     const expected = Array.from(
       program.matchAll(/^console\.log.*; \/\/ (.*)$/gm),
       ([, said]) => said,

@@ -5,22 +5,20 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connect, type CacheClient } from '../../../src/sdk/connect.ts';
-import { startCachectl, type Started } from '../../harness/cachectl.ts';
+import { startNode, type StartedNode } from '../../harness/cachectl.ts';
 
 const PROCESSES = 4;
 const CALLS = 250;
 
-let started: Started;
-let port: string;
+let node: StartedNode;
 let cache: CacheClient;
 beforeAll(async () => {
-  started = startCachectl(['node', 'start', '--listen', '127.0.0.1:0']);
-  [, port] = await started.line(/serves .*:(\d+)/);
-  cache = await connect({ seeds: [`127.0.0.1:${port}`], timeout: '20s' });
+  node = await startNode();
+  cache = await connect({ seeds: [node.address], timeout: '20s' });
 });
 afterAll(async () => {
   await cache.close();
-  await started[Symbol.asyncDispose]();
+  await node[Symbol.asyncDispose]();
 });
 
 /** Connects, prints `ready`, and runs `work` on input. Each load increments a cache counter. */
@@ -28,7 +26,7 @@ function program(work: string): string {
   return `
     import { connect } from ${JSON.stringify(join(import.meta.dirname, '../../../src/sdk/connect.ts'))};
     import { setTimeout as sleep } from 'node:timers/promises';
-    const cache = await connect({ seeds: ['127.0.0.1:${port}'], timeout: '20s', connectTimeout: '20s' });
+    const cache = await connect({ seeds: ['${node.address}'], timeout: '20s', connectTimeout: '20s' });
     console.log('ready');
     process.stdin.once('data', async () => {
       const found = await Promise.all(Array.from({ length: ${CALLS} }, async () => { ${work} }));
