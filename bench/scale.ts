@@ -41,7 +41,7 @@ const haveLeases = (): boolean => world.nodes.every(({ hasLease }) => hasLease);
 const megabytes = (bytes: number): string => (bytes / 1e6).toFixed(1);
 
 function report(message: string, span: Span): void {
-  const { seconds, processorMs: cpuMs, longestTurnMs, nodeMs, nodeLongestTurnMs } = span;
+  const { seconds, cpuMs, longestTurnMs, nodeMs, nodeLongestTurnMs } = span;
   const cells = [
     message,
     `${seconds.toFixed(2)} s`,
@@ -57,7 +57,7 @@ function report(message: string, span: Span): void {
 
 console.log(`${describeMachine()}\n${JSON.stringify(options)}\n`);
 console.log(
-  '| until | time | leader’s processor | longest turn | a node’s processor | longest turn | MB to nodes | MB from nodes |',
+  '| until | time | leader’s CPU | longest turn | a node’s CPU | longest turn | MB to nodes | MB from nodes |',
 );
 console.log('| --- | --: | --: | --: | --: | --: | --: | --: |');
 report(

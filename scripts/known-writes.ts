@@ -61,7 +61,7 @@ export class KnownWrites {
   }
 
   /** Reads all keys, and reports the losses that it or the writes found since the last check. */
-  async look(): Promise<{ readonly words: string; readonly isWhole: boolean }> {
+  async look(): Promise<{ readonly message: string; readonly isWhole: boolean }> {
     for (const [key, { acknowledged }] of this.#writes) {
       this.#compare(key, await this.#client.get(key), acknowledged);
     }
@@ -70,6 +70,6 @@ export class KnownWrites {
     this.#old.clear();
     const calls = `${this.#failures} of ${this.#calls} writes failed`;
     const message = `${missing} of ${KEYS} keys missing, ${old} older than acknowledged; ${calls}`;
-    return { words: message, isWhole: missing + old === 0 };
+    return { message, isWhole: missing + old === 0 };
   }
 }

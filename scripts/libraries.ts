@@ -86,7 +86,7 @@ const rows: Row[] = [];
     const row = { library, version, outcomes: Object.fromEntries(outcomes) };
     rows.push(row);
     writeFileSync(PROGRESS, JSON.stringify([...new Set([...rows, ...earlier])]));
-    const results = outcomes.map(([target, { verdict, words: message }]) =>
+    const results = outcomes.map(([target, { verdict, message }]) =>
       verdict === 'works' ? `${target} works` : `${target} ${verdict.toUpperCase()}: ${message}`,
     );
     process.stderr.write(`${library.name}: ${results.join('; ') || 'not installed'}\n`);

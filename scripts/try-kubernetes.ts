@@ -15,7 +15,7 @@ import { kubernetesIsMissing } from '../test/harness/kubernetes-api.ts';
 import { rendered, type Resource } from '../test/harness/kubernetes.ts';
 import { KnownWrites } from './known-writes.ts';
 import { Machine } from './try-kubernetes/machine.ts';
-import { type Pod, wordsOf } from './try-kubernetes/pod.ts';
+import { type Pod, outputOf } from './try-kubernetes/pod.ts';
 import { StatefulSet, type StatefulSetManifest } from './try-kubernetes/stateful-set.ts';
 
 const WITHIN = '--within';
@@ -90,7 +90,7 @@ async function data<Schema extends z.ZodType>(
   ...args: readonly string[]
 ): Promise<z.output<Schema>> {
   const ran = await meta.pods[0].exec('cachectl', ...args, '-o', 'json');
-  if (ran.out === '') throw new Error(`cachectl ${args.join(' ')}: ${wordsOf(ran)}`);
+  if (ran.out === '') throw new Error(`cachectl ${args.join(' ')}: ${outputOf(ran)}`);
   return schema.parse(z.object({ data: z.unknown() }).parse(JSON.parse(ran.out)).data);
 }
 
@@ -133,7 +133,7 @@ await writes.fill();
 const running = writes.run();
 
 async function checkKeys(after: string): Promise<void> {
-  const { words: message, isWhole } = await writes.look();
+  const { message, isWhole } = await writes.look();
   check(isWhole, `nothing is lost ${after}: ${message}`);
   if (isWhole) return;
   const receipts = await data(receiptsSchema, 'receipt', 'list');
@@ -175,7 +175,7 @@ await Promise.all([meta.until('readinessProbe'), node.until('readinessProbe')]);
 await node.scale(5);
 await node.until('readinessProbe');
 const rebalanced = await meta.pods[0].exec(...rebalanceCommand());
-if (rebalanced.exit !== 0) say(wordsOf(rebalanced));
+if (rebalanced.exit !== 0) say(outputOf(rebalanced));
 const [third, fourth] = [3, 4].map((ordinal) => `cachectl-node-${ordinal}`);
 const grown = await holdings();
 check(
@@ -186,7 +186,7 @@ const before = await writes.look();
 for (const message of await node.scale(3)) say(message);
 await until('nodes that have left are removed', async () => (await holdings()).size === 3);
 const after = await writes.look();
-check(after.isWhole || !before.isWhole, `two fewer nodes lose nothing: ${after.words}`);
+check(after.isWhole || !before.isWhole, `two fewer nodes lose nothing: ${after.message}`);
 
 say('all nodes come back at once, empty, with other addresses');
 await node.lose(0, 1, 2);

@@ -61,7 +61,7 @@ try {
   check('the other process shows what one has made', (await madeAt(second)) === made);
   await fetch(`${second}/revalidate`);
   const remade = await madeAt(first);
-  check('what one revalidates is made anew for the other', remade !== made);
+  check('what one revalidates is rendered again for the other', remade !== made);
   check('and once for both', (await madeAt(second)) === remade);
   await fetch(`${first}/revalidate?soft`);
   check('softly: the old value is given first', (await madeAt(second)) === remade);

@@ -89,7 +89,7 @@ async function replaceAll(
 }
 
 async function report(load: KnownWrites, when: string): Promise<void> {
-  const { words: message, isWhole } = await load.look();
+  const { message, isWhole } = await load.look();
   say(`${when}: ${message}`);
   if (!isWhole) process.exitCode = 1;
 }

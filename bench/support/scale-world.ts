@@ -57,7 +57,7 @@ class TimedSimulation extends Simulation {
 export interface Span {
   readonly seconds: number;
   /** The leader's CPU time. */
-  readonly processorMs: number;
+  readonly cpuMs: number;
   readonly longestTurnMs: number;
   readonly toNodesBytes: number;
   readonly fromNodesBytes: number;
@@ -178,7 +178,7 @@ export class ScaleWorld {
     const leader = this.#leader;
     return {
       seconds: (this.nowMs - before.atMs) / 1000,
-      processorMs: usedMs(leader),
+      cpuMs: usedMs(leader),
       longestTurnMs: longestMs(leader),
       toNodesBytes: to - before.to,
       fromNodesBytes: from - before.from,
@@ -207,7 +207,7 @@ export class ScaleWorld {
 
   killLeader(): void {
     const leader = this.#leader;
-    if (leader === undefined) throw new Error('nobody leads');
+    if (leader === undefined) throw new Error('there is no leader');
     this.#peers.set(leader, undefined);
     leader.kill();
   }

@@ -18,7 +18,7 @@ export function librariesTable(rows: readonly Row[]): string {
     const { redis } = outcomes;
     const cells = [
       `${library.name} ${version}`,
-      redis?.verdict === 'works' ? redis.words : '',
+      redis?.verdict === 'works' ? redis.message : '',
       ...TARGETS.map((target) => outcomes[target]?.verdict ?? ''),
       remark(row),
     ];
@@ -38,7 +38,7 @@ function remark({ library, version, outcomes }: Row): string {
   const failed = TARGETS.map((target) => outcomes[target]).find(
     (outcome) => outcome !== undefined && outcome.verdict !== 'works',
   );
-  const message = failed?.words ?? '';
+  const message = failed?.message ?? '';
   // The rest of this error is the same advice each time.
   if (message.includes("don't hash to the same slot")) return 'CROSSSLOT';
   return message.length > REMARK_MAX ? `${message.slice(0, REMARK_MAX)}…` : message;

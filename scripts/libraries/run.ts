@@ -21,7 +21,7 @@ const INTERPRETERS: Readonly<Record<string, string>> = {
 export interface Outcome {
   readonly verdict: 'works' | 'error' | 'wrong';
   /** A description of the task if it worked; otherwise the error that a user would see. */
-  readonly words: string;
+  readonly message: string;
 }
 
 /** The command line of a library's program. A Go program is compiled first. */
@@ -62,12 +62,12 @@ export async function runProgram(
     text(child.stdout),
     text(child.stderr),
   ]);
-  if (end instanceof Error) return { verdict: 'error', words: end.message };
-  if (end === 'late') return { verdict: 'wrong', words: 'no answer within the time limit' };
+  if (end instanceof Error) return { verdict: 'error', message: end.message };
+  if (end === 'late') return { verdict: 'wrong', message: 'no answer within the time limit' };
   const last = lastLine(printed);
-  if (end === 'well') return { verdict: 'works', words: last };
+  if (end === 'well') return { verdict: 'works', message: last };
   const message = last.replace(/^failed: /, '') || lastLine(complaints);
-  return { verdict: message.startsWith('no error, but ') ? 'wrong' : 'error', words: message };
+  return { verdict: message.startsWith('no error, but ') ? 'wrong' : 'error', message };
 }
 
 function lastLine(printed: string): string {

@@ -61,16 +61,16 @@ let namespaces = 0;
 export interface Ran {
   readonly exit: number | null;
   readonly out: string;
-  readonly words: string;
+  readonly stderr: string;
 }
 
-export const wordsOf = ({ out, words: message }: Ran): string => `${out}${message}`.trim();
+export const outputOf = ({ out, stderr }: Ran): string => `${out}${stderr}`.trim();
 
 export class Pod {
   readonly name: string;
   readonly address: string;
   /** The end of the container's output. */
-  words = '';
+  stderr = '';
   readonly #machine: Machine;
   readonly #spec: PodSpec;
   readonly #root: string;
@@ -166,7 +166,7 @@ export class Pod {
   start(): void {
     const child = this.#spawn(['cachectl', ...this.#spec.containers[0].args]);
     const keep = (chunk: Buffer): void => {
-      this.words = (this.words + String(chunk)).slice(-OUTPUT_LENGTH_MAX);
+      this.stderr = (this.stderr + String(chunk)).slice(-OUTPUT_LENGTH_MAX);
     };
     child.stdout?.on('data', keep);
     child.stderr?.on('data', keep);
@@ -181,9 +181,9 @@ export class Pod {
   /** `kubectl exec`. */
   async exec(...command: readonly string[]): Promise<Ran> {
     const child = this.#spawn(command);
-    const ran = { exit: null as number | null, out: '', words: '' };
+    const ran = { exit: null as number | null, out: '', stderr: '' };
     child.stdout?.on('data', (chunk) => (ran.out += String(chunk)));
-    child.stderr?.on('data', (chunk) => (ran.words += String(chunk)));
+    child.stderr?.on('data', (chunk) => (ran.stderr += String(chunk)));
     await once(child, 'close');
     ran.exit = child.exitCode;
     return ran;
@@ -223,7 +223,7 @@ export class Pod {
     const { terminationGracePeriodSeconds = 30, containers } = this.#spec;
     const hook = containers[0].lifecycle?.preStop.exec.command;
     const graceIsOver = setTimeout(() => void this.kill(), terminationGracePeriodSeconds * 1000);
-    const said = hook === undefined ? '' : wordsOf(await this.exec(...hook));
+    const said = hook === undefined ? '' : outputOf(await this.exec(...hook));
     const child = this.#child;
     if (child !== undefined && !this.hasEnded) {
       child.kill('SIGTERM');

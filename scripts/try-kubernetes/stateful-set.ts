@@ -58,7 +58,7 @@ export class StatefulSet {
       await pod.untilFoundDead();
       const isWanted = this.#machine.pods.get(pod.name)?.address === pod.address;
       if (!isWanted || pod.isStopping) return;
-      this.restarts.push(`${pod.name}: ${pod.words}`);
+      this.restarts.push(`${pod.name}: ${pod.stderr}`);
       await pod.kill();
       pod.start();
     }
@@ -99,7 +99,7 @@ export class StatefulSet {
       if (!passed.includes(false)) return;
       if (performance.now() > endMs) {
         const pod = this.pods[passed.indexOf(false)];
-        throw new Error(`${pod.name} does not pass its ${kind}:\n${pod.words}`);
+        throw new Error(`${pod.name} does not pass its ${kind}:\n${pod.stderr}`);
       }
       await sleep(POLL_MS);
     }

@@ -43,7 +43,7 @@ async function drill(lab: Lab, failure: string, edits: Raw) {
     '--seeds',
     '1',
   ];
-  const { out, words: message } = await cachectl([...args, '--jobs', '1', '--json']);
+  const { out, stderr: message } = await cachectl([...args, '--jobs', '1', '--json']);
   assert(out.includes('DrillReport'), message);
   const rows = report.parse(JSON.parse(out)).data;
   return {

@@ -89,7 +89,7 @@ export class Lab implements AsyncDisposable {
   /** Runs a command of the admin client, which must succeed. */
   async run(command: string): Promise<string> {
     const args = [...command.split(' '), '--meta', this.#meta, '--timeout', '60s'];
-    const { exit, out, words: message } = await cachectl(args);
+    const { exit, out, stderr: message } = await cachectl(args);
     if (exit !== 0) throw new Error(`cachectl ${command} exited with ${exit}: ${message}`);
     return out;
   }

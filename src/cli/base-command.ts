@@ -51,14 +51,14 @@ export abstract class BaseCommand extends Command {
   }
 
   /** Writes a message to stderr. Never use it for data. */
-  protected say(words: string): void {
-    process.stderr.write(`${words}\n`);
+  protected say(message: string): void {
+    process.stderr.write(`${message}\n`);
   }
 
   override warn(input: string | Error): string | Error {
-    const words = typeof input === 'string' ? input : input.message;
-    this.#warnings.push(words);
-    this.say(`Warning: ${words}`);
+    const message = typeof input === 'string' ? input : input.message;
+    this.#warnings.push(message);
+    this.say(`Warning: ${message}`);
     return input;
   }
 

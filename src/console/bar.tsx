@@ -83,7 +83,7 @@ export function Bar({ liveState, view, leave, onRetry }: Props) {
 }
 
 function TroubleLine({ trouble, onRetry }: { readonly trouble: Trouble; onRetry(): void }) {
-  const { words: message, nextTryMs } = trouble;
+  const { message, nextTryMs } = trouble;
   const [nowMs, setNowMs] = useState(() => performance.now());
   useEffect(() => {
     const timer = window.setInterval(() => setNowMs(performance.now()), 500);

@@ -45,7 +45,7 @@ const STREAM_MS = 5000;
 const RETRY_MS_MAX = 30_000;
 
 export interface Trouble {
-  readonly words: string;
+  readonly message: string;
   /** On the clock of `performance.now`. */
   readonly nextTryMs: number;
 }
@@ -188,7 +188,7 @@ export class Live {
     } else if (path === PROBE) {
       const waitMs = Math.min(RETRY_MS_MAX, RETRY_MS * 2 ** this.#failures++);
       const nextTryMs = performance.now() + waitMs;
-      this.#trouble = { words: message, nextTryMs };
+      this.#trouble = { message, nextTryMs };
       this.#dueMs.set(path, nextTryMs);
     } else if (status === 404 || status === 403) {
       this.#absent.add(path);

@@ -16,7 +16,7 @@ const DRIFT_PPM_MAX = 45_000;
 
 interface Found {
   /** The violation, if any. */
-  readonly words: string | undefined;
+  readonly violation: string | undefined;
   readonly isPromoted: boolean;
 }
 
@@ -51,7 +51,7 @@ function play(seed: number, rules: Partial<ControllerRules> = {}, keptBy: Keeper
   disturb(world, nodes, draws);
   world.run(8000);
   const primary = world.leader.state.map.shards[0].primary;
-  return { words: message, isPromoted: primary !== a };
+  return { violation: message, isPromoted: primary !== a };
 }
 
 function isActing(node: StubNode): boolean {
@@ -105,7 +105,7 @@ describe('a shard', () => {
         seed,
         ...play(seed, {}, keptBy),
       }));
-      expect(found.filter(({ words: message }) => message !== undefined)).toEqual([]);
+      expect(found.filter(({ violation }) => violation !== undefined)).toEqual([]);
       expect(found.filter(({ isPromoted }) => isPromoted).length).toBeGreaterThan(found.length / 2);
     },
   );
@@ -119,6 +119,6 @@ describe('a shard', () => {
     'a new leader that declares death at once': { graceMs: () => 0 },
   };
   test.each(Object.entries(mistakes))('has two primaries given %s', (_, rules) => {
-    expect(SEEDS.some((seed) => play(seed, rules).words !== undefined)).toBe(true);
+    expect(SEEDS.some((seed) => play(seed, rules).violation !== undefined)).toBe(true);
   });
 });

@@ -36,9 +36,9 @@ export function readKnown<Schema extends z.ZodType>(
   for (let round = 0; !parsed.success && round < ROUNDS_MAX; round++) {
     if (round === 0) rest = structuredClone(given);
     const { error } = parsed;
-    const words = error.issues.map((issue) => skipUnknown(rest, issue));
-    if (words.includes(undefined)) return { success: false, error };
-    ignored.push(...words.filter((one) => one !== undefined));
+    const descriptions = error.issues.map((issue) => skipUnknown(rest, issue));
+    if (descriptions.includes(undefined)) return { success: false, error };
+    ignored.push(...descriptions.filter((one) => one !== undefined));
     parsed = schema.safeParse(rest);
   }
   return parsed.success

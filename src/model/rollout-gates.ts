@@ -120,14 +120,12 @@ export class GateWatch {
       const shown = others.length === 0 && gate === 'p99' ? wave : others;
       const trend = trendOf(gate, shown);
       const bad = wave.flatMap((node) => {
-        const message = this.#judge(gate, node, others, trend);
-        return message === undefined
-          ? []
-          : { words: message, hasLasted: this.#hasLasted(gate, node) };
+        const message = this.#check(gate, node, others, trend);
+        return message === undefined ? [] : { message, hasLasted: this.#hasLasted(gate, node) };
       });
       if (bad.length > allowed) isCalm = false;
       const failing = bad.filter(({ hasLasted }) => hasLasted);
-      if (failing.length > allowed) fault ??= failing[0].words;
+      if (failing.length > allowed) fault ??= failing[0].message;
     }
     this.#goodSeconds = isCalm ? this.#goodSeconds + 1 : 0;
     return { fault, isCalm: this.#goodSeconds >= GOOD_SECONDS };
@@ -138,7 +136,7 @@ export class GateWatch {
   }
 
   /** Describes the metric if it is over its limit, and updates the count of bad checks. */
-  #judge(
+  #check(
     gate: MeasuredGate,
     { id, name, now, before }: GatedNode,
     others: readonly GatedNode[],

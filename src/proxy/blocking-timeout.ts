@@ -16,7 +16,7 @@ export interface Timeout {
   readonly isInSeconds: boolean;
 }
 
-/** Undefined if the request has no timeout, or one that only the node can judge. */
+/** Undefined if the request has no timeout, or one that only the node can validate. */
 export function timeoutOf(request: Arguments, { spec }: Command): Timeout | undefined {
   const index = spec.timeout?.indexIn(request);
   if (index === undefined) return undefined;

@@ -228,7 +228,7 @@ export class ClusterProxy implements ProxyHook {
     if (handling === 'subscribe') this.sentinel.noticeSubscription(call);
     if (handling === 'tracking' && !this.redirects.isLookedUp(call)) return false;
     if (handling === 'subscribe' || handling === 'tracking' || handling === 'monitor')
-      return this.#feeds.isHeard(call, handling);
+      return this.#feeds.isConnected(call, handling);
     if (isQueued) return this.#transactions.mayQueue(call, command);
     if (handling === 'exec') return this.#transactions.exec(call, this.#nowUs());
     if (handling === 'unwatch') this.#ownLinks.unwatch(session);

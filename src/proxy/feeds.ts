@@ -47,7 +47,7 @@ export class Feeds {
   }
 
   /** Whether the command may execute now. If not, it is blocked until its feed is connected. */
-  isHeard(call: Call, handling: FeedHandling): boolean {
+  isConnected(call: Call, handling: FeedHandling): boolean {
     const { session } = call;
     const pushSetup = this.#pushSetupFor(call, handling);
     if (pushSetup === undefined) return true;

@@ -2,7 +2,7 @@
  * Clients that block with the same request, such as idle workers in `BRPOP queue 2`. Only a few of
  * them are sent to the node. The others wait here, so their polls cost the node nothing.
  *
- * - Each request that is sent is one client's own, so an element is never popped for nobody.
+ * - Each request that is sent is one client's own, so an element is never popped without a client to receive it.
  * - A waiting client times out here only on evidence: during its wait, the node has blocked the same
  *   request. Without that it stays, and is sent in its turn.
  * - Each element that arrives doubles the clients that are sent next, oldest first.

@@ -27,11 +27,11 @@ export function bootstrapGroup(
     return {
       accepted: false,
       refused: 'invalidChange',
-      words: 'this peer already belongs to a group',
+      message: 'this peer already belongs to a group',
     };
   }
   if (!voters.has(id)) {
-    return { accepted: false, refused: 'notMember', words: 'a founder is one of the voters' };
+    return { accepted: false, refused: 'notMember', message: 'a founder is one of the voters' };
   }
   const term = asTerm(1);
   if (state.term < term) state.enterTerm(term);

@@ -134,7 +134,7 @@ export class RaftCore {
       case 'tick':
         this.#tick();
         break;
-      case 'patience':
+      case 'waitLimit':
         this.#state.waitLimitUs = input.waitLimitUs;
         break;
       case 'message':
@@ -340,7 +340,7 @@ export class RaftCore {
   #notLeader(): AdministrationOutcome {
     const { leader } = this.#state;
     const message = leader === undefined ? 'no leader is known' : `the leader is ${leader}`;
-    return { accepted: false, refused: 'notLeader', words: message };
+    return { accepted: false, refused: 'notLeader', message };
   }
 
   #hasLiveLeader(): boolean {

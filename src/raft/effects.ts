@@ -80,7 +80,7 @@ export type ProposalOutcome =
 /** The outcome of `change` and `transfer`. */
 export type AdministrationOutcome =
   | { readonly accepted: true }
-  | { readonly accepted: false; readonly refused: RefusalReason; readonly words: string };
+  | { readonly accepted: false; readonly refused: RefusalReason; readonly message: string };
 
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 
@@ -126,7 +126,7 @@ export type Input =
   /** Time has passed. */
   | { readonly kind: 'tick' }
   /** Extends the election timeout by this much while the machine is busy; 0 otherwise. */
-  | { readonly kind: 'patience'; readonly waitLimitUs: number }
+  | { readonly kind: 'waitLimit'; readonly waitLimitUs: number }
   | { readonly kind: 'message'; readonly message: Message }
   /** All `Persist`s through `sequence` are durable. */
   | { readonly kind: 'persisted'; readonly sequence: number }

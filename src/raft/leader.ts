@@ -108,7 +108,7 @@ export class Leader {
   change(change: ConfigurationChange): AdministrationOutcome {
     if (this.#transfer !== undefined) {
       const message = `leadership is being handed over to ${this.#transfer.to}`;
-      return { accepted: false, refused: 'transferring', words: message };
+      return { accepted: false, refused: 'transferring', message };
     }
     const outcome = this.#membership.change(change);
     this.#settle();
@@ -120,7 +120,7 @@ export class Leader {
     const to = wanted ?? this.replication.furthestVoter();
     if (to === undefined || to === id || !isVoter(configuration, to)) {
       const message = to === undefined ? 'there is no other voter' : `${to} is not another voter`;
-      return { accepted: false, refused: 'notMember', words: message };
+      return { accepted: false, refused: 'notMember', message };
     }
     if (this.#transfer?.to !== to) this.#transfer = { to, untilUs: nowUs + electionTimeoutUs };
     this.replication.broadcast(false);

@@ -43,12 +43,12 @@ export class Membership {
     const { configuration, log, rules, term } = this.#state;
     if (!rules.mayChange(log, log.termAt(log.commit), term)) {
       const message = 'an earlier change, or the start of this term, is not committed yet';
-      return { accepted: false, refused: 'changePending', words: message };
+      return { accepted: false, refused: 'changePending', message };
     }
     const problem = changeProblem(configuration, change);
     if (problem !== undefined) {
       const refused = isJoint(configuration) ? 'changePending' : 'invalidChange';
-      return { accepted: false, refused, words: problem };
+      return { accepted: false, refused, message: problem };
     }
     this.#wanted = change;
     if (this.#laggards(change).length > 0)

@@ -396,7 +396,7 @@ export class RaftPeer {
     const waitLimitUs = adaptiveTimeouts(localLagUs(runtime.timers)).electionUs;
     if (waitLimitUs !== this.#waitLimitUs) {
       this.#waitLimitUs = waitLimitUs;
-      this.#step({ kind: 'patience', waitLimitUs });
+      this.#step({ kind: 'waitLimit', waitLimitUs });
     }
     if (waitLimitUs > 0 && core.isLeaderSilent(nowUs)) this.#probeLeader();
     if (core.wakeAtUs <= nowUs) this.#step({ kind: 'tick' });
@@ -447,5 +447,5 @@ export class RaftPeer {
 const STOPPED: AdministrationOutcome = {
   accepted: false,
   refused: 'stopped',
-  words: 'this peer has stopped',
+  message: 'this peer has stopped',
 };

@@ -171,7 +171,7 @@ export type Message =
  * - `tooLarge`: the command could never be sent in one message.
  * - `transferring`: leadership is being transferred.
  * - `changePending`: another configuration change is in progress.
- * - `invalidChange`: the change is invalid; `words` says why.
+ * - `invalidChange`: the change is invalid; `message` says why.
  * - `notMember`: the given peer is not a voter.
  * - `stopped`: this peer has stopped.
  */

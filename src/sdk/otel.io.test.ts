@@ -138,7 +138,7 @@ test('calls and loads are child spans of their caller, and all are counted', asy
 
 test('a failing provider loses its spans, but does not fail the call or the process', async () => {
   const notified: unknown[] = [];
-  const notify = (...words: unknown[]): void => void notified.push(...words.map(String));
+  const notify = (...args: unknown[]): void => void notified.push(...args.map(String));
   diag.setLogger({ error: notify, warn: notify, info() {}, debug() {}, verbose() {} });
   const end = instrument();
   await trace.getTracer('test').startActiveSpan('request', async () => {
@@ -149,6 +149,6 @@ test('a failing provider loses its spans, but does not fail the call or the proc
   });
   end();
   diag.disable();
-  const words = ['cachectl: failed to record a span or metric', 'Error: no room for spans'];
-  expect(notified).toEqual([...words, ...words]);
+  const warning = ['cachectl: failed to record a span or metric', 'Error: no room for spans'];
+  expect(notified).toEqual([...warning, ...warning]);
 });

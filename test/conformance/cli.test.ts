@@ -64,9 +64,9 @@ function start(line: string, variables: Variables = {}): Started {
 /** Checks the exit code, and returns standard output followed by standard error. */
 async function run(line: string, variables: Variables = {}, code = 0): Promise<string> {
   await using command = start(line, variables);
-  const { exit, out, words } = await command.ended();
-  expect(exit, `cachectl ${line}\n${out}${words}`).toBe(code);
-  return out + words;
+  const { exit, out, stderr } = await command.ended();
+  expect(exit, `cachectl ${line}\n${out}${stderr}`).toBe(code);
+  return out + stderr;
 }
 
 /** Runs independent commands, and checks that each prints the expected text. */
@@ -220,13 +220,13 @@ test('contexts and certificates', async () => {
   await run('context use prod');
   await show({ 'context list': 'prod', 'status --context prod': 'n1' });
   await using capture = start('sim capture --for 1s --context prod --tenant shop --json');
-  const { out: scenario, words } = await capture.ended();
-  expect(scenario, words).toContain('"proxies": 2');
+  const { out: scenario, stderr } = await capture.ended();
+  expect(scenario, stderr).toContain('"proxies": 2');
   writeFileSync(join(directory, 'captured.json'), scenario);
   // The verdict depends on how much of the earlier tests' traffic the nodes still report.
   await using drill = start('sim drill @/captured.json --only hot-key-expires');
   const drilled = await drill.ended();
-  expect(drilled.out, drilled.words).toMatch(/^hot-key-expires +shop +\d/m);
+  expect(drilled.out, drilled.stderr).toMatch(/^hot-key-expires +shop +\d/m);
   await run('context remove prod');
   await run('cert create --dir @/certs --name billing --client');
   await run('cert renew --dir @/certs --name billing');

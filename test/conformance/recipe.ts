@@ -15,8 +15,8 @@ export async function initCluster() {
   await using init = startCachectl(['init', '--dir', directory, ...machine], {
     XDG_CONFIG_HOME: home,
   });
-  const { exit, words } = await init.ended();
-  if (exit !== 0) throw new Error(`cachectl init: ${words}`);
+  const { exit, stderr } = await init.ended();
+  if (exit !== 0) throw new Error(`cachectl init: ${stderr}`);
   const machineFolder = join(directory, 'machines', HOST);
   const [cert, key, ca] = [`${HOST}.crt`, `${HOST}.key`, 'ca.crt'].map((name) =>
     join(machineFolder, name),

@@ -90,7 +90,7 @@ export class ScriptServers implements AsyncDisposable {
       replies: [ours, pong],
       busyMs,
     } = await answered;
-    if (pong !== '+PONG\r\n') return `the node has ended: ${(await this.#node.ended()).words}`;
+    if (pong !== '+PONG\r\n') return `the node has ended: ${(await this.#node.ended()).stderr}`;
     if (busyMs > SILENT_MS_MAX) return `the node was silent for ${busyMs} ms more than it may`;
     if (ours.includes(BROKEN)) return `ours:  ${ours}`;
     if (theirs === undefined || ENDED.test(ours) || kindOf(ours) === kindOf(theirs))

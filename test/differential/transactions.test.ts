@@ -62,17 +62,17 @@ test.skipIf(redisServerIsMissing())('expiry of a watched key aborts EXEC', async
       .poll(async () =>
         String(
           await client.ask('EXEC').then(async (reply) => {
-            if (String(reply) === '*-1\r\n') return 'not carried out';
+            if (String(reply) === '*-1\r\n') return 'aborted';
             await client.exchange([
               ['SET', 'k', 'v', 'PX', '30'],
               ['WATCH', 'k'],
               ['MULTI'],
               ['PING'],
             ]);
-            return new Promise((resolve) => setTimeout(resolve, 60, 'carried out'));
+            return new Promise((resolve) => setTimeout(resolve, 60, 'executed'));
           }),
         ),
       )
-      .toBe('not carried out');
+      .toBe('aborted');
   }
 });

@@ -257,8 +257,8 @@ describe.skipIf(prometheusIsMissing())('Prometheus', () => {
       };
     });
     const content = { rule_files: [ruleFile], evaluation_interval: '15s', tests };
-    const { status, words } = promtool(['test', 'rules'], content);
-    expect(words).toContain('SUCCESS');
+    const { status, output } = promtool(['test', 'rules'], content);
+    expect(output).toContain('SUCCESS');
     expect(status).toBe(0);
   });
 

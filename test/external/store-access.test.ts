@@ -29,7 +29,7 @@ async function write(store: ExternalStore, key: string): Promise<string> {
   const attempt = async (): Promise<string | undefined> =>
     new Promise((resolve) => {
       store.write(change, (error, outcome) => {
-        result = outcome.kind === 'refused' ? outcome.words : outcome.kind;
+        result = outcome.kind === 'refused' ? outcome.message : outcome.kind;
         resolve(error?.message);
       });
     });

@@ -20,8 +20,7 @@ export interface Ran {
   readonly exit: number | null;
   /** Standard output. */
   readonly out: string;
-  /** Standard error. */
-  readonly words: string;
+  readonly stderr: string;
   /** Standard output followed by standard error. */
   readonly output: string;
   /** Standard output, not decoded. */
@@ -79,14 +78,14 @@ export function startCachectl(
   const chunks: Buffer[] = [];
   const decoder = new StringDecoder();
   let out = '';
-  let words = '';
+  let message = '';
   child.stdout.on('data', (chunk: Buffer) => {
     chunks.push(chunk);
     out += decoder.write(chunk);
   });
-  child.stderr.setEncoding('utf8').on('data', (chunk: string) => (words += chunk));
+  child.stderr.setEncoding('utf8').on('data', (chunk: string) => (message += chunk));
   const report = () =>
-    `$ cachectl ${args.join(' ')}\n${out.slice(-TAIL_LENGTH)}${words.slice(-TAIL_LENGTH)}`;
+    `$ cachectl ${args.join(' ')}\n${out.slice(-TAIL_LENGTH)}${message.slice(-TAIL_LENGTH)}`;
   stateReporters.add(report);
   let isClosed = false;
   const closed = once(child, 'close').finally(() => {
@@ -102,14 +101,14 @@ export function startCachectl(
         read = end + 1;
         if (match !== null) return match;
       }
-      if (isClosed) throw new Error(`no line on stdout matches ${String(pattern)}:\n${words}`);
+      if (isClosed) throw new Error(`no line on stdout matches ${String(pattern)}:\n${message}`);
       await Promise.race([closed, once(child.stdout, 'data')]);
     }
   };
   return {
     process: child,
     get log() {
-      return words;
+      return message;
     },
     line: async (pattern) => withDeadline(`a line matches ${pattern}`, line(pattern), TIMEOUT_MS),
     async ended() {
@@ -117,8 +116,8 @@ export function startCachectl(
       return {
         exit: child.exitCode,
         out,
-        words,
-        output: out + words,
+        stderr: message,
+        output: out + message,
         bytes: Buffer.concat(chunks),
       };
     },

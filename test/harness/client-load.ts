@@ -36,7 +36,7 @@ export interface LoadError {
   readonly client: string;
   readonly operation: 'get' | 'set';
   readonly atMs: number;
-  readonly words: string;
+  readonly message: string;
 }
 
 interface Key {
@@ -90,8 +90,8 @@ export class ClientLoad implements AsyncDisposable {
   /** Error counts by message. */
   get errorMessages(): Record<string, number> {
     const counts: Record<string, number> = {};
-    for (const { client, operation, words } of this.errors) {
-      const what = `${client} ${operation}: ${words}`;
+    for (const { client, operation, message } of this.errors) {
+      const what = `${client} ${operation}: ${message}`;
       counts[what] = (counts[what] ?? 0) + 1;
     }
     return counts;
@@ -170,8 +170,8 @@ export class ClientLoad implements AsyncDisposable {
   }
 
   #failed({ name }: LoadClient, operation: LoadError['operation'], error: unknown): void {
-    const words = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
-    this.errors.push({ client: name, operation, atMs: performance.now(), words });
+    const message = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
+    this.errors.push({ client: name, operation, atMs: performance.now(), message });
   }
 }
 

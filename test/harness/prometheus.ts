@@ -21,13 +21,13 @@ export function prometheusIsMissing(): boolean {
 export function promtool(
   command: readonly string[],
   content: unknown,
-): { readonly status: number | null; readonly words: string } {
+): { readonly status: number | null; readonly output: string } {
   const directory = mkdtempSync(join(tmpdir(), 'cachectl-promtool-'));
   const file = join(directory, 'rules.yaml');
   try {
     writeFileSync(file, JSON.stringify(content));
     const { status, stdout, stderr } = spawnSync('promtool', [...command, file]);
-    return { status, words: `${String(stdout)}${String(stderr)}` };
+    return { status, output: `${String(stdout)}${String(stderr)}` };
   } finally {
     rmSync(directory, { recursive: true });
   }
@@ -92,13 +92,13 @@ async function startOnce(
     await exited;
     rmSync(directory, { recursive: true });
   };
-  let words = '';
-  child.stderr.setEncoding('utf8').on('data', (text: string) => (words += text));
-  while (!words.includes('Server is ready')) {
+  let message = '';
+  child.stderr.setEncoding('utf8').on('data', (text: string) => (message += text));
+  while (!message.includes('Server is ready')) {
     const hasEnded = await Promise.race([exited.then(() => true), once(child.stderr, 'data')]);
     if (hasEnded !== true) continue;
     rmSync(directory, { recursive: true });
-    return words;
+    return message;
   }
   const ask = async (path: string) => {
     const response = await fetch(`http://127.0.0.1:${port}/api/v1/${path}`);

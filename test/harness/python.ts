@@ -20,10 +20,10 @@ export function redisPyIsMissing(): boolean {
 export async function runPython(script: string, ...args: readonly string[]): Promise<unknown> {
   const child = spawn(PYTHON, ['-c', script, ...args], { stdio: ['ignore', 'pipe', 'pipe'] });
   let printed = '';
-  let words = '';
+  let message = '';
   child.stdout.on('data', (chunk) => (printed += String(chunk)));
-  child.stderr.on('data', (chunk) => (words += String(chunk)));
+  child.stderr.on('data', (chunk) => (message += String(chunk)));
   await once(child, 'close');
-  if (child.exitCode !== 0) throw new Error(words);
+  if (child.exitCode !== 0) throw new Error(message);
   return JSON.parse(printed);
 }

@@ -84,7 +84,7 @@ describe('a node', () => {
 
   test.each([
     ['hears what has become of its shards when it wakes', false],
-    ['hears from nobody but clients when it wakes @all', true],
+    ['reaches only clients when it wakes @all', true],
   ])('that is frozen past its lease, and %s, serves no stale data', async (_, isCut) => {
     const [, victim] = cluster.nodes;
     await rebalance();
@@ -185,12 +185,12 @@ describe('a replication link', () => {
   }
 
   test('from another cluster, or with a wrong token, is refused', async () => {
-    const words = 'REFUSED 0 0 another cluster, or a wrong token';
+    const message = 'REFUSED 0 0 another cluster, or a wrong token';
     const [source] = cluster.nodes;
     const other: Saying[] = [['HELLO', REPLICATION_VERSION, 'another', follower, '']];
-    expect(await sayToSource(source, other, isRefused)).toEqual([words]);
+    expect(await sayToSource(source, other, isRefused)).toEqual([message]);
     const wrong: Saying[] = [['HELLO', REPLICATION_VERSION, await clusterId(), follower, 'wrong']];
-    expect(await sayToSource(source, wrong, isRefused)).toEqual([words]);
+    expect(await sayToSource(source, wrong, isRefused)).toEqual([message]);
   });
 
   test('whose HELLO is delayed receives WELCOME before any other frame', async () => {

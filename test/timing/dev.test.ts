@@ -17,7 +17,7 @@ interface Session extends AsyncDisposable {
   readonly port: number;
   /** All output so far, including escape sequences. */
   output(): string;
-  until(words: string | RegExp): Promise<void>;
+  until(pattern: string | RegExp): Promise<void>;
   press(keys: string): void;
   /** The process of `cachectl dev` itself. */
   pid(): number;
@@ -38,8 +38,8 @@ async function startSession(): Promise<Session> {
   let output = '';
   script.stdout.on('data', (chunk) => (output += String(chunk)));
   const ended = once(script, 'close');
-  const untilShown = async (words: string | RegExp) => {
-    await expect.poll(() => stripVTControlCharacters(output), { interval: 20 }).toMatch(words);
+  const untilShown = async (pattern: string | RegExp) => {
+    await expect.poll(() => stripVTControlCharacters(output), { interval: 20 }).toMatch(pattern);
   };
   const children = (pid: number) =>
     readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim().split(' ').map(Number);

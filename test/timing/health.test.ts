@@ -61,9 +61,9 @@ test('without a quorum the cache is serving, and the remaining peer knows the no
 test('without any meta peer, the CLI uses cached node addresses or --nodes', async () => {
   await cluster.kill(cluster.metas[1]);
   await expect.poll(async () => cacheState('regular', 'doctor')).toMatchObject(SERVING);
-  const { out, words } = await command('newcomer', 'status', '--json', '--timeout', '500ms');
+  const { out, stderr } = await command('newcomer', 'status', '--json', '--timeout', '500ms');
   expect(JSON.parse(out)).toMatchObject({ data: null, error: { details: { health: 'unknown' } } });
-  expect(words).toContain('--nodes');
+  expect(stderr).toContain('--nodes');
   const nodes = cluster.nodes.map(({ port }) => `127.0.0.1:${port}`).join(',');
   await expect
     .poll(async () => cacheState('newcomer', 'status', '--nodes', nodes))
@@ -82,9 +82,9 @@ test('when the other nodes lose their leases, nothing is served @all', async () 
   await cluster.kill(cluster.node('n2'));
   await expect.poll(async () => get('/readyz')).toMatch(/^503 8 of 8 shards/);
   await expect.poll(async () => get('/metrics')).toMatch(/^cachectl_shards_unserved 8$/m);
-  const { words } = await command('regular', 'status', '--timeout', '2s');
-  expect(words).toContain('The cache is not serving.');
-  expect(words).toContain('n3, n4: the node has no lease');
+  const { stderr } = await command('regular', 'status', '--timeout', '2s');
+  expect(stderr).toContain('The cache is not serving.');
+  expect(stderr).toContain('n3, n4: the node has no lease');
 });
 
 test('a leader that cannot fence the dead nodes suggests a fix, which works @all', async () => {
@@ -96,8 +96,8 @@ test('a leader that cannot fence the dead nodes suggests a fix, which works @all
       .poll(async () => (await command('regular', name)).out)
       .toMatch(new RegExp(`shards of n1, n2, n3 cannot fail over.*${remedy}`));
   }
-  const { words } = await command('regular', 'rebalance', '--dry-run');
-  expect(words).toContain('the plan ignores nodes that are down: n1, n2, n3');
+  const { stderr } = await command('regular', 'rebalance', '--dry-run');
+  expect(stderr).toContain('the plan ignores nodes that are down: n1, n2, n3');
   for (const node of ['n1', 'n2', 'n3']) await cluster.ask('node.remove', { node, force: true });
   await cluster.untilHealthy();
   await expect.poll(async () => get('/readyz')).toBe('200 ok\n');

@@ -63,14 +63,14 @@ test('a cluster keeps serving after all of its original meta peers are replaced 
 
 test('a node that is unreachable at its announced address gets no shards @all', async () => {
   const { name } = await cluster.addNode(NOWHERE);
-  const words = `other nodes cannot reach ${name} at ${NOWHERE}:`;
+  const message = `other nodes cannot reach ${name} at ${NOWHERE}:`;
   await expect
     .poll(async () => JSON.stringify(await cluster.ask('cluster.status', {})))
-    .toContain(words);
+    .toContain(message);
   expect((await cluster.cachectl('rebalance', '--wait', '--yes')).exit).toBe(0);
   const shown = await cluster.ask('node.show', { node: name });
   expect(shown).toMatchObject({ node: { primaries: 0, replicas: 0, learners: 0 } });
   const drained = await cluster.cachectl('node', 'drain', 'n1', '--wait');
   expect(drained.exit).not.toBe(0);
-  expect(drained.output).toContain(words);
+  expect(drained.output).toContain(message);
 });

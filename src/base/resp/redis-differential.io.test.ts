@@ -144,7 +144,7 @@ describe.skipIf(redisServerIsMissing())('redis-server', () => {
     const bulk = 'v'.repeat(1024 * 1024 + 1);
     test.each([
       [
-        'an argument over the limit is answered and passed over, not stored',
+        'an argument over the limit is answered and skipped, not stored',
         multibulk('SET', 'k', bulk) + echo,
         `+OK\r\n${answered}`,
         [`!oversized: argument of ${bulk.length} bytes exceeds the limit of 1048576 bytes`, 'next'],

@@ -93,7 +93,7 @@ describe('a request parser', () => {
     ['a header', `*${'1'.repeat(60_000)}`],
     ['many arguments', multibulk(...new Array<string>(6000).fill('a'))],
     ['a long argument', multibulk('SET', 'key', 'v'.repeat(60_000))],
-    ['an argument that is passed over', multibulk('SET', 'k', 'v'.repeat(60_000))],
+    ['an argument that is skipped', multibulk('SET', 'k', 'v'.repeat(60_000))],
   ])('reads each byte only a few times when %s arrives byte by byte', (name, text) => {
     const limits = { ...REQUEST_LIMITS, argumentBytesMax: name.includes('over') ? 1024 : 2 ** 20 };
     const bytes = latin1(text);

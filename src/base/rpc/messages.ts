@@ -58,13 +58,13 @@ export function encodeOutcome(outcome: RpcOutcome): { status: string; text: stri
 /** Undefined for a malformed message, after which the connection must be closed. */
 export function decodeServerMessage(reply: Reply): ServerMessage | undefined {
   if (!Array.isArray(reply)) return undefined;
-  const words = reply.map((part: Reply) => replyText(part));
-  const [kind, subject, status, text] = words;
-  if (kind === 'push' && words.length === 3 && subject !== undefined) {
+  const parts = reply.map((part: Reply) => replyText(part));
+  const [kind, subject, status, text] = parts;
+  if (kind === 'push' && parts.length === 3 && subject !== undefined) {
     const body = parseJson(status);
     return body === undefined ? undefined : { kind, topic: subject, body };
   }
-  if (kind !== 'reply' || words.length !== 4 || status === undefined) return undefined;
+  if (kind !== 'reply' || parts.length !== 4 || status === undefined) return undefined;
   const id = parseCallId(subject ?? '');
   const body = parseJson(text);
   if (id === undefined || body === undefined) return undefined;
@@ -90,14 +90,14 @@ export function parseJson(text: string | undefined): unknown {
 /** An unknown error code from a newer release is kept in the message. */
 function decodeError(status: string, body: unknown): CachectlError {
   const { message, hint, details } = isObject(body) ? body : {};
-  const words = typeof message === 'string' ? message : 'the server gave no reason';
+  const text = typeof message === 'string' ? message : 'the server gave no reason';
   const options = {
     ...(typeof hint === 'string' ? { hint } : {}),
     ...(isObject(details) ? { details } : {}),
   };
   return isErrorCode(status)
-    ? new CachectlError(status, words, options)
-    : new CachectlError('ERR_CACHECTL_SERVER', `${status}: ${words}`, options);
+    ? new CachectlError(status, text, options)
+    : new CachectlError('ERR_CACHECTL_SERVER', `${status}: ${text}`, options);
 }
 
 function isErrorCode(text: string): text is ErrorCode {

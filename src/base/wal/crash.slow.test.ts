@@ -220,7 +220,7 @@ test('after a crash at any call, recovery durably restores all acknowledged writ
       },
     });
     const place = placeOf(open(second).contents, progress.states, from);
-    expect(second.words.filter(({ level }) => level !== 'info')).toEqual([]);
+    expect(second.logged.filter(({ level }) => level !== 'info')).toEqual([]);
     // The recovered state must survive a second crash right after recovery, and a crash during
     // recovery must lose no acknowledged write.
     second.disk.crash(() => 0);
@@ -434,7 +434,7 @@ describe.each([
     open(machine, { onDamage: 'repair' });
     const { files } = machine.disk.image();
     expect(files.get(`${path}.damaged`)).toEqual(broken.files.get(path));
-    expect(machine.words.map(({ message }) => message)).toContain(
+    expect(machine.logged.map(({ message }) => message)).toContain(
       'the log is damaged: entries are lost',
     );
   });
@@ -555,7 +555,7 @@ test('damage that a snapshot covers loses no data, and is reported', () => {
     const machine = makeMachine({ image: flipped(image, path, offset, 0) });
     const { contents } = open(machine);
     expect(isIn(state, contents)).toBe(true);
-    expect(machine.words.map(({ message }) => message)).toContain(
+    expect(machine.logged.map(({ message }) => message)).toContain(
       'the log is damaged: no acknowledged data is lost',
     );
   }

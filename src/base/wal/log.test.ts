@@ -124,10 +124,12 @@ describe('group commit', () => {
     });
     const { log } = open(machine);
     append(machine, log, { entries: [entry(1, 1)] });
-    expect(machine.words).toEqual([]);
+    expect(machine.logged).toEqual([]);
     isSlow = true;
     append(machine, log, { entries: [entry(2, 1)] });
-    expect(machine.words).toEqual([{ level: 'warn', message: 'the disk is slow to sync the log' }]);
+    expect(machine.logged).toEqual([
+      { level: 'warn', message: 'the disk is slow to sync the log' },
+    ]);
   });
 });
 
@@ -202,7 +204,7 @@ describe('segments', () => {
     compact(machine, log, 20, 1);
     settle(machine);
     expect(filesOf(machine).length).toBeGreaterThanOrEqual(before);
-    expect(machine.words.map(({ message }) => message)).toContain(
+    expect(machine.logged.map(({ message }) => message)).toContain(
       'cannot remove an old log segment',
     );
     fails = false;
@@ -312,15 +314,16 @@ test('any sequence of appends, compactions and restarts matches the model', () =
           model.droppedTo = Math.max(model.droppedTo, dropTo);
         } else {
           term += 1;
-          const anew = each.kind === 'snapshot';
-          const start = anew
+          const isSnapshot = each.kind === 'snapshot';
+          const start = isSnapshot
             ? model.lastIndex + each.ahead
             : Math.max(model.snapshot?.index ?? 0, model.lastIndex - each.back);
           const batch = batchOf({
-            hardState: anew || each.vote ? hardState(term, anew ? undefined : 'm2') : undefined,
-            snapshot: anew ? snapshotAt(start, term) : undefined,
+            hardState:
+              isSnapshot || each.vote ? hardState(term, isSnapshot ? undefined : 'm2') : undefined,
+            snapshot: isSnapshot ? snapshotAt(start, term) : undefined,
             entries: Array.from({ length: each.count }, (_, place) =>
-              entry(start + place + 1, term, anew ? '' : 'x'.repeat(each.size)),
+              entry(start + place + 1, term, isSnapshot ? '' : 'x'.repeat(each.size)),
             ),
           });
           append(machine, log, batch);

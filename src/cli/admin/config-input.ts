@@ -54,9 +54,9 @@ export async function readSettingsFile(path: string): Promise<ConfigValues> {
     throw refuse(cause instanceof Error ? cause.message : String(cause));
   }
   if (content === null || content === undefined) {
-    const words = `${path === '-' ? 'standard input' : path} is empty, so nothing was changed`;
+    const message = `${path === '-' ? 'standard input' : path} is empty, so nothing was changed`;
     const hint = 'To remove all settings from a document, use {}.';
-    throw new CachectlError('ERR_CACHECTL_CONFIG_FILE', words, { hint });
+    throw new CachectlError('ERR_CACHECTL_CONFIG_FILE', message, { hint });
   }
   if (typeof content !== 'object' || Array.isArray(content)) {
     throw refuse('expected lines such as `max-value-size: 2mb`');
@@ -98,14 +98,14 @@ export function rolloutTermsOf(flags: {
 function gateOf(word: string): RolloutGate {
   const gate = ROLLOUT_GATES.find((name) => name === word.toLowerCase());
   if (gate !== undefined) return gate;
-  const words = `unknown gate '${word}': available gates are ${ROLLOUT_GATES.join(', ')}`;
-  throw new CachectlError('ERR_CACHECTL_VALUE', words);
+  const message = `unknown gate '${word}': available gates are ${ROLLOUT_GATES.join(', ')}`;
+  throw new CachectlError('ERR_CACHECTL_VALUE', message);
 }
 
 export function configWrittenReport(done: OperationOutput<'config.set'>): Report {
   const { config, changes, isChanged } = done;
-  const words = isChanged
+  const message = isChanged
     ? `Rolling out version ${config.version} of '${config.name}':\n${describeChanges(changes)}`
     : `Nothing to change. '${config.name}' stays at version ${config.version}.`;
-  return { kind: 'ConfigWritten', data: done, view: words, names: [config.name] };
+  return { kind: 'ConfigWritten', data: done, view: message, names: [config.name] };
 }

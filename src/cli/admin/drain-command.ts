@@ -47,7 +47,7 @@ export abstract class DrainCommand extends AdminCommand {
     let movedAtMs = nowMs();
     const endMs = movedAtMs + limitMs;
     const message = () =>
-      `${progress.words}, ${plural(shardsOn(node), 'shard')} left on ${node.name}`;
+      `${progress.message}, ${plural(shardsOn(node), 'shard')} left on ${node.name}`;
     return withProgress(message, async () => {
       while (shardsOn(node) > 0) {
         await pause(progress.nextPollMs);

@@ -54,7 +54,7 @@ export class MoveProgress {
     return Math.min(POLL_MS_MAX, Math.max(POLL_MS_MIN, (this.etaMs ?? Infinity) / 2));
   }
 
-  get words(): string {
+  get message(): string {
     const over = `${this.#over} of ${plural(this.#count, 'move')} finished`;
     const total = this.totalBytes;
     if (total === 0) return over;

@@ -21,7 +21,7 @@ export async function untilOver(
   let moves = begun;
   progress.saw(moves, nowMs());
   await withProgress(
-    () => progress.words,
+    () => progress.message,
     async () => {
       while (!moves.every(isMoveOver)) {
         await pause(progress.nextPollMs);
@@ -43,9 +43,9 @@ export function failWhereAborted(moves: readonly MoveView[]): void {
     else ids.push(id);
   }
   if (byError.size === 0) return;
-  const words = [...byError].map(([error, ids]) => {
+  const reasons = [...byError].map(([error, ids]) => {
     const subject = ids.length === 1 ? `move ${ids[0]} was` : `moves ${ids.join(', ')} were`;
     return `${subject} aborted: ${error}`;
   });
-  throw new CachectlError('ERR_CACHECTL_FAILED', words.join('; '));
+  throw new CachectlError('ERR_CACHECTL_FAILED', reasons.join('; '));
 }

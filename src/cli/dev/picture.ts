@@ -50,8 +50,8 @@ export function picture(
   const end = ['', keysLine()];
   const rowsLeft = Math.max(1, rows - cluster.length - end.length);
   const happened = story
-    .flatMap(({ atMs, words }) => {
-      const [first, ...others] = wrap(words, Math.max(1, columns - STORY_INDENT));
+    .flatMap(({ atMs, message }) => {
+      const [first, ...others] = wrap(message, Math.max(1, columns - STORY_INDENT));
       const indented = others.map((line) => ' '.repeat(STORY_INDENT) + line);
       return [`${chalk.dim(clockTime(atMs))}  ${first}`, ...indented];
     })
@@ -78,11 +78,11 @@ function clusterLines({ status, moves }: ClusterView, hasStarted: boolean): stri
 
 function metaLine(metas: readonly LocalPart[], view: ClusterView | undefined): string {
   const leader = view?.status.leader;
-  const words = metas.map(({ name, state }) => {
+  const parts = metas.map(({ name, state }) => {
     if (name === leader) return `${name} leads`;
     return state === 'running' ? name : chalk.red(`${name} ${state}`);
   });
-  return `meta     ${words.join(', ')}`;
+  return `meta     ${parts.join(', ')}`;
 }
 
 function trafficLine(rates: TrafficRates | undefined): string {
@@ -169,5 +169,5 @@ function keysLine(): string {
     ['t', 'traffic'],
     ['q', 'quit'],
   ];
-  return keys.map(([key, words]) => `${chalk.bold(key)} ${words}`).join('  ');
+  return keys.map(([key, message]) => `${chalk.bold(key)} ${message}`).join('  ');
 }

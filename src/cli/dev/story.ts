@@ -9,7 +9,7 @@ import type { ClusterView } from './admin-line.ts';
 
 export interface StoryLine {
   readonly atMs: number;
-  readonly words: string;
+  readonly message: string;
 }
 
 type Receipt = ClusterView['receipts'][number];
@@ -37,7 +37,7 @@ export class Story {
   }
 
   announce(message: string, atMs = wallMs()): void {
-    const lines = [...this.#lines, { atMs, words: message }];
+    const lines = [...this.#lines, { atMs, message }];
     // Sorted, because the cluster's events arrive late.
     this.#lines = lines.toSorted((one, other) => one.atMs - other.atMs).slice(-LINES_MAX);
   }

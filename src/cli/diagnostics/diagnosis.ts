@@ -344,7 +344,7 @@ function balance({ plan, status }: Facts): Check {
 interface Quota {
   readonly tenant: string;
   readonly part: number;
-  readonly words: string;
+  readonly message: string;
   /** Whether exceeding it refuses requests. A memory quota evicts keys instead. */
   readonly refuses: boolean;
 }
@@ -360,7 +360,7 @@ function quotas({ status, tenants, usage }: Facts): Check {
     .toSorted((one, other) => other.part - one.part);
   const [worst] = near;
   if (worst === undefined) return okIfReported(check, 'no tenant is near a quota', status);
-  const finding = few(near.map(({ tenant, words: message }) => `${tenant} ${message}`));
+  const finding = few(near.map(({ tenant, message }) => `${tenant} ${message}`));
   const remedy = `Raise the limit: cachectl tenant update ${worst.tenant}`;
   const isOver = near.some(({ refuses, part }) => refuses && part > 1);
   return (isOver ? failure : warning)(check, finding, remedy);
@@ -378,12 +378,12 @@ function quotasOf(tenant: TenantView, usage: TenantLoadView | undefined): Quota[
     if (max === undefined) return [];
     const message = `uses ${format(used)} of ${format(max)} ${what}`;
     const refuses = what !== 'memory';
-    return [{ tenant: tenant.name, part: max === 0 ? 0 : used / max, words: message, refuses }];
+    return [{ tenant: tenant.name, part: max === 0 ? 0 : used / max, message, refuses }];
   };
   // A burst at one node is refused although the totals are below the quota.
   const refusals = (usage.refused === undefined ? [] : [usage.refused]).map((refused): Quota => {
     const message = `had requests refused: ${describeRefusals(refused)}`;
-    return { tenant: tenant.name, part: QUOTA_WARNING, words: message, refuses: true };
+    return { tenant: tenant.name, part: QUOTA_WARNING, message, refuses: true };
   });
   return [
     ...refusals,

@@ -10,7 +10,7 @@ import {
 import { rounded } from '../../sim/scenarios/service/expectation.ts';
 import { table } from '../output/output.ts';
 
-export interface Judged {
+export interface Evaluated {
   readonly target: string;
   readonly runnable: Runnable;
   readonly campaign: Campaign;
@@ -30,12 +30,12 @@ export interface Judged {
  * @param room the terminal's width, if there is one
  * @returns no lines for worlds without expectations
  */
-export function expectationLines(all: readonly Judged[], room: number | undefined): string[] {
+export function expectationLines(all: readonly Evaluated[], room: number | undefined): string[] {
   return [...comparisonLines(all, room), ...all.flatMap((one) => linesOf(one, room))];
 }
 
 /** A table of the effect of each protection. */
-function comparisonLines(all: readonly Judged[], room: number | undefined): string[] {
+function comparisonLines(all: readonly Evaluated[], room: number | undefined): string[] {
   const rows = all.flatMap(({ without = '', differences }) => {
     if (differences === undefined) return [];
     const isWorthIt = differences.length > 0;
@@ -58,7 +58,7 @@ function linesOfTable(
 }
 
 function linesOf(
-  { runnable, campaign, recorded, differences }: Judged,
+  { runnable, campaign, recorded, differences }: Evaluated,
   room: number | undefined,
 ): string[] {
   const { service, title } = runnable;
@@ -78,7 +78,7 @@ function linesOf(
 }
 
 /** One run of each scenario, as HTML. */
-export async function expectationPage(all: readonly Judged[]): Promise<string> {
+export async function expectationPage(all: readonly Evaluated[]): Promise<string> {
   const shown: Shown[] = [];
   for (const { target, runnable, campaign, seed, recorded: last } of all) {
     const { service, title } = runnable;

@@ -12,7 +12,7 @@ import {
   recordRun,
   type Recorded,
 } from '../../sim/scenarios/service/index.ts';
-import { expectationLines, expectationPage, type Judged } from './expectations.ts';
+import { expectationLines, expectationPage, type Evaluated } from './expectations.ts';
 import { readScenarioText } from './scenario-text.ts';
 import { orUsageError } from './usage-error.ts';
 import type { Report } from '../output/output.ts';
@@ -89,13 +89,13 @@ export async function simulateTargets(options: SimulateOptions): Promise<Simulat
     return campaign.failures.length > 0 || (options.requiresPoints && campaign.missed.length > 0);
   });
   for (const warning of new Set(outcomes.flatMap(warningsOf))) options.warn(warning);
-  const judged = outcomes.map((outcome): Judged => {
+  const evaluated = outcomes.map((outcome): Evaluated => {
     const seed = outcome.campaign.failures.at(0)?.seed ?? outcome.seedFirst;
     return { ...outcome, seed };
   });
   return {
-    report: { ...reportOf(outcomes), above: (room) => expectationLines(judged, room) },
-    page: () => expectationPage(judged),
+    report: { ...reportOf(outcomes), above: (room) => expectationLines(evaluated, room) },
+    page: () => expectationPage(evaluated),
     hasFailed,
     junit: junit(outcomes, options.requiresPoints),
   };

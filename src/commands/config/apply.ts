@@ -38,9 +38,9 @@ export default class ConfigApply extends AdminCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(ConfigApply);
     const values = await readSettingsFile(flags.file);
-    const words = flags.message === undefined ? {} : { message: flags.message };
+    const comment = flags.message === undefined ? {} : { message: flags.message };
     const terms = rolloutTermsOf(flags);
-    const input = { name: args.name, values, ...words, ...terms, ...guardOf(flags) };
+    const input = { name: args.name, values, ...comment, ...terms, ...guardOf(flags) };
     const done = await this.ask(flags, 'config.apply', input);
     await this.print(configWrittenReport(done));
   }

@@ -46,12 +46,12 @@ export default class ConfigSet extends AdminCommand {
     const settings = args.settings ?? [];
     const { unset = [], message } = flags;
     if (settings.length === 0 && unset.length === 0) throw nothingToSet();
-    const words = message === undefined ? {} : { message };
+    const comment = message === undefined ? {} : { message };
     const input = {
       name: args.name,
       set: parseSettings(settings),
       unset,
-      ...words,
+      ...comment,
       ...rolloutTermsOf(flags),
       ...guardOf(flags),
     };

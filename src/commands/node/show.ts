@@ -35,6 +35,6 @@ function describeClients({ clients, errors = [] }: NodeView): string | undefined
     ...(endedUnread > 0 ? [`${endedUnread} disconnected for not reading replies`] : []),
   ];
   const kinds = errors.map(({ code, count }) => `${count} ${code}`);
-  const words = [`${connected} of ${max} clients connected`, ...lost].join(', ');
-  return `${words}; errors: ${kinds.length === 0 ? 'none' : kinds.join(', ')}`;
+  const message = [`${connected} of ${max} clients connected`, ...lost].join(', ');
+  return `${message}; errors: ${kinds.length === 0 ? 'none' : kinds.join(', ')}`;
 }

@@ -19,6 +19,6 @@ export function generatedEvent(
   return {
     operation: name,
     subject: `${name.split('.')[0]} ${target}`.trimEnd(),
-    words: others.length === 0 ? '' : `with ${others.join(', ')}`,
+    message: others.length === 0 ? '' : `with ${others.join(', ')}`,
   };
 }

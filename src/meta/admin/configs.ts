@@ -112,7 +112,7 @@ export const configWrites = {
     if (draft.get(plan) !== undefined) draft.delete(plan);
     const settings = Object.keys(inForce(draft, found).value.values);
     const text = settings.length === 0 ? 'without settings' : `${settings.join(', ')} unset`;
-    context.draft.event({ operation: 'config.delete', subject: `config ${name}`, words: text });
+    context.draft.event({ operation: 'config.delete', subject: `config ${name}`, message: text });
     return () => ({ name });
   },
   'rollout.pause': (context, input) => setPaused(context, 'rollout.pause', input, true),
@@ -139,7 +139,7 @@ export const configWrites = {
     draft.put(METADATA_KEYS.rollout(document), rolledBack);
     const text = `from version ${rollout.version} to ${rollout.versionBefore}`;
     const subject = `config ${document}`;
-    context.draft.event({ operation: 'rollout.rollback', subject, words: text });
+    context.draft.event({ operation: 'rollout.rollback', subject, message: text });
     return (revision) => ({ rollout: { ...rolledBack, revision } });
   },
 } satisfies Partial<WriteHandlers>;
@@ -219,7 +219,7 @@ function writeConfig(
   draft.put(METADATA_KEYS.rollout(name), rollout);
   putRolloutPlan(context, rollout, input);
   const text = `version ${version}: ${changes.map(describeChange).join(', ')}`;
-  context.draft.event({ operation, subject: `config ${name}`, words: text });
+  context.draft.event({ operation, subject: `config ${name}`, message: text });
   return (revision) => ({ config: { ...document, revision }, changes, isChanged: true });
 }
 
@@ -309,7 +309,7 @@ function setPaused(
   const rollout: Rollout = { ...found.value, isPaused, waveSinceMs: context.nowMs };
   context.draft.put(METADATA_KEYS.rollout(document), rollout);
   const text = `version ${rollout.version}, ${rollout.phase}`;
-  context.draft.event({ operation, subject: `config ${document}`, words: text });
+  context.draft.event({ operation, subject: `config ${document}`, message: text });
   return (revision) => ({ rollout: { ...rollout, revision } });
 }
 
@@ -337,7 +337,7 @@ function steerTenant(
       : { ...rollout, isPaused: operation === 'rollout.pause', waveSinceMs: context.nowMs };
   context.draft.put(METADATA_KEYS.tenantRollout(tenant), steered);
   const text = `version ${rollout.version}, ${rollout.phase}`;
-  context.draft.event({ operation, subject: `tenant ${tenant}`, words: text });
+  context.draft.event({ operation, subject: `tenant ${tenant}`, message: text });
   return (revision) => ({ rollout: tenantRolloutView({ value: steered, revision }) });
 }
 

@@ -20,7 +20,7 @@ export function deleteRecordsOfTenant(draft: Draft, tenant: string): void {
     if (token.tenant !== tenant) continue;
     draft.delete(METADATA_KEYS.adminToken(token.name));
     const message = `${token.id}, with its tenant`;
-    draft.event({ operation: 'token.delete', subject: `token ${token.name}`, words: message });
+    draft.event({ operation: 'token.delete', subject: `token ${token.name}`, message });
   }
 }
 

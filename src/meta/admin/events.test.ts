@@ -10,7 +10,7 @@ test('routine events displace no change, and a reader is told how many it has mi
   for (let written = 0; written < AUDIT_EVENTS_MAX + 1500; written += 500) {
     const change = new Change(world.leader.state, 0);
     for (let at = 0; at < 500; at++)
-      change.event({ operation: 'move.done', subject: '', words: '' });
+      change.event({ operation: 'move.done', subject: '', message: '' });
     expect(world.commit(change.transaction()).kind).toBe('committed');
     world.run(100);
   }

@@ -54,7 +54,7 @@ export const failoverWrites = {
       const changed = { ...settings, failoverWaitMs: waitMs, failback };
       draft.put(METADATA_KEYS.settings, storedSettings(changed));
       const subject = `cluster ${settings.id}`;
-      draft.event({ operation: 'meta.set-failover', subject, words: changes.join('; ') });
+      draft.event({ operation: 'meta.set-failover', subject, message: changes.join('; ') });
     }
     return () => ({ waitMs, failback });
   },

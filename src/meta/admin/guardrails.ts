@@ -53,8 +53,8 @@ export const guardrailWrites = {
       namespace === undefined ? `tenant ${tenant}` : `namespace ${tenant}/${namespace}`;
     checkRevision(`guardrails of ${subject}`, found, ifRevision);
     if (found === undefined && draft.list(METADATA_KEYS.guardrails).length >= GUARDRAILS_MAX) {
-      const words = `guardrails are set for ${GUARDRAILS_MAX} tenants and namespaces, the most allowed`;
-      throw new CachectlError('ERR_CACHECTL_VALUE', words);
+      const message = `guardrails are set for ${GUARDRAILS_MAX} tenants and namespaces, the most allowed`;
+      throw new CachectlError('ERR_CACHECTL_VALUE', message);
     }
     const before = found?.value.rules ?? {};
     const rules = changed(before, changes, subject);
@@ -69,11 +69,11 @@ export const guardrailWrites = {
     else draft.put(key, record);
     refuseContradictions(draft, tenant);
     warnOfNodes(context, rules);
-    const words = Object.keys(changes).map((name) => {
+    const descriptions = Object.keys(changes).map((name) => {
       const now = Object.hasOwn(rules, name) ? rules[name] : undefined;
       return now === undefined ? `${name} is removed` : `${name}=${now.value} (${now.mode})`;
     });
-    draft.event({ operation: 'guardrail.set', subject, words: words.join(', ') });
+    draft.event({ operation: 'guardrail.set', subject, message: descriptions.join(', ') });
     return (revision) => ({
       guardrails: viewsOf(draft, { value: record, revision }),
     });
@@ -99,8 +99,8 @@ function changed(
     // Report an unknown name before a missing mode.
     const text = checkedGuardrail(name, value ?? '');
     if (mode === undefined) {
-      const words = `${name} has no mode yet: choose how to handle violations`;
-      throw new CachectlError('ERR_CACHECTL_VALUE', words, {
+      const message = `${name} has no mode yet: choose how to handle violations`;
+      throw new CachectlError('ERR_CACHECTL_VALUE', message, {
         hint: `Modes are ${GUARDRAIL_MODES.join(', ')}, such as: --mode observe`,
       });
     }
@@ -114,11 +114,11 @@ function refuseContradictions(draft: Draft, tenant: string): void {
   const records = draft.readAll(METADATA_KEYS.guardrailsOf(tenant), guardrailsSchema);
   const general = records.find(({ value }) => value.namespace === undefined)?.value.rules;
   for (const { value } of records) {
-    const words = contradictionIn({ ...general, ...value.rules });
-    if (words === undefined) continue;
+    const message = contradictionIn({ ...general, ...value.rules });
+    if (message === undefined) continue;
     const where =
       value.namespace === undefined ? '' : ` for namespace ${tenant}/${value.namespace}`;
-    throw new CachectlError('ERR_CACHECTL_VALUE', `${words}${where}`);
+    throw new CachectlError('ERR_CACHECTL_VALUE', `${message}${where}`);
   }
 }
 
@@ -132,8 +132,8 @@ function warnOfNodes({ draft, warnings }: Writing, rules: GuardrailSettings): vo
       if (!Object.hasOwn(document.values, name)) continue;
       const most = parse(String(document.values[name]));
       if (most === undefined || rule.value <= most) continue;
-      const words = `nodes already reject more than ${format(most)}, because of config '${document.name}'`;
-      warnings.push(`${name} is ${format(rule.value)}, and ${words}`);
+      const message = `nodes already reject more than ${format(most)}, because of config '${document.name}'`;
+      warnings.push(`${name} is ${format(rule.value)}, and ${message}`);
     }
   }
 }

@@ -30,7 +30,7 @@ export const leaseWrites = {
       draft.event({
         operation: 'meta.set-lease',
         subject: `cluster ${settings.id}`,
-        words: `lease changed from ${formatDuration(beforeMs)} to ${formatDuration(leaseMs)}`,
+        message: `lease changed from ${formatDuration(beforeMs)} to ${formatDuration(leaseMs)}`,
       });
     }
     return () => ({ leaseMs });

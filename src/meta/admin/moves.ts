@@ -140,7 +140,7 @@ export function beginMoves(context: Writing, beginning: Beginning): Answer<'shar
   }
   const begun = draft.begin(readMap(draft), moves, { plan, throttleBytes });
   const message = begun.length === 1 ? `move ${begun[0].id}` : `${begun.length} moves`;
-  if (begun.length > 0) draft.event({ operation, subject, words: message });
+  if (begun.length > 0) draft.event({ operation, subject, message });
   return answerWith(context, begun);
 }
 
@@ -166,7 +166,7 @@ function changeMove(context: Writing, operation: string, move: Move): Answer<'mo
   const changed = { ...move, updatedAtMs: context.nowMs };
   context.draft.put(METADATA_KEYS.move(move.id), changed);
   const message = `shard ${move.shard}, ${move.phase}`;
-  context.draft.event({ operation, subject: `move ${move.id}`, words: message });
+  context.draft.event({ operation, subject: `move ${move.id}`, message });
   return answerWith(context, [changed]);
 }
 

@@ -86,7 +86,7 @@ export const nodeWrites = {
     forgetDeparture(draft, id);
     const message =
       held.length === 0 ? '' : `${held.length} copies discarded, ${lost} of them the last`;
-    context.draft.event({ operation: 'node.remove', subject: `node ${name}`, words: message });
+    context.draft.event({ operation: 'node.remove', subject: `node ${name}`, message });
     return () => ({ name });
   },
 } satisfies Partial<WriteHandlers>;
@@ -272,7 +272,7 @@ function setDraining(
   const record: NodeRecord = { ...before, isDraining, state };
   draft.put(METADATA_KEYS.node(before.id), record);
   const message = isDraining ? `${shards.length} shards to move` : '';
-  context.draft.event({ operation, subject: `node ${before.name}`, words: message });
+  context.draft.event({ operation, subject: `node ${before.name}`, message });
   if (isDraining) warnOfNowhereToGo(context, before, shards);
   return (revision) => ({ node: nodeView(context, { value: record, revision }, shards) });
 }

@@ -52,7 +52,7 @@ export const objectiveWrites = {
     context.draft.event({
       operation: 'objective.set',
       subject: `tenant ${tenant}`,
-      words: message,
+      message,
     });
     return (revision) => ({ objectives: viewsOf(context, record, revision) });
   },
@@ -67,7 +67,7 @@ export const objectiveWrites = {
     context.draft.event({
       operation: 'objective.delete',
       subject: `tenant ${tenant}`,
-      words: '',
+      message: '',
     });
     return () => ({ tenant });
   },

@@ -100,15 +100,18 @@ function errorResponses(codes: readonly ErrorCode[]): Json {
   const byStatus = new Map<number, string[]>();
   for (const code of codes) {
     const { httpStatus, meaning } = ERRORS[code];
-    const words = byStatus.get(httpStatus) ?? [];
-    words.push(`\`${code}\`: ${meaning}`);
-    byStatus.set(httpStatus, words);
+    const descriptions = byStatus.get(httpStatus) ?? [];
+    descriptions.push(`\`${code}\`: ${meaning}`);
+    byStatus.set(httpStatus, descriptions);
   }
   const content = json({ $ref: '#/components/schemas/Error' });
   return Object.fromEntries(
     [...byStatus]
       .toSorted(([one], [other]) => one - other)
-      .map(([status, words]) => [status, { description: words.join('\n\n'), content }]),
+      .map(([status, descriptions]) => [
+        status,
+        { description: descriptions.join('\n\n'), content },
+      ]),
   );
 }
 

@@ -85,7 +85,7 @@ export function changePeers(
 ): void {
   let recorded: NewEvent | undefined;
   const audit: Audit = (subject, message, proceed) => {
-    recorded = { operation, subject, words: message };
+    recorded = { operation, subject, message };
     record(recorded, (outcome) => (outcome.ok ? proceed() : answer(outcome)));
   };
   const done: Settled = (error) => {
@@ -96,7 +96,7 @@ export function changePeers(
     }
     const fail = (): void => answer({ ok: false, error });
     if (recorded === undefined) fail();
-    else record({ ...recorded, operation: `${operation}.failed`, words: error.message }, fail);
+    else record({ ...recorded, operation: `${operation}.failed`, message: error.message }, fail);
   };
   type AnyChange = (host: AdminHost, input: unknown, audit: Audit, done: Settled) => void;
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the operation's schema let it through

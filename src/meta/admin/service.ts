@@ -341,9 +341,9 @@ export class AdminService {
   #commitError(outcome: Exclude<CommitOutcome, { kind: 'committed' }>): CachectlError {
     switch (outcome.kind) {
       case 'conflict': {
-        const words = `the same records were modified concurrently ${ATTEMPTS_MAX} times`;
+        const message = `the same records were modified concurrently ${ATTEMPTS_MAX} times`;
         const details = { attempts: ATTEMPTS_MAX };
-        return new CachectlError('ERR_CACHECTL_CONFLICT', words, { hint: 'Try again.', details });
+        return new CachectlError('ERR_CACHECTL_CONFLICT', message, { hint: 'Try again.', details });
       }
       case 'refused':
         return this.#refused(outcome.reason);
@@ -372,11 +372,11 @@ export class AdminService {
     const peers = this.#host.peers();
     const answered = peers.filter(({ isReachable }) => isReachable).map(({ name }) => name);
     const silent = peers.filter(({ isReachable }) => !isReachable).map(({ name }) => name);
-    const words =
+    const message =
       silent.length === 0 && maybeApplied
         ? `${what}, although all meta peers answered: it may still be applied`
         : `no majority of the meta peers answered, and ${what}: ${namesOr(answered)} answered, ${namesOr(silent)} did not`;
-    return new CachectlError('ERR_CACHECTL_NO_QUORUM', words, {
+    return new CachectlError('ERR_CACHECTL_NO_QUORUM', message, {
       details: { answered, silent, maybeApplied },
     });
   }
@@ -398,9 +398,9 @@ function answerAll(batch: readonly PendingWrite[], error: CachectlError): void {
 
 function failed(
   code: 'ERR_CACHECTL_NOT_FOUND' | 'ERR_CACHECTL_OVERLOADED',
-  words: string,
+  message: string,
 ): RpcOutcome {
-  return { ok: false, error: new CachectlError(code, words) };
+  return { ok: false, error: new CachectlError(code, message) };
 }
 
 function namesOr(names: readonly string[]): string {
@@ -413,9 +413,9 @@ interface Issue {
 }
 
 function badInput(name: string, issues: readonly Issue[]): CachectlError {
-  const words = issues.map(({ path, message }) =>
+  const descriptions = issues.map(({ path, message }) =>
     path.length === 0 ? message : `${path.map(String).join('.')}: ${message}`,
   );
   const hint = 'GET /openapi.json describes what each operation takes.';
-  return new CachectlError('ERR_CACHECTL_VALUE', `${name}: ${words.join('; ')}`, { hint });
+  return new CachectlError('ERR_CACHECTL_VALUE', `${name}: ${descriptions.join('; ')}`, { hint });
 }

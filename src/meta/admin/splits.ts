@@ -54,7 +54,7 @@ export const splitWrites = {
     draft.event({
       operation: 'shard.split',
       subject: selection.all ? plural(splits.length, 'shard') : `shard ${shard}`,
-      words: selection.all ? `from ${shardsBefore} to ${shardsAfter} shards` : ranges.join(', '),
+      message: selection.all ? `from ${shardsBefore} to ${shardsAfter} shards` : ranges.join(', '),
     });
     if (selection.all && splits.length < shardsBefore) {
       warnings.push(`skipped ${plural(shardsBefore - splits.length, 'shard')} with a single slot`);

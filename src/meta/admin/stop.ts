@@ -62,7 +62,7 @@ export const stopWrites = {
     }
     const { event } = draft.counters;
     const subject = `cluster ${settings?.id}`;
-    draft.event({ operation: 'cluster.stop', subject, words: plural(nodes.length, 'node') });
+    draft.event({ operation: 'cluster.stop', subject, message: plural(nodes.length, 'node') });
     const stopped = nodes.map((node) => ({ name: node.name, savesData: savesData(context, node) }));
     return () => ({ nodes: stopped, event });
   },

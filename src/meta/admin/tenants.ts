@@ -186,7 +186,7 @@ export const tenantWrites = {
     const subject = `namespace ${tenant}/${name}`;
     if (oneShard) warnOfOneShard(context, subject);
     const text = describeChanges(undefined, namespaceFields(namespace));
-    context.draft.event({ operation: 'namespace.create', subject, words: text });
+    context.draft.event({ operation: 'namespace.create', subject, message: text });
     return (revision) => ({ namespace: { ...namespace, revision } });
   },
   'namespace.update': (context, { tenant, name, maxMemoryBytes: given, ifRevision }) => {
@@ -209,8 +209,8 @@ export const tenantWrites = {
     checkNamespaceQuota(context, owner, found.value, maxMemoryBytes);
     const namespace: Namespace = maxMemoryBytes === undefined ? rest : { ...rest, maxMemoryBytes };
     draft.put(METADATA_KEYS.namespace(tenant, name), namespace);
-    const words = describeChanges(namespaceFields(found.value), namespaceFields(namespace));
-    draft.event({ operation: 'namespace.update', subject, words });
+    const message = describeChanges(namespaceFields(found.value), namespaceFields(namespace));
+    draft.event({ operation: 'namespace.update', subject, message });
     return (revision) => ({ namespace: { ...namespace, revision } });
   },
   'namespace.delete': (context, { tenant, name, ifRevision }) => {
@@ -221,7 +221,7 @@ export const tenantWrites = {
     checkRevision(subject, found, ifRevision);
     draft.delete(METADATA_KEYS.namespace(tenant, name));
     deleteRecordsOfNamespace(draft, tenant, name);
-    context.draft.event({ operation: 'namespace.delete', subject, words: '' });
+    context.draft.event({ operation: 'namespace.delete', subject, message: '' });
     return () => ({ tenant, name });
   },
 } satisfies Partial<WriteHandlers>;
@@ -366,7 +366,7 @@ function alwaysThere(what: string): CachectlError {
 }
 
 function recordTenantEvent(context: Writing, operation: string, name: string, text: string): void {
-  context.draft.event({ operation, subject: `tenant ${name}`, words: text });
+  context.draft.event({ operation, subject: `tenant ${name}`, message: text });
 }
 
 const namespaceFields = ({ maxMemoryBytes, slot }: Namespace) => ({

@@ -50,7 +50,7 @@ export const tokenWrites = {
     };
     draft.put(key, token);
     const text = `${token.id}, ${role}${tenant === undefined ? '' : ` of tenant ${tenant}`}`;
-    draft.event({ operation: 'token.create', subject: `token ${name}`, words: text });
+    draft.event({ operation: 'token.create', subject: `token ${name}`, message: text });
     return () => ({ token: tokenView(token), secret });
   },
   'token.delete': ({ draft }, { name }) => {
@@ -59,7 +59,7 @@ export const tokenWrites = {
     if (found === undefined) throw notFound(`token '${name}'`, 'See: cachectl token list');
     draft.delete(key);
     const text = found.value.id;
-    draft.event({ operation: 'token.delete', subject: `token ${name}`, words: text });
+    draft.event({ operation: 'token.delete', subject: `token ${name}`, message: text });
     return () => ({ name });
   },
 } satisfies Partial<WriteHandlers>;

@@ -51,7 +51,7 @@ export function finalizeUpgrade(
   draft.event({
     operation: 'upgrade.finalize',
     subject: `cluster ${settings.id}`,
-    words: `feature version raised from ${previousFeatureVersion} to ${FEATURE_VERSION}`,
+    message: `feature version raised from ${previousFeatureVersion} to ${FEATURE_VERSION}`,
   });
   return answer;
 }

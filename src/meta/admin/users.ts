@@ -247,5 +247,5 @@ function accessOf({ isOn, isOpen, rules }: User): string {
 }
 
 function note(context: Writing, operation: string, { tenant, name }: User, message: string): void {
-  context.draft.event({ operation, subject: `user ${tenant}:${name}`, words: message });
+  context.draft.event({ operation, subject: `user ${tenant}:${name}`, message });
 }

@@ -16,7 +16,7 @@ import { type Basis, Change } from './change.ts';
 
 const { counters: COUNTERS, epoch: EPOCH } = METADATA_KEYS;
 const [a, b] = ['a', 'b'].map(nodeIdOfName);
-const EVENT = { operation: 'node.down', subject: 'node a', words: '' };
+const EVENT = { operation: 'node.down', subject: 'node a', message: '' };
 
 /** A store in which every record has revision 7. */
 function basisOf(counters: Partial<Counters> = {}): Basis {
@@ -52,7 +52,7 @@ describe('an event', () => {
 
   test('is truncated to the limits of its record', () => {
     const change = new Change(basisOf(), 0);
-    change.event({ operation: 'x', subject: 's'.repeat(300), words: 'w'.repeat(2000) });
+    change.event({ operation: 'x', subject: 's'.repeat(300), message: 'w'.repeat(2000) });
     expect(
       change.events.map(({ subject, words: message }) => [subject.length, message.length]),
     ).toEqual([[255, 1000]]);

@@ -43,7 +43,10 @@ export interface Basis {
 export const THIS_COMMIT = asRevision(Number.MAX_SAFE_INTEGER);
 
 /** An audit event without its number, time and actor, which `Change` adds. */
-export type NewEvent = Pick<AuditEvent, 'operation' | 'subject' | 'words'>;
+export interface NewEvent extends Pick<AuditEvent, 'operation' | 'subject'> {
+  /** Stored as the event's `words`. */
+  readonly message: string;
+}
 
 interface MoveTerms {
   /** The map epoch of the plan that the moves belong to, if any. */
@@ -52,7 +55,7 @@ interface MoveTerms {
 }
 
 const SUBJECT_MAX = 255;
-const WORDS_MAX = 1000;
+const MESSAGE_LENGTH_MAX = 1000;
 
 export class Change implements Basis {
   /** The audit events that it writes. */
@@ -118,7 +121,7 @@ export class Change implements Basis {
   }
 
   /** Appends an audit event. */
-  event({ operation, subject, words: message }: NewEvent): void {
+  event({ operation, subject, message }: NewEvent): void {
     const number = this.takeNumber('event');
     const event: AuditEvent = {
       number,
@@ -126,7 +129,7 @@ export class Change implements Basis {
       who: this.#who,
       operation,
       subject: subject.slice(0, SUBJECT_MAX),
-      words: message.slice(0, WORDS_MAX),
+      words: message.slice(0, MESSAGE_LENGTH_MAX),
     };
     this.events.push(event);
     this.put(METADATA_KEYS.event(number), event);

@@ -25,7 +25,7 @@ const VIOLATIONS: Condition<ReportedGuardrailHits, GuardrailHits> = {
   eventOf: (hits) => ({
     operation: `guardrail.${hits.mode}`,
     subject: `tenant ${hits.tenant}`,
-    words: describeGuardrail(hits),
+    message: describeGuardrail(hits),
   }),
 };
 

@@ -1,9 +1,13 @@
 /** Which hot keys the leader persists, and how many events it emits. */
 import { expect, test } from 'vitest';
-import { reportedKeySchema, nodeIdOfName, type ReportedKey } from '../../model/index.ts';
+import {
+  reportedKeySchema,
+  nodeIdOfName,
+  type AuditEvent,
+  type ReportedKey,
+} from '../../model/index.ts';
 import { ClusterState, HotKeyReports } from '../fleet/index.ts';
 import { watchOf, putNode, applyTo } from '../fleet/test-support.ts';
-import type { NewEvent } from '../change/index.ts';
 import { HotKeyLoop } from './hot-keys.ts';
 
 const node = nodeIdOfName('n1');
@@ -11,7 +15,7 @@ const node = nodeIdOfName('n1');
 /** A leader's loop over a store in which every commit succeeds. */
 class World {
   readonly state = new ClusterState();
-  readonly events: NewEvent[] = [];
+  readonly events: AuditEvent[] = [];
   nowUs = 0;
   #reports = new HotKeyReports();
   #loop = new HotKeyLoop(this.#reports);

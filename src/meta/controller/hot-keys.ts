@@ -60,14 +60,14 @@ export class HotKeyLoop implements ControllerLoop {
       const message = `of tenant ${tenant}: no longer hot after ${Math.round((wallMs - sinceMs) / 1000)} s`;
       change.dependsOn(storeKey);
       change.delete(storeKey);
-      change.event({ operation: 'hotkey.release', subject: `key ${key}`, words: message });
+      change.event({ operation: 'hotkey.release', subject: `key ${key}`, message });
     }
     for (const [storeKey, { tenant, key, node, opsPerSecond }] of begun) {
       const record: HotKeyRecord = { tenant, key, sinceMs: wallMs };
       const message = `of tenant ${tenant}: ${opsPerSecond} operations per second on ${node}; clients may cache it and read it from replicas`;
       change.dependsOn(storeKey);
       change.put(storeKey, record);
-      change.event({ operation: 'hotkey.spread', subject: `key ${key}`, words: message });
+      change.event({ operation: 'hotkey.spread', subject: `key ${key}`, message });
     }
     return { commit: change };
   }

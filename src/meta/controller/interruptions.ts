@@ -57,7 +57,7 @@ export class InterruptionLoop implements ControllerLoop {
       change.event({
         operation: 'transaction.interrupted',
         subject: `tenant ${tenant}`,
-        words:
+        message:
           `A transaction or script was applied in part on ${fleet.nameOf(node)}${times}: ` +
           `${INTERRUPTION_CAUSES[cause]}.`,
       });

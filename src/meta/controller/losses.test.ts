@@ -3,10 +3,10 @@ import {
   METADATA_KEYS,
   nodeIdOfName,
   tenantSettingsSchema,
+  type AuditEvent,
   type HeartbeatCall,
 } from '../../model/index.ts';
 import { watchOf, putNode, heartbeatFrom, tenantUsage, TestStore } from '../fleet/test-support.ts';
-import type { NewEvent } from '../change/index.ts';
 import { put } from '../store/test-support.ts';
 import { LossLoop } from './losses.ts';
 
@@ -16,7 +16,7 @@ const MINUTE_MS = 60_000;
 /** A tenant with a 10 MiB quota, and a node that holds some of its data. */
 class Scene extends TestStore {
   readonly loop = new LossLoop();
-  readonly events: NewEvent[] = [];
+  readonly events: AuditEvent[] = [];
   heldBytes = 5 * MIB;
   nowMs = 1_000_000_000;
 

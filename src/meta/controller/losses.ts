@@ -28,7 +28,7 @@ const LOSSES: Condition<Loss, LossRecord> = {
   eventOf: (loss) => ({
     operation: `loss.${loss.kind}`,
     subject: `tenant ${loss.tenant}`,
-    words: describeLoss(loss),
+    message: describeLoss(loss),
   }),
 };
 

@@ -142,11 +142,11 @@ function outcomeOf(
   const isDenied = errors?.some(({ What }) => /permission denied/i.test(What)) === true;
   if (isDenied || response.status === STATUS.forbidden) {
     const message = `permission denied: the ACL token needs write access to the prefix`;
-    return { kind: 'refused', reason: 'forbidden', words: message };
+    return { kind: 'refused', reason: 'forbidden', message };
   }
   if (response.status === STATUS.tooLarge) {
     const message = 'the request is too large: raise txn_max_req_len and kv_max_value_size';
-    return { kind: 'refused', reason: 'full', words: message };
+    return { kind: 'refused', reason: 'full', message };
   }
   return errors?.every(({ OpIndex }) => OpIndex < checks) ? CONFLICT : errorOf(response);
 }

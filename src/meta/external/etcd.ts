@@ -56,7 +56,7 @@ const errorSchema = z.object({
 interface Fault {
   readonly kind: 'fault';
   readonly code: number;
-  readonly words: string;
+  readonly message: string;
 }
 
 type Answer = { readonly kind: 'answer'; readonly body: unknown } | Fault;
@@ -148,7 +148,7 @@ export class EtcdStore implements ExternalStore {
   }
 
   #endWrite(
-    { code, words: message }: Fault,
+    { code, message }: Fault,
     { key, bytes }: Pick<ExternalWrite, 'key' | 'bytes'>,
     done: Done<WriteOutcome>,
   ): void {
@@ -165,11 +165,11 @@ export class EtcdStore implements ExternalStore {
           done(undefined, {
             kind: 'refused',
             reason: 'full',
-            words: `${message}${wayOut(message)}`,
+            message: `${message}${wayOut(message)}`,
           });
       });
     } else if (isForbidden(code)) {
-      done(undefined, { kind: 'refused', reason: 'forbidden', words: message });
+      done(undefined, { kind: 'refused', reason: 'forbidden', message });
     } else done(new SystemError('EIO', message), CONFLICT);
   }
 
@@ -201,7 +201,7 @@ export class EtcdStore implements ExternalStore {
       const { data } = tokenSchema.safeParse(answer.kind === 'answer' ? answer.body : undefined);
       const fault = answer.kind === 'fault' ? answer : NO_TOKEN;
       // Peers get their credentials first, so that authentication can be enabled without an outage.
-      this.#token = fault.words.includes('authentication is not enabled') ? '' : data?.token;
+      this.#token = fault.message.includes('authentication is not enabled') ? '' : data?.token;
       const refusal = this.#token === undefined ? fault : undefined;
       for (const go of this.#waiting.splice(0)) go(error, refusal);
     });
@@ -224,11 +224,11 @@ export class EtcdStore implements ExternalStore {
 const isForbidden = (code: number): boolean =>
   [PERMISSION_DENIED, UNAUTHENTICATED, INVALID_ARGUMENT].includes(code);
 
-const errorOf = ({ code, words: message }: Fault): SystemError =>
+const errorOf = ({ code, message }: Fault): SystemError =>
   new SystemError(isForbidden(code) ? 'EACCES' : 'EIO', message);
 
 /** Whether the token has expired, or was invalidated by a change of users. */
-const isOfToken = ({ code, words: message }: Fault): boolean =>
+const isOfToken = ({ code, message }: Fault): boolean =>
   code === UNAUTHENTICATED || /auth store is old|user name is empty/.test(message);
 
 const wayOut = (message: string): string =>
@@ -237,7 +237,7 @@ const wayOut = (message: string): string =>
     : '';
 
 const CONFLICT: WriteOutcome = { kind: 'conflict' };
-const NO_TOKEN: Fault = { kind: 'fault', code: UNAUTHENTICATED, words: 'etcd returned no token' };
+const NO_TOKEN: Fault = { kind: 'fault', code: UNAUTHENTICATED, message: 'etcd returned no token' };
 
 const nonsense = (): SystemError => new SystemError('EIO', 'the server is not etcd');
 
@@ -254,12 +254,12 @@ function answerOf({ status, body }: HttpResponse): Answer {
   try {
     parsed = JSON.parse(body);
   } catch {
-    return { kind: 'fault', code: 0, words: describeNonJson({ status, body }) };
+    return { kind: 'fault', code: 0, message: describeNonJson({ status, body }) };
   }
   if (status === 200) return { kind: 'answer', body: parsed };
   const { data } = errorSchema.safeParse(parsed);
   const message = data?.message ?? data?.error ?? `etcd returned ${status}`;
-  return { kind: 'fault', code: data?.code ?? 0, words: message };
+  return { kind: 'fault', code: data?.code ?? 0, message };
 }
 
 /** The gateway's own refusals are plain text. */

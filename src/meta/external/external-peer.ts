@@ -450,7 +450,7 @@ export class ExternalPeer implements Host {
 }
 
 function refusal(refused: RefusalReason, message: string): AdministrationOutcome {
-  return { accepted: false, refused, words: message };
+  return { accepted: false, refused, message };
 }
 
 const NOT_LEADING = refusal('notLeader', 'this peer is not the leader');

@@ -42,7 +42,7 @@ export type WriteOutcome =
       readonly kind: 'refused';
       /** `full`: the store is out of space. `forbidden`: this user may not write. */
       readonly reason: 'full' | 'forbidden';
-      readonly words: string;
+      readonly message: string;
     };
 
 export interface ExternalStore {

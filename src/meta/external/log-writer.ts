@@ -34,7 +34,7 @@ interface Replaced {
 export type AppendOutcome =
   | { readonly kind: 'written' }
   /** Certainly not written. */
-  | { readonly kind: 'refused'; readonly words: string }
+  | { readonly kind: 'refused'; readonly message: string }
   /** This peer was deposed, and the outcome is unknown. */
   | Replaced;
 
@@ -107,7 +107,7 @@ export class LogWriter {
     const bytes = entries.reduce((sum, entry) => sum + entry.bytes.length, 0);
     if (this.#waitingBytes > WAITING_BYTES_MAX) {
       const message = 'too many writes are pending';
-      this.#runtime.timers.defer(() => done({ kind: 'refused', words: message }));
+      this.#runtime.timers.defer(() => done({ kind: 'refused', message }));
       return;
     }
     this.#waitingBytes += bytes;
@@ -141,7 +141,7 @@ export class LogWriter {
         if (outcome.kind === 'written') return outcome;
         if (outcome.kind === 'refused') {
           if (!isOpen) return outcome;
-          this.#handler.onRefused(outcome.words);
+          this.#handler.onRefused(outcome.message);
         }
         if (outcome.kind === 'conflict') {
           const leader = yield* read(this.#store, KEYS.leader);
@@ -175,7 +175,7 @@ export class LogWriter {
         if (!this.#isOver) this.#handler.onReplaced();
         return;
       }
-      if (value.kind === 'refused') this.#handler.onRefused(value.words);
+      if (value.kind === 'refused') this.#handler.onRefused(value.message);
       else this.#handler.onWritten(clock.monotonicUs() - begunAtUs);
       // A callback above may have appended, and so begun the next batch.
       if (!this.#isWriting) this.#writeNext();

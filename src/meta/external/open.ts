@@ -89,7 +89,7 @@ function* identify(store: ExternalStore, cluster: string, nowMs: number): Corout
 function* demand(store: ExternalStore, write: ExternalWrite): Coroutine<void> {
   const outcome = yield* waitFor<WriteOutcome>((done) => store.write(write, done));
   if (outcome.kind !== 'refused') return;
-  if (outcome.reason === 'forbidden') throw new Error(outcome.words);
+  if (outcome.reason === 'forbidden') throw new Error(outcome.message);
   // Without the identity record, another cluster could claim the prefix.
-  if (write.key === KEYS.identity) throw new SystemError('ENOSPC', outcome.words);
+  if (write.key === KEYS.identity) throw new SystemError('ENOSPC', outcome.message);
 }

@@ -112,6 +112,6 @@ type Written = Exclude<WriteOutcome, { readonly kind: 'refused' }>;
 function* write(store: ExternalStore, change: ExternalWrite): Coroutine<Written> {
   const outcome = yield* waitFor<WriteOutcome>((done) => store.write(change, done));
   if (outcome.kind !== 'refused') return outcome;
-  const message = `cannot write to ${store.place}: ${outcome.words}`;
+  const message = `cannot write to ${store.place}: ${outcome.message}`;
   throw new SystemError(outcome.reason === 'forbidden' ? 'EACCES' : 'ENOSPC', message);
 }

@@ -12,7 +12,7 @@ export const refusedChanges = ({ place }: { readonly place: string }, reason: st
 
 export class StoreProblems {
   readonly #log: Log;
-  readonly #words = new Map<Kind, string>();
+  readonly #messages = new Map<Kind, string>();
 
   constructor(log: Log) {
     this.#log = log;
@@ -21,26 +21,26 @@ export class StoreProblems {
   /** The most important current problem. */
   get first(): string | undefined {
     for (const kind of KINDS) {
-      const words = this.#words.get(kind);
-      if (words !== undefined) return words;
+      const message = this.#messages.get(kind);
+      if (message !== undefined) return message;
     }
     return undefined;
   }
 
   has(kind: Kind): boolean {
-    return this.#words.has(kind);
+    return this.#messages.has(kind);
   }
 
-  set(kind: Kind, words: string): void {
-    const isNew = !this.#words.has(kind);
-    this.#words.set(kind, words);
-    if (isNew) this.#log.write('warn', words);
+  set(kind: Kind, message: string): void {
+    const isNew = !this.#messages.has(kind);
+    this.#messages.set(kind, message);
+    if (isNew) this.#log.write('warn', message);
   }
 
   clear(kind: Kind): void {
-    const words = this.#words.get(kind);
-    if (words === undefined) return;
-    this.#words.delete(kind);
-    this.#log.write('info', `resolved: ${words}`);
+    const message = this.#messages.get(kind);
+    if (message === undefined) return;
+    this.#messages.delete(kind);
+    this.#log.write('info', `resolved: ${message}`);
   }
 }

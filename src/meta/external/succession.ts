@@ -243,7 +243,8 @@ export class Succession {
     const resumed = outcome.kind === 'refused' ? ownLeadership(before, earlier) : undefined;
     const leadership = outcome.kind === 'leads' ? outcome.leadership : resumed;
     if (leadership !== undefined) {
-      if (outcome.kind === 'refused') problems.set('refusal', refusedChanges(store, outcome.words));
+      if (outcome.kind === 'refused')
+        problems.set('refusal', refusedChanges(store, outcome.message));
       else problems.clear('refusal');
       this.#term = leadership.term;
       this.#leader = undefined;
@@ -257,7 +258,7 @@ export class Succession {
     }
     this.beginWaiting();
     if (outcome.kind === 'refused') {
-      const message = `the store at ${store.place} rejects writes, so no leader can be elected: ${outcome.words}`;
+      const message = `the store at ${store.place} rejects writes, so no leader can be elected: ${outcome.message}`;
       problems.set('refusal', message);
     } else if (outcome.kind === 'lostHistory') {
       const { index, term } = log.place;

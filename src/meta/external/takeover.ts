@@ -17,7 +17,7 @@ export type Takeover =
   | { readonly kind: 'leads'; readonly leadership: Leadership }
   /** Another peer won the race. */
   | { readonly kind: 'late' }
-  | { readonly kind: 'refused'; readonly words: string }
+  | { readonly kind: 'refused'; readonly message: string }
   | { readonly kind: 'lostHistory' };
 
 interface Candidate {
@@ -87,7 +87,7 @@ export function* replaceLeader(
       done,
     ),
   );
-  if (outcome.kind === 'refused') throw new SystemError('EROFS', outcome.words);
+  if (outcome.kind === 'refused') throw new SystemError('EROFS', outcome.message);
 }
 
 /** The leadership that a leader record stands for, if one of these attempts has written it. */

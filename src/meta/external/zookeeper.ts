@@ -156,10 +156,10 @@ export class ZooKeeperStore implements ExternalStore {
         done(undefined, { kind: 'written', version: String(results.at(-1)?.version ?? 0) });
       } else if (fault === FAULTS.noCa || fault === FAULTS.readOnly) {
         const message = fault === FAULTS.readOnly ? 'the server is read-only' : 'no permission';
-        done(undefined, { kind: 'refused', reason: 'forbidden', words: message });
+        done(undefined, { kind: 'refused', reason: 'forbidden', message });
       } else if (fault === FAULTS.quotaExceeded) {
         const message = 'a hard quota is exceeded: raise it with setquota';
-        done(undefined, { kind: 'refused', reason: 'full', words: message });
+        done(undefined, { kind: 'refused', reason: 'full', message });
       } else if (at < checks.length) done(undefined, CONFLICT);
       else this.#afterFault(fault, write, creates, mayMakeParents, done);
     });
@@ -182,7 +182,7 @@ export class ZooKeeperStore implements ExternalStore {
       });
     } else if (isAbsent && creates) {
       const message = `no permission to create ${this.#pathOf(write.key)}: check the ACLs of its parents`;
-      done(undefined, { kind: 'refused', reason: 'forbidden', words: message });
+      done(undefined, { kind: 'refused', reason: 'forbidden', message });
     } else if (write.expected === 'any' && (isAbsent || fault === FAULTS.nodeExists)) {
       this.#write(write, isAbsent, mayMakeParents, done);
     } else if (isAbsent || fault === FAULTS.nodeExists || fault === FAULTS.badVersion) {

@@ -12,15 +12,15 @@ export class LinkTimes {
 
   tick(map: ShardMap, nodes: Iterable<NodeId>, heard: Heard, nowUs: number): void {
     // A node that is silent toward the leader too is down or stalled: the link is not the fault.
-    const isHeard = (node: NodeId): boolean =>
+    const isReporting = (node: NodeId): boolean =>
       heard.isAlive(node) && (heard.heardAgoMs(node, nowUs) ?? Infinity) <= STALE_AFTER_MS;
     const before = this.#cutSinceUs;
     this.#cutSinceUs = new Map();
     for (const from of nodes) {
       const unreached = heard.heartbeatOf(from)?.unreached;
-      if (unreached === undefined || !isHeard(from)) continue;
+      if (unreached === undefined || !isReporting(from)) continue;
       const sinceUs = (to: NodeId) => [to, before.get(from)?.get(to) ?? nowUs] as const;
-      this.#cutSinceUs.set(from, new Map(unreached.filter(isHeard).map(sinceUs)));
+      this.#cutSinceUs.set(from, new Map(unreached.filter(isReporting).map(sinceUs)));
     }
     if (map === this.#map) return;
     for (const { id, epoch, handedOver } of map.shards) {

@@ -100,7 +100,7 @@ function obstacleOf(
   const silent = others.filter((other) => rules.mustHear(other));
   if (silent.length > 0) {
     const whom = silent.map(
-      (other) => `${placeOf(other)}: ${other.answer.kind === 'silent' ? other.answer.words : ''}`,
+      (other) => `${placeOf(other)}: ${other.answer.kind === 'silent' ? other.answer.message : ''}`,
     );
     if (own.holds === 'restored') {
       return `${name} has the restored data, and waits for ${whom.join('; ')}. The group starts once all of --peers run, not just a majority. If a peer was removed or replaced, take it out of --peers on every peer, and restart them`;

@@ -67,7 +67,7 @@ export type IdentityAnswer =
   | { readonly kind: 'identity'; readonly identity: Identity }
   /** A meta peer of a release that has no identity call. */
   | { readonly kind: 'older' }
-  | { readonly kind: 'silent'; readonly words: string };
+  | { readonly kind: 'silent'; readonly message: string };
 
 /** Errors sent by the server itself, which show that something is listening. */
 const REFUSALS: ReadonlySet<ErrorCode> = new Set(['ERR_CACHECTL_AUTH', 'ERR_CACHECTL_FAILED']);
@@ -108,10 +108,10 @@ export function askIdentity(
 function answerOf(body: unknown): IdentityAnswer {
   const { data: identity } = identitySchema.safeParse(body);
   if (identity !== undefined) return { kind: 'identity', identity };
-  return { kind: 'silent', words: 'the server is not a meta peer' };
+  return { kind: 'silent', message: 'the server is not a meta peer' };
 }
 
 function withoutIdentity({ code, message }: CachectlError): IdentityAnswer {
   if (code === 'ERR_CACHECTL_NOT_FOUND') return { kind: 'older' };
-  return { kind: 'silent', words: REFUSALS.has(code) ? message : 'no answer' };
+  return { kind: 'silent', message: REFUSALS.has(code) ? message : 'no answer' };
 }

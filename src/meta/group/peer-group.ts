@@ -235,7 +235,7 @@ export class PeerGroup {
 /** Why the peer that answered cannot be added as `name`; undefined if it can. */
 function faultOf(answer: IdentityAnswer, name: string, own: Identity): string | undefined {
   if (answer.kind === 'older') return undefined;
-  if (answer.kind === 'silent') return `must be a running meta peer (${answer.words})`;
+  if (answer.kind === 'silent') return `must be a running meta peer (${answer.message})`;
   const { peer, cluster, holds, clusterId, members } = answer.identity;
   const called = nameOf(asPeerId(peer));
   if (cluster !== own.cluster) return `belongs to cluster ${cluster}, not ${own.cluster}`;
@@ -253,7 +253,7 @@ function unknownPeer(name: string): CachectlError {
 
 function errorOf(outcome: AdministrationOutcome): CachectlError | undefined {
   if (outcome.accepted) return undefined;
-  const message = `the membership is unchanged: ${outcome.words}`;
+  const message = `the membership is unchanged: ${outcome.message}`;
   // This error makes the caller retry at the next leader.
   const isForAnother = outcome.refused === 'notLeader' || outcome.refused === 'transferring';
   return isForAnother

@@ -128,24 +128,24 @@ function otherThan(world: MetaWorld, leader: MetaPeer): SimProcess {
 
 test('a migration fails safely on a bad address, a silent peer or a full store', () => {
   const { world } = served();
-  const words: Array<string | undefined> = [];
+  const errors: Array<string | undefined> = [];
   const ask = (to: string): void => {
-    const { length } = words;
-    world.leader.migrate(to, (error) => words.push(error?.message));
-    world.until('it is settled', () => words.length > length);
+    const { length } = errors;
+    world.leader.migrate(to, (error) => errors.push(error?.message));
+    world.until('it is settled', () => errors.length > length);
   };
   ask('etcd:nowhere');
-  expect(words.at(-1)).toContain(
+  expect(errors.at(-1)).toContain(
     "to is 'etcd:nowhere', which is neither 'embedded' nor the address of a store",
   );
   const other = world.processes.find((process) => process !== world.processOf(world.leader));
   other?.pause();
   ask(TO);
-  expect(words.at(-1)).toMatch(/was not migrated: m\d:7500 cannot migrate/);
+  expect(errors.at(-1)).toMatch(/was not migrated: m\d:7500 cannot migrate/);
   other?.resume();
   world.etcd.refusal = 'full';
   ask(TO);
-  expect(words.at(-1)).toContain('database space exceeded');
+  expect(errors.at(-1)).toContain('database space exceeded');
   world.etcd.refusal = undefined;
   expect(world.commit(commit('test/after')).kind).toBe('committed');
 });

@@ -33,7 +33,7 @@ export function alertEvent(
   return {
     operation: isAlerting ? 'objective.alert' : 'objective.alert-end',
     subject: `tenant ${tenant}`,
-    words: `the budget for ${kind} over ${formatDuration(periodMs)} ${state}: ${left}; burn rates: ${rates.join(', ')}`,
+    message: `the budget for ${kind} over ${formatDuration(periodMs)} ${state}: ${left}; burn rates: ${rates.join(', ')}`,
   };
 }
 

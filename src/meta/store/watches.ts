@@ -19,7 +19,7 @@ interface Watcher {
   readonly prefix: string;
   readonly handler: WatchHandler;
   /** All changes up to this revision have been delivered. */
-  told: Revision;
+  notified: Revision;
   isOver: boolean;
 }
 
@@ -35,7 +35,7 @@ export class Watches {
   }
 
   add(prefix: string, from: Revision, handler: WatchHandler): Watch {
-    const watcher: Watcher = { prefix, handler, told: from, isOver: false };
+    const watcher: Watcher = { prefix, handler, notified: from, isOver: false };
     this.#watchers.add(watcher);
     this.changed();
     return { cancel: () => this.#end(watcher) };
@@ -54,7 +54,7 @@ export class Watches {
   }
 
   #notify(watcher: Watcher): void {
-    const { prefix, handler, told: notified } = watcher;
+    const { prefix, handler, notified } = watcher;
     const commits = this.#keyspace.since(notified);
     if (commits === undefined) {
       this.#end(watcher);
@@ -72,9 +72,9 @@ export class Watches {
         events.push(eventOf(change, revision));
         last = revision;
       }
-      watcher.told = revision;
+      watcher.notified = revision;
     }
-    if (watcher.told < this.#keyspace.revision) this.changed();
+    if (watcher.notified < this.#keyspace.revision) this.changed();
     if (events.length > 0) handler.onEvents(last, events);
   }
 

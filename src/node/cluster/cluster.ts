@@ -409,7 +409,7 @@ export class Cluster implements MetaLinkHandler {
   /** Flushes the client-side caches whose invalidations this node can no longer guarantee. */
   #invalidateStaleClients(): void {
     const stale = this.#coverage.tick(this.routing.map.shards, this.#runtime.clock.monotonicUs());
-    if (stale === 'nobody' || this.options.routingRules?.warnsReaders() === false) return;
+    if (stale === 'none' || this.options.routingRules?.warnsReaders() === false) return;
     this.#node.tracking.forgetAll((session) => isAmong(stale, session));
   }
 

@@ -261,9 +261,9 @@ export class MetaLink {
 
   #supersededBy(cluster: string, why: string): void {
     this.#isSuperseded = true;
-    const words = `the meta peers now serve cluster ${cluster}, and this node belongs to ${this.clusterId}`;
+    const message = `the meta peers now serve cluster ${cluster}, and this node belongs to ${this.clusterId}`;
     const rest = 'It keeps its data and waits for its own cluster; restart it to join the other';
-    this.#note('error', `${words}: ${why}. ${rest}`);
+    this.#note('error', `${message}: ${why}. ${rest}`);
   }
 
   #rejoined(clusterId: string, firstEpoch: Epoch, leader: Address | undefined): void {
@@ -325,8 +325,8 @@ export class MetaLink {
     const { clusterId } = answer;
     this.#isWary = !this.#isOwn(clusterId);
     if (this.#isWary) {
-      const words = `the meta peers belong to cluster ${clusterId}`;
-      this.#client?.skipUnknown(new CachectlError('ERR_CACHECTL_CONNECT', words));
+      const message = `the meta peers belong to cluster ${clusterId}`;
+      this.#client?.skipUnknown(new CachectlError('ERR_CACHECTL_CONNECT', message));
       return;
     }
     const isFirst = this.#registration === undefined;
@@ -364,8 +364,8 @@ export class MetaLink {
   }
 
   /** Reports to the leader the parts of the topic's last push that this node ignored. */
-  skipUnknown(topic: PushTopic, words: readonly string[]): void {
-    this.#details.skipUnknown(topic, words);
+  skipUnknown(topic: PushTopic, fields: readonly string[]): void {
+    this.#details.skipUnknown(topic, fields);
   }
 
   #reportDetails(): void {
@@ -557,8 +557,8 @@ export class MetaLink {
     this.#tenantsRevision = push.revision;
     this.#namespaceNext = push.namespaceNext;
     const reported = [...push.tenants.map(({ name }) => name), ...push.removedTenants];
-    const isLeft = (words: string) =>
-      push.since > 0 && !reported.some((name) => words.startsWith(`${name}: `));
+    const isLeft = (message: string) =>
+      push.since > 0 && !reported.some((name) => message.startsWith(`${name}: `));
     const before = this.#details.ignoredFieldsOf('tenants');
     this.skipUnknown('tenants', [...before.filter(isLeft), ...ignored]);
     this.#handler.onTenants(push);
@@ -579,8 +579,8 @@ export class MetaLink {
     const parsed = readKnown(schema, body);
     if (parsed.success) {
       const { passedOver: ignored } = parsed;
-      for (const words of ignored) {
-        this.#note('warn', `${topic}: ${words}; a newer release has written it`);
+      for (const message of ignored) {
+        this.#note('warn', `${topic}: ${message}; a newer release has written it`);
       }
       if (topic !== 'tenants') this.skipUnknown(topic, ignored);
       take(parsed.data, ignored);
@@ -588,9 +588,9 @@ export class MetaLink {
   }
 
   /** Logs each message at most once until the next heartbeat reply. */
-  #note(level: 'info' | 'warn' | 'error', words: string): void {
-    if (this.#logged.has(words) || this.#logged.size >= LOGGED_MAX) return;
-    this.#logged.add(words);
-    this.#runtime.log.write(level, `meta: ${words}`);
+  #note(level: 'info' | 'warn' | 'error', message: string): void {
+    if (this.#logged.has(message) || this.#logged.size >= LOGGED_MAX) return;
+    this.#logged.add(message);
+    this.#runtime.log.write(level, `meta: ${message}`);
   }
 }

@@ -48,7 +48,7 @@ test('client caches are invalidated as soon as the node can no longer track chan
         const stale = coverage.tick(shards, 0);
         if (isWarned.ofPrimary) expect(stale).toBe('all');
         else if (isWarned.ofCopy) expect(stale).toBe('replica readers');
-        else expect(stale).toBe('nobody');
+        else expect(stale).toBe('none');
         knows = { ofPrimary: isPrimary, ofCopy: hears && !isPrimary };
         epoch = asEpoch(now.epoch);
       }

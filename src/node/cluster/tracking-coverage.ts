@@ -26,7 +26,7 @@ const COVERAGE = Object.freeze({
 });
 
 /** The clients that may have stale values. Only those that opted in read from replicas. */
-type StaleClients = 'all' | 'replica readers' | 'nobody';
+type StaleClients = 'all' | 'replica readers' | 'none';
 
 export const isAmong = (
   stale: StaleClients,
@@ -60,7 +60,7 @@ export class TrackingCoverage {
   /** Returns the clients to flush. To be called with each map, and periodically. */
   tick(shards: readonly Shard[], nowUs: number): StaleClients {
     const isOpen = this.#host.isOpenAt(nowUs);
-    let stale: StaleClients = 'nobody';
+    let stale: StaleClients = 'none';
     // Shards without a role here cannot change level until the map changes.
     const isSame = shards === this.#shards;
     if (!isSame) {
@@ -84,7 +84,7 @@ export class TrackingCoverage {
       // If the epoch has changed, another node may have been the primary in between.
       const wasPrimary = before.coverage === COVERAGE.primary;
       if (wasPrimary) stale = 'all';
-      else if (coverage < before.coverage && stale === 'nobody') stale = 'replica readers';
+      else if (coverage < before.coverage && stale === 'none') stale = 'replica readers';
     }
     return stale;
   }

@@ -21,7 +21,7 @@ interface Subscriber<Client extends Subscriber<Client>> {
   readonly subscriptions: Subscriptions<Client> | undefined;
 }
 
-const NOBODY: ReadonlySet<never> = new Set();
+const NO_CLIENTS: ReadonlySet<never> = new Set();
 
 /**
  * An index of one tenant's subscribers. A client's own `names` decide what it is subscribed to:
@@ -54,7 +54,7 @@ export class Audience<Client extends Subscriber<Client>> {
 
   subscribers(kind: ChannelKind, name: string): ReadonlySet<Client> {
     const clients = this.entries[kind].get(name);
-    if (clients === undefined || this.unsettled === 0) return clients ?? NOBODY;
+    if (clients === undefined || this.unsettled === 0) return clients ?? NO_CLIENTS;
     return new Set([...clients].filter((client) => this.has(client, kind, name)));
   }
 

@@ -7,7 +7,7 @@ import type { Cluster } from '../cluster/index.ts';
 /** Long enough for an election. */
 const TIMEOUT_MS = 3000;
 const CONNECT_TIMEOUT_MS = 500;
-const WORDS_MAX = 1000;
+const MESSAGE_LENGTH_MAX = 1000;
 
 /** Uses its own connection, since a saving node has left the cluster. Always calls `done`. */
 export function reportToLeader(
@@ -21,7 +21,12 @@ export function reportToLeader(
     return;
   }
   const client = new RpcClient(runtime, { addresses, token, connectTimeoutMs: CONNECT_TIMEOUT_MS });
-  const call: WarmRestartCall = { id, bootId, outcome, words: message.slice(0, WORDS_MAX) };
+  const call: WarmRestartCall = {
+    id,
+    bootId,
+    outcome,
+    words: message.slice(0, MESSAGE_LENGTH_MAX),
+  };
   const answered = (): void => {
     client.close();
     done();

@@ -33,10 +33,10 @@ function read(bytes: Uint8Array, cuts: readonly number[] = []) {
   let start = 0;
   for (const end of ends.toSorted((a, b) => a - b)) {
     const message = reader.push(Buffer.from(bytes.subarray(start, end)), 0, end - start);
-    if (message !== undefined) return { frames, words: message };
+    if (message !== undefined) return { frames, error: message };
     start = end;
   }
-  return { frames, words: undefined };
+  return { frames, error: undefined };
 }
 
 function octetsOf(argument: FrameArgument): string {
@@ -50,7 +50,7 @@ describe('frames', () => {
     const property = fc.property(sayings, fc.array(fc.nat(2000)), (said, cuts) => {
       const frames = said.map(([name, args]): Saying => [name, ...args]);
       const expected = frames.map((frame) => frame.map(octetsOf));
-      expect(read(written(frames), cuts)).toEqual({ frames: expected, words: undefined });
+      expect(read(written(frames), cuts)).toEqual({ frames: expected, error: undefined });
     });
     fc.assert(property, { numRuns: 500 });
   });

@@ -107,8 +107,8 @@ export function redisLibrary(lua: LuaMachine, host: ScriptHost): LuaLibrary {
     call: (count) => run(count, raiseError),
     pcall: (count) => run(count, returnError),
     error_reply: singleField('err', (text) => {
-      const [words] = text.replace(/^-/, '').split('\0', 1);
-      return words.includes(' ') ? words : `ERR ${words}`;
+      const [message] = text.replace(/^-/, '').split('\0', 1);
+      return message.includes(' ') ? message : `ERR ${message}`;
     }),
     status_reply: singleField('ok'),
     sha1hex: (count) => {

@@ -34,7 +34,7 @@ export class StepDownChecker {
    * @returns the longest silence in µs if it should have stepped down; otherwise undefined
    */
   stepped(id: PeerId, core: RaftCore, input: Input, nowUs: number): number | undefined {
-    if (input.kind === 'patience') this.#waitLimitUs.set(id, input.waitLimitUs);
+    if (input.kind === 'waitLimit') this.#waitLimitUs.set(id, input.waitLimitUs);
     if (core.role !== 'leader') {
       this.#reigns.delete(id);
       return undefined;

@@ -195,9 +195,9 @@ const STORIES = {
   'a leader on an overloaded machine keeps leading after a long stall': `
     peers a b c
     elect a
-    patience a 2400
-    patience b 2400
-    patience c 2400
+    wait-limit a 2400
+    wait-limit b 2400
+    wait-limit c 2400
     stall 2000
     expect a leader
     expect b follows a
@@ -211,8 +211,8 @@ const STORIES = {
   'under overload, the leader and its followers wait longer for each other': `
     peers a b c
     elect a
-    patience a 2000
-    patience b 2000
+    wait-limit a 2000
+    wait-limit b 2000
     isolate a
     pass 2400
     expect a leader
@@ -225,22 +225,22 @@ const STORIES = {
   'the longer wait ends with the overload': `
     peers a b c
     elect a
-    patience b 2400
-    patience c 2400
+    wait-limit b 2400
+    wait-limit c 2400
     crash a
     pass 1300
     expect b term 2
-    patience b 0
+    wait-limit b 0
     pass 100
-    patience c 0
+    wait-limit c 0
     pass 1300
     expect b term 3
   `,
   'the longer wait does not apply to a leader whose connections have closed': `
     peers a b c
     elect a
-    patience b 2000
-    patience c 2000
+    wait-limit b 2000
+    wait-limit c 2000
     crash a
     lost b>a
     lost c>a
@@ -250,8 +250,8 @@ const STORIES = {
   'the longer wait applies again once that leader has reconnected': `
     peers a b c
     elect a
-    patience b 2000
-    patience c 2000
+    wait-limit b 2000
+    wait-limit c 2000
     lost b>a
     lost c>a
     pass 200

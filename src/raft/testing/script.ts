@@ -11,7 +11,7 @@
  *     settle                delivers messages until there are none
  *     pass 500              advances time by 500 ms: timers fire and messages are delivered
  *     stall 500             no peer gets the CPU for 500 ms, then timers fire
- *     patience a 2000       extends a's election timeout, as under overload
+ *     wait-limit a 2000     extends a's election timeout, as under overload
  *     deliver a>b [KIND]    delivers the messages in flight from a to b; `repeat` also keeps them
  *                           in flight, and `reverse` delivers the last one first
  *     exchange a>b [KIND]   `deliver a>b [KIND]`, then delivers all that b has sent to a
@@ -125,8 +125,8 @@ class Stage {
       case 'stall':
         this.#nowUs += Number(who) * 1000;
         return this.#pass(STEP_US / 1000);
-      case 'patience':
-        return void this.#step(who, { kind: 'patience', waitLimitUs: Number(rest[0]) * 1000 });
+      case 'wait-limit':
+        return void this.#step(who, { kind: 'waitLimit', waitLimitUs: Number(rest[0]) * 1000 });
       case 'deliver':
         return this.#deliver(who, rest[0], false);
       case 'exchange':

@@ -59,11 +59,11 @@ export class LeaseProtocol {
   /** Returns the key's state, and whether this client should load it. */
   async get(key: string, request: LeaseRequest): Promise<FoundPacked> {
     const answer = await this.#answer(key, request, request.windowMs);
-    const found = this.#judge(key, answer, request);
+    const found = this.#interpret(key, answer, request);
     if (found !== undefined) return found;
     // The value is stale, but the node cannot tell: its grace is longer than the reader's.
     const next = await this.#answer(key, request, Math.ceil(answer.leftMs));
-    return this.#judge(key, next, request) ?? foundIn({ ...next, state: 'hit' }, request);
+    return this.#interpret(key, next, request) ?? foundIn({ ...next, state: 'hit' }, request);
   }
 
   /** Reads the value as if it were stale, so that one of the callers gets a token. */
@@ -96,7 +96,7 @@ export class LeaseProtocol {
   }
 
   /** Classifies a reply by the value's own grace, if marked. Undefined: read it again. */
-  #judge(
+  #interpret(
     key: string,
     answer: Answer,
     { graceMs, windowMs }: LeaseRequest,

@@ -197,7 +197,7 @@ test('a flush waits only for earlier writes, however many arrive meanwhile', asy
 });
 
 test('a write that its codec rejects stays in the journal unchanged', async () => {
-  const { runtime, disk, queue, words } = makeMachine();
+  const { runtime, disk, queue, logged } = makeMachine();
   const settle = async (promise: Promise<unknown>): Promise<unknown> => {
     const end = Promise.withResolvers<void>();
     promise.then(() => end.resolve(), end.reject);
@@ -215,7 +215,7 @@ test('a write that its codec rejects stays in the journal unchanged', async () =
     const changes = Array.from({ length: 500 }, () => journal.append('new', undefined, () => {}));
     await settle(Promise.all(changes));
   }
-  expect(words.map(({ message }) => message)).toContainEqual(
+  expect(logged.map(({ message }) => message)).toContainEqual(
     "'old' cannot be written again: Error: a value of today",
   );
   disk.kill();

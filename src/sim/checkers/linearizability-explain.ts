@@ -30,7 +30,7 @@ export function explainViolation<State, Input, Output>(
   const shrinker = new Shrinker(model, stepsMax);
   const { operations, culprit, rightTime } = shrinker.shrink(violation.operations);
   const longest = searchOrder(operations, model, stepsMax);
-  const words = [
+  const message = [
     `Key ${JSON.stringify(violation.key)} is not linearizable. No order of these operations, ` +
       'each at one instant from its call to its return, gives these answers',
     `(the fewest that show it, of ${violation.operations.length} on the key):`,
@@ -38,7 +38,7 @@ export function explainViolation<State, Input, Output>(
     placing(operations, culprit, longest.order, longest.state, model),
     RIGHT_TIME_MESSAGES[rightTime],
   ].join('\n');
-  return { operations, culprit, rightTime, words };
+  return { operations, culprit, rightTime, words: message };
 }
 
 const RIGHT_TIME_MESSAGES: Readonly<Record<RightTime, string>> = {

@@ -67,11 +67,11 @@ export class Campaign {
     for (const [kind, times] of result.injected) {
       this.#injected.set(kind, (this.#injected.get(kind) ?? 0) + times);
     }
-    for (const verdict of result.verdicts) this.#judged(verdict);
+    for (const verdict of result.verdicts) this.#addVerdict(verdict);
     if (result.failure !== undefined) this.#failures.push(result);
   }
 
-  #judged({ phase, text, measured, holds }: Verdict): void {
+  #addVerdict({ phase, text, measured, holds }: Verdict): void {
     const key = `${phase} ${text}`;
     let expected = this.#expected.get(key);
     if (expected === undefined) {

@@ -91,10 +91,10 @@ function milliseconds(timeUs: number): string {
   return `${whole}.${String(timeUs % 1000).padStart(3, '0')}`;
 }
 
-function wrap(words: string, width: number): string[] {
+function wrap(message: string, width: number): string[] {
   const lines: string[] = [];
   let line = '';
-  for (const word of words.split(' ')) {
+  for (const word of message.split(' ')) {
     if (line !== '' && line.length + 1 + word.length > width) {
       lines.push(line);
       line = '';

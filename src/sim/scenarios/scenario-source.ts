@@ -22,7 +22,7 @@ interface Place {
 
 export interface Problem {
   readonly path: readonly PropertyKey[];
-  readonly words: string;
+  readonly message: string;
 }
 
 const PROBLEMS_SHOWN_MAX = 20;
@@ -73,7 +73,7 @@ export class Source {
   failAll(problems: readonly Problem[]): never {
     const [first, ...others] = problems
       .slice(0, PROBLEMS_SHOWN_MAX)
-      .map(({ path, words: description }) => {
+      .map(({ path, message: description }) => {
         return new ScenarioFileError(this.#file, this.#placeOf(path), path.join('.'), description);
       });
     const lines = [...new Set([first, ...others].map(({ message }) => message))];
@@ -111,11 +111,11 @@ export class Source {
     );
     return this.failAll([
       ...typos.map(({ at, key, known }) => {
-        return { path: [...prefix, ...at, key], words: `no such field${hintFor(key, known)}` };
+        return { path: [...prefix, ...at, key], message: `no such field${hintFor(key, known)}` };
       }),
       ...others.map((issue) => ({
         path: [...prefix, ...issue.path],
-        words: messageOf(issue, root),
+        message: messageOf(issue, root),
       })),
     ]);
   }

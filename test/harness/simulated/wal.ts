@@ -31,7 +31,7 @@ export interface Machine {
   readonly queue: EventQueue;
   readonly disk: SimDisk;
   readonly runtime: Pick<Runtime, 'clock' | 'disk' | 'log' | 'random' | 'timers'>;
-  readonly words: Array<{ readonly level: LogLevel; readonly message: string }>;
+  readonly logged: Array<{ readonly level: LogLevel; readonly message: string }>;
 }
 
 export interface MachineOptions {
@@ -42,7 +42,7 @@ export interface MachineOptions {
 
 export function makeMachine(options: MachineOptions = {}): Machine {
   const queue = new EventQueue();
-  const words: Machine['words'] = [];
+  const logged: Machine['logged'] = [];
   const disk = new SimDisk({
     schedule: (delayUs, run) => queue.schedule(delayUs, run),
     ...options,
@@ -51,7 +51,7 @@ export function makeMachine(options: MachineOptions = {}): Machine {
   return {
     queue,
     disk,
-    words,
+    logged,
     runtime: {
       disk,
       clock: { monotonicUs: () => queue.nowUs, wallUs: () => queue.nowUs },
@@ -66,7 +66,7 @@ export function makeMachine(options: MachineOptions = {}): Machine {
         uint32: () => (drawn = (Math.imul(drawn, 1664525) + 1013904223) >>> 0),
         bytes: (length) => new Uint8Array(length).map((_, index) => (index * 37 + 11) & 0xff),
       },
-      log: { write: (level, message) => words.push({ level, message }) },
+      log: { write: (level, message) => logged.push({ level, message }) },
     },
   };
 }

@@ -46,9 +46,9 @@ async function run(args: string[], exit = 0, variables: Record<string, string> =
 const tenants = async () => (await cluster.ask('tenant.list', {})).tenants.map(({ name }) => name);
 
 test('a missing secret, a missing file and a dry run change nothing', async () => {
-  const { words } = await run(['apply', '-f', file], 2);
-  expect(words).toMatch(/cluster\.yaml:\d+: tenants.shop.secret: cannot read .*: no such file/);
-  expect((await run(['apply', '-f', `${file}x`], 2)).words).toContain('yamlx: no such file');
+  const { stderr } = await run(['apply', '-f', file], 2);
+  expect(stderr).toMatch(/cluster\.yaml:\d+: tenants.shop.secret: cannot read .*: no such file/);
+  expect((await run(['apply', '-f', `${file}x`], 2)).stderr).toContain('yamlx: no such file');
   mkdirSync(join(directory, 'secrets'));
   writeFileSync(join(directory, 'secrets/shop'), `\uFEFF${SHOP_SECRET}\r\n`);
   const { out } = await run(['apply', '-f', file, '--dry-run', '--exit-code'], 10);
@@ -79,7 +79,7 @@ test('a viewer detects drift without the secrets', async () => {
   await cluster.ask('tenant.update', { name: 'shop', maxQps: 7 });
   const check = ['apply', '-f', file, '--dry-run', '--exit-code'];
   const viewer = { CACHECTL_ADMIN_TOKEN: secret };
-  expect((await run(check, 1, viewer)).words).toContain('--ignore-secrets');
+  expect((await run(check, 1, viewer)).stderr).toContain('--ignore-secrets');
   const { out } = await run([...check, '--ignore-secrets'], 10, { ...viewer, REPORTS_SECRET: '' });
   expect(out).toContain('~ tenant shop\n    max-qps: 7 → 5000\n');
 });
@@ -89,7 +89,7 @@ test('only --undo-rotation restores a rotated secret, and event export resumes a
   expect((await run(['apply', '-f', file, '--dry-run'], 7)).out).toContain('max-qps: 7 → 5000');
   await run(['apply', '-f', file, '--dry-run', '--exit-code'], 10);
   const refused = await run(['apply', '-f', file, '--yes', '--undo-rotation', 'shop'], 7);
-  expect(refused.words).toContain('--undo-rotation shop:reports');
+  expect(refused.stderr).toContain('--undo-rotation shop:reports');
   expect((await cluster.ask('tenant.show', { name: 'shop' })).tenant.maxQps).toBe(7);
   const { newest } = await cluster.ask('event.list', {});
   await run(['apply', '-f', file, '--undo-rotation', 'shop:reports']);
@@ -114,10 +114,10 @@ test('--prune names the data and needs a confirmation, and an empty file never p
   await until('the key is reported', async () => {
     return (await cluster.ask('tenant.show', { name: 'shop' })).usage.keys === 1;
   });
-  const { words } = await run(['apply', '-f', file, '--prune'], 7);
-  expect(words).toMatch(/tenant shop: 1 key \(.*\); namespaces default, jobs; users reports/);
+  const { stderr } = await run(['apply', '-f', file, '--prune'], 7);
+  expect(stderr).toMatch(/tenant shop: 1 key \(.*\); namespaces default, jobs; users reports/);
   expect(await tenants()).toEqual(['default', 'shop']);
   const done = await run(['apply', '-f', file, '--prune', '--yes']);
-  expect(done.words).toContain('random secret, which is not shown: blog');
+  expect(done.stderr).toContain('random secret, which is not shown: blog');
   expect(await tenants()).toEqual(['blog', 'default']);
 });

@@ -49,7 +49,7 @@ describe('cachectl bench', () => {
   });
 
   test('prints a table, and reports progress on stderr @all', async () => {
-    const { exit, out, words } = await bench([
+    const { exit, out, stderr } = await bench([
       ...SHORT,
       '--pipeline',
       '16',
@@ -60,12 +60,12 @@ describe('cachectl bench', () => {
     expect(out).toMatch(/^read p99 +[\d.]+ (µs|ms)$/m);
     expect(out).toMatch(/^hit ratio +100\.00 %$/m);
     expect(out).toMatch(/^errors +0$/m);
-    expect(words).toContain(`Filling 500 keys of ${address} (cachectl)`);
+    expect(stderr).toContain(`Filling 500 keys of ${address} (cachectl)`);
     expect(exit).toBe(0);
   });
 
   test('counts error replies and warns about them @all', async () => {
-    const { exit, out, words } = await bench([
+    const { exit, out, stderr } = await bench([
       ...SHORT,
       ...['--reads', '0.5', '--value-size', '1kb-200kb', '--no-prefill', '--json'],
     ]);
@@ -77,7 +77,7 @@ describe('cachectl bench', () => {
     expect(warnings).toEqual([
       `${address}: ${server.errors[0].count} error replies ERR, such as: ${server.errors[0].example}`,
     ]);
-    expect(words).toContain(`Warning: ${warnings[0]}`);
+    expect(stderr).toContain(`Warning: ${warnings[0]}`);
     expect(exit).toBe(0);
   });
 
@@ -112,7 +112,7 @@ describe('cachectl bench', () => {
   test.skipIf(redisServerIsMissing())('alternates rounds with another server @all', async () => {
     await using redis = await startRedisServer();
     const other = `127.0.0.1:${redis.port}`;
-    const { exit, out, words } = await bench([
+    const { exit, out, stderr } = await bench([
       ...SHORT,
       '--against',
       other,
@@ -127,7 +127,7 @@ describe('cachectl bench', () => {
     expect(ratios.operationsPerSecond).toBeCloseTo(
       servers[0].operationsPerSecond / servers[1].operationsPerSecond,
     );
-    const rounds = [...words.matchAll(/^Round (\d) of 2: (\S+)/gm)].map(([, round, name]) => [
+    const rounds = [...stderr.matchAll(/^Round (\d) of 2: (\S+)/gm)].map(([, round, name]) => [
       round,
       name,
     ]);
@@ -145,7 +145,7 @@ describe('cachectl bench', () => {
     await using client = await WireClient.to(redis.port);
     await client.ask('SET', 'own', 'kept');
     const other = `127.0.0.1:${redis.port}`;
-    expect((await bench([...SHORT, '--against', other])).words).toContain(
+    expect((await bench([...SHORT, '--against', other])).stderr).toContain(
       `Deleting 500 keys of ${other}`,
     );
     expect(String(await client.ask('DBSIZE'))).toMatch(/^:?1\b/);
@@ -158,11 +158,11 @@ describe('cachectl bench', () => {
   });
 
   test('exits with 4 and names the address if the connection is refused', async () => {
-    const nobody = `127.0.0.1:${await freePort()}`;
-    const { exit, words } = await bench([...SHORT, '--address', nobody]);
-    expect(words).toContain(`Error: ${nobody}: cannot connect: ECONNREFUSED`);
+    const unused = `127.0.0.1:${await freePort()}`;
+    const { exit, stderr } = await bench([...SHORT, '--address', unused]);
+    expect(stderr).toContain(`Error: ${unused}: cannot connect: ECONNREFUSED`);
     expect(exit).toBe(4);
-    expect((await bench([...SHORT, '--against', nobody])).exit).toBe(4);
+    expect((await bench([...SHORT, '--against', unused])).exit).toBe(4);
   });
 
   test.each(
@@ -185,7 +185,7 @@ describe('cachectl bench', () => {
     ),
   )('exits with 2 for %j', async (args, words) => {
     const run = await bench(args);
-    expect(run.words).toContain(words);
+    expect(run.stderr).toContain(words);
     expect(run.exit).toBe(2);
   });
 });

@@ -34,7 +34,7 @@ describe('help', () => {
 
 describe('output', () => {
   test('in JSON is the envelope, on stdout only', async () => {
-    const { exit, out, words } = await cachectl(['version', '--json']);
+    const { exit, out, stderr } = await cachectl(['version', '--json']);
     expect(JSON.parse(out)).toMatchObject({
       apiVersion: 'cachectl/v1',
       kind: 'Version',
@@ -42,7 +42,7 @@ describe('output', () => {
       warnings: [],
       error: null,
     });
-    expect(words).toBe('');
+    expect(stderr).toBe('');
     expect(exit).toBe(0);
     expect((await cachectl(['version', '-o', 'json'])).out).toBe(out);
     expect((await cachectl(['version', '--output=json'])).out).toBe(out);
@@ -57,12 +57,12 @@ describe('output', () => {
   });
 
   test('has no colour without a terminal, and NO_COLOR and TERM=dumb override FORCE_COLOR', async () => {
-    expect((await cachectl(['nonsense'])).words).not.toContain('\u001B');
-    expect((await cachectl(['nonsense'], { FORCE_COLOR: '1' })).words).toContain('\u001B');
-    expect((await cachectl(['nonsense'], { FORCE_COLOR: '1', NO_COLOR: '1' })).words).not.toContain(
-      '\u001B',
-    );
-    expect((await cachectl(['nonsense'], { FORCE_COLOR: '1', TERM: 'dumb' })).words).not.toContain(
+    expect((await cachectl(['nonsense'])).stderr).not.toContain('\u001B');
+    expect((await cachectl(['nonsense'], { FORCE_COLOR: '1' })).stderr).toContain('\u001B');
+    expect(
+      (await cachectl(['nonsense'], { FORCE_COLOR: '1', NO_COLOR: '1' })).stderr,
+    ).not.toContain('\u001B');
+    expect((await cachectl(['nonsense'], { FORCE_COLOR: '1', TERM: 'dumb' })).stderr).not.toContain(
       '\u001B',
     );
   });
@@ -70,8 +70,8 @@ describe('output', () => {
 
 describe('a usage error exits with 2 and says what is allowed', () => {
   test('an unknown command', async () => {
-    const { exit, out, words } = await cachectl(['versoin']);
-    expect(words).toBe("Error: 'versoin' is not a cachectl command\n  Did you mean 'version'?\n");
+    const { exit, out, stderr } = await cachectl(['versoin']);
+    expect(stderr).toBe("Error: 'versoin' is not a cachectl command\n  Did you mean 'version'?\n");
     expect(out).toBe('');
     expect(exit).toBe(2);
   });
@@ -94,28 +94,28 @@ describe('a usage error exits with 2 and says what is allowed', () => {
       2,
     ),
   )('%j', async (args, message) => {
-    const { exit, words } = await cachectl(args);
-    expect(words).toContain(message);
-    expect(words).toContain('See: cachectl version --help');
-    expect(words).not.toContain('    at ');
+    const { exit, stderr } = await cachectl(args);
+    expect(stderr).toContain(message);
+    expect(stderr).toContain('See: cachectl version --help');
+    expect(stderr).not.toContain('    at ');
     expect(exit).toBe(2);
   });
 
   test('shard split without a shard or --all, which must not split every shard', async () => {
     const meta = `127.0.0.1:${await freePort()}`;
-    const { exit, words } = await cachectl(['shard', 'split', '--meta', meta]);
-    expect(words).toContain('give either a shard number or --all');
+    const { exit, stderr } = await cachectl(['shard', 'split', '--meta', meta]);
+    expect(stderr).toContain('give either a shard number or --all');
     expect(exit).toBe(2);
   });
 
   test('in JSON the error has the envelope too', async () => {
-    const { exit, out, words } = await cachectl(['version', '--colour', '--json']);
+    const { exit, out, stderr } = await cachectl(['version', '--colour', '--json']);
     expect(JSON.parse(out)).toMatchObject({
       kind: 'Error',
       data: null,
       error: { code: 'ERR_CACHECTL_USAGE', message: 'Nonexistent flag: --colour' },
     });
-    expect(words).toContain('Error: Nonexistent flag: --colour');
+    expect(stderr).toContain('Error: Nonexistent flag: --colour');
     expect(exit).toBe(2);
   });
 });

@@ -83,9 +83,9 @@ describe('the commands in the docs @all', () => {
       },
     });
     const closed = once(shell, 'close');
-    const [out, words] = await Promise.all([text(shell.stdout), text(shell.stderr)]);
+    const [out, stderr] = await Promise.all([text(shell.stdout), text(shell.stderr)]);
     await closed;
-    return { exit: shell.exitCode, out, words };
+    return { exit: shell.exitCode, out, stderr };
   }
 
   const blocks = pages.flatMap(({ path, content }) =>
@@ -94,8 +94,8 @@ describe('the commands in the docs @all', () => {
 
   test.for(blocks)('$place', async ({ path, script }, { skip }) => {
     skip(script.includes('redis-cli') && hasNoRedis, 'redis-cli is not installed');
-    const { exit, out, words } = await run(path, script);
-    expect(exit, `${out}${words}`).toBe(0);
+    const { exit, out, stderr } = await run(path, script);
+    expect(exit, `${out}${stderr}`).toBe(0);
     // One page stops a node that the next page needs.
     const stopped = cluster.nodes.filter(({ child }) => child?.exitCode !== null);
     await cluster.start(...stopped);

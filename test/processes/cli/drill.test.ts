@@ -58,12 +58,12 @@ test(
     ]);
     const capture = async () => {
       const args = ['capture', '--for', '2s', '--meta', cluster.meta, '--timeout', '60s'];
-      const { exit, out, words } = await sim(args, { CACHECTL_ADMIN_TOKEN: viewer.secret });
-      expect(exit, words).toBe(0);
+      const { exit, out, stderr } = await sim(args, { CACHECTL_ADMIN_TOKEN: viewer.secret });
+      expect(exit, stderr).toBe(0);
       for (const text of ['private', shop.secret, blog.secret, viewer.secret]) {
         expect(out).not.toContain(text);
       }
-      return { words, service: readServiceFile(new Source(out, 'captured.yaml')).service };
+      return { stderr, service: readServiceFile(new Source(out, 'captured.yaml')).service };
     };
     const near = (wanted: number, within: number): unknown =>
       expect.toSatisfy((value: number) => Math.abs(value - wanted) <= within, `about ${wanted}`);
@@ -92,9 +92,9 @@ test(
     await expect
       .poll(async () => (await cluster.ask('cluster.status', {})).health, { timeout: 120_000 })
       .not.toBe('healthy');
-    const { words, service } = await capture();
-    expect(words).toMatch(/Warning: The cluster is (degraded|down)/);
-    expect(words).toContain(`Warning: Proxies have stopped in the last hour: ${proxy.name}.`);
+    const { stderr, service } = await capture();
+    expect(stderr).toMatch(/Warning: The cluster is (degraded|down)/);
+    expect(stderr).toContain(`Warning: Proxies have stopped in the last hour: ${proxy.name}.`);
     expect(service.cluster.nodes).toBe(2);
   },
 );
@@ -115,14 +115,14 @@ describe('the CI example @all', () => {
 
   test('passes unmodified', SLOW, async () => {
     const { args, read } = copy('unchanged', 1);
-    const { exit, out, words } = await sim([...args, '--jobs', '2']);
-    expect(exit, out + words).toBe(0);
-    expect(words).toContain('100% 14 of 14 failures');
+    const { exit, out, stderr } = await sim([...args, '--jobs', '2']);
+    expect(exit, out + stderr).toBe(0);
+    expect(stderr).toContain('100% 14 of 14 failures');
     expect(out).toMatch(/^node-dies +shop +[0-2]\.\d s +[1-9]\d*00 +[01] +[1-9]\d*00\/s +ok$/m);
     expect(out).toMatch(/^FAILURE.*\nsteady-state +shop .* ok$/m);
     expect(out).toMatch(/^node-and-meta-down .* not judged: .*surviving nodes stop serving/m);
-    expect(words).toMatch(/^Assumptions:\n- /m);
-    expect(words).not.toContain('Warning');
+    expect(stderr).toMatch(/^Assumptions:\n- /m);
+    expect(stderr).not.toContain('Warning');
     expect(read('drill.xml')).toContain('tests="14" failures="0"');
     expect(read('drill.html')).toContain('All results are within the limits');
   });
@@ -130,7 +130,7 @@ describe('the CI example @all', () => {
   test("fails when the manifest lowers a tenant's replicas to 0", SLOW, async () => {
     const { args, read } = copy('lowered', 0);
     const saved = join(directory, 'saved');
-    const { exit, out, words } = await sim([
+    const { exit, out, stderr } = await sim([
       ...args,
       '--only',
       'node-dies',
@@ -139,10 +139,10 @@ describe('the CI example @all', () => {
       '--save',
       saved,
     ]);
-    expect(exit, out + words).toBe(1);
-    expect(words).toContain('    cachectl tenant update shop --replicas 1\n');
-    expect(words).toContain('Warning: single point of failure: shards have no replicas');
-    expect(words).toContain('lowers the replicas of shop from 1 to 0');
+    expect(exit, out + stderr).toBe(1);
+    expect(stderr).toContain('    cachectl tenant update shop --replicas 1\n');
+    expect(stderr).toContain('Warning: single point of failure: shards have no replicas');
+    expect(stderr).toContain('lowers the replicas of shop from 1 to 0');
     expect(out).toMatch(/FAILED: .*\d+ acknowledged writes lost\. Passes with replicas: 1\./);
     expect(read('drill.xml')).toContain('failures="1"');
     const text = readFileSync(join(saved, 'node-dies.yaml'), 'utf8');
@@ -155,8 +155,8 @@ describe('the CI example @all', () => {
   test('names the file and line of a manifest error, also in sim run', async () => {
     const { args } = copy('mistaken', -1);
     for (const command of ['drill', 'run']) {
-      const { exit, words } = await sim([command, args[1]]);
-      expect(words).toContain('cluster.yaml:6: tenants.shop.replicas');
+      const { exit, stderr } = await sim([command, args[1]]);
+      expect(stderr).toContain('cluster.yaml:6: tenants.shop.replicas');
       expect(exit).toBe(2);
     }
   });
@@ -166,8 +166,8 @@ describe('the CI example @all', () => {
     await using started = startCachectl(['sim', 'drill', args[1], '--jobs', '1']);
     if (started.process.stderr !== null) await once(started.process.stderr, 'data');
     started.process.kill('SIGINT');
-    const { out, words } = await started.ended();
+    const { out, stderr } = await started.ended();
     expect(out).toBe('');
-    expect(words).not.toContain('14 of 14');
+    expect(stderr).not.toContain('14 of 14');
   });
 });

@@ -22,7 +22,7 @@ async function kv(args: readonly string[], input: string | Uint8Array = '', envi
 describe('cachectl kv', () => {
   test('round-trips binary data from stdin', async () => {
     const value = Buffer.from([0, 255, 10, 13, 0, 128, 10]);
-    expect(await kv(['set', 'photo', '-'], value)).toMatchObject({ exit: 0, words: '' });
+    expect(await kv(['set', 'photo', '-'], value)).toMatchObject({ exit: 0, stderr: '' });
     expect((await kv(['get', 'photo'])).bytes.equals(value)).toBe(true);
     expect((await kv(['get', 'photo', '--json'])).parsed()).toMatchObject({
       kind: 'KvValue',
@@ -54,7 +54,7 @@ describe('cachectl kv', () => {
     expect((await kv(['incr', 'visits', '--by=-5'])).out).toBe('-4\n');
     await kv(['set', 'word', 'abc']);
     const refused = await kv(['incr', 'word']);
-    expect(refused.words).toContain(`${address}: ERR value is not an integer`);
+    expect(refused.stderr).toContain(`${address}: ERR value is not an integer`);
     expect(refused.exit).toBe(1);
   });
 
@@ -65,36 +65,36 @@ describe('cachectl kv', () => {
       ['ttl', 'gone'],
       ['set', 'gone', 'x', '--xx'],
     ]) {
-      const { exit, words, bytes } = await kv(args);
-      expect(words).toContain("Error: key 'gone' not found\n");
+      const { exit, stderr, bytes } = await kv(args);
+      expect(stderr).toContain("Error: key 'gone' not found\n");
       expect([exit, bytes.length]).toEqual([3, 0]);
     }
   });
 
   test('sets with --nx once, and exits with 6 after that @all', async () => {
     expect((await kv(['set', 'lock', 'me', '--nx'])).exit).toBe(0);
-    const { exit, words } = await kv(['set', 'lock', 'you', '--nx']);
-    expect(words).toContain("key 'lock' already exists");
+    const { exit, stderr } = await kv(['set', 'lock', 'you', '--nx']);
+    expect(stderr).toContain("key 'lock' already exists");
     expect(exit).toBe(6);
     expect((await kv(['get', 'lock'])).out).toBe('me');
     expect((await kv(['del', 'lock'])).exit).toBe(0);
   });
 
   test('exits with 4, the address and a hint if the connection is refused', async () => {
-    const nobody = `127.0.0.1:${await freePort()}`;
-    const { exit, words } = await kv(['get', 'k', '--address', nobody]);
-    expect(words).toBe(
-      `Error: ${nobody}: cannot connect: ECONNREFUSED\n` +
+    const unused = `127.0.0.1:${await freePort()}`;
+    const { exit, stderr } = await kv(['get', 'k', '--address', unused]);
+    expect(stderr).toBe(
+      `Error: ${unused}: cannot connect: ECONNREFUSED\n` +
         '  Start a node there with `cachectl node start`, or specify another with --address or CACHECTL_ADDRESS.\n',
     );
     expect(exit).toBe(4);
   });
 
   test('exits with 1 if authentication fails', async () => {
-    const { exit, words } = await kv(['get', 'k', '--tenant', 'shop'], '', {
+    const { exit, stderr } = await kv(['get', 'k', '--tenant', 'shop'], '', {
       CACHECTL_SECRET: 'no',
     });
-    expect(words).toContain(`${address}: tenant 'shop': WRONGPASS`);
+    expect(stderr).toContain(`${address}: tenant 'shop': WRONGPASS`);
     expect(exit).toBe(1);
   });
 
@@ -110,7 +110,7 @@ describe('cachectl kv', () => {
     [['incr', 'k', '--by', 'x'], "--by is 'x', which is not a whole number"],
   ])('exits with 2 for %j', async (args, words) => {
     const run = await kv(args, 'stdin is not an argument');
-    expect(run.words).toContain(words);
+    expect(run.stderr).toContain(words);
     expect(run.exit).toBe(2);
   });
 });
@@ -126,7 +126,7 @@ test('a namespace of the default tenant needs a secret only if the tenant has on
   expect(exported.output).toMatch(/\b1 key\b/);
 
   await cluster.cachectl('tenant', 'rotate-secret', 'default', '--yes');
-  const refusal = { exit: 2, words: expect.stringContaining('but no secret is set') };
+  const refusal = { exit: 2, stderr: expect.stringContaining('but no secret is set') };
   await expect.poll(async () => inApp('kv', 'get', 'k')).toMatchObject(refusal);
 });
 
@@ -140,10 +140,10 @@ test('without an address, falls back to the local cluster if the default node is
       token: undefined,
     }),
   };
-  const nobody = { address: undefined, cluster: undefined };
-  expect(await nodesOf(nobody, 20_000, local)).toMatchObject([{ port }]);
+  const unset = { address: undefined, cluster: undefined };
+  expect(await nodesOf(unset, 20_000, local)).toMatchObject([{ port }]);
   const there = { ...local, node: { host: '127.0.0.1', port: node.port } };
-  expect(await nodesOf(nobody, 20_000, there)).toEqual([there.node]);
+  expect(await nodesOf(unset, 20_000, there)).toEqual([there.node]);
   await cluster.kill(peer);
-  expect(await nodesOf(nobody, 20_000, local)).toEqual([local.node]);
+  expect(await nodesOf(unset, 20_000, local)).toEqual([local.node]);
 });

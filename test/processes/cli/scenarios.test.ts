@@ -35,7 +35,7 @@ test('the report of a failed run is complete and escapes user text @all', async 
   writeFileSync(scenario, SCENARIO);
   const args = ['sim', 'run', scenario, '--report', page, '--failures', directory];
   const run = await cachectl(args);
-  expect(run.exit, run.words).toBe(1);
+  expect(run.exit, run.stderr).toBe(1);
   const html = readFileSync(page, 'utf8');
   expect(html).not.toMatch(/<script|https?:\/\//);
   if (browser === undefined) {
@@ -63,7 +63,7 @@ test('bundled scenarios give the same trace hashes in another process @all', asy
     .map((name) => join(shipped, name));
   const hashes = async () => {
     const run = await cachectl(['sim', 'run', ...files, '--json']);
-    expect(run.exit, run.words).toBe(0);
+    expect(run.exit, run.stderr).toBe(0);
     return hashesSchema.parse(JSON.parse(run.out)).data;
   };
   const first = await hashes();
@@ -77,5 +77,5 @@ test('an invalid file exits with 2 and reports the line and column', async () =>
   writeFileSync(file, SCENARIO.replace('timeline', 'timelin'));
   const run = await cachectl(['sim', 'run', file]);
   expect(run.exit).toBe(2);
-  expect(run.words).toContain("bad.yaml:6:1: timelin: no such field; did you mean 'timeline'?");
+  expect(run.stderr).toContain("bad.yaml:6:1: timelin: no such field; did you mean 'timeline'?");
 });

@@ -40,10 +40,10 @@ test.skipIf(redisPyIsMissing())('the redis-py example sees the failover @all', a
   const scenario = readFileSync(join(example, 'scenario.yaml'), 'utf8');
   const script = join(example, 'check_failover.py');
   await using run = live(scenario, '--wait-ready', '--', '/usr/bin/python3', script);
-  const { exit, out, words } = await run.ended();
-  expect(exit, out + words).toBe(0);
+  const { exit, out, stderr } = await run.ended();
+  expect(exit, out + stderr).toBe(0);
   expect(out).toMatch(/^failover: [1-9]\d* keys moved from 127\.0\.0\.1:\d+, 0 lost$/m);
-  expect(words).toMatch(/not deterministic[^]*s\] crash n1\n[^]*exited with 0/);
+  expect(stderr).toMatch(/not deterministic[^]*s\] crash n1\n[^]*exited with 0/);
   expect(run.leftovers()).toEqual([]);
 });
 
@@ -58,9 +58,9 @@ timeline: [{ at: 0s, do: partition, between: n1, and: [leader, n2], for: 4m }]`;
     until [ "$(masters $one)$(masters $two)" = 01 ]; do sleep 0.2; done
     redis-cli -p \${one##*:} ping`;
   await using run = live(scenario, '--wait-ready', '--timeout', '2m', '--', 'sh', '-c', script);
-  const { exit, out, words } = await run.ended();
-  expect([exit, out], words).toEqual([0, 'PONG\n']);
-  expect(words).toContain('not finished: partition n1 and leader, n2 for 4m at 0ms');
+  const { exit, out, stderr } = await run.ended();
+  expect([exit, out], stderr).toEqual([0, 'PONG\n']);
+  expect(stderr).toContain('not finished: partition n1 and leader, n2 for 4m at 0ms');
 });
 
 test('passes arguments to the command, returns its exit code, and lists unplayed steps', async () => {
@@ -68,10 +68,10 @@ test('passes arguments to the command, returns its exit code, and lists unplayed
   const args = ['--help', '', '--', '-v', 'a b', '$HOME', '--timeout=1', '*', '--json'];
   const script = `${DAEMON}; redis-cli -u "$REDIS_URL" set a 1; printf '<%s>' "$@"; exit 42`;
   await using run = live(scenario, '--', 'sh', '-c', script, 'sh', ...args);
-  const { exit, out, words } = await run.ended();
-  expect([exit, out], words).toEqual([42, `OK\n${args.map((arg) => `<${arg}>`).join('')}`]);
-  expect(words).toContain('not played: crash n1 at 9m');
-  expect(words).toContain('that the command left running');
+  const { exit, out, stderr } = await run.ended();
+  expect([exit, out], stderr).toEqual([42, `OK\n${args.map((arg) => `<${arg}>`).join('')}`]);
+  expect(stderr).toContain('not played: crash n1 at 9m');
+  expect(stderr).toContain('that the command left running');
   expect(run.leftovers()).toEqual([]);
 });
 
@@ -87,15 +87,15 @@ test.each([
   await run.line(/running/);
   expect(run.leftovers().length).toBeGreaterThan(5);
   run.process.kill(signal);
-  const { exit, words } = await run.ended();
-  expect([exit, words]).toEqual([code, expect.stringContaining(cause)]);
+  const { exit, stderr } = await run.ended();
+  expect([exit, stderr]).toEqual([code, expect.stringContaining(cause)]);
   await expect.poll(run.leftovers).toEqual([]);
 });
 
 test('a command that hangs is stopped at the timeout @all', async () => {
   await using run = live(PAUSED, '--timeout', '300ms', ...HANGS);
-  const { exit, words } = await run.ended();
-  expect([exit, words]).toEqual([124, expect.stringContaining('did not exit within 300ms')]);
+  const { exit, stderr } = await run.ended();
+  expect([exit, stderr]).toEqual([124, expect.stringContaining('did not exit within 300ms')]);
   expect(run.leftovers()).toEqual([]);
 });
 
@@ -106,9 +106,9 @@ test.each([
   ['timeline: [{ at: 1s, do: slow-disk, who: m1, for: 1s }]', ['--', 'true'], 2, 'slow-disk at 1s'],
 ])('bad input %# is refused before anything starts', async (scenario, args, code, cause) => {
   await using run = live(scenario, ...args);
-  const { exit, words } = await run.ended();
-  expect([exit, words]).toEqual([code, expect.stringContaining(cause)]);
-  expect(words).not.toContain('starting');
+  const { exit, stderr } = await run.ended();
+  expect([exit, stderr]).toEqual([code, expect.stringContaining(cause)]);
+  expect(stderr).not.toContain('starting');
   expect(run.leftovers()).toEqual([]);
 });
 
@@ -120,6 +120,6 @@ traffic:
 timeline: [{ at: 0s, do: burst, traffic: web, calls: 100 }]`;
   const script = `until [ "$(redis-cli -u "$CACHECTL_TENANT_SHOP_URL" dbsize 2>/dev/null)" = 5 ]; do sleep 0.1; done`;
   await using run = live(scenario, '--traffic', '--', 'sh', '-c', script);
-  const { exit, words } = await run.ended();
-  expect([exit, words]).toEqual([0, expect.stringMatching(/^web: \d+ calls, 0 failed/m)]);
+  const { exit, stderr } = await run.ended();
+  expect([exit, stderr]).toEqual([0, expect.stringMatching(/^web: \d+ calls, 0 failed/m)]);
 });

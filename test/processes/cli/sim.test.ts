@@ -27,8 +27,8 @@ interface Campaign {
 const run = async (...args: string[]) => cachectl(['sim', ...args]);
 
 async function campaign(...args: string[]): Promise<Campaign & { readonly exit: number | null }> {
-  const { exit, out, words } = await run('run', ...args, '--json', '--failures', directory);
-  expect(out, words).not.toBe('');
+  const { exit, out, stderr } = await run('run', ...args, '--json', '--failures', directory);
+  expect(out, stderr).not.toBe('');
   const { data } = JSON.parse(out) as { data: readonly [Campaign] };
   return { ...data[0], exit };
 }
@@ -51,9 +51,9 @@ test(
 );
 
 test('replaying a fixed failure reports that it no longer occurs', async () => {
-  const { exit, words, out } = await run('replay', regression);
+  const { exit, stderr, out } = await run('replay', regression);
   expect(out).toContain('The run passes: no-exception is no longer violated');
-  expect(words).toContain('the run differs from the file');
+  expect(stderr).toContain('the run differs from the file');
   expect(exit).toBe(1);
 });
 
@@ -77,7 +77,7 @@ describe('an invalid file exits with 2, naming the line and field @all', () => {
     const path = join(directory, name);
     writeFileSync(path, content);
     const ended = await run(command, path);
-    expect(ended.words).toMatch(words);
+    expect(ended.stderr).toMatch(words);
     expect(ended.exit).toBe(2);
     expect(ended.out).toBe('');
   });
@@ -88,15 +88,15 @@ describe('an invalid file exits with 2, naming the line and field @all', () => {
     ['replay', './missing.json', 'missing.json: cannot be read'],
   ])('sim %s %s, which does not exist', async (command, target, words) => {
     const ended = await run(command, target);
-    expect(ended.words).toContain(words);
+    expect(ended.stderr).toContain(words);
     expect(ended.exit).toBe(2);
   });
 });
 
 test('a campaign runs with --for and writes a JUnit file @all', async () => {
   const path = join(directory, 'sim.xml');
-  const { exit, out, words } = await run('run', 'raft', '--for', '1s', '--junit', path);
-  expect(exit, words).toBe(0);
+  const { exit, out, stderr } = await run('run', 'raft', '--for', '1s', '--junit', path);
+  expect(exit, stderr).toBe(0);
   expect(out).toContain('raft');
   expect(readFileSync(path, 'utf8')).toMatch(/<testsuite name="sim raft" tests="\d+" failures="0"/);
 });
@@ -112,8 +112,8 @@ test.each(['1', '2'])('Ctrl-C aborts the runs in progress, with --jobs %s @all',
   await once(started.process.stderr ?? started.process, 'data');
   await setTimeout(300);
   started.process.kill('SIGINT');
-  const { exit, out, words } = await started.ended();
-  expect(exit, words).toBe(130);
+  const { exit, out, stderr } = await started.ended();
+  expect(exit, stderr).toBe(130);
   const { data } = JSON.parse(out) as { data: readonly Campaign[] };
   expect(data.map(({ seeds }) => seeds).filter((seeds) => seeds > 0)).toEqual([1]);
 });

@@ -109,7 +109,7 @@ describe('client certificates @all', () => {
     const environment = { XDG_CONFIG_HOME: directory, CACHECTL_TIMEOUT: '20s' };
     const run = async (...args: string[]) => cachectl(args, environment, { cwd: directory });
     const without = await run('kv', 'get', 'key:2', '--meta', cluster.meta, '--tls-ca', 'ca.crt');
-    expect(without.words).toMatch(/requires a client certificate.*--tls-cert/s);
+    expect(without.stderr).toMatch(/requires a client certificate.*--tls-cert/s);
     await run('context', 'add', 'shop', '--meta', cluster.meta, ...flagsOf('shop.app'));
     expect(await run('kv', 'get', 'key:2')).toMatchObject({ exit: 0, out: 'key:2' });
     await cluster.ask('user.update', { tenant: 'shop', name: 'app', rules: '+@all ~*' });

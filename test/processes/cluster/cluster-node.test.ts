@@ -48,7 +48,7 @@ class Bed implements AsyncDisposable {
 
   get part() {
     const { cluster } = this.node;
-    if (cluster === undefined) throw new Error('the node stands alone');
+    if (cluster === undefined) throw new Error('the node is standalone');
     return cluster;
   }
 

@@ -8,7 +8,7 @@ test('drain --wait returns once the node is empty, and fails if no node can take
 
   const early = await cluster.cachectl('node', 'remove', first.name, '--yes');
   expect(early.exit).not.toBe(0);
-  expect(early.words).toContain(first.name);
+  expect(early.stderr).toContain(first.name);
 
   const drained = await cluster.cachectl('node', 'drain', first.name, '--wait', '--json');
   expect(drained.exit).toBe(0);
@@ -19,8 +19,8 @@ test('drain --wait returns once the node is empty, and fails if no node can take
 
   const stuck = await cluster.cachectl('node', 'drain', second.name, '--wait');
   expect(stuck.exit).toBe(1);
-  expect(stuck.words).toMatch(/Error: no other node can take the \d+ shards of \S+\n/);
-  expect(stuck.words).toContain(`cachectl node undrain ${second.name}`);
+  expect(stuck.stderr).toMatch(/Error: no other node can take the \d+ shards of \S+\n/);
+  expect(stuck.stderr).toContain(`cachectl node undrain ${second.name}`);
 });
 
 test('drain --wait on a dead node waits until its shards are rebuilt elsewhere @all', async () => {

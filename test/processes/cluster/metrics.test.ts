@@ -130,10 +130,10 @@ describe('the metrics of a standalone node', () => {
   test('fail startup with an error if their port is in use', async () => {
     const port = await freePort();
     const at = ['--listen', `127.0.0.1:${port}`, '--http', `127.0.0.1:${port}`];
-    const { exit, words } = await cachectl(['node', 'start', ...at, '--memory', '32mb']);
+    const { exit, stderr } = await cachectl(['node', 'start', ...at, '--memory', '32mb']);
     expect(exit).toBe(1);
-    expect(words).toContain(`cannot listen on 127.0.0.1:${port}`);
-    expect(words).toContain('--http');
+    expect(stderr).toContain(`cannot listen on 127.0.0.1:${port}`);
+    expect(stderr).toContain('--http');
   });
 });
 

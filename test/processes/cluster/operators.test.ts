@@ -82,14 +82,14 @@ test('every component reports its build and its ports', async () => {
 test('an unknown operation or field is reported as the meta peers being older', async () => {
   const addresses = cluster.metas.map(({ port }) => ({ host: '127.0.0.1', port }));
   const client = new AdminClient({ addresses, token: undefined }, 60_000);
-  const words = 'the meta peers are older than this CLI and do not support';
+  const message = 'the meta peers are older than this CLI and do not support';
   const later = Object.assign({ node: 'n1' }, { colour: 'red' });
   await expect(client.ask('node.show', later)).rejects.toMatchObject({
     code: 'ERR_CACHECTL_OLDER',
-    message: `${words} "colour"`,
+    message: `${message} "colour"`,
   });
   const unknown = 'node.paint' as 'node.list';
-  await expect(client.ask(unknown, {})).rejects.toThrow(`${words} 'node.paint'`);
+  await expect(client.ask(unknown, {})).rejects.toThrow(`${message} 'node.paint'`);
   client.close();
 });
 
@@ -154,9 +154,9 @@ test('why shows the slot of a key even if authentication fails', async () => {
     CACHECTL_TENANT: 'shop',
     CACHECTL_SECRET: 'wrong',
   });
-  const { exit, out, words } = await asked.ended();
+  const { exit, out, stderr } = await asked.ended();
   expect(out).toMatch(/^key +cart:7: unknown\nslot +9546, in shard /);
-  expect(words).toMatch(/^Warning: cannot query the key on n[12]: WRONGPASS/);
+  expect(stderr).toMatch(/^Warning: cannot query the key on n[12]: WRONGPASS/);
   expect(exit).toBe(1);
 });
 
@@ -175,7 +175,7 @@ describe('event list --follow', () => {
     for (const started of [table, lines]) {
       started.process.stdout?.resume();
       started.process.kill('SIGINT');
-      const { exit, out, words: said } = await started.ended();
+      const { exit, out, stderr: said } = await started.ended();
       expect({ exit, said }).toEqual({ exit: 0, said: '' });
       expect(out.match(/tenant (?:before|meanwhile|last)\b/g)).toEqual([
         ...['tenant before', 'tenant meanwhile', 'tenant last'],

@@ -43,9 +43,9 @@ test('with --yes, a plan that is stale when applied is recomputed @all', async (
   const way = await wayTo(cluster.metas[0].port, async () => {
     await cluster.ask('node.drain', { node: 'n3' });
   });
-  const { exit, words } = await cachectl(['rebalance', '--yes', '--meta', `127.0.0.1:${way}`]);
-  expect(exit, words).toBe(0);
-  expect(words).toContain('computing a new plan');
+  const { exit, stderr } = await cachectl(['rebalance', '--yes', '--meta', `127.0.0.1:${way}`]);
+  expect(exit, stderr).toBe(0);
+  expect(stderr).toContain('computing a new plan');
   const { moves } = await cluster.ask('move.list', { all: true });
   expect(moves.map(({ toName }) => toName)).toEqual(['n2', 'n2', 'n2']);
 });

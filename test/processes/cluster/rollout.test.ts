@@ -69,7 +69,7 @@ describe('a rollout over five nodes @all', () => {
     const { error } = await reaches(({ phase }) => phase === 'rolled-back');
     expect(error).toContain(`node ${victim} went down in wave 'quarter'`);
     const waited = await cluster.cachectl('rollout', 'status', 'limits', '--wait');
-    expect(waited).toMatchObject({ exit: 1, words: expect.stringContaining('was rolled back') });
+    expect(waited).toMatchObject({ exit: 1, stderr: expect.stringContaining('was rolled back') });
     await until(
       'the survivor is rolled back',
       async () => (await having(1234, [survivor])).length > 0,

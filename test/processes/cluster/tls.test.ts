@@ -128,9 +128,9 @@ it('a command without a CA is told to pass --tls-ca, with or without a token', a
   ]);
   const [, address] = await peer.line(/ serves (\S+)/);
   for (const environment of [{}, { CACHECTL_ADMIN_TOKEN: 'any' }]) {
-    const { words } = await startCachectl(['status', '--meta', address], environment).ended();
-    expect(words).toContain('the server requires TLS, and --tls-ca is not set');
-    expect(words).not.toContain('CACHECTL_ADMIN_TOKEN');
+    const { stderr } = await startCachectl(['status', '--meta', address], environment).ended();
+    expect(stderr).toContain('the server requires TLS, and --tls-ca is not set');
+    expect(stderr).not.toContain('CACHECTL_ADMIN_TOKEN');
   }
 });
 

@@ -35,7 +35,7 @@ function bootstrap(path = process.env['PATH'] ?? '') {
     encoding: 'utf8',
     env: { ...process.env, PATH: path },
   });
-  return { exit: run.status, out: run.stdout, words: run.stderr };
+  return { exit: run.status, out: run.stdout, stderr: run.stderr };
 }
 
 /** Returns a PATH that starts with a fake npm. */
@@ -57,22 +57,22 @@ const projectVersion = () => {
 describe('a project script', () => {
   test("runs on the project's Node at once if the packages match the lockfile", () => {
     symlinkSync(join(root, 'node_modules'), join(checkout, 'node_modules'));
-    expect(bootstrap()).toEqual({ exit: 0, out: projectVersion(), words: '' });
+    expect(bootstrap()).toEqual({ exit: 0, out: projectVersion(), stderr: '' });
   });
 
   test('installs missing packages first, and logs to stderr', () => {
-    const { exit, out, words } = bootstrap(
+    const { exit, out, stderr } = bootstrap(
       pathWithNpm(`ln -s ${join(root, 'node_modules')} node_modules`),
     );
-    expect(words).toContain('node_modules is missing; running npm ci');
-    expect(words).toContain('npm ci --loglevel=error');
+    expect(stderr).toContain('node_modules is missing; running npm ci');
+    expect(stderr).toContain('npm ci --loglevel=error');
     expect(out).toBe(projectVersion());
     expect(exit).toBe(0);
   });
 
   test('reports the cause if the installation fails', () => {
-    const { exit, out, words } = bootstrap(pathWithNpm('exit 3'));
-    expect(words).toContain('cannot go on: npm ci ended with 3');
+    const { exit, out, stderr } = bootstrap(pathWithNpm('exit 3'));
+    expect(stderr).toContain('cannot go on: npm ci ended with 3');
     expect(out).toBe('');
     expect(exit).toBe(1);
   });
@@ -85,9 +85,9 @@ describe('a project script', () => {
       '$<name>0.0.1',
     );
     writeFileSync(lockfile, changed);
-    const { exit, out, words } = bootstrap(pathWithNpm('exit 3'));
-    expect(words).toContain('node_modules/yaml is not as in package-lock.json');
-    expect(words).not.toContain('npm ci');
+    const { exit, out, stderr } = bootstrap(pathWithNpm('exit 3'));
+    expect(stderr).toContain('node_modules/yaml is not as in package-lock.json');
+    expect(stderr).not.toContain('npm ci');
     expect(out).toBe(projectVersion());
     expect(exit).toBe(0);
   });

@@ -229,7 +229,7 @@ describe('a pod that stops @all', () => {
     const back = await leave(3);
     expect(back).toMatchObject({
       exit: 0,
-      words: 'cachectl-node-3 is restarting and keeps its shards.\n',
+      stderr: 'cachectl-node-3 is restarting and keeps its shards.\n',
     });
     expect(asked.at(-1)).toBe(
       'Bearer of-the-pod /apis/apps/v1/namespaces/shop/statefulsets/cachectl-node',
@@ -237,9 +237,9 @@ describe('a pod that stops @all', () => {
     answer = { status: 403, body: {} };
     const refused = await leave(3);
     expect(refused.exit).toBe(1);
-    expect(refused.words).toMatch(/Kubernetes returned 403 .*permission to get the StatefulSet/s);
+    expect(refused.stderr).toMatch(/Kubernetes returned 403 .*permission to get the StatefulSet/s);
     answer = { status: 200, body: 'what' };
-    expect((await leave(3)).words).toContain('is not a StatefulSet');
+    expect((await leave(3)).stderr).toContain('is not a StatefulSet');
     expect((await nodes()).map(({ state }) => state)).toEqual(['up', 'up', 'up', 'up']);
   });
 

@@ -15,7 +15,7 @@ const hasSystemd = spawnSync('systemd-analyze', ['--version']).status === 0;
 
 test.runIf(hasSystemd).each(units)('systemd accepts %s', (unit) => {
   const { status, stderr } = spawnSync('systemd-analyze', ['verify', join(deploy, unit)]);
-  expect({ status, words: String(stderr) }).toEqual({ status: 0, words: '' });
+  expect({ status, stderr: String(stderr) }).toEqual({ status: 0, stderr: '' });
 });
 
 test('at shutdown a proxy stops before the node, and both before the meta peer', () => {
@@ -81,8 +81,8 @@ describe('a cluster started from the files in deploy/ @all', () => {
   }
 
   async function command(...args: readonly string[]): Promise<string> {
-    const { exit, out, words } = await cachectl(args, { ...operator, CACHECTL_SECRET: secret });
-    expect({ args, exit, words }).toMatchObject({ exit: 0 });
+    const { exit, out, stderr } = await cachectl(args, { ...operator, CACHECTL_SECRET: secret });
+    expect({ args, exit, stderr }).toMatchObject({ exit: 0 });
     return out;
   }
 
@@ -115,7 +115,7 @@ describe('a cluster started from the files in deploy/ @all', () => {
       ...operator,
       CACHECTL_ADMIN_TOKEN: 'sesame',
     });
-    expect(added.words).toContain("The current context is now 'prod'");
+    expect(added.stderr).toContain("The current context is now 'prod'");
     await untilHealthy();
     await command('rebalance', '--yes', '--wait');
     secret = (await command('tenant', 'rotate-secret', 'default', '--yes')).trim();

@@ -167,7 +167,7 @@ describe.each(['embedded', ...KINDS] as const)('metadata, %s', (kind) => {
       await servers().exchangeData();
       const words = /has lost data|was emptied|old backup/;
       await expect
-        .poll(async () => (await cluster.cachectl('status', '--timeout', '1s')).words, {
+        .poll(async () => (await cluster.cachectl('status', '--timeout', '1s')).stderr, {
           timeout: TIMEOUT_MS,
         })
         .toMatch(words);
@@ -176,14 +176,14 @@ describe.each(['embedded', ...KINDS] as const)('metadata, %s', (kind) => {
     });
 
     test('is not migrated if a peer has no data directory', async () => {
-      const { exit, words } = await cluster.cachectl(
+      const { exit, stderr } = await cluster.cachectl(
         'meta',
         'migrate',
         '--to',
         'embedded',
         '--yes',
       );
-      expect(words).toContain('both --data-dir and --store');
+      expect(stderr).toContain('both --data-dir and --store');
       expect(exit).not.toBe(0);
       await create(cluster, 'stayed');
     });
@@ -214,8 +214,14 @@ describe.each(['embedded', ...KINDS] as const)('metadata, %s', (kind) => {
         isFull = JSON.stringify(await Promise.all(puts)).includes('space exceeded');
       }
       const before = await namesIn(cluster);
-      const { exit, words } = await cluster.cachectl('tenant', 'create', 'late', '--timeout', '2s');
-      expect(exit, words).not.toBe(0);
+      const { exit, stderr } = await cluster.cachectl(
+        'tenant',
+        'create',
+        'late',
+        '--timeout',
+        '2s',
+      );
+      expect(exit, stderr).not.toBe(0);
       const { problems } = await cluster.ask('cluster.status', {});
       expect(problems.join()).toContain('etcdctl alarm disarm');
       expect(await namesIn(cluster)).toEqual(before);

@@ -61,9 +61,9 @@ describe('a cluster of three peers and three nodes', () => {
     for (const peer of cluster.metas) {
       const name = `by-${peer.name}`;
       await cluster.kill(peer);
-      const { exit, words } = await cluster.cachectl('tenant', 'create', name, '--timeout', '20s');
-      expect({ exit, words }).toMatchObject({ exit: 0 });
-      expect(words).not.toContain('Error');
+      const { exit, stderr } = await cluster.cachectl('tenant', 'create', name, '--timeout', '20s');
+      expect({ exit, stderr }).toMatchObject({ exit: 0 });
+      expect(stderr).not.toContain('Error');
       names.push(name);
       await cluster.start(peer);
     }
@@ -146,7 +146,7 @@ describe('a cluster of three peers and three nodes', () => {
     writeFileSync(file, readFileSync(file, 'utf8').replace('fresh', 'rotten').slice(0, -10));
     const inspected = await cachectl(['meta', 'snapshot', 'inspect', file]);
     expect(inspected.exit).toBe(1);
-    expect(inspected.words).toContain('checksum');
+    expect(inspected.stderr).toContain('checksum');
   });
 
   const refusals: ReadonlyArray<[args: string[], exit: number, message: string]> = [
@@ -189,7 +189,7 @@ describe('a cluster of three peers and three nodes', () => {
 
   test.each(sampled(refusals, 4))('refuses %j with exit code %i', async (args, exit, message) => {
     const ran = await cluster.cachectl(...args);
-    expect(ran.words).toContain(message);
+    expect(ran.stderr).toContain(message);
     expect(ran.out).toBe('');
     expect(ran.exit).toBe(exit);
   });
@@ -205,9 +205,9 @@ test('a cluster with an admin token rejects a wrong or missing token', async () 
   expect((await cluster.cachectl('tenant', 'list')).exit).toBe(0);
   for (const token of ['wrong', '']) {
     const environment = { CACHECTL_META: cluster.meta, CACHECTL_ADMIN_TOKEN: token };
-    const { exit, words } = await cachectl(['tenant', 'list'], environment);
+    const { exit, stderr } = await cachectl(['tenant', 'list'], environment);
     expect(exit).toBe(1);
-    expect(words).toContain('CACHECTL_ADMIN_TOKEN');
+    expect(stderr).toContain('CACHECTL_ADMIN_TOKEN');
   }
 });
 
@@ -222,9 +222,9 @@ describe('contexts @all', () => {
     const added = await cachectl(['context', 'add', 'two', '--meta', '127.0.0.1:2'], environment);
     expect(added.out).toMatch(/\* +one +127.0.0.1:1 +no\n/);
     const asked = ['status', '--timeout', '500ms'];
-    expect((await cachectl(asked, environment)).words).toContain('127.0.0.1:1');
+    expect((await cachectl(asked, environment)).stderr).toContain('127.0.0.1:1');
     await cachectl(['context', 'use', 'two'], environment);
-    expect((await cachectl(asked, environment)).words).toContain('127.0.0.1:2');
+    expect((await cachectl(asked, environment)).stderr).toContain('127.0.0.1:2');
     expect(
       (await cachectl(['context', 'add', 'two', '--meta', '127.0.0.1:3'], environment)).exit,
     ).toBe(6);

@@ -32,7 +32,7 @@ test('after losing two of three disks, the group waits, and a restore from the t
   const file = join(root, 'left.snapshot');
   const left = join(cluster.directory, 'm1');
   const saved = await cachectl(['meta', 'snapshot', 'save', file, '--data-dir', left]);
-  expect(saved.words).toContain('other peers may have acknowledged more');
+  expect(saved.stderr).toContain('other peers may have acknowledged more');
   expect(saved.exit).toBe(0);
   await using restored = await ClusterProcesses.define(PEERS_ONLY);
   const into = ['--peers', restored.peers, '--data-dir', join(restored.directory, 'm2')];

@@ -49,8 +49,8 @@ it('Redis ACL users are imported with their secrets, all or nothing', async () =
   await run(first, 'tenant', 'create', 'shop');
   const done = await run(first, 'user', 'import', 'shop', file);
   expect(done).toMatchObject({ exit: 0 });
-  expect(done.words).toMatch(/line 1: user default is skipped.*tenant rotate-secret shop/);
-  expect(done.words).toMatch(/line 2: user web: unknown command json\.get/);
+  expect(done.stderr).toMatch(/line 1: user default is skipped.*tenant rotate-secret shop/);
+  expect(done.stderr).toMatch(/line 2: user web: unknown command json\.get/);
   expect(done.out).toContain('~w:*');
   // Import the same user again, with different rules.
   writeFileSync(file, `user web on #${digest} ~v:* +@read\n`);
@@ -58,7 +58,7 @@ it('Redis ACL users are imported with their secrets, all or nothing', async () =
   writeFileSync(file, 'user late on >x +get ~*\nuser web ~v:* +@read wonder\n');
   const refused = await run(first, 'user', 'import', 'shop', file);
   expect(refused).toMatchObject({ exit: 2 });
-  expect(refused.words).toContain("line 2: user web: 'wonder' is not a valid rule");
+  expect(refused.stderr).toContain("line 2: user web: 'wonder' is not a valid rule");
   const { out } = await run(first, 'user', 'list', 'shop');
   expect(out).toMatch(/web +yes +1 .*~v:\*/);
   expect(out).not.toContain('late');
@@ -73,7 +73,7 @@ describe('a token', () => {
     const token = made.out.trim();
     expect(await run(token, 'slo')).toMatchObject({ exit: 0 });
     const refused = await run(token, 'tenant', 'create', 'shop');
-    expect(refused.words).toMatch(
+    expect(refused.stderr).toMatch(
       /the token of alice \(tok_[0-9a-f]{8}\) has the role operator, and tenant\.create needs admin/,
     );
     expect(await run(token, 'tenant', 'update', 'default', '--max-qps', '5000')).toMatchObject({
@@ -98,7 +98,7 @@ describe('a token', () => {
     expect(await run(token, 'user', 'create', 'cart', 'bob', '--rules', '+get ~*')).toMatchObject({
       exit: 0,
     });
-    expect((await run(token, 'tenant', 'show', 'default')).words).toContain(
+    expect((await run(token, 'tenant', 'show', 'default')).stderr).toContain(
       "is restricted to the tenant 'cart'",
     );
     expect((await fetch(`${http}/v1/status`, bearer(token))).status).toBe(403);

@@ -27,8 +27,8 @@ describe('cachectl meta start', () => {
     expect(await exchange(peer.port, 'GET / HTTP/1.1\r\n\r\n', 500)).toContain('not HTTP');
     expect(await exchange(peer.port, 'SET a b\r\n', 500)).toContain('CALL, AUTH and PING');
     peer.process.kill('SIGTERM');
-    const { exit, words } = await peer.ended();
-    expect(words).toContain('stopped');
+    const { exit, stderr } = await peer.ended();
+    expect(stderr).toContain('stopped');
     expect(exit).toBe(0);
   });
 
@@ -45,13 +45,13 @@ describe('cachectl meta start', () => {
     const first = await alone(directory);
     await first.line(/serves/);
     await using second = await alone(directory);
-    expect(await second.ended()).toMatchObject({ exit: 1, words: expect.stringContaining('use') });
+    expect(await second.ended()).toMatchObject({ exit: 1, stderr: expect.stringContaining('use') });
     await first[Symbol.asyncDispose]();
 
     await using foreign = await alone(directory, ['--cluster', 'other']);
     const other = await foreign.ended();
-    expect(other).toMatchObject({ exit: 1, words: expect.stringContaining('cachectl') });
-    expect(other.words).toContain('other');
+    expect(other).toMatchObject({ exit: 1, stderr: expect.stringContaining('cachectl') });
+    expect(other.stderr).toContain('other');
 
     const port = await freePort();
     const flags = ['--name', 'm2', '--peers', `m2=127.0.0.1:${port}`, '--data-dir', directory];
@@ -62,10 +62,10 @@ describe('cachectl meta start', () => {
       `127.0.0.1:${port}`,
       ...flags,
     ]);
-    const { exit, words } = await renamed.ended();
+    const { exit, stderr } = await renamed.ended();
     expect(exit).toBe(1);
-    expect(words).toContain('m1');
-    expect(words).toContain('m2');
+    expect(stderr).toContain('m1');
+    expect(stderr).toContain('m2');
   });
 
   test.each(
@@ -96,21 +96,21 @@ describe('cachectl meta start', () => {
     ]);
     const ended = await peer.ended();
     expect(ended.exit).toBe(2);
-    for (const word of words) expect(ended.words).toContain(word);
+    for (const word of words) expect(ended.stderr).toContain(word);
     expect(existsSync(directory)).toBe(false);
   });
 
   test('refuses a missing or unusable data directory', async () => {
     expect(await cachectl(['meta', 'start', '--peers', 'm1=127.0.0.1:7500'])).toMatchObject({
       exit: 2,
-      words: expect.stringContaining('--data-dir is missing'),
+      stderr: expect.stringContaining('--data-dir is missing'),
     });
     const file = newDirectory();
     writeFileSync(file, '');
     await using taken = await alone(file);
-    const { exit, words } = await taken.ended();
+    const { exit, stderr } = await taken.ended();
     expect(exit).toBe(1);
-    expect(words).toContain(`the data directory '${file}' cannot be used`);
+    expect(stderr).toContain(`the data directory '${file}' cannot be used`);
   });
 
   test('reports that its port is in use @all', async () => {
@@ -118,9 +118,9 @@ describe('cachectl meta start', () => {
     await first.line(/serves/);
     const listen = `127.0.0.1:${first.port}`;
     const flags = ['--listen', listen, '--peers', `m1=${listen}`, '--data-dir', newDirectory()];
-    const { exit, words } = await cachectl(['meta', 'start', ...flags]);
+    const { exit, stderr } = await cachectl(['meta', 'start', ...flags]);
     expect(exit).toBe(1);
-    expect(words).toContain('the port is in use');
+    expect(stderr).toContain('the port is in use');
   });
 
   test('requires the configured token', async () => {

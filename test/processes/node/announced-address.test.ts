@@ -5,21 +5,21 @@ import { startCachectl } from '../../harness/cachectl.ts';
 import { startClusterNodes } from '../../harness/cluster-nodes.ts';
 import { WireClient } from '../../harness/wire-client.ts';
 
-async function topology(args: readonly string[]): Promise<{ port: number; words: string[] }> {
+async function topology(args: readonly string[]): Promise<{ port: number; replies: string[] }> {
   await using node = startCachectl(['node', 'start', '--memory', '32mb', ...args]);
   const port = Number((await node.line(/ serves .*:(\d+)$/))[1]);
   await using client = await WireClient.to(port);
   const replies = await client.exchange(
     ['SLOTS', 'SHARDS', 'NODES'].map((what) => ['CLUSTER', what]),
   );
-  return { port, words: replies.map(String) };
+  return { port, replies: replies.map(String) };
 }
 
 describe('a standalone node', () => {
   test('reports its announced host and port', async () => {
     const announced = ['--announce-host', 'cache.example', '--announce-port', '6380'];
-    const { words } = await topology(['--listen', '127.0.0.1:0', ...announced]);
-    const [slots, shards, nodes] = words;
+    const { replies } = await topology(['--listen', '127.0.0.1:0', ...announced]);
+    const [slots, shards, nodes] = replies;
     expect(slots).toContain('cache.example\r\n:6380\r\n');
     expect(shards).toContain('cache.example\r\n');
     expect(shards).toContain(':6380\r\n');
@@ -27,10 +27,10 @@ describe('a standalone node', () => {
   });
 
   test('reports an unmapped address to an IPv4 client when listening on [::]', async () => {
-    const { port, words } = await topology(['--listen', '[::]:0']);
-    expect(words[0]).toContain(`$9\r\n127.0.0.1\r\n:${port}\r\n`);
-    expect(words[2]).toContain(` 127.0.0.1:${port}@`);
-    expect(words.join()).not.toContain('ffff');
+    const { port, replies } = await topology(['--listen', '[::]:0']);
+    expect(replies[0]).toContain(`$9\r\n127.0.0.1\r\n:${port}\r\n`);
+    expect(replies[2]).toContain(` 127.0.0.1:${port}@`);
+    expect(replies.join()).not.toContain('ffff');
   });
 });
 

@@ -56,8 +56,8 @@ describe('cachectl node start', () => {
     expect(await exchange(node.port, set, 5)).toBe('+OK\r\n');
     expect(await exchange(node.port, 'GET k\r\n', 11)).toBe('$5\r\nvalue\r\n');
     node.process.kill(signal);
-    const { exit, words } = await node.ended();
-    expect(words).toContain('stopped');
+    const { exit, stderr } = await node.ended();
+    expect(stderr).toContain('stopped');
     expect(exit).toBe(0);
   });
 
@@ -106,8 +106,8 @@ describe('cachectl node start', () => {
     expect(await exchange(node.port, 'SHUTDOWN SAVE\r\n', refused.length)).toBe(refused);
     const socket = connect(node.port, '127.0.0.1');
     socket.end('SHUTDOWN\r\n');
-    const { exit, words } = await node.ended();
-    expect(words).toContain('stopped');
+    const { exit, stderr } = await node.ended();
+    expect(stderr).toContain('stopped');
     expect(exit).toBe(0);
   });
 
@@ -161,13 +161,13 @@ describe('cachectl node start', () => {
 
   test('names the address that is in use, and exits with 1 @all', async () => {
     await using first = await startNode();
-    const { exit, out, words } = await cachectl([
+    const { exit, out, stderr } = await cachectl([
       'node',
       'start',
       '--listen',
       `127.0.0.1:${first.port}`,
     ]);
-    expect(words).toContain(`cannot listen on 127.0.0.1:${first.port}: the port is in use`);
+    expect(stderr).toContain(`cannot listen on 127.0.0.1:${first.port}: the port is in use`);
     expect(out).toBe('');
     expect(exit).toBe(1);
   });
@@ -191,8 +191,8 @@ describe('cachectl node start', () => {
       4,
     ),
   )('%j is refused with exit code 2', async (args, message) => {
-    const { exit, out, words } = await cachectl(['node', 'start', ...args]);
-    expect(words).toContain(message);
+    const { exit, out, stderr } = await cachectl(['node', 'start', ...args]);
+    expect(stderr).toContain(message);
     expect(out).toBe('');
     expect(exit).toBe(2);
   });
@@ -209,7 +209,7 @@ describe('cachectl dev @all', () => {
     expect(await exchange(port, 'PING\r\n', 7)).toBe('+PONG\r\n');
     expect(await exchange(port + 1, 'PING\r\n', 7)).toBe('+PONG\r\n');
     dev.process.kill('SIGINT');
-    const { exit, out, words } = await dev.ended();
+    const { exit, out, stderr } = await dev.ended();
     const rows = out
       .trimEnd()
       .split('\n')
@@ -220,8 +220,8 @@ describe('cachectl dev @all', () => {
       `n1 node 127.0.0.1:${port} 127.0.0.1:${port + 80}`,
       `n2 node 127.0.0.1:${port + 1} 127.0.0.1:${port + 81}`,
     ]);
-    expect(words).toContain(`export CACHECTL_META=127.0.0.1:${port + 100}`);
-    expect(words).toContain('Stopped.');
+    expect(stderr).toContain(`export CACHECTL_META=127.0.0.1:${port + 100}`);
+    expect(stderr).toContain('Stopped.');
     expect(exit).toBe(0);
     await expect(exchange(port, 'PING\r\n', 7)).rejects.toThrow('ECONNREFUSED');
   });

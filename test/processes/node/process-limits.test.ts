@@ -179,7 +179,7 @@ test.each([
 });
 
 test('a node on a non-loopback address warns if it has no secret @all', async () => {
-  const words = 'can read and write all keys';
+  const message = 'can read and write all keys';
   const start = async (host: string, environment: Readonly<Record<string, string>>) => {
     const args = [cachectlBin, 'node', 'start', '--listen', `${host}:0`];
     const node = spawn(process.execPath, args, {
@@ -193,9 +193,9 @@ test('a node on a non-loopback address warns if it has no secret @all', async ()
     await once(node, 'close');
     return log;
   };
-  expect(await start('0.0.0.0', {})).toContain(words);
-  expect(await start('0.0.0.0', { CACHECTL_SECRET: 'open-sesame' })).not.toContain(words);
-  expect(await start('127.0.0.1', {})).not.toContain(words);
+  expect(await start('0.0.0.0', {})).toContain(message);
+  expect(await start('0.0.0.0', { CACHECTL_SECRET: 'open-sesame' })).not.toContain(message);
+  expect(await start('127.0.0.1', {})).not.toContain(message);
 });
 
 /** Whether this system lets a test run a process as PID 1. */

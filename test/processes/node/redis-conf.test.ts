@@ -70,7 +70,7 @@ describe('node start --redis-conf @all', () => {
           '--unix-socket',
           path,
         ]);
-        expect(second.words).toContain(`cannot listen on ${path}: another process listens`);
+        expect(second.stderr).toContain(`cannot listen on ${path}: another process listens`);
       }
       node.process.kill(signal);
       await node.ended();
@@ -91,10 +91,10 @@ describe('node start --redis-conf @all', () => {
 
   test('--check reports without starting a node', async () => {
     const asArgument = await cachectl(['node', 'start', '/etc/a.conf']);
-    expect(asArgument.words).toContain('--redis-conf /etc/a.conf');
+    expect(asArgument.stderr).toContain('--redis-conf /etc/a.conf');
     const check = (...args: string[]) => cachectl(['node', 'start', '--check', ...args]);
     const valid = await check('--redis-conf', fileWith('valid.conf', 'hz 5'));
-    expect(valid).toMatchObject({ exit: 0, words: expect.stringContaining('no effect: hz') });
+    expect(valid).toMatchObject({ exit: 0, stderr: expect.stringContaining('no effect: hz') });
     const yaml = fileWith(
       'node.yaml',
       'tls-listen: 127.0.0.1:1',
@@ -103,11 +103,11 @@ describe('node start --redis-conf @all', () => {
     );
     expect(await check('--config', yaml)).toMatchObject({
       exit: 2,
-      words: expect.stringContaining('/absent'),
+      stderr: expect.stringContaining('/absent'),
     });
     expect(await check('--port', '1')).toMatchObject({
       exit: 2,
-      words: expect.stringContaining('--listen'),
+      stderr: expect.stringContaining('--listen'),
     });
   });
 

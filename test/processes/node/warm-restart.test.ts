@@ -47,9 +47,9 @@ class Node implements AsyncDisposable {
 
   /** @returns the error message */
   async refuse(...flags: string[]): Promise<string> {
-    const { exit, words } = await (await this.spawn(...flags)).started.ended();
-    expect(exit, words).toBe(1);
-    return words;
+    const { exit, stderr } = await (await this.spawn(...flags)).started.ended();
+    expect(exit, stderr).toBe(1);
+    return stderr;
   }
 
   async ask(...request: string[]): Promise<string> {
@@ -72,9 +72,9 @@ class Node implements AsyncDisposable {
 /** @returns the log */
 async function stop(started: Started, code = 0): Promise<string> {
   started.process.kill('SIGTERM');
-  const { exit, words } = await started.ended();
-  expect(exit, words).toBe(code);
-  return words;
+  const { exit, stderr } = await started.ended();
+  expect(exit, stderr).toBe(code);
+  return stderr;
 }
 
 describe('a standalone node', () => {

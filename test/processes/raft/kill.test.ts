@@ -184,9 +184,9 @@ test(
       await work;
       const history = clients.flatMap((client) => client.history);
       const verdict = checkLinearizable(history, registerModel);
-      const words =
+      const message =
         verdict.verdict === 'violation' ? explainViolation(verdict, registerModel).words : '';
-      expect(words).toBe('');
+      expect(message).toBe('');
       expect(verdict.verdict).toBe('linearizable');
       const done = clients.flatMap((client) => client.latenciesMs).sort((a, b) => a - b);
       // Otherwise the check would be vacuous.

@@ -214,7 +214,7 @@ describe('a lock', () => {
     const program = `
       const { createDisk } = await import(${module});
       createDisk(${JSON.stringify(root)}).lock('LOCK', (error) => {
-        // Held by the process, not by whoever keeps the object.
+        // Held by the process, not by the owner of the object.
         setTimeout(() => { gc(); setTimeout(() => console.log(error?.code ?? 'held'), 10); }, 10);
       });
       setInterval(() => {}, 1000);`;

@@ -295,7 +295,7 @@ export class PromotionLoop implements ControllerLoop {
       change.event({
         operation: 'shard.failover',
         subject: `shard ${id}`,
-        words: `from ${fleet.nameOf(oldPrimary)} to ${fleet.nameOf(to)}${caveatOf(promotion)}`,
+        message: `from ${fleet.nameOf(oldPrimary)} to ${fleet.nameOf(to)}${caveatOf(promotion)}`,
       });
     }
     return change;

@@ -44,7 +44,7 @@ export class AbsenceLoop implements ControllerLoop {
     change.event({
       operation: 'shard.drop-replicas',
       subject: `${changes.length} shards`,
-      words: `dead for ${GONE_AFTER_MS / 1000} s: ${names}`,
+      message: `dead for ${GONE_AFTER_MS / 1000} s: ${names}`,
     });
     return { commit: change, wakeAtUs };
   }

@@ -63,7 +63,7 @@ export class CutReplicaLoop implements ControllerLoop {
     const change = new Change(state, wallMs);
     change.begin(state.map, moves);
     const message = `repair: ${few([...links])}`;
-    change.event({ operation: 'move.begin', subject: `${moves.length} shards`, words: message });
+    change.event({ operation: 'move.begin', subject: `${moves.length} shards`, message });
     return { commit: change };
   }
 }

@@ -72,7 +72,7 @@ export class FailbackLoop implements ControllerLoop {
     change.event({
       operation: 'move.begin',
       subject: plural(begun.length, 'shard'),
-      words: message,
+      message,
     });
     return { commit: change };
   }

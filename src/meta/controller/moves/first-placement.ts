@@ -40,7 +40,7 @@ export class PlacingLoop implements ControllerLoop {
     change.event({
       operation: 'cluster.place',
       subject: `${shardCount} shards`,
-      words: `over ${nodes.map(({ name }) => name).join(', ')}`,
+      message: `over ${nodes.map(({ name }) => name).join(', ')}`,
     });
     return { commit: change };
   }

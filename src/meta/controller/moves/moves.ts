@@ -469,11 +469,11 @@ function eventsOf(fleet: Fleet, move: Move, step: Step): NewEvent[] {
   if (step.receipt !== undefined) {
     const { oldPrimary, newPrimary } = step.receipt;
     const message = `from ${nameOf(oldPrimary)} to ${nameOf(newPrimary)}, nothing lost`;
-    events.push({ operation: 'shard.switch', subject, words: message });
+    events.push({ operation: 'shard.switch', subject, message });
   }
-  if (step.phase === 'done') events.push({ operation: 'move.done', subject, words: way });
+  if (step.phase === 'done') events.push({ operation: 'move.done', subject, message: way });
   if (step.phase === 'aborted') {
-    events.push({ operation: 'move.abort', subject, words: `${way}: ${step.error ?? ''}` });
+    events.push({ operation: 'move.abort', subject, message: `${way}: ${step.error ?? ''}` });
   }
   return events;
 }

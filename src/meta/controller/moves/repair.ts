@@ -89,8 +89,8 @@ export class RepairLoop implements ControllerLoop {
     this.#notBeforeUs = nowUs + PAUSE_US;
     const change = new Change(state, wallMs);
     change.begin(map, begun);
-    const words = [...new Set(begun.map(({ reason }) => reason))].join(', ');
-    change.event({ operation: 'move.begin', subject: `${begun.length} shards`, words });
+    const message = [...new Set(begun.map(({ reason }) => reason))].join(', ');
+    change.event({ operation: 'move.begin', subject: `${begun.length} shards`, message });
     return { commit: change };
   }
 

@@ -237,5 +237,5 @@ function write(
   if (changes.length + renewed.length > 0 || isFenceLifted) {
     change.shards(state.map, changes, new Set(renewed.map(({ id }) => id)));
   }
-  change.event({ operation, subject: `node ${record.name}`, words: message });
+  change.event({ operation, subject: `node ${record.name}`, message });
 }

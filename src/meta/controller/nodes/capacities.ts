@@ -25,7 +25,7 @@ export class CapacityLoop implements ControllerLoop {
       change.dependsOn(METADATA_KEYS.node(id));
       change.put(METADATA_KEYS.node(id), resized);
       const message = `to ${memoryBytes} bytes of memory`;
-      change.event({ operation: 'node.resize', subject: `node ${name}`, words: message });
+      change.event({ operation: 'node.resize', subject: `node ${name}`, message });
     }
     return change.isEmpty ? NO_STEP : { commit: change };
   }

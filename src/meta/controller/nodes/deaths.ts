@@ -42,7 +42,7 @@ export class DeathLoop implements ControllerLoop {
         change.dependsOn(key);
         change.delete(key);
         const message = hasShutDown ? 'a proxy that has stopped' : LOST_PROXY;
-        change.event({ operation: 'node.remove', subject, words: message });
+        change.event({ operation: 'node.remove', subject, message });
         continue;
       }
       if (hasLeft(state, record.id)) {
@@ -51,7 +51,7 @@ export class DeathLoop implements ControllerLoop {
         change.delete(key);
         change.delete(departure);
         change.delete(METADATA_KEYS.failback(record.id));
-        change.event({ operation: 'node.remove', subject, words: 'it left permanently' });
+        change.event({ operation: 'node.remove', subject, message: 'it left permanently' });
         continue;
       }
       const down: NodeRecord = { ...record, state: 'down', downSinceMs: wallMs };
@@ -61,7 +61,7 @@ export class DeathLoop implements ControllerLoop {
           : `last heartbeat ${heardAgoMs} ms ago`;
       change.dependsOn(key);
       change.put(key, down);
-      change.event({ operation: 'node.down', subject, words: message });
+      change.event({ operation: 'node.down', subject, message });
     }
     return { commit: change };
   }

@@ -89,7 +89,7 @@ export class StopLoop implements ControllerLoop {
     change.event({
       operation: 'warm-restart.drop',
       subject: `node ${fleet.nameOf(id)}`,
-      words: `not back within ${formatDuration(waitMs)}: its shards restart empty`,
+      message: `not back within ${formatDuration(waitMs)}: its shards restart empty`,
     });
   }
 
@@ -144,7 +144,7 @@ export function recordOutcome(
   change.event({
     operation: `warm-restart.${outcome}`,
     subject: `node ${node.name}`,
-    words: message,
+    message,
   });
   commits.commit(change, (committed) => {
     // Another event took the same sequence number, so retry.

@@ -114,7 +114,7 @@ export class RestoreLoop implements ControllerLoop {
     change.event({
       operation: 'cluster.restore',
       subject: `cluster ${this.#state.settings?.id ?? ''}`,
-      words: `from cluster ${restore.from}; running nodes and proxies that rejoin: ${this.#offers.size}`,
+      message: `from cluster ${restore.from}; running nodes and proxies that rejoin: ${this.#offers.size}`,
     });
     return put(done);
   }
@@ -155,7 +155,7 @@ export class RestoreLoop implements ControllerLoop {
       );
       if (dropped.length === 0) continue;
       const message = `drops ${plural(dropped.length, 'shard')} that the restored map does not give it: ${dropped.join(', ')}`;
-      change.event({ operation: 'node.rejoin', subject: `node ${name}`, words: message });
+      change.event({ operation: 'node.rejoin', subject: `node ${name}`, message });
     }
     if (change.isEmpty) this.#joining = [];
     this.#logging = { count: this.#joining.length, revision };

@@ -62,7 +62,7 @@ export class BootstrapLoop implements ControllerLoop {
     change.event({
       operation: 'cluster.create',
       subject: `cluster ${settings.id}`,
-      words: message,
+      message,
     });
     return { commit: change };
   }

@@ -46,8 +46,8 @@ export class ReplicaCountLoop implements ControllerLoop {
     change.dependsOn(METADATA_KEYS.settings, METADATA_KEYS.epoch, METADATA_KEYS.counters);
     change.put(METADATA_KEYS.settings, storedSettings(next));
     if (next.replicas < settings.replicas) {
-      const words = `replicas per shard: ${settings.replicas} → ${next.replicas}`;
-      change.event({ operation: 'cluster.replicas', subject: `cluster ${settings.id}`, words });
+      const message = `replicas per shard: ${settings.replicas} → ${next.replicas}`;
+      change.event({ operation: 'cluster.replicas', subject: `cluster ${settings.id}`, message });
     }
     return { commit: change };
   }

@@ -58,7 +58,7 @@ export class RolloutLoop implements ControllerLoop {
 
   step(fleet: Fleet, time: LoopTime): LoopStep {
     const { state } = fleet;
-    const isLook = this.#healths.tick(fleet, time.nowUs);
+    const isSampled = this.#healths.tick(fleet, time.nowUs);
     for (const subject of rolloutSubjects(state)) {
       const { key, rollout, plan } = subject;
       if (rollout.phase === 'done' || rollout.phase === 'rolled-back') {
@@ -81,7 +81,7 @@ export class RolloutLoop implements ControllerLoop {
       const waveMs = sinceMs(watched.sinceUs);
       const isFirst = rollout.nodes.length === 0;
       if (isFirst && waveMs < USUAL_MS_MAX && !this.#isReady(plan, nodes)) continue;
-      if (isLook && !isFirst) this.#judge(watched, plan, rollout, nodes);
+      if (isSampled && !isFirst) this.#checkGates(watched, plan, rollout, nodes);
       const { appliedSinceUs, verdict } = watched;
       const appliedMs = appliedSinceUs === undefined ? undefined : sinceMs(appliedSinceUs);
       const unmeasured =
@@ -109,7 +109,7 @@ export class RolloutLoop implements ControllerLoop {
       const change = new Change(state, time.wallMs);
       change.dependsOn(key);
       subject.write(change, next, isFirst ? this.#begun(plan, nodes) : plan);
-      change.event({ operation, subject: subject.name, words: message });
+      change.event({ operation, subject: subject.name, message });
       return { commit: change };
     }
     return NO_STEP;
@@ -133,9 +133,9 @@ export class RolloutLoop implements ControllerLoop {
     const { boots } = watched;
     for (const { record, life, hasLeft, heartbeat } of members.values()) {
       const { id, bootId } = record;
-      const isHeard = life === 'live' && heartbeat !== undefined;
+      const isReporting = life === 'live' && heartbeat !== undefined;
       if (hasLeft) boots.delete(id);
-      else if (isHeard && !boots.has(id)) boots.set(id, bootId);
+      else if (isReporting && !boots.has(id)) boots.set(id, bootId);
     }
     return watched;
   }
@@ -170,7 +170,7 @@ export class RolloutLoop implements ControllerLoop {
   }
 
   /** Evaluates the gates on samples taken since the whole wave applied the version. */
-  #judge(
+  #checkGates(
     watched: Watched,
     { gates, before = [] }: RolloutPlan,
     rollout: Rollout,

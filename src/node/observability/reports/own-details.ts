@@ -11,7 +11,7 @@ import {
 
 /** Limits on the reported messages about ignored data. */
 const IGNORED_FIELDS_MAX = 20;
-const WORDS_LENGTH_MAX = 500;
+const FIELD_LENGTH_MAX = 500;
 
 export class OwnDetails {
   #details: Omit<NodeDetailsCall, 'id'>;
@@ -37,13 +37,13 @@ export class OwnDetails {
     return this.#ignored.get(topic) ?? [];
   }
 
-  skipUnknown(topic: PushTopic, words: readonly string[]): void {
-    if (words.length === 0 && !this.#ignored.has(topic)) return;
-    this.#ignored.set(topic, words);
+  skipUnknown(topic: PushTopic, fields: readonly string[]): void {
+    if (fields.length === 0 && !this.#ignored.has(topic)) return;
+    this.#ignored.set(topic, fields);
     const all = [...this.#ignored.values()].flat();
     this.#details = {
       ...this.#details,
-      passedOver: all.slice(0, IGNORED_FIELDS_MAX).map((one) => one.slice(0, WORDS_LENGTH_MAX)),
+      passedOver: all.slice(0, IGNORED_FIELDS_MAX).map((one) => one.slice(0, FIELD_LENGTH_MAX)),
     };
   }
 

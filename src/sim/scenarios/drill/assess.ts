@@ -165,5 +165,5 @@ export function checked(raw: Raw): ReadServiceFile | string {
   const [problem] = problemsOf(data);
   return problem === undefined
     ? { service: data, raw }
-    : `${problem.path.join('.')}: ${problem.words}`;
+    : `${problem.path.join('.')}: ${problem.message}`;
 }

@@ -25,8 +25,8 @@ export function* problemsOf(service: ServiceFile): Generator<Problem> {
   for (const [name, tenant] of Object.entries(service.tenants)) yield* tenantProblems(name, tenant);
   yield* trafficProblems(service);
   for (const [i, step] of service.timeline.entries()) {
-    for (const { path, words: message } of stepProblems(service, step))
-      yield { path: ['timeline', i, ...path], words: message };
+    for (const { path, message } of stepProblems(service, step))
+      yield { path: ['timeline', i, ...path], message };
   }
   yield* contradictions(service);
   yield* expectationProblems(service);
@@ -38,7 +38,7 @@ function* topologyProblems({ cluster, lasts }: ServiceFile): Generator<Problem> 
     const needed = `${replicas + 1} nodes, and there ${nodes === 1 ? 'is 1' : `are ${nodes}`}`;
     yield {
       path: ['cluster', 'replicas'],
-      words: `${replicas} replicas and the primary need ${needed}`,
+      message: `${replicas} replicas and the primary need ${needed}`,
     };
   }
   const { memoryBytesMin, memoryBytesMax, lastsMsMin, lastsMsMax } = LIMITS;
@@ -46,12 +46,12 @@ function* topologyProblems({ cluster, lasts }: ServiceFile): Generator<Problem> 
     const range = `${formatSize(memoryBytesMin)} and ${formatSize(memoryBytesMax)}`;
     yield {
       path: ['cluster', 'memory'],
-      words: `must be between ${range}, the limits of a scenario`,
+      message: `must be between ${range}, the limits of a scenario`,
     };
   }
   if (lasts < lastsMsMin || lasts > lastsMsMax) {
     const range = `${formatDuration(lastsMsMin)} and ${formatDuration(lastsMsMax)}`;
-    yield { path: ['lasts'], words: `must be between ${range}, the limits of a scenario` };
+    yield { path: ['lasts'], message: `must be between ${range}, the limits of a scenario` };
   }
 }
 
@@ -64,22 +64,22 @@ function* placementProblems(service: ServiceFile): Generator<Problem> {
     const first = all.find((other) => other.machine === machine);
     if (first === undefined || first.zone === zone) continue;
     const message = `is in zone ${zone}, but shares its machine with ${first.name} in zone ${first.zone}`;
-    yield { path, words: message };
+    yield { path, message };
   }
   if (lease === undefined) return;
   const path = ['cluster', 'lease'];
   const { min, max } = LEASE_RANGE_MS;
   if (lease < min || lease > max) {
-    yield { path, words: `must be between ${formatDuration(min)} and ${formatDuration(max)}` };
+    yield { path, message: `must be between ${formatDuration(min)} and ${formatDuration(max)}` };
   } else if (!hasFeature(featureVersion, 'leaseLength')) {
-    yield { path, words: `cannot be set at feature version ${featureVersion}` };
+    yield { path, message: `cannot be set at feature version ${featureVersion}` };
   }
 }
 
 function* tenantProblems(name: string, tenant: ServiceFile['tenants'][string]): Generator<Problem> {
   const at = (message: string, ...path: string[]): Problem => ({
     path: ['tenants', name, ...path],
-    words: message,
+    message,
   });
   const { maxMemory = Infinity, maxBandwidth = Infinity, guardrails, namespaces } = tenant;
   for (const [rule, value] of Object.entries(guardrails)) {
@@ -122,12 +122,12 @@ function guardrailFault(rule: string, value: string): string | undefined {
 function* stepProblems(service: ServiceFile, step: Step): Generator<Problem> {
   const { lasts, traffic, tenants, cluster } = service;
   const end = formatDuration(lasts);
-  if (step.at >= lasts) yield { path: ['at'], words: `is past the end, at ${end}` };
+  if (step.at >= lasts) yield { path: ['at'], message: `is past the end, at ${end}` };
   else if (endOf(step) > lasts) {
     const field = step.do === 'crash' ? 'restart' : 'for';
     yield {
       path: [field],
-      words: `ends at ${formatDuration(endOf(step))}, past the end, at ${end}`,
+      message: `ends at ${formatDuration(endOf(step))}, past the end, at ${end}`,
     };
   }
   for (const field of ['who', 'between', 'and'] as const) {
@@ -137,24 +137,24 @@ function* stepProblems(service: ServiceFile, step: Step): Generator<Problem> {
   switch (step.do) {
     case 'stop':
       if (namesOf(service, step.who).some((name) => !isNode(name) && !isProxy(name))) {
-        yield { path: ['who'], words: 'only nodes and proxies can be restarted gracefully' };
+        yield { path: ['who'], message: 'only nodes and proxies can be restarted gracefully' };
       }
       break;
     case 'isolate':
       if (step.hears && step.speaks)
-        yield { path: ['hears'], words: 'and speaks are both true, so nothing is isolated' };
+        yield { path: ['hears'], message: 'and speaks are both true, so nothing is isolated' };
       break;
     case 'partition':
     case 'slow-network': {
       const other = namesOf(service, step.and);
       const both = namesOf(service, step.between).find((name) => other.includes(name));
-      if (both !== undefined) yield { path: ['and'], words: `${both} is on both sides` };
+      if (both !== undefined) yield { path: ['and'], message: `${both} is on both sides` };
       break;
     }
     case 'add-node': {
       const added = service.timeline.filter((each) => each.do === 'add-node');
       const next = `n${cluster.nodes + added.indexOf(step) + 1}`;
-      if (step.node !== next) yield { path: ['node'], words: `the next node is ${next}` };
+      if (step.node !== next) yield { path: ['node'], message: `the next node is ${next}` };
       break;
     }
     case 'drain':
@@ -173,9 +173,9 @@ function* stepProblems(service: ServiceFile, step: Step): Generator<Problem> {
         .toSorted((one, other) => one.at - other.at)
         .reduce((count, { shard }) => count + (shard === undefined ? count : 1), cluster.shards);
       if ((step.shard ?? 0) >= shards)
-        yield { path: ['shard'], words: `must be between 0 and ${shards - 1}` };
+        yield { path: ['shard'], message: `must be between 0 and ${shards - 1}` };
       if (step === splits.at(SPLITS_MAX))
-        yield { path: ['do'], words: `a timeline can have at most ${SPLITS_MAX} splits` };
+        yield { path: ['do'], message: `a timeline can have at most ${SPLITS_MAX} splits` };
       break;
     }
     case 'tenant':
@@ -189,7 +189,7 @@ function* stepProblems(service: ServiceFile, step: Step): Generator<Problem> {
         if (fault !== undefined)
           yield {
             path: ['set', name],
-            words: [fault.message, fault.hint].filter(Boolean).join('; '),
+            message: [fault.message, fault.hint].filter(Boolean).join('; '),
           };
       }
       break;
@@ -220,11 +220,11 @@ function* whoProblems(
       const [kind] = selector.split(':');
       const all = (choices.get(kind) ?? []).map((name) => `${kind}:${name}`).join(', ');
       const hint = all === '' ? 'the scenario has none' : `expected one of ${all}`;
-      yield { path: [field], words: `nothing matches '${selector}'; ${hint}` };
+      yield { path: [field], message: `nothing matches '${selector}'; ${hint}` };
     } else if (/^[mnxi]\d+$/.test(selector) && !known.includes(selector)) {
       yield {
         path: [field],
-        words: `there is no ${selector}; expected one of ${known.join(', ')}`,
+        message: `there is no ${selector}; expected one of ${known.join(', ')}`,
       };
     }
   }
@@ -250,7 +250,7 @@ function* contradictions(service: ServiceFile): Generator<Problem> {
         const before = service.timeline[other.i];
         yield {
           path: ['timeline', i],
-          words: `${name} cannot ${step.do} at ${formatDuration(from)}: it is in a ${before.do} from ${formatDuration(other.from)} on`,
+          message: `${name} cannot ${step.do} at ${formatDuration(from)}: it is in a ${before.do} from ${formatDuration(other.from)} on`,
         };
       }
       busy.set(name, [...others, { i, from, to }]);
@@ -268,9 +268,12 @@ function* expectationProblems({
 }: ServiceFile): Generator<Problem> {
   for (const [name, from] of Object.entries(phases)) {
     if (name === WHOLE)
-      yield { path: ['phases', name], words: 'is reserved for the whole run: choose another name' };
+      yield {
+        path: ['phases', name],
+        message: 'is reserved for the whole run: choose another name',
+      };
     if (from >= lasts)
-      yield { path: ['phases', name], words: `begins past the end, at ${formatDuration(lasts)}` };
+      yield { path: ['phases', name], message: `begins past the end, at ${formatDuration(lasts)}` };
   }
   const whos = [
     ...new Set([...Object.keys({ ...traffic, ...queues, ...tenants }), DEFAULT_TENANT]),
@@ -281,7 +284,7 @@ function* expectationProblems({
     for (const [i, text] of texts.entries()) {
       const parsed = parseExpectation(text);
       const path = ['expect', phase, i];
-      if (typeof parsed === 'string') yield { path, words: parsed };
+      if (typeof parsed === 'string') yield { path, message: parsed };
       else if (parsed.who !== undefined) yield* unknown(path, 'tenant or group', parsed.who, whos);
     }
   }

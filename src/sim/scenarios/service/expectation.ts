@@ -64,7 +64,7 @@ function parseLimit(text: string, name: MeasureName): number | undefined {
 }
 
 /** Evaluates an expectation. A distribution is reduced to its worst value, unless one is named. */
-export function judge(
+export function evaluate(
   { text, measure: name, statistic, who, operator, limit }: Expectation,
   phase: string,
   recorder: Recorder,

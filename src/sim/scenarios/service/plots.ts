@@ -8,7 +8,7 @@ const BARS = '▁▂▃▄▅▆▇█';
 const SLICES_MAX = 60;
 const SLICES_MIN = 20;
 /** Columns reserved for the title and the maximum. */
-const WORDS = 38;
+const LABEL_WIDTH = 38;
 
 /**
  * @param room the width of the terminal, in columns
@@ -19,7 +19,7 @@ export function plots(
   recorder: Recorder,
   room = Infinity,
 ): string[] {
-  const slices = Math.max(SLICES_MIN, Math.min(SLICES_MAX, room - WORDS));
+  const slices = Math.max(SLICES_MIN, Math.min(SLICES_MAX, room - LABEL_WIDTH));
   const series = seriesOf(recorder, service.lasts, slices);
   const width = Math.max(...series.map(({ title }) => title.length));
   const at = (ms: number): number =>

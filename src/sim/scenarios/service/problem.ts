@@ -19,5 +19,5 @@ export function* unknown(
       : known.length === 0
         ? 'there are none'
         : `expected one of ${known.join(', ')}`;
-  yield { path, words: `there is no ${what} '${name}'; ${hint}` };
+  yield { path, message: `there is no ${what} '${name}'; ${hint}` };
 }

@@ -61,9 +61,9 @@ function readAs(source: Source, raw: Raw, layer: readonly PropertyKey[]): ReadSe
   if (parsed.data.manifest !== undefined) {
     source.fail(placeOf(['manifest']), 'cannot be read here: pass its text to scenario()');
   }
-  const problems = Array.from(problemsOf(parsed.data), ({ path, words: message }) => ({
+  const problems = Array.from(problemsOf(parsed.data), ({ path, message }) => ({
     path: placeOf(path),
-    words: message,
+    message,
   }));
   if (problems.length > 0) source.failAll(problems);
   return { service: parsed.data, raw: parsed.raw };

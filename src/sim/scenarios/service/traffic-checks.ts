@@ -20,7 +20,7 @@ const SDK_ONLY = [
 export function* trafficProblems(service: ServiceFile): Generator<Problem> {
   const { traffic, queues } = service;
   if (Object.keys({ ...traffic, ...queues }).length === 0 && service.instances === undefined) {
-    yield { path: ['traffic'], words: 'is missing or empty: nothing would be measured' };
+    yield { path: ['traffic'], message: 'is missing or empty: nothing would be measured' };
   }
   for (const [name, group] of Object.entries(traffic)) {
     yield* workloadProblems(service, ['traffic', name], group);
@@ -28,7 +28,8 @@ export function* trafficProblems(service: ServiceFile): Generator<Problem> {
   }
   for (const [name, queue] of Object.entries(queues)) {
     const path = ['queues', name];
-    if (Object.hasOwn(traffic, name)) yield { path, words: 'is also the name of a traffic group' };
+    if (Object.hasOwn(traffic, name))
+      yield { path, message: 'is also the name of a traffic group' };
     yield* workloadProblems(service, path, queue);
     yield* queueProblems(path, queue);
   }
@@ -53,11 +54,11 @@ function* workloadProblems(
     yield* unknown([...path, 'zones', i], 'zone', zone, cluster.zones);
   }
   if (via === 'proxies' && cluster.proxies === 0) {
-    yield { path: [...path, 'via'], words: 'there are no proxies: set cluster.proxies' };
+    yield { path: [...path, 'via'], message: 'there are no proxies: set cluster.proxies' };
   }
   if (size.to > LIMITS.memoryBytesMax) {
     const message = `exceeds the limit of a scenario: at most ${formatSize(LIMITS.memoryBytesMax)}`;
-    yield { path: [...path, 'size'], words: message };
+    yield { path: [...path, 'size'], message };
   }
   yield* rateProblems([...path, 'rate'], workload.rate, lasts);
 }
@@ -69,12 +70,12 @@ function* rateProblems(path: Path, rate: Workload['rate'], lastsMs: number): Gen
     const atMs = time === '0' ? 0 : parseDurationMs(time);
     const field = [...path, time];
     if (atMs === undefined)
-      yield { path: field, words: `'${time}' is not a duration such as '5s'` };
-    else if (atMs <= before) yield { path: field, words: 'comes before the one above it' };
+      yield { path: field, message: `'${time}' is not a duration such as '5s'` };
+    else if (atMs <= before) yield { path: field, message: 'comes before the one above it' };
     else if (before === -1 && atMs !== 0)
-      yield { path: field, words: 'the first rate must start at 0s' };
+      yield { path: field, message: 'the first rate must start at 0s' };
     else if (atMs >= lastsMs)
-      yield { path: field, words: `is past the end, at ${formatDuration(lastsMs)}` };
+      yield { path: field, message: `is past the end, at ${formatDuration(lastsMs)}` };
     before = atMs ?? before;
   }
 }
@@ -82,7 +83,7 @@ function* rateProblems(path: Path, rate: Workload['rate'], lastsMs: number): Gen
 function* groupProblems(path: Path, group: Group): Generator<Problem> {
   const at = (field: keyof Group, message: string): Problem => ({
     path: [...path, field],
-    words: message,
+    message,
   });
   if (group.skew !== undefined && group.pick === 'uniform') {
     yield at('skew', "applies only to 'pick: zipf'");
@@ -110,7 +111,7 @@ function* groupProblems(path: Path, group: Group): Generator<Problem> {
 function* overloadProblems(path: Path, group: Group): Generator<Problem> {
   const at = (field: keyof Group, message: string): Problem => ({
     path: [...path, field],
-    words: message,
+    message,
   });
   const { client, loads, loadTimeout, loadsMax, loadQueueMax, fanOut, deleteOnError } = group;
   if (client === 'plain' && loads !== true) {
@@ -137,12 +138,12 @@ function* overloadProblems(path: Path, group: Group): Generator<Problem> {
 function* queueProblems(path: Path, { take, redeliver, work }: Queue): Generator<Problem> {
   if (work > LIMITS.workMs) {
     const message = `exceeds the limit of a scenario: at most ${formatDuration(LIMITS.workMs)}`;
-    yield { path: [...path, 'work'], words: message };
+    yield { path: [...path, 'work'], message };
   }
   if (redeliver === undefined) return;
   const field = [...path, 'redeliver'];
-  if (take === 'pop') yield { path: field, words: "applies only to 'take: move'" };
-  if (redeliver === 0) yield { path: field, words: 'must be above 0' };
+  if (take === 'pop') yield { path: field, message: "applies only to 'take: move'" };
+  if (redeliver === 0) yield { path: field, message: 'must be above 0' };
 }
 
 function* totalProblems(service: ServiceFile): Generator<Problem> {
@@ -151,17 +152,17 @@ function* totalProblems(service: ServiceFile): Generator<Problem> {
   const processes = own + clientsOf(service).length;
   if (processes > LIMITS.processes) {
     const message = `makes ${processes} processes including the cluster's, and the limit is ${LIMITS.processes}`;
-    yield { path, words: message };
+    yield { path, message };
   }
   const calls = totalCalls(service);
   if (calls > LIMITS.calls) {
-    yield { path, words: `makes ${Math.round(calls)} calls, and the limit is ${LIMITS.calls}` };
+    yield { path, message: `makes ${Math.round(calls)} calls, and the limit is ${LIMITS.calls}` };
   }
   const requests = Math.round(fanOutRequests(service));
   if (requests > LIMITS.fanOutRequests) {
     yield {
       path,
-      words: `can fan out to ${requests} origin requests, and the limit is ${LIMITS.fanOutRequests}`,
+      message: `can fan out to ${requests} origin requests, and the limit is ${LIMITS.fanOutRequests}`,
     };
   }
 }

@@ -30,7 +30,7 @@ import {
   type ServiceScenario,
 } from './compile.ts';
 import { serviceOperation, type ServiceOperation } from './operation.ts';
-import { toText, judge, parseExpectation, WHOLE } from './expectation.ts';
+import { toText, evaluate, parseExpectation, WHOLE } from './expectation.ts';
 import { Operator } from './operator.ts';
 import { Provision } from './provision.ts';
 import { Proxies } from './proxies.ts';
@@ -175,7 +175,7 @@ export class ServiceSubject implements Subject {
       }),
     );
     this.#clients.recordJobs();
-    this.#verdicts = this.#judge();
+    this.#verdicts = this.#evaluate();
     const failed = this.#verdicts.filter(({ holds }) => !holds);
     if (failed.length > 0) throw new OracleViolation('expectation', failed.map(toText).join('; '));
   }
@@ -188,7 +188,7 @@ export class ServiceSubject implements Subject {
     return this.#cluster.describe(process);
   }
 
-  #judge(): Verdict[] {
+  #evaluate(): Verdict[] {
     const { expect, phases, lasts } = this.#service;
     const starts = Object.values(phases).toSorted((a, b) => a - b);
     return Object.entries(expect).flatMap(([phase, texts]) => {
@@ -198,7 +198,7 @@ export class ServiceSubject implements Subject {
       return texts.map((text) => {
         const expectation = parseExpectation(text);
         if (typeof expectation === 'string') throw new Error(expectation);
-        return judge(expectation, phase, this.#recorder, scope);
+        return evaluate(expectation, phase, this.#recorder, scope);
       });
     });
   }
@@ -249,7 +249,7 @@ export class ServiceSubject implements Subject {
     process?.enter(process.life, 'operator', run);
   }
 
-  #happens({ kind, node, words: message }: Decision): void {
+  #happens({ kind, node, message }: Decision): void {
     if (this.#beganUs === undefined || this.#isOver) return;
     const atUs = this.#simulation.queue.nowUs - this.#beganUs;
     this.#recorder.happenings.push({ atUs, kind, who: node, words: message });

@@ -26,7 +26,7 @@ export interface Decision {
   readonly kind: 'down' | 'up' | Handover['kind'] | 'move';
   /** The node that went down or came back, or that the shard is assigned to. */
   readonly node: string | undefined;
-  readonly words: string;
+  readonly message: string;
 }
 
 export class Chronicle {
@@ -87,7 +87,7 @@ export class Chronicle {
       this.#ledger.nodeDown(id, isDown);
       const message = `${name} is ${now}`;
       simulation.note(process, message);
-      this.#onDecision({ kind: isDown ? 'down' : 'up', node: name, words: message });
+      this.#onDecision({ kind: isDown ? 'down' : 'up', node: name, message });
       simulation.sometimes(isDown, 'cluster: a node is declared dead');
       simulation.sometimes(
         before?.isDown === true && !isDown && before.bootId === bootId,
@@ -128,7 +128,7 @@ export class Chronicle {
         const name = this.#processOf(shard.primary)?.name ?? 'nobody';
         const message = `shard ${shard.id}: ${kind} to ${name}, epoch ${epoch}`;
         simulation.note(process, message);
-        this.#onDecision({ kind, node: name, words: message });
+        this.#onDecision({ kind, node: name, message });
         simulation.sometimes(kind === 'failover', 'cluster: a shard fails over');
         simulation.sometimes(kind === 'switch', 'cluster: a switch is planned and done');
         if (kind === 'failover') losers.add(before.primary);
@@ -150,7 +150,7 @@ export class Chronicle {
     const primary = this.#processOf(part.primary);
     const message = `shard ${whole.id} is split: shard ${part.id} has slots ${part.slotFirst}-${part.slotLast}`;
     simulation.note(process, message);
-    this.#onDecision({ kind: 'move', node: primary?.name, words: message });
+    this.#onDecision({ kind: 'move', node: primary?.name, message });
     simulation.reachable('splits: a shard is split');
     simulation.signal('splitLeader', process);
     if (primary !== undefined) simulation.signal('splitPrimary', primary);
@@ -167,7 +167,7 @@ export class Chronicle {
     const route = `${source?.name ?? 'nobody'} to ${target?.name ?? 'nobody'}`;
     const message = `move ${id} (${reason}) of shard ${shard} from ${route}: ${phase} ${error}`;
     simulation.note(process, message.trim());
-    this.#onDecision({ kind: 'move', node: target?.name, words: message.trim() });
+    this.#onDecision({ kind: 'move', node: target?.name, message: message.trim() });
     simulation.sometimes(phase === 'aborted', 'cluster: a move is aborted');
     simulation.sometimes(phase === 'done', 'cluster: a move is done');
     simulation.sometimes(
