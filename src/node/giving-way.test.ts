@@ -4,7 +4,7 @@
  * Here every clock read takes time, and two tenants send more than the node can handle.
  */
 import { expect, test } from 'vitest';
-import { stepUntil, tenantOf } from './cluster/test-support.ts';
+import { tenantOf } from './cluster/test-support.ts';
 import { NodeWorld } from '../../test/harness/simulated/node.ts';
 
 const KEYS = 40_000;
@@ -56,7 +56,7 @@ test('active expiry yields to clients', () => {
 test('a full sync yields to clients', () => {
   const world = overloaded(HOUR_MS);
   world.follow([0], 0);
-  stepUntil(world, 1, () => world.sent('COPY').length > 0);
+  world.stepUntil(1, () => world.sent('COPY').length > 0);
   const [[, , , copy]] = world.sent('COPY', 0);
   world.say('READY', 0, copy, 1);
   expect(answeredBy(world)).toBeGreaterThan(0.95 * undisturbed);

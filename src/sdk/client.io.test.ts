@@ -13,7 +13,8 @@ import { slotOfKey } from '../model/index.ts';
 import { clientRuntime } from '../base/runtime/node/client.ts';
 import { connect } from './connect.ts';
 import { CacheClient, type CacheOptions, DEFAULTS } from './index.ts';
-import { CALM, SERVERS, type Server, startNode } from '../../test/harness/sdk-servers.ts';
+import { startNode } from '../../test/harness/cachectl.ts';
+import { CALM, SERVERS, type Server } from '../../test/harness/sdk-servers.ts';
 import { until } from '../../test/harness/until.ts';
 
 describe.each(SERVERS)('a client of %s', (_, start) => {

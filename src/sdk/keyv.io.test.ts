@@ -3,18 +3,17 @@ import { createCache } from 'cache-manager';
 import { Keyv } from 'keyv';
 import { Keyv as Keyv5 } from 'keyv-5';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { startCachectl, type Started } from '../../test/harness/cachectl.ts';
+import { startNode, type StartedNode } from '../../test/harness/cachectl.ts';
 import { freePort } from '../../test/harness/redis-server.ts';
 import { connect, type CacheClient } from './connect.ts';
 import { KeyvStorage } from './keyv.ts';
 
-let node: Started;
+let node: StartedNode;
 let cache: CacheClient;
 let seeds: string[];
 beforeAll(async () => {
-  node = startCachectl(['node', 'start', '--listen', '127.0.0.1:0']);
-  const [, port] = await node.line(/serves .*:(\d+)/);
-  seeds = [`127.0.0.1:${port}`];
+  node = await startNode();
+  seeds = [node.address];
   cache = await connect({ seeds, timeout: '10s' });
 });
 afterAll(async () => {

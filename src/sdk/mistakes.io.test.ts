@@ -2,14 +2,14 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { startCachectl, type Started } from '../../test/harness/cachectl.ts';
+import { startNode, type StartedNode } from '../../test/harness/cachectl.ts';
 import { connect } from './connect.ts';
 import { CacheClient, CachectlError } from './index.ts';
 import { CacheNamespace } from './namespace.ts';
 
 const CALM = { timeout: '10s', connectTimeout: '10s' } as const;
 
-let node: Started;
+let node: StartedNode;
 let seeds: string[];
 let cache: CacheClient;
 let near: CacheClient;
@@ -17,9 +17,8 @@ const unheard: unknown[] = [];
 const onUnheard = (error: unknown): void => void unheard.push(error);
 beforeAll(async () => {
   process.on('unhandledRejection', onUnheard);
-  node = startCachectl(['node', 'start', '--listen', '127.0.0.1:0']);
-  const [, port] = await node.line(/serves .*:(\d+)/);
-  seeds = [`127.0.0.1:${port}`];
+  node = await startNode();
+  seeds = [node.address];
   cache = await connect({ seeds, ...CALM });
   near = await connect({ seeds, ...CALM, near: { maxBytes: '1mb' } });
 });
@@ -257,12 +256,11 @@ test("a listener's error is published on the trouble channel", async () => {
   const trouble = { key: 'given up', during: 'listener', error: OWN };
   await expect.poll(() => notified).toContainEqual(trouble);
 
-  await using server = startCachectl(['node', 'start', '--listen', '127.0.0.1:0']);
-  const [, port] = await server.line(/serves .*:(\d+)/);
-  await using client = await connect({ seeds: [`127.0.0.1:${port}`], ...CALM });
+  await using server = await startNode();
+  await using client = await connect({ seeds: [server.address], ...CALM });
   client.on('lost', fail);
   await server[Symbol.asyncDispose]();
-  const lost = { key: `127.0.0.1:${port}`, during: 'listener', error: OWN };
+  const lost = { key: node.address, during: 'listener', error: OWN };
   await expect.poll(() => notified).toContainEqual(lost);
   unsubscribe('cachectl:trouble', onTrouble);
   expect(unheard).toEqual([]);

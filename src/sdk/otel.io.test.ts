@@ -14,7 +14,7 @@ import {
   TracerProvider,
 } from '@opentelemetry/sdk-trace';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { startCachectl, type Started } from '../../test/harness/cachectl.ts';
+import { startNode, type StartedNode } from '../../test/harness/cachectl.ts';
 import { connect, type CacheClient } from './connect.ts';
 import { instrument } from './otel.ts';
 
@@ -34,7 +34,7 @@ const breakable: SpanProcessor = {
   shutdown: () => Promise.resolve(),
 };
 
-let node: Started;
+let node: StartedNode;
 let cache: CacheClient;
 let stop: () => void;
 beforeAll(async () => {
@@ -46,9 +46,8 @@ beforeAll(async () => {
   );
   metrics.setGlobalMeterProvider(new MeterProvider({ readers: [reader] }));
   stop = instrument({ keys: true });
-  node = startCachectl(['node', 'start', '--listen', '127.0.0.1:0']);
-  const [, port] = await node.line(/serves .*:(\d+)/);
-  cache = await connect({ seeds: [`127.0.0.1:${port}`], timeout: '10s' });
+  node = await startNode();
+  cache = await connect({ seeds: [node.address], timeout: '10s' });
 });
 afterAll(async () => {
   // Other test files share this process, and only the first registration counts.

@@ -1,12 +1,11 @@
 import { expect, test } from 'vitest';
-import { startCachectl } from '../../test/harness/cachectl.ts';
+import { startNode } from '../../test/harness/cachectl.ts';
 import { patternBytes, sizeSweep } from '../../test/harness/size-sweep.ts';
 import { connect } from './connect.ts';
 
 test('values of any size come back intact from a real node', async () => {
-  await using node = startCachectl(['node', 'start', '--listen', '127.0.0.1:0']);
-  const [, port] = await node.line(/serves .*:(\d+)/);
-  await using cache = await connect({ seeds: [`127.0.0.1:${port}`], timeout: '30s' });
+  await using node = await startNode();
+  await using cache = await connect({ seeds: [node.address], timeout: '30s' });
   for (const size of sizeSweep(1, 8 * 1024 ** 2)) {
     const value = patternBytes(size);
     await cache.set('key', value);

@@ -19,7 +19,7 @@ function failoverMs(keptBy: Keeper, seed: number, withLeader: boolean): number {
   const killedAtUs = queue.nowUs;
   if (withLeader) world.processOf(world.leader).kill();
   a.process.kill();
-  while (b.map?.map.shards[0]?.primary !== idOf('b') || !b.holdsLease) world.run(1);
+  world.stepUntil(1, () => b.map?.map.shards[0]?.primary === idOf('b') && b.holdsLease);
   return (queue.nowUs - killedAtUs) / 1000;
 }
 

@@ -173,15 +173,3 @@ export function tenantsPush(
     namespaceNext: Math.max(0, ...namespaces.map(({ number }) => number)) + 1,
   };
 }
-
-/** Like `SimWorld.until`, in finer steps, for a test that must act as soon as the condition holds. */
-export function stepUntil(
-  world: { run(ms: number): void },
-  stepMs: number,
-  isSo: () => boolean,
-): void {
-  for (let ms = 0; !isSo(); ms += stepMs) {
-    if (ms > 10_000) throw new Error(`not within 10 s: ${String(isSo)}`);
-    world.run(stepMs);
-  }
-}

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { asShardId, SLOT_COUNT, slotOfKey, type Namespace, type Push } from '../../model/index.ts';
-import { namespaceOf, stepUntil, tenantOf, tenantsPush } from '../cluster/test-support.ts';
+import { namespaceOf, tenantOf, tenantsPush } from '../cluster/test-support.ts';
 import { FIRST_EPOCH, NodeWorld } from '../../../test/harness/simulated/node.ts';
 import { KNOWS_COLLECTIONS } from './frames.ts';
 
@@ -194,7 +194,7 @@ describe('full syncs', () => {
   test('wait after each step for its ack, or for a few milliseconds', () => {
     const world = worldToCopy();
     for (const shard of [0, 1]) cleared(world, shard);
-    stepUntil(world, 0.1, () => world.steps.length > 0);
+    world.stepUntil(0.1, () => world.steps.length > 0);
     world.run(2);
     expect(world.steps).toEqual([1]);
     world.run(4);
@@ -232,7 +232,7 @@ describe('full syncs', () => {
     world.run(1);
     cleared(world, 0);
     cleared(world, 1);
-    stepUntil(world, 1, () => world.sent('ITEMS', 0).length > 0);
+    world.stepUntil(1, () => world.sent('ITEMS', 0).length > 0);
     expect(world.sent('COPIED')).toEqual([]);
     world.leader.push('throttle', { shard: asShardId(0), bytesPerSecond: 0 });
     world.run(2000);

@@ -3,6 +3,7 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { startCacheNode } from '../../../test/harness/cache-node.ts';
 import { redisServerIsMissing, startRedisServer } from '../../../test/harness/redis-server.ts';
+import { CALM } from '../../../test/harness/sdk-servers.ts';
 import { replyText } from '../../base/resp/index.ts';
 import { connect } from '../connect.ts';
 import { HotReads } from './hot-reads.ts';
@@ -195,7 +196,11 @@ describe('a router with hotLag, in simulation', () => {
 describe('a client with hotLag', () => {
   test('learns hot keys from a node, and serves most reads of them locally', async () => {
     await using running = await startCacheNode({ hotKeyRate: 50 });
-    await using cache = await connect({ seeds: [`127.0.0.1:${running.port}`], hotLag: '1s' });
+    await using cache = await connect({
+      seeds: [`127.0.0.1:${running.port}`],
+      ...CALM,
+      hotLag: '1s',
+    });
     await cache.set('idol', 'x');
     const reads = async () => {
       await Promise.all(Array.from({ length: 100 }, () => cache.get('idol')));
@@ -218,7 +223,11 @@ describe('a client with hotLag', () => {
 
   test.skipIf(redisServerIsMissing())('works with a server without hot key support', async () => {
     await using server = await startRedisServer();
-    await using cache = await connect({ seeds: [`127.0.0.1:${server.port}`], hotLag: '1s' });
+    await using cache = await connect({
+      seeds: [`127.0.0.1:${server.port}`],
+      ...CALM,
+      hotLag: '1s',
+    });
     await cache.set('k', 'v');
     expect(String(await cache.get('k'))).toBe('v');
     expect(cache.status()).toMatchObject([{ state: 'connected' }]);

@@ -6,7 +6,8 @@ import { CacheClient } from '../index.ts';
 import { NearCache } from './near-cache.ts';
 import { countTimers } from '../test-support.ts';
 import { SdkWorld } from '../../../test/harness/simulated/sdk.ts';
-import { CALM, SERVERS, type Server, startNode } from '../../../test/harness/sdk-servers.ts';
+import { startNode } from '../../../test/harness/cachectl.ts';
+import { CALM, SERVERS, type Server } from '../../../test/harness/sdk-servers.ts';
 
 describe.each(SERVERS)('a near cache of %s', (_name, start) => {
   let server: Server;

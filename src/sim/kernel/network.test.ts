@@ -98,7 +98,10 @@ function makePair(settings: Partial<NetworkSettings> = {}, seed = 1, start = tru
 function connectPair(settings: Partial<NetworkSettings> = {}, seed = 1) {
   const pair = makePair(settings, seed);
   const dialled = pair.dial();
-  while (dialled.side === undefined) pair.run(1);
+  for (let ms = 0; dialled.side === undefined; ms++) {
+    expect(ms, 'the time to connect').toBeLessThan(10_000);
+    pair.run(1);
+  }
   return { ...pair, client: dialled.side, server: pair.accepted[0] };
 }
 

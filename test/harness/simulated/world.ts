@@ -169,6 +169,14 @@ export class SimWorld {
     return assert.fail(`not within ${msMax} ms: ${String(args[0])}`);
   }
 
+  /** Like `until`, for a state that lasts too briefly for its polls. */
+  stepUntil(stepMs: number, isSo: () => boolean): void {
+    for (let ms = 0; !isSo(); ms += stepMs) {
+      assert(ms <= 10_000, `not within 10 s: ${String(isSo)}`);
+      this.run(stepMs);
+    }
+  }
+
   /** Like `run`, for code with promises: they settle after each millisecond. */
   async pass(ms: number): Promise<void> {
     for (let passedMs = 0; passedMs < ms; passedMs++) {

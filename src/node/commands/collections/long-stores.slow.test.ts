@@ -1,7 +1,7 @@
 /** Stores that span several event loop turns, while other clients access the source keys. */
 import { expect, test } from 'vitest';
 import { asRevision } from '../../../model/index.ts';
-import { mapOf, stepUntil, tenantOf } from '../../cluster/test-support.ts';
+import { mapOf, tenantOf } from '../../cluster/test-support.ts';
 import { CLOSED } from '../../../../test/harness/simulated/client.ts';
 import {
   FIRST_EPOCH,
@@ -121,7 +121,7 @@ test('continuous stores do not starve transactions that write other keys', () =>
   world.run(3);
   expect(world.isHeld).toBe(true);
   const replies = clientOf(world, ['MULTI'], ['SET', '{key}3', '1'], ['SCARD', 'key'], ['EXEC']);
-  stepUntil(world, 1, () => stores.flat().join('').includes('\r\n:'));
+  world.stepUntil(1, () => stores.flat().join('').includes('\r\n:'));
   expect(replies.join('')).toContain(`*2\r\n+OK\r\n:${ELEMENTS}\r\n`);
 });
 
@@ -166,7 +166,7 @@ test('a store and the clients blocked on it get CLUSTERDOWN when the lease is lo
   world.received.length = 0;
   world.leader.answerHeartbeat = () => undefined;
   const { cluster } = world.cacheNode;
-  stepUntil(world, 1, () => (cluster?.leaseLeftMs() ?? 0) <= 30);
+  world.stepUntil(1, () => (cluster?.leaseLeftMs() ?? 0) <= 30);
   world.request('SUNIONSTORE', '{key}2', 'key');
   world.run(20);
   expect(world.isHeld).toBe(true);
