@@ -74,7 +74,7 @@ export class Convergence {
       held === undefined
         ? 'which holds nothing'
         : `which is ${held.isWhole ? 'whole' : 'not whole'} at ${held.backlog.end}, ${held.copiedBytes} bytes copied`;
-    const route = `from ${source?.name ?? 'nobody'} to ${target?.name ?? 'nobody'}, ${copy}`;
+    const route = `from ${source?.name ?? 'no node'} to ${target?.name ?? 'no node'}, ${copy}`;
     return `move ${id} of shard ${shard} is ${phase} ${route}`;
   }
 
@@ -136,7 +136,7 @@ export class Convergence {
         if (found.digest === wanted.digest && found.items === wanted.items) continue;
         return (
           `shard ${id} has ${wanted.items} items at its primary ` +
-          `${this.#byId.get(primary)?.name ?? ''}, and other ${found.items} at ${process?.name ?? ''}`
+          `${this.#byId.get(primary)?.name ?? ''}, and ${found.items} different ones at ${process?.name ?? ''}`
         );
       }
     }

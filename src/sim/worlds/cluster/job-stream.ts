@@ -65,7 +65,7 @@ export class JobStream extends JobClient {
   }
 
   get pending(): string | undefined {
-    if (this.#emptied === undefined) return `${this.key} has jobs that nobody has done`;
+    if (this.#emptied === undefined) return `${this.key} has unfinished jobs`;
     return this.#ended === undefined ? `${this.key} has not been read to its end` : undefined;
   }
 
@@ -205,12 +205,12 @@ export class JobStream extends JobClient {
       if (second === undefined) continue;
       const { calledAtUs, returnedAtUs = calledAtUs } = second;
       const why = whyKept(first, { calledAtUs, returnedAtUs, value: job });
-      if (why !== undefined) return `${job} of ${this.key} was given as a new one twice: ${why}`;
+      if (why !== undefined) return `${job} of ${this.key} was delivered as new twice: ${why}`;
     }
     for (const [job, { write, id }] of this.#added) {
       if ((this.#taken.has(job) && this.#read.has(job)) || this.#isBehind(job, id)) continue;
       const missed = [
-        { what: 'given to nobody', had: this.#taken, seen: this.#emptied },
+        { what: 'never delivered', had: this.#taken, seen: this.#emptied },
         { what: 'not read', had: this.#read, seen: this.#ended },
       ].find(({ had, seen }) => seen !== undefined && !had.has(job));
       const why = missed?.seen && whyKept(write, missed.seen);

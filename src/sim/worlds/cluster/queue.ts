@@ -113,8 +113,8 @@ export class Queue extends JobClient {
     if (missing.length <= this.#unknown) return undefined;
     const [{ job, why }] = missing;
     return (
-      `${missing.length} jobs were put into ${this.key} and taken by nobody, with ${this.#unknown} ` +
-      `takings of which nobody knows. The first is ${job}: ${why}`
+      `${missing.length} jobs were pushed to ${this.key} and never popped, with ${this.#unknown} ` +
+      `pops of unknown outcome. The first is ${job}: ${why}`
     );
   }
 }

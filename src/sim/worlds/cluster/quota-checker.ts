@@ -100,7 +100,7 @@ export class QuotaChecker {
     let bytes = 0;
     for (const { account } of this.#statesOf(name)) bytes += account.ownBytes;
     if (bytes >= WITHIN_QUOTA * maxMemoryBytes) return;
-    const message = `it has ${bytes} bytes of ${maxMemoryBytes}, and the node has room`;
+    const message = `it has ${bytes} bytes of ${maxMemoryBytes}, and the node has free memory`;
     throw new OracleViolation('quotas', `${node} evicts a key of tenant ${name}: ${message}`);
   }
 

@@ -63,7 +63,7 @@ test('a deletion of a missing key may depend on an unobserved part, which needs 
 });
 
 test.each<[string, NodeId[], NodeId[], NodeId[], RegExp | undefined]>([
-  ['a replica', [B, C], [], [B, C], /c lives with it/],
+  ['a replica', [B, C], [], [B, C], /c is running and has it/],
   ['a learner', [B], [C], [B], undefined],
   ['a replica that left before the reply', [B, C], [], [B], undefined],
 ])('only members must keep a write: the node that has it is %s', (_, ...row) => {

@@ -164,7 +164,7 @@ export class ShardChecker {
     }
     const needed = Math.floor(this.#copiesWanted / 2) + 1;
     if (having.size >= needed) return;
-    const sentence = `${this.#nameOf(write)} was acknowledged with ${having.size} copies of ${needed}`;
+    const sentence = `${this.#nameOf(write)} was acknowledged with ${having.size} of ${needed} copies`;
     throw new OracleViolation('acknowledged-by-quorum', sentence);
   }
 
@@ -176,7 +176,7 @@ export class ShardChecker {
     if (alone === undefined || alone.offset > offset) return;
     const ms = Math.round((write.calledAtUs - alone.atUs) / 1000);
     if (ms <= BOUND_MS + SLACK.boundMs) return;
-    const sentence = `${this.#nameOf(write)} was taken ${ms} ms after the first write that nobody else had`;
+    const sentence = `${this.#nameOf(write)} was accepted ${ms} ms after the oldest unreplicated write`;
     throw new OracleViolation('no-loss', sentence);
   }
 
@@ -318,14 +318,15 @@ export class ShardChecker {
     const { epoch, process } = lead;
     const led = `${process.name} leads shard ${this.shardAt(Infinity)} without it since epoch ${epoch}`;
     const handover = this.#handovers.find((each) => each.epoch === epoch);
-    if (handover === undefined) return `${led}, which nobody decided`;
+    if (handover === undefined) return `${led}, although the meta leader never promoted it`;
     const { kind, keepers, reported, awaited, owing } = handover;
     if (kind === 'switch') return `${led}, by a planned switch`;
     const isEmpty = lead.extents.every(({ parts }) => parts.every((part) => part.epoch >= epoch));
     const living = isEmpty ? [...keepers, ...awaited].find((copy) => has(copy, place)) : undefined;
-    if (living !== undefined) return `${led}, empty, though ${living.process.name} lives with it`;
+    if (living !== undefined)
+      return `${led}, empty, though ${living.process.name} is running and has it`;
     if (promised === 'quorum' && this.#wasAcceptedAfterFailover(place, handover)) {
-      return `${led}, and a quorum took it from the primary before after that was decided`;
+      return `${led}, and a quorum accepted it from the old primary after the failover`;
     }
     const owingReplicas = owing.filter(({ node }) => node !== handover.oldPrimary);
     const obliged = {
@@ -338,7 +339,7 @@ export class ShardChecker {
     const why =
       keeper === undefined
         ? this.#beyondReceipt(calledAtUs, place, handover, process)
-        : `${keeper.process.name} had it, and has lived since`;
+        : `${keeper.process.name} had it, and has not restarted`;
     return why && `${led}, by a ${kind}, though ${why}`;
   }
 
@@ -353,7 +354,7 @@ export class ShardChecker {
   /** Why the read must not miss the write, or undefined if it may. */
   faultOfMiss(write: TrackedWrite, read: KeyRead): string | undefined {
     const { place, loss } = write;
-    if (place === undefined) return 'nobody knows where it was';
+    if (place === undefined) return 'its position in the stream is unknown';
     // A deletion of a missing key leaves no effect that shows which node answered it.
     const calls = place.kind !== 'own' && write.value === undefined ? [read, write] : [read];
     const isFromStalePrimary = this.#leads.some(
@@ -387,11 +388,11 @@ export class ShardChecker {
     if (wasCoverageLost(endedAtUs) || wasCoverageLost(atUs)) return undefined;
     // The unobserved part may end with later writes that were never acknowledged.
     const earliestUs = kind === 'unseen' ? Math.min(calledAtUs, atUs) : atUs;
-    if (earliestUs > endedAtUs) return 'it was acknowledged when the lease of its primary was over';
+    if (earliestUs > endedAtUs) return 'it was acknowledged after its primary’s lease had expired';
     if (msAtRisk === undefined) return undefined;
     if (successor.clock.hasMissed(atUs, decidedAtUs)) return undefined;
     const ms = Math.round((endedAtUs - atUs) / 1000);
     if (ms <= msAtRisk * (1 + SLACK.receiptShare) + SLACK.receiptMs) return undefined;
-    return `it was written ${ms} ms before the primary's end, and the receipt speaks of ${msAtRisk}`;
+    return `it was written ${ms} ms before the primary stopped, and the receipt reports ${msAtRisk} ms`;
   }
 }

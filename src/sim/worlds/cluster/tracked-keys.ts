@@ -177,7 +177,7 @@ export class TrackedKeys {
     const staleUs = nowUs - (newer?.returnedAtUs ?? nowUs);
     if (staleUs <= STALE_US_MAX) return;
     const sentence =
-      `${this.#options.name} was not told by ${host} that ${key} has changed: ` +
+      `${this.#options.name} got no invalidation of ${key} from ${host}: ` +
       `it has kept '${value.slice(0, 20)}' for ${Math.round(staleUs / 1000)} ms too long`;
     throw new OracleViolation('told-of-changes', sentence);
   }

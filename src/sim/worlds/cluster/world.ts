@@ -127,7 +127,7 @@ export class ClusterSubject implements Subject {
   #lastLeader: MetaPeer | undefined;
   #leaders = 0;
   #polledAtUs = -Infinity;
-  #missing: string | undefined = 'nobody has looked yet';
+  #missing: string | undefined = 'convergence has not been checked yet';
 
   constructor(
     simulation: Simulation,
@@ -276,7 +276,7 @@ export class ClusterSubject implements Subject {
     const peer = this.leadingPeer();
     if (peer === undefined) return 'no meta peer leads';
     // Its leases are still valid for a moment, but then everything may change.
-    if (this.leader()?.status !== 'running') return 'the meta leader stands still';
+    if (this.leader()?.status !== 'running') return 'the meta leader is not running';
     const missing = this.#convergence.pending(peer, core);
     if (missing !== undefined || this.#isReadingAll) return missing;
     this.#isReadingAll = true;
