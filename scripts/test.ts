@@ -119,7 +119,9 @@ const vitest = await startVitest(parts, {
 });
 total.failed += vitest.state.getUnhandledErrors().length;
 printTimes();
-// Nothing run is no success: a mistyped part, or a pattern that matches no file.
-if (total.passed + total.failed === 0) total.failed = 1;
 await vitest.close();
+if (total.passed + total.failed === 0) {
+  console.error(`\nNo test ran for: ${process.argv.slice(2).join(' ')}`);
+  process.exit(1);
+}
 finish();

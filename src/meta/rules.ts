@@ -26,7 +26,7 @@ import {
 } from '../model/index.ts';
 import { adaptiveTimeouts } from '../base/runtime/index.ts';
 
-/** The position that a holder of a shard reported after it was fenced. */
+/** The position that a holder of a shard reported after it was sealed. */
 export type Candidate = ReachedPosition;
 
 export interface ControllerRules {
@@ -52,7 +52,7 @@ export interface ControllerRules {
   mayReplace(old: { readonly isAlive: boolean; readonly isDown: boolean }): boolean;
   /** How many witnesses of a set must refuse a dead node before its shards are reassigned. */
   fencesNeeded(witnesses: number): number;
-  /** The sets that a node may rely on, if it has last reported this version. */
+  /** The witness sets that may still give promises to a node that last reported this version. */
   fencedSets(record: WitnessRecord, reportedVersion: number): readonly WitnessSet[];
   /** How long the promises of a witness may outlive its process. */
   promiseLifetimeMs(times: LeaseTimes): number;

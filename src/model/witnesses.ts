@@ -12,7 +12,7 @@ import { nodeIdSchema } from './id-schemas.ts';
 /** Bounds the connections of a node that has no leader. Smaller clusters use all their nodes. */
 export const WITNESSES_MAX = 16;
 
-/** From this size on, two witnesses are left when half of them fail. */
+/** With this many witnesses, a failover needs two fences: two remain even if half of them fail. */
 export const TOLERANT_FROM = 4;
 
 export const witnessSetSchema = z.strictObject({

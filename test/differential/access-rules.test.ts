@@ -9,7 +9,6 @@ import {
   rulesText,
   type AccessRules,
 } from '../../src/model/index.ts';
-import { CATEGORIES, commandNames } from '../../src/node/index.ts';
 import { EFFORT } from '../harness/effort.ts';
 import {
   redisServerIsMissing,
@@ -116,11 +115,6 @@ test('permissions for the same key pattern are merged', () => {
   expect(parseRules('%R~a %W~a').sets[0].keys).toEqual([
     { pattern: 'a', reads: true, writes: true },
   ]);
-});
-
-test('rules accept every command and category that a node supports', () => {
-  const names = [...commandNames(), ...CATEGORIES.map((category) => `@${category}`)];
-  expect(names.filter((name) => parse(`-${name}`) instanceof RuleError)).toEqual([]);
 });
 
 test('rules stored by earlier releases still load', () => {

@@ -1,5 +1,6 @@
 /**
- * For each under-replicated shard: the primary's offset once it counted only the current replicas.
+ * For each under-replicated shard, the offset after which only its current replicas acknowledged
+ * writes.
  *
  * A write may have been acknowledged by a replica that the shard has since lost, so the remaining
  * ones prove nothing about it. A copy that has reached the baseline has all such writes. Baselines

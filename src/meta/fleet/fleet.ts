@@ -288,8 +288,8 @@ export class FleetWatch {
     const down = new Set<NodeId>();
     for (const { id, state } of nodes.values()) if (state === 'down') down.add(id);
     this.#awaitClients(down, nowUs);
-    keepTime(this.#downSinceUs, down, nowUs);
-    keepTime(this.#unreachedSinceUs, unreachedNodes(nodes.keys(), heard), nowUs);
+    trackFirstSeen(this.#downSinceUs, down, nowUs);
+    trackFirstSeen(this.#unreachedSinceUs, unreachedNodes(nodes.keys(), heard), nowUs);
     const members = new Map<NodeId, Member>();
     for (const record of nodes.values()) {
       const { id } = record;
@@ -360,7 +360,11 @@ function isAnyUp({ nodes }: ClusterState): boolean {
 }
 
 /** Makes `since` hold exactly the keys in `now`, each with the time when it first appeared. */
-export function keepTime<Key>(since: Map<Key, number>, now: ReadonlySet<Key>, nowUs: number): void {
+export function trackFirstSeen<Key>(
+  since: Map<Key, number>,
+  now: ReadonlySet<Key>,
+  nowUs: number,
+): void {
   for (const key of since.keys()) if (!now.has(key)) since.delete(key);
   for (const key of now) if (!since.has(key)) since.set(key, nowUs);
 }

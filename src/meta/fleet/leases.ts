@@ -65,7 +65,7 @@ const UNHEARD = Object.freeze({
   hasLeft: false,
 });
 
-const isLost = (life: NodeLiveness): boolean => life.isDisconnected || life.isUnreachable;
+const isCutOff = (life: NodeLiveness): boolean => life.isDisconnected || life.isUnreachable;
 const isAwaited = (life: NodeLiveness): boolean => life.isInherited && life.heardAtUs === undefined;
 
 export class Leases {
@@ -262,7 +262,7 @@ export class Leases {
     }
     for (const [node, life] of this.#lives) {
       if (this.#busyUntilUs.has(node) && !life.isExpiring && !life.isUnreachable) continue;
-      const waitUs = isLost(life) ? 0 : Math.max(leastUs, life.adaptiveUs);
+      const waitUs = isCutOff(life) ? 0 : Math.max(leastUs, life.adaptiveUs);
       if (life.isDead || nowUs < this.#untilUs(life) + waitUs) continue;
       invariant(isAwaited(life) || nowUs >= life.untilUs, 'a node is found dead within its lease');
       life.isDead = true;
@@ -314,7 +314,7 @@ export class Leases {
 
   /** A node that may still be looking for this leader gets the whole grace period to find it. */
   #untilUs(life: NodeLiveness): number {
-    return isAwaited(life) && isLost(life) ? life.untilUs - this.#leaderlessUs : life.untilUs;
+    return isAwaited(life) && isCutOff(life) ? life.untilUs - this.#leaderlessUs : life.untilUs;
   }
 
   #noteSilence(life: NodeLiveness, nowUs: number): void {
@@ -328,7 +328,7 @@ export class Leases {
   #areMostUnheard(): boolean {
     let lead = 0;
     for (const life of this.#lives.values()) {
-      if (life.isInherited && !isLost(life)) lead += isAwaited(life) ? 1 : -1;
+      if (life.isInherited && !isCutOff(life)) lead += isAwaited(life) ? 1 : -1;
     }
     return lead > 0;
   }

@@ -54,25 +54,25 @@ export class UnconfirmedReplies {
   }
 }
 
-interface Unreported {
-  readonly unreported: readonly HeldShard[];
-  readonly unreportedSinceUs: number;
+interface ShardUse {
+  readonly usedShards: readonly HeldShard[];
+  readonly firstUsedUs: number;
 }
 
 /** @param isOpen whether this node may act as a primary now */
 function fateOf(
-  { unreported, unreportedSinceUs }: Unreported,
+  { usedShards, firstUsedUs }: ShardUse,
   isOpen: boolean,
 ): 'confirmed' | 'unknown' | 'open' {
   let fate: 'confirmed' | 'open' = 'confirmed';
-  for (const { supersededAtUs, role, parts } of unreported) {
+  for (const { supersededAtUs, role, parts } of usedShards) {
     if (parts.length > 0) {
-      const ofParts = fateOf({ unreported: parts, unreportedSinceUs }, isOpen);
+      const ofParts = fateOf({ usedShards: parts, firstUsedUs }, isOpen);
       if (ofParts === 'unknown') return ofParts;
       if (ofParts === 'open') fate = ofParts;
       continue;
     }
-    if (supersededAtUs >= unreportedSinceUs) return 'unknown';
+    if (supersededAtUs >= firstUsedUs) return 'unknown';
     if (role === 'primary' && !isOpen) fate = 'open';
   }
   return fate;

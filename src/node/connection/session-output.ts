@@ -239,7 +239,7 @@ export abstract class SessionOutput {
 
   /** Sends the in-order part of long replies, unless it depends on unconfirmed writes. */
   #sendReady({ ready }: ForwardedReplies): void {
-    if (!this.noted.needsReplicas && !this.noted.isUnreported) this.#send(ready);
+    if (!this.noted.needsReplicas && !this.noted.dependsOnShards) this.#send(ready);
     this.unreadGrew();
   }
 
@@ -256,7 +256,7 @@ export abstract class SessionOutput {
 
   /** Whether replies must wait because the node may have been failed over while it was busy. */
   #isUnconfirmed(): boolean {
-    return this.noted.isUnreported && this.#node.cluster?.maySendReplies(this) === false;
+    return this.noted.dependsOnShards && this.#node.cluster?.maySendReplies(this) === false;
   }
 
   /** Sends the kept replies once they are confirmed. If that failed, disconnects the client. */

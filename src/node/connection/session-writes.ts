@@ -8,9 +8,9 @@ export class SessionWrites {
   #last: HeldShard | undefined;
   #lastEnd = 0;
   /** Shards that unsent replies depend on. */
-  readonly unreported: HeldShard[] = [];
+  readonly usedShards: HeldShard[] = [];
   /** When the first of them was used. */
-  unreportedSinceUs = 0;
+  firstUsedUs = 0;
   /** Offsets that replicas must acknowledge before the replies are sent. */
   #unacked = new Map<HeldShard, number>();
 
@@ -27,22 +27,22 @@ export class SessionWrites {
 
   /** Records that the next reply depends on this shard. */
   noteUse(held: HeldShard, nowUs: number): void {
-    const { unreported } = this;
-    if (unreported.length === 0) this.unreportedSinceUs = nowUs;
-    if (unreported.length === 0 || unreported[unreported.length - 1] !== held)
-      unreported.push(held);
+    const { usedShards } = this;
+    if (usedShards.length === 0) this.firstUsedUs = nowUs;
+    if (usedShards.length === 0 || usedShards[usedShards.length - 1] !== held)
+      usedShards.push(held);
   }
 
-  get isUnreported(): boolean {
-    return this.unreported.length > 0;
+  get dependsOnShards(): boolean {
+    return this.usedShards.length > 0;
   }
 
   /** Call when the replies have been sent or dropped. */
   repliesSent(): void {
-    const { unreported } = this;
+    const { usedShards } = this;
     // Setting the length frees the array's storage, which the next write would allocate again.
-    if (unreported.length === 1) unreported.pop();
-    else unreported.length = 0;
+    if (usedShards.length === 1) usedShards.pop();
+    else usedShards.length = 0;
   }
 
   get needsReplicas(): boolean {

@@ -1,10 +1,19 @@
 import { expect, test } from 'vitest';
+import { checkCommandRule, parseRules } from '../../model/index.ts';
 import { COMMANDS } from '../commands/index.ts';
+import { CATEGORIES, commandNames } from '../index.ts';
 import type { CommandSpec } from './command-spec.ts';
 
 const SPECS: readonly CommandSpec[] = COMMANDS.flatMap((spec) => spec.subcommands ?? [spec]);
 const namesOf = (isWrong: (spec: CommandSpec) => boolean) =>
   SPECS.filter(isWrong).map(({ name, summary }) => `${name}: ${summary}`);
+
+test('ACL rules accept every command and category', () => {
+  for (const name of [...commandNames(), ...CATEGORIES.map((category) => `@${category}`)]) {
+    const parse = () => parseRules(`-${name}`, [], checkCommandRule);
+    expect(parse, `add ${name} to src/model/rule-names.ts`).not.toThrow();
+  }
+});
 
 test('a command that may block gets a dedicated connection at a proxy', () => {
   const mayBlock = ({ flags, keys }: CommandSpec) =>

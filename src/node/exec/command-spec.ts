@@ -1,7 +1,7 @@
 /**
  * The specification of a command: everything that other components need to know about it. Arity
- * checks, routing, ACL, guardrails, the proxy, `COMMAND` and the reference page all derive from it,
- * so a new command needs no entry in any other table.
+ * checks, routing, ACL, guardrails, the proxy, `COMMAND` and the reference page all derive from it.
+ * Only the name is repeated, in `model/rule-names.ts`, where meta peers validate ACL rules.
  *
  * A typical command on keys needs only the required fields, `keys`, `isStateless` and `run`.
  */

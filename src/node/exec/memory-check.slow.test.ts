@@ -84,7 +84,8 @@ test('every write command has a request here', () => {
     .filter(([, { flags }]) => flags.includes('write'))
     .map(([name]) => name);
   const named = new Set(WRITES.map(nameOf));
-  expect(writes.filter((name) => !named.has(name) && !NOT_TRIED.test(name))).toEqual([]);
+  const missing = writes.filter((name) => !named.has(name) && !NOT_TRIED.test(name));
+  expect(missing, 'add a request to WRITES in this file').toEqual([]);
 });
 
 test('a full node rejects only denyoom commands, and only before the first write', async () => {

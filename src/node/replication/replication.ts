@@ -505,8 +505,9 @@ export class Replication {
   }
 
   /**
-   * Fences the shards against primaries below `epoch`, and returns the position of each. A shard
-   * from a split that this node has yet to learn of is left out: it may well have the data.
+   * Sets an epoch fence against primaries below `epoch`, and returns the position of each shard. A
+   * shard from a split that this node has yet to learn of is left out rather than reported as
+   * empty, since the node may hold its parent.
    */
   seal(shards: readonly ShardId[], epoch: Epoch): Array<StreamPosition & { shard: ShardId }> {
     this.finishFrames();

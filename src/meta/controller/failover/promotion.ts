@@ -1,8 +1,9 @@
 /**
  * Failover: gives the shards of dead primaries to their best replicas.
  *
- * 1. Fence (`seal` in the protocol). Each holder of such a shard stops accepting frames of earlier
- *    epochs, and reports its position, which is then final.
+ * 1. Seal the copies, which is an epoch fence: each holder of such a shard stops accepting frames of
+ *    earlier epochs, and reports its position, which is then final. The old primary's lease is
+ *    fenced separately, at the witnesses (`fleet/fences.ts`).
  * 2. Choose the complete copy with the highest (epoch, offset), among the candidates of
  *    `candidates.ts`.
  * 3. Commit all shards in one new epoch, with a receipt each. If the map has changed or a node has
@@ -32,7 +33,7 @@ import {
   type ShardId,
 } from '../../../model/index.ts';
 import { invariant } from '../../../base/runtime/index.ts';
-import { type Fleet, keepTime } from '../../fleet/index.ts';
+import { type Fleet, trackFirstSeen } from '../../fleet/index.ts';
 import { emptyStart, receiptOf, RECEIPTS_PER_COMMIT, type Promotion } from './receipt.ts';
 import {
   Change,
@@ -47,7 +48,7 @@ import { EmptiestNodes } from './emptiest-nodes.ts';
 import { failoverWaitMs, Proofs } from './proof.ts';
 import type { Candidate, ControllerRules } from '../../rules.ts';
 
-/** After this, only answers that a guarantee depends on are still waited for. */
+/** After this, wait only for nodes that the proof needs, or that may have a better copy. */
 const ANSWER_US = 150_000;
 const REPEAT_SEAL_US = 500_000;
 /** How long a live node has to answer, and the minimum wait before a shard restarts empty. */
@@ -93,12 +94,12 @@ export class PromotionLoop implements ControllerLoop {
   }
 
   step(fleet: Fleet, time: LoopTime): LoopStep {
-    const lost = fleet.state.map.shards.filter((shard) => isLost(fleet, shard));
+    const lost = fleet.state.map.shards.filter((shard) => needsPrimary(fleet, shard));
     for (const { id, primary } of fleet.state.map.shards) {
       if (primary !== null) this.#oldPrimaries.set(id, primary);
     }
     if (!fleet.isAnyUp) this.#lostSinceUs.clear();
-    keepTime(this.#lostSinceUs, new Set(lost.map(({ id }) => id)), time.nowUs);
+    trackFirstSeen(this.#lostSinceUs, new Set(lost.map(({ id }) => id)), time.nowUs);
     const asked = lost.flatMap(({ replicas, learners }) => [...replicas, ...learners]);
     const living = new Set(asked.filter((node) => !fleet.isDown(node)));
     // A silent node is in a long script, or will be declared dead. Its answer timeout has not
@@ -106,7 +107,7 @@ export class PromotionLoop implements ControllerLoop {
     const heard = [...living].filter(
       (node) => (fleet.heardAgoMs(node) ?? Infinity) <= heldMs(this.#times),
     );
-    keepTime(this.#livingSinceUs, new Set(heard), time.nowUs);
+    trackFirstSeen(this.#livingSinceUs, new Set(heard), time.nowUs);
     if (lost.length === 0) {
       this.#seal = undefined;
       return NO_STEP;
@@ -240,7 +241,8 @@ export class PromotionLoop implements ControllerLoop {
       fleet.mayComeBack(node) || this.#owesAnswer(fleet, asked, node, nowUs);
     const hasCopy = [...asked.positions.values()].some((it) => this.#rules.isWhole(it));
     if (hasCopy || asked.isWaiting || candidates.some(mayHaveIt)) return undefined;
-    // The primary may have saved the shard. A live replica would keep it from registering.
+    // Wait for a warm restart of the primary. It can resume the shard from its file only if all
+    // other holders are down (`nodes/admission.ts`).
     const isSaved = shard.primary !== null && fleet.state.stops.has(shard.primary);
     if (isSaved && candidates.every((node) => fleet.isDown(node))) return undefined;
     const sinceUs = this.#lostSinceUs.get(shard.id) ?? nowUs;
@@ -262,7 +264,7 @@ export class PromotionLoop implements ControllerLoop {
       const mayServe =
         primary !== null && (fleet.mayHoldLease(primary) || !fleet.fences.isFenced(primary));
       invariant(!mayServe, 'a primary is replaced while it may still serve');
-      invariant(isSealed(shard, seal), 'a shard fails over before its replicas are fenced');
+      invariant(isSealed(shard, seal), 'a shard fails over before its replicas are sealed');
       invariant(fleet.isLive(to), 'a dead node is promoted');
     }
     const change = new Change(state, wallMs);
@@ -278,7 +280,7 @@ export class PromotionLoop implements ControllerLoop {
         ...(isEmpty ? { emptyAt } : {}),
       })),
     );
-    invariant(epoch >= seal.epoch, 'the new primary is below the fence of its replicas');
+    invariant(epoch >= seal.epoch, 'the new primary is below the sealed epoch');
     for (const promotion of promotions) {
       const { shard, to } = promotion;
       const { id, primary, replicas } = shard;
@@ -307,7 +309,7 @@ function caveatOf({ isEmpty, isProven }: Promotion): string {
   return isProven ? '' : ', which may lack writes that replicas acknowledged';
 }
 
-function isLost(fleet: Fleet, { primary }: Shard): boolean {
+function needsPrimary(fleet: Fleet, { primary }: Shard): boolean {
   return primary === null || (fleet.isStopped(primary) && !fleet.state.isStopping(primary));
 }
 
@@ -350,7 +352,7 @@ function positionsIn(
   return byShard;
 }
 
-/** The positions that live candidates reported when they were fenced. */
+/** The positions that live candidates reported when they were sealed. */
 function positionsOf(
   fleet: Fleet,
   shard: Shard,

@@ -3,8 +3,7 @@
  * acknowledged. docs/durability.md states the rule. Pure.
  *
  * Each such write is on W replicas, so it is on a reachable one if fewer than W are missing. The
- * most up-to-date reachable copy then has them all. Being declared dead excuses no copy, and
- * neither does having left the shard.
+ * most up-to-date reachable copy then has them all. Dead and former replicas count as missing.
  */
 import {
   changedTenant,

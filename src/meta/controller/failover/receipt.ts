@@ -33,7 +33,7 @@ export interface Promotion {
   readonly lagMs: number;
   /** No copy is left, so the shard restarts empty. */
   readonly isEmpty: boolean;
-  /** It provably has every write that replicas acknowledged. */
+  /** It provably has every write that the tenants' ack modes required replicas to have. */
   readonly isProven: boolean;
 }
 

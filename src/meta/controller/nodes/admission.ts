@@ -7,7 +7,7 @@
  * wait for copies that may come back, or else restart empty, each with a receipt.
  *
  * A process that was declared dead and returns keeps its data. Its shards start a new epoch,
- * because fenced replicas reject the old one.
+ * because sealed replicas reject the old one.
  *
  * A new process may offer the shards that the last one saved. Those that no live replica can take
  * over continue with that data, in a new epoch and without replicas.

@@ -27,7 +27,7 @@ import {
   type LoopTime,
   type NodePush,
 } from '../../change/index.ts';
-import { type ClusterState, type Fleet, keepTime, type Member } from '../../fleet/index.ts';
+import { type ClusterState, type Fleet, trackFirstSeen, type Member } from '../../fleet/index.ts';
 import { parsed, unknownNode, type Answer } from './node-calls.ts';
 
 const REPEAT_US = 250_000;
@@ -57,7 +57,7 @@ export class StopLoop implements ControllerLoop {
     const down = [...state.stops.values()].filter(({ id }) => fleet.isDown(id));
     // The time counts only while some node runs.
     const awaited = running.length === 0 ? [] : down.map(({ id }) => id);
-    keepTime(this.#awaitedSinceUs, new Set(awaited), nowUs);
+    trackFirstSeen(this.#awaitedSinceUs, new Set(awaited), nowUs);
     for (const order of down) this.#endWait(change, fleet, order, nowUs);
     return { pushes: this.#orders(fleet, nowUs), commit: change.isEmpty ? undefined : change };
   }
