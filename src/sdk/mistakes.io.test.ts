@@ -260,7 +260,7 @@ test("a listener's error is published on the trouble channel", async () => {
   await using client = await connect({ seeds: [server.address], ...CALM });
   client.on('lost', fail);
   await server[Symbol.asyncDispose]();
-  const lost = { key: node.address, during: 'listener', error: OWN };
+  const lost = { key: server.address, during: 'listener', error: OWN };
   await expect.poll(() => notified).toContainEqual(lost);
   unsubscribe('cachectl:trouble', onTrouble);
   expect(unheard).toEqual([]);

@@ -44,7 +44,8 @@ describe('an event', () => {
     const { compares, changes } = change.transaction();
     expect(compares).toEqual([{ key: COUNTERS, modRevision: 7 }]);
     for (const number of numbers) {
-      const record = { number, atMs: 50, who: 'me', ...EVENT };
+      const { message: words, ...rest } = EVENT;
+      const record = { number, atMs: 50, who: 'me', ...rest, words };
       expect(changes).toContainEqual(put(METADATA_KEYS.event(number), record));
     }
     expect(changes).toContainEqual(put(COUNTERS, { ...FIRST_COUNTERS, event: numbers[1] + 1 }));

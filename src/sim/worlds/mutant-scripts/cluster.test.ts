@@ -398,7 +398,7 @@ const SCRIPTS: Readonly<Record<ClusterMutantName, readonly [ClusterScript, RegEx
   'lease-from-receipt': [lastLeaseArrivesLate, TWO_PRIMARIES],
   'sleeps-through-its-lease': [primarySleeps, TWO_PRIMARIES],
   'answers-after-its-lease': [commandOutlastsLease, /^no-loss: .* primary’s lease had expired/],
-  'takes-any-epoch': [replacedPrimaryWritesOn, /^no-loss: .* a quorum took it/],
+  'takes-any-epoch': [replacedPrimaryWritesOn, /^no-loss: .* a quorum accepted it/],
   'learner-joins-early': [primaryLostDuringFirstSync, /^no-loss: .* empty, though/],
   'promotes-whoever-answers': [firstReplicaIsBehind, /^no-loss: .* had it, and has not restarted/],
   'gives-up-on-the-dead': [quorumIsCutOff, /^no-loss: .* had it, and has not restarted/],
