@@ -23,10 +23,15 @@ export class LongCalls {
     );
   }
 
+  /** Like `LuaMachine.newTable`. */
+  newTable(items: number, fields: number): void {
+    this.#enter((state) => this.#exports.lua_createtable(state, items, fields));
+  }
+
   /** Pushes an array of `count` nils, and calls `next`. See `HostCalls.callThen`. */
   newTableThen(count: number, next: () => number): number {
     const { calls } = this.#lua;
-    this.#enter((state) => this.#exports.lua_createtable(state, count, 0));
+    this.newTable(count, 0);
     return calls.isSuspended ? calls.continueWith(next) : next();
   }
 

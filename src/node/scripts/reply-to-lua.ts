@@ -1,18 +1,32 @@
-/** Converts a command's RESP reply to a Lua value. */
+/** Converts a command's RESP reply to a Lua value. The script may be suspended at any depth. */
 import type { LuaMachine } from '../../base/lua/index.ts';
 import { latin1 } from '../exec/call.ts';
 
 const [CR, MINUS, ZERO] = [0x0d, 0x2d, 0x30];
 
-const ITEMS_AT_ONCE = 4096;
+/** Beyond this many values, allocating a table or interning a string may take long. */
+const VALUES_AT_ONCE = 4096;
 
-const [INTEGER, BULK, ARRAY, STATUS] = [0x3a, 0x24, 0x2a, 0x2b];
+const [INTEGER, BULK, ARRAY, STATUS, MAP, SET] = [0x3a, 0x24, 0x2a, 0x2b, 0x25, 0x7e];
+
+/** An array, map or set whose table is on Lua's stack, and is being filled. */
+interface Aggregate {
+  readonly type: number;
+  /** Its number of values. In a map, keys count too. */
+  readonly count: number;
+  stored: number;
+}
+
+type Next = (isError: boolean) => number;
 
 /** The node has just written the reply, so it is complete and needs no validation. */
 export class ReplyToLua {
   readonly #lua: LuaMachine;
   #bytes: Uint8Array = new Uint8Array(0);
   #at = 0;
+  /** Outermost first. */
+  readonly #open: Aggregate[] = [];
+  #values = 0;
   readonly #ok: number;
 
   constructor(lua: LuaMachine) {
@@ -24,60 +38,62 @@ export class ReplyToLua {
    * Pushes the reply at the start of `bytes`, then calls `next` with true for an error. The script
    * may be suspended in between, so the host function must return what this returns.
    */
-  push(bytes: Uint8Array, next: (isError: boolean) => number): number {
+  push(bytes: Uint8Array, next: Next): number {
     this.#bytes = bytes;
-    this.#at = 0;
-    if (bytes[0] === ARRAY && bytes[1] !== MINUS) {
-      this.#at = 1;
-      const count = this.#number();
-      if (count > ITEMS_AT_ONCE) return this.#pushLongArray(count, next);
-      this.#lua.newTable(count);
-      return this.#pushItems(1, count, next);
+    this.#at = this.#values = 0;
+    // A Lua error may have interrupted the previous conversion.
+    if (this.#open.length > 0) this.#open.length = 0;
+    return this.#convert(this.#pushNext(), next);
+  }
+
+  /** @param isComplete whether the value that was just pushed needs no further input */
+  #convert(isComplete: boolean, next: Next): number {
+    const { calls } = this.#lua;
+    for (; ; isComplete = this.#pushNext()) {
+      if (calls.isSuspended) return calls.continueWith(this.#continuation(isComplete, next));
+      if (isComplete && this.#store()) return next(this.#bytes[0] === MINUS);
+      if (calls.isSuspensionDue && calls.canSuspend) {
+        return calls.suspendThen(this.#continuation(false, next));
+      }
     }
-    this.#pushNext();
-    return next(bytes[0] === MINUS);
   }
 
-  #pushLongArray(count: number, next: (isError: boolean) => number): number {
-    return this.#lua.long.newTableThen(count, () => this.#pushItems(1, count, next));
+  #continuation(isComplete: boolean, next: Next): () => number {
+    return () => this.#convert(isComplete, next);
   }
 
-  /** Fills the table of an array that is the whole reply. */
-  #pushItems(first: number, count: number, next: (isError: boolean) => number): number {
+  /** Stores a value in its aggregate, and so each that this fills. True if the reply is complete. */
+  #store(): boolean {
     const lua = this.#lua;
-    const { calls } = lua;
-    for (let item = first; item <= count; item++) {
-      if (calls.isSuspensionDue && calls.canSuspend) return this.#pushLater(item, count, next);
-      if (item > ITEMS_AT_ONCE) this.#pushOneOfMany();
-      else this.#pushNext();
-      if (calls.isSuspended) return this.#storeLater(item, count, next);
-      lua.setItem(-2, item);
+    const open = this.#open;
+    for (; open.length > 0; open.pop()) {
+      const aggregate = open[open.length - 1];
+      const { type, count } = aggregate;
+      const stored = ++aggregate.stored;
+      if (type === SET) lua.pushBoolean(true);
+      if (type === ARRAY) lua.setItem(-2, stored);
+      else if (type === SET || stored % 2 === 0) lua.setPair(-3);
+      if (stored < count) return false;
+      this.#finish(type);
     }
-    return next(false);
+    return true;
   }
 
-  /** Like `#pushNext`, but the script may be suspended while Lua's table of strings grows. */
-  #pushOneOfMany(): void {
-    const bytes = this.#bytes;
-    if (bytes[this.#at] !== BULK || bytes[this.#at + 1] === MINUS) {
-      this.#pushNext();
-      return;
-    }
-    this.#at++;
-    const length = this.#number();
-    this.#lua.long.pushBytes(bytes, this.#at, this.#at + length);
-    this.#at += length + 2;
+  /** Pushes the table of an aggregate. True if it is empty, and so complete. */
+  #begin(type: number, length: number): boolean {
+    const lua = this.#lua;
+    // A map or set is the only field of an outer table.
+    if (type !== ARRAY) lua.newTable(0, 1);
+    const items = type === ARRAY ? length : 0;
+    if (length > VALUES_AT_ONCE) lua.long.newTable(items, length - items);
+    else lua.newTable(items, length - items);
+    if (length === 0) this.#finish(type);
+    else this.#open.push({ type, count: type === MAP ? 2 * length : length, stored: 0 });
+    return length === 0;
   }
 
-  #storeLater(item: number, count: number, next: (isError: boolean) => number): number {
-    return this.#lua.calls.continueWith(() => {
-      this.#lua.setItem(-2, item);
-      return this.#pushItems(item + 1, count, next);
-    });
-  }
-
-  #pushLater(first: number, count: number, next: (isError: boolean) => number): number {
-    return this.#lua.calls.suspendThen(() => this.#pushItems(first, count, next));
+  #finish(type: number): void {
+    if (type !== ARRAY) this.#lua.setField(-2, type === MAP ? 'map' : 'set');
   }
 
   /** Parses the rest of the line as an integer. */
@@ -100,13 +116,19 @@ export class ReplyToLua {
     return text;
   }
 
-  #pushNext(): void {
+  /** False if the value is an aggregate whose elements follow. */
+  #pushNext(): boolean {
     const type = this.#bytes[this.#at++];
+    this.#values++;
     if (type === BULK) this.#pushBulk(this.#number());
     else if (type === INTEGER) this.#lua.pushNumber(this.#number());
-    else if (type === ARRAY) this.#pushArray(this.#number());
     else if (type === STATUS) this.#pushStatus();
-    else this.#pushOther(type, this.#line());
+    else if (type === ARRAY || type === MAP || type === SET) {
+      const length = this.#number();
+      if (length >= 0) return this.#begin(type, length);
+      this.#lua.pushBoolean(false);
+    } else this.#pushOther(type, this.#line());
+    return true;
   }
 
   #pushStatus(): void {
@@ -126,12 +148,6 @@ export class ReplyToLua {
     switch (String.fromCharCode(type)) {
       case '-':
         this.#pushOne('err', () => lua.pushText(line));
-        return;
-      case '%':
-        this.#pushOne('map', () => this.#pushPairs(Number(line), () => this.#pushNext()));
-        return;
-      case '~':
-        this.#pushOne('set', () => this.#pushPairs(Number(line), () => lua.pushBoolean(true)));
         return;
       case '_':
         lua.pushNil();
@@ -156,37 +172,16 @@ export class ReplyToLua {
       this.#lua.pushBoolean(false);
       return;
     }
-    this.#lua.pushBytes(this.#bytes, this.#at, this.#at + length);
+    const start = this.#at;
     this.#at += length + 2;
+    if (this.#values > VALUES_AT_ONCE) this.#lua.long.pushBytes(this.#bytes, start, start + length);
+    else this.#lua.pushBytes(this.#bytes, start, start + length);
   }
 
   #pushOne(field: string, push: () => void): void {
     this.#lua.newTable(0, 1);
     push();
     this.#lua.setField(-2, field);
-  }
-
-  #pushArray(count: number): void {
-    const lua = this.#lua;
-    if (count < 0) {
-      lua.pushBoolean(false);
-      return;
-    }
-    lua.newTable(count);
-    for (let index = 1; index <= count; index++) {
-      this.#pushNext();
-      lua.setItem(-2, index);
-    }
-  }
-
-  #pushPairs(count: number, pushValue: () => void): void {
-    const lua = this.#lua;
-    lua.newTable(0, count);
-    for (let index = 0; index < count; index++) {
-      this.#pushNext();
-      pushValue();
-      lua.setPair(-3);
-    }
   }
 
   #pushVerbatim(length: number): void {
