@@ -269,7 +269,7 @@ export class TenantState {
     ): TokenBucket | undefined => {
       if (quota === undefined) return undefined;
       const equal = quota / nodes;
-      const own = Math.max(given ?? equal, this.#isShareStale ? equal : 0);
+      const own = Math.max(limitOf(quota, given ?? equal), this.#isShareStale ? equal : 0);
       const rate = this.#isSettling ? quota : own;
       const forBursts = Math.min(equal, Math.max(rate * BURST_SECONDS, equal * BURST_MIN));
       const lent = Math.max(forBursts, own * BURST_SECONDS_MIN);
@@ -285,14 +285,9 @@ export class TenantState {
     const refusalsPerSecond = this.#operationsAllowed?.ratePerSecond ?? 0;
     this.#refusals.setRate(Math.max(REFUSALS_PER_SECOND_MIN, refusalsPerSecond), nowUs);
     this.#bytesRefused.setRate(this.#bytesAllowed?.ratePerSecond ?? UNLIMITED, nowUs);
-    this.connectionsMax =
-      maxConnections === undefined
-        ? Infinity
-        : this.#isSettling
-          ? maxConnections
-          : (share?.connections ?? Math.ceil(maxConnections / nodes));
-    this.account.bytesMax =
-      maxMemoryBytes === undefined ? Infinity : (this.#memoryShares?.memoryBytes ?? maxMemoryBytes);
+    const connections = share?.connections ?? Math.ceil((maxConnections ?? 0) / nodes);
+    this.connectionsMax = limitOf(maxConnections, this.#isSettling ? undefined : connections);
+    this.account.bytesMax = limitOf(maxMemoryBytes, this.#memoryShares?.memoryBytes);
     for (const namespace of this.namespaces.values()) this.limitNamespace(namespace);
     const { ack, maxUnreplicated: bound } = this.record;
     this.hasDurabilityRules =
@@ -452,6 +447,14 @@ export class TenantState {
     );
     return bounded.length === 0 ? usage : { ...usage, namespaces: bounded };
   }
+}
+
+/**
+ * A node's limit: its share, but at most the whole quota. A share can be larger if it predates a
+ * lowered quota, or if it counts a moved shard twice.
+ */
+export function limitOf(quota: number | undefined, share: number | undefined): number {
+  return quota === undefined ? Infinity : Math.min(quota, share ?? quota);
 }
 
 function debtMs(bucket: TokenBucket | undefined, nowUs: number): number {

@@ -359,6 +359,56 @@ describe('tenants', () => {
     expect(shop.account.bytesMax).toBe(5 * MIB);
   });
 
+  test('never get more than a quota from a share, nor less right after a takeover', () => {
+    const amount = fc.integer({ min: 1, max: 500 });
+    const event = fc.oneof(
+      fc.record({ kind: fc.constantFrom('quota', 'share'), amount }),
+      fc.record({ kind: fc.constant('takeover') }),
+      fc.record({ kind: fc.constant('wait'), ms: fc.constantFrom(500, 2000, 4000) }),
+    );
+    fc.assert(
+      fc.property(fc.array(event, { maxLength: 12, size: 'max' }), (events) => {
+        const { tenants } = createTenants();
+        let [nowUs, wholeUntilUs, quota] = [0, 0, 0];
+        for (const event of events) {
+          if (event.kind === 'quota') {
+            // The first one creates the tenant.
+            quota = event.amount;
+            const limits = { maxMemoryBytes: quota, maxConnections: quota, maxQps: quota };
+            const carts = { ...namespaceOf('shop', 'carts', 1), maxMemoryBytes: quota };
+            tenants.apply(tenantsPush(2, [tenantOf('shop', 1, limits)], [carts]), nowUs);
+          } else if (event.kind === 'share') {
+            const { amount } = event;
+            const share = { memoryBytes: amount, connections: amount, opsPerSecond: amount };
+            const namespaces = [{ name: 'carts', bytes: amount }];
+            const shares = [{ tenant: 'shop', ...share, namespaces }];
+            tenants.applyQuotas({ ttlMs: 60_000, shares }, nowUs);
+          } else if (event.kind === 'takeover') {
+            tenants.mapChanged(3, true, nowUs);
+            if (quota > 0) wholeUntilUs = nowUs + 3_000_000;
+          } else {
+            nowUs += event.ms * 1000;
+            tenants.tick(nowUs);
+          }
+          const carts = tenants.find('shop', 'carts');
+          if (carts === undefined) continue;
+          const { account, connectionsMax } = carts.tenant;
+          for (const limit of [account.bytesMax, carts.account.bytesMax, connectionsMax]) {
+            if (nowUs < wholeUntilUs) expect(limit).toBe(quota);
+            else expect(limit).toBeLessThanOrEqual(quota);
+          }
+        }
+        const shop = tenants.named('shop');
+        if (shop === undefined) return;
+        // The first ten seconds use up any burst.
+        const calls = Array.from({ length: 11_000 }, (_, call) => nowUs + call * 1000);
+        const lastSecond = calls.map((atUs) => shop.refusal(atUs)).slice(-1000);
+        expect(lastSecond.filter((it) => it === undefined).length).toBeLessThanOrEqual(quota + 1);
+      }),
+      { numRuns: 200 * EFFORT },
+    );
+  });
+
   test.each([
     { given: 10, rate: 250 },
     { given: 600, rate: 600 },

@@ -16,7 +16,7 @@ import { DOMAIN_MAX, DomainAccount, type Domain, type Engine } from '../../engin
 import { invariant } from '../../base/runtime/index.ts';
 import type { NamespaceRules } from '../admission/guardrails/namespace-rules.ts';
 import { placeOfSpace, spaceNumberOf } from './database-numbers.ts';
-import { TenantState } from './tenant-state.ts';
+import { limitOf, TenantState } from './tenant-state.ts';
 
 /**
  * For this long after taking over shards, a node applies whole quotas instead of shares, which may
@@ -56,9 +56,7 @@ export class NamespaceState {
   /** @param shareBytes this node's share of its own limit; undefined until the leader sends one */
   limit(shareBytes: number | undefined): void {
     if (this.#account === undefined) return;
-    const { maxMemoryBytes } = this.record;
-    this.#account.bytesMax =
-      maxMemoryBytes === undefined ? Infinity : (shareBytes ?? maxMemoryBytes);
+    this.#account.bytesMax = limitOf(this.record.maxMemoryBytes, shareBytes);
   }
 }
 
@@ -218,12 +216,12 @@ export class Tenants {
    * quota
    */
   mapChanged(nodes: number, hasTaken: boolean, nowUs: number): void {
-    const isSettling = this.#settledAtUs !== Infinity;
     const isOther = this.#nodes !== Math.max(1, nodes);
     this.#nodes = Math.max(1, nodes);
-    if (hasTaken) this.#settledAtUs = nowUs + SETTLE_US;
-    if (hasTaken && !isSettling) this.#settle(true, nowUs);
-    else if (isOther) this.#limitAll(nowUs);
+    if (hasTaken) {
+      this.#settledAtUs = nowUs + SETTLE_US;
+      this.#settle(true, nowUs);
+    } else if (isOther) this.#limitAll(nowUs);
   }
 
   #settle(isSettling: boolean, nowUs: number): void {
