@@ -257,7 +257,8 @@ export class TenantState {
   /**
    * Computes the limits from the leader's last share, however old. Without a share for the node's
    * current shards, it uses an equal part of each rate but the whole memory quota, since evictions
-   * cannot be undone. While the node settles, all whole quotas apply.
+   * cannot be undone. While the node settles, the whole rates apply too. Connections always keep to
+   * the share, because an excess would stay open.
    */
   limit(nodes: number, nowUs: number): void {
     const { maxQps, maxBandwidthBytes, maxConnections, maxMemoryBytes, maxCpu } = this.record;
@@ -286,7 +287,7 @@ export class TenantState {
     this.#refusals.setRate(Math.max(REFUSALS_PER_SECOND_MIN, refusalsPerSecond), nowUs);
     this.#bytesRefused.setRate(this.#bytesAllowed?.ratePerSecond ?? UNLIMITED, nowUs);
     const connections = share?.connections ?? Math.ceil((maxConnections ?? 0) / nodes);
-    this.connectionsMax = limitOf(maxConnections, this.#isSettling ? undefined : connections);
+    this.connectionsMax = limitOf(maxConnections, connections);
     this.account.bytesMax = limitOf(maxMemoryBytes, this.#memoryShares?.memoryBytes);
     for (const namespace of this.namespaces.values()) this.limitNamespace(namespace);
     const { ack, maxUnreplicated: bound } = this.record;

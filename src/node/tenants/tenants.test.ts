@@ -325,7 +325,7 @@ describe('tenants', () => {
     expect(state.connectionsMax).toBe(7);
   });
 
-  test('get whole quotas on a node that has just gained shards, until it receives new shares', () => {
+  test('get whole memory and rate quotas on a node that has just gained shards', () => {
     const { tenants } = createTenants();
     const MIB = 1024 ** 2;
     const quotas = { maxQps: 1000, maxMemoryBytes: 8 * MIB, maxConnections: 10 };
@@ -348,7 +348,7 @@ describe('tenants', () => {
     tenants.mapChanged(2, true, 1_000_000);
     // This share is based on the node's earlier shards.
     report(MIB, 1_500_000);
-    expect([shop.account.bytesMax, shop.connectionsMax]).toEqual([8 * MIB, 10]);
+    expect([shop.account.bytesMax, shop.connectionsMax]).toEqual([8 * MIB, 1]);
     expect(admitted(2_000_000)).toBeGreaterThan(890);
     tenants.tick(4_100_000);
     expect([shop.account.bytesMax, shop.connectionsMax]).toEqual([8 * MIB, 1]);
@@ -359,7 +359,7 @@ describe('tenants', () => {
     expect(shop.account.bytesMax).toBe(5 * MIB);
   });
 
-  test('never get more than a quota from a share, nor less right after a takeover', () => {
+  test('never get more than a quota from a share, nor less memory right after a takeover', () => {
     const amount = fc.integer({ min: 1, max: 500 });
     const event = fc.oneof(
       fc.record({ kind: fc.constantFrom('quota', 'share'), amount }),
@@ -393,7 +393,8 @@ describe('tenants', () => {
           const carts = tenants.find('shop', 'carts');
           if (carts === undefined) continue;
           const { account, connectionsMax } = carts.tenant;
-          for (const limit of [account.bytesMax, carts.account.bytesMax, connectionsMax]) {
+          expect(connectionsMax).toBeLessThanOrEqual(quota);
+          for (const limit of [account.bytesMax, carts.account.bytesMax]) {
             if (nowUs < wholeUntilUs) expect(limit).toBe(quota);
             else expect(limit).toBeLessThanOrEqual(quota);
           }

@@ -19,8 +19,8 @@ import { placeOfSpace, spaceNumberOf } from './database-numbers.ts';
 import { limitOf, TenantState } from './tenant-state.ts';
 
 /**
- * For this long after taking over shards, a node applies whole quotas instead of shares, which may
- * be outdated. By then the leader has received its new usage and demand.
+ * For this long after taking over shards, a node applies whole memory and rate quotas instead of
+ * shares, which may be outdated. By then the leader has received its new usage and demand.
  */
 const SETTLE_US = 3_000_000;
 

@@ -209,6 +209,32 @@ describe('a quota of connections', () => {
     expect(() => checker.refusedConnection('shop')).toThrow('it has 0 connections of 30');
   });
 
+  test('holds on a node that has just taken over a shard', () => {
+    const world = new QuotaWorld(0, { maxConnections: 30 });
+    const before = NODES.flatMap((node) => world.pool(node, 9));
+    world.run(3000);
+    const primary = () => world.leader.state.map.shards[0].primary;
+    const former = primary();
+    world.call('shard.failover', { shard: 0 });
+    world.until('the replica is promoted', () => primary() !== former);
+    world.run(100);
+    const after = NODES.flatMap((node) => world.pool(node, 9));
+    world.run(5000);
+    expect([count(before, 'OK'), count(after, 'OK')]).toEqual([27, 3]);
+  });
+
+  test('admits the clients of a failed node at the nodes that take over its shards', () => {
+    const world = new QuotaWorld(0, { maxConnections: 30 });
+    const clients = NODES.flatMap((node) => world.pool(node, 10));
+    world.run(3000);
+    const { epoch } = world.leader.state.map;
+    world.process('n1').kill();
+    world.until('its shards have failed over', () => world.leader.state.map.epoch > epoch);
+    clients.push(...world.pool('n2', 5), ...world.pool('n3', 5));
+    world.run(3000);
+    expect(count(clients, 'OK')).toBe(40);
+  });
+
   test('is never exceeded, and its refusals are reported for a minute @all', () => {
     const world = new QuotaWorld(2, { maxConnections: 40 });
     const clients = world.members.flatMap((member) => world.pool(member, 20));
