@@ -360,14 +360,15 @@ describe('tenants', () => {
   });
 
   test('never get more than a quota from a share, nor less memory right after a takeover', () => {
-    const amount = fc.integer({ min: 1, max: 500 });
-    const event = fc.oneof(
-      fc.record({ kind: fc.constantFrom('quota', 'share'), amount }),
+    const anyAmount = fc.integer({ min: 1, max: 500 });
+    const anyEvent = fc.oneof(
+      fc.record({ kind: fc.constant('quota'), amount: anyAmount }),
+      fc.record({ kind: fc.constant('share'), amount: anyAmount }),
       fc.record({ kind: fc.constant('takeover') }),
       fc.record({ kind: fc.constant('wait'), ms: fc.constantFrom(500, 2000, 4000) }),
     );
     fc.assert(
-      fc.property(fc.array(event, { maxLength: 12, size: 'max' }), (events) => {
+      fc.property(fc.array(anyEvent, { maxLength: 12, size: 'max' }), (events) => {
         const { tenants } = createTenants();
         let [nowUs, wholeUntilUs, quota] = [0, 0, 0];
         for (const event of events) {
