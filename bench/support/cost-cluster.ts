@@ -14,7 +14,7 @@ import {
 } from '../../src/base/resp/index.ts';
 import { OutputBuffer } from '../../src/base/runtime/index.ts';
 import type { Words } from '../../test/conformance/costs.ts';
-import { TAG } from '../../test/conformance/shapes.ts';
+import { TAG } from '../../test/conformance/tag.ts';
 import { ClusterProcesses, type Part } from '../../test/harness/cluster-processes.ts';
 import { CLIENT_CORE, SERVER_CORE, pin } from './redis-servers.ts';
 

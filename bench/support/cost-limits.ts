@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { replyText } from '../../src/base/resp/index.ts';
 import { NODE_SETTINGS } from '../../src/node/settings.ts';
 import { keptKeyOf, loadRequests, type Words } from '../../test/conformance/costs.ts';
-import { TAG } from '../../test/conformance/shapes.ts';
+import { TAG } from '../../test/conformance/tag.ts';
 import { cachectlBin } from '../../test/harness/cachectl.ts';
 import { packedListDump } from '../../test/harness/dumps.ts';
 import { CostClient, cpuMsOf, type CostCluster } from './cost-cluster.ts';

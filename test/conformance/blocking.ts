@@ -3,7 +3,8 @@ import type { Matrix } from './commands.ts';
 import { describeData, load, send, type Deployment } from './deployment.ts';
 import { EXAMPLES, KEYS, TIMEOUT } from './examples.ts';
 import { clusterOf, guardrail } from './guards.ts';
-import { TAG, type Account, type Login } from './shapes.ts';
+import type { Account, Login } from './shapes.ts';
+import { TAG } from './tag.ts';
 
 const BLOCKING = EXAMPLES.filter(({ command }) => command.spec.flags.includes('blocking'))
   .filter(({ keys }) => keys.length > 0)

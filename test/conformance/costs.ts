@@ -4,7 +4,7 @@
  */
 import { compressedDumps, packedListDump } from '../harness/dumps.ts';
 import { EXAMPLES, keyOf, type Example } from './examples.ts';
-import { TAG } from './shapes.ts';
+import { TAG } from './tag.ts';
 
 export type Words = ReadonlyArray<string | Uint8Array>;
 

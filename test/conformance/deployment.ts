@@ -2,7 +2,8 @@
 import { inspect } from 'node:util';
 import type { WireClient } from '../harness/wire-client.ts';
 import { DESCRIBE, KEYS, LIBRARY, LOAD, NO_PADDING, SCRIPT } from './examples.ts';
-import { ClusterShape, TAG, type Account, type Login, type Shape } from './shapes.ts';
+import { ClusterShape, type Account, type Login, type Shape } from './shapes.ts';
+import { TAG } from './tag.ts';
 import { until } from '../harness/until.ts';
 
 /** `forwarded`: to the former primary, which forwards pipelined requests to the new one. */

@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { commandOf, type Command } from '../../src/node/exec/command.ts';
 import { CommandTable } from '../../src/node/exec/command-table.ts';
 import { COMMANDS } from '../../src/node/commands/index.ts';
-import { TAG } from './shapes.ts';
+import { TAG } from './tag.ts';
 
 export interface Example {
   readonly command: Command;

@@ -2,7 +2,8 @@
 import { isError, type Deployment } from './deployment.ts';
 import { EXAMPLES, keyOf, TYPES, type Example, type Padding } from './examples.ts';
 import { LONG_KEY, type Reference } from './reference.ts';
-import { TAG, type Account, type ClusterShape, type Login } from './shapes.ts';
+import type { Account, ClusterShape, Login } from './shapes.ts';
+import { TAG } from './tag.ts';
 import { FRAMES, SCRIPT_KEY } from './ways.ts';
 
 type Words = readonly string[];

@@ -9,7 +9,8 @@ import { startRedisServer } from '../harness/redis-server.ts';
 import { WireClient } from '../harness/wire-client.ts';
 import type { Matrix } from './commands.ts';
 import { isError, send, type Deployment, type Route } from './deployment.ts';
-import { TAG, type Account } from './shapes.ts';
+import type { Account } from './shapes.ts';
+import { TAG } from './tag.ts';
 import { until } from '../harness/until.ts';
 
 const CONNECTIONS = 3;

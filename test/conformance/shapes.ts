@@ -22,10 +22,8 @@ import {
 import { freeBasePort, freePort } from '../harness/redis-server.ts';
 import { WireClient } from '../harness/wire-client.ts';
 import { initCluster } from './recipe.ts';
+import { TAG } from './tag.ts';
 import { until } from '../harness/until.ts';
-
-/** Keys that contain this hash tag are in the shard that `switchShard` moves. */
-export const TAG = '{t}';
 
 const SECRET = 'conformance-secret';
 const SHARDS = 8;

@@ -4,7 +4,7 @@ import { patternBytes, sizeSweep } from '../harness/size-sweep.ts';
 import type { Request, WireClient } from '../harness/wire-client.ts';
 import type { Matrix } from './commands.ts';
 import { IS_WHOLE, sample } from './sample.ts';
-import { TAG } from './shapes.ts';
+import { TAG } from './tag.ts';
 
 const KIB = 1024;
 const MIB = KIB * KIB;

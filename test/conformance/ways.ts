@@ -2,7 +2,7 @@
 import { elementsOf, type WireClient } from '../harness/wire-client.ts';
 import { isError, send, type Route } from './deployment.ts';
 import type { Example } from './examples.ts';
-import { TAG } from './shapes.ts';
+import { TAG } from './tag.ts';
 
 export const FORMS = ['plain', 'multi', 'script'] as const;
 export type Form = (typeof FORMS)[number];

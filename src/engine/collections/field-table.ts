@@ -82,7 +82,7 @@ export class FieldTable extends Collection {
     if (tree.top === 0) tree.top = this.store.parts.make(0, Math.min(bytes, FIELD_PART_BYTES_MAX));
   }
 
-  /** Adds an element, or replaces a field's value. Returns whether the element is new. */
+  /** Adds an element, or replaces a field's value and clears its TTL. Returns whether it is new. */
   put(
     bytes: Uint8Array,
     start: number,

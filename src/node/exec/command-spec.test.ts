@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { EXAMPLES } from '../../../test/conformance/examples.ts';
 import { checkCommandRule, parseRules } from '../../model/index.ts';
 import { COMMANDS } from '../commands/index.ts';
 import { CATEGORIES, commandNames } from '../index.ts';
@@ -13,6 +14,12 @@ test('ACL rules accept every command and category', () => {
     const parse = () => parseRules(`-${name}`, [], checkCommandRule);
     expect(parse, `add ${name} to src/model/rule-names.ts`).not.toThrow();
   }
+});
+
+test('the conformance matrix can build an example of every command', () => {
+  const names = new Set(EXAMPLES.map(({ words }) => words[0]));
+  const hasExample = ({ name, keys }: CommandSpec) => keys === undefined || names.has(name);
+  expect(COMMANDS.filter((spec) => !hasExample(spec)).map(({ name }) => name)).toEqual([]);
 });
 
 test('a command that may block gets a dedicated connection at a proxy', () => {

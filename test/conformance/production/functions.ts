@@ -2,7 +2,8 @@
 import { expect, test } from 'vitest';
 import type { WireClient } from '../../harness/wire-client.ts';
 import { send } from '../deployment.ts';
-import { TAG, type Login } from '../shapes.ts';
+import type { Login } from '../shapes.ts';
+import { TAG } from '../tag.ts';
 import { until } from '../../harness/until.ts';
 import { shape } from './shared-shape.ts';
 
