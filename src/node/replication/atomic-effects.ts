@@ -29,11 +29,13 @@ export interface BlockWriter {
   /** Called with the edits of the collection in a record, before they enter the stream. */
   edited(held: HeldShard, domain: Domain, ref: number, edits: OutputBuffer): void;
   /** `effects` is undefined if they exceed the frame limit: followers need a full sync. */
-  writeBlock(held: HeldShard, effects: OutputBuffer | LongBlock | undefined): void;
+  writeBlock(held: HeldShard, effects: OutputBuffer | LongBlock | undefined, writes: number): void;
 }
 
 interface ChangedShard {
   readonly changed: ChangedKeys;
+  /** The changes that commands have made, as `HeldShard.writes` counts them. */
+  writes: number;
   /** The encoded effects: those in `earlier`, then those in `effects`. */
   earlier: LongBlock | undefined;
   readonly effects: OutputBuffer;
@@ -95,6 +97,10 @@ export class AtomicEffects {
   hasChanged(held: HeldShard, domain: Domain): boolean {
     const at = this.#held.indexOf(held);
     return at !== -1 && this.#shards[at].changed.hasDomain(domain);
+  }
+
+  countWrite(held: HeldShard): void {
+    this.#shardOf(held).writes++;
   }
 
   /**
@@ -204,7 +210,8 @@ export class AtomicEffects {
       for (let at = 0; at < this.#held.length; at++) {
         const shard = this.#shards[at];
         const all = shard.earlier === undefined ? shard.effects : spill(shard);
-        this.#writer.writeBlock(this.#held[at], all.length > BLOCK_BYTES_MAX ? undefined : all);
+        const effects = all.length > BLOCK_BYTES_MAX ? undefined : all;
+        this.#writer.writeBlock(this.#held[at], effects, shard.writes);
       }
     } finally {
       this.clear();
@@ -219,6 +226,7 @@ export class AtomicEffects {
       shard.effects.clear();
       shard.earlier?.release();
       shard.earlier = undefined;
+      shard.writes = 0;
       shard.encoded = shard.valueBytes = shard.editBytes = shard.kept = shard.earlyBytesMax = 0;
     }
     if (this.#shards.length > SHARDS_KEPT) this.#shards.length = SHARDS_KEPT;
@@ -230,6 +238,7 @@ export class AtomicEffects {
     return (this.#shards[at] ??= {
       changed: new ChangedKeys(this.#spaces.engine.hash),
       effects: new OutputBuffer(EFFECTS_BYTES, EFFECTS_BYTES_KEPT),
+      writes: 0,
       earlier: undefined,
       encoded: 0,
       valueBytes: 0,

@@ -13,8 +13,8 @@ export class DeposedReports {
 
   /** Call before the shard forgets its followers. */
   add({ id: shard, epoch, backlog, writes, followers }: HeldShard, nowUs: number): void {
-    const tails = [...followers.values()].flatMap(({ ackedOffset: offset, ackedWrites }) =>
-      ackedWrites === undefined ? [] : [{ offset, writes: writes - ackedWrites }],
+    const tails = [...followers.values()].flatMap(({ ackedSample: sample }) =>
+      sample === undefined ? [] : [{ offset: sample.offset, writes: writes - sample.writes }],
     );
     const report = { shard, epoch, offset: backlog.end, tails };
     this.#recent.push({ report, untilUs: nowUs + REPORTED_US });

@@ -31,6 +31,12 @@ const LEADING: ShardCopy = Object.freeze({ kind: 'leading', isClearing: false, i
 /** How much of a follower's backlog a new shard inherits, for replicas that are further behind. */
 const INHERITED_BYTES = 128 * 1024;
 
+/** The number of writes in the stream up to an offset. */
+interface WriteSample {
+  readonly offset: number;
+  readonly writes: number;
+}
+
 /** A node that follows this one, as the source sees it. */
 export interface Follower {
   readonly node: NodeId;
@@ -40,11 +46,10 @@ export interface Follower {
   isCaughtUp: boolean;
   /** Bytes sent so far in the current full sync. */
   copiedBytes: number;
-  /** The shard's count of writes at some offset up to `ackedOffset`. Undefined: none is known yet. */
-  ackedWrites: number | undefined;
-  /** An offset and the count of writes there, which becomes `ackedWrites` once it is acknowledged. */
-  sampledOffset: number;
-  sampledWrites: number;
+  /** The last sample that it has acknowledged, perhaps before it lost its copy. */
+  ackedSample: WriteSample | undefined;
+  /** Becomes `ackedSample` once it is acknowledged. */
+  nextSample: WriteSample;
 }
 
 export class HeldShard {
@@ -78,7 +83,7 @@ export class HeldShard {
   #replicasAtSplit: number | undefined;
   #copy: ShardCopy;
   readonly marks = new TimeMarks();
-  /** Writes since this node became the primary, and the stream's offset at that time. */
+  /** Writes that have entered the stream since this node became the primary, and its offset then. */
   writes = 0;
   #writesFrom = 0;
   /** Whether the stream has had collection edits since this node got the shard. */
@@ -372,13 +377,16 @@ export class HeldShard {
         ackedOffset: 0,
         isCaughtUp: false,
         copiedBytes: 0,
-        ackedWrites: undefined,
-        sampledOffset: this.backlog.end,
-        sampledWrites: this.writes,
+        ackedSample: undefined,
+        nextSample: this.#sample(),
       };
       this.followers.set(node, follower);
     }
     return follower;
+  }
+
+  #sample(): WriteSample {
+    return { offset: this.backlog.end, writes: this.writes };
   }
 
   /** Records that a follower has applied the stream up to `offset`. */
@@ -387,10 +395,10 @@ export class HeldShard {
     invariant(offset <= this.backlog.end, 'a follower is ahead of its primary');
     const follower = this.follower(node);
     follower.ackedOffset = Math.max(follower.ackedOffset, offset);
-    if (offset >= follower.sampledOffset) {
-      follower.ackedWrites = offset === this.backlog.end ? this.writes : follower.sampledWrites;
-      follower.sampledOffset = this.backlog.end;
-      follower.sampledWrites = this.writes;
+    if (offset >= follower.nextSample.offset) {
+      const latest = this.#sample();
+      follower.ackedSample = offset === latest.offset ? latest : follower.nextSample;
+      follower.nextSample = latest;
     }
     if (this.replicas.includes(node)) {
       this.replicatedOffset = Math.max(this.replicatedOffset, offset);

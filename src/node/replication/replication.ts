@@ -446,7 +446,6 @@ export class Replication {
   ): HeldShard | undefined {
     const held = this.#bySlot[slot];
     if (held?.role !== 'primary') return undefined;
-    held.writes++;
     this.writer.changed(held, domain, bytes, start, end, ref, ranges);
     return held;
   }

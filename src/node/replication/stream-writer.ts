@@ -90,8 +90,9 @@ export class StreamWriter implements BlockWriter {
     this.#author = undefined;
   }
 
-  writeBlock(held: HeldShard, effects: OutputBuffer | LongBlock | undefined): void {
+  writeBlock(held: HeldShard, effects: OutputBuffer | LongBlock | undefined, writes: number): void {
     const { backlog } = held;
+    held.writes += writes;
     this.#noteGrowth(held);
     if (effects === undefined || !held.isWatched) backlog.skip(effects?.length ?? 1);
     else if (effects instanceof LongBlock) backlog.appendBlock(effects.retain());
@@ -115,8 +116,13 @@ export class StreamWriter implements BlockWriter {
     const edits = isCollection ? engine.collections.store.journal.out : undefined;
     const ranges =
       written && hasFeature(this.featureVersion, 'stringPatches') ? written : undefined;
-    if (this.#block !== undefined) this.#block.note(held, domain, bytes, start, end, edits, ranges);
-    else if (ref === 0) this.removed(held, domain, bytes, start, end - start);
+    if (this.#block !== undefined) {
+      this.#block.note(held, domain, bytes, start, end, edits, ranges);
+      this.#block.countWrite(held);
+      return;
+    }
+    held.writes++;
+    if (ref === 0) this.removed(held, domain, bytes, start, end - start);
     else if (edits !== undefined) this.#streamEdits(held, domain, ref, edits);
     else if (ranges !== undefined) this.#streamPatch(held, domain, ref, ranges);
     else this.#streamRecord(held, domain, ref);
