@@ -339,12 +339,15 @@ export class DataClient {
     kind: CallKind,
     done: (outcome: Outcome) => void,
   ): void {
-    const call = { key, kind, calledAtUs: this.#options.simulation.queue.nowUs };
+    const { queue } = this.#options.simulation;
+    const call = { key, kind, calledAtUs: queue.nowUs };
     const succeed = (reply: Reply): void => {
       this.#options.onOutcome({ ...call, error: undefined });
       done({ kind: 'reply', reply });
     };
     const fail = (error: CachectlError): void => {
+      // The time that the client's own slow scripts take is not an outage.
+      if (args[1] === SLOW_WRITE) call.calledAtUs = queue.nowUs;
       this.#options.onOutcome({ ...call, error: error.message });
       this.#failed(`${key}: ${error.message}`);
       this.#options.simulation.sometimes(
