@@ -346,8 +346,9 @@ export class DataClient {
       done({ kind: 'reply', reply });
     };
     const fail = (error: CachectlError): void => {
-      // The time that the client's own slow scripts take is not an outage.
-      if (args[1] === SLOW_WRITE) call.calledAtUs = queue.nowUs;
+      // The time that the client's own slow scripts take is not an outage, unless they time out.
+      const isCutOff = args[1] === SLOW_WRITE && error.code !== 'ERR_CACHECTL_TIMEOUT';
+      if (isCutOff) call.calledAtUs = queue.nowUs;
       this.#options.onOutcome({ ...call, error: error.message });
       this.#failed(`${key}: ${error.message}`);
       this.#options.simulation.sometimes(

@@ -209,18 +209,19 @@ describe('a quota of connections', () => {
     expect(() => checker.refusedConnection('shop')).toThrow('it has 0 connections of 30');
   });
 
-  test('holds on a node that has just taken over a shard', () => {
-    const world = new QuotaWorld(0, { maxConnections: 30 });
-    const before = NODES.flatMap((node) => world.pool(node, 9));
+  test.each([0, 2])('holds after a node has taken over a shard, with %i proxies', (proxies) => {
+    const members = NODES.length + proxies;
+    const world = new QuotaWorld(proxies, { maxConnections: 10 * members });
+    const before = world.members.flatMap((member) => world.pool(member, 9));
     world.run(3000);
     const primary = () => world.leader.state.map.shards[0].primary;
     const former = primary();
     world.call('shard.failover', { shard: 0 });
     world.until('the replica is promoted', () => primary() !== former);
     world.run(100);
-    const after = NODES.flatMap((node) => world.pool(node, 9));
+    const after = world.members.flatMap((member) => world.pool(member, 9));
     world.run(5000);
-    expect([count(before, 'OK'), count(after, 'OK')]).toEqual([27, 3]);
+    expect([count(before, 'OK'), count(after, 'OK')]).toEqual([9 * members, members]);
   });
 
   test('admits the clients of a failed node at the nodes that take over its shards', () => {
