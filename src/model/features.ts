@@ -8,7 +8,7 @@
 export const FIRST_FEATURE_VERSION = 1;
 
 /** The newest version that this release supports. New clusters start with it. */
-export const FEATURE_VERSION = 3;
+export const FEATURE_VERSION = 4;
 
 /** The version that introduced each feature. */
 const INTRODUCED_IN = Object.freeze({
