@@ -56,6 +56,8 @@ export interface ProxyHook {
   readonly silentNodes: readonly SilentNode[];
   /** Disconnects clients as they become idle. Calls back when all are gone, or on a timeout. */
   drain(done: () => void): void;
+  /** After `close`: the replies that the shutdown could not deliver. */
+  readonly undelivered: number;
   /** Called when a client disconnects. */
   forget(session: Session): void;
   close(): void;

@@ -3,7 +3,7 @@
  * one transaction for each shard. Cache libraries use `MULTI` like this, to save round trips.
  *
  * Each part is atomic; the whole is not, like `MSET` across shards. Nothing is sent unless each
- * command is valid and each shard can take requests. No part is sent twice.
+ * command is valid. No part is sent twice.
  */
 import { hasFeature } from '../model/index.ts';
 import { Arguments, slotIn, type Call, type NodeParts, type Session } from '../node/index.ts';
@@ -62,16 +62,13 @@ export class Batches {
     const { session } = call;
     const space = this.#host.spaces.of(session);
     const { parts, joins } = this.#split(call, transaction);
-    for (const { shard } of parts) {
-      const refusal = space.refusalOf(shard, nowUs);
-      if (refusal === undefined) continue;
-      call.fail(refusal);
-      return;
-    }
+    const mustWait = parts.some(({ shard }) => space.isCongested(shard));
+    const place = this.#host.spaces.expectReply(session, mustWait, transaction.bytes);
+    if (place === undefined) return;
     this.count++;
     const receiver = new JoinedReply({
       receiver: receiverFor(session),
-      number: session.expectReply(false, transaction.bytes),
+      number: place,
       ...{ parts: parts.length, join: joinParts(parts, joins), changes: true, takesErrors: true },
     });
     session.askedSpace = space.id;

@@ -28,7 +28,7 @@ export function receiverWith(session: Session, number: number, work: ReplyWork):
       if (isWhole) onReply?.();
       receiver.giveReply(number, bytes, start, end, isWhole);
     },
-    loseReply: () => receiver.loseReply(),
+    loseReply: () => receiver.loseReply(number),
   };
 }
 

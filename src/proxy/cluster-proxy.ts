@@ -18,7 +18,7 @@ import {
 import { OutputBuffer, type Timer } from '../base/runtime/index.ts';
 import { receiverWith, trackedKeys, trackOnReply } from './client-reply.ts';
 import { Config } from './config.ts';
-import { drain } from './draining.ts';
+import { Draining } from './draining.ts';
 import { ERRORS } from './errors.ts';
 import { FanOuts } from './fan-outs.ts';
 import { Feeds } from './feeds.ts';
@@ -40,7 +40,6 @@ import { Scripts } from './scripts.ts';
 import { Sentinel } from './sentinel.ts';
 import { askParts, partsOf } from './shard-parts.ts';
 import { Transactions } from './transactions.ts';
-import { disconnectsOnUnknownOutcome } from './unknown-outcome.ts';
 import { WaitQueues } from './wait-queues.ts';
 
 const TICK_MS = 250;
@@ -74,7 +73,8 @@ export class ClusterProxy implements ProxyHook {
   #tickedUs = 0;
   #tidiedUs = 0;
   #isClosed = false;
-  #isDraining = false;
+  readonly #beginDraining: () => Draining;
+  #draining: Draining | undefined;
   /** Encodes a request that has no route yet. */
   readonly #scratch = new OutputBuffer(1024);
 
@@ -93,9 +93,7 @@ export class ClusterProxy implements ProxyHook {
     this.#spaces = new KeySpaces({ node, inFlight, onWritten, onHeld });
     this.#fanOuts = new FanOuts(node, this.#spaces);
     this.#ownLinks = new OwnLinks({
-      ...{ runtime: node.runtime, inFlight, onWritten, holdMs },
-      disconnectsOnUnknownOutcome: ({ namespace }, isBlocking) =>
-        disconnectsOnUnknownOutcome(node, namespace?.record, isBlocking),
+      ...{ runtime: node.runtime, inFlight, onWritten, counts: this.#spaces.counts },
       clientCount: () => node.sessions.size,
       destinationOf: (it, session) => this.#spaces.destinationOf(it, session),
       primaryOf: (slot) => this.#primaryOf(slot),
@@ -121,14 +119,23 @@ export class ClusterProxy implements ProxyHook {
     this.sentinel = new Sentinel({
       ...{ node, inFlight, destinationOf },
       others: () => this.#proxies.all,
-      isOpen: () => this.#isInformed() && !this.#isDraining,
+      isOpen: () => this.#isInformed() && !this.isDraining,
       unservedShards: () => this.unservedShards,
     });
+    this.#beginDraining = () =>
+      new Draining({
+        ...{ node, inFlight, onWritten, spaces: this.#spaces, ownLinks: this.#ownLinks },
+        ...{ waitQueues: this.#waitQueues, fanOuts: this.#fanOuts },
+      });
     this.#tickIn(TICK_MS);
   }
 
   get isDraining(): boolean {
-    return this.#isDraining;
+    return this.#draining !== undefined;
+  }
+
+  get undelivered(): number {
+    return this.#draining?.undelivered ?? 0;
   }
 
   get unservedShards(): number {
@@ -140,13 +147,13 @@ export class ClusterProxy implements ProxyHook {
   }
 
   get isReady(): boolean {
-    if (this.#isDraining) return false;
+    if (this.isDraining) return false;
     const { shards } = this.#routing().map;
     return shards.length > 0 && shards.every(({ primary }) => primary !== null);
   }
 
   get counts(): ProxyCounts {
-    const { requests: held, failed: nodeErrors } = this.#spaces.budget;
+    const { requests: held, failed: nodeErrors } = this.#spaces.counts;
     const blockedClients = this.#ownLinks.blockedClients + this.#waitQueues.count;
     const splitBatches = this.#transactions.batches.count;
     return { held, nearReads: this.#nears.hits, splitBatches, nodeErrors, blockedClients };
@@ -215,12 +222,13 @@ export class ClusterProxy implements ProxyHook {
     const { proxy: handling } = command;
     const { session } = call;
     const isQueued = session.transaction !== undefined && !command.isAtOnce;
+    if (this.#draining?.isClosing === true) {
+      session.close();
+      return false;
+    }
     if (!this.#isInformed() && !isQueued && HANDLING_RULES[handling].needsMap) {
-      if (waitsForMap(call, holdMsOf(this.#node))) return false;
-      if (handling === 'multi') return true;
-      // Otherwise the following commands would be queued too.
-      if (handling === 'exec') session.endTransaction();
-      call.fail(ERRORS.down);
+      if (session.overdue === 'map') session.close();
+      else session.block({ reason: 'map', request: call.keep(), timeoutMs: holdMsOf(this.#node) });
       return false;
     }
     // Requests from another proxy are answered locally.
@@ -254,7 +262,7 @@ export class ClusterProxy implements ProxyHook {
     if (command.writesOtherDatabase) this.#nears.wroteInAnyDatabase(slot, call.nowMs, session);
     const near = this.#nears.of(session);
     const mayUseCache =
-      command.proxy === 'near-cache' && !session.isTracking && session.replyMode === 'on';
+      command.proxy === 'near-cache' && !session.getsInvalidations && session.replyMode === 'on';
     if (mayUseCache && near?.concerns(slot) === true) this.#readHot(call, command, slot, near);
     else this.#send(call, command, slot);
   }
@@ -369,16 +377,10 @@ export class ClusterProxy implements ProxyHook {
     const space = this.#spaces.of(session);
     const nowUs = this.#nowUs();
     const link = space.routeTo(shard);
-    if (link === undefined || link.isFull) {
-      const refusal = space.refusalOf(shard, nowUs);
-      if (refusal !== undefined) {
-        call.fail(refusal);
-        return;
-      }
-    }
+    const number = this.#spaces.expectReply(session, link?.isFull !== false, sizeOf(call));
+    if (number === undefined) return;
     space.requests++;
     if (effect !== READS) this.#wrote(call, slot, link === undefined);
-    const number = session.expectReply(false, sizeOf(call));
     const isPlain = !session.isTracking && scripts === undefined;
     const receiver = isPlain
       ? receiverFor(session)
@@ -436,14 +438,10 @@ export class ClusterProxy implements ProxyHook {
     }
     const space = this.#spaces.of(session);
     const nowUs = this.#nowUs();
-    for (const shard of parts.keys()) {
-      const refusal = space.refusalOf(shard, nowUs);
-      if (refusal === undefined) continue;
-      call.fail(refusal);
-      return;
-    }
+    const mustWait = [...parts.keys()].some((shard) => space.isCongested(shard));
+    const number = this.#spaces.expectReply(session, mustWait, sizeOf(call));
+    if (number === undefined) return;
     const receiver = receiverFor(session);
-    const number = session.expectReply(false, sizeOf(call));
     session.askedSpace = space.id;
     const { tracking } = this.#node;
     const isRemembered = session.isTracking && command.isTracked && tracking.remembers(session);
@@ -524,9 +522,9 @@ export class ClusterProxy implements ProxyHook {
   }
 
   drain(done: () => void): void {
-    this.#isDraining = true;
+    this.#draining ??= this.#beginDraining();
+    this.#draining.run(done);
     this.sentinel.beginDraining();
-    drain(this.#node, done);
   }
 
   forget(session: Session): void {
@@ -550,11 +548,3 @@ export class ClusterProxy implements ProxyHook {
 }
 
 const sizeOf = ({ starts, ends, count }: Call): number => ends[count - 1] - starts[0];
-
-/** Blocks the client until there is a map. Returns false if its wait has timed out. */
-function waitsForMap(call: Call, timeoutMs: number): boolean {
-  const { session } = call;
-  if (session.overdue === 'map') return false;
-  session.block({ reason: 'map', request: call.keep(), timeoutMs });
-  return true;
-}

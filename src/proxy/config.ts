@@ -10,7 +10,14 @@ import { PARAMETERS, type Call, type Command, type NodeParts } from '../node/ind
 import { REPLIES, writeBulkText } from '../base/resp/index.ts';
 import { answerHere } from './answer-here.ts';
 import type { FanOuts } from './fan-outs.ts';
-import { contentOf, elementsOf, headerEnd, isError, type Join } from './joined-reply.ts';
+import {
+  contentOf,
+  elementsOf,
+  headerEnd,
+  isError,
+  isNotServed,
+  type Join,
+} from './joined-reply.ts';
 import { MemorySizes } from './memory-sizes.ts';
 import type { OtherProxies } from './other-proxies.ts';
 import { bytesOf, encoded, give, receiverFor } from './request.ts';
@@ -110,7 +117,7 @@ export class Config {
       this.#node.settingsChanged();
       const proxies = changes.length === 0 ? [] : this.#proxies.all;
       this.#proxies.ask(session, proxies, requestOf(changes), (replies) =>
-        done(replies.find(isError)),
+        replies.some(isNotServed) ? session.loseReply(0) : done(replies.find(isError)),
       );
     };
     const there = pairs.filter(([name]) => !FOR_PROXIES.has(name));

@@ -1,5 +1,5 @@
 /** Fans commands out to all nodes, and merges their replies into one. */
-import { isProxy, type MapNode } from '../model/index.ts';
+import type { MapNode } from '../model/index.ts';
 import {
   Arguments,
   describeNode,
@@ -13,7 +13,7 @@ import { writeNull, writeVerbatim } from '../base/resp/index.ts';
 import { OutputBuffer } from '../base/runtime/index.ts';
 import { answerHere } from './answer-here.ts';
 import { joinInfo } from './joined-info.ts';
-import { heldInVain, holdMsOf } from './held-shard.ts';
+import { holdMsOf } from './held-shard.ts';
 import {
   integerIn,
   joinBy,
@@ -29,7 +29,7 @@ import {
   bytesOf,
   encoded,
   give,
-  giveError,
+  giveUp,
   receiverFor,
   whenWhole,
   writeRequest,
@@ -38,7 +38,6 @@ import {
 import { readCursor, stopsOf } from './scan-cursor.ts';
 import { Scan } from './scan.ts';
 
-const DOWN = 'CLUSTERDOWN a shard has no primary: not all keys can be reached';
 /** The retry delay after a node was unavailable. */
 const AGAIN_MS = 20;
 const SLOW_LOG_COUNT_DEFAULT = 10;
@@ -102,6 +101,11 @@ export class FanOuts {
     this.askAll(call, command, { links });
   }
 
+  /** Disconnects the clients that are in a `WAIT`, which may never end. */
+  endWaits(): void {
+    for (const [session, links] of this.#waits) if (!links.isIdle) session.loseReply(0);
+  }
+
   /** Abandons a client's `WAIT`, when it disconnects or sends another. */
   forget(session: Session): void {
     this.#waits.get(session)?.close();
@@ -119,7 +123,7 @@ export class FanOuts {
       join = joinBy(tips),
       requestFor = () => request,
     } = options;
-    const nodes = (): MapNode[] => (isOfNodes ? this.#living() : this.#primaries(session));
+    const nodes = (): MapNode[] => (isOfNodes ? this.#spaces.living : this.#primaries(session));
     const requestsFor: FanOut['requestsFor'] = (node, all) => [requestFor(node, all)];
     this.#fanOut(call, { nodes, links, join, changes: command.isWrite, requestsFor }, options);
   }
@@ -137,12 +141,8 @@ export class FanOuts {
   ): void {
     const { session } = call;
     const { clock } = this.#node.runtime;
-    if (question.nodes().some((node) => question.links.isFull(node))) {
-      call.fail('ERR too many requests to a node are in flight');
-      return;
-    }
     const untilUs = clock.monotonicUs() + holdMsOf(this.#node) * 1000;
-    const isWanted = (): boolean => !session.closed;
+    const isWanted = (): boolean => !session.closed && !session.hasLostReply;
     const client = this.#expect(call);
     const receiver =
       onSuccess === undefined
@@ -173,13 +173,13 @@ export class FanOuts {
       timers.after(AGAIN_MS, () => this.#tick(fanOut, next));
       return true;
     };
-    if (nodes.length === 0) {
-      if (!proceed()) giveError(fanOut, DOWN + heldInVain(holdMs));
+    if (nodes.length === 0 || nodes.some((node) => links.isFull(node))) {
+      if (!proceed(heard)) giveUp(fanOut);
       return;
     }
     const { epoch } = this.#cluster.routing.map;
-    const askAgain = (replies: readonly Uint8Array[]): string | undefined =>
-      proceed({ epoch, replies: repliesByNode(nodes, replies) }) ? undefined : heldInVain(holdMs);
+    const askAgain = (replies: readonly Uint8Array[]): boolean =>
+      proceed({ epoch, replies: repliesByNode(nodes, replies) });
     const requests = nodes.map((node) => requestsFor(node, nodes));
     const parts = requests.flat().length;
     const again = changes ? {} : { askAgain };
@@ -218,7 +218,7 @@ export class FanOuts {
     const request = new Arguments().load(kept);
     const asked = Array.from({ length: request.count - 1 }, (_, index) => request.word(index + 1));
     const own = describeNode(this.#node, session, asked);
-    const nodes = [...siblings, ...this.#living()];
+    const nodes = [...siblings, ...this.#spaces.living];
     if (nodes.length === 0) {
       const out = new OutputBuffer(own.length + 32);
       writeVerbatim(out, 'txt', own, version);
@@ -314,14 +314,6 @@ export class FanOuts {
     const shardOf = (slot: number): number =>
       this.#cluster.routing.shardBySlot[home < 0 ? slot : home];
     const nowUs = (): number => this.#node.runtime.clock.monotonicUs();
-    const refusal = space.refusalOf(
-      shardOf('stops' in place ? place.stops[0].slot : place.slot),
-      nowUs(),
-    );
-    if (refusal !== undefined) {
-      call.fail(refusal);
-      return;
-    }
     const options = Array.from({ length: call.count - 2 }, (_, index) => call.copy(index + 2));
     const { epoch } = map;
     new Scan({ space, shardOf, epoch, nowUs, options, count, ...this.#expect(call) }).start(place);
@@ -335,13 +327,6 @@ export class FanOuts {
 
   #expect({ session }: Call): { readonly receiver: ReplyReceiver; readonly number: number } {
     return { receiver: receiverFor(session), number: session.expectReply(true) };
-  }
-
-  /** All nodes that hold shards, or may be about to. */
-  #living(): MapNode[] {
-    return [...this.#cluster.routing.nodes.values()].filter(
-      (node) => node.state !== 'down' && !isProxy(node),
-    );
   }
 
   /** The primaries that cover the client's keys. Empty if any shard has none. */

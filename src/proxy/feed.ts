@@ -1,6 +1,6 @@
 /**
- * Receives invalidations for one database, or keyspace events for one tenant, from all primaries.
- * It keeps one connection to each while any client listens.
+ * Receives invalidations for one namespace, or keyspace events for one tenant, from all nodes. It
+ * keeps one connection to each while any client listens, so it is there before a shard moves to it.
  */
 import type { MapNode } from '../model/index.ts';
 import { INCOMPLETE, PROTOCOL_ERROR, ReplyParser, type Reply } from '../base/resp/index.ts';
@@ -9,20 +9,20 @@ import { Dialer } from '../sdk/nodes/index.ts';
 import type { Destination } from './link.ts';
 
 const CONNECT_TIMEOUT_MS = 1000;
-/** How long clients wait for an unreachable primary before they continue. */
+/** How long clients wait for an unreachable node before they continue. */
 const TIMEOUT_MS = 2000;
 
 export interface FeedHost {
   readonly runtime: ClientRuntime;
-  /** The primaries, or for `MONITOR` the proxies that share this one's port. */
+  /** The nodes, or for `MONITOR` the proxies that share this one's port. */
   sources(): readonly MapNode[];
   destinationOf(node: MapNode): Destination;
   onMessage(message: Reply): void;
-  /** A connection was lost, so messages may have been missed. */
+  /** A connection was lost, or made late, so messages may have been missed. */
   onDeaf(): void;
 }
 
-/** A connection to one primary. */
+/** A connection to one node. */
 interface FeedLink {
   readonly dialer: Dialer;
   connection: Connection | undefined;
@@ -31,24 +31,27 @@ interface FeedLink {
 export class Feed {
   readonly #host: FeedHost;
   readonly #feedLinks = new Map<string, FeedLink>();
-  #waiting: Array<() => void> = [];
+  readonly #waiting: Array<() => void> = [];
+  /** Whether a client relies on it. */
+  #isRelied = false;
 
   constructor(host: FeedHost) {
     this.#host = host;
     this.tick();
   }
 
-  /** Whether all primaries are connected. */
+  /** Whether all nodes are connected. */
   get isWhole(): boolean {
     const { length } = this.#host.sources();
     const open = [...this.#feedLinks.values()].filter(({ connection }) => connection !== undefined);
     return length > 0 && open.length >= length;
   }
 
-  /** Calls back once all primaries are connected, or after a timeout. */
+  /** Calls back once all nodes are connected, or after a timeout. */
   whenWhole(done: () => void): void {
     let isOver = false;
     const once = (): void => {
+      this.#isRelied = true;
       if (!isOver) done();
       isOver = true;
     };
@@ -58,11 +61,14 @@ export class Feed {
 
   /** Opens missing connections. To be called with each map, and several times a second. */
   tick(): void {
-    const primaries = this.#host.sources();
-    const wanted = new Set(primaries.map(({ bootId }) => bootId));
-    for (const [bootId, feedLink] of this.#feedLinks)
-      if (!wanted.has(bootId)) this.#end(bootId, feedLink);
-    for (const node of primaries) {
+    const sources = this.#host.sources();
+    const wanted = new Set(sources.map(({ bootId }) => bootId));
+    for (const [bootId, feedLink] of this.#feedLinks) {
+      if (wanted.has(bootId)) continue;
+      if (feedLink.connection !== undefined) this.#host.onDeaf();
+      this.#end(bootId, feedLink);
+    }
+    for (const node of sources) {
       const feedLink = this.#feedLinks.get(node.bootId) ?? this.#newFeedLink(node);
       if (feedLink.connection === undefined && !feedLink.dialer.isDialing)
         this.#dial(node.bootId, feedLink);
@@ -99,6 +105,7 @@ export class Feed {
       onReady: (connection) => {
         feedLink.connection = connection;
         this.#listen(bootId, feedLink, connection);
+        if (this.#isRelied) this.#host.onDeaf();
         if (this.isWhole) for (const done of this.#waiting.splice(0)) done();
       },
       // The next tick retries, at the node's current address.

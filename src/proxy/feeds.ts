@@ -1,13 +1,13 @@
 /**
  * Tracks the clients that listen for changes to keys that they have not read: with `CLIENT TRACKING
  * ... BCAST`, or by subscribing to keyspace events. Such a command is answered once its feed is
- * connected to all primaries. `MONITOR` does the same with sibling proxies.
+ * connected to all nodes. `MONITOR` does the same with sibling proxies.
  */
 import type { MapNode } from '../model/index.ts';
 import type { Domain } from '../engine/index.ts';
 import type { Call, FeedHandling, NodeParts, Session } from '../node/index.ts';
 import type { Reply } from '../base/resp/index.ts';
-import { Feed } from './feed.ts';
+import { Feed, type FeedHost } from './feed.ts';
 import type { KeySpaces } from './key-spaces.ts';
 import type { Destination } from './link.ts';
 import type { OtherProxies } from './other-proxies.ts';
@@ -34,7 +34,8 @@ export class Feeds {
   readonly #proxies: OtherProxies;
   /** At most one. */
   readonly #commands = new Map<'all', PushSetup>();
-  readonly #changes = new Map<Domain, PushSetup>();
+  /** As at a node, broadcast tracking covers all databases of a namespace. */
+  readonly #changes = new Map<Session['namespace'], PushSetup>();
   /** By the tenant's number. */
   readonly #events = new Map<number, PushSetup>();
   /** Clients whose command has waited for its feed. */
@@ -100,21 +101,23 @@ export class Feeds {
   }
 
   #changesFor(session: Session): PushSetup {
-    const { domain } = session;
-    let pushSetup = this.#changes.get(domain);
+    const { namespace } = session;
+    let pushSetup = this.#changes.get(namespace);
     if (pushSetup === undefined) {
       const { tracking } = this.#node;
       const isFor = (it: Session): boolean =>
-        it.domain === domain && tracking.modeOf(it)?.broadcast === true;
-      const feed = this.#open(session, [ALL_CHANGES], (message) => {
+        it.namespace === namespace && tracking.modeOf(it)?.broadcast === true;
+      const onDeaf = (): void => tracking.forgetAll(isFor);
+      const onMessage = (message: Reply): void => {
         const keys = listOf(message)[1];
-        if (!Array.isArray(keys)) tracking.forgetAll(isFor);
+        if (!Array.isArray(keys)) onDeaf();
         for (const key of listOf(keys)) {
-          if (key instanceof Uint8Array) tracking.invalidate(domain, key, 0, key.length, undefined);
+          if (key instanceof Uint8Array) tracking.broadcast(namespace, key, 0, key.length);
         }
-      });
+      };
+      const feed = this.#open(session, [ALL_CHANGES], { onMessage, onDeaf });
       pushSetup = { feed, listeners: new Set(), isFor };
-      this.#changes.set(domain, pushSetup);
+      this.#changes.set(namespace, pushSetup);
     }
     return pushSetup;
   }
@@ -153,13 +156,15 @@ export class Feeds {
       const isFor = ({ subscriptions }: Session): boolean =>
         subscriptions !== undefined &&
         [...subscriptions.names.channel, ...subscriptions.names.pattern].some(mayBeOfEvents);
-      const feed = this.#open(session, [['PSUBSCRIBE', EVENTS_PATTERN]], (message) => {
+      const onMessage = (message: Reply): void => {
         const [, , channel, text] = listOf(message);
         if (!(channel instanceof Uint8Array) || !(text instanceof Uint8Array)) return;
         // Users get events only for keys that they may see.
         const key = isOfKeyspace(channel) ? channel.subarray(channel.indexOf(COLON) + 1) : text;
         this.#node.pubSub.deliver(tenant, 'channel', channel, text, key);
-      });
+      };
+      const orders = [['PSUBSCRIBE', EVENTS_PATTERN]];
+      const feed = this.#open(session, orders, { onMessage, onDeaf: () => {} });
       pushSetup = { feed, listeners: new Set(), isFor };
       this.#events.set(tenant, pushSetup);
     }
@@ -169,15 +174,13 @@ export class Feeds {
   #open(
     { domain }: Session,
     orders: ReadonlyArray<readonly string[]>,
-    onMessage: (message: Reply) => void,
+    handlers: Pick<FeedHost, 'onMessage' | 'onDeaf'>,
   ): Feed {
-    const { runtime, tracking } = this.#node;
     return new Feed({
-      runtime,
-      sources: () => this.#spaces.primaries,
+      runtime: this.#node.runtime,
+      sources: () => this.#spaces.living,
       destinationOf: (node) => this.#destination(node, domain, orders),
-      onMessage,
-      onDeaf: () => tracking.forgetAll((session) => session.domain === domain),
+      ...handlers,
     });
   }
 }

@@ -1,127 +1,111 @@
 /**
- * Queues the requests for a shard that is being handed over or has lost its primary. They are sent
- * in arrival order, and each waits for a limited time.
+ * Queues the requests for a shard that is being handed over, or lacks its primary or replicas. Each
+ * client's requests are sent in their order, and each waits for a limited time.
+ *
+ * The queue needs no limit of its own: a client is not read while one of its requests is held.
  */
 import { LEASE_TIMES } from '../model/index.ts';
 import type { NodeParts } from '../node/index.ts';
 import type { UpstreamLink } from './link.ts';
-import { giveError, type Request } from './request.ts';
+import {
+  clientsOf,
+  giveUp,
+  isAbandoned,
+  READS,
+  type ReplyReceiver,
+  type Request,
+} from './request.ts';
 
 /** The longest that a request is held: three leases. A promotion takes about one. */
 export function holdMsOf({ cluster }: Pick<NodeParts, 'cluster'>): number {
   return 3 * (cluster?.leaseMs ?? LEASE_TIMES.leaseMs);
 }
 
-/** The suffix of the error after that timeout. */
-export const heldInVain = (holdMs: number): string => `, for ${holdMs} ms`;
-
-/** The usage and limits of the queues of all shards. */
-export class HoldBudget {
-  static readonly requestsMax = 10_000;
-  static readonly bytesMax = 64 * 1024 * 1024;
+/** The totals of all shards of a proxy. */
+export class HoldCounts {
   requests = 0;
   bytes = 0;
-  /** Requests that failed because no node served them. */
+  /** Requests that were given up because no node served them. */
   failed = 0;
+  /** Writes that a node may have executed, and whose reply did not arrive. */
+  unanswered = 0;
   readonly holdMs: () => number;
 
   constructor(holdMs: () => number) {
     this.holdMs = holdMs;
   }
-
-  /** Whether the queues are full. */
-  get isSpent(): boolean {
-    return this.requests >= HoldBudget.requestsMax || this.bytes >= HoldBudget.bytesMax;
-  }
 }
 
 export class HeldShard {
-  readonly #budget: HoldBudget;
+  readonly #counts: HoldCounts;
   readonly #sinceBusyUs: () => number;
   /** Requests that were sent and returned, in order. They precede the others. */
   readonly #sentBack: Request[] = [];
   readonly #others: Request[] = [];
-  /** Since when the shard has been unserved. */
-  readonly sinceUs: number;
   /** The time of the next retry, unless a new map arrives first. */
   againAtUs = 0;
   /** The link that returned requests, and may return more. */
   from: UpstreamLink | undefined;
-  /** Why it is held. */
-  reason = '';
 
   /**
    * @param sinceBusyUs how long ago the shard's primary was last inside a long script or
    * transaction
    */
-  constructor(budget: HoldBudget, sinceUs: number, sinceBusyUs: () => number) {
+  constructor(counts: HoldCounts, sinceBusyUs: () => number) {
     this.#sinceBusyUs = sinceBusyUs;
-    this.#budget = budget;
-    this.sinceUs = sinceUs;
+    this.#counts = counts;
   }
 
-  get isEmpty(): boolean {
-    return this.#sentBack.length + this.#others.length === 0;
-  }
-
-  /** The error for a new request if the wait has timed out or the queues are full. */
-  refusal(nowUs: number): string | undefined {
-    if (this.#isOverdue(this.sinceUs, nowUs)) return this.#timedOut();
-    if (!this.#budget.isSpent) return undefined;
-    const { requestsMax, bytesMax } = HoldBudget;
-    const bound = `${requestsMax} requests or ${bytesMax / 1024 ** 2} MiB are queued, the most allowed`;
-    return `${this.#trouble()}, and ${bound}`;
-  }
-
-  /** Queues a request. The caller checks `refusal` only for those that were not sent before. */
   add(request: Request, wasSent: boolean): void {
-    const budget = this.#budget;
-    budget.requests++;
-    budget.bytes += request.bytes.length;
+    this.#counts.requests++;
+    this.#counts.bytes += request.bytes.length;
     (wasSent ? this.#sentBack : this.#others).push(request);
   }
 
-  /** Fails the requests that have timed out. */
+  /** Gives up the requests that have timed out. */
   expire(nowUs: number, onFailed: () => void): void {
+    const holdUs = this.#counts.holdMs() * 1000;
+    if (this.#sinceBusyUs() <= holdUs) return;
+    const isOverdue = ({ sinceUs }: Request): boolean => nowUs - sinceUs > holdUs;
     for (const list of [this.#sentBack, this.#others]) {
-      let overdue = 0;
-      while (overdue < list.length && this.#isOverdue(list[overdue].sinceUs, nowUs)) overdue++;
-      for (const request of list.splice(0, overdue)) {
+      if (!list.some(isOverdue)) continue;
+      for (const request of list.splice(0)) {
+        if (!isOverdue(request)) {
+          list.push(request);
+          continue;
+        }
         this.#leave(request);
-        this.#budget.failed++;
+        this.#counts.failed++;
         onFailed();
-        giveError(request, this.#timedOut());
+        giveUp(request);
       }
     }
   }
 
-  /** Takes all of them out, in order. */
+  /**
+   * Takes out the requests that are still wanted. Reads go first unless their client has an earlier
+   * write: a node that lacks replicas returns a write and everything after it.
+   */
   take(): readonly Request[] {
-    const all = [...this.#sentBack.splice(0), ...this.#others.splice(0)];
-    for (const request of all) this.#leave(request);
-    return all;
-  }
-
-  #isOverdue(sinceUs: number, nowUs: number): boolean {
-    return Math.min(nowUs - sinceUs, this.#sinceBusyUs()) > this.#budget.holdMs() * 1000;
-  }
-
-  #timedOut(): string {
-    return this.#trouble() + heldInVain(this.#budget.holdMs());
-  }
-
-  /** The error for clients. */
-  #trouble(): string {
-    return `CLUSTERDOWN no node serves the shard of this key (${this.reason})`;
-  }
-
-  /** Answers all of them with an error. */
-  refuseAll(): void {
-    for (const request of this.take()) giveError(request, this.#trouble());
+    const [first, later]: Request[][] = [[], []];
+    const writers = new Set<ReplyReceiver>();
+    for (const request of [...this.#sentBack.splice(0), ...this.#others.splice(0)]) {
+      this.#leave(request);
+      const clients = clientsOf(request.receiver);
+      if (isAbandoned(request)) {
+        giveUp(request);
+      } else if (request.effect === READS && !clients.some((client) => writers.has(client))) {
+        first.push(request);
+      } else {
+        for (const client of clients) writers.add(client);
+        later.push(request);
+      }
+    }
+    return [...first, ...later];
   }
 
   #leave({ bytes }: Request): void {
-    this.#budget.requests--;
-    this.#budget.bytes -= bytes.length;
+    this.#counts.requests--;
+    this.#counts.bytes -= bytes.length;
   }
 }

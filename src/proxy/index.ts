@@ -9,7 +9,8 @@
  *
  * - A client gets one reply for each request, in order.
  * - Clients share connections only within one database of one namespace.
- * - While a shard has no primary, its requests are queued, with limits on time and size.
+ * - While a shard is unavailable, its requests wait. One that cannot be answered closes its client's
+ *   connection, as a failing Redis would. No client gets the cluster's own errors.
  * - A write that may have executed is never retried.
  *
  * Because connections are shared, a request is forwarded only when it is complete, and a node returns

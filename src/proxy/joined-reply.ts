@@ -1,13 +1,15 @@
 /** Merges the replies of several nodes into one. */
 import { ReplySkimmer, writeArrayHeader, writeInteger } from '../base/resp/index.ts';
 import { copyBytes, invariant, newBytes, OutputBuffer } from '../base/runtime/index.ts';
-import { clientsOf, giveError, type ReplyReceiver } from './request.ts';
+import { clientsOf, giveError, giveUp, type ReplyReceiver } from './request.ts';
 
 /** Writes the merged reply. It gets no errors unless `takesErrors` is set. */
 export type Join = (out: OutputBuffer, replies: readonly Uint8Array[]) => void;
 
-/** Errors which mean that a node is unreachable or not serving now. */
-const NOT_SERVED = /^(CLUSTERDOWN|LOADING|MOVED|TRYAGAIN) /;
+const NOT_SERVED = /^-(CLUSTERDOWN|LOADING|MOVED|TRYAGAIN) /;
+
+/** Whether a reply means that a node is unreachable or not serving now. No client gets these. */
+export const isNotServed = (reply: Uint8Array): boolean => NOT_SERVED.test(beginningOf(reply));
 
 /** The smallest buffer that is worth borrowing. */
 const JOINED_BYTES_MIN = 4096;
@@ -29,11 +31,8 @@ export interface JoinOptions {
   readonly onPart?: ((part: number) => void) | undefined;
   /** Whether `join` handles errors too. */
   readonly takesErrors?: boolean;
-  /**
-   * Retries when a node is not serving, given the replies of all parts. If the time is up, it
-   * returns a suffix for the error instead.
-   */
-  readonly askAgain?: ((replies: readonly Uint8Array[]) => string | undefined) | undefined;
+  /** Retries when a node is not serving, given all parts' replies. False if the time is up. */
+  readonly askAgain?: ((replies: readonly Uint8Array[]) => boolean) | undefined;
 }
 
 export class JoinedReply implements ReplyReceiver {
@@ -70,7 +69,7 @@ export class JoinedReply implements ReplyReceiver {
 
   loseReply(): void {
     this.#isLost = true;
-    this.#options.receiver.loseReply();
+    giveUp(this.#options);
   }
 
   #finish(): void {
@@ -91,12 +90,11 @@ export class JoinedReply implements ReplyReceiver {
       out.clear();
       return;
     }
-    const text = Buffer.from(errors[0]).toString('latin1', 1).trimEnd();
-    if (askAgain !== undefined && NOT_SERVED.test(text)) {
-      const timedOut = askAgain(this.#replies);
-      if (timedOut !== undefined) giveError({ receiver, number }, text + timedOut);
+    if (errors.some(isNotServed)) {
+      if (askAgain?.(this.#replies) !== true) giveUp(this.#options);
       return;
     }
+    const text = Buffer.from(errors[0]).toString('latin1', 1).trimEnd();
     const done = parts - errors.length;
     const rest = changes && done > 0 ? ` (${done} of ${parts} parts were executed)` : '';
     giveError({ receiver, number }, text + rest);

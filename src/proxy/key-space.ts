@@ -6,26 +6,18 @@
  * - Requests for a shard reach its primary in arrival order, even across retries and splits.
  * - An unserved shard blocks only its own requests: see `held-shard.ts`.
  * - After a lost connection, a request that may have executed is retried only if it is a read. A
- *   repeated write could overwrite newer writes of other clients.
+ *   repeated write could overwrite newer writes of other clients, so its client is disconnected.
  * - A slow command delays only its own client: see `stalls.ts`.
  */
 import { splitsBetween, type MapNode, type NodeId, type Shard } from '../model/index.ts';
 import { CARRY_AGAIN, type Routing } from '../node/index.ts';
 import { encodeRequest } from '../base/resp/index.ts';
 import { FormerShards } from './former-shards.ts';
-import { HeldShard, type HoldBudget } from './held-shard.ts';
+import { HeldShard, type HoldCounts } from './held-shard.ts';
 import { UpstreamLink, type Destination, type LinkOwner, type LostRequests } from './link.ts';
 import { livingAmong } from './node-links.ts';
 import type { ProxyRuntime } from './request-errors.ts';
-import {
-  clientsOf,
-  giveError,
-  isAbandoned,
-  NO_SHARD,
-  DISCARD_REPLY,
-  READS,
-  type Request,
-} from './request.ts';
+import { giveUp, isAbandoned, NO_SHARD, DISCARD_REPLY, READS, type Request } from './request.ts';
 import type { InFlight } from './sent-requests.ts';
 import { Stalls } from './stalls.ts';
 
@@ -33,15 +25,11 @@ import { Stalls } from './stalls.ts';
 const REFUSED_AGAIN_US = 5000;
 const LOST_AGAIN_US = 50_000;
 
-const NO_PRIMARY = 'it has no primary';
-/** A shard that is held again within this time counts as the same outage. */
-const SAME_TROUBLE_US = 1_000_000;
-
 export interface KeySpaceHost {
   readonly runtime: ProxyRuntime;
   readonly routing: Pick<Routing, 'map' | 'nodes'>;
   readonly busyNodes: { sinceBusyUs(node: NodeId | null | undefined): number };
-  readonly budget: HoldBudget;
+  readonly counts: HoldCounts;
   readonly inFlight: InFlight;
   /** Whether nodes understand a `CARRY.AGAIN` that names slots. */
   namesSlots(): boolean;
@@ -53,8 +41,6 @@ export interface KeySpaceHost {
   onHeld(): void;
   /** A request has failed because its node did not serve it. */
   onFailed(waitedUs?: number): void;
-  /** See `unknown-outcome.ts`. */
-  disconnectsOnUnknownOutcome(): boolean;
   /** A connection was lost, so pushes may have been missed. */
   onDeaf?(): void;
 }
@@ -69,8 +55,6 @@ export class KeySpace implements LinkOwner {
   /** Cached routes by shard. Undefined: not looked up yet, or the shard is held. */
   #routes: Array<UpstreamLink | undefined> = [];
   readonly #held = new Map<number, HeldShard>();
-  /** By shard: the start and end of its last hold. */
-  readonly #troubles = new Map<number, { readonly sinceUs: number; readonly untilUs: number }>();
   readonly #stalls = new Stalls({
     newLink: (bootId) => {
       const node = [...this.#host.routing.nodes.values()].find((it) => it.bootId === bootId);
@@ -134,31 +118,24 @@ export class KeySpace implements LinkOwner {
     if (held !== undefined) this.#held.set(former, held);
   }
 
-  /** The error for a request to the shard, if it cannot be taken. Check before `submit`. */
-  refusalOf(shard: number, nowUs: number): string | undefined {
-    const link = this.routeTo(shard);
-    if (link?.isFull === false) return undefined;
-    const refusal =
-      link === undefined
-        ? this.#heldShard(shard, NO_PRIMARY).refusal(nowUs)
-        : `ERR ${link.name}: too many requests are in flight`;
-    if (refusal !== undefined) this.#host.onFailed();
-    return refusal;
+  /** Whether a request for the shard would be held, or join too many in flight. */
+  isCongested(shard: number): boolean {
+    return this.routeTo(shard)?.isFull !== false;
   }
 
   /** Sends a request, or holds it. */
   submit(request: Request): void {
     const link = this.routeTo(request.shard);
-    if (link === undefined) this.#heldShard(request.shard, NO_PRIMARY).add(request, false);
+    if (link === undefined) this.#heldShard(request.shard).add(request, false);
     else link.submit(request);
   }
 
   /** Resubmits a request that a node left unread, ahead of those held since. */
   #resend(request: Request): void {
-    if (request.shard === NO_SHARD || isAbandoned(request)) return;
+    if (isDropped(request)) return;
     const again = { ...request, sinceUs: this.#host.runtime.clock.monotonicUs() };
     const link = this.routeTo(request.shard);
-    if (link === undefined) this.#heldShard(request.shard, NO_PRIMARY).add(again, true);
+    if (link === undefined) this.#heldShard(request.shard).add(again, true);
     else link.submit(again);
   }
 
@@ -194,7 +171,7 @@ export class KeySpace implements LinkOwner {
     }
     for (const [shard, held] of this.#held) {
       // Expire by the previous tick's time, so that a stalled proxy retries once more.
-      held.expire(tickedUs, () => this.#host.onFailed(this.#host.budget.holdMs() * 1000));
+      held.expire(tickedUs, () => this.#host.onFailed(this.#host.counts.holdMs() * 1000));
       if (nowUs >= held.againAtUs) this.#tryAgain(shard, held);
     }
   }
@@ -218,7 +195,7 @@ export class KeySpace implements LinkOwner {
   close(): void {
     this.#stalls.keepNodes(new Set(), 'was disconnected: this proxy is stopping');
     for (const link of this.#links.values()) link.lose('was disconnected: this proxy is stopping');
-    for (const held of this.#held.values()) held.refuseAll();
+    for (const held of this.#held.values()) held.take().forEach(giveUp);
     this.#held.clear();
   }
 
@@ -226,58 +203,44 @@ export class KeySpace implements LinkOwner {
     this.#host.onWritten(link);
   }
 
-  onSentBack(link: UpstreamLink, request: Request, refusal: string): void {
-    const held = this.#heldShard(request.shard, `${link.name}: ${refusal}`);
+  onSentBack(link: UpstreamLink, request: Request): void {
+    const held = this.#heldShard(request.shard);
     held.from = link;
     held.againAtUs = this.#host.runtime.clock.monotonicUs() + REFUSED_AGAIN_US;
     held.add(request, true);
   }
 
-  onLost(link: UpstreamLink, { sent, unsent }: LostRequests, reason: string): void {
-    const message = `${link.name}: ${reason}`;
+  onLost(link: UpstreamLink, { sent, unsent }: LostRequests): void {
     this.#host.onDeaf?.();
     this.#routes = this.#routes.map((route) => (route === link ? undefined : route));
-    const againAtUs = this.#host.runtime.clock.monotonicUs() + LOST_AGAIN_US;
-    const disconnects = this.#host.disconnectsOnUnknownOutcome();
-    const writes = disconnects ? sent.filter(({ effect }) => effect !== READS) : [];
-    // These clients may send their requests again, so none of those is kept.
-    const disconnected = new Set(writes.flatMap(({ receiver }) => clientsOf(receiver)));
-    const keep = (request: Request): void => {
-      if (request.shard === NO_SHARD || isAbandoned(request)) return;
-      const clients = clientsOf(request.receiver);
-      if (clients.length > 0 && clients.every((client) => disconnected.has(client))) return;
-      const held = this.#heldShard(request.shard, message);
+    const { counts, runtime } = this.#host;
+    for (const write of sent.filter(({ effect }) => effect !== READS)) {
+      counts.failed++;
+      counts.unanswered++;
+      this.#host.onFailed();
+      giveUp(write);
+    }
+    const againAtUs = runtime.clock.monotonicUs() + LOST_AGAIN_US;
+    for (const request of [...sent.filter(({ effect }) => effect === READS), ...unsent]) {
+      if (isDropped(request)) continue;
+      const held = this.#heldShard(request.shard);
       held.againAtUs = againAtUs;
       held.add(request, true);
-    };
-    for (const request of sent) {
-      if (request.effect === READS) keep(request);
-      else {
-        this.#host.budget.failed++;
-        this.#host.onFailed();
-        if (disconnects) request.receiver.loseReply();
-        else
-          giveError(request, `ERR ${message}: outcome unknown, the command may have been executed`);
-      }
     }
-    for (const request of unsent) keep(request);
     for (const request of this.#stalls.ended(link)) this.#resend(request);
   }
 
-  #heldShard(shard: number, reason: string): HeldShard {
+  #heldShard(shard: number): HeldShard {
     let held = this.#held.get(shard);
     if (held === undefined) {
-      const { budget, runtime, busyNodes, routing } = this.#host;
-      const nowUs = runtime.clock.monotonicUs();
-      const { sinceUs = nowUs, untilUs = 0 } = this.#troubles.get(shard) ?? {};
-      held = new HeldShard(budget, nowUs - untilUs < SAME_TROUBLE_US ? sinceUs : nowUs, () =>
+      const { counts, busyNodes, routing } = this.#host;
+      held = new HeldShard(counts, () =>
         busyNodes.sinceBusyUs(routing.map.shards.at(shard)?.primary),
       );
       this.#held.set(shard, held);
       this.#routes[shard] = undefined;
       this.#host.onHeld();
     }
-    held.reason = reason;
     return held;
   }
 
@@ -289,7 +252,6 @@ export class KeySpace implements LinkOwner {
     if (link === undefined) return;
     this.#held.delete(shard);
     const nowUs = this.#host.runtime.clock.monotonicUs();
-    this.#troubles.set(shard, { sinceUs: held.sinceUs, untilUs: nowUs });
     this.#routes[shard] = link;
     if (link === from) {
       const { id = shard, slotFirst = 0, slotLast = 0 } = this.#shardOf(shard) ?? {};
@@ -320,4 +282,11 @@ export class KeySpace implements LinkOwner {
     }
     return link;
   }
+}
+
+/** Gives up a request that is not to be sent again, and returns whether it is one. */
+function isDropped(request: Request): boolean {
+  if (request.shard !== NO_SHARD && !isAbandoned(request)) return false;
+  giveUp(request);
+  return true;
 }

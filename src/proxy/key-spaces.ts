@@ -1,18 +1,19 @@
 /** The key spaces of this proxy's clients. One that stays unused has its connections closed. */
-import { hasFeature, type MapNode } from '../model/index.ts';
+import { hasFeature, isProxy, type MapNode } from '../model/index.ts';
 import type { Domain } from '../engine/index.ts';
 import { CARRY, type NodeParts, type Routing, type Session } from '../node/index.ts';
 import type { RespVersion } from '../base/resp/index.ts';
-import { HoldBudget, holdMsOf } from './held-shard.ts';
+import { HoldCounts, holdMsOf } from './held-shard.ts';
 import { contentOf, elementsOf } from './joined-reply.ts';
 import { KeySpace } from './key-space.ts';
 import type { Destination, UpstreamLink } from './link.ts';
 import { NodeLinks } from './node-links.ts';
 import type { InFlight } from './sent-requests.ts';
-import { disconnectsOnUnknownOutcome } from './unknown-outcome.ts';
 
 const UNUSED_US = 60_000_000;
 const VERSIONS = 2;
+/** A request of this size costs no more memory than its connection. */
+const REQUEST_BYTES_FREE = 16 * 1024;
 /** The key spaces of a database for clients without `CLIENT NO-TOUCH`. */
 const TOUCHING_SPACES = 2 * VERSIONS;
 const NO_TOUCH = ['CLIENT', 'NO-TOUCH', 'ON'];
@@ -51,7 +52,7 @@ interface Database extends KeySpaceView {
 
 export class KeySpaces {
   readonly #host: KeySpacesHost;
-  readonly budget = new HoldBudget(() => holdMsOf(this.#host.node));
+  readonly counts = new HoldCounts(() => holdMsOf(this.#host.node));
   /** Keyed by the domain object, because domain numbers can be reused. */
   readonly #databases = new Map<Domain, Database[]>();
   #last: Database | undefined;
@@ -72,6 +73,25 @@ export class KeySpaces {
       isTracking ? this.#trackingIn(database.domain) : undefined,
       noTouch,
     ));
+  }
+
+  /**
+   * Reserves the place of a reply. If the request has to wait, its client is not read until it is
+   * answered. So a pipeline does not run ahead, and each client adds only one request to the queues.
+   *
+   * @returns undefined if the client is disconnected instead, because even those exceed `max-input`
+   */
+  expectReply(session: Session, mustWait: boolean, bytes: number): number | undefined {
+    const { inFlight, node } = this.#host;
+    const isSpent = mustWait && inFlight.bytes + this.counts.bytes >= 2 * inFlight.bytesMax;
+    if (!isSpent || bytes <= REQUEST_BYTES_FREE) return session.expectReply(mustWait, bytes);
+    const number = session.expectReply(true);
+    this.counts.failed++;
+    node.runtime.log.write('warn', 'client disconnected: queued requests exceed max-input', {
+      client: session.id,
+    });
+    node.runtime.timers.defer(() => session.loseReply(number));
+    return undefined;
   }
 
   /** The shared connections for fan-out commands. */
@@ -118,6 +138,11 @@ export class KeySpaces {
     const { map, nodes } = this.#cluster().routing;
     const ids = new Set(map.shards.map(({ primary }) => primary));
     return [...ids].flatMap((id) => (id === null ? [] : (nodes.get(id) ?? [])));
+  }
+
+  /** All nodes that hold shards, or may be about to. */
+  get living(): MapNode[] {
+    return [...this.routing.nodes.values()].filter((it) => it.state !== 'down' && !isProxy(it));
   }
 
   /** The request count of each database so far. */
@@ -205,15 +230,18 @@ export class KeySpaces {
 
   /** Relays invalidations to tracking clients. */
   #trackingIn(domain: Domain): PushSetup {
-    const { tracking } = this.#host.node;
-    const forget = (): void => tracking.forgetAll((session) => session.domain === domain);
+    const { tracking, databases } = this.#host.node;
+    const namespace = databases.namespaceOf(domain);
+    // A client keeps what it has read from this database after it has selected another.
+    const forget = (): void =>
+      tracking.forgetAll((it) => it.namespace === namespace && it.isTracking);
     return {
       orders: [TRACKING],
       onDeaf: forget,
       onPush: (_, push) => {
         const keys = listIn(push);
         if (keys === undefined) forget();
-        else for (const key of keys) tracking.invalidate(domain, key, 0, key.length, undefined);
+        else for (const key of keys) tracking.invalidateReaders(domain, key, 0, key.length);
       },
     };
   }
@@ -230,7 +258,7 @@ export class KeySpaces {
       runtime: node.runtime,
       routing: this.#cluster().routing,
       busyNodes: this.#cluster().busyNodes,
-      budget: this.budget,
+      counts: this.counts,
       inFlight: this.#host.inFlight,
       destinationOf: (it: MapNode): Destination => {
         const plain = this.destinationIn(it, view, version);
@@ -241,14 +269,6 @@ export class KeySpaces {
       },
       onWritten: (link: UpstreamLink) => this.#host.onWritten(link),
       onHeld: () => this.#host.onHeld(),
-      disconnectsOnUnknownOutcome: () => {
-        const { tenants } = this.#cluster();
-        const { domain } = view;
-        const isKnown = tenants.hasDomain(domain.id);
-        return (
-          isKnown && disconnectsOnUnknownOutcome(node, tenants.namespaceOf(domain).record, false)
-        );
-      },
       namesSlots: () => hasFeature(this.#cluster().featureVersion, 'shardSplits'),
       onFailed: (waitedUs?: number) => {
         const { dataPath, tenants } = this.#cluster();

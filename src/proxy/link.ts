@@ -24,6 +24,7 @@ import { logRequestError, type ProxyRuntime } from './request-errors.ts';
 import {
   CHANGES,
   DISCARD_REPLY,
+  giveUp,
   READS,
   type Effect,
   type ReplyReceiver,
@@ -128,7 +129,7 @@ export class UpstreamLink implements ConnectionHandler {
     );
   }
 
-  /** Whether it must refuse requests, so that a slow node does not use up the shared limit. */
+  /** Whether its clients must wait, so that a slow node does not use up the shared limit. */
   get isFull(): boolean {
     const { count, bytes } = this.#sent;
     if (bytes < BYTES_FREE) return count >= REQUESTS_MAX;
@@ -246,7 +247,7 @@ export class UpstreamLink implements ConnectionHandler {
     const [first, ...others] = requests.sent;
     const hasBegun = this.#isInParts;
     this.#isInParts = false;
-    if (hasBegun) first.receiver.loseReply();
+    if (hasBegun) giveUp(first);
     this.#owner.onLost(this, hasBegun ? { ...requests, sent: others } : requests, reason);
   }
 
@@ -327,7 +328,7 @@ export class UpstreamLink implements ConnectionHandler {
       receiver?.giveReply(number, bytes, start, end, isWhole);
     } catch (error) {
       logRequestError(this.#runtime, error, `a reply of ${this.name}`);
-      receiver?.loseReply();
+      receiver?.loseReply(number);
     }
   }
 

@@ -101,7 +101,7 @@ class World {
       for (const [number, reply] of replies.entries()) {
         this.#notify(
           () => receiver.giveReply(number, reply, 0, reply.length, true),
-          () => receiver.loseReply(),
+          () => receiver.loseReply(0),
         );
       }
     });

@@ -95,7 +95,8 @@ export class SharedRead implements ReplyReceiver {
   }
 
   loseReply(): void {
-    for (const receiver of this.clients) receiver.loseReply();
+    for (const [index, receiver] of this.clients.entries())
+      receiver.loseReply(this.#numbers[index]);
   }
 }
 

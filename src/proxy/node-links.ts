@@ -1,6 +1,7 @@
 /**
  * Separate connections for fan-out commands, which can be slow and must not block keyed requests.
- * There are a few to each node. Nothing is retried here: errors go to the caller.
+ * There are a few to each node. Nothing is retried here: the caller gets an error for which
+ * `isNotServed` holds.
  */
 import type { MapNode } from '../model/index.ts';
 import type { OutputBuffer } from '../base/runtime/index.ts';
@@ -116,10 +117,7 @@ export class NodeLinks implements LinkOwner {
 
   onLost(link: UpstreamLink, { sent, unsent }: LostRequests, reason: string): void {
     this.#links.delete(link);
-    for (const request of [...sent, ...unsent]) {
-      const doubt = sent.includes(request) && request.effect !== READS;
-      const rest = doubt ? ': outcome unknown, the command may have been executed' : '';
-      giveError(request, `CLUSTERDOWN ${link.name}: ${reason}${rest}`);
-    }
+    for (const request of [...sent, ...unsent])
+      giveError(request, `CLUSTERDOWN ${link.name}: ${reason}`);
   }
 }

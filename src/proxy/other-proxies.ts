@@ -64,7 +64,7 @@ export class OtherProxies {
       ...{ number: 0, parts: proxies.length, changes: false, takesErrors: true },
       receiver: {
         ...whenWhole(DISCARD_REPLY, () => done(replies)),
-        loseReply: () => session.loseReply(),
+        loseReply: () => session.loseReply(0),
       },
       join: (_, all) => (replies = all),
     });

@@ -6,10 +6,10 @@
  * aborts the transaction, and `WATCH` itself never fails.
  */
 import type { MapNode } from '../model/index.ts';
-import { CARRY_AGAIN, type Call, type Session } from '../node/index.ts';
+import { CARRY_AGAIN, latin1, type Call, type Session } from '../node/index.ts';
 import { REPLIES, writeNullArray } from '../base/resp/index.ts';
 import { invariant, OutputBuffer } from '../base/runtime/index.ts';
-import { ERRORS } from './errors.ts';
+import type { HoldCounts } from './held-shard.ts';
 import { UpstreamLink, type Destination, type LinkOwner, type LostRequests } from './link.ts';
 import { isError } from './joined-reply.ts';
 import { livingAmong, type NodeLinksHost } from './node-links.ts';
@@ -18,7 +18,7 @@ import {
   CHANGES,
   encoded,
   give,
-  giveError,
+  giveUp,
   DISCARD_REPLY,
   whenWhole,
   type ReplyReceiver,
@@ -34,6 +34,8 @@ const BLOCKED_MS = 100;
 const REPLY_MS = 2;
 /** Has no effect, and needs no rights. Its reply shows that the node has read what follows it. */
 const MARKER = encoded([CARRY_AGAIN, '0']);
+/** The reply to a blocking command that was cancelled. */
+const UNBLOCKED = '-UNBLOCKED client unblocked via CLIENT UNBLOCK';
 /** The delay before a slot's primary is looked up again. */
 const AGAIN_MS = 20;
 
@@ -41,10 +43,8 @@ export interface OwnLinksHost extends NodeLinksHost {
   destinationOf(node: MapNode, session: Session): Destination;
   /** Undefined while the slot is unserved. */
   primaryOf(slot: number): MapNode | undefined;
-  holdMs(): number;
+  readonly counts: HoldCounts;
   clientCount(): number;
-  /** See `unknown-outcome.ts`. */
-  disconnectsOnUnknownOutcome(session: Session, isBlocking: boolean): boolean;
 }
 
 /** A connection's node, and the greeting that is its pool key. */
@@ -73,10 +73,12 @@ interface RequestInfo {
   readonly number: number;
   /** The whole reply has come; `isRefused`: it is an error. */
   onAnswered?(isRefused: boolean): void;
+  /** Whether the proxy may have cancelled it. */
+  mayBeCancelled?(): boolean;
   /** The node did not execute it. */
   onRefused(bytes: Uint8Array): void;
   /** The outcome is unknown. */
-  onLost(message: string): void;
+  onLost(): void;
 }
 
 /** A request that may block at the node, or a transaction that leaves state at its connection. */
@@ -99,7 +101,7 @@ interface Waiting {
   readonly session: Session;
   readonly slot: number;
   readonly untilUs: number;
-  readonly giveUp: (message: string) => void;
+  readonly onTimeout: () => void;
 }
 
 class OwnReply implements ReplyReceiver {
@@ -112,13 +114,16 @@ class OwnReply implements ReplyReceiver {
 
   giveReply(_: number, bytes: Uint8Array, start: number, end: number, isWhole: boolean): void {
     const { receiver, number } = this.info;
-    if (isWhole) this.info.onAnswered?.(!this.#isInParts && isError(bytes.subarray(start, end)));
+    const isRefused = isWhole && !this.#isInParts && isError(bytes.subarray(start, end));
+    if (isWhole) this.info.onAnswered?.(isRefused);
     this.#isInParts = true;
-    receiver.giveReply(number, bytes, start, end, isWhole);
+    const mayBeCancelled = isRefused && this.info.mayBeCancelled?.() === true;
+    if (mayBeCancelled && latin1(bytes, start, end).startsWith(UNBLOCKED)) this.loseReply();
+    else receiver.giveReply(number, bytes, start, end, isWhole);
   }
 
   loseReply(): void {
-    this.info.receiver.loseReply();
+    giveUp(this.info);
   }
 }
 
@@ -134,6 +139,7 @@ export class OwnLinks implements LinkOwner {
   readonly #once = new Map<Session, UpstreamLink>();
   /** When the node had read the request on such a connection. */
   readonly #readAtUs = new WeakMap<UpstreamLink, number>();
+  #isCancelling = false;
   #isClosed = false;
 
   constructor(host: OwnLinksHost) {
@@ -180,7 +186,7 @@ export class OwnLinks implements LinkOwner {
       this.#sendWatching(session, own, bytes, info);
       return;
     }
-    this.#whenServed({ session, slot, untilUs: this.#waitLimitUs(), giveUp: onLost }, (node) => {
+    this.#whenServed({ session, slot, untilUs: this.#waitLimitUs(), onTimeout: onLost }, (node) => {
       own.link = this.#linkTo(node, session);
       own.greeting = this.#kinds.get(own.link)?.key ?? '';
       this.#send(own.link, bytes, info);
@@ -192,15 +198,18 @@ export class OwnLinks implements LinkOwner {
    * outcome is unknown, only a read is retried.
    */
   askOnce(long: LongRequest): void {
-    const { session, slot, receiver, number } = long;
-    const giveUp = (message: string): void => giveError({ receiver, number }, message);
-    this.#askOnce({ session, slot, untilUs: this.#waitLimitUs(), giveUp }, long);
+    const { session, slot } = long;
+    const onTimeout = (): void => {
+      this.#host.counts.failed++;
+      giveUp(long);
+    };
+    this.#askOnce({ session, slot, untilUs: this.#waitLimitUs(), onTimeout }, long);
   }
 
   #askOnce(waiting: Waiting, long: LongRequest): void {
     const { session } = waiting;
     const { request, replies, isRead, mayBlock, receiver, number } = long;
-    this.#whenServed(waiting, (node) => {
+    const send = (node: MapNode): void => {
       const sinceUs = this.#nowUs();
       const link = this.#linkTo(node, session);
       this.#once.set(session, link);
@@ -213,9 +222,9 @@ export class OwnLinks implements LinkOwner {
         const again = { ...waiting, untilUs };
         this.#later(again, () => this.#askOnce(again, long));
       };
-      const onLost = (message: string): void => {
+      const onLost = (): void => {
         this.#once.delete(session);
-        this.#loseOutcome(long, message);
+        this.#loseOutcome(long);
       };
       this.#send(
         link,
@@ -227,11 +236,33 @@ export class OwnLinks implements LinkOwner {
             session.whenEnded = undefined;
             if (this.#once.delete(session)) this.#release(link, mayBlock);
           },
+          mayBeCancelled: () => this.#isCancelling,
           onRefused: askAgain,
           onLost: isRead ? askAgain : onLost,
         },
         replies,
       );
+    };
+    const isCancelled = mayBlock && this.#isCancelling;
+    const node = this.#host.primaryOf(waiting.slot);
+    if (isCancelled) this.#host.runtime.timers.defer(() => giveUp(long));
+    else if (node === undefined) this.#later(waiting, () => this.#askOnce(waiting, long));
+    else send(node);
+  }
+
+  /**
+   * From now on no blocking command is sent. The node decides between the cancellation of one and an
+   * element for it, so its reply is still awaited.
+   *
+   * @returns the connections with such a command, for `CLIENT UNBLOCK`
+   */
+  cancelBlocking(): Array<{ readonly node: MapNode; readonly clientId: number }> {
+    this.#isCancelling = true;
+    return [...this.#once.values()].flatMap((link) => {
+      const { clientId } = link;
+      const node = this.#kinds.get(link)?.node;
+      const isRead = this.#readAtUs.has(link);
+      return node === undefined || clientId === undefined || !isRead ? [] : { node, clientId };
     });
   }
 
@@ -265,15 +296,14 @@ export class OwnLinks implements LinkOwner {
         writeNullArray(out, session.version);
         give({ receiver, number }, out.view());
       },
-      onLost: (message) => this.#loseOutcome(long, message),
+      onLost: () => this.#loseOutcome(long),
     };
     this.#sendWatching(session, own, request, info, replies);
   }
 
-  #loseOutcome(long: LongRequest, message: string): void {
-    const { session, mayBlock, receiver } = long;
-    if (this.#host.disconnectsOnUnknownOutcome(session, mayBlock)) receiver.loseReply();
-    else giveError(long, message);
+  #loseOutcome(long: LongRequest): void {
+    if (!long.session.closed) this.#host.counts.unanswered++;
+    giveUp(long);
   }
 
   #isAsOpened({ link, greeting }: OwnLink): boolean {
@@ -350,17 +380,14 @@ export class OwnLinks implements LinkOwner {
     infoOf(receiver)?.onRefused(bytes);
   }
 
-  onLost(link: UpstreamLink, { sent, unsent }: LostRequests, reason: string): void {
+  onLost(link: UpstreamLink, { sent, unsent }: LostRequests): void {
     for (const own of this.#bySession.values()) if (own.link === link) own.isLost = true;
     const { key = '' } = this.#kinds.get(link) ?? {};
     this.#kinds.delete(link);
     const list = this.#spare.get(key) ?? [];
     if (this.#idle.delete(link)) list.splice(list.indexOf(link), 1);
     if (list.length === 0) this.#spare.delete(key);
-    for (const { receiver } of sent) {
-      const message = `CLUSTERDOWN ${link.name}: ${reason}: outcome unknown, the command may have been executed`;
-      infoOf(receiver)?.onLost(message);
-    }
+    for (const { receiver } of sent) infoOf(receiver)?.onLost();
     for (const { receiver, bytes } of unsent) infoOf(receiver)?.onRefused(bytes);
   }
 
@@ -411,19 +438,19 @@ export class OwnLinks implements LinkOwner {
     else this.#later(waiting, () => this.#whenServed(waiting, send));
   }
 
-  #later({ session, untilUs, giveUp }: Waiting, proceed: () => void): void {
+  #later({ session, untilUs, onTimeout }: Waiting, proceed: () => void): void {
     // Check before the delay, so that a stalled proxy retries once more.
     const isOver = this.#nowUs() >= untilUs;
     this.#host.runtime.timers.after(AGAIN_MS, () => {
       if (session.closed || this.#isClosed) return;
-      if (isOver) giveUp(ERRORS.down);
+      if (isOver) onTimeout();
       else proceed();
     });
   }
 
   /** The deadline of a keyed request that arrives now. */
   #waitLimitUs(): number {
-    return this.#nowUs() + this.#host.holdMs() * 1000;
+    return this.#nowUs() + this.#host.counts.holdMs() * 1000;
   }
 
   #linkTo(node: MapNode, session: Session): UpstreamLink {

@@ -10,12 +10,14 @@ import type { Script } from './script-texts.ts';
 export interface ReplyReceiver {
   /** `bytes[start, end)` is a reply or a part of it, and is valid only during the call. */
   giveReply(number: number, bytes: Uint8Array, start: number, end: number, isWhole: boolean): void;
-  /** A partly delivered reply will not be completed. */
-  loseReply(): void;
+  /** The reply will not come, or not be completed. Its client is disconnected. */
+  loseReply(number: number): void;
   /** The clients on whose behalf it waits; absent: it is a client itself. */
   readonly clients?: readonly ReplyReceiver[];
   /** For a client: whether it has disconnected. */
   readonly closed?: boolean;
+  /** For a client: whether one of its requests was given up. */
+  readonly hasLostReply?: boolean;
   /** Scripts that the request calls by digest. Whichever node gets it is sent them first. */
   readonly scripts?: readonly Script[];
 }
@@ -26,12 +28,17 @@ export const DISCARD_REPLY: ReplyReceiver = { giveReply() {}, loseReply() {}, cl
 export const clientsOf = (receiver: ReplyReceiver): readonly ReplyReceiver[] =>
   receiver.clients ?? [receiver];
 
-/** Whether it only reads, and every client that waited for it has disconnected. */
+/**
+ * Whether it must not be sent: its client's pipeline has a gap, or it only reads and every client
+ * that waited for it has disconnected.
+ */
 export function isAbandoned({
   receiver,
   effect,
 }: Pick<RequestInfo, 'receiver' | 'effect'>): boolean {
-  return effect === READS && clientsOf(receiver).every(({ closed }) => closed === true);
+  return clientsOf(receiver).every(
+    ({ closed, hasLostReply }) => hasLostReply === true || (effect === READS && closed === true),
+  );
 }
 
 /** Collects a reply that may come in parts, and calls `done` with all of it. */
@@ -43,7 +50,7 @@ export function whenWhole(client: ReplyReceiver, done: (reply: Uint8Array) => vo
       parts.append(bytes, start, end);
       if (isWhole) done(parts.view());
     },
-    loseReply: () => client.loseReply(),
+    loseReply: (number) => client.loseReply(number),
   };
 }
 
@@ -72,8 +79,8 @@ class Unheard implements ReplyReceiver {
     if (isWhole) this.#client.giveReply(number, NOTHING, 0, 0, true);
   }
 
-  loseReply(): void {
-    this.#client.loseReply();
+  loseReply(number: number): void {
+    this.#client.loseReply(number);
   }
 }
 
@@ -115,6 +122,11 @@ export function give(
   reply: Uint8Array,
 ): void {
   receiver.giveReply(number, reply, 0, reply.length, true);
+}
+
+/** Gives a request up. A Redis that cannot answer closes the connection too. */
+export function giveUp({ receiver, number }: Pick<RequestInfo, 'receiver' | 'number'>): void {
+  receiver.loseReply(number);
 }
 
 /** Answers with an error, whose text begins with its code. */

@@ -168,15 +168,13 @@ export class Transactions {
     const plan = planOf(session, transaction, scripts, isTracked);
     const isWatching = ownLinks.of(session) !== undefined;
     const isShared = !isWatching && plan.isStateless;
-    const refusal = isShared ? space.refusalOf(shard, nowUs) : undefined;
-    if (refusal !== undefined) {
-      call.fail(refusal);
-      return;
-    }
+    const number = isShared
+      ? spaces.expectReply(session, space.isCongested(shard), transaction.bytes)
+      : session.expectReply(true);
+    if (number === undefined) return;
     this.#showToMonitors(call, transaction);
     const isRead = !transaction.writesOrPublishes;
     if (!isRead && nears.isUsed) nears.wroteInAnyDatabase(slot, call.nowMs, session);
-    const number = session.expectReply(!isShared, transaction.bytes);
     session.askedSpace = space.id;
     const track = isShared ? trackOnReply : invalidateOnReply;
     const receiver = receiverWith(session, number, {

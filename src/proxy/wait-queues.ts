@@ -12,10 +12,9 @@ import { latin1, type Session } from '../node/index.ts';
 import { writeNullArray } from '../base/resp/index.ts';
 import { OutputBuffer, type Timer } from '../base/runtime/index.ts';
 import { withTimeLeft, type Timeout } from './blocking-timeout.ts';
-import { ERRORS } from './errors.ts';
 import type { LongRequest, OwnLinks } from './own-links.ts';
 import type { ProxyRuntime } from './request-errors.ts';
-import { clientsOf, give, giveError, type ReplyReceiver } from './request.ts';
+import { clientsOf, give, giveUp, type ReplyReceiver } from './request.ts';
 
 /** How many clients of a queue are at the node: while it is idle, and at most. */
 const WINDOW_MIN = 8;
@@ -23,7 +22,6 @@ const WINDOW_MAX = 128;
 /** Timeouts are rounded up to this, so that one wake-up serves many. Redis uses 100 ms. */
 const RESOLUTION_US = 50_000;
 
-const UNSERVED = `-${ERRORS.down}\r\n`;
 const NULLS = [2, 3].map((version) => {
   const out = new OutputBuffer(16);
   writeNullArray(out, version === 2 ? 2 : 3);
@@ -126,12 +124,15 @@ export class WaitQueues {
     const receiver: ReplyReceiver = {
       clients: clientsOf(client),
       giveReply: (number, bytes, start, end, isWhole) => {
-        const isShort = !isInParts && end - start <= UNSERVED.length;
+        const isShort = !isInParts && end - start <= NULLS[0].length;
         if (isWhole) this.#onAnswered(waiter, isShort ? latin1(bytes, start, end) : '');
         isInParts = true;
         client.giveReply(number, bytes, start, end, isWhole);
       },
-      loseReply: () => client.loseReply(),
+      loseReply: (number) => {
+        this.#onLost(waiter);
+        client.loseReply(number);
+      },
     };
     const requestNow = (): Uint8Array =>
       withTimeLeft(long.request, timeout, (untilUs - this.#nowUs()) / 1000);
@@ -148,14 +149,28 @@ export class WaitQueues {
       queue.window = WINDOW_MIN;
       // The oldest client would time out at once, and so would each successor.
       this.#refill(queue, 'newest');
-    } else if (reply === UNSERVED) {
-      const failed = [...queue.waiting];
-      for (const other of failed) this.#remove(other);
-      this.#refill(queue, 'oldest');
-      for (const other of failed) giveError(other.long, ERRORS.down);
     } else {
       queue.window = Math.min(WINDOW_MAX, queue.window + 1);
       this.#refill(queue, 'oldest');
+    }
+  }
+
+  /** The clients that wait here would meet the same fate, a few at a time. */
+  #onLost(waiter: Waiter): void {
+    const { queue, long } = waiter;
+    if (this.#bySession.get(long.session) !== waiter) return;
+    const others = [...queue.waiting];
+    for (const each of [waiter, ...others]) this.#remove(each);
+    this.#refill(queue, 'oldest');
+    for (const other of others) giveUp(other.long);
+  }
+
+  /** Disconnects the clients that wait here. */
+  cancel(): void {
+    for (const waiter of [...this.#bySession.values()]) {
+      if (!waiter.queue.waiting.has(waiter)) continue;
+      this.#remove(waiter);
+      giveUp(waiter.long);
     }
   }
 

@@ -11,7 +11,7 @@ export type Route = 'direct' | 'forwarded' | 'proxy';
 
 /** A former primary forwards for 30 seconds. */
 const FORWARDING_RENEWAL_MS = 15_000;
-const NODE_DOWN = /CLUSTERDOWN|has left the cluster/;
+const NODE_DOWN = /CLUSTERDOWN/;
 const ATTEMPTS_MAX = 3;
 const REPLY_TIMEOUT_MS = 30_000;
 const FILLER = { key: `${TAG}:filler`, bytes: 256 * 1024, countMax: 1024 };

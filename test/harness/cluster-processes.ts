@@ -151,6 +151,11 @@ export class ClusterProcesses implements AsyncDisposable {
     return ['--http', this.#place(port, this.#listenHost)];
   }
 
+  /** Undefined without TLS. */
+  get caFile(): string | undefined {
+    return this.#shape.tls?.ca;
+  }
+
   /** Environment variables with the certificates and the token. */
   get credentials(): Record<string, string> {
     const { tls, adminToken } = this.#shape;

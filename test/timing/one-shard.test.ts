@@ -131,7 +131,7 @@ test('transactions stay atomic, and jobs are popped once, across a drain and a f
         if (job === undefined) faults.add('a job is not there');
       } catch (error) {
         // Requests that were in flight at the killed node.
-        const isUnconfirmed = /outcome unknown|has been lost/.test(String(error));
+        const isUnconfirmed = /^AbortError|^MaxRetriesPerRequestError/.test(String(error));
         if (!isUnconfirmed) faults.add(String(error));
         await client.del(later).catch(() => 0);
       }

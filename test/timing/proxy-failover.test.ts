@@ -18,13 +18,12 @@ afterAll(async () => {
 const WORKERS = 20;
 const KEYS_EACH = 20;
 
-/** The error for a write that was in flight. */
-const IN_DOUBT = /outcome unknown/;
-/** The error for any request if a failover on a busy machine outlasts the proxy's wait. */
-const IN_VAIN = /CLUSTERDOWN .*, for 3000 ms$/;
+/** What ioredis reports when its connection is closed, as for a write that was in flight. */
+const DISCONNECTED = /^MaxRetriesPerRequestError/;
 
-test('a killed primary fails only its in-flight writes', async () => {
+test('a killed primary causes no error reply', async () => {
   const client = new Redis(proxy.port, '127.0.0.1', { maxRetriesPerRequest: 0 });
+  client.on('error', () => {});
   const errors = new Set<string>();
   const rounds = Array.from({ length: WORKERS }, () => 0);
   let isOver = false;
@@ -40,7 +39,7 @@ test('a killed primary fails only its in-flight writes', async () => {
           errors.add(`${key} has another's value: ${read}`);
       } catch (error) {
         const words = String(error);
-        if (!IN_DOUBT.test(words) && !IN_VAIN.test(words)) errors.add(words);
+        if (!DISCONNECTED.test(words)) errors.add(words);
       }
     }
   });
@@ -53,7 +52,7 @@ test('a killed primary fails only its in-flight writes', async () => {
         await client.dbsize();
         await client.keys('failover:0:*');
       } catch (error) {
-        if (!IN_VAIN.test(String(error))) errors.add(String(error));
+        if (!DISCONNECTED.test(String(error))) errors.add(String(error));
       }
     }
   })();

@@ -23,6 +23,8 @@ export interface GroupHooks {
 }
 
 export class ProcessGroup implements PartListener {
+  /** After `stop`: the names of the proxies that it did not end with exit code 0. */
+  failedProxies: readonly string[] = [];
   readonly #stages: ReadonlyArray<readonly LocalPart[]>;
   readonly #log: Log;
   readonly #backoffs = new Map<LocalPart, Backoff>();
@@ -54,6 +56,10 @@ export class ProcessGroup implements PartListener {
   async stop(): Promise<void> {
     this.#isStopping = true;
     for (const { timer } of this.#backoffs.values()) timer?.cancel();
+    // Proxies need their nodes until they have delivered the last reply.
+    const proxies = this.#withRole('proxy').filter(({ state }) => state === 'running');
+    await Promise.all(proxies.map(async (part) => part.stop()));
+    this.failedProxies = namesOfFailed(proxies);
     await this.#hooks?.beforeStop();
     for (const parts of this.#stages.toReversed()) {
       await Promise.all(parts.map(async (part) => part.stop()));
@@ -67,8 +73,11 @@ export class ProcessGroup implements PartListener {
 
   /** After `stop`: the names of the cache nodes that did not end with exit code 0. */
   get failedNodes(): string[] {
-    const nodes = this.#stages.flat().filter(({ plan }) => plan.role === 'node');
-    return nodes.filter(({ hasEndedWell }) => !hasEndedWell).map(({ name }) => name);
+    return namesOfFailed(this.#withRole('node'));
+  }
+
+  #withRole(role: PartPlan['role']): LocalPart[] {
+    return this.#stages.flat().filter(({ plan }) => plan.role === role);
   }
 
   /** Resolves when the node is asked to stop, with whether it should save its data. */
@@ -111,3 +120,6 @@ export class ProcessGroup implements PartListener {
     return backoff;
   }
 }
+
+const namesOfFailed = (parts: readonly LocalPart[]): string[] =>
+  parts.filter(({ hasEndedWell }) => !hasEndedWell).map(({ name }) => name);

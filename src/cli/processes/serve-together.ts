@@ -84,6 +84,10 @@ export async function serveTogether(given: NodeSettingValues, processes: number)
       const message = `the data of ${group.failedNodes.join(', ')} was not saved: see the log`;
       throw new CachectlError('ERR_CACHECTL_DATA_DIR', message);
     }
+    if (group.failedProxies.length > 0) {
+      const message = `${group.failedProxies.join(', ')} did not stop cleanly: see the log`;
+      throw new CachectlError('ERR_CACHECTL_FAILED', message);
+    }
   } finally {
     if (!kept) rmSync(directory, { recursive: true, force: true });
   }

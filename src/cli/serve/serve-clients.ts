@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { keepCompiledCode } from '../../base/runtime/node/compiled-code.ts';
 import { keepHeapSmall } from '../../base/runtime/node/heap.ts';
 import type { NodeRuntimeOptions } from '../../base/runtime/node/index.ts';
-import { isProxy } from '../../model/index.ts';
+import { CachectlError, isProxy } from '../../model/index.ts';
 import type { NodeOptions, NodeParts } from '../../node/index.ts';
 import type { Log, Network } from '../../base/runtime/index.ts';
 import { address } from '../input/kinds.ts';
@@ -121,6 +121,12 @@ export async function serveClients(served: Served): Promise<void> {
     await whileAlive(stopped);
   }
   await stop();
+  const undelivered = node.proxyHook?.undelivered ?? 0;
+  if (undelivered > 0) {
+    const message = `the proxy stopped with undelivered replies: ${undelivered}`;
+    const hint = 'A node did not answer, or a client did not read. Popped elements may be lost.';
+    throw new CachectlError('ERR_CACHECTL_FAILED', message, { hint });
+  }
   node.runtime.log.write('info', 'stopped');
 }
 

@@ -76,7 +76,7 @@ export class Admission {
       return false;
     if (isGuarded && !limits.allowsRequest(call, command, rules, way)) return false;
     const mayRefuse = !way.isAtomic || atomic.memory.isUndecided;
-    if (tenant.hasDurabilityRules && mayRefuse && !limits.hasReplicas(call, command, tenant))
+    if (tenant.hasDurabilityRules && mayRefuse && !limits.hasReplicas(call, command, tenant, way))
       return false;
     if (command.changesKeys && !atomic.memory.admits(call, command)) return false;
     if (way.isCharged) {

@@ -504,6 +504,7 @@ export class Cluster implements MetaLinkHandler {
 
   onStop(push: Push<'stop'>): void {
     if (!this.stopping.order(push, this.routing.map.epoch)) return;
+    this.durability.waive();
     this.options.onStopOrdered?.(push.keepsRunning);
   }
 

@@ -95,6 +95,9 @@ export class Durability {
   readonly #replication: Replication;
   readonly #timers: Runtime['timers'];
   readonly #nowUs: () => number;
+  /** The calls of `await` in progress. */
+  readonly #pending = new Set<(isAcked: boolean) => void>();
+  #isWaived = false;
 
   constructor(replication: Replication, timers: Runtime['timers'], nowUs: () => number) {
     this.#replication = replication;
@@ -136,14 +139,27 @@ export class Durability {
   }
 
   areAcked(writes: Writes, ack: Ack): boolean {
-    const count = this.replicasNeeded(ack);
+    const count = this.#isWaived ? 0 : this.replicasNeeded(ack);
     for (const [held, offset] of writes) if (!held.isAckedBy(count, offset)) return false;
     return true;
   }
 
   /** Calls `done` once: when enough replicas have the writes, or on a failure or timeout. */
   await(writes: Writes, ack: Ack, done: (isAcked: boolean) => void): void {
-    this.#awaitCount(writes, this.replicasNeeded(ack), ACK_TIMEOUT_MS, done);
+    const once = (isAcked: boolean): void => {
+      if (this.#pending.delete(once)) done(isAcked);
+    };
+    this.#pending.add(once);
+    this.#awaitCount(writes, this.replicasNeeded(ack), ACK_TIMEOUT_MS, once);
+  }
+
+  /**
+   * Acknowledges the executed writes at `cluster stop`. That has removed all replicas, and these
+   * writes are saved like all earlier ones. Without its reply, a popped element would be lost.
+   */
+  waive(): void {
+    this.#isWaived = true;
+    for (const done of [...this.#pending]) done(true);
   }
 
   /** The stream end of every primary shard, for a proxy, whose clients share one connection. */

@@ -24,6 +24,8 @@ export class ForwardedReplies {
   earlyBytes = 0;
   /** The number of forwarded requests in this batch. */
   count = 0;
+  /** Whether a reply will never come. The output ends before it. */
+  isCut = false;
   /** Each reply's offset in the local output. Never truncated: setting `length` costs 0.2 µs. */
   readonly #places: number[] = [];
   /** By number: what has arrived of each early reply, and whether that is all of it. */
@@ -41,7 +43,7 @@ export class ForwardedReplies {
   }
 
   get areComplete(): boolean {
-    return this.#next === this.count;
+    return this.#next >= this.count;
   }
 
   /** Reserves a place for a reply at offset `at` of the local output; returns its number. */
@@ -69,6 +71,7 @@ export class ForwardedReplies {
     end: number,
     isWhole: boolean,
   ): void {
+    if (this.isCut && number >= this.count) return;
     if (number !== this.#next) {
       invariant(number > this.#next && number < this.count, 'a reply is duplicate or unexpected');
       this.#keep(number, bytes, start, end, isWhole);
@@ -81,15 +84,22 @@ export class ForwardedReplies {
     while (this.#next < this.count && this.#takeEarly(own)) this.#next++;
   }
 
+  /** Stops waiting for this reply and all later ones. */
+  cut(number: number): void {
+    this.isCut = true;
+    this.count = Math.min(this.count, number);
+  }
+
   /** Appends the rest of the local output, once all replies have arrived. */
   finish(own: OutputBuffer): void {
-    if (this.#ownBytes < own.length) this.ready.append(own.bytes, this.#ownBytes, own.length);
+    const end = this.isCut ? this.#places[this.count] : own.length;
+    if (this.#ownBytes < end) this.ready.append(own.bytes, this.#ownBytes, end);
   }
 
   /** Resets it, but keeps its buffers. */
   clear(): void {
     this.count = this.#next = this.#ownBytes = this.earlyBytes = this.requestBytes = 0;
-    this.isLast = false;
+    this.isLast = this.isCut = false;
   }
 
   #keep(number: number, bytes: Uint8Array, start: number, end: number, isWhole: boolean): void {

@@ -67,6 +67,8 @@ export abstract class SessionOutput {
   namespace: NamespaceState | undefined;
   origin: Origin = ORIGINS.client;
   closed = false;
+  /** Whether a forwarded request will not be answered, so that no later one may be executed. */
+  hasLostReply = false;
   bytesSent = 0;
   /** Unread reply bytes as of the last `countUnread`. */
   unreadBytes = 0;
@@ -220,9 +222,18 @@ export abstract class SessionOutput {
       this.#sendReady(forwarded);
   }
 
-  /** Disconnects the client because a partly delivered reply cannot be completed. */
-  loseReply(): void {
-    this.acked(false);
+  /** Gives up a reply. The client gets the earlier ones, and is then disconnected. */
+  loseReply(number: number): void {
+    const forwarded = this.#forwarded;
+    const kept = this.#keptOutput();
+    if (this.closed || (forwarded === undefined && this.hasLostReply)) return;
+    this.hasLostReply = true;
+    if (forwarded === undefined || kept === undefined) {
+      this.acked(false);
+      return;
+    }
+    forwarded.cut(number);
+    if (forwarded.areComplete) this.#settle(forwarded, kept);
   }
 
   #settle(forwarded: ForwardedReplies, kept: OutputBuffer): void {

@@ -424,7 +424,8 @@ export class Session extends SessionOutput implements ConnectionHandler {
   }
 
   protected override repliesSent(): void {
-    if (this.blocked !== undefined) this.resume('order');
+    if (this.hasLostReply) this.close();
+    else if (this.blocked !== undefined) this.resume('order');
     else if (this.closeAfterReply) this.#hangUp();
     else this.#continue();
     this.#endIfDone();

@@ -187,12 +187,33 @@ export class Tracking {
     end: number,
     writer: Session | undefined,
   ): void {
+    this.invalidateReaders(domain, bytes, start, end, writer);
+    if (this.#broadcasters === 0) return;
+    this.broadcast(this.#node.databases.namespaceOf(domain), bytes, start, end, writer);
+  }
+
+  /** The part of `invalidate` for the default mode. A proxy learns of the two parts separately. */
+  invalidateReaders(
+    domain: Domain,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    writer?: Session,
+  ): void {
     for (const session of this.#table.take(domain, bytes, start, end)) {
       this.#notify(session, bytes.slice(start, end), writer);
     }
-    if (this.#broadcasters === 0) return;
+  }
+
+  /** The part of `invalidate` for broadcast mode. */
+  broadcast(
+    namespace: Session['namespace'],
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    writer?: Session,
+  ): void {
     const key = latin1(bytes, start, end);
-    const namespace = this.#node.databases.namespaceOf(domain);
     for (const [session, mode] of this.#modes) {
       if (!mode.broadcast || session.namespace !== namespace) continue;
       if (session === writer && mode.noLoop) continue;

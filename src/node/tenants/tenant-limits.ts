@@ -6,6 +6,7 @@ import { refuse } from '../admission/refuse.ts';
 import type { Way } from '../admission/ways.ts';
 import type { Durability } from '../cluster/durability.ts';
 import type { Routing } from '../cluster/routing.ts';
+import { sendBack } from '../cluster/proxied.ts';
 import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import type { NamespaceRules } from '../admission/guardrails/namespace-rules.ts';
@@ -64,11 +65,11 @@ export class TenantLimits {
   }
 
   /** Whether the shard has the replicas that the tenant requires for a write. */
-  hasReplicas(call: Call, command: Command, tenant: TenantState): boolean {
+  hasReplicas(call: Call, command: Command, tenant: TenantState, way: Way): boolean {
     if (!command.isWrite) return true;
     if (!command.isOnAllKeys) {
       const hasSlot = command.keysOf(call).count > 0 || call.domain.slot >= 0;
-      return !hasSlot || this.hasReplicasAt(call, command, tenant, call.slot);
+      return !hasSlot || this.hasReplicasAt(call, command, tenant, call.slot, !way.isAtomic);
     }
     const { map, self } = this.#host.routing;
     return map.shards.every(
@@ -77,14 +78,25 @@ export class TenantLimits {
     );
   }
 
-  /** The same for one slot. Only the primary checks, not a proxy or a forwarding node. */
-  hasReplicasAt(call: Call, command: Command, tenant: TenantState, slot: number): boolean {
+  /**
+   * The same for one slot. Only the primary checks, not a proxy or a forwarding node.
+   *
+   * @param mayReturn whether nothing of the request has run, so that a proxy can send it again
+   */
+  hasReplicasAt(
+    call: Call,
+    command: Command,
+    tenant: TenantState,
+    slot: number,
+    mayReturn = true,
+  ): boolean {
     const { routing, durability } = this.#host;
     if (!command.isWrite || !routing.isPrimaryOf(slot)) return true;
     const refusal = durability.refusal(tenant.record, [slot]);
     if (refusal === undefined) return true;
     this.#host.dataPath.refused('NOREPLICAS', tenant);
-    return refuse(call, command, refusal);
+    const isHeld = mayReturn && call.session.origin.routesItself;
+    return refuse(call, command, isHeld ? sendBack(call.session, routing, slot) : refusal);
   }
 
   /** Quotas apply where the client is connected, because its bytes are counted there. */

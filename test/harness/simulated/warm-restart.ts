@@ -4,6 +4,7 @@ import { CacheNode, type NodeOptions, type WarmRestartRules } from '../../../src
 import type { Log, Runtime } from '../../../src/base/runtime/index.ts';
 import { expectStarted, PROCESS_FACTS } from '../../../src/sim/worlds/cluster/parts.ts';
 import { NODES, ScriptedCluster } from './cluster.ts';
+import type { WorldOptions } from './world.ts';
 import { DiskTrouble } from '../../../src/sim/faults/disk-trouble.ts';
 import type { Draws } from '../../../src/sim/kernel/keyed-random.ts';
 import type { SimProcess } from '../../../src/sim/kernel/process.ts';
@@ -16,7 +17,8 @@ export const STALE = /a deleted or overwritten value is back/;
 /** How the scripted client shows a null reply. */
 const NIL = 'other';
 
-export interface WarmWorldOptions {
+export interface WarmWorldOptions extends Pick<WorldOptions, 'network' | 'isSecure'> {
+  readonly memoryBytes?: number;
   readonly seed?: number;
   readonly nodes?: readonly string[];
   readonly rules?: Partial<WarmRestartRules>;
@@ -39,15 +41,20 @@ export class WarmWorld {
   readonly cluster: ScriptedCluster;
   readonly #machines = new Map<string, Machine>();
   readonly #rules: Partial<WarmRestartRules>;
+  readonly #memoryBytes: number;
 
   constructor({
     seed = 1,
     nodes = NODES,
     rules = {},
     hasScriptTime = false,
+    memoryBytes = 8 * 1024 ** 2,
+    ...world
   }: WarmWorldOptions = {}) {
+    this.#memoryBytes = memoryBytes;
     this.#rules = rules;
     this.cluster = new ScriptedCluster({
+      ...world,
       seed,
       nodes,
       metaPeers: ['m1'],
@@ -117,7 +124,7 @@ export class WarmWorld {
       { ...runtime, log },
       {
         ...options,
-        settings: { ...options.settings, memoryBytes: 8 * 1024 ** 2 },
+        settings: { ...options.settings, memoryBytes: this.#memoryBytes },
         warmRestart: { downtimeMsMax: DOWNTIME_MS_MAX, rules: this.#rules },
         ...(isMember ? { cluster: { ...cluster, onStopOrdered } } : {}),
       },

@@ -119,10 +119,9 @@ test("a stalled node cannot exhaust the proxy's memory or block other clients", 
   for (const client of clients) {
     void client.ask('SET', stuck, value).then((refusal) => replies.push(String(refusal)));
   }
-  await expect.poll(() => replies.length).toBeGreaterThan(clients.length / 2);
-  expect(new Set(replies)).toEqual(
-    new Set([expect.stringMatching(/^-ERR .*: too many requests are in flight\r\n$/)]),
-  );
+  // Up to twice `max-input`, they wait.
+  await expect.poll(() => replies.length).toBeGreaterThan(clients.length / 4);
+  expect(new Set(replies)).toEqual(new Set(['(closed)']));
   await using witness = await WireClient.to(proxied.port);
   expect(String(await witness.ask('SET', other, value))).toBe('+OK\r\n');
   await Promise.all(clients.map(async (client) => client[Symbol.asyncDispose]()));

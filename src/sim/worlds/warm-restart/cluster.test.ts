@@ -239,7 +239,7 @@ describe('cluster stop', () => {
     run.start('n1');
     run.start('n2');
     run.cluster.run(3000);
-    expect(run.ask('x1', ['FLUSHALL'])[0]).toMatch(/^CLUSTERDOWN/);
+    expect(run.ask('x1', ['FLUSHALL'])).toEqual(['closed']);
   });
 
   test('stops waiting for a node that returns too late, which then discards its data', () => {
