@@ -1,12 +1,13 @@
 /**
  * Runs Django, Celery, RQ, Sidekiq and BullMQ on a one-shard tenant, with the proxies as their
- * Sentinels, through the loss of a node and of two proxies.
+ * Sentinels, through each kind of planned work, an outage of 30 s, and the loss of a node and a proxy.
  *
  * Each has its default settings, apart from the connection. Their workers are never restarted, and
- * each application must go on finishing jobs after each loss. Calls that fail meanwhile are listed.
+ * each application must go on finishing jobs after each step. Calls that fail meanwhile are listed.
  * With `--tls`, Sidekiq and BullMQ run with TLS and a user name instead.
  *
- * Needs the registry for BullMQ, and Debian's packages: `npm run libraries -- --debian`.
+ * Needs the registry for BullMQ, and Debian's packages: `npm run libraries -- --debian`. `TRY_PYTHON`
+ * names another Python with these libraries.
  */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -16,14 +17,18 @@ import { createInterface } from 'node:readline';
 import { Redis } from 'ioredis';
 import { loadBullMq } from '../bench/support/bullmq.ts';
 import { createCertificate } from '../src/cli/tls/certificate-directory.ts';
-import { slotOfKey } from '../src/model/index.ts';
 import { ClusterProcesses, type Part } from '../test/harness/cluster-processes.ts';
-import { PYTHON } from '../test/harness/python.ts';
+import { doPlannedWork, homeOf, PLANNED_WORK, stopCluster } from '../test/harness/planned-work.ts';
+import { PYTHON as DEBIAN_PYTHON } from '../test/harness/python.ts';
+import { freePort } from '../test/harness/redis-server.ts';
 import { until } from '../test/harness/until.ts';
 
 const host = '127.0.0.1';
+const PYTHON = process.env['TRY_PYTHON'] ?? DEBIAN_PYTHON;
+const HOME = 'app/default';
+const OUTAGE_MS = 30_000;
 const JOBS_PER_PHASE = 5;
-const PHASE_MS_MAX = 60_000;
+const PHASE_MS_MAX = 120_000;
 const JOB_EVERY_MS = 300;
 const LOG_LINES = 15;
 
@@ -36,7 +41,7 @@ const PROGRAMS: Readonly<Record<string, ReadonlyArray<readonly string[]>>> = {
   ],
   RQ: [
     [PYTHON, 'rq_app.py'],
-    ['/usr/bin/rq', 'worker', '--config', 'rq_app'],
+    [PYTHON, '-m', 'rq.cli', 'worker', '--config', 'rq_app'],
   ],
   Sidekiq: [
     ['/usr/bin/ruby', 'sidekiq_app.rb'],
@@ -65,16 +70,31 @@ const directory = mkdtempSync(join(tmpdir(), 'cachectl-one-shard-'));
 stack.defer(() => rmSync(directory, { recursive: true }));
 await createCertificate({ directory, name: 'all', hosts: [host], days: 1, isOfClient: false });
 const [cert, key, ca] = ['all.crt', 'all.key', 'ca.crt'].map((file) => join(directory, file));
-const shape = { nodes: 2, replicas: 1, metaPeers: 1, ...(isSecure && { tls: { cert, key, ca } }) };
+const shape = {
+  nodes: 3,
+  replicas: 1,
+  metaPeers: 1,
+  nodeFlags: ['--warm-restart'],
+  ...(isSecure && { tls: { cert, key, ca } }),
+};
 const cluster = stack.use(await ClusterProcesses.start(shape));
 const { secret: password } = await until('the tenant is created', async () =>
-  cluster.ask('tenant.create', { name: 'app', oneShard: true, policy: 'noeviction' }),
+  cluster.ask('tenant.create', {
+    name: 'app',
+    oneShard: true,
+    policy: 'noeviction',
+    ack: 'replica',
+  }),
 );
-const entry = isSecure ? [] : ['--namespace', 'app/default'];
-const proxies = await Promise.all([1, 2, 3].map(async () => cluster.startProxy(...entry)));
+const entry = isSecure ? [] : ['--namespace', HOME];
+const ports = await Promise.all([1, 2, 3].map(async () => freePort()));
+const flag = isSecure ? '--tls-sentinel-port' : '--sentinel-port';
+const proxies = await Promise.all(
+  ports.map(async (port) => cluster.startProxy(...entry, flag, String(port))),
+);
 const tls = { ca: readFileSync(ca) };
 const connection = {
-  ...{ name: 'mymaster', sentinels: proxies.map(({ port }) => ({ host, port })), password },
+  ...{ name: 'mymaster', sentinels: ports.map((port) => ({ host, port })), password },
   ...(isSecure && { username: 'app', tls, sentinelTLS: tls, enableTLSForSentinelMode: true }),
 };
 
@@ -83,7 +103,7 @@ function run(application: Application, [program, ...args]: readonly string[]): v
     cwd: join(import.meta.dirname, 'try-one-shard'),
     env: {
       ...process.env,
-      ...{ TRY_PORTS: proxies.map(({ port }) => port).join(), TRY_PASSWORD: password },
+      ...{ TRY_PORTS: ports.join(), TRY_PASSWORD: password },
       ...{ PYTHONDONTWRITEBYTECODE: '1', ...(isSecure && { TRY_CA: ca }) },
     },
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -127,14 +147,6 @@ for (const name of isSecure ? ['Sidekiq', 'BullMQ'] : [...Object.keys(PROGRAMS),
   else for (const program of PROGRAMS[name]) run(application, program);
 }
 
-async function primaryNode(): Promise<Part> {
-  const home = Buffer.from('app/default');
-  const slot = slotOfKey(home, 0, home.length);
-  const { shards } = await cluster.ask('shard.list', {});
-  const shard = shards.find(({ slotFirst, slotLast }) => slotFirst <= slot && slot <= slotLast);
-  return cluster.node(shard?.copies.find(({ role }) => role === 'primary')?.name ?? '');
-}
-
 async function proxyInUse(): Promise<Part> {
   const client = new Redis(connection).on('error', () => {});
   const info = await client.info('server').finally(() => client.disconnect());
@@ -145,9 +157,18 @@ async function proxyInUse(): Promise<Part> {
 
 const PHASES: Readonly<Record<string, () => Promise<void>>> = {
   'at the start': async () => {},
-  'after SIGKILL of the primary node': async () => cluster.kill(await primaryNode()),
+  ...Object.fromEntries(
+    PLANNED_WORK.map((work) => [
+      `after a ${work}`,
+      async () => doPlannedWork(work, cluster, proxies, HOME),
+    ]),
+  ),
+  'after an outage of 30 s': async () => stopCluster(cluster, OUTAGE_MS),
+  'after SIGKILL of the primary node': async () => {
+    await cluster.untilHealthy();
+    await cluster.kill((await homeOf(cluster, HOME)).primary);
+  },
   'after SIGKILL of the proxy in use': async () => cluster.kill(await proxyInUse()),
-  'after SIGTERM of the proxy in use': async () => cluster.stop(await proxyInUse()),
 };
 
 for (const [phase, disturb] of Object.entries(PHASES)) {
@@ -166,5 +187,4 @@ for (const [phase, disturb] of Object.entries(PHASES)) {
     for (const problem of problems) console.log(`     ${problem}`);
   });
   await Promise.all(checks);
-  if (process.exitCode === 1) break;
 }

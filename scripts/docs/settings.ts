@@ -16,6 +16,7 @@ function rowsOf(settings: Settings): string[] {
 
 export function settingsPage(): string {
   const { listen, name, meta, zone } = proxySettings;
+  const own = Object.entries(proxySettings).filter(([setting]) => !(setting in nodeSettings));
   const ofShards = Object.keys(nodeSettings).filter((setting) => !(setting in proxySettings));
   const liveNames = Object.keys(LIVE_SETTINGS)
     .map((live) => `\`${live}\``)
@@ -49,7 +50,7 @@ A proxy accepts the node settings that concern clients. These differ:
 
 | Setting | Flag | Environment variable | Default | Values | Description |
 |---|---|---|---|---|---|
-${rowsOf({ listen, name, meta, zone }).join('\n')}
+${rowsOf({ listen, name, meta, zone, ...Object.fromEntries(own) }).join('\n')}
 
 These do not apply to a proxy: ${ofShards.map((setting) => `\`${setting}\``).join(', ')}.
 

@@ -42,7 +42,8 @@ export default class Dev extends BaseCommand {
       default: 7400,
     }),
     proxy: Flags.boolean({
-      summary: 'Also start a proxy at +200: a single address for any Redis client.',
+      summary:
+        'Also start a proxy at +200: a single address for any Redis client. Its Sentinel port is +201.',
     }),
     'one-shard': Flags.boolean({
       summary:

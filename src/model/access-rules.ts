@@ -172,6 +172,8 @@ function applyToSet(set: SetDraft, rule: string, checkCommand: (rule: string) =>
     Object.assign(set, { keys: [ALL_KEYS], hasAllKeys: true });
   } else if (keyword === 'resetchannels') set.channels = [];
   else if (keyword === 'allchannels' || rule === '&*') set.channels = ['*'];
+  // Valkey writes it for each user. Nothing restricts databases here.
+  else if (keyword === 'alldbs') return;
   else if (rule.startsWith('&')) addChannel(set, rule.slice(1));
   else if (rule.startsWith('~') || rule.startsWith('%')) addKey(set, rule);
   else if (COMMAND.test(keyword)) {

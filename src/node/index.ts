@@ -50,6 +50,7 @@ export { DATABASES_MAX } from './tenants/database-numbers.ts';
 export { DATABASES_DEFAULT } from './exec/numbered-databases.ts';
 export { NODE_METRICS, NodeMetrics, SHARDS_SHOWN } from './observability/metrics/node-metrics.ts';
 export { TENANTS_NAMED } from './observability/metrics/tenant-counts.ts';
+export { REDIS_VERSION } from './version.ts';
 export { CacheNode } from './node.ts';
 export type { NodeParts } from './node-parts.ts';
 export {

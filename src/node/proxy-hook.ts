@@ -2,6 +2,7 @@
  * The hook that turns a node into a proxy. Clients connect as to any node, but their key commands
  * are forwarded to the cluster's nodes. A proxy serves no shard itself.
  */
+import type { Address, SystemError } from '../base/runtime/index.ts';
 import type { Call } from './exec/call.ts';
 import type { Command } from './exec/command.ts';
 import type { Session } from './connection/session.ts';
@@ -28,12 +29,16 @@ export interface SentinelHook {
   answersBeforeLogin(call: Call, command: Command): boolean;
   /** Executes `SENTINEL`. */
   answer(call: Call): void;
+  /** The primary that the reader port claims to follow. */
+  masterOf(session: Session): Address;
   /** Describes this proxy to another. */
   report(call: Call): void;
 }
 
 export interface ProxyHook {
   readonly sentinel: SentinelHook;
+  /** Its ports besides those of a node. */
+  readonly ports: { open(done: (error?: SystemError, address?: Address) => void): void };
   readonly counts: ProxyCounts;
   /** `CLIENT TRACKING … REDIRECT` to clients of other proxies. */
   readonly redirects: {

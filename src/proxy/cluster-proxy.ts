@@ -22,10 +22,11 @@ import { Draining } from './draining.ts';
 import { ERRORS } from './errors.ts';
 import { FanOuts } from './fan-outs.ts';
 import { Feeds } from './feeds.ts';
+import { FurtherPorts } from './further-ports.ts';
 import { holdMsOf } from './held-shard.ts';
 import { HANDLING_RULES } from './handling.ts';
 import { APART, commonSlot, NO_KEYS, slotWithoutKeys } from './key-places.ts';
-import { KeySpaces } from './key-spaces.ts';
+import { KeySpaces, takesStale } from './key-spaces.ts';
 import type { Destination, UpstreamLink } from './link.ts';
 import type { NearCache } from './near-cache.ts';
 import { NearCaches } from './near-caches.ts';
@@ -59,6 +60,7 @@ export class ClusterProxy implements ProxyHook {
   readonly #proxies: OtherProxies;
   readonly redirects: Redirects;
   readonly sentinel: Sentinel;
+  readonly ports: FurtherPorts;
   readonly #scripts: Scripts;
   readonly #config: Config;
   readonly #nears: NearCaches;
@@ -116,8 +118,12 @@ export class ClusterProxy implements ProxyHook {
       ...{ runtime: node.runtime, inFlight, routing: this.#routing(), holdMs },
       destinationOf,
     });
+    this.ports = new FurtherPorts(node, (purpose, connection) => {
+      if (purpose === 'sentinel') this.sentinel.port.accept(connection);
+      else node.clients.accept(connection, { isToReplica: true });
+    });
     this.sentinel = new Sentinel({
-      ...{ node, inFlight, destinationOf },
+      ...{ node, inFlight, destinationOf, ports: this.ports },
       others: () => this.#proxies.all,
       isOpen: () => this.#isInformed() && !this.isDraining,
       unservedShards: () => this.unservedShards,
@@ -190,7 +196,7 @@ export class ClusterProxy implements ProxyHook {
   #isInOrder(session: Session, command: Command): boolean {
     switch (HANDLING_RULES[command.proxy].pipelines) {
       case 'same-space':
-        return session.askedSpace === this.#spaces.of(session).id;
+        return session.askedSpace === this.#spaces.for(session, command).id;
       case 'own-connection':
         return command.spec.group === 'connection' || command.spec.group === 'transactions';
       case 'after-publish':
@@ -233,6 +239,10 @@ export class ClusterProxy implements ProxyHook {
     }
     // Requests from another proxy are answered locally.
     if (session.origin.kind === 'proxy') return !this.#scripts.takeReport(call, handling);
+    if (session.isToReplica && command.isWrite) {
+      call.fail(ERRORS.readOnly);
+      return false;
+    }
     if (handling === 'subscribe') this.sentinel.noticeSubscription(call);
     if (handling === 'tracking' && !this.redirects.isLookedUp(call)) return false;
     if (handling === 'subscribe' || handling === 'tracking' || handling === 'monitor')
@@ -262,7 +272,10 @@ export class ClusterProxy implements ProxyHook {
     if (command.writesOtherDatabase) this.#nears.wroteInAnyDatabase(slot, call.nowMs, session);
     const near = this.#nears.of(session);
     const mayUseCache =
-      command.proxy === 'near-cache' && !session.getsInvalidations && session.replyMode === 'on';
+      command.proxy === 'near-cache' &&
+      !session.getsInvalidations &&
+      !takesStale(session) &&
+      session.replyMode === 'on';
     if (mayUseCache && near?.concerns(slot) === true) this.#readHot(call, command, slot, near);
     else this.#send(call, command, slot);
   }
@@ -374,7 +387,7 @@ export class ClusterProxy implements ProxyHook {
     const effect = command.isWrite ? CHANGES : READS;
     const { session } = call;
     const shard = this.#routing().shardBySlot[slot];
-    const space = this.#spaces.of(session);
+    const space = this.#spaces.for(session, command);
     const nowUs = this.#nowUs();
     const link = space.routeTo(shard);
     const number = this.#spaces.expectReply(session, link?.isFull !== false, sizeOf(call));
@@ -436,7 +449,7 @@ export class ClusterProxy implements ProxyHook {
       this.#send(call, command, call.slotOf(1));
       return;
     }
-    const space = this.#spaces.of(session);
+    const space = this.#spaces.for(session, command);
     const nowUs = this.#nowUs();
     const mustWait = [...parts.keys()].some((shard) => space.isCongested(shard));
     const number = this.#spaces.expectReply(session, mustWait, sizeOf(call));
@@ -519,6 +532,7 @@ export class ClusterProxy implements ProxyHook {
     this.#ownLinks.mapChanged(this.#routing().nodes);
     this.#nears.mapChanged();
     this.#feeds.tick();
+    this.sentinel.mapChanged();
   }
 
   drain(done: () => void): void {
@@ -540,6 +554,7 @@ export class ClusterProxy implements ProxyHook {
     this.#nears.close();
     this.#feeds.close();
     this.#probes.close();
+    this.ports.close();
     this.sentinel.close();
     this.#spaces.close();
     this.#waitQueues.close();

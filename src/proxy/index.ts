@@ -5,7 +5,8 @@
  * at any node. Keyed requests are forwarded to the primaries, and replies are relayed without being
  * decoded. Commands for several shards or nodes are fanned out and their replies merged. Blocking
  * commands and `WATCH` use dedicated connections. Hot keys are served from a near cache.
- * Proxies also act as Sentinels for each other: see `sentinel.ts`.
+ * Proxies also act as Sentinels for each other: see `sentinel.ts`. Reads from replicas have key
+ * spaces of their own: see `replica-choice.ts`.
  *
  * - A client gets one reply for each request, in order.
  * - Clients share connections only within one database of one namespace.

@@ -7,6 +7,7 @@
  * - An unserved shard blocks only its own requests: see `held-shard.ts`.
  * - After a lost connection, a request that may have executed is retried only if it is a read. A
  *   repeated write could overwrite newer writes of other clients, so its client is disconnected.
+ * - A key space for replica reads has no writes, so it may send a shard's requests to any copy.
  * - A slow command delays only its own client: see `stalls.ts`.
  */
 import { splitsBetween, type MapNode, type NodeId, type Shard } from '../model/index.ts';
@@ -16,6 +17,7 @@ import { FormerShards } from './former-shards.ts';
 import { HeldShard, type HoldCounts } from './held-shard.ts';
 import { UpstreamLink, type Destination, type LinkOwner, type LostRequests } from './link.ts';
 import { livingAmong } from './node-links.ts';
+import type { ReplicaChoice } from './replica-choice.ts';
 import type { ProxyRuntime } from './request-errors.ts';
 import { giveUp, isAbandoned, NO_SHARD, DISCARD_REPLY, READS, type Request } from './request.ts';
 import type { InFlight } from './sent-requests.ts';
@@ -31,6 +33,8 @@ export interface KeySpaceHost {
   readonly busyNodes: { sinceBusyUs(node: NodeId | null | undefined): number };
   readonly counts: HoldCounts;
   readonly inFlight: InFlight;
+  /** Undefined: all requests go to primaries. */
+  readonly replicas: ReplicaChoice | undefined;
   /** Whether nodes understand a `CARRY.AGAIN` that names slots. */
   namesSlots(): boolean;
   /** For connections in this database. */
@@ -94,7 +98,7 @@ export class KeySpace implements LinkOwner {
 
   #findRoute(shard: number): UpstreamLink | undefined {
     if (this.#held.has(shard)) return undefined;
-    const link = this.#linkToPrimary(shard);
+    const link = this.#linkToShard(shard);
     this.#routes[shard] = link;
     return link;
   }
@@ -164,6 +168,7 @@ export class KeySpace implements LinkOwner {
   tick(nowUs: number): void {
     const tickedUs = this.#tickedUs;
     this.#tickedUs = nowUs;
+    if (this.#host.replicas?.tick(nowUs) === true) this.#routes = [];
     for (const link of this.#links.values()) link.tick(nowUs);
     this.#stalls.tick(this.#links, nowUs);
     for (const former of this.#formers.open) {
@@ -206,12 +211,14 @@ export class KeySpace implements LinkOwner {
   onSentBack(link: UpstreamLink, request: Request): void {
     const held = this.#heldShard(request.shard);
     held.from = link;
+    this.#leaveOut(link, this.#shardOf(request.shard)?.id);
     held.againAtUs = this.#host.runtime.clock.monotonicUs() + REFUSED_AGAIN_US;
     held.add(request, true);
   }
 
   onLost(link: UpstreamLink, { sent, unsent }: LostRequests): void {
     this.#host.onDeaf?.();
+    this.#leaveOut(link);
     this.#routes = this.#routes.map((route) => (route === link ? undefined : route));
     const { counts, runtime } = this.#host;
     for (const write of sent.filter(({ effect }) => effect !== READS)) {
@@ -228,6 +235,12 @@ export class KeySpace implements LinkOwner {
       held.add(request, true);
     }
     for (const request of this.#stalls.ended(link)) this.#resend(request);
+  }
+
+  #leaveOut(link: UpstreamLink, shard?: number): void {
+    const { replicas } = this.#host;
+    if (replicas === undefined) return;
+    for (const [bootId, it] of this.#links) if (it === link) replicas.leaveOut(bootId, shard);
   }
 
   #heldShard(shard: number): HeldShard {
@@ -248,7 +261,7 @@ export class KeySpace implements LinkOwner {
   #tryAgain(shard: number, held: HeldShard): void {
     const { from } = held;
     if (from?.has(shard) === true) return;
-    const link = this.#linkToPrimary(shard);
+    const link = this.#linkToShard(shard);
     if (link === undefined) return;
     this.#held.delete(shard);
     const nowUs = this.#host.runtime.clock.monotonicUs();
@@ -262,11 +275,14 @@ export class KeySpace implements LinkOwner {
     for (const request of held.take()) link.submit({ ...request, shard });
   }
 
-  #linkToPrimary(shard: number): UpstreamLink | undefined {
+  #linkToShard(shard: number): UpstreamLink | undefined {
     const { map, nodes } = this.#host.routing;
     const slots = this.#shardOf(shard);
     if (slots === undefined || this.#formers.blocks(shard, slots)) return undefined;
-    const primary: NodeId | null | undefined = map.shards.at(slots.id)?.primary;
+    const current = map.shards.at(slots.id);
+    const replica = current && this.#host.replicas?.of(current);
+    if (replica !== undefined) return this.#linkTo(replica);
+    const primary = current?.primary;
     const node = primary === null || primary === undefined ? undefined : nodes.get(primary);
     return node === undefined || node.state === 'down' ? undefined : this.#linkTo(node);
   }

@@ -1,13 +1,14 @@
 /** The key spaces of this proxy's clients. One that stays unused has its connections closed. */
 import { hasFeature, isProxy, type MapNode } from '../model/index.ts';
 import type { Domain } from '../engine/index.ts';
-import { CARRY, type NodeParts, type Routing, type Session } from '../node/index.ts';
+import { CARRY, type Command, type NodeParts, type Routing, type Session } from '../node/index.ts';
 import type { RespVersion } from '../base/resp/index.ts';
 import { HoldCounts, holdMsOf } from './held-shard.ts';
 import { contentOf, elementsOf } from './joined-reply.ts';
 import { KeySpace } from './key-space.ts';
 import type { Destination, UpstreamLink } from './link.ts';
 import { NodeLinks } from './node-links.ts';
+import { ReplicaChoice } from './replica-choice.ts';
 import type { InFlight } from './sent-requests.ts';
 
 const UNUSED_US = 60_000_000;
@@ -16,6 +17,9 @@ const VERSIONS = 2;
 const REQUEST_BYTES_FREE = 16 * 1024;
 /** The key spaces of a database for clients without `CLIENT NO-TOUCH`. */
 const TOUCHING_SPACES = 2 * VERSIONS;
+/** The key spaces of a database that read from primaries. */
+const PRIMARY_SPACES = 2 * TOUCHING_SPACES;
+const READONLY = ['READONLY'];
 const NO_TOUCH = ['CLIENT', 'NO-TOUCH', 'ON'];
 const ARRAY_MARK = 0x2a;
 export const TRACKING = ['CLIENT', 'TRACKING', 'ON'];
@@ -44,7 +48,7 @@ export interface KeySpaceView {
 }
 
 interface Database extends KeySpaceView {
-  /** By protocol version, then again for tracking clients, then all again for `NO-TOUCH`. */
+  /** By protocol version, then again for tracking clients, then all again for `NO-TOUCH`, and for replicas. */
   readonly spaces: Array<KeySpace | undefined>;
   /** Indexed by protocol version minus 2. */
   readonly nodeLinks: Array<NodeLinks | undefined>;
@@ -63,16 +67,24 @@ export class KeySpaces {
   }
 
   /** The client's current key space. Tracking clients have their own, so nodes track only those. */
-  of(session: Session): KeySpace {
+  of(session: Session, readsReplicas = false): KeySpace {
     const { version, isTracking, noTouch } = session;
     const database = this.#databaseOf(session);
-    const place = (isTracking ? version : version - 2) + (noTouch ? TOUCHING_SPACES : 0);
+    const place =
+      (isTracking ? version : version - 2) +
+      (noTouch ? TOUCHING_SPACES : 0) +
+      (readsReplicas ? PRIMARY_SPACES : 0);
     return (database.spaces[place] ??= this.#open(
       database,
       version,
       isTracking ? this.#trackingIn(database.domain) : undefined,
-      noTouch,
+      { noTouch, readsReplicas },
     ));
+  }
+
+  /** The same for a command on a shared connection, which a replica may serve. */
+  for(session: Session, command: Command): KeySpace {
+    return this.of(session, takesStale(session) && !command.isWrite);
   }
 
   /**
@@ -250,7 +262,7 @@ export class KeySpaces {
     view: KeySpaceView,
     version: RespVersion,
     pushSetup: PushSetup | undefined,
-    noTouch = false,
+    { noTouch = false, readsReplicas = false } = {},
   ): KeySpace {
     const { node } = this.#host;
     const host = {
@@ -259,10 +271,12 @@ export class KeySpaces {
       routing: this.#cluster().routing,
       busyNodes: this.#cluster().busyNodes,
       counts: this.counts,
+      replicas: readsReplicas ? new ReplicaChoice(node) : undefined,
       inFlight: this.#host.inFlight,
       destinationOf: (it: MapNode): Destination => {
         const plain = this.destinationIn(it, view, version);
-        const destination = noTouch ? { ...plain, greeting: [...plain.greeting, NO_TOUCH] } : plain;
+        const modes = [...(noTouch ? [NO_TOUCH] : []), ...(readsReplicas ? [READONLY] : [])];
+        const destination = { ...plain, greeting: [...plain.greeting, ...modes] };
         if (pushSetup === undefined) return destination;
         const greeting = [...destination.greeting, ...pushSetup.orders];
         return { ...destination, greeting, onPush: (push) => pushSetup.onPush(it.bootId, push) };
@@ -279,6 +293,15 @@ export class KeySpaces {
     };
     return new KeySpace(host, this.#nextId++);
   }
+}
+
+/**
+ * Whether the client reads from replicas. With broadcast tracking it does not: it could cache a stale
+ * value after the primary's invalidation.
+ */
+export function takesStale(session: Session): boolean {
+  const isAsked = session.readonlyMode || session.isToReplica;
+  return isAsked && (session.isTracking || !session.getsInvalidations);
 }
 
 function isUsed({ spaces, nodeLinks }: Database, nowUs: number, isTracked: boolean): boolean {

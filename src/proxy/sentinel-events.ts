@@ -1,23 +1,36 @@
 /**
- * Tells Sentinel clients that the proxy which they use as their primary is gone.
+ * Tells Sentinel clients of the port for data that they have another primary.
  *
  * Each subscriber has its own primary, so these messages do not go through Pub/Sub. Subscriptions
  * made before a login are kept only here, so no message of any tenant can reach them.
  */
 import { globMatcher, type Call, type Session } from '../node/index.ts';
-import { writeBulkText, writeInteger, writeNull, writePushHeader } from '../base/resp/index.ts';
+import {
+  writeArrayHeader,
+  writeBulkText,
+  writeInteger,
+  writeNull,
+  writePushHeader,
+  type RespVersion,
+} from '../base/resp/index.ts';
+import { OutputBuffer } from '../base/runtime/index.ts';
 import type { Offer } from './sentinel-choice.ts';
+import type { SentinelRequest } from './sentinel-replies.ts';
 
 /** Sentinel's channels begin with a sign. node-redis also uses `[-+]sdown` and `switch-master`. */
 const EVENT_NAME = /^(?:(?:[-+]|\[[-+]{2}\])[a-z-]{1,40}|switch-master)$/;
 const FAILURE_EVENT = /(?:switch-master|[so]down)$/;
-/** The most subscriptions of a client that has not logged in. */
+/** The most subscriptions of each kind outside Pub/Sub. */
 const NAMES_MAX = 64;
+const NAME_BYTES_MAX = 256;
 
 export const isSentinelEvent = (name: string): boolean => EVENT_NAME.test(name);
 
 type Kind = 'channel' | 'pattern';
 type Names = Readonly<Record<Kind, Set<string>>>;
+
+export const noNames = (): Names => ({ channel: new Set(), pattern: new Set() });
+export const countOf = ({ channel, pattern }: Names): number => channel.size + pattern.size;
 
 interface Subscriber {
   /** Its subscriptions from before a login. */
@@ -27,8 +40,9 @@ interface Subscriber {
 }
 
 export interface SentinelEventsHost {
-  /** The client's primary: `current` while that is usable. Undefined: not known yet. */
-  primaryFor(session: Session, current: Offer | undefined): Offer | undefined;
+  /** Undefined: not known yet. */
+  primaryFor(session: Session): Offer | undefined;
+  isUsable(proxy: Offer): boolean;
   namesFor(session: Session): readonly string[];
 }
 
@@ -43,7 +57,7 @@ export class SentinelEvents {
   /** Whether the client has subscribed to anything without a login. */
   isSubscribed(session: Session): boolean {
     const names = this.#subscribers.get(session)?.names;
-    return names !== undefined && names.channel.size + names.pattern.size > 0;
+    return names !== undefined && countOf(names) > 0;
   }
 
   /** To be called when a client that has logged in subscribes. */
@@ -61,25 +75,14 @@ export class SentinelEvents {
   subscribe(call: Call, kind: Kind, allowsAll: boolean): boolean {
     const added = namesIn(call);
     if (!added.every((name) => isSentinelEvent(name) || (allowsAll && name === '*'))) return false;
-    const { names } = this.#subscriberOf(call.session);
-    if (new Set([...names[kind], ...added]).size > NAMES_MAX) return false;
-    for (const name of added) {
-      names[kind].add(name);
-      confirm(call, name, names);
-    }
-    return true;
+    return subscribe(call, this.#subscriberOf(call.session).names, kind);
   }
 
   /** The same for `UNSUBSCRIBE`. Returns false if the client has never subscribed. */
   unsubscribe(call: Call, kind: Kind): boolean {
     const names = this.#subscribers.get(call.session)?.names;
     if (names === undefined) return false;
-    const removed = call.count > 1 ? namesIn(call) : [...names[kind]];
-    for (const name of removed) {
-      names[kind].delete(name);
-      confirm(call, name, names);
-    }
-    if (removed.length === 0) confirm(call, undefined, names);
+    unsubscribe(call, names, kind);
     return true;
   }
 
@@ -91,48 +94,85 @@ export class SentinelEvents {
   review(): void {
     for (const [session, subscriber] of this.#subscribers) {
       const old = subscriber.primary;
-      const next = this.#host.primaryFor(session, old);
+      const next = this.#host.primaryFor(session);
       subscriber.primary = next;
       if (old === undefined || next === undefined || old.name === next.name) continue;
       const names = session.authenticated ? session.subscriptions?.names : subscriber.names;
       if (names === undefined) continue;
+      const { version } = session;
+      const out = new OutputBuffer(256);
       for (const name of this.#host.namesFor(session)) {
         const from = `${name} ${old.host} ${old.port}`;
-        deliver(session, names, '+sdown', `master ${from}`);
-        deliver(session, names, '+switch-master', `${from} ${next.host} ${next.port}`);
+        if (!this.#host.isUsable(old)) writeEvent(out, version, names, '+sdown', `master ${from}`);
+        writeEvent(out, version, names, '+switch-master', `${from} ${next.host} ${next.port}`);
       }
+      if (out.length > 0) session.push((to) => to.append(out.view()));
     }
   }
 
   #subscriberOf(session: Session): Subscriber {
     const subscriber = this.#subscribers.get(session) ?? {
-      names: { channel: new Set<string>(), pattern: new Set<string>() },
-      primary: this.#host.primaryFor(session, undefined),
+      names: noNames(),
+      primary: this.#host.primaryFor(session),
     };
     this.#subscribers.set(session, subscriber);
     return subscriber;
   }
 }
 
-function namesIn(call: Call): string[] {
+function namesIn(call: SentinelRequest): string[] {
   return Array.from({ length: call.count - 1 }, (_, index) => call.text(index + 1));
 }
 
-function confirm(call: Call, name: string | undefined, { channel, pattern }: Names): void {
+/** Returns false, without a reply, if there would be too many. */
+export function subscribe(call: SentinelRequest, names: Names, kind: Kind): boolean {
+  const added = namesIn(call);
+  if (new Set([...names[kind], ...added]).size > NAMES_MAX) return false;
+  if (added.some(({ length }) => length > NAME_BYTES_MAX)) return false;
+  for (const name of added) {
+    names[kind].add(name);
+    confirm(call, name, names);
+  }
+  return true;
+}
+
+export function unsubscribe(call: SentinelRequest, names: Names, kind: Kind): void {
+  const removed = call.count > 1 ? namesIn(call) : [...names[kind]];
+  for (const name of removed) {
+    names[kind].delete(name);
+    confirm(call, name, names);
+  }
+  if (removed.length === 0) confirm(call, undefined, names);
+}
+
+function confirm(call: SentinelRequest, name: string | undefined, names: Names): void {
   const { out, version } = call;
   writePushHeader(out, 3, version);
   writeBulkText(out, call.word(0));
   if (name === undefined) writeNull(out, version);
   else writeBulkText(out, name);
-  writeInteger(out, channel.size + pattern.size);
+  writeInteger(out, countOf(names));
 }
 
-function deliver(session: Session, names: Names, channel: string, message: string): void {
-  const push = (...parts: readonly string[]): void =>
-    session.push((out) => {
-      writePushHeader(out, parts.length, session.version);
-      for (const part of parts) writeBulkText(out, part);
-    });
+/** The reply to a RESP2 subscriber's `PING`. */
+export function writePong(call: SentinelRequest): void {
+  writeArrayHeader(call.out, 2);
+  writeBulkText(call.out, 'pong');
+  writeBulkText(call.out, call.count > 1 ? call.text(1) : '');
+}
+
+/** Writes one message for each subscription that matches the channel. */
+export function writeEvent(
+  out: OutputBuffer,
+  version: RespVersion,
+  names: Names,
+  channel: string,
+  message: string,
+): void {
+  const push = (...parts: readonly string[]): void => {
+    writePushHeader(out, parts.length, version);
+    for (const part of parts) writeBulkText(out, part);
+  };
   if (names.channel.has(channel)) push('message', channel, message);
   for (const pattern of names.pattern) {
     const matches = globMatcher(Buffer.from(pattern, 'latin1'), { isOfChannels: true });

@@ -1,6 +1,6 @@
 /**
  * Finds the proxies to which Sentinel clients can be sent, by asking each of them several times a
- * second. It starts with the first such client, so other clusters pay nothing for it.
+ * second. It starts with the Sentinel port or the first such client, so other clusters pay nothing for it.
  *
  * A proxy is usable only on its own recent word. A closed connection counts at once, so a client
  * that has lost its proxy is not sent back to it.

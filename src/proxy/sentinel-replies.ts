@@ -8,15 +8,16 @@ import {
 } from '../base/resp/index.ts';
 import type { Offer } from './sentinel-choice.ts';
 
+export type SentinelRequest = Pick<Call, 'out' | 'version' | 'count' | 'text' | 'word' | 'fail'>;
+
 /** The proxies as one client sees them. */
 export interface SentinelView {
   readonly ownId: string;
   readonly primary: Offer;
   /** The usable proxies, except the one that answers. */
   readonly sentinels: readonly Offer[];
-  /** The usable proxies, except the primary. They serve the same keys, without lag. */
   readonly replicas: readonly Offer[];
-  /** What `SENTINEL MASTERS` lists. The other subcommands accept any name. */
+  /** What `SENTINEL MASTERS` lists. */
   readonly names: readonly string[];
   readonly downAfterMs: number;
 }
@@ -25,16 +26,16 @@ type Fields = Readonly<Record<string, string | number>>;
 
 interface Subcommand {
   readonly takesName: boolean;
-  readonly answer: (call: Call, view: SentinelView) => void;
+  readonly answer: (call: SentinelRequest, view: SentinelView) => void;
 }
 
-function writeFields({ out, version }: Call, fields: Fields): void {
+function writeFields({ out, version }: SentinelRequest, fields: Fields): void {
   const entries = Object.entries(fields);
   writeMapHeader(out, entries.length, version);
   for (const text of entries.flat()) writeBulkText(out, String(text));
 }
 
-function writeList(call: Call, list: readonly Fields[]): void {
+function writeList(call: SentinelRequest, list: readonly Fields[]): void {
   writeArrayHeader(call.out, list.length);
   for (const fields of list) writeFields(call, fields);
 }
@@ -111,7 +112,13 @@ const SUBCOMMANDS: ReadonlyMap<string, Subcommand> = new Map(
   }),
 );
 
-export function answerSentinel(call: Call, view: SentinelView): void {
+/** The primary's name in a request, if its subcommand takes one. */
+export function nameIn(call: SentinelRequest): string | undefined {
+  const isNamed = call.count === 3 && SUBCOMMANDS.get(call.word(1))?.takesName === true;
+  return isNamed ? call.text(2) : undefined;
+}
+
+export function answerSentinel(call: SentinelRequest, view: SentinelView): void {
   const subcommand = SUBCOMMANDS.get(call.word(1));
   if (subcommand === undefined) {
     const known = [...SUBCOMMANDS.keys()].join(', ').toUpperCase();

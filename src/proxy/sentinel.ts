@@ -2,40 +2,53 @@
  * Answers Sentinel clients: each proxy is a Sentinel, and names a usable proxy as the primary. The
  * failover of nodes stays hidden behind the proxies.
  *
- * Most deployments give their Sentinels no password. So unless `sentinel-auth` is set, a client may
+ * The Sentinel port (`sentinel-port.ts`) behaves like Redis Sentinel. The port for data answers
+ * Sentinel clients too, as far as it can. Unless `sentinel-auth` is set, a client there may
  * do the following before it logs in: shake hands, send `SENTINEL`, and subscribe to Sentinel events.
  * It learns the addresses of proxies and the configured primary names, and nothing about tenants.
  */
 import { formatAddress, isLoopback } from '../model/index.ts';
 import type { Call, Command, NodeParts, SentinelHook, Session } from '../node/index.ts';
-import { writeArrayHeader, writeBulkText } from '../base/resp/index.ts';
-import type { Address } from '../base/runtime/index.ts';
+import { writeBulkText } from '../base/resp/index.ts';
+import type { Address, Connection } from '../base/runtime/index.ts';
+import type { FurtherPorts, PortPurpose } from './further-ports.ts';
 import { holdMsOf } from './held-shard.ts';
 import {
   choose,
+  clientOf,
   offersFor,
+  withoutMapping,
   type Offer,
   type ProxyReport,
   type SentinelClient,
 } from './sentinel-choice.ts';
-import { SentinelEvents } from './sentinel-events.ts';
+import { SentinelEvents, writePong } from './sentinel-events.ts';
+import { groupFor, type Group } from './sentinel-group.ts';
 import { SentinelPeers, type SentinelPeersHost } from './sentinel-peers.ts';
+import { SentinelPort } from './sentinel-port.ts';
 import { answerSentinel } from './sentinel-replies.ts';
 
 /** The name in Redis' sample configuration. */
 const NAMES_DEFAULT = ['mymaster'];
+/**
+ * Clients close their connections at an event of the Sentinel port. A proxy that stops needs this
+ * long to deliver the elements that it has popped for them.
+ */
+const EVENT_DELAY_MS = 200;
 
 export interface SentinelHost extends Pick<
   SentinelPeersHost,
   'inFlight' | 'others' | 'destinationOf'
 > {
   readonly node: NodeParts;
+  readonly ports: FurtherPorts;
   /** Whether the proxy has the shard map, and is not stopping. */
   isOpen(): boolean;
   unservedShards(): number;
 }
 
 export class Sentinel implements SentinelHook {
+  readonly port: SentinelPort;
   readonly #host: SentinelHost;
   readonly #peers: SentinelPeers;
   readonly #events: SentinelEvents;
@@ -45,11 +58,14 @@ export class Sentinel implements SentinelHook {
   readonly #observers = new Set<Session>();
   /** Clients whose first question waits for the other proxies' reports. */
   readonly #waiting = new Set<Session>();
+  /** Whether it has a Sentinel port, and has known which proxies there are. */
+  #hasGroup = false;
 
   constructor(host: SentinelHost) {
     this.#host = host;
     this.#events = new SentinelEvents({
-      primaryFor: (session, current) => this.#primaryFor(session, current),
+      primaryFor: (session) => this.#primaryFor(session),
+      isUsable: ({ id }) => this.#peers.usable.some((proxy) => proxy.id === id),
       namesFor: (session) => this.#namesFor(session),
     });
     this.#peers = new SentinelPeers({
@@ -59,6 +75,27 @@ export class Sentinel implements SentinelHook {
       silentMsMax: () => this.#silentMsMax(),
       onChanged: () => this.#onChanged(),
     });
+    this.port = new SentinelPort({
+      node: host.node,
+      names: this.#names,
+      downAfterMs: () => this.#silentMsMax(),
+      isKnown: () => this.#hasGroup && this.#peers.isKnown,
+      groupFor: (client, connection) => this.#groupFor(client, connection),
+    });
+  }
+
+  get #names(): readonly string[] {
+    return this.#host.node.cluster?.options.sentinel?.names ?? NAMES_DEFAULT;
+  }
+
+  masterOf({ connection }: Session): Address {
+    return this.#groupFor(clientOf(connection), connection).primary;
+  }
+
+  #groupFor(client: SentinelClient, { local }: Connection): Group {
+    const own = this.#ownReport();
+    const primary = asReached(own, { ...local, port: this.#host.node.address.port });
+    return groupFor(client, own, this.#peers.usable) ?? { primary, replicas: [], sentinels: [] };
   }
 
   get isOpenBeforeLogin(): boolean {
@@ -68,13 +105,13 @@ export class Sentinel implements SentinelHook {
   answer(call: Call): void {
     const { session } = call;
     this.#askers.add(session);
-    const primary = this.#primaryFor(session, undefined);
+    const primary = this.#primaryFor(session);
     if (primary === undefined) {
       this.#waiting.add(session);
       session.block({ reason: 'feed', request: call.keep() });
       return;
     }
-    const client = clientOf(session);
+    const client = clientOf(session.connection);
     const own = this.#ownReport();
     const ownName = offersFor(client, own.host, [own]).at(0)?.name;
     const offers = offersFor(client, own.host, this.#peers.usable);
@@ -118,14 +155,12 @@ export class Sentinel implements SentinelHook {
 
   /** Other clients get `NOAUTH`, by which health checks tell that a password is missing. */
   #answersPing(call: Call, command: Command): boolean {
-    const { session, out } = call;
+    const { session } = call;
     const isSubscribed = this.#events.isSubscribed(session);
     if (!isSubscribed || session.version === 3) {
       return (isSubscribed || this.#askers.has(session)) && execute(call, command);
     }
-    writeArrayHeader(out, 2);
-    writeBulkText(out, 'pong');
-    writeBulkText(out, call.count > 1 ? call.text(1) : '');
+    writePong(call);
     return true;
   }
 
@@ -142,6 +177,15 @@ export class Sentinel implements SentinelHook {
   /** To be called every 250 ms. */
   tick(): void {
     this.#peers.tick();
+    this.port.tick();
+  }
+
+  /** To be called with each map. */
+  mapChanged(): void {
+    const { plain, tls } = this.#host.node.cluster?.options.proxyPorts?.sentinel ?? {};
+    if (this.#hasGroup || (plain ?? tls) === undefined || !this.#host.isOpen()) return;
+    this.#hasGroup = true;
+    this.#peers.start();
   }
 
   /** Sends this proxy's clients elsewhere, and makes the other proxies do so at once. */
@@ -157,13 +201,17 @@ export class Sentinel implements SentinelHook {
   }
 
   close(): void {
+    this.port.close();
     this.#peers.close();
   }
 
   #onChanged(): void {
     if (!this.#peers.isKnown) return;
     // Not at once: it may be called from within a client's request.
-    this.#host.node.runtime.timers.defer(() => {
+    const { timers } = this.#host.node.runtime;
+    if (this.#hasGroup) timers.after(EVENT_DELAY_MS, () => this.port.publishChanges());
+    timers.defer(() => {
+      this.port.tick();
       this.#events.review();
       const waiting = [...this.#waiting];
       this.#waiting.clear();
@@ -171,21 +219,22 @@ export class Sentinel implements SentinelHook {
     });
   }
 
-  #primaryFor(session: Session, current: Offer | undefined): Offer | undefined {
+  #primaryFor(session: Session): Offer | undefined {
     this.#peers.start();
     if (!this.#peers.isKnown) return undefined;
-    const client = clientOf(session);
+    const client = clientOf(session.connection);
     const own = this.#ownReport();
     const offers = offersFor(client, own.host, this.#peers.usable);
-    if (offers.some(({ name }) => name === current?.name)) return current;
-    const address = withoutMapping(session.connection.local);
-    const asReached = { ...address, id: own.id, name: formatAddress(address), isLocal: false };
-    return choose(client, offers) ?? offersFor(client, own.host, [own]).at(0) ?? asReached;
+    return (
+      choose(client, offers) ??
+      offersFor(client, own.host, [own]).at(0) ??
+      asReached(own, session.connection.local)
+    );
   }
 
   /** A client that has logged in can also use the name of its tenant. */
   #namesFor({ hasGivenSecret, authenticated, namespace }: Session): string[] {
-    const names = this.#host.node.cluster?.options.sentinel?.names ?? NAMES_DEFAULT;
+    const names = this.#names;
     const tenant = authenticated && hasGivenSecret ? namespace?.tenant.record.name : undefined;
     return [...new Set(tenant === undefined ? names : [...names, tenant])];
   }
@@ -196,17 +245,25 @@ export class Sentinel implements SentinelHook {
   }
 
   #ownReport(): ProxyReport {
-    const { cluster, nodeId, address, tlsAddress, options } = this.#host.node;
+    const { cluster, nodeId, address, tlsAddress, options, startedAtWallMs } = this.#host.node;
     const {
       announceHost = address.host,
       announcePort,
       announceTlsPort,
       entry,
+      sentinel,
     } = cluster?.options ?? {};
     // A sidecar may have one port on a loopback address, and announce the host of the other.
     const hostOf = ({ host }: Address): string =>
       isLoopback(host) && !isLoopback(announceHost) ? host : announceHost;
     const plain = { host: hostOf(address), port: announcePort ?? address.port };
+    const portsFor = (purpose: PortPurpose): ProxyReport[PortPurpose] => {
+      const [open, secure] = (['plain', 'tls'] as const).map((kind) => {
+        const bound = this.#host.ports.addressOf(purpose, kind);
+        return bound && { host: hostOf(bound), port: bound.port };
+      });
+      return { plain: open, tls: secure };
+    };
     return {
       id: nodeId,
       host: announceHost,
@@ -215,6 +272,10 @@ export class Sentinel implements SentinelHook {
       entry: `${entry?.tenant ?? 'default'}/${entry?.name ?? 'default'}`,
       isOpen: this.#host.isOpen(),
       unservedShards: this.#host.unservedShards(),
+      addresses: [...(sentinel?.addresses ?? [])],
+      startedAtMs: startedAtWallMs,
+      sentinel: portsFor('sentinel'),
+      reader: portsFor('reader'),
     };
   }
 }
@@ -225,11 +286,8 @@ function execute(call: Call, command: Command): true {
   return true;
 }
 
-/** A socket that listens on `::` shows IPv4 addresses with a prefix. */
-function withoutMapping({ host, port }: Address): Address {
-  return { host: host.replace(/^::ffff:(?=\d+\.)/i, ''), port };
-}
-
-function clientOf({ connection, isSecure }: Session): SentinelClient {
-  return { host: withoutMapping(connection.remote).host, isSecure };
+/** For a client that cannot reach the announced address. */
+function asReached({ id }: ProxyReport, local: Address): Offer {
+  const address = withoutMapping(local);
+  return { ...address, id, name: formatAddress(address), isLocal: false };
 }

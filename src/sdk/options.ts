@@ -1,7 +1,7 @@
 /** The client's options and their defaults. */
 import { CachectlError } from '../model/errors.ts';
 import { ADDRESS_FORM, parseAddress, parseSize, SIZE_FORM } from '../model/quantities.ts';
-import type { Address } from '../base/runtime/index.ts';
+import { isSocketPath, type Address } from '../base/runtime/index.ts';
 import { LOAD_QUEUE_MAX, type LoadLimit } from './reads/load-limiter.ts';
 import type { NearSettings } from './reads/near-cache.ts';
 import {
@@ -230,7 +230,8 @@ function readSeeds(seeds: unknown): Address[] {
   return seeds.map((seed: unknown) => {
     const place = partsOf(seed)?.['place'] ?? seed;
     const address = typeof place === 'string' ? parseAddress(place) : undefined;
-    if (address === undefined || address.port === 0) throw refuse('seeds', seed, ADDRESS_FORM);
+    if (address === undefined || (address.port === 0 && !isSocketPath(address.host)))
+      throw refuse('seeds', seed, ADDRESS_FORM);
     return address;
   });
 }

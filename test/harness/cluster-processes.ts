@@ -200,9 +200,14 @@ export class ClusterProcesses implements AsyncDisposable {
   async startProxy(...flags: readonly string[]): Promise<Part> {
     const port = await freePort();
     const name = `proxy-${port}`;
+    // The ports in the config file are the same for all proxies.
+    const named = this.#shape.machineFolder === undefined ? [] : ['sentinel', 'reader'];
+    const ports = await Promise.all(
+      named.map(async (it) => `--tls-${it}-port=${await freePort()}`),
+    );
     const args = [
       ...['proxy', 'start', '--name', name, ...this.#clientListener(port)],
-      ...['--meta', this.meta, '--log-level', 'error', ...flags],
+      ...['--meta', this.meta, '--log-level', 'error', ...ports, ...flags],
       ...(await this.#metricsListener()),
     ];
     const part = this.#part(name, port, args);

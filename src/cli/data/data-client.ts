@@ -10,7 +10,7 @@ import {
   namedTarget,
   targetSettings,
 } from '../admin/cluster-target.ts';
-import { address, duration, word } from '../input/kinds.ts';
+import { address, addressOrSocket, duration, word } from '../input/kinds.ts';
 import { type Values, readSettings, setting } from '../input/settings.ts';
 import { clientAddressOf, clientRuntimeFor } from './node-access.ts';
 
@@ -21,9 +21,9 @@ const NO_SECRET = '';
 
 export const clientSettings = {
   address: setting(
-    address,
+    addressOrSocket,
     undefined,
-    `Address of a cache node. Default: a node of the selected cluster, or ${address.format(DEFAULT_NODE)}.`,
+    `Address of a cache node, or the path of its Unix socket. Default: a node of the selected cluster, or ${address.format(DEFAULT_NODE)}.`,
   ),
   tenant: setting(
     visible,

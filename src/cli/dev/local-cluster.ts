@@ -37,6 +37,8 @@ const OFFSETS = {
   meta: (index: number) => 100 + index,
   metaHttp: (index: number) => 180 + index,
   proxy: 200,
+  sentinel: 201,
+  reader: 202,
   proxyHttp: 240,
   tls: (index: number) => 250 + index,
 };
@@ -199,6 +201,8 @@ export class LocalCluster {
     const http = `${HOST}:${basePort + OFFSETS.proxyHttp}`;
     const args = [
       ...['proxy', 'start', '--name', name, '--listen', address, '--http', http],
+      ...['--sentinel-port', String(basePort + OFFSETS.sentinel)],
+      ...['--reader-port', String(basePort + OFFSETS.reader)],
       ...['--meta', this.metaAddresses, ...this.#tlsFlags],
       ...(isOneShard ? ['--namespace', `${ONE_SHARD.tenant}/${ONE_SHARD.name}`] : []),
       ...['--log-level', 'error', '--log-format', 'text'],

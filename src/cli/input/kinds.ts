@@ -1,4 +1,5 @@
 /** The kinds of value that settings and flags have: how each is parsed, formatted and described. */
+import { resolve } from 'node:path';
 import { CachectlError } from '../../model/errors.ts';
 import { ADDRESS_FORM, formatAddress, parseAddress } from '../../model/quantities.ts';
 import type { Kind } from '../../model/setting-kinds.ts';
@@ -60,6 +61,15 @@ export const address: Kind<Address> = {
   label: '<host:port>',
   form: ADDRESS_FORM,
   parse: parseAddress,
+  format: formatAddress,
+};
+
+/** A path is told from an address by its slash. */
+export const addressOrSocket: Kind<Address> = {
+  label: '<host:port>',
+  form: `${ADDRESS_FORM}, or a socket's path such as './node.sock'`,
+  parse: (text) =>
+    /^[^\s:]*\/[^\s:]+$/.test(text) ? { host: resolve(text), port: 0 } : parseAddress(text),
   format: formatAddress,
 };
 

@@ -32,10 +32,11 @@ const SYNTAXES: Readonly<Record<string, Syntax<number | string>>> = {
   'client-query-buffer-limit': BYTES,
 };
 
-/** Redis' defaults, where a node's own would evict keys or stop scripts sooner. */
+/** Redis' defaults, where a node's own would evict keys, stop scripts or refuse values sooner. */
 const DEFAULTS: Readonly<Record<string, string>> = {
   'maxmemory-policy': 'noeviction',
   'busy-reply-threshold': '5000',
+  'proto-max-bulk-len': String(512 * 1024 ** 2),
 };
 
 const LOG_LEVELS = {

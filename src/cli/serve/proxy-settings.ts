@@ -1,9 +1,9 @@
 /** The settings of a proxy: the client-facing settings of a node, and a few of its own. */
 import { hostname, networkInterfaces } from 'node:os';
-import { CachectlError } from '../../model/index.ts';
+import { CachectlError, isLoopback } from '../../model/index.ts';
 import type { NodeOptions } from '../../node/index.ts';
 import { nodeOptionsOf, nodeSettings } from './node-settings.ts';
-import { choice, word } from '../input/kinds.ts';
+import { choice, count, word } from '../input/kinds.ts';
 import { setting, type Values } from '../input/settings.ts';
 
 /** Omits the settings about data and shards, which a proxy does not have. */
@@ -32,6 +32,8 @@ const {
   ...ofClients
 } = nodeSettings;
 
+const portNumber = count({ min: 1, max: 65_535 });
+
 export const proxySettings = {
   ...ofClients,
   listen: setting(
@@ -55,6 +57,15 @@ export const proxySettings = {
     undefined,
     'Initial namespace of clients, such as default/jobs. Default: default/default.',
   ),
+  'sentinel-port': setting(portNumber, undefined, 'Port on which the proxy is a Sentinel.'),
+  'tls-sentinel-port': setting(portNumber, undefined, 'Like --sentinel-port, for TLS clients.'),
+  'reader-port': setting(
+    portNumber,
+    undefined,
+    'Port that reads from replicas and refuses writes; the Sentinels list it as a replica. ' +
+      'Default: any free port if the Sentinel port is on a loopback address, otherwise disabled.',
+  ),
+  'tls-reader-port': setting(portNumber, undefined, 'Like --reader-port, for TLS clients.'),
   'sentinel-names': setting(
     word(
       'a comma-separated list of names without spaces',
@@ -110,8 +121,31 @@ export function proxyOptionsOf(values: ProxySettingValues, version: string): Nod
   const sentinel = {
     names: values['sentinel-names']?.split(','),
     needsLogin: values['sentinel-auth'] === 'yes',
+    addresses: ANY_HOSTS.has(host) ? ownAddresses().map(({ address }) => address) : [host],
   };
-  return { ...options, cluster: { ...cluster, ...entry, splitBatches, sentinel } };
+  const proxyPorts = portsOf(values, options, isLoopback(announceHost));
+  return { ...options, cluster: { ...cluster, ...entry, splitBatches, sentinel, proxyPorts } };
+}
+
+/** @param isLocal whether no firewall can be in the way of a port that is not configured */
+function portsOf(
+  values: ProxySettingValues,
+  { isTlsOnly, tlsListen }: NodeOptions,
+  isLocal: boolean,
+) {
+  for (const name of ['tls-sentinel-port', 'tls-reader-port'] as const) {
+    if (values[name] === undefined || values['tls-listen'] !== undefined) continue;
+    throw new CachectlError('ERR_CACHECTL_USAGE', `--${name} needs --tls-listen`);
+  }
+  const sentinel = { plain: values['sentinel-port'], tls: values['tls-sentinel-port'] };
+  const free = isLocal && (sentinel.plain ?? sentinel.tls) !== undefined ? 0 : undefined;
+  const reader = {
+    plain: values['reader-port'] ?? (isTlsOnly === true ? undefined : free),
+    tls:
+      values['tls-reader-port'] ??
+      (isTlsOnly === true || tlsListen !== undefined ? free : undefined),
+  };
+  return { sentinel, reader };
 }
 
 /** Unique in its cluster, and the same after a restart. */
@@ -122,9 +156,13 @@ function nameFor(port: number): string {
   return `proxy-${host}`.slice(0, 56) + `-${port}`;
 }
 
+function ownAddresses() {
+  const all = Object.values(networkInterfaces()).flatMap((found = []) => found);
+  return all.filter(({ internal }) => !internal);
+}
+
 /** An address at which other machines can probably reach this one. */
 function ownAddress(): string {
-  const all = Object.values(networkInterfaces()).flatMap((found = []) => found);
-  const outer = all.find(({ internal, family }) => !internal && family === 'IPv4');
+  const outer = ownAddresses().find(({ family }) => family === 'IPv4');
   return outer?.address ?? hostname();
 }

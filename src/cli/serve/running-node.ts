@@ -31,6 +31,8 @@ const FOR_NODES =
   'This is the replication port. Stop the process that uses it, or set --replication-port.';
 const FOR_READERS =
   'This is the port for replica reads. Stop the process that uses it, or set another --replica-port.';
+const FOR_PROXIES =
+  'Stop the process that uses it, or set another --tls-listen, --sentinel-port or --reader-port.';
 
 /** A cache node that serves in this process. */
 export interface RunningNode {
@@ -223,6 +225,7 @@ export async function exportTraces(
 /** The hint for a port that could not be bound; undefined for the `--listen` address itself. */
 function purposeOf(address: Address, { listen, cluster }: NodeOptions): string | undefined {
   if (address === listen || cluster === undefined) return undefined;
+  if (cluster.proxyPorts !== undefined) return FOR_PROXIES;
   return address.port === cluster.replicaPort ? FOR_READERS : FOR_NODES;
 }
 

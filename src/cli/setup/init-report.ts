@@ -143,7 +143,7 @@ export function nextSteps(
       ? [`   redis-cli -c -h ${node.host} -p ${PORTS.node.main} ${tls} --user app --askpass`]
       : [
           `   redis-cli -h ${proxies[0].host} -p ${PORTS.proxy.main} ${tls} --askpass`,
-          `   For failover, give clients the proxies as their Sentinels: ${few(proxies.map((proxy) => addressOf(proxy, 'proxy')))}`,
+          `   For failover, give clients the proxies as their Sentinels: ${few(proxies.map(({ host }) => formatAddress({ host, port: PORTS.proxy.sentinel })))}`,
         ];
   return [
     ...steps,

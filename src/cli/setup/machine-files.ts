@@ -19,7 +19,7 @@ import {
 export const PORTS = Object.freeze({
   meta: { main: 7500, http: 7580 },
   node: { main: 7400, http: 7480 },
-  proxy: { main: 7600, http: 7680 },
+  proxy: { main: 7600, http: 7680, sentinel: 7601, reader: 7602 },
 });
 
 /** The consecutive HTTP ports of many processes would reach the port of the meta peer. */
@@ -100,7 +100,12 @@ export function settingsOf(machine: Machine, role: ProcessRole, layout: ClusterL
       ...(layout.isNew && bootstrapSettings(layout)),
     },
     node: { ...member, memory, processes, machine: host, zone },
-    proxy: { ...member, namespace: machine.namespace },
+    proxy: {
+      ...member,
+      namespace: machine.namespace,
+      'tls-sentinel-port': PORTS.proxy.sentinel,
+      'tls-reader-port': PORTS.proxy.reader,
+    },
   };
   return {
     name: machine[role],

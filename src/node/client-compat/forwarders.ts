@@ -23,6 +23,7 @@ import type { Transaction } from '../exec/transaction.ts';
 import { Forwarder, type Forwarded } from './forwarder.ts';
 import { Handovers } from './handovers.ts';
 import { isIoredis } from './ioredis.ts';
+import { isStackExchange } from './stack-exchange.ts';
 import type { BusyNodes } from '../cluster/busy-nodes.ts';
 import { CLUSTER_ERRORS, type Routing } from '../cluster/routing.ts';
 import type { DataPath } from '../observability/reports/data-path.ts';
@@ -143,12 +144,14 @@ export class Forwarders {
       if (isRefused) call.fail(CLUSTER_ERRORS.down);
       return isRefused;
     }
-    const successor = this.#successorOf(session, slot);
+    const primary = this.#primaryForReader(call, command, slot);
+    const successor = primary ?? this.#successorOf(session, slot);
     if (successor === undefined) return false;
     if (transaction !== undefined)
       return isWhole && this.#takeTransaction(call, transaction, successor, redirection);
     if (!command.isStateless) return false;
-    if (session.isAlone && !this.#isUnreached(session, slot) && this.#mayLearn(session, slot)) {
+    const mayRedirect = primary === undefined && session.isAlone;
+    if (mayRedirect && !this.#isUnreached(session, slot) && this.#mayLearn(session, slot)) {
       if (!session.sendsPipelines || !isIoredis(session)) return false;
       if (this.#host.nowUs >= session.sentForMapUs + MAP_AGAIN_US) {
         session.sentForMapUs = this.#host.nowUs;
@@ -215,6 +218,15 @@ export class Forwarders {
       writeNullArray(call.out, call.version);
     }
     return true;
+  }
+
+  /** The primary that serves a read in place of this replica port: see `stack-exchange.ts`. */
+  #primaryForReader({ session }: Call, command: Command, slot: number): MapNode | undefined {
+    if (!session.isToReplica || command.isWrite || !isStackExchange(session)) return undefined;
+    if (session.transaction !== undefined || session.getsInvalidations) return undefined;
+    const { map, shardBySlot, nodes } = this.#host.routing;
+    const primary = map.shards.at(shardBySlot[slot])?.primary ?? null;
+    return primary === null ? undefined : nodes.get(primary);
   }
 
   /** The new primary of a slot that was just handed over, if the client may be forwarded to it. */

@@ -63,7 +63,13 @@ export interface ClusterOptions {
   readonly sentinel?: {
     readonly names: readonly string[] | undefined;
     readonly needsLogin: boolean;
+    /** The IP addresses of its machine, by which it recognizes local clients. */
+    readonly addresses?: readonly string[];
   };
+  /** At a proxy: its ports for Sentinel clients and for reads from replicas; 0: any free port. */
+  readonly proxyPorts?: Readonly<
+    Record<'sentinel' | 'reader', Partial<Record<'plain' | 'tls', number | undefined>>>
+  >;
   /** Where a proxy keeps the addresses of nodes, so that it can start without a meta leader. */
   readonly knownNodes?: KnownNodesStore | undefined;
   /** Called when another node has held this node's name or address for a while. */

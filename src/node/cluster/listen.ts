@@ -3,6 +3,7 @@ import type { NodeFacts, SecurePort } from '../../model/index.ts';
 import type { Address, Runtime } from '../../base/runtime/index.ts';
 import type { Started } from '../config.ts';
 import type { ClientPorts } from '../connection/client-ports.ts';
+import type { ProxyHook } from '../proxy-hook.ts';
 import type { Replication } from '../replication/index.ts';
 import { announced, nodeFacts, securePortOf, type ClusterOptions } from './cluster-options.ts';
 import type { ReplicaEndpoint } from './replica-endpoint.ts';
@@ -14,7 +15,7 @@ interface Parts {
     readonly options: { readonly listen: Address };
     readonly settings: { readonly memoryBytes: number };
     /** Undefined unless it is a proxy. */
-    readonly proxyHook: unknown;
+    readonly proxyHook: Pick<ProxyHook, 'ports'> | undefined;
   };
   readonly options: ClusterOptions;
   readonly replication: Replication;
@@ -36,11 +37,11 @@ export function listenAndJoin(
   const address = { host, port: facts.replicationPort };
   if (node.proxyHook !== undefined) {
     const own = { ...facts, port: ports.exclusive.address.port };
-    join(
-      announced(options, own, port),
-      securePortOf(options, facts.id, ports.exclusive, undefined),
-    );
-    done(undefined, address);
+    const secure = securePortOf(options, facts.id, ports.exclusive, undefined);
+    node.proxyHook.ports.open((error, failed = address) => {
+      if (error === undefined) join(announced(options, own, port), secure);
+      done(error, failed);
+    });
     return;
   }
   readers.listen(host, options, (problem, readAddress) => {

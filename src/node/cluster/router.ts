@@ -137,9 +137,15 @@ export class Router {
   #servesOtherwise(call: Call, command: Command, slot: number, isWhole: boolean): boolean {
     const { session } = call;
     const { isOpen, nowUs, options } = this.#host;
-    if (session.origin.routesItself) {
+    const { routesItself } = session.origin;
+    // Reads from replicas have no order to keep.
+    const mayReadReplica = session.readonlyMode && command.hasKeys && !command.isWrite;
+    if (routesItself && !mayReadReplica) {
       return refuse(call, command, sendBack(session, this.#routing, slot));
     }
+    const tenantLagMs = routesItself
+      ? session.namespace?.tenant.record.maxUnreplicated.ms
+      : undefined;
     const { readonlyMode: takesStale, isToReplica, isSecure, lagMsMax } = session;
     const { isWrite, isOfChannels } = command;
     const access = { isWrite, takesStale, isToReplica, isOfChannels, isSecure };
@@ -147,8 +153,11 @@ export class Router {
       isLeased: isOpen,
       isLeaseDue: this.#host.leaseDueMs(nowUs) > 0,
       staleMs: this.#staleMs,
-      staleMsMax: Math.min(options.replicaLagMsMax, lagMsMax),
+      staleMsMax: Math.min(options.replicaLagMsMax, tenantLagMs ?? lagMsMax),
     });
+    if (routesItself && verdict.kind !== 'serve') {
+      return refuse(call, command, sendBack(session, this.#routing, slot));
+    }
     switch (verdict.kind) {
       case 'serve':
         return true;

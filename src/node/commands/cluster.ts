@@ -7,12 +7,13 @@ import {
   writeMapHeader,
   writeVerbatim,
 } from '../../base/resp/index.ts';
-import type { OutputBuffer } from '../../base/runtime/index.ts';
+import { isSocketPath, type OutputBuffer } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
 import { CARRY } from '../client-compat/forwarders.ts';
 import { CARRY_AGAIN, takeAgain } from '../cluster/proxied.ts';
 import { isGlide } from '../client-compat/glide.ts';
 import { isIoredis } from '../client-compat/ioredis.ts';
+import { isRueidis } from '../client-compat/rueidis.ts';
 import { CLUSTER_ERRORS } from '../cluster/routing.ts';
 import { ERRORS } from '../exec/errors.ts';
 import {
@@ -55,6 +56,14 @@ function topologyOf({ session }: Call, node: NodeParts): Topology {
 function slots(call: Call, node: NodeParts): void {
   const { out, version, session } = call;
   const { cluster } = node;
+  // A slot map cannot name a Unix socket.
+  if (
+    cluster === undefined &&
+    (isRueidis(session) || isSocketPath(topologyOf(call, node).address.host))
+  ) {
+    call.fail('ERR This instance has cluster support disabled');
+    return;
+  }
   const departed = isGlide(session) ? [] : (cluster?.departed.next(cluster.nowUs) ?? []);
   const topology = topologyOf(call, node);
   const isApart = isIoredis(session);
@@ -365,7 +374,8 @@ function mode(name: string, summary: string, readonlyMode: boolean | undefined):
     since: '3.0.0',
     complexity: 'O(1)',
     syntax: '',
-    proxy: 'refused',
+    proxy: readonlyMode === undefined ? 'refused' : 'local',
+    isSentByProxy: readonlyMode === true,
     isOfConnection: true,
     run: (call) => {
       if (readonlyMode !== undefined) {

@@ -9,8 +9,8 @@ import {
 } from '../../base/resp/index.ts';
 import type { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
-import { followersOf, masterOf } from '../cluster/topology.ts';
-import { describeNode } from '../observability/info.ts';
+import { followersOf } from '../cluster/topology.ts';
+import { describeNode, masterFor } from '../observability/info.ts';
 import { parseInteger } from '../exec/numbers.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { container, subcommandsWith } from './container.ts';
@@ -116,7 +116,7 @@ function awaitReplicas(call: Call, node: NodeParts, count: number, timeoutMs: nu
 function role({ out, session }: Call, node: NodeParts): void {
   const topology = node.cluster?.topologyFor(session);
   if (topology !== undefined && session.isToReplica) {
-    const master = masterOf(topology);
+    const master = masterFor(node, session, topology);
     writeArrayHeader(out, 5);
     writeBulkText(out, 'slave');
     writeBulkText(out, master?.host ?? '');

@@ -45,3 +45,10 @@ test('a client whose requests wait for replicas does not time out', () => {
   world.run(50);
   expect(world.received.join('')).toBe('+OK\r\n$1\r\nv\r\n');
 });
+
+test('the idle timeout spares a monitor', () => {
+  const world = new NodeWorld();
+  world.mainClient.ask(['CONFIG', 'SET', 'timeout', '1'], ['MONITOR']);
+  world.run(5000);
+  expect(world.mainClient.replies).toEqual(['OK', 'OK']);
+});

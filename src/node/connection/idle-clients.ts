@@ -16,6 +16,7 @@ export interface IdleClientsHost {
   readonly settings: Pick<NodeSettings, 'idleTimeoutMs' | 'outputTimeoutMs' | 'requestTimeoutMs'>;
   readonly stats: Pick<NodeStats, 'disconnectedIdle'>;
   readonly sessions: ReadonlyMap<number, Session>;
+  readonly monitors: { has(session: Session): boolean };
   readonly clients: { endSlow(session: Session): void };
 }
 
@@ -61,7 +62,9 @@ export class IdleClients {
         continue;
       } else if (session.reader.hasUnfinished) {
         if (isLate(session, idleMs, requestTimeoutMs)) endUnfinished(node, session);
-      } else if (session.subscriptions === undefined && isLate(session, idleMs, idleTimeoutMs)) {
+      } else if (session.subscriptions !== undefined || node.monitors.has(session)) {
+        continue;
+      } else if (isLate(session, idleMs, idleTimeoutMs)) {
         node.stats.disconnectedIdle++;
         session.close();
       }

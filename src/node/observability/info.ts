@@ -3,7 +3,13 @@ import { averageTtlMs } from '../../engine/index.ts';
 import { hasRightTo } from '../admission/review.ts';
 import { mayRequireClusterEnabled } from '../client-compat/cluster-enabled.ts';
 import { Arguments, requestOf } from '../exec/request.ts';
-import { followersOf, masterOf, shownZone, type TopologyNode } from '../cluster/topology.ts';
+import {
+  followersOf,
+  masterOf,
+  shownZone,
+  type Topology,
+  type TopologyNode,
+} from '../cluster/topology.ts';
 import type { NodeParts } from '../node-parts.ts';
 import { clientsOf } from './client-list.ts';
 import { LATENCY_PERCENTILES, type LatencyHistogram } from './latency-histogram.ts';
@@ -110,7 +116,7 @@ function portOf({ cluster, address, nodeId }: NodeParts, session: Session): numb
   if (isSecure) return connection.local.port;
   const { replicas } = cluster?.routing.endpoints.for(false) ?? {};
   const replica = isToReplica ? replicas?.get(nodeId) : undefined;
-  return replica?.port ?? address.port;
+  return replica?.port ?? (isToReplica ? connection.local : address).port;
 }
 
 function clients(node: NodeParts): readonly Field[] {
@@ -264,7 +270,8 @@ function stats(node: NodeParts, session: Session): readonly Field[] {
 
 function replication(node: NodeParts, session: Session): readonly Field[] {
   const topology = node.cluster?.topologyFor(session);
-  if (topology !== undefined && session.isToReplica) return followed(node, masterOf(topology));
+  if (topology !== undefined && session.isToReplica)
+    return followed(node, masterFor(node, session, topology));
   const followers = topology === undefined ? [] : followersOf(topology);
   return [
     ['role', 'master'],
@@ -278,8 +285,25 @@ function replication(node: NodeParts, session: Session): readonly Field[] {
   ];
 }
 
+type Master = Pick<TopologyNode, 'host' | 'port'> & Partial<TopologyNode>;
+
+/** The primary that a replica port, or a proxy's reader port, follows. */
+export function masterFor(
+  node: NodeParts,
+  session: Session,
+  topology: Topology,
+): Master | undefined {
+  return node.proxyHook?.sentinel.masterOf(session) ?? masterOf(topology);
+}
+
+/** The sum over the shards that it replicates, from 1: Lettuce does not read from a replica at 0. */
+function replicatedOffset({ cluster }: NodeParts): number {
+  const shards = [...(cluster?.replication.shards ?? [])].filter(({ role }) => role === 'replica');
+  return shards.reduce((sum, { id }) => sum + (cluster?.states.progressOf(id).offset ?? 0), 1);
+}
+
 /** The replication section of the replica-only endpoint. */
-function followed(node: NodeParts, master: TopologyNode | undefined): readonly Field[] {
+function followed(node: NodeParts, master: Master | undefined): readonly Field[] {
   return [
     ['role', 'slave'],
     ['master_host', master?.host ?? ''],
@@ -290,7 +314,7 @@ function followed(node: NodeParts, master: TopologyNode | undefined): readonly F
     ['connected_slaves', 0],
     ['master_failover_state', 'no-failover'],
     ['master_replid', master?.id ?? node.nodeId],
-    ['master_repl_offset', 0],
+    ['master_repl_offset', replicatedOffset(node)],
   ];
 }
 

@@ -337,6 +337,16 @@ export class Auth {
     });
   }
 
+  /** Checks a secret without logging a connection in. If the login needs none, any is right. */
+  verify(user: string, secret: Uint8Array, done: (isRight: boolean) => void): void {
+    const { tenants, node, secrets } = this.#host;
+    const who = this.#host.hasTenants() ? this.#whoIs(user) : undefined;
+    const hashes = who === undefined ? [] : this.#hashesOf(who);
+    const isOwn = who?.namespace.tenant === tenants.default.tenant && who.known === undefined;
+    if (hashes === undefined) done(!isOwn || node.isSecret(secret));
+    else secrets.verifyAny(hashes, secret, (verdict) => done(verdict === 'right'));
+  }
+
   /**
    * Resolves `tenant` or `tenant/namespace`, optionally followed by `:user`. A user of the entry
    * tenant may give only its name, and `default` means that tenant.

@@ -36,6 +36,19 @@ const textsOf = (reply: Buffer): string[] =>
   elementsOf(reply).map((bulk) => bulk.toString('latin1', bulk.indexOf('\n') + 1, bulk.length - 2));
 
 describe('node start --redis-conf @all', () => {
+  test("kv, export and import reach a socket, with Valkey's ACL lines and Redis' value limit", async () => {
+    const [path, saved] = ['only.sock', 'saved.rdb'].map((name) => join(directory, name));
+    const user = 'user default on nopass ~* &* alldbs +@all';
+    const conf = fileWith('socket.conf', 'port 0', `unixsocket ${path}`, 'maxmemory 64mb', user);
+    await using node = startCachectl(['node', 'start', '--redis-conf', conf]);
+    await node.line(/ serves /);
+    for (const line of ['kv set a b', `export ${saved}`, 'kv del a', `import ${saved}`]) {
+      expect(await cachectl([...line.split(' '), '--address', path])).toMatchObject({ exit: 0 });
+    }
+    const replies = await talk(connect(path), 'GET a', 'CONFIG GET proto-max-bulk-len');
+    expect(replies).toMatch(/^\$1\r\nb\r\n[^]*536870912/);
+  });
+
   test('serves a Unix socket and TLS, and replaces only a stale socket', async () => {
     const [path, port] = [join(directory, 'redis.sock'), await freePort()];
     const { cert, key, ca } = await testFiles({ hosts: ['127.0.0.1'] });

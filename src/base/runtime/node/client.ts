@@ -3,7 +3,13 @@
  * supported Node version, and under the permission model with `--allow-net`.
  */
 import { connect } from 'node:net';
-import type { Address, ClientRuntime, ConnectAttempt, ConnectHandler } from '../ports.ts';
+import {
+  isSocketPath,
+  type Address,
+  type ClientRuntime,
+  type ConnectAttempt,
+  type ConnectHandler,
+} from '../ports.ts';
 import { clock, timers } from './clock.ts';
 import { createDisk } from './disk.ts';
 import { random } from './random.ts';
@@ -37,8 +43,9 @@ export function simulatedRuntime(): ClientRuntime | undefined {
 function connectTo(address: Address, handler: ConnectHandler): ConnectAttempt {
   let connection: SocketConnection | undefined;
   const socket = connect({
-    host: address.host,
-    port: address.port,
+    ...(isSocketPath(address.host)
+      ? { path: address.host }
+      : { host: address.host, port: address.port }),
     allowHalfOpen: true,
     noDelay: true,
     keepAlive: true,

@@ -42,14 +42,18 @@ export const network: Network = {
   },
 
   connect(address: Address, handler: ConnectHandler): ConnectAttempt {
-    const socket = connect({ ...SOCKET_OPTIONS, host: address.host, port: address.port });
+    const { host, port } = address;
+    const socket = connect({
+      ...SOCKET_OPTIONS,
+      ...(isSocketPath(host) ? { path: host } : { host, port }),
+    });
     // Pause so that the socket does not start reading: the connection does that.
     socket.pause();
     const onError = (error: NodeJS.ErrnoException): void => handler.onError(toSystemError(error));
     socket.once('error', onError);
     socket.once('connect', () => {
       socket.removeListener('error', onError);
-      onConnected(socket, handler);
+      onConnected(socket, address, handler);
     });
     return {
       cancel: () => {
@@ -77,8 +81,8 @@ export function listenOn(server: Server, address: ListenAddress, handler: Listen
   server.listen({ host: bindHost, port, backlog: BACKLOG, reusePort, ipv6Only }, onListening);
 }
 
-function onConnected(socket: Socket, handler: ConnectHandler): void {
-  const connection = connectionOver(socket);
+function onConnected(socket: Socket, { host }: Address, handler: ConnectHandler): void {
+  const connection = connectionOver(socket, isSocketPath(host) ? { socketPath: host } : {});
   if (connection === undefined) {
     handler.onError(new SystemError('ECONNRESET', 'the connection was closed while connecting'));
   } else {

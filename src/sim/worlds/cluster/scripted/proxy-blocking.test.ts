@@ -187,3 +187,36 @@ test('MONITOR shows scripts and transactions, and INFO in one covers all nodes @
   expect(namesIn(monitor)).toEqual(['EVAL', 'EVALSHA', 'MULTI', 'GET', 'INFO', 'EXEC']);
   expect(namesIn(atNode)).toContain('EVALSHA');
 });
+
+test('a pipeline ends at a request that cannot be served, after the replies before it', () => {
+  const cluster = newCluster();
+  const [client, witness] = clientsOf(cluster, 2);
+  const other =
+    ['b', 'c', 'd', 'e'].find((key) => cluster.nodeOf(key) !== cluster.nodeOf('a')) ?? '';
+  const heal = cluster.cutOff('x1', [cluster.nodeOf('a')]);
+  witness.asker(1500)('GET', 'a');
+  client.send(['INCR', other], ['PING'], ['INCR', 'a'], ['PING']);
+  cluster.until(() => client.replies.includes(CLOSED));
+  heal();
+  cluster.run(3000);
+  expect(client.replies).toEqual(['1', 'PONG', CLOSED]);
+  expect(cluster.connect('x1').asker(1500)('EXISTS', 'a')).toBe(':0\r\n');
+});
+
+test('without replicas, writes wait and are then disconnected, while reads go on', () => {
+  const cluster = new ScriptedCluster({ metaPeers: ['m1'], nodes: ['n1', 'n2'], ack: 'replica' });
+  const replica = cluster.process(cluster.nodeOf('a', 'replica'));
+  replica.kill();
+  cluster.run(13_000);
+  const [writer, worker, reader, patient] = clientsOf(cluster, 4);
+  writer.send(['RPUSH', 'a', '1'], ['LLEN', 'a'], ['RPUSH', 'a', '2']);
+  worker.send(['BLPOP', 'a', '0']);
+  cluster.run(100);
+  expect(reader.asker(50)('LLEN', 'a')).toBe(':0\r\n');
+  cluster.run(3500);
+  expect([writer.replies, worker.replies]).toEqual([[CLOSED], [CLOSED]]);
+  patient.send(['RPUSH', 'a', '3']);
+  replica.start();
+  cluster.until(() => patient.replies.length > 0);
+  expect(patient.replies).toEqual(['1']);
+});
