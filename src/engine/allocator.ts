@@ -1,4 +1,9 @@
-/** Frees memory for writes: first from flushed and expired records, then by eviction. */
+/**
+ * Frees memory for writes: first from flushed and expired records, then by eviction.
+ *
+ * It never evicts a key that the running request has pinned: see `memory-claim.ts`. What that leaves
+ * missing is borrowed from the headroom, and evicted before the domain's next request.
+ */
 import { invariant } from '../base/runtime/index.ts';
 import { STREAM_WRITES, type Arena } from './arena.ts';
 import type { Cleaner } from './cleaner.ts';
@@ -7,6 +12,9 @@ import type { DomainRemoval } from './domain-removal.ts';
 import { mostEvictable, type Domain } from './domain.ts';
 import type { ExpirySweep } from './expiry-sweep.ts';
 import type { MemoryBudget } from './memory-budget.ts';
+import { headroomBytesOf } from './headroom.ts';
+import { MemoryClaim } from './memory-claim.ts';
+import type { UnpinnedVictims } from './unpinned-victims.ts';
 
 /** Limits a write's work after a limit was lowered, or if only other domains have expired keys. */
 const TURNS_A_WRITE = 4;
@@ -22,6 +30,10 @@ const FULL_MARGIN_BYTES = 8 * 1024;
 const FULL_MARGIN_SHARE = 1 / 64;
 /** A series of writes may begin within this share of the headroom. The rest lets it finish. */
 const HEADROOM_TO_BEGIN = 1 / 2;
+/** A transaction or script adds this much before it evicts anything of its own namespace. */
+const DEFERRED_BYTES_MAX = 1024 * 1024;
+/** Evictions before a request, for what earlier ones have borrowed. */
+const REPAID_MAX = 8192;
 
 export interface AllocatorParts {
   /** The current time, and whether the current write is replicated. */
@@ -34,17 +46,17 @@ export interface AllocatorParts {
   /** Unfreed parts of deleted collections. */
   readonly leftovers: { reclaim(): boolean };
   readonly domains: ReadonlyArray<Domain | undefined>;
+  readonly unpinned: UnpinnedVictims;
   /** Removes a record that a policy has chosen. */
   readonly evict: (domain: Domain, ref: number) => void;
 }
 
 export class Allocator {
-  /** Whether writes may use the headroom: see `headroom.ts`. */
-  mayUseHeadroom = false;
-  /** Size of a record that the current write frees after it has allocated the replacement. */
-  replacedBytes = 0;
-  /** Writes that failed although they were allowed to use the headroom. */
-  headroomFailures = 0;
+  /** That of the running request. */
+  claim = new MemoryClaim();
+  /** Reserved by suspended requests, and not yet used. */
+  reservedBytes = 0;
+  #isMakingRoom = false;
   readonly #parts: AllocatorParts;
   readonly #crowding: Crowding;
 
@@ -69,10 +81,69 @@ export class Allocator {
   }
 
   #fitsHeadroom(domain: Domain, bytes: number): boolean {
-    if (!this.mayUseHeadroom || this.#parts.engine.isApplying) return false;
-    if (bytes <= this.#headroomLeftBytes(domain, 1) + this.replacedBytes) return true;
-    this.headroomFailures++;
-    return false;
+    const { claim } = this;
+    if (this.#parts.engine.isApplying) return false;
+    if (!claim.covers(domain.account, bytes)) {
+      if (!claim.mayUseHeadroom && !claim.hasSpared) return false;
+      if (bytes > this.#headroomLeftBytes(domain, 1) + claim.replacedBytes) {
+        claim.headroomFailures++;
+        return false;
+      }
+    }
+    domain.isOverdrawn = domain.evictableBytes > 0;
+    return true;
+  }
+
+  /** Reserves memory for the running request. False if it cannot fit; nothing is evicted. */
+  claimBytes(domain: Domain, bytes: number): boolean {
+    const { claim } = this;
+    if (claim.covers(domain.account, bytes)) return true;
+    this.#pinCommandKeys();
+    const fits = claim.mayUseHeadroom ? this.canFinish(domain, bytes) : this.canHold(domain, bytes);
+    if (!fits) return false;
+    claim.reserve(domain.account, bytes);
+    // Tables may grow meanwhile, and take memory that was counted for the records.
+    claim.mayUseHeadroom = true;
+    return true;
+  }
+
+  /** Whether `bytes` more fit without any eviction. */
+  isFreeFor(domain: Domain, bytes: number): boolean {
+    return !domain.account.isFullFor(bytes) && !this.#parts.budget.isFullFor(bytes, false);
+  }
+
+  /** Evicts until `bytes` are free, ahead of the writes. False if there are no more victims. */
+  makeRoom(domain: Domain, bytes: number): boolean {
+    this.#isMakingRoom = true;
+    const isDone = this.shrink(domain, bytes, TURNS_A_WRITE);
+    this.#isMakingRoom = false;
+    return isDone;
+  }
+
+  /** Evicts for what earlier requests have borrowed. Call it between requests. */
+  repay(domain: Domain): void {
+    if (this.#parts.sweep.isPaused) return;
+    domain.isOverdrawn = this.shrink(domain, 0, REPAID_MAX) && !this.isFreeFor(domain, 0);
+  }
+
+  #pinCommandKeys(): void {
+    const { claim } = this;
+    const { command } = claim;
+    claim.command = undefined;
+    command?.pinKeys();
+  }
+
+  /** Whether `bytes` more would not fit even if all but the pinned keys were evicted. */
+  #exceedsWithPins(domain: Domain, bytes: number): boolean {
+    const { account } = domain;
+    const pinnedBytes = Math.max(0, this.claim.pins.bytes - this.claim.replacedBytes);
+    const exceeds = (limitBytes: number, reservedBytes: number): boolean =>
+      bytes + pinnedBytes + reservedBytes >
+      limitBytes + headroomBytesOf(limitBytes) * HEADROOM_TO_BEGIN;
+    return (
+      exceeds(account.bytesLimit, account.top.reservedBytes) ||
+      exceeds(this.#parts.budget.ownBytesMax, this.reservedBytes)
+    );
   }
 
   #headroomLeftBytes({ account }: Domain, share: number): number {
@@ -99,7 +170,7 @@ export class Allocator {
       if (this.#evictBytes(source, someBytes) || this.#evictForCopy()) continue;
       const mayOpen = engine.isApplying
         ? budget.mayOverdraw(bytes)
-        : this.mayUseHeadroom || borrows;
+        : this.claim.mayUseHeadroom || this.claim.hasSpared || borrows;
       return mayOpen && arena.openSegment(bytes, STREAM_WRITES);
     }
     return true;
@@ -146,11 +217,14 @@ export class Allocator {
   canHold(domain: Domain, bytes: number): boolean {
     const { budget, engine, leftovers, removal, sweep } = this.#parts;
     if (bytes > budget.liveBytesMax || bytes > domain.account.bytesLimit) return false;
-    if (domain.evictsAnyKey) return true;
+    if (domain.evictsAnyKey) return !this.#exceedsWithPins(domain, bytes);
     const missing = bytes - domain.evictableBytes;
     for (let sweeps = 0; ;) {
-      const isFull = budget.isFullFor(missing - removal.bytes, engine.isApplying);
-      const isOwnFull = domain.account.isFullFor(missing);
+      const isFull = budget.isFullFor(
+        missing + this.reservedBytes - removal.bytes,
+        engine.isApplying,
+      );
+      const isOwnFull = domain.account.isFullForOthers(missing);
       if (!isFull && !isOwnFull) return true;
       if (isFull && leftovers.reclaim()) continue;
       if (!isOwnFull && this.#canEvictOtherTenant(domain, bytes)) return true;
@@ -177,7 +251,8 @@ export class Allocator {
       const mayFind = isNodeFull || sweeps++ < TURNS_A_WRITE;
       if (mayFind && sweep.reclaim(engine.nowMs, bytes)) continue;
       const victim = this.#victimFor(domain, bytes);
-      if (this.#borrows(domain, victim, bytes)) return true;
+      if (this.#borrows(domain, victim, bytes) || this.#defers(domain, victim, bytes)) return true;
+      if (this.#isInVain(domain, bytes)) return false;
       const source = victim.isLocked ? domain : victim;
       if (this.#evictOne(source, isNodeFull) || this.#evictForCopy()) continue;
       return engine.isApplying && budget.mayOverdraw(bytes);
@@ -193,6 +268,24 @@ export class Allocator {
     if (!victim.isLocked || victim.evictableBytes === 0 || this.#parts.engine.isApplying)
       return false;
     return bytes <= this.#headroomLeftBytes(domain, HEADROOM_TO_BEGIN);
+  }
+
+  /** Whether a transaction or script leaves an eviction in its namespace to the next request. */
+  #defers(domain: Domain, { account, evictableBytes }: Domain, bytes: number): boolean {
+    const { claim } = this;
+    if (account !== claim.account || evictableBytes === 0 || this.#isMakingRoom) return false;
+    if (account.ownBytes + bytes - claim.bytesAtStart > DEFERRED_BYTES_MAX) return false;
+    if (bytes > this.#headroomLeftBytes(domain, HEADROOM_TO_BEGIN)) return false;
+    domain.isOverdrawn = true;
+    return true;
+  }
+
+  /** Whether a large write would fail after all, so that nothing should be evicted for it. */
+  #isInVain(domain: Domain, bytes: number): boolean {
+    if (bytes <= DEFERRED_BYTES_MAX || this.#parts.engine.isApplying) return false;
+    if (this.claim.covers(domain.account, bytes)) return false;
+    this.#pinCommandKeys();
+    return this.#exceedsWithPins(domain, bytes);
   }
 
   /** An account at its limit evicts its own keys. A full node evicts from the heaviest tenant. */
@@ -230,11 +323,21 @@ export class Allocator {
   #evictOne(domain: Domain, isNodeFull: boolean): boolean {
     if (domain.policyName === 'noeviction' || domain.isLocked) return false;
     const { budget, engine, evict } = this.#parts;
-    const victim = domain.policy.victim(engine.isApplying ? COPIES_SKIPPED_MAX : Infinity);
+    const chosen = domain.policy.victim(engine.isApplying ? COPIES_SKIPPED_MAX : Infinity);
+    const victim = chosen === 0 ? 0 : this.#unpinned(domain, chosen);
     if (victim === 0) return false;
     domain.countEviction(isNodeFull);
     if (isNodeFull) budget.liveBytesPromised = 0;
     evict(domain, victim);
     return true;
+  }
+
+  #unpinned(domain: Domain, chosen: number): number {
+    const { claim } = this;
+    this.#pinCommandKeys();
+    if (claim.pins.count === 0) return chosen;
+    const victim = this.#parts.unpinned.replace(domain, chosen, claim);
+    claim.hasSpared ||= victim === 0;
+    return victim;
   }
 }

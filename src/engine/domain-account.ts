@@ -17,6 +17,8 @@ export class DomainAccount {
    * through `addCopyBytes` as records are added and removed.
    */
   copyBytes = 0;
+  /** Reserved by suspended requests, and not yet used. Kept only in a root account. */
+  reservedBytes = 0;
   /** Includes the domains of child accounts. */
   readonly domains = new Set<Domain>();
   readonly #above: DomainAccount | undefined;
@@ -68,9 +70,18 @@ export class DomainAccount {
     return this.#isOverBy(bytes) || (this.#above?.isFullFor(bytes) ?? false);
   }
 
+  /** Like `isFullFor`, counting reservations as used. */
+  isFullForOthers(bytes: number): boolean {
+    return (
+      this.#isOverBy(bytes + this.reservedBytes) || (this.#above?.isFullForOthers(bytes) ?? false)
+    );
+  }
+
   /** See `Headroom.leftBytes`: the lowest of this account and those above it. */
   headroomLeftBytes(share: number): number {
-    const leftBytes = this.#headroom.leftBytes(this.ownBytes, this.bytesMax, share);
+    const leftBytes =
+      this.#headroom.leftBytes(this.ownBytes, this.bytesMax, share) -
+      (share < 1 ? this.reservedBytes : 0);
     return Math.min(leftBytes, this.#above?.headroomLeftBytes(share) ?? Infinity);
   }
 

@@ -29,6 +29,8 @@ export class Domain {
   isLeaving = false;
   /** While set, its records are neither evicted nor actively expired. They may still move. */
   isLocked = false;
+  /** Whether a request has borrowed memory instead of evicting: see `Allocator.repay`. */
+  isOverdrawn = false;
   bytes = 0;
   payloadBytes = 0;
   /** Records with a TTL. */

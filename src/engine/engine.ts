@@ -49,6 +49,7 @@ import { awaitsPrimary, storedLength } from './string-records.ts';
 import { inherit } from './successor.ts';
 import { TableMemory } from './table-memory.ts';
 import { timedFields } from './timed-root.ts';
+import { UnpinnedVictims } from './unpinned-victims.ts';
 
 export class Engine {
   /** The current Unix time in milliseconds, set by the caller. */
@@ -137,6 +138,13 @@ export class Engine {
       removal: this.#removal,
       leftovers: store.leftovers,
       domains: this.#domains,
+      unpinned: new UnpinnedVictims(this.arena, this.hash, (domain, ref) => {
+        const { arena } = this;
+        return (
+          options.isOwn?.(domain, arena.octets(ref), arena.keyStart(ref), arena.keyLength(ref)) ??
+          true
+        );
+      }),
       evict: (domain, ref) => {
         this.#moves++;
         this.#removeAndNotify(domain, ref, 'evicted');
@@ -246,6 +254,15 @@ export class Engine {
     const hash = this.prefetched.hashOf(bytes, start, length);
     const ref = this.#findLive(domain, hash, bytes, start, length, true);
     if (ref !== 0) domain.policy.accessed(ref, hash);
+    return ref;
+  }
+
+  /** Keeps a key from eviction until the request ends, even if it is created later. Returns its record, or 0. */
+  pin(domain: Domain, bytes: Uint8Array, start: number, length: number): number {
+    if (length > KEY_LENGTH_MAX) return 0;
+    const hash = this.hash.of(bytes, start, length);
+    const ref = domain.index.find(hash, bytes, start, length, domain.number) | 0;
+    this.allocator.claim.pins.add(hash, ref && this.arena.recordBytes(ref));
     return ref;
   }
 
@@ -457,7 +474,11 @@ export class Engine {
     let ref = this.prefetched.recordIn(domain);
     // The compiler cannot know that a ref is below 2^31. Without `| 0` it uses a double.
     if (ref === 0) ref = domain.index.find(hash, bytes, start, length, domain.number) | 0;
-    return ref > 0 && this.#isLive(domain, ref, isToWrite) ? ref : 0;
+    if (ref > 0 && !this.#isLive(domain, ref, isToWrite)) ref = 0;
+    const { claim } = this.allocator;
+    if (claim.isPinning && (ref > 0 || isToWrite))
+      claim.pins.add(hash, ref && this.arena.recordBytes(ref));
+    return ref;
   }
 
   /** Whether the record is unexpired. Expires it lazily; a read does not while paused or locked. */
@@ -493,7 +514,11 @@ export class Engine {
       return old;
     }
     const movesBefore = this.#moves;
-    if (!this.allocator.reserve(domain, bytes)) return 0;
+    const { allocator } = this;
+    if (old !== 0 && !keepsValue && arena.isLarge(bytes)) allocator.claim.overwritten = hash;
+    const hasMemory = allocator.reserve(domain, bytes);
+    allocator.claim.overwritten = undefined;
+    if (!hasMemory) return 0;
     if (old !== 0 && movesBefore !== this.#moves) {
       old = domain.index.find(hash, keyBytes, keyStart, keyLength, domain.number);
     }

@@ -88,3 +88,5 @@ export type { MemoryReport } from './memory-report.ts';
 export { CHUNK_BYTES, CHUNK_WORDS, POLICY_NAMES, type PolicyName } from './policy/index.ts';
 export { Xorshift } from './policy/xorshift.ts';
 export { setInSteps } from './long-strings.ts';
+
+export { MemoryClaim } from './memory-claim.ts';

@@ -12,14 +12,23 @@ export interface NodeRules {
   checksMemoryOnce(): boolean;
   /** Whether an ACL change also applies to subscribed and blocked clients. */
   reviewsRights(): boolean;
-  /** Whether a suspended transaction or script blocks the other clients of its namespace. */
-  locksNamespace(): boolean;
+  /** Whether a suspended request blocks the other clients of its namespace. */
+  locksNamespace(command: { readonly fullName: string }): boolean;
+  /** Whether the keys that a transaction or script has used are kept from eviction. */
+  pinsKeys(): boolean;
+  /** Whether the memory that a transaction or script is admitted with is reserved. */
+  reservesMemory(): boolean;
+  /** The free memory that a large removal from a collection of this size needs. */
+  bytesToRemove(collectionBytes: number): number;
 }
 
 export const NODE_RULES: NodeRules = Object.freeze({
   checksMemoryOnce: () => true,
   reviewsRights: () => true,
   locksNamespace: () => true,
+  pinsKeys: () => true,
+  reservesMemory: () => true,
+  bytesToRemove: () => 0,
 });
 
 export interface ClientAddress extends ListenAddress {

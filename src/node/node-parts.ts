@@ -6,10 +6,12 @@ import type { Cluster } from './cluster/cluster.ts';
 import type { CommandTable } from './exec/command-table.ts';
 import type { CommandSpec } from './exec/command.ts';
 import type { Databases } from './exec/numbered-databases.ts';
-import type { LongCommands } from './exec/long-commands.ts';
+import type { LongReads } from './exec/long-reads.ts';
+import type { Transactions } from './exec/transaction.ts';
+import type { WorkingMemory } from './exec/working-memory.ts';
 import type { AtomicExecution } from './exec/atomic-execution.ts';
 import type { Suspensions } from './exec/suspensions.ts';
-import type { NodeOptions } from './config.ts';
+import type { NodeOptions, NodeRules } from './config.ts';
 import type { BlockedClients } from './connection/blocked-clients.ts';
 import type { ClientMemory } from './connection/client-memory.ts';
 import type { Clients } from './connection/clients.ts';
@@ -37,6 +39,8 @@ import type { PubSub } from './notifications/pub-sub.ts';
 import type { Tracking } from './notifications/tracking.ts';
 import type { WaitingClients } from './notifications/waiting-clients.ts';
 import type { Watches } from './notifications/watches.ts';
+import { Call } from './exec/call.ts';
+import type { Rest } from './exec/work.ts';
 
 /** A row of the command table. */
 export type NodeCommand = CommandSpec<NodeParts>;
@@ -44,6 +48,7 @@ export type NodeCommand = CommandSpec<NodeParts>;
 export interface NodeParts {
   readonly runtime: Runtime;
   readonly options: NodeOptions;
+  readonly rules: NodeRules;
   /** Call `settingsChanged` after a change. */
   readonly settings: NodeSettings;
   readonly nodeId: NodeId;
@@ -80,7 +85,9 @@ export interface NodeParts {
   readonly table: CommandTable;
   readonly atomic: AtomicExecution;
   readonly suspensions: Suspensions;
-  readonly longCommands: LongCommands;
+  readonly longReads: LongReads;
+  readonly workingMemory: WorkingMemory;
+  readonly transactions: Transactions;
   readonly scripts: Scripts;
   readonly functions: FunctionLibraries;
 
@@ -130,3 +137,5 @@ export interface NodeParts {
     writer: Session | undefined,
   ): void;
 }
+
+export type Handler = (call: Call, node: NodeParts) => Rest;

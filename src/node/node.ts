@@ -15,24 +15,20 @@ import {
 import { Engine, type Domain } from '../engine/index.ts';
 import type { RequestLimits } from '../base/resp/index.ts';
 import { OutputBuffer, type Address, type Runtime } from '../base/runtime/index.ts';
-import { Admission, reviewRights, wayOf, wayOfQueued, WAYS, type Way } from './admission/index.ts';
+import { Admission, reviewRights } from './admission/index.ts';
 import { Cluster, ShardSizes } from './cluster/index.ts';
 import {
-  Call,
+  AtomicExecution,
   commandOf,
   CommandTable,
   Databases,
   ERRORS,
-  failureOf,
-  LongCommands,
-  resolve,
-  AtomicExecution,
+  LongReads,
   Suspensions,
-  type Command,
-  type QueuedRequest,
-  WrongTypeError,
-  type RequestArguments,
+  Transactions,
+  WorkingMemory,
 } from './exec/index.ts';
+import { Executor } from './executor.ts';
 import { COMMANDS } from './commands/index.ts';
 import { NODE_RULES, type NodeOptions, type NodeRules, type Started } from './config.ts';
 import {
@@ -50,14 +46,12 @@ import type { ProxyHook, MakeProxyHook } from './proxy-hook.ts';
 import { HotKeys } from './observability/hot-keys/index.ts';
 import { NodeHousekeeping } from './housekeeping.ts';
 import {
-  describeRequest,
   LatencyMonitor,
   Monitors,
   NodeStats,
   RequestTimes,
   SlowLog,
   Traces,
-  type SlowRequest,
 } from './observability/index.ts';
 import type { NodeParts } from './node-parts.ts';
 import { WarmRestart } from './persistence/index.ts';
@@ -83,12 +77,6 @@ const OUTPUT_BYTES = 16 * 1024;
 /** The buffer keeps up to this much between batches, and shrinks every `OUTPUT_ROUNDS` rounds. */
 const OUTPUT_BYTES_KEPT = 32 * 1024 * 1024;
 const OUTPUT_ROUNDS = 20;
-/** One call in 64 is timed for `INFO commandstats`: reading the clock takes 50 to 100 ns. */
-const TIMED_CALLS_MASK = 63;
-/** Every call is timed if the slow log's threshold is below this. */
-const SLOWLOG_TIMES_ALL_US = 1000;
-/** Requests this large are timed too. */
-const LARGE_REQUEST_BYTES = 32 * 1024;
 
 /** How long clients get at shutdown to read their pending replies. */
 const DRAIN_MS = 5000;
@@ -113,7 +101,10 @@ export class CacheNode implements NodeParts {
   readonly tracking: Tracking;
   readonly fills: FillCoordinator;
   readonly waiting: WaitingClients;
-  readonly longCommands = new LongCommands(this);
+  readonly executor: Executor = new Executor(this);
+  readonly longReads = new LongReads(this);
+  readonly workingMemory = new WorkingMemory(this);
+  readonly transactions: Transactions;
   atomic: AtomicExecution = new AtomicExecution(this);
   readonly suspensions: Suspensions = new Suspensions(this);
   readonly watches = new Watches(this);
@@ -151,11 +142,9 @@ export class CacheNode implements NodeParts {
   readonly admission = new Admission(this);
 
   readonly turn: Turn;
-  /** Created for the first request, then reused until suspended work takes it. */
-  call: Call | undefined;
   readonly #ports: ClientPorts;
   readonly #housekeeping = new NodeHousekeeping(this, () => this.#eachRound());
-  #timesAll = false;
+
   #rounds = 0;
   readonly #idleClients: IdleClients;
   readonly #logins: LoginAttempts;
@@ -187,7 +176,7 @@ export class CacheNode implements NodeParts {
       ...(sizes === undefined ? {} : { records: sizes }),
       memoryBytes: this.settings.memoryBytes,
       random: runtime.random,
-      // A standalone node has copies too: collections that are being stored in steps.
+
       isOwn: (domain, octets, start, length) =>
         this.cluster?.replication.mayEvict(domain, octets, start, start + length) ?? true,
       onRemoval: (domain, octets, start, length, reason) => {
@@ -203,6 +192,8 @@ export class CacheNode implements NodeParts {
       },
       onFieldsExpired: (domain, ref) => this.#fieldsExpired(domain, ref),
     });
+    this.engine.allocator.claim = this.atomic.memory.claim;
+    this.transactions = new Transactions(options.cluster !== undefined, this.settings);
     this.engine.collections.store.journal.isOn = options.cluster !== undefined;
     Object.assign(this.engine.collections.store.limits, options.collectionLimits);
     this.startedAtWallMs = this.nowMs;
@@ -249,7 +240,7 @@ export class CacheNode implements NodeParts {
 
   /** Notifies the cluster, stops listening, flushes replies and closes all connections. */
   stop(done: () => void): void {
-    if (this.cluster === undefined) this.#close(done);
+    if (this.cluster === undefined) this.suspensions.stop(() => this.#close(done));
     else this.cluster.stop(() => this.#close(done));
   }
 
@@ -311,12 +302,7 @@ export class CacheNode implements NodeParts {
 
   /** Recomputes whether every call must be timed. */
   updateTiming(): void {
-    const { latencyThresholdMs, slowlogUs } = this.settings;
-    this.#timesAll =
-      latencyThresholdMs > 0 ||
-      (slowlogUs >= 0 && slowlogUs < SLOWLOG_TIMES_ALL_US) ||
-      this.traces.isExpecting ||
-      this.monitors.isUsed;
+    this.executor.updateTiming();
   }
 
   /** Assigns a new client to its tenant. Returns an error if it is rejected. */
@@ -335,7 +321,7 @@ export class CacheNode implements NodeParts {
     session.endTransaction();
     this.cluster?.closed(session);
     this.proxyHook?.forget(session);
-    this.longCommands.forget(session);
+    this.longReads.forget(session);
   }
 
   rightsChanged(session: Session): void {
@@ -354,124 +340,8 @@ export class CacheNode implements NodeParts {
     this.engine.nowMs = this.nowMs;
   }
 
-  /** Executes one request. */
-  execute(session: Session, request: RequestArguments): void {
-    const call = (this.call ??= new Call(this, session));
-    if (call.session !== session) call.session = session;
-    call.domain = session.domain;
-    call.version = session.version;
-    call.load(request);
-    call.nowMs = this.nowMs;
-    call.failed = false;
-    this.stats.commands++;
-    session.commandCount++;
-    const lengthBefore = this.out.length;
-    const command = this.#admitted(call, wayOf(session));
-    if (session.transaction !== undefined && command?.isAtOnce !== true) {
-      session.transaction.add(call, command);
-    } else if (command !== undefined) {
-      this.#run(call, command);
-      session.timed?.replied(command);
-    }
-    const isUnchecked = command === undefined ? call.failed : !command.isWork;
-    if (isUnchecked) this.cluster?.limits.throttle(call, this.out.length - lengthBefore);
-    // A deferred request has no reply yet, so it must not consume the reply mode.
-    if (session.replyMode !== 'on' && !session.isBlocked) session.muteReply(lengthBefore);
-    if (this.call !== call) return; // It was suspended.
-    if (this.tracking.isUsed) this.tracking.commandDone(session);
-    if (this.waiting.hasReady) this.waiting.serve(call);
-  }
-
-  /** Executes a request of a transaction or script. */
-  perform(call: Call, request: QueuedRequest): void {
-    const { slot, command } = request;
-    call.load(request);
-    call.slot = slot;
-    call.domain = call.session.domain;
-    call.failed = false;
-    const way = this.scripts.isRunning ? WAYS.script : wayOfQueued(request);
-    if (!this.admission.admit(call, command, way)) return;
-    this.#run(call, command);
-    if (command.hasKeys && !command.isScript) this.cluster?.usedInStep(call.session, slot);
-  }
-
-  #run(call: Call, command: Command): void {
-    call.command = command;
-    call.session.lastCommand = command.fullName;
-    const run = command.run;
-    if (run === undefined) return;
-    const isTimed =
-      this.#timesAll ||
-      command.mayBeSlow ||
-      (command.calls & TIMED_CALLS_MASK) === 0 ||
-      call.ends[call.count - 1] - call.starts[0] > LARGE_REQUEST_BYTES;
-    const isSampled = command.hasKeys && !command.isScript && --this.hotKeys.untilTick === 0;
-    if (isSampled) this.hotKeys.begin();
-    const replyStart = call.out.length;
-    if (isTimed) this.#runTimed(call, command, run);
-    else this.#attempt(call, run);
-    // Counted afterwards, because the command may have reset the counters.
-    command.calls++;
-    if (isSampled) this.hotKeys.end(call, command);
-    this.admission.complete(call, command, replyStart);
-  }
-
-  #attempt(call: Call, run: (call: Call) => void): void {
-    const { session } = call;
-    const { out } = call;
-    const replyStart = out.length;
-    try {
-      run(call);
-    } catch (error) {
-      const failure = failureOf(error, call.command, this.runtime.log);
-      out.length = replyStart;
-      call.fail(failure);
-      // The client would otherwise stay blocked forever.
-      if (session.blocked !== undefined && !(error instanceof WrongTypeError)) session.destroy();
-    }
-  }
-
-  #runTimed(call: Call, command: Command, run: (call: Call) => void): void {
-    const { clock } = this.runtime;
-    const endTrace = this.traces.isExpecting ? this.traces.begin(call, command) : undefined;
-    const startUs = clock.monotonicUs();
-    this.#attempt(call, run);
-    const endUs = clock.monotonicUs();
-    const durationUs = endUs - startUs;
-    this.turn.timed(startUs, endUs);
-    endTrace?.(call, durationUs);
-    if (this.monitors.isUsed) this.monitors.executed(call, command);
-    // A command that takes several turns is recorded when it ends, with its total time.
-    if (call.session.blocked !== undefined) return;
-    this.took(command, durationUs, () => describeRequest(call));
-  }
-
-  /** Records a command's duration in the histograms, latency monitor and slow log. */
-  took(command: Command, durationUs: number, request: () => SlowRequest): void {
-    command.timings.add(durationUs);
-    command.timedUs += durationUs;
-    const { latencyThresholdMs, slowlogUs, slowlogLength } = this.settings;
-    if (latencyThresholdMs > 0) {
-      this.latency.add(
-        command.spec.flags.includes('fast') ? 'fast-command' : 'command',
-        durationUs,
-      );
-    }
-    if (slowlogUs >= 0 && durationUs >= slowlogUs && !command.skipsSlowLog) {
-      this.slowLog.add(request(), durationUs, slowlogLength);
-    }
-  }
-
-  /** Resolves and admits a request. Undefined if it was answered, forwarded or blocked. */
-  #admitted(call: Call, way: Way): Command | undefined {
-    const found = this.table.find(call.bytes, call.starts[0], call.ends[0]);
-    const command =
-      found?.isPlain === true && found.takes(call.count) ? found : resolve(call, found);
-    return command !== undefined && this.admission.admit(call, command, way) ? command : undefined;
-  }
-
   get scriptLimits(): ScriptLimits | undefined {
-    return this.call?.session.namespace?.tenant.record;
+    return this.atomic.call?.session.namespace?.tenant.record;
   }
 
   countError(text: string): void {
@@ -555,7 +425,7 @@ export class CacheNode implements NodeParts {
     this.fills.changed(domain, bytes, start, end);
     if (this.waiting.isUsed) this.waiting.changed(domain, bytes, start, end, ref);
     if (this.observers.isUsed) {
-      this.observers.changed(domain, bytes, start, end, ref, writer, this.call);
+      this.observers.changed(domain, bytes, start, end, ref, writer, this.atomic.call);
     }
   }
 
@@ -577,7 +447,7 @@ export class CacheNode implements NodeParts {
   /** Serves the blocked clients whose keys have changed outside a request. */
   serveWaiting(): void {
     const [session] = this.sessions.values();
-    if (this.sessions.size > 0) this.waiting.serve((this.call ??= new Call(this, session)));
+    if (this.sessions.size > 0) this.waiting.serve(this.executor.callOf(session));
   }
 
   #eachRound(): void {

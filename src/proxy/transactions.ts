@@ -144,7 +144,7 @@ export class Transactions {
     }
     ownLinks.unwatch(session);
     session.endTransaction();
-    node.atomic.recycle(transaction);
+    node.transactions.recycle(transaction);
     return false;
   }
 

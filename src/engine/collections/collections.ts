@@ -84,18 +84,17 @@ export class Collections {
     return new Stream(this.store);
   }
 
-  /** Hands these cursors to a command that runs over several turns, and replaces them here. */
-  giveAway(collections: readonly Collection[]): void {
+  /** Hands cursors to a command that runs over several turns, and replaces them here. Default: all. */
+  giveAway(collections?: readonly Collection[]): void {
     const { store } = this;
+    const isTaken = (cursor: Collection): boolean => collections?.includes(cursor) ?? true;
     this.#otherSets = [];
     this.#otherSortedSets = [];
-    for (const collection of collections) {
-      if (collection === this.hash) this.hash = new ExpiringFields(store);
-      else if (collection === this.set) this.set = new FieldTable(store, TYPE.set);
-      else if (collection === this.sortedSet) this.sortedSet = new SortedSet(store);
-      else if (collection === this.list) this.list = new List(store);
-      else if (collection === this.stream) this.stream = new Stream(store);
-    }
+    if (isTaken(this.hash)) this.hash = new ExpiringFields(store);
+    if (isTaken(this.set)) this.set = new FieldTable(store, TYPE.set);
+    if (isTaken(this.sortedSet)) this.sortedSet = new SortedSet(store);
+    if (isTaken(this.list)) this.list = new List(store);
+    if (isTaken(this.stream)) this.stream = new Stream(store);
   }
 
   /** The type of a collection record. */
@@ -152,6 +151,7 @@ export class Collections {
    * Moves a collection to another key in O(1), replacing any value there. Memory for the new record
    * must have been reserved.
    *
+   * @param source the domain of `from`
    * @returns the new record; the caller removes the empty one at the old key
    */
   rename(
@@ -160,6 +160,7 @@ export class Collections {
     keyBytes: Uint8Array,
     keyStart: number,
     keyLength: number,
+    source = domain,
   ): number {
     const { store } = this;
     const { arena } = store;
@@ -187,7 +188,7 @@ export class Collections {
     arena.markCollection(to);
     arena.deadlines.lowerFields(to, nextFieldMs(arena, to));
     store.account(domain, to, partBytes);
-    store.account(domain, old, -partBytes);
+    store.account(source, old, -partBytes);
     const view = viewOf(arena.octets(old));
     view.setInt32(arena.valueStart(old) + TOP_AT, 0, true);
     view.setInt32(arena.valueStart(old) + SECOND_TOP_AT, 0, true);

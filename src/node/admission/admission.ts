@@ -15,7 +15,7 @@ import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import { replyTooLong } from '../exec/errors.ts';
 import type { AtomicExecution } from '../exec/atomic-execution.ts';
-import type { KeyLocks } from '../exec/key-locks.ts';
+
 import type { Suspensions } from '../exec/suspensions.ts';
 import type { Pause } from '../connection/pause.ts';
 import type { ProxyHook } from '../proxy-hook.ts';
@@ -26,12 +26,9 @@ import type { Way } from './ways.ts';
 
 export interface AdmissionHost {
   readonly pause: Pick<Pause, 'isOn' | 'blocks'>;
-  readonly longCommands: {
-    readonly stores: { readonly locks: Pick<KeyLocks, 'isUsed' | 'blocks'> };
-  };
   readonly suspensions: Pick<Suspensions, 'isUsed' | 'blocks'>;
   readonly tracking: Pick<Tracking, 'remember'>;
-  readonly atomic: Pick<AtomicExecution, 'exceeded' | 'memory'>;
+  readonly atomic: Pick<AtomicExecution, 'exceeded' | 'memory' | 'isRunning'>;
   readonly clientMemory: { readonly replyBytesMax: number };
   /** Undefined on a standalone node. */
   readonly cluster: Pick<Cluster, 'auth' | 'router' | 'limits'> | undefined;
@@ -94,19 +91,19 @@ export class Admission {
    * @param replyStart where its reply begins in `call.out`
    */
   complete(call: Call, command: Command, replyStart: number): void {
+    const { atomic } = this.#node;
     if (command.isRead) this.#limitReply(call, replyStart);
+    else if (command.changesKeys) atomic.memory.commandEnded(atomic.isRunning);
     if (call.session.isTracking) this.#node.tracking.remember(call, command);
     if (call.failed) countFailure(call, command);
   }
 
-  /** Blocks the client if `CLIENT PAUSE`, or a lock on a key or the namespace, applies to the command. */
+  /** Blocks the client if `CLIENT PAUSE` or the namespace lock applies to the command. */
   #isBlocked(call: Call, command: Command): boolean {
-    const { pause, longCommands, suspensions } = this.#node;
-    const { locks } = longCommands.stores;
+    const { pause, suspensions } = this.#node;
     return (
       (pause.isOn && pause.blocks(call, command)) ||
-      (suspensions.isUsed && suspensions.blocks(call, command)) ||
-      (locks.isUsed && locks.blocks(call, command))
+      (suspensions.isUsed && suspensions.blocks(call, command))
     );
   }
 

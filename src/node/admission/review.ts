@@ -6,7 +6,7 @@
  * As in Redis, a subscriber that has lost a channel is disconnected, and a blocked client gets `NOPERM`.
  */
 import { DEFAULT_TENANT } from '../../model/index.ts';
-import { announceStep, type LongStepHost } from '../cluster/busy-notice.ts';
+import { announceStall, type LongStallHost } from '../cluster/busy-notice.ts';
 import type { CommandTable } from '../exec/command-table.ts';
 import { subcommandOf } from '../exec/refusal.ts';
 import { Arguments, requestOf } from '../exec/request.ts';
@@ -19,7 +19,7 @@ interface Listeners {
   remove(session: Session): void;
 }
 
-export interface ReviewHost extends LongStepHost {
+export interface ReviewHost extends LongStallHost {
   readonly table: Pick<CommandTable, 'find'>;
   readonly monitors: Listeners;
   readonly hotKeys: { readonly followers: Listeners };
@@ -39,7 +39,7 @@ export function reviewRights(node: ReviewHost, session: Session): void {
   }
   const { names } = session.subscriptions ?? {};
   const [channel, pattern, shardChannel] = CHANNEL_KINDS.map((kind) => [...(names?.[kind] ?? [])]);
-  announceStep(node, channel.length + pattern.length + shardChannel.length);
+  announceStall(node, channel.length + pattern.length + shardChannel.length);
   const mayListen =
     (!monitors.has(session) || maySend('monitor')) &&
     channel.every((name) => maySend('subscribe', name)) &&

@@ -177,18 +177,17 @@ describe.each(['FLUSHALL', 'FLUSHDB'])('%s', (flush) => {
 });
 
 describe('a FLUSHALL that spans several turns', () => {
-  /** The reply to FLUSHALL if `happens` runs after it has started. */
-  function replyWhere(happens: (world: NodeWorld) => void): string {
-    const world = new NodeWorld({});
-    for (let at = 0; at < 4000; at++) world.request('SET', `key:${at}`, 'value');
-    world.run(50);
-    world.node.callbackUs = 1000;
+  /** The reply to FLUSHALL, and the keys that are left, if `happens` runs after it has started. */
+  function replyWhere(happens: (world: NodeWorld) => void): unknown[] {
+    const world = new NodeWorld({ tickUs: 100 });
+    for (let at = 0; at < 30_000; at++) world.request('SET', `key:${at}`, 'value');
+    world.until(() => world.mainClient.replies.length === 4000);
     world.received.length = 0;
     world.request('FLUSHALL');
-    world.run(2);
+    world.stepUntil(1, () => world.cacheNode.suspensions.isUsed);
     happens(world);
     world.run(2000);
-    return world.received.join('').split('\r\n')[0];
+    return [world.received.join('').split('\r\n')[0], world.cacheNode.defaultDomain.items];
   }
 
   function pauseForLong(world: NodeWorld): void {
@@ -200,13 +199,13 @@ describe('a FLUSHALL that spans several turns', () => {
   }
 
   test('succeeds if it is not interrupted', () => {
-    expect(replyWhere(() => {})).toBe('+OK');
+    expect(replyWhere(() => {})).toEqual(['+OK', 0]);
   });
 
   test.each<[string, (world: NodeWorld) => void]>([
     ['a shard goes to another node', ({ leader }) => leader.pushMap(mapOf(3, [OTHER]))],
     ['the lease ends', pauseForLong],
-  ])('replies TRYAGAIN if %s', (_, happens) => {
-    expect(replyWhere(happens)).toContain('-TRYAGAIN');
+  ])('runs to its end, but is not acknowledged, if %s', (_, happens) => {
+    expect(replyWhere(happens)).toEqual([expect.stringMatching(/^(closed)?$/), 0]);
   });
 });

@@ -65,7 +65,7 @@ export function replicationOptionsOf(
     onBatch: () => node.beginBatch(),
     afterReplies: (callback) => node.turn.afterReplies(callback),
     isOverloaded: () => node.turn.isOverloaded,
-    isHalfWritten: (shard) => node.suspensions.isHalfWritten(shard),
+    isHalfWritten: (shard, domain) => node.suspensions.isHalfWritten(shard, domain),
     readers: node.suspensions,
     onApplied: (domain, bytes, start, end) => node.keyInvalidated(domain, bytes, start, end),
     ...(options.replicationRules === undefined ? {} : { rules: options.replicationRules }),

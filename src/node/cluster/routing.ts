@@ -141,6 +141,15 @@ export class Routing {
     return shardRole === SHARD_ROLE.primary || shardRole === SHARD_ROLE.frozen;
   }
 
+  isReplicaOf(slot: number): boolean {
+    return this.shardRoleOf(slot) === SHARD_ROLE.replica;
+  }
+
+  /** Whether the node is a replica of a slot, or its primary and not frozen. */
+  isServing(slot: number): boolean {
+    return this.shardRoleOf(slot) === SHARD_ROLE.primary || this.isReplicaOf(slot);
+  }
+
   /** Whether the topology assigns a slot to the endpoint that the client connected to. */
   isShownTo({ isToReplica }: Pick<Access, 'isToReplica'>, slot: number): boolean {
     return isToReplica ? this.shardRoleOf(slot) === SHARD_ROLE.replica : this.isPrimaryOf(slot);

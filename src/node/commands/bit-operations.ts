@@ -1,17 +1,16 @@
 /** `BITOP`: bitwise operations on strings. */
 import { writeInteger } from '../../base/resp/index.ts';
-import { copyBytes, giveBytes, POOLED_BYTES_MIN, takeAtLeast } from '../../base/runtime/index.ts';
-import { runAtomically } from '../exec/atomic-command.ts';
+import { copyBytes } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
 import { combinedSize } from '../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
-import { keysFromArgument, withManySources } from '../exec/many-sources.ts';
-import { atOnce, WorkInSteps, type Work } from '../exec/work-in-steps.ts';
 import { Workspace } from '../exec/working-memory.ts';
 import { KeyTable } from '../notifications/key-table.ts';
+import { BYTES_AT_ONCE, type Rest, type Work } from '../exec/work.ts';
+import { releaseSources } from '../exec/reservations.ts';
 import { bitKernels, BLOCK_BYTES } from './bit-kernels.ts';
-import { LONG_STRING_BYTES, storeLongString } from './long-strings.ts';
+import { storeLongString } from './long-strings.ts';
 
 const OPERATIONS: ReadonlySet<string> = new Set(['and', 'or', 'xor', 'not', 'one']);
 /** Operations that compare the first source with the union of the others. */
@@ -19,34 +18,15 @@ const AGAINST_OTHERS: ReadonlySet<string> = new Set(['diff', 'diff1', 'andor']);
 
 /** Values are combined a block at a time, in these blocks of the kernels' memory. */
 const [FIRST, NEXT, OTHERS, SPARE] = [0, 1, 2, 3].map((block) => block * BLOCK_BYTES);
-/** The sources' bytes between two yields of an atomic command, and what a lookup counts as. */
-const STEP_BYTES = 2 * 1024 * 1024;
+/** The sources' bytes between two yields, and what a lookup counts as. */
+const COMBINED_A_STEP_BYTES = 2 * 1024 * 1024;
 const LOOKUP_BYTES = 1024;
 /** Beyond this count, only the parity of a source's repetitions affects the result. */
 const MENTIONS_MAX = 3;
-/** Combining more takes over 5 ms. Then the command is atomic, and can be suspended. */
-const COMBINED_AT_ONCE_BYTES = 8 * 1024 * 1024;
-const SOURCES_AT_ONCE = 4096;
 const SOURCES_TOGETHER = 256;
 
-/** The arguments with the sources that matter. The first source stays first. */
-function sourcesOf(call: Call): number[] {
-  call.string(call.read(3));
-  const mentions = new Map<number, { readonly index: number; count: number }>();
-  for (let index = 4; index < call.count; index++) {
-    const ref = call.string(call.read(index));
-    const mention = mentions.get(ref) ?? { index, count: 0 };
-    mention.count += mention.count === MENTIONS_MAX ? -1 : 1;
-    mentions.set(ref, mention);
-  }
-  return [
-    3,
-    ...[...mentions.values()].flatMap(({ index, count }) => Array<number>(count).fill(index)),
-  ];
-}
-
-/** Like `sourcesOf`, in steps. Records may move in between, so keys are compared by name. */
-function* combineMany(call: Call, node: NodeParts, operation: string): Work {
+/** The arguments with the sources that matter, and the length of the longest. The first stays first. */
+function* sourcesOf(call: Call): Work<{ sources: number[]; length: number }> {
   const { arena, hash } = call.engine;
   const firstMentions = new KeyTable();
   const counts = new Uint8Array(call.count);
@@ -66,9 +46,7 @@ function* combineMany(call: Call, node: NodeParts, operation: string): Work {
   for (let index = 4; index < call.count; index++) {
     for (let left = counts[index]; left > 0; left--) sources.push(index);
   }
-  yield;
-  combineSources(call, node, operation, sources, length);
-  yield;
+  return { sources, length };
 }
 
 /** Adds one source. `OTHERS` holds the other sources' bits, or for `ONE` those seen twice. */
@@ -100,8 +78,7 @@ function conclude(operation: string, length: number): number {
 
 /**
  * Writes `total` bytes of `result`. Shorter values count as zero-padded.
- *
- * @param saved holds the blocks in progress while other clients may run; undefined if none can
+ 
  */
 function* combine(
   call: Call,
@@ -109,11 +86,11 @@ function* combine(
   [first, ...rest]: readonly number[],
   result: Uint8Array,
   total: number,
-  saved: Uint8Array | undefined,
 ): Work {
   const { arena } = call.engine;
   const { bytes } = bitKernels();
   let loadedBytes = 0;
+  let saved: Uint8Array | undefined;
   const load = (index: number, from: number, block: number, length: number): void => {
     const ref = call.find(index);
     loadedBytes += length + LOOKUP_BYTES;
@@ -128,20 +105,21 @@ function* combine(
     for (const index of rest) {
       load(index, at, NEXT, length);
       fold(operation, length);
-      if (saved !== undefined && loadedBytes < STEP_BYTES) continue;
-      saved?.set(bytes.subarray(FIRST, SPARE));
+      if (loadedBytes < COMBINED_A_STEP_BYTES) continue;
+      // Other commands use the same blocks.
+      (saved ??= new Uint8Array(SPARE - FIRST)).set(bytes.subarray(FIRST, SPARE));
       yield;
-      if (saved !== undefined) bytes.set(saved, FIRST);
+      bytes.set(saved, FIRST);
       loadedBytes = 0;
     }
     copyBytes(bytes, conclude(operation, length), result, at, length);
-    if (loadedBytes < STEP_BYTES) continue;
+    if (loadedBytes < COMBINED_A_STEP_BYTES) continue;
     yield;
     loadedBytes = 0;
   }
 }
 
-function bitop(call: Call, node: NodeParts): void {
+function bitop(call: Call, node: NodeParts): Rest {
   const operation = call.word(1);
   const isAgainstOthers = AGAINST_OTHERS.has(operation);
   if (!isAgainstOthers && !OPERATIONS.has(operation)) {
@@ -157,62 +135,17 @@ function bitop(call: Call, node: NodeParts): void {
     call.fail(`ERR BITOP ${name} must be called with at least two source keys.`);
     return;
   }
-  if (call.count > SOURCES_AT_ONCE) {
-    runAtomically(call, node, combineMany(call, node, operation));
-    return;
-  }
-  const { arena } = call.engine;
-  const sources = sourcesOf(call);
-  const length = sources
-    .map((index) => call.find(index))
-    .reduce((most, ref) => Math.max(most, ref && arena.valueLength(ref)), 0);
-  combineSources(call, node, operation, sources, length);
+  return combineAndStore(call, node, operation);
 }
 
-/** @param length that of the longest source */
-function combineSources(
-  call: Call,
-  node: NodeParts,
-  operation: string,
-  sources: readonly number[],
-  length: number,
-): void {
-  const refusal = node.longCommands.memory.refusalOf(length);
-  if (refusal !== undefined) {
-    call.fail(refusal);
-    return;
-  }
-  const isMuch =
-    sources.length > SOURCES_AT_ONCE || sources.length * length > COMBINED_AT_ONCE_BYTES;
-  const isLong = node.cluster !== undefined && isMuch;
-  const work = combineAndStore(call, node, { operation, sources, length, isLong });
-  if (isLong) runAtomically(call, node, work);
-  else atOnce(work);
-}
-
-interface Plan {
-  readonly operation: string;
-  readonly sources: readonly number[];
-  readonly length: number;
-  readonly isLong: boolean;
-}
-
-function* combineAndStore(call: Call, node: NodeParts, plan: Plan): Work {
-  const { operation, sources, length, isLong } = plan;
-  const space = new Workspace(node.longCommands.memory);
-  if (isLong) space.reserve(length);
-  const result = takeAtLeast(Math.max(length, POOLED_BYTES_MIN));
-  const saved = isLong ? new Uint8Array(SPARE - FIRST) : undefined;
-  const work = new WorkInSteps(node, [], () =>
-    combine(call, operation, sources, result, length, saved),
-  );
-  work.isAtOnce = true;
-  work.holdsRecords = !isLong;
+function* combineAndStore(call: Call, node: NodeParts, operation: string): Work {
+  const { sources, length } = yield* sourcesOf(call);
+  const space = new Workspace(node.workingMemory);
   try {
-    node.longCommands.start(call, work);
-    yield;
-    if (work.failure !== undefined) return;
-    if (!isLong || length <= LONG_STRING_BYTES) storeResult(call, result, length);
+    const result = space.allocate(length);
+    yield* combine(call, operation, sources, result, length);
+    if (call.domain.evictsAnyKey) releaseSources(call, node.atomic, length);
+    if (length <= BYTES_AT_ONCE) storeResult(call, result, length);
     else if (
       call.fitsLimits(2, length) &&
       (yield* storeLongString(call, node, 2, result.subarray(0, length), 0))
@@ -220,7 +153,6 @@ function* combineAndStore(call: Call, node: NodeParts, plan: Plan): Work {
       writeInteger(call.out, length);
   } finally {
     space.end();
-    giveBytes(result);
   }
 }
 
@@ -255,6 +187,6 @@ export const BIT_OPERATION_COMMANDS: readonly NodeCommand[] = [
     syntax: '<AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE> destkey key [key ...]',
     mayBeSlow: true,
     extraBytesOf: (call) => combinedSize(call, 'max', 3),
-    run: withManySources(bitop, keysFromArgument(3)),
+    run: bitop,
   },
 ];

@@ -33,8 +33,9 @@ import { writeOnce } from '../cluster/encoded-slots.ts';
 import { ORIGINS } from '../connection/origin.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { slotForClients } from '../slots.ts';
+import type { Rest, Work } from '../exec/work.ts';
 import { container, subcommandsWith } from './container.ts';
-import { KeyCollector, seenBy } from './keyspace.ts';
+import { eachKey, replyKeysIn, seenBy } from './keyspace.ts';
 
 const group = 'cluster';
 const LAG_MS_MAX = 86_400_000;
@@ -204,25 +205,21 @@ function isSlot(slot: number): boolean {
   return slot >= 0 && slot <= LAST_SLOT;
 }
 
-function countKeysInSlot(call: Call, node: NodeParts): void {
+function* countKeysInSlot(call: Call): Work {
   const slot = call.integer(2);
   if (Number.isNaN(slot)) return;
   if (!isSlot(slot)) {
     call.fail('ERR Invalid slot');
     return;
   }
-  const collector = new KeyCollector(call, seenBy(call, isInSlot(slot)), { isCountOnly: true });
-  node.longCommands.start(call, {
-    step: () => collector.step(),
-    reply: (out) => writeInteger(out, collector.count),
-  });
+  writeInteger(call.out, yield* eachKey(call, seenBy(call, isInSlot(slot))));
 }
 
 function isInSlot(slot: number): (octets: Uint8Array, start: number, end: number) => boolean {
   return (octets, start, end) => slotForClients(octets, start, end) === slot;
 }
 
-function getKeysInSlot(call: Call, node: NodeParts): void {
+function getKeysInSlot(call: Call, node: NodeParts): Rest {
   const slot = call.integer(2);
   if (Number.isNaN(slot)) return;
   const countMax = call.integer(3);
@@ -231,7 +228,7 @@ function getKeysInSlot(call: Call, node: NodeParts): void {
     call.fail('ERR Invalid slot or number of keys');
     return;
   }
-  node.longCommands.start(call, new KeyCollector(call, seenBy(call, isInSlot(slot)), { countMax }));
+  return replyKeysIn(call, node, seenBy(call, isInSlot(slot)), countMax);
 }
 
 function replicas(call: Call, node: NodeParts): void {

@@ -30,7 +30,7 @@ const AT_ONCE = /^rename,|^([sz](inter|union|diff)store|bitop), \S+ many argumen
 class CostWorld extends NodeWorld {
   visitsMax = 0;
   visitsTotal = 0;
-  readonly memory = this.cacheNode.longCommands.memory;
+  readonly memory = this.cacheNode.workingMemory;
   #visits = 0;
 
   constructor() {

@@ -1,19 +1,12 @@
 /** Numbered databases; see `exec/numbered-databases.ts`. */
-import { formatSize } from '../../model/index.ts';
-import type { Domain } from '../../engine/index.ts';
-import { runAtomically } from '../exec/atomic-command.ts';
 import type { Call } from '../exec/call.ts';
-import type { Work } from '../exec/work-in-steps.ts';
 import { ERRORS } from '../exec/errors.ts';
 import { INT32_MAX, INT32_MIN, parseInteger } from '../exec/numbers.ts';
 import { sizeAt } from '../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
-import { together } from './collections/access.ts';
-import { copyInSteps, isCopiedInSteps } from './collections/whole.ts';
-import { duplicate } from './keys.ts';
-
-/** In a cluster, `MOVE` holds the whole value in working memory, and replicates it as one block. */
-const MOVED_BYTES_MAX = 8 * 1024 * 1024;
+import type { Rest } from '../exec/work.ts';
+import { moveCollection } from './collections/copying.ts';
+import { copyString } from './keys.ts';
 
 function select(call: Call, node: NodeParts): void {
   const number = call.integerWithin(1, INT32_MIN, INT32_MAX);
@@ -29,7 +22,7 @@ function select(call: Call, node: NodeParts): void {
   call.ok();
 }
 
-function move(call: Call, node: NodeParts): void {
+function move(call: Call, node: NodeParts): Rest {
   const number = call.integerWithin(2, INT32_MIN, INT32_MAX);
   if (Number.isNaN(number)) return;
   const source = call.domain;
@@ -43,40 +36,17 @@ function move(call: Call, node: NodeParts): void {
   const { arena } = call.engine;
   const ref = call.find(1);
   call.domain = target;
-  if (ref === 0 || call.find(1) !== 0) {
-    call.replyInteger(0);
-  } else if (node.cluster && arena.isCollection(ref) && arena.partBytes(ref) > MOVED_BYTES_MAX) {
-    const limit = formatSize(MOVED_BYTES_MAX);
-    call.fail(
-      `ERR MOVE accepts collections of up to ${limit} in a cluster: use COPY with DB, then DEL`,
-    );
-  } else if (node.cluster && isCopiedInSteps(call, node, ref)) {
-    runAtomically(call, node, moveInSteps(call, node, ref, source));
-    return;
-  } else {
-    together(call, node, () => {
-      if (!duplicate(call, node, ref, 1)) return false;
-      removeMoved(call, source);
-      call.replyInteger(1);
-      return true;
-    });
-  }
+  if (ref === 0 || call.find(1) !== 0) return call.replyInteger(0);
+  if (arena.isCollection(ref)) return moveCollection(call, node, source);
+  const { claim } = call.engine.allocator;
+  call.pinKeys();
+  claim.command = undefined;
+  claim.replacedBytes = arena.recordBytes(ref);
+  node.atomic.join();
+  if (!copyString(call, ref, 1)) return;
   call.domain = source;
-}
-
-function* moveInSteps(call: Call, node: NodeParts, ref: number, source: Domain): Work {
-  copyInSteps(call, node, ref, 1);
-  // It ends within this step, unless it is suspended.
-  if (node.atomic.rest.isSuspended) yield;
-  if (!call.failed) removeMoved(call, source);
-  call.domain = source;
-}
-
-function removeMoved(call: Call, source: Domain): void {
-  call.domain = source;
-  // Freeing memory may have moved or evicted the record.
-  const old = call.find(1);
-  if (old !== 0) call.remove(1, old);
+  call.remove(1, call.find(1));
+  call.replyInteger(1);
 }
 
 function swapdb(call: Call, node: NodeParts): void {

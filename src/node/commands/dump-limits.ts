@@ -6,7 +6,7 @@
  */
 import { isStringDump, measureDump, readDump, type DumpedEntry } from '../../base/rdb/index.ts';
 import type { Call } from '../exec/call.ts';
-import { Arguments, type RequestArguments } from '../exec/request.ts';
+import { Arguments } from '../exec/request.ts';
 
 export const PAYLOAD = 3;
 /** Decoding this much takes a few milliseconds at most. */
@@ -41,12 +41,8 @@ export function longestValueOf(call: Call): number {
 /** Takes the length of a decoded value, and returns the error reply if the guardrail refuses it. */
 export type SizeCheck = (length: number) => string | undefined;
 
-/**
- * Undefined if there is no limit. The check may run in later turns, and counts one violation at most.
- *
- * @param request returns a copy of the request
- */
-export function sizeCheckOf(call: Call, request: () => RequestArguments): SizeCheck | undefined {
+/** Undefined if there is no limit. The check counts one violation at most. */
+export function sizeCheckOf(call: Call): SizeCheck | undefined {
   const { session, nowMs, command } = call;
   const rules = session.namespace?.rules?.requests;
   let lengthMax = rules?.valueBytesAllowed ?? Infinity;
@@ -56,7 +52,7 @@ export function sizeCheckOf(call: Call, request: () => RequestArguments): SizeCh
     lengthMax = Infinity;
     let refusal: string | undefined;
     const fail = (text: string): void => void (refusal = text);
-    const kept = Object.assign(new Arguments().load(request()), { session, nowMs, fail });
+    const kept = Object.assign(new Arguments().load(call.view()), { session, nowMs, fail });
     if (!isDecodedAtAdmission(kept)) rules.allowsDecoded(kept, command, length);
     return refusal;
   };

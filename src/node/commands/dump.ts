@@ -10,27 +10,30 @@ import {
 } from '../../base/rdb/index.ts';
 import { writeBulk } from '../../base/resp/index.ts';
 import { OutputBuffer, withView } from '../../base/runtime/index.ts';
-import { runAtomically } from '../exec/atomic-command.ts';
 import type { Call } from '../exec/call.ts';
-import { atOnce, type Work } from '../exec/work-in-steps.ts';
 import { Workspace } from '../exec/working-memory.ts';
-import { BAD_CHECKSUM, restoreCollection, whyNotRestored } from './collections/restoring.ts';
-import { replyDump } from './collections/whole.ts';
+import { atOnce, BYTES_AT_ONCE, type Rest, type Work } from '../exec/work.ts';
+import {
+  BAD_CHECKSUM,
+  restoreCollection,
+  SMALL_DUMP_BYTES,
+  whyNotRestored,
+} from './collections/restoring.ts';
 import { longestValueOf, PAYLOAD } from './dump-limits.ts';
-import { LONG_STRING_BYTES, storeLongString } from './long-strings.ts';
+import { storeLongString } from './long-strings.ts';
 import { restoreStream, workingBytesOf } from './streams/dumps.ts';
 import { ERRORS } from '../exec/errors.ts';
 import { INT64_MAX, parseInt64, parseInteger } from '../exec/numbers.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
+import { replyDump } from './collections/dumping.ts';
 
 const FREQUENCY_MAX = 255;
 /** Decompressing this much needs no check for free memory. */
 const SMALL_BYTES = 32 * 1024;
-/** A payload of this size takes a few milliseconds at most, even if highly compressed. */
-const AT_ONCE_BYTES = 4096;
+
 const dumped = OutputBuffer.borrowing(1024);
 
-function dump(call: Call, node: NodeParts): void {
+function dump(call: Call, node: NodeParts): Rest {
   const ref = call.read(1);
   if (ref === 0) {
     call.null();
@@ -38,8 +41,7 @@ function dump(call: Call, node: NodeParts): void {
   }
   const { arena } = call.engine;
   if (arena.isCollection(ref)) {
-    replyDump(call, node, ref);
-    return;
+    return replyDump(call, node, ref);
   }
   const start = arena.valueStart(ref);
   dumped.length = 0;
@@ -103,7 +105,7 @@ function parseDeadline(call: Call, isAbsolute: boolean): number | undefined {
   return undefined;
 }
 
-function restore(call: Call, node: NodeParts): void {
+function restore(call: Call, node: NodeParts): Rest {
   const options = parseOptions(call);
   if (options === undefined) return;
   if (!options.replaces && call.find(1) !== 0) {
@@ -116,12 +118,10 @@ function restore(call: Call, node: NodeParts): void {
   const [start, end] = [call.starts[PAYLOAD], call.ends[PAYLOAD]];
   const type = collectionIn(bytes[start]);
   if (type !== undefined) {
-    restoreCollection(call, node, type, deadlineMs);
-    return;
+    return restoreCollection(call, node, type, deadlineMs);
   }
   const work = restoreOther(call, node, deadlineMs);
-  if (end - start > AT_ONCE_BYTES) runAtomically(call, node, work);
-  else atOnce(work);
+  return end - start > SMALL_DUMP_BYTES ? work : atOnce(work);
 }
 
 /** Restores a string or stream. Also replies to payloads of unknown types. */
@@ -137,7 +137,7 @@ function* restoreOther(call: Call, node: NodeParts, deadlineMs: number): Work {
     call.fail(problem);
     return;
   }
-  const space = new Workspace(node.longCommands.memory);
+  const space = new Workspace(node.workingMemory);
   try {
     space.reserve(workingBytesFor(size));
     if (size.kind === 'stream') yield* restoreStream(call, node, size, deadlineMs);
@@ -153,7 +153,7 @@ const workingBytesFor = (size: DumpSize): number =>
 /** The error reply for a string or stream that must not be decompressed. */
 function problemOf(
   call: Call,
-  { longCommands, atomic }: NodeParts,
+  { workingMemory, atomic }: NodeParts,
   size: DumpSize,
 ): string | undefined {
   const isStream = size.kind === 'stream';
@@ -164,11 +164,11 @@ function problemOf(
   const bytes = size.bytes - (old === 0 ? 0 : arena.recordBytes(old));
   if (
     bytes > SMALL_BYTES &&
-    !allocator[atomic.isRunning ? 'canFinish' : 'canHold'](call.domain, bytes)
+    !allocator[atomic.hasParts ? 'canFinish' : 'canHold'](call.domain, bytes)
   ) {
     return ERRORS.outOfMemory;
   }
-  return longCommands.memory.refusalOf(workingBytesFor(size));
+  return workingMemory.refusalOf(workingBytesFor(size));
 }
 
 function* storeString(call: Call, node: NodeParts, restored: Restored, deadlineMs: number): Work {
@@ -181,7 +181,7 @@ function* storeString(call: Call, node: NodeParts, restored: Restored, deadlineM
     call.ok();
   } else if (restored.kind === 'string' && call.fitsLimits(1, restored.bytes.length)) {
     const { bytes } = restored;
-    if (bytes.length > LONG_STRING_BYTES) {
+    if (bytes.length > BYTES_AT_ONCE) {
       if (yield* storeLongString(call, node, 1, bytes, deadlineMs)) call.ok();
     } else if (call.store(1, bytes, 0, bytes.length, deadlineMs)) call.ok();
     else call.fail(ERRORS.outOfMemory);

@@ -12,7 +12,7 @@ import type { NodeCommand, NodeParts } from '../node-parts.ts';
 function detach(call: Call, node: NodeParts): void {
   const session = node.sessions.get(Number(call.text(1)));
   const reason = session?.blocked?.reason;
-  const isStalled = reason === 'steps' || reason === 'key-lock' || session?.isDetached === true;
+  const isStalled = reason === 'steps' || reason === 'memory' || session?.isDetached === true;
   if (session?.origin.kind === 'proxy' && isStalled) writeInteger(call.out, session.detach());
   else call.null();
 }

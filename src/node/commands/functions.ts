@@ -28,6 +28,7 @@ import {
   tenantOf,
   type LibraryEdit,
 } from '../scripts/index.ts';
+import type { Rest } from '../exec/work.ts';
 import { container, subcommandsWith } from './container.ts';
 import { readKeysEnd, runScript, scriptCommand } from './scripts.ts';
 
@@ -36,7 +37,7 @@ const ENGINE = 'LUA';
 const OK = (out: OutputBuffer): void => writeEncoded(out, REPLIES.ok);
 const DEFAULT = { name: DEFAULT_TENANT, number: 0 };
 
-function fcall(call: Call, node: NodeParts, mayWrite: boolean): void {
+function fcall(call: Call, node: NodeParts, mayWrite: boolean): Rest {
   const found = node.functions.named(tenantOf(call.session), call, 1);
   if (found === undefined) {
     call.fail('ERR Function not found');
@@ -50,7 +51,7 @@ function fcall(call: Call, node: NodeParts, mayWrite: boolean): void {
   } else if (!mayWrite && found.heading.mayWrite) {
     call.fail('ERR Can not execute a script with write flag using *_ro command.');
   } else {
-    runScript(call, node, found, keysEnd, mayWrite);
+    return runScript(call, node, found, keysEnd, mayWrite);
   }
 }
 

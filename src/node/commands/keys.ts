@@ -1,43 +1,31 @@
 /** Commands that work on keys of any type. */
-import { containsSlots, ledSince, type Shard } from '../../model/index.ts';
 import {
   REPLIES,
   writeBulk,
   writeEncoded,
-  writeError,
   writeInteger,
-  writeNull,
   writeSimpleString,
 } from '../../base/resp/index.ts';
-import { canRenameInPlace, grownByRename, renameInPlace, type Domain } from '../../engine/index.ts';
-import { copyBytes, giveBytes, type OutputBuffer, takeAtLeast } from '../../base/runtime/index.ts';
+import { canRenameInPlace, grownByRename, renameInPlace } from '../../engine/index.ts';
+import { copyBytes, giveBytes, takeAtLeast } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
-import { batched } from '../exec/batches.ts';
-import type { Cluster } from '../cluster/cluster.ts';
-import { SHARD_ROLE } from '../cluster/routing.ts';
 import { ERRORS } from '../exec/errors.ts';
-import type { LongCommand } from '../exec/long-commands.ts';
 import { INT32_MAX, INT32_MIN } from '../exec/numbers.ts';
 import { sizeAt } from '../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
-import type { Session } from '../connection/session.ts';
-import { slotIn } from '../slots.ts';
+import type { Rest, Work } from '../exec/work.ts';
+import { releaseSources } from '../exec/reservations.ts';
+import { itemsFrom, overItems, replyTotal } from '../exec/items.ts';
 import { typeNameOf } from './collections/types.ts';
-import {
-  copyCollection,
-  copyInSteps,
-  copyPartsInSteps,
-  hasManyParts,
-  isCopiedInSteps,
-  renameCollection,
-} from './collections/whole.ts';
-import { KeyCollector, shownOnly, type KeyFilter } from './keyspace.ts';
+import { eachKey, shownOnly, type KeyFilter } from './keyspace.ts';
+import { copyCollection, renameCollection } from './collections/copying.ts';
+import { flush } from './flush.ts';
 
 const group = 'generic';
 
-function del(call: Call): void {
+function del(call: Call, _node: NodeParts, from: number, to: number): number {
   let removed = 0;
-  for (let i = 1; i < call.count; i++) {
+  for (let i = from; i < to; i++) {
     const ref = call.find(i);
     if (ref === 0) {
       call.missed(i);
@@ -46,19 +34,19 @@ function del(call: Call): void {
     call.remove(i, ref);
     removed++;
   }
-  writeInteger(call.out, removed);
+  return removed;
 }
 
-function exists(call: Call): void {
+function exists(call: Call, _node: NodeParts, from: number, to: number): number {
   let found = 0;
-  for (let i = 1; i < call.count; i++) if (call.peek(i) !== 0) found++;
-  writeInteger(call.out, found);
+  for (let i = from; i < to; i++) if (call.peek(i) !== 0) found++;
+  return found;
 }
 
-function touch(call: Call): void {
+function touch(call: Call, _node: NodeParts, from: number, to: number): number {
   let found = 0;
-  for (let i = 1; i < call.count; i++) if (call.read(i) !== 0) found++;
-  writeInteger(call.out, found);
+  for (let i = from; i < to; i++) if (call.read(i) !== 0) found++;
+  return found;
 }
 
 function type(call: Call): void {
@@ -66,40 +54,38 @@ function type(call: Call): void {
   writeSimpleString(call.out, ref === 0 ? 'none' : typeNameOf(call.engine, ref));
 }
 
-function rename(call: Call, node: NodeParts): void {
-  if (move(call, node, call.find(1))) call.ok();
+function rename(call: Call, node: NodeParts): Rest {
+  return move(call, node, call.find(1), REPLIES.ok);
 }
 
-function renamenx(call: Call, node: NodeParts): void {
+function renamenx(call: Call, node: NodeParts): Rest {
   const ref = call.find(1);
-  if (ref !== 0 && call.find(2) !== 0) writeEncoded(call.out, REPLIES.zero);
-  else if (move(call, node, ref)) writeEncoded(call.out, REPLIES.one);
+  if (ref !== 0 && call.find(2) !== 0) return writeEncoded(call.out, REPLIES.zero);
+  return move(call, node, ref, REPLIES.one);
 }
 
-/** Renames key 1 to key 2. Returns false after an error reply. */
-function move(call: Call, node: NodeParts, ref: number): boolean {
-  if (ref === 0) {
-    call.fail(ERRORS.noSuchKey);
-    return false;
-  }
-  if (call.isSameKey(1, 2)) return true;
-  const isCollection = call.engine.arena.isCollection(ref);
-  if (!(isCollection ? renameCollection(call, node) : renameString(call, node, ref))) return false;
+/** Renames key 1 to key 2, and replies. */
+function move(call: Call, node: NodeParts, ref: number, reply: Uint8Array): Rest {
+  if (ref === 0) return call.fail(ERRORS.noSuchKey);
+  if (call.isSameKey(1, 2)) return writeEncoded(call.out, reply);
+  if (call.engine.arena.isCollection(ref)) return renameCollection(call, node, reply);
+  node.atomic.join();
+  if (!renameString(call, ref)) return;
   const old = call.find(1);
   if (old !== 0) call.remove(1, old);
-  return true;
+  writeEncoded(call.out, reply);
 }
 
 /** May leave key 1 for the caller to remove. False after an error reply. */
-function renameString(call: Call, node: NodeParts, ref: number): boolean {
+function renameString(call: Call, ref: number): boolean {
   const { engine, domain, bytes, starts, ends } = call;
   const keyLength = call.length(2);
-  if (!canRenameInPlace(engine.arena, ref, keyLength)) return duplicate(call, node, ref);
+  if (!canRenameInPlace(engine.arena, ref, keyLength)) return copyString(call, ref, 2);
   if (!call.fitsLimits(2, engine.arena.valueLength(ref))) return false;
   const grownBytes = grownByRename(engine.arena, ref, keyLength);
   const hasMemory = grownBytes <= 0 || engine.allocator.reserveWithinLimits(domain, grownBytes);
-  // Freeing memory may have evicted the source. Nothing moves a large record.
-  if (!hasMemory || call.find(1) !== ref) {
+  // Nothing moves a large record.
+  if (!hasMemory) {
     call.fail(ERRORS.outOfMemory);
     return false;
   }
@@ -111,13 +97,13 @@ function renameString(call: Call, node: NodeParts, ref: number): boolean {
   return true;
 }
 
-/** Copies a record, with its TTL, to the key at argument `to`. False after an error reply. */
-export function duplicate(call: Call, node: NodeParts, ref: number, to = 2): boolean {
+/** Copies a string, with its TTL, to the key at argument `to`. False after an error reply. */
+export function copyString(call: Call, ref: number, to: number): boolean {
   const { arena } = call.engine;
-  if (arena.isCollection(ref)) return copyCollection(call, node, ref, to);
+
   const length = arena.valueLength(ref);
   if (!call.fitsLimits(to, length)) return false;
-  // Copy first: freeing memory may move or evict the record.
+  // Copy first: freeing memory may move the record.
   const value = takeAtLeast(length);
   copyBytes(arena.octets(ref), arena.valueStart(ref), value, 0, length);
   const isStored = call.store(to, value, 0, length, arena.deadline(ref));
@@ -126,7 +112,7 @@ export function duplicate(call: Call, node: NodeParts, ref: number, to = 2): boo
   return isStored;
 }
 
-function copy(call: Call, node: NodeParts): void {
+function copy(call: Call, node: NodeParts): Rest {
   let replaces = false;
   let target = call.domain;
   for (let i = 3; i < call.count; i++) {
@@ -150,19 +136,22 @@ function copy(call: Call, node: NodeParts): void {
     call.fail('ERR source and destination objects are the same');
     return;
   }
+  const source = call.domain;
   const ref = call.read(1);
   // From here on the command works on the other database.
   call.domain = target;
-  if (ref === 0 || (!replaces && call.find(2) !== 0)) writeEncoded(call.out, REPLIES.zero);
-  else if (isCopiedInSteps(call, node, ref)) copyInSteps(call, node, ref, 2);
-  else if (hasManyParts(call, ref)) copyPartsInSteps(call, node, ref);
-  else if (duplicate(call, node, ref)) writeEncoded(call.out, REPLIES.one);
+  if (ref === 0 || (!replaces && call.find(2) !== 0)) return writeEncoded(call.out, REPLIES.zero);
+  const { arena } = call.engine;
+  if (arena.isCollection(ref)) return copyCollection(call, node, source);
+  if (arena.isLarge(arena.recordBytes(ref)) && call.domain.evictsAnyKey)
+    releaseSources(call, node.atomic, arena.recordBytes(ref));
+  if (copyString(call, ref, 2)) writeEncoded(call.out, REPLIES.one);
 }
 
 /** How many random keys to try before scanning for one that this client may see. */
 const DRAWS_MAX = 1000;
 
-function randomkey(call: Call, node: NodeParts): void {
+function randomkey(call: Call, node: NodeParts): Rest {
   const isShown = shownOnly(call, node);
   const { arena } = call.engine;
   for (let draw = 0; draw < DRAWS_MAX; draw++) {
@@ -177,20 +166,15 @@ function randomkey(call: Call, node: NodeParts): void {
     writeBulk(call.out, arena.octets(ref), start, end);
     return;
   }
-  if (isShown !== undefined) firstKey(call, node, isShown);
+  if (isShown !== undefined) return firstKey(call, isShown);
 }
 
 /** Fallback for when few of the stored keys are visible to this client. */
-function firstKey(call: Call, node: NodeParts, isShown: KeyFilter): void {
-  const { version } = call;
-  const collector = new KeyCollector(call, isShown, { countMax: 1 });
-  node.longCommands.start(call, {
-    step: () => collector.step(),
-    reply: (out) => {
-      if (collector.count === 0) writeNull(out, version);
-      else while (!collector.replyMore(out));
-    },
-  });
+function* firstKey(call: Call, isShown: KeyFilter): Work {
+  const count = yield* eachKey(call, isShown, 1, (octets, start, end) =>
+    writeBulk(call.out, octets, start, end),
+  );
+  if (count === 0) call.null();
 }
 
 function dbsize(call: Call, node: NodeParts): void {
@@ -200,116 +184,6 @@ function dbsize(call: Call, node: NodeParts): void {
     call.out,
     isAll ? call.domain.items : cluster.itemsShownTo(call.session, call.domain),
   );
-}
-
-/** `ASYNC` and `SYNC` behave alike. A standalone node frees whole segments at once. */
-function flush(call: Call, node: NodeParts, domains: readonly Domain[]): void {
-  if (call.count > 2 || (call.count === 2 && !call.is(1, 'async') && !call.is(1, 'sync'))) {
-    call.fail(ERRORS.syntax);
-    return;
-  }
-  const { cluster, fills, longCommands, tracking, watches } = node;
-  for (const domain of domains) fills.flushed(domain);
-  if (cluster !== undefined) {
-    longCommands.start(call, new ServedKeysRemoval(call, node, cluster, domains));
-    return;
-  }
-  for (const domain of domains) {
-    node.changes += domain.items;
-    watches.flushed(domain);
-    node.waiting.flushed(domain);
-    call.engine.flush(domain);
-  }
-  if (tracking.isUsed) tracking.invalidateAll(call.session, domains);
-  call.ok();
-}
-
-const SHARD_MOVES =
-  'TRYAGAIN a shard is being moved to another node, and its keys were not removed';
-
-/** Approximate limits for one step: index buckets visited and records removed. */
-const BUCKETS_A_STEP = 2000;
-const RECORDS_A_STEP = 500;
-
-/** Removes the keys of this node's primary shards one by one, replicating each removal. */
-class ServedKeysRemoval implements LongCommand {
-  readonly #node: NodeParts;
-  readonly #session: Session;
-  /** The domains still to be flushed. */
-  readonly #domains: Domain[];
-  readonly #cluster: Cluster;
-  /** The shards that this node led when the flush began. */
-  readonly #shards: readonly Shard[];
-  #cursor = 0;
-  /** Some keys were skipped because their shard is migrating. */
-  #hasLeftSome = false;
-
-  constructor({ session }: Call, node: NodeParts, cluster: Cluster, domains: readonly Domain[]) {
-    this.#node = node;
-    this.#session = session;
-    this.#domains = [...domains];
-    this.#cluster = cluster;
-    const { map, self } = cluster.routing;
-    this.#shards = map.shards.filter(({ primary }) => primary === self);
-  }
-
-  step(): boolean {
-    const domain = this.#domains.at(-1);
-    if (domain === undefined) return true;
-    if (!this.#leadsAll()) {
-      this.#hasLeftSome = true;
-      return true;
-    }
-    let records = 0;
-    for (let buckets = 0; buckets < BUCKETS_A_STEP && records < RECORDS_A_STEP; buckets++) {
-      const refs: number[] = [];
-      // Expired keys too: they count in `DBSIZE` until they are removed.
-      this.#cursor = domain.index.scan(this.#cursor, (ref) => refs.push(ref));
-      for (const ref of refs) this.#remove(domain, ref);
-      records += refs.length;
-      if (this.#cursor !== 0) continue;
-      this.#domains.pop();
-      return this.#domains.length === 0;
-    }
-    return false;
-  }
-
-  reply(out: OutputBuffer): void {
-    if (!this.#hasLeftSome) {
-      writeEncoded(out, REPLIES.ok);
-      return;
-    }
-    // The error already reports the outcome of these writes.
-    this.#session.noted.repliesSent();
-    writeError(out, SHARD_MOVES);
-  }
-
-  /** False if a shard changed owner between two steps, taking its keys along. */
-  #leadsAll(): boolean {
-    const { isOpen, routing } = this.#cluster;
-    const { shards } = routing.map;
-    const isStillLed = (old: Shard): boolean =>
-      shards.at(old.id)?.epoch === old.epoch ||
-      shards.every((part) => !containsSlots(old, part) || ledSince(part) === ledSince(old));
-    return isOpen && this.#shards.every(isStillLed);
-  }
-
-  #remove(domain: Domain, ref: number): void {
-    const { engine } = this.#node;
-    const { arena } = engine;
-    const octets = arena.octets(ref);
-    const start = arena.keyStart(ref);
-    const end = start + arena.keyLength(ref);
-    const slot = slotIn(domain, octets, start, end);
-    const shardRole = this.#cluster.routing.shardRoleOf(slot);
-    if (shardRole === SHARD_ROLE.frozen) this.#hasLeftSome = true;
-    if (shardRole !== SHARD_ROLE.primary) return;
-    const key = octets.slice(start, end);
-    engine.remove(domain, ref);
-    this.#node.keyChanged(domain, key, 0, key.length, slot, 0, undefined);
-    const held = this.#cluster.replication.ofSlot(slot);
-    if (held !== undefined) this.#session.noteWrite(held);
-  }
 }
 
 const first = { first: 1, last: 1, step: 1 };
@@ -332,7 +206,7 @@ export const KEY_COMMANDS: readonly NodeCommand[] = [
     mayBeSlow: true,
     proxy: 'shards',
     isBatchable: () => true,
-    run: batched(del, { first: 1, reply: 'sum' }),
+    run: overItems({ parse: itemsFrom(1), run: del, reply: replyTotal }),
   },
   {
     name: 'unlink',
@@ -349,7 +223,7 @@ export const KEY_COMMANDS: readonly NodeCommand[] = [
     mayBeSlow: true,
     proxy: 'shards',
     isBatchable: () => true,
-    run: batched(del, { first: 1, reply: 'sum' }),
+    run: overItems({ parse: itemsFrom(1), run: del, reply: replyTotal }),
   },
   {
     name: 'exists',
@@ -364,7 +238,7 @@ export const KEY_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(N) with N keys',
     syntax: 'key [key ...]',
     proxy: 'shards',
-    run: batched(exists, { first: 1, reply: 'sum' }),
+    run: overItems({ parse: itemsFrom(1), run: exists, reply: replyTotal }),
   },
   {
     name: 'touch',
@@ -379,7 +253,7 @@ export const KEY_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(N) with N keys',
     syntax: 'key [key ...]',
     proxy: 'shards',
-    run: batched(touch, { first: 1, reply: 'sum' }),
+    run: overItems({ parse: itemsFrom(1), run: touch, reply: replyTotal }),
   },
   {
     name: 'type',
@@ -498,7 +372,7 @@ export const KEY_COMMANDS: readonly NodeCommand[] = [
     proxy: 'fan-out',
     run: (call, node) => {
       const { databases } = node;
-      flush(
+      return flush(
         call,
         node,
         name === 'flushdb' ? [call.domain] : [...databases.of(call.session).values()],

@@ -1,32 +1,20 @@
 /** `KEYS` and `SCAN`. */
 import { SLOT_COUNT } from '../../model/index.ts';
-import type { Domain, Engine } from '../../engine/index.ts';
 import { writeArrayHeader, writeBulk, writeBulkText } from '../../base/resp/index.ts';
-import type { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
 import { globMatcher, type GlobMatcher } from '../exec/glob.ts';
-import type { LongCommand } from '../exec/long-commands.ts';
-import { LongReply } from '../exec/long-reply.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { slotIn } from '../slots.ts';
+import { STEP_BYTES, STEP_ITEMS, type Rest, type Work } from '../exec/work.ts';
+import { replyInSteps } from '../exec/reading.ts';
 import { typeNameOf } from './collections/types.ts';
 
 const group = 'generic';
 
-/** Index buckets visited per step. A bucket holds about one key. */
-const BUCKETS_A_STEP = 4096;
-const BYTES_A_STEP = 256 * 1024;
 /** The most buckets that one `SCAN` visits, whatever its COUNT. */
 const SCAN_BUCKETS_MAX = 10_000;
 const SCAN_COUNT_DEFAULT = 10;
-
-interface CollectorOptions {
-  /** Stop after this many keys. */
-  countMax?: number;
-  /** Count the keys without collecting them. */
-  isCountOnly?: boolean;
-}
 
 export type KeyFilter = (octets: Uint8Array, start: number, end: number) => boolean;
 
@@ -51,72 +39,61 @@ export function seenBy({ session }: Call, accepts: KeyFilter): KeyFilter {
   return (octets, start, end) => accepts(octets, start, end) && access.sees(octets, start, end);
 }
 
-/** Collects the keys that `accepts` matches, in steps. */
-export class KeyCollector implements LongCommand {
-  count = 0;
-  readonly #engine: Engine;
-  readonly #domain: Domain;
-  readonly #accepts: KeyFilter;
-  readonly #countMax: number;
-  readonly #isCountOnly: boolean;
-  readonly #reply = new LongReply();
-  #cursor = 0;
-  #bytesVisited = 0;
-
-  constructor(call: Call, accepts: KeyFilter, options: CollectorOptions = {}) {
-    this.#engine = call.engine;
-    this.#domain = call.domain;
-    this.#accepts = accepts;
-    this.#countMax = options.countMax ?? Infinity;
-    this.#isCountOnly = options.isCountOnly ?? false;
-  }
-
-  step(): boolean {
-    this.#bytesVisited = 0;
-    for (let buckets = 0; buckets < BUCKETS_A_STEP; buckets++) {
-      if (this.#bytesVisited > BYTES_A_STEP) return false;
-      this.#cursor = this.#engine.scan(this.#domain, this.#cursor, this.#visit);
-      if (this.#cursor === 0 || this.count >= this.#countMax) return true;
-    }
-    return false;
-  }
-
-  reply(out: OutputBuffer): void {
-    writeArrayHeader(out, this.count);
-  }
-
-  replyMore(out: OutputBuffer): boolean {
-    const isLast = this.#reply.more(out);
-    if (isLast) this.#reply.end();
-    return isLast;
-  }
-
-  end(): void {
-    this.#reply.end();
-  }
-
-  readonly #visit = (ref: number): void => {
-    const { arena } = this.#engine;
+/** Visits up to `countMax` of the keys that `accepts` matches, and returns their number. */
+export function* eachKey(
+  { engine, domain }: Call,
+  accepts: KeyFilter,
+  countMax = Infinity,
+  visit?: (octets: Uint8Array, start: number, end: number) => void,
+): Work<number> {
+  const { arena } = engine;
+  let [count, cursor, buckets, bytes] = [0, 0, 0, 0];
+  const found = (ref: number): void => {
     const octets = arena.octets(ref);
     const start = arena.keyStart(ref);
     const end = start + arena.keyLength(ref);
-    this.#bytesVisited += end - start;
-    if (this.count >= this.#countMax || !this.#accepts(octets, start, end)) return;
-    this.count++;
-    if (this.#isCountOnly) return;
-    writeBulk(this.#reply.out, octets, start, end);
-    this.#reply.pack();
+    bytes += end - start;
+    if (count >= countMax || !accepts(octets, start, end)) return;
+    count++;
+    visit?.(octets, start, end);
   };
+  do {
+    cursor = engine.scan(domain, cursor, found);
+    if (++buckets < STEP_ITEMS && bytes < STEP_BYTES) continue;
+    buckets = bytes = 0;
+    yield;
+  } while (cursor !== 0 && count < countMax);
+  return count;
 }
 
-function keys(call: Call, node: NodeParts): void {
+/** Replies with those keys, as of one moment. */
+export function replyKeysIn(
+  call: Call,
+  node: NodeParts,
+  accepts: KeyFilter,
+  countMax?: number,
+): Rest {
+  return replyInSteps(call, node, {
+    needsLock: true,
+    *write({ head, out }) {
+      writeArrayHeader(
+        head,
+        yield* eachKey(call, accepts, countMax, (octets, start, end) =>
+          writeBulk(out, octets, start, end),
+        ),
+      );
+    },
+  });
+}
+
+function keys(call: Call, node: NodeParts): Rest {
   const matches = globMatcher(call.copy(1));
   const isShown = shownOnly(call, node);
   const accepts: KeyFilter =
     isShown === undefined
       ? matches
       : (octets, start, end) => matches(octets, start, end) && isShown(octets, start, end);
-  node.longCommands.start(call, new KeyCollector(call, accepts));
+  return replyKeysIn(call, node, accepts);
 }
 
 function scan(call: Call, node: NodeParts): void {
@@ -246,7 +223,7 @@ export const KEYSPACE_COMMANDS: readonly NodeCommand[] = [
     categories: ['keyspace', 'dangerous'],
     tips: ['request_policy:all_shards', 'nondeterministic_output_order'],
     group,
-    summary: 'Returns all keys that match a pattern, without blocking other clients.',
+    summary: 'Returns all keys that match a pattern, without blocking other tenants.',
     since: '1.0.0',
     complexity: 'O(N) with N the number of all keys',
     syntax: 'pattern',

@@ -9,9 +9,10 @@ import {
 } from '../../base/resp/index.ts';
 import type { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
+import { replyInSteps } from '../exec/reading.ts';
+import type { Rest, Work } from '../exec/work.ts';
 import { CommonSubsequence, type CommonRange } from './algorithms/common-subsequence.ts';
 import { ERRORS } from '../exec/errors.ts';
-import { WorkInSteps, type Work } from '../exec/work-in-steps.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 
 const COPIED_AHEAD_BYTES = 64 * 1024;
@@ -23,7 +24,7 @@ interface LcsOptions {
   lengthMin: number;
 }
 
-function lcs(call: Call, node: NodeParts): void {
+function lcs(call: Call, node: NodeParts): Rest {
   const refA = call.string(call.read(1));
   const refB = call.string(call.read(2));
   const options = parseOptions(call);
@@ -40,29 +41,27 @@ function lcs(call: Call, node: NodeParts): void {
   // Only a command that has its values can wait for working memory.
   const copies = lengthA + lengthB <= COPIED_AHEAD_BYTES ? copy() : undefined;
   const bytes = CommonSubsequence.bytesFor(lengthA, lengthB, options.isLengthOnly);
-  const work = new WorkInSteps(node, [], (reply, self) => {
-    const begin = (): CommonSubsequence => {
-      self.space.reserve(bytes);
-      return new CommonSubsequence(...(copies ?? copy()), options.isLengthOnly);
-    };
-    return writeResult(reply.out, begin, () => self.giveWay(), options, version);
+  return replyInSteps(call, node, {
+    workingBytes: copies === undefined ? 0 : bytes,
+    write(reply, space) {
+      const begin = (): CommonSubsequence => {
+        space.reserve(bytes);
+        return new CommonSubsequence(...(copies ?? copy()), options.isLengthOnly);
+      };
+      return writeResult(reply.out, begin, options, version);
+    },
   });
-  if (copies !== undefined) work.space.expect(bytes);
-  node.longCommands.start(call, work);
 }
 
 function* writeResult(
   out: OutputBuffer,
   begin: () => CommonSubsequence,
-  pause: () => void,
+
   options: LcsOptions,
   version: RespVersion,
 ): Work {
   const common = begin();
-  while (!common.step()) {
-    pause();
-    yield;
-  }
+  while (!common.step()) yield;
   if (options.givesRanges) writeRanges(out, common, options, version);
   else if (options.isLengthOnly) writeInteger(out, common.length);
   else writeBulk(out, common.result);

@@ -240,9 +240,9 @@ test('pending entries are listed and dumped in steps, and the dump restores them
 });
 
 test.each([
-  ['SORT k BY w* LIMIT 0 1', /^-ERR the command would block other clients for more than 250 ms/],
+  ['SORT k BY w* LIMIT 0 1', /^\*1\r\n\$1\r\n0\r\n$/],
   ['XAUTOCLAIM x g d 0 0 COUNT 2000 JUSTID', /^\*3\r\n\$\d+\r\n1-[1-9]/],
-])('%s stops before the lease is at risk', (request, reply) => {
+])('%s does not put the lease at risk', (request, reply) => {
   const world = new NodeWorld({ tickUs: 3000 });
   world.cacheNode.defaultDomain.slot = 0;
   const entries = numbers(1000).map((at) => ['XADD', 'x', `1-${at}`, 'f', 'v']);
@@ -251,6 +251,9 @@ test.each([
   world.run(5000);
   world.received.length = 0;
   world.request(...request.split(' '));
-  world.run(2000);
+  world.stepUntil(10, () => {
+    expect(world.cacheNode.cluster?.isOpenNow()).toBe(true);
+    return world.received.length > 0;
+  });
   expect(world.received.join('')).toMatch(reply);
 });

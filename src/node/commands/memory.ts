@@ -11,6 +11,8 @@ import { TURN_BYTES, type MemoryReport } from '../../engine/index.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
+import type { Rest } from '../exec/work.ts';
+import { replyInSteps } from '../exec/reading.ts';
 import { container } from './container.ts';
 
 const group = 'server';
@@ -107,12 +109,18 @@ function diagnosis(report: MemoryReport, call: Call): string {
 const PURGE_TURNS_MAX = 256;
 
 /** Runs up to about a second's worth of housekeeping now. */
-function purge(call: Call, node: NodeParts): void {
+function purge(call: Call, node: NodeParts): Rest {
   const { engine } = call;
-  let turns = 0;
-  node.longCommands.start(call, {
-    step: () => engine.maintain(TURN_BYTES) === 'done' || ++turns >= PURGE_TURNS_MAX,
-    reply: (out) => writeSimpleString(out, 'OK'),
+  return replyInSteps(call, node, {
+    *write({ out }) {
+      for (
+        let turns = 1;
+        engine.maintain(TURN_BYTES) !== 'done' && turns < PURGE_TURNS_MAX;
+        turns++
+      )
+        yield;
+      writeSimpleString(out, 'OK');
+    },
   });
 }
 

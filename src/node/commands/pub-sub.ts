@@ -1,12 +1,14 @@
 /** Pub/Sub commands; see `notifications/pub-sub.ts`. */
 import { writeArrayHeader, writeBulk, writeInteger } from '../../base/resp/index.ts';
-import { announceStep } from '../cluster/busy-notice.ts';
+import { announceStall } from '../cluster/busy-notice.ts';
 import type { Call } from '../exec/call.ts';
 import { globMatcher } from '../exec/glob.ts';
 import { writeChange } from '../notifications/subscription-change.ts';
 import type { Session } from '../connection/session.ts';
 import type { ChannelKind } from '../notifications/subscriptions.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
+import { replyInSteps } from '../exec/reading.ts';
+import { atOnce, type Rest } from '../exec/work.ts';
 import { container, subcommandsWith } from './container.ts';
 
 const group = 'pubsub';
@@ -23,11 +25,12 @@ function isShort(call: Call, node: NodeParts, index: number, kind: ChannelKind):
   return false;
 }
 
-function subscribe(call: Call, node: NodeParts, kind: ChannelKind): void {
+function subscribe(call: Call, node: NodeParts, kind: ChannelKind): Rest {
   for (let index = 1; index < call.count; index++) if (!isShort(call, node, index, kind)) return;
-  if (node.pubSub.changeInSteps(call, kind, true)) return;
+  const change = node.pubSub.changeInSteps(call, kind, true);
+  if (change !== undefined) return replyInSteps(call, node, change);
   // Earlier messages of the same transaction go to the earlier subscriptions.
-  node.atomic.messages.send();
+  atOnce(node.atomic.messages.send());
   for (let index = 1; index < call.count; index++) {
     const name = call.text(index);
     node.pubSub.subscribe(call.session, kind, name);
@@ -35,10 +38,11 @@ function subscribe(call: Call, node: NodeParts, kind: ChannelKind): void {
   }
 }
 
-function unsubscribe(call: Call, node: NodeParts, kind: ChannelKind): void {
+function unsubscribe(call: Call, node: NodeParts, kind: ChannelKind): Rest {
   const { session } = call;
-  if (node.pubSub.changeInSteps(call, kind, false)) return;
-  node.atomic.messages.send();
+  const change = node.pubSub.changeInSteps(call, kind, false);
+  if (change !== undefined) return replyInSteps(call, node, change);
+  atOnce(node.atomic.messages.send());
   const names =
     call.count > 1
       ? Array.from({ length: call.count - 1 }, (_, index) => call.text(index + 1))
@@ -79,7 +83,7 @@ function channels(call: Call, node: NodeParts, kind: ChannelKind): void {
   }
   const matches = call.count === 3 ? globMatcher(call.copy(2), { isOfChannels: true }) : () => true;
   const audience = node.pubSub.audienceOf(call.session);
-  announceStep(node, audience?.entries[kind].size ?? 0);
+  announceStall(node, audience?.entries[kind].size ?? 0);
   const names = (audience?.names(kind) ?? [])
     .map((name) => Buffer.from(name, 'latin1'))
     .filter((name) => matches(name) && call.session.user?.access?.hears(name) !== false);
@@ -89,7 +93,7 @@ function channels(call: Call, node: NodeParts, kind: ChannelKind): void {
 
 function countSubscribers(call: Call, node: NodeParts, kind: ChannelKind): void {
   const audience = node.pubSub.audienceOf(call.session);
-  announceStep(node, call.count);
+  announceStall(node, call.count);
   writeArrayHeader(call.out, (call.count - 2) * 2);
   for (let index = 2; index < call.count; index++) {
     writeBulk(call.out, call.bytes, call.starts[index], call.ends[index]);
@@ -103,7 +107,7 @@ function patternsOf(session: Session, node: NodeParts): number {
   if (audience === undefined) return 0;
   const isOfClient = (name: string): boolean =>
     [...audience.subscribers('pattern', name)].some(({ origin }) => !origin.isShared);
-  announceStep(node, audience.matchers.size);
+  announceStall(node, audience.matchers.size);
   return [...audience.matchers.keys()].filter(isOfClient).length;
 }
 

@@ -5,25 +5,26 @@ import { ERRORS } from '../exec/errors.ts';
 import { parseInteger } from '../exec/numbers.ts';
 import { SHA_LENGTH, type FoundFunction, type Script } from '../scripts/index.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
+import type { Rest } from '../exec/work.ts';
 import { container, subcommandsWith } from './container.ts';
 
 const group = 'scripting';
 /** The keys follow the script and `numkeys`. */
 const KEYS_START = 3;
 
-function evalScript(call: Call, node: NodeParts, mayWrite: boolean): void {
+function evalScript(call: Call, node: NodeParts, mayWrite: boolean): Rest {
   const keysEnd = readKeysEnd(call);
   if (keysEnd === undefined) return;
-  runScript(call, node, node.scripts.of(call, 1), keysEnd, mayWrite);
+  return runScript(call, node, node.scripts.of(call, 1), keysEnd, mayWrite);
 }
 
-function evalSha(call: Call, node: NodeParts, mayWrite: boolean): void {
+function evalSha(call: Call, node: NodeParts, mayWrite: boolean): Rest {
   const isSha = call.length(1) === SHA_LENGTH;
   const keysEnd = isSha ? readKeysEnd(call) : call.count;
   if (keysEnd === undefined) return;
   const script = isSha ? find(call, node, 1) : undefined;
   if (script === undefined) call.fail('NOSCRIPT No matching script. Please use EVAL.');
-  else runScript(call, node, script, keysEnd, mayWrite);
+  else return runScript(call, node, script, keysEnd, mayWrite);
 }
 
 function find(call: Call, node: NodeParts, index: number): Script | undefined {
@@ -50,15 +51,15 @@ export function runScript(
   script: Script | FoundFunction,
   keysEnd: number,
   mayWrite: boolean,
-): void {
+): Rest {
   // Admission has routed it by its keys. In a single-slot namespace, it need not declare them.
   const hasSlot = node.cluster !== undefined && (keysEnd > KEYS_START || call.domain.slot >= 0);
   const slot = hasSlot ? call.slot : undefined;
-  node.scripts.run(call, { script, mayWrite, keysStart: KEYS_START, keysEnd, slot });
+  return node.scripts.run(call, { script, mayWrite, keysStart: KEYS_START, keysEnd, slot });
 }
 
-function load(call: Call, node: NodeParts): void {
-  node.scripts.load(call, 2);
+function load(call: Call, node: NodeParts): Rest {
+  return node.scripts.load(call, 2);
 }
 
 function exists(call: Call, node: NodeParts): void {
@@ -86,7 +87,7 @@ export function scriptCommand(
   subject: NonNullable<NodeCommand['counted']>['subject'],
   since: string,
   summary: string,
-  run: (call: Call, node: NodeParts, mayWrite: boolean) => void,
+  run: (call: Call, node: NodeParts, mayWrite: boolean) => Rest,
 ): NodeCommand {
   const mayWrite = !name.endsWith('_ro');
   return {
@@ -99,7 +100,7 @@ export function scriptCommand(
     run: (call, node) => {
       // Monitors see it before the commands that it calls, and also if it is not found.
       if (node.monitors.isUsed) node.monitors.notify(call);
-      run(call, node, mayWrite);
+      return run(call, node, mayWrite);
     },
   };
 }

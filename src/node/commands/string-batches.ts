@@ -1,11 +1,13 @@
 /** `MGET`, `MSET` and their variants. */
 import { Arena, PREFETCHED_MAX } from '../../engine/index.ts';
-import { REPLIES, writeArrayHeader, writeEncoded } from '../../base/resp/index.ts';
+import { REPLIES, writeEncoded } from '../../base/resp/index.ts';
 import type { Call } from '../exec/call.ts';
-import { batched, type Items } from '../exec/batches.ts';
+import { itemsFrom, overItems, type Items } from '../exec/items.ts';
+import { sizeAt } from '../exec/growth.ts';
+import { ERRORS } from '../exec/errors.ts';
 import { deadlineFrom } from './options/deadline.ts';
-import { INT32_MAX, parseInteger } from '../exec/numbers.ts';
-import type { NodeCommand, NodeParts } from '../node-parts.ts';
+import { INT32_MAX } from '../exec/numbers.ts';
+import type { Handler, NodeCommand, NodeParts } from '../node-parts.ts';
 import { isUnit, parseValueOptions } from './options/value-options.ts';
 import { replyStoredValue } from './strings.ts';
 
@@ -17,56 +19,63 @@ const LONG_REPLY_BYTES = 1024 * 1024;
 /** With this many keys or more, a batched lookup is faster. */
 const TOGETHER_MIN = 4;
 
-function mget(call: Call, node: NodeParts): void {
-  const { engine, bytes, starts, count } = call;
+function mget(call: Call, node: NodeParts, from: number, to: number): number {
+  const { engine, bytes, starts } = call;
   if (
-    count <= TOGETHER_MIN ||
+    to - from < TOGETHER_MIN ||
     !engine.isLarge ||
-    engine.prefetched.areNext(bytes, starts[1], starts[2])
+    engine.prefetched.areNext(bytes, starts[from], starts[from + 1])
   ) {
-    replyValues(call, node, false);
-    return;
+    replyValues(call, node, from, to, false);
+    return 0;
   }
   try {
-    replyValues(call, node, true);
+    replyValues(call, node, from, to, true);
   } finally {
     engine.prefetched.forget();
   }
+  return 0;
 }
 
 /** Prefetches one batch of keys, starting at argument `from`. */
 function prefetch(
-  { engine: { prefetched }, domain, bytes, starts, ends, count }: Call,
+  { engine: { prefetched }, domain, bytes, starts, ends }: Call,
   from: number,
+  to: number,
 ): void {
   prefetched.begin(bytes);
-  for (let i = from; i < Math.min(count, from + PREFETCHED_MAX); i++) {
+  for (let i = from; i < Math.min(to, from + PREFETCHED_MAX); i++) {
     prefetched.add(domain, starts[i], ends[i] - starts[i]);
   }
   prefetched.lookUp();
 }
 
-function replyValues(call: Call, node: NodeParts, isTogether: boolean): void {
-  const { out, count } = call;
+function replyValues(
+  call: Call,
+  node: NodeParts,
+  from: number,
+  to: number,
+  isTogether: boolean,
+): void {
+  const { out } = call;
   const start = out.length;
   let isShort = true;
-  writeArrayHeader(out, count - 1);
-  for (let i = 1; i < count; i++) {
-    if (isTogether && i % PREFETCHED_MAX === 1) prefetch(call, i);
+  for (let i = from; i < to; i++) {
+    if (isTogether && (i - from) % PREFETCHED_MAX === 0) prefetch(call, i, to);
     const ref = call.read(i);
     if (ref === 0 || call.engine.arena.isCollection(ref)) call.null();
     else replyStoredValue(call, ref);
     if (!isShort || out.length - start + call.lent.bytes < LONG_REPLY_BYTES) continue;
     isShort = false;
-    if (!canBeSent(call, node, start)) return;
+    if (!canBeSent(call, node, from, to, start)) return;
   }
 }
 
 /** Whether the values fit the client's output limit. If not, replaces the reply with an error. */
-function canBeSent(call: Call, node: NodeParts, start: number): boolean {
+function canBeSent(call: Call, node: NodeParts, from: number, to: number, start: number): boolean {
   const { replyBytesMax } = node.clientMemory;
   let bytes = 0;
-  for (let i = 1; i < call.count; i++) {
+  for (let i = from; i < to; i++) {
     const ref = call.find(i);
     if (ref !== 0) bytes += call.engine.arena.valueLength(ref);
   }
@@ -79,97 +88,92 @@ function canBeSent(call: Call, node: NodeParts, start: number): boolean {
   return false;
 }
 
-function mset(call: Call): void {
-  if (hasPairs(call) && storePairs(call)) call.ok();
+interface Pairs extends Items {
+  /** Whether all keys must exist, or none; undefined: either. */
+  readonly mustExist?: boolean | undefined;
+  /** Default: no TTL. */
+  readonly deadlineMs?: number;
+  readonly keepsTtl?: boolean;
 }
 
-function msetnx(call: Call): void {
-  if (!hasPairs(call)) return;
-  for (let i = 1; i < call.count && !call.isBatch; i += 2) {
-    if (call.find(i) === 0) continue;
+const NEW_PAIRS: Pairs = { first: 1, width: 2, mustExist: false };
+
+/** Nothing is stored if the condition fails, or if any pair exceeds a size limit. */
+function mayStore(call: Call, from: number, to: number, { mustExist }: Pairs): boolean {
+  for (let at = from; mustExist !== undefined && at < to; at += 2) {
+    if (mustExist === (call.find(at) !== 0)) continue;
     writeEncoded(call.out, REPLIES.zero);
-    return;
+    return false;
   }
-  if (storePairs(call)) writeEncoded(call.out, REPLIES.one);
-}
-
-function hasPairs(call: Call): boolean {
-  if (call.count % 2 === 1) return true;
-  call.failArity();
-  return false;
-}
-
-/** Stores nothing if any pair exceeds a size limit, or if the pairs cannot all fit in memory. */
-function storePairs(
-  call: Call,
-  from = 1,
-  end = call.count,
-  deadlineOf: (index: number) => number = () => 0,
-): boolean {
-  let bytes = 0;
-  for (let i = from; i < end; i += 2) {
-    if (!call.fitsLimits(i, call.length(i + 1))) return false;
-    bytes += Arena.bytesFor(call.length(i), call.length(i + 1));
-  }
-  const { allocator } = call.engine;
-  if (!allocator.mayUseHeadroom && !call.hasMemoryFor(bytes)) return false;
-  // The index may grow meanwhile, taking memory that was counted for the records.
-  allocator.mayUseHeadroom = true;
-  for (let i = from; i < end; i += 2) {
-    if (!call.storeArgument(i, i + 1, deadlineOf(i))) return false;
-  }
+  for (let at = from; at < to; at += 2) if (!call.fitsLimits(at, call.length(at + 1))) return false;
   return true;
 }
 
-function msetex(call: Call): void {
+function recordBytes(call: Call, from: number, to: number): number {
+  let bytes = 0;
+  for (let at = from; at < to; at += 2)
+    bytes += Arena.bytesFor(call.length(at), call.length(at + 1));
+  return bytes;
+}
+
+/** Like `recordBytes`, less the values that are replaced. */
+function growthBytes(call: Call, from: number, to: number): number {
+  let bytes = 0;
+  for (let at = from; at < to; at += 2)
+    bytes += Math.max(0, recordBytes(call, at, at + 2) - sizeAt(call, at));
+  return bytes;
+}
+
+function storePairs(
+  call: Call,
+  _node: NodeParts,
+  from: number,
+  to: number,
+  { deadlineMs = 0, keepsTtl }: Pairs,
+): number {
+  const { allocator, arena } = call.engine;
+  // A long request has reserved its memory, and so has a transaction.
+  if (!allocator.claim.mayUseHeadroom) {
+    const bytes = recordBytes(call, from, to);
+    if (!allocator.isFreeFor(call.domain, bytes) || allocator.reservedBytes > 0) {
+      if (!allocator.claimBytes(call.domain, growthBytes(call, from, to))) {
+        call.fail(ERRORS.outOfMemory);
+        return 0;
+      }
+    }
+    // The index may grow meanwhile, taking memory that was counted for the records.
+    allocator.claim.mayUseHeadroom = true;
+  }
+  for (let at = from; at < to; at += 2) {
+    const ref = keepsTtl === true ? call.find(at) : 0;
+    if (!call.storeArgument(at, at + 1, ref === 0 ? deadlineMs : arena.deadline(ref))) break;
+  }
+  return 0;
+}
+
+function storing(parse: (call: Call) => Pairs | undefined, reply: Uint8Array): Handler {
+  return overItems({
+    parse,
+    check: mayStore,
+    bytesOf: growthBytes,
+    run: storePairs,
+    reply: (call) => writeEncoded(call.out, reply),
+  });
+}
+
+function parseExpiring(call: Call): Pairs | undefined {
   const pairCount = call.integer(1, 'ERR invalid numkeys value');
-  if (Number.isNaN(pairCount)) return;
-  if (pairCount < 1 || pairCount > INT32_MAX) {
-    call.fail('ERR invalid numkeys value');
-    return;
-  }
+  if (Number.isNaN(pairCount)) return undefined;
+  if (pairCount < 1 || pairCount > INT32_MAX) return void call.fail('ERR invalid numkeys value');
   const end = 2 + pairCount * 2;
-  if (end > call.count) {
-    call.fail('ERR wrong number of key-value pairs');
-    return;
-  }
+  if (end > call.count) return void call.fail('ERR wrong number of key-value pairs');
   const options = parseValueOptions(call, end, 'msetex');
-  if (options === undefined) return;
+  if (options === undefined) return undefined;
   const { ttl, timeIndex, onlyIfMissing, onlyIfPresent } = options;
   const deadlineMs = isUnit(ttl) ? deadlineFrom(call, timeIndex, ttl) : 0;
-  if (Number.isNaN(deadlineMs)) return;
-  for (let at = 2; at < end && !call.isBatch; at += 2) {
-    const isThere = call.find(at) !== 0;
-    if (!(onlyIfMissing && isThere) && !(onlyIfPresent && !isThere)) continue;
-    writeEncoded(call.out, REPLIES.zero);
-    return;
-  }
-  const deadlineOf = (index: number): number => {
-    const ref = ttl === 'keepttl' ? call.find(index) : 0;
-    return ref === 0 ? deadlineMs : call.engine.arena.deadline(ref);
-  };
-  if (storePairs(call, 2, end, deadlineOf)) writeEncoded(call.out, REPLIES.one);
-}
-
-/** @param mustExist whether all keys must exist, or none; undefined: either */
-function pairItems(first: number, mustExist?: boolean): Items {
-  return {
-    ...{ first, step: 2, reply: 'last' },
-    isValid: (call, at) =>
-      call.isWithinLimits(at, call.length(at + 1)) &&
-      (mustExist === undefined || mustExist === (call.find(at) !== 0)),
-    bytesOf: (call, at) => Arena.bytesFor(call.length(at), call.length(at + 1)),
-  };
-}
-
-function expiringItems(call: Call): Items | undefined {
-  const end = 2 + 2 * parseInteger(call.bytes, call.starts[1], call.ends[1]);
-  if (!(end > 2 && end <= call.count)) return undefined;
-  let mustExist: boolean | undefined;
-  for (let at = end; at < call.count; at++) {
-    if (call.is(at, 'nx') || call.is(at, 'xx')) mustExist = call.is(at, 'xx');
-  }
-  return { ...pairItems(2, mustExist), end, isCounted: true };
+  if (Number.isNaN(deadlineMs)) return undefined;
+  const mustExist = onlyIfMissing || onlyIfPresent ? onlyIfPresent : undefined;
+  return { first: 2, end, width: 2, mustExist, deadlineMs, keepsTtl: ttl === 'keepttl' };
 }
 
 const pairs = { first: 1, last: -1, step: 2 };
@@ -189,7 +193,7 @@ export const STRING_BATCH_COMMANDS: readonly NodeCommand[] = [
     syntax: 'key [key ...]',
     mayBeSlow: true,
     proxy: 'shards',
-    run: batched(mget, { first: 1, reply: 'array' }),
+    run: overItems({ parse: itemsFrom(1), run: mget, reply: 'array' }),
   },
   {
     name: 'mset',
@@ -206,7 +210,7 @@ export const STRING_BATCH_COMMANDS: readonly NodeCommand[] = [
     mayBeSlow: true,
     proxy: 'shards',
     isBatchable: ({ count }) => count % 2 === 1,
-    run: batched(mset, pairItems(1)),
+    run: storing(itemsFrom(1, 2), REPLIES.ok),
   },
   {
     name: 'msetnx',
@@ -221,7 +225,7 @@ export const STRING_BATCH_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(N) with N keys',
     syntax: 'key value [key value ...]',
     mayBeSlow: true,
-    run: batched(msetnx, pairItems(1, false)),
+    run: storing((call) => (call.count % 2 === 1 ? NEW_PAIRS : void call.failArity()), REPLIES.one),
   },
   {
     name: 'msetex',
@@ -239,6 +243,6 @@ export const STRING_BATCH_COMMANDS: readonly NodeCommand[] = [
       'EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]',
     mayBeSlow: true,
     setsExpiry: (call) => isUnit(parseValueOptions(call, 2 + call.integer(1) * 2, 'msetex')?.ttl),
-    run: batched(msetex, expiringItems),
+    run: storing(parseExpiring, REPLIES.one),
   },
 ];

@@ -9,13 +9,14 @@ import {
 } from '../../base/resp/index.ts';
 import { LENT_BYTES_MIN } from '../connection/lent-values.ts';
 import type { Call } from '../exec/call.ts';
+import { BYTES_AT_ONCE, type Rest } from '../exec/work.ts';
 import { accessOfSet } from './options/key-options.ts';
 import type { Arguments } from '../exec/request.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { deadlineFrom, type DeadlineUnit } from './options/deadline.ts';
 import { holds } from './options/value-conditions.ts';
 import { isUnit, parseValueOptions, type ValueOptions } from './options/value-options.ts';
-import { LONG_STRING_BYTES, setLongString } from './long-strings.ts';
+import { setLongString } from './long-strings.ts';
 import { fitsReply } from './collections/reply-sizes.ts';
 
 const group = 'string';
@@ -57,24 +58,24 @@ function get(call: Call): void {
   else replyStoredValue(call, ref);
 }
 
-function set(call: Call, node: NodeParts): void {
-  if (call.count === 3 && call.length(2) <= LONG_STRING_BYTES) {
+function set(call: Call, node: NodeParts): Rest {
+  if (call.count === 3 && call.length(2) <= BYTES_AT_ONCE) {
     if (call.storeArgument(1, 2, 0)) call.ok();
     return;
   }
   const options = parseValueOptions(call, 3, 'set');
   if (options === undefined) return;
   const deadlineMs = isUnit(options.ttl) ? deadlineFrom(call, options.timeIndex, options.ttl) : 0;
-  if (!Number.isNaN(deadlineMs)) setWith(call, node, options, deadlineMs);
+  if (!Number.isNaN(deadlineMs)) return setWith(call, node, options, deadlineMs);
 }
 
 /** Stores an argument at key 1, and replies. */
-function setArgument(call: Call, node: NodeParts, at: number, deadlineMs: number): void {
-  if (call.length(at) > LONG_STRING_BYTES) setLongString(call, node, at, deadlineMs);
-  else if (call.storeArgument(1, at, deadlineMs)) call.ok();
+function setArgument(call: Call, node: NodeParts, at: number, deadlineMs: number): Rest {
+  if (call.length(at) > BYTES_AT_ONCE) return setLongString(call, node, at, deadlineMs);
+  if (call.storeArgument(1, at, deadlineMs)) call.ok();
 }
 
-function setWith(call: Call, node: NodeParts, options: ValueOptions, deadlineMs: number): void {
+function setWith(call: Call, node: NodeParts, options: ValueOptions, deadlineMs: number): Rest {
   const { condition } = options;
   const old = options.repliesOld ? call.string(call.read(1)) : call.find(1);
   const isMet =
@@ -90,7 +91,7 @@ function setWith(call: Call, node: NodeParts, options: ValueOptions, deadlineMs:
   const deadline = keepsTtl ? call.engine.arena.deadline(old) : deadlineMs;
   // On failure, the error replaces the old value in the reply.
   if (options.repliesOld) call.storeArgument(1, 2, deadline, replyStart);
-  else setArgument(call, node, 2, deadline);
+  else return setArgument(call, node, 2, deadline);
 }
 
 /** Whether `NX` or `XX` prevents the write. */
@@ -106,9 +107,9 @@ function setnx(call: Call): void {
   }
 }
 
-function setWithDeadline(call: Call, node: NodeParts, unit: DeadlineUnit): void {
+function setWithDeadline(call: Call, node: NodeParts, unit: DeadlineUnit): Rest {
   const deadlineMs = deadlineFrom(call, 2, unit);
-  if (!Number.isNaN(deadlineMs)) setArgument(call, node, 3, deadlineMs);
+  if (!Number.isNaN(deadlineMs)) return setArgument(call, node, 3, deadlineMs);
 }
 
 function getset(call: Call, node: NodeParts): void {

@@ -1,10 +1,12 @@
 /** `MULTI`, `EXEC`, `DISCARD` and `WATCH`. */
 import { writeNullArray } from '../../base/resp/index.ts';
 import { CLUSTER_ERRORS } from '../cluster/routing.ts';
-import { batched } from '../exec/batches.ts';
 import type { Call } from '../exec/call.ts';
 import { NO_SLOT, type Transaction } from '../exec/transaction.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
+import { runTransaction } from '../exec/transaction-run.ts';
+import { overItems, type Items } from '../exec/items.ts';
+import type { Rest } from '../exec/work.ts';
 
 const group = 'transactions';
 const flags = ['noscript', 'loading', 'stale', 'fast', 'allow_busy'] as const;
@@ -15,7 +17,7 @@ function multi(call: Call, node: NodeParts): void {
     call.fail('ERR MULTI calls can not be nested');
     return;
   }
-  session.transaction = node.atomic.newTransaction();
+  session.transaction = node.transactions.take();
   call.ok();
 }
 
@@ -29,7 +31,7 @@ function discard(call: Call): void {
   call.ok();
 }
 
-function exec(call: Call, node: NodeParts): void {
+function exec(call: Call, node: NodeParts): Rest {
   const { session } = call;
   const { transaction } = session;
   if (transaction === undefined) {
@@ -40,6 +42,7 @@ function exec(call: Call, node: NodeParts): void {
     if (!session.isBlocked) session.endTransaction();
     return;
   }
+  if (transaction.growthBytes > 0) node.atomic.memory.repay(call);
   const hasChanged = node.watches.haveChanged(session);
   session.endTransaction();
   if (transaction.isBroken) {
@@ -49,10 +52,9 @@ function exec(call: Call, node: NodeParts): void {
   } else if (hasChanged) {
     writeNullArray(call.out, call.version);
   } else {
-    node.atomic.execute(call, transaction);
-    return;
+    return runTransaction(call, node, transaction);
   }
-  node.atomic.recycle(transaction);
+  node.transactions.recycle(transaction);
 }
 
 /** Whether the transaction can run here now. If not, it has been rejected or the client blocked. */
@@ -93,17 +95,17 @@ function isInOneShard(transaction: Transaction, shardBySlot: Int16Array): boolea
   return true;
 }
 
-function watch(call: Call, node: NodeParts): void {
-  const { session } = call;
-  if (session.transaction !== undefined) {
-    call.fail('ERR WATCH inside MULTI is not allowed');
-    return;
-  }
-  for (let index = 1; index < call.count; index++) {
-    node.watches.add(session, call.bytes, call.starts[index], call.ends[index], call.slot);
-  }
-  call.ok();
-}
+const watch = overItems({
+  parse: (call): Items | undefined =>
+    call.session.transaction === undefined
+      ? { first: 1, width: 1 }
+      : void call.fail('ERR WATCH inside MULTI is not allowed'),
+  run({ session, bytes, starts, ends, slot }, node: NodeParts, from, to) {
+    for (let at = from; at < to; at++) node.watches.add(session, bytes, starts[at], ends[at], slot);
+    return 0;
+  },
+  reply: (call) => call.ok(),
+});
 
 function unwatch(call: Call, node: NodeParts): void {
   node.watches.end(call.session);
@@ -165,9 +167,7 @@ export const TRANSACTION_COMMANDS: readonly NodeCommand[] = [
     syntax: 'key [key ...]',
     isAtOnce: true,
     proxy: 'watch',
-    run: batched(watch, ({ session }) =>
-      session.transaction === undefined ? { first: 1, reply: 'last' } : undefined,
-    ),
+    run: watch,
   },
   {
     name: 'unwatch',

@@ -13,9 +13,7 @@ import { TransientSet } from './transient-set.ts';
 const ADMISSION_REASONS = [
   /** `CLIENT PAUSE`. */
   'pause',
-  /** A command that runs in steps has locked one of its keys. */
-  'key-lock',
-  /** A suspended transaction or script has locked its namespace. */
+  /** A suspended request has locked its namespace. */
   'namespace',
   /** Its shard is moving, or the node has no lease. */
   'shard',
@@ -35,6 +33,8 @@ export type BlockReason =
   | 'replicas'
   /** Its command runs over several turns of the event loop. */
   | 'steps'
+  /** Its command waits for working memory. */
+  | 'memory'
   /** Its reply is ready, and is sent at the end of the turn. */
   | 'reply'
   /** It is over a quota, and is not read for a while. */

@@ -1,6 +1,6 @@
 /**
  * Limits the total memory of client buffers: incomplete requests and unread replies. Above a limit,
- * the clients that use the most are disconnected first.
+ * the tenant that uses the most loses its largest client first.
  */
 import type { NodeSettings } from '../settings.ts';
 import type { Session } from './session.ts';
@@ -31,6 +31,10 @@ export class ClientMemory {
     return Math.min(outputBytesMax, unreadBytesMax);
   }
 
+  get isShortOfOutput(): boolean {
+    return this.unreadBytes > this.#node.settings.unreadBytesMax / 2;
+  }
+
   /** To be called when unfinished commands have grown. */
   checkInput(): void {
     while (this.inputBytes > this.#node.settings.inputBytesMax) {
@@ -53,14 +57,17 @@ export class ClientMemory {
   }
 
   #greediest(bytesOf: (session: Session) => number): Session | undefined {
-    let most = 0;
-    let greediest: Session | undefined;
+    const tenants = new Map<unknown, { bytes: number; largest: Session }>();
+    let most: { bytes: number; largest: Session } | undefined;
     for (const session of this.#node.sessions.values()) {
       const bytes = bytesOf(session);
-      if (bytes <= most) continue;
-      most = bytes;
-      greediest = session;
+      if (bytes === 0) continue;
+      const tenant = tenants.get(session.namespace?.tenant) ?? { bytes: 0, largest: session };
+      tenants.set(session.namespace?.tenant, tenant);
+      tenant.bytes += bytes;
+      if (bytes > bytesOf(tenant.largest)) tenant.largest = session;
+      if (tenant.bytes > (most?.bytes ?? 0)) most = tenant;
     }
-    return greediest;
+    return most?.largest;
   }
 }

@@ -28,12 +28,12 @@ export interface SessionHost extends OutputHost {
     lingers(session: Session): void;
     left(session: Session, error: SystemError | undefined): void;
   };
-  readonly longCommands: { drained(session: Session): void; settled(session: Session): void };
+  readonly longReads: { drained(session: Session): void };
   readonly blocked: BlockedClients<Session>;
   readonly watches: { end(session: Session): void };
   /** Whether a connection has to authenticate before it may do anything. */
   needsSecret(): boolean;
   /** Refreshes the clock and checks the lease for the requests that follow. */
   beginBatch(): void;
-  execute(session: Session, request: RequestArguments): void;
+  readonly executor: { execute(session: Session, request: RequestArguments): void };
 }

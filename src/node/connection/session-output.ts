@@ -95,6 +95,8 @@ export abstract class SessionOutput {
   #betweenParts: OutputBuffer | undefined;
   /** Messages that arrived during its own batch. They follow the replies. */
   #ownPushes: OutputBuffer | undefined;
+  /** What a command in steps holds for its reply. */
+  #heldBytes = 0;
   /** Whether the connection may still be delaying replies with lent values. */
   #hasLent = false;
 
@@ -465,8 +467,15 @@ export abstract class SessionOutput {
   /** Enforces the output limits after unread output has grown. */
   unreadGrew(): void {
     this.countUnread();
-    if (this.unreadBytes > this.#node.settings.outputBytesMax) this.endSlow();
+    if (this.unreadBytes - this.#heldBytes > this.#node.settings.outputBytesMax) this.endSlow();
     else this.#node.clientMemory.checkUnread();
+  }
+
+  /** Counts what a command in steps holds for its reply as unread output. */
+  holdsOutput(bytes: number, isChecked = true): void {
+    this.#heldBytes = bytes;
+    this.countUnread();
+    if (isChecked) this.#node.clientMemory.checkUnread();
   }
 
   /** Disconnects a client that reads too slowly. */
@@ -478,7 +487,7 @@ export abstract class SessionOutput {
     const { ready, earlyBytes = 0 } = this.#forwarded ?? {};
     const forwarded = (ready?.length ?? 0) + earlyBytes;
     const kept = (this.#betweenParts?.length ?? 0) + (this.#keptOutput()?.length ?? 0);
-    const bytes = isGone ? 0 : this.connection.bytesQueued + kept + forwarded;
+    const bytes = isGone ? 0 : this.connection.bytesQueued + kept + forwarded + this.#heldBytes;
     this.#node.clientMemory.unreadBytes += bytes - this.unreadBytes;
     this.unreadBytes = bytes;
   }

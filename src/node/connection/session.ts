@@ -285,7 +285,7 @@ export class Session extends SessionOutput implements ConnectionHandler {
   }
 
   #proceed(): void {
-    if (this.blocked !== undefined) this.#node.longCommands.drained(this);
+    if (this.blocked !== undefined) this.#node.longReads.drained(this);
     else if (!this.#isWaiting()) this.#continue();
   }
 
@@ -297,7 +297,11 @@ export class Session extends SessionOutput implements ConnectionHandler {
     if (this.closed) return;
     const reason = this.blocked?.reason;
     const willContinue =
-      this.#hasYielded || reason === 'steps' || reason === 'namespace' || reason === 'cpu';
+      this.#hasYielded ||
+      reason === 'steps' ||
+      reason === 'namespace' ||
+      reason === 'cpu' ||
+      reason === 'memory';
     this.hasEnded = willContinue || this.hasKept() || (this.#awaitsDrain && reason === undefined);
     if (this.hasEnded) return;
     // A half-closed client still gets its pending replies, and nothing more.
@@ -347,9 +351,11 @@ export class Session extends SessionOutput implements ConnectionHandler {
         commandDeadlineMs: undefined,
         overdue: undefined,
       };
+    // A command that blocks after its steps has already used up `CLIENT REPLY SKIP`.
+    const wasMuted = this.blocked?.reason === 'steps' && this.isLateReplyMuted;
     this.#unblock();
     this.blocked = this.#node.blocked.add(this, block, retry);
-    this.isLateReplyMuted = this.replyMode === 'off' || this.replyMode === 'skip-this';
+    this.isLateReplyMuted = wasMuted || this.replyMode === 'off' || this.replyMode === 'skip-this';
   }
 
   /** Reruns the blocked request, if kept, and continues. Ignored if the reason differs. */
@@ -363,12 +369,8 @@ export class Session extends SessionOutput implements ConnectionHandler {
     }
     this.#unblock();
     if (reason === 'quota') this.#node.turn.queueIfShared();
-    if (request !== undefined) {
-      this.#continue(blocked);
-      if (!this.isBlocked) this.#node.longCommands.settled(this);
-    } else if (!this.#isWaiting()) {
-      this.#continue();
-    }
+    if (request !== undefined) this.#continue(blocked);
+    else if (!this.#isWaiting()) this.#continue();
     this.#endIfDone();
   }
 
@@ -551,7 +553,7 @@ export class Session extends SessionOutput implements ConnectionHandler {
     if (!retry.isAlone) this.#countBefore--;
     this.retry = retry;
     this.overdue = retry.overdue;
-    this.#node.execute(this, request);
+    this.#node.executor.execute(this, request);
     this.retry = undefined;
   }
 
@@ -571,7 +573,7 @@ export class Session extends SessionOutput implements ConnectionHandler {
       if (code !== INCOMPLETE) this.requestsRead++;
       if (code === REQUEST) {
         node.turn.requestCame();
-        node.execute(this, reader.request);
+        node.executor.execute(this, reader.request);
         if (node.out.length >= SEND_BYTES || node.outputs.lent.bytes > 0 || this.mustSettle()) {
           this.writePushes();
           if (this.keepUnsettled()) return;

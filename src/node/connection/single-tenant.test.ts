@@ -40,9 +40,9 @@ test('suspended work shortens turns only while it lasts', () => {
   const { turn } = world.cacheNode;
   const seen: boolean[] = [];
   const slice = (): void => {
-    if (seen.push(turn.isShared) < 5) turn.schedule({ tenant: world.shop }, slice);
+    if (seen.push(turn.isShared) < 5) turn.schedule(world.shop, slice);
   };
-  turn.schedule({ tenant: world.shop }, slice);
+  turn.schedule(world.shop, slice);
   world.run(5);
   expect(seen).toEqual([true, true, true, true, true]);
   expect(turn.isShared).toBe(false);

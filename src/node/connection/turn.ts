@@ -25,6 +25,8 @@ import { TenantTurns, type Owner } from './tenant-turns.ts';
 const GATHERED_BYTES_MAX = 64 * 1024;
 /** Parked messages are sent early once they total this much. */
 const PUSHED_BYTES_MAX = 16 * 1024 * 1024;
+/** Messages go to this many clients at once. Further ones get them in their tenant's turns. */
+const PUSHED_CLIENTS_MAX = 128;
 /** Longer input is not worth copying: it has enough requests to prefetch, or large ones. */
 const PIECE_BYTES_MAX = 4 * 1024;
 
@@ -304,8 +306,8 @@ export class Turn implements RequestPrefetcher {
     this.#endSoon();
   }
 
-  /** Runs `task` in a later turn of the namespace's tenant, and charges it with the time. */
-  schedule({ tenant }: { readonly tenant: Owner }, task: () => void): void {
+  /** Runs `task` in a later turn of the tenant, and charges it with the time. */
+  schedule(tenant: Owner | undefined, task: () => void): void {
     const takeTurn = (): void => {
       this.#scheduled--;
       this.cpu.admitted();
@@ -313,7 +315,7 @@ export class Turn implements RequestPrefetcher {
     };
     this.#scheduled++;
     this.#sharedTurns = Math.max(this.#sharedTurns, 1);
-    this.#tenantTurns.add(tenant, { takeTurn }, true, this.#clock.monotonicUs());
+    this.#tenantTurns.add(tenant ?? NO_TENANT, { takeTurn }, true, this.#clock.monotonicUs());
     this.#endSoon();
   }
 
@@ -401,7 +403,23 @@ export class Turn implements RequestPrefetcher {
 
   #sendPushes(): void {
     this.#pushedBytes = 0;
-    for (let left = this.#pushedTo.length; left > 0; left--) this.#pushedTo.take()?.sendParked();
+    let later: Map<Owner, SessionOutput[]> | undefined;
+    for (let left = this.#pushedTo.length, sent = 0; left > 0; left--) {
+      const session = this.#pushedTo.take();
+      if (session === undefined) break;
+      if (sent++ < PUSHED_CLIENTS_MAX || session.origin.isShared) {
+        session.sendParked();
+        continue;
+      }
+      const owner = ownerOf(session);
+      let clients = (later ??= new Map<Owner, SessionOutput[]>()).get(owner);
+      if (clients === undefined || clients.length === PUSHED_CLIENTS_MAX) {
+        const own: SessionOutput[] = (clients = []);
+        later.set(owner, own);
+        this.schedule(owner, () => own.forEach((client) => client.sendParked()));
+      }
+      clients.push(session);
+    }
   }
 
   /**
@@ -462,6 +480,6 @@ function isIncidental({ origin, lastCommand, commandCount }: Session, bytes: num
   return commandCount < HANDSHAKE.commands && bytes <= HANDSHAKE.bytes;
 }
 
-function ownerOf({ namespace }: Session): Owner {
+function ownerOf({ namespace }: SessionOutput): Owner {
   return namespace === undefined ? NO_TENANT : namespace.tenant;
 }

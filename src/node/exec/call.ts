@@ -3,7 +3,13 @@
  *
  * One instance serves all of a node's commands in turn, so that a call allocates nothing.
  */
-import { type Domain, type Engine, fitsInPlace, PATCHED_BYTES_MIN } from '../../engine/index.ts';
+import {
+  type Domain,
+  type Engine,
+  fitsInPlace,
+  KEY_LENGTH_MAX,
+  PATCHED_BYTES_MIN,
+} from '../../engine/index.ts';
 import {
   REPLIES,
   writeEncoded,
@@ -24,6 +30,7 @@ import type { CrossSlots } from '../observability/cross-slots.ts';
 import type { Ranges } from '../replication/index.ts';
 import type { NodeSettings } from '../settings.ts';
 import { slotIn } from '../slots.ts';
+import { ITEMS_AT_ONCE } from './work.ts';
 
 export { latin1, untilNul } from './request.ts';
 
@@ -87,8 +94,6 @@ export class Call extends Arguments {
   event: string | undefined;
   /** Set while one command changes its key in several steps, so that each event is sent once. */
   eventsSent: Set<string> | undefined;
-  /** Whether the request is a part of one whose conditions, such as `NX`, were found to hold. */
-  isBatch = false;
   #lastError: string | undefined;
   #lastErrorReply: Uint8Array = NO_REPLY;
 
@@ -114,6 +119,27 @@ export class Call extends Arguments {
   repeats(event: string): boolean {
     const { eventsSent } = this;
     return eventsSent !== undefined && eventsSent.size === eventsSent.add(event).size;
+  }
+
+  /** Keeps the command's keys from eviction. A long request pins them as it looks them up. */
+  pinKeys(): void {
+    const { command, engine, domain, bytes, starts } = this;
+    if (command === undefined || this.count > ITEMS_AT_ONCE) return;
+    const keys = command.keysOf(this);
+    for (let key = 0; key < keys.count; key++) {
+      const index = keys.at(key);
+      engine.pin(domain, bytes, starts[index], this.length(index));
+    }
+    engine.allocator.claim.replacedBytes = this.replacedBytes(command);
+  }
+
+  /** A string that is overwritten, extended or renamed exists twice for a moment. */
+  replacedBytes({ mayGrow, fullName }: Command): number {
+    const { engine } = this;
+    if (!mayGrow || fullName === 'copy' || this.count < 2 || this.length(1) > KEY_LENGTH_MAX)
+      return 0;
+    const ref = engine.findCopy(this.domain, this.bytes, this.starts[1], this.length(1));
+    return ref === 0 || engine.arena.isCollection(ref) ? 0 : engine.arena.recordBytes(ref);
   }
 
   /** The cluster slot of the key in this argument. */

@@ -11,6 +11,7 @@ import type { DeclaredHandling } from './proxy-handling.ts';
 import type { Arguments } from './request.ts';
 import type { KeyPositions, KeySpec } from './request-keys.ts';
 import type { Scans } from './scan-size.ts';
+import type { Rest } from './work.ts';
 
 /** Redis' names; `COMMAND INFO` shows them. */
 export type CommandFlag =
@@ -60,8 +61,8 @@ export interface CommandFields<Node> extends KeySpec {
   readonly complexity: string;
   /** The arguments after the name, in Redis' notation, for help and the reference page. */
   readonly syntax: string;
-  /** Absent in a pure container, whose `subcommands` do the work. */
-  readonly run?: (call: Call, node: Node) => void;
+  /** Absent in a pure container, whose `subcommands` do the work. It may return the rest: see `work.ts`. */
+  readonly run?: (call: Call, node: Node) => Rest;
   /** Set by `container`. */
   readonly subcommands?: ReadonlyArray<CommandSpec<Node>>;
   /** How a proxy handles it. `proxy-handling.ts` lists the choices; see also `Proxied`. */

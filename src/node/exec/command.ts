@@ -8,6 +8,7 @@ import type { ProxyHandling } from './proxy-handling.ts';
 import type { Arguments } from './request.ts';
 import { RequestKeys, type KeyAccess } from './request-keys.ts';
 import { scanSize } from './scan-size.ts';
+import type { Rest } from './work.ts';
 
 export type { CommandFlag, CommandSpec } from './command-spec.ts';
 export type { KeyPositions } from './request-keys.ts';
@@ -21,7 +22,7 @@ export class Command {
   readonly spec: CommandSpec;
   /** `container|subcommand` for a subcommand. */
   readonly fullName: string;
-  readonly run: ((call: Call) => void) | undefined;
+  readonly run: ((call: Call) => Rest) | undefined;
   readonly subcommands: ReadonlyMap<string, Command>;
   readonly arity: number;
   readonly isWrite: boolean;
@@ -38,6 +39,8 @@ export class Command {
   readonly deniesOom: boolean;
   /** Whether it can add to the memory in use: false for reads and pure removals. */
   readonly mayGrow: boolean;
+  /** Whether what it writes takes the place of the values of its keys. */
+  readonly replacesValues: boolean;
   readonly needsAuth: boolean;
   /** Whether it administers the node, which only the tenant `default` may do. */
   readonly isAdmin: boolean;
@@ -93,7 +96,7 @@ export class Command {
   /** See `commandOf`. */
   constructor(
     spec: CommandSpec,
-    run: ((call: Call) => void) | undefined,
+    run: ((call: Call) => Rest) | undefined,
     subcommands: readonly Command[],
     container?: string,
   ) {
@@ -110,6 +113,8 @@ export class Command {
     this.deniesOom = spec.flags.includes('denyoom');
     const keys = spec.counted === undefined ? (spec.keys ?? []) : [spec.counted];
     this.mayGrow = this.isWrite && !keys.every(({ access }) => ONLY_REMOVES.test(access));
+    this.replacesValues =
+      this.deniesOom && spec.group === 'string' && spec.name !== 'append' && !spec.extraBytesOf;
     this.needsAuth = !spec.flags.includes('no_auth');
     this.isAdmin =
       spec.flags.includes('admin') && spec.group !== 'cluster' && spec.isPerTenant !== true;

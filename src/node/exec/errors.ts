@@ -33,3 +33,9 @@ export function replyTooLong(bytes: number, bytesMax: number, isWhole = true): s
     '(max-unread, max-output): request less data at a time'
   );
 }
+
+const REFUSAL = Buffer.from('-GUARD ');
+
+/** Whether the reply at `start` is a guardrail's error. */
+export const isRefusal = (bytes: Uint8Array, start: number): boolean =>
+  REFUSAL.every((byte, at) => bytes[start + at] === byte);

@@ -1,26 +1,36 @@
 /**
- * The Pub/Sub messages and keyspace events of a running transaction or script. They are sent when it
- * ends, so that no subscriber acts on half of it.
+ * The Pub/Sub messages and keyspace events of a running transaction, script or long command. They are
+ * sent when it ends, so that no subscriber acts on half of it.
  */
+import { atOnce, type Work } from './work.ts';
 
 /** Above this they are sent early, because nothing may refuse a script that has written. */
 const BYTES_MAX = 16 * 1024 * 1024;
 const OVERHEAD_BYTES = 256;
 
 export class HeldMessages {
-  readonly #sends: Array<() => void> = [];
+  readonly #sends: Array<() => Work> = [];
   #bytes = 0;
 
-  add(bytes: number, send: () => void): void {
-    this.#sends.push(send);
-    this.#bytes += bytes + OVERHEAD_BYTES;
-    if (this.#bytes > BYTES_MAX) this.send();
+  get isEmpty(): boolean {
+    return this.#bytes === 0;
   }
 
-  send(): void {
-    if (this.#bytes === 0) return;
+  /** Whether they should be sent before the next slice. */
+  get isFull(): boolean {
+    return this.#bytes > BYTES_MAX;
+  }
+
+  add(bytes: number, send: () => Work): void {
+    this.#sends.push(send);
+    this.#bytes += bytes + OVERHEAD_BYTES;
+    // The request cannot be suspended.
+    if (this.#bytes > 2 * BYTES_MAX) atOnce(this.send());
+  }
+
+  *send(): Work {
     this.#bytes = 0;
-    for (const send of this.#sends.splice(0)) send();
+    for (const send of this.#sends.splice(0)) yield* send();
   }
 
   discard(): void {

@@ -75,6 +75,7 @@ export class LongReply {
     this.out.reserve(2 * PART_BYTES);
   }
 
+  /** The size of what has not been written yet. */
   get bytes(): number {
     return this.#bytesBefore + this.out.length;
   }
@@ -96,6 +97,14 @@ export class LongReply {
     to.append(this.head.bytes, 0, this.head.length);
   }
 
+  /** Writes a complete reply. */
+  writeAll(to: OutputBuffer): void {
+    // Growing the buffer would copy the parts again.
+    to.reserve(this.head.length + this.bytes);
+    this.begin(to);
+    while (!this.more(to));
+  }
+
   /** Writes the next part; returns whether it was the last. */
   more(to: OutputBuffer): boolean {
     const block = this.#blocks.at(0);
@@ -104,7 +113,10 @@ export class LongReply {
       this.#empty();
       return true;
     }
-    if (!block.moveTo(to)) {
+    const { length } = to;
+    const hasMore = block.moveTo(to);
+    this.#bytesBefore -= to.length - length;
+    if (!hasMore) {
       block.end();
       this.#blocks.shift();
     }

@@ -5,9 +5,10 @@
  *   Unlike in Redis, a single write to an existing string, such as `INCR`, works if it needs no
  *   more memory.
  * - A transaction or script is checked once, before its first write. All its writes may then use
- *   the headroom. It is refused if it would begin with less than half of the headroom left.
+ *   the headroom. It is refused if it would begin with less than half of the headroom left. What it is
+ *   expected to add is reserved: see `reservations.ts`.
  */
-import type { Domain, Engine } from '../../engine/index.ts';
+import { MemoryClaim, type Domain, type Engine } from '../../engine/index.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { ERRORS } from './errors.ts';
@@ -16,7 +17,7 @@ import type { Transaction } from './transaction.ts';
 
 export interface MemoryCheckHost {
   readonly engine: Engine;
-  readonly rules: { checksMemoryOnce(): boolean };
+  readonly rules: { checksMemoryOnce(): boolean; pinsKeys(): boolean; reservesMemory(): boolean };
   readonly settings: { readonly valueBytesMax: number };
   /** Undefined: the node is standalone. */
   readonly cluster: { readonly routing: { isPrimaryOf(slot: number): boolean } } | undefined;
@@ -30,6 +31,7 @@ export class MemoryCheck {
   #wasRefused = false;
   /** Set while a script with the flag `allow-oom` runs. */
   allowsOom = false;
+  readonly claim = new MemoryClaim();
   readonly #node: MemoryCheckHost;
 
   constructor(node: MemoryCheckHost) {
@@ -48,6 +50,7 @@ export class MemoryCheck {
   admits(call: Call, command: Command): boolean {
     const { allocator } = this.#node.engine;
     const isSingle = this.#state === 'single';
+    if (call.domain.isOverdrawn && isSingle && command.mayGrow) allocator.repay(call.domain);
     const isAdmitted = isSingle
       ? !command.deniesOom || !allocator.isFull(call.domain) || this.#isExempt(call, command)
       : this.#admitsPart(call, command);
@@ -57,9 +60,17 @@ export class MemoryCheck {
       call.fail(ERRORS.outOfMemory);
       return false;
     }
-    allocator.mayUseHeadroom = !isSingle || !command.deniesOom;
-    allocator.replacedBytes = allocator.mayUseHeadroom ? replacedBytesOf(call, command) : 0;
+    const { claim } = this;
+    claim.mayUseHeadroom = !isSingle || !command.deniesOom;
+    claim.replacedBytes =
+      claim.mayUseHeadroom && !call.domain.evictsAnyKey ? call.replacedBytes(command) : 0;
     return true;
+  }
+
+  /** Call when a command that changes keys has ended. */
+  commandEnded(isPart: boolean): void {
+    if (isPart) this.claim.command = undefined;
+    else this.claim.end();
   }
 
   #isExempt(call: Call, { hasKeys, hasOneKey, spec }: Command): boolean {
@@ -76,8 +87,18 @@ export class MemoryCheck {
     const ownBytes = this.growthOf(call, command);
     const bytes = Math.max(this.#expectedBytes, ownBytes);
     if (!this.#mayBegin(call.domain, command.deniesOom && !this.allowsOom, bytes)) return false;
-    this.#state = 'admitted';
+    this.#admit(call.domain, bytes);
     return true;
+  }
+
+  #admit({ account }: Domain, bytes: number): void {
+    this.#state = 'admitted';
+    if (this.#node.rules.reservesMemory()) this.claim.reserve(account, bytes);
+  }
+
+  /** Evicts what earlier requests have borrowed. Call it before a transaction or script looks at a key. */
+  repay({ domain }: Call): void {
+    if (domain.isOverdrawn) this.#node.engine.allocator.repay(domain);
   }
 
   #mayBegin(domain: Domain, deniesOom: boolean, bytes: number): boolean {
@@ -91,17 +112,33 @@ export class MemoryCheck {
     return !transaction.deniesOom || this.#mayBegin(domain, true, expectedOf(domain, transaction));
   }
 
-  /** To be called after `admitsTransaction`. */
-  beginTransaction({ domain }: Call, transaction: Transaction): void {
-    if (!this.#node.rules.checksMemoryOnce()) return;
-    const isDecided = transaction.deniesOom || transaction.growthBytes === 0;
-    this.#state = isDecided ? 'admitted' : 'undecided';
+  /**
+   * To be called after `admitsTransaction`.
+   *
+   * @returns false if it has to evict more than `smallBytes`, and so needs `reserveForTransaction`
+   */
+  beginTransaction({ domain }: Call, transaction: Transaction, smallBytes: number): boolean {
+    const { rules, engine } = this.#node;
+    if (rules.pinsKeys()) this.claim.begin(domain.account);
+    if (!rules.checksMemoryOnce()) return true;
+    const { deniesOom, growthBytes } = transaction;
+    this.#state = deniesOom || growthBytes === 0 ? 'admitted' : 'undecided';
     this.#expectedBytes = expectedOf(domain, transaction);
     this.#wasRefused = false;
+    if (!deniesOom) return true;
+    this.claim.mayUseHeadroom = true;
+    const mustEvict =
+      growthBytes > smallBytes &&
+      domain.evictsAnyKey &&
+      !engine.allocator.isFreeFor(domain, growthBytes);
+    if (mustEvict && rules.pinsKeys()) return false;
+    this.#admit(domain, growthBytes);
+    return true;
   }
 
   /** For a script outside a transaction. */
   beginScript(call: Call): void {
+    if (this.#node.rules.pinsKeys()) this.claim.begin(call.domain.account);
     if (!this.#node.rules.checksMemoryOnce()) return;
     const { command } = call;
     this.#state = 'undecided';
@@ -111,7 +148,7 @@ export class MemoryCheck {
   /** Whether a script with a `#!lua` line that allows writes but not `allow-oom` may start. */
   admitsDeclaredScript({ domain }: Call): boolean {
     if (this.#state === 'undecided' && this.#mayBegin(domain, true, this.#expectedBytes)) {
-      this.#state = 'admitted';
+      this.#admit(domain, this.#expectedBytes);
     }
     this.#wasRefused ||= this.#state !== 'admitted';
     return this.#state === 'admitted';
@@ -124,19 +161,11 @@ export class MemoryCheck {
 
   end(): void {
     this.#state = 'single';
-    this.#node.engine.allocator.mayUseHeadroom = false;
+    this.claim.end();
   }
 }
 
-/** A domain that evicts needs free memory for only one command at a time. */
+/** For a domain that evicts, `reserveForTransaction` has the closer estimate of the total. */
 function expectedOf(domain: Domain, { growthBytes, growthBytesMax }: Transaction): number {
   return domain.evictsAnyKey ? growthBytesMax : growthBytes;
-}
-
-/** A string that is overwritten, extended or renamed exists twice for a moment. */
-function replacedBytesOf(call: Call, command: Command): number {
-  if (call.domain.evictsAnyKey || command.fullName === 'copy') return 0;
-  const { arena } = call.engine;
-  const ref = command.mayGrow ? call.find(1) : 0;
-  return ref === 0 || arena.isCollection(ref) ? 0 : arena.recordBytes(ref);
 }

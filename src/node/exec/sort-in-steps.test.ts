@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { placesInOrder } from './sort-in-steps.ts';
-import { atOnce } from './work-in-steps.ts';
+import { atOnce } from './work.ts';
 
 test('returns the first indices of a stable sort', () => {
   const lists = fc.array(fc.nat(50), { maxLength: 300, size: 'max' });

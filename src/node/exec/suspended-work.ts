@@ -1,74 +1,51 @@
 /**
- * One suspended transaction, script or command: see `suspensions.ts`. For each slice it puts the node into
- * the state in which the work was suspended, and afterwards back.
+ * One suspended transaction, script or command: see `suspensions.ts`. For each slice it gives the node
+ * the context in which the work was suspended, and afterwards the node's own back.
  */
 import type { ShardId } from '../../model/index.ts';
-import type { Engine } from '../../engine/index.ts';
 import { giveBytes, invariant, OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
-import type { KnownUser } from '../admission/access/index.ts';
-import type { NamespaceRules } from '../admission/guardrails/namespace-rules.ts';
-import { SHARD_ROLE, type Routing } from '../cluster/routing.ts';
 import type { Session } from '../connection/session.ts';
-import type { SlowRequest } from '../observability/slow-log.ts';
-import { describeRequest } from '../observability/slow-request.ts';
-import type { AtomicEffects } from '../replication/atomic-effects.ts';
-import type { Replication } from '../replication/index.ts';
-import type { StreamWriter } from '../replication/stream-writer.ts';
-import type { NamespaceState } from '../tenants/tenants.ts';
 import type { AtomicExecution } from './atomic-execution.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
-import { failureOf } from './failure.ts';
+import { currentContext, enterContext, type Context, type ContextHost } from './context.ts';
+import { describeRequest, type SlowRequest } from './slow-request.ts';
+import type { Work } from './work.ts';
+import type { Replication } from '../replication/index.ts';
 
-export interface SuspendedWorkHost {
-  readonly runtime: Pick<Runtime, 'clock' | 'log' | 'timers'>;
-  readonly engine: Engine;
+export type SuspendedWorkHost = ContextHost & {
+  readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
   readonly out: OutputBuffer;
-  atomic: AtomicExecution;
-  call: Call | undefined;
-  nowMs: number;
   readonly admission: { complete(call: Call, command: Command, replyStart: number): void };
   readonly tracking: { commandDone(session: Session): void };
   readonly cluster:
     | {
-        isOpen: boolean;
-        readonly routing: Pick<Routing, 'shardRoleOf' | 'shardBySlot'>;
+        readonly routing: {
+          readonly shardBySlot: Int16Array;
+
+          isReplicaOf(slot: number): boolean;
+          isServing(slot: number): boolean;
+        };
         readonly replication: Pick<Replication, 'ofSlot' | 'readEnded'> & {
-          readonly writer: Pick<StreamWriter, 'exchangeBlock' | 'pump'>;
+          readonly writer: { pump(): void };
         };
       }
     | undefined;
+  readonly executor: {
+    took(command: Command, durationUs: number, request: () => SlowRequest): void;
+  };
   beginBatch(): void;
-  /** Accounts for the time that a command has taken. */
-  took(command: Command, durationUs: number, request: () => SlowRequest): void;
-}
-
-/** The state that differs between the work and the rest of the node. */
-interface Context {
-  readonly atomic: AtomicExecution;
-  readonly call: Call | undefined;
-  readonly block: AtomicEffects | undefined;
-  readonly nowMs: number;
-  readonly isOpen: boolean;
-  readonly namespace: NamespaceState | undefined;
-  readonly user: KnownUser | undefined;
-  readonly rules: NamespaceRules | undefined;
-  readonly mayUseHeadroom: boolean;
-  readonly replacedBytes: number;
-}
+};
 
 const OUTPUT_BYTES = 1024;
 const REPLY_PART_BYTES = 512 * 1024;
-const LONG_SLICE_US = 5000;
 
 export class SuspendedWork {
   readonly session: Session;
-  readonly namespace: NamespaceState;
   readonly atomic: AtomicExecution;
   /** Whether it reads a replica. */
   readonly isOnReplica: boolean;
-  isDone = false;
-  /** As of the end of the last slice. */
+  /** Whether it has changes that are not in the replication stream, as of the end of the last slice. */
   hasWritten = false;
   /** Whether its client has disconnected. */
   isAbandoned = false;
@@ -76,47 +53,55 @@ export class SuspendedWork {
   readonly #call: Call;
   readonly #command: Command;
   readonly #request: SlowRequest;
+  readonly #work: Work;
   /** Between slices, the node's output as the work left it. Offsets into it stay valid. */
   readonly #out = new OutputBuffer(OUTPUT_BYTES);
   readonly #replyStart: number;
+  /** A proxy may name keys of several slots in one command. */
+  readonly #hasOneSlot: boolean;
+  readonly #blocked: Session['blocked'];
   #context: Context;
   #tookUs: number;
   #replyBytesSent = 0;
 
-  constructor(node: SuspendedWorkHost, call: Call, replyStart: number) {
+  /** @param replyStart where its reply begins in the node's output */
+  constructor(node: SuspendedWorkHost, call: Call, work: Work, replyStart: number) {
     const { session, command } = call;
-    const { namespace } = session;
     const { atomic, out } = node;
-    invariant(namespace !== undefined && command !== undefined, 'work without a namespace');
+    invariant(command !== undefined, 'suspended work has no command');
     this.session = session;
-    this.namespace = namespace;
     this.atomic = atomic;
     const { slot } = atomic;
     this.isOnReplica =
-      slot !== undefined && node.cluster?.routing.shardRoleOf(slot) === SHARD_ROLE.replica;
+      slot === undefined ? session.isToReplica : node.cluster?.routing.isReplicaOf(slot) === true;
+    this.#hasOneSlot =
+      !session.origin.routesItself || command.hasOneKey || atomic.hasParts || call.domain.slot >= 0;
     this.#node = node;
     this.#call = call;
     this.#command = command;
+    this.#work = work;
     this.#request = describeRequest(call);
     this.#tookUs = atomic.budget.sliceUs;
     this.#replyStart = replyStart;
-    this.#out.append(out.bytes, 0, out.length);
-    out.length = replyStart;
+    this.#out.append(out.bytes, 0, replyStart);
+    out.exchange(this.#out);
     this.#pause();
-    this.#context = this.#switchTo({
-      ...{ atomic: atomic.another(), call: undefined, block: undefined },
-      ...{ nowMs: node.nowMs, isOpen: node.cluster?.isOpen === true },
-      ...{ namespace, user: session.user, rules: namespace.rules },
-      ...{ mayUseHeadroom: false, replacedBytes: 0 },
-    });
+    this.#context = enterContext(node, session, currentContext(node, session, atomic.another()));
     session.block({ reason: 'steps' });
+    this.#blocked = session.blocked;
     // Invalidations of what it has read must follow the reply.
     session.beginReply();
   }
 
   /** The slot of all its changes; undefined if they may be in several. */
   get onlySlot(): number | undefined {
-    return this.#context.block?.hasRemovals === true ? undefined : this.atomic.slot;
+    const isSure = this.#hasOneSlot && this.#context.block?.hasRemovals !== true;
+    return isSure ? this.atomic.slot : undefined;
+  }
+
+  /** False once its command has blocked on keys. */
+  get blocksClient(): boolean {
+    return this.session.blocked === this.#blocked;
   }
 
   uses(shard: ShardId): boolean {
@@ -124,62 +109,34 @@ export class SuspendedWork {
     return slot === undefined || this.#node.cluster?.routing.shardBySlot[slot] === shard;
   }
 
-  runToEnd(): void {
-    this.atomic.mayPause = false;
-    while (!this.runSlice());
-  }
-
   /** Returns whether the work has ended. */
-  runSlice(): boolean {
+  runSlice(mayPause: boolean): boolean {
     const node = this.#node;
-    const { atomic } = this;
+    const { atomic, session } = this;
     const { clock } = node.runtime;
     node.beginBatch();
     const startUs = clock.monotonicUs();
     const held =
       atomic.slot === undefined ? undefined : node.cluster?.replication.ofSlot(atomic.slot);
     if (held !== undefined) this.#context.block?.followSplit(held);
-    const outside = this.#switchTo(this.#context);
+    const outside = enterContext(node, session, this.#context);
     node.out.exchange(this.#out);
-    this.#setLocked(false);
-    const hadEnded = !atomic.isRunning;
+    atomic.mayPause = mayPause;
     atomic.resume();
-    try {
-      atomic.rest.resume();
-    } catch (error) {
-      this.#fail(error);
-    }
-    // A last step that stored a large value has used up this slice.
-    const mayPublish = !atomic.isRunning && clock.monotonicUs() - startUs < LONG_SLICE_US;
-    this.isDone = (mayPublish || hadEnded) && atomic.publishSome(this.#call);
-    if (this.isDone) this.#complete();
+    const isDone = this.#work.next().done === true;
+    if (isDone) node.admission.complete(this.#call, this.#command, this.#replyStart);
     else this.#pause();
     node.out.exchange(this.#out);
-    this.#context = this.#switchTo(outside);
+    this.#context = enterContext(node, session, outside);
     if (atomic.isRunning) this.#context.block?.encodeEarly();
     this.#tookUs += clock.monotonicUs() - startUs;
-    return this.isDone;
+    session.holdsOutput(this.#out.length - this.#replyStart);
+    return isDone;
   }
 
   #pause(): void {
-    this.hasWritten = this.atomic.budget.hasWritten;
+    this.hasWritten = this.atomic.budget.hasWritten && !this.atomic.isPublishing;
     this.atomic.pause();
-    this.#setLocked(true);
-  }
-
-  #fail(error: unknown): void {
-    const call = this.#call;
-    const { out, runtime } = this.#node;
-    const failure = failureOf(error, this.#command, runtime.log);
-    if (this.atomic.isRunning) this.atomic.end(call);
-    out.length = this.#replyStart;
-    call.out = out;
-    call.fail(failure);
-    this.atomic.rest.clear();
-  }
-
-  #complete(): void {
-    this.#node.admission.complete(this.#call, this.#command, this.#replyStart);
   }
 
   /**
@@ -192,48 +149,14 @@ export class SuspendedWork {
     const start = this.#replyStart + this.#replyBytesSent;
     const end = Math.min(length, start + REPLY_PART_BYTES);
     if (this.#replyBytesSent === 0)
-      this.#node.took(this.#command, this.#tookUs, () => this.#request);
+      this.#node.executor.took(this.#command, this.#tookUs, () => this.#request);
     this.#replyBytesSent += end - start;
-    session.respond((out) => out.append(bytes, start, end));
+    session.holdsOutput(length - end, false);
+    if (end > start) session.respond((out) => out.append(bytes, start, end));
     if (end < length && !session.closed) return false;
     this.#node.tracking.commandDone(session);
     session.endReply();
     if (length > REPLY_PART_BYTES) giveBytes(bytes);
     return true;
-  }
-
-  #setLocked(isLocked: boolean): void {
-    for (const domain of this.namespace.databases.values()) domain.isLocked = isLocked;
-  }
-
-  /** Returns the context that it replaces. */
-  #switchTo(next: Context): Context {
-    const node = this.#node;
-    const { session, namespace } = this;
-    const { engine, cluster } = node;
-    const { allocator } = engine;
-    invariant(cluster !== undefined, 'work is suspended on a standalone node');
-    const previous: Context = {
-      atomic: node.atomic,
-      call: node.call,
-      block: cluster.replication.writer.exchangeBlock(next.block),
-      nowMs: node.nowMs,
-      isOpen: cluster.isOpen,
-      namespace: session.namespace,
-      user: session.user,
-      rules: namespace.rules,
-      mayUseHeadroom: allocator.mayUseHeadroom,
-      replacedBytes: allocator.replacedBytes,
-    };
-    node.atomic = next.atomic;
-    node.call = next.call;
-    node.nowMs = engine.nowMs = next.nowMs;
-    cluster.isOpen = next.isOpen;
-    session.namespace = next.namespace;
-    session.setUser(next.user);
-    namespace.rules = next.rules;
-    allocator.mayUseHeadroom = next.mayUseHeadroom;
-    allocator.replacedBytes = next.replacedBytes;
-    return previous;
   }
 }

@@ -1,84 +1,96 @@
 /**
- * Runs long transactions, scripts and commands (`atomic-command.ts`) in slices, and serves other
- * namespaces in between.
+ * The namespace lock. A request that outlasts its first slice is suspended, and holds its namespace on
+ * this node until it ends. Its slices take their turns among the tenant's requests, and are charged
+ * like them. A script also waits between slices while it delays a tenant of higher priority, unless
+ * the cluster or another tenant waits for it. Nothing sees or acts on half of it:
  *
- * Atomicity concerns one keyspace. So work that outlasts its first slice is suspended, and its
- * namespace is locked on this node until it ends. Its slices take their turns among the tenant's
- * requests, and are charged like them. A script also waits between slices while it delays a tenant
- * of higher priority, unless the cluster or another tenant waits for it. Nothing sees or acts on
- * half of it:
- *
- * - **Requests** that use the namespace's keys are blocked, and resume in order. Its commands that
- *   already run in steps are paused, and clients blocked on its keys are served at the end.
+ * - **Requests** that use the namespace's keys are blocked, and resume in order. Clients blocked on
+ *   its keys are served at the end, also under the lock if they are many.
  * - **Expiry and eviction** skip its domains: see `Domain.isLocked`. A write that would evict from
  *   them borrows from the headroom instead.
- * - **The work's view is fixed** as of its start: the time, the lease, its user's permissions and
- *   the guardrails. A change of those cannot cut it in half.
+ * - **Its view is fixed**: see `context.ts`.
  * - **Messages and keyspace events** are sent at the end: see `held-messages.ts`. Invalidations are
  *   not delayed. They carry no data, and the read that follows one is blocked.
  * - **Replication.** Its changes enter the stream as one block at the end. Other namespaces' writes
  *   to the shard go first, which is safe because they share no key. The reply then waits for
  *   replicas and the lease like any other.
- * - **A full sync** reads records, so it pauses while its shard has such changes.
+ * - **A full sync** waits before it reads a namespace that has such changes. Afterwards that
+ *   namespace's next long request waits in turn, so that it cannot starve the sync.
  * - **On a replica** the stream waits before it changes the namespace: see `replication/long-frame.ts`.
  * - **A switchover, a move or a shutdown** goes ahead only once the work has ended.
  * - **A split** leaves it running if all its changes are in one slot. They go to that slot's new shard.
- * - **A demotion or a fence** cannot wait, and there is no rollback. The
- *   work first runs to its end without a pause, as if it had never been suspended. If the node
- *   crashes instead, replicas have none of it.
+ * - **A demotion or a fence** cannot wait, and there is no rollback. The work first runs to its end
+ *   without a pause. If the node crashes instead, replicas have none of it.
  * - **Deleting the namespace** aborts the work, and discards its changes.
  * - **Its client may vanish.** The work goes on, and the session is released afterwards.
  * - **`SCRIPT KILL`** aborts it if it has not written.
- * - **Other work** has its own `AtomicExecution`, `Call` and Lua machine, and may be suspended too.
  *
- * Not suspended: work on a standalone node, which has no other tenant and no heartbeats.
+ * A standalone node has one namespace.
  */
 import type { ShardId } from '../../model/index.ts';
 import type { Domain } from '../../engine/index.ts';
-import { SHARD_ROLE } from '../cluster/routing.ts';
 import type { Session } from '../connection/session.ts';
+import type { Turn } from '../connection/turn.ts';
 import type { NamespaceState } from '../tenants/tenants.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { SuspendedWork, type SuspendedWorkHost } from './suspended-work.ts';
+import { isLongRequest, type Work } from './work.ts';
 
 /** Each holds a Lua machine and its replies. Further scripts and transactions wait. */
 const SUSPENDED_MAX = 16;
 const SUSPENDED_PER_TENANT_MAX = 2;
 /** How often a waiting script rechecks whether it still has to wait. */
 const RECHECK_MS = 20;
+
+/** A full sync gets as long as it has waited, within these limits. */
+const SYNC_TURN_MS = { min: 10, max: 1000 } as const;
 const DELETED = 'ERR the tenant or namespace of this connection was deleted';
 
-export interface SuspensionsHost extends SuspendedWorkHost {
+/** The databases of a namespace, by number. */
+type Keyspace = ReadonlyMap<number, Domain>;
+
+export type SuspensionsHost = SuspendedWorkHost & {
   readonly proxyHook: unknown;
-  readonly rules: { locksNamespace(): boolean };
-  readonly turn: {
-    schedule(namespace: NamespaceState, task: () => void): void;
-    afterReplies(callback: () => void): void;
-  };
+  readonly rules: { locksNamespace(command: Command): boolean };
+  readonly databases: { of(session: Pick<Session, 'namespace'>): Keyspace };
+  readonly turn: Pick<Turn, 'schedule' | 'afterReplies'>;
   readonly blocked: { of(reason: 'namespace'): Session[] };
-  readonly waiting: { unlocked(): void };
-  readonly longCommands: { unlocked(): void };
+  readonly waiting: { readonly isServing: boolean; unlocked(): void };
   serveWaiting(): void;
   /** Releases all state of a disconnected client. */
   forget(session: Session): void;
+};
+
+interface Lock {
+  readonly namespace: NamespaceState | undefined;
+  readonly keyspace: Keyspace;
+  /** Undefined if it serves blocked clients. */
+  readonly work: SuspendedWork | undefined;
+  /** Returns whether the lock can be released. */
+  readonly runSlice: (mayPause: boolean) => boolean;
+  /** Whether it excludes other requests. */
+  readonly isExclusive: boolean;
+  isReleased: boolean;
+  /** Since when a full sync has waited for it. */
+  syncSinceUs: number | undefined;
 }
 
 interface Deferred {
   readonly shard: ShardId;
-  /** The work that used the shard when this arrived. */
-  readonly awaited: readonly SuspendedWork[];
+  /** The locks that used the shard when this arrived. */
+  readonly awaited: readonly Lock[];
   readonly act: () => void;
 }
 
 export class Suspensions {
-  /** Whether any work is suspended. */
+  /** Whether any namespace is locked, or leaves its turn to a full sync. */
   isUsed = false;
   readonly #node: SuspensionsHost;
-  readonly #works = new Map<NamespaceState, SuspendedWork>();
+  readonly #locks = new Map<Keyspace, Lock>();
+  /** Namespaces whose long requests wait for a full sync. */
+  readonly #syncTurns = new Set<Keyspace>();
   #deferred: Deferred[] = [];
-  /** Work that a full sync has waited for. */
-  readonly #delayingSync = new WeakSet<SuspendedWork>();
   #isStopped = false;
   #whenStopped: (() => void) | undefined;
 
@@ -91,88 +103,128 @@ export class Suspensions {
    *
    * @param slot the slot of its keys; undefined: it may use any that this node serves
    */
-  allows({ namespace }: Session, slot: number | undefined): boolean {
-    const { cluster, proxyHook } = this.#node;
-    if (cluster === undefined || proxyHook !== undefined || this.#isStopped) return false;
-    if (namespace === undefined || this.#works.has(namespace)) return false;
-    const role = slot === undefined ? SHARD_ROLE.primary : cluster.routing.shardRoleOf(slot);
-    return role === SHARD_ROLE.primary || role === SHARD_ROLE.replica;
+  allows(session: Session, slot: number | undefined): boolean {
+    const { cluster, proxyHook, databases } = this.#node;
+    if (proxyHook !== undefined || this.#isStopped) return false;
+    if (this.#locks.has(databases.of(session))) return false;
+    if (cluster === undefined) return true;
+    return (
+      session.namespace !== undefined && (slot === undefined || cluster.routing.isServing(slot))
+    );
   }
 
-  /**
-   * Takes over the node's running work, which has just been suspended for the first time.
-   *
-   * @param replyStart where its reply begins in the node's output
-   */
-  add(call: Call, replyStart: number): void {
-    const work = new SuspendedWork(this.#node, call, replyStart);
-    this.#works.set(work.namespace, work);
-    this.isUsed = true;
-    this.#schedule(work);
-  }
-
-  #schedule(work: SuspendedWork): void {
-    this.#node.turn.schedule(work.namespace, () => {
-      if (work.isDone) return;
-      const waitMs = Math.min(this.#waitMs(work), RECHECK_MS);
-      if (waitMs > 0) this.#node.runtime.timers.after(waitMs, () => this.#schedule(work));
-      else if (work.runSlice()) this.#end(work);
-      else this.#schedule(work);
+  /** Takes over the node's running request, which has just paused for the first time. */
+  add(call: Call, rest: Work, replyStart: number): void {
+    const isExclusive = call.command === undefined || this.#node.rules.locksNamespace(call.command);
+    const work = new SuspendedWork(this.#node, call, rest, replyStart);
+    this.#lock(call.session, {
+      work,
+      isExclusive,
+      runSlice: (mayPause) => work.runSlice(mayPause),
     });
   }
 
-  #waitMs(work: SuspendedWork): number {
-    const { tenant } = work.namespace;
-    if (!tenant.isOutranked || work.atomic.running === undefined) return 0;
-    const isAwaited =
-      this.#isStopped ||
-      this.#works.size >= SUSPENDED_MAX ||
-      this.#delayingSync.has(work) ||
-      this.#deferred.some(({ awaited }) => awaited.includes(work));
-    if (isAwaited || work.atomic.abortedWith !== undefined) return 0;
-    return tenant.priorityDebt.waitMs(this.#node.runtime.clock.monotonicUs());
+  /** Keeps the client's namespace locked until `runSlice` returns true. It must be `allowed`. */
+  hold(session: Session, runSlice: Lock['runSlice']): void {
+    this.#lock(session, { work: undefined, isExclusive: true, runSlice });
   }
 
-  #finish(work: SuspendedWork): void {
-    if (work.isDone) return;
-    work.runToEnd();
-    this.#end(work);
+  #lock(session: Session, holder: Pick<Lock, 'work' | 'isExclusive' | 'runSlice'>): void {
+    const { namespace } = session;
+    const keyspace = this.#node.databases.of(session);
+    const lock = { ...holder, namespace, keyspace, isReleased: false, syncSinceUs: undefined };
+    this.#locks.set(keyspace, lock);
+    this.isUsed = true;
+    setLocked(keyspace, true);
+    this.#schedule(lock);
+  }
+
+  #schedule(lock: Lock): void {
+    const { turn, runtime } = this.#node;
+    turn.schedule(lock.namespace?.tenant, () => {
+      if (lock.isReleased) return;
+      const owedMs = Math.min(this.#owedMs(lock), RECHECK_MS);
+      if (owedMs > 0) runtime.timers.after(owedMs, () => this.#schedule(lock));
+      else if (!this.#runSlice(lock, true)) this.#schedule(lock);
+    });
+  }
+
+  /** How long a script must leave the CPU to tenants of higher priority. */
+  #owedMs(lock: Lock): number {
+    const tenant = lock.namespace?.tenant;
+    const atomic = lock.work?.atomic;
+    if (tenant?.isOutranked !== true || atomic?.running === undefined) return 0;
+    const isAwaited =
+      this.#isStopped ||
+      this.#locks.size >= SUSPENDED_MAX ||
+      lock.syncSinceUs !== undefined ||
+      this.#deferred.some(({ awaited }) => awaited.includes(lock));
+    if (isAwaited || atomic.abortedWith !== undefined) return 0;
+    return Math.max(0, tenant.priorityDebt.waitMs(this.#node.runtime.clock.monotonicUs()));
+  }
+
+  /** Returns whether the lock was released. */
+  #runSlice(lock: Lock, mayPause: boolean): boolean {
+    setLocked(lock.keyspace, false);
+    if (lock.runSlice(mayPause)) this.#release(lock);
+    else setLocked(lock.keyspace, true);
+    return lock.isReleased;
+  }
+
+  #finish(lock: Lock): void {
+    while (!lock.isReleased) this.#runSlice(lock, false);
   }
 
   /** Clients continue in later turns, so that this is safe in the middle of a map change. */
-  #end(work: SuspendedWork): void {
+  #release(lock: Lock): void {
     const node = this.#node;
-    const { session, namespace } = work;
-    this.#works.delete(namespace);
-    this.isUsed = this.#works.size > 0;
+    const { work, keyspace, syncSinceUs } = lock;
+    lock.isReleased = true;
+    this.#locks.delete(keyspace);
+    if (syncSinceUs !== undefined) this.#giveSyncItsTurn(keyspace, syncSinceUs);
     // Not at once: a map that has forced it to end decides whether the reply may be sent.
-    node.turn.afterReplies(() => this.#reply(work));
-    if (!this.isUsed && this.#whenStopped !== undefined) node.turn.afterReplies(this.#whenStopped);
+    if (work !== undefined) node.turn.afterReplies(() => this.#reply(lock, work));
+    if (this.#locks.size === 0 && this.#whenStopped !== undefined) {
+      node.turn.afterReplies(this.#whenStopped);
+    }
     node.waiting.unlocked();
-    if (!session.domain.isLeaving) node.serveWaiting();
-    node.longCommands.unlocked();
+    if (keyspace.get(0)?.isLeaving !== true) node.serveWaiting();
     node.cluster?.replication.writer.pump();
-    if (work.isOnReplica) node.cluster?.replication.readEnded();
+    if (work?.isOnReplica === true) node.cluster?.replication.readEnded();
     this.#actOnDeferred();
-    for (const client of node.blocked.of('namespace')) {
-      const own = client.namespace ?? namespace;
-      if (!this.#works.has(own)) this.#resumeLater(own, client, 'namespace');
+    this.#resumeBlocked();
+  }
+
+  #giveSyncItsTurn(keyspace: Keyspace, sinceUs: number): void {
+    const { clock, timers } = this.#node.runtime;
+    const waitedMs = (clock.monotonicUs() - sinceUs) / 1000;
+    this.#syncTurns.add(keyspace);
+    timers.after(Math.min(SYNC_TURN_MS.max, Math.max(SYNC_TURN_MS.min, waitedMs)), () => {
+      this.#syncTurns.delete(keyspace);
+      this.#resumeBlocked();
+    });
+  }
+
+  #resumeBlocked(): void {
+    this.isUsed = this.#locks.size + this.#syncTurns.size > 0;
+    for (const client of this.#node.blocked.of('namespace')) {
+      if (!this.locks(client)) this.#resumeLater(client, 'namespace');
     }
   }
 
-  #reply(work: SuspendedWork): void {
-    const { session, namespace } = work;
+  #reply(lock: Lock, work: SuspendedWork): void {
+    const { session } = work;
     while (!work.replySome()) {
       if (this.#isStopped) continue;
-      this.#node.turn.schedule(namespace, () => this.#reply(work));
+      this.#node.turn.schedule(lock.namespace?.tenant, () => this.#reply(lock, work));
       return;
     }
     if (work.isAbandoned) this.#node.forget(session);
-    this.#resumeLater(namespace, session, 'steps');
+    if (work.blocksClient) this.#resumeLater(session, 'steps');
   }
 
-  #resumeLater(namespace: NamespaceState, client: Session, reason: 'namespace' | 'steps'): void {
-    this.#node.turn.schedule(namespace, () => {
+  #resumeLater(client: Session, reason: 'namespace' | 'steps'): void {
+    this.#node.turn.schedule(client.namespace?.tenant, () => {
       // The clients of a deleted namespace are being disconnected.
       if (!client.domain.isLeaving) client.resume(reason);
     });
@@ -181,38 +233,51 @@ export class Suspensions {
   /** Whether the command has to wait; its client is then blocked. */
   blocks(call: Call, command: Command): boolean {
     const { session } = call;
-    const { namespace } = session;
-    if (namespace === undefined || !command.usesKeyspace) return false;
-    const isAtomic = command.isScript || command.isExec;
-    const mustWait = this.locks(session) || (isAtomic && this.#isFullFor(namespace));
+    if (this.#node.waiting.isServing) return false;
+    const mustWait = command.usesKeyspace
+      ? this.locks(session) || this.#hasNoPlace(call, command)
+      : command.spec.group === 'pubsub' && this.#isPublishing(session);
     if (mustWait) session.block({ reason: 'namespace', request: call.keep() });
     return mustWait;
   }
 
-  #isFullFor({ tenant }: NamespaceState): boolean {
-    let own = 0;
-    for (const other of this.#works.keys()) if (other.tenant === tenant) own++;
-    return own >= SUSPENDED_PER_TENANT_MAX || this.#works.size >= SUSPENDED_MAX;
+  /** Whether a request that may be suspended has to wait for other work. */
+  #hasNoPlace(call: Call, { isScript, isExec, isWrite, mayBeSlow }: Command): boolean {
+    const { session } = call;
+    const hasParts = isScript || isExec;
+    const mayWriteLong = isExec || (isWrite && (isScript || mayBeSlow || isLongRequest(call)));
+    if (mayWriteLong && this.#syncTurns.has(this.#node.databases.of(session))) return true;
+    if (!hasParts) return false;
+    const own = this.#locksOf(session).length;
+    return own >= SUSPENDED_PER_TENANT_MAX || this.#locks.size >= SUSPENDED_MAX;
+  }
+
+  /** Channels belong to the tenant, so its subscribers get all of a request's messages or none. */
+  #isPublishing(session: Session): boolean {
+    return this.#locksOf(session).some(({ work }) => work?.atomic.isPublishing === true);
+  }
+
+  /** The locks of the client's tenant. */
+  #locksOf({ namespace }: Session): Lock[] {
+    return [...this.#locks.values()].filter((it) => it.namespace?.tenant === namespace?.tenant);
   }
 
   /** Whether the client's namespace is locked. */
-  locks({ namespace }: Session): boolean {
-    const isLocked = namespace !== undefined && this.#works.has(namespace);
-    return isLocked && this.#node.rules.locksNamespace();
+  locks(session: Session): boolean {
+    return this.#locks.get(this.#node.databases.of(session))?.isExclusive === true;
   }
 
   /** Whether a disconnected client's work still needs its session. It is then forgotten later. */
   keeps(session: Session): boolean {
-    const work = [...this.#works.values()].find((it) => it.session === session);
+    const work = [...this.#locks.values()].find((it) => it.work?.session === session)?.work;
     if (work !== undefined) work.isAbandoned = true;
     return work !== undefined;
   }
 
   /** `SCRIPT KILL` and `FUNCTION KILL`, for the tenant's suspended work that runs such code. */
   kill(call: Call, kind: 'script' | 'function'): void {
-    const tenant = call.session.namespace?.tenant;
-    const running = [...this.#works.values()].filter(
-      (work) => work.namespace.tenant === tenant && work.atomic.running === kind,
+    const running = this.#locksOf(call.session).flatMap(({ work }) =>
+      work?.atomic.running === kind ? [work] : [],
     );
     const killed = running.filter((work) => !work.hasWritten);
     for (const { atomic } of killed) {
@@ -223,30 +288,32 @@ export class Suspensions {
     else call.fail('UNKILLABLE the script has written, so only script-hard-timeout can stop it');
   }
 
-  /** Whether the shard's records may have changes that are not in its stream yet. */
-  isHalfWritten(shard: ShardId): boolean {
-    if (!this.isUsed) return false;
-    const writing = this.#using(shard).filter((it) => it.hasWritten || it.atomic.isStoring);
-    for (const work of writing) this.#delayingSync.add(work);
-    return writing.length > 0;
+  /** Whether the domain's records in the shard may have changes that are not in its stream yet. */
+  isHalfWritten(shard: ShardId, domain: Domain): boolean {
+    if (!domain.isLocked) return false;
+    const lock = this.#using(shard).find(({ keyspace }) => [...keyspace.values()].includes(domain));
+    if (lock?.work?.hasWritten !== true) return false;
+    lock.syncSinceUs ??= this.#node.runtime.clock.monotonicUs();
+    return true;
   }
 
   /** The domains that suspended work reads in this node's replica of the shard. */
   readIn(shard: ShardId): Domain[] {
-    const readers = this.#using(shard).filter(({ isOnReplica }) => isOnReplica);
-    return readers.flatMap(({ namespace }) => [...namespace.databases.values()]);
+    return this.#readers(shard).flatMap(({ keyspace }) => [...keyspace.values()]);
   }
 
   /** Runs the work that reads a replica of any of these shards to its end, now. */
   finishReads(shards: Iterable<ShardId>): void {
     if (!this.isUsed) return;
-    for (const shard of shards) {
-      for (const work of this.#using(shard)) if (work.isOnReplica) this.#finish(work);
-    }
+    for (const shard of shards) for (const lock of this.#readers(shard)) this.#finish(lock);
   }
 
-  #using(shard: ShardId): SuspendedWork[] {
-    return [...this.#works.values()].filter((work) => work.uses(shard));
+  #readers(shard: ShardId): Lock[] {
+    return this.#using(shard).filter(({ work }) => work?.isOnReplica === true);
+  }
+
+  #using(shard: ShardId): Lock[] {
+    return [...this.#locks.values()].filter(({ work }) => work?.uses(shard) ?? true);
   }
 
   /**
@@ -260,7 +327,7 @@ export class Suspensions {
   }
 
   #actOnDeferred(): void {
-    const due = this.#deferred.filter(({ awaited }) => awaited.every(({ isDone }) => isDone));
+    const due = this.#deferred.filter(({ awaited }) => awaited.every((it) => it.isReleased));
     this.#deferred = this.#deferred.filter((deferred) => !due.includes(deferred));
     for (const { shard, act } of due) {
       this.finishOn([shard]);
@@ -274,27 +341,32 @@ export class Suspensions {
    * @param isOnlySplit whether this node goes on leading the slot, in a part of its shard
    */
   finishOn(shards: readonly ShardId[], isOnlySplit?: (slot: number) => boolean): void {
-    if (!this.isUsed) return;
-    for (const work of shards.flatMap((shard) => this.#using(shard))) {
-      const slot = work.onlySlot;
-      if (slot === undefined || isOnlySplit?.(slot) !== true) this.#finish(work);
+    const mustEnd = ({ work }: Lock): boolean =>
+      work?.onlySlot === undefined || isOnlySplit?.(work.onlySlot) !== true;
+    for (const shard of shards) {
+      // Its end may wake many clients, who take the lock in turn.
+      for (let lock; (lock = this.#using(shard).find(mustEnd)) !== undefined;) this.#finish(lock);
     }
   }
 
   /** Aborts the work of deleted namespaces. */
   abort(namespaces: readonly NamespaceState[]): void {
-    for (const namespace of namespaces) {
-      const work = this.#works.get(namespace);
-      if (work === undefined) continue;
-      work.atomic.discard(DELETED);
-      this.#finish(work);
+    for (const { databases } of namespaces) {
+      const lock = this.#locks.get(databases);
+      if (lock === undefined) continue;
+      lock.work?.atomic.discard(DELETED);
+      this.#finish(lock);
     }
   }
 
   /** Suspends no more work, and calls back once none is left. */
   stop(done: () => void): void {
     this.#isStopped = true;
-    if (this.isUsed) this.#whenStopped = done;
+    if (this.#locks.size > 0) this.#whenStopped = done;
     else done();
   }
+}
+
+function setLocked(keyspace: Keyspace, isLocked: boolean): void {
+  for (const domain of keyspace.values()) domain.isLocked = isLocked;
 }

@@ -16,6 +16,8 @@ const READ_AGAIN_US = 1000;
 const US_PER_MS = 1000;
 /** How long work runs before it is suspended. */
 const SLICE_US = 2000;
+/** The limit of a slice if the clock stands still, as in the simulator. */
+const FROZEN_STEPS_MAX = 64;
 
 export interface TimeBudgetHost {
   readonly runtime: Pick<Runtime, 'clock' | 'processor'>;
@@ -39,7 +41,8 @@ export class TimeBudget {
   #startUsedUs = 0;
   #sliceStartUs = 0;
   #changesAtStart = 0;
-  #hasOtherEffects = false;
+  #otherEffects = 0;
+  #frozenSteps = 0;
   #limits: ScriptLimits | undefined;
   /** The first limit that was exceeded. A write that it stopped may have changed nothing. */
   #exceeded: string | undefined;
@@ -55,7 +58,7 @@ export class TimeBudget {
     if (nowUs - this.#readAtUs > READ_AGAIN_US) this.#read(nowUs);
     this.#startUsedUs = this.#usedUs + (nowUs - this.#readAtUs);
     this.#changesAtStart = this.#node.changes;
-    this.#hasOtherEffects = false;
+    this.#otherEffects = this.#frozenSteps = 0;
     this.#sliceStartUs = this.checkedAtUs = nowUs;
   }
 
@@ -65,12 +68,16 @@ export class TimeBudget {
   }
 
   get isSliceOver(): boolean {
-    return this.checkedAtUs - this.#sliceStartUs >= SLICE_US;
+    return this.sliceUs >= SLICE_US || this.#frozenSteps >= FROZEN_STEPS_MAX;
   }
 
-  /** Updates `isSliceOver`, for work that must not be stopped. */
-  readClock(): void {
-    this.checkedAtUs = this.#node.runtime.clock.monotonicUs();
+  /** Updates `isSliceOver` after a step, and tells the meta leader if the node is busy for long. */
+  countStep(): void {
+    const { runtime, cluster, settings } = this.#node;
+    const nowUs = runtime.clock.monotonicUs();
+    if (nowUs === this.#sliceStartUs) this.#frozenSteps++;
+    this.checkedAtUs = nowUs;
+    cluster?.atomicContinues(nowUs, settings.scriptHardMsMax);
   }
 
   /** Until `resume`, the starting points are relative to the counters. */
@@ -82,18 +89,24 @@ export class TimeBudget {
 
   resume(): void {
     this.#sliceStartUs = this.checkedAtUs = this.#node.runtime.clock.monotonicUs();
+    this.#frozenSteps = 0;
     this.#read(this.checkedAtUs);
     this.#startUsedUs += this.#usedUs;
     this.#changesAtStart += this.#node.changes;
   }
 
+  /** The number of its changes and other effects. */
+  get effects(): number {
+    return this.#otherEffects + this.#node.changes - this.#changesAtStart;
+  }
+
   get hasWritten(): boolean {
-    return this.#hasOtherEffects || this.#node.changes !== this.#changesAtStart;
+    return this.effects > 0;
   }
 
   /** Records an effect that counts as a write but changes no key, such as `PUBLISH`. */
   noteEffect(): void {
-    this.#hasOtherEffects = true;
+    this.#otherEffects++;
   }
 
   /**

@@ -5,6 +5,7 @@ import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { ERRORS } from './errors.ts';
 import type { RequestArguments } from './request.ts';
+import { growthOf } from './growth.ts';
 
 /** A request within a transaction or script. */
 export interface QueuedRequest extends RequestArguments {
@@ -75,9 +76,9 @@ export class Transaction implements QueuedRequest {
   readonly #isInCluster: boolean;
   readonly #growthOf: GrowthOf;
 
-  constructor(isInCluster: boolean, growthOf: GrowthOf) {
+  constructor(isInCluster: boolean, estimate: GrowthOf) {
     this.#isInCluster = isInCluster;
-    this.#growthOf = growthOf;
+    this.#growthOf = estimate;
   }
 
   /** Its approximate memory use. */
@@ -119,16 +120,17 @@ export class Transaction implements QueuedRequest {
 
   /** @param command undefined if the request was refused or is blocked */
   add(call: Call, command: Command | undefined): void {
-    const refusal = command && this.#refusalOf(command);
+    const refusal = command && this.#refusalOf(call, command);
     if (refusal !== undefined) call.fail(refusal);
     else if (command !== undefined && keysFit(call, command)) this.#keep(call, command);
     if (call.failed) this.isBroken = true;
   }
 
-  #refusalOf(command: Command): string | undefined {
-    // In a cluster a flush removes key by key, which takes too long to be atomic.
-    const isTooLong = this.#isInCluster && command.isOnAllKeys && command.isWrite;
-    return isTooLong ? ERRORS.notInTransaction : command.notInTransaction;
+  #refusalOf({ domain }: Call, command: Command): string | undefined {
+    // A flush would use other shards than the transaction's.
+    const isOfShards =
+      this.#isInCluster && command.isOnAllKeys && command.isWrite && domain.slot < 0;
+    return isOfShards ? ERRORS.notInTransaction : command.notInTransaction;
   }
 
   #keep(call: Call, command: Command): void {
@@ -209,6 +211,32 @@ export class Transaction implements QueuedRequest {
     this.unknownCommand = this.quotaRefusal = undefined;
     this.typical = this.#at = undefined;
     this.#out.length = this.#count = this.#arguments = 0;
+  }
+}
+
+const SPARE_MAX = 64;
+const SPARE_BYTES_MAX = 16 * 1024;
+
+/** Reuses finished transactions with their buffers. */
+export class Transactions {
+  readonly #spare: Transaction[] = [];
+  readonly #isInCluster: boolean;
+  readonly #growthOf: GrowthOf;
+
+  constructor(isInCluster: boolean, settings: { readonly valueBytesMax: number }) {
+    this.#isInCluster = isInCluster;
+    this.#growthOf = (call, command) => growthOf(call, command, settings.valueBytesMax);
+  }
+
+  /** Returns an empty transaction. */
+  take(): Transaction {
+    return this.#spare.pop() ?? new Transaction(this.#isInCluster, this.#growthOf);
+  }
+
+  recycle(transaction: Transaction): void {
+    if (this.#spare.length === SPARE_MAX || transaction.bytes > SPARE_BYTES_MAX) return;
+    transaction.clear();
+    this.#spare.push(transaction);
   }
 }
 

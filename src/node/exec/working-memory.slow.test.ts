@@ -13,7 +13,7 @@ const range = <Item>(length: number, itemOf: (at: number) => Item): Item[] =>
   Array.from({ length }, (_, at) => itemOf(at));
 
 class World extends TenantWorld {
-  readonly memory = this.cacheNode.longCommands.memory;
+  readonly memory = this.cacheNode.workingMemory;
   readonly shopClient = this.client('shop');
 
   /** Waits for the reply to each client's request. */
@@ -150,11 +150,21 @@ describe('on a list of 3 MB', () => {
     expect(world.memory.bytesUsed).toBe(0);
   });
 
-  test('past the budget, MOVE is refused and changes nothing', () => {
-    const space = world.leave(2 * MB);
-    expect(world.reply('MOVE', '{a}list', '1')).toContain('working memory');
+  test('MOVE and COPY between databases need no working memory', () => {
+    const space = world.leave(0);
+    expect(world.reply('COPY', '{a}list', '{a}copy', 'DB', '2')).toBe('1');
+    expect(world.reply('COPY', '{a}list', '{a}moved')).toBe('1');
+    expect(world.reply('MOVE', '{a}moved', '1')).toBe('1');
     space.end();
-    expect(world.reply('LLEN', '{a}list')).toBe('300');
+    for (const [database, key] of [
+      ['1', '{a}moved'],
+      ['2', '{a}copy'],
+    ]) {
+      world.reply('SELECT', database);
+      expect(world.reply('LRANGE', key, '0', '-1')).toBe(elements.join());
+      world.reply('DEL', key);
+    }
+    world.reply('SELECT', '0');
   });
 
   test('commands wait for reserved memory, and small ones overtake them', () => {

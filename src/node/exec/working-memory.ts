@@ -8,7 +8,13 @@
  * order of arrival until that is free. A waiting command holds nothing, so there is no deadlock.
  */
 import type { KeyHash } from '../../engine/index.ts';
-import { giveBytes, takeAtLeast, POOLED_BYTES_MIN } from '../../base/runtime/index.ts';
+import {
+  giveBytes,
+  POOLED_BYTES_MIN,
+  takeAtLeast,
+  type Runtime,
+} from '../../base/runtime/index.ts';
+import type { Call } from './call.ts';
 
 const MB = 1024 * 1024;
 /** With full memory, the budget fits within the documented bound on resident memory. */
@@ -17,7 +23,12 @@ const BASE_BYTES = 16 * MB;
 /** A command may always have this much, so that large commands do not delay or fail small ones. */
 const SMALL_BYTES = MB;
 
+/** How often a blocked command rechecks its claim. */
+const RETRY_MS = 1;
+
 export interface WorkingMemoryHost {
+  readonly runtime: Pick<Runtime, 'timers'>;
+  readonly atomic: { readonly isRunning: boolean };
   readonly engine: {
     readonly memoryBytes: number;
     readonly hash: KeyHash;
@@ -39,6 +50,8 @@ export class WorkingMemory {
   readonly #claims = new Map<Workspace, number>();
   /** In order of arrival. */
   readonly #waiting = new Set<Workspace>();
+  /** That of the blocked command that is being resumed. */
+  #granted: Workspace | undefined;
 
   constructor(node: WorkingMemoryHost) {
     this.#node = node;
@@ -54,6 +67,34 @@ export class WorkingMemory {
     const { memoryBytes, arena } = this.#node.engine;
     const ownBytes = Math.floor(memoryBytes * SHARE_OF_MEMORY) + BASE_BYTES;
     return ownBytes + Math.max(0, memoryBytes - arena.bytesReserved);
+  }
+
+  /**
+   * The workspace of a command that is about to take the namespace lock. It does not wait under the lock:
+   * undefined if its client is blocked until the memory is free. A transaction or script gets what is free.
+   */
+  takeOrBlock(call: Call, expectedBytes: number): Workspace | undefined {
+    const granted = this.#granted;
+    this.#granted = undefined;
+    const space = granted ?? new Workspace(this);
+    if (granted === undefined) space.expect(expectedBytes);
+    if (space.isReady(!this.#node.atomic.isRunning)) return space;
+    const { session } = call;
+    session.block({ reason: 'memory', request: call.keep() });
+    const { blocked } = session;
+    const retry = (): void => {
+      const isWanted = session.blocked === blocked;
+      if (isWanted && !space.isReady(true)) {
+        this.#node.runtime.timers.after(RETRY_MS, retry);
+        return;
+      }
+      this.#granted = space;
+      if (isWanted) session.resume('memory');
+      this.#granted?.end();
+      this.#granted = undefined;
+    };
+    retry();
+    return undefined;
   }
 
   /** Whether the claim is granted. Otherwise it is queued, and the caller must ask again. */
@@ -101,6 +142,10 @@ export class Workspace {
   /** Declares the most that the command may reserve. Call it before the first step. */
   expect(bytes: number): void {
     if (bytes > SMALL_BYTES) this.#expectedBytes = bytes;
+  }
+
+  get isExpecting(): boolean {
+    return this.#expectedBytes > 0;
   }
 
   /**

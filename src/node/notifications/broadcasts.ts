@@ -1,15 +1,18 @@
 /**
  * Collects the keys that the current command changes for clients that track by prefix. At its end
- * each gets one message for each prefix, as in Redis.
+ * each gets one message for each prefix, as in Redis. Clients of one prefix share that list of keys.
  */
 import type { Session } from '../connection/session.ts';
+import type { TrackingMode } from './tracking-mode.ts';
 
 export type SendKeys = (session: Session, keys: readonly Uint8Array[]) => void;
 
+/** By Latin-1 key, the only client that has changed it; undefined if there were several. */
+type Changed = Map<string, Session | undefined>;
+
 export class Broadcasts {
   readonly #send: SendKeys;
-  /** Latin-1 keys, by client and prefix. */
-  readonly #changed = new Map<Session, Map<string, Set<string>>>();
+  readonly #changed = new Map<Session['namespace'], Changed>();
 
   constructor(send: SendKeys) {
     this.#send = send;
@@ -19,24 +22,44 @@ export class Broadcasts {
     return this.#changed.size > 0;
   }
 
-  note(session: Session, prefix: string, key: string): void {
-    const byPrefix = this.#changed.get(session) ?? new Map<string, Set<string>>();
-    this.#changed.set(session, byPrefix);
-    byPrefix.set(prefix, (byPrefix.get(prefix) ?? new Set()).add(key));
+  note(namespace: Session['namespace'], key: string, writer: Session | undefined): void {
+    const changed: Changed = this.#changed.get(namespace) ?? new Map();
+    this.#changed.set(namespace, changed);
+    changed.set(key, changed.has(key) && changed.get(key) !== writer ? undefined : writer);
   }
 
-  forget(session: Session): void {
-    this.#changed.delete(session);
-  }
-
-  flush(): void {
-    const changed = [...this.#changed];
+  flush(modes: ReadonlyMap<Session, TrackingMode>): void {
+    const all = [...this.#changed];
     this.#changed.clear();
-    for (const [session, byPrefix] of changed) {
-      for (const keys of byPrefix.values()) {
-        const all = [...keys].map((key) => Buffer.from(key, 'latin1'));
-        this.#send(session, all);
+    for (const [namespace, changed] of all) {
+      const byPrefix = new Map<string, Buffer[]>();
+      for (const [session, { broadcast, prefixes, noLoop }] of modes) {
+        if (!broadcast || session.namespace !== namespace) continue;
+        for (const prefix of prefixes.length === 0 ? [''] : prefixes) {
+          const shared = byPrefix.get(prefix) ?? keysWith(prefix, changed);
+          byPrefix.set(prefix, shared);
+          const keys = shared.length > 0 && keysFor(session, noLoop, shared, changed);
+          if (keys !== false && keys.length > 0) this.#send(session, keys);
+        }
       }
     }
   }
+}
+
+function keysWith(prefix: string, changed: Changed): Buffer[] {
+  const keys: Buffer[] = [];
+  for (const key of changed.keys())
+    if (key.startsWith(prefix)) keys.push(Buffer.from(key, 'latin1'));
+  return keys;
+}
+
+/** Without the keys that the client may not see, or with `NOLOOP` has changed itself. */
+function keysFor(session: Session, noLoop: boolean, keys: Buffer[], changed: Changed): Buffer[] {
+  const access = session.user?.access;
+  const hasOwn = noLoop && [...changed.values()].includes(session);
+  if (access === undefined && !hasOwn) return keys;
+  return keys.filter(
+    (key) =>
+      access?.sees(key) !== false && !(hasOwn && changed.get(key.toString('latin1')) === session),
+  );
 }

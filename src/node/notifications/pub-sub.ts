@@ -7,18 +7,15 @@
  * - Very many subscriptions change in steps, but take effect at once: see `subscription-change.ts`.
  */
 import { slotOfChannel } from '../slots.ts';
-import {
-  writeBulk,
-  writeBulkText,
-  writePushHeader,
-  type RespVersion,
-} from '../../base/resp/index.ts';
-import { OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
+import type { Runtime } from '../../base/runtime/index.ts';
 import { latin1, type Call } from '../exec/call.ts';
-import { announceStep, type LongStepHost } from '../cluster/busy-notice.ts';
+import { announceStall, type LongStallHost } from '../cluster/busy-notice.ts';
 import type { Publication } from '../cluster/publications.ts';
 import type { HeldMessages } from '../exec/held-messages.ts';
-import type { LongCommand } from '../exec/long-commands.ts';
+import type { LongReply } from '../exec/long-reply.ts';
+import type { Read } from '../exec/reading.ts';
+import { ITEMS_AT_ONCE, type Work } from '../exec/work.ts';
+import { deliveriesOf } from './deliveries.ts';
 import type { Session } from '../connection/session.ts';
 import { SubscriptionChange, writeChange } from './subscription-change.ts';
 import {
@@ -29,11 +26,8 @@ import {
   type Subscriptions,
 } from './subscriptions.ts';
 
-/** Writing this much to subscribers one by one is cheaper than allocating a shared message. */
-const COPIED_BYTES_MAX = 1024;
-
-/** In a cluster, a command with more names runs in steps. So does the cleanup after a disconnect. */
-const NAMES_AT_ONCE = 4096;
+/** A message for more clients is delivered in steps, of this many each. */
+const CLIENTS_A_STEP = 256;
 const CLEANED_A_STEP = 1024;
 /** Steps grow with the backlog, so that clients cannot leave faster than they are cleaned up. */
 const CLEANUP_STEPS_MAX = 512;
@@ -46,15 +40,18 @@ interface Leftovers {
   readonly names: Iterator<string, undefined>;
 }
 
-export interface PubSubHost extends LongStepHost {
+export interface PubSubHost extends LongStallHost {
   readonly runtime: Pick<Runtime, 'timers'>;
-  readonly atomic: { readonly isRunning: boolean; readonly messages: HeldMessages };
-  readonly longCommands: { start(call: Call, work: LongCommand): void };
+  readonly atomic: { readonly isRunning: boolean; readonly messages: HeldMessages; join(): void };
+  readonly suspensions: { allows(session: Session, slot: undefined): boolean };
+  /** Disconnects a client that may not keep its subscriptions. */
+  rightsChanged(session: Session): void;
   readonly proxyHook: unknown;
   /** Undefined: the node is standalone. */
   readonly cluster:
-    | (LongStepHost['cluster'] & {
+    | (LongStallHost['cluster'] & {
         readonly publications: { spread(publication: Publication): void };
+        readonly routing: { shows(slot: number, session: Session): boolean };
       })
     | undefined;
 }
@@ -102,41 +99,45 @@ export class PubSub {
     this.#endIfEmpty(session, subscriptions);
   }
 
-  /**
-   * Runs a subscribe or unsubscribe command in steps if it has very many names.
-   *
-   * @returns false if the handler must run it at once
-   */
-  changeInSteps(call: Call, kind: ChannelKind, isBegun: boolean): boolean {
+  /** Returns the read that subscribes or unsubscribes, if the command has very many names. */
+  changeInSteps(call: Call, kind: ChannelKind, isBegun: boolean): Read | undefined {
     const { session } = call;
-    const { cluster, proxyHook, atomic, longCommands } = this.#node;
+    const { cluster, proxyHook, atomic } = this.#node;
     const count = call.count > 1 ? call.count - 1 : (session.subscriptions?.names[kind].size ?? 0);
-    if (count <= NAMES_AT_ONCE || cluster === undefined || proxyHook !== undefined) return false;
+    if (count <= ITEMS_AT_ONCE || cluster === undefined || proxyHook !== undefined)
+      return undefined;
     // `CLIENT REPLY` would mute confirmations that are sent in parts.
     if (atomic.isRunning || session.replyMode !== 'on') {
-      announceStep(this.#node, count);
-      return false;
+      announceStall(this.#node, count);
+      return undefined;
     }
-    const known = this.#changes.get(session);
-    if (known?.isPrepared === true && known.request.starts === call.starts) {
-      this.#apply(known, isBegun);
-      session.writePushes();
-      longCommands.start(call, known.takeConfirmations());
-      return true;
-    }
-    this.cancelChange(session);
+    session.writePushes();
     const change = new SubscriptionChange(call, this.#audienceIn(tenantOf(session)), kind, isBegun);
-    change.audience.unsettled++;
-    this.#changes.set(session, change);
-    longCommands.start(call, change);
-    session.block({ reason: 'steps', request: change.request });
-    return true;
+    const slot = kind === 'shardChannel' && isBegun ? call.slot : undefined;
+    const write = (reply: LongReply): Work => this.#change(change, slot, reply);
+    return { isEffectiveLast: true, write };
   }
 
-  #apply(
-    { session, audience, kind, names, changed, bytes }: SubscriptionChange,
-    isBegun: boolean,
-  ): void {
+  /** @param slot that of new shard channels */
+  *#change(change: SubscriptionChange, slot: number | undefined, reply: LongReply): Work {
+    const { session, audience } = change;
+    audience.unsettled++;
+    this.#changes.set(session, change);
+    try {
+      for (const _ of change.prepare(reply.out)) {
+        yield;
+        if (this.#changes.get(session) !== change) break;
+      }
+      const isHere =
+        slot === undefined || this.#node.cluster?.routing.shows(slot, session) === true;
+      if (isHere && this.#changes.get(session) === change) this.#apply(change);
+      else reply.failure = 'TRYAGAIN a shard has moved while the subscriptions were being changed';
+    } finally {
+      if (this.#changes.get(session) === change) this.cancelChange(session);
+    }
+  }
+
+  #apply({ session, audience, kind, names, changed, bytes, isBegun }: SubscriptionChange): void {
     this.#changes.delete(session);
     const subscriptions = this.#subscriptionsOf(session);
     subscriptions.names[kind] = names;
@@ -145,15 +146,17 @@ export class PubSub {
     session.standingChanged();
     if (!isBegun) this.#cleanUp(session, audience, kind, changed.values(), changed.length);
     this.#settle(audience);
+    // Its permissions may have changed during the steps.
+    if (isBegun) this.#node.rightsChanged(session);
   }
 
-  /** Drops the client's prepared change, if it has one. Call it when that request has been refused. */
+  /** Drops the client's change in steps, if it has one. */
   cancelChange(session: Session): void {
     const change = this.#changes.size === 0 ? undefined : this.#changes.get(session);
     if (change === undefined) return;
     const { audience, kind, changed } = change;
     this.#changes.delete(session);
-    change.cancel();
+
     this.#cleanUp(session, audience, kind, changed.values(), changed.length);
     this.#settle(audience);
   }
@@ -167,7 +170,7 @@ export class PubSub {
     session.standingChanged();
     for (const kind of CHANNEL_KINDS) {
       const { size } = names[kind];
-      if (size > NAMES_AT_ONCE && this.#node.cluster !== undefined)
+      if (size > ITEMS_AT_ONCE && this.#node.cluster !== undefined)
         this.#cleanUp(session, audience, kind, names[kind].values(), size);
       else for (const name of names[kind]) audience.remove(session, kind, name);
     }
@@ -235,7 +238,7 @@ export class PubSub {
    * They resubscribe elsewhere, and would otherwise get each message twice.
    */
   endShardChannels(isServed: (slot: number, session: Session) => boolean): void {
-    announceStep(this.#node, this.count('shardChannel'));
+    announceStall(this.#node, this.count('shardChannel'));
     for (const audience of [...this.#audiences.values()]) {
       for (const name of audience.names('shardChannel')) {
         const slot = slotOfChannel(Buffer.from(name, 'latin1'));
@@ -261,19 +264,24 @@ export class PubSub {
     message: Uint8Array,
     key?: Uint8Array,
   ): number {
-    const audience = this.#audiences.get(tenant);
-    if (audience === undefined) return 0;
-    const word = kind === 'shardChannel' ? 'smessage' : 'message';
-    const subscribers = audience.subscribers(kind, latin1(channel, 0, channel.length));
-    let delivered = subscribers.size === 0 ? 0 : send(subscribers, word, [channel, message], key);
-    if (kind === 'shardChannel') return delivered;
-    for (const [pattern, matches] of audience.matchers) {
-      if (!matches(channel)) continue;
-      const matched = audience.subscribers('pattern', pattern);
-      const parts = [Buffer.from(pattern, 'latin1'), channel, message];
-      delivered += send(matched, 'pmessage', parts, key);
+    let delivered = 0;
+    for (const delivery of deliveriesOf(this.#audiences.get(tenant), kind, channel, message, key)) {
+      for (const session of delivery.sessions) if (delivery.sendTo(session)) delivered++;
     }
     return delivered;
+  }
+
+  *#deliverInSteps(publication: Publication, key?: Uint8Array): Work {
+    const { tenant, kind, channel, message } = publication;
+    if (key === undefined) this.#node.cluster?.publications.spread(publication);
+    let clients = 0;
+    for (const delivery of deliveriesOf(this.#audiences.get(tenant), kind, channel, message, key)) {
+      for (const session of delivery.sessions) {
+        delivery.sendTo(session);
+        if (++clients % CLIENTS_A_STEP === 0) yield;
+      }
+    }
+    yield;
   }
 
   /** What `deliver` would return for a message of this client. */
@@ -290,34 +298,35 @@ export class PubSub {
 
   /** Publishes to all nodes, or to those of the shard; returns the number of local deliveries. */
   publish(session: Session, kind: ChannelKind, channel: Uint8Array, message: Uint8Array): number {
+    const { atomic, suspensions, cluster } = this.#node;
     const tenant = tenantOf(session);
-    if (!this.#isHolding()) return this.#publishNow({ tenant, kind, channel, message });
+    if (!atomic.isRunning) {
+      const deliveries = deliveriesOf(this.#audiences.get(tenant), kind, channel, message);
+      const count = deliveries.reduce((sum, { sessions }) => sum + sessions.size, 0);
+      if (count <= CLIENTS_A_STEP || !suspensions.allows(session, undefined)) {
+        cluster?.publications.spread({ tenant, kind, channel, message });
+        for (const each of deliveries) for (const client of each.sessions) each.sendTo(client);
+        return count;
+      }
+      atomic.join();
+    }
     const held = { tenant, kind, channel: channel.slice(), message: message.slice() };
-    this.#node.atomic.messages.add(channel.length + message.length, () => this.#publishNow(held));
+    atomic.messages.add(channel.length + message.length, () => this.#deliverInSteps(held));
     return this.listeners(session, kind, channel);
-  }
-
-  #publishNow(publication: Publication): number {
-    const { tenant, kind, channel, message } = publication;
-    this.#node.cluster?.publications.spread(publication);
-    return this.deliver(tenant, kind, channel, message);
   }
 
   /** Delivers a keyspace event about `key` to the subscribers on this node. */
   notify(tenant: number, channel: Uint8Array, message: Uint8Array, key: Uint8Array): void {
-    if (!this.#isHolding()) {
+    const { atomic } = this.#node;
+    if (!atomic.isRunning) {
       this.deliver(tenant, 'channel', channel, message, key);
       return;
     }
-    const [ownMessage, ownKey] = [Uint8Array.from(message), Uint8Array.from(key)];
-    this.#node.atomic.messages.add(channel.length + message.length + key.length, () =>
-      this.deliver(tenant, 'channel', channel, ownMessage, ownKey),
+    const held = { tenant, kind: 'channel', channel, message: Uint8Array.from(message) } as const;
+    const ownKey = Uint8Array.from(key);
+    atomic.messages.add(channel.length + message.length + key.length, () =>
+      this.#deliverInSteps(held, ownKey),
     );
-  }
-
-  /** Whether work is running that may be suspended. */
-  #isHolding(): boolean {
-    return this.#node.atomic.isRunning && this.#node.cluster !== undefined;
   }
 
   #audienceIn(tenant: number): Audience<Session> {
@@ -332,47 +341,4 @@ export class PubSub {
 
 function tenantOf({ namespace }: Session): number {
   return namespace?.tenant.record.number ?? 0;
-}
-
-/** For many clients, encodes the message once for each protocol version. */
-function send(
-  sessions: ReadonlySet<Session>,
-  word: string,
-  parts: readonly Uint8Array[],
-  key: Uint8Array | undefined,
-): number {
-  const length = parts.reduce((sum, part) => sum + part.length, 0);
-  const isShared = sessions.size * (length + 100) > COPIED_BYTES_MAX;
-  const encoded: Partial<Record<number, Uint8Array<ArrayBuffer>>> = {};
-  let count = 0;
-  for (const session of sessions) {
-    const { version, user } = session;
-    if (key !== undefined && user?.access?.sees(key) === false) continue;
-    if (isShared) session.pushShared((encoded[version] ??= encode(version, word, parts, length)));
-    else session.push((out) => writeMessage(out, version, word, parts));
-    count++;
-  }
-  return count;
-}
-
-function encode(
-  version: RespVersion,
-  word: string,
-  parts: readonly Uint8Array[],
-  length: number,
-): Uint8Array<ArrayBuffer> {
-  const out = new OutputBuffer(length + 100);
-  writeMessage(out, version, word, parts);
-  return out.bytes.slice(0, out.length);
-}
-
-function writeMessage(
-  out: OutputBuffer,
-  version: RespVersion,
-  word: string,
-  parts: readonly Uint8Array[],
-): void {
-  writePushHeader(out, parts.length + 1, version);
-  writeBulkText(out, word);
-  for (const part of parts) writeBulk(out, part);
 }

@@ -1,5 +1,5 @@
 /** Very many subscriptions change in steps, but take effect at one moment. */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { SimClient } from '../../../test/harness/simulated/client.ts';
 import { NodeWorld } from '../../../test/harness/simulated/node.ts';
 
@@ -14,23 +14,29 @@ const KINDS = [
 describe.each(KINDS)('%s of very many names @all', (subscribe, unsubscribe, publish, kind) => {
   const begin = () => {
     const world = new NodeWorld();
-    const { longCommands, pubSub, sessions } = world.cacheNode;
-    const start = longCommands.start.bind(longCommands);
+    const { pubSub, sessions } = world.cacheNode;
+    const change = pubSub.changeInSteps.bind(pubSub);
     const client = world.connect('node');
     const [session] = sessions.values();
     const receivers = (name: string): string => world.mainClient.ask([publish, name, 'm']).trim();
     /** Sends the request, and calls `act` when it has handled `EARLY` but not `LATE`. */
     const during = (request: readonly string[], act: () => void, stepsBefore = 4): void => {
       let [steps, isHeld] = [0, true];
-      longCommands.start = (call, work) => {
-        longCommands.start = start;
-        start(call, {
-          get isWaiting() {
-            return isHeld && steps === stepsBefore;
+      pubSub.changeInSteps = (...args) => {
+        pubSub.changeInSteps = change;
+        const read = change(...args) ?? expect.unreachable();
+        return {
+          ...read,
+          *write(reply, space) {
+            const isStopped = (): boolean => isHeld && steps === stepsBefore;
+            space.isReady = () => !isStopped();
+            for (const _ of read.write(reply, space)) {
+              steps++;
+              do yield;
+              while (isStopped());
+            }
           },
-          step: () => !(isHeld && steps === stepsBefore) && ++steps > 0 && work.step(),
-          reply: (out) => work.reply(out),
-        });
+        };
       };
       client.send(request);
       world.run(100);
@@ -84,18 +90,13 @@ describe.each(KINDS)('%s of very many names @all', (subscribe, unsubscribe, publ
     expect(pubSub.count(kind)).toBe(NAMES.length);
   });
 
-  test('leaves nothing behind after a disconnection, or a refusal of its second run', () => {
+  test('checks the permissions again, and leaves nothing behind after a disconnection', () => {
     const { world, client, during, isEmpty } = begin();
-    const { admission } = world.cacheNode;
-    const admit = admission.admit.bind(admission);
-    during([subscribe, ...NAMES], () => {
-      admission.admit = (call) => {
-        admission.admit = admit;
-        call.fail('NOPERM revoked');
-        return false;
-      };
-    });
-    expect([client.replies, isEmpty()]).toEqual([['NOPERM revoked'], true]);
+    const reviewed = vi.spyOn(world.cacheNode, 'rightsChanged');
+    during([subscribe, ...NAMES], () => expect(reviewed).not.toHaveBeenCalled());
+    expect(reviewed).toHaveBeenCalledOnce();
+    client.ask(['RESET']);
+    world.run(200);
     during([subscribe, ...NAMES], () => client.use((connection) => connection.close()));
     world.run(200);
     expect(isEmpty()).toBe(true);

@@ -1,7 +1,7 @@
 /**
  * Prepares a subscribe or unsubscribe command with very many names in steps, without any effect: it
- * builds the client's next set of names and the confirmations, and adds new names to the index. The
- * request is then executed again, and takes effect at that moment by replacing the set.
+ * builds the client's next set of names and the confirmations, and adds new names to the index. It
+ * then takes effect at one moment, by replacing the set.
  */
 import {
   writeBulk,
@@ -13,9 +13,9 @@ import {
 import type { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { Call } from '../exec/call.ts';
-import { LongReply } from '../exec/long-reply.ts';
 import { Arguments, type RequestArguments } from '../exec/request.ts';
 import { SUBSCRIPTION_BYTES, type Audience, type ChannelKind } from './subscriptions.ts';
+import { STEP_BYTES, STEP_ITEMS, type Work } from '../exec/work.ts';
 
 const WORDS: Readonly<Record<ChannelKind, readonly [begun: string, ended: string]>> = {
   channel: ['subscribe', 'unsubscribe'],
@@ -23,20 +23,6 @@ const WORDS: Readonly<Record<ChannelKind, readonly [begun: string, ended: string
   shardChannel: ['ssubscribe', 'sunsubscribe'],
 };
 
-const STEP_NAMES = 512;
-const STEP_BYTES = 128 * 1024;
-
-type Work = Generator<undefined, void>;
-
-/** A `LongCommand` that only replies. */
-interface Confirmations {
-  step(): boolean;
-  reply(): void;
-  replyMore(out: OutputBuffer): boolean;
-  end(): void;
-}
-
-/** The preparation is a `LongCommand`. */
 export class SubscriptionChange {
   readonly session: Session;
   readonly audience: Audience<Session>;
@@ -48,57 +34,23 @@ export class SubscriptionChange {
   readonly changed: string[] = [];
   /** The change of the subscriptions' memory. */
   bytes = 0;
-  isPrepared = false;
-  #work: Work | undefined;
-  /** Undefined once it was given away or freed. */
-  #reply: LongReply | undefined;
+  readonly isBegun: boolean;
 
   constructor(call: Call, audience: Audience<Session>, kind: ChannelKind, isBegun: boolean) {
     this.session = call.session;
     this.audience = audience;
     this.kind = kind;
+    this.isBegun = isBegun;
     this.request = call.keep();
-    this.#reply = new LongReply();
-    this.#work = this.#prepare(this.#reply, isBegun);
   }
 
-  step(): boolean {
-    return this.#work?.next().done !== false;
-  }
-
-  /** The reply comes from executing the request again. */
-  reply(): void {}
-
-  cancel(): void {
-    this.#reply?.end();
-    this.#work = this.#reply = undefined;
-  }
-
-  /** A command that sends the confirmations in parts, before any further message. */
-  takeConfirmations(): Confirmations {
-    let reply = this.#reply;
-    let steps = 0;
-    this.#reply = undefined;
-    const end = (): void => {
-      reply?.end();
-      reply = undefined;
-    };
-    const replyMore = (out: OutputBuffer): boolean => {
-      if (reply?.more(out) !== false) end();
-      return reply === undefined;
-    };
-    // A command that ends in its first step would send all parts at once.
-    return { step: () => ++steps > 1, reply: () => {}, replyMore, end };
-  }
-
-  *#prepare(reply: LongReply, isBegun: boolean): Work {
-    const { session, audience, kind, names } = this;
-    // The first step is in the request's own turn, before the client is blocked.
-    yield;
+  /** @param out gets the confirmations */
+  *prepare(out: OutputBuffer): Work {
+    const { session, audience, kind, names, isBegun } = this;
     const before = session.subscriptions?.names[kind] ?? new Set();
     const request = new Arguments().load(this.request);
     const isAll = request.count === 1;
-    for (const name of isAll ? [] : before) if (names.add(name).size % STEP_NAMES === 0) yield;
+    for (const name of isAll ? [] : before) if (names.add(name).size % STEP_ITEMS === 0) yield;
     let count = countOf(session, kind);
     let [stepNames, stepBytes] = [0, 0];
     for (const name of isAll ? before : namesIn(request)) {
@@ -110,14 +62,13 @@ export class SubscriptionChange {
         if (isBegun) names.add(name);
         if (isBegun) audience.add(session, kind, name);
       }
-      writeChange(reply.out, session, kind, isBegun, name, count);
+      writeChange(out, session, kind, isBegun, name, count);
       stepBytes += name.length;
-      if (++stepNames < STEP_NAMES && stepBytes < STEP_BYTES) continue;
-      reply.pack();
+      if (++stepNames < STEP_ITEMS && stepBytes < STEP_BYTES) continue;
+
       [stepNames, stepBytes] = [0, 0];
       yield;
     }
-    this.isPrepared = true;
   }
 }
 

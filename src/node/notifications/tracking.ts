@@ -15,7 +15,7 @@ import {
   type RespVersion,
 } from '../../base/resp/index.ts';
 import { OtherTables, type Domain, type Engine } from '../../engine/index.ts';
-import type { OutputBuffer, Runtime } from '../../base/runtime/index.ts';
+import { OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
 import { Broadcasts } from './broadcasts.ts';
 import { latin1, type Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
@@ -38,6 +38,7 @@ export interface TrackingHost {
   readonly sessions: ReadonlyMap<number, Session>;
   readonly proxyHook: Pick<ProxyHook, 'redirects'> | undefined;
   readonly observers: { update(): void };
+  readonly atomic: { readonly isRunning: boolean };
   readonly databases: { namespaceOf(domain: Domain): Session['namespace'] };
   readonly turn: { afterReplies(callback: () => void): void };
 }
@@ -115,7 +116,7 @@ export class Tracking {
     this.#forget(mode);
     this.#modes.delete(session);
     countLabels(session, undefined);
-    this.#broadcasts.forget(session);
+
     const reader = this.#readers.get(session);
     if (reader !== undefined) this.#table.leave(reader);
     this.#readers.delete(session);
@@ -134,7 +135,7 @@ export class Tracking {
   /** To be called after each command while tracking is used. */
   commandDone(session: Session): void {
     if (session.isTracking) this.#table.makeReady();
-    if (this.#broadcasts.areWaiting) this.#broadcasts.flush();
+    if (this.#broadcasts.areWaiting) this.#flushBroadcasts();
     // `CLIENT CACHING` applies to one command, or to a whole transaction.
     const mode = this.#modes.get(session);
     if (mode?.caching === undefined || session.lastCommand.startsWith('client|')) return;
@@ -213,25 +214,13 @@ export class Tracking {
     end: number,
     writer?: Session,
   ): void {
-    const key = latin1(bytes, start, end);
-    for (const [session, mode] of this.#modes) {
-      if (!mode.broadcast || session.namespace !== namespace) continue;
-      if (session === writer && mode.noLoop) continue;
-      if (session.user?.access?.sees(bytes, start, end) === false) continue;
-      const prefix = mode.prefixes.length === 0 ? '' : mode.prefixes.find((p) => key.startsWith(p));
-      if (prefix === undefined) continue;
-      if (writer === undefined) this.send(session, [bytes.slice(start, end)]);
-      else this.#broadcast(session, prefix, key);
-    }
+    // A suspended request has no `commandDone` in this turn.
+    if (!this.#broadcasts.areWaiting) this.#node.turn.afterReplies(this.#flushBroadcasts);
+    this.#broadcasts.note(namespace, latin1(bytes, start, end), writer);
+    if (writer === undefined && !this.#node.atomic.isRunning) this.#flushBroadcasts();
   }
 
-  #broadcast(session: Session, prefix: string, key: string): void {
-    // A multi-turn command continues after `commandDone`.
-    if (!this.#broadcasts.areWaiting) {
-      this.#node.turn.afterReplies(() => this.#broadcasts.flush());
-    }
-    this.#broadcasts.note(session, prefix, key);
-  }
+  readonly #flushBroadcasts = (): void => this.#broadcasts.flush(this.#modes);
 
   /** Invalidates everything after a flush of these databases of the writer's namespace. */
   invalidateAll(writer: Session, domains: readonly Domain[]): void {
@@ -313,6 +302,10 @@ function writeInvalidation(out: OutputBuffer, keys: readonly Uint8Array[] | unde
   writeKeys(out, keys, 3);
 }
 
+/** Long lists of keys as RESP, since many clients may get the same one. */
+const encodedLists = new WeakMap<readonly Uint8Array[], OutputBuffer>();
+const SHARED_KEYS_MIN = 16;
+
 function writeKeys(
   out: OutputBuffer,
   keys: readonly Uint8Array[] | undefined,
@@ -323,5 +316,10 @@ function writeKeys(
     return;
   }
   writeArrayHeader(out, keys.length);
-  for (const key of keys) writeBulk(out, key);
+  const known = encodedLists.get(keys);
+  const list = known ?? (keys.length < SHARED_KEYS_MIN ? out : new OutputBuffer(1024));
+  if (known === undefined) for (const key of keys) writeBulk(list, key);
+  if (list === out) return;
+  encodedLists.set(keys, list);
+  out.append(list.bytes, 0, list.length);
 }

@@ -3,7 +3,8 @@
  *
  * Right after a command changes such a key, its clients are served, oldest first, before any other
  * command can take the element. Their commands run then, and their replies are sent at the end of
- * the turn. A client that gets nothing keeps its place.
+ * the turn. A client that gets nothing keeps its place. Very many clients are served in slices, and
+ * their namespace is locked meanwhile.
  *
  * If a key's shard moves to another node, its blocked clients are redirected there.
  *
@@ -15,7 +16,7 @@ import type { Collection, Domain, Engine } from '../../engine/index.ts';
 import { writeError } from '../../base/resp/index.ts';
 import { invariant, OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
 import { WAYS, type Way } from '../admission/ways.ts';
-import { announceStep, type LongStepHost } from '../cluster/busy-notice.ts';
+import { announceStall, type LongStallHost } from '../cluster/busy-notice.ts';
 import { latin1, type Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import { ERRORS } from '../exec/errors.ts';
@@ -23,11 +24,16 @@ import type { RequestArguments } from '../exec/request.ts';
 import { WrongTypeError } from '../exec/wrong-type.ts';
 import type { Session } from '../connection/session.ts';
 import type { Turn } from '../connection/turn.ts';
-import { AwaitedKeys, type KeyRange, type Marks } from './awaited-keys.ts';
+import { AwaitedKeys, type Marks } from './awaited-keys.ts';
 import { countBlockingKeys } from './blocking-keys.ts';
+import type { AtomicExecution } from '../exec/atomic-execution.ts';
+import type { Suspensions } from '../exec/suspensions.ts';
+import { andThen, atOnce, ITEMS_AT_ONCE, type Rest, type Work } from '../exec/work.ts';
 
 const UNBLOCKED = 'UNBLOCKED client unblocked via CLIENT UNBLOCK';
-const KEYS_AT_ONCE = 4096;
+/** Serving yields after this many attempts, and continues under the lock after this long. */
+const ATTEMPTS_A_STEP = 8;
+const SLICE_US = 2000;
 /** A client with very many keys joins at most this many queues before it is next considered. */
 const JOINS_MAX = 256;
 
@@ -48,8 +54,6 @@ export interface Wanted {
   readonly wakesOnRemoval?: boolean;
   /** The request to retry or redirect, if it differs from the one that the client sent. */
   readonly request?: RequestArguments;
-  /** From `prepare`. */
-  readonly awaited?: AwaitedKeys | undefined;
 }
 
 interface Waiting extends Wanted {
@@ -59,27 +63,29 @@ interface Waiting extends Wanted {
   readonly request: RequestArguments;
   readonly slot: number;
   readonly arrival: number;
+  readonly awaited: AwaitedKeys | undefined;
   /** The keys in whose queues it is. */
   names: string[];
   /** With `awaited`: the changes of its keys since it was last considered. */
   changes: number;
 }
 
-export interface WaitingClientsHost extends LongStepHost {
-  readonly runtime: Pick<Runtime, 'timers'>;
+export interface WaitingClientsHost extends LongStallHost {
+  readonly runtime: Pick<Runtime, 'clock'>;
   readonly engine: Pick<Engine, 'arena' | 'collections' | 'hash'>;
-  readonly atomic: { readonly isRunning: boolean };
-  readonly longCommands: { start(call: Call, work: AwaitedKeys): void };
-  readonly watches: { epochOf(slot: number): number };
+  readonly atomic: AtomicExecution;
+  readonly executor: { callOf(session: Session): Call };
+  readonly nowMs: number;
+  beginBatch(): void;
   readonly admission: {
     admit(call: Call, command: Command, way: Way): boolean;
     complete(call: Call, command: Command, replyStart: number): void;
   };
   readonly turn: Pick<Turn, 'afterReplies'>;
-  readonly suspensions: { readonly isUsed: boolean; locks(session: Session): boolean };
+  readonly suspensions: Pick<Suspensions, 'isUsed' | 'locks' | 'allows' | 'hold'>;
   /** Undefined: the node is standalone. */
   readonly cluster:
-    | (LongStepHost['cluster'] & { readonly routing: { isPrimaryOf(slot: number): boolean } })
+    | (LongStallHost['cluster'] & { readonly routing: { isPrimaryOf(slot: number): boolean } })
     | undefined;
 }
 
@@ -90,9 +96,12 @@ export class WaitingClients {
   /** By key, oldest first. */
   readonly #byKey = new Map<string, Set<Waiting>>();
   readonly #bySession = new Map<Session, Waiting>();
-  /** Of clients that are blocked, or about to be. */
-  readonly #awaited = new Map<Domain, Map<Session, AwaitedKeys>>();
+  /** The clients with very many keys. */
+  readonly #awaiting = new Set<Waiting>();
   #arrivals = 0;
+  #attempts = 0;
+  /** When the current slice of serving ends, once it is timed. */
+  #untilUs: number | undefined;
   readonly #ready = new Set<string>();
   /** Ready keys whose namespace is locked. */
   readonly #locked = new Set<string>();
@@ -106,7 +115,7 @@ export class WaitingClients {
   }
 
   get isUsed(): boolean {
-    return this.#bySession.size > 0 || this.#awaited.size > 0;
+    return this.#bySession.size > 0;
   }
 
   /** The number of keys with blocked clients, and of those whose deletion wakes a client. */
@@ -116,76 +125,42 @@ export class WaitingClients {
     return { all: countBlockingKeys(clients), wokenByRemoval: countBlockingKeys(woken) };
   }
 
-  /**
-   * Call it before a command that may block looks at its keys.
-   *
-   * @returns `later` if the handler must return, because the request runs again once its keys are
-   *   indexed; then those keys. Undefined if they need no index.
-   */
-  prepare(call: Call, range: KeyRange): AwaitedKeys | 'later' | undefined {
-    if (range.end - range.first <= KEYS_AT_ONCE) return undefined;
-    const { cluster, atomic, watches, longCommands } = this.#node;
-    const { session, domain, slot } = call;
+  /** Blocks the client, after the rest if that is returned. Its request is answered later. */
+  wait(call: Call, wanted: Wanted): Rest {
+    const { cluster, atomic } = this.#node;
+    const request = wanted.request ?? call.keep();
+    const count = wanted.end - wanted.first;
     // A replica does not report its changes here.
-    if (atomic.isRunning || cluster?.routing.isPrimaryOf(slot) !== true) {
-      announceStep(this.#node, range.end - range.first);
-      return undefined;
+    if (count > ITEMS_AT_ONCE && cluster?.routing.isPrimaryOf(call.slot) === true) {
+      return this.#waitForMany(call, wanted, new AwaitedKeys(call, wanted, request));
     }
-    const epoch = watches.epochOf(slot);
-    const known = this.#awaited.get(domain)?.get(session);
-    if (known?.request.argumentBytes === call.bytes && known.isIndexed && known.epoch === epoch) {
-      known.unmarkTooLate();
-      return known;
-    }
-    const awaited = new AwaitedKeys(call, range, ++this.#arrivals, epoch);
-    longCommands.start(call, awaited);
-    this.runAgain(awaited);
-    return 'later';
+    announceStall(this.#node, count);
+    if (atomic.isRunning) atomic.afterwards = () => this.#block(call, wanted, request);
+    else this.#block(call, wanted, request);
   }
 
-  /** Runs the request again when the client's steps have ended, and marks changed keys until then. */
-  runAgain(awaited: AwaitedKeys): void {
-    const { domain, session, request } = awaited;
-    if (session.closed) return;
-    const others = this.#awaited.get(domain) ?? new Map<Session, AwaitedKeys>();
-    this.#awaited.set(domain, others.set(session, awaited));
-    // The request usually runs right after this block ends. Otherwise `tick` drops the keys.
-    const onEnd = (): void => this.#node.runtime.timers.defer(() => this.#dropIfUnused(awaited));
-    session.block({ reason: 'steps', request, onEnd });
+  *#waitForMany(call: Call, wanted: Wanted, awaited: AwaitedKeys): Work {
+    yield* awaited.index();
+    this.#node.atomic.afterwards = () => this.#block(call, wanted, awaited.request, awaited);
   }
 
-  #dropIfUnused(awaited: AwaitedKeys): void {
-    const { session, request } = awaited;
-    const isHeld = session.blocked?.block.request?.argumentBytes === request.argumentBytes;
-    if (!isHeld && this.#bySession.get(session)?.awaited !== awaited) this.#drop(awaited);
-  }
-
-  #drop(awaited: AwaitedKeys): void {
-    const { domain, session } = awaited;
-    const all = this.#awaited.get(domain);
-    if (all?.get(session) === awaited) all.delete(session);
-    if (all?.size === 0) this.#awaited.delete(domain);
-  }
-
-  /** Blocks the client. Its request is answered later. */
-  wait(call: Call, wanted: Wanted): void {
-    const { session, domain, command } = call;
+  #block(call: Call, wanted: Wanted, request: RequestArguments, awaited?: AwaitedKeys): void {
+    const { session, domain, command, slot } = call;
     invariant(command !== undefined, 'a blocking call has no command');
+    // A client that has left during the steps must not take an element that arrives afterwards.
+    if (session.closed || domain.isLeaving) return;
+    if (session.hasEnded && session.blocked !== undefined) return session.leave();
     const names: string[] = [];
-    const { awaited } = wanted;
-    awaited?.unmark();
     for (let key = wanted.first; awaited === undefined && key < wanted.end; key++) {
       names.push(nameOf(domain, call.bytes, call.starts[key], call.ends[key]));
     }
     const waiting: Waiting = {
       ...wanted,
-      ...{ session, domain, names, command, changes: 0 },
-      request: wanted.request ?? awaited?.request ?? call.keep(),
-      arrival: awaited?.arrival ?? ++this.#arrivals,
-      slot: call.slot,
+      ...{ session, domain, names, command, slot, request, awaited, changes: 0 },
+      arrival: ++this.#arrivals,
     };
     this.#add(waiting);
-    const { request, timeoutMs, giveUp } = waiting;
+    const { timeoutMs, giveUp } = waiting;
     session.block({
       reason: 'key',
       request,
@@ -199,6 +174,7 @@ export class WaitingClients {
 
   #add(waiting: Waiting): void {
     this.#bySession.set(waiting.session, waiting);
+    if (waiting.awaited !== undefined) this.#awaiting.add(waiting);
     if (waiting.wakesOnRemoval === true) this.#removalWaiters++;
     for (const name of waiting.names) {
       const others = this.#byKey.get(name);
@@ -227,20 +203,16 @@ export class WaitingClients {
    * @param ref the key's record; 0 if it was deleted
    */
   changed(domain: Domain, bytes: Uint8Array, start: number, end: number, ref: number): void {
-    if (ref === 0 && this.#removalWaiters === 0 && this.#awaited.size === 0) return;
+    if (ref === 0 && this.#removalWaiters === 0) return;
     const name = nameOf(domain, bytes, start, end);
-    const all = this.#awaited.size === 0 ? undefined : this.#awaited.get(domain);
-    if (all !== undefined) {
-      const hash = this.#node.engine.hash.of(bytes, start, end - start);
-      for (const awaited of all.values()) {
-        const blocked = this.#bySession.get(awaited.session);
-        const waiting = blocked?.awaited === awaited ? blocked : undefined;
-        if (waiting !== undefined && !this.#mayServe(ref, waiting)) continue;
-        if (!awaited.changed(hash, bytes, start, end) || waiting === undefined) continue;
-        if (++waiting.changes <= JOINS_MAX) this.#join(waiting, name);
-      }
+    const hash =
+      this.#awaiting.size === 0 ? 0 : this.#node.engine.hash.of(bytes, start, end - start);
+    for (const waiting of this.#awaiting) {
+      if (waiting.domain !== domain || !this.#mayServe(ref, waiting)) continue;
+      if (waiting.awaited?.changed(hash, bytes, start, end) !== true) continue;
+      if (++waiting.changes <= JOINS_MAX) this.#join(waiting, name);
     }
-    if (!this.#byKey.has(name) || (ref === 0 && this.#removalWaiters === 0)) return;
+    if (!this.#byKey.has(name)) return;
     this.#ready.add(name);
     this.hasReady = true;
   }
@@ -275,13 +247,44 @@ export class WaitingClients {
 
   /** Serves the ready keys after a command. It borrows that command's call, and restores it. */
   serve(call: Call): void {
+    announceStall(this.#node, this.#ready.size);
+    // Serving one client may make another key ready.
+    for (const name of this.#ready) {
+      this.#ready.delete(name);
+      const session = this.#byKey.get(name)?.values().next().value?.session;
+      if (session === undefined) continue;
+      const { suspensions } = this.#node;
+      if (suspensions.isUsed && suspensions.locks(session)) {
+        this.#locked.add(name);
+        continue;
+      }
+      const serving = this.#serveKey(name);
+      const mayPause = (): boolean => suspensions.allows(session, undefined);
+      if (this.#runSlice(call, serving, mayPause)) continue;
+      suspensions.hold(session, (mayStillPause) => {
+        this.#node.beginBatch();
+        return this.#runSlice(this.#node.executor.callOf(session), serving, () => mayStillPause);
+      });
+    }
+    this.hasReady = false;
+    this.#untilUs = undefined;
+  }
+
+  /** Returns whether the key's clients are all served. */
+  #runSlice(call: Call, serving: Work, mayPause: () => boolean): boolean {
+    const { clock } = this.#node.runtime;
     const { session, domain, command, out, version, bytes, starts, ends, count, slot, failed } =
       call;
     this.isServing = true;
     try {
-      this.#serveReady(call);
+      while (serving.next().done !== true) {
+        const nowUs = clock.monotonicUs();
+        if (nowUs < (this.#untilUs ??= nowUs + SLICE_US) || !mayPause()) continue;
+        this.#untilUs = undefined;
+        return false;
+      }
+      return true;
     } finally {
-      this.hasReady = false;
       this.isServing = false;
       Object.assign(call, {
         ...{ session, domain, command, out, version, bytes, starts, ends, count, slot, failed },
@@ -289,29 +292,22 @@ export class WaitingClients {
     }
   }
 
-  #serveReady(call: Call): void {
-    announceStep(this.#node, this.#ready.size);
-    // Serving one client may make another key ready.
-    for (const name of this.#ready) {
-      this.#ready.delete(name);
-      if (this.#isLocked(name)) {
-        this.#locked.add(name);
+  *#serveKey(name: string): Work {
+    const emptied = new Set<Collection['type']>();
+    for (const waiting of this.#byKey.get(name) ?? []) {
+      const { from, awaited, session } = waiting;
+      if (from === undefined && waiting.changes > ITEMS_AT_ONCE) {
+        this.#retry(waiting);
         continue;
       }
-      const emptied = new Set<Collection>();
-      for (const waiting of this.#byKey.get(name) ?? []) {
-        const { from, awaited } = waiting;
-        if (from === undefined && waiting.changes > KEYS_AT_ONCE) {
-          this.#retry(waiting);
-          continue;
-        }
-        const isInAllQueues = waiting.changes <= JOINS_MAX;
-        waiting.changes = 0;
-        if (from !== undefined && emptied.has(from) && isInAllQueues) continue;
-        if (this.#serveOne(call, waiting)) continue;
-        if (from !== undefined) emptied.add(from);
+      const isInAllQueues = waiting.changes <= JOINS_MAX;
+      waiting.changes = 0;
+      if (from !== undefined && emptied.has(from.type) && isInAllQueues) continue;
+      if (!this.#serveOne(this.#node.executor.callOf(session), waiting)) {
+        if (from !== undefined) emptied.add(from.type);
         if (awaited !== undefined) this.#leaveQueues(waiting);
       }
+      if (++this.#attempts % ATTEMPTS_A_STEP === 0) yield;
     }
   }
 
@@ -319,13 +315,6 @@ export class WaitingClients {
   #retry({ session, request }: Waiting): void {
     session.block({ reason: 'reply', request });
     this.#node.turn.afterReplies(() => session.resume('reply'));
-  }
-
-  #isLocked(name: string): boolean {
-    const { suspensions } = this.#node;
-    if (!suspensions.isUsed) return false;
-    const first = this.#byKey.get(name)?.values().next().value;
-    return first !== undefined && suspensions.locks(first.session);
   }
 
   /** Call when a namespace is no longer locked, before `serve`. */
@@ -339,9 +328,6 @@ export class WaitingClients {
   tick(): void {
     const { cluster } = this.#node;
     if (cluster === undefined) return;
-    for (const all of this.#awaited.values()) {
-      for (const awaited of all.values()) this.#dropIfUnused(awaited);
-    }
     for (const waiting of [...this.#bySession.values()]) {
       if (!cluster.routing.isPrimaryOf(waiting.slot)) waiting.session.resume('key');
     }
@@ -350,12 +336,12 @@ export class WaitingClients {
   #forget(waiting: Waiting): void {
     this.#bySession.delete(waiting.session);
     if (waiting.wakesOnRemoval === true) this.#removalWaiters--;
-    if (waiting.awaited !== undefined) this.#drop(waiting.awaited);
+    this.#awaiting.delete(waiting);
     this.#leaveQueues(waiting);
   }
 
   #leaveQueues(waiting: Waiting): void {
-    announceStep(this.#node, waiting.names.length);
+    announceStall(this.#node, waiting.names.length);
     for (const name of waiting.names) {
       const others = this.#byKey.get(name);
       others?.delete(waiting);
@@ -369,7 +355,7 @@ export class WaitingClients {
   /** @returns false if there was nothing for the client */
   #serveOne(call: Call, waiting: Waiting): boolean {
     const { session, request, command } = waiting;
-    const { admission, turn } = this.#node;
+    const { admission, turn, atomic } = this.#node;
     const reply = new OutputBuffer(64);
     call.session = session;
     call.domain = waiting.domain;
@@ -378,9 +364,14 @@ export class WaitingClients {
     call.version = session.version;
     call.load(request);
     call.slot = waiting.slot;
+    call.nowMs = this.#node.nowMs;
     call.failed = false;
     if (admission.admit(call, command, WAYS.woken)) {
-      if (!isTaken(call, waiting)) return false;
+      atomic.memory.claim.command = call;
+      const hasReply = isTaken(call, waiting);
+      if (atomic.isRunning) atOnce(andThen(atomic.end(call)));
+      atomic.memory.commandEnded(false);
+      if (!hasReply) return false;
       admission.complete(call, command, 0);
     } else if (!call.failed) {
       // Admission has blocked it for another reason.

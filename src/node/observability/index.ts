@@ -10,7 +10,6 @@
 export { LatencyMonitor } from './latency-monitor.ts';
 export { Monitors } from './monitors.ts';
 export { RequestTimes } from './request-times.ts';
-export { SlowLog, type SlowRequest } from './slow-log.ts';
-export { describeRequest } from './slow-request.ts';
+export { SlowLog } from './slow-log.ts';
 export { NodeStats } from './stats.ts';
 export { Traces } from './traces.ts';

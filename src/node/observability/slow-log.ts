@@ -1,17 +1,5 @@
 /** The most recent slow commands, newest first. */
-
-/** A copy of a request, which outlives its input buffer. */
-export interface SlowRequest {
-  readonly atSeconds: number;
-  readonly arguments: readonly Buffer[];
-  readonly address: string;
-  readonly clientName: string;
-  readonly command: string;
-  readonly tenant: string;
-  /** A prefix of its first key, if it has one. */
-  readonly key: Buffer | undefined;
-  readonly isKeyCut: boolean;
-}
+import type { SlowRequest } from '../exec/slow-request.ts';
 
 export interface SlowLogEntry extends SlowRequest {
   readonly id: number;

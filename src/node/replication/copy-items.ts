@@ -58,6 +58,11 @@ export class CopyItems {
     return this.#partial.length > 0 || this.#moved.length > 0;
   }
 
+  /** The domains of those collections. */
+  get domains(): Domain[] {
+    return [...this.#partial, ...this.#moved].map(({ domain }) => domain);
+  }
+
   /** The buffered effects of a shard; undefined if there never were any. */
   of(shard: ShardId): OutputBuffer | undefined {
     return this.#items.get(shard);
@@ -75,9 +80,7 @@ export class CopyItems {
   add(domain: Domain, ref: number, shard: ShardId): void {
     const { engine } = this.#spaces;
     const { arena, collections } = engine;
-    // A collection that a command is still building looks expired until the stream renames it.
-    const isBeingMade = arena.isCollection(ref) && arena.isCopy(ref);
-    if (!isBeingMade && arena.isExpired(ref, engine.nowMs)) return;
+    if (arena.isExpired(ref, engine.nowMs)) return;
     const namespace = this.#spaces.numberOf(domain);
     const items = this.#itemsOf(shard);
     if (!arena.isCollection(ref)) {

@@ -127,8 +127,8 @@ export class Replication {
         return isOver ? undefined : throttle.bytesPerSecond;
       },
       isOverloaded: options.isOverloaded,
-      isHalfWritten: (shard) =>
-        options.isHalfWritten?.(shard) === true && this.#rules.awaitsSuspended(),
+      isHalfWritten: (shard, domain) =>
+        options.isHalfWritten?.(shard, domain) === true && this.#rules.awaitsSuspended(),
       promise: options.promise ?? (() => false),
       standIn: options.standIn ?? (() => undefined),
       leadsAlone: () => options.hasLease() && !this.#isHandingOver(),

@@ -97,11 +97,17 @@ export class ShardWalk {
     return this.#domains.length === 0;
   }
 
+  /** The domain of the next step, if any. */
+  get nextDomains(): Domain[] {
+    return this.#domains.slice(0, 1);
+  }
+
   /**
    * @param bytesMax an approximate limit on work, in string bytes; at least one bucket is scanned
+   * @param stopsAtLock whether the step ends before a further domain that is locked
    * @returns whether the walk is complete
    */
-  step(bucketsMax: number, bytesMax = Infinity): boolean {
+  step(bucketsMax: number, bytesMax = Infinity, stopsAtLock = false): boolean {
     let buckets = 0;
     let bytesLeft = bytesMax;
     for (let left = bucketsMax; left > 0 && this.#domains.length > 0; left -= buckets) {
@@ -120,7 +126,11 @@ export class ShardWalk {
       this.#cursor = next;
       this.#visitGathered(domain);
       if (this.#cursor === 0) this.#domains.shift();
-      if (bytesLeft <= 0) break;
+      if (
+        bytesLeft <= 0 ||
+        (stopsAtLock && this.#domains.at(0)?.isLocked === true && this.#cursor === 0)
+      )
+        break;
     }
     return this.isDone;
   }

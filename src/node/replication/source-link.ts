@@ -463,7 +463,8 @@ export class SourceLink {
 
   #mayStep({ held, credit }: Following): boolean {
     const { throttleOf, isHalfWritten, runtime } = this.#host;
-    if (isHalfWritten(held.id)) return false;
+    const next = this.#items.hasPieces ? this.#items.domains : (this.#walk?.nextDomains ?? []);
+    if (next.some((domain) => isHalfWritten(held.id, domain))) return false;
     return credit.left(throttleOf(held.id), runtime.clock.monotonicUs()) > 0;
   }
 
@@ -514,7 +515,7 @@ export class SourceLink {
   #walkOn(walk: ShardWalk): boolean {
     const { bytes } = this.#stepSize;
     if (this.#items.addPiece(bytes / ELEMENTS_PRICE)) return walk.isDone && !this.#items.hasPieces;
-    return walk.step(this.#host.walkBuckets, bytes) && !this.#items.hasPieces;
+    return walk.step(this.#host.walkBuckets, bytes, true) && !this.#items.hasPieces;
   }
 
   #takeStepped(step: number, workedUs: number): string | undefined {

@@ -5,6 +5,7 @@ import type { GreetingHost } from './greeting.ts';
 import type { HeldShard } from './held-shard.ts';
 import type { KeySpaces } from './shard-records.ts';
 import type { SourceLink } from './source-link.ts';
+import type { Domain } from '../../engine/index.ts';
 
 /** A seam for tests, which inject bugs here. */
 export interface SourceRules {
@@ -40,7 +41,7 @@ export interface SourceHost extends GreetingHost {
   /** Whether the node is overloaded; see `Turn.isOverloaded`. */
   isOverloaded(): boolean;
   /** Whether suspended work may have changed records of the shard. A full sync must then wait. */
-  isHalfWritten(shard: ShardId): boolean;
+  isHalfWritten(shard: ShardId, domain: Domain): boolean;
   /** Whether no other node can be writing to the shards that this node leads. */
   leadsAlone(): boolean;
   /** Called when a follower acknowledges. */

@@ -7,7 +7,7 @@ import type { RequestArguments } from '../exec/request.ts';
 
 /** Shorter source compiles within a few milliseconds. */
 export const COMPILED_AT_ONCE_BYTES = 32 * 1024;
-export const ARGUMENTS_AT_ONCE = 4096;
+
 export const SOURCE = '@user_script';
 
 export interface Start {

@@ -17,6 +17,7 @@ import type { LuaToReply } from './lua-to-reply.ts';
 import type { ScriptHost } from './redis-library.ts';
 import type { Script } from './script-cache.ts';
 import { ScriptRequest } from './script-request.ts';
+import type { Rest, Work } from '../exec/work.ts';
 
 /** How a script is called. */
 export interface ScriptCall {
@@ -47,7 +48,7 @@ export interface ScriptsHost {
   readonly table: Pick<CommandTable, 'byName' | 'find'>;
   readonly scripts: { isRunning: boolean };
   readonly atomic: AtomicExecution;
-  readonly suspensions: { add(call: Call, replyStart: number): void };
+
   readonly databases: Pick<Databases, 'of'>;
   /** Undefined: the node is standalone. */
   readonly cluster:
@@ -72,8 +73,8 @@ export class NodeHost implements ScriptHost {
   readonly #outer = new SavedRequest();
   #domain: Domain | undefined;
   #database = 0;
-  /** Whether the script is a part of a transaction. */
-  #isPart = false;
+  /** The rest of the command in which it was suspended. */
+  #pending: Rest = undefined;
   /** Whether it has returned, and was suspended while its reply was being written. */
   #isReplying = false;
   /** The command that runs the script. */
@@ -131,10 +132,10 @@ export class NodeHost implements ScriptHost {
     this.#slot = slot;
     this.#wasRefused = this.#isReplying = false;
     this.respVersion = 2;
-    this.#isPart = atomic.isRunning;
-    if (!this.#isPart) {
+    if (!atomic.isRunning) {
       atomic.slot = slot;
-      atomic.begin();
+      if (this.#mayWrite) memory.repay(call);
+      atomic.begin(true);
       memory.beginScript(call);
     }
     memory.allowsOom = onFull === 'allow';
@@ -153,7 +154,15 @@ export class NodeHost implements ScriptHost {
     return outcome;
   }
 
-  /** Continues a suspended script. */
+  /** Pauses a suspended script, and then finishes the command that it was in. */
+  *pause(): Work {
+    const pending = this.#pending;
+    this.#pending = undefined;
+    if (pending === undefined) yield;
+    else yield* pending;
+  }
+
+  /** Continues a suspended script, after `pause`. */
   resume(call: Call, lua: LuaMachine, reply: LuaToReply): Outcome {
     this.#node.scripts.isRunning = true;
     this.#outer.restore(call);
@@ -194,7 +203,7 @@ export class NodeHost implements ScriptHost {
     atomic.running = undefined;
     atomic.memory.allowsOom = false;
     if (atomic.isOutOfMemory) atomic.stopped(call, 'memory');
-    if (!this.#isPart) atomic.end(call);
+
     this.#call = undefined;
     this.#out.clear();
     this.request.clear();
@@ -269,7 +278,7 @@ export class NodeHost implements ScriptHost {
     else call.fail(refusal);
     call.out = out;
     call.version = version;
-    if (atomic.rest.isSuspended) return undefined;
+    if (this.#pending !== undefined) return undefined;
     // A single command can be slow, such as one that scans all keys.
     if (atomic.isTimeCheckDue()) this.checkTime();
     return scratch.bytes;
@@ -279,7 +288,7 @@ export class NodeHost implements ScriptHost {
     const { atomic } = this.#node;
     const { mayPause } = atomic;
     atomic.mayPause &&= this.#lua?.calls.canSuspend === true;
-    atomic.perform(call, this.request);
+    this.#pending = atomic.perform(call, this.request);
     atomic.mayPause = mayPause;
     this.#wasRefused = atomic.wasRefused;
   }
@@ -314,7 +323,8 @@ export class NodeHost implements ScriptHost {
   #route(call: Call, request: ScriptRequest, command: Command): string | undefined {
     const { cluster } = this.#node;
     if (cluster === undefined) return undefined;
-    if (command.isOnAllKeys && command.isWrite) return ERRORS.notInTransaction;
+    if (command.isOnAllKeys && command.isWrite && call.domain.slot < 0)
+      return ERRORS.notInTransaction;
     const keys = command.keysOf(call);
     if (keys.count === 0) return undefined;
     const slot = call.slotOf(keys.first);

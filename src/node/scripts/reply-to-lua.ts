@@ -1,11 +1,11 @@
 /** Converts a command's RESP reply to a Lua value. The script may be suspended at any depth. */
 import type { LuaMachine } from '../../base/lua/index.ts';
 import { latin1 } from '../exec/call.ts';
+import { ITEMS_AT_ONCE } from '../exec/work.ts';
 
 const [CR, MINUS, ZERO] = [0x0d, 0x2d, 0x30];
 
 /** Beyond this many values, allocating a table or interning a string may take long. */
-const VALUES_AT_ONCE = 4096;
 
 const [INTEGER, BULK, ARRAY, STATUS, MAP, SET] = [0x3a, 0x24, 0x2a, 0x2b, 0x25, 0x7e];
 
@@ -85,7 +85,7 @@ export class ReplyToLua {
     // A map or set is the only field of an outer table.
     if (type !== ARRAY) lua.newTable(0, 1);
     const items = type === ARRAY ? length : 0;
-    if (length > VALUES_AT_ONCE) lua.long.newTable(items, length - items);
+    if (length > ITEMS_AT_ONCE) lua.long.newTable(items, length - items);
     else lua.newTable(items, length - items);
     if (length === 0) this.#finish(type);
     else this.#open.push({ type, count: type === MAP ? 2 * length : length, stored: 0 });
@@ -174,7 +174,7 @@ export class ReplyToLua {
     }
     const start = this.#at;
     this.#at += length + 2;
-    if (this.#values > VALUES_AT_ONCE) this.#lua.long.pushBytes(this.#bytes, start, start + length);
+    if (this.#values > ITEMS_AT_ONCE) this.#lua.long.pushBytes(this.#bytes, start, start + length);
     else this.#lua.pushBytes(this.#bytes, start, start + length);
   }
 

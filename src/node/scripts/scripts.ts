@@ -14,7 +14,7 @@ import { ERRORS } from '../exec/errors.ts';
 import type { Session } from '../connection/session.ts';
 import type { FoundFunction } from './function-libraries.ts';
 import { LibraryLoader, type LoadedLibrary } from './library-loader.ts';
-import { ARGUMENTS_AT_ONCE, COMPILED_AT_ONCE_BYTES, LongStart, SOURCE } from './long-start.ts';
+import { COMPILED_AT_ONCE_BYTES, LongStart, SOURCE } from './long-start.ts';
 import { LuaToReply, writeFailure } from './lua-to-reply.ts';
 import {
   NodeHost,
@@ -27,6 +27,7 @@ import {
 import { redisLibrary, systemLibrary } from './redis-library.ts';
 import { LOADED_BYTES_MAX, ScriptCache, type Script } from './script-cache.ts';
 import { SpareMemory } from './spare-memory.ts';
+import { ITEMS_AT_ONCE, type Rest, type Work } from '../exec/work.ts';
 
 interface Machine {
   /** The tenant's number for scripts, and `functionsKey` of it for functions. */
@@ -117,7 +118,7 @@ export class Scripts {
   }
 
   /** `SCRIPT LOAD`, with its reply. */
-  load(call: Call, index: number): void {
+  load(call: Call, index: number): Rest {
     const script = this.of(call, index);
     const cache = this.#cacheOf(call.session);
     if (!cache.canKeep(script)) {
@@ -131,8 +132,11 @@ export class Scripts {
       writeBulkText(call.out, script.sha);
     };
     if (isLong(script)) {
-      this.run(call, { script, mayWrite: false, keysStart: 0, keysEnd: 0, slot: undefined }, keep);
-      return;
+      return this.run(
+        call,
+        { script, mayWrite: false, keysStart: 0, keysEnd: 0, slot: undefined },
+        keep,
+      );
     }
     const compile = (machine: Machine) => this.#functionOf(call, machine, script);
     if (this.#use(call, tenantOf(call.session), compile) === undefined) cache.forget(script);
@@ -186,21 +190,18 @@ export class Scripts {
    *
    * @param onLoaded if given, a long script is only compiled, and this replies
    */
-  run(call: Call, of: ScriptCall, onLoaded?: () => void): void {
+  run(call: Call, of: ScriptCall, onLoaded?: () => void): Rest {
     const { script } = of;
     const isScript = 'sha' in script;
     const tenant = tenantOf(call.session);
-    const { atomic, suspensions } = this.#node;
-    const isPart = atomic.isRunning;
     const replyStart = call.out.length;
-    this.#use(call, isScript ? tenant : functionsKey(tenant), (machine) => {
+    return this.#use(call, isScript ? tenant : functionsKey(tenant), (machine): Rest => {
       const { sandbox, host, names } = machine;
       const { lua } = sandbox;
       lua.top = 0;
       const isToCompile = isScript && isLong(script) && !machine.functions.has(script);
-      if (isToCompile || onLoaded !== undefined || call.count > ARGUMENTS_AT_ONCE) {
-        this.#startLong(call, machine, of, onLoaded);
-        return;
+      if (isToCompile || onLoaded !== undefined || call.count > ITEMS_AT_ONCE) {
+        return this.#startLong(call, machine, of, onLoaded);
       }
       const kept = isScript
         ? this.#functionOf(call, machine, script)
@@ -212,9 +213,9 @@ export class Scripts {
       if (isScript) sandbox.setGlobal(names.keys);
       pushArguments(call, lua, of.keysEnd, call.count);
       if (isScript) sandbox.setGlobal(names.argv);
-      this.#conclude(call, machine, script, host.run(call, of, lua, machine.reply));
+      const outcome = host.run(call, of, lua, machine.reply);
+      return this.#conclude(call, machine, script, outcome, replyStart);
     });
-    if (!isPart && atomic.rest.isSuspended) suspensions.add(call, replyStart);
   }
 
   #startLong(
@@ -222,7 +223,7 @@ export class Scripts {
     machine: Machine,
     of: ScriptCall,
     onLoaded: (() => void) | undefined,
-  ): void {
+  ): Rest {
     const { script, keysStart, keysEnd } = of;
     const { sandbox, host, functions } = machine;
     const isScript = 'sha' in script;
@@ -251,16 +252,25 @@ export class Scripts {
     const globals = isScript ? machine.names : undefined;
     sandbox.pushHandler();
     machine.longStart.push({ code, onCompiled, request, keysStart, keysEnd, globals });
-    this.#conclude(call, machine, script, host.run(call, of, sandbox.lua, machine.reply));
+    const outcome = host.run(call, of, sandbox.lua, machine.reply);
+    return this.#conclude(call, machine, script, outcome, replyStart);
   }
 
-  #conclude(call: Call, machine: Machine, script: ScriptCall['script'], outcome: Outcome): void {
+  #conclude(
+    call: Call,
+    machine: Machine,
+    script: ScriptCall['script'],
+    outcome: Outcome,
+    replyStart: number,
+  ): Rest {
     const { sandbox, host, replyInstead } = machine;
     if (outcome !== 'suspended') machine.replyInstead = undefined;
     if (outcome === 'returned') {
       replyInstead?.(call);
     } else if (outcome === 'suspended') {
-      this.#continueLater(call, machine, script);
+      machine.isBusy = true;
+      this.#machineInUse = undefined;
+      return this.#resume(call, machine, script, replyStart);
     } else if (outcome === 'refused') {
       call.fail(ERRORS.outOfMemory);
     } else {
@@ -269,24 +279,20 @@ export class Scripts {
     }
   }
 
-  #continueLater(call: Call, machine: Machine, script: ScriptCall['script']): void {
-    const replyStart = call.out.length;
-    machine.isBusy = true;
-    this.#machineInUse = undefined;
-    this.#node.atomic.rest.add(() => {
-      machine.isBusy = false;
+  *#resume(call: Call, machine: Machine, script: ScriptCall['script'], replyStart: number): Work {
+    const { host, sandbox, reply } = machine;
+    for (let outcome: Outcome = 'suspended'; outcome === 'suspended';) {
+      yield* host.pause();
       try {
-        this.#conclude(
-          call,
-          machine,
-          script,
-          machine.host.resume(call, machine.sandbox.lua, machine.reply),
-        );
+        outcome = host.resume(call, sandbox.lua, reply);
+        if (outcome === 'suspended') continue;
+        machine.isBusy = false;
+        this.#conclude(call, machine, script, outcome, replyStart);
         this.#dropIfWorn(machine);
       } catch (error) {
-        this.#fail(call, machine, replyStart, error);
+        return this.#fail(call, machine, replyStart, error);
       }
-    });
+    }
   }
 
   /**

@@ -201,9 +201,3 @@ export class RequestRules {
 /** The error reply that names the violated rule. */
 export const refusalText = (name: GuardrailName, message: string): string =>
   `GUARD ${name}: ${message}`;
-
-const REFUSAL = Buffer.from('-GUARD ');
-
-/** Whether the reply at `start` is such an error. */
-export const isRefusal = (bytes: Uint8Array, start: number): boolean =>
-  REFUSAL.every((byte, at) => bytes[start + at] === byte);

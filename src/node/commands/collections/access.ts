@@ -4,6 +4,7 @@ import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import { WrongTypeError } from '../../exec/wrong-type.ts';
 import type { NodeParts } from '../../node-parts.ts';
+import { andThen, isLongRequest, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 
 /** Memory that an edit may need besides its elements, for split parts and their parent nodes. */
 const CHANGE_BYTES = 4096;
@@ -43,7 +44,7 @@ export function editExisting(call: Call, index: number, collection: Collection):
  * Reserves memory for new elements and starts editing the collection that `openToWrite` has just
  * opened at the same argument.
  *
- * @returns false after a reply: out of memory, or the collection itself was evicted
+ * @returns false after an error reply
  */
 export function editOpened(
   call: Call,
@@ -54,13 +55,9 @@ export function editOpened(
   const { arena } = call.engine;
   const { freed } = arena;
   if (!reserveElements(call, index, elementBytes)) return false;
-  if (arena.freed === freed) {
-    collection.editOpen(call.domain);
-    return true;
-  }
-  if (editExisting(call, index, collection)) return true;
-  call.null();
-  return false;
+  if (arena.freed === freed) collection.editOpen(call.domain);
+  else editExisting(call, index, collection);
+  return true;
 }
 
 /**
@@ -93,13 +90,13 @@ export function edit(
  * Reserves memory for new elements at argument `index`. Returns false after an error reply.
  *
  * @param elementBytes their total size
- * @param elements their number; by default, the argument count as an upper bound
+ * @param elements their number; by default, an upper bound for the request, or one step of it
  */
 export function reserveElements(
   call: Call,
   index: number,
   elementBytes: number,
-  elements = call.count,
+  elements = isLongRequest(call) ? Math.min(call.count, 2 * STEP_ITEMS) : call.count,
 ): boolean {
   if (!call.fitsLimits(index, 0)) return false;
   if (call.engine.reserveParts(call.domain, reservedFor(elementBytes, elements))) return true;
@@ -170,15 +167,15 @@ export function leave(call: Call, collection: Collection): void {
   if (collection.count === 0) call.engine.remove(call.domain, ref);
 }
 
-/** Bytes of the arguments from `first` on. */
-export function bytesFrom(call: Call, first: number): number {
-  return first >= call.count ? 0 : call.ends[call.count - 1] - call.starts[first];
+/** Bytes of the arguments `[first, end)`. */
+export function bytesFrom(call: Call, first: number, end = call.count): number {
+  return first >= end ? 0 : call.ends[end - 1] - call.starts[first];
 }
 
 /** Like `bytesFrom`, without the RESP framing. */
-export function lengthsFrom(call: Call, first: number): number {
+export function lengthsFrom(call: Call, first: number, end: number): number {
   let bytes = 0;
-  for (let index = first; index < call.count; index++) bytes += call.length(index);
+  for (let index = first; index < end; index++) bytes += call.length(index);
   return bytes;
 }
 
@@ -196,13 +193,44 @@ function checkType(call: Call, ref: number, { type }: Collection): void {
   if (!call.engine.collections.isOfType(ref, type)) throw new WrongTypeError();
 }
 
-/** Replicates the writes of `run` as one atomic unit. */
-export function together(call: Call, { atomic }: NodeParts, run: () => boolean): boolean {
-  if (atomic.isRunning) return run();
-  atomic.begin();
-  try {
-    return run();
-  } finally {
-    atomic.end(call);
+/** Ends the edit of a new collection at the key in an argument. */
+export function stored(
+  call: Call,
+  index: number,
+  collection: Collection,
+  deadlineMs: number,
+): void {
+  const ref = collection.close();
+  if (deadlineMs !== 0) call.engine.setDeadline(call.domain, ref, deadlineMs);
+  call.changed(index, ref);
+}
+
+/**
+ * Calls `then` with the first of the keys in `[first, end)` that exists, or with `end`.
+ */
+export function withFirstKey(
+  call: Call,
+  first: number,
+  end: number,
+  then: (key: number) => Rest,
+): Rest {
+  return isLongRequest(call)
+    ? findFirstKey(call, first, end, then)
+    : then(firstKeyIn(call, first, end));
+}
+
+function* findFirstKey(call: Call, first: number, end: number, then: (key: number) => Rest): Work {
+  let key = first;
+  for (let to = first; key === to && to < end;) {
+    to = Math.min(end, to + STEP_ITEMS);
+    key = firstKeyIn(call, key, to);
+    yield;
   }
+  yield* andThen(then(key));
+}
+
+function firstKeyIn(call: Call, first: number, end: number): number {
+  let key = first;
+  while (key < end && call.find(key) === 0) key++;
+  return key;
 }

@@ -1,15 +1,14 @@
 /** Blocking pops and moves of lists and sorted sets. */
 import { writeArrayHeader, writeBulk, writeNullArray } from '../../../base/resp/index.ts';
-import type { Collection } from '../../../engine/index.ts';
 import type { OutputBuffer } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import type { KeyPositions } from '../../exec/command.ts';
 import { ERRORS } from '../../exec/errors.ts';
-import { numberAt } from '../../exec/growth.ts';
-import { withManySources, type SourceKeys } from '../../exec/many-sources.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { nextMarked, type Marks } from '../../notifications/index.ts';
-import { editExisting, isOfType, openToWrite } from './access.ts';
+import { TYPE, type CollectionType } from '../../../engine/index.ts';
+import { atOnce, type Rest } from '../../exec/work.ts';
+import { editExisting, isOfType, withFirstKey } from './access.ts';
 import { countedKeys } from './counted-keys.ts';
 import { endIn, MOVE_KEYS, moveElement } from './list-moves.ts';
 import { parseExtended } from '../algorithms/extended-precision.ts';
@@ -35,139 +34,111 @@ interface Blocking {
   /** The arguments that are keys: `[first, end)`. */
   readonly first: number;
   readonly end: number;
-  readonly from: Collection;
+  readonly type: CollectionType;
   readonly timeoutMs: number;
-  /**
-   * Tries to serve the client, and returns true if it replied. It fetches its cursor on each
-   * attempt, because a long command may have taken over the previous one.
-   */
-  readonly take: (call: Call, marks: Marks) => boolean;
+  /** Takes from the key, which exists, and replies. */
+  readonly pop: (call: Call, key: number) => Rest;
 }
 
 /** Serves the client now or blocks it. In a transaction or script, replies null instead. */
-function takeOrWait(call: Call, node: NodeParts, blocking: Blocking): void {
-  const awaited = node.waiting.prepare(call, blocking);
-  if (awaited === 'later' || blocking.take(call, awaited?.marks)) return;
-  const { version } = call;
-  if (node.atomic.isRunning) writeNullArray(call.out, version);
-  else
-    node.waiting.wait(call, {
-      ...blocking,
-      awaited,
+function takeOrWait(call: Call, node: NodeParts, blocking: Blocking): Rest {
+  const { first, end, type, timeoutMs, pop } = blocking;
+  const { version, engine } = call;
+  const mayBlock = !node.atomic.isRunning;
+  return withFirstKey(call, first, end, (key) => {
+    if (key < end) return pop(call, key);
+    if (!mayBlock) return writeNullArray(call.out, version);
+    return node.waiting.wait(call, {
+      ...{ first, end, timeoutMs, from: engine.collections.of(type) },
+      take: (its, marks) => takeWoken(its, node, blocking, marks),
       giveUp: (out) => writeNullArray(out, version),
     });
+  });
 }
 
-/**
- * Starts an edit of the first key that exists, and calls `pop`. For a client that is already
- * blocked, keys of another type are skipped instead of causing an error.
- */
-function fromFirst(
+/** For a client that is already blocked, keys of another type are skipped instead of causing an error. */
+function takeWoken(
   call: Call,
   node: NodeParts,
-  { first, end }: Pick<Blocking, 'first' | 'end'>,
+  { first, end, type, pop }: Blocking,
   marks: Marks,
-  collection: Collection,
-  pop: (key: number) => void,
 ): boolean {
-  const isWaiting = node.waiting.isServing;
   for (let key = nextMarked(marks, first); key < end; key = nextMarked(marks, key + 1)) {
-    if (isWaiting && !isOfType(call, key, collection)) continue;
-    if (!editExisting(call, key, collection)) continue;
-    pop(key);
+    if (!isOfType(call, key, call.engine.collections.of(type))) continue;
+    const rest = pop(call, key);
+    if (rest !== undefined) {
+      node.atomic.join();
+      atOnce(rest);
+      call.eventsSent = undefined;
+    }
     return true;
   }
   return false;
 }
 
-function popList(call: Call, node: NodeParts, end: End): void {
+function popList(call: Call, node: NodeParts, end: End): Rest {
   const last = call.count - 1;
   const timeoutMs = timeoutIn(call, last);
   if (Number.isNaN(timeoutMs)) return;
-  const keys = { first: 1, end: last };
-  const { collections } = call.engine;
-  const take = (its: Call, marks: Marks, { list } = collections): boolean =>
-    fromFirst(its, node, keys, marks, list, (key) => {
-      if (!mayPop(its, node, list, 1, end === 'left')) return;
-      writeArrayHeader(its.out, 2);
-      writeBulk(its.out, its.bytes, its.starts[key], its.ends[key]);
-      popElements(its, node, key, end, 1);
-    });
-  takeOrWait(call, node, {
-    first: keys.first,
-    end: keys.end,
-    from: collections.list,
-    timeoutMs,
-    take,
-  });
+  const pop = (its: Call, key: number): Rest => {
+    const { list } = its.engine.collections;
+    if (!editExisting(its, key, list) || !mayPop(its, node, list, 1, end === 'left')) return;
+    writeArrayHeader(its.out, 2);
+    writeBulk(its.out, its.bytes, its.starts[key], its.ends[key]);
+    return popElements(its, node, key, end, 1);
+  };
+  return takeOrWait(call, node, { first: 1, end: last, type: TYPE.list, timeoutMs, pop });
 }
 
-function popSet(call: Call, node: NodeParts, end: 'min' | 'max'): void {
+function popSet(call: Call, node: NodeParts, end: 'min' | 'max'): Rest {
   const last = call.count - 1;
   const timeoutMs = timeoutIn(call, last);
   if (Number.isNaN(timeoutMs)) return;
-  const keys = { first: 1, end: last };
-  const { collections } = call.engine;
-  const take = (its: Call, marks: Marks, { sortedSet: set } = collections): boolean =>
-    fromFirst(its, node, keys, marks, set, (key) => {
-      const head = (out: OutputBuffer): void => {
-        writeArrayHeader(out, 3);
-        writeBulk(out, its.bytes, its.starts[key], its.ends[key]);
-      };
-      popMembers(its, node, set, { key, end, count: 1, isNested: false, head });
-    });
-  takeOrWait(call, node, {
-    first: keys.first,
-    end: keys.end,
-    from: collections.sortedSet,
-    timeoutMs,
-    take,
-  });
+  const pop = (its: Call, key: number): Rest => {
+    const { sortedSet: set } = its.engine.collections;
+    const head = (out: OutputBuffer): void => {
+      writeArrayHeader(out, 3);
+      writeBulk(out, its.bytes, its.starts[key], its.ends[key]);
+    };
+    editExisting(its, key, set);
+    return popMembers(its, node, set, { key, end, count: 1, isNested: false, head });
+  };
+  return takeOrWait(call, node, { first: 1, end: last, type: TYPE.sortedSet, timeoutMs, pop });
 }
 
-function moveOrWait(call: Call, node: NodeParts, from: End | undefined, to: End | undefined): void {
-  if (from === undefined || to === undefined) {
-    call.fail(ERRORS.syntax);
-    return;
-  }
+function moveOrWait(call: Call, node: NodeParts, from: End | undefined, to: End | undefined): Rest {
+  if (from === undefined || to === undefined) return call.fail(ERRORS.syntax);
   const timeoutMs = timeoutIn(call, call.count - 1);
   if (Number.isNaN(timeoutMs)) return;
-  const { collections } = call.engine;
-  const take = (its: Call): boolean => {
-    const { list } = collections;
-    if (node.waiting.isServing && !isOfType(its, 1, list)) return false;
-    if (!openToWrite(its, 1, list)) return false;
-    moveElement(its, node, from, to);
-    return true;
-  };
-  takeOrWait(call, node, { first: 1, end: 2, from: collections.list, timeoutMs, take });
+  const pop = (its: Call): void => moveElement(its, node, from, to);
+  return takeOrWait(call, node, { first: 1, end: 2, type: TYPE.list, timeoutMs, pop });
 }
 
 /** `BLMPOP` and `BZMPOP`: several elements, from the first of several keys. */
-function popMany(call: Call, node: NodeParts, isOfLists: boolean): void {
+function popMany(call: Call, node: NodeParts, isOfLists: boolean): Rest {
   const keyCount = countedKeys(call, 2, undefined, 1);
   if (keyCount === 0) return;
-  const keys = { first: 3, end: 3 + keyCount };
-  const side = isOfLists ? endIn(call, keys.end) : scoreEndIn(call, keys.end);
-  const count = side && countAfter(call, keys.end + 1);
+  const end = 3 + keyCount;
+  const side = isOfLists ? endIn(call, end) : scoreEndIn(call, end);
+  const count = side && countAfter(call, end + 1);
   if (side === undefined) call.fail(ERRORS.syntax);
   if (side === undefined || count === undefined) return;
   const timeoutMs = timeoutIn(call, 1);
   if (Number.isNaN(timeoutMs)) return;
-  const { collections } = call.engine;
-  const collection = isOfLists ? collections.list : collections.sortedSet;
-  const take = (its: Call, marks: Marks, { list, sortedSet } = collections): boolean =>
-    fromFirst(its, node, keys, marks, isOfLists ? list : sortedSet, (key) => {
-      const head = namedHead(its, key);
-      if (side === 'min' || side === 'max') {
-        popMembers(its, node, sortedSet, { key, end: side, count, isNested: true, head });
-      } else if (mayPop(its, node, list, count, side === 'left')) {
-        const popped = Math.min(count, list.count);
-        head(its.out, popped);
-        popElements(its, node, key, side, popped);
-      }
-    });
-  takeOrWait(call, node, { first: keys.first, end: keys.end, from: collection, timeoutMs, take });
+  const pop = (its: Call, key: number): Rest => {
+    const { list, sortedSet } = its.engine.collections;
+    const head = namedHead(its, key);
+    editExisting(its, key, isOfLists ? list : sortedSet);
+    if (side === 'min' || side === 'max') {
+      return popMembers(its, node, sortedSet, { key, end: side, count, isNested: true, head });
+    }
+    if (!mayPop(its, node, list, count, side === 'left')) return;
+    const popped = Math.min(count, list.count);
+    head(its.out, popped);
+    return popElements(its, node, key, side, popped);
+  };
+  const type = isOfLists ? TYPE.list : TYPE.sortedSet;
+  return takeOrWait(call, node, { first: 3, end, type, timeoutMs, pop });
 }
 
 function scoreEndIn(call: Call, index: number): 'min' | 'max' | undefined {
@@ -195,13 +166,6 @@ const SETS = {
 } as const;
 const WAITS = '; blocks until one is available';
 
-/** A transaction or script does not block, so there its missing keys can be skipped. */
-function sourcesOf(call: Call, { atomic }: NodeParts): SourceKeys | undefined {
-  if (!atomic.isRunning) return undefined;
-  if (call.command?.spec.timeout === TIMEOUT_LAST) return { first: 1, end: call.count - 1 };
-  return { first: 3, end: 3 + numberAt(call, 2), isCounted: true };
-}
-
 const popKeys: readonly KeyPositions[] = [
   { first: 1, last: -2, step: 1, access: 'RW access delete' },
 ];
@@ -219,7 +183,7 @@ export const BLOCKING_COMMANDS: readonly NodeCommand[] = [
     summary: `Removes and returns the first element of the first non-empty list${WAITS}.`,
     since: '2.0.0',
     syntax: 'key [key ...] timeout',
-    run: withManySources((call, node) => popList(call, node, 'left'), sourcesOf),
+    run: (call, node) => popList(call, node, 'left'),
   },
   {
     ...LISTS,
@@ -230,7 +194,7 @@ export const BLOCKING_COMMANDS: readonly NodeCommand[] = [
     summary: `Removes and returns the last element of the first non-empty list${WAITS}.`,
     since: '2.0.0',
     syntax: 'key [key ...] timeout',
-    run: withManySources((call, node) => popList(call, node, 'right'), sourcesOf),
+    run: (call, node) => popList(call, node, 'right'),
   },
   {
     ...LISTS,
@@ -266,7 +230,7 @@ export const BLOCKING_COMMANDS: readonly NodeCommand[] = [
     since: '7.0.0',
     syntax: 'timeout numkeys key [key ...] <LEFT | RIGHT> [COUNT count]',
     timeout: TIMEOUT_FIRST,
-    run: withManySources((call, node) => popMany(call, node, true), sourcesOf),
+    run: (call, node) => popMany(call, node, true),
   },
   {
     ...SETS,
@@ -277,7 +241,7 @@ export const BLOCKING_COMMANDS: readonly NodeCommand[] = [
     summary: `Removes and returns the lowest-scored member of the first non-empty sorted set${WAITS}.`,
     since: '5.0.0',
     syntax: 'key [key ...] timeout',
-    run: withManySources((call, node) => popSet(call, node, 'min'), sourcesOf),
+    run: (call, node) => popSet(call, node, 'min'),
   },
   {
     ...SETS,
@@ -288,7 +252,7 @@ export const BLOCKING_COMMANDS: readonly NodeCommand[] = [
     summary: `Removes and returns the highest-scored member of the first non-empty sorted set${WAITS}.`,
     since: '5.0.0',
     syntax: 'key [key ...] timeout',
-    run: withManySources((call, node) => popSet(call, node, 'max'), sourcesOf),
+    run: (call, node) => popSet(call, node, 'max'),
   },
   {
     ...SETS,
@@ -300,6 +264,6 @@ export const BLOCKING_COMMANDS: readonly NodeCommand[] = [
     since: '7.0.0',
     syntax: 'timeout numkeys key [key ...] <MIN | MAX> [COUNT count]',
     timeout: TIMEOUT_FIRST,
-    run: withManySources((call, node) => popMany(call, node, false), sourcesOf),
+    run: (call, node) => popMany(call, node, false),
   },
 ];

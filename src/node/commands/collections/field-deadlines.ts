@@ -1,11 +1,19 @@
 /** Hash field expiry: `HEXPIRE`, `HTTL`, `HPERSIST` and their variants. */
-import { writeArrayHeader, writeInteger } from '../../../base/resp/index.ts';
+import { writeInteger } from '../../../base/resp/index.ts';
 import type { Call } from '../../exec/call.ts';
-import { batched, type Items } from '../../exec/batches.ts';
-import type { NodeCommand } from '../../node-parts.ts';
+import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import type { DeadlineUnit } from '../options/deadline.ts';
-import { editExisting, finish, reserveElements, leave, open, openToWrite } from './access.ts';
-import { fieldDeadline, fieldItems, fieldsFrom } from './field-options.ts';
+import { overItems, type Items } from '../../exec/items.ts';
+import {
+  editExisting,
+  finish,
+  isOfType,
+  leave,
+  open,
+  openToWrite,
+  reserveElements,
+} from './access.ts';
+import { fieldDeadline, fieldItems } from './field-options.ts';
 import { ofHash } from './hashes.ts';
 
 const NO_FIELD = -2;
@@ -36,19 +44,33 @@ function isMet(condition: Condition | undefined, current: number, wanted: number
   }
 }
 
-function hexpire(call: Call, unit: DeadlineUnit): void {
-  const { hash } = call.engine.collections;
-  openToWrite(call, 1, hash);
+interface Expiry extends Items {
+  readonly deadlineMs: number;
+  readonly condition: Condition | undefined;
+}
+
+function parseExpiry(call: Call, unit: DeadlineUnit): Expiry | undefined {
+  openToWrite(call, 1, call.engine.collections.hash);
   const deadlineMs = fieldDeadline(call, 2, unit);
-  if (Number.isNaN(deadlineMs)) return;
+  if (Number.isNaN(deadlineMs)) return undefined;
   const condition = CONDITIONS.find((word) => call.is(3, word));
   const wordAt = condition === undefined ? 3 : 4;
-  const first = fieldsFrom(call, wordAt, 'ERR Parameter `numFields` should be greater than 0');
-  if (first === 0 || !reserveElements(call, 1, (call.count - first) * DEADLINE_BYTES)) return;
-  writeArrayHeader(call.out, call.count - first);
+  const items = fieldItems(call, wordAt, 'ERR Parameter `numFields` should be greater than 0');
+  return items && { first: items.first, width: 1, deadlineMs, condition };
+}
+
+function hexpire(
+  call: Call,
+  _node: NodeParts,
+  from: number,
+  to: number,
+  { deadlineMs, condition }: Expiry,
+): number {
+  const { hash } = call.engine.collections;
+  if (!reserveElements(call, 1, (to - from) * DEADLINE_BYTES)) return 0;
   const isThere = editExisting(call, 1, hash);
   let changed = 0;
-  for (let i = first; i < call.count; i++) {
+  for (let i = from; i < to; i++) {
     let result = NO_FIELD;
     if (isThere && hash.find(call.bytes, call.starts[i], call.length(i))) {
       result = NOT_MET;
@@ -57,9 +79,10 @@ function hexpire(call: Call, unit: DeadlineUnit): void {
     if (result === DONE || result === REMOVED) changed++;
     writeInteger(call.out, result);
   }
-  if (!isThere) return;
+  if (!isThere) return 0;
   if (changed === 0) leave(call, hash);
   else finish(call, 1, hash, deadlineMs > call.nowMs ? 'hexpire' : 'hdel');
+  return 0;
 }
 
 /** Sets the expiry time of the field that was just found. A time in the past deletes it. */
@@ -78,15 +101,16 @@ export function giveTime(
   return REMOVED;
 }
 
-function hpersist(call: Call): void {
+function parsePersisted(call: Call): Items | undefined {
+  openToWrite(call, 1, call.engine.collections.hash);
+  return fieldItems(call, 2);
+}
+
+function hpersist(call: Call, _node: NodeParts, from: number, to: number): number {
   const { hash } = call.engine.collections;
-  openToWrite(call, 1, hash);
-  const first = fieldsFrom(call, 2);
-  if (first === 0) return;
-  writeArrayHeader(call.out, call.count - first);
   const isThere = editExisting(call, 1, hash);
   let changed = 0;
-  for (let i = first; i < call.count; i++) {
+  for (let i = from; i < to; i++) {
     const start = call.starts[i];
     const length = call.length(i);
     let result = NO_FIELD;
@@ -97,18 +121,29 @@ function hpersist(call: Call): void {
     if (result === DONE) changed++;
     writeInteger(call.out, result);
   }
-  if (!isThere) return;
+  if (!isThere) return 0;
   if (changed === 0) leave(call, hash);
   else finish(call, 1, hash, 'hpersist');
+  return 0;
 }
 
-function httl(call: Call, isAbsolute: boolean, inSeconds: boolean): void {
+function parseAsked(call: Call): Items | undefined {
+  const { hash } = call.engine.collections;
+  // A wrong type is reported before the syntax.
+  if (call.find(1) !== 0 && !isOfType(call, 1, hash)) open(call, 1, hash);
+  return fieldItems(call, 2);
+}
+
+function httl(
+  call: Call,
+  from: number,
+  to: number,
+  isAbsolute: boolean,
+  inSeconds: boolean,
+): number {
   const { hash } = call.engine.collections;
   const isThere = open(call, 1, hash);
-  const first = fieldsFrom(call, 2);
-  if (first === 0) return;
-  writeArrayHeader(call.out, call.count - first);
-  for (let i = first; i < call.count; i++) {
+  for (let i = from; i < to; i++) {
     if (!isThere || !hash.find(call.bytes, call.starts[i], call.length(i))) {
       writeInteger(call.out, NO_FIELD);
     } else if (hash.deadlineMs === 0) {
@@ -118,11 +153,7 @@ function httl(call: Call, isAbsolute: boolean, inSeconds: boolean): void {
       writeInteger(call.out, inSeconds ? Math.ceil(milliseconds / 1000) : milliseconds);
     }
   }
-}
-
-function expiringItems(call: Call): Items | undefined {
-  const items = fieldItems(call);
-  return items && { ...items, bytesOf: () => 2 * DEADLINE_BYTES };
+  return 0;
 }
 
 const SINCE = '7.4.0';
@@ -138,7 +169,12 @@ function expiring(name: string, unit: DeadlineUnit, time: string, summary: strin
     since: SINCE,
     complexity: EACH,
     syntax: `key ${time} [NX | XX | GT | LT] FIELDS numfields field [field ...]`,
-    run: batched((call) => hexpire(call, unit), expiringItems),
+    run: overItems({
+      parse: (call) => parseExpiry(call, unit),
+      bytesOf: (_call, from, to) => (to - from) * 2 * DEADLINE_BYTES,
+      run: hexpire,
+      reply: 'array',
+    }),
   });
 }
 
@@ -158,7 +194,11 @@ function asking(
     since: SINCE,
     complexity: EACH,
     syntax: 'key FIELDS numfields field [field ...]',
-    run: batched((call) => httl(call, isAbsolute, inSeconds), fieldItems),
+    run: overItems({
+      parse: parseAsked,
+      run: (call, _node: NodeParts, from, to) => httl(call, from, to, isAbsolute, inSeconds),
+      reply: 'array',
+    }),
   });
 }
 
@@ -200,6 +240,6 @@ export const FIELD_DEADLINE_COMMANDS: readonly NodeCommand[] = [
     since: SINCE,
     complexity: EACH,
     syntax: 'key FIELDS numfields field [field ...]',
-    run: batched(hpersist, fieldItems),
+    run: overItems({ parse: parsePersisted, run: hpersist, reply: 'array' }),
   }),
 ];

@@ -1,8 +1,8 @@
 /** Argument parsing for the hash field expiry commands, with Redis's error texts. */
 import type { Call } from '../../exec/call.ts';
-import type { Items } from '../../exec/batches.ts';
 import { parseInteger } from '../../exec/numbers.ts';
 import type { DeadlineUnit } from '../options/deadline.ts';
+import type { Items } from '../../exec/items.ts';
 
 /** The latest expiry time that a field may have. */
 const DEADLINE_MS_MAX = 2 ** 46 - 1;
@@ -31,7 +31,7 @@ export function fieldDeadline(call: Call, index: number, unit: DeadlineUnit): nu
  *
  * @returns the index of the first field; 0 after an error reply
  */
-export function fieldsFrom(call: Call, at: number, notPositive = NOT_POSITIVE): number {
+function fieldsFrom(call: Call, at: number, notPositive = NOT_POSITIVE): number {
   if (at >= call.count || !call.is(at, 'fields')) {
     call.fail(NO_FIELDS_WORD);
     return 0;
@@ -48,17 +48,8 @@ export function fieldsFrom(call: Call, at: number, notPositive = NOT_POSITIVE): 
   return 0;
 }
 
-/** The arguments within which `FIELDS` comes, after a key and its options. */
-const OPTIONS_END = 7;
-
-/** The fields after `FIELDS numfields`; undefined if there are not that many. */
-export function fieldItems(call: Call, step = 1): Items | undefined {
-  for (let at = 2; at < OPTIONS_END; at++) {
-    if (!call.is(at, 'fields')) continue;
-    const first = at + 2;
-    const count = parseInteger(call.bytes, call.starts[at + 1], call.ends[at + 1]);
-    const isWhole = count * step === call.count - first;
-    return isWhole ? { first, step, isCounted: true, reply: 'array' } : undefined;
-  }
-  return undefined;
+/** Like `fieldsFrom`, as items. */
+export function fieldItems(call: Call, at: number, notPositive?: string): Items | undefined {
+  const first = fieldsFrom(call, at, notPositive);
+  return first === 0 ? undefined : { first, width: 1 };
 }

@@ -1,27 +1,28 @@
 /**
  * `HGETEX`, `HSETEX` and `HGETDEL`: get or set fields while changing their TTLs or deleting them.
  */
-import { REPLIES, writeArrayHeader, writeEncoded } from '../../../base/resp/index.ts';
+import { REPLIES, writeEncoded } from '../../../base/resp/index.ts';
 import type { Call } from '../../exec/call.ts';
-import { batched, type Items } from '../../exec/batches.ts';
 import { INT32_MAX, parseInteger } from '../../exec/numbers.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { isUnit } from '../options/value-options.ts';
+import { overItems, type Items } from '../../exec/items.ts';
+import type { DeadlineUnit } from '../options/deadline.ts';
 import {
   bytesFrom,
   edit,
   editExisting,
   finish,
-  reserveElements,
-  isOfType,
   leave,
+  lengthsFrom,
   openToWrite,
+  reserveElements,
 } from './access.ts';
 import { giveTime } from './field-deadlines.ts';
-import { fieldDeadline, fieldItems, fieldsFrom } from './field-options.ts';
+import { fieldDeadline, fieldItems } from './field-options.ts';
 import { ofHash } from './hashes.ts';
 import { writeValue } from './replies.ts';
-import { fitsValues } from './reply-sizes.ts';
+import { bytesOfValues, fitsValues } from './reply-sizes.ts';
 
 /** Memory for a `FieldTimes` entry and an expiry time. */
 const DEADLINE_BYTES = 32;
@@ -43,53 +44,72 @@ function replyField(call: Call, isThere: boolean, index: number): boolean {
   return has;
 }
 
-function hgetdel(call: Call, node: NodeParts): void {
+function parseRemoved(call: Call): Items | undefined {
+  openToWrite(call, 1, call.engine.collections.hash);
+  return fieldItems(call, 2);
+}
+
+function hgetdel(call: Call, node: NodeParts, from: number, to: number): number {
   const { hash } = call.engine.collections;
-  const wasThere = openToWrite(call, 1, hash);
-  const first = fieldsFrom(call, 2);
-  if (first === 0 || (wasThere && !fitsValues(call, node, hash, first))) return;
-  writeArrayHeader(call.out, call.count - first);
+  if (openToWrite(call, 1, hash) && !fitsValues(call, node, hash, from, to)) return 0;
   const isThere = editExisting(call, 1, hash);
   let removed = 0;
-  for (let i = first; i < call.count; i++) {
+  for (let i = from; i < to; i++) {
     if (!replyField(call, isThere, i)) continue;
     hash.cutFound();
     removed++;
   }
-  if (!isThere) return;
+  if (!isThere) return 0;
   if (removed === 0) leave(call, hash);
   else finish(call, 1, hash, 'hdel');
+  return 0;
 }
 
-function hgetex(call: Call, node: NodeParts): void {
-  const { hash } = call.engine.collections;
-  const wasThere = openToWrite(call, 1, hash);
+interface GetOptions extends Items {
+  readonly unit: DeadlineUnit | undefined;
+  readonly isPersisting: boolean;
+  readonly deadlineMs: number;
+}
+
+function parseGetOptions(call: Call): GetOptions | undefined {
+  openToWrite(call, 1, call.engine.collections.hash);
   const word = optionIn(call, 2);
   const unit = isUnit(word) ? word : undefined;
   const isPersisting = word === 'persist';
   const deadlineMs = unit === undefined ? 0 : fieldDeadline(call, 3, unit);
-  if (Number.isNaN(deadlineMs)) return;
-  const first = fieldsFrom(call, 2 + (unit === undefined ? 0 : 2) + (isPersisting ? 1 : 0));
-  if (first === 0 || (wasThere && !fitsValues(call, node, hash, first))) return;
-  const count = call.count - first;
-  if (unit !== undefined && !reserveElements(call, 1, count * DEADLINE_BYTES)) return;
-  writeArrayHeader(call.out, count);
+  if (Number.isNaN(deadlineMs)) return undefined;
+  const items = fieldItems(call, 2 + (unit === undefined ? 0 : 2) + (isPersisting ? 1 : 0));
+  return items && { first: items.first, width: 1, unit, isPersisting, deadlineMs };
+}
+
+function hgetex(
+  call: Call,
+  node: NodeParts,
+  from: number,
+  to: number,
+  options: GetOptions,
+): number {
+  const { unit, isPersisting, deadlineMs } = options;
+  const { hash } = call.engine.collections;
+  if (openToWrite(call, 1, hash) && !fitsValues(call, node, hash, from, to)) return 0;
+  if (unit !== undefined && !reserveElements(call, 1, (to - from) * DEADLINE_BYTES)) return 0;
   const isThere = editExisting(call, 1, hash);
   let changed = 0;
-  for (let i = first; i < call.count; i++) {
+  for (let i = from; i < to; i++) {
     if (!replyField(call, isThere, i)) continue;
     if (unit !== undefined) giveTime(call, i, deadlineMs);
     else if (!isPersisting || hash.deadlineMs === 0) continue;
     else hash.giveDeadline(call.bytes, call.starts[i], call.length(i), 0);
     changed++;
   }
-  if (!isThere) return;
+  if (!isThere) return 0;
   if (changed === 0) leave(call, hash);
   else if (isPersisting) finish(call, 1, hash, 'hpersist');
   else finish(call, 1, hash, deadlineMs > call.nowMs ? 'hexpire' : 'hdel');
+  return 0;
 }
 
-interface SetOptions {
+interface SetOptions extends Items {
   /** Unix milliseconds; 0 if none was given. */
   deadlineMs: number;
   keepsDeadline: boolean;
@@ -101,7 +121,13 @@ interface SetOptions {
 
 /** Undefined after an error reply. */
 function parseSetOptions(call: Call): SetOptions | undefined {
-  const options: SetOptions = { deadlineMs: 0, keepsDeadline: false, only: undefined, first: 0 };
+  const options: SetOptions = {
+    deadlineMs: 0,
+    keepsDeadline: false,
+    only: undefined,
+    first: 0,
+    width: 2,
+  };
   let hasTime = false;
   for (let i = 2; i < call.count; i++) {
     const word = optionIn(call, i);
@@ -153,20 +179,19 @@ function takeFields(call: Call, at: number, options: SetOptions): SetOptions | u
   return undefined;
 }
 
-function hsetex(call: Call, node: NodeParts): void {
-  const options = parseSetOptions(call);
-  if (options === undefined) return;
-  const { first, only, deadlineMs, keepsDeadline } = options;
+function hsetex(
+  call: Call,
+  node: NodeParts,
+  from: number,
+  to: number,
+  { deadlineMs, keepsDeadline }: SetOptions,
+): number {
   const { hash } = call.engine.collections;
-  if (only !== undefined && !call.isBatch && !areFieldsAs(call, first, only)) {
-    writeEncoded(call.out, REPLIES.zero);
-    return;
-  }
-  const timesBytes = deadlineMs === 0 ? 0 : (call.count - first) * DEADLINE_BYTES;
-  if (!edit(call, node, 1, hash, bytesFrom(call, first) + timesBytes)) return;
+  const timesBytes = deadlineMs === 0 ? 0 : (to - from) * DEADLINE_BYTES;
+  if (!edit(call, node, 1, hash, bytesFrom(call, from, to) + timesBytes)) return 0;
   const { bytes, starts } = call;
   const isOver = deadlineMs !== 0 && deadlineMs <= call.nowMs;
-  for (let i = first; i < call.count; i += 2) {
+  for (let i = from; i < to; i += 2) {
     const isThere = hash.find(bytes, starts[i], call.length(i));
     const givenMs = isThere && keepsDeadline ? hash.deadlineMs : isOver ? 0 : deadlineMs;
     hash.give(bytes, starts[i], call.length(i), bytes, starts[i + 1], call.length(i + 1), givenMs);
@@ -178,45 +203,26 @@ function hsetex(call: Call, node: NodeParts): void {
     call.emitEvent(1, 'hset');
     finish(call, 1, hash, isOver ? 'hdel' : 'hexpire');
   }
-  writeEncoded(call.out, REPLIES.one);
+  return 0;
 }
 
-/** Whether all fields from `first` on exist (`fxx`), or none does (`fnx`). */
-function areFieldsAs(call: Call, first: number, only: 'fxx' | 'fnx'): boolean {
+/** Whether all of the fields exist (`FXX`), or none does (`FNX`). Otherwise it replies with 0. */
+function meetsCondition(call: Call, from: number, to: number, { only }: SetOptions): boolean {
+  if (only === undefined) return true;
   const { hash } = call.engine.collections;
-  if (!openToWrite(call, 1, hash)) return only === 'fnx';
-  for (let i = first; i < call.count; i += 2) {
-    const isThere = hash.find(call.bytes, call.starts[i], call.length(i));
-    if (isThere !== (only === 'fxx')) return false;
+  const isThere = openToWrite(call, 1, hash);
+  for (let i = from; i < to; i += 2) {
+    if ((isThere && hash.find(call.bytes, call.starts[i], call.length(i))) === (only === 'fxx'))
+      continue;
+    writeEncoded(call.out, REPLIES.zero);
+    return false;
   }
   return true;
 }
 
-/** The length of the value of the field in an argument; -1 if there is none. */
-function lengthAt(call: Call, at: number): number {
+function replyBytesOf(call: Call, from: number, to: number): number {
   const { hash } = call.engine.collections;
-  if (!isOfType(call, 1, hash)) return -1;
-  hash.open(call.find(1));
-  return hash.find(call.bytes, call.starts[at], call.length(at)) ? hash.valueLength : -1;
-}
-
-function readItems(call: Call): Items | undefined {
-  const items = fieldItems(call);
-  const bytes = isUnit(optionIn(call, 2)) ? 2 * DEADLINE_BYTES : 0;
-  return items && { ...items, bytesOf: () => bytes, replyBytesOf: lengthAt };
-}
-
-function setItems(call: Call): Items | undefined {
-  const items = fieldItems(call, 2);
-  if (items === undefined) return undefined;
-  const options = Array.from({ length: items.first - 2 }, (_, at) => optionIn(call, 2 + at));
-  const [mustExist, mustNotExist] = [options.includes('fxx'), options.includes('fnx')];
-  return {
-    ...items,
-    reply: 'last',
-    isValid: (its, at) => !(mustExist || mustNotExist) || mustExist === lengthAt(its, at) >= 0,
-    bytesOf: (its, at) => (its.length(at) + its.length(at + 1)) * (9 / 8) + 4 * DEADLINE_BYTES,
-  };
+  return openToWrite(call, 1, hash) ? bytesOfValues(call, hash, from, to) : 0;
 }
 
 const EACH = 'O(N) with N fields';
@@ -232,7 +238,7 @@ export const FIELD_VALUE_COMMANDS: readonly NodeCommand[] = [
     since: SINCE,
     complexity: EACH,
     syntax: 'key FIELDS numfields field [field ...]',
-    run: batched(hgetdel, readItems),
+    run: overItems({ parse: parseRemoved, replyBytesOf, run: hgetdel, reply: 'array' }),
   }),
   ofHash({
     name: 'hgetex',
@@ -245,7 +251,13 @@ export const FIELD_VALUE_COMMANDS: readonly NodeCommand[] = [
     syntax:
       'key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST] ' +
       'FIELDS numfields field [field ...]',
-    run: batched(hgetex, readItems),
+    run: overItems({
+      parse: parseGetOptions,
+      bytesOf: (_call, from, to, { unit }) => (unit ? (to - from) * 2 * DEADLINE_BYTES : 0),
+      replyBytesOf,
+      run: hgetex,
+      reply: 'array',
+    }),
   }),
   ofHash({
     name: 'hsetex',
@@ -258,6 +270,13 @@ export const FIELD_VALUE_COMMANDS: readonly NodeCommand[] = [
     syntax:
       'key [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | ' +
       'PXAT unix-time-milliseconds | KEEPTTL] FIELDS numfields field value [field value ...]',
-    run: batched(hsetex, setItems),
+    run: overItems({
+      parse: parseSetOptions,
+      check: meetsCondition,
+      bytesOf: (call, from, to) =>
+        lengthsFrom(call, from, to) * (9 / 8) + (to - from) * 2 * DEADLINE_BYTES,
+      run: hsetex,
+      reply: (call) => writeEncoded(call.out, REPLIES.one),
+    }),
   }),
 ];

@@ -2,8 +2,8 @@
  * Keeps the first members of an order while all are offered, for `LIMIT` and `COUNT`. Its memory is
  * proportional to the number wanted: whenever twice as many are held, the worse half is dropped.
  */
-import type { Work } from '../../exec/work-in-steps.ts';
 import type { Workspace } from '../../exec/working-memory.ts';
+import type { Work } from '../../exec/work.ts';
 import { MEMBER_BYTES, ScoredMembers } from './scored-members.ts';
 
 /** Fewer members, on fewer pages, are not worth trimming. */

@@ -8,34 +8,22 @@ import {
 } from '../../../base/resp/index.ts';
 import type { FieldTable } from '../../../engine/index.ts';
 import type { Call } from '../../exec/call.ts';
-import { batched } from '../../exec/batches.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
+import { itemsFrom, overItems, replyTotal } from '../../exec/items.ts';
+import type { Rest } from '../../exec/work.ts';
 import { bytesFrom, edit, editExisting, finish, leave, lengthsFrom, open } from './access.ts';
 import { writeName, writeValue } from './replies.ts';
 import { replyAll, type ReplyForm } from './walks.ts';
 import { bytesOfValues, fitsReply } from './reply-sizes.ts';
 
-function hset(call: Call, node: NodeParts): void {
-  const added = setFields(call, node);
-  if (added !== -1) writeInteger(call.out, added);
-}
-
-function hmset(call: Call, node: NodeParts): void {
-  if (setFields(call, node) !== -1) call.ok();
-}
-
-/** Returns the number of new fields, or -1 after an error reply. */
-function setFields(call: Call, node: NodeParts): number {
-  if (call.count % 2 !== 0) {
-    call.failArity();
-    return -1;
-  }
+/** Returns the number of new fields. */
+function setFields(call: Call, node: NodeParts, from: number, to: number): number {
   const { hash } = call.engine.collections;
-  if (!edit(call, node, 1, hash, bytesFrom(call, 2))) return -1;
+  if (!edit(call, node, 1, hash, bytesFrom(call, from, to))) return 0;
   const { bytes, starts } = call;
-  if (hash.tree.count === 0) hash.prepare((call.count - 2) / 2, lengthsFrom(call, 2));
+  if (hash.tree.count === 0) hash.prepare((to - from) / 2, lengthsFrom(call, from, to));
   let added = 0;
-  for (let i = 2; i < call.count; i += 2) {
+  for (let i = from; i < to; i += 2) {
     const isNew = hash.put(
       bytes,
       starts[i],
@@ -74,20 +62,20 @@ function hget(call: Call): void {
 /** Once a reply reaches this size, its total is checked against the output limit. */
 const LONG_REPLY_BYTES = 256 * 1024;
 
-function hmget(call: Call, node: NodeParts): void {
+function hmget(call: Call, node: NodeParts, from: number, to: number): number {
   const { hash } = call.engine.collections;
   const isThere = open(call, 1, hash);
   const { out } = call;
   const start = out.length;
   let isChecked = false;
-  writeArrayHeader(out, call.count - 2);
-  for (let i = 2; i < call.count; i++) {
+
+  for (let i = from; i < to; i++) {
     if (isThere && !isChecked && out.length - start > LONG_REPLY_BYTES) {
       isChecked = true;
       const { length } = out;
-      const restBytes = bytesOfValues(call, hash, i);
+      const restBytes = bytesOfValues(call, hash, i, to);
       out.length = start;
-      if (!fitsReply(call, node, length - start + restBytes)) return;
+      if (!fitsReply(call, node, length - start + restBytes)) return 0;
       out.length = length;
       // Reserve once: growing by doubling would use three times the memory.
       out.reserve(restBytes);
@@ -98,6 +86,7 @@ function hmget(call: Call, node: NodeParts): void {
       call.null();
     }
   }
+  return 0;
 }
 
 const FIELDS: ReplyForm<FieldTable> = {
@@ -110,9 +99,9 @@ const FIELDS: ReplyForm<FieldTable> = {
 const NAMES: ReplyForm<FieldTable> = { head: writeArrayHeader, write: writeName };
 const VALUES: ReplyForm<FieldTable> = { head: writeArrayHeader, write: writeValue };
 
-function replyFields(call: Call, node: NodeParts, form: ReplyForm<FieldTable>): void {
+function replyFields(call: Call, node: NodeParts, form: ReplyForm<FieldTable>): Rest {
   const { hash } = call.engine.collections;
-  replyAll(call, node, hash, open(call, 1, hash), form);
+  return replyAll(call, node, hash, open(call, 1, hash), form);
 }
 
 function hlen(call: Call): void {
@@ -132,17 +121,16 @@ function hexists(call: Call): void {
   writeEncoded(call.out, isThere ? REPLIES.one : REPLIES.zero);
 }
 
-function hdel(call: Call): void {
+function hdel(call: Call, _node: NodeParts, from: number, to: number): number {
   const { hash } = call.engine.collections;
+  if (!editExisting(call, 1, hash)) return 0;
   let removed = 0;
-  if (editExisting(call, 1, hash)) {
-    for (let i = 2; i < call.count && hash.count > 0; i++) {
-      if (hash.cut(call.bytes, call.starts[i], call.length(i))) removed++;
-    }
-    if (removed > 0) finish(call, 1, hash, 'hdel');
-    else leave(call, hash);
+  for (let i = from; i < to && hash.count > 0; i++) {
+    if (hash.cut(call.bytes, call.starts[i], call.length(i))) removed++;
   }
-  writeInteger(call.out, removed);
+  if (removed > 0) finish(call, 1, hash, 'hdel');
+  else leave(call, hash);
+  return removed;
 }
 
 type Row = Omit<NodeCommand, 'group' | 'keys' | 'isStateless'> & { readonly access: string };
@@ -166,7 +154,7 @@ export const HASH_COMMANDS: readonly NodeCommand[] = [
     since: '2.0.0',
     complexity: EACH,
     syntax: 'key field value [field value ...]',
-    run: batched(hset, { first: 2, step: 2, reply: 'sum' }),
+    run: overItems({ parse: itemsFrom(2, 2), run: setFields, reply: replyTotal }),
   },
   {
     name: 'hmset',
@@ -177,7 +165,7 @@ export const HASH_COMMANDS: readonly NodeCommand[] = [
     since: '2.0.0',
     complexity: EACH,
     syntax: 'key field value [field value ...]',
-    run: batched(hmset, { first: 2, step: 2, reply: 'last' }),
+    run: overItems({ parse: itemsFrom(2, 2), run: setFields, reply: (call) => call.ok() }),
   },
   {
     name: 'hsetnx',
@@ -210,7 +198,7 @@ export const HASH_COMMANDS: readonly NodeCommand[] = [
     since: '2.0.0',
     complexity: EACH,
     syntax: 'key field [field ...]',
-    run: batched(hmget, { first: 2, reply: 'array' }),
+    run: overItems({ parse: itemsFrom(2), run: hmget, reply: 'array' }),
   },
   {
     name: 'hgetall',
@@ -296,6 +284,6 @@ export const HASH_COMMANDS: readonly NodeCommand[] = [
     since: '2.0.0',
     complexity: EACH,
     syntax: 'key field [field ...]',
-    run: batched(hdel, { first: 2, reply: 'sum' }),
+    run: overItems({ parse: itemsFrom(2), run: hdel, reply: replyTotal }),
   },
 ].map(ofHash);

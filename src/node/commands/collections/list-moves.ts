@@ -5,16 +5,16 @@ import { OutputBuffer } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import type { KeyPositions } from '../../exec/command.ts';
 import { ERRORS } from '../../exec/errors.ts';
-import { countedSources, withManySources } from '../../exec/many-sources.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
+import type { Rest } from '../../exec/work.ts';
 import {
   create,
   editExisting,
   editOpened,
   finish,
-  reserveElements,
   openToWrite,
-  together,
+  reserveElements,
+  withFirstKey,
 } from './access.ts';
 import { countedKeys } from './counted-keys.ts';
 import { popElements, popEvent, pushEvent, type End } from './lists.ts';
@@ -68,16 +68,15 @@ function move(call: Call, node: NodeParts, from: End, to: End): boolean {
   const { list } = call.engine.collections;
   openToWrite(call, 2, list);
   if (!reserveElements(call, 2, moved.length)) return false;
-  return together(call, node, () => {
-    if (!editExisting(call, 2, list) && !create(call, node, 2, list)) return false;
-    insertAt(list, to);
-    finish(call, 2, list, pushEvent(to));
-    if (editExisting(call, 1, list)) {
-      removeAt(list, from);
-      finish(call, 1, list, popEvent(from));
-    }
-    return true;
-  });
+  node.atomic.join();
+  if (!editExisting(call, 2, list) && !create(call, node, 2, list)) return false;
+  insertAt(list, to);
+  finish(call, 2, list, pushEvent(to));
+  if (editExisting(call, 1, list)) {
+    removeAt(list, from);
+    finish(call, 1, list, popEvent(from));
+  }
+  return true;
 }
 
 function insertAt(list: List, end: End): void {
@@ -90,7 +89,7 @@ function removeAt(list: List, end: End): void {
   list.removeFound(rank);
 }
 
-function lmpop(call: Call, node: NodeParts): void {
+function lmpop(call: Call, node: NodeParts): Rest {
   const keys = countedKeys(call, 1, undefined, 1);
   if (keys === 0) return;
   const at = keys + 2;
@@ -98,18 +97,16 @@ function lmpop(call: Call, node: NodeParts): void {
   const count = end && countAfter(call, at + 1);
   if (end === undefined) call.fail(ERRORS.syntax);
   if (end === undefined || count === undefined) return;
-  const { list } = call.engine.collections;
-  for (let key = 2; key < at; key++) {
-    if (!editExisting(call, key, list)) continue;
+  return withFirstKey(call, 2, at, (key) => {
+    const { list } = call.engine.collections;
+    if (key === at || !editExisting(call, key, list)) return writeNullArray(call.out, call.version);
     if (!mayPop(call, node, list, count, end === 'left')) return;
     const popped = Math.min(count, list.count);
     writeArrayHeader(call.out, 2);
     writeBulk(call.out, call.bytes, call.starts[key], call.ends[key]);
     writeArrayHeader(call.out, popped);
-    popElements(call, node, key, end, popped);
-    return;
-  }
-  writeNullArray(call.out, call.version);
+    return popElements(call, node, key, end, popped);
+  });
 }
 
 export const MOVE_KEYS: readonly KeyPositions[] = [
@@ -155,6 +152,6 @@ export const LIST_MOVE_COMMANDS: readonly NodeCommand[] = [
     since: '7.0.0',
     complexity: 'O(K+N) with K keys and N elements returned',
     syntax: 'numkeys key [key ...] <LEFT | RIGHT> [COUNT count]',
-    run: withManySources(lmpop, countedSources),
+    run: lmpop,
   },
 ];

@@ -1,9 +1,7 @@
 /** Finds the elements of a list that equal an argument, for `LPOS`, `LINSERT` and `LREM`. */
 import { haveSameBytes } from '../../../base/runtime/index.ts';
-import { runAtomically } from '../../exec/atomic-command.ts';
 import type { Call } from '../../exec/call.ts';
-import type { Work } from '../../exec/work-in-steps.ts';
-import type { NodeParts } from '../../node-parts.ts';
+import { andThen, type Rest, type Work } from '../../exec/work.ts';
 
 /** Comparisons between two yields. */
 const TOGETHER = 1024;
@@ -18,36 +16,29 @@ export interface ListSearch {
 }
 
 /**
- * Searches the list at key 1, which is open. Call it last in a handler.
+ * Searches the list at key 1, which is open.
  *
  * @param then gets the ranks in search order, with the list open
  */
-export function searchList(
-  call: Call,
-  node: NodeParts,
-  search: ListSearch,
-  then: (ranks: number[]) => void,
-): void {
+export function searchList(call: Call, search: ListSearch, then: (ranks: number[]) => Rest): Rest {
   const ranks: number[] = [];
-  // A standalone node suspends nothing.
-  const together = node.cluster === undefined ? Infinity : TOGETHER;
-  if (compare(call, search, ranks, 0, together)) then(ranks);
-  else runAtomically(call, node, searchRest(call, search, ranks, then));
+  return compare(call, search, ranks, 0, TOGETHER)
+    ? then(ranks)
+    : searchRest(call, search, ranks, then);
 }
 
 function* searchRest(
   call: Call,
   search: ListSearch,
   ranks: number[],
-  then: (ranks: number[]) => void,
+  then: (ranks: number[]) => Rest,
 ): Work {
   let done = 0;
   do {
     yield;
     call.engine.collections.list.open(call.find(1));
   } while (!compare(call, search, ranks, (done += TOGETHER), TOGETHER));
-  then(ranks);
-  yield;
+  yield* andThen(then(ranks));
 }
 
 /** Compares up to `count` elements after the first `done`. Returns whether the search is over. */

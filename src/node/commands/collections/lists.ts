@@ -1,11 +1,12 @@
 /** List commands. */
 import { writeArrayHeader, writeInteger, writeNullArray } from '../../../base/resp/index.ts';
-import { TYPE, type List } from '../../../engine/index.ts';
+import type { List } from '../../../engine/index.ts';
 import type { Call } from '../../exec/call.ts';
-import { batched } from '../../exec/batches.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import { openToMeasure } from '../../exec/scan-size.ts';
-import type { NodeCommand, NodeParts } from '../../node-parts.ts';
+import type { Handler, NodeCommand, NodeParts } from '../../node-parts.ts';
+import { itemsFrom, overItems, replyTotal } from '../../exec/items.ts';
+import type { Rest } from '../../exec/work.ts';
 import {
   bytesFrom,
   edit,
@@ -18,13 +19,12 @@ import {
   removeWhole,
 } from './access.ts';
 import { searchList } from './list-searches.ts';
-import { REMOVED_TOGETHER_MAX, removeInPlace } from './removals.ts';
+import { removeInPlace } from './removals.ts';
 import { NO_RANKS, ranksBetween } from './ranks.ts';
 import { writeName } from './replies.ts';
-import { eachOf, replyRange, type ReplyForm } from './walks.ts';
+import { replyRange, type ReplyForm } from './walks.ts';
 import { countIn } from './sorted-set-pops.ts';
 import { mayPop } from './reply-sizes.ts';
-import { canRebuild, storeWhole } from './whole.ts';
 
 export type End = 'left' | 'right';
 const LETTERS = { left: 'l', right: 'r' } as const;
@@ -33,22 +33,25 @@ const LETTERS = { left: 'l', right: 'r' } as const;
 export const pushEvent = (end: End): string => (end === 'left' ? 'lpush' : 'rpush');
 export const popEvent = (end: End): string => (end === 'left' ? 'lpop' : 'rpop');
 
-function push(call: Call, node: NodeParts, end: End, isOnlyExisting: boolean): void {
-  const { list } = call.engine.collections;
-  if (isOnlyExisting && !openToWrite(call, 1, list)) {
-    writeInteger(call.out, 0);
-    return;
-  }
-  if (!edit(call, node, 1, list, bytesFrom(call, 2))) return;
-  for (let i = 2; i < call.count; i++) {
-    list.insert(end === 'left' ? 0 : list.count, call.bytes, call.starts[i], call.length(i));
-  }
-  const { count } = list;
-  finish(call, 1, list, pushEvent(end));
-  writeInteger(call.out, count);
+function push(end: End, isOnlyExisting: boolean): Handler {
+  return overItems({
+    parse: itemsFrom(2),
+    run(call, node: NodeParts, from, to) {
+      const { list } = call.engine.collections;
+      if (isOnlyExisting && !openToWrite(call, 1, list)) return 0;
+      if (!edit(call, node, 1, list, bytesFrom(call, from, to))) return 0;
+      const before = from === 2 ? list.count : 0;
+      for (let i = from; i < to; i++) {
+        list.insert(end === 'left' ? 0 : list.count, call.bytes, call.starts[i], call.length(i));
+      }
+      finish(call, 1, list, pushEvent(end));
+      return before + to - from;
+    },
+    reply: replyTotal,
+  });
 }
 
-function pop(call: Call, node: NodeParts, end: End): void {
+function pop(call: Call, node: NodeParts, end: End): Rest {
   if (call.count > 3) {
     call.failArity();
     return;
@@ -65,25 +68,23 @@ function pop(call: Call, node: NodeParts, end: End): void {
   if (!mayPop(call, node, list, count, end === 'left')) return;
   const popped = Math.min(count, list.count);
   if (isCounted) writeArrayHeader(call.out, popped);
-  if (popped > 0) popElements(call, node, 1, end, popped);
-  else leave(call, list);
+  if (popped > 0) return popElements(call, node, 1, end, popped);
+  leave(call, list);
 }
 
-/** Like `popSome`, for any number of elements. It ends the edit, and must come last in a handler. */
+/** Like `popSome`, for any number of elements. It ends the edit. */
 export function popElements(
   call: Call,
   node: NodeParts,
   key: number,
   end: End,
   count: number,
-): void {
+): Rest {
   const { list } = call.engine.collections;
   const event = popEvent(end);
   // The usual case allocates nothing.
-  if (count > REMOVED_TOGETHER_MAX) {
-    removeInPlace(call, node, list, { key, count, event, remove: popper(call, list, end) });
-    return;
-  }
+  if (count > 1)
+    return removeInPlace(call, node, list, { key, count, event, remove: popper(call, list, end) });
   popSome(call, list, end, count);
   finish(call, key, list, event);
 }
@@ -115,13 +116,13 @@ function llen(call: Call): void {
 
 const ELEMENTS: ReplyForm<List> = { head: writeArrayHeader, write: writeName };
 
-function lrange(call: Call, node: NodeParts): void {
+function lrange(call: Call, node: NodeParts): Rest {
   const start = call.integer(2);
   const stop = Number.isNaN(start) ? NaN : call.integer(3);
   if (Number.isNaN(stop)) return;
   const { list } = call.engine.collections;
   const { first, end } = open(call, 1, list) ? ranksBetween(list.count, start, stop) : NO_RANKS;
-  replyRange(call, node, list, first, end - first, 1, ELEMENTS);
+  return replyRange(call, node, list, first, end - first, 1, ELEMENTS);
 }
 
 function sizeOfRange(call: Call): number {
@@ -175,10 +176,7 @@ function lset(call: Call): void {
   call.ok();
 }
 
-/** If more elements match, `LREM` builds the remaining list in steps. */
-const REMOVED_AT_ONCE = 5000;
-
-function lrem(call: Call, node: NodeParts): void {
+function lrem(call: Call, node: NodeParts): Rest {
   const count = call.integer(2);
   if (Number.isNaN(count)) return;
   if (!openToWrite(call, 1, call.engine.collections.list)) {
@@ -186,18 +184,14 @@ function lrem(call: Call, node: NodeParts): void {
     return;
   }
   const by = count < 0 ? -1 : 1;
-  searchList(call, node, { element: 3, by, countMax: Math.abs(count) || Infinity }, (found) =>
+  return searchList(call, { element: 3, by, countMax: Math.abs(count) || Infinity }, (found) =>
     removeRanks(call, node, count < 0 ? found.toReversed() : found),
   );
 }
 
 /** @param ranks in ascending order */
-function removeRanks(call: Call, node: NodeParts, ranks: readonly number[]): void {
+function removeRanks(call: Call, node: NodeParts, ranks: readonly number[]): Rest {
   const { list } = call.engine.collections;
-  if (ranks.length > REMOVED_AT_ONCE && canRebuild(call, node, list)) {
-    removeInSteps(call, node, list, ranks);
-    return;
-  }
   writeInteger(call.out, ranks.length);
   if (ranks.length === 0) return;
   // From the end, so that earlier ranks stay valid. Adjacent ranks go in one call.
@@ -210,27 +204,7 @@ function removeRanks(call: Call, node: NodeParts, ranks: readonly number[]): voi
     }
   };
   editExisting(call, 1, list);
-  removeInPlace(call, node, list, { key: 1, count: ranks.length, event: 'lrem', remove });
-}
-
-/** @param ranks in ascending order */
-function removeInSteps(call: Call, node: NodeParts, list: List, ranks: readonly number[]): void {
-  storeWhole(call, node, {
-    key: 1,
-    type: TYPE.list,
-    reads: [list],
-    event: 'lrem',
-    deadlineMs: call.engine.arena.deadline(list.ref),
-    isChange: true,
-    *make(maker) {
-      let [rank, removed] = [0, 0];
-      writeInteger(maker.reply.out, ranks.length);
-      yield* eachOf(list, () => {
-        if (rank++ === ranks.at(removed)) removed++;
-        else maker.put(list.octets, list.nameStart, list.nameLength);
-      });
-    },
-  });
+  return removeInPlace(call, node, list, { key: 1, count: ranks.length, event: 'lrem', remove });
 }
 
 function ltrim(call: Call): void {
@@ -251,7 +225,7 @@ function ltrim(call: Call): void {
   call.ok();
 }
 
-function linsert(call: Call, node: NodeParts): void {
+function linsert(call: Call): Rest {
   const isBefore = call.is(2, 'before');
   if (!isBefore && !call.is(2, 'after')) {
     call.fail(ERRORS.syntax);
@@ -262,7 +236,7 @@ function linsert(call: Call, node: NodeParts): void {
     writeInteger(call.out, 0);
     return;
   }
-  searchList(call, node, { element: 3, by: 1, countMax: 1 }, ([pivot]) => {
+  return searchList(call, { element: 3, by: 1, countMax: 1 }, ([pivot]) => {
     if (pivot === undefined) writeInteger(call.out, -1);
     else insertAt(call, isBefore ? pivot : pivot + 1);
   });
@@ -272,10 +246,7 @@ function insertAt(call: Call, rank: number): void {
   const { list } = call.engine.collections;
   // Other tenants may have taken the memory during a long search.
   if (!reserveElements(call, 1, call.length(4))) return;
-  if (!editExisting(call, 1, list)) {
-    writeInteger(call.out, 0);
-    return;
-  }
+  editExisting(call, 1, list);
   list.insert(rank, call.bytes, call.starts[4], call.length(4));
   const { count } = list;
   finish(call, 1, list, 'linsert');
@@ -324,7 +295,7 @@ function parseSearch(call: Call): Search | undefined {
   return search;
 }
 
-function lpos(call: Call, node: NodeParts): void {
+function lpos(call: Call): Rest {
   const search = parseSearch(call);
   if (search === undefined) return;
   const { rank, count, maxLength } = search;
@@ -332,14 +303,12 @@ function lpos(call: Call, node: NodeParts): void {
   const countMax = passed + (count === undefined ? 1 : count || Infinity);
   const by = rank < 0 ? -1 : 1;
   const reply = (found: number[]): void => replyPlaces(call, found.slice(passed), count);
-  if (!open(call, 1, call.engine.collections.list)) reply([]);
-  else
-    searchList(
-      call,
-      node,
-      { element: 2, by, countMax, comparisonsMax: maxLength || Infinity },
-      reply,
-    );
+  if (!open(call, 1, call.engine.collections.list)) return reply([]);
+  return searchList(
+    call,
+    { element: 2, by, countMax, comparisonsMax: maxLength || Infinity },
+    reply,
+  );
 }
 
 function replyPlaces(call: Call, places: readonly number[], count: number | undefined): void {
@@ -375,10 +344,7 @@ function pushing(end: End, isOnlyExisting: boolean): NodeCommand {
     since: isOnlyExisting ? '2.2.0' : '1.0.0',
     complexity: EACH,
     syntax: 'key element [element ...]',
-    run: batched((call, node) => push(call, node, end, isOnlyExisting), {
-      first: 2,
-      reply: 'last',
-    }),
+    run: push(end, isOnlyExisting),
   });
 }
 

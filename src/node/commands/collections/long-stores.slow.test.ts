@@ -1,4 +1,4 @@
-/** Stores that span several event loop turns, while other clients access the source keys. */
+/** Stores that span several event loop turns, and hold their namespace meanwhile. */
 import { expect, test } from 'vitest';
 import { asRevision } from '../../../model/index.ts';
 import { mapOf, tenantOf } from '../../cluster/test-support.ts';
@@ -25,8 +25,7 @@ class Writers extends LargeCollection {
   }
 
   get isHeld(): boolean {
-    const { engine, longCommands } = this.cacheNode;
-    return longCommands.stores.locks.isUsed || engine.collections.store.snapshots.areTaken;
+    return this.cacheNode.suspensions.isUsed;
   }
 }
 
@@ -59,7 +58,7 @@ test.each([
     ELEMENTS - 10_000 + 1,
   ],
   [['SORT', 'key', 'STORE', '{key}2'], ofList, ['RPOP', 'key'], ['LLEN', '{key}2'], ELEMENTS],
-])('%j allows reads, and blocks writes to its keys', (store, add, change, count, wanted) => {
+])('%j takes effect before a write that arrives meanwhile', (store, add, change, count, wanted) => {
   const world = new Writers(add);
   world.request(...store);
   world.other.send(['EXISTS', 'key']);
@@ -72,17 +71,17 @@ test.each([
   expect(world.isHeld).toBe(false);
 });
 
-test('a store in progress is invisible, and is discarded when its client is killed', () => {
+test('a store is completed when its client is killed', () => {
   const world = new Writers(ofSet);
   const id = world.reply('CLIENT', 'ID').slice(1, -2);
   world.request('SUNIONSTORE', '{key}2', 'key');
   world.other.send(['CLIENT', 'KILL', 'ID', id]);
   world.other.send(['SADD', 'key', 'new']);
-  world.other.send(['KEYS', '*']);
+  world.other.send(['SCARD', '{key}2']);
   world.other.send(['DBSIZE']);
   world.run(2000);
   expect(world.received).toEqual([CLOSED]);
-  expect(world.other.received.join('')).toBe(':1\r\n:1\r\n*1\r\n$3\r\nkey\r\n:1\r\n');
+  expect(world.other.received.join('')).toBe(`:1\r\n:1\r\n:${ELEMENTS}\r\n:2\r\n`);
   expect(world.isHeld).toBe(false);
 });
 
@@ -97,15 +96,15 @@ test('CLIENT UNPAUSE does not start a store a second time', () => {
   expect(world.isHeld).toBe(false);
 });
 
-test('a store is replicated in chunks of limited size', () => {
+test('a store is replicated in one frame, under its own key', () => {
   const world = new Writers(ofSet, { isReplicated: true });
   world.follow([0], FIRST_EPOCH);
   world.run(2000);
   world.heard.length = 0;
   expect(world.reply('SUNIONSTORE', '{key}2', 'key')).toBe(`:${ELEMENTS}\r\n`);
   const effects = world.sent('DATA', 0).map(([, , , , bytes]) => bytes);
-  expect(effects.length).toBeGreaterThan(3);
-  expect(Math.max(...effects.map(({ length }) => length))).toBeLessThan(100_000);
+  expect(effects).toHaveLength(1);
+  expect(effects[0].length).toBeGreaterThan(ELEMENTS * 4);
 });
 
 const clientOf = (world: NodeWorld, ...requests: string[][]): string[] =>
@@ -118,10 +117,9 @@ test('continuous stores do not starve transactions that write other keys', () =>
     const store = ['SUNIONSTORE', `{key} of ${key}`, key];
     return clientOf(world, ...Array.from({ length: 8 }, () => store));
   });
-  world.run(3);
-  expect(world.isHeld).toBe(true);
+  world.stepUntil(1, () => world.isHeld);
   const replies = clientOf(world, ['MULTI'], ['SET', '{key}3', '1'], ['SCARD', 'key'], ['EXEC']);
-  world.stepUntil(1, () => stores.flat().join('').includes('\r\n:'));
+  world.stepUntil(1, () => stores.flat().join('').split(':').length > 4);
   expect(replies.join('')).toContain(`*2\r\n+OK\r\n:${ELEMENTS}\r\n`);
 });
 
@@ -138,7 +136,7 @@ test("a store does not lock another tenant's keys of the same name", () => {
   expect(replies.join('')).toBe('+OK\r\n+OK\r\n');
 });
 
-test('a full sync during a store includes the elements already stored', () => {
+test('a full sync that begins during a store includes all its elements', () => {
   const world = new Writers((number) => ['SADD', 'key', `member ${number}.`], {
     isReplicated: true,
     tickUs: 300,
@@ -150,9 +148,8 @@ test('a full sync during a store includes the elements already stored', () => {
   for (let ms = 0; ms < 100 && world.sent('COPY').length === 0; ms++) world.run(1);
   const [[, , , copy]] = world.sent('COPY', 0);
   world.say('READY', 0, copy, 1);
-  for (let ms = 0; ms < 300 && world.sent('COPIED').length === 0; ms++) world.run(1);
-  expect(world.sent('COPIED')).toHaveLength(1);
   expect(world.isHeld).toBe(true);
+  world.stepUntil(1, () => world.sent('COPIED').length === 1);
   world.run(3000);
   expect(world.isHeld).toBe(false);
   const reported = world.heard.map((frame) => frame.at(-1)).join('');
@@ -160,7 +157,7 @@ test('a full sync during a store includes the elements already stored', () => {
   expect(reported.split('member ').length - 1).toBeGreaterThanOrEqual(ELEMENTS * 2);
 });
 
-test('a store and the clients blocked on it get CLUSTERDOWN when the lease is lost', () => {
+test('a store is not acknowledged when the lease is lost, and the clients behind it get CLUSTERDOWN', () => {
   const world = new Writers(ofSet, { tickUs: 300 });
   world.run(100);
   world.received.length = 0;
@@ -173,7 +170,7 @@ test('a store and the clients blocked on it get CLUSTERDOWN when the lease is lo
   world.other.send(['SADD', 'key', 'new']);
   world.run(3000);
   const down = '-CLUSTERDOWN The cluster is down\r\n';
-  expect([world.received, world.other.received]).toEqual([[down], [down]]);
+  expect([world.received, world.other.received]).toEqual([[], [down]]);
   expect(world.isHeld).toBe(false);
 });
 
@@ -199,28 +196,23 @@ test('a store works on a node that has just become the primary again', () => {
   }
 });
 
-test("killing a client mid-store does not advance a frozen shard's replication stream", () => {
+test('a shard is frozen only after a store, so that its stream does not advance any more', () => {
   const world = new Writers(ofSet, { isReplicated: true, tickUs: 300 });
   world.follow([0], FIRST_EPOCH);
   world.run(3000);
-  world.received.length = 0;
-  const id = world.reply('CLIENT', 'ID').slice(1, -2);
   world.request('SUNIONSTORE', '{key}2', 'key');
   world.run(20);
-  expect(world.isHeld).toBe(true);
   const [{ id: shard, epoch }] = world.leader.map.shards;
-  const positionOf = () => world.cacheNode.cluster?.replication.held(shard)?.position;
+  const held = world.cacheNode.cluster?.replication.held(shard) ?? expect.unreachable();
   world.leader.push('freeze', { id: asRevision(1), shard, epoch });
-  world.run(20);
-  const position = positionOf();
-  world.other.send(['CLIENT', 'KILL', 'ID', id]);
+  world.run(5);
+  expect([world.isHeld, held.isFrozen]).toEqual([true, false]);
+  world.stepUntil(1, () => held.isFrozen);
+  const { position } = held;
   world.run(100);
-  expect(world.isHeld).toBe(false);
-  expect(positionOf()).toEqual(position);
-  // The node that serves the shard next removes the partial result.
-  const { arena } = world.cacheNode.engine;
-  expect(arena.bytesOfCopies).toBeGreaterThan(0);
-  world.leader.push('thaw', { id: asRevision(2), shard, epoch });
-  world.run(5000);
-  expect(arena.bytesOfCopies).toBe(0);
+  expect([world.isHeld, held.position, world.cacheNode.defaultDomain.items]).toEqual([
+    false,
+    position,
+    2,
+  ]);
 });

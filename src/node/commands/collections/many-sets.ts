@@ -1,49 +1,60 @@
 /**
- * The sources of a set operation that has very many existing ones. A cursor takes kilobytes, so two
- * are reopened for all of them. That needs no snapshot, because the command is atomic.
+ * The sources of a set operation that has very many. A cursor takes kilobytes, so two
+ * are reopened for all of them. That needs no snapshot, because the command holds the lock.
  */
 import { TYPE, type FieldTable, type SortedSet } from '../../../engine/index.ts';
-import { runAtomically } from '../../exec/atomic-command.ts';
 import type { Call } from '../../exec/call.ts';
 import { HashIndex } from '../../exec/hash-index.ts';
-import { withManySources, type SourceKeys } from '../../exec/many-sources.ts';
 import { placesInOrder } from '../../exec/sort-in-steps.ts';
-import type { Work } from '../../exec/work-in-steps.ts';
 import type { Workspace } from '../../exec/working-memory.ts';
 import { WrongTypeError } from '../../exec/wrong-type.ts';
-import type { NodeParts } from '../../node-parts.ts';
+import type { Handler, NodeParts } from '../../node-parts.ts';
 import { KeyTable } from '../../notifications/key-table.ts';
+import { numberAt } from '../../exec/growth.ts';
+import { andThen, ITEMS_AT_ONCE, type Rest, type Work } from '../../exec/work.ts';
 import { eachOf } from './walks.ts';
 
 type Source = FieldTable | SortedSet;
 /** Gets a cursor at a member, and returns whether to continue. */
 type Visit = (source: Source) => boolean;
 
-const SOURCES_AT_ONCE = 4096;
 const SOURCES_TOGETHER = 128;
 
+/** The arguments with a request's source keys: `[first, end)`. */
+type SourceKeys = (call: Call) => { readonly first: number; readonly end: number };
+
+/** The keys from an argument to the end of the request. */
+export const keysFrom =
+  (first: number): SourceKeys =>
+  ({ count }) => ({ first, end: count });
+
+/** The keys that follow their number in an argument. */
+export const countedAt =
+  (at: number): SourceKeys =>
+  (call) => ({ first: at + 1, end: at + 1 + numberAt(call, at) });
+
 /**
- * Like `withManySources`. The handler gets `many` if it must not open the sources itself.
+ * The handler gets `many` if it must not open the sources itself.
  *
  * @param isWeighted whether every mention of a key counts
  */
 export function withManySets(
-  run: (call: Call, node: NodeParts, many?: ManySets) => void,
-  keysOf: (call: Call) => SourceKeys,
+  run: (call: Call, node: NodeParts, many?: ManySets) => Rest,
+  keysOf: SourceKeys,
   isWeighted = false,
-): (call: Call, node: NodeParts) => void {
-  function* surveyAndRun(call: Call, node: NodeParts, keys: SourceKeys): Work {
-    const many = new ManySets(call, keys.first);
-    yield* many.survey(keys.end, isWeighted);
-    run(call, node, many);
-    yield;
+): Handler {
+  function* surveyAndRun(call: Call, node: NodeParts, first: number, end: number): Work {
+    const many = new ManySets(call, first);
+    yield* many.survey(end, isWeighted);
+    yield* andThen(run(call, node, many));
   }
-  return withManySources((call, node) => {
-    const keys = call.count > SOURCES_AT_ONCE ? keysOf(call) : undefined;
-    if (keys !== undefined && keys.end <= call.count && keys.end - keys.first > SOURCES_AT_ONCE)
-      runAtomically(call, node, surveyAndRun(call, node, keys));
-    else run(call, node);
-  }, keysOf);
+  return (call, node) => {
+    if (call.count <= ITEMS_AT_ONCE) return run(call, node);
+    const { first, end } = keysOf(call);
+    return end > first && end <= call.count
+      ? surveyAndRun(call, node, first, end)
+      : run(call, node);
+  };
 }
 
 /** A source's place counts only those that exist. */

@@ -4,6 +4,7 @@ import { writeBulk, writeBulkInteger, writeSetHeader } from '../../../base/resp/
 import type { Call } from '../../exec/call.ts';
 import { parseSmallInteger } from '../../exec/numbers.ts';
 import type { NodeParts } from '../../node-parts.ts';
+import type { Rest } from '../../exec/work.ts';
 import { writeName } from './replies.ts';
 import { replyAll, type ReplyForm } from './walks.ts';
 
@@ -11,7 +12,7 @@ const MINUS = 0x2d;
 const MEMBERS: ReplyForm<FieldTable> = { head: writeSetHeader, write: writeName };
 
 /** Replies with all members. A small set of integers is sorted, as in Redis. */
-export function replyMembers(call: Call, node: NodeParts, set: FieldTable, isThere: boolean): void {
+export function replyMembers(call: Call, node: NodeParts, set: FieldTable, isThere: boolean): Rest {
   if (isThere && isOfSmallIntegers(set)) {
     writeSetHeader(call.out, set.count, call.version);
     const numbers = numbersOf(set);
@@ -19,7 +20,7 @@ export function replyMembers(call: Call, node: NodeParts, set: FieldTable, isThe
     else for (const number of numbers) writeBulkInteger(call.out, number);
     return;
   }
-  replyAll(call, node, set, isThere, MEMBERS);
+  return replyAll(call, node, set, isThere, MEMBERS);
 }
 
 /** Whether Redis would store the set as an `intset`. */

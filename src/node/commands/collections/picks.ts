@@ -1,11 +1,12 @@
 /** Random elements: `HRANDFIELD`, `SRANDMEMBER`, `ZRANDMEMBER` and `SPOP`. */
-import { TYPE, type Collection, type FieldTable } from '../../../engine/index.ts';
+import type { Collection, FieldTable } from '../../../engine/index.ts';
 import { writeArrayHeader, writeDouble, writeSetHeader } from '../../../base/resp/index.ts';
 import { OutputBuffer, type Random } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
-import { REMOVED_TOGETHER_MAX, removeInPlace } from './removals.ts';
+import { ITEMS_AT_ONCE, STEP_BYTES, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
+import { replyInSteps } from '../../exec/reading.ts';
+import { removedTogether, removeInPlace } from './removals.ts';
 import { INT64_MAX, parseInt64 } from '../../exec/numbers.ts';
-import type { LongCommand } from '../../exec/long-commands.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import { openToMeasure } from '../../exec/scan-size.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
@@ -14,20 +15,13 @@ import { ofHash } from './hashes.ts';
 import { writeName, writeValue } from './replies.ts';
 import { ofSet } from './sets.ts';
 import { ofSortedSet } from './sorted-sets.ts';
-import { eachOf } from './walks.ts';
-import { canRebuild, storeWhole } from './whole.ts';
+import { eachOf, elementsTogether } from './walks.ts';
 import { fitsReply, mayPop } from './reply-sizes.ts';
-import { WorkInSteps } from '../../exec/work-in-steps.ts';
 
 /** To pick one element in three or more, a full walk is faster than seeking each. */
 const WALK_SHARE = 3;
-/** How many are drawn for one part of a long reply. */
-const PICKS_A_PART = 1000;
-const PART_BYTES = 256 * 1024;
-/** More distinct elements than this are picked in steps. */
-const DISTINCT_AT_ONCE = 5000;
 /** The limit in a transaction or script, where the reply cannot be streamed. */
-const PICKS_A_STEP_MAX = 1_000_000;
+const PICKS_IN_TRANSACTION_MAX = 1_000_000;
 /** Halved, because each pair is two reply elements. */
 const PAIRS_MAX = INT64_MAX / 2n;
 const NOT_POSITIVE = 'ERR value is out of range, must be positive';
@@ -50,33 +44,52 @@ function draw(random: Random, collection: Collection): void {
   for (collection.begin(); collection.next() && left > 0;) left--;
 }
 
-/** Visits `count` distinct random elements, in storage order. */
-function pickDistinct(
+/** Visits `count` distinct random elements. */
+function* pickDistinct(
   random: Random,
   collection: Collection,
   count: number,
   visit: () => void,
-): void {
+): Work {
   const { count: all } = collection;
   if (count * WALK_SHARE >= all || all < collection.tree.count) {
-    let wanted = Math.min(count, all);
-    let left = all;
-    for (collection.begin(); wanted > 0 && collection.next(); left--) {
-      if (randomBelow(random, left) >= wanted) continue;
+    let [wanted, left] = [count, all];
+    if (wanted === 0) return;
+    return yield* eachOf(collection, () => {
+      if (randomBelow(random, left--) >= wanted) return true;
       visit();
-      wanted--;
-    }
-    return;
+      return --wanted > 0;
+    });
   }
+  const together = elementsTogether(collection);
   // Floyd's sampling algorithm: every subset of `count` ranks is equally likely.
-  const ranks = new Set<number>();
+  const ranks = count * BITS_A_RANK < all ? new Set<number>() : new RankBits(all);
   for (let last = all - count; last < all; last++) {
-    const rank = randomBelow(random, last + 1);
-    ranks.add(ranks.has(rank) ? last : rank);
-  }
-  for (const rank of [...ranks].toSorted((a, b) => a - b)) {
+    const drawn = randomBelow(random, last + 1);
+    const rank = ranks.has(drawn) ? last : drawn;
+    ranks.add(rank);
     collection.seek(rank);
     visit();
+    if ((all - last) % together === 0) yield;
+  }
+}
+
+/** About the memory of an entry in a `Set`. */
+const BITS_A_RANK = 256;
+
+class RankBits {
+  readonly #bits: Uint8Array;
+
+  constructor(count: number) {
+    this.#bits = new Uint8Array((count >>> 3) + 1);
+  }
+
+  has(rank: number): boolean {
+    return (this.#bits[rank >>> 3] & (1 << (rank & 7))) !== 0;
+  }
+
+  add(rank: number): void {
+    this.#bits[rank >>> 3] |= 1 << (rank & 7);
   }
 }
 
@@ -92,116 +105,45 @@ function replyPicks<Of extends Collection>(
   call: Call,
   node: NodeParts,
   count: number,
-  { collection, write, parts }: Picking<Of>,
-): void {
-  const { random } = node.runtime;
+  picking: Picking<Of>,
+): Rest {
+  const { collection, parts } = picking;
+  const { atomic, runtime } = node;
   const picked = count >= 0 ? Math.min(count, collection.count) : -count;
+  if (count < 0 && atomic.isRunning && picked > PICKS_IN_TRANSACTION_MAX) {
+    atomic.exceeded = `ERR a reply in a transaction is limited to ${PICKS_IN_TRANSACTION_MAX} elements`;
+    return call.fail(atomic.exceeded);
+  }
+  // Many repeated picks are streamed to the client, so their total size does not matter.
+  const isStreamed = count < 0 && !atomic.isRunning && picked > ITEMS_AT_ONCE / 4;
   const expectedBytes = (picked * collection.bytes) / collection.tree.count;
-  if (count >= 0 && picked > DISTINCT_AT_ONCE) {
-    const work = new WorkInSteps(node, [collection], function* ({ head, out }) {
-      let [wanted, left] = [picked, collection.count];
-      yield* eachOf(collection, () => {
-        if (randomBelow(random, left--) >= wanted) return true;
-        write(out, collection);
-        return --wanted > 0;
-      });
-      writeArrayHeader(head, (picked - wanted) * parts);
-    });
-    node.longCommands.start(call, work);
-    return;
-  }
-  if (count >= 0) {
-    writeArrayHeader(call.out, picked * parts);
-    pickDistinct(random, collection, count, () => write(call.out, collection));
-    return;
-  }
-  const { atomic } = node;
-  if (atomic.isRunning && picked > PICKS_A_STEP_MAX) {
-    atomic.exceeded = `ERR a reply in a transaction is limited to ${PICKS_A_STEP_MAX} elements`;
-    call.fail(atomic.exceeded);
-    return;
-  }
-  // Many picks are streamed to the client, so their total size does not matter.
-  const isLimited = atomic.isRunning || picked <= PICKS_A_PART;
-  if (isLimited && !fitsReply(call, node, expectedBytes)) return;
-  if (picked > PICKS_A_PART || (picked > 1 && expectedBytes > PART_BYTES)) {
-    node.longCommands.start(
-      call,
-      new RepeatedPicks(call, node, -count, { collection, write, parts }),
-    );
-    return;
-  }
-  writeArrayHeader(call.out, -count * parts);
-  for (let left = -count; left > 0; left--) {
-    draw(random, collection);
-    write(call.out, collection);
-  }
+  if (count < 0 && !isStreamed && !fitsReply(call, node, expectedBytes)) return;
+  return replyInSteps(call, node, {
+    collections: [collection],
+    isStreamed,
+    write({ head, out }) {
+      writeArrayHeader(head, picked * parts);
+      const pick = count >= 0 ? pickDistinct : pickRepeated;
+      return pick(runtime.random, collection, picked, () => picking.write(out, collection));
+    },
+  });
 }
 
-/**
- * Streams a large reply of picks, drawing the next part once the client has read the previous one.
- * If the collection is deleted meanwhile, the last element fills the rest of the reply.
- */
-class RepeatedPicks<Of extends Collection> implements LongCommand {
-  readonly #node: NodeParts;
-  readonly #picking: Picking<Of>;
-  readonly #domain: Call['domain'];
-  readonly #key: Buffer;
-  /** The last element drawn, RESP-encoded. */
-  readonly #last = new OutputBuffer(64);
-  #left: number;
-  #isBegun = false;
-
-  constructor(call: Call, node: NodeParts, count: number, picking: Picking<Of>) {
-    this.#node = node;
-    this.#picking = picking;
-    this.#domain = call.domain;
-    this.#key = call.copy(1);
-    this.#left = count;
-    // It reopens the cursor in later turns, so no other long command may take it over.
-    call.engine.collections.giveAway([picking.collection]);
-    this.#draw();
-  }
-
-  /** Takes one extra turn, so that the reply can be streamed in parts. */
-  step(): boolean {
-    const wasBegun = this.#isBegun;
-    this.#isBegun = true;
-    return wasBegun;
-  }
-
-  reply(out: OutputBuffer): void {
-    writeArrayHeader(out, this.#left * this.#picking.parts);
-  }
-
-  replyMore(out: OutputBuffer): boolean {
-    const isThere = this.#open();
-    const end = out.length + PART_BYTES;
-    const countMax = Math.min(this.#left, PICKS_A_PART);
-    let count = 0;
-    for (; count < countMax && out.length < end; count++) {
-      if (isThere) this.#draw();
-      out.append(this.#last.bytes, 0, this.#last.length);
-    }
-    this.#left -= count;
-    return this.#left === 0;
-  }
-
-  #open(): boolean {
-    const { engine } = this.#node;
-    const { collection } = this.#picking;
-    const ref = engine.find(this.#domain, this.#key, 0, this.#key.length);
-    if (ref === 0 || !engine.arena.isCollection(ref)) return false;
-    if (engine.collections.typeOf(ref) !== collection.type) return false;
-    collection.open(ref);
-    return true;
-  }
-
-  #draw(): void {
-    const { collection, write } = this.#picking;
-    draw(this.#node.runtime.random, collection);
-    this.#last.length = 0;
-    write(this.#last, collection);
+/** Visits `count` random elements, which may repeat. */
+function* pickRepeated(
+  random: Random,
+  collection: Collection,
+  count: number,
+  visit: () => void,
+): Work {
+  let bytes = 0;
+  for (let done = 1; done <= count; done++) {
+    draw(random, collection);
+    visit();
+    bytes += collection.elementBytes;
+    if (done % STEP_ITEMS !== 0 && bytes < STEP_BYTES) continue;
+    bytes = 0;
+    yield;
   }
 }
 
@@ -223,7 +165,7 @@ function sizeOfPick(call: Call, collection: Collection): number {
   return count < 0 ? -count : Math.min(count, collection.count);
 }
 
-function hrandfield(call: Call, node: NodeParts): void {
+function hrandfield(call: Call, node: NodeParts): Rest {
   const { hash } = call.engine.collections;
   if (call.count === 2) {
     if (open(call, 1, hash)) {
@@ -247,7 +189,7 @@ function hrandfield(call: Call, node: NodeParts): void {
     return;
   }
   const isNested = hasValues && call.version === 3;
-  replyPicks(call, node, count, {
+  return replyPicks(call, node, count, {
     collection: hash,
     parts: hasValues && !isNested ? 2 : 1,
     write: (out) => {
@@ -258,7 +200,7 @@ function hrandfield(call: Call, node: NodeParts): void {
   });
 }
 
-function srandmember(call: Call, node: NodeParts): void {
+function srandmember(call: Call, node: NodeParts): Rest {
   const { set } = call.engine.collections;
   if (call.count > 3) {
     call.fail(ERRORS.syntax);
@@ -268,8 +210,9 @@ function srandmember(call: Call, node: NodeParts): void {
   if (Number.isNaN(count)) return;
   const isThere = open(call, 1, set);
   if (call.count === 3) {
-    if (isThere) replyPicks(call, node, count, { collection: set, parts: 1, write: writeName });
-    else writeArrayHeader(call.out, 0);
+    if (isThere)
+      return replyPicks(call, node, count, { collection: set, parts: 1, write: writeName });
+    writeArrayHeader(call.out, 0);
   } else if (isThere) {
     set.seek(randomBelow(node.runtime.random, set.count));
     writeName(call.out, set);
@@ -278,36 +221,7 @@ function srandmember(call: Call, node: NodeParts): void {
   }
 }
 
-/** If more members are popped, the remaining set is built in steps. */
-const POPPED_AT_ONCE = 500;
-
-function popInSteps(call: Call, node: NodeParts, set: FieldTable, count: number): void {
-  const { version, engine } = call;
-  storeWhole(call, node, {
-    key: 1,
-    type: TYPE.set,
-    reads: [set],
-    event: 'spop',
-    deadlineMs: engine.arena.deadline(set.ref),
-    isChange: true,
-    *make(maker) {
-      let left = set.count;
-      let wanted = Math.min(count, left);
-      writeSetHeader(maker.reply.head, wanted, version);
-      yield* eachOf(set, () => {
-        if (randomBelow(node.runtime.random, left--) < wanted) {
-          writeName(maker.reply.out, set);
-          maker.reply.pack();
-          wanted--;
-        } else {
-          maker.put(set.octets, set.nameStart, set.nameLength);
-        }
-      });
-    },
-  });
-}
-
-function spop(call: Call, node: NodeParts): void {
+function spop(call: Call, node: NodeParts): Rest {
   const { set } = call.engine.collections;
   if (call.count > 3) {
     call.fail(ERRORS.syntax);
@@ -326,26 +240,21 @@ function spop(call: Call, node: NodeParts): void {
   }
   // Estimate the reply size from the first members.
   if (!mayPop(call, node, set, count, true)) return;
-  if (count > POPPED_AT_ONCE && canRebuild(call, node, set)) {
-    set.open(set.close());
-    popInSteps(call, node, set, count);
-    return;
-  }
   const popped = Math.min(count, set.count);
   const isAll = popped === set.count;
   if (call.count === 3) writeSetHeader(call.out, popped, call.version);
-  if (isAll && popped <= REMOVED_TOGETHER_MAX) {
+  if (isAll && popped <= removedTogether(set)) {
     for (set.begin(); set.next();) writeName(call.out, set);
     removeWhole(call, 1, set, 'spop');
   } else if (popped > 0) {
-    popInPlace(call, node, set, popped);
+    return popInPlace(call, node, set, popped);
   } else {
     set.close();
   }
 }
 
-function popInPlace(call: Call, node: NodeParts, set: FieldTable, count: number): void {
-  removeInPlace(call, node, set, {
+function popInPlace(call: Call, node: NodeParts, set: FieldTable, count: number): Rest {
+  return removeInPlace(call, node, set, {
     key: 1,
     count,
     event: 'spop',
@@ -360,7 +269,7 @@ function popInPlace(call: Call, node: NodeParts, set: FieldTable, count: number)
   });
 }
 
-function zrandmember(call: Call, node: NodeParts): void {
+function zrandmember(call: Call, node: NodeParts): Rest {
   const { sortedSet: set } = call.engine.collections;
   if (call.count === 2) {
     if (open(call, 1, set)) {
@@ -385,7 +294,7 @@ function zrandmember(call: Call, node: NodeParts): void {
   }
   const { version } = call;
   const isNested = hasScores && version === 3;
-  replyPicks(call, node, count, {
+  return replyPicks(call, node, count, {
     collection: set,
     parts: hasScores && !isNested ? 2 : 1,
     write: (out) => {

@@ -1,16 +1,10 @@
 /** Removes elements of a collection in place: at once if they are few, and otherwise in steps. */
 import type { Collection } from '../../../engine/index.ts';
 import { invariant } from '../../../base/runtime/index.ts';
-import { runAtomically } from '../../exec/atomic-command.ts';
 import type { Call } from '../../exec/call.ts';
-import type { Work } from '../../exec/work-in-steps.ts';
 import type { NodeParts } from '../../node-parts.ts';
+import { STEP_BYTES, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 import { editExisting, finish, removeWhole } from './access.ts';
-
-/** Elements between two yields. */
-const TOGETHER = 512;
-/** Removing this many takes a few milliseconds at most. */
-export const REMOVED_TOGETHER_MAX = 4 * TOGETHER;
 
 export interface Removal {
   /** The argument with the key. */
@@ -24,7 +18,7 @@ export interface Removal {
 }
 
 /**
- * Ends the edit of the collection, which must have begun. Call it last in a handler, after writing
+ * Ends the edit of the collection, which must have begun. Call it after writing
  * all of the reply that comes before the elements.
  */
 export function removeInPlace(
@@ -32,30 +26,36 @@ export function removeInPlace(
   node: NodeParts,
   collection: Collection,
   removal: Removal,
-): void {
+): Rest {
   const { key, count, event, remove } = removal;
-  if (count <= REMOVED_TOGETHER_MAX) {
+  const together = removedTogether(collection);
+  if (count <= together) {
     remove(count, 0);
-    finish(call, key, collection, event);
-    return;
+    return finish(call, key, collection, event);
   }
+  const roomBytes = node.rules.bytesToRemove(collection.bytes);
   collection.close();
-  // Another command may take the shared cursor away, so this one gets it for itself.
-  call.engine.collections.giveAway([collection]);
-  runAtomically(call, node, removeAll(call, collection, removal));
+  if (roomBytes > 0) call.engine.reserveParts(call.domain, roomBytes);
+  return removeAll(call, collection, removal, together);
 }
 
-function* removeAll(call: Call, collection: Collection, removal: Removal): Work {
+/** How many elements of average size one step removes. */
+export function removedTogether({ bytes, tree }: Collection): number {
+  return Math.min(STEP_ITEMS, Math.ceil((STEP_BYTES * tree.count) / bytes));
+}
+
+function* removeAll(call: Call, collection: Collection, removal: Removal, together: number): Work {
   const { key, count, event, remove } = removal;
   const read = count === collection.count ? removal.read : undefined;
-  for (let done = 0; done < count; done += TOGETHER) {
+  call.eventsSent = new Set();
+  for (let done = 0; done < count; done += together) {
+    if (done > 0) yield;
     const isThere = editExisting(call, key, collection);
     invariant(isThere, 'a key of a locked namespace was removed');
-    const some = Math.min(TOGETHER, count - done);
+    const some = Math.min(together, count - done);
     (read ?? remove)(some, done);
     if (read === undefined) finish(call, key, collection, event);
     else if (done + some === count) removeWhole(call, key, collection, event);
     else collection.close();
-    yield;
   }
 }

@@ -21,10 +21,10 @@ export function fitsReply(call: Call, { clientMemory, atomic }: NodeParts, bytes
   return false;
 }
 
-/** The reply's size for the values of the fields in the arguments from `first` on. */
-export function bytesOfValues(call: Call, hash: FieldTable, first: number): number {
+/** The reply's size for the values of the fields in the arguments `[first, end)`. */
+export function bytesOfValues(call: Call, hash: FieldTable, first: number, end: number): number {
   let bytes = 0;
-  for (let index = first; index < call.count; index++) {
+  for (let index = first; index < end; index++) {
     if (!hash.find(call.bytes, call.starts[index], call.length(index))) continue;
     bytes += hash.valueLength + FRAMING_BYTES_MIN;
   }
@@ -32,10 +32,16 @@ export function bytesOfValues(call: Call, hash: FieldTable, first: number): numb
 }
 
 /** The same as `fitsReply`, for those values. */
-export function fitsValues(call: Call, node: NodeParts, hash: FieldTable, first: number): boolean {
-  const bytesMax = (hash.bytes + FRAMING_BYTES_MAX) * (call.count - first);
+export function fitsValues(
+  call: Call,
+  node: NodeParts,
+  hash: FieldTable,
+  first: number,
+  end: number,
+): boolean {
+  const bytesMax = (hash.bytes + FRAMING_BYTES_MAX) * (end - first);
   if (bytesMax <= node.clientMemory.replyBytesMax) return true;
-  return fitsReply(call, node, bytesOfValues(call, hash, first));
+  return fitsReply(call, node, bytesOfValues(call, hash, first, end));
 }
 
 /** The same for up to `count` elements at one end of a collection. */

@@ -8,22 +8,21 @@ import {
   type CollectionName,
   type Restored,
 } from '../../../base/rdb/index.ts';
-import { writeSimpleString } from '../../../base/resp/index.ts';
 import { OutputBuffer, withView } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import { HashIndex } from '../../exec/hash-index.ts';
-import type { Maker } from '../../exec/maker.ts';
 import { parseInteger } from '../../exec/numbers.ts';
 import type { RequestArguments } from '../../exec/request.ts';
-import type { Work } from '../../exec/work-in-steps.ts';
 import type { Workspace } from '../../exec/working-memory.ts';
 import type { NodeParts } from '../../node-parts.ts';
 import { PAYLOAD, sizeCheckOf, type SizeCheck } from '../dump-limits.ts';
-import { create, reserveElements } from './access.ts';
+import type { Rest, Work } from '../../exec/work.ts';
+import { create, reserveElements, stored } from './access.ts';
 import { putScored } from './scored-members.ts';
 import { doubleOf } from './scores.ts';
-import { stored, storeWhole } from './whole.ts';
+import { storeWhole } from './storing.ts';
+import { Maker } from './maker.ts';
 
 export const BAD_CHECKSUM = 'ERR DUMP payload version or checksum are wrong';
 export const BAD_FORMAT = 'ERR Bad data format';
@@ -33,7 +32,7 @@ const ITEM_COPIES = 2;
 /** A smaller value is refused only when it is stored, which may use the headroom. */
 const CHECKED_BYTES_MIN = 32 * 1024;
 /** Restoring this much takes microseconds, or under a millisecond if highly compressed. */
-const SMALL_DUMP_BYTES = 1024;
+export const SMALL_DUMP_BYTES = 1024;
 const SMALL_PARTS_MAX = 1024;
 
 function typeOf(name: CollectionName): CollectionType {
@@ -64,22 +63,18 @@ export function restoreCollection(
   node: NodeParts,
   type: CollectionName,
   deadlineMs: number,
-): void {
+): Rest {
   const isDue = deadlineMs !== 0 && deadlineMs <= call.nowMs;
   const isSmall = call.length(PAYLOAD) <= SMALL_DUMP_BYTES && type !== 'timed hash';
   if (isSmall && !isDue && restoreSmall(call, node, deadlineMs)) return;
-  let kept: RequestArguments | undefined;
-  const request = (): RequestArguments =>
-    (kept ??= node.atomic.isRunning ? call.view() : call.keep());
-  const check = sizeCheckOf(call, request);
-  storeWhole(call, node, {
+  return storeWhole(call, node, {
     key: 1,
     type: typeOf(type),
-    reads: [],
     deadlineMs,
     workingBytes: call.length(PAYLOAD) * ITEM_COPIES,
-    request,
-    make: (maker, space) => putDump(maker, { node, space, request: request(), isDue, check }),
+    reply: 'ok',
+    make: (maker, space) =>
+      putDump(maker, { node, space, request: call.view(), isDue, check: sizeCheckOf(call) }),
   });
 }
 
@@ -153,7 +148,7 @@ interface Restoring {
 function* putDump(maker: Maker, restoring: Restoring): Work {
   const { node, space, request, isDue, check } = restoring;
   const { argumentBytes, starts, ends } = request;
-  const { reply } = maker;
+
   const payload = withView(argumentBytes.subarray(starts[PAYLOAD], ends[PAYLOAD]));
   const dump = new CollectionDump(payload, node.settings.valueBytesMax);
   let problem = yield* dump.measure();
@@ -170,17 +165,16 @@ function* putDump(maker: Maker, restoring: Restoring): Work {
     let isEmpty = true;
     problem = yield* dump.decode(parts, () => {
       isEmpty &&= parts.count === 0;
-      reply.failure = check?.(parts.longest);
+      maker.failure = check?.(parts.longest);
       for (let done = 0; done < parts.count && !isDue; done += step) {
         const at = dump.isDescending ? parts.count - step - done : done;
         if (isNew?.(at) === false || !putElement(maker, type, parts, at)) return false;
       }
-      return reply.failure === undefined;
+      return maker.failure === undefined;
     });
     if (isEmpty) problem ??= { kind: 'unknown' };
   }
-  if (problem === undefined) writeSimpleString(reply.out, 'OK');
-  else reply.failure ??= whyNotRestored(problem);
+  if (problem !== undefined) maker.failure ??= whyNotRestored(problem);
 }
 
 /** Redis dumps a large sorted set in descending order, but ascending is faster to insert. */

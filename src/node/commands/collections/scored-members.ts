@@ -9,9 +9,9 @@ import {
   type OutputBuffer,
 } from '../../../base/runtime/index.ts';
 import { placesInOrder, type Compare } from '../../exec/sort-in-steps.ts';
-import type { Maker } from '../../exec/maker.ts';
-import type { Work } from '../../exec/work-in-steps.ts';
 import { WorkingMemoryError, type Workspace } from '../../exec/working-memory.ts';
+import type { Work } from '../../exec/work.ts';
+import { Maker } from './maker.ts';
 
 /** The work between two yields, in bytes. Each member also counts a fixed overhead. */
 const PIECE_BYTES = 32 * 1024;

@@ -5,19 +5,19 @@ import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import { HashIndex, INDEXED_BYTES } from '../../exec/hash-index.ts';
 import type { LongReply } from '../../exec/long-reply.ts';
-import type { Maker } from '../../exec/maker.ts';
-import { countedSources, keysFromArgument } from '../../exec/many-sources.ts';
-import { WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
 import type { Workspace } from '../../exec/working-memory.ts';
 import { combinedSize } from '../../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
+import type { Rest, Work } from '../../exec/work.ts';
+import { replyInSteps } from '../../exec/reading.ts';
 import { open } from './access.ts';
 import { countedKeys } from './counted-keys.ts';
-import { ManySets, withManySets } from './many-sets.ts';
+import { countedAt, keysFrom, ManySets, withManySets } from './many-sets.ts';
 import { writeName } from './replies.ts';
 import { eachOf } from './walks.ts';
-import { storeWhole } from './whole.ts';
 import { SETS_SEARCHED, Sources } from './sources.ts';
+import { storeWhole } from './storing.ts';
+import { Maker } from './maker.ts';
 
 type Operation = 'inter' | 'union' | 'diff';
 type Sets = ReadonlyArray<FieldTable | undefined> | ManySets;
@@ -174,14 +174,14 @@ export function* isInNone(
   return () => common.find(common.hashOf(first), hasFirst) === undefined;
 }
 
-function reply(call: Call, node: NodeParts, operation: Operation, many?: ManySets): void {
+function reply(call: Call, node: NodeParts, operation: Operation, many?: ManySets): Rest {
   const { version } = call;
   const sets = many?.checked(false) ?? openAll(call, 1, call.count);
-  const work = new WorkInSteps(node, cursorsOf(sets), (to, { space }) =>
-    writeAll(to, operation, sets, space, version),
-  );
-  work.space.expect(indexBytesOf(operation, sets));
-  node.longCommands.start(call, work);
+  return replyInSteps(call, node, {
+    collections: cursorsOf(sets),
+    workingBytes: indexBytesOf(operation, sets),
+    write: (to, space) => writeAll(to, operation, sets, space, version),
+  });
 }
 
 function* writeAll(
@@ -207,12 +207,12 @@ export function thereIn<Of>(sets: ReadonlyArray<Of | undefined>): Of[] {
 }
 
 /** Replaces key 1 with the result, or deletes it if the result is empty. */
-function store(call: Call, node: NodeParts, operation: Operation, many?: ManySets): void {
+function store(call: Call, node: NodeParts, operation: Operation, many?: ManySets): Rest {
   const sets = many?.checked(false) ?? openAll(call, 2, call.count);
-  storeWhole(call, node, {
+  return storeWhole(call, node, {
     key: 1,
     type: TYPE.set,
-    reads: cursorsOf(sets),
+
     event: `s${operation}store`,
     workingBytes: indexBytesOf(operation, sets),
     make: (maker, space) => putAll(maker, operation, sets, space),
@@ -224,10 +224,9 @@ function* putAll(maker: Maker, operation: Operation, sets: Sets, space: Workspac
     maker.put(octets, nameStart, nameLength);
     return true;
   });
-  writeInteger(maker.reply.out, maker.elements);
 }
 
-function sintercard(call: Call, node: NodeParts, many?: ManySets): void {
+function sintercard(call: Call, node: NodeParts, many?: ManySets): Rest {
   const keys = countedKeys(call, 1);
   if (keys === 0) return;
   let limit = 0;
@@ -246,10 +245,10 @@ function sintercard(call: Call, node: NodeParts, many?: ManySets): void {
     }
   }
   const sets = many?.checked(false) ?? openAll(call, 2, after);
-  const work = new WorkInSteps(node, cursorsOf(sets), (to, { space }) =>
-    writeCount(to, sets, space, limit),
-  );
-  node.longCommands.start(call, work);
+  return replyInSteps(call, node, {
+    collections: cursorsOf(sets),
+    write: (to, space) => writeCount(to, sets, space, limit),
+  });
 }
 
 function* writeCount({ out }: LongReply, sets: Sets, space: Workspace, limit: number): Work {
@@ -275,10 +274,7 @@ function replying(operation: Operation, summary: string): NodeCommand {
     complexity: COST,
     syntax: 'key [key ...]',
     mayBeSlow: true,
-    run: withManySets(
-      (call, node, many) => reply(call, node, operation, many),
-      keysFromArgument(1),
-    ),
+    run: withManySets((call, node, many) => reply(call, node, operation, many), keysFrom(1)),
   };
 }
 
@@ -300,10 +296,7 @@ function storing(operation: Operation, summary: string): NodeCommand {
     syntax: 'destination key [key ...]',
     mayBeSlow: true,
     extraBytesOf: (call) => combinedSize(call, operation, 2),
-    run: withManySets(
-      (call, node, many) => store(call, node, operation, many),
-      keysFromArgument(2),
-    ),
+    run: withManySets((call, node, many) => store(call, node, operation, many), keysFrom(2)),
   };
 }
 
@@ -327,6 +320,6 @@ export const SET_OPERATION_COMMANDS: readonly NodeCommand[] = [
     complexity: COST,
     syntax: 'numkeys key [key ...] [LIMIT limit]',
     mayBeSlow: true,
-    run: withManySets(sintercard, countedSources),
+    run: withManySets(sintercard, countedAt(1)),
   },
 ];

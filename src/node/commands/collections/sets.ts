@@ -1,8 +1,9 @@
 /** Set commands. */
-import { REPLIES, writeArrayHeader, writeEncoded, writeInteger } from '../../../base/resp/index.ts';
+import { REPLIES, writeEncoded, writeInteger } from '../../../base/resp/index.ts';
 import type { Call } from '../../exec/call.ts';
-import { batched } from '../../exec/batches.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
+import { itemsFrom, overItems, replyTotal } from '../../exec/items.ts';
+import type { Rest } from '../../exec/work.ts';
 import {
   bytesFrom,
   edit,
@@ -14,36 +15,34 @@ import {
   lengthsFrom,
   open,
   openToWrite,
-  together,
 } from './access.ts';
 import { replyMembers } from './members.ts';
 
 const NONE = new Uint8Array(0);
 
-function sadd(call: Call, node: NodeParts): void {
+function sadd(call: Call, node: NodeParts, from: number, to: number): number {
   const { set } = call.engine.collections;
-  if (!edit(call, node, 1, set, bytesFrom(call, 2))) return;
-  if (set.count === 0) set.prepare(call.count - 2, lengthsFrom(call, 2));
+  if (!edit(call, node, 1, set, bytesFrom(call, from, to))) return 0;
+  if (set.count === 0) set.prepare(to - from, lengthsFrom(call, from, to));
   let added = 0;
-  for (let i = 2; i < call.count; i++) {
+  for (let i = from; i < to; i++) {
     if (set.put(call.bytes, call.starts[i], call.length(i), NONE, 0, 0)) added++;
   }
   if (added > 0) finish(call, 1, set, 'sadd');
   else leave(call, set);
-  writeInteger(call.out, added);
+  return added;
 }
 
-function srem(call: Call): void {
+function srem(call: Call, _node: NodeParts, from: number, to: number): number {
   const { set } = call.engine.collections;
+  if (!editExisting(call, 1, set)) return 0;
   let removed = 0;
-  if (editExisting(call, 1, set)) {
-    for (let i = 2; i < call.count && set.count > 0; i++) {
-      if (set.cut(call.bytes, call.starts[i], call.length(i))) removed++;
-    }
-    if (removed > 0) finish(call, 1, set, 'srem');
-    else leave(call, set);
+  for (let i = from; i < to && set.count > 0; i++) {
+    if (set.cut(call.bytes, call.starts[i], call.length(i))) removed++;
   }
-  writeInteger(call.out, removed);
+  if (removed > 0) finish(call, 1, set, 'srem');
+  else leave(call, set);
+  return removed;
 }
 
 function scard(call: Call): void {
@@ -57,19 +56,19 @@ function sismember(call: Call): void {
   writeEncoded(call.out, isThere ? REPLIES.one : REPLIES.zero);
 }
 
-function smismember(call: Call): void {
+function smismember(call: Call, _node: NodeParts, from: number, to: number): number {
   const { set } = call.engine.collections;
   const isThere = open(call, 1, set);
-  writeArrayHeader(call.out, call.count - 2);
-  for (let i = 2; i < call.count; i++) {
+  for (let i = from; i < to; i++) {
     const isMember = isThere && set.find(call.bytes, call.starts[i], call.length(i));
     writeEncoded(call.out, isMember ? REPLIES.one : REPLIES.zero);
   }
+  return 0;
 }
 
-function smembers(call: Call, node: NodeParts): void {
+function smembers(call: Call, node: NodeParts): Rest {
   const { set } = call.engine.collections;
-  replyMembers(call, node, set, open(call, 1, set));
+  return replyMembers(call, node, set, open(call, 1, set));
 }
 
 /** The destination's type is checked only if the source exists. */
@@ -84,13 +83,14 @@ function smove(call: Call, node: NodeParts): void {
   openToWrite(call, 2, set);
   const isMoved = isMember && !call.isSameKey(1, 2);
   if (isMoved && !mayEdit(call, node, 2, call.length(3))) return;
-  if (isMoved && !together(call, node, () => moveMember(call, node))) return;
+  if (isMoved && !moveMember(call, node)) return;
   writeEncoded(call.out, isMember ? REPLIES.one : REPLIES.zero);
 }
 
 function moveMember(call: Call, node: NodeParts): boolean {
   const { set } = call.engine.collections;
   const { bytes, starts } = call;
+  node.atomic.join();
   if (editExisting(call, 1, set)) {
     set.cut(bytes, starts[3], call.length(3));
     finish(call, 1, set, 'srem');
@@ -122,7 +122,7 @@ export const SET_COMMANDS: readonly NodeCommand[] = [
       since: '1.0.0',
       complexity: EACH,
       syntax: 'key member [member ...]',
-      run: batched(sadd, { first: 2, reply: 'sum' }),
+      run: overItems({ parse: itemsFrom(2), run: sadd, reply: replyTotal }),
     },
     {
       name: 'srem',
@@ -133,7 +133,7 @@ export const SET_COMMANDS: readonly NodeCommand[] = [
       since: '1.0.0',
       complexity: EACH,
       syntax: 'key member [member ...]',
-      run: batched(srem, { first: 2, reply: 'sum' }),
+      run: overItems({ parse: itemsFrom(2), run: srem, reply: replyTotal }),
     },
     {
       name: 'scard',
@@ -166,7 +166,7 @@ export const SET_COMMANDS: readonly NodeCommand[] = [
       since: '6.2.0',
       complexity: EACH,
       syntax: 'key member [member ...]',
-      run: batched(smismember, { first: 2, reply: 'array' }),
+      run: overItems({ parse: itemsFrom(2), run: smismember, reply: 'array' }),
     },
     {
       name: 'smembers',

@@ -3,7 +3,6 @@ import { TYPE, type Collection, type Domain, type Engine } from '../../../engine
 import {
   writeArrayHeader,
   writeBulk,
-  writeInteger,
   writeNull,
   type RespVersion,
 } from '../../../base/resp/index.ts';
@@ -11,17 +10,18 @@ import { copyBytes } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import type { LongReply } from '../../exec/long-reply.ts';
-import type { Maker } from '../../exec/maker.ts';
-import { WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
 import type { Workspace } from '../../exec/working-memory.ts';
 import { WrongTypeError } from '../../exec/wrong-type.ts';
 import { destinationOfSort } from '../options/key-options.ts';
 import { sizeAt } from '../../exec/growth.ts';
 import { latin1, type Arguments } from '../../exec/request.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
+import type { Rest, Work } from '../../exec/work.ts';
+import { replyInSteps } from '../../exec/reading.ts';
 import { FirstMembers, type MemberOrder } from './first-members.ts';
 import { doubleOf, parseDouble } from './scores.ts';
-import { storeWhole } from './whole.ts';
+import { Maker } from './maker.ts';
+import { storeWhole } from './storing.ts';
 
 interface Options {
   isDescending: boolean;
@@ -280,14 +280,14 @@ function* collect(
 function* eachResult(
   sorting: Sorting,
   space: Workspace,
-  onWeighed: () => void,
+
   visit: (bytes: Uint8Array | undefined, start: number, length: number) => void,
 ): Generator<undefined, boolean> {
   const { keys, options, collection, from, order } = sorting;
   if (collection === undefined) return true;
   const first = yield* collect(sorting, collection, space);
   if (first === undefined) return false;
-  onWeighed();
+
   const places = yield* first.inOrder();
   const { members } = first;
   const pace = new Pace();
@@ -315,9 +315,7 @@ function* putResults(maker: Maker, sorting: Sorting, space: Workspace): Work {
   // A missing value is stored as an empty string.
   const put = (bytes: Uint8Array | undefined, start: number, length: number): void =>
     maker.put(bytes ?? EMPTY, start, length);
-  if (yield* eachResult(sorting, space, () => {}, put))
-    writeInteger(maker.reply.out, maker.elements);
-  else maker.reply.failure = NO_NUMBER;
+  if (!(yield* eachResult(sorting, space, put))) maker.failure = NO_NUMBER;
 }
 
 function* writeResults(
@@ -325,10 +323,9 @@ function* writeResults(
   sorting: Sorting,
   space: Workspace,
   version: RespVersion,
-  onWeighed: () => void,
 ): Work {
   let count = 0;
-  const isSorted = yield* eachResult(sorting, space, onWeighed, (result, start, length) => {
+  const isSorted = yield* eachResult(sorting, space, (result, start, length) => {
     count++;
     if (result === undefined) writeNull(reply.out, version);
     else writeBulk(reply.out, result, start, start + length);
@@ -337,37 +334,29 @@ function* writeResults(
   else reply.failure = NO_NUMBER;
 }
 
-function sort(call: Call, node: NodeParts, mayStore: boolean): void {
+function sort(call: Call, node: NodeParts, mayStore: boolean): Rest {
   const options = parseOptions(call, node, mayStore);
   if (options === undefined) return;
   const { by, gets, storeAt } = options;
   const { version } = call;
   const sorting = sortingOf(call, node, options);
   const { collection } = sorting;
-  // Patterns must see other keys at a single point in time.
-  const getsOthers = gets.some((pattern) => pattern.includes(STAR));
-  const isAtOnce = by?.includes(STAR) === true || getsOthers;
-  const reads = collection === undefined ? [] : [collection];
   if (storeAt !== undefined) {
-    storeWhole(call, node, {
+    return storeWhole(call, node, {
       key: storeAt,
       type: TYPE.list,
-      reads,
       event: 'sortstore',
-      isAtOnce,
       workingBytes: workingBytesOf(sorting),
       make: (maker, space) => putResults(maker, sorting, space),
     });
-    return;
   }
-  const work = new WorkInSteps(node, reads, (reply, self) =>
-    writeResults(reply, sorting, self.space, version, () => {
-      self.isAtOnce = getsOthers;
-    }),
-  );
-  work.isAtOnce = isAtOnce;
-  work.space.expect(workingBytesOf(sorting));
-  node.longCommands.start(call, work);
+  return replyInSteps(call, node, {
+    collections: collection === undefined ? [] : [collection],
+    // Patterns must see other keys at a single point in time.
+    needsLock: [by, ...gets].some((pattern) => pattern?.includes(STAR) === true),
+    workingBytes: workingBytesOf(sorting),
+    write: (reply, space) => writeResults(reply, sorting, space, version),
+  });
 }
 
 const COST = 'O(N*log(N)) with N elements';

@@ -10,15 +10,14 @@ import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import { HashIndex } from '../../exec/hash-index.ts';
 import type { LongReply } from '../../exec/long-reply.ts';
-import type { Maker } from '../../exec/maker.ts';
-import type { SourceKeys } from '../../exec/many-sources.ts';
-import { WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
 import type { Workspace } from '../../exec/working-memory.ts';
 import { WrongTypeError } from '../../exec/wrong-type.ts';
 import { COMBINE, combinedSize, numberAt } from '../../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
+import type { Rest, Work } from '../../exec/work.ts';
+import { replyInSteps } from '../../exec/reading.ts';
 import { countedKeys } from './counted-keys.ts';
-import { ManySets, withManySets } from './many-sets.ts';
+import { countedAt, ManySets, withManySets } from './many-sets.ts';
 import { MEMBER_BYTES, ScoredMembers } from './scored-members.ts';
 import {
   countOf,
@@ -31,9 +30,10 @@ import {
   thereIn,
 } from './set-operations.ts';
 import { eachOf } from './walks.ts';
-import { storeWhole } from './whole.ts';
 import { parseScore } from './scores.ts';
 import { SETS_SEARCHED, Sources } from './sources.ts';
+import { storeWhole } from './storing.ts';
+import { Maker } from './maker.ts';
 
 type Operation = 'union' | 'inter' | 'diff';
 type Source = SortedSet | FieldTable;
@@ -265,15 +265,15 @@ function openSources(call: Call, at: number, keys: number): Array<Source | undef
   return opened;
 }
 
-function reply(call: Call, node: NodeParts, operation: Operation, many?: ManySets): void {
+function reply(call: Call, node: NodeParts, operation: Operation, many?: ManySets): Rest {
   const found = combined(call, operation, 1, many);
   if (found === undefined) return;
   const { version } = call;
-  const work = new WorkInSteps(node, cursorsOf(found.sources), (to, { space }) =>
-    writeAll(to, found, space, version),
-  );
-  work.space.expect(workingBytesOf(found));
-  node.longCommands.start(call, work);
+  return replyInSteps(call, node, {
+    collections: cursorsOf(found.sources),
+    workingBytes: workingBytesOf(found),
+    write: (to, space) => writeAll(to, found, space, version),
+  });
 }
 
 function* writeAll(
@@ -294,13 +294,13 @@ function* writeAll(
   });
 }
 
-function store(call: Call, node: NodeParts, operation: Operation, many?: ManySets): void {
+function store(call: Call, node: NodeParts, operation: Operation, many?: ManySets): Rest {
   const found = combined(call, operation, 2, many);
   if (found === undefined) return;
-  storeWhole(call, node, {
+  return storeWhole(call, node, {
     key: 1,
     type: TYPE.sortedSet,
-    reads: cursorsOf(found.sources),
+
     event: `z${operation}store`,
     workingBytes: workingBytesOf(found),
     make: (maker, space) => putAll(maker, found, space),
@@ -309,11 +309,11 @@ function store(call: Call, node: NodeParts, operation: Operation, many?: ManySet
 
 function* putAll(maker: Maker, found: Combined, space: Workspace): Work {
   const members = yield* combine(found, space);
-  writeInteger(maker.reply.out, members.count);
+
   yield* members.giveTo(maker);
 }
 
-function zintercard(call: Call, node: NodeParts, many?: ManySets): void {
+function zintercard(call: Call, node: NodeParts, many?: ManySets): Rest {
   const keys = keysFrom(call, 1);
   if (keys === 0) return;
   const sources = many?.checked(true) ?? openSources(call, 1, keys);
@@ -332,8 +332,10 @@ function zintercard(call: Call, node: NodeParts, many?: ManySets): void {
     }
     limit = given || Infinity;
   }
-  const work = new WorkInSteps(node, cursorsOf(sources), (to) => writeCount(to, sources, limit));
-  node.longCommands.start(call, work);
+  return replyInSteps(call, node, {
+    collections: cursorsOf(sources),
+    write: (to) => writeCount(to, sources, limit),
+  });
 }
 
 function* writeCount({ out }: LongReply, sources: Opened, limit: number): Work {
@@ -352,26 +354,6 @@ function* writeCount({ out }: LongReply, sources: Opened, limit: number): Work {
   }
   writeInteger(out, count);
 }
-
-const PLAIN_WEIGHT = /^-?\d{1,15}(\.\d{1,15})?$/;
-/** `AGGREGATE` with its value, and `WITHSCORES`. */
-const BEFORE_WEIGHTS_MAX = 3;
-
-/** @param at the argument `numkeys` */
-const countedAt =
-  (at: number) =>
-  (call: Call): SourceKeys => {
-    const keys = { first: at + 1, end: at + 1 + numberAt(call, at), isCounted: true };
-    for (
-      let option = keys.end;
-      option <= keys.end + BEFORE_WEIGHTS_MAX && option < call.count;
-      option++
-    ) {
-      if (call.is(option, 'weights'))
-        return { ...keys, paired: { first: option + 1, valid: PLAIN_WEIGHT } };
-    }
-    return keys;
-  };
 
 const COST = 'O(N*log(N)) with N members in total';
 const AGGREGATE = '[WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]';

@@ -1,5 +1,5 @@
 /** `ZPOPMIN`, `ZPOPMAX` and `ZMPOP`. */
-import { TYPE, type SortedSet } from '../../../engine/index.ts';
+import type { SortedSet } from '../../../engine/index.ts';
 import {
   writeArrayHeader,
   writeBulk,
@@ -8,23 +8,17 @@ import {
 } from '../../../base/resp/index.ts';
 import type { OutputBuffer } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
+import type { Rest } from '../../exec/work.ts';
 import { removeInPlace } from './removals.ts';
 import { ERRORS } from '../../exec/errors.ts';
-import { countedSources, withManySources } from '../../exec/many-sources.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
-import { editExisting } from './access.ts';
+import { editExisting, withFirstKey } from './access.ts';
 import { countedKeys } from './counted-keys.ts';
 import { writeName } from './replies.ts';
 import { ofSortedSet } from './sorted-sets.ts';
 import { mayPop } from './reply-sizes.ts';
-import { putScored } from './scored-members.ts';
-import { eachFrom } from './walks.ts';
-import { canRebuild, storeWhole } from './whole.ts';
 
 type End = 'min' | 'max';
-
-/** If more members are popped, the remaining set is built in steps. */
-const POPPED_AT_ONCE = 10_000;
 
 export interface Pop {
   /** The argument with the key. */
@@ -38,13 +32,12 @@ export interface Pop {
 }
 
 /** Pops members from the set being edited, replies with them, and ends the edit. */
-export function popMembers(call: Call, node: NodeParts, set: SortedSet, wanted: Pop): void {
+export function popMembers(call: Call, node: NodeParts, set: SortedSet, wanted: Pop): Rest {
   const { key, end, count, isNested, head } = wanted;
   if (!mayPop(call, node, set, count, end === 'min')) return;
   const { version } = call;
   const popped = Math.min(count, set.count);
-  const kept = set.count - popped;
-  const first = end === 'min' ? 0 : set.count - 1;
+
   const by = end === 'min' ? 1 : -1;
   const event = end === 'min' ? 'zpopmin' : 'zpopmax';
   const write = (out: OutputBuffer): void => {
@@ -52,25 +45,6 @@ export function popMembers(call: Call, node: NodeParts, set: SortedSet, wanted: 
     writeName(out, set);
     writeDouble(out, set.score, version);
   };
-  if (popped > POPPED_AT_ONCE && canRebuild(call, node, set)) {
-    set.open(set.close());
-    storeWhole(call, node, {
-      ...{ key, type: TYPE.sortedSet, reads: [set], event, isChange: true },
-      deadlineMs: call.engine.arena.deadline(set.ref),
-      *make(maker) {
-        const { reply } = maker;
-        head(reply.head, popped);
-        yield* eachFrom(set, first, popped, by, () => {
-          write(reply.out);
-          reply.pack();
-        });
-        yield* eachFrom(set, end === 'min' ? popped : 0, kept, 1, () =>
-          putScored(maker, set.octets, set.nameStart, set.nameLength, set.score),
-        );
-      },
-    });
-    return;
-  }
   head(call.out, popped);
   if (popped === 0) {
     set.close();
@@ -82,7 +56,7 @@ export function popMembers(call: Call, node: NodeParts, set: SortedSet, wanted: 
     read(some, 0);
     set.removeRange(end === 'min' ? 0 : set.count - some, some);
   };
-  removeInPlace(call, node, set, { key, count: popped, event, remove, read });
+  return removeInPlace(call, node, set, { key, count: popped, event, remove, read });
 }
 
 /** Returns the writer of a `ZMPOP` reply's header, which includes the key. */
@@ -95,7 +69,7 @@ export function namedHead(call: Call, key: number): Pop['head'] {
   };
 }
 
-function pop(call: Call, node: NodeParts, end: End): void {
+function pop(call: Call, node: NodeParts, end: End): Rest {
   if (call.count > 3) {
     call.fail(ERRORS.syntax);
     return;
@@ -110,7 +84,7 @@ function pop(call: Call, node: NodeParts, end: End): void {
   }
   const isNested = isCounted && call.version === 3;
   const head: Pop['head'] = (out, popped) => writeArrayHeader(out, isNested ? popped : popped * 2);
-  popMembers(call, node, set, { key: 1, end, count, isNested, head });
+  return popMembers(call, node, set, { key: 1, end, count, isNested, head });
 }
 
 /** Parses an integer of at least `least`. Returns NaN after an error reply. */
@@ -127,7 +101,7 @@ export function countIn(
 }
 
 /** Pops from the first non-empty sorted set. */
-function zmpop(call: Call, node: NodeParts): void {
+function zmpop(call: Call, node: NodeParts): Rest {
   const keys = countedKeys(call, 1, undefined, 1);
   if (keys === 0) return;
   const at = keys + 2;
@@ -135,13 +109,17 @@ function zmpop(call: Call, node: NodeParts): void {
   const count = end && countAfter(call, at + 1);
   if (end === undefined) call.fail(ERRORS.syntax);
   if (end === undefined || count === undefined) return;
-  const { sortedSet: set } = call.engine.collections;
-  for (let key = 2; key < at; key++) {
-    if (!editExisting(call, key, set)) continue;
-    popMembers(call, node, set, { key, end, count, isNested: true, head: namedHead(call, key) });
-    return;
-  }
-  writeNullArray(call.out, call.version);
+  return withFirstKey(call, 2, at, (key) => {
+    const { sortedSet: set } = call.engine.collections;
+    if (key === at || !editExisting(call, key, set)) return writeNullArray(call.out, call.version);
+    return popMembers(call, node, set, {
+      key,
+      end,
+      count,
+      isNested: true,
+      head: namedHead(call, key),
+    });
+  });
 }
 
 /** Parses an optional trailing `COUNT count`. Returns undefined after an error reply. */
@@ -183,6 +161,6 @@ export const SORTED_SET_POP_COMMANDS: readonly NodeCommand[] = [
     since: '7.0.0',
     complexity: 'O(K+M*log(N)) with K keys, M members returned and N in the set',
     syntax: 'numkeys key [key ...] <MIN | MAX> [COUNT count]',
-    run: withManySources(zmpop, countedSources),
+    run: zmpop,
   },
 ];

@@ -8,11 +8,10 @@ import {
 } from '../../../base/resp/index.ts';
 import type { OutputBuffer } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
+import { STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 import { removeInPlace } from './removals.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import { openToMeasure } from '../../exec/scan-size.ts';
-import type { Maker } from '../../exec/maker.ts';
-import type { Work } from '../../exec/work-in-steps.ts';
 import { sizeAt } from '../../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { editExisting, finish, leave, open, removeWhole } from './access.ts';
@@ -22,7 +21,8 @@ import { memberRange, scoreRange } from './scores.ts';
 import { ofSortedSet } from './sorted-sets.ts';
 import { putScored } from './scored-members.ts';
 import { eachFrom, replyRange, type ReplyForm } from './walks.ts';
-import { canRebuild, storeWhole } from './whole.ts';
+import { storeWhole } from './storing.ts';
+import { Maker } from './maker.ts';
 
 type By = 'rank' | 'score' | 'member';
 type RanksOf = (set: SortedSet) => Ranks;
@@ -130,7 +130,7 @@ const SCORED: ReplyForm<SortedSet> = {
   write: writeScored,
 };
 
-function reply(call: Call, node: NodeParts, given: Pick<RangeOptions, 'by' | 'isReverse'>): void {
+function reply(call: Call, node: NodeParts, given: Pick<RangeOptions, 'by' | 'isReverse'>): Rest {
   const options = parseOptions(call, 4, given, false);
   if (options === undefined) return;
   const ranksOf = parseRange(call, options.by ?? 'rank', 2, options.isReverse);
@@ -140,8 +140,9 @@ function reply(call: Call, node: NodeParts, given: Pick<RangeOptions, 'by' | 'is
   const { hasScores, offset, limit, isReverse } = options;
   const count = lengthOf(ranks, offset, limit);
   const form = hasScores ? SCORED : MEMBERS;
-  if (isReverse === true) replyRange(call, node, set, ranks.end - 1 - offset, count, -1, form);
-  else replyRange(call, node, set, ranks.first + offset, count, 1, form);
+  if (isReverse === true)
+    return replyRange(call, node, set, ranks.end - 1 - offset, count, -1, form);
+  return replyRange(call, node, set, ranks.first + offset, count, 1, form);
 }
 
 /** The number of members in the range, for the key at argument `key`. */
@@ -164,7 +165,7 @@ function rangeBytes(call: Call): number {
   return isFromStart && isToEnd && !call.hasOption('limit') ? sizeAt(call, 2) : 0;
 }
 
-function zrangestore(call: Call, node: NodeParts): void {
+function zrangestore(call: Call, node: NodeParts): Rest {
   const options = parseOptions(call, 5, { by: undefined, isReverse: undefined }, true);
   if (options === undefined) return;
   const ranksOf = parseRange(call, options.by ?? 'rank', 3, options.isReverse);
@@ -174,17 +175,15 @@ function zrangestore(call: Call, node: NodeParts): void {
   const { offset, limit, isReverse } = options;
   const count = lengthOf(ranks, offset, limit);
   const first = isReverse === true ? ranks.end - offset - count : ranks.first + offset;
-  storeWhole(call, node, {
+  return storeWhole(call, node, {
     key: 1,
     type: TYPE.sortedSet,
-    reads: [set],
     event: 'zrangestore',
     make: (maker) => putRange(maker, set, first, count),
   });
 }
 
 function* putRange(maker: Maker, set: SortedSet, first: number, count: number): Work {
-  writeInteger(maker.reply.out, count);
   if (count > 0) yield* eachFrom(set, first, count, 1, () => keep(maker, set));
 }
 
@@ -200,11 +199,7 @@ function replyCount(call: Call, by: By): void {
   writeInteger(call.out, end - first);
 }
 
-/** Above both limits, the remaining set is built in steps so that other clients do not stall. */
-const REMOVED_AT_ONCE = 1000;
-const KEPT_AT_ONCE = 1000;
-
-function remove(call: Call, node: NodeParts, by: By, event: string): void {
+function remove(call: Call, node: NodeParts, by: By, event: string): Rest {
   const ranksOf = parseRange(call, by, 2);
   if (ranksOf === undefined) return;
   const { sortedSet: set } = call.engine.collections;
@@ -215,47 +210,19 @@ function remove(call: Call, node: NodeParts, by: By, event: string): void {
   const { first, end } = ranksOf(set);
   const count = Math.max(0, end - first);
   const kept = set.count - count;
-  if (count > REMOVED_AT_ONCE && kept > KEPT_AT_ONCE && canRebuild(call, node, set)) {
-    leave(call, set);
-    removeInSteps(call, node, set, { first, end }, event);
-    return;
-  }
   writeInteger(call.out, count);
   if (kept === 0) {
     removeWhole(call, 1, set, event);
-  } else if (count > REMOVED_AT_ONCE && kept > KEPT_AT_ONCE) {
+  } else if (count > 0 && kept > STEP_ITEMS) {
     const removeSome = (some: number): void => set.removeRange(first, some);
-    removeInPlace(call, node, set, { key: 1, count, event, remove: removeSome });
+    return removeInPlace(call, node, set, { key: 1, count, event, remove: removeSome });
   } else if (count > 0) {
+    // The engine drops a large range whole, and keeps the few others.
     set.removeRange(first, count);
     finish(call, 1, set, event);
   } else {
     leave(call, set);
   }
-}
-
-/** Builds a new set from the members outside the range, and replaces the old one. */
-function removeInSteps(
-  call: Call,
-  node: NodeParts,
-  set: SortedSet,
-  { first, end }: Ranks,
-  event: string,
-): void {
-  storeWhole(call, node, {
-    key: 1,
-    type: TYPE.sortedSet,
-    reads: [set],
-    event,
-    deadlineMs: call.engine.arena.deadline(set.ref),
-    isChange: true,
-    *make(maker) {
-      writeInteger(maker.reply.out, end - first);
-      const { count } = set;
-      if (first > 0) yield* eachFrom(set, 0, first, 1, () => keep(maker, set));
-      if (end < count) yield* eachFrom(set, end, count - end, 1, () => keep(maker, set));
-    },
-  });
 }
 
 const COST = 'O(log(N)+M) with N members in the set and M in the range';

@@ -6,9 +6,9 @@ import {
   writeNullArray,
 } from '../../../base/resp/index.ts';
 import type { Call } from '../../exec/call.ts';
-import { batched, type Items } from '../../exec/batches.ts';
 import { ERRORS } from '../../exec/errors.ts';
-import type { NodeCommand, NodeParts } from '../../node-parts.ts';
+import type { Handler, NodeCommand, NodeParts } from '../../node-parts.ts';
+import { itemsFrom, overItems, replyTotal, type Items } from '../../exec/items.ts';
 import { bytesFrom, edit, editExisting, finish, leave, open, openToWrite } from './access.ts';
 import { parseScore, scoreIn } from './scores.ts';
 
@@ -38,7 +38,15 @@ function contradictionIn(given: number, pairs: number): string | undefined {
     : undefined;
 }
 
-function zadd(call: Call, node: NodeParts): void {
+interface Additions extends Items {
+  /** The flags of `OPTION`. */
+  readonly given: number;
+}
+
+const PLAIN: Additions = { first: 2, width: 2, given: 0 };
+const INCREMENT: Additions = { ...PLAIN, given: OPTION.incr };
+
+function parseAdditions(call: Call): Additions | undefined {
   let given = 0;
   let first = 2;
   for (let option = optionIn(call, first); option !== 0; option = optionIn(call, first)) {
@@ -47,42 +55,49 @@ function zadd(call: Call, node: NodeParts): void {
   }
   const left = call.count - first;
   const problem = left === 0 || left % 2 !== 0 ? ERRORS.syntax : contradictionIn(given, left / 2);
-  if (problem !== undefined) call.fail(problem);
-  else add(call, node, given, first);
+  if (problem !== undefined) return void call.fail(problem);
+  return given === 0 ? PLAIN : { first, width: 2, given };
 }
 
-function addedItems(call: Call): Items | undefined {
-  let first = 2;
-  for (; optionIn(call, first) !== 0; first++) if (call.is(first, 'incr')) return undefined;
-  return { first, step: 2, reply: 'sum', isValid: (its, at) => !Number.isNaN(parseScore(its, at)) };
+/** Redis parses `ZINCRBY` as a `ZADD`, so an option in place of the increment is a syntax error. */
+const parseIncrement = (call: Call): Additions | undefined =>
+  optionIn(call, 2) === 0 ? INCREMENT : void call.fail(ERRORS.syntax);
+
+/** `add` parses the scores again, to avoid an array per call. It checks a single one itself. */
+function areScores(call: Call, from: number, to: number, { first }: Additions): boolean {
+  const start = call.count === first + 2 ? to : from;
+  for (let at = start; at < to; at += 2) if (Number.isNaN(scoreIn(call, at))) return false;
+  return true;
 }
 
-function zincrby(call: Call, node: NodeParts): void {
-  // Redis parses it as a `ZADD`, so an option in place of the increment is a syntax error.
-  if (optionIn(call, 2) === 0) add(call, node, OPTION.incr, 2);
-  else call.fail(ERRORS.syntax);
+function adding(parse: typeof parseAdditions): Handler {
+  return overItems({
+    parse,
+    check: areScores,
+    run: add,
+    reply(call, total, { given }) {
+      if ((given & OPTION.incr) === 0) writeInteger(call.out, total);
+      else if (Number.isNaN(total)) call.null();
+      else writeDouble(call.out, total, call.version);
+    },
+  });
 }
 
 const NOT_A_NUMBER = 'ERR resulting score is not a number (NaN)';
 
-function add(call: Call, node: NodeParts, given: number, first: number): void {
+/** Returns the count for the reply, or with `INCR` the new score; NaN if the options allow none. */
+function add(call: Call, node: NodeParts, first: number, to: number, { given }: Additions): number {
   let score = scoreIn(call, first);
-  if (Number.isNaN(score)) return;
-  // Later scores are validated now and parsed again below, to avoid an array per call.
-  for (let at = first + 2; at < call.count; at += 2) if (Number.isNaN(scoreIn(call, at))) return;
+  if (Number.isNaN(score)) return 0;
   const { sortedSet: set } = call.engine.collections;
   const increments = (given & OPTION.incr) !== 0;
-  if ((given & OPTION.xx) !== 0 && !openToWrite(call, 1, set)) {
-    if (increments) call.null();
-    else writeInteger(call.out, 0);
-    return;
-  }
-  if (!edit(call, node, 1, set, bytesFrom(call, first))) return;
+  if ((given & OPTION.xx) !== 0 && !openToWrite(call, 1, set)) return increments ? NaN : 0;
+  if (!edit(call, node, 1, set, bytesFrom(call, first, to))) return 0;
   let added = 0;
   let updated = 0;
   /** Stays NaN if the options allow no update. */
   let result = NaN;
-  for (let at = first; at < call.count; at += 2) {
+  for (let at = first; at < to; at += 2) {
     if (at !== first) score = parseScore(call, at);
     const start = call.starts[at + 1];
     const length = call.length(at + 1);
@@ -92,7 +107,7 @@ function add(call: Call, node: NodeParts, given: number, first: number): void {
     if (Number.isNaN(wanted)) {
       leave(call, set);
       call.fail(NOT_A_NUMBER);
-      return;
+      return 0;
     }
     if (given !== 0 && !isAllowed(given, isThere, before, wanted)) continue;
     result = wanted;
@@ -102,9 +117,8 @@ function add(call: Call, node: NodeParts, given: number, first: number): void {
   }
   if (added + updated > 0) finish(call, 1, set, increments ? 'zincr' : 'zadd');
   else leave(call, set);
-  if (!increments) writeInteger(call.out, (given & OPTION.ch) !== 0 ? added + updated : added);
-  else if (Number.isNaN(result)) call.null();
-  else writeDouble(call.out, result, call.version);
+  if (increments) return result;
+  return (given & OPTION.ch) !== 0 ? added + updated : added;
 }
 
 /** @param before the current score, if the member exists */
@@ -114,17 +128,16 @@ function isAllowed(given: number, isThere: boolean, before: number, score: numbe
   return !((given & OPTION.lt) !== 0 && score >= before);
 }
 
-function zrem(call: Call): void {
+function zrem(call: Call, _node: NodeParts, from: number, to: number): number {
   const { sortedSet: set } = call.engine.collections;
+  if (!editExisting(call, 1, set)) return 0;
   let removed = 0;
-  if (editExisting(call, 1, set)) {
-    for (let i = 2; i < call.count && set.count > 0; i++) {
-      if (set.cut(call.bytes, call.starts[i], call.length(i))) removed++;
-    }
-    if (removed > 0) finish(call, 1, set, 'zrem');
-    else leave(call, set);
+  for (let i = from; i < to && set.count > 0; i++) {
+    if (set.cut(call.bytes, call.starts[i], call.length(i))) removed++;
   }
-  writeInteger(call.out, removed);
+  if (removed > 0) finish(call, 1, set, 'zrem');
+  else leave(call, set);
+  return removed;
 }
 
 function zcard(call: Call): void {
@@ -139,17 +152,17 @@ function zscore(call: Call): void {
   else call.null();
 }
 
-function zmscore(call: Call): void {
+function zmscore(call: Call, _node: NodeParts, from: number, to: number): number {
   const { sortedSet: set } = call.engine.collections;
   const isThere = open(call, 1, set);
-  writeArrayHeader(call.out, call.count - 2);
-  for (let i = 2; i < call.count; i++) {
+  for (let i = from; i < to; i++) {
     if (isThere && set.find(call.bytes, call.starts[i], call.length(i))) {
       writeDouble(call.out, set.score, call.version);
     } else {
       call.null();
     }
   }
+  return 0;
 }
 
 function rank(call: Call, isReverse: boolean): void {
@@ -194,7 +207,7 @@ export const SORTED_SET_COMMANDS: readonly NodeCommand[] = [
     since: '1.2.0',
     complexity: EACH,
     syntax: 'key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]',
-    run: batched(zadd, addedItems),
+    run: adding(parseAdditions),
   },
   {
     name: 'zincrby',
@@ -205,7 +218,7 @@ export const SORTED_SET_COMMANDS: readonly NodeCommand[] = [
     since: '1.2.0',
     complexity: ONE,
     syntax: 'key increment member',
-    run: zincrby,
+    run: adding(parseIncrement),
   },
   {
     name: 'zrem',
@@ -216,7 +229,7 @@ export const SORTED_SET_COMMANDS: readonly NodeCommand[] = [
     since: '1.2.0',
     complexity: EACH,
     syntax: 'key member [member ...]',
-    run: batched(zrem, { first: 2, reply: 'sum' }),
+    run: overItems({ parse: itemsFrom(2), run: zrem, reply: replyTotal }),
   },
   {
     name: 'zcard',
@@ -249,7 +262,7 @@ export const SORTED_SET_COMMANDS: readonly NodeCommand[] = [
     since: '6.2.0',
     complexity: EACH,
     syntax: 'key member [member ...]',
-    run: batched(zmscore, { first: 2, reply: 'array' }),
+    run: overItems({ parse: itemsFrom(2), run: zmscore, reply: 'array' }),
   },
   {
     name: 'zrank',

@@ -3,14 +3,13 @@ import type { Collection } from '../../../engine/index.ts';
 import type { OutputBuffer } from '../../../base/runtime/index.ts';
 import type { RespVersion } from '../../../base/resp/index.ts';
 import type { Call } from '../../exec/call.ts';
-import { WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
 import type { NodeParts } from '../../node-parts.ts';
+import { STEP_BYTES, type Rest, type Work } from '../../exec/work.ts';
+import { replyInSteps } from '../../exec/reading.ts';
 
 /** The work between two yields, in bytes. Each element also counts a fixed overhead. */
 const PIECE_BYTES = 32 * 1024;
 const ELEMENT_BYTES = 128;
-/** A reply up to this size is written at once: it takes less than a step, and saves a copy. */
-const AT_ONCE_BYTES = 4 * PIECE_BYTES;
 
 /**
  * Visits all elements, until `visit` returns false.
@@ -45,15 +44,14 @@ export function* eachFrom(
 }
 
 /** How many elements of average size fit between two yields. */
-function elementsTogether({ bytes, tree }: Collection): number {
+export function elementsTogether({ bytes, tree }: Collection): number {
   return Math.max(1, Math.floor(PIECE_BYTES / (bytes / tree.count + ELEMENT_BYTES)));
 }
 
-/** Whether `count` elements can be written at once without stalling other clients. */
+/** Whether `count` elements can be written directly: that takes one step, and saves a copy. */
 function areFew(collection: Collection, count: number): boolean {
   return (
-    count * (collection.bytes / collection.tree.count + ELEMENT_BYTES) <= AT_ONCE_BYTES ||
-    count === 1
+    count * (collection.bytes / collection.tree.count + ELEMENT_BYTES) <= STEP_BYTES || count === 1
   );
 }
 
@@ -76,12 +74,11 @@ export function replyRange<Of extends Collection>(
   count: number,
   by: 1 | -1,
   form: ReplyForm<Of>,
-): void {
+): Rest {
   const { out, version } = call;
   const { head, write } = form;
   if (count > 0 && !areFew(collection, count)) {
-    replyRangeInSteps(call, node, collection, { first, count, by }, form);
-    return;
+    return replyRangeInSteps(call, node, collection, { first, count, by }, form);
   }
   head(out, count, version);
   if (count === 0) return;
@@ -103,13 +100,15 @@ function replyRangeInSteps<Of extends Collection>(
   collection: Of,
   { first, count, by }: { readonly first: number; readonly count: number; readonly by: 1 | -1 },
   { head, write }: ReplyForm<Of>,
-): void {
+): Rest {
   const { version } = call;
-  const work = new WorkInSteps(node, [collection], function* (reply) {
-    head(reply.head, count, version);
-    yield* eachFrom(collection, first, count, by, () => write(reply.out, collection, version));
+  return replyInSteps(call, node, {
+    collections: [collection],
+    write(reply) {
+      head(reply.head, count, version);
+      return eachFrom(collection, first, count, by, () => write(reply.out, collection, version));
+    },
   });
-  node.longCommands.start(call, work);
 }
 
 /** Replies with all elements, or with none unless `isThere`. */
@@ -119,7 +118,7 @@ export function replyAll<Of extends Collection>(
   collection: Of,
   isThere: boolean,
   { head, write }: ReplyForm<Of>,
-): void {
+): Rest {
   const { out, version } = call;
   const count = isThere ? collection.count : 0;
   if (count === 0 || areFew(collection, collection.tree.count)) {
@@ -128,9 +127,11 @@ export function replyAll<Of extends Collection>(
     for (collection.begin(); collection.next();) write(out, collection, version);
     return;
   }
-  const work = new WorkInSteps(node, [collection], function* (reply) {
-    head(reply.head, count, version);
-    yield* eachOf(collection, () => write(reply.out, collection, version));
+  return replyInSteps(call, node, {
+    collections: [collection],
+    write(reply) {
+      head(reply.head, count, version);
+      return eachOf(collection, () => write(reply.out, collection, version));
+    },
   });
-  node.longCommands.start(call, work);
 }

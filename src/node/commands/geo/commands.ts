@@ -1,44 +1,54 @@
 /** Geospatial indexes: sorted sets whose scores are positions. */
-import { writeArrayHeader, writeBulkText, writeNullArray } from '../../../base/resp/index.ts';
+import { writeBulkText, writeNullArray } from '../../../base/resp/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import type { Arguments } from '../../exec/request.ts';
-import { batched, type Items } from '../../exec/batches.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { bytesFrom, edit, finish, leave, open, openToWrite } from '../collections/access.ts';
+import { itemsFrom, overItems, replyTotal, type Items } from '../../exec/items.ts';
+import { parseScore } from '../collections/scores.ts';
 import { geohashOf, metersBetween, positionOf, scoreOf, type Position } from './geohash.ts';
-import { isPosition, positionIn, unitMetersIn, writeDistance, writePosition } from './notation.ts';
+import { positionIn, unitMetersIn, writeDistance, writePosition } from './notation.ts';
 import { destinationOfRadius, type QueryForm } from './queries.ts';
 import { runSearch, sizeOfSearch } from './searches.ts';
 
 const ADD_OPTIONS = ['nx', 'xx', 'ch'];
 
-function geoadd(call: Call, node: NodeParts): void {
+interface Additions extends Items {
+  readonly options: ReadonlySet<string>;
+}
+
+function parseAdditions(call: Call): Additions | undefined {
   const options = new Set<string>();
   let first = 2;
   while (first < call.count && ADD_OPTIONS.some((option) => call.is(first, option))) {
     options.add(call.word(first++));
   }
+  const isWhole = first < call.count && (call.count - first) % 3 === 0;
+  if (!isWhole || (options.has('xx') && options.has('nx'))) return void call.fail(ERRORS.syntax);
+  return { first, width: 3, options };
+}
+
+function arePositions(call: Call, from: number, to: number): boolean {
+  for (let at = from; at < to; at += 3) if (positionIn(call, at) === undefined) return false;
+  return true;
+}
+
+function geoadd(
+  call: Call,
+  node: NodeParts,
+  from: number,
+  to: number,
+  { options }: Additions,
+): number {
   const [mayAdd, mayMove] = [!options.has('xx'), !options.has('nx')];
-  if (first === call.count || (call.count - first) % 3 !== 0 || !(mayAdd || mayMove)) {
-    call.fail(ERRORS.syntax);
-    return;
-  }
-  const scores: number[] = [];
-  for (let at = first; at < call.count; at += 3) {
-    const position = positionIn(call, at);
-    if (position === undefined) return;
-    scores.push(scoreOf(position));
-  }
   const { sortedSet: set } = call.engine.collections;
-  if (!mayAdd && !openToWrite(call, 1, set)) {
-    call.replyInteger(0);
-    return;
-  }
-  if (!edit(call, node, 1, set, bytesFrom(call, first))) return;
+  if (!mayAdd && !openToWrite(call, 1, set)) return 0;
+  if (!edit(call, node, 1, set, bytesFrom(call, from, to))) return 0;
   let [added, moved] = [0, 0];
-  for (const [index, score] of scores.entries()) {
-    const member = first + 3 * index + 2;
+  for (let at = from; at < to; at += 3) {
+    const member = at + 2;
+    const score = scoreOf({ longitude: parseScore(call, at), latitude: parseScore(call, at + 1) });
     const isThere = set.find(call.bytes, call.starts[member], call.length(member));
     if (isThere ? !mayMove || set.score === score : !mayAdd) continue;
     set.give(call.bytes, call.starts[member], call.length(member), score, isThere);
@@ -47,42 +57,37 @@ function geoadd(call: Call, node: NodeParts): void {
   }
   if (added + moved > 0) finish(call, 1, set, 'zadd');
   else leave(call, set);
-  call.replyInteger(options.has('ch') ? added + moved : added);
+  return options.has('ch') ? added + moved : added;
 }
 
-function addedItems(call: Call): Items {
-  let first = 2;
-  while (first < call.count && ADD_OPTIONS.some((option) => call.is(first, option))) first++;
-  return { first, step: 3, reply: 'sum', isValid: isPosition };
-}
-
-/** The positions of the members in the arguments from 2 to `end`. */
-function positionsIn(call: Call, end = call.count): Array<Position | undefined> {
+/** The positions of the members in the arguments `[from, end)`. */
+function positionsIn(call: Call, from: number, end: number): Array<Position | undefined> {
   const { sortedSet: set } = call.engine.collections;
   const isThere = open(call, 1, set);
   const positions: Array<Position | undefined> = [];
-  for (let at = 2; at < end; at++) {
+  for (let at = from; at < end; at++) {
     const isFound = isThere && set.find(call.bytes, call.starts[at], call.length(at));
     positions.push(isFound ? positionOf(set.score) : undefined);
   }
   return positions;
 }
 
-function geopos(call: Call): void {
+function geopos(call: Call, _node: NodeParts, from: number, to: number): number {
   const { out, version } = call;
-  writeArrayHeader(out, call.count - 2);
-  for (const position of positionsIn(call)) {
+
+  for (const position of positionsIn(call, from, to)) {
     if (position === undefined) writeNullArray(out, version);
     else writePosition(out, position, version);
   }
+  return 0;
 }
 
-function geohash(call: Call): void {
-  writeArrayHeader(call.out, call.count - 2);
-  for (const position of positionsIn(call)) {
+function geohash(call: Call, _node: NodeParts, from: number, to: number): number {
+  for (const position of positionsIn(call, from, to)) {
     if (position === undefined) call.null();
     else writeBulkText(call.out, geohashOf(position));
   }
+  return 0;
 }
 
 function geodist(call: Call): void {
@@ -92,7 +97,7 @@ function geodist(call: Call): void {
   }
   const unitMeters = call.count === 5 ? unitMetersIn(call, 4) : 1;
   if (unitMeters === undefined) return;
-  const [one, other] = positionsIn(call, 4);
+  const [one, other] = positionsIn(call, 2, 4);
   if (one === undefined || other === undefined) call.null();
   else writeDistance(call.out, metersBetween(one, other) / unitMeters);
 }
@@ -154,7 +159,7 @@ export const GEO_COMMANDS: readonly NodeCommand[] = [
     summary: 'Adds members with their positions to a sorted set, or moves them.',
     complexity: EACH,
     syntax: 'key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]',
-    run: batched(geoadd, addedItems),
+    run: overItems({ parse: parseAdditions, check: arePositions, run: geoadd, reply: replyTotal }),
   },
   {
     ...reading,
@@ -163,7 +168,7 @@ export const GEO_COMMANDS: readonly NodeCommand[] = [
     summary: 'Returns the longitude and latitude of members.',
     complexity: EACH,
     syntax: 'key [member [member ...]]',
-    run: batched(geopos, { first: 2, reply: 'array' }),
+    run: overItems({ parse: itemsFrom(2), run: geopos, reply: 'array' }),
   },
   {
     ...reading,
@@ -172,7 +177,7 @@ export const GEO_COMMANDS: readonly NodeCommand[] = [
     summary: 'Returns the positions of members as geohash strings.',
     complexity: EACH,
     syntax: 'key [member [member ...]]',
-    run: batched(geohash, { first: 2, reply: 'array' }),
+    run: overItems({ parse: itemsFrom(2), run: geohash, reply: 'array' }),
   },
   {
     ...reading,

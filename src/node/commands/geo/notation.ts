@@ -24,10 +24,6 @@ export function positionIn(call: Call, at: number): Position | undefined {
   return undefined;
 }
 
-/** Whether `positionIn` accepts these arguments. */
-export const isPosition = (call: Call, at: number): boolean =>
-  isOnEarth(parseScore(call, at), parseScore(call, at + 1));
-
 const isOnEarth = (longitude: number, latitude: number): boolean =>
   Math.abs(longitude) <= LONGITUDE_MAX && Math.abs(latitude) <= LATITUDE_MAX;
 

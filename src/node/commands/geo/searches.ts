@@ -1,10 +1,9 @@
 /** Searches for the members in an area. A large search runs in steps. */
 import { TYPE, type SortedSet } from '../../../engine/index.ts';
-import { writeArrayHeader, writeInteger, type RespVersion } from '../../../base/resp/index.ts';
+import { writeArrayHeader, type RespVersion } from '../../../base/resp/index.ts';
 import { viewOf, withView, type OutputBuffer } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { openToMeasure } from '../../exec/scan-size.ts';
-import { WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
 import type { Workspace } from '../../exec/working-memory.ts';
 import type { NodeParts } from '../../node-parts.ts';
 import { open } from '../collections/access.ts';
@@ -13,7 +12,9 @@ import type { Ranks } from '../collections/ranks.ts';
 import { writeName } from '../collections/replies.ts';
 import { putScored } from '../collections/scored-members.ts';
 import { eachFrom } from '../collections/walks.ts';
-import { storeWhole } from '../collections/whole.ts';
+import type { Rest, Work } from '../../exec/work.ts';
+import { replyInSteps } from '../../exec/reading.ts';
+import { storeWhole } from '../collections/storing.ts';
 import { metersWithin, scoreRangesOf } from './areas.ts';
 import { positionOf } from './geohash.ts';
 import { writeDistance, writePosition } from './notation.ts';
@@ -117,36 +118,35 @@ function writeResult(
   if (flags.has('withcoord')) writePosition(out, positionOf(set.score), version);
 }
 
-export function runSearch(call: Call, node: NodeParts, form: QueryForm): void {
+export function runSearch(call: Call, node: NodeParts, form: QueryForm): Rest {
   const { sortedSet: set } = call.engine.collections;
   const isThere = open(call, sourceOf(form), set);
   const query = readQuery(call, form, isThere ? set : undefined);
   if (query === undefined) return;
   const candidates = isThere ? candidatesOf(set, query) : [];
-  const reads = isThere ? [set] : [];
+
   const { version } = call;
   const offered = offeredBy(candidates, query);
   const workingBytes =
     query.order === 0 ? 0 : FirstMembers.bytesFor(query.count, offered, RANK.length);
   if (query.destination === 0) {
-    const work = new WorkInSteps(node, reads, (reply, { space }) =>
-      search(
-        space,
-        set,
-        candidates,
-        query,
-        (results) => writeArrayHeader(reply.head, results),
-        (distance) => writeResult(reply.out, set, query, distance, version),
-      ),
-    );
-    work.space.expect(workingBytes);
-    node.longCommands.start(call, work);
-    return;
+    return replyInSteps(call, node, {
+      collections: isThere ? [set] : [],
+      workingBytes,
+      write: (reply, space) =>
+        search(
+          space,
+          set,
+          candidates,
+          query,
+          (results) => writeArrayHeader(reply.head, results),
+          (distance) => writeResult(reply.out, set, query, distance, version),
+        ),
+    });
   }
-  storeWhole(call, node, {
+  return storeWhole(call, node, {
     key: query.destination,
     type: TYPE.sortedSet,
-    reads,
     event: form.center === 'option' ? 'geosearchstore' : 'georadiusstore',
     workingBytes,
     make: (maker, space) =>
@@ -155,7 +155,7 @@ export function runSearch(call: Call, node: NodeParts, form: QueryForm): void {
         set,
         candidates,
         query,
-        (results) => writeInteger(maker.reply.out, results),
+        () => {},
         (distance) => {
           const score = query.storesDistances ? distance : set.score;
           putScored(maker, set.octets, set.nameStart, set.nameLength, score);

@@ -2,13 +2,11 @@
 import { copyBytes } from '../../../base/runtime/index.ts';
 import { OVERALLOCATED_BYTES_MIN } from '../../../engine/index.ts';
 import { SHARD_ROLE } from '../../cluster/routing.ts';
-import { runAtomically } from '../../exec/atomic-command.ts';
 import type { Call } from '../../exec/call.ts';
-import { batched } from '../../exec/batches.ts';
 import { ERRORS } from '../../exec/errors.ts';
-import type { LongReply } from '../../exec/long-reply.ts';
-import { atOnce, WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
+import { atOnce, type Rest, type Work } from '../../exec/work.ts';
+import { itemsFrom, overItems } from '../../exec/items.ts';
 import { Draft } from './draft.ts';
 import {
   CACHE_AT,
@@ -37,7 +35,7 @@ const PATCHED_ELEMENTS_MAX = 256;
 /** Keys between two checks of the time. */
 const MERGED_TOGETHER = 8;
 const LOOKUPS_A_MERGE = 32;
-const MERGED_AT_ONCE = 64;
+
 /** Limits the keys that are remembered, so that their repetitions can be skipped. */
 const REMEMBERED_MAX = 16_384;
 
@@ -60,20 +58,18 @@ const observe = ({ bytes, starts, ends }: Call, index: number): number =>
   observationOf(bytes, starts[index], ends[index]);
 const indexIn = (observation: number): number => Math.floor(observation / RANKS);
 
-function pfadd(call: Call): void {
+/** Returns 1 if the value has changed. */
+function pfadd(call: Call, _node: NodeParts, from: number, to: number): number {
   const ref = call.engine.use(call.domain, call.bytes, call.starts[1], call.length(1));
   if (!isValid(call, ref)) {
     call.fail(NOT_ONE);
-    return;
+    return 0;
   }
-  if (isDense(call, ref) && call.count <= PATCHED_ELEMENTS_MAX) {
-    addInPlace(call, ref);
-    return;
-  }
+  if (isDense(call, ref) && call.count <= PATCHED_ELEMENTS_MAX) return addInPlace(call, ref);
   loadDraft(call, ref);
   const seen = call.count > FEW_ELEMENTS ? registers.fill(0) : undefined;
   let isChanged = ref === 0;
-  for (let element = 2; element < call.count; element++) {
+  for (let element = from; element < to; element++) {
     const observation = observe(call, element);
     const [index, rank] = [indexIn(observation), observation % RANKS];
     if (seen !== undefined) {
@@ -82,11 +78,10 @@ function pfadd(call: Call): void {
     }
     if (draft.raise(index, rank)) isChanged = true;
   }
-  if (!isChanged && !draft.isCorrupt) call.replyInteger(0);
-  else if (storeDraft(call, ref)) call.replyInteger(1);
+  return (isChanged || draft.isCorrupt) && storeDraft(call, ref) ? 1 : 0;
 }
 
-function addInPlace(call: Call, ref: number): void {
+function addInPlace(call: Call, ref: number): number {
   const { arena } = call.engine;
   const [octets, start] = [arena.octets(ref), arena.valueStart(ref)];
   let ranges: number[] | undefined;
@@ -101,7 +96,7 @@ function addInPlace(call: Call, ref: number): void {
     octets[start + STALE_AT] |= STALE;
     call.patched(1, ref, DENSE_BYTES, ranges);
   }
-  call.replyInteger(ranges === undefined ? 0 : 1);
+  return ranges === undefined ? 0 : 1;
 }
 
 function loadDraft({ engine: { arena } }: Call, ref: number): void {
@@ -148,34 +143,23 @@ interface Union {
 }
 
 /**
- * Merges all keys, and calls `use` unless that fails. Many keys are an atomic command.
+ * Merges all keys, and calls `use` unless that fails.
  *
  * @param firstRef the record of key 1, which was already read
  */
-function unite(call: Call, node: NodeParts, firstRef: number, use: (union: Union) => void): void {
-  const isLong = call.count > MERGED_AT_ONCE && node.cluster !== undefined;
-  const union = { registers: isLong ? new Uint8Array(REGISTERS) : registers, hasDense: false };
-  const work = new WorkInSteps(node, [], (reply) => mergeAll(call, firstRef, union, reply));
-  work.isAtOnce = true;
-  work.holdsRecords = !isLong;
-  const uniting = startAndUse(call, node, work, () => use(union));
-  if (isLong) runAtomically(call, node, uniting);
-  else atOnce(uniting);
+function unite(call: Call, firstRef: number, use: (union: Union) => void): Rest {
+  if (call.count <= MERGED_TOGETHER)
+    return atOnce(mergeAll(call, firstRef, { registers, hasDense: false }, use));
+  return mergeAll(call, firstRef, { registers: new Uint8Array(REGISTERS), hasDense: false }, use);
 }
 
-function* startAndUse(call: Call, node: NodeParts, work: WorkInSteps, use: () => void): Work {
-  node.longCommands.start(call, work);
-  yield;
-  if (work.failure === undefined) use();
-}
-
-function* mergeAll(call: Call, firstRef: number, union: Union, reply: LongReply): Work {
+function* mergeAll(call: Call, firstRef: number, union: Union, use: (union: Union) => void): Work {
   const { engine } = call;
   const { arena } = engine;
   const merged = new Set<number>();
   let { relocations } = engine;
   union.registers.fill(0);
-  for (let index = 1, cost = 0; index < call.count && reply.failure === undefined; index++) {
+  for (let index = 1, cost = 0; index < call.count; index++) {
     if (++cost >= MERGED_TOGETHER * LOOKUPS_A_MERGE) {
       yield;
       cost = 0;
@@ -188,13 +172,14 @@ function* mergeAll(call: Call, firstRef: number, union: Union, reply: LongReply)
     merged.add(ref);
     cost += LOOKUPS_A_MERGE;
     const [start, length] = [arena.valueStart(ref), arena.valueLength(ref)];
-    if (!isValid(call, ref)) reply.failure = NOT_ONE;
-    else if (!mergeInto(union.registers, arena.octets(ref), start, length)) reply.failure = CORRUPT;
-    else union.hasDense ||= isDense(call, ref);
+    if (!isValid(call, ref)) return call.fail(NOT_ONE);
+    if (!mergeInto(union.registers, arena.octets(ref), start, length)) return call.fail(CORRUPT);
+    union.hasDense ||= isDense(call, ref);
   }
+  use(union);
 }
 
-function pfcount(call: Call, node: NodeParts): void {
+function pfcount(call: Call, node: NodeParts): Rest {
   const { arena } = call.engine;
   const ref = call.read(1);
   const isSingle = call.count === 2;
@@ -205,7 +190,7 @@ function pfcount(call: Call, node: NodeParts): void {
       return;
     }
   }
-  unite(call, node, ref, (union) => {
+  return unite(call, ref, (union) => {
     const count = estimate(union.registers);
     if (isSingle) remember(call, node, ref, count);
     call.replyInteger(count);
@@ -228,8 +213,8 @@ function remember(call: Call, { cluster }: NodeParts, ref: number, count: number
   cluster?.changed(domain, bytes, starts[1], ends[1], slot, ref, undefined, ranges);
 }
 
-function pfmerge(call: Call, node: NodeParts): void {
-  unite(call, node, call.read(1), (union) => {
+function pfmerge(call: Call): Rest {
+  return unite(call, call.read(1), (union) => {
     const old = call.find(1);
     loadDraft(call, old);
     if (union.hasDense) draft.setDense(union.registers);
@@ -255,7 +240,12 @@ export const HYPERLOGLOG_COMMANDS: readonly NodeCommand[] = [
     longestValueOf: () => 0,
     syntax: 'key [element [element ...]]',
     event: 'pfadd',
-    run: batched(pfadd, { first: 2, reply: 'max', bytesOf: () => 0 }),
+    run: overItems({
+      parse: itemsFrom(2),
+      bytesOf: (_call, from) => (from === 2 ? 2 * DENSE_ESTIMATE_BYTES : 0),
+      run: pfadd,
+      reply: (call, changes) => call.replyInteger(Math.sign(changes)),
+    }),
   },
   {
     ...common,

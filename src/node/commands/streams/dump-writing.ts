@@ -11,13 +11,13 @@ import {
   type Stream,
 } from '../../../engine/index.ts';
 import { haveSameBytes, OutputBuffer, viewOf } from '../../../base/runtime/index.ts';
-import type { Work } from '../../exec/work-in-steps.ts';
 import {
   HAS_FIRST_FIELDS,
   ListpackWriter,
   NUMBER_AT,
   type DumpWriter,
 } from '../../../base/rdb/index.ts';
+import type { Work } from '../../exec/work.ts';
 import { firstIdOf } from './read-counters.ts';
 
 /** Entries in one listpack. */

@@ -15,12 +15,11 @@ import {
   type StreamState,
 } from '../../../base/rdb/index.ts';
 import { OutputBuffer } from '../../../base/runtime/index.ts';
-import { makeRoom } from '../../exec/atomic-command.ts';
-import type { Work } from '../../exec/work-in-steps.ts';
-import { create, reservedFor } from '../collections/access.ts';
-import { stored } from '../collections/whole.ts';
+import { create, reservedFor, stored } from '../collections/access.ts';
 import { BAD_FORMAT } from '../collections/restoring.ts';
 import { longestIn, PAYLOAD, sizeCheckOf } from '../dump-limits.ts';
+import type { Work } from '../../exec/work.ts';
+import { evictFor, reserveMemory } from '../../exec/reservations.ts';
 import { BLOCK_BYTES } from './access.ts';
 import { entriesUpTo, firstIdOf } from './read-counters.ts';
 
@@ -61,12 +60,12 @@ function* validate(
   const state = readStreamState(reader, call.bytes[call.starts[PAYLOAD]]);
   if (state === undefined || !reader.isAtEnd) return malformed();
   reader.seek(position);
-  const check = sizeCheckOf(call, () => call.view());
+  const check = sizeCheckOf(call);
   let [count, bytes] = [0, 0];
   let lastId: Uint8Array | undefined;
   let refusal: string | undefined;
   const mayUnpack = (objectBytes: number): boolean => {
-    refusal = node.longCommands.memory.refusalOf(objectBytes, workingBytesOf(size));
+    refusal = node.workingMemory.refusalOf(objectBytes, workingBytesOf(size));
     return refusal === undefined;
   };
   for (const entries of streamNodesOf(reader, mayUnpack, true)) {
@@ -114,10 +113,9 @@ export function* restoreStream(
   }
   const [dumped, entriesBytes] = validated;
   if (!call.fitsLimits(1, 0)) return;
-  if (!(yield* makeRoom(call, reservedFor(entriesBytes + bytesOf(dumped), call.count)))) {
-    call.fail(ERRORS.outOfMemory);
-    return;
-  }
+  const bytes = reservedFor(entriesBytes + bytesOf(dumped), call.count);
+  if (!(yield* reserveMemory(call, bytes, bytes))) return;
+  evictFor(call, bytes);
   const { atomic } = node;
   const stream = call.engine.collections.anotherStream();
   if (!create(call, node, 1, stream)) return;

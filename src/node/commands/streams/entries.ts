@@ -12,12 +12,13 @@ import {
 } from '../../../engine/index.ts';
 import { writeInteger } from '../../../base/resp/index.ts';
 import type { Call } from '../../exec/call.ts';
-import { batched } from '../../exec/batches.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { bytesFrom, edit, editExisting, open, openToWrite } from '../collections/access.ts';
+import { itemsFrom, overItems, replyTotal } from '../../exec/items.ts';
+import { isLongRequest } from '../../exec/work.ts';
 import { BLOCK_BYTES, finish, removeEntries } from './access.ts';
-import { idIn, idsIn, isId, writeId, type WantedId } from './ids.ts';
+import { idIn, idsIn, writeId, type WantedId } from './ids.ts';
 import { parseTrim, surplusOf } from './trimming.ts';
 
 const ZERO = newId();
@@ -90,18 +91,25 @@ function xlen(call: Call): void {
   writeInteger(call.out, open(call, 1, stream) ? stream.count : 0);
 }
 
-function xdel(call: Call): void {
+const xdel = overItems({
+  parse: itemsFrom(2),
+  // The ids are not checked if the stream is missing.
+  check: (call, from, to) =>
+    !isLongRequest(call) ||
+    !openToWrite(call, 1, call.engine.collections.stream) ||
+    idsIn(call, from, to) !== undefined,
+  run: removeIds,
+  reply: replyTotal,
+});
+
+function removeIds(call: Call, _node: NodeParts, from: number, to: number): number {
   const { stream } = call.engine.collections;
-  if (!openToWrite(call, 1, stream)) {
-    writeInteger(call.out, 0);
-    return;
-  }
-  const ids = idsIn(call, 2);
-  if (ids === undefined) return;
+  const ids = openToWrite(call, 1, stream) ? idsIn(call, from, to) : undefined;
+  if (ids === undefined) return 0;
   const id = newId();
   let removed = 0;
   stream.editOpen(call.domain);
-  for (let index = 0; index < call.count - 2; index++) {
+  for (let index = 0; index < to - from; index++) {
     copyId(ids, index * ID_BYTES, id);
     const before = stream.entriesBefore(id);
     if (!stream.isFound) continue;
@@ -115,7 +123,7 @@ function xdel(call: Call): void {
   } else {
     stream.close();
   }
-  writeInteger(call.out, removed);
+  return removed;
 }
 
 function xtrim(call: Call): void {
@@ -249,7 +257,7 @@ export const STREAM_COMMANDS: readonly NodeCommand[] = [
     since: '5.0.0',
     complexity: 'O(log(N)) with N entries in the stream, for each id',
     syntax: 'key id [id ...]',
-    run: batched(xdel, { first: 2, reply: 'sum', isValid: isId }),
+    run: xdel,
   }),
   ofStream({
     name: 'xtrim',

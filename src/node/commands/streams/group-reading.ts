@@ -1,8 +1,5 @@
 /**
  * `XREADGROUP`: delivers each entry to one consumer of a group.
- *
- * Very many streams are read in steps, atomically (`exec/atomic-command.ts`). If the client must then
- * block, its request runs again, and from then on reads only the streams that have changed.
  */
 import {
   ID_BYTES,
@@ -15,14 +12,13 @@ import {
   type Pending,
 } from '../../../engine/index.ts';
 import { writeArrayHeader, writeNullArray } from '../../../base/resp/index.ts';
-import { announceStep } from '../../cluster/busy-notice.ts';
-import { makeRoom, runAtomically } from '../../exec/atomic-command.ts';
 import type { Call } from '../../exec/call.ts';
-import { ERRORS } from '../../exec/errors.ts';
-import { atOnce, type Work } from '../../exec/work-in-steps.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
-import { nextMarked, type AwaitedKeys, type Marks } from '../../notifications/index.ts';
+import { nextMarked, type Marks } from '../../notifications/index.ts';
 import { reservedFor } from '../collections/access.ts';
+import { evictFor, reserveMemory } from '../../exec/reservations.ts';
+import { invariant } from '../../../base/runtime/index.ts';
+import { andThen, atOnce, type Rest, type Work } from '../../exec/work.ts';
 import {
   consumerOf,
   editGroup,
@@ -51,14 +47,13 @@ const DELIVERED_MAX = 1000;
 /** The limit for all streams of a call together. Each may still deliver one entry. */
 const DELIVERED_TOTAL_MAX = 10_000;
 const IN_READING = ' in XREADGROUP with GROUP option';
-const STREAMS_AT_ONCE = 1024;
+
 const STREAMS_TOGETHER = 32;
 
 interface Attempt {
   /** Whether an earlier attempt has found nothing. This one then changes nothing unless it replies. */
   readonly isWaiting?: boolean;
-  /** Whether other tenants may run where it yields. */
-  readonly isInSteps?: boolean;
+
   readonly marks?: Marks;
 }
 
@@ -101,7 +96,7 @@ function* read(
   call: Call,
   node: NodeParts,
   options: ReadOptions,
-  { isWaiting = false, isInSteps = false, marks }: Attempt,
+  { isWaiting = false, marks }: Attempt,
 ): Generator<undefined, boolean> {
   const { first, end, consumer } = options;
   const wanted: Wanted[] = [];
@@ -113,58 +108,30 @@ function* read(
     rows += each.entries + 1;
     bytesMax += call.engine.arena.recordBytes(call.find(key));
     if (wanted.push(each) % STREAMS_TOGETHER === 0) yield;
-    if (!isInSteps) announceStep(node, wanted.length);
   }
   if (found === 0 && isWaiting) return false;
   const mayNotFit = bytesMax > node.clientMemory.replyBytesMax;
   if (mayNotFit && !(yield* fitsWanted(call, node, options, wanted))) return true;
-  if (!isInSteps) {
+  if (wanted.length === 1) {
     if (!reserveRows(call, first, consumer, rows)) return true;
-  } else if (!(yield* makeRoom(call, reservedFor(rowBytes(call, consumer, rows), call.count)))) {
-    call.fail(ERRORS.outOfMemory);
-    return true;
+  } else {
+    if (!(yield* reserveMemory(call, reservedFor(rowBytes(call, consumer, rows), rows))))
+      return true;
+    node.atomic.join();
   }
-  const replyStart = call.out.length;
   if (found > 0) writeStreamsHeader(call.out, call.version, found);
-  const streamsStart = call.out.length;
-  for (let done = 0; done < wanted.length; done++) {
-    const each = wanted[done];
-    // Other tenants may have taken the memory since the last yield.
-    const hasRoom = !isInSteps || hasRoomFor(call, options, each);
-    if (hasRoom && readOne(call, options, each)) {
-      if (isInSteps && (each.isThere || done % STREAMS_TOGETHER === 0)) yield;
-      continue;
-    }
-    const delivered = wanted.slice(0, done).filter(({ isThere }) => isThere).length;
-    const streams = call.out.bytes.slice(streamsStart, call.out.length);
-    call.out.length = replyStart;
-    if (delivered > 0) {
-      // An error would lose what was delivered. The next call gets it instead.
-      writeStreamsHeader(call.out, call.version, delivered);
-      call.out.append(streams);
-    } else if (hasRoom) {
-      // The stream was evicted to free memory.
-      failNoGroup(call, each.key, options.group, IN_READING);
-    } else {
-      call.fail(ERRORS.outOfMemory);
-    }
-    return true;
+  for (const [done, each] of wanted.entries()) {
+    if (wanted.length > 1)
+      evictFor(call, reservedFor(rowBytes(call, consumer, each.entries + 1), each.entries + 1));
+    readOne(call, options, each);
+    if (each.isThere || done % STREAMS_TOGETHER === 0) yield;
   }
   return found > 0;
 }
 
-function hasRoomFor(call: Call, { consumer }: ReadOptions, { entries }: Wanted): boolean {
-  const bytes = reservedFor(rowBytes(call, consumer, entries + 1), entries + 1);
-  return call.engine.reserveParts(call.domain, bytes);
-}
-
-function readOne(
-  call: Call,
-  options: ReadOptions,
-  { key, after, isThere, first }: Wanted,
-): boolean {
+function readOne(call: Call, options: ReadOptions, { key, after, isThere, first }: Wanted): void {
   const edit = editGroup(call, key, options.group);
-  if (edit === undefined) return false;
+  invariant(edit !== undefined, 'a stream was evicted while it was being read');
   const consumer = consumerOf(call, key, edit, nameIn(call, options.consumer));
   if (isThere)
     writeStreamName(call.out, call.version, call.bytes, call.starts[key], call.ends[key]);
@@ -172,7 +139,6 @@ function readOne(
   else if (isThere)
     deliverNew(call, edit, consumer, options, key === options.first ? first : undefined);
   finishGroup(call, key, edit);
-  return true;
 }
 
 /** @param known the first entry's rank; unknown for later keys, which may repeat a stream */
@@ -303,68 +269,30 @@ function* repeatedBytes(call: Call, { first, end }: ReadOptions): Generator<unde
   return bytes;
 }
 
-/** The first attempt, which reads all streams; see `read`. */
-function* readAll(
-  call: Call,
-  node: NodeParts,
-  options: ReadOptions,
-  isInSteps: boolean,
-): Generator<undefined, boolean> {
-  const repeated = options.end - options.first === 1 ? 0 : yield* repeatedBytes(call, options);
-  return !fitsReply(call, node, repeated) || (yield* read(call, node, options, { isInSteps }));
-}
-
-/** @param awaited the keys of a client that blocks if there is nothing to read */
-function* readInSteps(
-  call: Call,
-  node: NodeParts,
-  options: ReadOptions,
-  awaited: AwaitedKeys | undefined,
-): Work {
-  // Each stream has its own events.
-  call.eventsSent = undefined;
-  if (yield* readAll(call, node, options, true)) return;
-  if (awaited === undefined) {
-    writeNullArray(call.out, call.version);
-    return;
-  }
-  awaited.unmark();
-  // Suspended work cannot block on keys.
-  if (call.session.blocked !== undefined) node.waiting.runAgain(awaited);
-}
-
-function xreadgroup(call: Call, node: NodeParts): void {
+function xreadgroup(call: Call, node: NodeParts): Rest {
   const options = parseRead(call, true);
   if (options === undefined) return;
-  const { version, session } = call;
   const { blockMs, first, end } = options;
-  const awaited = blockMs === undefined ? undefined : node.waiting.prepare(call, options);
-  if (awaited === 'later') return;
   options.count = Math.min(options.count, Math.ceil(DELIVERED_TOTAL_MAX / (end - first)));
-  const mayBlock = blockMs !== undefined && !node.atomic.isRunning;
-  const take = (its: Call, marks: Marks): boolean =>
-    atOnce(read(its, node, options, { isWaiting: true, marks }));
-  // A suspension uses up `CLIENT REPLY SKIP`, which would then not apply to the second run.
-  const mayRunAgain = awaited !== undefined && session.replyMode !== 'skip-this';
-  if (awaited?.wasTried === true) {
-    if (take(call, awaited.marks)) return;
-  } else if (mayBlock ? mayRunAgain : end - first > STREAMS_AT_ONCE) {
-    const replyStart = call.out.length;
-    runAtomically(call, node, readInSteps(call, node, options, awaited));
-    if (!mayBlock || session.blocked !== undefined || call.out.length > replyStart) return;
-  } else if (atOnce(readAll(call, node, options, false))) {
-    return;
-  }
-  if (!mayBlock) {
-    writeNullArray(call.out, version);
-    return;
-  }
-  node.waiting.wait(call, {
-    ...{ first, end, timeoutMs: blockMs, awaited, take },
-    giveUp: (out) => writeNullArray(out, version),
-    // Deleting the stream deletes the group, which must unblock the client.
-    wakesOnRemoval: true,
-  });
+  const work = readOrWait(call, node, options, blockMs !== undefined && !node.atomic.isRunning);
+  return end - first > 1 ? work : atOnce(work);
+}
+
+function* readOrWait(call: Call, node: NodeParts, options: ReadOptions, mayBlock: boolean): Work {
+  const { version } = call;
+  const { blockMs = 0, first, end } = options;
+  const repeated = end - first === 1 ? 0 : yield* repeatedBytes(call, options);
+  if (!fitsReply(call, node, repeated) || (yield* read(call, node, options, {}))) return;
+  if (!mayBlock) return writeNullArray(call.out, version);
+  yield* andThen(
+    node.waiting.wait(call, {
+      ...{ first, end, timeoutMs: blockMs },
+      take: (its, marks) => atOnce(read(its, node, options, { isWaiting: true, marks })),
+      giveUp: (out) => writeNullArray(out, version),
+      // Deleting the stream deletes the group, which must unblock the client.
+      wakesOnRemoval: true,
+    }),
+  );
 }
 
 export const GROUP_READ_COMMANDS: readonly NodeCommand[] = [

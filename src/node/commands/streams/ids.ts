@@ -123,8 +123,6 @@ export function idIn(call: Call, index: number, id = newId()): Uint8Array | unde
   return undefined;
 }
 
-export const isId = (call: Call, index: number): boolean => parseId(call, index, parsed);
-
 /** The id argument of `XADD`: complete, without a sequence number (`5-*`), or automatic (`*`). */
 export interface WantedId {
   readonly id: Uint8Array;
@@ -160,9 +158,9 @@ export function idBuffer(count: number): Uint8Array {
 }
 
 /** Parses the ids from argument `first` on into `idBuffer`. Undefined after an error reply. */
-export function idsIn(call: Call, first: number): Uint8Array | undefined {
-  const ids = idBuffer(call.count - first);
-  for (let index = first; index < call.count; index++) {
+export function idsIn(call: Call, first: number, end = call.count): Uint8Array | undefined {
+  const ids = idBuffer(end - first);
+  for (let index = first; index < end; index++) {
     if (idIn(call, index, parsed) === undefined) return undefined;
     copyId(parsed, 0, ids, (index - first) * ID_BYTES);
   }

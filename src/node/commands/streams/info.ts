@@ -24,11 +24,12 @@ import {
 import type { OutputBuffer } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
-import { atOnce, WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { open } from '../collections/access.ts';
 import { eachFrom } from '../collections/walks.ts';
 import { container, subcommandsWith } from '../container.ts';
+import { atOnce, type Rest, type Work } from '../../exec/work.ts';
+import { replyInSteps } from '../../exec/reading.ts';
 import { writeId } from './ids.ts';
 import { firstIdOf, lagOf } from './read-counters.ts';
 import { writeEntry } from './replies.ts';
@@ -122,16 +123,16 @@ function countIn(call: Call): number | undefined {
   return count < 0 ? COUNT_DEFAULT : count || (Number.isNaN(count) ? NaN : Infinity);
 }
 
-function info(call: Call, node: NodeParts): void {
+function info(call: Call, node: NodeParts): Rest {
   const { stream } = call.engine.collections;
   if (!openStream(call)) return;
   const count = countIn(call);
   if (count !== undefined && Number.isNaN(count)) return;
   const { version } = call;
-  const work = new WorkInSteps(node, [stream], ({ out }) =>
-    writeInfo({ out, version }, stream, count),
-  );
-  node.longCommands.start(call, work);
+  return replyInSteps(call, node, {
+    collections: [stream],
+    write: ({ out }) => writeInfo({ out, version }, stream, count),
+  });
 }
 
 function* writeInfo(target: Target, stream: Stream, count: number | undefined): Work {

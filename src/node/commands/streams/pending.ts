@@ -19,39 +19,42 @@ import {
   writeNullArray,
 } from '../../../base/resp/index.ts';
 import type { Call } from '../../exec/call.ts';
-import { batched } from '../../exec/batches.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
-import { fitsReply } from '../collections/reply-sizes.ts';
+import { itemsFrom, overItems, replyTotal } from '../../exec/items.ts';
+import { isLongRequest, type Rest, type Work } from '../../exec/work.ts';
+import { replyInSteps } from '../../exec/reading.ts';
+import { LongReply } from '../../exec/long-reply.ts';
 import { ofStream } from './entries.ts';
 import { failNoGroup, finishGroup, nameIn, openGroup } from './group-access.ts';
-import { boundIn, idsIn, isId, writeId } from './ids.ts';
-import { atOnce, WorkInSteps } from '../../exec/work-in-steps.ts';
+import { boundIn, idsIn, writeId } from './ids.ts';
 import { haveSameBytes, OutputBuffer } from '../../../base/runtime/index.ts';
 
 /** If a consumer has at most this share of the pending entries, its own are looked up directly. */
 const OWN_SHARE_MIN = 1 / 64;
 const LOOKED_UP_TOGETHER = 16;
-/** Up to this many entries are examined without steps, and buffered in `few` to count them. */
-const EXAMINED_AT_ONCE = 256;
-const few = new OutputBuffer(1024, 64 * 1024);
 
-function xack(call: Call): void {
-  const group = openGroup(call, 1, 2);
-  if (group === undefined) {
-    writeInteger(call.out, 0);
-    return;
-  }
-  const ids = idsIn(call, 3);
-  if (ids === undefined) return;
-  const { stream } = call.engine.collections;
-  stream.editOpen(call.domain);
-  const edit = new GroupEdit(stream, group);
-  const acknowledged = edit.release(ids, call.count - 3);
-  if (acknowledged > 0) finishGroup(call, 1, edit);
-  else stream.close();
-  writeInteger(call.out, acknowledged);
-}
+const xack = overItems({
+  parse: itemsFrom(3),
+  // The ids are not checked if the group is missing.
+  check: (call, from, to) =>
+    !isLongRequest(call) ||
+    openGroup(call, 1, 2) === undefined ||
+    idsIn(call, from, to) !== undefined,
+  run(call, _node: NodeParts, from, to) {
+    const group = openGroup(call, 1, 2);
+    const ids = group && idsIn(call, from, to);
+    if (group === undefined || ids === undefined) return 0;
+    const { stream } = call.engine.collections;
+    stream.editOpen(call.domain);
+    const edit = new GroupEdit(stream, group);
+    const acknowledged = edit.release(ids, to - from);
+    if (acknowledged > 0) finishGroup(call, 1, edit);
+    else stream.close();
+    return acknowledged;
+  },
+  reply: replyTotal,
+});
 
 /** Which entries `XPENDING` is to list. */
 interface Listed {
@@ -85,13 +88,13 @@ function parseListed(call: Call): Listed | undefined {
   return { least, most, count: Math.max(0, count), idleMs, consumer };
 }
 
-function xpending(call: Call, node: NodeParts): void {
+function xpending(call: Call, node: NodeParts): Rest {
   const listed = call.count === 3 ? undefined : parseListed(call);
   if (listed === undefined && call.count !== 3) return;
   const group = openGroup(call, 1, 2);
   if (group === undefined) failNoGroup(call, 1, 2);
   else if (listed === undefined) replySummary(call, group);
-  else replyListed(call, node, group, listed);
+  else return replyListed(call, node, group, listed);
 }
 
 function replySummary(call: Call, group: Group): void {
@@ -118,25 +121,19 @@ function replySummary(call: Call, group: Group): void {
   }
 }
 
-function replyListed(call: Call, node: NodeParts, group: Group, listed: Listed): void {
+function replyListed(call: Call, node: NodeParts, group: Group, listed: Listed): Rest {
   const { nowMs } = call;
   const { stream } = call.engine.collections;
   const consumer = listed.consumer === undefined ? undefined : nameIn(call, listed.consumer);
-  const isFiltered = consumer !== undefined || listed.idleMs > 0;
-  const examinedMax = isFiltered ? group.pending : Math.min(group.pending, listed.count);
-  if (examinedMax <= EXAMINED_AT_ONCE) {
-    const count = atOnce(writeListed(few, stream, group, listed, consumer, nowMs));
-    if (fitsReply(call, node, few.length)) {
-      writeArrayHeader(call.out, count);
-      call.out.append(few.bytes, 0, few.length);
-    }
-    few.clear();
-    return;
-  }
-  const work = new WorkInSteps(node, [stream], function* ({ head, out }) {
-    writeArrayHeader(head, yield* writeListed(out, stream, group, listed, consumer, nowMs));
+  return replyInSteps(call, node, {
+    collections: [stream],
+    write: (reply) =>
+      withHeader(reply, writeListed(reply.out, stream, group, listed, consumer, nowMs)),
   });
-  node.longCommands.start(call, work);
+}
+
+function* withHeader({ head }: LongReply, entries: Work<number>): Work {
+  writeArrayHeader(head, yield* entries);
 }
 
 /** Writes the entries that are asked for, and returns their number. */
@@ -200,7 +197,7 @@ export const PENDING_COMMANDS: readonly NodeCommand[] = [
     since: '5.0.0',
     complexity: 'O(log(N)) with N entries that are pending, for each id',
     syntax: 'key group id [id ...]',
-    run: batched(xack, { first: 3, reply: 'sum', isValid: isId }),
+    run: xack,
   }),
   ofStream({
     name: 'xpending',

@@ -7,6 +7,7 @@ import { openToMeasure } from '../../exec/scan-size.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { open } from '../collections/access.ts';
 import type { Ranks } from '../collections/ranks.ts';
+import type { Rest } from '../../exec/work.ts';
 import { ofStream } from './entries.ts';
 import { boundIn } from './ids.ts';
 import { replyRange, type ReplyForm } from '../collections/walks.ts';
@@ -45,7 +46,7 @@ function sizeOfRange(call: Call, isReverse: boolean): number {
   return Math.min(countIn(call), end - first);
 }
 
-function range(call: Call, node: NodeParts, isReverse: boolean): void {
+function range(call: Call, node: NodeParts, isReverse: boolean): Rest {
   const least = boundIn(call, isReverse ? 3 : 2, 'start');
   const most = least && boundIn(call, isReverse ? 2 : 3, 'end');
   if (least === undefined || most === undefined) return;
@@ -62,8 +63,8 @@ function range(call: Call, node: NodeParts, isReverse: boolean): void {
   }
   const { first, end } = ranksOf(stream, least, most);
   const count = Math.min(countMax, Math.max(0, end - first));
-  if (isReverse) replyRange(call, node, stream, end - 1, count, -1, ENTRIES);
-  else replyRange(call, node, stream, first, count, 1, ENTRIES);
+  if (isReverse) return replyRange(call, node, stream, end - 1, count, -1, ENTRIES);
+  return replyRange(call, node, stream, first, count, 1, ENTRIES);
 }
 
 function ranging(name: string, isReverse: boolean, syntax: string): NodeCommand {

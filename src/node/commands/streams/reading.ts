@@ -1,6 +1,5 @@
 /**
- * `XREAD`: reads the entries after an id, optionally blocking. Very many existing streams are read
- * in steps, atomically, as by `XREADGROUP`.
+ * `XREAD`: reads the entries after an id, optionally blocking.
  */
 import { compareIds, decrement, newId, type Stream } from '../../../engine/index.ts';
 import {
@@ -11,26 +10,28 @@ import {
   type RespVersion,
 } from '../../../base/resp/index.ts';
 import { OutputBuffer } from '../../../base/runtime/index.ts';
-import { announceStep } from '../../cluster/busy-notice.ts';
-import { runAtomically } from '../../exec/atomic-command.ts';
 import type { Call } from '../../exec/call.ts';
-import { withManySources, type SourceKeys } from '../../exec/many-sources.ts';
 import type { Arguments, RequestArguments } from '../../exec/request.ts';
-import { atOnce, WorkInSteps, type Work } from '../../exec/work-in-steps.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
-import { nextMarked, type AwaitedKeys, type Marks } from '../../notifications/index.ts';
+import { nextMarked, type Marks } from '../../notifications/index.ts';
 import { open } from '../collections/access.ts';
 import { eachFrom } from '../collections/walks.ts';
+import {
+  andThen,
+  atOnce,
+  isLongRequest,
+  STEP_ITEMS,
+  type Rest,
+  type Work,
+} from '../../exec/work.ts';
+import { LongReply } from '../../exec/long-reply.ts';
+import { Reading } from '../../exec/reading.ts';
 import { idIn, idText, parseId } from './ids.ts';
 import { BLOCK_TIMEOUT, parseRead, type ReadOptions } from './read-options.ts';
-import { writeEntries, writeEntry } from './replies.ts';
+import { writeEntry } from './replies.ts';
 import { fitsReply } from '../collections/reply-sizes.ts';
 import { Sources } from '../collections/sources.ts';
 
-/** A reply with more entries is built in steps. */
-const ENTRIES_AT_ONCE = 256;
-/** More streams get no cursor each, which would take kilobytes. */
-const STREAMS_AT_ONCE = 2048;
 const STREAMS_TOGETHER = 64;
 const ENTRIES_TOGETHER = 32;
 const NEW_ONES =
@@ -40,61 +41,33 @@ const NEW_ONES =
 const ZERO = 0x30;
 const scratchId = newId();
 
-/** By stream. Of very many streams, most have their id only in the request. */
+/** By stream, the id that `$` or `+` stands for. The other ids are only in the request. */
 type Ids = Array<Uint8Array | undefined>;
-
-/** What a client that blocks keeps from its first attempt. */
-interface Resolved {
-  readonly ids: Ids;
-  /** With `$` and `+` resolved, so that a request that resumes on another node misses no entry. */
-  readonly request: RequestArguments;
-}
-
-/** Between an attempt in steps and the next run of its request. */
-const resolved = new WeakMap<AwaitedKeys, Resolved>();
 
 const isRelative = (request: Arguments, at: number): boolean =>
   request.is(at, '$') || request.is(at, '+');
 
-/** The id after which to read each marked stream; undefined after an error reply. */
-function* idsToReadAfter(
-  call: Call,
-  node: NodeParts,
-  { first, end }: ReadOptions,
-  marks: Marks,
-): Generator<undefined, Ids | undefined> {
+/** Checks the streams and ids; undefined after an error reply. */
+function* relativeIds(call: Call, { first, end }: ReadOptions): Work<Ids | undefined> {
   const ids: Ids = [];
-  let opened = 0;
-  for (let key = nextMarked(marks, first); key < end; key = nextMarked(marks, key + 1)) {
-    if (++opened % STREAMS_TOGETHER === 0) yield* afterStreams(node, opened);
+  for (let key = first; key < end; key++) {
+    if ((key - first + 1) % STREAMS_TOGETHER === 0) yield;
     const { stream } = call.engine.collections;
     const isThere = open(call, key, stream);
     const at = key - first + end;
-    if (call.is(at, '>')) {
-      call.fail(NEW_ONES);
-      return undefined;
+    if (call.is(at, '>')) return void call.fail(NEW_ONES);
+    if (!isRelative(call, at)) {
+      if (idIn(call, at, scratchId) === undefined) return undefined;
+    } else if (isThere) {
+      ids[key - first] = relativeId(stream, call.is(at, '+'));
     }
-    const id = idToReadAfter(call, at, isThere ? stream : undefined);
-    if (id === undefined) return undefined;
-    // Keeping very many would cause long garbage collections.
-    if (opened <= STREAMS_AT_ONCE || isRelative(call, at)) ids[key - first] = id;
   }
-  call.domain.misses += end - first - opened;
   return ids;
 }
 
-/** Only atomic work lets other tenants run where it yields. */
-function* afterStreams(node: NodeParts, count: number): Work {
-  if (node.atomic.isRunning) yield;
-  else announceStep(node, count);
-}
-
 /** `$` is the stream's last id, and `+` the id just before its last entry. */
-function idToReadAfter(call: Call, at: number, stream: Stream | undefined): Uint8Array | undefined {
-  const isLast = call.is(at, '+');
-  if (!isLast && !call.is(at, '$')) return idIn(call, at);
+function relativeId(stream: Stream, isLast: boolean): Uint8Array {
   const id = newId();
-  if (stream === undefined) return id;
   id.set(stream.lastId);
   if (isLast && stream.count > 0) {
     stream.seek(stream.count - 1);
@@ -124,7 +97,7 @@ function* readAfter(
   let repeatedBytes = 0;
   let opened = 0;
   for (let key = nextMarked(marks, first); key < end; key = nextMarked(marks, key + 1)) {
-    if (++opened % STREAMS_TOGETHER === 0) yield* afterStreams(node, opened);
+    if (++opened % STREAMS_TOGETHER === 0) yield;
     const { stream } = call.engine.collections;
     // For a blocked client, a key of another type is skipped instead of causing an error.
     const ref = call.find(key);
@@ -142,29 +115,17 @@ function* readAfter(
   }
   if (found.length === 0) return false;
   if (!fitsReply(call, node, repeatedBytes)) return true;
-  const isMuch = found.reduce((sum, { count: taken }) => sum + taken, 0) > ENTRIES_AT_ONCE;
-  if (found.length > STREAMS_AT_ONCE) {
-    yield* replyWithMany(call, node, found);
-    return true;
-  }
-  if (isMuch && !node.waiting.isServing) {
-    replyInSteps(call, node, found);
-    return true;
-  }
-  const { stream } = call.engine.collections;
-  writeStreamsHeader(call.out, call.version, found.length);
-  for (const { key, first: from, count: taken } of found) {
-    writeStreamName(call.out, call.version, call.bytes, call.starts[key], call.ends[key]);
-    stream.open(call.find(key));
-    writeEntries(call.out, stream, from, taken);
-  }
+  const isMuch = found.reduce((sum, { count: taken }) => sum + taken, 0) > STEP_ITEMS / 2;
+  if (isMuch && !node.atomic.isRunning && !node.waiting.isServing)
+    replyFromSnapshot(call, node, found);
+  else yield* replyWith(call, node, found);
   return true;
 }
 
-function* replyWithMany(call: Call, node: NodeParts, found: readonly Found[]): Work {
+function* replyWith(call: Call, node: NodeParts, found: readonly Found[]): Work {
   const { out, version } = call;
   const replyStart = out.length;
-  let entries = 0;
+
   writeStreamsHeader(out, version, found.length);
   for (const { key, first, count } of found) {
     writeStreamName(out, version, call.bytes, call.starts[key], call.ends[key]);
@@ -180,12 +141,12 @@ function* replyWithMany(call: Call, node: NodeParts, found: readonly Found[]): W
         fitsReply(call, node, bytes);
         return;
       }
-      yield* afterStreams(node, (entries += together));
+      yield;
     }
   }
 }
 
-function replyInSteps(call: Call, node: NodeParts, found: readonly Found[]): void {
+function replyFromSnapshot(call: Call, node: NodeParts, found: readonly Found[]): void {
   const { version } = call;
   const sources = new Sources<Stream>();
   const streams = found.map(({ key, ...range }) => {
@@ -193,7 +154,7 @@ function replyInSteps(call: Call, node: NodeParts, found: readonly Found[]): voi
     return { ...range, stream, name: call.copy(key) };
   });
   const opened = streams.map(({ stream }) => stream);
-  const work = new WorkInSteps(node, opened, function* ({ out }) {
+  const write = function* ({ out }: LongReply): Work {
     writeStreamsHeader(out, version, streams.length);
     for (const { stream, name, first, count } of streams) {
       writeStreamName(out, version, name);
@@ -201,8 +162,8 @@ function replyInSteps(call: Call, node: NodeParts, found: readonly Found[]): voi
       yield* eachFrom(stream, first, count, 1, () => writeEntry(out, stream));
       yield;
     }
-  });
-  node.longCommands.start(call, work);
+  };
+  node.longReads.start(call, new Reading(node, { collections: opened, write }));
 }
 
 /** Writes the header for `count` streams: an array in RESP2, a map in RESP3. */
@@ -222,95 +183,30 @@ export function writeStreamName(
   writeBulk(out, name, start, end);
 }
 
-function prepare(call: Call, { waiting }: NodeParts, { first, end }: ReadOptions) {
-  // An invalid id is an error even if its stream is missing.
-  const isNeeded = (request: Arguments, key: number): boolean =>
-    !isRelative(request, key - first + end) && !parseId(request, key - first + end, scratchId);
-  return waiting.prepare(call, { first, end, isNeeded });
-}
-
-/** The first attempt. Returns undefined after a reply, and otherwise the ids to wait for. */
-function* readFirst(
-  call: Call,
-  node: NodeParts,
-  options: ReadOptions,
-  marks: Marks,
-): Generator<undefined, Ids | undefined> {
-  const ids = yield* idsToReadAfter(call, node, options, marks);
-  return ids === undefined || (yield* readAfter(call, node, options, ids, marks)) ? undefined : ids;
-}
-
-/** @param awaited the keys of a client that blocks if there is nothing to read */
-function* readInSteps(
-  call: Call,
-  node: NodeParts,
-  options: ReadOptions,
-  awaited: AwaitedKeys | undefined,
-): Work {
-  const ids = yield* readFirst(call, node, options, awaited?.marks);
-  // The reply may have begun in steps of its own.
-  yield;
-  if (ids === undefined) return;
-  if (awaited === undefined) {
-    writeNullArray(call.out, call.version);
-    return;
-  }
-  resolved.set(awaited, { ids, request: yield* withIds(call, options.end, ids) });
-  awaited.unmark();
-  // Suspended work cannot block on keys.
-  if (call.session.blocked !== undefined) node.waiting.runAgain(awaited);
-}
-
-function hasManyStreams({ first, end }: ReadOptions, marks: Marks): boolean {
-  let count = 0;
-  for (let key = nextMarked(marks, first); key < end; key = nextMarked(marks, key + 1)) {
-    if (++count > STREAMS_AT_ONCE) return true;
-  }
-  return false;
-}
-
-function xread(call: Call, node: NodeParts): void {
+function xread(call: Call, node: NodeParts): Rest {
   const options = parseRead(call, false);
   if (options === undefined) return;
-  const { version, session } = call;
-  const { blockMs, first, end } = options;
-  const awaited = blockMs === undefined ? undefined : prepare(call, node, options);
-  if (awaited === 'later') return;
-  const mayBlock = blockMs !== undefined && !node.atomic.isRunning;
-  // A suspension uses up `CLIENT REPLY SKIP`, which would then not apply to the second run.
-  const mayRunAgain = awaited !== undefined && session.replyMode !== 'skip-this';
-  let kept = awaited && resolved.get(awaited);
-  if (kept !== undefined) {
-    if (atOnce(readAfter(call, node, options, kept.ids, awaited?.marks))) return;
-  } else if ((!mayBlock || mayRunAgain) && hasManyStreams(options, awaited?.marks)) {
-    runAtomically(call, node, readInSteps(call, node, options, awaited));
-    kept = awaited && resolved.get(awaited);
-    if (kept === undefined || session.blocked !== undefined) return;
-  } else {
-    const ids = atOnce(readFirst(call, node, options, awaited?.marks));
-    if (ids === undefined) return;
-    if (!mayBlock) {
-      writeNullArray(call.out, version);
-      return;
-    }
-    kept = { ids, request: atOnce(withIds(call, end, ids)) };
-  }
-  const { ids, request } = kept;
-  node.waiting.wait(call, {
-    ...{ first, end, timeoutMs: blockMs ?? 0, awaited, request },
-    take: (its, marks) => atOnce(readAfter(its, node, options, ids, marks)),
-    giveUp: (out) => writeNullArray(out, version),
-  });
+  const { isRunning } = node.atomic;
+  const work = readOrWait(call, node, options, options.blockMs !== undefined && !isRunning);
+  // Otherwise it needs no lock: it takes a snapshot for a long reply.
+  return isRunning || isLongRequest(call) ? work : atOnce(work);
 }
 
-const PLAIN_ID = /^(\$|\+|\d{1,15}(-\d{1,15})?)$/;
-
-/** A client that blocks waits for the missing streams too. */
-function streamsOf(call: Call, { atomic }: NodeParts): SourceKeys | undefined {
-  const { first = 0, count = 0 } = call.command?.keysOf(call) ?? {};
-  const mayBlock = !atomic.isRunning && BLOCK_TIMEOUT.indexIn(call) !== undefined;
-  if (mayBlock || first + 2 * count !== call.count) return undefined;
-  return { first, end: first + count, paired: { first: first + count, valid: PLAIN_ID } };
+function* readOrWait(call: Call, node: NodeParts, options: ReadOptions, mayBlock: boolean): Work {
+  const { version } = call;
+  const { blockMs = 0, first, end } = options;
+  const ids = yield* relativeIds(call, options);
+  if (ids === undefined || (yield* readAfter(call, node, options, ids, undefined))) return;
+  if (!mayBlock) return writeNullArray(call.out, version);
+  // With `$` and `+` resolved, a request that resumes on another node misses no entry.
+  const request = yield* withIds(call, end, ids);
+  yield* andThen(
+    node.waiting.wait(call, {
+      ...{ first, end, timeoutMs: blockMs, request },
+      take: (its, marks) => atOnce(readAfter(its, node, options, ids, marks)),
+      giveUp: (out) => writeNullArray(out, version),
+    }),
+  );
 }
 
 /** A copy of the request with `ids` as its arguments from `from` on. */
@@ -321,7 +217,7 @@ function* withIds(call: Call, from: number, ids: Ids): Generator<undefined, Requ
   /** Unchanged arguments are copied in runs. This one begins here. */
   let run = call.starts[0];
   for (let at = 0; at < count; at++) {
-    if (at % STREAMS_AT_ONCE === 0) yield;
+    if (at % STEP_ITEMS === 0) yield;
     const id = at >= from && at - from < ids.length ? ids[at - from] : undefined;
     starts[at] = out.length + call.starts[at] - run;
     if (id !== undefined) {
@@ -353,6 +249,6 @@ export const STREAM_READ_COMMANDS: readonly NodeCommand[] = [
     mayBeSlow: true,
     proxy: 'blocking',
     timeout: BLOCK_TIMEOUT,
-    run: withManySources(xread, streamsOf),
+    run: xread,
   },
 ];

@@ -7,7 +7,7 @@ import { idIn, wantedIdIn, type WantedId } from './ids.ts';
 const LIMIT_MAX = 1_000_000;
 const LIMIT_WITHOUT_BLOCKS = 10_000;
 /** The default `LIMIT` with `~`, in blocks. */
-const BLOCKS_AT_ONCE = 100;
+const LIMIT_BLOCKS = 100;
 
 type Bound =
   | { readonly by: 'length'; readonly most: number }
@@ -105,5 +105,5 @@ export function surplusOf(stream: Stream, { bound, isApproximate, limit }: Trim)
 
 function defaultLimit({ engine }: Call): number {
   const { blockEntriesMax } = engine.collections.store.limits;
-  return Math.min(LIMIT_MAX, BLOCKS_AT_ONCE * blockEntriesMax || LIMIT_WITHOUT_BLOCKS);
+  return Math.min(LIMIT_MAX, LIMIT_BLOCKS * blockEntriesMax || LIMIT_WITHOUT_BLOCKS);
 }

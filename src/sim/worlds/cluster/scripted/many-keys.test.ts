@@ -103,34 +103,19 @@ describe('blocking on very many keys @all', () => {
   const BLPOP = ['BLPOP', ...KEYS, '0'];
   const xread = (ids: readonly string[]) => ['XREAD', 'BLOCK', '0', 'STREAMS', ...KEYS, ...ids];
   const begin = () => {
-    const world = new World(roomy);
-    const { longCommands } = world.node();
-    const start = longCommands.start.bind(longCommands);
-    /** Sends the request, and calls `act` between two steps, when `LATE` is not indexed yet. */
+    const world = new World(roomy, 500);
+    /** Sends the request, and calls `act` while it is suspended. */
     const during = (request: Request, act: (client: SimClient) => void): SimClient => {
-      const client = world.connect('slow');
-      let steps = 0;
-      longCommands.start = (call, work) => {
-        longCommands.start = start;
-        start(call, {
-          get isWaiting() {
-            return steps === 2;
-          },
-          step: () => steps !== 2 && ++steps > 0 && work.step(),
-          reply: (out) => work.reply(out),
-        });
-      };
-      client.send(request);
-      world.cluster.until(() => steps === 2);
+      const client = world.begin([request]);
+      expect(world.node().suspensions.isUsed).toBe(true);
       act(client);
-      steps++;
-      world.cluster.run(50);
+      world.untilEnd();
       return client;
     };
     const writer = world.connect('slow');
     const write = (...requests: Request[]): string => {
       const reply = world.ask(writer, ...requests);
-      world.cluster.run(20);
+      world.untilEnd();
       return reply;
     };
     return { world, during, write };
@@ -141,7 +126,9 @@ describe('blocking on very many keys @all', () => {
     for (const key of [EARLY, MIDDLE, LATE]) {
       expect(during(BLPOP, () => write(['RPUSH', key, 'a'])).replies).toEqual([`${key},a`]);
     }
-    const client = during(BLPOP, () => write(['RPUSH', EARLY, 'a'], ['DEL', EARLY]));
+    const client = during(BLPOP, () =>
+      write(['MULTI'], ['RPUSH', EARLY, 'a'], ['DEL', EARLY], ['EXEC']),
+    );
     write(['SET', EARLY, 'string']);
     expect(client.replies).toEqual([]);
     write(['MULTI'], ['RPUSH', LATE, 'b'], ['RPUSH', MIDDLE, 'c'], ['EXEC']);

@@ -1,10 +1,10 @@
 /** A full standalone node does not evict a collection while it stores it in steps. */
 import { expect, test } from 'vitest';
-import { startCacheNode } from '../../../test/harness/cache-node.ts';
-import { sampled } from '../../../test/harness/effort.ts';
-import { WireClient } from '../../../test/harness/wire-client.ts';
-import { POLICY_NAMES, type PolicyName } from '../../engine/index.ts';
-import { DumpWriter } from '../../base/rdb/index.ts';
+import { startCacheNode } from '../../../../test/harness/cache-node.ts';
+import { sampled } from '../../../../test/harness/effort.ts';
+import { WireClient } from '../../../../test/harness/wire-client.ts';
+import { POLICY_NAMES, type PolicyName } from '../../../engine/index.ts';
+import { DumpWriter } from '../../../base/rdb/index.ts';
 
 const MIB = 1024 ** 2;
 const STRINGS = 10_000;
@@ -42,8 +42,7 @@ const EVICTING = POLICY_NAMES.filter((policy) => policy !== 'noeviction');
 test.for(sampled(EVICTING, 4))('with %s, it is stored in one attempt', async (policy) => {
   const { calls, ...result } = await restoreWhenFull(policy, 2 * MIB);
   expect(result).toEqual({ reply: '+OK\r\n', length: (2 * MIB) / 128, strings: STRINGS });
-  // The request is executed a second time to give the collection its key.
-  expect(calls).toBeLessThanOrEqual(2);
+  expect(calls).toBe(1);
 });
 
 test.for(sampled(EVICTING, 4))('with %s, it is refused if it cannot fit', async (policy) => {
@@ -57,7 +56,7 @@ test.for([
   ['SUNIONSTORE', 'made', 'source'],
   ['ZUNIONSTORE', 'made', '1', 'source'],
 ])('%j is executed in one attempt', async (request) => {
-  // The source has no TTL, so it is not evicted. The hidden collection expires soonest.
+  // The source has no TTL, so it is not evicted.
   await using node = await startCacheNode({ memoryBytes: 8 * MIB, policy: 'volatile-ttl' });
   await using client = await WireClient.to(node.port);
   const members = Array.from({ length: 8000 }, (_, at) => `${at}`.padEnd(128));
@@ -66,5 +65,5 @@ test.for([
   const reply = String(await client.ask(...request));
   expect(reply).toBe(request[0] === 'COPY' ? ':1\r\n' : `:${members.length}\r\n`);
   const stats = String(await client.ask('INFO', 'commandstats'));
-  expect(stats).toContain(`cmdstat_${request[0].toLowerCase()}:calls=2,`);
+  expect(stats).toContain(`cmdstat_${request[0].toLowerCase()}:calls=1,`);
 });

@@ -1,8 +1,20 @@
 /** Copies a slow request for the log, with arguments truncated and secrets redacted. */
 import { DEFAULT_TENANT, formatAddress } from '../../model/index.ts';
-import type { Call } from '../exec/call.ts';
-import { isSecretArgument, REDACTED } from '../exec/secret-arguments.ts';
-import type { SlowRequest } from './slow-log.ts';
+import type { Call } from './call.ts';
+import { isSecretArgument, REDACTED } from './secret-arguments.ts';
+
+/** A copy of a request, which outlives its input buffer. */
+export interface SlowRequest {
+  readonly atSeconds: number;
+  readonly arguments: readonly Buffer[];
+  readonly address: string;
+  readonly clientName: string;
+  readonly command: string;
+  readonly tenant: string;
+  /** A prefix of its first key, if it has one. */
+  readonly key: Buffer | undefined;
+  readonly isKeyCut: boolean;
+}
 
 const ARGUMENTS_MAX = 32;
 const ARGUMENT_BYTES_MAX = 128;

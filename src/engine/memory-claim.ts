@@ -1,0 +1,77 @@
+/**
+ * What one request may ask of the allocator: the keys that must not be evicted until it ends, the
+ * memory that it has reserved, and whether it may use the headroom.
+ *
+ * A reservation is a guarantee. Writes within it evict what they can, and succeed even if that is not
+ * enough, as when a limit is lowered meanwhile.
+ */
+import type { DomainAccount } from './domain-account.ts';
+import { KeyPins } from './key-pins.ts';
+
+export class MemoryClaim {
+  /** Whether writes may use the headroom: see `headroom.ts`. */
+  mayUseHeadroom = false;
+  /** Size of a record that the current write frees after it has allocated the replacement. */
+  replacedBytes = 0;
+  /** Writes that failed although they were allowed to use the headroom. */
+  headroomFailures = 0;
+  readonly pins = new KeyPins();
+  /** Whether each key that is found or written is pinned. */
+  isPinning = false;
+  /** The current command. It pins its keys only if something is to be evicted, which is cheaper. */
+  command: { pinKeys(): void } | undefined;
+  /** The hash of the key whose value is being replaced. It may be evicted, as that changes no result. */
+  overwritten: number | undefined;
+  /** Whether the policy has chosen a pinned key, and no other was found. */
+  hasSpared = false;
+  /** Set for a transaction or script: its namespace's account, and that account's initial usage. */
+  account: DomainAccount | undefined;
+  bytesAtStart = 0;
+  #reservedIn: DomainAccount | undefined;
+  /** The usage of that account up to which writes are guaranteed. */
+  #reservedUpTo = 0;
+  #reservedBytes = 0;
+  /** What other requests count as used while this one is suspended. */
+  #bytesHeld = 0;
+
+  /** Starts a transaction or script, whose keys and needs are known only as it runs. */
+  begin(account: DomainAccount): void {
+    this.account = account;
+    this.bytesAtStart = account.ownBytes;
+    this.isPinning = true;
+  }
+
+  reserve(account: DomainAccount, bytes: number): void {
+    if (this.covers(account, bytes)) return;
+    this.#reservedIn = account;
+    this.#reservedUpTo = account.ownBytes + bytes;
+    this.#reservedBytes = bytes;
+  }
+
+  covers(account: DomainAccount, bytes: number): boolean {
+    return account === this.#reservedIn && account.ownBytes + bytes <= this.#reservedUpTo;
+  }
+
+  /** Shows the unused reservation to other requests, until `resume`. */
+  pause(node: { reservedBytes: number }): void {
+    const account = this.#reservedIn;
+    if (account === undefined) return;
+    const leftBytes = Math.min(this.#reservedBytes, this.#reservedUpTo - account.ownBytes);
+    this.#bytesHeld = Math.max(0, leftBytes);
+    account.top.reservedBytes += this.#bytesHeld;
+    node.reservedBytes += this.#bytesHeld;
+  }
+
+  resume(node: { reservedBytes: number }): void {
+    if (this.#reservedIn === undefined) return;
+    this.#reservedIn.top.reservedBytes -= this.#bytesHeld;
+    node.reservedBytes -= this.#bytesHeld;
+    this.#bytesHeld = 0;
+  }
+
+  end(): void {
+    this.mayUseHeadroom = this.isPinning = this.hasSpared = false;
+    this.command = this.account = this.#reservedIn = undefined;
+    this.pins.clear();
+  }
+}

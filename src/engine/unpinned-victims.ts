@@ -1,0 +1,57 @@
+/** Finds a record to evict when the policy's own choice is pinned by the running request. */
+import type { Arena } from './arena.ts';
+import type { Domain } from './domain.ts';
+import type { KeyHash } from './hash.ts';
+import type { KeyPins } from './key-pins.ts';
+import type { MemoryClaim } from './memory-claim.ts';
+
+/** The least used of this many records is chosen, as in Redis. */
+const SAMPLES = 5;
+const BUCKETS_MAX = 4096;
+
+export class UnpinnedVictims {
+  readonly #arena: Arena;
+  readonly #hash: KeyHash;
+  readonly #mayEvict: (domain: Domain, ref: number) => boolean;
+  /** A cursor is valid in every index, so one is enough to spread the samples. */
+  #cursor = 0;
+
+  constructor(arena: Arena, hash: KeyHash, mayEvict: (domain: Domain, ref: number) => boolean) {
+    this.#arena = arena;
+    this.#hash = hash;
+    this.#mayEvict = mayEvict;
+  }
+
+  /** `chosen` unless it is pinned, else another record; 0 if none was found. */
+  replace(domain: Domain, chosen: number, { pins, overwritten }: MemoryClaim): number {
+    const hash = this.#hash.ofRecord(this.#arena, chosen);
+    if (!pins.has(hash) || hash === overwritten) return chosen;
+    // The request is using it, so it moves back in the order.
+    domain.policy.accessed(chosen, hash);
+    const next = domain.policy.victim();
+    return next === 0 || this.#isPinned(next, pins) ? this.#sample(domain, pins) : next;
+  }
+
+  #isPinned(ref: number, pins: KeyPins): boolean {
+    return pins.has(this.#hash.ofRecord(this.#arena, ref));
+  }
+
+  #sample(domain: Domain, pins: KeyPins): number {
+    const arena = this.#arena;
+    const { policy, evictsAnyKey } = domain;
+    let [best, useLeast, samples] = [0, Infinity, 0];
+    const visit = (ref: number): void => {
+      if (arena.isCopy(ref) || !(evictsAnyKey || arena.hasDeadline(ref))) return;
+      if (this.#isPinned(ref, pins) || !this.#mayEvict(domain, ref)) return;
+      samples++;
+      const use = policy.frequency(ref) ?? -policy.idleSeconds(ref);
+      if (use < useLeast) [best, useLeast] = [ref, use];
+    };
+    for (let buckets = 0, passes = 0; buckets < BUCKETS_MAX && passes < 2; buckets++) {
+      this.#cursor = domain.index.scan(this.#cursor, visit);
+      if (samples >= SAMPLES) break;
+      if (this.#cursor === 0) passes++;
+    }
+    return best;
+  }
+}

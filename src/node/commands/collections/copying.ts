@@ -1,0 +1,120 @@
+/** Copies, moves and renames whole collections. */
+import { EDIT, type Domain } from '../../../engine/index.ts';
+import type { Call } from '../../exec/call.ts';
+import { ERRORS } from '../../exec/errors.ts';
+import { sizeAt } from '../../exec/growth.ts';
+import { evictFor, reserveMemory } from '../../exec/reservations.ts';
+import { BYTES_AT_ONCE, type Work } from '../../exec/work.ts';
+import type { NodeParts } from '../../node-parts.ts';
+import { writeEncoded } from '../../../base/resp/index.ts';
+import { mayCreate } from './access.ts';
+
+/** Memory for a collection's record, plus the cleaner's needs. */
+const RECORD_BYTES = 256;
+/** Above this size, a rename or copy is replicated as the source's name, not its contents. */
+const BY_NAME_BYTES = 64 * 1024;
+/** A follower copies by name in one step, so it is sent the elements, unless they are too many. */
+const BY_CONTENTS_BYTES_MAX = 64 * 1024 * 1024;
+const DESCRIBED_BYTES = 32 * 1024;
+
+/** The record of the key in an argument. It may move, but is not evicted. */
+const pinned = ({ engine, bytes, starts, ends }: Call, domain: Domain, index: number): number =>
+  engine.pin(domain, bytes, starts[index], ends[index] - starts[index]);
+
+/** Copies the collection at key 1 of `source`, with its TTL, to key 2 of the call's database. Replies with 1. */
+export function* copyCollection(call: Call, node: NodeParts, source: Domain): Work {
+  const { engine, domain, bytes, starts } = call;
+  const { collections } = engine;
+  if (!call.fitsLimits(2, 0) || !mayCreate(call, node)) return;
+  const partBytes = engine.arena.partBytes(pinned(call, source, 1));
+  const growthBytes = Math.max(0, partBytes - sizeAt(call, 2));
+  if (!(yield* reserveMemory(call, growthBytes + 2 * (call.length(2) + RECORD_BYTES), growthBytes)))
+    return;
+  evictFor(call, growthBytes);
+  const copied = yield* collections.copyParts(pinned(call, source, 1));
+  engine.reserve(domain, call.length(2), RECORD_BYTES);
+  const from = pinned(call, source, 1);
+  const isFollowed = node.cluster?.replication.ofSlot(call.slot)?.isWatched === true;
+  const wouldStall = isFollowed && partBytes > BYTES_AT_ONCE && partBytes <= BY_CONTENTS_BYTES_MAX;
+  const isByName = canReplicateByName(call, node, from) && !wouldStall;
+  collections.attach(
+    domain,
+    collections.copyRecord(domain, from, bytes, starts[2], call.length(2)),
+    copied,
+  );
+  if (isByName) collections.store.journal.becomes(EDIT.same, bytes, starts[1], call.length(1));
+  else yield* replicateContents(call, 2);
+  call.changed(2, pinned(call, domain, 2));
+  call.replyInteger(1);
+}
+
+/** Moves the collection at key 1 of `source` to the call's database without copying it. Replies with 1. */
+export function* moveCollection(call: Call, node: NodeParts, source: Domain): Work {
+  const { domain } = call;
+  if (rename(call, node, source, 1) === 0) return;
+  call.domain = source;
+  call.remove(1, pinned(call, source, 1));
+  call.domain = domain;
+  yield* replicateContents(call, 1);
+  call.changed(1, pinned(call, domain, 1));
+  call.replyInteger(1);
+}
+
+/** Renames the collection at key 1 to key 2 without copying it, and replies. */
+export function* renameCollection(call: Call, node: NodeParts, reply: Uint8Array): Work {
+  const { engine, domain, bytes, starts } = call;
+  const isByName = canReplicateByName(call, node, pinned(call, domain, 1));
+  if (rename(call, node, domain, 2) === 0) return;
+  if (isByName)
+    engine.collections.store.journal.becomes(EDIT.take, bytes, starts[1], call.length(1));
+  else yield* replicateContents(call, 2);
+  call.changed(2, pinned(call, domain, 2));
+  call.remove(1, pinned(call, domain, 1));
+  writeEncoded(call.out, reply);
+}
+
+/** Returns the new record, and leaves an empty one at key 1 of `source`; 0 after an error reply. */
+function rename(call: Call, node: NodeParts, source: Domain, to: number): number {
+  const { engine, domain, bytes, starts } = call;
+  if (!call.fitsLimits(to, 0) || !mayCreate(call, node)) return 0;
+  pinned(call, source, 1);
+  if (engine.reserve(domain, call.length(to), RECORD_BYTES)) {
+    return engine.collections.rename(
+      domain,
+      pinned(call, source, 1),
+      bytes,
+      starts[to],
+      call.length(to),
+      source,
+    );
+  }
+  call.fail(ERRORS.outOfMemory);
+  return 0;
+}
+
+/** Only a large collection within a database is. */
+function canReplicateByName({ engine, domain, slot }: Call, node: NodeParts, ref: number): boolean {
+  const { arena } = engine;
+  if (arena.partBytes(ref) <= BY_NAME_BYTES || arena.domain(ref) !== domain.number) return false;
+  // A follower in a full sync may not have the source yet, and only learns the end state of a block.
+  const held = node.cluster?.replication.ofSlot(slot);
+  return [...(held?.followers.values() ?? [])].every(({ isCaughtUp }) => isCaughtUp);
+}
+
+/** Replicates the collection at a key, except for its last elements, which stay in the journal. */
+function* replicateContents(call: Call, key: number): Work {
+  const { engine, domain } = call;
+  const { collections } = engine;
+  const { journal } = collections.store;
+  if (!journal.isOn) return;
+  const first = pinned(call, domain, key);
+  if (engine.arena.partBytes(first) <= DESCRIBED_BYTES) return collections.describe(first, journal);
+  journal.begin(collections.typeOf(first), collections.flagsOf(first));
+  for (let cursor = 0; ;) {
+    const ref = pinned(call, domain, key);
+    cursor = collections.describeSome(ref, cursor, journal, DESCRIBED_BYTES);
+    if (cursor === 0) return;
+    call.replicateOnly(key, ref);
+    yield;
+  }
+}

@@ -1,0 +1,125 @@
+/**
+ * Stores a command's result collection. The result is computed first, and its memory is reserved as
+ * it grows. So the destination changes only once nothing can fail, and may be one of the sources.
+ */
+import { TYPE, type CollectionType } from '../../../engine/index.ts';
+import type { Call } from '../../exec/call.ts';
+import { ERRORS } from '../../exec/errors.ts';
+import { sizeAt } from '../../exec/growth.ts';
+import { evictFor, releaseSources, reserveMemory } from '../../exec/reservations.ts';
+import type { Rest, Work } from '../../exec/work.ts';
+import { Workspace } from '../../exec/working-memory.ts';
+import type { NodeParts } from '../../node-parts.ts';
+import { create, mayCreate } from './access.ts';
+import { Maker } from './maker.ts';
+
+export interface Plan {
+  /** The argument with the key. */
+  readonly key: number;
+  readonly type: CollectionType;
+  /** The keyspace event; undefined: the command's default. */
+  readonly event?: string;
+  readonly deadlineMs?: number;
+  /** The most working memory that `make` may reserve. */
+  readonly workingBytes?: number;
+  /** Default: the number of elements. */
+  readonly reply?: 'ok';
+  make(maker: Maker, space: Workspace): Work;
+}
+
+/** For a collection's record, and for parts that are split. */
+const OVERHEAD_BYTES = 4096;
+/** Parts are rounded up, and are not full. */
+const SPARE_FACTOR = 9 / 8;
+/** An element's index entry. */
+const INDEX_BYTES: Partial<Record<CollectionType, number>> = {
+  [TYPE.hash]: 8,
+  [TYPE.set]: 8,
+  [TYPE.sortedSet]: 16,
+};
+
+/** Reused from the last command: allocating costs more than a small one. */
+let spareMaker: Maker | undefined;
+
+/** Replaces the key's value with the plan's result, or deletes it if that is empty, and replies. */
+export function storeWhole(call: Call, node: NodeParts, plan: Plan): Rest {
+  if (!mayCreate(call, node)) return;
+  const space = node.workingMemory.takeOrBlock(call, plan.workingBytes ?? 0);
+  return space && store(call, node, plan, space);
+}
+
+function* store(call: Call, node: NodeParts, plan: Plan, space: Workspace): Work {
+  const maker = spareMaker ?? new Maker();
+  spareMaker = undefined;
+  try {
+    for (const _ of plan.make(maker, space)) {
+      if (!claim(call, node, plan, maker)) break;
+      yield;
+    }
+    space.end();
+    if (maker.failure !== undefined) return call.fail(maker.failure);
+    if (maker.elements > 0) {
+      if (!(yield* fill(call, node, plan, maker))) return;
+    } else {
+      const old = call.find(plan.key);
+      if (old !== 0) call.remove(plan.key, old);
+    }
+    if (plan.reply === 'ok') call.ok();
+    else call.replyInteger(maker.elements);
+  } finally {
+    space.end();
+    maker.reset();
+    spareMaker = maker;
+  }
+}
+
+/** The memory that the result adds, as far as it is known. */
+function growthOf(
+  call: Call,
+  { key, type }: Plan,
+  { bytes, elements, expectedBytes }: Maker,
+): number {
+  const ownBytes = Math.max(
+    expectedBytes,
+    bytes * SPARE_FACTOR + elements * (INDEX_BYTES[type] ?? 0),
+  );
+  return Math.ceil(Math.max(0, ownBytes - sizeAt(call, key))) + call.length(key) + OVERHEAD_BYTES;
+}
+
+function claim(call: Call, { atomic }: NodeParts, plan: Plan, maker: Maker): boolean {
+  const bytes = growthOf(call, plan, maker);
+  releaseSources(call, atomic, bytes);
+  if (call.engine.allocator.claimBytes(call.domain, bytes)) return true;
+  maker.failure = ERRORS.outOfMemory;
+  return false;
+}
+
+/** Returns false after an error reply. */
+function* fill(call: Call, node: NodeParts, plan: Plan, maker: Maker): Work<boolean> {
+  const { engine, domain } = call;
+  const { collections } = engine;
+  const { key, type, event, deadlineMs = 0 } = plan;
+  if (!call.fitsLimits(key, 0)) return false;
+  const bytes = growthOf(call, plan, maker);
+  releaseSources(call, node.atomic, bytes);
+  if (!(yield* reserveMemory(call, bytes, maker.bytes - sizeAt(call, key)))) return false;
+  let ref = 0;
+  for (const piece of maker.pieces()) {
+    if (ref !== 0) {
+      call.replicateOnly(key, ref);
+      yield;
+    }
+    evictFor(call, 2 * piece.length + OVERHEAD_BYTES);
+    const collection = collections.of(type);
+    // Its fields so far may all have expired, which would hide it from `find`.
+    if (ref !== 0)
+      collection.edit(domain, engine.pin(domain, call.bytes, call.starts[key], call.length(key)));
+    else if (!create(call, node, key, collection)) return false;
+    collections.fill(collection, piece, piece.length);
+    ref = collection.close();
+  }
+  if (deadlineMs !== 0) engine.setDeadline(domain, ref, deadlineMs);
+  if (event === undefined) call.changed(key, ref);
+  else call.changedBy(key, ref, event);
+  return true;
+}

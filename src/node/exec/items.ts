@@ -1,0 +1,151 @@
+/**
+ * Commands that take any number of items, such as the members of `SADD`. Their handlers work on a
+ * range of the items: all of a short request, and one step at a time of a long one.
+ *
+ * A command that fails must change nothing. So a long one first checks all its items, and reserves
+ * memory for them.
+ */
+import { writeArrayHeader } from '../../base/resp/index.ts';
+import type { OutputBuffer } from '../../base/runtime/index.ts';
+import type { Call } from './call.ts';
+import { replyTooLong } from './errors.ts';
+import { reserveMemory } from './reservations.ts';
+import { isLongRequest, STEP_BYTES, STEP_ITEMS, type Rest, type Work } from './work.ts';
+
+/** Where a request's items are. A command adds its options. */
+export interface Items {
+  readonly first: number;
+  /** The argument after the last item. Default: the end of the request. */
+  readonly end?: number;
+  /** The number of arguments of each item. */
+  readonly width: number;
+}
+
+interface ItemsHost {
+  readonly clientMemory: { readonly replyBytesMax: number };
+  readonly atomic: { exceeded: string | undefined; join(): void };
+}
+
+/** `from` and `to` are argument indexes. */
+export interface ItemCommand<Node, Options extends Items> {
+  /** Returns undefined after a reply. */
+  readonly parse: (call: Call, node: Node) => Options | undefined;
+  /** Returns false after a reply, if one of the items prevents the whole command. */
+  readonly check?: (call: Call, from: number, to: number, options: Options) => boolean;
+  /** The memory that the items add. Default: that of new elements, if the command is `denyoom`. */
+  readonly bytesOf?: (call: Call, from: number, to: number, options: Options) => number;
+  /** The items' share of the reply, for a write whose reply can exceed the limit. */
+  readonly replyBytesOf?: (call: Call, from: number, to: number) => number;
+  /** Returns a count. The sum of the counts goes to `reply`. */
+  readonly run: (call: Call, node: Node, from: number, to: number, options: Options) => number;
+  /** `array`: `run` writes one element for each item. */
+  readonly reply: 'array' | ((call: Call, total: number, options: Options) => void);
+}
+
+/** An element's lengths and index entry, and the rounding of a collection's parts. */
+const ELEMENT_BYTES = 32;
+const ROUNDING = 9 / 8;
+
+/** The parser for items without options. */
+export function itemsFrom(first: number, width = 1): (call: Call) => Items | undefined {
+  const items = { first, width };
+  return (call) => ((call.count - first) % width === 0 ? items : void call.failArity());
+}
+
+export const replyTotal = (call: Call, total: number): void => call.replyInteger(total);
+
+export function overItems<Node extends ItemsHost, Options extends Items>(
+  form: ItemCommand<Node, Options>,
+): (call: Call, node: Node) => Rest {
+  const { parse, check, run, reply } = form;
+  return (call, node): Rest => {
+    const options = parse(call, node);
+    if (options === undefined) return;
+    if (isLongRequest(call)) return runInSteps(call, node, form, options);
+    const { first, end = call.count, width } = options;
+    if (check?.(call, first, end, options) === false) return;
+    // A replica must get the changes of several keys together.
+    if (end - first > width && writesSeveralKeys(call)) node.atomic.join();
+    const replyStart = call.out.length;
+    if (reply === 'array') writeArrayHeader(call.out, (end - first) / width);
+    const errorStart = call.out.length;
+    const total = run(call, node, first, end, options);
+    if (call.failed) cut(call.out, replyStart, errorStart);
+    else if (reply !== 'array') reply(call, total, options);
+  };
+}
+
+const writesSeveralKeys = ({ command }: Call): boolean =>
+  command !== undefined && command.changesKeys && !command.hasOneKey;
+
+function* runInSteps<Node extends ItemsHost, Options extends Items>(
+  call: Call,
+  node: Node,
+  form: ItemCommand<Node, Options>,
+  options: Options,
+): Work {
+  const { check, bytesOf = newElementBytes, replyBytesOf, run, reply } = form;
+  const { first, end = call.count, width } = options;
+  const { out, domain, command } = call;
+  const replyStart = out.length;
+  const hasOneKey = command?.hasOneKey === true;
+  let [bytes, replyBytes, total] = [0, 0, 0];
+  for (const [from, to] of stepsOf(call, options)) {
+    if (check?.(call, from, to, options) === false) return;
+    bytes += bytesOf(call, from, to, options);
+    replyBytes += replyBytesOf?.(call, from, to) ?? 0;
+    yield;
+  }
+  if (!fitsReply(call, node, replyStart, replyBytes)) return;
+  // Items may replace the elements of a collection that exists.
+  const isCertain = !hasOneKey || call.find(1) === 0;
+  const certainBytes = isCertain ? Math.min(bytes, call.ends[end - 1] - call.starts[first]) : 0;
+  if (!(yield* reserveMemory(call, bytes, certainBytes / ROUNDING))) return;
+  if (reply === 'array') writeArrayHeader(out, (end - first) / width);
+  if (hasOneKey) call.eventsSent = new Set();
+  for (const [from, to] of stepsOf(call, options)) {
+    const errorStart = out.length;
+    const { hits, misses } = domain;
+    total += run(call, node, from, to, options);
+    if (hasOneKey && from > first) Object.assign(domain, { hits, misses });
+    if (call.failed) return cut(out, replyStart, errorStart);
+    if (command?.isRead === true && !fitsReply(call, node, replyStart, out.length - replyStart))
+      return;
+    yield;
+  }
+  if (reply !== 'array') reply(call, total, options);
+}
+
+function* stepsOf(
+  { starts, count }: Call,
+  { first, end = count, width }: Items,
+): Generator<[from: number, to: number]> {
+  for (let from = first, to = first; from < end; from = to) {
+    const last = Math.min(end, from + STEP_ITEMS * width);
+    do to += width;
+    while (to < last && starts[to] - starts[from] < STEP_BYTES);
+    yield [from, to];
+  }
+}
+
+function newElementBytes(call: Call, from: number, to: number): number {
+  if (call.command?.deniesOom !== true) return 0;
+  let bytes = 0;
+  for (let at = from; at < to; at++) bytes += call.length(at);
+  return bytes * ROUNDING + (to - from) * ELEMENT_BYTES;
+}
+
+/** Otherwise it replaces the reply with an error. */
+function fitsReply(call: Call, node: ItemsHost, replyStart: number, bytes: number): boolean {
+  const { replyBytesMax } = node.clientMemory;
+  if (bytes <= replyBytesMax) return true;
+  call.out.length = replyStart;
+  call.fail((node.atomic.exceeded = replyTooLong(bytes, replyBytesMax, false)));
+  return false;
+}
+
+/** Removes `[start, end)` from the buffer. */
+function cut(out: OutputBuffer, start: number, end: number): void {
+  out.bytes.copyWithin(start, end, out.length);
+  out.length -= end - start;
+}

@@ -1,0 +1,86 @@
+/**
+ * Runs the generator that a handler has returned. It yields to its own caller only when the slice is
+ * over, so most commands end within the first call of `next`.
+ */
+import type { Engine } from '../../engine/index.ts';
+import type { Runtime } from '../../base/runtime/index.ts';
+import type { AtomicExecution } from './atomic-execution.ts';
+import type { Call } from './call.ts';
+import { failureOf } from './failure.ts';
+import { SavedRequest } from './saved-request.ts';
+import type { Work } from './work.ts';
+
+export interface LongWorkHost {
+  readonly runtime: Pick<Runtime, 'log'>;
+  readonly engine: Pick<Engine, 'collections'>;
+  readonly atomic: AtomicExecution;
+  readonly changes: number;
+}
+
+/**
+ * Runs a whole request, and then publishes its changes and messages.
+ *
+ * @param work undefined if only the latter is left
+ */
+export function* runRequest(
+  node: LongWorkHost,
+  call: Call,
+  work: Work | undefined,
+  replyStart: number,
+): Work {
+  const { atomic } = node;
+  for (const _ of work === undefined ? [] : runCommand(node, call, work, replyStart)) {
+    yield;
+    if (atomic.messages.isFull) yield* inSlices(atomic, call, atomic.messages.send());
+  }
+  const rest = atomic.end(call);
+  if (rest !== undefined) yield* inSlices(atomic, call, rest);
+}
+
+function* inSlices(atomic: AtomicExecution, call: Call, work: Work): Work {
+  for (const _ of work) {
+    atomic.budget.countStep();
+    if (atomic.isPauseDue(call)) yield;
+  }
+}
+
+/**
+ * Runs one command, alone or as a part of a transaction or script. An exception, an abort or a time
+ * limit replaces its reply with an error.
+ */
+export function* runCommand(node: LongWorkHost, call: Call, work: Work, replyStart: number): Work {
+  const { atomic } = node;
+  const { command, out } = call;
+  // These stop by themselves, between their commands.
+  const hasParts = command?.isOfScripting === true || command?.isExec === true;
+  const effectsBefore = atomic.budget.effects;
+  const request = new SavedRequest();
+  request.save(call);
+  let failure: string | undefined;
+  try {
+    while (failure === undefined && work.next().done !== true) {
+      if (hasParts) {
+        request.restore(call);
+      } else {
+        failure = atomic.stopReason(call, effectsBefore);
+        if (failure !== undefined || !atomic.isPauseDue(call)) continue;
+        // The command keeps its cursors, and other commands get new ones.
+        node.engine.collections.giveAway();
+      }
+      out.leap();
+      const { failed } = call;
+      yield;
+      request.restore(call);
+      call.failed = failed;
+      if (!hasParts) failure = atomic.abortedWith;
+    }
+    if (failure !== undefined) work.return();
+  } catch (error) {
+    failure = failureOf(error, command, node.runtime.log);
+  }
+  call.eventsSent = undefined;
+  if (failure === undefined) return;
+  request.restore(call);
+  out.length = replyStart;
+  call.fail(failure);
+}

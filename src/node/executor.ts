@@ -1,0 +1,218 @@
+/** Executes requests: resolves and admits each, runs its handler, and accounts for it. */
+import type { Runtime } from '../base/runtime/index.ts';
+import { wayOf, wayOfQueued, WAYS, type Admission, type Way } from './admission/index.ts';
+import type { Session } from './connection/index.ts';
+import { Call, type CallHost } from './exec/call.ts';
+import type { Command } from './exec/command.ts';
+import { failureOf } from './exec/failure.ts';
+import { runCommand, runRequest } from './exec/long-work.ts';
+import { resolve } from './exec/refusal.ts';
+import type { RequestArguments } from './exec/request.ts';
+import { describeRequest, type SlowRequest } from './exec/slow-request.ts';
+import type { QueuedRequest } from './exec/transaction.ts';
+import type { Rest, Work } from './exec/work.ts';
+import { WrongTypeError } from './exec/wrong-type.ts';
+import type { NodeParts } from './node-parts.ts';
+
+/** One call in 64 is timed for `INFO commandstats`: reading the clock takes 50 to 100 ns. */
+const TIMED_CALLS_MASK = 63;
+/** Every call is timed if the slow log's threshold is below this. */
+const SLOWLOG_TIMES_ALL_US = 1000;
+/** Requests this large are timed too. */
+const LARGE_REQUEST_BYTES = 32 * 1024;
+
+export type ExecutorHost = NodeParts &
+  CallHost & {
+    readonly runtime: Runtime;
+    readonly admission: Admission;
+    readonly turn: { timed(fromUs: number, toUs: number): void };
+  };
+
+type Handler = (call: Call) => Rest;
+
+export class Executor {
+  readonly #node: ExecutorHost;
+  #timesAll = false;
+
+  constructor(node: ExecutorHost) {
+    this.#node = node;
+  }
+
+  /** Recomputes whether every call must be timed. */
+  updateTiming(): void {
+    const { settings, traces, monitors } = this.#node;
+    const { latencyThresholdMs, slowlogUs } = settings;
+    this.#timesAll =
+      latencyThresholdMs > 0 ||
+      (slowlogUs >= 0 && slowlogUs < SLOWLOG_TIMES_ALL_US) ||
+      traces.isExpecting ||
+      monitors.isUsed;
+  }
+
+  /** The node's reused call. */
+  callOf(session: Session): Call {
+    return (this.#node.atomic.call ??= new Call(this.#node, session));
+  }
+
+  /** Executes one request of a client. */
+  execute(session: Session, request: RequestArguments): void {
+    const node = this.#node;
+    const { atomic, out } = node;
+    const call = atomic.call ?? this.callOf(session);
+    if (call.session !== session) call.session = session;
+    call.domain = session.domain;
+    call.version = session.version;
+    call.load(request);
+    call.nowMs = node.nowMs;
+    call.failed = false;
+    node.stats.commands++;
+    session.commandCount++;
+    const lengthBefore = out.length;
+    const command = this.#admitted(call, wayOf(session));
+    if (session.transaction !== undefined && command?.isAtOnce !== true) {
+      session.transaction.add(call, command);
+    } else if (command !== undefined) {
+      this.#run(call, command, false);
+      session.timed?.replied(command);
+    }
+    const isUnchecked = command === undefined ? call.failed : !command.isWork;
+    if (isUnchecked) node.cluster?.limits.throttle(call, out.length - lengthBefore);
+    // A deferred request has no reply yet, so it must not consume the reply mode.
+    if (session.replyMode !== 'on' && !session.isBlocked) session.muteReply(lengthBefore);
+    if (node.atomic !== atomic) return; // It was suspended.
+    if (node.tracking.isUsed) node.tracking.commandDone(session);
+    if (node.waiting.hasReady) node.waiting.serve(call);
+  }
+
+  /** Executes a request of a transaction or script. Returns its rest if the slice is over. */
+  perform(call: Call, request: QueuedRequest): Rest {
+    const node = this.#node;
+    const { slot, command } = request;
+    call.load(request);
+    call.slot = slot;
+    call.domain = call.session.domain;
+    call.failed = false;
+    const way = node.scripts.isRunning ? WAYS.script : wayOfQueued(request);
+    if (!node.admission.admit(call, command, way)) return;
+    const rest = this.#run(call, command, true);
+    if (command.hasKeys && !command.isScript) node.cluster?.usedAtomically(call.session, slot);
+    return rest;
+  }
+
+  /** Resolves and admits a request. Undefined if it was answered, forwarded or blocked. */
+  #admitted(call: Call, way: Way): Command | undefined {
+    const { table, admission } = this.#node;
+    const found = table.find(call.bytes, call.starts[0], call.ends[0]);
+    const command =
+      found?.isPlain === true && found.takes(call.count) ? found : resolve(call, found);
+    return command !== undefined && admission.admit(call, command, way) ? command : undefined;
+  }
+
+  /** @param isPart whether it is a part of a transaction or script; only such a one returns a rest */
+  #run(call: Call, command: Command, isPart: boolean): Rest {
+    const node = this.#node;
+    const { atomic, hotKeys } = node;
+    call.command = command;
+    call.session.lastCommand = command.fullName;
+    const run = command.run;
+    if (run === undefined) return;
+    const isTimed =
+      this.#timesAll ||
+      command.mayBeSlow ||
+      (command.calls & TIMED_CALLS_MASK) === 0 ||
+      call.ends[call.count - 1] - call.starts[0] > LARGE_REQUEST_BYTES;
+    const isSampled = command.hasKeys && !command.isScript && --hotKeys.untilTick === 0;
+    if (isSampled) hotKeys.begin();
+    const replyStart = call.out.length;
+    if (command.changesKeys) atomic.memory.claim.command = call;
+    const rest = isTimed
+      ? this.#runTimed(call, command, run, isPart)
+      : this.#attempt(call, run, isPart);
+    // Counted afterwards, because the command may have reset the counters.
+    command.calls++;
+    if (isSampled) hotKeys.end(call, command);
+    if (rest === undefined && node.atomic === atomic) {
+      node.admission.complete(call, command, replyStart);
+    }
+    return rest;
+  }
+
+  #attempt(call: Call, run: Handler, isPart: boolean): Rest {
+    const { session, out } = call;
+    const replyStart = out.length;
+    let work: Rest = undefined;
+    try {
+      work = run(call);
+    } catch (error) {
+      const failure = failureOf(error, call.command, this.#node.runtime.log);
+      out.length = replyStart;
+      call.fail(failure);
+      // The client would otherwise stay blocked forever.
+      if (!isPart && session.blocked !== undefined && !(error instanceof WrongTypeError))
+        session.destroy();
+    }
+    if (!isPart) {
+      if (work !== undefined || this.#node.atomic.isRunning) this.#finish(call, work, replyStart);
+    } else if (work !== undefined) {
+      const rest = runCommand(this.#node, call, work, replyStart);
+      if (rest.next().done !== true) return rest;
+    }
+  }
+
+  /** Runs the rest of a request atomically, and suspends it if it outlasts its slice. */
+  #finish(call: Call, work: Rest, replyStart: number): void {
+    const node = this.#node;
+    const { atomic } = node;
+    if (work === undefined && atomic.messages.isEmpty) {
+      atomic.end(call);
+      return;
+    }
+    if (!atomic.hasParts) {
+      // The generator reads the arguments in later turns.
+      if (work !== undefined) call.load(call.keep());
+      atomic.slot = slotOf(call);
+      atomic.beginBudget();
+      atomic.join();
+      atomic.memory.claim.isPinning = call.command?.mayGrow === true;
+    }
+    const rest: Work = runRequest(node, call, work ?? undefined, replyStart);
+    if (rest.next().done !== true) node.suspensions.add(call, rest, replyStart);
+  }
+
+  #runTimed(call: Call, command: Command, run: Handler, isPart: boolean): Rest {
+    const { runtime, traces, turn, monitors } = this.#node;
+    const { clock } = runtime;
+    const endTrace = traces.isExpecting ? traces.begin(call, command) : undefined;
+    const startUs = clock.monotonicUs();
+    const rest = this.#attempt(call, run, isPart);
+    const endUs = clock.monotonicUs();
+    const durationUs = endUs - startUs;
+    turn.timed(startUs, endUs);
+    endTrace?.(call, durationUs);
+    if (monitors.isUsed) monitors.executed(call, command);
+    // A command that takes several turns is recorded when it ends, with its total time.
+    if (call.session.blocked === undefined)
+      this.took(command, durationUs, () => describeRequest(call));
+    return rest;
+  }
+
+  /** Records a command's duration in the histograms, latency monitor and slow log. */
+  took(command: Command, durationUs: number, request: () => SlowRequest): void {
+    const { settings, latency, slowLog } = this.#node;
+    command.timings.add(durationUs);
+    command.timedUs += durationUs;
+    const { latencyThresholdMs, slowlogUs, slowlogLength } = settings;
+    if (latencyThresholdMs > 0) {
+      latency.add(command.spec.flags.includes('fast') ? 'fast-command' : 'command', durationUs);
+    }
+    if (slowlogUs >= 0 && durationUs >= slowlogUs && !command.skipsSlowLog) {
+      slowLog.add(request(), durationUs, slowlogLength);
+    }
+  }
+}
+
+/** The slot of a command's keys; undefined if it may use any. */
+function slotOf({ command, slot, domain }: Call): number | undefined {
+  if (command?.hasKeys === true) return slot;
+  return command?.isOnAllKeys === true && domain.slot >= 0 ? domain.slot : undefined;
+}
