@@ -474,7 +474,7 @@ export class Engine {
     let ref = this.prefetched.recordIn(domain);
     // The compiler cannot know that a ref is below 2^31. Without `| 0` it uses a double.
     if (ref === 0) ref = domain.index.find(hash, bytes, start, length, domain.number) | 0;
-    if (ref > 0 && !this.#isLive(domain, ref, isToWrite)) ref = 0;
+    if (ref <= 0 || !this.#isLive(domain, ref, isToWrite)) ref = 0;
     const { claim } = this.allocator;
     if (claim.isPinning && (ref > 0 || isToWrite))
       claim.pins.add(hash, ref && this.arena.recordBytes(ref));

@@ -181,7 +181,7 @@ describe('a FLUSHALL that spans several turns', () => {
   function replyWhere(happens: (world: NodeWorld) => void): unknown[] {
     const world = new NodeWorld({ tickUs: 100 });
     for (let at = 0; at < 30_000; at++) world.request('SET', `key:${at}`, 'value');
-    world.until(() => world.mainClient.replies.length === 4000);
+    world.until(() => world.mainClient.replies.length === 30_000);
     world.received.length = 0;
     world.request('FLUSHALL');
     world.stepUntil(1, () => world.cacheNode.suspensions.isUsed);

@@ -204,7 +204,7 @@ test('a client can watch or block on very many keys @all', () => {
 describe('suspended work gives the reply of the same work in one turn @all', () => {
   const missing = range(5000, (at) => `{t}missing${at}`);
   const among = (...keys: string[]): string[] => [keys[0], ...missing, ...keys.slice(1)];
-  const few = (...keys: string[]): string[] => [keys[0], missing[0], ...keys.slice(1)];
+  const few = (...keys: string[]): string[] => [keys[0], missing[4999], ...keys.slice(1)];
   const sketches = range(200, (at) => `{t}sketch${at}`);
   // Lua hashes every third character of such a string.
   const long = range(60_000, (at) => `${at}`.replaceAll(/./g, '$&$&$&').padStart(90, '.'));
@@ -229,7 +229,7 @@ describe('suspended work gives the reply of the same work in one turn @all', () 
     'XREAD',
     'STREAMS',
     ...keys,
-    ...keys.map((key) => (key === missing[0] ? id : '0')),
+    ...keys.map((key) => (key === missing[4999] ? id : '0')),
   ];
   const onSources: Array<(keysOf: typeof few) => Request> = [
     (keysOf) => ['SUNION', ...keysOf('{t}a', '{t}b')],
@@ -308,7 +308,7 @@ describe('suspended work gives the reply of the same work in one turn @all', () 
     );
     for (const [requests, reply] of [...sourceCases, ...cases]) {
       const title = requests.map((request) => request.slice(0, 2).join(' ').slice(-50)).join();
-      world.begin(requests, slow);
+      expect(() => world.begin(requests, slow), title).not.toThrow();
       // Another tenant uses the same buffers in between.
       world.ask(
         other,
