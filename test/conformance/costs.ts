@@ -55,7 +55,8 @@ export function* loadRequests(type: string, size: number): Generator<Words> {
   if (!(type in ADDITIONS)) return;
   const [name, argumentsOf] = ADDITIONS[type];
   for (let from = 0; from < size; from += LOADED_TOGETHER) {
-    yield [name, key, ...range(LOADED_TOGETHER, (at) => argumentsOf(from + at)).flat()];
+    const count = Math.min(LOADED_TOGETHER, size - from);
+    yield [name, key, ...range(count, (at) => argumentsOf(from + at)).flat()];
   }
 }
 

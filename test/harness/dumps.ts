@@ -72,7 +72,7 @@ export function compressedDumps(count: number, bytes: number): Record<string, Bu
     for (let at = 0; at < count; at++) {
       if (type === 'hash') writer.string(Buffer.from(`${at}`), 0, `${at}`.length);
       writeCompressed(writer, Buffer.from(`${at}${value}`.slice(0, bytes)));
-      if (type === 'sorted set') writer.double(-at);
+      if (type === 'sorted set') writer.double(0 - at);
     }
     return writer.end();
   };

@@ -10,7 +10,8 @@ test.each([4096, 64 * 1024, 1024 * 1024, 8 * 1024 * 1024])(
     const kept = taken.filter((bytes) => bytes.length === length);
     expect(kept.length * length).toBeLessThanOrEqual(2 * 1024 * 1024);
     const again = kept.map(() => takeBytes(length, length));
-    expect(new Set(again)).toEqual(new Set(kept));
+    expect(again.filter((bytes) => !kept.includes(bytes))).toHaveLength(0);
+    expect(kept.length > 0).toBe(length <= 1024 * 1024);
     for (const bytes of again) giveBytes(bytes);
   },
 );

@@ -14,7 +14,7 @@ import {
   smallValueRequests,
   type Words,
 } from '../../../test/conformance/costs.ts';
-import { IS_ALL } from '../../../test/harness/effort.ts';
+import { IS_ALL, sampled } from '../../../test/harness/effort.ts';
 import { NodeWorld } from '../../../test/harness/simulated/node.ts';
 
 const SIZE = 6000;
@@ -138,3 +138,30 @@ test('the costs of commands on very many existing keys are bounded @all', () => 
   }
   expect(excesses).toEqual([]);
 });
+
+/** Each is one and a half times the one before, so every size threshold lies between two of them. */
+const COUNTS = [300, 450, 676, 1014, 1520, 2280, 3420, 5130];
+const GROWING = new Set(['large count', 'many arguments']);
+
+test.each(['string', 'hash', 'set', 'sorted-set', 'list', 'stream'])(
+  'the work for each item of a request on a %s is continuous across the size thresholds',
+  (type) => {
+    const world = new CostWorld();
+    world.execute([...loadRequests(type, 2 * SIZE)]);
+    const sweeps = COUNTS.map((count) =>
+      (costCases(2 * count, count).get(type) ?? []).filter(({ shape }) => GROWING.has(shape)),
+    );
+    const jumps = sampled([...sweeps[0].keys()], 5).flatMap((index) => {
+      const costs = sweeps.map((cases, at) => {
+        const each = cases[index];
+        if (at === 0 || each.isWrite) world.execute(resetRequests(each));
+        world.execute([each.words()]);
+        return world.visitsTotal / COUNTS[at];
+      });
+      // A long request checks all its items before it runs them.
+      const isContinuous = costs.every((cost, at) => at === 0 || cost <= 2 * costs[at - 1] + 1);
+      return isContinuous ? [] : [`${sweeps[0][index].title}: ${costs.map(Math.round).join()}`];
+    });
+    expect(jumps).toEqual([]);
+  },
+);

@@ -18,6 +18,7 @@ import {
   tenantsPush,
   TestLeader,
 } from '../../../src/node/cluster/test-support.ts';
+import type { NodeRules } from '../../../src/node/config.ts';
 import type { CacheNode } from '../../../src/node/node.ts';
 import type { ProcessFacts } from '../../../src/node/process-facts.ts';
 import {
@@ -44,6 +45,7 @@ export const FIRST_EPOCH = 2;
 
 export interface NodeWorldOptions {
   readonly leaseRules?: LeaseRules;
+  readonly rules?: Partial<NodeRules>;
   readonly walkBuckets?: number;
   /** The node is the primary of all. With `isReplicated`, the follower is their replica. */
   readonly shards?: number;
@@ -230,13 +232,13 @@ export class NodeWorld extends SimWorld {
   }
 
   #start(runtime: Runtime): void {
-    const { leaseRules, walkBuckets, processFacts, tickUs = 0 } = this.#options;
+    const { leaseRules, rules = {}, walkBuckets, processFacts, tickUs = 0 } = this.#options;
     const options = nodeOptions('node', {
       ...{ meta: [META], name: 'n1', zone: 'z1', machine: 'm1' },
       ...(leaseRules === undefined ? {} : { leaseRules }),
       ...(walkBuckets === undefined ? {} : { walkBuckets }),
     });
     const timed = withSlowClock(runtime, this.node, tickUs);
-    this.runNode('node', timed, options, { hasScriptTime: true, processFacts });
+    this.runNode('node', timed, { ...options, rules }, { hasScriptTime: true, processFacts });
   }
 }
