@@ -3,7 +3,7 @@
  *
  * A `ref` identifies a record by its position in 8-byte units across all segments. Refs are below
  * 2^31 so that they stay small integers, which limits an arena to 16 GiB. 0 is null. The layout
- * is in `record-layout.ts`.
+ * is in `record-layout.ts`, and `record-fields.ts` reads and writes it.
  *
  * A collection keeps its elements in separate, keyless records (`collections/parts.ts`).
  *
@@ -14,41 +14,12 @@
  * walked; a segment's live bytes are the sum of its unfreed records; a retiring segment has no hole
  * behind the cleaner's position.
  */
-import { copyBytes, invariant, viewOf, withView } from '../base/runtime/index.ts';
-import {
-  COPY_MASK,
-  gatherChains,
-  type GatheredRecords,
-  HEADER_BYTES,
-  IS_LITTLE_ENDIAN,
-  isKeyAt,
-  KEY_LENGTH_MASK,
-  keyTag,
-  seekKeys,
-  type KeyBatch,
-} from './key-search.ts';
-import { DeadlineIndex } from './deadline-index.ts';
-import { Loans } from './loans.ts';
-import {
-  BELOW_ACCESS_MASK,
-  COLLECTION,
-  COPY,
-  DEAD,
-  DEADLINE_HIGH_MASK,
-  DEADLINE_NEAR_END,
-  HOLE,
-  MAY_EXPIRE_MASK,
-} from './record-layout.ts';
-import {
-  grown,
-  PART_UNITS_AT,
-  placeBytesOf,
-  segmentHead,
-  VALUE_LENGTH_MASK,
-  valueLengthOf,
-} from './record-sizes.ts';
+import { copyBytes, invariant, withView } from '../base/runtime/index.ts';
+import { HEADER_BYTES } from './key-search.ts';
+import { COPY, DEAD, HOLE } from './record-layout.ts';
+import { grown, placeBytesOf, segmentHead } from './record-sizes.ts';
 import type { Slabs, Span } from './slabs.ts';
-import { lastFieldMs } from './timed-root.ts';
+import { RecordFields, SEGMENTS_INITIAL } from './record-fields.ts';
 
 const UNITS_MAX = 2 ** 31;
 
@@ -59,9 +30,8 @@ export type Stream = typeof STREAM_WRITES | typeof STREAM_SURVIVORS;
 
 const LARGE_SLOT = 2;
 const NONE = -1;
-const SEGMENTS_INITIAL = 64;
 
-export class Arena {
+export class Arena extends RecordFields {
   /** The size of the slabs' blocks; a large record has a segment of its own size. */
   readonly segmentBytes: number;
   readonly segmentsMax: number;
@@ -69,31 +39,18 @@ export class Arena {
   bytesReserved = 0;
   /** Bytes of all records that are not freed. */
   bytesLive = 0;
-  /** The part of `bytesLive` that is in replica records. */
-  bytesOfCopies = 0;
   /** Count of freed records. A ref stays valid while this is unchanged. */
   freed = 0;
-  /** Sink for prefetch loads, so that the compiler does not eliminate them. */
-  prefetchSink = 0;
   /** By segment: bytes filled, bytes live. */
   filled = new Int32Array(SEGMENTS_INITIAL);
   live = new Int32Array(SEGMENTS_INITIAL);
-  /** By segment: the distance of its only record's key from the header; usually 0. */
-  keyGaps = new Int32Array(SEGMENTS_INITIAL);
-  readonly deadlines: DeadlineIndex;
-  readonly loans: Loans = new Loans(this);
   segmentCount = 0;
 
   readonly #slabs: Slabs;
-  readonly #shift: number;
-  readonly #mask: number;
-  #words: Uint32Array[] = [];
-  #octets: Uint8Array[] = [];
   /** By segment: its memory. */
   #spans: Array<Span | undefined> = [];
   readonly #freeNumbers: number[] = [];
   readonly #open: [number, number, number] = [NONE, NONE, NONE];
-  readonly #farDeadlines = new Map<number, number>();
   /** Free list heads, by size in 8-byte units; 0 if empty. */
   readonly #holes: Uint32Array;
   /** The segment being cleaned, whose holes must not be reused; or NONE. */
@@ -102,18 +59,11 @@ export class Arena {
   /** @param slabs provides the segments; its block size is a power of two from 4 KiB to 16 MiB */
   constructor(slabs: Slabs) {
     const segmentBytes = slabs.blockBytes;
+    super(segmentBytes);
     this.segmentBytes = segmentBytes;
     this.#slabs = slabs;
     slabs.onMoved = (segment) => this.#mapSegment(segment);
-    this.#shift = Math.log2(segmentBytes) - 3;
-    invariant(IS_LITTLE_ENDIAN, 'the CPU is not little-endian');
-    invariant(
-      Number.isInteger(this.#shift) && this.#shift >= 9 && this.#shift <= 21,
-      'the segment size is not a power of two from 4 KiB to 16 MiB',
-    );
-    this.#mask = (1 << this.#shift) - 1; // V8 would store the result of `**` as a double.
-    this.deadlines = new DeadlineIndex(this.#shift);
-    this.segmentsMax = UNITS_MAX >>> this.#shift;
+    this.segmentsMax = UNITS_MAX >>> this.shift;
     this.#holes = new Uint32Array((segmentBytes >>> 5) + 1);
   }
 
@@ -125,7 +75,7 @@ export class Arena {
   /** Whether a record of this size fits the stream's open segment. If not, call `openSegment`. */
   fits(bytes: number, stream: Stream): boolean {
     const segment = this.#open[this.#slotFor(bytes, stream)];
-    return segment !== NONE && this.filled[segment] + bytes <= this.#octets[segment].length;
+    return segment !== NONE && this.filled[segment] + bytes <= this.octetsBySegment[segment].length;
   }
 
   /**
@@ -184,8 +134,8 @@ export class Arena {
     const span = this.#spans[segment];
     invariant(span !== undefined, 'the segment has no memory');
     const { buffer } = span.slab;
-    this.#words[segment] = new Uint32Array(buffer, span.offset, span.bytes >>> 2);
-    this.#octets[segment] = withView(new Uint8Array(buffer, span.offset, span.bytes));
+    this.wordsBySegment[segment] = new Uint32Array(buffer, span.offset, span.bytes >>> 2);
+    this.octetsBySegment[segment] = withView(new Uint8Array(buffer, span.offset, span.bytes));
   }
 
   /** Whether a record of this size can take the place of a freed one. */
@@ -193,7 +143,7 @@ export class Arena {
     if (this.isLarge(bytes)) return false;
     const units = bytes >>> 3;
     let hole = this.#holes[units];
-    while (hole !== 0 && hole >>> this.#shift === this.#retiring) {
+    while (hole !== 0 && hole >>> this.shift === this.#retiring) {
       this.#unlinkHole(hole);
       hole = this.#holes[units];
     }
@@ -214,8 +164,8 @@ export class Arena {
     stream: Stream,
   ): number {
     const ref = this.#allocate(placeBytesOf(valueLength, keyLength), stream);
-    const words = this.#words[ref >>> this.#shift];
-    const word = (ref & this.#mask) << 1;
+    const words = this.wordsBySegment[ref >>> this.shift];
+    const word = (ref & this.mask) << 1;
     words[word] = 0;
     words[word + 1] = 0;
     words[word + 2] = 0;
@@ -223,7 +173,7 @@ export class Arena {
     words[word + 4] = keyLength | (domain << 17);
     words[word + 5] = 0;
     words[word + 6] = 0;
-    const octets = this.#octets[ref >>> this.#shift];
+    const octets = this.octetsBySegment[ref >>> this.shift];
     copyBytes(keyBytes, keyStart, octets, (word << 2) + HEADER_BYTES, keyLength);
     return ref;
   }
@@ -233,10 +183,10 @@ export class Arena {
     const bytes = this.placeBytes(ref);
     const copy = this.#allocate(bytes, STREAM_SURVIVORS);
     copyBytes(
-      this.#octets[ref >>> this.#shift],
-      (ref & this.#mask) << 3,
-      this.#octets[copy >>> this.#shift],
-      (copy & this.#mask) << 3,
+      this.octetsBySegment[ref >>> this.shift],
+      (ref & this.mask) << 3,
+      this.octetsBySegment[copy >>> this.shift],
+      (copy & this.mask) << 3,
       bytes,
     );
     const deadline = this.deadline(ref);
@@ -251,7 +201,7 @@ export class Arena {
     if (this.hasHole(bytes)) {
       const hole = this.#holes[bytes >>> 3];
       this.#unlinkHole(hole);
-      this.live[hole >>> this.#shift] += bytes;
+      this.live[hole >>> this.shift] += bytes;
       return hole;
     }
     const segment = this.#open[slot];
@@ -259,15 +209,15 @@ export class Arena {
     const offset = this.filled[segment];
     this.filled[segment] = offset + bytes;
     this.live[segment] += bytes;
-    const ref = (segment << this.#shift) | (offset >>> 3);
+    const ref = (segment << this.shift) | (offset >>> 3);
     this.deadlines.appended(ref);
     return ref;
   }
 
   /** Removes a hole from its free list. */
   #unlinkHole(hole: number): void {
-    const words = this.#words[hole >>> this.#shift];
-    const word = (hole & this.#mask) << 1;
+    const words = this.wordsBySegment[hole >>> this.shift];
+    const word = (hole & this.mask) << 1;
     const previous = words[word + 1];
     const next = words[word + 2];
     words[word] = DEAD;
@@ -278,14 +228,14 @@ export class Arena {
 
   /** Frees a record. Its space is reused by a later record or released with the segment. */
   free(ref: number): void {
-    const segment = ref >>> this.#shift;
+    const segment = ref >>> this.shift;
     const bytes = this.placeBytes(ref);
-    const words = this.#words[segment];
-    const word = (ref & this.#mask) << 1;
+    const words = this.wordsBySegment[segment];
+    const word = (ref & this.mask) << 1;
     invariant(words[word] < HOLE, 'the record was already freed');
     if (this.loans.areOut) this.loans.recall(ref);
     this.freed++;
-    if (this.#farDeadlines.size > 0) this.#farDeadlines.delete(ref);
+    if (this.farDeadlines.size > 0) this.farDeadlines.delete(ref);
     this.live[segment] -= bytes;
     this.bytesLive -= bytes;
     if (words[word + 4] >= COPY) this.bytesOfCopies -= this.recordBytes(ref);
@@ -309,7 +259,8 @@ export class Arena {
 
   /** Unlinks a freed record that the cleaner has reached in the retiring segment. */
   forgetHole(ref: number): void {
-    if (this.#words[ref >>> this.#shift][(ref & this.#mask) << 1] === HOLE) this.#unlinkHole(ref);
+    if (this.wordsBySegment[ref >>> this.shift][(ref & this.mask) << 1] === HOLE)
+      this.#unlinkHole(ref);
   }
 
   /** Releases the retired segment, which must hold no live record and no hole. */
@@ -320,19 +271,19 @@ export class Arena {
   }
 
   #releaseSegment(segment: number): void {
-    this.bytesReserved -= this.#octets[segment].length;
+    this.bytesReserved -= this.octetsBySegment[segment].length;
     const span = this.#spans[segment];
     if (span !== undefined) this.#slabs.give(span);
     this.#spans[segment] = undefined;
-    this.#words[segment] = EMPTY_WORDS;
-    this.#octets[segment] = EMPTY_OCTETS;
+    this.wordsBySegment[segment] = EMPTY_WORDS;
+    this.octetsBySegment[segment] = EMPTY_OCTETS;
     this.filled[segment] = 0;
     this.deadlines.empty(segment);
     this.#freeNumbers.push(segment);
   }
 
   segmentOf(ref: number): number {
-    return ref >>> this.#shift;
+    return ref >>> this.shift;
   }
 
   /** Memory of the arena's own tables. */
@@ -347,228 +298,17 @@ export class Arena {
 
   /** The segment's size in bytes; 0 if it has been released. */
   segmentSize(segment: number): number {
-    return this.#octets[segment].length;
+    return this.octetsBySegment[segment].length;
   }
 
   /** The first record of a segment, live or dead; compare with `endOf` before use. */
   firstOf(segment: number): number {
-    return (segment << this.#shift) | (segmentHead(segment) >>> 3);
+    return (segment << this.shift) | (segmentHead(segment) >>> 3);
   }
 
   /** One past the last record of a segment, as a ref. */
   endOf(segment: number): number {
-    return (segment << this.#shift) + (this.filled[segment] >>> 3);
-  }
-
-  isDead(ref: number): boolean {
-    return this.#words[ref >>> this.#shift][(ref & this.#mask) << 1] >= HOLE;
-  }
-
-  next(ref: number): number {
-    return this.#words[ref >>> this.#shift][(ref & this.#mask) << 1];
-  }
-
-  setNext(ref: number, next: number): void {
-    this.#words[ref >>> this.#shift][(ref & this.#mask) << 1] = next;
-  }
-
-  older(ref: number): number {
-    return this.#words[ref >>> this.#shift][((ref & this.#mask) << 1) + 1];
-  }
-
-  setOlder(ref: number, older: number): void {
-    this.#words[ref >>> this.#shift][((ref & this.#mask) << 1) + 1] = older;
-  }
-
-  newer(ref: number): number {
-    return this.#words[ref >>> this.#shift][((ref & this.#mask) << 1) + 2];
-  }
-
-  setNewer(ref: number, newer: number): void {
-    this.#words[ref >>> this.#shift][((ref & this.#mask) << 1) + 2] = newer;
-  }
-
-  /** Which of its policy's queues the record is in, 0 to 3. */
-  queue(ref: number): number {
-    return this.#words[ref >>> this.#shift][((ref & this.#mask) << 1) + 3] >>> 30;
-  }
-
-  setQueue(ref: number, queue: number): void {
-    const words = this.#words[ref >>> this.#shift];
-    const word = ((ref & this.#mask) << 1) + 3;
-    words[word] = (words[word] & VALUE_LENGTH_MASK) | (queue << 30);
-  }
-
-  valueLength(ref: number): number {
-    const words = this.#words[ref >>> this.#shift];
-    const word = (ref & this.#mask) << 1;
-    return valueLengthOf(words[word + 3], words[word + 4]);
-  }
-
-  /** The new length must round to the same record size. */
-  setValueLength(ref: number, length: number): void {
-    const words = this.#words[ref >>> this.#shift];
-    const word = ((ref & this.#mask) << 1) + 3;
-    words[word] = (words[word] & ~VALUE_LENGTH_MASK) | length;
-  }
-
-  /**
-   * Overwrites the value in place, if the record size stays the same.
-   *
-   * @returns the previous value length, or -1 if a new record is needed
-   */
-  overwrite(ref: number, value: Uint8Array, start: number, length: number): number {
-    const segment = ref >>> this.#shift;
-    const words = this.#words[segment];
-    const word = (ref & this.#mask) << 1;
-    if ((words[word + 6] & COLLECTION) !== 0) return -1;
-    const lengthBefore = words[word + 3] & VALUE_LENGTH_MASK;
-    const valueAt = HEADER_BYTES + (words[word + 4] & KEY_LENGTH_MASK);
-    if ((valueAt + lengthBefore + 7) >>> 3 !== (valueAt + length + 7) >>> 3) return -1;
-    if (length !== lengthBefore) this.setValueLength(ref, length);
-    if (this.loans.areOut) this.loans.recall(ref);
-    const to = (word << 2) + valueAt + this.keyGaps[segment];
-    copyBytes(value, start, this.#octets[segment], to, length);
-    return lengthBefore;
-  }
-
-  keyLength(ref: number): number {
-    return this.#words[ref >>> this.#shift][((ref & this.#mask) << 1) + 4] & KEY_LENGTH_MASK;
-  }
-
-  domain(ref: number): number {
-    const word = this.#words[ref >>> this.#shift][((ref & this.#mask) << 1) + 4];
-    return (word & COPY_MASK) >>> 17;
-  }
-
-  isCopy(ref: number): boolean {
-    return this.#words[ref >>> this.#shift][((ref & this.#mask) << 1) + 4] >= COPY;
-  }
-
-  setCopy(ref: number, isCopy: boolean): void {
-    const words = this.#words[ref >>> this.#shift];
-    const word = ((ref & this.#mask) << 1) + 4;
-    if (words[word] >= COPY === isCopy) return;
-    this.bytesOfCopies += isCopy ? this.recordBytes(ref) : -this.recordBytes(ref);
-    words[word] = isCopy ? words[word] | COPY : words[word] & COPY_MASK;
-  }
-
-  /** Milliseconds since 1970 at which the record expires; 0: never. */
-  deadline(ref: number): number {
-    const words = this.#words[ref >>> this.#shift];
-    const word = ((ref & this.#mask) << 1) + 5;
-    const high = words[word + 1] & DEADLINE_HIGH_MASK;
-    if (high === DEADLINE_HIGH_MASK && words[word] === 0xffff_ffff) {
-      return this.#farDeadlines.get(ref) ?? 0;
-    }
-    return high * 0x1_0000_0000 + words[word];
-  }
-
-  hasDeadline(ref: number): boolean {
-    const words = this.#words[ref >>> this.#shift];
-    const word = ((ref & this.#mask) << 1) + 5;
-    return (words[word] | (words[word + 1] & DEADLINE_HIGH_MASK)) !== 0;
-  }
-
-  /** The deadline in seconds, rounded up; 0: never. */
-  deadlineSeconds(ref: number): number {
-    return Math.ceil(this.deadline(ref) / 1000);
-  }
-
-  /** Whether the key has expired, or is a hash whose fields have all expired. */
-  isExpired(ref: number, nowMs: number): boolean {
-    const words = this.#words[ref >>> this.#shift];
-    const word = ((ref & this.#mask) << 1) + 5;
-    if ((words[word] | (words[word + 1] & MAY_EXPIRE_MASK)) === 0) return false;
-    if (this.hasDeadline(ref) && this.deadline(ref) <= nowMs) return true;
-    return (words[word + 1] & COLLECTION) !== 0 && lastFieldMs(this, ref) <= nowMs;
-  }
-
-  setDeadline(ref: number, deadline: number): void {
-    const words = this.#words[ref >>> this.#shift];
-    const word = ((ref & this.#mask) << 1) + 5;
-    if (this.#farDeadlines.size > 0) this.#farDeadlines.delete(ref);
-    let near = deadline;
-    if (deadline >= DEADLINE_NEAR_END) {
-      this.#farDeadlines.set(ref, deadline);
-      near = DEADLINE_NEAR_END;
-    }
-    const high = Math.floor(near / 0x1_0000_0000);
-    words[word] = near - high * 0x1_0000_0000;
-    words[word + 1] = (words[word + 1] & ~DEADLINE_HIGH_MASK) | high;
-    if (deadline !== 0) this.deadlines.lower(ref, deadline);
-  }
-
-  /** 21 bits reserved for the eviction policy. */
-  accessBits(ref: number): number {
-    return this.#words[ref >>> this.#shift][((ref & this.#mask) << 1) + 6] >>> 11;
-  }
-
-  setAccessBits(ref: number, bits: number): void {
-    const words = this.#words[ref >>> this.#shift];
-    const word = ((ref & this.#mask) << 1) + 6;
-    words[word] = (words[word] & BELOW_ACCESS_MASK) | (bits << 11);
-  }
-
-  /** Looks up a batch of keys, given the head of each key's bucket. */
-  seek(bytes: Uint8Array, keys: KeyBatch, count: number): void {
-    this.prefetchSink = seekKeys(this.#octets, this.#shift, bytes, keys, count);
-  }
-
-  /** Given bucket heads, appends the remaining records of their chains. */
-  gather(records: GatheredRecords): void {
-    gatherChains(this.#words, this.#shift, records);
-  }
-
-  isCollection(ref: number): boolean {
-    const words = this.#words[ref >>> this.#shift];
-    return (words[((ref & this.#mask) << 1) + 6] & COLLECTION) !== 0;
-  }
-
-  /** Call on a new record, after its collection header has been written. */
-  markCollection(ref: number): void {
-    this.#words[ref >>> this.#shift][((ref & this.#mask) << 1) + 6] |= COLLECTION;
-  }
-
-  /** Total size of a collection's parts, in bytes. */
-  partBytes(ref: number): number {
-    return viewOf(this.octets(ref)).getUint32(this.valueStart(ref) + PART_UNITS_AT, true) * 8;
-  }
-
-  /** The record's total size, including header, padding and parts. */
-  recordBytes(ref: number): number {
-    const words = this.#words[ref >>> this.#shift];
-    const word = (ref & this.#mask) << 1;
-    const bytes = placeBytesOf(words[word + 3], words[word + 4]);
-    return (words[word + 6] & COLLECTION) === 0 ? bytes : bytes + this.partBytes(ref);
-  }
-
-  /** The record's size in its segment: with header and padding, without parts. */
-  placeBytes(ref: number): number {
-    const words = this.#words[ref >>> this.#shift];
-    const word = (ref & this.#mask) << 1;
-    return placeBytesOf(words[word + 3], words[word + 4]);
-  }
-
-  /** The array that holds the record's key and value; see `keyStart` and `valueStart`. */
-  octets(ref: number): Uint8Array {
-    return this.#octets[ref >>> this.#shift];
-  }
-
-  keyStart(ref: number): number {
-    return ((ref & this.#mask) << 3) + HEADER_BYTES + this.keyGaps[ref >>> this.#shift];
-  }
-
-  /** The caller may change the value, so this ends its loan. The value follows the key. */
-  valueStart(ref: number): number {
-    if (this.loans.areOut) this.loans.recall(ref);
-    return this.keyStart(ref) + this.keyLength(ref);
-  }
-
-  /** Whether the record's key, in this domain, is `bytes[start, start + length)`. */
-  hasKey(ref: number, bytes: Uint8Array, start: number, length: number, domain: number): boolean {
-    const octets = this.#octets[ref >>> this.#shift];
-    return isKeyAt(octets, (ref & this.#mask) << 3, keyTag(length, domain), bytes, start);
+    return (segment << this.shift) + (this.filled[segment] >>> 3);
   }
 
   /** Drops all records and releases their memory, in O(segments). */
@@ -578,13 +318,13 @@ export class Arena {
     this.bytesOfCopies = 0;
     this.#slabs.giveOwned();
     this.#spans = [];
-    this.#words = [];
-    this.#octets = [];
+    this.wordsBySegment = [];
+    this.octetsBySegment = [];
     this.#freeNumbers.length = 0;
     this.#open.fill(NONE);
     this.#holes.fill(0);
     this.#retiring = NONE;
-    this.#farDeadlines.clear();
+    this.farDeadlines.clear();
     this.deadlines.clear();
     this.filled.fill(0, 0, this.segmentCount);
     this.live.fill(0, 0, this.segmentCount);

@@ -12,7 +12,7 @@
  * another tenant exceeds its share.
  */
 import { copyBytes, invariant, type Random } from '../base/runtime/index.ts';
-import { Arena, STREAM_WRITES } from './arena.ts';
+import { Arena } from './arena.ts';
 import { Cleaner } from './cleaner.ts';
 import { Collections, CollectionStore, Parts } from './collections/index.ts';
 import { DomainAccount } from './domain-account.ts';
@@ -21,12 +21,7 @@ import { DomainPolicies } from './domain-policies.ts';
 import { DomainRemoval } from './domain-removal.ts';
 import { DomainMaintenance } from './domain-maintenance.ts';
 import { Domain } from './domain.ts';
-import type {
-  EngineOptions,
-  RecordObserver,
-  RemovalListener,
-  RemovalReason,
-} from './engine-options.ts';
+import type { EngineOptions, RecordObserver } from './engine-options.ts';
 import { ExpirySweep } from './expiry-sweep.ts';
 import { FieldSweep } from './field-sweep.ts';
 import { PrefetchedKeys } from './prefetched-keys.ts';
@@ -35,20 +30,18 @@ import { Housekeeping, type HousekeepingState } from './housekeeping.ts';
 import { KeyIndex } from './key-index.ts';
 import { LimitEviction } from './limit-eviction.ts';
 import { checkLimit, MemoryBudget, segmentBytesFor, spaceFor } from './memory-budget.ts';
-import { payloadOf, reportMemory, type MemoryReport } from './memory-report.ts';
+import { reportMemory, type MemoryReport } from './memory-report.ts';
 import { PolicyChanges } from './policy-changes.ts';
 import type { PolicyName } from './policy/index.ts';
 import { randomRecord } from './random-record.ts';
 import { ReadyMemory } from './ready-memory.ts';
-import { KEY_LENGTH_MAX, PARTS_DOMAIN, placeBytesOf, valueLengthOf } from './record-sizes.ts';
+import { KEY_LENGTH_MAX, PARTS_DOMAIN, placeBytesOf } from './record-sizes.ts';
+import { RecordKeeper } from './record-keeper.ts';
 import { relocate } from './relocate.ts';
-import { leaveKeyGap } from './rename.ts';
 import { Allocator } from './allocator.ts';
 import { Slabs } from './slabs.ts';
-import { awaitsPrimary, storedLength } from './string-records.ts';
-import { inherit } from './successor.ts';
+import { storedLength } from './string-records.ts';
 import { TableMemory } from './table-memory.ts';
-import { timedFields } from './timed-root.ts';
 import { UnpinnedVictims } from './unpinned-victims.ts';
 
 export class Engine {
@@ -67,7 +60,6 @@ export class Engine {
   isApplying = false;
   readonly #policies: DomainPolicies;
   readonly #random: Random;
-  readonly #onRemoval: RemovalListener | undefined;
   readonly #records: RecordObserver | undefined;
   readonly #numbers = new DomainNumbers();
   readonly #domains = this.#numbers.domains;
@@ -81,15 +73,13 @@ export class Engine {
   readonly #budget: MemoryBudget;
   readonly allocator: Allocator;
   readonly collections: Collections;
-  /** Counts every eviction and relocation, so that a caller can see that its refs went stale. */
-  #moves = 0;
+  readonly #keeper: RecordKeeper;
   /** Records that cleaning has moved. */
   relocations = 0;
 
   constructor(options: EngineOptions) {
     checkLimit(options.memoryBytes);
     this.#random = options.random;
-    this.#onRemoval = options.onRemoval;
     this.#records = options.records;
     this.hash = new KeyHash(options.random.uint32(), options.random.uint32());
     this.#slabs = new Slabs(segmentBytesFor(options.memoryBytes), spaceFor(options.memoryBytes));
@@ -100,7 +90,7 @@ export class Engine {
     this.#cleaner = new Cleaner(this.arena, (ref) => this.#relocate(ref));
     this.sweep = new ExpirySweep(this.arena, (ref) => {
       const domain = this.#domainOf(ref);
-      if (!domain.isLocked) this.#expire(domain, ref);
+      if (!domain.isLocked) this.#keeper.expire(domain, ref);
       return !domain.isLocked;
     });
     const remove = (domain: Domain, ref: number): void => this.remove(domain, ref);
@@ -123,12 +113,13 @@ export class Engine {
       new FieldSweep({
         ...{ arena: this.arena, collections: this.collections, sweep: this.sweep },
         domainOf: (ref) => this.#domainOf(ref),
-        expire: (domain, ref) => this.#expire(domain, ref),
+        expire: (domain, ref) => this.#keeper.expire(domain, ref),
         options,
       }),
       this.readyMemory,
     ]);
     this.#budget = new MemoryBudget(options, this.arena, this.tables, this.#domains);
+    this.#keeper = new RecordKeeper(this, this.#budget, options);
     this.allocator = new Allocator({
       engine: this,
       arena: this.arena,
@@ -146,8 +137,8 @@ export class Engine {
         );
       }),
       evict: (domain, ref) => {
-        this.#moves++;
-        this.#removeAndNotify(domain, ref, 'evicted');
+        this.#keeper.moves++;
+        this.#keeper.removeAndNotify(domain, ref, 'evicted');
       },
     });
   }
@@ -292,7 +283,16 @@ export class Engine {
     let ref = this.#findLive(domain, hash, keyBytes, keyStart, keyLength, true);
     const lengthBefore = ref === 0 ? -1 : arena.overwrite(ref, valueBytes, valueStart, valueLength);
     if (lengthBefore === -1) {
-      ref = this.#place(domain, hash, ref, keyBytes, keyStart, keyLength, valueLength, false);
+      ref = this.#keeper.place(
+        domain,
+        hash,
+        ref,
+        keyBytes,
+        keyStart,
+        keyLength,
+        valueLength,
+        false,
+      );
       if (ref === 0) return 0;
       copyBytes(valueBytes, valueStart, arena.octets(ref), arena.valueStart(ref), valueLength);
     } else {
@@ -310,7 +310,7 @@ export class Engine {
   setUninitialized(domain: Domain, key: Uint8Array, length: number, deadlineMs: number): number {
     const hash = this.hash.of(key, 0, key.length);
     const found = this.#findLive(domain, hash, key, 0, key.length, true);
-    const ref = this.#place(domain, hash, found, key, 0, key.length, length, false);
+    const ref = this.#keeper.place(domain, hash, found, key, 0, key.length, length, false);
     if (ref === 0 || this.isApplying) return ref;
     domain.ghost.wrote(hash, Arena.bytesFor(key.length, length), deadlineMs);
     return ref;
@@ -333,7 +333,16 @@ export class Engine {
     const before = this.#findLive(domain, hash, keyBytes, keyStart, keyLength, true);
     const lengthBefore = before === 0 ? 0 : this.arena.valueLength(before);
     const stored = storedLength(this.arena, before, valueLength);
-    const ref = this.#place(domain, hash, before, keyBytes, keyStart, keyLength, stored, true);
+    const ref = this.#keeper.place(
+      domain,
+      hash,
+      before,
+      keyBytes,
+      keyStart,
+      keyLength,
+      stored,
+      true,
+    );
     if (ref === 0) return 0;
     domain.ghost.wrote(hash, this.arena.recordBytes(ref), this.arena.deadline(ref));
     if (valueLength > lengthBefore) {
@@ -368,14 +377,7 @@ export class Engine {
 
   /** Removes a record that `find` or `read` has returned. */
   remove(domain: Domain, ref: number): void {
-    const hash = this.hash.ofRecord(this.arena, ref);
-    domain.index.remove(hash, ref);
-    if (domain.isRemainder) {
-      domain.addBytes(-this.arena.recordBytes(ref));
-      this.#free(ref);
-    } else {
-      this.#discard(domain, ref, hash);
-    }
+    this.#keeper.remove(domain, ref);
   }
 
   /** Whether `bytes` more of records could be stored, by evicting if need be. */
@@ -420,7 +422,7 @@ export class Engine {
     } else {
       domain.reset();
     }
-    this.#moves++;
+    this.#keeper.moves++;
     this.#budget.refresh();
   }
 
@@ -485,118 +487,16 @@ export class Engine {
   #isLive(domain: Domain, ref: number, isToWrite = false): boolean {
     if (!this.arena.isExpired(ref, this.nowMs)) return true;
     if (isToWrite || !(this.sweep.isPaused || domain.isLocked))
-      this.#expire(domain, ref, isToWrite);
+      this.#keeper.expire(domain, ref, isToWrite);
     return false;
-  }
-
-  /**
-   * Returns a record for the key with this `storedLength`: the existing one if its size matches,
-   * else a new one that inherits the queue position and the TTL from `found`, unless that is 0.
-   */
-  #place(
-    domain: Domain,
-    hash: number,
-    found: number,
-    keyBytes: Uint8Array,
-    keyStart: number,
-    keyLength: number,
-    stored: number,
-    keepsValue: boolean,
-  ): number {
-    const arena = this.arena;
-    const valueLength = valueLengthOf(stored, keyLength);
-    const bytes = placeBytesOf(stored, keyLength);
-    let old = found;
-    if (old !== 0 && arena.recordBytes(old) === bytes && !arena.isCollection(old)) {
-      domain.payloadBytes += valueLength - arena.valueLength(old);
-      arena.setValueLength(old, stored);
-      domain.policy.accessed(old, hash);
-      return old;
-    }
-    const movesBefore = this.#moves;
-    const { allocator } = this;
-    if (old !== 0 && !keepsValue && arena.isLarge(bytes)) allocator.claim.overwritten = hash;
-    const hasMemory = allocator.reserve(domain, bytes);
-    allocator.claim.overwritten = undefined;
-    if (!hasMemory) return 0;
-    if (old !== 0 && movesBefore !== this.#moves) {
-      old = domain.index.find(hash, keyBytes, keyStart, keyLength, domain.number);
-    }
-    const ref = arena.append(keyBytes, keyStart, keyLength, stored, domain.number, STREAM_WRITES);
-    if (arena.isLarge(bytes)) leaveKeyGap(arena, ref);
-    if (old === 0 ? this.isApplying : arena.isCopy(old)) arena.setCopy(ref, true);
-    domain.addBytes(bytes);
-    this.#budget.bytesWritten += bytes;
-    domain.payloadBytes += keyLength + valueLength;
-    if (this.#records !== undefined) this.#records.added(domain, ref);
-    if (old === 0) {
-      domain.index.insert(hash, ref);
-      domain.policy.inserted(ref, hash);
-    } else {
-      inherit(arena, old, ref, keepsValue);
-      this.#supersede(domain, hash, old, ref);
-    }
-    return ref;
-  }
-
-  #supersede(domain: Domain, hash: number, old: number, ref: number): void {
-    const arena = this.arena;
-    domain.index.replace(hash, old, ref);
-    domain.policy.relocated(old, ref);
-    const oldBytes = arena.recordBytes(old);
-    domain.policy.resized(ref, oldBytes, arena.recordBytes(ref));
-    domain.policy.accessed(ref, hash);
-    domain.addBytes(-oldBytes);
-    domain.payloadBytes -= payloadOf(arena, old);
-    if (this.#records !== undefined) this.#records.removed(domain, old);
-    this.#free(old);
-  }
-
-  #expire(domain: Domain, ref: number, isToWrite = false): void {
-    if (!isToWrite && awaitsPrimary(this.arena, ref)) return;
-    if (domain.isRemainder) {
-      this.remove(domain, ref);
-      return;
-    }
-    const { arena } = this;
-    if (arena.hasDeadline(ref) && arena.deadline(ref) <= this.nowMs) {
-      domain.expired++;
-      this.#removeAndNotify(domain, ref, 'expired');
-    } else {
-      domain.expiredFields += timedFields(arena, ref);
-      this.#removeAndNotify(domain, ref, 'emptied');
-    }
-  }
-
-  #removeAndNotify(domain: Domain, ref: number, reason: RemovalReason): void {
-    const arena = this.arena;
-    this.#onRemoval?.(domain, arena.octets(ref), arena.keyStart(ref), arena.keyLength(ref), reason);
-    this.remove(domain, ref);
-  }
-
-  /** Takes an unindexed record out of the accounts and frees it. */
-  #discard(domain: Domain, ref: number, hash: number): void {
-    const arena = this.arena;
-    domain.policy.removed(ref, hash);
-    domain.addBytes(-arena.recordBytes(ref));
-    domain.payloadBytes -= payloadOf(arena, ref);
-    if (arena.deadline(ref) !== 0) domain.volatileItems--;
-    if (this.#records !== undefined) this.#records.removed(domain, ref);
-    this.#free(ref);
-  }
-
-  #free(ref: number): void {
-    const { arena } = this;
-    if (arena.isCollection(ref)) this.collections.release(ref);
-    arena.free(ref);
   }
 
   /** Evicts up to `countMax` records towards a lowered limit, and returns the count. */
   #shrinkSome(domain: Domain, countMax: number): number {
     if (this.sweep.isPaused || this.#removal.isBehind) return 0; // Free removed records first.
-    const movesBefore = this.#moves;
+    const movesBefore = this.#keeper.moves;
     this.allocator.shrink(domain, 0, countMax);
-    return this.#moves - movesBefore;
+    return this.#keeper.moves - movesBefore;
   }
 
   #relocate(ref: number): void {
@@ -607,7 +507,7 @@ export class Engine {
       return;
     }
     this.#budget.bytesMoved += relocate(this, domain, ref);
-    this.#moves++;
+    this.#keeper.moves++;
     this.relocations++;
   }
 

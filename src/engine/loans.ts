@@ -3,18 +3,18 @@
  *
  * A borrower always sees the value as it was when it was lent. Before a record can change or be
  * freed, the arena recalls its loan: the value is copied once for all its borrowers. Every access to
- * a value begins with `Arena.valueStart`, which recalls too, so commands need not know of loans.
+ * a value begins with `RecordFields.valueStart`, which recalls too, so commands need not know of loans.
  */
 import { copyBytes, giveBytes, takeAtLeast, type LentBytes } from '../base/runtime/index.ts';
-import type { Arena } from './arena.ts';
+import type { RecordFields } from './record-fields.ts';
 
 export class Loans {
   /** Whether any record is lent. A field, because every access to a value reads it. */
   areOut = false;
-  readonly #arena: Arena;
+  readonly #arena: RecordFields;
   readonly #byRef = new Map<number, Loan>();
 
-  constructor(arena: Arena) {
+  constructor(arena: RecordFields) {
     this.#arena = arena;
   }
 
@@ -44,7 +44,7 @@ export class Loans {
 class Loan implements LentBytes {
   readonly length: number;
   borrowers = 0;
-  readonly #arena: Arena;
+  readonly #arena: RecordFields;
   readonly #ref: number;
   /** Within the record's segment, whose memory may move. */
   readonly #start: number;
@@ -52,7 +52,7 @@ class Loan implements LentBytes {
   readonly #onEnd: () => void;
   #copy: Uint8Array<ArrayBuffer> | undefined;
 
-  constructor(arena: Arena, ref: number, onEnd: () => void) {
+  constructor(arena: RecordFields, ref: number, onEnd: () => void) {
     this.#arena = arena;
     this.#ref = ref;
     this.#onEnd = onEnd;
