@@ -37,6 +37,62 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = (() => {
   };
 })();
 
+/**
+ * The layers of `src/node`, from the bottom up: its subfolders, and the files beside them. Each may
+ * import those in earlier rows.
+ */
+export const NODE_LAYERS: ReadonlyArray<readonly string[]> = [
+  ['key-text.ts', 'same-bytes.ts', 'slots.ts', 'small-integer.ts', 'version.ts'],
+  ['process-facts.ts', 'settings.ts', 'stats', 'routing'],
+  ['replication'],
+  ['exec'],
+  ['access'],
+  ['tenants'],
+  ['connection'],
+  ['notifications', 'scripts', 'client-compat', 'outage', 'witness', 'warm-up'],
+  ['admission', 'fixed-parameters.ts', 'health.ts'],
+  ['parameters.ts'],
+  ['observability'],
+  ['cluster'],
+  ['persistence', 'housekeeping.ts'],
+  ['config.ts'],
+  ['node-parts.ts'],
+  ['proxy-hook.ts', 'commands', 'executor.ts'],
+  ['node.ts'],
+  ['index.ts'],
+];
+
+/**
+ * The exceptions to `NODE_LAYERS`: files whose types lower layers may name with `import type`, and
+ * those layers. For anything else, declare what is needed as an interface in the lower layer.
+ */
+export const NODE_TYPES_FROM_ABOVE: Readonly<Record<string, readonly string[]>> = {
+  // A request carries its client and its tenant through every layer.
+  'connection/session.ts': ['routing', 'exec', 'access', 'tenants'],
+  'connection/lent-values.ts': ['exec'],
+  'connection/turn.ts': ['exec'],
+  'access/index.ts': ['exec'],
+  'tenants/tenants.ts': ['exec'],
+  'tenants/tenant-state.ts': ['exec'],
+  // State that a higher layer keeps in a session or a namespace.
+  'admission/guardrails/namespace-rules.ts': ['exec', 'tenants'],
+  'notifications/subscriptions.ts': ['connection'],
+  'notifications/tracking-mode.ts': ['connection'],
+  'notifications/watched.ts': ['connection'],
+  // What a node is started with.
+  'config.ts': ['tenants', 'connection', 'warm-up', 'cluster'],
+  'proxy-hook.ts': ['notifications', 'admission', 'health.ts', 'cluster', 'node-parts.ts'],
+  // Code that shows or saves the whole node.
+  'node-parts.ts': [
+    'fixed-parameters.ts',
+    'health.ts',
+    'parameters.ts',
+    'observability',
+    'persistence',
+  ],
+  'cluster/index.ts': ['health.ts'],
+};
+
 /** The folder of `src` that runs in a browser, and so may import no Node.js module. */
 export const BROWSER = 'console';
 

@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { NODE_LAYERS } from './architecture.ts';
 
 const root = join(import.meta.dirname, '../..');
 let project: string;
@@ -168,6 +169,35 @@ describe('the layer rules', () => {
       ]),
     );
     expect(refusals).toEqual(down.map(() => []));
+  });
+
+  test('let a subfolder of the node import only those in lower layers', () => {
+    const folders = NODE_LAYERS.flatMap((parts, layer) =>
+      parts.filter((part) => !part.endsWith('.ts')).map((name) => ({ name, layer })),
+    );
+    const pairs = folders.flatMap((from) => folders.map((to) => ({ from, to })));
+    const refusals = lint(
+      pairs.map(({ from, to }) => [`src/node/${from.name}`, `export * from '../${to.name}/a.ts';`]),
+    );
+    const allowed = pairs.filter((_, at) => refusals[at].length === 0);
+    expect(allowed).toEqual(pairs.filter(({ from, to }) => to === from || to.layer < from.layer));
+  });
+
+  test('let a subfolder of the node import from above only the listed types', () => {
+    const cases = [
+      ['exec', "import type { A } from '../connection/session.ts';", true],
+      ['exec', "import { A } from '../connection/session.ts';", false],
+      ['exec', "import { type A } from '../connection/session.ts';", false],
+      ['exec', "import type { A } from '../connection/clients.ts';", false],
+      ['exec', "import type { A } from '../node.ts';", false],
+      ['exec', "import type { A } from '../misc/a.ts';", false],
+      ['stats', "import type { A } from '../connection/session.ts';", false],
+      ['misc', "import type { A } from '../slots.ts';", false],
+    ] as const;
+    const refusals = lint(
+      cases.map(([from, line]) => [`src/node/${from}`, `${line}\nexport type B = A;`]),
+    );
+    expect(refusals).toEqual(cases.map(([, , isOk]) => (isOk ? [] : ['architecture(floors)'])));
   });
 
   test('allow a nested folder to have the name of a layer', () => {

@@ -1,7 +1,8 @@
 /**
  * Two oxlint rules that enforce `architecture.ts`:
  *
- * - `architecture/floors`: imports between the folders of `src` point only to lower layers.
+ * - `architecture/floors`: imports between the folders of `src`, and within `src/node`, point only
+ *   to lower layers.
  * - `architecture/seam`: outside the real-process files, clocks, timers, randomness, network and
  *   disk are used only through the `Runtime` that was passed in.
  *
@@ -14,6 +15,8 @@ import {
   BROWSER,
   LAYERS,
   IMPURE_MEMBERS,
+  NODE_LAYERS,
+  NODE_TYPES_FROM_ABOVE,
   PURE_GLOBALS,
   PURE_MODULES,
   PURE_PACKAGES,
@@ -30,6 +33,7 @@ interface Node {
   readonly name?: string;
   readonly value?: unknown;
   readonly computed?: boolean;
+  readonly importKind?: string;
   readonly object?: Node;
   readonly property?: Node;
   readonly source?: Node | null;
@@ -65,6 +69,28 @@ const isReal = (path: string) =>
   REAL_PROCESS.some((real) => (real.endsWith('/') ? path.startsWith(real) : path === real));
 
 const folderOf = (path: string) => /^src\/((?:base\/|tools\/)?[^/]+)\//.exec(path)?.[1];
+
+const NODE = 'src/node/';
+
+/** The subfolder of `src/node` that holds a file, or the file's name if there is none. */
+const nodePartOf = (path: string) => path.slice(NODE.length).split('/')[0];
+
+const nodeLayerOf = (part: string) => NODE_LAYERS.findIndex((layer) => layer.includes(part));
+
+/** Checks an import from one file of `src/node` to another. */
+function nodeLayerProblem(path: string, node: Node, target: string): string | undefined {
+  const from = nodePartOf(path);
+  const to = nodePartOf(target);
+  if (from === to) return undefined;
+  const unlisted = [from, to].find((part) => nodeLayerOf(part) === -1);
+  if (unlisted !== undefined) {
+    return `${NODE}${unlisted} has no layer: give it one in scripts/lint/architecture.ts`;
+  }
+  if (nodeLayerOf(to) < nodeLayerOf(from)) return undefined;
+  const isExcepted = NODE_TYPES_FROM_ABOVE[target.slice(NODE.length)]?.includes(from);
+  if (isExcepted && node.importKind === 'type') return undefined;
+  return `${NODE}${from} may not import ${NODE}${to}, which is not in a lower layer`;
+}
 
 /** Calls `visit` for each import, export-from, dynamic import and import type of a file. */
 function imports(visit: (node: Node, specifier: string) => void, onComputed: (node: Node) => void) {
@@ -120,6 +146,9 @@ function floors(context: Context): Visitor {
           const message = `src/${folder} may not import src/${targetFolder}; it may import ${may}`;
           context.report({ node, message });
         }
+      } else if (folder === 'node' && targetFolder === 'node') {
+        const message = nodeLayerProblem(path, node, target);
+        if (message !== undefined) context.report({ node, message });
       }
     },
     (node) => {

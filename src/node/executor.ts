@@ -1,6 +1,7 @@
 /** Executes requests: resolves and admits each, runs its handler, and accounts for it. */
 import type { Runtime } from '../base/runtime/index.ts';
-import { wayOf, wayOfQueued, WAYS, type Admission, type Way } from './admission/index.ts';
+import type { Admission } from './admission/index.ts';
+import { wayOf, wayOfQueued, WAYS, type Way } from './exec/ways.ts';
 import type { Session } from './connection/index.ts';
 import { Call, type CallHost } from './exec/call.ts';
 import type { Command } from './exec/command.ts';

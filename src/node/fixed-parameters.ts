@@ -5,7 +5,7 @@
  */
 import { DEFAULT_TENANT, LEASE_TIMES } from '../model/index.ts';
 import { isSocketPath, type ListenAddress } from '../base/runtime/index.ts';
-import { LATENCY_PERCENTILES } from './observability/latency-histogram.ts';
+import { LATENCY_PERCENTILES } from './stats/latency-histogram.ts';
 import type { NodeParts } from './node-parts.ts';
 
 export interface FixedParameter {

@@ -16,13 +16,10 @@
 export { CATEGORIES } from './exec/command-description.ts';
 export { commandNames } from './commands/index.ts';
 export {
-  SHARD_ROLE,
   LEASE_RULES,
-  ROUTING_RULES,
   type Cluster,
   type ClusterOptions,
   type LeaseRules,
-  type RoutingRules,
 } from './cluster/index.ts';
 export { CARRY } from './client-compat/forwarders.ts';
 export {
@@ -32,8 +29,8 @@ export {
   CARRY_LISTENERS,
   CARRY_SENTINEL,
   isSentBack,
-} from './cluster/proxied.ts';
-export type { Routing } from './cluster/routing.ts';
+} from './routing/proxied.ts';
+export { ROUTING_RULES, SHARD_ROLE, type Routing, type RoutingRules } from './routing/routing.ts';
 export { clusterCursor, OTHER_EPOCH, readClusterCursor } from './commands/cluster-scan.ts';
 export { parseScanOptions } from './commands/keyspace.ts';
 export { Arguments, latin1 } from './exec/request.ts';

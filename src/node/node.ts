@@ -41,18 +41,13 @@ import {
   Pause,
   Turn,
   type Session,
+  RequestTimes,
 } from './connection/index.ts';
 import type { ProxyHook, MakeProxyHook } from './proxy-hook.ts';
 import { HotKeys } from './observability/hot-keys/index.ts';
 import { NodeHousekeeping } from './housekeeping.ts';
-import {
-  LatencyMonitor,
-  Monitors,
-  NodeStats,
-  RequestTimes,
-  SlowLog,
-  Traces,
-} from './observability/index.ts';
+import { LatencyMonitor, Monitors, SlowLog, Traces } from './observability/index.ts';
+import { NodeStats } from './stats/stats.ts';
 import type { NodeParts } from './node-parts.ts';
 import { WarmRestart } from './persistence/index.ts';
 import type { ProcessFacts } from './process-facts.ts';

@@ -10,7 +10,7 @@
  * for a request that is refused or redirected. For a client without restrictions the path allocates
  * nothing.
  */
-import type { Cluster } from '../cluster/cluster.ts';
+import type { Auth, TenantLimits } from '../tenants/index.ts';
 import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import { replyTooLong } from '../exec/errors.ts';
@@ -20,9 +20,16 @@ import type { Suspensions } from '../exec/suspensions.ts';
 import type { Pause } from '../connection/pause.ts';
 import type { ProxyHook } from '../proxy-hook.ts';
 import type { Tracking } from '../notifications/tracking.ts';
-import type { AccessLog } from './access/access-log.ts';
+import type { AccessLog } from '../access/access-log.ts';
 import { fitsSubscriber, isIdentified, isPermitted, mayAdminister } from './rights.ts';
-import type { Way } from './ways.ts';
+import type { Way } from '../exec/ways.ts';
+
+/** The checks that only a cluster has. */
+interface AdmittingCluster {
+  readonly auth: Auth;
+  readonly limits: TenantLimits;
+  readonly router: { isHere(call: Call, command: Command): boolean };
+}
 
 export interface AdmissionHost {
   readonly pause: Pick<Pause, 'isOn' | 'blocks'>;
@@ -31,7 +38,7 @@ export interface AdmissionHost {
   readonly atomic: Pick<AtomicExecution, 'exceeded' | 'memory' | 'isRunning'>;
   readonly clientMemory: { readonly replyBytesMax: number };
   /** Undefined on a standalone node. */
-  readonly cluster: Pick<Cluster, 'auth' | 'router' | 'limits'> | undefined;
+  readonly cluster: AdmittingCluster | undefined;
   readonly standaloneAuth: { readonly accessLog: AccessLog };
   /** Undefined unless the node is a proxy. */
   readonly proxyHook: ProxyHook | undefined;

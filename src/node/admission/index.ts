@@ -6,8 +6,7 @@
  * memory and quota. The way of arrival never changes the rights, and a request is charged once.
  * When rights change, blocked and subscribed clients are checked again.
  *
- * Start with `admission.ts`, then `ways.ts`.
+ * Start with `admission.ts`, then `exec/ways.ts`.
  */
 export { Admission } from './admission.ts';
 export { reviewRights } from './review.ts';
-export { wayOf, wayOfQueued, WAYS, type Way } from './ways.ts';

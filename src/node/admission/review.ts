@@ -6,7 +6,7 @@
  * As in Redis, a subscriber that has lost a channel is disconnected, and a blocked client gets `NOPERM`.
  */
 import { DEFAULT_TENANT } from '../../model/index.ts';
-import { announceStall, type LongStallHost } from '../cluster/busy-notice.ts';
+import { announceStall, type LongStallHost } from '../exec/stalls.ts';
 import type { CommandTable } from '../exec/command-table.ts';
 import { subcommandOf } from '../exec/refusal.ts';
 import { Arguments, requestOf } from '../exec/request.ts';

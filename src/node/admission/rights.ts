@@ -1,13 +1,13 @@
 /** The checks of who a client is. Each returns false after it has replied with an error. */
 import { DEFAULT_NAMESPACE, DEFAULT_TENANT } from '../../model/index.ts';
-import type { AccessLog } from './access/access-log.ts';
-import type { Denial, KnownUser } from './access/index.ts';
-import { isProxysOwn } from '../cluster/proxied.ts';
+import type { AccessLog } from '../access/access-log.ts';
+import type { Denial, KnownUser } from '../access/index.ts';
 import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import type { Arguments } from '../exec/request.ts';
-import { reject } from './refuse.ts';
-import type { Way } from './ways.ts';
+import { reject } from '../exec/refuse.ts';
+import type { Way } from '../exec/ways.ts';
+import type { Session } from '../connection/session.ts';
 
 export function isIdentified(call: Call, command: Command): boolean {
   const { authenticated, deniedError, notReadyError } = call.session;
@@ -28,6 +28,15 @@ export function isPermitted(call: Call, command: Command, way: Way, log: AccessL
   const denial = call.session.user?.access?.denialOf(call, command);
   if (denial === undefined || (!way.isAtomic && isProxysOwn(call.session, command))) return true;
   return deny(call, command, way, denial, log);
+}
+
+/**
+ * Whether a request from a proxy is exempt from the user's ACL rules. If a client sent the
+ * command, the proxy has already checked it. Keys that the user may not see stay hidden.
+ */
+function isProxysOwn({ origin, transaction }: Session, { spec, isAtOnce }: Command): boolean {
+  const isQueued = transaction !== undefined && !isAtOnce;
+  return origin.kind === 'proxy' && !isQueued && spec.isSentByProxy === true;
 }
 
 /** Whether the client belongs to the tenant `default`, which may observe all others. */

@@ -10,8 +10,8 @@ import {
 } from '../../model/index.ts';
 import { DepartedNodes } from './departed-nodes.ts';
 import { factsOf, idOf, mapOf } from '../cluster/test-support.ts';
-import { replicaEndpointOf, replicaIdOf } from '../cluster/replica-endpoint.ts';
-import { slotRanges, type Topology } from '../cluster/topology.ts';
+import { replicaEndpointOf, replicaIdOf } from '../routing/replica-identity.ts';
+import { slotRanges, type Topology } from '../routing/topology.ts';
 
 const DIGITS = ['a', 'b', 'c', 'd'];
 const IDS = DIGITS.map(idOf);

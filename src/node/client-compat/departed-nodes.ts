@@ -12,20 +12,13 @@
  * no busy slot stays wrong.
  */
 import type { MapNode, NodeId, ShardMap } from '../../model/index.ts';
+import type { DepartedNode } from '../routing/topology.ts';
 
 /** How long a departed node is listed. Active clients are redirected sooner. */
 const NAMED_US = 30_000_000;
 
 /** Odd, so that it visits all of the 2^14 slots; large, so that neighbors come late. */
 const STRIDE = 4099;
-
-/** A departed node, with its former role and the slot to list it for. */
-export interface DepartedNode {
-  readonly node: NodeId;
-  readonly role: 'primary' | 'replica';
-  /** The slot, modulo their number. */
-  readonly turn: number;
-}
 
 /** A shard map, with the states of its nodes. */
 export interface Routes {

@@ -4,7 +4,13 @@
  * All clients of a namespace share one connection to each node. So only stateless commands
  * (`isStateless`), and whole transactions of them, are forwarded.
  */
-import { asShardId, type MapNode, type ShardId, type ShardMap } from '../../model/index.ts';
+import {
+  asShardId,
+  type MapNode,
+  type ShardId,
+  type ShardMap,
+  type NodeId,
+} from '../../model/index.ts';
 import {
   encodeRequest,
   writeArrayHeader,
@@ -14,7 +20,7 @@ import {
   writeNullArray,
 } from '../../base/resp/index.ts';
 import { OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
-import { WAYS } from '../admission/ways.ts';
+import { WAYS } from '../exec/ways.ts';
 import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import type { RequestArguments } from '../exec/request.ts';
@@ -24,9 +30,9 @@ import { Forwarder, type Forwarded } from './forwarder.ts';
 import { Handovers } from './handovers.ts';
 import { isIoredis } from './ioredis.ts';
 import { isStackExchange } from './stack-exchange.ts';
-import type { BusyNodes } from '../cluster/busy-nodes.ts';
-import { CLUSTER_ERRORS, type Routing } from '../cluster/routing.ts';
-import type { DataPath } from '../observability/reports/data-path.ts';
+import type { BusyNodes } from '../routing/busy-nodes.ts';
+import { CLUSTER_ERRORS, type Routing } from '../routing/routing.ts';
+import type { TenantState } from '../tenants/tenant-state.ts';
 import type { TenantLimits } from '../tenants/tenant-limits.ts';
 import type { Tenants } from '../tenants/tenants.ts';
 
@@ -66,7 +72,10 @@ export interface ForwarderHost {
   readonly routing: Routing;
   readonly tenants: Tenants;
   readonly busyNodes: BusyNodes;
-  readonly dataPath: DataPath;
+  readonly dataPath: {
+    awaits(kind: 'forwarding', node: NodeId, tenant: TenantState | undefined): void;
+    answered(kind: 'forwarding', node: NodeId): void;
+  };
   readonly limits: Pick<TenantLimits, 'allowsRequest' | 'isWithinQuota' | 'charge'>;
 }
 

@@ -8,7 +8,7 @@
  * | Keep a departed node in `CLUSTER SLOTS` | `departed-nodes.ts` | ioredis 6.0, node-redis 5.12 and 6.3: they close its connection with requests in flight |
  * | Omit departed nodes | `glide.ts` | valkey-glide 2.5: it needs equal answers from most nodes |
  * | Never redirect a single slot | `ioredis.ts` | ioredis 6.0 with automatic pipelining |
- * | Give each primary a replica in `CLUSTER NODES` | `masters.ts` | clients that read only that list |
+ * | Give each primary a replica in `CLUSTER NODES` | `routing/masters.ts` | clients that read only that list |
  * | Forward reads at a replica port | `stack-exchange.ts` | StackExchange.Redis 2.8 |
  * | Refuse `CLUSTER SLOTS` on a standalone node | `rueidis.ts` | rueidis 1.0 |
  * | Wait for clients before shutdown | `last-clients.ts` | all |

@@ -3,7 +3,7 @@
  * the whole pipeline if the lists differ by the time it is sent. So it must never learn about only
  * a part of a shard:
  *
- * - `CLUSTER SLOTS` gives it a distinct list for each shard (`apart` in `cluster/topology.ts`).
+ * - `CLUSTER SLOTS` gives it a distinct list for each shard (`apart` in `routing/topology.ts`).
  * - A redirection would change the list of one slot. Instead it gets `CLUSTERDOWN` once: it then
  *   reloads the whole map, and retries after 100 ms.
  */

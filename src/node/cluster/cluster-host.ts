@@ -10,7 +10,7 @@ import type { Suspensions } from '../exec/suspensions.ts';
 import type { ProxyHook } from '../proxy-hook.ts';
 import type { ReportedHotKeys } from '../observability/reports/hot-key-reports.ts';
 import type { WorkloadSample } from '../observability/hot-keys/workload-sample.ts';
-import type { RequestTimes } from '../observability/request-times.ts';
+import type { RequestTimes } from '../connection/request-times.ts';
 import type { ProcessFacts } from '../process-facts.ts';
 import type { FunctionLibraries } from '../scripts/function-libraries.ts';
 import type { NodeSettings } from '../settings.ts';
@@ -19,21 +19,7 @@ import type { CpuMeter } from '../tenants/cpu-meter.ts';
 import type { WaitingTenant } from '../tenants/shedding.ts';
 import type { SlowLog } from '../observability/slow-log.ts';
 import type { WorkingNode } from '../observability/reports/work-reports.ts';
-
-/** What authentication needs from the node. */
-export interface AuthNode {
-  readonly settings: Pick<NodeSettings, 'secret'>;
-  /** The wall clock at the current batch. */
-  readonly nowMs: number;
-  readonly sessions: ReadonlyMap<number, Session>;
-  readonly clients: { end(session: Session, text: string): void };
-  readonly tracking: { disable(session: Session): void };
-  readonly pubSub: { leave(session: Session): void };
-  /** To be called after a connection's user, tenant or authentication has changed. */
-  rightsChanged(session: Session): void;
-  /** Whether this is the node's own secret. */
-  isSecret(given: Uint8Array): boolean;
-}
+import type { AuthNode } from '../tenants/auth.ts';
 
 /** What replication needs from the node. */
 export interface ReplicatingNode {

@@ -3,7 +3,6 @@ import {
   nodeIdOfName,
   type CachectlError,
   type ConfigValues,
-  type HeartbeatCall,
   type NodeFacts,
   type NodeId,
   type SecurePort,
@@ -15,7 +14,8 @@ import type { ReplicationRules } from '../replication/index.ts';
 import type { KnownNodesStore } from '../outage/protocol.ts';
 import type { WitnessRules } from '../witness/index.ts';
 import type { LeaseRules } from './lease.ts';
-import type { RoutingRules } from './routing.ts';
+import type { RoutingRules } from '../routing/routing.ts';
+import { memoryOf, type Holder } from '../observability/reports/capacity.ts';
 
 export interface ClusterOptions {
   /** Addresses of the meta peers. */
@@ -108,22 +108,6 @@ export function nodeFacts(
     bootId: Buffer.from(random.bytes(BOOT_ID_BYTES)).toString('hex'),
     version,
   };
-}
-
-/** The parts of a node that determine its capacity. */
-interface Holder {
-  readonly engine: { readonly memoryBytes: number; readonly usedBytes: number };
-  /** Set for a proxy, which reports no memory. */
-  readonly proxyHook: unknown;
-}
-
-/** Memory for shards, as reported to the leader. */
-export function memoryOf({
-  engine,
-  proxyHook,
-}: Holder): Pick<HeartbeatCall, 'memoryBytes' | 'usedBytes'> {
-  const { memoryBytes, usedBytes } = engine;
-  return proxyHook === undefined ? { memoryBytes, usedBytes } : { memoryBytes: 0, usedBytes: 0 };
 }
 
 /**

@@ -23,7 +23,7 @@ import {
   type ContinuousClock,
   type Runtime,
 } from '../../base/runtime/index.ts';
-import { Users } from '../admission/access/index.ts';
+import { Users } from '../access/index.ts';
 import type { Started } from '../config.ts';
 import type { ClientPorts } from '../connection/client-ports.ts';
 import { type Ranges, Replication } from '../replication/index.ts';
@@ -40,10 +40,10 @@ import {
 } from '../observability/reports/index.ts';
 import { Auth, Secrets, Shedding, TenantLimits, Tenants } from '../tenants/index.ts';
 import { Outage } from '../outage/index.ts';
-import { BusyNodes } from './busy-nodes.ts';
+import { BusyNodes } from '../routing/busy-nodes.ts';
 import { BusyNotice } from './busy-notice.ts';
 import { Promises, Witness, WITNESS_RULES } from '../witness/index.ts';
-import { topologyFor } from './client-topology.ts';
+import { topologyFor } from '../routing/client-topology.ts';
 import type { ClusterHost } from './cluster-host.ts';
 import { factsAsTheyAre, type ClusterOptions } from './cluster-options.ts';
 import { TrackingCoverage, isAmong } from './tracking-coverage.ts';
@@ -55,7 +55,7 @@ import { MetaLink } from './meta-link.ts';
 import type { MetaLinkHandler } from './meta-link-handler.ts';
 import type { ConfirmFences, ReportPositions } from './push-answers.ts';
 import { UnconfirmedReplies } from './unconfirmed-replies.ts';
-import { Durability, mustStay } from './durability.ts';
+import { Durability, mustStay } from '../replication/durability.ts';
 import { GracefulShutdown } from './graceful-shutdown.ts';
 import { Publications } from './publications.ts';
 import { PushedSettings } from './pushed-settings.ts';
@@ -63,11 +63,11 @@ import { replicationOptionsOf } from './replication-options.ts';
 import { ReplicaEndpoint } from './replica-endpoint.ts';
 import { ownShareOf, ReplicatedShards } from './replicated-shards.ts';
 import { Router } from './router.ts';
-import { Routing } from './routing.ts';
+import { Routing } from '../routing/routing.ts';
 import { finishLostWork } from './shards-lost.ts';
 import type { ShardSizes } from './shard-sizes.ts';
 import { isResuming, Stopping } from './stopping.ts';
-import type { Topology } from './topology.ts';
+import type { Topology } from '../routing/topology.ts';
 import { FullReplication } from './full-replication.ts';
 
 export class Cluster implements MetaLinkHandler {

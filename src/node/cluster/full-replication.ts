@@ -3,7 +3,7 @@
  * stopping the next node could destroy the last copy of a shard.
  */
 import { isProxy, type NodeId } from '../../model/index.ts';
-import type { Routing } from './routing.ts';
+import type { Routing } from '../routing/routing.ts';
 
 export class FullReplication {
   #haveBeen = false;

@@ -11,7 +11,7 @@ import type { ShardId } from '../../model/index.ts';
 import type { Timer, Timers } from '../../base/runtime/index.ts';
 import type { LastClients } from '../client-compat/last-clients.ts';
 import type { MetaLink } from './meta-link.ts';
-import type { Routing } from './routing.ts';
+import type { Routing } from '../routing/routing.ts';
 
 /** How long to wait for the next handover. All of them take less, except on a busy machine. */
 const HAND_OVER_MS = 3000;

@@ -15,5 +15,4 @@
 export { Cluster } from './cluster.ts';
 export type { ClusterOptions } from './cluster-options.ts';
 export { LEASE_RULES, type LeaseRules } from './lease.ts';
-export { SHARD_ROLE, ROUTING_RULES, type RoutingRules } from './routing.ts';
 export { ShardSizes } from './shard-sizes.ts';

@@ -3,7 +3,7 @@ import { haveSameBytes } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import { slotForClients, slotOfChannel } from '../slots.ts';
-import { refuse } from '../admission/refuse.ts';
+import { refuse } from '../exec/refuse.ts';
 
 const FEW_KEYS = 64;
 const [OPEN, CLOSE] = [0x7b, 0x7d];

@@ -7,7 +7,7 @@ import type { ProxyHook } from '../proxy-hook.ts';
 import type { Replication } from '../replication/index.ts';
 import { announced, nodeFacts, securePortOf, type ClusterOptions } from './cluster-options.ts';
 import type { ReplicaEndpoint } from './replica-endpoint.ts';
-import type { Routing } from './routing.ts';
+import type { Routing } from '../routing/routing.ts';
 
 interface Parts {
   readonly node: {

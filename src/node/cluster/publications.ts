@@ -10,21 +10,13 @@ import { isProxy, type MapNode, type NodeId } from '../../model/index.ts';
 import { encodeRequest } from '../../base/resp/index.ts';
 import { OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
 import { slotOfChannel } from '../slots.ts';
-import type { ChannelKind } from '../notifications/subscriptions.ts';
+import type { Publication } from '../notifications/subscriptions.ts';
 import { Forwarder } from '../client-compat/forwarder.ts';
 import { CARRY } from '../client-compat/forwarders.ts';
 import type { DataPath } from '../observability/reports/data-path.ts';
 import type { Tenants } from '../tenants/index.ts';
-import type { BusyNodes } from './busy-nodes.ts';
-import type { Routing } from './routing.ts';
-
-export interface Publication {
-  /** The tenant's number in the cluster. */
-  readonly tenant: number;
-  readonly kind: ChannelKind;
-  readonly channel: Uint8Array;
-  readonly message: Uint8Array;
-}
+import type { BusyNodes } from '../routing/busy-nodes.ts';
+import type { Routing } from '../routing/routing.ts';
 
 /** Limits on the messages in flight to one node. */
 const BYTES_MAX = 64 * 1024 * 1024;

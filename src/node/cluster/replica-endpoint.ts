@@ -2,8 +2,6 @@
  * A node's port for replica reads. Clients assume one role per address, so this port appears to
  * them as a separate node, with its own id, that is only a replica.
  */
-import { createHash } from 'node:crypto';
-import { asNodeId, type MapNode, type NodeId } from '../../model/index.ts';
 import type {
   Address,
   Connection,
@@ -15,19 +13,6 @@ import type {
 } from '../../base/runtime/index.ts';
 import type { Started } from '../config.ts';
 import type { ClusterOptions } from './cluster-options.ts';
-import type { TopologyNode } from './topology.ts';
-
-/** The endpoint as shown to clients, or undefined if the node has none. */
-export function replicaEndpointOf(node: MapNode): TopologyNode | undefined {
-  const { id, host, httpPort: port, replicationPort, state, zone } = node;
-  return port === undefined
-    ? undefined
-    : { id: replicaIdOf(id), host, port, replicationPort, state, zone };
-}
-
-export function replicaIdOf(node: NodeId): NodeId {
-  return asNodeId(createHash('sha1').update(`cachectl replica of ${node}`).digest('hex'));
-}
 
 export class ReplicaEndpoint {
   readonly #runtime: Pick<Runtime, 'network' | 'log'>;

@@ -13,25 +13,11 @@ import {
   type ShardId,
   type ShardMap,
   type ReachedPosition,
-  type ShardReport,
 } from '../../model/index.ts';
 import type { Replication, StreamPosition } from '../replication/index.ts';
 import type { ReportPositions } from './push-answers.ts';
 import type { ShardSizes } from './shard-sizes.ts';
-
-/** A copy's stream position and lag. */
-export type ShardProgress = Pick<
-  ShardReport,
-  | 'epoch'
-  | 'offset'
-  | 'isCaughtUp'
-  | 'isLacking'
-  | 'lagBytes'
-  | 'lagMs'
-  | 'copiedBytes'
-  | 'copyTotalBytes'
-  | 'bytesAWrite'
->;
+import type { ShardProgress } from '../observability/reports/shard-reports.ts';
 
 const NOTHING: ShardProgress = Object.freeze({
   epoch: asEpoch(0),

@@ -2,7 +2,7 @@
 import { hasFeature, isOwnBootId, type MapNode, type NodeId } from '../../model/index.ts';
 import type { Runtime } from '../../base/runtime/index.ts';
 import type { ReplicationOptions } from '../replication/index.ts';
-import type { BusyNodes } from './busy-nodes.ts';
+import type { BusyNodes } from '../routing/busy-nodes.ts';
 import type { ReplicatingNode } from './cluster-host.ts';
 import type { ClusterOptions } from './cluster-options.ts';
 import type { ShardSizes } from './shard-sizes.ts';

@@ -6,15 +6,20 @@
  * counters.
  */
 import type { ShardId } from '../../model/index.ts';
-import { refuse } from '../admission/refuse.ts';
+import { refuse } from '../exec/refuse.ts';
 import type { Forwarders } from '../client-compat/index.ts';
 import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import type { DataPath } from '../observability/reports/data-path.ts';
 import type { ShardWaiters } from './shard-waiters.ts';
 import { redirect, redirectionFor, sharesShard, sharesSlot, slotAt, slotsOf } from './key-slots.ts';
-import { sendBack } from './proxied.ts';
-import { CLUSTER_ERRORS, SHARD_ROLE, type Routing, type ServingConditions } from './routing.ts';
+import { sendBack } from '../routing/proxied.ts';
+import {
+  CLUSTER_ERRORS,
+  SHARD_ROLE,
+  type Routing,
+  type ServingConditions,
+} from '../routing/routing.ts';
 
 export interface RouterHost {
   /** The cluster's clock at the current batch. */

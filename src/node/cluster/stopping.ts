@@ -4,7 +4,7 @@
  */
 import type { Push } from '../../model/index.ts';
 import type { GracefulShutdown } from './graceful-shutdown.ts';
-import type { Routing } from './routing.ts';
+import type { Routing } from '../routing/routing.ts';
 
 /**
  * Whether this node is back from `cluster stop` and others are not. No replicas are made until they

@@ -22,7 +22,7 @@ import {
   writeSetHeader,
   writeSimpleString,
 } from '../../base/resp/index.ts';
-import type { Denial } from '../admission/access/index.ts';
+import type { Denial } from '../access/index.ts';
 import { denialFor } from '../admission/rights.ts';
 import type { Call } from '../exec/call.ts';
 import { subcommandOf } from '../exec/refusal.ts';

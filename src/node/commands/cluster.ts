@@ -10,11 +10,11 @@ import {
 import { isSocketPath, type OutputBuffer } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
 import { CARRY } from '../client-compat/forwarders.ts';
-import { CARRY_AGAIN, takeAgain } from '../cluster/proxied.ts';
+import { CARRY_AGAIN, takeAgain } from '../routing/proxied.ts';
 import { isGlide } from '../client-compat/glide.ts';
 import { isIoredis } from '../client-compat/ioredis.ts';
 import { isRueidis } from '../client-compat/rueidis.ts';
-import { CLUSTER_ERRORS } from '../cluster/routing.ts';
+import { CLUSTER_ERRORS } from '../routing/routing.ts';
 import { ERRORS } from '../exec/errors.ts';
 import {
   apart,
@@ -28,9 +28,9 @@ import {
   type SlotRange,
   type Topology,
   type TopologyNode,
-} from '../cluster/topology.ts';
-import { writeOnce } from '../cluster/encoded-slots.ts';
-import { ORIGINS } from '../connection/origin.ts';
+} from '../routing/topology.ts';
+import { writeOnce } from '../routing/encoded-slots.ts';
+import { ORIGINS } from '../access/origin.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { slotForClients } from '../slots.ts';
 import type { Rest, Work } from '../exec/work.ts';

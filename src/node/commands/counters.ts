@@ -15,13 +15,8 @@ import {
   parseExtended,
   type Extended,
 } from './algorithms/extended-precision.ts';
-import {
-  INT64_DIGITS_MAX,
-  INT64_MAX,
-  INT64_MIN,
-  parseInt64,
-  parseSmallInteger,
-} from '../exec/numbers.ts';
+import { INT64_DIGITS_MAX, INT64_MAX, INT64_MIN, parseInt64 } from '../exec/numbers.ts';
+import { parseSmallInteger } from '../small-integer.ts';
 import type { NodeCommand } from '../node-parts.ts';
 
 const group = 'string';

@@ -1,7 +1,7 @@
 /** `FLUSHDB` and `FLUSHALL`. `ASYNC` and `SYNC` behave alike. */
 import type { Domain } from '../../engine/index.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { SHARD_ROLE } from '../cluster/routing.ts';
+import { SHARD_ROLE } from '../routing/routing.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
 import { STEP_ITEMS, type Rest, type Work } from '../exec/work.ts';

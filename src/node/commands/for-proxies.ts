@@ -5,7 +5,7 @@ import {
   CARRY_INVALIDATE,
   CARRY_LISTENERS,
   CARRY_SENTINEL,
-} from '../cluster/proxied.ts';
+} from '../routing/proxied.ts';
 import type { Call } from '../exec/call.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 

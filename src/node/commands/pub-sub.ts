@@ -1,6 +1,6 @@
 /** Pub/Sub commands; see `notifications/pub-sub.ts`. */
 import { writeArrayHeader, writeBulk, writeInteger } from '../../base/resp/index.ts';
-import { announceStall } from '../cluster/busy-notice.ts';
+import { announceStall } from '../exec/stalls.ts';
 import type { Call } from '../exec/call.ts';
 import { globMatcher } from '../exec/glob.ts';
 import { writeChange } from '../notifications/subscription-change.ts';

@@ -9,7 +9,7 @@ import {
 } from '../../base/resp/index.ts';
 import type { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
-import { followersOf } from '../cluster/topology.ts';
+import { followersOf } from '../routing/topology.ts';
 import { describeNode, masterFor } from '../observability/info.ts';
 import { parseInteger } from '../exec/numbers.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';

@@ -1,6 +1,6 @@
 /** `MULTI`, `EXEC`, `DISCARD` and `WATCH`. */
 import { writeNullArray } from '../../base/resp/index.ts';
-import { CLUSTER_ERRORS } from '../cluster/routing.ts';
+import { CLUSTER_ERRORS } from '../routing/routing.ts';
 import type { Call } from '../exec/call.ts';
 import { NO_SLOT, type Transaction } from '../exec/transaction.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';

@@ -1,4 +1,5 @@
 /** The lifecycle of client connections: accepting, rejecting, disconnecting and cleaning up. */
+import type { RefusalReason } from '../../model/index.ts';
 import { writeError } from '../../base/resp/index.ts';
 import {
   isRecoverable,
@@ -7,8 +8,7 @@ import {
   type Runtime,
   type SystemError,
 } from '../../base/runtime/index.ts';
-import type { NodeStats } from '../observability/stats.ts';
-import type { DataPath } from '../observability/reports/data-path.ts';
+import type { NodeStats } from '../stats/stats.ts';
 import type { NodeSettings } from '../settings.ts';
 import type { SessionHost } from './session-host.ts';
 import { Session } from './session.ts';
@@ -28,7 +28,7 @@ export interface ClientsHost extends SessionHost {
     (
       | {
           readonly auth: { releasePlace(session: Session): void };
-          readonly dataPath: Pick<DataPath, 'refused'>;
+          readonly dataPath: { refused(reason: RefusalReason, tenant: undefined): void };
         }
       | undefined
     );

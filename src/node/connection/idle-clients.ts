@@ -6,7 +6,7 @@
  */
 import { writeError } from '../../base/resp/index.ts';
 import { OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
-import type { NodeStats } from '../observability/stats.ts';
+import type { NodeStats } from '../stats/stats.ts';
 import type { NodeSettings } from '../settings.ts';
 import type { Session } from './session.ts';
 

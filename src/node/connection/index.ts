@@ -17,5 +17,6 @@ export { Clients } from './clients.ts';
 export { IdleClients } from './idle-clients.ts';
 export { Outputs } from './outputs.ts';
 export { Pause } from './pause.ts';
+export { RequestTimes } from './request-times.ts';
 export type { Session } from './session.ts';
 export { Turn } from './turn.ts';

@@ -14,18 +14,18 @@
  */
 import { invariant, OutputBuffer, type Connection } from '../../base/runtime/index.ts';
 import type { ForwardedReplies } from './forwarded-replies.ts';
-import type { Durability } from '../cluster/durability.ts';
+import type { Durability } from '../replication/durability.ts';
 import type { NamespaceState } from '../tenants/tenants.ts';
-import type { NodeStats } from '../observability/stats.ts';
+import type { NodeStats } from '../stats/stats.ts';
 import type { NodeSettings } from '../settings.ts';
 import { SessionWrites } from './session-writes.ts';
 import type { LentValues } from './lent-values.ts';
-import { ORIGINS, type Origin } from './origin.ts';
+import { ORIGINS, type Origin } from '../access/origin.ts';
 import type { Outputs } from './outputs.ts';
 import { ParkedOutput } from './parked-output.ts';
 import { StuckOutput } from './stuck-output.ts';
 import type { HeldShard } from '../replication/index.ts';
-import type { TimedRead } from '../observability/request-times.ts';
+import type { TimedRead } from './request-times.ts';
 
 /** The initial size of a buffer for messages that wait for a reply. */
 const PUSHES_BYTES = 256;

@@ -21,7 +21,7 @@ import {
   type SystemError,
 } from '../../base/runtime/index.ts';
 import type { Domain } from '../../engine/index.ts';
-import type { KnownUser } from '../admission/access/users.ts';
+import type { KnownUser } from '../access/users.ts';
 import type { RequestArguments } from '../exec/request.ts';
 import { tooSmallSettingOf } from '../settings.ts';
 import type { Subscriptions } from '../notifications/subscriptions.ts';

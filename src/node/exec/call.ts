@@ -19,14 +19,14 @@ import {
 } from '../../base/resp/index.ts';
 import { invariant, type OutputBuffer } from '../../base/runtime/index.ts';
 import type { Command } from './command.ts';
-import type { DataPath } from '../observability/reports/data-path.ts';
+import type { TenantState } from '../tenants/tenant-state.ts';
 import { ERRORS } from './errors.ts';
 import { parseInt64, parseInteger } from './numbers.ts';
 import { Arguments, type RequestArguments } from './request.ts';
 import { WrongTypeError } from './wrong-type.ts';
 import type { LentValues } from '../connection/lent-values.ts';
 import type { Session } from '../connection/session.ts';
-import type { CrossSlots } from '../observability/cross-slots.ts';
+import type { CrossSlots } from '../stats/cross-slots.ts';
 import type { Ranges } from '../replication/index.ts';
 import type { NodeSettings } from '../settings.ts';
 import { slotIn } from '../slots.ts';
@@ -67,7 +67,10 @@ export interface CallHost {
   changes: number;
   /** Undefined: the node is standalone. */
   readonly cluster:
-    | { changed: CallHost['keyChanged']; readonly dataPath: Pick<DataPath, 'refusedForMemory'> }
+    | {
+        changed: CallHost['keyChanged'];
+        readonly dataPath: { refusedForMemory(tenant: TenantState | undefined): void };
+      }
     | undefined;
   countError(text: string): void;
   readonly stats: { readonly crossSlots: Pick<CrossSlots, 'add'> };

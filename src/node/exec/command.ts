@@ -1,6 +1,6 @@
 /** A command at run time: its spec, the properties that follow from it, and its counters. */
 import { invariant } from '../../base/runtime/index.ts';
-import { LatencyHistogram } from '../observability/latency-histogram.ts';
+import { LatencyHistogram } from '../stats/latency-histogram.ts';
 import type { Call } from './call.ts';
 import type { CommandSpec } from './command-spec.ts';
 import { COMMAND_GROUPS } from './groups.ts';

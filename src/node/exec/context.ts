@@ -3,7 +3,7 @@
  * fixed as of its start, so that no change of time, lease, permissions or guardrails cuts it in half.
  */
 import type { Engine } from '../../engine/index.ts';
-import type { KnownUser } from '../admission/access/index.ts';
+import type { KnownUser } from '../access/index.ts';
 import type { NamespaceRules } from '../admission/guardrails/namespace-rules.ts';
 import type { Session } from '../connection/session.ts';
 import type { AtomicEffects } from '../replication/atomic-effects.ts';

@@ -1,14 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { putIntegerAtEnd } from '../../base/resp/index.ts';
-import {
-  INT64_DIGITS_MAX,
-  INT64_MAX,
-  INT64_MIN,
-  parseInt64,
-  parseInteger,
-  parseSmallInteger,
-} from './numbers.ts';
+import { INT64_DIGITS_MAX, INT64_MAX, INT64_MIN, parseInt64, parseInteger } from './numbers.ts';
+import { parseSmallInteger } from '../small-integer.ts';
 
 const padded = (text: string): [Uint8Array, number, number] => [
   Buffer.from(`9-${text}9`, 'latin1'),

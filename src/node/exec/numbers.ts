@@ -1,8 +1,5 @@
 /** Parses integer arguments by Redis' rules. */
-
-const MINUS = 0x2d;
-const ZERO = 0x30;
-const EXACT_DIGITS_MAX = 15;
+import { parseSmallInteger } from '../small-integer.ts';
 
 export const INT32_MIN = -(2 ** 31);
 export const INT32_MAX = 2 ** 31 - 1;
@@ -11,26 +8,6 @@ export const INT64_MAX = 2n ** 63n - 1n;
 
 /** The maximum length of a 64-bit integer in decimal form. */
 export const INT64_DIGITS_MAX = 20;
-
-/**
- * Parses `bytes[start, end)` as a canonical decimal integer: no plus sign, leading zero or space.
- * NaN if it is invalid or has more than 15 digits; `parseInt64` handles those.
- */
-export function parseSmallInteger(bytes: Uint8Array, start: number, end: number): number {
-  let at = start;
-  const negative = at < end && bytes[at] === MINUS;
-  if (negative) at++;
-  const digits = end - at;
-  if (digits === 0 || digits > EXACT_DIGITS_MAX) return NaN;
-  if (bytes[at] === ZERO && (digits > 1 || negative)) return NaN;
-  let value = 0;
-  for (; at < end; at++) {
-    const digit = bytes[at] - ZERO;
-    if (digit < 0 || digit > 9) return NaN;
-    value = value * 10 + digit;
-  }
-  return negative ? -value : value;
-}
 
 /** `bytes[start, end)` as a 64-bit integer in canonical decimal form, or undefined. */
 export function parseInt64(bytes: Uint8Array, start: number, end: number): bigint | undefined {

@@ -1,5 +1,5 @@
 /** Finds the command that a request names, or replies with Redis' error for it. */
-import { reject } from '../admission/refuse.ts';
+import { reject } from './refuse.ts';
 import { latin1, untilNul, type Call } from './call.ts';
 import type { Command } from './command.ts';
 import type { Arguments } from './request.ts';

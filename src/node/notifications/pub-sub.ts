@@ -9,8 +9,15 @@
 import { slotOfChannel } from '../slots.ts';
 import type { Runtime } from '../../base/runtime/index.ts';
 import { latin1, type Call } from '../exec/call.ts';
-import { announceStall, type LongStallHost } from '../cluster/busy-notice.ts';
-import type { Publication } from '../cluster/publications.ts';
+import { announceStall, type LongStallHost } from '../exec/stalls.ts';
+import {
+  type Publication,
+  Audience,
+  CHANNEL_KINDS,
+  SUBSCRIPTION_BYTES,
+  type ChannelKind,
+  type Subscriptions,
+} from './subscriptions.ts';
 import type { HeldMessages } from '../exec/held-messages.ts';
 import type { LongReply } from '../exec/long-reply.ts';
 import type { Read } from '../exec/reading.ts';
@@ -18,13 +25,6 @@ import { ITEMS_AT_ONCE, type Work } from '../exec/work.ts';
 import { deliveriesOf } from './deliveries.ts';
 import type { Session } from '../connection/session.ts';
 import { SubscriptionChange, writeChange } from './subscription-change.ts';
-import {
-  Audience,
-  CHANNEL_KINDS,
-  SUBSCRIPTION_BYTES,
-  type ChannelKind,
-  type Subscriptions,
-} from './subscriptions.ts';
 
 /** A message for more clients is delivered in steps, of this many each. */
 const CLIENTS_A_STEP = 256;

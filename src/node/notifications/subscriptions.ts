@@ -89,3 +89,11 @@ export class Audience<Client extends Subscriber<Client>> {
     if (kind === 'pattern') this.matchers.delete(name);
   }
 }
+
+export interface Publication {
+  /** The tenant's number in the cluster. */
+  readonly tenant: number;
+  readonly kind: ChannelKind;
+  readonly channel: Uint8Array;
+  readonly message: Uint8Array;
+}

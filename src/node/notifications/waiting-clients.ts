@@ -15,8 +15,8 @@
 import type { Collection, Domain, Engine } from '../../engine/index.ts';
 import { writeError } from '../../base/resp/index.ts';
 import { invariant, OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
-import { WAYS, type Way } from '../admission/ways.ts';
-import { announceStall, type LongStallHost } from '../cluster/busy-notice.ts';
+import { WAYS, type Way } from '../exec/ways.ts';
+import { announceStall, type LongStallHost } from '../exec/stalls.ts';
 import { latin1, type Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import { ERRORS } from '../exec/errors.ts';

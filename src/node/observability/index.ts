@@ -5,11 +5,9 @@
  * demand, in Redis' formats. Histories have fixed sizes, and secret arguments are redacted before a
  * request is stored or shown.
  *
- * Start with `stats.ts` and `info.ts`.
+ * Start with `stats/stats.ts` and `info.ts`.
  */
 export { LatencyMonitor } from './latency-monitor.ts';
 export { Monitors } from './monitors.ts';
-export { RequestTimes } from './request-times.ts';
 export { SlowLog } from './slow-log.ts';
-export { NodeStats } from './stats.ts';
 export { Traces } from './traces.ts';

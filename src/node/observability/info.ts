@@ -9,10 +9,10 @@ import {
   shownZone,
   type Topology,
   type TopologyNode,
-} from '../cluster/topology.ts';
+} from '../routing/topology.ts';
 import type { NodeParts } from '../node-parts.ts';
 import { clientsOf } from './client-list.ts';
-import { LATENCY_PERCENTILES, type LatencyHistogram } from './latency-histogram.ts';
+import { LATENCY_PERCENTILES, type LatencyHistogram } from '../stats/latency-histogram.ts';
 import { nearestRedisPolicy } from '../parameters.ts';
 import type { Session } from '../connection/session.ts';
 import { tenantOf } from '../scripts/index.ts';

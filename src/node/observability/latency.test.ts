@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { LatencyHistogram } from './latency-histogram.ts';
+import { LatencyHistogram } from '../stats/latency-histogram.ts';
 import { LatencyMonitor } from './latency-monitor.ts';
 
 describe('the latency monitor', () => {

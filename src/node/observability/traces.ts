@@ -11,7 +11,7 @@ import {
   type TraceSink,
 } from '../../model/index.ts';
 import type { Runtime } from '../../base/runtime/index.ts';
-import type { Durability } from '../cluster/durability.ts';
+import type { Durability } from '../replication/durability.ts';
 import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import type { Session } from '../connection/session.ts';

@@ -51,11 +51,11 @@ import {
   writeBulkInteger,
   writeBulkPieces,
   writeBulkText,
+  type RequestParser,
 } from '../../base/resp/index.ts';
 import { asEpoch, asShardId, SLOT_COUNT, type ShardId } from '../../model/index.ts';
 import type { OutputBuffer } from '../../base/runtime/index.ts';
-import { parseSmallInteger } from '../exec/numbers.ts';
-import type { RequestArguments } from '../exec/request.ts';
+import { parseSmallInteger } from '../small-integer.ts';
 import { checksumOf, RunningChecksum } from './checksum.ts';
 import { PIECE_BYTES } from './long-block.ts';
 import { AT_ONCE_BYTES } from './long-frame.ts';
@@ -130,12 +130,14 @@ export class FrameInPieces {
   }
 }
 
+type FrameArguments = Pick<RequestParser, 'argumentBytes' | 'starts' | 'ends' | 'argumentCount'>;
+
 /** A received frame, valid until the handler returns. */
 export class Frame {
   name = '';
-  readonly #request: RequestArguments;
+  readonly #request: FrameArguments;
 
-  constructor(request: RequestArguments) {
+  constructor(request: FrameArguments) {
     this.#request = request;
   }
 

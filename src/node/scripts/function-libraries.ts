@@ -18,10 +18,11 @@ import {
   type FunctionLibrary,
   type LibraryFunction,
   type Push,
+  type FunctionsCall,
 } from '../../model/index.ts';
 import type { Runtime } from '../../base/runtime/index.ts';
 import type { Arguments } from '../exec/request.ts';
-import type { LeaderReports } from '../observability/reports/leader-reports.ts';
+import type { RpcOutcome } from '../../base/rpc/index.ts';
 import type { LibraryEdit } from './library-edits.ts';
 import { headingOfFlags, type Heading } from './shebang.ts';
 
@@ -47,7 +48,13 @@ export interface FunctionLibrariesHost {
   readonly cluster:
     | {
         readonly featureVersion: number;
-        readonly link: { readonly reports: Pick<LeaderReports, 'storeFunctions'> } | undefined;
+        readonly link:
+          | {
+              readonly reports: {
+                storeFunctions(call: FunctionsCall, done: (outcome: RpcOutcome) => void): void;
+              };
+            }
+          | undefined;
       }
     | undefined;
 }

@@ -2,7 +2,7 @@
 import type { Domain } from '../../engine/index.ts';
 import type { LuaMachine } from '../../base/lua/index.ts';
 import { invariant, OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
-import { SHARD_ROLE, type Routing } from '../cluster/routing.ts';
+import { SHARD_ROLE, type Routing } from '../routing/routing.ts';
 import type { Call } from '../exec/call.ts';
 import type { CommandTable } from '../exec/command-table.ts';
 import type { Command } from '../exec/command.ts';

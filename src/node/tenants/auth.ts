@@ -1,20 +1,35 @@
 /** Authenticates connections, and assigns each to a tenant, namespace and user. */
 import { DEFAULT_NAMESPACE, DEFAULT_TENANT, isLoopback, isOwnBootId } from '../../model/index.ts';
 import { invariant, type Runtime } from '../../base/runtime/index.ts';
-import type { KnownUser, Users } from '../admission/access/index.ts';
-import { refuse } from '../admission/refuse.ts';
+import type { KnownUser, Users } from '../access/index.ts';
+import { refuse } from '../exec/refuse.ts';
 import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import { ERRORS } from '../exec/errors.ts';
-import { ORIGINS, type Origin } from '../connection/origin.ts';
+import { ORIGINS, type Origin } from '../access/origin.ts';
 import type { Session } from '../connection/session.ts';
-import type { AuthNode } from '../cluster/cluster-host.ts';
 import { placeOfSpace } from './database-numbers.ts';
 import { ConnectionWaits } from './connection-waits.ts';
 import { Disconnects, NO_SECRET } from './disconnects.ts';
 import { EarlyLogins } from './early-logins.ts';
 import type { Secrets } from './secrets.ts';
 import type { NamespaceState, Tenants } from './tenants.ts';
+import type { NodeSettings } from '../settings.ts';
+
+/** What authentication needs from the node. */
+export interface AuthNode {
+  readonly settings: Pick<NodeSettings, 'secret'>;
+  /** The wall clock at the current batch. */
+  readonly nowMs: number;
+  readonly sessions: ReadonlyMap<number, Session>;
+  readonly clients: { end(session: Session, text: string): void };
+  readonly tracking: { disable(session: Session): void };
+  readonly pubSub: { leave(session: Session): void };
+  /** To be called after a connection's user, tenant or authentication has changed. */
+  rightsChanged(session: Session): void;
+  /** Whether this is the node's own secret. */
+  isSecret(given: Uint8Array): boolean;
+}
 
 export interface AuthHost {
   readonly node: AuthNode;

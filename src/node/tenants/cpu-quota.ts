@@ -2,7 +2,7 @@
  * A node's share of a tenant's CPU quota, in microseconds per second. A command's cost is known
  * only after it has run, so it is charged as debt, all of which is repaid. Pure.
  */
-import { RecentRate } from '../observability/reports/recent-rate.ts';
+import { RecentRate } from '../stats/recent-rate.ts';
 import type { TokenBucket } from './token-bucket.ts';
 
 /** A request waits for CPU debt of up to this long, and is refused beyond it. */

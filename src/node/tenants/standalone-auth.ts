@@ -5,8 +5,8 @@
  * `default`, whose other rules still apply.
  */
 import { DEFAULT_TENANT, digestOf, isLoopback, type User } from '../../model/index.ts';
-import { AccessLog } from '../admission/access/access-log.ts';
-import { Users, type UsersHost } from '../admission/access/users.ts';
+import { AccessLog } from '../access/access-log.ts';
+import { Users, type UsersHost } from '../access/users.ts';
 import type { NodeOptions } from '../config.ts';
 import type { Session } from '../connection/session.ts';
 import { ERRORS } from '../exec/errors.ts';

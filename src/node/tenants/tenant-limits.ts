@@ -2,15 +2,15 @@
  * The checks of admission that depend on a client's tenant: guardrails, replicas and quotas. Each
  * returns false after it has replied with an error.
  */
-import { refuse } from '../admission/refuse.ts';
-import type { Way } from '../admission/ways.ts';
-import type { Durability } from '../cluster/durability.ts';
-import type { Routing } from '../cluster/routing.ts';
-import { sendBack } from '../cluster/proxied.ts';
+import type { RefusalReason } from '../../model/index.ts';
+import { refuse } from '../exec/refuse.ts';
+import type { Way } from '../exec/ways.ts';
+import type { Durability } from '../replication/durability.ts';
+import type { Routing } from '../routing/routing.ts';
+import { sendBack } from '../routing/proxied.ts';
 import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import type { NamespaceRules } from '../admission/guardrails/namespace-rules.ts';
-import type { DataPath } from '../observability/reports/data-path.ts';
 import type { CpuMeter } from './cpu-meter.ts';
 import { CPU_WAIT_MS_MAX } from './cpu-quota.ts';
 import { refuseAndPause, refusesForQuota, throttle } from './quota-waits.ts';
@@ -26,7 +26,7 @@ export interface TenantLimitsHost {
   readonly tenants: Tenants;
   readonly routing: Routing;
   readonly durability: Durability;
-  readonly dataPath: Pick<DataPath, 'refused'>;
+  readonly dataPath: { refused(reason: RefusalReason, tenant: TenantState | undefined): void };
 }
 
 export class TenantLimits {

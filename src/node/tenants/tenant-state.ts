@@ -9,9 +9,9 @@ import {
   type TenantUsage,
 } from '../../model/index.ts';
 import { DomainAccount, type Domain } from '../../engine/index.ts';
-import { AccessLog } from '../admission/access/access-log.ts';
+import { AccessLog } from '../access/access-log.ts';
 import { COMMAND_GROUPS } from '../exec/groups.ts';
-import { RecentRate } from '../observability/reports/recent-rate.ts';
+import { RecentRate } from '../stats/recent-rate.ts';
 import { CpuQuota } from './cpu-quota.ts';
 import { NO_KEY_COUNTS, sumKeyCounts, type KeyCounts } from './key-counts.ts';
 import { PriorityDebt } from './priority-debt.ts';

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { SeededRandom } from '../../../src/tools/load/random.ts';
 import { Zipf } from '../../../src/tools/load/zipf.ts';
-import { keyText } from '../../../src/node/observability/hot-keys/key-text.ts';
+import { keyText } from '../../../src/node/key-text.ts';
 import { mapOf } from '../../../src/node/cluster/test-support.ts';
 import { startCacheNode, type RunningNode } from '../../harness/cache-node.ts';
 import { startClusterNodes } from '../../harness/cluster-nodes.ts';

@@ -6,7 +6,7 @@ import {
   type GuardrailName,
   type GuardrailRule,
 } from '../../../model/index.ts';
-import { keyText } from '../../observability/hot-keys/key-text.ts';
+import { keyText } from '../../key-text.ts';
 import type { GuardedClient } from './guarded.ts';
 
 /** Examples are rate-limited: thousands of requests a second may violate a rule. */

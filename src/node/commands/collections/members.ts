@@ -2,7 +2,7 @@
 import { IS_LARGE, IS_OF_INTEGERS, type FieldTable } from '../../../engine/index.ts';
 import { writeBulk, writeBulkInteger, writeSetHeader } from '../../../base/resp/index.ts';
 import type { Call } from '../../exec/call.ts';
-import { parseSmallInteger } from '../../exec/numbers.ts';
+import { parseSmallInteger } from '../../small-integer.ts';
 import type { NodeParts } from '../../node-parts.ts';
 import type { Rest } from '../../exec/work.ts';
 import { writeName } from './replies.ts';

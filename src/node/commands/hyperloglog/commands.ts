@@ -1,7 +1,7 @@
 /** HyperLogLogs: strings that estimate cardinality, with a standard error of 0.81%. */
 import { copyBytes } from '../../../base/runtime/index.ts';
 import { OVERALLOCATED_BYTES_MIN } from '../../../engine/index.ts';
-import { SHARD_ROLE } from '../../cluster/routing.ts';
+import { SHARD_ROLE } from '../../routing/routing.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';

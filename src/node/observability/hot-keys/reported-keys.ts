@@ -1,7 +1,7 @@
 /** Builds a node's report of its top keys for the meta leader. Pure. */
 import type { ShardId, ReportedKey } from '../../../model/index.ts';
 import { newCounter } from './key-counters.ts';
-import { keyText } from './key-text.ts';
+import { keyText } from '../../key-text.ts';
 import type { KeyRate } from './tracker.ts';
 
 /**

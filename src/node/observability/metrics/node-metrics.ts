@@ -17,7 +17,7 @@ import type { FamilyCounts } from '../../tenants/tenant-state.ts';
 import type { Command } from '../../exec/command.ts';
 import { COMMAND_GROUPS } from '../../exec/groups.ts';
 import { healthOf } from '../../health.ts';
-import type { LatencyHistogram } from '../latency-histogram.ts';
+import type { LatencyHistogram } from '../../stats/latency-histogram.ts';
 import type { NodeParts } from '../../node-parts.ts';
 import { standaloneCounts, TenantMetrics, type TenantCounts } from './tenant-counts.ts';
 

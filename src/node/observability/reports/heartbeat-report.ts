@@ -3,7 +3,7 @@ import { hasFeature } from '../../../model/index.ts';
 import type { Runtime } from '../../../base/runtime/index.ts';
 import type { ProcessFacts } from '../../process-facts.ts';
 import { evictableBytesOf } from '../../replication/index.ts';
-import { memoryOf } from '../../cluster/cluster-options.ts';
+import { memoryOf } from './capacity.ts';
 import type { NodeReport } from './node-report.ts';
 import { OwnMeasures, type MeasuredNode } from './own-measures.ts';
 import { CpuTimes } from './cpu-times.ts';

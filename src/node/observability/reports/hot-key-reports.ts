@@ -1,5 +1,5 @@
 /** Reports the hot keys to the leader. An empty list is sent only once. */
-import type { Routing } from '../../cluster/routing.ts';
+import type { Routing } from '../../routing/routing.ts';
 import { reportedKeys } from '../hot-keys/reported-keys.ts';
 import type { KeyRate } from '../hot-keys/tracker.ts';
 import type { Tenants } from '../../tenants/tenants.ts';

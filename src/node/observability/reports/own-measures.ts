@@ -1,8 +1,8 @@
 /** A node's health measures, sent with heartbeats. Rollout gates compare them between nodes. */
 import type { HeartbeatCall } from '../../../model/index.ts';
-import { LatencyHistogram } from '../latency-histogram.ts';
-import type { RequestTimes } from '../request-times.ts';
-import type { NodeStats } from '../stats.ts';
+import { LatencyHistogram } from '../../stats/latency-histogram.ts';
+import type { RequestTimes } from '../../connection/request-times.ts';
+import type { NodeStats } from '../../stats/stats.ts';
 
 const PERIOD_US = 1_000_000;
 /** Routing, authentication and quota errors, which no node setting causes. */

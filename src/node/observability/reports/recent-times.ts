@@ -1,7 +1,7 @@
 /** Reports the request latency of the last 30 seconds, every 15 while there is traffic. Pure. */
 import type { RequestTimesCall } from '../../../model/index.ts';
-import { LatencyHistogram } from '../latency-histogram.ts';
-import type { RequestTime, RequestTimes } from '../request-times.ts';
+import { LatencyHistogram } from '../../stats/latency-histogram.ts';
+import type { RequestTime, RequestTimes } from '../../connection/request-times.ts';
 
 const PERIOD_US = 15_000_000;
 

@@ -3,11 +3,10 @@ import type { Push } from '../../../model/index.ts';
 import type { Interruptions } from '../../exec/interruptions.ts';
 import type { Guardrails } from '../../admission/guardrails/index.ts';
 import type { WorkloadSample } from '../hot-keys/workload-sample.ts';
-import type { RequestTimes } from '../request-times.ts';
+import type { RequestTimes } from '../../connection/request-times.ts';
 import { Curves } from './curves.ts';
 import type { LeaderReports } from './leader-reports.ts';
 import { Losses } from './losses.ts';
-import type { Publications } from '../../cluster/publications.ts';
 import { RecentTimes } from './recent-times.ts';
 import { Refusals } from './refusals.ts';
 import { ServiceLevels } from '../../tenants/service-levels.ts';
@@ -18,7 +17,7 @@ import { Workloads } from './workloads.ts';
 
 export interface ReportSources {
   readonly tenants: Tenants;
-  readonly publications: Publications;
+  readonly publications: { lostOf(tenant: number): number };
   readonly guardrails: Guardrails;
   readonly featureVersion: number;
   isOpenNow(): boolean;

@@ -1,16 +1,36 @@
 /** The per-shard part of a heartbeat. */
-import { roleOf, type ShardReport } from '../../../model/index.ts';
-import type { Freezes } from '../../cluster/freezes.ts';
-import { RecentRates } from './recent-rate.ts';
-import type { ReplicatedShards } from '../../cluster/replicated-shards.ts';
-import type { Routing } from '../../cluster/routing.ts';
-import type { ShardSizes } from '../../cluster/shard-sizes.ts';
+import { roleOf, type ShardId, type ShardReport } from '../../../model/index.ts';
+import type { Domain } from '../../../engine/index.ts';
+import { RecentRates } from '../../stats/recent-rate.ts';
+import type { Routing } from '../../routing/routing.ts';
+import type { Replication } from '../../replication/index.ts';
+
+/** A copy's stream position and lag. */
+export type ShardProgress = Pick<
+  ShardReport,
+  | 'epoch'
+  | 'offset'
+  | 'isCaughtUp'
+  | 'isLacking'
+  | 'lagBytes'
+  | 'lagMs'
+  | 'copiedBytes'
+  | 'copyTotalBytes'
+  | 'bytesAWrite'
+>;
 
 export interface ReportedParts {
   readonly routing: Routing;
-  readonly states: ReplicatedShards;
-  readonly freezes: Freezes;
-  readonly sizes: ShardSizes;
+  readonly states: {
+    readonly replication: Replication;
+    progressOf(shard: ShardId): ShardProgress;
+  };
+  readonly freezes: { frozenBy(shard: ShardId): number | undefined };
+  readonly sizes: {
+    bytes(shard: ShardId): number;
+    items(shard: ShardId): number;
+    itemsLed(domain: Domain): number;
+  };
 }
 
 export class ShardReports {

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { shardBySlot } from '../../../model/index.ts';
 import { Engine, type Domain } from '../../../engine/index.ts';
-import { RecentRate } from './recent-rate.ts';
+import { RecentRate } from '../../stats/recent-rate.ts';
 import { ShardSizes } from '../../cluster/shard-sizes.ts';
 import { idOf, mapOf, namespaceOf, tenantOf, tenantsPush } from '../../cluster/test-support.ts';
 import { Tenants } from '../../tenants/tenants.ts';

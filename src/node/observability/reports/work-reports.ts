@@ -9,9 +9,9 @@ import {
   type WorkCall,
 } from '../../../model/index.ts';
 import type { Tenants } from '../../tenants/tenants.ts';
-import { keyText } from '../hot-keys/key-text.ts';
+import { keyText } from '../../key-text.ts';
 import type { SlowLogEntry } from '../slow-log.ts';
-import type { NodeStats } from '../stats.ts';
+import type { NodeStats } from '../../stats/stats.ts';
 import { LoadReports } from './load-reports.ts';
 
 const PERIOD_US = 5_000_000;

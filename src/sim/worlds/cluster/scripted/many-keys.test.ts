@@ -7,7 +7,7 @@ import {
   World,
   type Request,
 } from '../../../../../test/harness/simulated/suspended-work.ts';
-import { WAYS } from '../../../../node/admission/ways.ts';
+import { WAYS } from '../../../../node/exec/ways.ts';
 import type { NodeOptions } from '../../../../node/index.ts';
 
 const KEYS = Array.from({ length: 9000 }, (_, at) => `{t}${at}`);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { asEpoch } from '../../model/index.ts';
 import { OutputBuffer } from '../../base/runtime/index.ts';
-import { idOf } from './test-support.ts';
+import { idOf } from '../cluster/test-support.ts';
 import { writeOnce } from './encoded-slots.ts';
 import { loneTopology, type Topology } from './topology.ts';
 

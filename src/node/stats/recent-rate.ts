@@ -1,5 +1,5 @@
 /** The rate of a counter over about the last second. Pure. */
-import type { ShardId } from '../../../model/index.ts';
+import type { ShardId } from '../../model/index.ts';
 
 const SAMPLES = 4;
 /** The shortest interval that a rate is computed over. */

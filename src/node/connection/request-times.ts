@@ -8,7 +8,7 @@
  */
 import type { Clock } from '../../base/runtime/index.ts';
 import type { TenantState } from '../tenants/tenant-state.ts';
-import { LatencyHistogram } from './latency-histogram.ts';
+import { LatencyHistogram } from '../stats/latency-histogram.ts';
 
 /** One read is timed in each group of this many. */
 const READS = 8;

@@ -10,7 +10,7 @@ import {
   type ShardMap,
 } from '../../model/index.ts';
 import { SHARD_ROLE, Routing } from './routing.ts';
-import { factsOf, idOf } from './test-support.ts';
+import { factsOf, idOf } from '../cluster/test-support.ts';
 
 const DIGITS = ['a', 'b', 'c', 'd'];
 const IDS = DIGITS.map(idOf);

@@ -3,7 +3,7 @@
  *
  * Clients assume one role per address, but a node is the primary of some shards and a replica of
  * others. So its main port represents its primary shards, and its replicas have a separate port and
- * id (`replica-endpoint.ts`).
+ * id (`replica-identity.ts`).
  */
 import {
   asEpoch,
@@ -16,8 +16,7 @@ import {
   type ShardMap,
 } from '../../model/index.ts';
 import type { Address } from '../../base/runtime/index.ts';
-import type { DepartedNode } from '../client-compat/departed-nodes.ts';
-import { mastersOf } from '../client-compat/masters.ts';
+import { mastersOf } from './masters.ts';
 
 export interface TopologyNode {
   readonly id: NodeId;
@@ -34,6 +33,14 @@ export interface TopologyNode {
 /** The zone shown to clients, or undefined if none was configured. */
 export function shownZone(zone: string | undefined): string | undefined {
   return zone === DEFAULT_ZONE ? undefined : zone;
+}
+
+/** A departed node, with its former role and the slot to list it for. */
+export interface DepartedNode {
+  readonly node: NodeId;
+  readonly role: 'primary' | 'replica';
+  /** The slot, modulo their number. */
+  readonly turn: number;
 }
 
 export interface Topology {

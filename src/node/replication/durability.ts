@@ -15,8 +15,9 @@ import {
   type Tenant,
 } from '../../model/index.ts';
 import type { Runtime } from '../../base/runtime/index.ts';
-import type { HeldShard, Replication } from '../replication/index.ts';
-import type { Routing } from './routing.ts';
+import type { HeldShard } from './held-shard.ts';
+import type { Replication } from './replication.ts';
+import type { Routing } from '../routing/routing.ts';
 
 /** For each shard that was written to, its stream offset after the write. */
 export type Writes = ReadonlyMap<HeldShard, number>;

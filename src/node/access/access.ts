@@ -6,12 +6,12 @@
  * - A command on the whole keyspace either filters out the keys that the user may not see, or needs
  *   access to all keys. So do the keyless commands that reveal keys.
  */
-import type { KeyPattern, RuleSet } from '../../../model/index.ts';
-import { categoriesOf } from '../../exec/command-description.ts';
-import type { Command } from '../../exec/command.ts';
-import { globMatcher, type GlobMatcher } from '../../exec/glob.ts';
-import type { Arguments } from '../../exec/request.ts';
-import type { KeyAccess } from '../../exec/request-keys.ts';
+import type { KeyPattern, RuleSet } from '../../model/index.ts';
+import { categoriesOf } from '../exec/command-description.ts';
+import type { Command } from '../exec/command.ts';
+import { globMatcher, type GlobMatcher } from '../exec/glob.ts';
+import type { Arguments } from '../exec/request.ts';
+import type { KeyAccess } from '../exec/request-keys.ts';
 
 /** The reason for a denial. `object` is the command, key or channel. */
 export interface Denial {

@@ -1,11 +1,11 @@
 /**
- * How a command reaches admission. With the connection's origin (`connection/origin.ts`: a client,
+ * How a command reaches admission. With the connection's origin (`access/origin.ts`: a client,
  * a forwarding node, a proxy) this covers every way in which a command can arrive.
  *
  * A way never decides which rights apply. It says only what has already been done for the request,
  * so that nothing is counted twice, and whether the request can still block or be rerouted.
  */
-import type { QueuedRequest } from '../exec/transaction.ts';
+import type { QueuedRequest } from './transaction.ts';
 import type { Session } from '../connection/session.ts';
 
 export interface Way {

@@ -4,7 +4,7 @@ import {
   NodeWorld,
   type NodeWorldOptions,
 } from '../../../test/harness/simulated/node.ts';
-import { tenantOf } from './test-support.ts';
+import { tenantOf } from '../cluster/test-support.ts';
 
 const SAFE: NodeWorldOptions = { isReplicated: true, ack: 'replica' };
 const REFUSED = '-NOREPLICAS Not enough good replicas to write.\r\n';

@@ -1,5 +1,5 @@
-import type { Call } from '../exec/call.ts';
-import type { Command } from '../exec/command.ts';
+import type { Call } from './call.ts';
+import type { Command } from './command.ts';
 
 /** Answers a command that is not admitted. */
 export function refuse(call: Call, command: Command, text: string): false {

@@ -9,9 +9,9 @@ import {
   type Push,
   type SecretRecord,
   type User,
-} from '../../../model/index.ts';
-import type { Command } from '../../exec/command.ts';
-import type { Session } from '../../connection/session.ts';
+} from '../../model/index.ts';
+import type { Command } from '../exec/command.ts';
+import type { Session } from '../connection/session.ts';
 import { Access } from './access.ts';
 
 export interface KnownUser {

@@ -7,7 +7,7 @@
  */
 import type { MapNode, NodeId, SecurePort } from '../../model/index.ts';
 import type { Address, Security } from '../../base/runtime/index.ts';
-import { replicaEndpointOf } from './replica-endpoint.ts';
+import { replicaEndpointOf } from './replica-identity.ts';
 import type { TopologyNode } from './topology.ts';
 
 /** The addresses for either plaintext or TLS clients. */

@@ -7,8 +7,8 @@ import {
   type NodeId,
   type ShardMap,
 } from '../../model/index.ts';
-import { factsOf, idOf, mapOf } from './test-support.ts';
-import { replicaEndpointOf, replicaIdOf } from './replica-endpoint.ts';
+import { factsOf, idOf, mapOf } from '../cluster/test-support.ts';
+import { replicaEndpointOf, replicaIdOf } from './replica-identity.ts';
 import {
   apart,
   infoFields,

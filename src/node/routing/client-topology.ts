@@ -1,11 +1,17 @@
-import type { Session } from '../connection/session.ts';
-import { replicaIdOf } from './replica-endpoint.ts';
+import type { Connection } from '../../base/runtime/index.ts';
+import { replicaIdOf } from './replica-identity.ts';
 import type { Routing } from './routing.ts';
 import type { Topology } from './topology.ts';
 
+interface ConnectedClient {
+  readonly isToReplica: boolean;
+  readonly connection: Connection;
+  readonly domain: { readonly slot: number };
+}
+
 /** The topology for a client, which depends on the port that it connected to. */
 export function topologyFor(
-  { isToReplica, connection, domain }: Session,
+  { isToReplica, connection, domain }: ConnectedClient,
   routing: Routing,
   isOpen: boolean,
 ): Topology {

@@ -1,5 +1,5 @@
 /** One tenant's `ACL LOG`: recent denials, with a count of their repetitions. */
-import type { Address } from '../../../base/runtime/index.ts';
+import type { Address } from '../../base/runtime/index.ts';
 
 const ENTRIES_MAX = 128;
 const OBJECT_LENGTH_MAX = 256;

@@ -7,7 +7,6 @@
  * learn of a split before the other.
  */
 import { SLOT_COUNT, type SlotRange } from '../../model/index.ts';
-import type { Command } from '../exec/command.ts';
 import type { Session } from '../connection/session.ts';
 import { CLUSTER_ERRORS, type Routing } from './routing.ts';
 
@@ -16,18 +15,6 @@ export const CARRY_DETACH = 'carry.detach';
 export const CARRY_INVALIDATE = 'carry.invalidate';
 export const CARRY_LISTENERS = 'carry.listeners';
 export const CARRY_SENTINEL = 'carry.sentinel';
-
-/**
- * Whether a request from a proxy is exempt from the user's ACL rules. If a client sent the
- * command, the proxy has already checked it. Keys that the user may not see stay hidden.
- */
-export function isProxysOwn(
-  { origin, transaction }: Session,
-  { spec, isAtOnce }: Command,
-): boolean {
-  const isQueued = transaction !== undefined && !isAtOnce;
-  return origin.kind === 'proxy' && !isQueued && spec.isSentByProxy === true;
-}
 
 /** The shard is being handed over, or just was. */
 const AGAIN = 'TRYAGAIN the shard of this key is not served at the moment';

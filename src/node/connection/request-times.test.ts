@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { RecentTimes } from './reports/recent-times.ts';
+import { RecentTimes } from '../observability/reports/recent-times.ts';
 import { RequestTimes } from './request-times.ts';
 import { FIRST_EPOCH, NodeWorld } from '../../../test/harness/simulated/node.ts';
 
