@@ -68,7 +68,7 @@ export const NODE_LAYERS: ReadonlyArray<readonly string[]> = [
  */
 export const NODE_TYPES_FROM_ABOVE: Readonly<Record<string, readonly string[]>> = {
   // A request carries its client and its tenant through every layer.
-  'connection/session.ts': ['routing', 'exec', 'access', 'tenants'],
+  'connection/session.ts': ['exec', 'access', 'tenants'],
   'connection/lent-values.ts': ['exec'],
   'connection/turn.ts': ['exec'],
   'access/index.ts': ['exec'],
@@ -77,7 +77,7 @@ export const NODE_TYPES_FROM_ABOVE: Readonly<Record<string, readonly string[]>> 
   // State that a higher layer keeps in a session or a namespace.
   'admission/guardrails/namespace-rules.ts': ['exec', 'tenants'],
   'notifications/subscriptions.ts': ['connection'],
-  'notifications/tracking-mode.ts': ['connection'],
+
   'notifications/watched.ts': ['connection'],
   // What a node is started with.
   'config.ts': ['tenants', 'connection', 'warm-up', 'cluster'],

@@ -71,7 +71,7 @@ export class Batches {
       number: place,
       ...{ parts: parts.length, join: joinParts(parts, joins), changes: true, takesErrors: true },
     });
-    session.askedSpace = space.id;
+    session.proxy.askedSpace = space.id;
     for (const [number, { shard, out, places }] of parts.entries()) {
       encodeRequest(out, ['EXEC']);
       const info = { receiver, number, shard, replies: places.length + 2, sinceUs: nowUs };

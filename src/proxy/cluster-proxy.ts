@@ -196,11 +196,11 @@ export class ClusterProxy implements ProxyHook {
   #isInOrder(session: Session, command: Command): boolean {
     switch (HANDLING_RULES[command.proxy].pipelines) {
       case 'same-space':
-        return session.askedSpace === this.#spaces.for(session, command).id;
+        return session.proxy.askedSpace === this.#spaces.for(session, command).id;
       case 'own-connection':
         return command.spec.group === 'connection' || command.spec.group === 'transactions';
       case 'after-publish':
-        return session.askedSpace === PUBLISHING;
+        return session.proxy.askedSpace === PUBLISHING;
       case 'always':
         return true;
       case 'never':
@@ -293,7 +293,7 @@ export class ClusterProxy implements ProxyHook {
       this.#send(call, command, slot);
     } else {
       const { read, isOnItsWay } = near.share(call, space.id, session, session.expectReply());
-      session.askedSpace = space.id;
+      session.proxy.askedSpace = space.id;
       if (isOnItsWay) return;
       writeRequest(link.out, call);
       link.add(read, 0, shard, READS, 1, this.#nowUs());
@@ -398,7 +398,7 @@ export class ClusterProxy implements ProxyHook {
     const receiver = isPlain
       ? receiverFor(session)
       : this.#receiverWith(call, command, number, scripts);
-    session.askedSpace = space.id;
+    session.proxy.askedSpace = space.id;
     if (link !== undefined) {
       if (scripts !== undefined) link.load(scripts, shard, nowUs);
       writeRequest(link.out, call);
@@ -455,7 +455,7 @@ export class ClusterProxy implements ProxyHook {
     const number = this.#spaces.expectReply(session, mustWait, sizeOf(call));
     if (number === undefined) return;
     const receiver = receiverFor(session);
-    session.askedSpace = space.id;
+    session.proxy.askedSpace = space.id;
     const { tracking } = this.#node;
     const isRemembered = session.isTracking && command.isTracked && tracking.remembers(session);
     const { domain } = session;

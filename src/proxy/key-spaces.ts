@@ -300,7 +300,7 @@ export class KeySpaces {
  * value after the primary's invalidation.
  */
 export function takesStale(session: Session): boolean {
-  const isAsked = session.readonlyMode || session.isToReplica;
+  const isAsked = session.route.readonlyMode || session.isToReplica;
   return isAsked && (session.isTracking || !session.getsInvalidations);
 }
 

@@ -99,7 +99,7 @@ export class OtherProxies {
       return;
     }
     const client = { receiver: receiverFor(session), number: session.expectReply() };
-    session.askedSpace = PUBLISHING;
+    session.proxy.askedSpace = PUBLISHING;
     this.countListeners(session, command.isOfChannels, call.copy(1), (count) => {
       const out = new OutputBuffer(32);
       writeInteger(out, sumOf([own]) + count);

@@ -233,7 +233,7 @@ export class OwnLinks implements LinkOwner {
           receiver,
           number,
           onAnswered: () => {
-            session.whenEnded = undefined;
+            session.proxy.whenEnded = undefined;
             if (this.#once.delete(session)) this.#release(link, mayBlock);
           },
           mayBeCancelled: () => this.#isCancelling,
@@ -328,7 +328,7 @@ export class OwnLinks implements LinkOwner {
       if (leftMs > 0) timers.after(leftMs, leave);
       else leave();
     };
-    session.whenEnded = leaveIfBlocked;
+    session.proxy.whenEnded = leaveIfBlocked;
     const onRead = (): void => {
       readAtUs = this.#nowUs();
       this.#readAtUs.set(link, readAtUs);

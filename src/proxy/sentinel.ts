@@ -233,9 +233,10 @@ export class Sentinel implements SentinelHook {
   }
 
   /** A client that has logged in can also use the name of its tenant. */
-  #namesFor({ hasGivenSecret, authenticated, namespace }: Session): string[] {
+  #namesFor({ login, authenticated, namespace }: Session): string[] {
     const names = this.#names;
-    const tenant = authenticated && hasGivenSecret ? namespace?.tenant.record.name : undefined;
+    const tenant =
+      authenticated && login.hasGivenSecret ? namespace?.tenant.record.name : undefined;
     return [...new Set(tenant === undefined ? names : [...names, tenant])];
   }
 

@@ -175,7 +175,7 @@ export class Transactions {
     this.#showToMonitors(call, transaction);
     const isRead = !transaction.writesOrPublishes;
     if (!isRead && nears.isUsed) nears.wroteInAnyDatabase(slot, call.nowMs, session);
-    session.askedSpace = space.id;
+    session.proxy.askedSpace = space.id;
     const track = isShared ? trackOnReply : invalidateOnReply;
     const receiver = receiverWith(session, number, {
       scripts: plan.scripts,

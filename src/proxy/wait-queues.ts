@@ -95,7 +95,7 @@ export class WaitQueues {
     }
     queue.waiting.add(waiter);
     queue.lastAdded = waiter;
-    session.whenEnded = () => this.#onHalfClosed(waiter);
+    session.proxy.whenEnded = () => this.#onHalfClosed(waiter);
     this.#schedule(queue);
   }
 
@@ -119,7 +119,7 @@ export class WaitQueues {
     const client = long.receiver;
     queue.waiting.delete(waiter);
     queue.sent.add(waiter);
-    long.session.whenEnded = undefined;
+    long.session.proxy.whenEnded = undefined;
     let isInParts = false;
     const receiver: ReplyReceiver = {
       clients: clientsOf(client),
@@ -230,7 +230,7 @@ export class WaitQueues {
 
   #remove(waiter: Waiter): void {
     const { queue, long } = waiter;
-    if (queue.waiting.delete(waiter)) long.session.whenEnded = undefined;
+    if (queue.waiting.delete(waiter)) long.session.proxy.whenEnded = undefined;
     else queue.sent.delete(waiter);
     this.#bySession.delete(long.session);
   }

@@ -10,7 +10,8 @@ import type { Way } from '../exec/ways.ts';
 import type { Session } from '../connection/session.ts';
 
 export function isIdentified(call: Call, command: Command): boolean {
-  const { authenticated, deniedError, notReadyError } = call.session;
+  const { authenticated, login } = call.session;
+  const { deniedError, notReadyError } = login;
   if (!authenticated && command.needsAuth) {
     return reject(call, command, deniedError ?? 'NOAUTH Authentication required.');
   }

@@ -9,7 +9,8 @@
 import type { Session } from '../connection/session.ts';
 
 export function mayRequireClusterEnabled(session: Session, sections: readonly string[]): boolean {
-  const { database, libraryName, libraryVersion } = session;
+  const { database } = session;
+  const { libraryName, libraryVersion } = session.labels;
   const isOldRedisPy = libraryName.startsWith('redis-py') && libraryVersion.startsWith('5.0.');
   return sections.length === 0 && database === 0 && (libraryName === '' || isOldRedisPy);
 }

@@ -140,7 +140,7 @@ export class Forwarders {
   /** Forwards or answers the request. If it returns false, the caller redirects the client. */
   takeOver(call: Call, command: Command, redirected: Redirected): boolean {
     const isTaken = this.#takeOver(call, command, redirected);
-    if (!isTaken) call.session.sentForMapUs = this.#host.nowUs;
+    if (!isTaken) call.session.route.sentForMapUs = this.#host.nowUs;
     return isTaken;
   }
 
@@ -149,7 +149,8 @@ export class Forwarders {
     const { transaction } = session;
     if (this.#isSendingAway) {
       // ioredis retries a whole pipeline if all its requests failed with the same error.
-      const isRefused = session.sendsPipelines && transaction === undefined && isIoredis(session);
+      const isRefused =
+        session.route.sendsPipelines && transaction === undefined && isIoredis(session);
       if (isRefused) call.fail(CLUSTER_ERRORS.down);
       return isRefused;
     }
@@ -161,9 +162,9 @@ export class Forwarders {
     if (!command.isStateless) return false;
     const mayRedirect = primary === undefined && session.isAlone;
     if (mayRedirect && !this.#isUnreached(session, slot) && this.#mayLearn(session, slot)) {
-      if (!session.sendsPipelines || !isIoredis(session)) return false;
-      if (this.#host.nowUs >= session.sentForMapUs + MAP_AGAIN_US) {
-        session.sentForMapUs = this.#host.nowUs;
+      if (!session.route.sendsPipelines || !isIoredis(session)) return false;
+      if (this.#host.nowUs >= session.route.sentForMapUs + MAP_AGAIN_US) {
+        session.route.sentForMapUs = this.#host.nowUs;
         call.fail(CLUSTER_ERRORS.down);
         return true;
       }
@@ -199,9 +200,9 @@ export class Forwarders {
     return true;
   }
 
-  #mayLearn({ sendsPipelines }: Session, slot: number): boolean {
+  #mayLearn({ route }: Session, slot: number): boolean {
     const { nowUs, routing } = this.#host;
-    if (sendsPipelines) return this.#handovers.isCalm(nowUs);
+    if (route.sendsPipelines) return this.#handovers.isCalm(nowUs);
     return this.#handovers.shouldRedirect(asShardId(routing.shardBySlot[slot]), nowUs);
   }
 

@@ -7,6 +7,6 @@
 import type { Session } from '../connection/session.ts';
 
 /** It names its library on each connection: `GlideJS`, `GlidePy` and so on. */
-export function isGlide({ libraryName }: Pick<Session, 'libraryName'>): boolean {
-  return libraryName.startsWith('Glide');
+export function isGlide({ labels }: Pick<Session, 'labels'>): boolean {
+  return labels.libraryName.startsWith('Glide');
 }

@@ -10,6 +10,7 @@
 import type { Session } from '../connection/session.ts';
 
 /** Older versions set no library name, and name only the connections that fetch the map. */
-export function isIoredis({ name, libraryName }: Pick<Session, 'name' | 'libraryName'>): boolean {
+export function isIoredis({ labels }: Pick<Session, 'labels'>): boolean {
+  const { name, libraryName } = labels;
   return libraryName.startsWith('ioredis') || name.startsWith('ioredis-cluster(');
 }

@@ -3,6 +3,7 @@
  * flight, so each client is redirected and given time to leave. On a busy machine a client may be
  * silent for a while without having left.
  */
+import type { RouteState } from '../routing/route-state.ts';
 
 /** The silence after which a redirected client counts as gone. */
 const LEFT_MS = 250;
@@ -10,11 +11,9 @@ const LEFT_MS = 250;
 const SILENT_MS = 1000;
 
 interface LastClient {
-  readonly keyRequests: number;
   /** When it last sent something, by the wall clock. */
   readonly lastActiveMs: number;
-  /** When it was last redirected, or told to refresh its map. */
-  readonly sentForMapUs: number;
+  readonly route: Pick<RouteState, 'keyRequests' | 'sentForMapUs'>;
 }
 
 interface ClientsHost {
@@ -46,7 +45,8 @@ export class LastClients {
 
   haveLeft(): boolean {
     const { nowMs, sessions } = this.#host;
-    return [...sessions.values()].every(({ keyRequests, lastActiveMs, sentForMapUs }) => {
+    return [...sessions.values()].every(({ route, lastActiveMs }) => {
+      const { keyRequests, sentForMapUs } = route;
       const isRedirected = sentForMapUs >= this.#sinceUs;
       return keyRequests === 0 || nowMs - lastActiveMs >= (isRedirected ? LEFT_MS : SILENT_MS);
     });

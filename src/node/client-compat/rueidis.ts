@@ -4,6 +4,6 @@
  */
 import type { Session } from '../connection/session.ts';
 
-export function isRueidis({ libraryName }: Pick<Session, 'libraryName'>): boolean {
-  return /^(?:rueidis|valkey)(?:\(|$)/.test(libraryName);
+export function isRueidis({ labels }: Pick<Session, 'labels'>): boolean {
+  return /^(?:rueidis|valkey)(?:\(|$)/.test(labels.libraryName);
 }

@@ -4,6 +4,6 @@
  */
 import type { Session } from '../connection/session.ts';
 
-export function isStackExchange({ libraryName }: Pick<Session, 'libraryName'>): boolean {
-  return libraryName.startsWith('SE.Redis');
+export function isStackExchange({ labels }: Pick<Session, 'labels'>): boolean {
+  return labels.libraryName.startsWith('SE.Redis');
 }

@@ -339,7 +339,7 @@ export class Cluster implements MetaLinkHandler {
   /** Records that a command in a transaction or script has read or changed a key of this slot. */
   usedAtomically(session: Session, slot: number): void {
     const held = this.replication.ofSlot(slot);
-    if (held?.role !== 'primary' || session.readonlyMode || session.isToReplica) return;
+    if (held?.role !== 'primary' || session.route.readonlyMode || session.isToReplica) return;
     session.noted.noteUse(held, this.nowUs);
   }
 

@@ -86,8 +86,8 @@ export class Router {
     }
     const refused = slots.find((slot) => !this.#isServed(call, shardBySlot[slot], slot));
     if (refused === undefined) return true;
-    for (const slot of slots) sendBack(call.session, routing, slot);
-    return refuse(call, command, sendBack(call.session, routing, refused));
+    for (const slot of slots) sendBack(call.session.route, routing, slot);
+    return refuse(call, command, sendBack(call.session.route, routing, refused));
   }
 
   #isSlotHere(call: Call, command: Command, slot: number): boolean {
@@ -95,7 +95,7 @@ export class Router {
     const { shardBySlot } = routing;
     const { session } = call;
     call.slot = slot;
-    session.keyRequests++;
+    session.route.keyRequests++;
     // Its connection state would affect the other clients of a forwarding connection.
     if (!command.isStateless && session.origin.kind === 'node') {
       return redirect(call, command, routing.redirection(slot, session.isSecure));
@@ -122,7 +122,7 @@ export class Router {
 
   #isServed({ session }: Call, shard: number, slot: number): boolean {
     const isHere = this.#host.isOpen && this.#routing.shardRoles[shard] === SHARD_ROLE.primary;
-    return isHere && !session.isToReplica && session.sentBack?.[slot] !== 1;
+    return isHere && !session.isToReplica && session.route.sentBack?.[slot] !== 1;
   }
 
   #servesAllKeys(call: Call, command: Command): boolean {
@@ -130,7 +130,7 @@ export class Router {
     if (session.isToReplica && command.isWrite) {
       return refuse(call, command, CLUSTER_ERRORS.readOnly);
     }
-    const isStaleRead = session.readonlyMode || session.isToReplica;
+    const isStaleRead = session.route.readonlyMode || session.isToReplica;
     if (this.#host.isOpen || (isStaleRead && !command.isWrite)) return true;
     this.#holdBack(call, command, undefined);
     return false;
@@ -144,14 +144,15 @@ export class Router {
     const { isOpen, nowUs, options } = this.#host;
     const { routesItself } = session.origin;
     // Reads from replicas have no order to keep.
-    const mayReadReplica = session.readonlyMode && command.hasKeys && !command.isWrite;
+    const mayReadReplica = session.route.readonlyMode && command.hasKeys && !command.isWrite;
     if (routesItself && !mayReadReplica) {
-      return refuse(call, command, sendBack(session, this.#routing, slot));
+      return refuse(call, command, sendBack(session.route, this.#routing, slot));
     }
     const tenantLagMs = routesItself
       ? session.namespace?.tenant.record.maxUnreplicated.ms
       : undefined;
-    const { readonlyMode: takesStale, isToReplica, isSecure, lagMsMax } = session;
+    const { isToReplica, isSecure } = session;
+    const { readonlyMode: takesStale, lagMsMax } = session.route;
     const { isWrite, isOfChannels } = command;
     const access = { isWrite, takesStale, isToReplica, isOfChannels, isSecure };
     const verdict = this.#routing.decide(slot, access, {
@@ -161,7 +162,7 @@ export class Router {
       staleMsMax: Math.min(options.replicaLagMsMax, tenantLagMs ?? lagMsMax),
     });
     if (routesItself && verdict.kind !== 'serve') {
-      return refuse(call, command, sendBack(session, this.#routing, slot));
+      return refuse(call, command, sendBack(session.route, this.#routing, slot));
     }
     switch (verdict.kind) {
       case 'serve':

@@ -30,8 +30,8 @@ type StaleClients = 'all' | 'replica readers' | 'none';
 
 export const isAmong = (
   stale: StaleClients,
-  client: { isToReplica: boolean; readonlyMode: boolean },
-): boolean => stale === 'all' || client.isToReplica || client.readonlyMode;
+  client: { isToReplica: boolean; route: { readonlyMode: boolean } },
+): boolean => stale === 'all' || client.isToReplica || client.route.readonlyMode;
 
 /** The node state that `TrackingCoverage` reads. */
 export interface CoverageHost {

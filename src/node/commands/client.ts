@@ -1,7 +1,6 @@
 /** `CLIENT`: connection names, lists, kills, reply modes, tracking and pauses. */
 import { writeBulkText, writeInteger, writeVerbatim } from '../../base/resp/index.ts';
 import type { Call } from '../exec/call.ts';
-import { countLabels } from '../connection/client-labels.ts';
 import {
   clientsOf,
   describeClient,
@@ -18,23 +17,22 @@ import { INVALID_CLIENT_NAME, isClientName } from './handshake.ts';
 
 const group = 'connection';
 
-function setName(call: Call, node: NodeParts): void {
+function setName(call: Call): void {
   const name = call.text(2);
   if (!isClientName(name)) {
     call.fail(INVALID_CLIENT_NAME);
     return;
   }
-  call.session.name = name;
-  countLabels(call.session, node.tracking.modeOf(call.session));
+  call.session.labels.name = name;
   call.ok();
 }
 
 function getName(call: Call): void {
-  if (call.session.name === '') call.null();
-  else writeBulkText(call.out, call.session.name);
+  if (call.session.labels.name === '') call.null();
+  else writeBulkText(call.out, call.session.labels.name);
 }
 
-function setInfo(call: Call, node: NodeParts): void {
+function setInfo(call: Call): void {
   const what = call.word(2);
   const value = call.text(3);
   if (what !== 'lib-name' && what !== 'lib-ver') {
@@ -42,9 +40,8 @@ function setInfo(call: Call, node: NodeParts): void {
   } else if (!isClientName(value)) {
     call.fail(`ERR ${what} cannot contain spaces, newlines or special characters.`);
   } else {
-    if (what === 'lib-name') call.session.libraryName = value;
-    else call.session.libraryVersion = value;
-    countLabels(call.session, node.tracking.modeOf(call.session));
+    if (what === 'lib-name') call.session.labels.libraryName = value;
+    else call.session.labels.libraryVersion = value;
     call.ok();
   }
 }

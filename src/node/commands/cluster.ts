@@ -376,8 +376,8 @@ function mode(name: string, summary: string, readonlyMode: boolean | undefined):
     isOfConnection: true,
     run: (call) => {
       if (readonlyMode !== undefined) {
-        call.session.readonlyMode = readonlyMode;
-        call.session.lagMsMax = Infinity;
+        call.session.route.readonlyMode = readonlyMode;
+        call.session.route.lagMsMax = Infinity;
       }
       call.ok();
     },
@@ -387,8 +387,8 @@ function mode(name: string, summary: string, readonlyMode: boolean | undefined):
 function readonlyWithin(call: Call): void {
   const lagMsMax = call.integerWithin(1, 0, LAG_MS_MAX);
   if (Number.isNaN(lagMsMax)) return;
-  call.session.readonlyMode = true;
-  call.session.lagMsMax = lagMsMax;
+  call.session.route.readonlyMode = true;
+  call.session.route.lagMsMax = lagMsMax;
   call.ok();
 }
 
@@ -447,7 +447,7 @@ export const CLUSTER_COMMANDS: readonly NodeCommand[] = [
     run: (call, { cluster }) => {
       const named =
         call.count < 4 ? undefined : { slotFirst: call.integer(2), slotLast: call.integer(3) };
-      takeAgain(call.session, named ?? cluster?.routing.map.shards[call.integer(1)]);
+      takeAgain(call.session.route, named ?? cluster?.routing.map.shards[call.integer(1)]);
       call.ok();
     },
   },

@@ -13,7 +13,6 @@ import {
 } from '../../base/resp/index.ts';
 import type { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
-import { countLabels } from '../connection/client-labels.ts';
 import { ERRORS } from '../exec/errors.ts';
 import { parseInteger } from '../exec/numbers.ts';
 import type { Session } from '../connection/session.ts';
@@ -89,10 +88,7 @@ function hello(call: Call, node: NodeParts): void {
       writeError(out, problem);
       return;
     }
-    if (greeting.clientName !== undefined) {
-      session.name = greeting.clientName;
-      countLabels(session, node.tracking.modeOf(session));
-    }
+    if (greeting.clientName !== undefined) session.labels.name = greeting.clientName;
     session.version = greeting.version;
     session.standingChanged();
     writeHello(out, node, session);
@@ -105,7 +101,7 @@ function hello(call: Call, node: NodeParts): void {
     finish(call.out);
   } else {
     call.fail(
-      session.deniedError ??
+      session.login.deniedError ??
         'NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO ' +
           '<proto> AUTH <user> <pass> option can be used to authenticate the client and select ' +
           'the RESP protocol version at the same time',
@@ -191,15 +187,14 @@ function reset(call: Call, node: NodeParts): void {
   session.domain = node.defaultDomain;
   session.database = 0;
   session.version = 2;
-  session.name = '';
-  countLabels(session, undefined);
-  session.readonlyMode = false;
-  session.lagMsMax = Infinity;
+  session.labels.name = '';
+  session.route.readonlyMode = false;
+  session.route.lagMsMax = Infinity;
   session.noEvict = false;
   session.noTouch = false;
   // `CLIENT REPLY SKIP` may apply to this command's own reply.
   if (session.replyMode !== 'skip-this') session.replyMode = 'on';
-  session.hasGivenSecret = false;
+  session.login.hasGivenSecret = false;
   if (node.cluster === undefined) node.standaloneAuth.reset(session);
   else node.cluster.auth.reset(session);
   writeSimpleString(call.out, 'RESET');

@@ -1,17 +1,21 @@
-/** Accounts for the memory of a client's name, library name and tracking prefixes. */
-import type { Session } from './session.ts';
-import type { TrackingMode } from '../notifications/tracking-mode.ts';
+/** What a client calls itself. The memory of these strings counts as its input. */
 
-/** The memory overhead of a prefix. */
+/** The memory overhead of a tracking prefix. */
 const PREFIX_BYTES = 50;
 
-/** Call after any of them changes. They count as input. */
-export function countLabels(session: Session, mode: TrackingMode | undefined): void {
-  const { name, libraryName, libraryVersion } = session;
-  const prefixes = mode?.prefixes ?? [];
-  session.labelBytes =
-    name.length +
-    libraryName.length +
-    libraryVersion.length +
-    prefixes.reduce((sum, prefix) => sum + PREFIX_BYTES + prefix.length, 0);
+export class ClientLabels {
+  name = '';
+  libraryName = '';
+  libraryVersion = '';
+  #prefixBytes = 0;
+
+  /** Counts the client's tracking prefixes too, in place of any earlier ones. */
+  countPrefixes(prefixes: readonly string[]): void {
+    this.#prefixBytes = prefixes.reduce((sum, prefix) => sum + PREFIX_BYTES + prefix.length, 0);
+  }
+
+  get bytes(): number {
+    const { name, libraryName, libraryVersion } = this;
+    return name.length + libraryName.length + libraryVersion.length + this.#prefixBytes;
+  }
 }

@@ -77,10 +77,7 @@ export class IdleClients {
     const stepMs = aheadMs - this.#aheadMs;
     if (Math.abs(stepMs) < STEP_MS) return;
     this.#aheadMs = aheadMs;
-    for (const session of this.#node.sessions.values()) {
-      session.connectedAtMs += stepMs;
-      session.lastActiveMs += stepMs;
-    }
+    for (const session of this.#node.sessions.values()) session.followClock(stepMs);
   }
 
   #ahead(): number {

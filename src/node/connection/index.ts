@@ -8,7 +8,7 @@
  * another node, or on an expired lease; if its outcome is unknown, the client is disconnected.
  * Input and output are limited, and an exception closes only the connection that caused it.
  *
- * Start with `turn.ts`, `session.ts` and `session-output.ts`.
+ * Start with `turn.ts`, `session.ts`, `session-state.ts` and `session-output.ts`.
  */
 export { BlockedClients } from './blocked-clients.ts';
 export { ClientMemory } from './client-memory.ts';

@@ -1,18 +1,15 @@
 /** What a session needs of its node. */
-import type { RequestLimits } from '../../base/resp/index.ts';
 import type { SystemError } from '../../base/runtime/index.ts';
-import type { Domain } from '../../engine/index.ts';
 import type { RequestArguments } from '../exec/request.ts';
 import type { RequestTimes } from './request-times.ts';
 import type { NodeStats } from '../stats/stats.ts';
 import type { BlockedClients } from './blocked-clients.ts';
 import type { OutputHost } from './session-output.ts';
+import type { StateHost } from './session-state.ts';
 import type { Session } from './session.ts';
 import type { Turn } from './turn.ts';
 
-export interface SessionHost extends OutputHost {
-  readonly defaultDomain: Domain;
-  readonly requestLimits: RequestLimits;
+export interface SessionHost extends StateHost {
   /** The time of this batch. */
   readonly nowMs: number;
   readonly turn: Turn;
@@ -31,8 +28,6 @@ export interface SessionHost extends OutputHost {
   readonly longReads: { drained(session: Session): void };
   readonly blocked: BlockedClients<Session>;
   readonly watches: { end(session: Session): void };
-  /** Whether a connection has to authenticate before it may do anything. */
-  needsSecret(): boolean;
   /** Refreshes the clock and checks the lease for the requests that follow. */
   beginBatch(): void;
   readonly executor: { execute(session: Session, request: RequestArguments): void };

@@ -25,7 +25,7 @@ import type { Outputs } from './outputs.ts';
 import { ParkedOutput } from './parked-output.ts';
 import { StuckOutput } from './stuck-output.ts';
 import type { HeldShard } from '../replication/index.ts';
-import type { TimedRead } from './request-times.ts';
+import type { RequestTimes, TimedRead } from './request-times.ts';
 
 /** The initial size of a buffer for messages that wait for a reply. */
 const PUSHES_BYTES = 256;
@@ -66,17 +66,14 @@ export abstract class SessionOutput {
   /** Undefined on a standalone node. */
   namespace: NamespaceState | undefined;
   origin: Origin = ORIGINS.client;
-  closed = false;
-  /** Whether a forwarded request will not be answered, so that no later one may be executed. */
-  hasLostReply = false;
-  bytesSent = 0;
-  /** Unread reply bytes as of the last `countUnread`. */
-  unreadBytes = 0;
+  #closed = false;
+  #hasLostReply = false;
+  #bytesSent = 0;
+  #unreadBytes = 0;
   readonly stuckOutput = new StuckOutput();
   /** Bytes of requests refused by a quota, still to be deducted from the tenant's traffic. */
   #bytesRefused = 0;
-  /** Its latest requests, if their latency is being measured. */
-  timed: TimedRead | undefined;
+  #timed: TimedRead | undefined;
   /** Set when the client is being disconnected: no more requests run. */
   protected isDestroyed = false;
   /** Whether `CLIENT REPLY` suppresses the reply of the blocked command. */
@@ -104,6 +101,38 @@ export abstract class SessionOutput {
     this.#node = node;
     this.connection = connection;
     this.#parked = new ParkedOutput(node.outputs);
+  }
+
+  get closed(): boolean {
+    return this.#closed;
+  }
+
+  /** Whether a forwarded request will not be answered, so that no later one may be executed. */
+  get hasLostReply(): boolean {
+    return this.#hasLostReply;
+  }
+
+  get bytesSent(): number {
+    return this.#bytesSent;
+  }
+
+  /** Unread reply bytes as of the last `countUnread`. */
+  get unreadBytes(): number {
+    return this.#unreadBytes;
+  }
+
+  /** Its latest requests, if their latency is being measured. */
+  get timed(): TimedRead | undefined {
+    return this.#timed;
+  }
+
+  protected markClosed(): void {
+    this.#closed = true;
+  }
+
+  /** Input has arrived, whose latency may be measured. */
+  protected timeRead(times: Pick<RequestTimes, 'read'>): void {
+    this.#timed = times.read(this.#timed);
   }
 
   /** Called when kept replies have been sent, so that the client's next requests can run. */
@@ -217,7 +246,7 @@ export abstract class SessionOutput {
     const forwarded = this.#forwarded;
     const kept = this.#keptOutput();
     // Another reply was lost, and the client was disconnected.
-    if (forwarded === undefined || kept === undefined || this.closed) return;
+    if (forwarded === undefined || kept === undefined || this.#closed) return;
     forwarded.add(number, kept, bytes, start, end, isWhole);
     if (forwarded.areComplete) this.#settle(forwarded, kept);
     else if (forwarded.ready.length + forwarded.earlyBytes > READY_BYTES)
@@ -228,8 +257,8 @@ export abstract class SessionOutput {
   loseReply(number: number): void {
     const forwarded = this.#forwarded;
     const kept = this.#keptOutput();
-    if (this.closed || (forwarded === undefined && this.hasLostReply)) return;
-    this.hasLostReply = true;
+    if (this.#closed || (forwarded === undefined && this.#hasLostReply)) return;
+    this.#hasLostReply = true;
     if (forwarded === undefined || kept === undefined) {
       this.acked(false);
       return;
@@ -286,7 +315,7 @@ export abstract class SessionOutput {
       this.#node.outputs.recycle(kept);
     }
     this.countUnread();
-    if (this.closed) return;
+    if (this.#closed) return;
     if (!isAcked) this.destroy();
     else if (!this.isDestroyed) this.repliesSent();
   }
@@ -335,7 +364,7 @@ export abstract class SessionOutput {
    */
   push(write: (out: OutputBuffer) => void): void {
     // On a forwarding connection a push would be mistaken for a reply.
-    if (this.closed || this.origin.takesPushes === 'never') return;
+    if (this.#closed || this.origin.takesPushes === 'never') return;
     const node = this.#node;
     if (this.isWriting() && this.#betweenParts === undefined) {
       this.#ownPushes ??= new OutputBuffer(PUSHES_BYTES);
@@ -360,7 +389,7 @@ export abstract class SessionOutput {
   pushShared(message: Uint8Array<ArrayBuffer>): void {
     if ((this.#betweenParts ?? this.#open) !== undefined) {
       this.push((out) => out.append(message));
-    } else if (!this.closed && this.origin.takesPushes !== 'never') {
+    } else if (!this.#closed && this.origin.takesPushes !== 'never') {
       this.#parked.addShared(message);
       this.#pushed(message.length);
     }
@@ -415,15 +444,15 @@ export abstract class SessionOutput {
   }
 
   #send(output: OutputBuffer, lent?: LentValues): void {
-    if (this.closed) {
+    if (this.#closed) {
       output.clear();
       lent?.drop();
       return;
     }
     const node = this.#node;
-    this.timed?.answered(this.namespace?.tenant, this.origin.isShared);
+    this.#timed?.answered(this.namespace?.tenant, this.origin.isShared);
     const bytes = output.length + (lent?.bytes ?? 0);
-    this.bytesSent += bytes;
+    this.#bytesSent += bytes;
     node.stats.outputBytes += bytes;
     if (this.namespace !== undefined) this.moved(bytes);
     if (lent === undefined) {
@@ -467,7 +496,7 @@ export abstract class SessionOutput {
   /** Enforces the output limits after unread output has grown. */
   unreadGrew(): void {
     this.countUnread();
-    if (this.unreadBytes - this.#heldBytes > this.#node.settings.outputBytesMax) this.endSlow();
+    if (this.#unreadBytes - this.#heldBytes > this.#node.settings.outputBytesMax) this.endSlow();
     else this.#node.clientMemory.checkUnread();
   }
 
@@ -483,13 +512,13 @@ export abstract class SessionOutput {
 
   /** Updates the count of unread bytes. A disconnected client has none. */
   countUnread(): void {
-    const isGone = this.closed || this.isDestroyed;
+    const isGone = this.#closed || this.isDestroyed;
     const { ready, earlyBytes = 0 } = this.#forwarded ?? {};
     const forwarded = (ready?.length ?? 0) + earlyBytes;
     const kept = (this.#betweenParts?.length ?? 0) + (this.#keptOutput()?.length ?? 0);
     const bytes = isGone ? 0 : this.connection.bytesQueued + kept + forwarded + this.#heldBytes;
-    this.#node.clientMemory.unreadBytes += bytes - this.unreadBytes;
-    this.unreadBytes = bytes;
+    this.#node.clientMemory.unreadBytes += bytes - this.#unreadBytes;
+    this.#unreadBytes = bytes;
   }
 
   /** Closes at once. */

@@ -1,18 +1,11 @@
 /**
  * One client's connection: reads its requests and executes them in order. Its output is handled in
- * `session-output.ts`.
+ * `session-output.ts`, and its identity and modes are in `session-state.ts`.
  *
  * Requests are parsed in place. While a client has more than `outputBytesPaused` of unread replies,
  * its next requests are neither read nor executed, unless it is stuck: see `stuck-output.ts`.
  */
-import {
-  INCOMPLETE,
-  OVERSIZED,
-  REQUEST,
-  RequestReader,
-  writeError,
-  type RespVersion,
-} from '../../base/resp/index.ts';
+import { INCOMPLETE, OVERSIZED, REQUEST, writeError } from '../../base/resp/index.ts';
 import {
   invariant,
   type Connection,
@@ -20,17 +13,12 @@ import {
   type OutputBuffer,
   type SystemError,
 } from '../../base/runtime/index.ts';
-import type { Domain } from '../../engine/index.ts';
-import type { KnownUser } from '../access/users.ts';
 import type { RequestArguments } from '../exec/request.ts';
 import { tooSmallSettingOf } from '../settings.ts';
-import type { Subscriptions } from '../notifications/subscriptions.ts';
 import type { Block, Blocked, BlockReason, Retry } from './blocked-clients.ts';
 import type { SessionHost } from './session-host.ts';
-import { SessionOutput } from './session-output.ts';
+import { SessionState } from './session-state.ts';
 import { mayReadAhead } from './stuck-output.ts';
-import type { Transaction } from '../exec/transaction.ts';
-import type { Watched } from '../notifications/watched.ts';
 
 /** Replies are sent once this much has accumulated, and at the end of the turn. */
 const SEND_BYTES = 256 * 1024;
@@ -38,113 +26,33 @@ const SEND_BYTES = 256 * 1024;
 /** How far a blocked client's input is read ahead. Reading detects a disconnect. */
 const READ_AHEAD_BYTES_MAX = 64 * 1024;
 
-/** The input buffer that an idle client keeps: small, since there are thousands. */
-const INPUT_BYTES_KEPT = 512;
-
 /** Less input than this does not trigger a check of the total. */
 const INPUT_BYTES_FREE = 64 * 1024;
 
 /** Long requests that are read in a row, each straight into the buffer of the one before. */
 const DIRECT_READS_MAX = 8;
 
-/** The state of `CLIENT REPLY`. */
-export type ReplyMode = 'on' | 'off' | 'skip-next' | 'skip-this';
-
-export class Session extends SessionOutput implements ConnectionHandler {
+export class Session extends SessionState implements ConnectionHandler {
   readonly #node: SessionHost;
-  readonly id: number;
-  readonly reader: RequestReader;
-  connectedAtMs: number;
-
-  /** Whether it connected to the replica-only endpoint. */
-  readonly isToReplica: boolean;
-  /** Whether it uses TLS. */
-  readonly isSecure: boolean;
-  /** Whether it has pipelined requests with keys. A pipelined handshake does not count. */
-  sendsPipelines = false;
-  /** Requests for keys so far, in a cluster. */
-  keyRequests = 0;
-  /** When it was last told to refresh its slot map. */
-  sentForMapUs = -Infinity;
-  domain: Domain;
-  /** The number of `domain` among the databases of its namespace. */
-  database = 0;
-  version: RespVersion = 2;
-  authenticated: boolean;
-  /** Whether it authenticated with a secret, as opposed to not needing one. */
-  hasGivenSecret = false;
-  name = '';
-  libraryName = '';
-  libraryVersion = '';
-  /** The memory of its name and other labels; see `client-labels.ts`. */
-  labelBytes = 0;
-  lastCommand = 'NULL';
-  lastActiveMs: number;
+  /** The `Executor` counts its commands, and names the latest. */
   commandCount = 0;
-  bytesRead = 0;
-  readonlyMode = false;
-  /** Whether it has a place within its tenant's connection quota, or needs none. */
-  hasPlace = true;
-  /** Whether it has passed its namespace's rule on new connections, if there is one. */
-  hasArrived = false;
+  lastCommand = 'NULL';
   /** Whether it has exceeded the pipeline limit. The rest of that pipeline is then refused. */
   isOverPipeline = false;
-  /** At a proxy: the key space of the requests that this batch has forwarded. */
-  askedSpace = 0;
-  /** On a proxy's connection: 1 for each slot whose refused requests it must resend first. */
-  sentBack: Uint8Array | undefined;
-  /** The maximum lag of a replica that serves its reads. */
-  lagMsMax = Infinity;
-  noEvict = false;
-  noTouch = false;
-  replyMode: ReplyMode = 'on';
-  /** Whether reads are to be remembered for invalidation; kept by `Tracking`. */
-  isTracking = false;
-  /** Whether it gets invalidations, in any mode; kept by `Tracking`. */
-  getsInvalidations = false;
   /** Closes once the replies so far are sent. */
   closeAfterReply = false;
-  /**
-   * At a proxy, set while a node holds a blocking command of this client: called when the client has
-   * closed its side of the connection.
-   */
-  whenEnded: (() => void) | undefined;
-  /** The transaction between `MULTI` and its end. */
-  transaction: Transaction | undefined;
-  /** The keys that it watches; undefined: none. */
-  watched: Watched | undefined;
-  /** Undefined: it has no subscriptions. Only `PubSub` changes this. */
-  subscriptions: Subscriptions<Session> | undefined;
-  /** The error for all its commands, if authenticating would not help. */
-  deniedError: string | undefined;
-  /** The error for commands other than connection setup, while the node is starting. */
-  notReadyError: string | undefined;
-  /** The ACL user that it logged in as; undefined: the tenant itself, with all permissions. */
-  user: KnownUser | undefined;
-  /** Whether it may send any command: see `standingChanged`. */
-  isFree = true;
-  /** Undefined unless it is blocked. Changed by `block`, `resume` and `answer` only. */
-  blocked: Blocked | undefined;
-  /** Set while a request that was blocked is executed again. */
-  retry: Retry | undefined;
-  /** Set for the rest of a batch whose first request has timed out blocking for this reason. */
-  overdue: BlockReason | undefined;
+  #connectedAtMs: number;
+  #lastActiveMs: number;
+  #blocked: Blocked | undefined;
+  #retry: Retry | undefined;
+  #overdue: BlockReason | undefined;
   /** Whether it has yielded, and continues in a later turn. */
   #hasYielded = false;
-  /** Whether the client has half-closed while requests or replies are still pending. */
-  hasEnded = false;
+  #hasEnded = false;
   /** Unlike `commandCount`, each request once, also those that are too large. */
-  requestsRead = 0;
-  /** Whether it is a proxy's, and its further requests are dropped: see `detach`. */
-  isDetached = false;
-  /** Bytes of an unfinished command. */
-  inputBytesHeld = 0;
-  /** Bytes that it has moved unchecked since its tenant ran out of bandwidth: see `tenants/quota-waits.ts`. */
-  overdraftBytes = 0;
-  /** The `commandCount` of the last request that a quota refused. */
-  lastRefusedCommand = 0;
-  /** Refusals for which its pause was postponed. */
-  refusalsUnpaused = 0;
+  #requestsRead = 0;
+  #isDetached = false;
+  #inputBytesHeld = 0;
   /** Input that its tenant's bandwidth has not been charged for. */
   #bytesUncharged = 0;
   /** Whether buffered requests wait for its output to drain. */
@@ -157,17 +65,54 @@ export class Session extends SessionOutput implements ConnectionHandler {
   #countBeforeAll = 0;
 
   constructor(node: SessionHost, id: number, connection: Connection, isToReplica: boolean) {
-    super(node, connection);
+    super(node, id, connection, isToReplica);
     this.#node = node;
-    this.id = id;
-    this.isToReplica = isToReplica;
-    this.isSecure = connection.secured !== undefined;
-    this.domain = node.defaultDomain;
-    this.reader = new RequestReader(node.requestLimits, INPUT_BYTES_KEPT);
-    this.connectedAtMs = node.nowMs;
-    this.lastActiveMs = node.nowMs;
-    this.authenticated = true;
-    this.setAuthenticated(!node.needsSecret());
+    this.#connectedAtMs = node.nowMs;
+    this.#lastActiveMs = node.nowMs;
+  }
+
+  get connectedAtMs(): number {
+    return this.#connectedAtMs;
+  }
+
+  get lastActiveMs(): number {
+    return this.#lastActiveMs;
+  }
+
+  /** Undefined unless it is blocked. */
+  get blocked(): Blocked | undefined {
+    return this.#blocked;
+  }
+
+  /** Set while a request that was blocked is executed again. */
+  get retry(): Retry | undefined {
+    return this.#retry;
+  }
+
+  /** Set for the rest of a batch whose first request has timed out blocking for this reason. */
+  get overdue(): BlockReason | undefined {
+    return this.#overdue;
+  }
+
+  /** Whether the client has half-closed while requests or replies are still pending. */
+  get hasEnded(): boolean {
+    return this.#hasEnded;
+  }
+
+  /** Whether it is a proxy's, and its further requests are dropped: see `detach`. */
+  get isDetached(): boolean {
+    return this.#isDetached;
+  }
+
+  /** Bytes of an unfinished command. */
+  get inputBytesHeld(): number {
+    return this.#inputBytesHeld;
+  }
+
+  /** Keeps its age and idle time when the wall clock is set. */
+  followClock(jumpMs: number): void {
+    this.#connectedAtMs += jumpMs;
+    this.#lastActiveMs += jumpMs;
   }
 
   /** Applies `CLIENT REPLY OFF` and `SKIP` to the reply that begins at this offset. */
@@ -186,43 +131,19 @@ export class Session extends SessionOutput implements ConnectionHandler {
     if (this.watched !== undefined) this.#node.watches.end(this);
   }
 
-  setAuthenticated(authenticated: boolean): void {
-    if (this.authenticated !== authenticated) this.reader.request.setAuthenticated(authenticated);
-    this.authenticated = authenticated;
-    this.standingChanged();
-  }
-
-  setUser(user: KnownUser | undefined): void {
-    this.user = user;
-    this.standingChanged();
-  }
-
-  /** Whether it is a RESP2 subscriber, which may send few other commands. */
-  get isBoundToSubscribe(): boolean {
-    return this.version === 2 && this.subscriptions !== undefined;
-  }
-
-  /** Recomputes `isFree`. Call it after any of its inputs changes. */
-  standingChanged(): void {
-    const { authenticated, user, notReadyError } = this;
-    const isLetIn = authenticated && notReadyError === undefined && this.hasPlace;
-    this.isFree = isLetIn && !this.isBoundToSubscribe && user?.access === undefined;
-  }
-
   onData(bytes: Uint8Array, start: number, end: number): void {
-    if (this.isDetached) return;
+    if (this.#isDetached) return;
     this.#countInput(end - start);
     const { turn } = this.#node;
     if (this.#isGathered) turn.executeGathered();
     const isWaiting = this.#isWaiting();
-    if (!isWaiting) this.timed = this.#node.requestTimes.read(this.timed);
+    if (!isWaiting) this.timeRead(this.#node.requestTimes);
     if (!isWaiting && turn.gather(this, bytes, start, end)) this.#isGathered = true;
     else this.#take(bytes, start, end);
     if (this.reader.bytesCarried > 0) this.#readMore();
   }
 
   #countInput(bytes: number): void {
-    this.bytesRead += bytes;
     this.#node.stats.inputBytes += bytes;
     this.#bytesUncharged += bytes;
   }
@@ -271,7 +192,7 @@ export class Session extends SessionOutput implements ConnectionHandler {
 
   /** Lets a stuck client finish sending. Call it periodically. */
   readAhead(): void {
-    if (this.closeAfterReply || this.hasEnded || this.isDestroyed) return;
+    if (this.closeAfterReply || this.#hasEnded || this.isDestroyed) return;
     if (mayReadAhead(this.reader, this.#node)) this.connection.resume();
     else this.#proceed();
   }
@@ -285,25 +206,25 @@ export class Session extends SessionOutput implements ConnectionHandler {
   }
 
   #proceed(): void {
-    if (this.blocked !== undefined) this.#node.longReads.drained(this);
+    if (this.#blocked !== undefined) this.#node.longReads.drained(this);
     else if (!this.#isWaiting()) this.#continue();
   }
 
   onEnd(): void {
     if (this.#isGathered) this.#node.turn.executeGathered();
     // A client that has left must not take the element that it was waiting for.
-    if (this.blocked?.reason === 'key') this.leave();
-    else this.whenEnded?.();
+    if (this.#blocked?.reason === 'key') this.leave();
+    else this.proxy.whenEnded?.();
     if (this.closed) return;
-    const reason = this.blocked?.reason;
+    const reason = this.#blocked?.reason;
     const willContinue =
       this.#hasYielded ||
       reason === 'steps' ||
       reason === 'namespace' ||
       reason === 'cpu' ||
       reason === 'memory';
-    this.hasEnded = willContinue || this.hasKept() || (this.#awaitsDrain && reason === undefined);
-    if (this.hasEnded) return;
+    this.#hasEnded = willContinue || this.hasKept() || (this.#awaitsDrain && reason === undefined);
+    if (this.#hasEnded) return;
     // A half-closed client still gets its pending replies, and nothing more.
     this.sendParked();
     if (this.#isWaiting() || this.connection.bytesQueued > 0) this.closeAfterReply = true;
@@ -312,10 +233,10 @@ export class Session extends SessionOutput implements ConnectionHandler {
 
   /** Finishes the request in progress and executes no other. Returns how many were read. */
   detach(): number {
-    this.isDetached = true;
+    this.#isDetached = true;
     // Keep reading, to detect when the proxy closes the connection.
     this.connection.resume();
-    return this.requestsRead;
+    return this.#requestsRead;
   }
 
   /** Closes the session at once, so that nothing more is delivered to it. */
@@ -328,7 +249,7 @@ export class Session extends SessionOutput implements ConnectionHandler {
   onClose(error: SystemError | undefined): void {
     if (this.closed) return;
     if (this.#isGathered) this.#node.turn.executeGathered();
-    this.closed = true;
+    this.markClosed();
     this.#unblock();
     this.sendParked();
     this.releaseInput();
@@ -338,23 +259,23 @@ export class Session extends SessionOutput implements ConnectionHandler {
 
   /** Stops counting the input of a client that is closing. */
   releaseInput(): void {
-    this.#node.clientMemory.inputBytes -= this.inputBytesHeld;
-    this.inputBytesHeld = 0;
+    this.#node.clientMemory.inputBytes -= this.#inputBytesHeld;
+    this.#inputBytesHeld = 0;
   }
 
   /** Reads no further requests until the block ends. Replaces any current block. */
   block(block: Block): void {
-    const retry = this.blocked?.retry ??
-      this.retry ?? {
+    const retry = this.#blocked?.retry ??
+      this.#retry ?? {
         isAlone: this.isAlone,
         isAdmitted: false,
         commandDeadlineMs: undefined,
         overdue: undefined,
       };
     // A command that blocks after its steps has already used up `CLIENT REPLY SKIP`.
-    const wasMuted = this.blocked?.reason === 'steps' && this.isLateReplyMuted;
+    const wasMuted = this.#blocked?.reason === 'steps' && this.isLateReplyMuted;
     this.#unblock();
-    this.blocked = this.#node.blocked.add(this, block, retry);
+    this.#blocked = this.#node.blocked.add(this, block, retry);
     this.isLateReplyMuted = wasMuted || this.replyMode === 'off' || this.replyMode === 'skip-this';
   }
 
@@ -376,13 +297,13 @@ export class Session extends SessionOutput implements ConnectionHandler {
 
   /** Like `resume`, after a timeout: see `overdue`. */
   expire(reason: BlockReason): void {
-    if (this.blocked?.reason === reason) this.blocked.retry.overdue = reason;
+    if (this.#blocked?.reason === reason) this.#blocked.retry.overdue = reason;
     this.resume(reason);
   }
 
   /** Replies to the blocked request without running it. Ignored if the reason differs. */
   answer(reason: BlockReason, write: (out: OutputBuffer) => void): void {
-    if (this.blocked?.reason !== reason || this.isDestroyed) return;
+    if (this.#blocked?.reason !== reason || this.isDestroyed) return;
     // `CLIENT REPLY SKIP` applied to this request, not to the next.
     if (this.isBlocked && this.replyMode === 'skip-this') this.replyMode = 'on';
     this.#unblock();
@@ -394,13 +315,13 @@ export class Session extends SessionOutput implements ConnectionHandler {
   #unblock(): void {
     const { blocked } = this;
     if (blocked === undefined) return;
-    this.blocked = undefined;
+    this.#blocked = undefined;
     this.#node.blocked.remove(this, blocked);
   }
 
   /** A connection that is being closed must not be handed an element any more. */
   #stopWaitingForKey(): void {
-    if (this.blocked?.reason === 'key') this.#unblock();
+    if (this.#blocked?.reason === 'key') this.#unblock();
   }
 
   override destroy(): void {
@@ -417,17 +338,17 @@ export class Session extends SessionOutput implements ConnectionHandler {
 
   /** Closes a half-closed connection once all its requests are answered. */
   #endIfDone(): void {
-    if (this.hasEnded && !this.#hasYielded && !this.hasKept() && !this.closed) this.onEnd();
+    if (this.#hasEnded && !this.#hasYielded && !this.hasKept() && !this.closed) this.onEnd();
   }
 
   /** A method, since V8 calls its runtime for each use of a private accessor. */
   #isWaiting(): boolean {
-    return this.blocked !== undefined || this.#hasYielded || this.isDestroyed || this.hasKept();
+    return this.#blocked !== undefined || this.#hasYielded || this.isDestroyed || this.hasKept();
   }
 
   protected override repliesSent(): void {
     if (this.hasLostReply) this.close();
-    else if (this.blocked !== undefined) this.resume('order');
+    else if (this.#blocked !== undefined) this.resume('order');
     else if (this.closeAfterReply) this.#hangUp();
     else this.#continue();
     this.#endIfDone();
@@ -449,7 +370,7 @@ export class Session extends SessionOutput implements ConnectionHandler {
 
   /** Whether it is blocked with a request that is still to be executed. */
   get isBlocked(): boolean {
-    return this.blocked?.block.request !== undefined;
+    return this.#blocked?.block.request !== undefined;
   }
 
   /** Whether it is waiting for the node, rather than the node for its input. */
@@ -478,17 +399,17 @@ export class Session extends SessionOutput implements ConnectionHandler {
     const { transaction, watched, subscriptions } = this;
     const keptBytes =
       (transaction?.bytes ?? 0) + (watched?.bytes ?? 0) + (subscriptions?.bytes ?? 0);
-    const heldBytes = reader.bytesAllocated + keptBytes + this.labelBytes;
-    if (heldBytes === this.inputBytesHeld) return;
+    const heldBytes = reader.bytesAllocated + keptBytes + this.labels.bytes;
+    if (heldBytes === this.#inputBytesHeld) return;
     const { clientMemory } = this.#node;
-    clientMemory.inputBytes += heldBytes - this.inputBytesHeld;
-    this.inputBytesHeld = heldBytes;
+    clientMemory.inputBytes += heldBytes - this.#inputBytesHeld;
+    this.#inputBytesHeld = heldBytes;
     if (heldBytes > INPUT_BYTES_FREE) clientMemory.checkInput();
   }
 
   /** An exception ends this connection, and nothing else. */
   #fail(error: unknown): void {
-    this.retry = this.overdue = undefined;
+    this.#retry = this.#overdue = undefined;
     this.dropWriting();
     this.#node.clients.endFailed(this, error);
   }
@@ -526,17 +447,17 @@ export class Session extends SessionOutput implements ConnectionHandler {
     const node = this.#node;
     node.beginBatch();
     this.beginWriting();
-    this.lastActiveMs = node.nowMs;
+    this.#lastActiveMs = node.nowMs;
     this.#countBefore = this.commandCount;
-    const keyRequestsBefore = this.keyRequests;
+    const keyRequestsBefore = this.route.keyRequests;
     if (held !== undefined) this.#executeAgain(held);
     // The retried request may have been forwarded.
     if (held === undefined || !this.mustSettle()) this.#executeRequests();
-    this.overdue = undefined;
+    this.#overdue = undefined;
     // Charged afterwards, so that a request is not refused for its own bytes.
     const count = this.commandCount - this.#countBefore;
     if (this.namespace !== undefined && count > 0) {
-      if (this.keyRequests > keyRequestsBefore + 1) this.sendsPipelines = true;
+      if (this.route.keyRequests > keyRequestsBefore + 1) this.route.sendsPipelines = true;
       this.moved(this.#bytesUncharged);
       this.#bytesUncharged = 0;
     }
@@ -548,13 +469,13 @@ export class Session extends SessionOutput implements ConnectionHandler {
 
   #executeAgain({ block: { request }, retry }: Blocked): void {
     invariant(request !== undefined, 'a retried block has no request');
-    invariant(this.blocked === undefined, 'a request is retried while still blocked');
+    invariant(this.#blocked === undefined, 'a request is retried while still blocked');
     // It was counted when it arrived.
     if (!retry.isAlone) this.#countBefore--;
-    this.retry = retry;
-    this.overdue = retry.overdue;
+    this.#retry = retry;
+    this.#overdue = retry.overdue;
     this.#node.executor.execute(this, request);
-    this.retry = undefined;
+    this.#retry = undefined;
   }
 
   /** Executes buffered requests until the client has to wait. */
@@ -562,7 +483,7 @@ export class Session extends SessionOutput implements ConnectionHandler {
     const { reader } = this;
     const node = this.#node;
     this.#awaitsDrain = this.isClogged;
-    while (!this.#awaitsDrain && !this.#isWaiting() && !this.closeAfterReply && !this.isDetached) {
+    while (!this.#awaitsDrain && !this.#isWaiting() && !this.closeAfterReply && !this.#isDetached) {
       if (node.turn.isOver && reader.hasMore) {
         this.#hasYielded = true;
         node.turn.deferToNext(this, this.commandCount > this.#countBefore);
@@ -570,7 +491,7 @@ export class Session extends SessionOutput implements ConnectionHandler {
       }
       node.turn.lookAhead(this);
       const code = reader.next();
-      if (code !== INCOMPLETE) this.requestsRead++;
+      if (code !== INCOMPLETE) this.#requestsRead++;
       if (code === REQUEST) {
         node.turn.requestCame();
         node.executor.execute(this, reader.request);

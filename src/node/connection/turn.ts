@@ -151,7 +151,7 @@ export class Turn implements RequestPrefetcher {
   /** Buffers a client's input until the end of the turn; false if the caller must handle it now. */
   gather(session: Session, bytes: Uint8Array, start: number, end: number): boolean {
     const length = end - start;
-    if (session.keyRequests > 0 || !isIncidental(session, length)) this.#noteOwner(session);
+    if (session.route.keyRequests > 0 || !isIncidental(session, length)) this.#noteOwner(session);
     if (this.#isRunning) return false;
     if (length > PIECE_BYTES_MAX) {
       this.queueIfShared();
@@ -198,10 +198,10 @@ export class Turn implements RequestPrefetcher {
         this.#domain = session.domain;
         this.#prefetched = this.prefetcher(this.#bytes, start, end);
       }
-      const hadKeys = session.keyRequests > 0;
+      const hadKeys = session.route.keyRequests > 0;
       if (this.#sharedTurns === 0) session.takeGathered(this.#bytes, start, end);
       else this.#takeShared(session, start, end);
-      if (!hadKeys && session.keyRequests > 0) this.#noteOwner(session);
+      if (!hadKeys && session.route.keyRequests > 0) this.#noteOwner(session);
       start = end;
     }
     this.#isRunning = false;

@@ -29,7 +29,7 @@ export function describeRequest(call: Call): SlowRequest {
     atSeconds: Math.floor(call.nowMs / 1000),
     arguments: shorten(call),
     address: formatAddress(session.connection.remote),
-    clientName: session.name,
+    clientName: session.labels.name,
     command: command?.fullName ?? '',
     tenant: session.namespace?.tenant.record.name ?? DEFAULT_TENANT,
     key:

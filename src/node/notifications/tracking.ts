@@ -19,7 +19,6 @@ import { OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
 import { Broadcasts } from './broadcasts.ts';
 import { latin1, type Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
-import { countLabels } from '../connection/client-labels.ts';
 import type { Session } from '../connection/session.ts';
 import type { ProxyHook } from '../proxy-hook.ts';
 import type { NodeSettings } from '../settings.ts';
@@ -101,13 +100,11 @@ export class Tracking {
   enable(session: Session, mode: TrackingMode): void {
     this.#forget(this.#modes.get(session));
     this.#modes.set(session, mode);
-    countLabels(session, mode);
     if (mode.broadcast) this.#broadcasters++;
     else if (!this.#readers.has(session)) this.#readers.set(session, this.#table.join(session));
     this.isUsed = true;
     this.#node.observers.update();
-    session.isTracking = !mode.broadcast;
-    session.getsInvalidations = true;
+    session.setTracking(mode);
   }
 
   disable(session: Session): void {
@@ -115,13 +112,11 @@ export class Tracking {
     if (mode === undefined) return;
     this.#forget(mode);
     this.#modes.delete(session);
-    countLabels(session, undefined);
 
     const reader = this.#readers.get(session);
     if (reader !== undefined) this.#table.leave(reader);
     this.#readers.delete(session);
-    session.isTracking = false;
-    session.getsInvalidations = false;
+    session.setTracking(undefined);
     this.isUsed = this.#modes.size > 0;
     if (this.#readers.size === 0) this.#table.clear();
     else this.tidy();

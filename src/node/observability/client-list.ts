@@ -31,13 +31,13 @@ export function describeClient(session: Session, call: Call, node: NodeParts): s
   const { remote, local } = session.connection;
   const mode = node.tracking.modeOf(session);
   const { channel, pattern, shardChannel } = session.subscriptions?.names ?? {};
-  const flags = `${node.monitors.has(session) ? 'O' : ''}${channel === undefined ? '' : 'P'}${mode === undefined ? '' : 't'}${mode?.isBroken ? 'R' : ''}${mode?.broadcast ? 'B' : ''}${session.noEvict ? 'e' : ''}${session.noTouch ? 'T' : ''}${session.readonlyMode ? 'r' : ''}`;
+  const flags = `${node.monitors.has(session) ? 'O' : ''}${channel === undefined ? '' : 'P'}${mode === undefined ? '' : 't'}${mode?.isBroken ? 'R' : ''}${mode?.broadcast ? 'B' : ''}${session.noEvict ? 'e' : ''}${session.noTouch ? 'T' : ''}${session.route.readonlyMode ? 'r' : ''}`;
   const fields: ReadonlyArray<readonly [string, string | number]> = [
     ['id', session.id],
     ['addr', formatAddress(remote)],
     ['laddr', formatAddress(local)],
     ['fd', session.id],
-    ['name', session.name],
+    ['name', session.labels.name],
     ['age', Math.floor((node.nowMs - session.connectedAtMs) / 1000)],
     ['idle', Math.floor((node.nowMs - session.lastActiveMs) / 1000)],
     ['flags', flags === '' ? 'N' : flags],
@@ -62,8 +62,8 @@ export function describeClient(session: Session, call: Call, node: NodeParts): s
     ['user', userOf(session)],
     ['redir', mode?.redirect ?? -1],
     ['resp', session.version],
-    ['lib-name', session.libraryName],
-    ['lib-ver', session.libraryVersion],
+    ['lib-name', session.labels.libraryName],
+    ['lib-ver', session.labels.libraryVersion],
   ];
   return fields.map(([name, value]) => `${name}=${value}`).join(' ');
 }

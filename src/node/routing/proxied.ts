@@ -7,8 +7,8 @@
  * learn of a split before the other.
  */
 import { SLOT_COUNT, type SlotRange } from '../../model/index.ts';
-import type { Session } from '../connection/session.ts';
 import { CLUSTER_ERRORS, type Routing } from './routing.ts';
+import type { RouteState } from './route-state.ts';
 
 export const CARRY_AGAIN = 'carry.again';
 export const CARRY_DETACH = 'carry.detach';
@@ -31,14 +31,14 @@ export function isSentBack(error: string): boolean {
 }
 
 /** Marks the slot's shard as returned on this connection, and gives the error for the proxy. */
-export function sendBack(session: Session, routing: Routing, slot: number): string {
-  const marks = (session.sentBack ??= new Uint8Array(SLOT_COUNT));
+export function sendBack(route: RouteState, routing: Routing, slot: number): string {
+  const marks = (route.sentBack ??= new Uint8Array(SLOT_COUNT));
   const shard = routing.map.shards.at(routing.shardBySlot[slot]);
   if (shard !== undefined && marks[slot] === 0) marks.fill(1, shard.slotFirst, shard.slotLast + 1);
   return routing.isPrimaryOf(slot) ? AGAIN : routing.redirection(slot, false);
 }
 
 /** Serves these slots again on this connection. */
-export function takeAgain({ sentBack }: Session, range: SlotRange | undefined): void {
+export function takeAgain({ sentBack }: RouteState, range: SlotRange | undefined): void {
   if (range !== undefined) sentBack?.fill(0, range.slotFirst, range.slotLast + 1);
 }

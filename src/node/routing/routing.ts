@@ -16,6 +16,7 @@ import {
 } from '../../model/index.ts';
 import { invariant } from '../../base/runtime/index.ts';
 import { EndpointBook } from './endpoints.ts';
+import type { RouteState } from './route-state.ts';
 
 /** A node's role for a shard. */
 export const SHARD_ROLE = Object.freeze({ none: 0, primary: 1, frozen: 2, replica: 3 });
@@ -156,9 +157,9 @@ export class Routing {
   }
 
   /** Whether a client may use this node for a slot, regardless of staleness. */
-  shows(slot: number, client: Pick<Access, 'isToReplica'> & { readonly readonlyMode: boolean }) {
+  shows(slot: number, client: Pick<Access, 'isToReplica'> & { readonly route: RouteState }) {
     if (this.shardRoleOf(slot) === SHARD_ROLE.replica)
-      return client.isToReplica || client.readonlyMode;
+      return client.isToReplica || client.route.readonlyMode;
     return this.isShownTo(client, slot);
   }
 

@@ -115,10 +115,10 @@ export class Auth {
     this.leave(session);
     session.database = place.database;
     this.#place(session, namespace);
-    session.notReadyError = undefined;
+    session.login.notReadyError = undefined;
     session.origin = origin;
     // Its clients are counted where they are connected.
-    session.hasPlace = true;
+    session.login.hasPlace = true;
     session.setAuthenticated(true);
     session.setUser(known);
     return true;
@@ -205,11 +205,11 @@ export class Auth {
   /** Counts the connection toward its tenant's quota, if that allows it. */
   #takePlace(session: Session): boolean {
     const tenant = session.namespace?.tenant;
-    if (session.hasPlace || tenant === undefined) return true;
+    if (session.login.hasPlace || tenant === undefined) return true;
     if (tenant.connections >= tenant.connectionsMax) return false;
     this.#host.tenants.wake(tenant, this.#host.nowUs());
     tenant.connections++;
-    session.hasPlace = true;
+    session.login.hasPlace = true;
     session.standingChanged();
     return true;
   }
@@ -217,11 +217,11 @@ export class Auth {
   /** Sets up a connection that has not logged in. */
   #begin(session: Session): void {
     const why = this.#isKeptOut(session) ? this.#deniedError : undefined;
-    session.notReadyError = why === NOT_KNOWN ? why : this.#whyNowhere;
-    session.deniedError = why === NOT_KNOWN ? undefined : why;
+    session.login.notReadyError = why === NOT_KNOWN ? why : this.#whyNowhere;
+    session.login.deniedError = why === NOT_KNOWN ? undefined : why;
     // A client with a user's certificate must never use the keys of the entry tenant by mistake.
     const mustLogIn = this.needsSecret() || session.connection.secured?.login?.includes(':');
-    session.setAuthenticated(mustLogIn !== true && session.deniedError === undefined);
+    session.setAuthenticated(mustLogIn !== true && session.login.deniedError === undefined);
     this.#disconnects.loggedIn(session, NO_SECRET);
     if (session.authenticated) this.#takePlace(session);
   }
@@ -240,9 +240,10 @@ export class Auth {
   /** Rechecks the connections that have not logged in, after a change of access. */
   keepOut(): void {
     for (const session of this.#host.node.sessions.values()) {
-      const isStranger = this.#isFirst(session.namespace) && !session.hasGivenSecret;
+      const isStranger = this.#isFirst(session.namespace) && !session.login.hasGivenSecret;
       if (!isStranger || session.origin.isShared) continue;
-      const wasKeptOut = session.deniedError !== undefined || session.notReadyError !== undefined;
+      const wasKeptOut =
+        session.login.deniedError !== undefined || session.login.notReadyError !== undefined;
       const isElsewhere = session.namespace !== this.#first || this.#whyNowhere !== undefined;
       if (!wasKeptOut && !isElsewhere && !this.#isKeptOut(session)) continue;
       if (session.namespace !== this.#first) {
@@ -250,7 +251,7 @@ export class Auth {
         if (!this.#place(session, this.#first)) session.destroy();
       }
       this.#begin(session);
-      if (session.deniedError !== undefined) this.#logOut(session);
+      if (session.login.deniedError !== undefined) this.#logOut(session);
     }
   }
 
@@ -417,7 +418,7 @@ export class Auth {
 
   #enter(session: Session, namespace: NamespaceState): string | undefined {
     const { tenant } = namespace;
-    const isCounted = session.namespace?.tenant === tenant && session.hasPlace;
+    const isCounted = session.namespace?.tenant === tenant && session.login.hasPlace;
     if (!isCounted && tenant.connections >= tenant.connectionsMax) return QUOTA_CONNECTIONS;
     if (this.#host.tenants.databaseOf(namespace, session.database) === undefined) {
       return NO_MORE_NAMESPACES;
@@ -427,7 +428,7 @@ export class Auth {
     this.#place(session, namespace);
     // One that was counted keeps its place, even if the quota has been lowered since.
     tenant.connections++;
-    session.hasPlace = true;
+    session.login.hasPlace = true;
     return undefined;
   }
 
@@ -437,11 +438,11 @@ export class Auth {
     const refusal =
       (isNew ? this.#arrive(session, namespace) : undefined) ?? this.#enter(session, namespace);
     if (refusal !== undefined) return refusal;
-    session.hasArrived = true;
+    session.login.hasArrived = true;
     this.#become(session, known);
-    session.deniedError = session.notReadyError = undefined;
+    session.login.deniedError = session.login.notReadyError = undefined;
     session.setAuthenticated(true);
-    session.hasGivenSecret = true;
+    session.login.hasGivenSecret = true;
     this.#disconnects.loggedIn(session, hash);
     this.#host.node.rightsChanged(session);
     return undefined;
@@ -476,7 +477,7 @@ export class Auth {
     session.namespace = namespace;
     session.domain = domain;
     this.#host.tenants.wake(namespace.tenant, this.#host.nowUs());
-    session.hasPlace = false;
+    session.login.hasPlace = false;
     return true;
   }
 
@@ -489,9 +490,9 @@ export class Auth {
   releasePlace(session: Session): void {
     if (session.namespace === undefined) return;
     this.#host.tenants.wake(session.namespace.tenant, this.#host.nowUs());
-    if (session.hasPlace && !session.origin.isShared) session.namespace.tenant.connections--;
+    if (session.login.hasPlace && !session.origin.isShared) session.namespace.tenant.connections--;
     invariant(session.namespace.tenant.connections >= 0, 'the connection count is negative');
-    session.hasPlace = session.origin.isShared;
+    session.login.hasPlace = session.origin.isShared;
   }
 
   /** Called when the tenants are first received. */
@@ -510,7 +511,11 @@ export class Auth {
   /** Logs out connections that were opened before a secret was known to be required. */
   #askForSecrets(): void {
     for (const session of this.#host.node.sessions.values()) {
-      if (this.#isFirst(session.namespace) && !session.hasGivenSecret && !session.origin.isShared) {
+      if (
+        this.#isFirst(session.namespace) &&
+        !session.login.hasGivenSecret &&
+        !session.origin.isShared
+      ) {
         this.#logOut(session);
       }
     }

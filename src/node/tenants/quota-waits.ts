@@ -69,11 +69,11 @@ export function refuseAndPause(call: Call, refusal: string, waitMs: number): voi
   const replyStart = out.length;
   call.fail(refusal);
   session.refused(bytesOf(call) + out.length - replyStart);
-  session.lastRefusedCommand = session.commandCount;
+  session.quota.lastRefusedCommand = session.commandCount;
   if (waitMs === 0) return;
   const isPipelined = session.reader.hasMore && bytesOf(call) <= UNPAUSED_BYTES_MAX;
-  if (isPipelined && ++session.refusalsUnpaused < REFUSALS_A_PAUSE) return;
-  session.refusalsUnpaused = 0;
+  if (isPipelined && ++session.quota.refusalsUnpaused < REFUSALS_A_PAUSE) return;
+  session.quota.refusalsUnpaused = 0;
   session.block({ reason: 'quota', timeoutMs: Math.min(waitMs, WAIT_MS_MAX) });
   session.connection.pause();
 }
@@ -87,16 +87,16 @@ export function throttle(
 ): void {
   const { session } = call;
   const { nowUs } = clock;
-  if (session.lastRefusedCommand === session.commandCount) return;
+  if (session.quota.lastRefusedCommand === session.commandCount) return;
   if (tenant.bandwidthDebtMs(nowUs) === 0) {
-    session.overdraftBytes = 0;
+    session.quota.overdraftBytes = 0;
     return;
   }
   const bytes = bytesOf(call) + replyBytes;
   tenant.overdraw(bytes, nowUs);
-  session.overdraftBytes += bytes;
+  session.quota.overdraftBytes += bytes;
   const mayWait = session.blocked === undefined && !session.closeAfterReply;
-  if (mayWait && session.overdraftBytes > OVERDRAFT_BYTES_MAX)
+  if (mayWait && session.quota.overdraftBytes > OVERDRAFT_BYTES_MAX)
     blocksForDebt(session, tenant, clock, nowUs);
 }
 

@@ -43,11 +43,11 @@ export class TenantLimits {
     const { session } = call;
     if (session.origin.isShared) return true;
     // Until its first operation it may turn out to belong to another tenant, or to a proxy.
-    if (arrivals !== undefined && command.isOperation && !session.hasArrived) {
+    if (arrivals !== undefined && command.isOperation && !session.login.hasArrived) {
       const refusal = arrivals.refusal(session, this.#host.nowUs, call.nowMs);
       session.closeAfterReply = refusal !== undefined;
       if (refusal !== undefined) return refuse(call, command, refusal);
-      session.hasArrived = true;
+      session.login.hasArrived = true;
     }
     return requests?.allowsInPipeline(call, command) !== false;
   }
@@ -96,7 +96,7 @@ export class TenantLimits {
     if (refusal === undefined) return true;
     this.#host.dataPath.refused('NOREPLICAS', tenant);
     const isHeld = mayReturn && call.session.origin.routesItself;
-    return refuse(call, command, isHeld ? sendBack(call.session, routing, slot) : refusal);
+    return refuse(call, command, isHeld ? sendBack(call.session.route, routing, slot) : refusal);
   }
 
   /** Quotas apply where the client is connected, because its bytes are counted there. */

@@ -60,7 +60,7 @@ function patternOf(key: string): string {
 }
 
 function exampleOf({ nowMs, client, command, key, found }: Violation): GuardrailExample {
-  const name = client.name.slice(0, NAME_MAX);
+  const name = client.labels.name.slice(0, NAME_MAX);
   return {
     atMs: nowMs,
     client: formatAddress(client.connection.remote),

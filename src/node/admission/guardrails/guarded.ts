@@ -6,7 +6,7 @@ import type { KeyAccess, RequestKeys } from '../../exec/request-keys.ts';
 export interface GuardedClient {
   readonly connection: { readonly remote: Address };
   /** Empty if it has set none. */
-  readonly name: string;
+  readonly labels: { readonly name: string };
   readonly connectedAtMs: number;
   /** The length of its current pipeline so far. */
   readonly batchCount: number;
