@@ -121,3 +121,9 @@ export function pairsOf(
   }
   return pairs;
 }
+
+export function checkKeys(keys: readonly Key[]): void {
+  const isList: boolean = Array.isArray(keys);
+  if (!isList) throw refuse('keys', keys, 'a list of keys');
+  for (const key of keys) checkBytes('key', key);
+}

@@ -5,6 +5,7 @@ import type { Reply } from '../base/resp/index.ts';
 import type { ClientRuntime } from '../base/runtime/index.ts';
 import {
   type CallOptions,
+  checkKeys,
   conditionsOf,
   type DeleteOptions,
   type IncrOptions,
@@ -28,67 +29,28 @@ import { type CacheOptions, type Settings, readOptions } from './options.ts';
 import { inPortions, PORTION_MAX } from './portions.ts';
 import {
   CachedValues,
-  checkUnchanged,
-  type FillOptions,
-  jsonOf,
   type Lookup,
   type PutOptions,
   Reader,
   readFillOptions,
   type ReadFacts,
   type ReadManyOptions,
-  type ReadStats,
   type ReadThroughOptions,
 } from './reads/index.ts';
 import { bytesOf, integerOf, storedOf, sumOf } from './replies.ts';
+import type { CacheStats } from './stats.ts';
 import {
   checkBytes,
   checkFunction,
   checkNames,
   checkText,
+  checkTexts,
   readChoice,
   readDuration,
   refuse,
 } from './values.ts';
+import { wrapped, type WrapOptions } from './wrap.ts';
 import { CacheStore, CacheWrites, type StoreOptions } from './writes/index.ts';
-
-export interface WrapOptions<Args extends readonly unknown[], Loaded> extends Omit<
-  FillOptions<Loaded>,
-  'load' | 'signal'
-> {
-  /** A function that builds the key from the arguments, or a prefix for the arguments as JSON. */
-  readonly key: string | ((...args: Args) => string);
-}
-
-export interface CacheStats extends Readonly<ReadStats> {
-  /**
-   * Loaded values that were not stored, because the key was written meanwhile or the lease token
-   * expired.
-   */
-  readonly fillsOutdated: number;
-  /**
-   * Write-behind writes that were dropped, and those that the source rejects while it accepts
-   * others.
-   */
-  readonly writesGivenUp: number;
-  readonly writesRefused: number;
-  readonly calls: number;
-  /** Calls that failed, including reads that were returned as misses. */
-  readonly failures: number;
-  /** Failed reads that were returned as misses. */
-  readonly readsFailedAsMiss: number;
-  /** Calls that a node redirected to another. */
-  readonly redirections: number;
-  /** Calls that were retried, and reads that were hedged to a replica. */
-  readonly retries: number;
-  readonly hedges: number;
-  /** Retries that waited for a failover. They do not count against the retry budget. */
-  readonly takeovers: number;
-  /** Reads served by the near cache. */
-  readonly nearHits: number;
-  /** Reads of hot keys that did not go to a primary: see `hotLag`. */
-  readonly hotReads: number;
-}
 
 /**
  * Methods reject with a `CachectlError`: `ERR_CACHECTL_TIMEOUT` if the call times out,
@@ -379,20 +341,7 @@ export class CacheClient implements AsyncDisposable {
     load: (...args: Args) => unknown,
     options: WrapOptions<Args, unknown>,
   ): (...args: Args) => Promise<unknown> {
-    checkFunction('load', load);
-    const settings = readFillOptions('wrap', options);
-    const { key } = options;
-    if (typeof key !== 'function') checkText('key', key);
-    return async (...args) => {
-      const json = typeof key === 'function' ? undefined : jsonOf(args);
-      const name = typeof key === 'function' ? key(...args) : `${key}:${json}`;
-      checkText('key', name);
-      const loadArgs = (): unknown => {
-        if (json !== undefined) checkUnchanged(args, json);
-        return load(...args);
-      };
-      return this.#reader.read(name, { ...options, load: loadArgs }, settings);
-    };
+    return wrapped(this.#reader, load, options);
   }
 
   /**
@@ -582,15 +531,3 @@ const TROUBLE: ReadonlySet<ErrorCode> = new Set([
   'ERR_CACHECTL_OVERLOADED',
   'ERR_CACHECTL_SERVER',
 ]);
-
-function checkKeys(keys: readonly Key[]): void {
-  const isList: boolean = Array.isArray(keys);
-  if (!isList) throw refuse('keys', keys, 'a list of keys');
-  for (const key of keys) checkBytes('key', key);
-}
-
-function checkTexts(name: string, texts: readonly string[], one: string): void {
-  const isList: boolean = Array.isArray(texts);
-  if (!isList) throw refuse(name, texts, 'a list of names');
-  for (const text of texts) checkText(one, text);
-}

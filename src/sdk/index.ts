@@ -21,7 +21,9 @@ export type {
   SetOptions,
   Value,
 } from './call-options.ts';
-export { CacheClient, type CacheStats, type WrapOptions } from './client.ts';
+export { CacheClient } from './client.ts';
+export type { CacheStats } from './stats.ts';
+export type { WrapOptions } from './wrap.ts';
 export { codecs, type Codec, type Jsonified } from './codecs.ts';
 export type { CacheCalls, CacheNamespace, FillDefaults } from './namespace.ts';
 export { type CacheOptions, DEFAULTS, type NearOptions, type TlsOptions } from './options.ts';

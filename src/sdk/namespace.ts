@@ -10,7 +10,8 @@ import {
   type SetOptions,
   type Value,
 } from './call-options.ts';
-import type { CacheClient, WrapOptions } from './client.ts';
+import type { CacheClient } from './client.ts';
+import type { WrapOptions } from './wrap.ts';
 import type { Codec, Jsonified } from './codecs.ts';
 import {
   type FillOptions,

@@ -52,6 +52,12 @@ export function checkText(name: string, value: unknown): void {
   if (typeof value !== 'string') throw refuse(name, value, 'text');
 }
 
+export function checkTexts(name: string, texts: readonly string[], one: string): void {
+  const isList: boolean = Array.isArray(texts);
+  if (!isList) throw refuse(name, texts, 'a list of names');
+  for (const text of texts) checkText(one, text);
+}
+
 /** For text that is stored or matched as UTF-8, which cannot represent a lone surrogate. */
 export function checkUnicode(name: string, value: unknown): void {
   checkText(name, value);

@@ -13,7 +13,8 @@
  */
 export { LUA_TYPE, type LuaHeap } from './heap.ts';
 export * as wasm from './instructions.ts';
-export { STACK_SLOTS_MAX, type LuaMachine } from './machine.ts';
+export type { LuaMachine } from './machine.ts';
+export { STACK_SLOTS_MAX } from './stack.ts';
 export { NUMBER_BYTES_MAX, putInteger } from './numbers.ts';
 export { Sandbox, type LuaLibrary } from './sandbox.ts';
 export { Instance, Module, type WasmMemory as LuaMemory } from './web-assembly.ts';

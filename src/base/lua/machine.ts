@@ -7,16 +7,13 @@
  */
 import { copyBytes, invariant } from '../runtime/index.ts';
 import { STEPS_BETWEEN } from './binary.ts';
-import { LUA_TYPE, LuaHeap, NO_SLOT, SLOT, SLOT_BYTES, STATE } from './heap.ts';
-import { LUA_DIGITS, NUMBER_BYTES_MAX, putNumber, toInt, toLong } from './numbers.ts';
+import { LUA_TYPE, SLOT_BYTES, STATE } from './heap.ts';
+import { toInt, toLong } from './numbers.ts';
 import { Callables, startInterpreter, type LuaExports } from './interpreter.ts';
 import { LongCalls } from './long-calls.ts';
-import { HostCalls } from './suspension/host-calls.ts';
+import { LuaStack } from './stack.ts';
 import type { WasmMemory } from './web-assembly.ts';
 import { Wrappers } from './wrappers.ts';
-
-/** The stack limit of a host function. */
-export const STACK_SLOTS_MAX = 8000;
 
 /** Returns the number of results that it pushed. */
 export type LuaFunction = (argumentCount: number) => number;
@@ -44,12 +41,10 @@ const COLLECTOR = [
 const GARBAGE_BYTES_MIN = 192 * 1024;
 const SCRATCH_BYTES = 16 * 1024;
 
-export class LuaMachine {
+export class LuaMachine extends LuaStack {
   /** The machine must be discarded: it ran out of memory, or a program was aborted. */
   isSpent = false;
-  readonly heap = new LuaHeap();
-  readonly #lua: LuaExports;
-  readonly calls = new HostCalls(this.heap);
+  protected readonly lua: LuaExports;
   readonly wrappers: Wrappers;
   readonly long: LongCalls;
   readonly #limits: LuaLimits;
@@ -63,28 +58,29 @@ export class LuaMachine {
   #ownSteps = 0;
 
   constructor(limits: LuaLimits) {
+    super();
     this.#limits = limits;
     const { spareMemory, onSteps } = limits;
     const memoryBytesMax = (): number => limits.memoryBytesMax;
     const onCopy = (bytes: number): void => this.step(bytes);
     const { heap, calls } = this;
-    this.#lua = startInterpreter({ memoryBytesMax, spareMemory, onSteps, onCopy }, heap, calls);
-    this.#callables = new Callables(this.#lua, (call, state) =>
-      calls.run(call, this.#topOf(state), state),
+    this.lua = startInterpreter({ memoryBytesMax, spareMemory, onSteps, onCopy }, heap, calls);
+    this.#callables = new Callables(this.lua, (call, state) =>
+      calls.run(call, this.topOf(state), state),
     );
-    this.long = new LongCalls(this, this.#lua);
+    this.long = new LongCalls(this, this.lua);
     this.wrappers = new Wrappers({
-      ...{ exports: this.#lua, heap, callables: this.#callables },
+      ...{ exports: this.lua, heap, callables: this.#callables },
       closureOf: (name) => this.#closureOf(name),
       callThen: (builtIn, next) => calls.callThen(builtIn, next),
     });
     this.scratchFor(SCRATCH_BYTES);
-    this.calls.state = this.#lua.luaL_newstate();
+    this.calls.state = this.lua.luaL_newstate();
     invariant(this.calls.state !== 0, 'out of memory for a Lua state');
-    const { luaopen_base, luaopen_debug, luaopen_math, luaopen_string, luaopen_table } = this.#lua;
+    const { luaopen_base, luaopen_debug, luaopen_math, luaopen_string, luaopen_table } = this.lua;
     for (const open of [luaopen_base, luaopen_table, luaopen_string, luaopen_math, luaopen_debug]) {
       this.pushFunction(() => open(this.calls.state));
-      this.#lua.lua_pcall(this.calls.state, 0, 0, 0);
+      this.lua.lua_pcall(this.calls.state, 0, 0, 0);
     }
   }
 
@@ -96,126 +92,7 @@ export class LuaMachine {
   /** Hands the memory over for reuse. The machine must not be used afterwards. */
   release(): WasmMemory {
     this.isSpent = true;
-    return this.#lua.memory;
-  }
-
-  #topOf(state: number): number {
-    const { words } = this.heap;
-    return (words[(state + STATE.top) >> 2] - words[(state + STATE.base) >> 2]) >> 4;
-  }
-
-  get top(): number {
-    return this.#topOf(this.calls.state);
-  }
-
-  set top(index: number) {
-    const removed = index < 0 ? -index - 1 : this.top - index;
-    if (removed < 0) this.#lua.lua_settop(this.calls.state, index);
-    else this.heap.words[(this.calls.state + STATE.top) >> 2] -= removed * SLOT_BYTES;
-  }
-
-  /** A stack value's address, valid until the interpreter allocates. See `heap.ts`. */
-  slotOf(index: number): number {
-    const { words } = this.heap;
-    const top = words[(this.calls.state + STATE.top) >> 2];
-    if (index < 0) return top + index * SLOT_BYTES;
-    const slot = words[(this.calls.state + STATE.base) >> 2] + (index - 1) * SLOT_BYTES;
-    return slot < top ? slot : NO_SLOT;
-  }
-
-  typeOf(index: number): number {
-    const slot = this.slotOf(index);
-    return slot === NO_SLOT ? LUA_TYPE.none : this.heap.typeAt(slot);
-  }
-
-  isTrue(index: number): boolean {
-    const type = this.typeOf(index);
-    return type === LUA_TYPE.boolean ? this.objectOf(index) !== 0 : type > LUA_TYPE.nil;
-  }
-
-  /** Also true for numeric strings. */
-  isNumber(index: number): boolean {
-    return this.#lua.lua_isnumber(this.calls.state, index) === 1;
-  }
-
-  number(index: number): number {
-    const slot = this.slotOf(index);
-    const type = this.heap.typeAt(slot);
-    if (type === LUA_TYPE.number) return this.heap.numberAt(slot);
-    return type === LUA_TYPE.string ? this.#lua.lua_tonumber(this.calls.state, index) : 0;
-  }
-
-  /** The address of a string, table or function. */
-  objectOf(index: number): number {
-    return this.heap.objectAt(this.slotOf(index));
-  }
-
-  bytes(index: number): Uint8Array {
-    return this.bytesAt(this.slotOf(index));
-  }
-
-  /**
-   * The bytes of a string or number. This is a view into Lua's memory, so copy it before any other
-   * call.
-   */
-  bytesAt(slot: number): Uint8Array {
-    const { heap } = this;
-    const type = heap.typeAt(slot);
-    if (type === LUA_TYPE.number) {
-      const text = new Uint8Array(NUMBER_BYTES_MAX);
-      return text.subarray(0, putNumber(text, 0, heap.numberAt(slot), LUA_DIGITS));
-    }
-    if (type !== LUA_TYPE.string) return new Uint8Array(0);
-    const string = heap.objectAt(slot);
-    const start = heap.startOf(string);
-    return heap.bytes.subarray(start, start + heap.lengthOf(string));
-  }
-
-  text(index: number): string {
-    return this.textAt(this.slotOf(index));
-  }
-
-  /** Decodes as Latin-1. */
-  textAt(slot: number): string {
-    const { buffer, byteOffset, length } = this.bytesAt(slot);
-    this.step(length);
-    return Buffer.from(buffer, byteOffset, length).toString('latin1');
-  }
-
-  /** A table's address; 0 for other values. */
-  identity(index: number): number {
-    return this.typeOf(index) === LUA_TYPE.table ? this.objectOf(index) : 0;
-  }
-
-  /** Pushes a slot of this type. The caller writes its value. */
-  #push(type: number): number {
-    const { words } = this.heap;
-    const slot = words[(this.calls.state + STATE.top) >> 2];
-    words[(this.calls.state + STATE.top) >> 2] = slot + SLOT_BYTES;
-    words[(slot + SLOT.type) >> 2] = type;
-    return slot;
-  }
-
-  pushNil(): void {
-    this.#push(LUA_TYPE.nil);
-  }
-
-  pushBoolean(value: boolean): void {
-    this.heap.words[this.#push(LUA_TYPE.boolean) >> 2] = value ? 1 : 0;
-  }
-
-  pushNumber(value: number): void {
-    this.heap.doubles[this.#push(LUA_TYPE.number) >> 3] = value;
-  }
-
-  /** Pushes a light userdata. */
-  pushToken(number: number): void {
-    this.heap.words[this.#push(LUA_TYPE.lightUserdata) >> 2] = number;
-  }
-
-  /** @param name from `nameOf` */
-  pushName(name: number): void {
-    this.heap.words[this.#push(LUA_TYPE.string) >> 2] = name;
+    return this.lua.memory;
   }
 
   pushBytes(bytes: Uint8Array, start = 0, end = bytes.length): void {
@@ -228,7 +105,7 @@ export class LuaMachine {
   /** Pushes bytes of the machine's own memory, such as a part of a string that is on the stack. */
   pushPart(address: number, length: number): void {
     this.step(length);
-    this.#lua.lua_pushlstring(this.calls.state, address, length);
+    this.lua.lua_pushlstring(this.calls.state, address, length);
   }
 
   /** @param text encoded as Latin-1 */
@@ -240,9 +117,9 @@ export class LuaMachine {
   scratchFor(bytes: number): number {
     if (bytes > this.#scratchBytes) {
       const wanted = Math.max(SCRATCH_BYTES, bytes);
-      const larger = this.#lua.malloc(wanted);
+      const larger = this.lua.malloc(wanted);
       if (larger === 0) this.fail('not enough memory');
-      this.#lua.free(this.#scratch);
+      this.lua.free(this.#scratch);
       this.#scratch = larger;
       this.#scratchBytes = wanted;
     }
@@ -257,7 +134,7 @@ export class LuaMachine {
       this.#callablePointers.set(call, pointer);
     }
     if (upvalue !== undefined) this.pushNumber(upvalue);
-    this.#lua.lua_pushcclosure(this.calls.state, pointer, upvalue === undefined ? 0 : 1);
+    this.lua.lua_pushcclosure(this.calls.state, pointer, upvalue === undefined ? 0 : 1);
   }
 
   /** The running host function's upvalue. */
@@ -272,22 +149,17 @@ export class LuaMachine {
     return closure;
   }
 
-  /** Pushes a copy of the value at `index`. */
-  pushCopy(index: number): void {
-    this.heap.copy(this.slotOf(index), this.#push(LUA_TYPE.nil));
-  }
-
   /** Moves the top value to `index`. */
   insert(index: number): void {
-    this.#lua.lua_insert(this.calls.state, index);
+    this.lua.lua_insert(this.calls.state, index);
   }
 
   remove(index: number): void {
-    this.#lua.lua_remove(this.calls.state, index);
+    this.lua.lua_remove(this.calls.state, index);
   }
 
   newTable(items = 0, fields = 0): void {
-    this.#lua.lua_createtable(this.calls.state, items, fields);
+    this.lua.lua_createtable(this.calls.state, items, fields);
   }
 
   /** Interns a frequently used string permanently, and returns its address. */
@@ -306,15 +178,15 @@ export class LuaMachine {
   getField(index: number, name: string): void {
     const table = index < 0 && index > REGISTRY ? index - 1 : index;
     this.pushName(this.nameOf(name));
-    this.#lua.lua_rawget(this.calls.state, table);
+    this.lua.lua_rawget(this.calls.state, table);
   }
 
   /** Pops a value, and sets `table[name]` to it. */
   setField(index: number, name: string): void {
     const table = index < 0 && index > REGISTRY ? index - 1 : index;
     this.pushName(this.nameOf(name));
-    this.#lua.lua_insert(this.calls.state, -2);
-    this.#lua.lua_rawset(this.calls.state, table);
+    this.lua.lua_insert(this.calls.state, -2);
+    this.lua.lua_rawset(this.calls.state, table);
   }
 
   /**
@@ -347,45 +219,38 @@ export class LuaMachine {
       heap.copy(this.slotOf(-1), heap.valueAt(table, at - 1));
       heap.words[(this.calls.state + STATE.top) >> 2] -= SLOT_BYTES;
     } else {
-      this.#lua.lua_rawseti(this.calls.state, index, at);
+      this.lua.lua_rawseti(this.calls.state, index, at);
     }
   }
 
   /** Pops a value and a key, and sets `table[key]`. */
   setPair(index: number): void {
     this.step();
-    this.#lua.lua_rawset(this.calls.state, index);
+    this.lua.lua_rawset(this.calls.state, index);
   }
 
   lengthOf(index: number): number {
-    return this.#lua.lua_objlen(this.calls.state, index);
-  }
-
-  /** Ensures stack space for `slots` more values; false if the stack would overflow. */
-  checkStack(slots: number): boolean {
-    const isThere = this.slotOf(-1) + slots * SLOT_BYTES < this.heap.stackEndOf(this.calls.state);
-    if (isThere && this.top + slots <= STACK_SLOTS_MAX) return true;
-    return this.#lua.lua_checkstack(this.calls.state, slots) === 1;
+    return this.lua.lua_objlen(this.calls.state, index);
   }
 
   /** Pops a table and makes it the metatable of the value at `index`. */
   setMetatable(index: number): void {
-    this.#lua.lua_setmetatable(this.calls.state, index);
+    this.lua.lua_setmetatable(this.calls.state, index);
   }
 
   /** Pushes the metatable of a value; false: it has none. */
   getMetatable(index: number): boolean {
-    return this.#lua.lua_getmetatable(this.calls.state, index) === 1;
+    return this.lua.lua_getmetatable(this.calls.state, index) === 1;
   }
 
   /** Pops a value and stores it at `index`. */
   replace(index: number): void {
-    this.#lua.lua_replace(this.calls.state, index);
+    this.lua.lua_replace(this.calls.state, index);
   }
 
   /** Pops a table and makes it the globals table. */
   replaceGlobals(): void {
-    this.#lua.lua_replace(this.calls.state, GLOBALS);
+    this.lua.lua_replace(this.calls.state, GLOBALS);
   }
 
   setGlobal(name: string): void {
@@ -422,7 +287,7 @@ export class LuaMachine {
     memory.set(Buffer.from(space), pointer);
     memory.set(program, pointer + space.length);
     memory.set(Buffer.from(`${label}\0`, 'latin1'), pointer + length);
-    return (state) => this.#lua.luaL_loadbuffer(state, pointer, length, pointer + length);
+    return (state) => this.lua.luaL_loadbuffer(state, pointer, length, pointer + length);
   }
 
   #loaded(status: number): boolean {
@@ -437,7 +302,7 @@ export class LuaMachine {
    */
   call(args: number, results: number, handler = 0): boolean {
     try {
-      return this.isFine(this.#lua.lua_pcall(this.calls.state, args, results, handler));
+      return this.isFine(this.lua.lua_pcall(this.calls.state, args, results, handler));
     } catch (error) {
       this.isSpent = true;
       throw error;
@@ -453,7 +318,7 @@ export class LuaMachine {
     let status;
     calls.opaqueFrames--;
     try {
-      status = this.#lua.lua_pcall(this.calls.state, args, 1, handler);
+      status = this.lua.lua_pcall(this.calls.state, args, 1, handler);
     } catch (error) {
       this.isSpent = true;
       throw error;
@@ -467,7 +332,7 @@ export class LuaMachine {
     const { isSpent, calls } = this;
     // It stays spent if an exception unwinds the interpreter.
     this.isSpent = true;
-    const status = calls.resume(this.#lua.resume);
+    const status = calls.resume(this.lua.resume);
     this.isSpent = isSpent;
     return calls.isSuspended ? undefined : this.isFine(status);
   }
@@ -480,12 +345,12 @@ export class LuaMachine {
 
   /** Pops a value into the registry, and returns its reference for `pushKept`. */
   keep(): number {
-    return this.#lua.luaL_ref(this.calls.state, REGISTRY);
+    return this.lua.luaL_ref(this.calls.state, REGISTRY);
   }
 
   pushKept(number: number): void {
     const { heap } = this;
-    heap.copy(heap.itemOf(heap.registryOf(this.calls.state), number), this.#push(LUA_TYPE.nil));
+    heap.copy(heap.itemOf(heap.registryOf(this.calls.state), number), this.push(LUA_TYPE.nil));
   }
 
   /** The address of a table in the registry. */
@@ -495,12 +360,12 @@ export class LuaMachine {
   }
 
   forget(number: number): void {
-    this.#lua.luaL_unref(this.calls.state, REGISTRY, number);
+    this.lua.luaL_unref(this.calls.state, REGISTRY, number);
   }
 
   /** Restores the collector's default settings, which a program may have changed. */
   restoreCollector(): void {
-    for (const [what, value] of COLLECTOR) this.#lua.lua_gc(this.calls.state, what, value);
+    for (const [what, value] of COLLECTOR) this.lua.lua_gc(this.calls.state, what, value);
   }
 
   /** Each cycle visits all libraries and scripts, which is too costly for one call's garbage. */
@@ -512,7 +377,7 @@ export class LuaMachine {
   checkNumber(index: number): number {
     if (this.typeOf(index) === LUA_TYPE.number) return this.heap.numberAt(this.slotOf(index));
     if (this.isNumber(index)) return this.number(index);
-    return this.calls.raise((state) => this.#lua.luaL_checknumber(state, index));
+    return this.calls.raise((state) => this.lua.luaL_checknumber(state, index));
   }
 
   /** The number in an argument as an `int` of C, or an error. */
@@ -529,7 +394,7 @@ export class LuaMachine {
   /** Raises an error unless the argument has this type. */
   checkType(index: number, type: number): void {
     if (this.typeOf(index) === type) return;
-    this.calls.raise((state) => this.#lua.luaL_checktype(state, index, type));
+    this.calls.raise((state) => this.lua.luaL_checktype(state, index, type));
   }
 
   /** A copy of the string in an argument, or an error. */
@@ -552,28 +417,28 @@ export class LuaMachine {
   }
 
   #convertToString(index: number): void {
-    const convert = (state: number): number => this.#lua.luaL_checklstring(state, index, 0);
+    const convert = (state: number): number => this.lua.luaL_checklstring(state, index, 0);
     if (this.typeOf(index) === LUA_TYPE.number) convert(this.calls.state);
     else this.calls.raise(convert);
   }
 
   /** Pops a key and pushes `table[key]`, honoring metamethods. See `HostCalls.callThen`. */
   lookUpThen(index: number, next: () => number): number {
-    return this.calls.callThen((state) => this.#lua.lua_gettable(state, index), next);
+    return this.calls.callThen((state) => this.lua.lua_gettable(state, index), next);
   }
 
   badArgument(index: number, message: string): never {
     const label = Buffer.from(`${message}\0`, 'latin1');
     const pointer = this.scratchFor(label.length);
     this.heap.bytes.set(label, pointer);
-    return this.calls.raise((state) => this.#lua.luaL_argerror(state, index, pointer));
+    return this.calls.raise((state) => this.lua.luaL_argerror(state, index, pointer));
   }
 
   /** Raises an error prefixed with the source position, like Lua's built-in functions. */
   failHere(text: string): never {
-    this.#lua.luaL_where(this.calls.state, 1);
+    this.lua.luaL_where(this.calls.state, 1);
     this.pushText(text);
-    this.#lua.lua_concat(this.calls.state, 2);
+    this.lua.lua_concat(this.calls.state, 2);
     return this.raise();
   }
 
@@ -585,6 +450,6 @@ export class LuaMachine {
 
   /** Raises the top value as an error. */
   raise(): never {
-    return this.calls.raise((state) => this.#lua.lua_error(state));
+    return this.calls.raise((state) => this.lua.lua_error(state));
   }
 }

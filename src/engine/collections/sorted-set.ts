@@ -1,34 +1,23 @@
 /**
  * Cursor for sorted sets. Members are ordered by score, then by their bytes.
  *
- * A member is packed as score, length and name. A small set is one part, searched linearly, with
- * variable-length scores. A large set also has a member index, which ZSCAN iterates. Its scores
- * take 8 bytes, so they decode faster and can be updated in place. Each is followed by the member's
- * hash, so members can be compared and moved between parts without reading their names.
- *
+ * `sorted-leaf.ts` has the format of their parts.
  * The cursor's position is valid until the next change.
  */
 import {
   compareBytes,
   copyBytes,
-  haveSameBytes,
   OutputBuffer,
   viewOf,
   withView,
 } from '../../base/runtime/index.ts';
-import { Collection, IS_LARGE, TYPE } from './collection.ts';
+import { IS_LARGE, TYPE } from './collection.ts';
 import type { Journal } from './journal.ts';
-import { lengthAt, lengthBytes, putLength, SHORT_MAX } from './lengths.ts';
+import { lengthAt, lengthBytes, putLength } from './lengths.ts';
 import { MemberIndex } from './member-index.ts';
-import {
-  MEMBER_HEAD_BYTES,
-  putScore,
-  SCORE_BYTES,
-  scoreAt,
-  scoreBytes,
-  scoreBytesAt,
-} from './packed-scores.ts';
+import { MEMBER_HEAD_BYTES, SCORE_BYTES, scoreBytes, scoreBytesAt } from './packed-scores.ts';
 import type { PartTree } from './part-tree.ts';
+import { SortedLeaf } from './sorted-leaf.ts';
 import type { CollectionStore } from './store.ts';
 
 /** A large set's part is split above this size, unless it has only one member. */
@@ -52,16 +41,8 @@ const notedScore = withView(new Uint8Array(SCORE_BYTES));
 /** Where a search lands among members of equal score. */
 type Side = 'before all' | 'in order' | 'after all';
 
-export class SortedSet extends Collection {
-  /** The current member's score. */
-  score = 0;
+export class SortedSet extends SortedLeaf {
   readonly index: MemberIndex;
-  /** The offset of the member before the one last found by name. */
-  #before = 0;
-  /** The hash of the last lookup, in a large set. */
-  #hash = 0;
-  /** Scratch: hashes of members that are leaving a part. */
-  readonly #hashes: number[] = [];
   #side: Side = 'in order';
   #sought: Uint8Array = notedScore;
   #soughtStart = 0;
@@ -93,7 +74,7 @@ export class SortedSet extends Collection {
   find(bytes: Uint8Array, start: number, length: number): boolean {
     this.assertOpen();
     const { tree } = this;
-    if (!this.isLarge) return tree.count > 0 && this.#findIn(tree.top, bytes, start, length);
+    if (!this.isLarge) return tree.count > 0 && this.findIn(tree.top, bytes, start, length);
     return this.#findHashed(this.store.hash.of(bytes, start, length), bytes, start, length);
   }
 
@@ -101,17 +82,17 @@ export class SortedSet extends Collection {
   findMemberOf(other: SortedSet): boolean {
     const { octets, nameStart, nameLength } = other;
     if (!this.isLarge || !other.isLarge) return this.find(octets, nameStart, nameLength);
-    return this.#findHashed(other.#foundHash(), octets, nameStart, nameLength);
+    return this.#findHashed(other.foundHash(), octets, nameStart, nameLength);
   }
 
   #findHashed(hash: number, bytes: Uint8Array, start: number, length: number): boolean {
     const { tree, index } = this;
-    this.#hash = hash;
+    this.soughtHash = hash;
     if (tree.count === 0) return false;
     index.seek(hash);
     for (let part = index.next(); part !== 0; part = index.next()) {
       if (tree.depth > 1) this.store.parts.prefetch(part, PART_BYTES_JOINED);
-      if (this.#findIn(part, bytes, start, length)) return true;
+      if (this.findIn(part, bytes, start, length)) return true;
     }
     return false;
   }
@@ -129,8 +110,8 @@ export class SortedSet extends Collection {
     if (isThere && this.score === given) return false;
     const { journal } = this.store;
     if (journal.isOn) this.#noteMember(journal, bytes, start, length, given);
-    if (isThere && this.#staysWith(given)) {
-      this.#putScore(this.octets, this.leafStart + this.at, given);
+    if (isThere && this.staysWith(given)) {
+      this.putScore(this.octets, this.leafStart + this.at, given);
       return false;
     }
     const from = isThere ? this.tree.leaf : 0;
@@ -177,10 +158,10 @@ export class SortedSet extends Collection {
       for (let member = 0; member < removed; member++) {
         this.read(this.end);
         store.journal.cut(this.octets, this.nameStart, this.nameLength);
-        if (isLarge) this.#hashes[member] = this.#foundHash();
+        if (isLarge) this.hashes[member] = this.foundHash();
       }
       for (let member = 0; isLarge && member < removed; member++) {
-        this.index.remove(this.#hashes[member], leaf);
+        this.index.remove(this.hashes[member], leaf);
       }
       const used = this.leafBytes - (this.end - from);
       tree.counted(-removed);
@@ -230,7 +211,7 @@ export class SortedSet extends Collection {
     this.#side = 'in order';
     let { rank } = this.tree;
     this.enter();
-    if (this.isLarge) rank += this.#skipBelow(score);
+    if (this.isLarge) rank += this.skipBelow(score);
     for (; this.end < this.leafBytes; rank++) {
       this.read(this.end);
       if (isAfter ? this.score > score : this.score >= score) break;
@@ -271,7 +252,7 @@ export class SortedSet extends Collection {
     tree.seekKey(cursor);
     let seen = 0;
     const visitEntry = (hash: number, part: number, before: number): void => {
-      this.#visitHash(hash, part, before, visit);
+      this.visitHash(hash, part, before, visit);
       seen++;
     };
     for (;;) {
@@ -281,39 +262,6 @@ export class SortedSet extends Collection {
       if (seen >= count) return next;
       tree.step(1);
     }
-  }
-
-  protected read(from: number): void {
-    const { octets } = this;
-    let at = this.leafStart + from;
-    if (this.isLarge) {
-      this.score = viewOf(octets).getFloat64(at, true);
-      at += MEMBER_HEAD_BYTES;
-    } else {
-      this.score = scoreAt(octets, at);
-      at += scoreBytesAt(octets, at);
-    }
-    const length = lengthAt(octets, at);
-    at += lengthBytes(length);
-    this.at = from;
-    this.nameStart = at;
-    this.nameLength = length;
-    this.end = at + length - this.leafStart;
-  }
-
-  /** The current member's hash, in a large set. */
-  #foundHash(): number {
-    return viewOf(this.octets).getInt32(this.leafStart + this.at + SCORE_BYTES, true);
-  }
-
-  #scoreAt(at: number): number {
-    const { octets } = this;
-    return this.isLarge ? viewOf(octets).getFloat64(at, true) : scoreAt(octets, at);
-  }
-
-  #putScore(octets: Uint8Array, at: number, score: number): void {
-    if (this.isLarge) viewOf(octets).setFloat64(at, score, true);
-    else putScore(octets, at, score);
   }
 
   #note(journal: Journal): void {
@@ -329,66 +277,6 @@ export class SortedSet extends Collection {
   ): void {
     viewOf(notedScore).setFloat64(0, score, true);
     journal.put(name, start, length, notedScore, 0, SCORE_BYTES);
-  }
-
-  /** Visits the member of a part that has this hash, skipping `before` such members. */
-  #visitHash(hash: number, part: number, before: number, visit: () => void): void {
-    let left = before;
-    this.tree.leaf = part;
-    for (this.enter(); this.end < this.leafBytes;) {
-      this.read(this.end);
-      if (this.#foundHash() !== hash || left-- > 0) continue;
-      visit();
-      return;
-    }
-  }
-
-  #findIn(part: number, bytes: Uint8Array, start: number, length: number): boolean {
-    this.tree.leaf = part;
-    this.enter();
-    const { octets, leafStart, isLarge } = this;
-    const view = viewOf(octets);
-    const hash = this.#hash;
-    const lastByte = length === 0 ? 0 : bytes[start + length - 1];
-    const leafEnd = (leafStart + this.leafBytes) | 0;
-    let before = leafStart | 0;
-    for (let at = before; at < leafEnd;) {
-      const shortLength = isLarge ? octets[(at + MEMBER_HEAD_BYTES) | 0] : SHORT_MAX + 1;
-      if (shortLength <= SHORT_MAX && view.getInt32((at + SCORE_BYTES) | 0, true) !== hash) {
-        before = at;
-        at = (at + MEMBER_HEAD_BYTES + 1 + shortLength) | 0;
-        continue;
-      }
-      const lengthStart = (at + (isLarge ? MEMBER_HEAD_BYTES : scoreBytesAt(octets, at))) | 0;
-      const nameLength = lengthAt(octets, lengthStart);
-      const end = (lengthStart + lengthBytes(nameLength) + nameLength) | 0;
-      const mayBe = isLarge
-        ? view.getInt32(at + SCORE_BYTES, true) === hash
-        : octets[end - 1] === lastByte;
-      if (
-        mayBe &&
-        nameLength === length &&
-        haveSameBytes(bytes, start, octets, end - length, length)
-      ) {
-        this.#before = before - leafStart;
-        this.read(at - leafStart);
-        return true;
-      }
-      before = at;
-      at = end;
-    }
-    return false;
-  }
-
-  /** Whether a new score can be written in place: between the neighbors in the same part. */
-  #staysWith(score: number): boolean {
-    const { leafStart, at, end } = this;
-    if (at === 0 || end === this.leafBytes) return false;
-    if (!this.isLarge && scoreBytes(score) !== scoreBytesAt(this.octets, leafStart + at))
-      return false;
-    return (
-      this.#scoreAt(leafStart + this.#before) < score && score < this.#scoreAt(leafStart + end)
-    );
   }
 
   #seekMember(bytes: Uint8Array, start: number, length: number, score: number): void {
@@ -454,13 +342,13 @@ export class SortedSet extends Collection {
     const spare = isHighest ? Math.max(0, SORTED_PART_BYTES_MAX - used) : SPARE_BYTES;
     parts.splice(tree.leaf, at, 0, packedBytes, isLarge ? spare : 0);
     const { octets } = parts;
-    this.#putScore(octets, parts.start + at, score);
+    this.putScore(octets, parts.start + at, score);
     const nameAt = putLength(octets, parts.start + at + headBytes, length);
     copyBytes(bytes, start, octets, nameAt, length);
     if (isLarge) {
-      parts.view.setInt32(parts.start + at + SCORE_BYTES, this.#hash, true);
-      if (from !== 0) this.index.move(this.#hash, from, tree.leaf);
-      else if (isFirst) this.index.add(this.#hash, tree.leaf);
+      parts.view.setInt32(parts.start + at + SCORE_BYTES, this.soughtHash, true);
+      if (from !== 0) this.index.move(this.soughtHash, from, tree.leaf);
+      else if (isFirst) this.index.add(this.soughtHash, tree.leaf);
       else this.index.addSought(tree.leaf);
       if (used > SORTED_PART_BYTES_MAX) this.#split(tree.rank, isHighest);
     } else if (this.count > limits.sortedSetEntriesMax || length > limits.sortedSetValueBytesMax) {
@@ -497,35 +385,20 @@ export class SortedSet extends Collection {
       at += nameLength;
     });
     this.flags |= IS_LARGE;
-    const count = this.#noteHashes(tree.leaf, 0);
-    for (let member = 0; member < count; member++) this.index.add(this.#hashes[member], tree.leaf);
+    const count = this.noteHashes(tree.leaf, 0);
+    for (let member = 0; member < count; member++) this.index.add(this.hashes[member], tree.leaf);
   }
 
   /** The search target's insertion offset in the current leaf. */
   #placeOf(score: number): number {
     this.enter();
-    if (this.isLarge) this.#skipBelow(score);
+    if (this.isLarge) this.skipBelow(score);
     while (this.end < this.leafBytes) {
       this.read(this.end);
       const isAfter = this.score > score || (this.score === score && this.#compare() > 0);
       if (isAfter) return this.at;
     }
     return this.leafBytes;
-  }
-
-  /** Skips the members below a score in a large set's current leaf, and returns their count. */
-  #skipBelow(score: number): number {
-    const { octets, leafStart } = this;
-    const view = viewOf(octets);
-    const leafEnd = (leafStart + this.leafBytes) | 0;
-    let at = leafStart | 0;
-    let count = 0;
-    for (; at < leafEnd && view.getFloat64(at, true) < score; count++) {
-      const length = lengthAt(octets, (at + MEMBER_HEAD_BYTES) | 0);
-      at = (at + MEMBER_HEAD_BYTES + lengthBytes(length) + length) | 0;
-    }
-    this.end = at - leafStart;
-    return count;
   }
 
   /**
@@ -560,24 +433,9 @@ export class SortedSet extends Collection {
 
   /** Updates the index for a leaf's members from `at` on, which came from part `other`. */
   #moveInIndex(leaf: number, at: number, other: number): void {
-    const count = this.#noteHashes(leaf, at);
+    const count = this.noteHashes(leaf, at);
     for (let member = 0; member < count; member++) {
-      this.index.replace(this.#hashes[member], other, leaf);
+      this.index.replace(this.hashes[member], other, leaf);
     }
-  }
-
-  /** Stores the hashes of a leaf's members from an offset on in `#hashes`; returns their count. */
-  #noteHashes(leaf: number, from: number): number {
-    const { tree } = this;
-    const { leaf: before } = tree;
-    let count = 0;
-    tree.leaf = leaf;
-    this.enter();
-    for (this.end = from; this.end < this.leafBytes; count++) {
-      this.read(this.end);
-      this.#hashes[count] = this.#foundHash();
-    }
-    tree.leaf = before;
-    return count;
   }
 }

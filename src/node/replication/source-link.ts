@@ -3,11 +3,7 @@
  *
  * It sends the stream as fast as the connection accepts it, and keeps only a cursor for each shard,
  * so a slow or silent follower costs no memory. If a cursor falls off the backlog, the shard gets a
- * full sync while writes continue.
- *
- * A full sync is a walk over the records, sent on the same connection as the stream. Each record is
- * sent in its current state, after all earlier effects. The sync is complete when the follower has
- * applied the stream up to its offset at the end of the walk.
+ * full sync while writes continue: see `full-syncs.ts`.
  */
 import { asNodeId, type NodeId, type ShardId } from '../../model/index.ts';
 import type { Domain } from '../../engine/index.ts';
@@ -16,10 +12,8 @@ import {
   type Connection,
   type OutputBuffer,
   type SystemError,
-  type Timer,
 } from '../../base/runtime/index.ts';
 import type { Backlog } from './backlog.ts';
-import { CopyItems } from './copy-items.ts';
 import {
   FrameReader,
   KNOWS_COLLECTIONS,
@@ -27,24 +21,18 @@ import {
   REPLICATION_VERSION,
   writeFrame,
   type Frame,
-  type FrameArgument,
 } from './frames.ts';
 import { CopyCredit } from './copy-credit.ts';
 import type { Following } from './following.ts';
 import { DataFrames } from './data-frames.ts';
+import { FullSyncs } from './full-syncs.ts';
 import { answerCall, isCall, refusalOf } from './greeting.ts';
 import type { LinkFacts } from './link-facts.ts';
-import { LoadBackoff, Pacer, REST_US_OVERLOADED, StepSize } from './pacing.ts';
 import { RowReader } from './rows.ts';
 import { SourceOutput, TURN_BYTES } from './source-output.ts';
 import type { SourceHost } from './source-rules.ts';
-import { ELEMENTS_PRICE, RESTS_A_STEP, shardsBySlot, ShardWalk } from './shard-records.ts';
 
 const ITEMS_BYTES = 48 * 1024;
-/** How long a step of a full sync waits for the previous one to be applied. */
-const STEP_US_MAX = 4000;
-/** The same for the pieces of a large collection, which are numerous. */
-const PIECE_US_MAX = 1000;
 const TICK_MS = 50;
 /** Counted in ticks: a follower only answers, so it is silent while this node is stalled. */
 const SILENT_TICKS_MAX = 5000 / TICK_MS;
@@ -64,20 +52,11 @@ export class SourceLink {
   readonly #following = new Map<ShardId, Following>();
   /** Shards for which the follower has reported `LACKS`. */
   readonly #lacking = new Set<ShardId>();
-  readonly #items: CopyItems;
+  readonly #syncs: FullSyncs;
   readonly #data: DataFrames;
   readonly #rows = new RowReader();
   /** Whether to send `ASK` after the pending effects. */
   #isAsking = false;
-  #walk: ShardWalk | undefined;
-  readonly #pacer = new Pacer();
-  /** The earliest time for the next step of the walk. */
-  #restUntilUs = 0;
-  #restTimer: Timer | undefined;
-  #stepsSent = 0;
-  #stepSentAtUs = 0;
-  readonly #backoff = new LoadBackoff();
-  readonly #stepSize = new StepSize();
   #nextCopy = 1;
   #willPump = false;
   #isClosed = false;
@@ -91,10 +70,10 @@ export class SourceLink {
 
   constructor(host: SourceHost, connection: Connection) {
     this.#host = host;
-    this.#items = new CopyItems(host.spaces, host.pieceBytes);
     this.#connection = connection;
     this.#output = new SourceOutput(connection, () => this.pump());
     this.#out = this.#output.out;
+    this.#syncs = new FullSyncs(host, this, this.#following, this.#out);
     this.#data = new DataFrames(this.#output);
     this.#sinceMs = Math.floor(host.runtime.clock.wallUs() / 1000);
     this.#reader = new FrameReader(FOLLOWER_FRAME_BYTES_MAX, (frame) => this.#take(frame));
@@ -157,7 +136,7 @@ export class SourceLink {
     const following = this.#following.get(shard);
     if (following === undefined) return;
     this.#following.delete(shard);
-    this.#items.drop(shard);
+    this.#syncs.items.drop(shard);
     writeFrame(this.#out, ['REFUSED', shard, following.epoch, message]);
     this.#send();
   }
@@ -200,12 +179,12 @@ export class SourceLink {
       case 'ACK':
         return this.#takeAcks(frame);
       case 'STEPPED':
-        return this.#takeStepped(frame.number(1), frame.number(2));
+        return this.#syncs.takeStepped(frame.number(1), frame.number(2));
       case 'UNFOLLOW': {
         const shard = frame.shard(1);
         if (shard === undefined) return undefined;
         this.#following.delete(shard);
-        this.#items.drop(shard);
+        this.#syncs.items.drop(shard);
         return undefined;
       }
       default:
@@ -299,7 +278,7 @@ export class SourceLink {
     following.state = 'announced';
     following.walk = 'none';
     following.copy = this.#nextCopy++;
-    this.#items.drop(held.id);
+    this.#syncs.items.drop(held.id);
     writeFrame(this.#out, ['COPY', held.id, epoch, following.copy]);
   }
 
@@ -347,8 +326,8 @@ export class SourceLink {
       const before = this.#out.length;
       this.#writeData();
       if (this.#output.isInLongFrame) break;
-      this.#stepWalk();
-      if (this.#out.length === before && !this.#isWalkRunnable()) {
+      this.#syncs.step(this.#followerUs);
+      if (this.#out.length === before && !this.#syncs.isRunnable()) {
         this.#writeAsk();
         break;
       }
@@ -358,7 +337,7 @@ export class SourceLink {
         this.pump();
         return;
       }
-      if (this.#isWalkRunnable()) {
+      if (this.#syncs.isRunnable()) {
         // One step a turn, so that clients are served in between.
         this.#send();
         this.pump();
@@ -378,7 +357,7 @@ export class SourceLink {
     edits: OutputBuffer,
   ): void {
     const isCopied = this.#following.get(shard)?.walk === 'walking';
-    if (isCopied) this.#items.edited(shard, domain, bytes, start, end, edits);
+    if (isCopied) this.#syncs.items.edited(shard, domain, bytes, start, end, edits);
   }
 
   /** Sends pending data, then requests an acknowledgement. */
@@ -431,139 +410,6 @@ export class SourceLink {
     if (following.cursor === backlog.end) {
       following.reportedAtUs = this.#host.runtime.clock.monotonicUs();
     }
-  }
-
-  #isWalkRunnable(): boolean {
-    if (!this.#isCopying() || this.#isResting()) return false;
-    const followings = [...this.#following.values()];
-    if (this.#walk === undefined) {
-      return !this.#isPreparing() && followings.some((of) => this.#mayBegin(of));
-    }
-    const walking = followings.filter(({ walk }) => walk === 'walking');
-    return walking.every((of) => this.#isPaused(of) || this.#mayStep(of));
-  }
-
-  #isCopying(): boolean {
-    if (this.#walk !== undefined) return true;
-    for (const { walk } of this.#following.values()) if (walk !== 'none') return true;
-    return false;
-  }
-
-  /** A walk waits for all announced syncs to be `READY`, so that it serves them together. */
-  #isPreparing(): boolean {
-    for (const { state } of this.#following.values()) if (state === 'announced') return true;
-    return false;
-  }
-
-  #mayBegin(following: Following): boolean {
-    return following.walk === 'waiting' && this.#mayStep(following);
-  }
-
-  readonly #isPaused = ({ held }: Following): boolean => this.#host.throttleOf(held.id) === 0;
-
-  #mayStep({ held, credit }: Following): boolean {
-    const { throttleOf, isHalfWritten, runtime } = this.#host;
-    const next = this.#items.hasPieces ? this.#items.domains : (this.#walk?.nextDomains ?? []);
-    if (next.some((domain) => isHalfWritten(held.id, domain))) return false;
-    return credit.left(throttleOf(held.id), runtime.clock.monotonicUs()) > 0;
-  }
-
-  /**
-   * A walk serves all syncs that were waiting when it began, at the pace of the slowest. A paused
-   * sync leaves the walk, and restarts in a later one.
-   */
-  #stepWalk(): void {
-    if (!this.#isCopying() || this.#isResting()) return;
-    const followings = [...this.#following.values()];
-    if (this.#walk === undefined) {
-      const waiting = followings.filter((of) => this.#mayBegin(of));
-      if (waiting.length === 0 || this.#isPreparing()) return;
-      for (const following of waiting) following.walk = 'walking';
-      const shardBySlot = shardsBySlot(waiting.map(({ held }) => held));
-      this.#walk = new ShardWalk(this.#host.spaces, shardBySlot, (domain, ref, shard) => {
-        // The shard may have left the walk, or be no longer followed.
-        if (this.#following.get(shard)?.walk !== 'walking') return;
-        this.#items.add(domain, ref, shard);
-      });
-    }
-    for (const following of followings) {
-      if (following.walk !== 'walking' || !this.#isPaused(following)) continue;
-      following.walk = 'waiting';
-      this.#items.drop(following.held.id);
-    }
-    const walking = followings.filter(({ walk }) => walk === 'walking');
-    if (!walking.every((following) => this.#mayStep(following))) return;
-    // An edit must not arrive after a collection's state that already includes it.
-    if (!walking.every(({ cursor, held }) => cursor === held.backlog.end)) return;
-    const { clock } = this.#host.runtime;
-    const beganAtUs = clock.monotonicUs();
-    const isPiece = this.#items.hasPieces;
-    const isDone = walking.length === 0 || this.#walkOn(this.#walk);
-    const tookUs = clock.monotonicUs() - beganAtUs;
-    if (this.#writeItems(walking)) this.#rest(isPiece ? PIECE_US_MAX : STEP_US_MAX);
-    else this.#rest(this.#pacer.after(tookUs, RESTS_A_STEP));
-    if (!isDone) return;
-    this.#walk = undefined;
-    for (const following of walking) {
-      following.walk = 'none';
-      const { held, copy } = following;
-      writeFrame(this.#out, ['COPIED', held.id, copy, held.backlog.end, this.#followerUs]);
-    }
-  }
-
-  /** Returns whether the walk is complete and all pieces have been added. */
-  #walkOn(walk: ShardWalk): boolean {
-    const { bytes } = this.#stepSize;
-    if (this.#items.addPiece(bytes / ELEMENTS_PRICE)) return walk.isDone && !this.#items.hasPieces;
-    return walk.step(this.#host.walkBuckets, bytes, true) && !this.#items.hasPieces;
-  }
-
-  #takeStepped(step: number, workedUs: number): string | undefined {
-    if (Number.isNaN(step + workedUs)) return 'malformed STEPPED frame';
-    if (step !== this.#stepsSent) return undefined;
-    this.#restUntilUs = 0;
-    this.#restTimer?.cancel();
-    this.#stepSize.applied(workedUs);
-    const tookUs = this.#host.runtime.clock.monotonicUs() - this.#stepSentAtUs;
-    this.#rest(this.#backoff.after(tookUs - workedUs));
-    return undefined;
-  }
-
-  /** Pauses the walk after a step, or after its `STEPPED`. */
-  #rest(wantedUs: number): void {
-    const restUs = this.#host.isOverloaded() ? Math.max(wantedUs, REST_US_OVERLOADED) : wantedUs;
-    if (restUs === 0) return;
-    const { clock, timers } = this.#host.runtime;
-    this.#restUntilUs = clock.monotonicUs() + restUs;
-    this.#restTimer = timers.after(restUs / 1000, () => this.pumpNow());
-  }
-
-  #isResting(): boolean {
-    return this.#host.runtime.clock.monotonicUs() < this.#restUntilUs;
-  }
-
-  /**
-   * Sends the records of one step. The next step runs when the follower has applied them, or after
-   * a timeout on a slow network. So the two nodes alternate, and together use one core of a shared
-   * machine; and new writes queue behind little sync data.
-   *
-   * @returns whether there were any
-   */
-  #writeItems(walking: readonly Following[]): boolean {
-    const args: [string, ...FrameArgument[]] = ['ITEMS', this.#stepsSent + 1];
-    for (const { held, copy, credit } of walking) {
-      const items = this.#items.of(held.id);
-      if (items === undefined || items.length === 0) continue;
-      args.push(held.id, copy, items.view());
-      if (this.node !== undefined) held.follower(this.node).copiedBytes += items.length;
-      credit.spend(items.length);
-    }
-    if (args.length === 2) return false;
-    this.#stepsSent++;
-    this.#stepSentAtUs = this.#host.runtime.clock.monotonicUs();
-    writeFrame(this.#out, args);
-    for (const { held } of walking) this.#items.of(held.id)?.clear();
-    return true;
   }
 
   /** Periodically reports the end of each stream, and times out a silent follower. */

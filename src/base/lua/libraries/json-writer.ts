@@ -1,7 +1,8 @@
 /** Encodes a Lua value as JSON. It reads tables in place, so Lua must not allocate meanwhile. */
 import { OutputBuffer } from '../../runtime/index.ts';
 import { LUA_TYPE, typeName, type LuaHeap } from '../heap.ts';
-import { STACK_SLOTS_MAX, type LuaMachine } from '../machine.ts';
+import type { LuaMachine } from '../machine.ts';
+import { STACK_SLOTS_MAX } from '../stack.ts';
 import { NUMBER_BYTES_MAX, putNumber } from '../numbers.ts';
 import type { JsonSettings } from './json.ts';
 import { PausingWork } from './pausing-work.ts';

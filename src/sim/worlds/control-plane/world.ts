@@ -2,13 +2,7 @@
  * The control plane world: three meta peers, some nodes and clients, each a process with its own
  * clock, under all faults. An oracle checks each invariant that the cluster depends on.
  */
-import {
-  asRevision,
-  LEASE_TIMES,
-  nodeIdOfName,
-  type NodeId,
-  type ShardId,
-} from '../../../model/index.ts';
+import { asRevision, LEASE_TIMES, nodeIdOfName, type NodeId } from '../../../model/index.ts';
 import { adminCalls } from '../../../meta/admin/index.ts';
 import {
   openMetaPeer,
@@ -18,8 +12,6 @@ import {
 } from '../../../meta/index.ts';
 import type { ExternalRules } from '../../../meta/external/index.ts';
 import { LEASE_RULES, type LeaseRules } from '../../../node/cluster/lease.ts';
-import type { RaftCore } from '../../../raft/core.ts';
-import type { Effects } from '../../../raft/effects.ts';
 import type { Address, Runtime } from '../../../base/runtime/index.ts';
 import type { Draws } from '../../kernel/keyed-random.ts';
 import type { SimProcess } from '../../kernel/process.ts';
@@ -32,6 +24,7 @@ import type { SequentialClientOptions } from './sequential-client.ts';
 import { checker } from './checker.ts';
 import { LostDisk } from './lost-disk.ts';
 import { SimNode } from './node.ts';
+import { ControlObserver, type Running } from './observer.ts';
 import { ORACLES, pointsOf, SUMMARIES } from './promises.ts';
 import { isOfTenant, isRequest, probes, tenantProbes } from './requests.ts';
 import { Revisions } from './revisions.ts';
@@ -47,14 +40,16 @@ import {
   isTenantClient,
   META_PEERS,
   WORLD_NAMES,
+  type ControlOperation,
+  type ControlOptions,
+  type ControlScenario,
+  type Keeper,
 } from './scenario.ts';
 import { SimulatedStore } from './external-keeping.ts';
-import type { ControlOperation, ControlOptions, ControlScenario, Keeper } from './scenario.ts';
 import { storeModel } from './store-model.ts';
 import { TenantClient } from './tenant-client.ts';
 import { tenantModel } from './tenant-model.ts';
 import { StoreWatcher } from './watcher.ts';
-import { DRIFT_PPM_MAX } from '../../runner/draw.ts';
 
 const CLUSTER = 'sim';
 const PORT = 7500;
@@ -66,19 +61,6 @@ const SEGMENT_BYTES_MAX = 64 * 1024;
 const numberOf = (name: string): number => Number(name.slice(1)) - 1;
 
 const isMetaPeer = (name: string): boolean => META_PEERS.some((peer) => peer === name);
-
-/** One incarnation of a meta peer. */
-interface Running {
-  /** Set once it has opened. */
-  peer: MetaPeer | undefined;
-  core: Pick<RaftCore, 'role' | 'term'> | undefined;
-  /** Undefined with an external store. */
-  raft: RaftCore | undefined;
-  wasLeading: boolean;
-  revision: number;
-  nodesSeen: number;
-  mapSeen: number;
-}
 
 class ControlPlaneSubject implements Subject {
   readonly #simulation: Simulation;
@@ -92,15 +74,11 @@ class ControlPlaneSubject implements Subject {
   readonly #watchers: StoreWatcher[];
   readonly #addresses: readonly Address[];
   readonly #bootstrap: ReadonlyMap<string, Address>;
-  /** Whether each node was a primary with a lease at its last step. */
-  readonly #hadLease = new Map<SimProcess, boolean>();
-  readonly #nodeStates = new Map<NodeId, { readonly state: string; readonly bootId: string }>();
-  readonly #primaries = new Map<ShardId, NodeId | null>();
+  readonly #observer: ControlObserver;
   readonly #supervisor: Supervisor;
   readonly #lostDisk: LostDisk;
   readonly #keeper: Keeper;
   readonly #store: SimulatedStore;
-  #leaders = 0;
 
   constructor(
     simulation: Simulation,
@@ -113,6 +91,13 @@ class ControlPlaneSubject implements Subject {
     this.#keeper = keeper;
     this.#store = new SimulatedStore(scenario.seed);
     this.#supervisor = new Supervisor(simulation, 'control');
+    this.#observer = new ControlObserver(
+      simulation,
+      scenario,
+      keeper,
+      this.#nodes,
+      this.#revisions,
+    );
     this.#scenario = scenario;
     this.#bugs = bugs;
     this.#bootstrap = new Map(META_PEERS.map((name) => [name, { host: name, port: PORT }]));
@@ -210,9 +195,9 @@ class ControlPlaneSubject implements Subject {
 
   afterStep(process: SimProcess): void {
     const running = this.#running.get(process);
-    if (running?.peer !== undefined) this.#observePeer(process, running, running.peer);
+    if (running?.peer !== undefined) this.#observer.observePeer(process, running, running.peer);
     const node = this.#nodes.get(process);
-    if (node !== undefined) this.#observeNode(process, node);
+    if (node !== undefined) this.#observer.observeNode(process, node);
   }
 
   ended(process: SimProcess): void {
@@ -276,85 +261,6 @@ class ControlPlaneSubject implements Subject {
       if (missing !== undefined) return missing;
     }
     return undefined;
-  }
-
-  #observePeer(process: SimProcess, running: Running, peer: MetaPeer): void {
-    if (this.#keeper === 'store') this.#observeRole(process, running, peer);
-    const view = peer.store.view();
-    if (view.revision !== running.revision) {
-      running.revision = view.revision;
-      this.#revisions.reached(process.name, view);
-    }
-    if (peer.isLeading && !running.wasLeading) {
-      this.#leaders += 1;
-      this.#simulation.note(process, 'leads');
-      this.#simulation.sometimes(this.#leaders > 1, 'control: a second leader takes over');
-      this.#simulation.sometimes(
-        this.#leaders > 1 && [...this.#nodes.values()].some(({ hasLease }) => hasLease),
-        'control: a leader changes while nodes hold leases',
-      );
-      this.#simulation.signal('leading', process);
-    }
-    running.wasLeading = peer.isLeading;
-    if (peer.isLeading) this.#observeCluster(process, running, peer);
-  }
-
-  #observeCluster(process: SimProcess, running: Running, { state }: MetaPeer): void {
-    const { changes } = state;
-    if (changes.nodes !== running.nodesSeen) {
-      running.nodesSeen = changes.nodes;
-      for (const { id, name, state: now, bootId } of state.nodes.values()) {
-        const before = this.#nodeStates.get(id);
-        this.#nodeStates.set(id, { state: now, bootId });
-        if (now === before?.state && bootId === before.bootId) continue;
-        this.#simulation.note(process, `${name} is ${now}`);
-        this.#simulation.sometimes(now === 'down', 'control: a node is declared dead');
-        this.#simulation.sometimes(
-          before?.state === 'down' && now !== 'down' && bootId === before.bootId,
-          'control: a node that was dead comes back with its memory',
-        );
-      }
-    }
-    if (changes.map === running.mapSeen) return;
-    running.mapSeen = changes.map;
-    for (const { id, primary } of state.map.shards) {
-      const before = this.#primaries.get(id);
-      this.#primaries.set(id, primary);
-      if (before === undefined || before === primary) continue;
-      this.#simulation.note(process, `shard ${id} gets a new primary`);
-      this.#simulation.reachable('control: a shard fails over');
-      this.#simulation.signal('failover', process);
-    }
-  }
-
-  /** A lease starts or is renewed only in a step of its node, so checking then is enough. */
-  #observeNode(process: SimProcess, node: SimNode): void {
-    const hasLease = node.hasLease && node.primaryOf.length > 0;
-    const hadLease = this.#hadLease.get(process) ?? false;
-    this.#hadLease.set(process, hasLease);
-    this.#simulation.sometimes(
-      hadLease && !node.hasLease && node.primaryOf.length > 0,
-      'control: a primary’s lease runs out',
-    );
-    if (!hasLease || this.#clockHasStopped(process)) return;
-    const shards = new Set(node.primaryOf);
-    for (const [otherProcess, other] of this.#nodes) {
-      if (other === node || !other.hasLease || this.#clockHasStopped(otherProcess)) continue;
-      const shard = other.primaryOf.find((id) => shards.has(id));
-      if (shard === undefined) continue;
-      const message = `${process.name} (map ${node.mapEpoch}) and ${otherProcess.name} (map ${other.mapEpoch})`;
-      throw new OracleViolation(
-        'one-leased-primary',
-        `${message} both hold a lease as primary of shard ${shard}`,
-      );
-    }
-  }
-
-  /** Whether the node is suspended, or both its clocks stopped and hid the expiry of its lease. */
-  #clockHasStopped({ isAsleep, clock }: SimProcess): boolean {
-    const { leaseMs, marginMs } = this.#scenario.options;
-    const leaseUs = ((leaseMs - marginMs) * 1000) / (1 - DRIFT_PPM_MAX / 1_000_000);
-    return isAsleep || clock.wasCoverageLost(this.#simulation.queue.nowUs, leaseUs);
   }
 
   #client(name: string, requests: readonly StoreRequest[]): StoreClient {
@@ -458,7 +364,7 @@ class ControlPlaneSubject implements Subject {
           onStep: (core, _input, effects) => {
             running.core = core;
             running.raft = core;
-            this.#stepped(process, core, effects);
+            this.#observer.stepped(process, core, effects);
           },
         },
         onFailure: (error) => this.#gaveUp(process, error),
@@ -481,29 +387,6 @@ class ControlPlaneSubject implements Subject {
   #gaveUp(process: SimProcess, error: Error): void {
     if (this.#keeper === 'peers') this.#supervisor.gaveUp(process, error);
     else throw new OracleViolation('no-exception', `${process.name} stops: ${error.message}`);
-  }
-
-  /** Tracks the role of a peer with an external store, which has no Raft observer. */
-  #observeRole(process: SimProcess, running: Running, peer: MetaPeer): void {
-    const { role, term } = peer.raftStatus();
-    if (role === running.core?.role && term === running.core.term) return;
-    running.core = { role, term };
-    this.#simulation.note(process, `${role} of term ${term}`);
-    if (role !== 'follower') this.#simulation.signal(role, process);
-  }
-
-  #stepped(process: SimProcess, core: RaftCore, { events }: Effects): void {
-    const simulation = this.#simulation;
-    for (const event of events) {
-      if (event.kind === 'role') {
-        simulation.note(process, `${event.role} of term ${event.term}`);
-        if (event.role !== 'follower') simulation.signal(event.role, process);
-      } else if (event.kind === 'snapshotInstalled') {
-        simulation.note(process, `installs a snapshot of ${event.index}, term ${core.term}`);
-        simulation.reachable('control: a peer that runs takes a snapshot in place of its state');
-        simulation.signal('snapshotInstalled', process);
-      }
-    }
   }
 
   /** Undrains all nodes after healing; otherwise shards might have nowhere to go. */
