@@ -105,7 +105,7 @@ export interface InterpreterHost {
   /** The memory of a discarded interpreter, for reuse. */
   readonly spareMemory?: WasmMemory | undefined;
   /** Called periodically while Lua runs. Throwing aborts it. */
-  onSteps(): void;
+  onProgress(): void;
   /** This many bytes were copied in one step. */
   onCopy(bytes: number): void;
 }
@@ -179,7 +179,7 @@ export function startInterpreter(
       if (calls.isSuspended) {
         calls.saveInterpreterFrame();
       } else {
-        host.onSteps();
+        host.onProgress();
         calls.suspendIfDue();
       }
       return 0;

@@ -49,7 +49,7 @@ export class LongCalls {
 
   #enter(call: (state: number) => void, bytes = 0): void {
     const lua = this.#lua;
-    lua.step(bytes);
+    lua.charge(bytes);
     lua.calls.enter(call, lua.calls.state);
   }
 }

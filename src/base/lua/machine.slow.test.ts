@@ -5,7 +5,7 @@ import { Sandbox } from './sandbox.ts';
 const MIB = 1024 * 1024;
 
 test('a VM starts with little memory and grows on demand up to its limit', () => {
-  const lua = new LuaMachine({ memoryBytesMax: 64 * MIB, onSteps: () => undefined });
+  const lua = new LuaMachine({ memoryBytesMax: 64 * MIB, onProgress: () => undefined });
   const run = (program: string): boolean =>
     lua.load(Buffer.from(program), '@test') && lua.call(0, 1);
   expect(lua.memoryBytes).toBeLessThan(6 * MIB);
@@ -18,7 +18,7 @@ test('a VM starts with little memory and grows on demand up to its limit', () =>
 });
 
 test('a program can call hundreds of host functions', () => {
-  const lua = new LuaMachine({ memoryBytesMax: 32 * MIB, onSteps: () => undefined });
+  const lua = new LuaMachine({ memoryBytesMax: 32 * MIB, onProgress: () => undefined });
   const names = Array.from({ length: 200 }, (_, number) => `f${number}`);
   for (const [number, name] of names.entries()) {
     lua.pushFunction(() => {
@@ -35,7 +35,7 @@ test('a program can call hundreds of host functions', () => {
 /** Counts the time checks in a program that repeats `call` for `rounds` iterations. */
 function looksIn(rounds: number, call: string): number {
   let checks = 0;
-  const { lua } = new Sandbox({ memoryBytesMax: 64 * MIB, onSteps: () => checks++ }, () => ({}));
+  const { lua } = new Sandbox({ memoryBytesMax: 64 * MIB, onProgress: () => checks++ }, () => ({}));
   const program = `local text, packed = ... for _ = 1, ${rounds} do pcall(${call}) end`;
   expect(lua.load(Buffer.from(program), '@test')).toBe(true);
   lua.pushBytes(Buffer.alloc(10 * MIB, 'z'));
@@ -69,7 +69,10 @@ test.each([
     `\x93${LONG.map((text) => `\xdb\0\x30\0\0${text}`).join('')}\x07`,
   ],
 ])('%s unpacks a string correctly while memory grows', (_, call, packed) => {
-  const { lua } = new Sandbox({ memoryBytesMax: 64 * MIB, onSteps: () => undefined }, () => ({}));
+  const { lua } = new Sandbox(
+    { memoryBytesMax: 64 * MIB, onProgress: () => undefined },
+    () => ({}),
+  );
   const program = `local a, b, c = ${call} return table.concat({#a, a:sub(-1), #b, b:sub(-1), c}, ' ')`;
   expect(lua.load(Buffer.from(program), '@test')).toBe(true);
   lua.pushText(packed);
@@ -80,7 +83,7 @@ test.each([
 });
 
 test('a VM that reuses memory sees no old data and behaves like a new one', () => {
-  const limits = { memoryBytesMax: 64 * MIB, onSteps: () => undefined };
+  const limits = { memoryBytesMax: 64 * MIB, onProgress: () => undefined };
   const resultOf = (lua: LuaMachine, program: string): string => {
     expect(lua.load(Buffer.from(program), '@test') && lua.call(0, 1)).toBe(true);
     return lua.text(-1);

@@ -24,7 +24,7 @@ export interface LuaLimits {
   /** The memory of a discarded machine, for reuse. */
   readonly spareMemory?: WasmMemory | undefined;
   /** Called about once per millisecond while Lua runs. Throwing aborts the program. */
-  readonly onSteps: () => void;
+  readonly onProgress: () => void;
 }
 
 const REGISTRY = -10_000;
@@ -54,17 +54,17 @@ export class LuaMachine extends LuaStack {
   readonly #names = new Map<string, number>();
   readonly #callables: Callables<LuaFunction>;
   readonly #callablePointers = new Map<LuaFunction, number>();
-  /** Steps of host functions since the last `onSteps`. */
+  /** Steps of host functions since the last `onProgress`. */
   #ownSteps = 0;
 
   constructor(limits: LuaLimits) {
     super();
     this.#limits = limits;
-    const { spareMemory, onSteps } = limits;
+    const { spareMemory, onProgress } = limits;
     const memoryBytesMax = (): number => limits.memoryBytesMax;
-    const onCopy = (bytes: number): void => this.step(bytes);
+    const onCopy = (bytes: number): void => this.charge(bytes);
     const { heap, calls } = this;
-    this.lua = startInterpreter({ memoryBytesMax, spareMemory, onSteps, onCopy }, heap, calls);
+    this.lua = startInterpreter({ memoryBytesMax, spareMemory, onProgress, onCopy }, heap, calls);
     this.#callables = new Callables(this.lua, (call, state) =>
       calls.run(call, this.topOf(state), state),
     );
@@ -104,7 +104,7 @@ export class LuaMachine extends LuaStack {
 
   /** Pushes bytes of the machine's own memory, such as a part of a string that is on the stack. */
   pushPart(address: number, length: number): void {
-    this.step(length);
+    this.charge(length);
     this.lua.lua_pushlstring(this.calls.state, address, length);
   }
 
@@ -193,16 +193,16 @@ export class LuaMachine extends LuaStack {
    * Charges host work to the script's time limit. This class charges for its own copies. Host
    * functions that scan Lua's memory must call it themselves.
    */
-  step(bytes = 0): void {
+  charge(bytes = 0): void {
     this.#ownSteps += 1 + (bytes >> 10);
     if (this.#ownSteps < STEPS_BETWEEN) return;
     this.#ownSteps = 0;
-    this.#limits.onSteps();
+    this.#limits.onProgress();
   }
 
   /** Charges for scanning this many table positions, used or not. */
-  stepOver(positions: number): void {
-    this.step(Math.min(positions, STEPS_BETWEEN * 8) << 7);
+  chargePositions(positions: number): void {
+    this.charge(Math.min(positions, STEPS_BETWEEN * 8) << 7);
   }
 
   /** Raises an error if a string of this size could never fit, before it is built. */
@@ -214,7 +214,7 @@ export class LuaMachine extends LuaStack {
   setItem(index: number, at: number): void {
     const { heap } = this;
     const table = this.objectOf(index);
-    this.step();
+    this.charge();
     if (at <= heap.itemCountOf(table) && heap.isUnvisited(table)) {
       heap.copy(this.slotOf(-1), heap.valueAt(table, at - 1));
       heap.words[(this.calls.state + STATE.top) >> 2] -= SLOT_BYTES;
@@ -225,7 +225,7 @@ export class LuaMachine extends LuaStack {
 
   /** Pops a value and a key, and sets `table[key]`. */
   setPair(index: number): void {
-    this.step();
+    this.charge();
     this.lua.lua_rawset(this.calls.state, index);
   }
 
@@ -400,7 +400,7 @@ export class LuaMachine extends LuaStack {
   /** A copy of the string in an argument, or an error. */
   checkBytes(index: number): Uint8Array {
     const bytes = this.stringBytes(index);
-    this.step(bytes.length);
+    this.charge(bytes.length);
     return bytes.slice();
   }
 

@@ -13,7 +13,7 @@ export abstract class LuaStack {
   protected abstract readonly lua: LuaExports;
 
   /** Charges host work on this many bytes to the running program. */
-  abstract step(bytes?: number): void;
+  abstract charge(bytes?: number): void;
 
   protected topOf(state: number): number {
     const { words } = this.heap;
@@ -94,7 +94,7 @@ export abstract class LuaStack {
   /** Decodes as Latin-1. */
   textAt(slot: number): string {
     const { buffer, byteOffset, length } = this.bytesAt(slot);
-    this.step(length);
+    this.charge(length);
     return Buffer.from(buffer, byteOffset, length).toString('latin1');
   }
 

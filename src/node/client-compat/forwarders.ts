@@ -190,7 +190,7 @@ export class Forwarders {
     return this.#host.limits.allowsRequest(call, command, rules, WAYS.resumed);
   }
 
-  /** The quota step of admission, which a transaction's commands passed when they were queued. */
+  /** The quota check of admission, which a transaction's commands passed when they were queued. */
   #pays(call: Call, command: Command): boolean {
     const { limits } = this.#host;
     const tenant = call.session.namespace?.tenant;

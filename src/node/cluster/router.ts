@@ -1,5 +1,5 @@
 /**
- * The routing step of admission: whether this node serves a request's keys now. If not, the request
+ * The routing check of admission: whether this node serves a request's keys now. If not, the request
  * is redirected, forwarded, returned to its proxy, or blocked until its shard is served.
  *
  * For a key that this node serves it costs the key's CRC16, two lookups in typed arrays and two

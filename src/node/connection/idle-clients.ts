@@ -22,8 +22,8 @@ export interface IdleClientsHost {
 
 const REQUEST_TIMEOUT = 'ERR the rest of a command did not arrive in time; closing the connection';
 
-/** The wall clock may drift from the monotonic one; a larger change is a clock step. */
-const STEP_MS = 500;
+/** The wall clock may drift from the monotonic one; a larger change is a clock jump. */
+const JUMP_MS = 500;
 
 export class IdleClients {
   readonly #node: IdleClientsHost;
@@ -71,13 +71,13 @@ export class IdleClients {
     }
   }
 
-  /** A step of the wall clock must not count as idle time. */
+  /** A jump of the wall clock must not count as idle time. */
   #followClock(): void {
     const aheadMs = this.#ahead();
-    const stepMs = aheadMs - this.#aheadMs;
-    if (Math.abs(stepMs) < STEP_MS) return;
+    const jumpMs = aheadMs - this.#aheadMs;
+    if (Math.abs(jumpMs) < JUMP_MS) return;
     this.#aheadMs = aheadMs;
-    for (const session of this.#node.sessions.values()) session.followClock(stepMs);
+    for (const session of this.#node.sessions.values()) session.followClock(jumpMs);
   }
 
   #ahead(): number {

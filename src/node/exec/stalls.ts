@@ -8,7 +8,7 @@ export interface LongStallHost {
   readonly cluster: { atomicContinues(nowUs: number, limitMs: number): void } | undefined;
 }
 
-/** Sends the busy notice in advance, before one step on very many keys that does not read the clock. */
+/** Sends the busy notice in advance, before work on very many keys that never reads the clock. */
 export function announceStall({ cluster, settings }: LongStallHost, keyCount: number): void {
   if (keyCount > KEYS_UNANNOUNCED_MAX)
     cluster?.atomicContinues(Number.MAX_VALUE, settings.scriptHardMsMax);

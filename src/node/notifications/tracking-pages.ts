@@ -99,7 +99,7 @@ export class TrackingPages {
 
   /** Points all directory entries with these low bits at the page. */
   #put(page: TrackingPage, bits: number): void {
-    const step = 2 ** page.depth;
-    for (let place = bits; place < this.#pages.length; place += step) this.#pages[place] = page;
+    const stride = 2 ** page.depth;
+    for (let place = bits; place < this.#pages.length; place += stride) this.#pages[place] = page;
   }
 }

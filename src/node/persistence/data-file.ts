@@ -30,10 +30,10 @@ export const damaged = (message: string): SystemError => new SystemError(DAMAGED
 
 const NO_BYTES = new Uint8Array(0);
 
-type Step = (done: Done) => void;
+type Action = (done: Done) => void;
 
 /** Stops at the first error. */
-function inOrder([first, ...rest]: readonly Step[], done: Done): void {
+function inOrder([first, ...rest]: readonly Action[], done: Done): void {
   first((error) => (error !== undefined || rest.length === 0 ? done(error) : inOrder(rest, done)));
 }
 
@@ -65,27 +65,27 @@ export function removeDataFile(disk: Disk, isDurable: boolean, done: Done): void
  * taken
  */
 export function writeDataFile(disk: Disk, payloads: Iterator<Uint8Array>, done: Done): void {
-  const write: Step = (written) => {
+  const write: Action = (written) => {
     disk.openAppend(PARTIAL_FILE, (openError, file) => {
       if (openError !== undefined) {
         written(openError);
         return;
       }
-      const steps: Step[] = [
+      const actions: Action[] = [
         (next) => file.append(preamble(), next),
         (next) => appendFrames(file, new FrameChain(), payloads, next),
         (next) => file.sync(next),
       ];
-      inOrder(steps, (error) => file.close((closeError) => written(error ?? closeError)));
+      inOrder(actions, (error) => file.close((closeError) => written(error ?? closeError)));
     });
   };
-  const steps: Step[] = [
+  const actions: Action[] = [
     (next) => removeIfThere(disk, PARTIAL_FILE, next),
     write,
     (next) => disk.rename(PARTIAL_FILE, DATA_FILE, next),
     (next) => disk.syncDirectory('.', next),
   ];
-  inOrder(steps, (error) => {
+  inOrder(actions, (error) => {
     // The partial file may be what filled the disk.
     if (error !== undefined) disk.remove(PARTIAL_FILE, () => done(error));
     else done(undefined);
@@ -101,9 +101,9 @@ function appendFrames(
   const taken = payloads.next();
   const payload = taken.done === true ? NO_BYTES : taken.value;
   invariant(taken.done === true || payload.length > 0, 'an empty payload would end the file early');
-  const steps: Step[] = [(next) => file.append(chain.headerOf(payload), next)];
-  if (taken.done !== true) steps.push((next) => file.append(payload, next));
-  inOrder(steps, (error) => {
+  const actions: Action[] = [(next) => file.append(chain.headerOf(payload), next)];
+  if (taken.done !== true) actions.push((next) => file.append(payload, next));
+  inOrder(actions, (error) => {
     if (error !== undefined || taken.done === true) done(error);
     else appendFrames(file, chain, payloads, done);
   });

@@ -122,7 +122,7 @@ export class LibraryLoader {
     }
     const table = lua.objectOf(1);
     const slots: Slots = {};
-    lua.stepOver(heap.positionsOf(table));
+    lua.chargePositions(heap.positionsOf(table));
     for (let position = 0; position < heap.positionsOf(table); position++) {
       const value = heap.valueAt(table, position);
       if (heap.typeAt(value) === LUA_TYPE.nil) continue;

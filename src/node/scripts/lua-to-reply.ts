@@ -123,7 +123,7 @@ export class LuaToReply {
     const heap = this.#heap;
     const { out, version } = call;
     const type = heap.typeAt(slot);
-    this.#lua.step();
+    this.#lua.charge();
     if (type === LUA_TYPE.string) {
       const string = heap.objectAt(slot);
       const start = heap.startOf(string);
@@ -148,7 +148,7 @@ export class LuaToReply {
   /** Returns the length of a string that fits into the reply. */
   #admit(out: OutputBuffer, string: number): number {
     const length = this.#heap.lengthOf(string);
-    this.#lua.step(length);
+    this.#lua.charge(length);
     if (out.length + length > this.#bytesMax) throw new RangeError('reply');
     return length;
   }
@@ -205,7 +205,7 @@ export class LuaToReply {
     const heap = this.#heap;
     const positions = heap.positionsOf(table);
     let count = 0;
-    this.#lua.stepOver(positions);
+    this.#lua.chargePositions(positions);
     for (let position = 0; position < positions; position++) {
       if (heap.typeAt(heap.valueAt(table, position)) !== LUA_TYPE.nil) count++;
     }
@@ -227,7 +227,7 @@ export class LuaToReply {
       if (heap.typeAt(value) === LUA_TYPE.nil) continue;
       if (position < heap.itemCountOf(table)) writeInteger(call.out, position + 1);
       else this.#write(call, heap.keyOf(value), slots + (isMap ? 3 : 2));
-      if (!isMap) this.#lua.step();
+      if (!isMap) this.#lua.charge();
       else if (rest.isSuspended) rest.add(this.#write.bind(this, call, value, slots + 2));
       else this.#write(call, value, slots + 2);
     }

@@ -116,7 +116,7 @@ export function redisLibrary(lua: LuaMachine, host: ScriptHost): LuaLibrary {
       const sha = createHash('sha1');
       const text = lua.bytes(1);
       for (let at = 0; at < text.length; at += HASHED_BYTES) {
-        lua.step(HASHED_BYTES);
+        lua.charge(HASHED_BYTES);
         sha.update(text.subarray(at, at + HASHED_BYTES));
       }
       lua.pushText(sha.digest('hex'));

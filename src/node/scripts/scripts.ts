@@ -379,7 +379,7 @@ export class Scripts {
         return host.memoryBytesMax;
       },
       spareMemory: this.#spare.take(host.memoryBytesMax),
-      onSteps: () => host.checkTime(),
+      onProgress: () => host.checkTime(),
     };
     let redis: LuaLibrary = {};
     const sandbox = new Sandbox(limits, (lua) => ({

@@ -4,7 +4,7 @@
  */
 const BUCKETS_PER_OCTAVE = 16;
 /** The resolution exported to Prometheus. */
-const STEPS_PER_OCTAVE = 8;
+const BOUNDS_PER_OCTAVE = 8;
 const OCTAVES = 32;
 /** As in Redis, octaves start at 1,024 ns. Shorter times count in the first bucket. */
 const BASE_US = 1.024;
@@ -79,16 +79,16 @@ export class LatencyHistogram {
     return 0;
   }
 
-  /** Cumulative counts over the first `octaves` octaves, in `STEPS_PER_OCTAVE` steps each. */
+  /** Cumulative counts over the first `octaves` octaves, in `BOUNDS_PER_OCTAVE` bounds each. */
   cumulative(octaves: number): Array<{ upToUs: number; count: number }> {
-    const width = BUCKETS_PER_OCTAVE / STEPS_PER_OCTAVE;
+    const width = BUCKETS_PER_OCTAVE / BOUNDS_PER_OCTAVE;
     let count = 0;
-    return Array.from({ length: octaves * STEPS_PER_OCTAVE + 1 }, (_, step) => {
-      const last = step * width;
+    return Array.from({ length: octaves * BOUNDS_PER_OCTAVE + 1 }, (_, bound) => {
+      const last = bound * width;
       for (let bucket = Math.max(0, last - width + 1); bucket <= last; bucket++) {
         count += this.#buckets[bucket];
       }
-      return { upToUs: BASE_US * 2 ** (step / STEPS_PER_OCTAVE), count };
+      return { upToUs: BASE_US * 2 ** (bound / BOUNDS_PER_OCTAVE), count };
     });
   }
 

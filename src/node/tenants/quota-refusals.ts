@@ -1,8 +1,8 @@
-/** Counts a tenant's refusals by quota over the last minute, in steps of ten seconds. Pure. */
+/** Counts a tenant's refusals by quota over the last minute, in periods of ten seconds. Pure. */
 import type { QuotaRefusalCounts } from '../../model/index.ts';
 
-const STEP_US = 10_000_000;
-const STEPS = 6;
+const PERIOD_US = 10_000_000;
+const PERIODS = 6;
 
 type Counts = Record<keyof QuotaRefusalCounts, number>;
 
@@ -10,19 +10,19 @@ const none = (): Counts => ({ operations: 0, bandwidth: 0, connections: 0, cpu: 
 
 export class QuotaRefusals {
   /** The newest first. */
-  #steps: Array<{ readonly step: number; readonly counts: Counts }> = [];
+  #periods: Array<{ readonly period: number; readonly counts: Counts }> = [];
 
   count(quota: keyof Counts, nowUs: number): void {
-    const step = Math.floor(nowUs / STEP_US);
-    if (this.#steps.at(0)?.step !== step) {
-      this.#steps = [{ step, counts: none() }, ...this.#steps].slice(0, STEPS);
+    const period = Math.floor(nowUs / PERIOD_US);
+    if (this.#periods.at(0)?.period !== period) {
+      this.#periods = [{ period, counts: none() }, ...this.#periods].slice(0, PERIODS);
     }
-    this.#steps[0].counts[quota]++;
+    this.#periods[0].counts[quota]++;
   }
 
   /** Undefined: there were none. */
   recent(nowUs: number): QuotaRefusalCounts | undefined {
-    const recent = this.#steps.filter(({ step }) => step > nowUs / STEP_US - STEPS);
+    const recent = this.#periods.filter(({ period }) => period > nowUs / PERIOD_US - PERIODS);
     if (recent.length === 0) return undefined;
     const sum = none();
     for (const { counts } of recent) {

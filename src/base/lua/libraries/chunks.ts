@@ -42,7 +42,7 @@ export function chunkFunctions(lua: LuaMachine): Readonly<Record<string, LuaFunc
           lua.pushText('reader function must return a string');
           return problem();
         }
-        lua.step(piece.length);
+        lua.charge(piece.length);
         lua.checkMemory(program.length + piece.length);
         program.append(piece);
         lua.top = -2;

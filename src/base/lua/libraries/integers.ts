@@ -136,7 +136,7 @@ function formatIntegers(lua: LuaMachine, count: number): void {
   if (at > count || lua.typeOf(1) !== LUA_TYPE.string) return;
   at = 1;
   const format = lua.text(1).replaceAll(CONVERSION, (conversion, ...groups: string[]) => {
-    lua.step();
+    lua.charge();
     const [flags, width, precision, letter] = groups;
     if (conversion !== '%%') at++;
     if (letter === undefined || flags.length > FLAGS_MAX || at > count || isHeld(at)) {
@@ -187,7 +187,7 @@ const UNSIGNED_MAX = 2n ** 64n - 1n;
 /** Whether the argument is `0x` without digits, which the interpreter would parse as 0. */
 function isPrefixOnly(lua: LuaMachine): boolean {
   const text = lua.bytes(1);
-  lua.step(text.length);
+  lua.charge(text.length);
   const hasPrefix = text.length >= 2 && (text.includes(0x78) || text.includes(0x58));
   return hasPrefix && /^\s*[-+]?0x\s*$/i.test(Buffer.from(text).toString('latin1'));
 }
@@ -221,7 +221,7 @@ function unsignedIn(lua: LuaMachine, text: string, base: number): number | undef
   if (body === undefined) return undefined;
   let value = 0n;
   for (const digit of `${base === 16 ? '' : prefix}${body}`.toLowerCase()) {
-    lua.step();
+    lua.charge();
     const worth = DIGITS.indexOf(digit);
     if (worth >= base) return undefined;
     if (value <= UNSIGNED_MAX) value = value * BigInt(base) + BigInt(worth);

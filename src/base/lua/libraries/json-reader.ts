@@ -88,7 +88,7 @@ export class JsonReader {
     const length = heap.lengthOf(string);
     if (length >= 2 && (heap.bytes[start] === 0 || heap.bytes[start + 1] === 0))
       lua.failHere(UTF_16);
-    lua.step(length * SEARCH_PRICE);
+    lua.charge(length * SEARCH_PRICE);
     this.#depthMax = settings.readDepthMax;
     this.#areInvalidNumbersRead = settings.areInvalidNumbersRead;
     this.#start = this.#at = start;
@@ -110,7 +110,7 @@ export class JsonReader {
   /** Parses the rest of the value that starts with this token, and leaves it on the stack. */
   #finishValue(token: Token, depth: number): void {
     if (token === 'T_STRING' || token === 'T_NUMBER') return;
-    this.#lua.step();
+    this.#lua.charge();
     if (token === 'T_OBJ_BEGIN') this.#pushObject(this.#deeper(depth));
     else if (token === 'T_ARR_BEGIN') this.#pushArray(this.#deeper(depth));
     else if (token !== 'T_BOOLEAN' && token !== 'T_NULL') this.#refuse('value', token);
@@ -293,7 +293,7 @@ export class JsonReader {
     const { bytes } = this.#heap;
     let end = start;
     while (MAY_BE_IN_NUMBER[bytes[end]] === 1) end++;
-    this.#lua.step((end - start) * SEARCH_PRICE);
+    this.#lua.charge((end - start) * SEARCH_PRICE);
     return Buffer.from(bytes.buffer, start, end - start).toString('latin1');
   }
 
@@ -317,7 +317,7 @@ export class JsonReader {
       const limit = from + SEARCHED_AT_ONCE;
       let end = from;
       while (end < limit && ENDS_PLAIN_TEXT[bytes[end]] === 0) end++;
-      this.#lua.step((end - from) * SEARCH_PRICE);
+      this.#lua.charge((end - from) * SEARCH_PRICE);
       if (end < limit) return end;
     }
   }

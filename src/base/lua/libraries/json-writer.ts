@@ -10,7 +10,7 @@ import type { SharedTables } from './shared-tables.ts';
 
 const TEXT_BYTES = 1024;
 const TEXT_BYTES_KEPT = 256 * 1024;
-/** Bytes of a string written between two calls of `step`. */
+/** Bytes of a string written between two calls of `charge`. */
 const PIECE_BYTES = 4096;
 /** Escaping a byte costs as much as copying this many. */
 const ESCAPE_PRICE = 64;
@@ -61,7 +61,7 @@ export class JsonWriter {
   #write(settings: JsonSettings, slot: number, depth: number, slots: number): void {
     const heap = this.#heap;
     const type = heap.typeAt(slot);
-    this.#lua.step();
+    this.#lua.charge();
     if (type === LUA_TYPE.string) this.#writeString(heap.objectAt(slot));
     else if (type === LUA_TYPE.number) this.#writeNumber(settings, heap.numberAt(slot));
     else if (type === LUA_TYPE.table) this.#writeTable(settings, slot, depth + 1, slots);
@@ -125,7 +125,7 @@ export class JsonWriter {
       else length = putText(target, length, ESCAPES[byte]);
     }
     this.#out.length = length;
-    this.#lua.step((end - from) * ESCAPE_PRICE);
+    this.#lua.charge((end - from) * ESCAPE_PRICE);
   }
 
   #writeTable(settings: JsonSettings, slot: number, depth: number, slots: number): void {
@@ -211,7 +211,7 @@ export class JsonWriter {
     const positions = heap.positionsOf(table);
     let largest = 0;
     let items = 0;
-    this.#lua.stepOver(positions);
+    this.#lua.chargePositions(positions);
     for (let position = 0; position < positions; position++) {
       if (heap.typeAt(heap.valueAt(table, position)) === LUA_TYPE.nil) continue;
       const key = heap.numberKeyAt(table, position);

@@ -134,7 +134,7 @@ export function jsonLibrary(lua: LuaMachine, shared: SharedTables): JsonLibrary 
     }),
     decode_invalid_numbers: setter(1, (own) => setSwitch(own, 'areInvalidNumbersRead', 1)),
     new: () => {
-      lua.step();
+      lua.charge();
       isChanged = true;
       all.push({ ...DEFAULTS });
       push(all.length - 1);

@@ -53,7 +53,7 @@ export class PackWriter {
   #write(slot: number, depth: number): void {
     const heap = this.#heap;
     const type = heap.typeAt(slot);
-    this.#lua.step();
+    this.#lua.charge();
     if (type === LUA_TYPE.string) this.#writeString(heap.objectAt(slot));
     else if (type === LUA_TYPE.number) this.#writeNumber(heap.numberAt(slot));
     else if (type === LUA_TYPE.boolean) this.#code(heap.objectAt(slot) === 0 ? 0xc2 : 0xc3);
@@ -84,7 +84,7 @@ export class PackWriter {
     const heap = this.#heap;
     const start = heap.startOf(string);
     const length = heap.lengthOf(string);
-    this.#lua.step(length);
+    this.#lua.charge(length);
     this.#lua.checkMemory(this.#out.length + length);
     if (length < 32) this.#code(0xa0 | length);
     else if (length <= 0xff) this.#sized(0xd9, 1, length);
@@ -133,7 +133,7 @@ export class PackWriter {
     const positions = heap.positionsOf(table);
     let entries = 0;
     let largest = 0;
-    this.#lua.stepOver(positions);
+    this.#lua.chargePositions(positions);
     for (let position = 0; position < positions; position++) {
       if (heap.typeAt(heap.valueAt(table, position)) === LUA_TYPE.nil) continue;
       const key = heap.numberKeyAt(table, position);

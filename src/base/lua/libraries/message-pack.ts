@@ -61,7 +61,7 @@ class PackReader {
   /** Pushes the next value. */
   #push(): void {
     const lua = this.#lua;
-    lua.step();
+    lua.charge();
     const code = lua.heap.bytes[this.#take(1)];
     if (code <= 0x7f) lua.pushNumber(code);
     else if (code <= 0x8f) this.#pushTable(code & 15, false);

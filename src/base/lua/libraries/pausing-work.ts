@@ -94,7 +94,7 @@ export class PausingWork extends Continuations {
       if (this.mustPause()) return lua.calls.suspendThen(() => this.#returnLong(out, address, at));
       if (at >= length) break;
       copyBytes(out.bytes, at, lua.heap.bytes, address + at, Math.min(PIECE_BYTES, length - at));
-      lua.step(PIECE_BYTES * FRESH_PRICE);
+      lua.charge(PIECE_BYTES * FRESH_PRICE);
     }
     out.clear();
     lua.pushPart(address, length);

@@ -52,7 +52,7 @@ class Format {
   /** @param position where the item would begin */
   next(position: number): Item | undefined {
     while (this.#at < this.#text.length) {
-      this.#lua.step();
+      this.#lua.charge();
       const option = this.#text[this.#at++];
       if (option === ' ') continue;
       if (option === '<' || option === '>') this.#isLittle = option === '<';
@@ -158,7 +158,7 @@ class Structs {
         const text = lua.stringBytes(argument++);
         const length = size === 0 ? text.length : size;
         if (text.length < length) lua.badArgument(argument, 'string too short');
-        lua.step(length);
+        lua.charge(length);
         lua.checkMemory(out.length + length);
         out.append(text, 0, length);
         if (option === 's') out.append(new Uint8Array(1));
@@ -209,7 +209,7 @@ class Structs {
     if (option === 's') {
       const end = bytes.indexOf(0, at);
       if (end === -1) {
-        lua.step(bytes.length - at);
+        lua.charge(bytes.length - at);
         lua.failHere('unfinished string in data');
       }
       lua.pushBytes(bytes.slice(at, end));

@@ -16,13 +16,13 @@ interface Outcome {
 function run(program: string, isSuspended: boolean): Outcome {
   let [checks, suspensions, checksLate, checksLateMax] = [0, 0, 0, 0];
   let isRunning = false;
-  const onSteps = (): void => {
+  const onProgress = (): void => {
     if (!isRunning) return;
     checks++;
     checksLateMax = Math.max(checksLateMax, checksLate++);
     lua.calls.isSuspensionDue = isSuspended;
   };
-  const { lua } = new Sandbox({ memoryBytesMax: 64 * MIB, onSteps }, () => ({}));
+  const { lua } = new Sandbox({ memoryBytesMax: 64 * MIB, onProgress }, () => ({}));
   expect(lua.load(Buffer.from(`${PRELUDE} ${program}`), '@test'), lua.text(-1)).toBe(true);
   isRunning = true;
   let isFine = lua.start(0);

@@ -57,9 +57,9 @@ export const vector = {
 export const increase = (variable: number, by: Code): Code =>
   setLocal(variable, add(local(variable), by));
 
-/** Runs the body at least once, for each `step` of `AT` from 0 to below `length`. */
-export const forEach = (step: number, length: Code, ...body: Code[]): Code =>
-  doWhile([...body, increase(AT, int(step))], isBelow(local(AT), length));
+/** Runs the body at least once, for each `stride` of `AT` from 0 to below `length`. */
+export const forEach = (stride: number, length: Code, ...body: Code[]): Code =>
+  doWhile([...body, increase(AT, int(stride))], isBelow(local(AT), length));
 
 /** The kernels are assembled and compiled at their first use. */
 export function lazyKernels<Name extends string>(

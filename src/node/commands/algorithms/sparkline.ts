@@ -26,8 +26,8 @@ export function sparkline(samples: readonly SparklineSample[]): string {
 }
 
 function heightOf(value: number, range: number): number {
-  const steps = ROWS * TOPS.length;
-  return range === 0 ? 0 : Math.min(steps - 1, Math.floor((value * steps) / range));
+  const levels = ROWS * TOPS.length;
+  return range === 0 ? 0 : Math.min(levels - 1, Math.floor((value * levels) / range));
 }
 
 function block(heights: readonly number[], labels: readonly string[]): string {

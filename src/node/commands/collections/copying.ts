@@ -13,7 +13,7 @@ import { mayCreate } from './access.ts';
 const RECORD_BYTES = 256;
 /** Above this size, a rename or copy is replicated as the source's name, not its contents. */
 const BY_NAME_BYTES = 64 * 1024;
-/** A follower copies by name in one step, so it is sent the elements, unless they are too many. */
+/** A follower copies by name at once, so it is sent the elements, unless they are too many. */
 const BY_CONTENTS_BYTES_MAX = 64 * 1024 * 1024;
 const DESCRIBED_BYTES = 32 * 1024;
 

@@ -161,13 +161,13 @@ function* putDump(maker: Maker, restoring: Restoring): Work {
     const { type } = dump.form;
     const parts = new Parts();
     const isNew = type === 'list' ? undefined : duplicateCheck(restoring, parts, dump.count);
-    const step = PARTS_OF_ELEMENTS[type];
+    const stride = PARTS_OF_ELEMENTS[type];
     let isEmpty = true;
     problem = yield* dump.decode(parts, () => {
       isEmpty &&= parts.count === 0;
       maker.failure = check?.(parts.longest);
-      for (let done = 0; done < parts.count && !isDue; done += step) {
-        const at = dump.isDescending ? parts.count - step - done : done;
+      for (let done = 0; done < parts.count && !isDue; done += stride) {
+        const at = dump.isDescending ? parts.count - stride - done : done;
         if (isNew?.(at) === false || !putElement(maker, type, parts, at)) return false;
       }
       return maker.failure === undefined;

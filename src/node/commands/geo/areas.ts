@@ -26,7 +26,7 @@ export interface Shape {
 
 /** Half of the equator in the Mercator projection. */
 const MAP_METERS = 20037726.37;
-/** Steps to the east and to the north. */
+/** Offsets to the east and to the north. */
 const CELLS = [
   [0, 0],
   [0, 1],
@@ -65,9 +65,9 @@ class Axis {
   }
 
   /** The center's cell, or a neighbour. The map wraps around. */
-  cell(level: number, step: number): number {
+  cell(level: number, offset: number): number {
     const own = cellOf(this.#center, this.#max, level);
-    return step === 0 ? own : (own + step) & ((1 << level) - 1);
+    return offset === 0 ? own : (own + offset) & ((1 << level) - 1);
   }
 
   exceedsNeighbours(level: number): boolean {
@@ -78,10 +78,10 @@ class Axis {
   }
 
   /** Whether the area ends before the neighbour. */
-  avoids(level: number, step: number): boolean {
-    if (step === 0 || level === 1) return false;
+  avoids(level: number, offset: number): boolean {
+    if (offset === 0 || level === 1) return false;
     const own = this.cell(level, 0);
-    return step > 0
+    return offset > 0
       ? edgeOf(own + 1, this.#max, level) > this.#center + this.#reach
       : edgeOf(own, this.#max, level) < this.#center - this.#reach;
   }

@@ -27,7 +27,7 @@ const SPARSE_RANK_MAX = 32;
 const SHORT_RUN_MAX = 64;
 const VALUE_RUN_MAX = 4;
 /** After a change, this many runs are checked for a neighbour to join, from the one before it. */
-const JOIN_STEPS = 5;
+const JOIN_RUNS = 5;
 /** Two bytes for each register. */
 const BYTES_MAX = HEADER_BYTES + 2 * REGISTERS;
 /** By a run's first byte: its length, to which a long run adds its second byte. */
@@ -138,7 +138,7 @@ export class Draft {
 
   #join(from: number): void {
     const { bytes } = this;
-    for (let at = from, steps = 0; steps < JOIN_STEPS && at + 1 < this.length; steps++) {
+    for (let at = from, runs = 0; runs < JOIN_RUNS && at + 1 < this.length; runs++) {
       const isSame = bytes[at] >= VALUE_RUN && runValue(bytes[at]) === runValue(bytes[at + 1]);
       if (isSame && runLength(bytes, at) + runLength(bytes, at + 1) <= VALUE_RUN_MAX) {
         bytes[at] += runLength(bytes, at + 1);

@@ -233,7 +233,7 @@ export class HotKeys {
   }
 
   #drawNext(): void {
-    this.#weight = this.#sampler.step;
+    this.#weight = this.#sampler.stride;
     this.#untilSample = this.#sampler.next();
   }
 

@@ -7,13 +7,13 @@
 const TICKS_PER_SECOND = 10;
 /** The countdown while sampling is off: the largest small integer in V8. */
 const NEVER = 2 ** 30 - 1;
-const STEP_MAX = 2 ** 16;
+const STRIDE_MAX = 2 ** 16;
 /** The length of a run. */
 const ROW = 8;
 
 export class Sampler {
   /** How many operations one sample stands for. */
-  step = 1;
+  stride = 1;
   readonly #random: () => number;
   #perTick = 0;
   #seen = 0;
@@ -37,8 +37,8 @@ export class Sampler {
     if (this.isOff) return NEVER;
     this.#seen++;
     // Adapt within the tick, so that a burst does not raise the cost.
-    if (this.#seen > 2 * this.#perTick && this.step < STEP_MAX) {
-      this.step *= 2;
+    if (this.#seen > 2 * this.#perTick && this.stride < STRIDE_MAX) {
+      this.stride *= 2;
       this.#seen /= 2;
     }
     if (this.#leftInRow > 0) {
@@ -46,17 +46,17 @@ export class Sampler {
       return 1;
     }
     this.#leftInRow = ROW - 1;
-    const distance = ROW * (this.step - 1) + 1;
+    const distance = ROW * (this.stride - 1) + 1;
     return 1 + Math.floor(this.#random() * (2 * distance - 1));
   }
 
   /** To be called ten times a second. */
   tick(): void {
-    const operations = this.#seen * this.step;
+    const operations = this.#seen * this.stride;
     this.#seen = 0;
     if (this.isOff) return;
     // Shrink by at most half: few samples may mean only a pause in the load.
-    const wanted = Math.max(operations / this.#perTick, this.step / 2);
-    this.step = Math.min(STEP_MAX, Math.max(1, Math.round(wanted)));
+    const wanted = Math.max(operations / this.#perTick, this.stride / 2);
+    this.stride = Math.min(STRIDE_MAX, Math.max(1, Math.round(wanted)));
   }
 }

@@ -46,7 +46,7 @@ class Load {
       for (let done = 0; done < opsPerSecond / 10; done++) {
         const id = draw();
         if (--this.#left > 0) continue;
-        const operations = this.sampler.step;
+        const operations = this.sampler.stride;
         const uses = { operations, reads: operations, bytes: operations * 100, microseconds: 0 };
         const key = { bytes: Buffer.from(`${id}`), isCut: false, tenant, domain: 0, slot: 0 };
         this.tracker.add(this.nowMs, tenant, id, uses, () => key);
