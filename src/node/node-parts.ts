@@ -39,7 +39,7 @@ import type { PubSub } from './notifications/pub-sub.ts';
 import type { Tracking } from './notifications/tracking.ts';
 import type { WaitingClients } from './notifications/waiting-clients.ts';
 import type { Watches } from './notifications/watches.ts';
-import { Call } from './exec/call.ts';
+import type { Call } from './exec/call.ts';
 import type { Rest } from './exec/work.ts';
 
 /** A row of the command table. */

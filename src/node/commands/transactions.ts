@@ -96,10 +96,11 @@ function isInOneShard(transaction: Transaction, shardBySlot: Int16Array): boolea
 }
 
 const watch = overItems({
-  parse: (call): Items | undefined =>
-    call.session.transaction === undefined
-      ? { first: 1, width: 1 }
-      : void call.fail('ERR WATCH inside MULTI is not allowed'),
+  parse(call): Items | undefined {
+    if (call.session.transaction === undefined) return { first: 1, width: 1 };
+    call.fail('ERR WATCH inside MULTI is not allowed');
+    return undefined;
+  },
   run({ session, bytes, starts, ends, slot }, node: NodeParts, from, to) {
     for (let at = from; at < to; at++) node.watches.add(session, bytes, starts[at], ends[at], slot);
     return 0;

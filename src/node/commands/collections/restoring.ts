@@ -22,7 +22,7 @@ import { create, reserveElements, stored } from './access.ts';
 import { putScored } from './scored-members.ts';
 import { doubleOf } from './scores.ts';
 import { storeWhole } from './storing.ts';
-import { Maker } from './maker.ts';
+import type { Maker } from './maker.ts';
 
 export const BAD_CHECKSUM = 'ERR DUMP payload version or checksum are wrong';
 export const BAD_FORMAT = 'ERR Bad data format';
