@@ -19,6 +19,7 @@ import {
   type ReachedPosition,
   type Receipt,
   type Shard,
+  type ShardMap,
   type ShardPosition,
   type ShardReport,
   type WitnessRecord,
@@ -30,6 +31,8 @@ import { adaptiveTimeouts } from '../base/runtime/index.ts';
 export type Candidate = ReachedPosition;
 
 export interface ControllerRules {
+  /** The first shard map, given the planned one. The simulator varies it from seed to seed. */
+  firstMap(planned: ShardMap): ShardMap;
   /** The lease length granted to a node, counted from when it sent the heartbeat. */
   grantedMs(times: LeaseTimes): number;
   /** How long after the receipt of a heartbeat its node may hold a lease. */
@@ -104,6 +107,7 @@ const JOIN_LAG_BYTES = 256 * 1024;
 const JOIN_LAG_MS = 1000;
 
 export const CONTROLLER_RULES: ControllerRules = Object.freeze({
+  firstMap: (planned: ShardMap) => planned,
   grantedMs,
   heldMs,
   adaptiveUs: (localUs: number, nodesUs: number) => adaptiveTimeouts(localUs, nodesUs).nodeUs,

@@ -61,6 +61,8 @@ const INTRODUCED_IN = Object.freeze({
   libraryDeltas: 3,
   /** Shards can be split, so their ids need not follow their slots: see `shard-split.ts`. */
   shardSplits: 3,
+  /** Proxies report the initial namespace of their clients. */
+  proxyNamespaces: 4,
 });
 
 export function hasFeature(version: number, feature: keyof typeof INTRODUCED_IN): boolean {

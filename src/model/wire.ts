@@ -285,6 +285,8 @@ export const nodeDetailsCallSchema = z.strictObject({
   takesOneShard: z.boolean().optional(),
   /** It runs with `--warm-restart`. Reported from feature version 2. */
   savesData: z.boolean().optional(),
+  /** The `--namespace` of a proxy, as `TENANT/NAME`. Reported from feature version 4. */
+  namespace: z.string().max(200).optional(),
   /** The newest that it supports. Absent: the first. */
   featureVersion: count.optional(),
 });

@@ -5,7 +5,7 @@
  * an earlier one waits: see `isTurnOf`. Connection state, such as the name or an open transaction,
  * is kept at the proxy, as at any node.
  */
-import type { MapNode } from '../model/index.ts';
+import { hasFeature, type MapNode } from '../model/index.ts';
 import {
   type Call,
   type Command,
@@ -533,6 +533,10 @@ export class ClusterProxy implements ProxyHook {
     this.#nears.mapChanged();
     this.#feeds.tick();
     this.sentinel.mapChanged();
+    const { cluster } = this.#node;
+    if (cluster === undefined || !hasFeature(cluster.featureVersion, 'proxyNamespaces')) return;
+    const { tenant = 'default', name = 'default' } = cluster.options.entry ?? {};
+    cluster.reportDetails({ namespace: `${tenant}/${name}` });
   }
 
   drain(done: () => void): void {

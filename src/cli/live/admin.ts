@@ -56,6 +56,15 @@ export class LiveAdmin {
     return leader.name;
   }
 
+  async primaryOf(slot: number): Promise<string> {
+    const { shards } = await this.ask('shard.list', {});
+    const shard = shards.find(({ slotFirst, slotLast }) => slotFirst <= slot && slot <= slotLast);
+    const primary = shard?.copies.find(({ role }) => role === 'primary');
+    if (primary === undefined)
+      throw new CachectlError('ERR_CACHECTL_FAILED', `slot ${slot} has no primary`);
+    return primary.name;
+  }
+
   close(): void {
     this.#client.close();
   }

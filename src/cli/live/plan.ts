@@ -9,7 +9,6 @@ import { members, namesOf } from '../../sim/scenarios/service/topology.ts';
 
 const FAULT_KINDS = ['crash', 'pause', 'isolate', 'cut', 'slowLinks'] as const;
 const TRAFFIC_KINDS: ReadonlySet<string> = new Set(['expire', 'burst', 'origin']);
-export const LEADER = '@leader';
 
 export type LiveFault = Extract<StepFault, { kind: (typeof FAULT_KINDS)[number] }>;
 
@@ -36,12 +35,12 @@ const REASONS: Partial<Record<Step['do'], string>> = {
 export function planTimeline(service: ServiceFile, hasTraffic: boolean): PlannedStep[] {
   const problems = [...settingProblems(service, hasTraffic)];
   const steps = service.timeline.map((step, i): PlannedStep => {
-    const known = new Set([LEADER, ...members(service).map(({ name }) => name)]);
+    const known = new Set(members(service).map(({ name }) => name));
     const clients = new Set<string>();
     const names = (who: string | readonly string[]): string[] =>
       [who].flat().flatMap((selector) => {
         const all = namesOf(service, selector);
-        const own = all.filter((name) => known.has(name));
+        const own = all.filter((name) => known.has(name) || name.startsWith('@'));
         // A zone's clients exist only if their traffic is generated.
         const isZone = selector.startsWith('zone:') && !hasTraffic && own.length > 0;
         if (own.length < all.length && !isZone) clients.add(selector);

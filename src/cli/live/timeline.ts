@@ -7,7 +7,8 @@ import type { StepOperation } from '../../sim/scenarios/service/steps/step.ts';
 import { retrying, type LiveAdmin } from './admin.ts';
 import type { LiveCluster } from './cluster.ts';
 import type { LinkFault } from './link-faults.ts';
-import { LEADER, type LiveFault, type PlannedStep } from './plan.ts';
+import { slotOfName } from '../../sim/scenarios/service/topology.ts';
+import { type LiveFault, type PlannedStep } from './plan.ts';
 import { READY_MS_MAX } from './provision.ts';
 import type { LiveTraffic } from './traffic.ts';
 
@@ -81,8 +82,9 @@ export class Timeline {
     this.#progress.set(step, 'started');
     this.#say(step.label);
     try {
-      const leader = namesLeader(step) ? await this.#leader() : LEADER;
-      const resolve = (name: string): string => (name === LEADER ? leader : name);
+      const found = new Map<string, string>();
+      for (const role of rolesOf(step)) found.set(role, await this.#holderOf(role));
+      const resolve = (name: string): string => found.get(name) ?? name;
       await Promise.all(step.faults.map(async (fault) => this.#inject(fault, resolve)));
       // In sequence, so that a rolling restart never has two processes down.
       for (const operation of step.operations) {
@@ -185,6 +187,9 @@ export class Timeline {
         await this.#wait(operation.restartMs);
         await this.#restart(operation.node);
         return;
+      case 'lose-reply':
+        // Refused by `planTimeline`, since it selects clients.
+        return;
       case 'expire':
       case 'burst':
       case 'origin':
@@ -209,11 +214,14 @@ export class Timeline {
     await retrying(RETRY_MS_MAX, this.#options.signal, send);
   }
 
-  async #leader(): Promise<string> {
+  async #holderOf(role: string): Promise<string> {
     const { admin, signal } = this.#options;
-    const leader = await retrying(RETRY_MS_MAX, signal, async () => admin.leader());
-    this.#say(`the leader is ${leader}`);
-    return leader;
+    const slot = slotOfName(role);
+    const name = await retrying(RETRY_MS_MAX, signal, async () =>
+      slot === undefined ? admin.leader() : admin.primaryOf(slot),
+    );
+    this.#say(`the ${slot === undefined ? 'leader' : 'primary'} is ${name}`);
+    return name;
   }
 
   async #impair(faults: readonly LinkFault[], forMs: number): Promise<void> {
@@ -240,12 +248,16 @@ export class Timeline {
   }
 }
 
-const namesLeader = ({ faults }: PlannedStep): boolean =>
-  faults
-    .flatMap((fault) =>
-      'links' in fault ? fault.links : 'peers' in fault ? fault.peers : fault.peer,
-    )
-    .some((name) => name.includes(LEADER));
+/** The names in a step that are resolved when it runs, such as `@leader`. */
+const rolesOf = ({ faults }: PlannedStep): Set<string> =>
+  new Set(
+    faults
+      .flatMap((fault) =>
+        'links' in fault ? fault.links : 'peers' in fault ? fault.peers : fault.peer,
+      )
+      .flatMap((names) => names.split(/[~>]/))
+      .filter((name) => name.startsWith('@')),
+  );
 
 function isolationOf(name: string, direction: 'in' | 'out' | 'both'): LinkFault[] {
   return [
@@ -258,6 +270,7 @@ function isolationOf(name: string, direction: 'in' | 'out' | 'both'): LinkFault[
 function linksOf(links: readonly string[], resolve: (name: string) => string): LinkFault[] {
   return links.flatMap((link) => {
     const [from, to] = link.split(/[~>]/).map(resolve);
+    if (from === to) return [];
     return link.includes('~')
       ? [
           { from, to },

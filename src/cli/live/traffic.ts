@@ -6,7 +6,7 @@
 import type { Runtime, Timer } from '../../base/runtime/index.ts';
 import { createRuntime } from '../../base/runtime/node/index.ts';
 import { Stream } from '../../sim/kernel/keyed-random.ts';
-import { homeSlotOf, userOf } from '../../sim/scenarios/service/cast.ts';
+import { userOf } from '../../sim/scenarios/service/cast.ts';
 import type { Reporting, ServiceClient } from '../../sim/scenarios/service/client.ts';
 import { Jobs } from '../../sim/scenarios/service/jobs.ts';
 import { withFanOut } from '../../sim/scenarios/service/loader.ts';
@@ -22,7 +22,12 @@ import { RetryPolicy } from '../../sim/scenarios/service/retries.ts';
 import type { ServiceFile, Workload } from '../../sim/scenarios/service/schema.ts';
 import { Sessions } from '../../sim/scenarios/service/sessions.ts';
 import type { StepOperation } from '../../sim/scenarios/service/steps/step.ts';
-import { clientsOf, type Client } from '../../sim/scenarios/service/topology.ts';
+import {
+  clientsOf,
+  homeSlotOf,
+  proxiesFor,
+  type Client,
+} from '../../sim/scenarios/service/topology.ts';
 import { GroupTraffic, keyOf, type TrafficShape } from '../../sim/scenarios/service/traffic.ts';
 import { transportOf, type Route } from '../../sim/scenarios/service/transport.ts';
 import { Worker } from '../../sim/scenarios/service/worker.ts';
@@ -174,8 +179,10 @@ export class LiveTraffic {
   }
 
   #route(workload: Workload, order: number): Route {
-    const { cluster, secrets } = this.#options;
-    const all = cluster.addresses(workload.via === 'proxies' ? 'proxy' : 'node');
+    const { service, cluster, secrets } = this.#options;
+    const usable = proxiesFor(service, workload).map(({ name }) => name);
+    const proxies = cluster.addresses('proxy').filter((_, i) => usable.includes(`x${i + 1}`));
+    const all = workload.via === 'proxies' ? proxies : cluster.addresses('node');
     const first = order % all.length;
     const addresses = [...all.slice(first), ...all.slice(0, first)];
     return {

@@ -200,6 +200,7 @@ function nodeView(
   }
   const { httpPort: replicaPort, ...record } = value;
   const { httpPort, secure, certificateEndsMs, passedOver: ignored = [] } = account?.details ?? {};
+  const namespace = account?.details?.namespace;
   const refused = account?.refused ?? [];
   const isUnfenced =
     fleet.isDown(value.id) && !fleet.isStopped(value.id) && !fleet.fences.canBeFenced(value);
@@ -211,6 +212,7 @@ function nodeView(
     bootId: bootFingerprint(record.bootId),
     ...(httpPort === undefined ? {} : { httpPort }),
     ...(replicaPort === undefined ? {} : { replicaPort }),
+    ...(namespace === undefined ? {} : { namespace }),
     ...(secure?.port === undefined ? {} : { tlsPort: secure.port }),
     ...(certificateEndsMs === undefined ? {} : { certificateEndsMs }),
     ...(refused.length === 0 ? {} : { refused: [...refused] }),

@@ -110,6 +110,8 @@ export const nodeViewSchema = nodeRecordSchema.omit({ httpPort: true }).extend({
   httpPort: z.int().optional(),
   /** The port for reads from its replicas, if any. */
   replicaPort: z.int().optional(),
+  /** The initial namespace of a proxy's clients; absent before feature version 4. */
+  namespace: z.string().optional(),
   /** The TLS port for clients, if any. */
   tlsPort: z.int().optional(),
   /** When its certificate expires, if it has one. */

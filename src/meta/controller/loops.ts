@@ -49,7 +49,7 @@ export function makeLoops(
     new AbsenceLoop(),
     new CapacityLoop(),
     new TrimLoop(),
-    new PlacingLoop(initialNodes, initialNodesMs),
+    new PlacingLoop(rules, initialNodes, initialNodesMs),
     new MoveLoop(rules),
     new RepairLoop(),
     new CutReplicaLoop(),

@@ -359,7 +359,7 @@ export class MetaLink {
   }
 
   /** Adds to the details that are reported to the leader. */
-  reportDetails(details: Pick<NodeDetailsCall, 'httpPort' | 'savesData'>): void {
+  reportDetails(details: Pick<NodeDetailsCall, 'httpPort' | 'savesData' | 'namespace'>): void {
     this.#details.add(details);
   }
 

@@ -10,11 +10,15 @@ export const millionths = count.max(999_999);
 
 /**
  * The target of a fault: a name, `@leader` (the current leader, according to the world),
- * `@follower` (any other running process), `@subject` (the process that signalled) or `@any`.
+ * `@follower` (any other running process), `@subject` (the process that signalled), `@any`, or
+ * `@slot-N` (the primary of a hash slot, in worlds that have them).
  */
 export const selector = z
   .string()
-  .regex(/^(@leader|@follower|@subject|@any|[a-z][a-z0-9-]*)$/, 'a name or @leader, @any …');
+  .regex(
+    /^(@leader|@follower|@subject|@any|@slot-\d+|[a-z][a-z0-9-]*)$/,
+    'a name or @leader, @any …',
+  );
 
 /** `m1>m2`: from m1 to m2; `m1~m2`: both directions. */
 export const link = z

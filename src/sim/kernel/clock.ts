@@ -112,6 +112,16 @@ export class SimClock implements Clock {
     return this.lapses.some(({ untilUs }) => atUs >= untilUs && atUs < untilUs + forUs);
   }
 
+  /** @deprecated Use `proceed`. */
+  goOn(): void {
+    this.proceed();
+  }
+
+  /** @deprecated Use `wasCoverageLost`. */
+  wasMisled(atUs: number, forUs: number): boolean {
+    return this.wasCoverageLost(atUs, forUs);
+  }
+
   /** Whether a lapse overlaps the interval. */
   hasMissed(fromUs: number, toUs: number): boolean {
     return this.lapses.some((lapse) => lapse.fromUs < toUs && lapse.untilUs > fromUs);

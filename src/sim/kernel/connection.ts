@@ -10,6 +10,7 @@ import {
 } from '../../base/runtime/index.ts';
 import type { Link, SimNetwork } from './network.ts';
 import type { SimProcess } from './process.ts';
+import { untilRetransmissionUs } from './tcp.ts';
 
 /** The flow-control window: the limit on bytes in flight or unread. */
 const WINDOW_BYTES = 256 * 1024;
@@ -58,6 +59,7 @@ export class Pipe {
   #isListed = false;
   #lastSentUs = -1;
   #holds = 0;
+  #heldSinceUs = 0;
 
   constructor(network: SimNetwork, link: Link, from: Endpoint, to: Endpoint, connection: number) {
     this.#network = network;
@@ -69,6 +71,11 @@ export class Pipe {
 
   get bytesQueued(): number {
     return this.#waitingBytes;
+  }
+
+  /** Whether it is retransmitting data that cannot be delivered. */
+  get isHeld(): boolean {
+    return this.#isHeld;
   }
 
   send(output: OutputBuffer): void {
@@ -118,7 +125,9 @@ export class Pipe {
   release(): void {
     if (!this.#isHeld) return;
     this.#isHeld = false;
-    this.#inFlight[0].dueUs = this.#network.schedulePiece(this, 0).dueUs;
+    const heldUs = this.#network.simulation.queue.nowUs - this.#heldSinceUs;
+    const waitUs = this.link.backsOff ? untilRetransmissionUs(heldUs) : 0;
+    this.#inFlight[0].dueUs = this.#network.schedulePiece(this, 0).dueUs + waitUs;
     this.#scheduleFirst();
   }
 
@@ -213,6 +222,7 @@ export class Pipe {
     const { link } = this;
     if (link.cuts > 0 || !link.to.hasPower) {
       this.#isHeld = true;
+      this.#heldSinceUs = this.#network.simulation.queue.nowUs;
       const hold = (this.#holds += 1);
       this.#giveUpLater(() => this.#isHeld && this.#holds === hold);
       return;
@@ -360,6 +370,13 @@ export class Endpoint implements Connection {
     if (!this.#isClosing) this.out.reset();
     this.#isClosing = true;
     this.#close(undefined);
+  }
+
+  /** What would become of a keep-alive probe that is sent now. */
+  probe(): 'answered' | 'reset' | 'lost' {
+    const { link, to, isLost } = this.out;
+    if (isLost || link.cuts > 0 || this.incoming.link.cuts > 0 || !link.to.hasPower) return 'lost';
+    return to.#isClosed || to.process.life !== to.#life ? 'reset' : 'answered';
   }
 
   /** Makes this the sender of a replayed connection, which ignores all replies. */

@@ -10,6 +10,7 @@ import type { Endpoint } from './connection.ts';
 import type { SimEvent } from './event-queue.ts';
 import type { Link, SimNetwork } from './network.ts';
 import type { SimProcess } from './process.ts';
+import { CONNECT_GIVE_UP_US } from './tcp.ts';
 import { meet } from './tls.ts';
 
 /** The delay before the first retry; doubles each time. */
@@ -68,7 +69,8 @@ export class Dial implements ConnectAttempt {
     const back = this.#network.link(link.to, link.from);
     if (link.cuts > 0 || back.cuts > 0 || !link.to.hasPower) {
       const spentUs = waitUs - RETRY_US;
-      if (spentUs >= this.#network.settings.giveUpUs) this.#fail(0, 'ETIMEDOUT');
+      const limitUs = Math.min(this.#network.settings.giveUpUs, CONNECT_GIVE_UP_US);
+      if (spentUs >= limitUs) this.#fail(0, 'ETIMEDOUT');
       else this.#later(waitUs, () => this.#attempt(link, connection, waitUs * 2));
       return;
     }

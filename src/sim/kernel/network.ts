@@ -23,6 +23,7 @@ import { latencyUs, type Latency } from './latency.ts';
 import type { SimProcess } from './process.ts';
 import type { Simulation } from './simulation.ts';
 import { SpareArrays } from './spare-arrays.ts';
+import { RETRANSMIT_US } from './tcp.ts';
 
 export interface NetworkSettings {
   readonly latency: Latency;
@@ -51,8 +52,6 @@ export const CALM_NETWORK = Object.freeze<NetworkSettings>({
   giveUpUs: 5_000_000,
 });
 
-/** The initial retransmission timeout; doubles each time. */
-const RETRANSMIT_US = 200_000;
 const RETRANSMIT_DOUBLINGS_MAX = 4;
 const EPHEMERAL_PORT_FIRST = 49_152;
 /** How many bytes of a connection are recorded for replay. */
@@ -69,6 +68,8 @@ export class Link {
   extraUs = 0;
   /** Latency that no fault causes or heals, such as that between zones. */
   distanceUs = 0;
+  /** Whether data that a cut has held waits for its next retransmission, or arrives at once. */
+  backsOff = false;
   freeAtUs = 0;
   /** Total bytes sent. */
   bytes = 0;

@@ -148,6 +148,11 @@ export class Simulation {
     this.#aheadUs = 0;
   }
 
+  /** @deprecated Use `tickWithin`. */
+  lookWithin(process: SimProcess): void {
+    this.tickWithin(process);
+  }
+
   /** The virtual time at which the process is in the observed state. */
   get shownAtUs(): number {
     return this.queue.nowUs + this.#aheadUs;

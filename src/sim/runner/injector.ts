@@ -16,6 +16,9 @@ export interface InjectorOptions {
   readonly faults: readonly Fault[];
   readonly disk: DiskSettings;
   readonly leader: () => SimProcess | undefined;
+  /** Resolves the selectors that only the world knows. */
+  readonly select?: (selector: string, faultId: number) => SimProcess | undefined;
+  readonly onInject?: (faultId: number) => void;
   /** Called just before a process is isolated. */
   readonly onCutOff: (process: SimProcess) => void;
 }
@@ -122,6 +125,7 @@ export class Injector {
   #inject(fault: Fault, subject: SimProcess | undefined): void {
     const hit = this.#hitBy(fault, subject);
     if (hit === undefined) return;
+    this.#options.onInject?.(fault.id);
     const row = rowOf(fault.kind);
     const heal = (): void => {
       for (const one of [hit].flat()) row.heal?.(one, this.#means);
@@ -221,6 +225,7 @@ export class Injector {
           : this.#simulation.stream('faults').pick(from, fault.id);
       }
       default: {
+        if (selector.startsWith('@')) return this.#options.select?.(selector, fault.id);
         const process = this.#simulation.processNamed(selector);
         invariant(
           process !== undefined,

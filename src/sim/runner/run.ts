@@ -144,6 +144,8 @@ class Run<Options, Op extends ScenarioOperation> {
       faults: scenario.faults,
       disk: scenario.disk,
       leader: () => this.#subject.leader(),
+      select: (selector, id) => this.#subject.select?.(selector, id),
+      onInject: (id) => this.#subject.injecting?.(id),
       onCutOff: (process) => this.#subject.cutOff?.(process),
     });
     this.#subject = world.build(simulation, scenario, {
@@ -190,6 +192,7 @@ class Run<Options, Op extends ScenarioOperation> {
     this.#injector.begin();
     subject.begun?.();
     yield* this.#runFor(faultsMs, () => false);
+    yield* this.#runFor(convergeMs, () => subject.prolongsFaults?.() !== true);
     const core = subject.core(this.#simulation.stream('core').sequence(0));
     this.#simulation.note(undefined, `healed: ${core.map(({ name }) => name).join(' ')}`);
     this.#injector.heal(core);

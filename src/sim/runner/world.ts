@@ -61,6 +61,12 @@ export interface Subject extends Observer {
   begun?(): void;
   /** The process that `@leader` refers to. */
   leader(): SimProcess | undefined;
+  /** The process that one of the world's own selectors, such as `@slot-7`, refers to now. */
+  select?(selector: string, faultId: number): SimProcess | undefined;
+  /** Called just before a fault is injected. */
+  injecting?(faultId: number): void;
+  /** Whether healing must wait, although the time of the fault phase is over. */
+  prolongsFaults?(): boolean;
   /** Called just before a fault isolates a process, so that it can be given work. */
   cutOff?(process: SimProcess): void;
   /** Called when the fault phase ends. Processes outside `core` are not healed. */

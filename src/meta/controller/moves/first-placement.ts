@@ -8,17 +8,20 @@ import {
   NO_STEP,
 } from '../../change/index.ts';
 import type { Fleet } from '../../fleet/index.ts';
+import type { ControllerRules } from '../../rules.ts';
 
 /** How long to wait for more nodes after the first one, before placing shards on those present. */
 const WAIT_MS = 2000;
 
 export class PlacingLoop implements ControllerLoop {
   readonly name = 'placing';
+  readonly #rules: ControllerRules;
   readonly #initialNodes: number;
   readonly #waitMs: number;
   #firstSeenUs: number | undefined;
 
-  constructor(initialNodes: number, waitMs = WAIT_MS) {
+  constructor(rules: ControllerRules, initialNodes: number, waitMs = WAIT_MS) {
+    this.#rules = rules;
     this.#waitMs = waitMs;
     this.#initialNodes = initialNodes;
   }
@@ -36,7 +39,7 @@ export class PlacingLoop implements ControllerLoop {
     const placed = placeShards({ shardCount, replicas, nodes, epoch });
     const change = new Change(state, wallMs);
     change.dependsOn(...nodes.map(({ id }) => METADATA_KEYS.node(id)));
-    change.map(placed);
+    change.map(this.#rules.firstMap(placed));
     change.event({
       operation: 'cluster.place',
       subject: `${shardCount} shards`,

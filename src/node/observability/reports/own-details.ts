@@ -28,7 +28,9 @@ export class OwnDetails {
     this.#details = { ...takes, ...(secure === undefined ? {} : { secure }) };
   }
 
-  add(details: Pick<NodeDetailsCall, 'httpPort' | 'savesData'> | CertificateDates): void {
+  add(
+    details: Pick<NodeDetailsCall, 'httpPort' | 'savesData' | 'namespace'> | CertificateDates,
+  ): void {
     const next = { ...this.#details, ...details };
     if (!isDeepStrictEqual(next, this.#details)) this.#details = next;
   }

@@ -20,6 +20,8 @@ export interface Location {
   readonly machine: string;
   /** The zone is a guess. */
   readonly isAssumed: boolean;
+  /** The `--namespace` of a proxy that has one. */
+  readonly namespace?: string;
 }
 
 const at = (zone: string, machine: string, isAssumed = false): Location => ({

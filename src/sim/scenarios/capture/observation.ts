@@ -58,7 +58,9 @@ export interface Observation {
   readonly status: Pick<ClusterStatus, 'health' | 'featureVersion' | 'leaseMs' | 'failover'> & {
     readonly peers: readonly ObservedPeer[];
     readonly nodes: readonly Member[];
-    readonly proxies?: readonly Member[] | undefined;
+    readonly proxies?:
+      | ReadonlyArray<Member & { readonly namespace?: string | undefined }>
+      | undefined;
   };
   /** For each shard, the names of the nodes with its primary and replicas. */
   readonly shards: ReadonlyArray<readonly string[]>;

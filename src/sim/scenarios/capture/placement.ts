@@ -31,7 +31,10 @@ const largestFirst = (all: readonly Location[], groupOf: typeof zoneOf): Locatio
 export function sampleOf(real: Located, copies: number): Located {
   const { nodes, peers, proxies } = withinZoneLimit(real);
   const voters = samplePeers(peers);
-  const chosenProxies = spread(proxies).slice(0, PROXIES_MAX);
+  // Proxies with different namespaces cannot replace each other, so each kind has its own sample.
+  const kinds = [...Map.groupBy(proxies, ({ namespace }) => namespace).values()];
+  const each = Math.max(2, Math.floor(PROXIES_MAX / kinds.length));
+  const chosenProxies = kinds.flatMap((own) => spread(own).slice(0, each)).slice(0, LIMITS.proxies);
   const shared = new Set([...voters, ...chosenProxies].map(machineOf));
   const sharedFirst = nodes.toSorted(
     (one, other) => Number(shared.has(other.machine)) - Number(shared.has(one.machine)),
@@ -86,9 +89,13 @@ export function placementOf({ nodes, peers, proxies }: Located) {
   );
   const machines = [...new Set(named.map(machineOf))];
   const placement: Raw = Object.fromEntries(
-    named.map(({ name, zone, machine }) => [
+    named.map(({ name, zone, machine, namespace }) => [
       name,
-      { zone, machine: `h${machines.indexOf(machine) + 1}` },
+      {
+        zone,
+        machine: `h${machines.indexOf(machine) + 1}`,
+        ...(namespace !== undefined && { namespace }),
+      },
     ]),
   );
   return {

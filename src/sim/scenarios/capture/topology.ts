@@ -14,6 +14,7 @@ import type { Observation } from './observation.ts';
 import { placementOf, sampleOf, type Located } from './placement.ts';
 
 const SHARDS_PER_NODE = 6;
+const UNBOUND = 'default/default';
 
 type Assume = (text: string) => void;
 
@@ -74,7 +75,10 @@ function locate(observation: Observation, assume: Assume): Located {
   return {
     nodes: dataNodesOf(observation).map(locateNode),
     peers: hasStore ? asRaftGroup(located) : located,
-    proxies: locateBy(nodes, proxies),
+    proxies: locateBy(nodes, proxies).map((location, i) => {
+      const { namespace = UNBOUND } = proxies[i];
+      return namespace === UNBOUND ? location : { ...location, namespace };
+    }),
   };
 }
 
@@ -93,13 +97,16 @@ function asRaftGroup(peers: readonly Location[]): readonly Location[] {
 }
 
 function assumptionsOf(observation: Observation, unlocated: readonly string[]): string[] {
-  const { failover } = observation.status;
+  const { failover, proxies = [] } = observation.status;
   const nodes = dataNodesOf(observation);
   const distinct = (of: (node: (typeof nodes)[number]) => unknown): number =>
     new Set(nodes.map(of)).size;
   return [
     unlocated.length > 0 &&
       `The zones of ${unlocated.join(', ')} are unknown, and assumed to be spread evenly. Start meta peers and proxies with --zone and --machine.`,
+    proxies.length > 1 &&
+      proxies.some(({ namespace }) => namespace === undefined) &&
+      'The proxies do not report their --namespace before feature version 4, so each is assumed to serve every tenant. If one has that flag, set its namespace in cluster.placement.',
     distinct((node) => locateNode(node).machine) > distinct(({ machine }) => machine) &&
       'Nodes in different zones report the same machine. It counts as a separate machine in each zone.',
     distinct(({ memoryBytes }) => memoryBytes) > 1 &&

@@ -7,9 +7,11 @@ import {
   leaderMachineLost,
   machineLost,
   nodeAndMetaDown,
+  nodeCutOff,
   nodeDies,
   proxyDies,
   twoNodesDie,
+  zoneCutOff,
   zoneLost,
 } from './outages.ts';
 import { afterLead, always, LEAD_MS, ms, type Series } from './plan.ts';
@@ -24,6 +26,8 @@ interface Failure {
   readonly level?: Level;
   /** Two independent faults. */
   readonly isDouble?: true;
+  /** The victims keep running, and their clients still reach them. */
+  readonly isPartition?: true;
 }
 
 export const STEADY_STATE = 'steady-state' satisfies DrillName;
@@ -53,6 +57,8 @@ const nodeAdded = ({ cluster }: ServiceFile): Series =>
 /** A scenario that accepts the death of a node also accepts the failures that include one. */
 export function isSkipped(name: DrillName, { skip }: ServiceFile['drill']): boolean {
   const { level, isDouble = false } = FAILURES[name];
+  if (name === 'node-cut-off' && skip.includes('node-dies')) return true;
+  if (name === 'zone-cut-off' && skip.includes('zone-lost')) return true;
   return skip.includes(name) || (skip.includes('node-dies') && (isDouble || level === 'machine'));
 }
 
@@ -71,4 +77,6 @@ export const FAILURES: Readonly<Record<DrillName, Failure>> = {
   'machine-lost': { series: machineLost, level: 'machine' },
   'two-nodes-die': { series: twoNodesDie, isStable: true, level: 'name', isDouble: true },
   'node-and-meta-down': { series: nodeAndMetaDown, isStable: true, isDouble: true },
+  'node-cut-off': { series: nodeCutOff, isStable: true, level: 'name', isPartition: true },
+  'zone-cut-off': { series: zoneCutOff, isStable: true, level: 'zone', isPartition: true },
 };

@@ -5,7 +5,7 @@ import type { DrillName } from '../service/drill-fields.ts';
 import type { ServiceFile } from '../service/schema.ts';
 import { tenantOf } from '../service/topology.ts';
 import { exceededQuota, fitsWhenCold } from './demand.ts';
-import { STEADY_STATE } from './failures.ts';
+import { FAILURES, STEADY_STATE } from './failures.ts';
 import type { Impact, Impacts } from './impact.ts';
 import { originPeakOf, type OriginLimit } from './origin.ts';
 import { groupsOf, sumOf, type Plan } from './plan.ts';
@@ -94,10 +94,17 @@ function outageOf(impact: Impact): string {
   return `${what} fail for ${isStillDown ? 'over ' : ''}${seconds(downtimeMs)}${why}`;
 }
 
+/** With `ack: primary`, a partition loses writes by design. Only a stated limit makes that a finding. */
+export const acceptsLosses = (name: DrillName, service: ServiceFile, tenant: string): boolean =>
+  FAILURES[name].isPartition === true &&
+  service.drill.lostWrites === undefined &&
+  (tenantOf(service, tenant)?.ack ?? 'primary') === 'primary';
+
 function losses(
-  { service }: Measured,
+  { name, service }: Measured,
   { tenant, lostWrites, jobsLost = 0 }: Impact,
 ): Array<Finding | false> {
+  if (acceptsLosses(name, service, tenant)) return [];
   const ack = tenantOf(service, tenant)?.ack ?? 'primary';
   // Asynchronous replication can lose the write that is in flight.
   const lostMax = service.drill.lostWrites ?? (ack === 'primary' ? 1 : 0);

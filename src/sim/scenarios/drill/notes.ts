@@ -2,24 +2,36 @@
 import { plural } from '../../../model/index.ts';
 import type { ServiceFile } from '../service/schema.ts';
 import type { ReadServiceFile } from '../service/service-file.ts';
+import { namespaceOfProxy, proxiesFor, type Member } from '../service/topology.ts';
 import { domainsOf, layoutOf, majorityDomain, membersOf, sharedMachines } from './layout.ts';
 import { originLimitOf } from './origin.ts';
-import { hasOrigin, proxiedTenants } from './plan.ts';
+import { hasOrigin, proxiedTenants, tenantsOf, workloadsOf } from './plan.ts';
 import { isUnjudged, type Row } from './rows.ts';
+
+const inOne = (all: readonly Member[], level: 'zone' | 'machine'): boolean =>
+  domainsOf(all, level).length === 1;
 
 /** They follow from the layout alone, so they are reported whichever failures run. */
 export function singlePointsOf(service: ServiceFile): string[] {
   const { nodes, peers, proxies } = layoutOf(membersOf(service));
   const isOneZone = domainsOf(nodes, 'zone').length === 1;
-  const proxied = proxiedTenants(service).join(', ');
-  const inOne = (all: typeof nodes, level: 'zone' | 'machine'): boolean =>
-    domainsOf(all, level).length === 1;
-  const proxyPoint =
-    proxies.length === 1
-      ? 'one proxy'
-      : inOne(proxies, 'machine')
-        ? 'proxies on one machine'
-        : !isOneZone && inOne(proxies, 'zone') && `proxies in one zone (${proxies[0].zone})`;
+  const proxyPointOf = (own: readonly Member[]): string | false => {
+    const point =
+      own.length === 1
+        ? 'one proxy'
+        : inOne(own, 'machine')
+          ? 'proxies on one machine'
+          : !isOneZone && inOne(own, 'zone') && `proxies in one zone (${own[0].zone})`;
+    if (point === false || own.length === proxies.length) return point;
+    return `${point}, since no other has --namespace ${namespaceOfProxy(service, own[0].name)}`;
+  };
+  // A captured workload stands for all namespaces of its tenant.
+  const bound = proxies.map(({ name }) => namespaceOfProxy(service, name).split('/'));
+  const spaces = [
+    ...workloadsOf(service).filter(({ via }) => via === 'proxies'),
+    ...bound.map(([tenant, namespace]) => ({ tenant, namespace })),
+  ].filter(({ tenant }) => proxiedTenants(service).includes(tenant));
+  const proxyPoints = [...Map.groupBy(spaces, (space) => proxyPointOf(proxiesFor(service, space)))];
   const zone = isOneZone ? undefined : majorityDomain(peers, 'zone');
   const peerPoint =
     peers.length === 1
@@ -33,7 +45,10 @@ export function singlePointsOf(service: ServiceFile): string[] {
       (nodes.length === 1 ? 'there is one node' : 'all nodes are on one machine'),
     isOneZone && `all nodes are in one zone (${nodes[0].zone}), so its loss stops the cluster`,
     peerPoint !== false && `${peerPoint}, without which no shard can fail over`,
-    proxied !== '' && proxyPoint !== false && `the traffic of ${proxied} depends on ${proxyPoint}`,
+    ...proxyPoints.map(
+      ([point, own]) =>
+        point !== false && `the traffic of ${tenantsOf(own).join(', ')} depends on ${point}`,
+    ),
   ]
     .filter((text) => text !== false)
     .map((text) => `single point of failure: ${text}`);
@@ -53,6 +68,8 @@ export function assumptionsOf(read: ReadServiceFile, rows: readonly Row[]): stri
     service.drill.faults < 2 &&
       rows.some(({ failure }) => failure === 'two-nodes-die' || failure === 'node-and-meta-down') &&
       'The cluster has to tolerate one fault at a time. Set drill.faults: 2 to judge double faults, and get remedies for them.',
+    rows.some(({ notJudged }) => notJudged.includes('lost writes')) &&
+      'With ack: primary, a partition may lose writes. Set drill.lostWrites to judge them.',
     'Commands take no CPU time, so latency and overloaded nodes are not judged.',
   ].filter((text) => text !== false);
 }

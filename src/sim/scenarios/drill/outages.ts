@@ -1,12 +1,13 @@
 /**
- * The failures in which machines lose power. Each run picks another victim: first one of each kind,
+ * The failures in which machines lose power or are cut off. Each run picks another victim: first one of each kind,
  * then the rest. If a victim has a meta peer, that peer is made the leader first, which is the worst
  * case.
  */
+import { isProxy } from '../../worlds/cluster/scenario.ts';
 import { interleave } from '../capture/index.ts';
 import type { Raw } from '../scenario-source.ts';
 import type { Group, ServiceFile } from '../service/schema.ts';
-import { clientsOf, tenantOf, type Member } from '../service/topology.ts';
+import { clientsOf, namespaceOfProxy, tenantOf, type Member } from '../service/topology.ts';
 import { contentsOf, domainsOf, layoutOf, membersOf, widestLevel } from './layout.ts';
 import {
   afterLead,
@@ -40,6 +41,8 @@ interface Victim {
   readonly fault: string;
   /** Victims of one kind are expected to have the same effect. */
   readonly kind: string;
+  /** Default: it loses power. */
+  readonly step?: Raw;
 }
 
 const powerLoss = (who: Victim['who']): Raw => ({ do: 'crash', who, how: 'power' });
@@ -84,10 +87,10 @@ function seriesOf(
 ): Series {
   const victims = interleave(all, ({ kind }) => kind);
   const plan = (run: number): Plan => {
-    const { who, members, fault } = victims[run % victims.length];
+    const { who, members, fault, step = powerLoss(who) } = victims[run % victims.length];
     const peer = service.cluster.peers > 1 ? layoutOf(members).peers.at(0) : undefined;
     const lead = peer === undefined ? [] : [{ at: '0s', do: 'transfer-leader', to: peer.name }];
-    return outage(service, fault, [...lead, powerLoss(who)], run === 0 ? firstMs : 0);
+    return outage(service, fault, [...lead, step], run === 0 ? firstMs : 0);
   };
   return { kinds: new Set(all.map(({ kind }) => kind)).size, victims: all.length, targets, plan };
 }
@@ -111,7 +114,44 @@ export function nodeDies(service: ServiceFile): Series {
 export function proxyDies(service: ServiceFile): Series | string {
   const targets = proxiedTenants(service);
   if (targets.length === 0) return 'no traffic goes through proxies';
-  return seriesOf(service, layoutOf(membersOf(service)).proxies.map(alone('Proxy')), targets);
+  const victims = layoutOf(membersOf(service)).proxies.map((proxy) => ({
+    ...alone('Proxy')(proxy),
+    kind: namespaceOfProxy(service, proxy.name),
+  }));
+  return seriesOf(service, victims, targets);
+}
+
+/**
+ * Separates `members` from the other nodes and meta peers until the run ends. Clients and proxies
+ * reach both sides, so a primary acknowledges writes until its lease ends.
+ */
+function cutOff(service: ServiceFile, members: readonly Member[], subject: string): Victim {
+  const namesOf = (some: readonly Member[]): string[] =>
+    some.map(({ name }) => name).filter((name) => !isProxy(name));
+  const who = namesOf(members);
+  const others = namesOf(membersOf(service)).filter((name) => !who.includes(name));
+  const length = ms(service.drill.downtime + MARGIN_MS);
+  return {
+    ...{ who, members, kind: contentsOf(members) },
+    fault: `${subject} is cut off from the cluster, but not from clients`,
+    step: { do: 'partition', between: who, and: others, for: length },
+  };
+}
+
+export function nodeCutOff(service: ServiceFile): Series {
+  const { nodes } = layoutOf(membersOf(service));
+  const victims = nodes.map((node) => cutOff(service, [node], `Node ${node.name}`));
+  return seriesOf(service, victims, everyTenant(service));
+}
+
+export function zoneCutOff(service: ServiceFile): Series | string {
+  const { nodes, peers } = layoutOf(membersOf(service));
+  const zones = domainsOf([...peers, ...nodes], 'zone');
+  if (zones.length < 2) return 'the cluster has one zone';
+  const victims = zones.map((members) =>
+    cutOff(service, members, `Zone ${members[0].zone} (${contentsOf(members)})`),
+  );
+  return seriesOf(service, victims, everyTenant(service));
 }
 
 export function zoneLost(service: ServiceFile): Series | string {

@@ -73,7 +73,7 @@ export const workloadsOf = ({ traffic, queues }: ServiceFile): Workload[] => [
   ...Object.values(queues),
 ];
 
-export const tenantsOf = (workloads: readonly Workload[]): string[] => [
+export const tenantsOf = (workloads: ReadonlyArray<Pick<Workload, 'tenant'>>): string[] => [
   ...new Set(workloads.map(({ tenant }) => tenant)),
 ];
 

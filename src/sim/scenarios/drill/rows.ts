@@ -5,7 +5,7 @@ import type { DrillName } from '../service/drill-fields.ts';
 import type { Run, TenantAssessment } from './assess.ts';
 import type { Drilled, DrillResult } from './drill.ts';
 import { STEADY_STATE } from './failures.ts';
-import { seconds } from './findings.ts';
+import { acceptsLosses, seconds } from './findings.ts';
 import { originLimitOf, originPeakOf } from './origin.ts';
 import { groupsOf, hasOrigin, scaleIn } from './plan.ts';
 
@@ -165,11 +165,16 @@ function obstacleTo(
   return isUnknown ? "the origin's capacity is unknown" : undefined;
 }
 
-function gapsOf({ base }: Drilled, name: DrillName, { outcomes }: TenantAssessment): string[] {
+function gapsOf(
+  { base }: Drilled,
+  name: DrillName,
+  { tenant, outcomes }: TenantAssessment,
+): string[] {
   const hasLoads = outcomes.some(({ run, impact }) => originPeakOf(base.service, run.plan, impact));
-  const isPlaced = ['zone-lost', 'leader-machine-lost'].includes(name);
+  const isPlaced = ['zone-lost', 'zone-cut-off', 'leader-machine-lost'].includes(name);
   return [
     hasLoads && name !== 'hot-key-expires' && originLimitOf(base) === undefined && 'origin load',
+    acceptsLosses(name, base.service, tenant) && 'lost writes',
     isPlaced &&
       base.service.captured.unlocated.length > 0 &&
       `placement of ${base.service.captured.unlocated.join(', ')}`,

@@ -1,12 +1,7 @@
 /** Derives the cluster, the tenants and their watchers (probe clients) from a scenario. */
 import { cpuLimitsOf } from './cpu-limits.ts';
-import {
-  DEFAULT_NAMESPACE,
-  DEFAULT_TENANT,
-  slotOfKey,
-  TIMING,
-  type Namespace,
-} from '../../../model/index.ts';
+import { DEFAULT_NAMESPACE, DEFAULT_TENANT, TIMING, type Namespace } from '../../../model/index.ts';
+import type { ControllerRules } from '../../../meta/rules.ts';
 import { CLUSTER_MUTANTS } from '../../worlds/cluster/mutants.ts';
 import type { ClusterBugs } from '../../worlds/cluster/parts.ts';
 import {
@@ -17,8 +12,8 @@ import {
 } from '../../worlds/cluster/scenario.ts';
 import type { Account } from '../../worlds/cluster/tenants.ts';
 import { WATCHER, type ServiceScenario } from './compile.ts';
-import type { ServiceFile, Workload } from './schema.ts';
-import { tenantOf, watchedTenants } from './topology.ts';
+import type { ServiceFile } from './schema.ts';
+import { homeSlotOf, tenantOf, watchedTenants, type KeySpace } from './topology.ts';
 
 /** The interval between a watcher's writes, and their maximum number. */
 const WATCH_MS = 25;
@@ -92,21 +87,9 @@ function promiseOf(service: ServiceFile, name: string) {
   return { ack, maxUnreplicated: ms === undefined ? {} : { ms } };
 }
 
-type KeySpace = Pick<Workload, 'tenant' | 'namespace'>;
-
 /** The user name that logs in to a namespace. */
 export const userOf = ({ tenant, namespace }: KeySpace): string =>
   namespace === DEFAULT_NAMESPACE ? tenant : `${tenant}/${namespace}`;
-
-/** The slot of all keys of a one-shard namespace, as `namespace create` chooses it. */
-export function homeSlotOf(service: ServiceFile, space: KeySpace): number | undefined {
-  const tenant = tenantOf(service, space.tenant);
-  const owner =
-    space.namespace === DEFAULT_NAMESPACE ? tenant : tenant?.namespaces[space.namespace];
-  if (owner?.oneShard !== true) return undefined;
-  const bytes = Buffer.from(`${space.tenant}/${space.namespace}`);
-  return slotOfKey(bytes, 0, bytes.length);
-}
 
 export function mistakesOf({ cluster }: ServiceFile): ClusterBugs {
   const all: ClusterBugs = {};
@@ -114,6 +97,22 @@ export function mistakesOf({ cluster }: ServiceFile): ClusterBugs {
     if (cluster.mistakes.includes(name)) Object.assign(all, mistakes);
   }
   return all;
+}
+
+/**
+ * Gives each shard the nodes of a later one, so that a key's primary differs from seed to seed.
+ * Seed 1 has the placement of a real cluster.
+ */
+export function rotatedPlacement(seed: number): Pick<ControllerRules, 'firstMap'> {
+  return {
+    firstMap: ({ epoch, shards }) => ({
+      epoch,
+      shards: shards.map((shard, i) => {
+        const { primary, replicas } = shards[(i + seed - 1 + shards.length) % shards.length];
+        return { ...shard, primary, replicas };
+      }),
+    }),
+  };
 }
 
 export function clusterOf(

@@ -61,6 +61,9 @@ function* placementProblems(service: ServiceFile): Generator<Problem> {
   for (const { name, zone, machine } of all) {
     const path = ['cluster', 'placement', name];
     yield* unknown([...path, 'zone'], 'zone', zone, zones);
+    if (!isProxy(name) && service.cluster.placement[name]?.namespace !== undefined) {
+      yield { path: [...path, 'namespace'], message: 'can be set only for a proxy' };
+    }
     const first = all.find((other) => other.machine === machine);
     if (first === undefined || first.zone === zone) continue;
     const message = `is in zone ${zone}, but shares its machine with ${first.name} in zone ${first.zone}`;
@@ -138,6 +141,11 @@ function* stepProblems(service: ServiceFile, step: Step): Generator<Problem> {
     case 'stop':
       if (namesOf(service, step.who).some((name) => !isNode(name) && !isProxy(name))) {
         yield { path: ['who'], message: 'only nodes and proxies can be restarted gracefully' };
+      }
+      break;
+    case 'lose-reply':
+      if (namesOf(service, step.who).some((name) => !instancesOf(service).includes(name))) {
+        yield { path: ['who'], message: 'only instances of your own code can lose a reply' };
       }
       break;
     case 'isolate':
@@ -236,7 +244,7 @@ function* contradictions(service: ServiceFile): Generator<Problem> {
   for (const [i, step] of service.timeline.entries()) {
     if (!['crash', 'stop', 'pause', 'sleep'].includes(step.do) || !('who' in step)) continue;
     for (const [order, name] of namesOf(service, step.who).entries()) {
-      if (name === '@leader') continue;
+      if (name.startsWith('@')) continue;
       const from = step.do === 'stop' ? step.at + order * step.every : step.at;
       const to =
         step.do === 'stop'

@@ -2,12 +2,12 @@
 import type { Runtime } from '../../../base/runtime/index.ts';
 import type { HealthChecker } from '../../worlds/cluster/health-checker.ts';
 import { nodeAddress, shardOfKey, slotOfText } from '../../worlds/cluster/parts.ts';
-import { isNode, isProxy } from '../../worlds/cluster/scenario.ts';
+import { isNode } from '../../worlds/cluster/scenario.ts';
 import type { SimProcess } from '../../kernel/process.ts';
 import { Origin, type LoadRecord, type OriginValue } from '../../worlds/sdk/index.ts';
 import type { Simulation } from '../../kernel/simulation.ts';
 import type { BuildHooks } from '../../runner/world.ts';
-import { homeSlotOf, userOf } from './cast.ts';
+import { userOf } from './cast.ts';
 import type { Reporting, ServiceClient } from './client.ts';
 import { Jobs } from './jobs.ts';
 import { skipsOriginInWarmUp, withFanOut, type Load } from './loader.ts';
@@ -18,7 +18,7 @@ import { RetryPolicy } from './retries.ts';
 import type { Group, ServiceFile, Workload } from './schema.ts';
 import { SdkClient } from './sdk-client.ts';
 import { Sessions } from './sessions.ts';
-import { clientsOf, type Client } from './topology.ts';
+import { clientsOf, homeSlotOf, proxiesFor, type Client } from './topology.ts';
 import { GroupTraffic, type TrafficShape } from './traffic.ts';
 import { RETRY_MS, type Route } from './transport.ts';
 import { Worker } from './worker.ts';
@@ -222,7 +222,9 @@ export class Clients {
   /** @param order the index of the process among all clients, which selects its first proxy */
   #route(workload: Workload, order: number): Route {
     const { via } = workload;
-    const all = this.#options.names.filter(via === 'proxies' ? isProxy : isNode).map(nodeAddress);
+    const { service, names } = this.#options;
+    const proxies = proxiesFor(service, workload).map(({ name }) => name);
+    const all = (via === 'proxies' ? proxies : names.filter(isNode)).map(nodeAddress);
     const first = via === 'proxies' ? order % all.length : 0;
     return {
       via,

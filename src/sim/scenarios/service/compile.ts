@@ -6,6 +6,7 @@ import type { Fault } from '../../faults/index.ts';
 import { SCENARIO_VERSION, type PeerSettings, type Scenario } from '../../runner/scenario.ts';
 import type { Raw } from '../scenario-source.ts';
 import { SHARED_MACHINE } from '../../kernel/scheduler.ts';
+import { GIVE_UP_US } from '../../kernel/tcp.ts';
 import { LIMITS } from './limits.ts';
 import type { ServiceOperation } from './operation.ts';
 import type { ReadServiceFile } from './service-file.ts';
@@ -51,7 +52,7 @@ export function compile({ service, raw }: ReadServiceFile, seed: number): Servic
     peers: peersOf(service, seed),
     network: {
       latency: calm,
-      giveUpUs: 5_000_000,
+      giveUpUs: GIVE_UP_US,
       loss: NEVER,
       reset: NEVER,
       split: NEVER,

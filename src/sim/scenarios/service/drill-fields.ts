@@ -8,6 +8,7 @@ export const DRILL_NAMES = [
   ...(['steady-state', 'node-dies', 'zone-lost', 'control-plane-down', 'rolling-restart'] as const),
   ...(['node-added', 'hot-key-expires', 'tenant-floods', 'cold-start', 'proxy-dies'] as const),
   ...(['leader-machine-lost', 'machine-lost', 'two-nodes-die', 'node-and-meta-down'] as const),
+  ...(['node-cut-off', 'zone-cut-off'] as const),
 ] as const;
 export type DrillName = (typeof DRILL_NAMES)[number];
 
@@ -77,7 +78,7 @@ export const drill = z.strictObject({
   ).prefault('1%'),
   lostWrites: about(
     z.int().min(0),
-    'Acceptable lost probe writes, and lost jobs. Default: 1 with `ack: primary`, otherwise 0.',
+    'Acceptable lost probe writes, and lost jobs. Default: 0, but with `ack: primary` 1, and not judged in a partition.',
   ).optional(),
   loadsPerKey: about(z.int().min(1), 'Acceptable loads of a hot key that expires.').default(10),
   originLoad: about(
@@ -94,7 +95,7 @@ export const drill = z.strictObject({
   ).default(1),
   skip: about(
     z.array(z.enum(DRILL_NAMES)),
-    'Failures to leave out. `node-dies` also leaves out the machine losses and double faults.',
+    'Failures to leave out. `node-dies` also leaves out `node-cut-off`, the machine losses and double faults, and `zone-lost` also `zone-cut-off`.',
   ).default([]),
 });
 

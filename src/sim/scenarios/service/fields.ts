@@ -11,12 +11,12 @@ export const name = z
 
 /** Process selectors, such as `n1`, `m1`, `x1`, `leader` (the meta leader) or `zone:a`. */
 const WHO =
-  "a node such as 'n1', a meta peer such as 'm1', a proxy such as 'x1', 'leader', 'nodes', 'peers', " +
+  "a node such as 'n1', a meta peer such as 'm1', a proxy such as 'x1', 'leader', 'primary of KEY', 'nodes', 'peers', " +
   "'proxies', an instance such as 'i1', 'instances', 'zone:NAME', 'machine:NAME', 'traffic:GROUP', 'producers:QUEUE' or 'workers:QUEUE'";
 const who = z
   .string()
   .regex(
-    /^(?:[mnxi][1-9]\d?|leader|nodes|peers|proxies|instances|(?:zone|machine|traffic|producers|workers):[a-z0-9][a-z0-9_-]{0,62})$/,
+    /^(?:[mnxi][1-9]\d?|leader|primary of .+|nodes|peers|proxies|instances|(?:zone|machine|traffic|producers|workers):[a-z0-9][a-z0-9_-]{0,62})$/,
     `must be ${WHO}`,
   );
 export const whom = z.union([who, z.array(who).min(1)], {

@@ -15,7 +15,14 @@ export const SERVICE_FILE_VERSION = 2;
 
 const zones = z.array(nameSchema).min(1).max(LIMITS.zones, pastLimit(LIMITS.zones, 'zones'));
 
-const place = z.strictObject({ zone: nameSchema.optional(), machine: nameSchema.optional() });
+const place = z.strictObject({
+  zone: nameSchema.optional(),
+  machine: nameSchema.optional(),
+  namespace: z
+    .string()
+    .regex(/^[\w-]+\/[\w-]+$/, "must be a tenant and a namespace, such as 'shop/default'")
+    .optional(),
+});
 
 const cluster = z.strictObject({
   peers: about(
@@ -31,7 +38,7 @@ const cluster = z.strictObject({
   ]),
   placement: about(
     z.record(z.string().regex(/^[mnx][1-9]\d?$/, "must be a name such as 'n1'"), place),
-    'The `zone` and `machine` of meta peers, nodes and proxies, such as { x1: { zone: b, machine: h1 } }. Default: round-robin zones, and a machine each.',
+    'The `zone` and `machine` of meta peers, nodes and proxies, such as { x1: { zone: b, machine: h1 } }. Default: round-robin zones, and a machine each. If proxies have a `namespace`, such as shop/default, the `traffic` and `queues` of that tenant use only them, as do clients of `proxy start --namespace`.',
   ).default({}),
   zoneLatency: about(
     duration,

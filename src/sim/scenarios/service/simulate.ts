@@ -26,9 +26,14 @@ import { serviceWorld } from './world.ts';
 /**
  * The fields of a scenario file, without `version`. The title is optional, and appears in reports.
  */
-export type ScenarioInput = Omit<z.input<typeof serviceFileSchema>, 'version' | 'title'> & {
+export type ScenarioInput = Omit<FileInput, 'version' | 'title' | 'cluster'> & {
   readonly title?: string;
+  cluster?:
+    | (Omit<NonNullable<FileInput['cluster']>, 'mistakes'> & { mistakes?: string[] | undefined })
+    | undefined;
 };
+
+type FileInput = z.input<typeof serviceFileSchema>;
 
 /** A validated scenario. */
 export interface CheckedScenario {

@@ -1,9 +1,13 @@
 /** The processes of a scenario, their zones, and the resolution of selectors. */
-import { DEFAULT_TENANT } from '../../../model/tenant.ts';
+import { DEFAULT_NAMESPACE, DEFAULT_TENANT } from '../../../model/tenant.ts';
+import { slotOfText } from '../../worlds/cluster/parts.ts';
 import { isMetaPeer, isNode, isProxy } from '../../worlds/cluster/scenario.ts';
-import type { ServiceFile, Step } from './schema.ts';
+import type { ServiceFile, Step, Workload } from './schema.ts';
 
-type Topology = Pick<ServiceFile, 'cluster' | 'timeline' | 'traffic' | 'queues' | 'instances'>;
+type Topology = Pick<
+  ServiceFile,
+  'cluster' | 'timeline' | 'traffic' | 'queues' | 'instances' | 'tenants'
+>;
 
 export interface Member {
   readonly name: string;
@@ -45,6 +49,21 @@ function numbered(letter: string, many: number, cluster: Topology['cluster']): M
   });
 }
 
+/** The `--namespace` of a proxy. */
+export const namespaceOfProxy = ({ cluster }: Pick<Topology, 'cluster'>, name: string): string =>
+  cluster.placement[name]?.namespace ?? `${DEFAULT_TENANT}/${DEFAULT_NAMESPACE}`;
+
+/**
+ * The proxies that can replace each other for a workload. A client that sends only a password
+ * needs one that was started with its namespace; if there is none, it must send a user name.
+ */
+export function proxiesFor(service: Pick<Topology, 'cluster'>, space: KeySpace): Member[] {
+  const all = numbered('x', service.cluster.proxies, service.cluster);
+  const byNamespace = Map.groupBy(all, ({ name }) => namespaceOfProxy(service, name));
+  const ofTenant = [...byNamespace].find(([name]) => name.startsWith(`${space.tenant}/`));
+  return byNamespace.get(`${space.tenant}/${space.namespace}`) ?? ofTenant?.[1] ?? all;
+}
+
 export function clientsOf({ traffic, queues }: Pick<Topology, 'traffic' | 'queues'>): Client[] {
   const some = (role: Client['role'], of: string, many: number, zones?: readonly string[]) =>
     Array.from({ length: many }, (_, number): Client => {
@@ -72,7 +91,44 @@ const KINDS = new Map([
   ['proxies', isProxy],
 ]);
 
-/** Resolves selectors to names. `@leader` is kept, because it is resolved when the step runs. */
+const PRIMARY_OF = 'primary of ';
+const SLOT = '@slot-';
+
+/** The selector of a key's primary, for a client that has logged in as `user`. */
+export const primaryOfKey = (service: Topology, key: string, user: string): string =>
+  `${PRIMARY_OF}${key}${homeSlotOfUser(service, user) === undefined ? '' : ` in ${user}`}`;
+
+/** The slot of a name that `primary of KEY` has been resolved to. */
+export const slotOfName = (name: string): number | undefined =>
+  name.startsWith(SLOT) ? Number(name.slice(SLOT.length)) : undefined;
+
+/** @param text `KEY`, or `KEY in TENANT[/NAMESPACE]` */
+function slotOfSelected(service: Topology, text: string): number {
+  const [, key = text, user = ''] = /^(.+) in (\S+)$/.exec(text) ?? [];
+  const isUser = tenantOf(service, user.split('/')[0]) !== undefined;
+  return isUser ? slotOfText(key, homeSlotOfUser(service, user)) : slotOfText(text);
+}
+
+export type KeySpace = Pick<Workload, 'tenant' | 'namespace'>;
+
+/** The slot of all keys of a one-shard namespace, as `namespace create` chooses it. */
+export function homeSlotOf(
+  service: Pick<ServiceFile, 'tenants'>,
+  space: KeySpace,
+): number | undefined {
+  const tenant = tenantOf(service, space.tenant);
+  const owner =
+    space.namespace === DEFAULT_NAMESPACE ? tenant : tenant?.namespaces[space.namespace];
+  return owner?.oneShard === true ? slotOfText(`${space.tenant}/${space.namespace}`) : undefined;
+}
+
+/** @param user `TENANT` or `TENANT/NAMESPACE` */
+export function homeSlotOfUser(service: Topology, user: string): number | undefined {
+  const [tenant, namespace = DEFAULT_NAMESPACE] = user.split('/');
+  return homeSlotOf(service, { tenant, namespace });
+}
+
+/** Resolves selectors to names. Names that begin with `@` are resolved when their step runs. */
 export function namesOf(service: Topology, who: string | readonly string[]): string[] {
   const started = members(service).filter(
     ({ name }) => !isNode(name) || Number(name.slice(1)) <= service.cluster.nodes,
@@ -80,6 +136,9 @@ export function namesOf(service: Topology, who: string | readonly string[]): str
   const clients = clientsOf(service);
   const names = [who].flat().flatMap((selector): string[] => {
     if (selector === 'leader') return ['@leader'];
+    if (selector.startsWith(PRIMARY_OF)) {
+      return [`${SLOT}${slotOfSelected(service, selector.slice(PRIMARY_OF.length))}`];
+    }
     if (selector === 'instances') return instancesOf(service);
     const isOfKind = KINDS.get(selector);
     if (isOfKind !== undefined) return started.map(({ name }) => name).filter(isOfKind);
@@ -93,6 +152,10 @@ export function namesOf(service: Topology, who: string | readonly string[]): str
   });
   return [...new Set(names)];
 }
+
+/** The selectors of a step's subject: for a step between two sides, the first side. */
+export const subjectOf = (step: Step): string[] =>
+  ['who' in step ? step.who : 'between' in step ? step.between : []].flat();
 
 /** When a step ends, in milliseconds since the traffic began. */
 export function endOf(step: Step): number {

@@ -1,9 +1,9 @@
 /** Warns where a run passes only because its scenario cannot show the failure. */
 import { formatDuration } from '../../../model/quantities.ts';
 import { shardOfKey } from '../../worlds/cluster/parts.ts';
-import { homeSlotOf } from './cast.ts';
 import type { Recorder } from './recorder.ts';
 import type { ServiceFile } from './schema.ts';
+import { homeSlotOf } from './topology.ts';
 import { keyOf } from './traffic.ts';
 
 /** Shorter waits for the origin are plausible even without a time limit. */

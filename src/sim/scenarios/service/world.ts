@@ -7,6 +7,7 @@
  * exactly, whatever happens to the service's own keys.
  */
 import fc from 'fast-check';
+import type { Shard } from '../../../model/index.ts';
 import { SHARD_ROLE } from '../../../node/index.ts';
 import type { Decision } from '../../worlds/cluster/chronicle.ts';
 import type { ObservedNode } from '../../worlds/cluster/observed-node.ts';
@@ -19,7 +20,7 @@ import { REAL_CLOCK_READ_US } from '../../kernel/script-time.ts';
 import { OracleViolation, type Simulation } from '../../kernel/simulation.ts';
 import type { BuildHooks, Oracle, Subject, Verdict, World } from '../../runner/world.ts';
 import { serviceFileArbitrary } from './arbitrary.ts';
-import { castOf, clusterOf, mistakesOf, userOf, type Cast } from './cast.ts';
+import { castOf, clusterOf, mistakesOf, rotatedPlacement, userOf, type Cast } from './cast.ts';
 import { Clients } from './clients.ts';
 import {
   compile,
@@ -37,7 +38,7 @@ import { Proxies } from './proxies.ts';
 import type { Raw } from '../scenario-source.ts';
 import { Recorder, type ClusterSample, type MemberSample } from './recorder.ts';
 import { serviceFileSchema, type ServiceFile } from './schema.ts';
-import { clientsOf, members } from './topology.ts';
+import { clientsOf, members, slotOfName } from './topology.ts';
 import { fanOutRequests, totalCalls } from './traffic-checks.ts';
 import { keyOf } from './traffic.ts';
 
@@ -63,6 +64,7 @@ export class ServiceSubject implements Subject {
   readonly #provision: Provision;
   readonly #clients: Clients;
   #beganUs: number | undefined;
+  #shards: readonly Shard[] = [];
   #isOver = false;
   #verdicts: readonly Verdict[] = [];
 
@@ -84,7 +86,10 @@ export class ServiceSubject implements Subject {
     );
     this.#cast = castOf(service);
     const cluster = clusterOf(service, scenario);
-    this.#cluster = new ClusterSubject(simulation, cluster, mistakesOf(service), hooks, {
+    const bugs = mistakesOf(service);
+    const placement = service.instances === undefined ? {} : rotatedPlacement(scenario.seed);
+    const rules = { ...bugs.rules, ...placement };
+    this.#cluster = new ClusterSubject(simulation, cluster, { ...bugs, rules }, hooks, {
       accounts: this.#cast.watchers,
       mayBeFull: true,
       // A user's code runs scripts all the time, and must not wait for those of the probes.
@@ -113,6 +118,30 @@ export class ServiceSubject implements Subject {
     return this.#clients.origin;
   }
 
+  /** Whether all nodes and proxies take logins. */
+  get isProvisioned(): boolean {
+    return this.#provision.isDone;
+  }
+
+  /** Those of the last meta leader. */
+  get shards(): readonly Shard[] {
+    this.#shards = this.#cluster.leadingPeer()?.state.map.shards ?? this.#shards;
+    return this.#shards;
+  }
+
+  select(selector: string, _faultId: number): SimProcess | undefined {
+    const slot = slotOfName(selector);
+    return slot === undefined ? undefined : this.primaryOf(slot);
+  }
+
+  primaryOf(slot: number): SimProcess | undefined {
+    const shard = this.shards.find(
+      ({ slotFirst, slotLast }) => slotFirst <= slot && slot <= slotLast,
+    );
+    const primary = shard?.primary ?? undefined;
+    return primary === undefined ? undefined : this.#cluster.processOf(primary);
+  }
+
   start(): void {
     this.#cluster.start();
     this.#provision.start();
@@ -128,7 +157,7 @@ export class ServiceSubject implements Subject {
     this.#clients.begin();
     for (const operation of this.#scenario.operations) {
       this.#simulation.schedule(operation.atMs * 1000, operation.kind, () =>
-        this.#perform(operation),
+        this.perform(operation),
       );
     }
     this.#sample();
@@ -203,7 +232,7 @@ export class ServiceSubject implements Subject {
     });
   }
 
-  #perform(operation: ServiceOperation): void {
+  protected perform(operation: ServiceOperation): void {
     if (this.#isOver) return;
     switch (operation.kind) {
       case 'ask':
@@ -232,6 +261,9 @@ export class ServiceSubject implements Subject {
         this.#operate(() => this.#operator.expire(userOf(group), some, afterMs));
         return;
       }
+      case 'lose-reply':
+        // Only a world with instances has this step.
+        return;
       case 'burst':
         this.#clients.burst(operation.traffic, operation.calls);
         return;
@@ -278,7 +310,8 @@ export class ServiceSubject implements Subject {
     const atUs = this.#simulation.queue.nowUs - beganUs;
     // Without a leader, keep the last known epoch.
     const before = this.#recorder.samples.at(-1)?.epoch ?? 0;
-    const epoch = this.#cluster.leadingPeer()?.state.map.epoch ?? before;
+    const { epoch = before, shards = this.#shards } = this.#cluster.leadingPeer()?.state.map ?? {};
+    this.#shards = shards;
     return { atUs, epoch, members: samples };
   }
 }

@@ -8,7 +8,8 @@ import {
 import { unusedName } from '../../capture/index.ts';
 import type { Raw } from '../../scenario-source.ts';
 import type { ServiceFile } from '../../service/schema.ts';
-import type { Member } from '../../service/topology.ts';
+import { overlay } from '../../service/service-file.ts';
+import { proxiesFor, type Member } from '../../service/topology.ts';
 import { FAILURES } from '../failures.ts';
 import {
   domainsOf,
@@ -19,7 +20,7 @@ import {
   type Level,
 } from '../layout.ts';
 import { waitsForReplicas } from '../outages.ts';
-import { mapValues, proxiedTenants } from '../plan.ts';
+import { mapValues, proxiedTenants, workloadsOf } from '../plan.ts';
 import { memoryForCopies } from './memory.ts';
 import type { Fix, Trouble } from './remedy.ts';
 
@@ -37,14 +38,14 @@ export function clusterRemedies(trouble: Trouble): Fix[][] {
   if (name === 'node-and-meta-down')
     return [[finalizeUpgrade, nodesIn(WITNESS_MACHINES, 'machine')]];
   const isProxied = proxiedTenants(service).includes(tenant);
-  if (name === 'proxy-dies') return [[secondProxy('name')]];
-  const { level = 'name', isDouble } = FAILURES[name];
+  if (name === 'proxy-dies') return [[secondProxy('name', tenant)]];
+  const { level = 'name', isDouble, isPartition } = FAILURES[name];
   const isSynchronous = waitsForReplicas(service, tenant);
   // Each fault takes one copy, and a synchronous write needs two that are left.
   const replicas = (isDouble ? 2 : 1) + (isSynchronous ? 1 : 0);
   const needed = (count: number, domains = count + 1): Fix[] => [
     ...(level === 'zone' ? [reportZones] : []),
-    ...(isProxied && level !== 'name' ? [secondProxy(level)] : []),
+    ...(isProxied && level !== 'name' && !isPartition ? [secondProxy(level, tenant)] : []),
     nodesIn(domains, level),
     ...(level === 'name' ? [] : [spreadPeers(level)]),
     moreReplicas(tenant, count),
@@ -144,19 +145,26 @@ const balanceNodes =
   };
 
 const secondProxy =
-  (lost: Level): Fix =>
+  (lost: Level, tenant: string): Fix =>
   (service) => {
-    const { proxies } = layoutOf(membersOf(service));
-    if (domainsOf(proxies, lost).length > 1) return false;
-    const added = place(service, numbered('x', proxies.length, 1), proxies);
+    const proxies = workloadsOf(service)
+      .filter((workload) => workload.tenant === tenant && workload.via === 'proxies')
+      .map((workload) => proxiesFor(service, workload))
+      .find((own) => domainsOf(own, lost).length === 1);
+    if (proxies === undefined) return false;
+    const added = place(service, numbered('x', service.cluster.proxies, 1), proxies);
+    const { namespace = null } = service.cluster.placement[proxies[0].name] ?? {};
+    const flag = namespace === null ? '' : ` --namespace ${namespace}`;
     const where = widestLevel(service) === 'zone' ? 'in another zone' : 'on another machine';
     return {
       text: `${proxies.length === 1 ? 'a second proxy' : 'a proxy'} ${where}`,
       commands: [
-        `cachectl proxy start --meta META --zone ${added[0].zone}  ${ON_NEW_MACHINE}`,
+        `cachectl proxy start --meta META --zone ${added[0].zone}${flag}  ${ON_NEW_MACHINE}`,
         "# Add the new proxy to the clients' load balancer.",
       ],
-      overlay: placing(service, added),
+      overlay: overlay(placing(service, added), {
+        cluster: { placement: { [added[0].name]: { namespace } } },
+      }),
     };
   };
 

@@ -18,6 +18,7 @@ import {
   addNode,
   drain,
   failover,
+  loseReply,
   transferLeader,
   rebalance,
   remove,
@@ -35,7 +36,7 @@ import type { AnyStep } from './step.ts';
 const table = [
   ...[crash, stop, pause, sleep, isolate, partition, slowNetwork, slowNode, slowDisk, fullDisk],
   ...[addNode, drain, undrain, remove, rebalance, split, failover, transferLeader],
-  ...[tenant, config, expire, burst, origin],
+  ...[tenant, config, expire, burst, origin, loseReply],
 ] as const;
 const [first, ...others] = table.map(({ schema }) => schema);
 export const step = z.discriminatedUnion('do', [first, ...others]);

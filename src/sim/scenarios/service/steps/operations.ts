@@ -30,6 +30,14 @@ export const stop = stepKind({
   draw: (drawing) => ({ who: drawing.node, restart: drawing.lasts }),
 });
 
+export const loseReply = stepKind({
+  do: 'lose-reply',
+  about:
+    'The next write of each of these instances is executed, and its connection is reset before the reply arrives.',
+  fields: { who: whom },
+  operations: ({ who }, names) => names(who).map((instance) => ({ kind: 'lose-reply', instance })),
+});
+
 export const addNode = stepKind({
   do: 'add-node',
   about: 'A new node joins, with the next number.',
