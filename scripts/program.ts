@@ -22,6 +22,7 @@ const ENTRIES = [
   ...['main', 'manifest', 'help', 'not-found'].map((name) => `cli/${name}.ts`),
   ...['tools/load/worker.ts', 'sim/host/worker.ts', 'sim/host/drill-worker.ts'],
   ...['tools/load/fleet.ts', 'sim/host/campaign-runner.ts', 'sim/host/drill-pool.ts'],
+  ...['sim/scenarios/instances/seed-pool.ts', 'sim/scenarios/instances/seed-worker.ts'],
   'cli/live/guardian-main.ts',
   'meta/http/console.ts',
 ];

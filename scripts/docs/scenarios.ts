@@ -176,7 +176,7 @@ ${table(each('queues'))}
 
 ## timeline
 
-Each step has a time (\`at\`) and an action (\`do\`). \`who\` is a name, \`leader\` (the meta leader), \`nodes\`, \`peers\`, \`proxies\`, \`instances\`, \`traffic:GROUP\`, \`producers:QUEUE\`, \`workers:QUEUE\`, \`zone:NAME\` (everything in that zone), \`machine:NAME\` (everything that \`cluster.placement\` puts on it), or a list of these.
+Each step has a time (\`at\`) and an action (\`do\`). \`who\` is a name, \`leader\` (the meta leader), \`primary of KEY\` (at the time of the step; add \`in TENANT/NAMESPACE\` for a one-shard namespace), \`nodes\`, \`peers\`, \`proxies\`, \`instances\`, \`traffic:GROUP\`, \`producers:QUEUE\`, \`workers:QUEUE\`, \`zone:NAME\` (everything in that zone), \`machine:NAME\` (everything that \`cluster.placement\` puts on it), or a list of these.
 
 | Action | Effect | Fields |
 |---|---|---|

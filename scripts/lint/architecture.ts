@@ -115,6 +115,7 @@ export const REAL_PROCESS: readonly string[] = [
   'src/sim/host/',
   'src/sim/scenarios/instances/',
   'src/sim/node-version.ts',
+  'src/sim/require.cts',
   'src/sim/kernel/promises.ts',
   'src/sdk/connect.ts',
   'src/sdk/fastify.ts',

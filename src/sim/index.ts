@@ -49,24 +49,27 @@ export { explainScenario, type Explained } from './runner/explain.ts';
 export {
   arbitrary,
   scenario,
-  simulate,
   type CheckedScenario,
   type ScenarioInput,
   type ScenarioOptions,
   type SimulateOptions,
   type Simulated,
 } from './scenarios/service/simulate.ts';
+export { simulate } from './host/simulate.ts';
 export {
   ServiceFailure,
   type Invariant,
   type InvariantContext,
+  type Liveness,
   type OriginView,
+  type ProgramOptions,
   type RandomFaults,
   type ServiceContext,
   type ServiceOptions,
   type SimulatedOrigin,
   type SimulatedService,
 } from './scenarios/instances/index.ts';
+export type { Evidence } from './scenarios/service/evidence.ts';
 export { scenarioArbitrary } from './runner/arbitrary.ts';
 export { WORLDS } from './worlds/index.ts';
 export type { Fault } from './faults/index.ts';

@@ -32,6 +32,8 @@ export interface LiveOptions {
   readonly hasTraffic: boolean;
   /** Whether the timeline waits until the command has created its ready file. */
   readonly waitsForReady: boolean;
+  /** Whether a command that succeeds without all of the faults is a failure. */
+  readonly isStrict: boolean;
   readonly say: (message: string) => void;
   readonly warn: (message: string) => void;
 }
@@ -44,9 +46,15 @@ type Interruption = Ending & { readonly signal: NodeJS.Signals };
  * @throws {CachectlError} if the scenario is invalid, or its cluster does not start
  */
 export async function runLive(options: LiveOptions): Promise<number> {
-  const { command, hasTraffic, say, warn } = options;
+  const { command, hasTraffic, isStrict, say, warn } = options;
   const service = await readScenario(options);
   checkVariableNames(service);
+  if (isStrict && service.timeline.length === 0) {
+    throw new CachectlError(
+      'ERR_CACHECTL_FAILED',
+      '--strict: the scenario has no timeline, so no fault would be tested',
+    );
+  }
   const unusable = checkProgram(command[0]);
   if (unusable !== undefined) {
     say(`Error: ${unusable.cause}`);
@@ -69,7 +77,9 @@ export async function runLive(options: LiveOptions): Promise<number> {
   if (shortfalls.length > 0)
     warn(['the timeline was not played in full:', ...shortfalls].join('\n  '));
   for (const line of live.traffic?.summary() ?? []) say(line);
-  return exitCode;
+  if (!isStrict || exitCode !== 0 || shortfalls.length === 0) return exitCode;
+  say('Error: --strict: the command has not been tested under all faults.');
+  return 1;
 }
 
 async function readScenario({ file, without, warn }: LiveOptions): Promise<ServiceFile> {

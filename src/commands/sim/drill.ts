@@ -8,9 +8,10 @@ export default class SimDrill extends BaseCommand {
   static override description =
     'It runs steady-state, node-dies, zone-lost, control-plane-down, rolling-restart, node-added, ' +
     'hot-key-expires, tenant-floods, cold-start, proxy-dies, leader-machine-lost, machine-lost, ' +
-    'two-nodes-die and node-and-meta-down, and reports the worst run of each. If a tenant misses a ' +
-    'limit, the command tries remedies, names one that helped, and exits with 1. Where a limit is ' +
-    'unknown or there is no traffic, the result is "not judged". See docs/drills.md.';
+    'two-nodes-die, node-and-meta-down, node-cut-off and zone-cut-off, and reports the worst run ' +
+    'of each. If a tenant misses a limit, the command tries remedies, names one that helped, and ' +
+    'exits with 1. Where a limit is unknown or there is no traffic, the result is "not judged". ' +
+    'See docs/drills.md.';
   static override examples = [
     '<%= config.bin %> sim drill production.yaml',
     '<%= config.bin %> sim drill production.yaml --manifest cluster.yaml --junit drill.xml',

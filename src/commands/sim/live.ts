@@ -16,7 +16,7 @@ export default class SimLive extends BaseCommand {
     "with the command's exit code, with 124 after --timeout, and with 127 if the command is not " +
     'found. It needs no root. Such a run is not deterministic.';
   static override usage =
-    'sim live SCENARIO [--timeout <duration>] [--wait-ready] [--traffic] [--without <value>] -- COMMAND...';
+    'sim live SCENARIO [--timeout <duration>] [--wait-ready] [--traffic] [--strict] [--without <value>] -- COMMAND...';
   static override examples = [
     '<%= config.bin %> sim live scenarios/service/primary-dies.yaml -- python3 check.py',
     '<%= config.bin %> sim live failover.yaml --wait-ready --timeout 10m -- go test ./...',
@@ -30,6 +30,9 @@ export default class SimLive extends BaseCommand {
       summary: 'Start the timeline when the command creates the file in CACHECTL_READY_FILE.',
     }),
     traffic: Flags.boolean({ summary: "Also generate the scenario's own traffic and queues." }),
+    strict: Flags.boolean({
+      summary: 'Exit with 1 unless the timeline has steps, and all were played in full.',
+    }),
     without: Flags.string({ summary: 'Protection to disable, by its name in the file.' }),
   };
 
@@ -53,6 +56,7 @@ export default class SimLive extends BaseCommand {
         command,
         timeoutMs: flags.timeout,
         hasTraffic: flags.traffic,
+        isStrict: flags.strict,
         waitsForReady: flags['wait-ready'],
         say: (message) => this.say(message),
         warn: (message) => this.warn(message),

@@ -123,7 +123,7 @@ function serviceFile(source: Source, worlds: readonly World[], without?: string)
   if (service.instances !== undefined) {
     source.fail(
       ['instances'],
-      'needs your code: run the scenario with simulate(scenario, { service })',
+      'needs your code: run the scenario with --entry, or with simulate(scenario, { entry })',
     );
   }
   const world = worldNamed(SERVICE_WORLD, worlds, (message) => source.fail(['version'], message));

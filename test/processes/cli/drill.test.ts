@@ -117,13 +117,13 @@ describe('the CI example @all', () => {
     const { args, read } = copy('unchanged', 1);
     const { exit, out, stderr } = await sim([...args, '--jobs', '2']);
     expect(exit, out + stderr).toBe(0);
-    expect(stderr).toContain('100% 14 of 14 failures');
+    expect(stderr).toContain('100% 16 of 16 failures');
     expect(out).toMatch(/^node-dies +shop +[0-2]\.\d s +[1-9]\d*00 +[01] +[1-9]\d*00\/s +ok$/m);
     expect(out).toMatch(/^FAILURE.*\nsteady-state +shop .* ok$/m);
     expect(out).toMatch(/^node-and-meta-down .* not judged: .*surviving nodes stop serving/m);
     expect(stderr).toMatch(/^Assumptions:\n- /m);
     expect(stderr).not.toContain('Warning');
-    expect(read('drill.xml')).toContain('tests="14" failures="0"');
+    expect(read('drill.xml')).toContain('tests="16" failures="0"');
     expect(read('drill.html')).toContain('All results are within the limits');
   });
 
@@ -168,6 +168,6 @@ describe('the CI example @all', () => {
     started.process.kill('SIGINT');
     const { out, stderr } = await started.ended();
     expect(out).toBe('');
-    expect(stderr).not.toContain('14 of 14');
+    expect(stderr).not.toContain('16 of 16');
   });
 });

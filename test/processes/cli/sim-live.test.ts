@@ -33,7 +33,7 @@ function live(scenario: string, ...args: readonly string[]) {
     ...readdirSync(directory),
     ...readdirSync('/proc').filter((pid) => environmentOf(pid).includes(`TMPDIR=${directory}\0`)),
   ];
-  return { ...run, leftovers };
+  return { ...run, leftovers, log: () => run.log };
 }
 
 test.skipIf(redisPyIsMissing())('the redis-py example sees the failover @all', async () => {
@@ -61,6 +61,27 @@ timeline: [{ at: 0s, do: partition, between: n1, and: [leader, n2], for: 4m }]`;
   const { exit, out, stderr } = await run.ended();
   expect([exit, out], stderr).toEqual([0, 'PONG\n']);
   expect(stderr).toContain('not finished: partition n1 and leader, n2 for 4m at 0ms');
+});
+
+test('--strict fails a command that ends before a step, and not one that outlasts it @all', async () => {
+  const step = (at: string) =>
+    `lasts: 10m\n${ONE_NODE}\ntimeline: [{ at: ${at}, do: pause, who: primary of k, for: 1ms }]`;
+  await using early = live(step('9m'), '--strict', '--', 'true');
+  expect(await early.ended()).toMatchObject({
+    exit: 1,
+    stderr: expect.stringContaining('not played'),
+  });
+  await using empty = live(ONE_NODE, '--strict', '--', 'true');
+  expect(await empty.ended()).toMatchObject({
+    exit: 1,
+    stderr: expect.stringContaining('no timeline'),
+  });
+  const marker = join(root, 'resumed');
+  const script = `until [ -e ${marker} ]; do sleep 0.1; done`;
+  await using late = live(step('0s'), '--strict', '--', 'sh', '-c', script);
+  await expect.poll(() => late.log()).toContain('n1 resumes');
+  writeFileSync(marker, '');
+  expect((await late.ended()).exit).toBe(0);
 });
 
 test('passes arguments to the command, returns its exit code, and lists unplayed steps', async () => {

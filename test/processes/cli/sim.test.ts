@@ -117,3 +117,35 @@ test.each(['1', '2'])('Ctrl-C aborts the runs in progress, with --jobs %s @all',
   const { data } = JSON.parse(out) as { data: readonly Campaign[] };
   expect(data.map(({ seeds }) => seeds).filter((seeds) => seeds > 0)).toEqual([1]);
 });
+
+test('--entry runs a program on several processes, and keeps its output out of the report', async () => {
+  const write = (name: string, text: string): string => {
+    writeFileSync(join(directory, name), text);
+    return join(directory, name);
+  };
+  const cluster = 'cluster: { peers: 1, nodes: 1, replicas: 0, shards: 1 }';
+  const file = write('app.yaml', `version: 2\ntitle: App\nlasts: 1s\ninstances: 1\n${cluster}`);
+  const entry = write(
+    'app.cjs',
+    `const { hostname, port } = new URL(process.env.REDIS_URL);
+    require('node:net').connect(port, hostname).write('*2\\r\\n$4\\r\\nINCR\\r\\n$1\\r\\nn\\r\\n');
+    console.log('started');
+    process.on('SIGTERM', () => process.exit(Number(process.env.CODE)));`,
+  );
+  const program = ['run', file, '--entry', entry];
+  const good = await run(...program, '--env', 'CODE=0', '--seeds', '3', '--jobs', '2', '--json');
+  expect(good.exit, good.stderr).toBe(0);
+  expect(JSON.parse(good.out).data).toMatchObject([
+    { failure: null, evidence: { commandsSucceeded: 3 } },
+  ]);
+  const bad = await run(...program, '--env', 'CODE=4');
+  expect(bad.exit).toBe(1);
+  expect(bad.stderr).toMatch(
+    /i1 exited with code 4\n.*app\.cjs:4[^]*Replay: cachectl sim run .* --seed 1/,
+  );
+  const missing = await run('run', file, '--entry', 'none.js');
+  expect([missing.exit, missing.stderr]).toEqual([
+    2,
+    expect.stringContaining('none.js does not exist'),
+  ]);
+});

@@ -113,6 +113,19 @@ test.each([
   expect(node('--input-type=module', '--eval', script)).toBe('function\n');
 });
 
+test('cachectl/sim can be required from a sandbox with its own globals, as in Jest', () => {
+  const script = `
+    const file = require.resolve('cachectl/sim');
+    const globals = { process: Object.create(process), console, module: {}, exports: {}, __filename: file };
+    const timers = require('node:timers');
+    const test = \`
+      const { scenario, simulate } = module.exports;
+      const service = () => console.log(new Date().toISOString().slice(0, 16));
+      simulate(scenario({ lasts: '1s', instances: 1 }), { service, allowVacuous: true });\`;
+    require('node:vm').runInNewContext(require('node:fs').readFileSync(file) + test, { ...globals, ...timers });`;
+  expect(node('--input-type=commonjs', '--eval', script)).toBe('2026-01-01T00:00\n');
+});
+
 /** The locations and codes of the compiler errors in `lines`. */
 function typeErrors(
   folder: string,
@@ -263,6 +276,23 @@ test('the installed command runs the scenario of README.md outside a checkout @a
   const bin = join('node_modules', 'cachectl', 'bin', 'cachectl.js');
   expect(existsSync(join(app, path))).toBe(false);
   expect(node(bin, 'sim', 'run', path)).toContain('unavailableMs');
+});
+
+test('the test in README.md finds its bug, whatever the name of the key @all', () => {
+  const [, code = ''] =
+    /```js\n([^]*?)```/.exec(readFileSync(join(root, 'README.md'), 'utf8')) ?? [];
+  const keys = ['order', 'invoice', 'ticket', 'user', 'job'].flatMap((name) =>
+    ['-id', ':next', 's', ':seq'].map((suffix) => name + suffix),
+  );
+  for (const [i, key] of keys.entries())
+    writeFileSync(join(app, `readme-${i}.mjs`), code.replaceAll('order-id', key));
+  const script = `for (let i = 0; i < ${keys.length}; i++)
+    await import(\`./readme-\${i}.mjs\`).catch(({ sentence }) => console.log(sentence));`;
+  const found = node('--input-type=module', '--eval', script).replaceAll(
+    / \d+ was issued twice/g,
+    '',
+  );
+  expect(found.trim().split('\n')).toEqual(keys);
 });
 
 test('the example service reads from the cache, and survives a cache outage @all', async () => {

@@ -36,6 +36,27 @@ const BAD: readonly Bad[] = [
     warning: /the traffic of shop depends on one proxy/,
   },
   {
+    mistake: 'a proxy for each tenant @all',
+    fields: {
+      cluster: {
+        proxies: 2,
+        placement: { x1: { namespace: 'blog/default' }, x2: { namespace: 'shop/default' } },
+      },
+      traffic: proxied,
+    },
+    failure: 'proxy-dies',
+    reason: /100% of reads and 100% of writes fail for over/,
+    remedy: /^a second proxy in another zone$/,
+    warning: /shop depends on one proxy, since no other has --namespace shop\/default/,
+  },
+  {
+    mistake: 'asynchronous writes of which none may be lost @all',
+    fields: { drill: { lostWrites: 0 } },
+    failure: 'node-cut-off',
+    reason: /\d+ acknowledged writes lost/,
+    remedy: /ack: quorum/,
+  },
+  {
     mistake: 'no replicas @all',
     fields: { cluster: { replicas: 0 } },
     failure: 'node-dies',

@@ -106,7 +106,7 @@ test.for<Case>([
   ['the SDK', () => connect({ seeds: [address] }), `a connection to ${address}`],
   ['http', () => get(`http://${address}/`), `a connection to ${address}`],
   ['fetch', () => fetch(`http://${address}/`), `fetch(http://${address}/)`],
-  ['listen', () => createServer().listen(0, '127.0.0.1'), 'a server that listens'],
+  ['listen', () => createServer().listen(file), `a server on the socket ${file}`],
   ['execFile', () => execFile('touch', [file]), 'the child process touch'],
   ['execFileSync', () => execFileSync('touch', [file]), 'the child process touch'],
   ['writeFileSync', () => writeFileSync(file, ''), `fs.writeFileSync(${file})`],

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { createConnection } from 'node:net';
 import fastify from 'fastify';
 import { Cluster, Redis } from 'ioredis';
 import { createClient, createCluster } from 'redis';
@@ -42,6 +43,7 @@ test('the SDK, ioredis and node-redis work through a failover, deterministically
   });
   const run = () =>
     simulate(failover, {
+      quiet: true,
       state: (): string[] => [],
       async service(context) {
         const { name, index, signal, sleep, state, invariant } = context;
@@ -68,6 +70,7 @@ test('the SDK, ioredis and node-redis work through a failover, deterministically
 test('a Fastify app is deterministic, although the HTTP date uses the real clock', async () => {
   const run = () =>
     simulate(tiny(), {
+      quiet: true,
       state: (): string[] => [],
       async service({ seeds, state }) {
         const redis = new Redis(seeds[0]);
@@ -101,14 +104,44 @@ test('a write-behind journal of the SDK survives a crash of its instance', async
   expect(log).toEqual([['7', 'Ada']]);
 });
 
-test('a blocked client detects a power loss of its server through TCP keepalive', async () => {
+// The expected times were measured between network namespaces: see docs/benchmarks.md.
+test.for([
+  ['an idle connection with keep-alive', { keepAliveMs: 5000 }, 'ETIMEDOUT after 15 s'],
+  [
+    'the same, when the machine restarts',
+    { keepAliveMs: 5000, restart: '2s' },
+    'ECONNRESET after 5 s',
+  ],
+  ['a write, with keep-alive', { keepAliveMs: 5000, writes: true }, undefined],
+  ['a write, when the machine restarts', { writes: true, restart: '7s' }, 'ECONNRESET after 13 s'],
+] as const)('after a power loss, %s ends as in Linux', async ([, given, expected]) => {
+  const { keepAliveMs, writes, restart } = {
+    keepAliveMs: 0,
+    writes: false,
+    restart: undefined,
+    ...given,
+  };
   const log = await logOf(
-    async ({ seeds, state }) => {
-      const redis = new Redis(seeds[0], { keepAlive: 1000, retryStrategy: () => null });
-      redis.on('error', (error) => state.push(error.message));
-      await redis.blpop('jobs', 0).catch(ignore);
+    async ({ seeds, state, sleep, stopped }) => {
+      const [host, port] = seeds[0].split(':');
+      const socket = createConnection(Number(port), host).setKeepAlive(
+        keepAliveMs > 0,
+        keepAliveMs,
+      );
+      socket.on('error', ({ code }: NodeJS.ErrnoException) =>
+        state.push(`${code} after ${Math.round(performance.now() / 1000)} s`),
+      );
+      await sleep(200);
+      if (writes) socket.write('PING\r\n');
+      await stopped;
+      socket.destroy();
     },
-    { timeline: [{ at: '200ms', do: 'crash', who: 'n1', how: 'power', restart: '100ms' }] },
+    {
+      lasts: '25s',
+      timeline: [
+        { at: '100ms', do: 'crash', who: 'n1', how: 'power', ...(restart && { restart }) },
+      ],
+    },
   );
-  expect(log).toEqual(['read ETIMEDOUT']);
+  expect(log.at(0)).toBe(expected);
 });

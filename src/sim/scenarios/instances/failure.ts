@@ -1,14 +1,15 @@
 /** The report of a failed run: the cause, the faults that it needs, its story, and how to replay it. */
 import { inspect } from 'node:util';
 import type { Failure } from '../../runner/run.ts';
-import { endOf } from '../service/topology.ts';
-import type { ServiceRun, TimelineStep } from './run.ts';
-import { CHECKER } from './world.ts';
+import { endOf, subjectOf } from '../service/topology.ts';
+import type { ClientEvent } from './history.ts';
+import { CHECKER } from './hosts.ts';
+import type { ServiceRun } from './run.ts';
+import type { TimelineStep } from './timeline.ts';
 import { seconds, storyOf, type Event } from './story.ts';
 
 export interface Findings {
   readonly title: string;
-  readonly lastsMs: number;
   /** The run of the seed as it is. */
   readonly original: ServiceRun;
   /** The run with the fewest steps that fails in the same way. */
@@ -21,7 +22,7 @@ export interface Findings {
 /** A failed simulation of a service. Its `message` is the whole report, so a test can throw it. */
 export class ServiceFailure extends Error implements Failure {
   override readonly name = 'ServiceFailure';
-  /** `invariant`, `no-exception`, `never-settles`, `leaked-timer`, `real-io`, `spin`, or a checker of the scenario. */
+  /** `invariant`, `no-exception`, `never-settles`, `leaked-timer`, `real-io`, `spin`, `vacuous`, `exit`, `hung-call`, `no-recovery`, or a checker of the scenario. */
   declare readonly oracle: string;
   /** The cause, in one sentence. */
   declare readonly sentence: string;
@@ -56,6 +57,9 @@ export class ServiceFailure extends Error implements Failure {
   }
 }
 
+const CLIENT_EVENTS_MAX = 12;
+const CLIENT_EVENT_WIDTH = 140;
+
 const NOT_REPRODUCIBLE =
   'Warning: a second run of this seed was different, so the faults are not shrunk and a replay may ' +
   'pass. The service keeps state from one run to the next (in a module or a closure), or uses ' +
@@ -65,7 +69,7 @@ function reportOf(findings: Findings, failure: Failure): string {
   const { title, original, smallest, isReproducible, replay } = findings;
   const { subject, problem, steps, seed } = smallest;
   const atUs = Math.max(0, failure.timeUs - subject.beganUs);
-  const events = eventsOf(smallest, findings.lastsMs).filter((event) => event.atUs <= atUs);
+  const events = eventsOf(smallest, failure.timeUs).filter((event) => event.atUs <= atUs);
   const exchanges = subject.history.exchanges.filter((one) => one.atUs <= failure.timeUs);
   const story = storyOf(exchanges, events, problem, subject.beganUs);
   const place = problem?.place;
@@ -93,8 +97,25 @@ function reportOf(findings: Findings, failure: Failure): string {
     .join('\n\n');
 }
 
-function eventsOf({ steps, subject }: ServiceRun, lastsMs: number): Event[] {
-  const restarts = subject.lifecycle.map(({ atUs, text }) => ({
+/** The first and the last kinds of what clients have noticed, each once, with its count. */
+function clientEvents(all: readonly ClientEvent[], instance: string | undefined): Event[] {
+  const own = all.filter((event) => event.instance === instance);
+  const kinds = Map.groupBy(own.length > 0 ? own : all, (one) => `${one.instance} ${one.text}`);
+  const events = [...kinds].map(([text, same]) => {
+    const count = same.length > 1 ? ` (${same.length} times)` : '';
+    return { atUs: same[0].atUs, text: `${text.slice(0, CLIENT_EVENT_WIDTH)}${count}` };
+  });
+  const half = CLIENT_EVENTS_MAX / 2;
+  return events.filter((_, i) => i < half || i >= events.length - half);
+}
+
+function eventsOf({ steps, subject, problem }: ServiceRun, failedUs: number): Event[] {
+  const noticed = subject.history.events.filter(({ atUs }) => atUs <= failedUs);
+  const ofInstances = [
+    ...subject.lifecycle,
+    ...(problem?.event === undefined ? [] : [problem.event]),
+    ...clientEvents(noticed, problem?.instance),
+  ].map(({ atUs, text }) => ({
     atUs: atUs - subject.beganUs,
     text,
   }));
@@ -105,20 +126,19 @@ function eventsOf({ steps, subject }: ServiceRun, lastsMs: number): Event[] {
   );
   return [
     ...steps.flatMap(stepEvents),
-    ...restarts,
+    ...ofInstances,
     ...[...decisions].map(([atUs, together]) => ({
       atUs,
       text: together
         .map(({ words: message }) => message.replace(/, epoch \d+$/, '').replace(':', ''))
         .join(', '),
     })),
-    { atUs: lastsMs * 1000, text: 'the scenario ends: faults are healed, and `signal` is aborted' },
   ];
 }
 
 function stepEvents({ parsed }: TimelineStep): Event[] {
-  const who = 'who' in parsed ? parsed.who : 'between' in parsed ? parsed.between : [];
-  const text = [parsed.do, ...[who].flat()].join(' ');
+  const how = parsed.do === 'crash' && parsed.how === 'power' ? ['(power loss)'] : [];
+  const text = [parsed.do, ...subjectOf(parsed), ...how].join(' ');
   const start = { atUs: parsed.at * 1000, text };
   return 'for' in parsed ? [start, { atUs: endOf(parsed) * 1000, text: `${text} ends` }] : [start];
 }

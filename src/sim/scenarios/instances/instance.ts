@@ -56,8 +56,13 @@ export class Instance {
 
 export function invariantOf(sandbox: Sandbox): Invariant {
   return (condition, message = 'an invariant is violated', key = []) => {
-    if (condition) return;
-    const problem = new Problem('invariant', sandbox.name, message);
+    sandbox.loop.invariants += 1;
+    // Both are always truthy, so they would check nothing.
+    const isUnevaluated =
+      typeof condition === 'function' || typeof fieldOf(condition, 'then') === 'function';
+    if (condition && !isUnevaluated) return;
+    const misuse = `\`invariant\` was given a promise or a function instead of its result: ${message}`;
+    const problem = new Problem('invariant', sandbox.name, isUnevaluated ? misuse : message);
     problem.keys = [key].flat().map(String);
     sandbox.report(problem);
     throw problem;

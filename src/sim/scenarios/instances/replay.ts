@@ -5,36 +5,35 @@
 import { createHash } from 'node:crypto';
 import { existsSync, realpathSync } from 'node:fs';
 import { delimiter, join, relative } from 'node:path';
+import { jestTest } from './sandbox/realms.ts';
 import { vitestTest } from './sandbox/vitest.ts';
 
 const VARIABLE = 'CACHECTL_SIM_REPLAY';
 
-export class Replay {
-  readonly #id: string;
-  /** Read at the call, since concurrent tests change it. */
-  readonly #test = vitestTest();
+/** @param identity what determines the faults of a seed */
+const idOf = (identity: unknown): string =>
+  createHash('sha256').update(JSON.stringify(identity)).digest('hex').slice(0, 6);
 
-  /** @param identity what determines the faults of a seed */
-  constructor(identity: unknown) {
-    this.#id = createHash('sha256').update(JSON.stringify(identity)).digest('hex').slice(0, 6);
-  }
+export class Replay {
+  /** Read at the call, since concurrent tests change it. */
+  readonly #test = vitestTest() ?? jestTest();
 
   /** The seed that the environment asks for. */
-  get seed(): number | undefined {
+  seedOf(identity: unknown): number | undefined {
     const [, seed, id] = /^(\d+)@(\w+)$/.exec(process.env[VARIABLE] ?? '') ?? [];
-    return id === this.#id ? Number(seed) : undefined;
+    return id === idOf(identity) ? Number(seed) : undefined;
   }
 
-  command(seed: number): string {
-    return [`${VARIABLE}=${seed}@${this.#id}`, ...this.#words().map(quoted)].join(' ');
+  command(identity: unknown, seed: number): string {
+    return [`${VARIABLE}=${seed}@${idOf(identity)}`, ...this.#words().map(quoted)].join(' ');
   }
 
   #words(): string[] {
     if (this.#test !== undefined) {
-      const { file, name } = this.#test;
+      const { runner, file, name } = this.#test;
       const filter =
         name === undefined ? [] : ['-t', name.replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&')];
-      return ['npx', 'vitest', 'run', relative('', file), ...filter];
+      return ['npx', ...runner, relative('', file), ...filter];
     }
     const [, script, ...args] = process.argv;
     const node = isOnPath() ? 'node' : shortPath(process.execPath);
@@ -67,5 +66,5 @@ function isOnPath(): boolean {
   return first !== undefined && realpathSync(first) === realpathSync(process.execPath);
 }
 
-const quoted = (word: string): string =>
+export const quoted = (word: string): string =>
   /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;

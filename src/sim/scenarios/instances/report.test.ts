@@ -7,7 +7,8 @@ import { Source } from '../scenario-source.ts';
 import { scenario, simulate } from '../service/simulate.ts';
 import { drawFaults } from './random-faults.ts';
 import { readWithInstances } from './simulate-service.ts';
-import { failureOf, logOf, tiny } from './test-support.ts';
+import { failureOf, logOf, PLAIN, tiny } from './test-support.ts';
+import { resolved, timelineStep } from './timeline.ts';
 import { testDirectory } from '../../../../test/harness/directories.ts';
 
 const partition = {
@@ -28,6 +29,7 @@ test('a failure report shows the minimal faults and the commands on the affected
     ],
   });
   const { failure } = await simulate(failover, {
+    quiet: true,
     state: () => new Set<number>(),
     async service({ seeds, signal, sleep, state, invariant }) {
       const redis = new Cluster(seeds);
@@ -153,6 +155,7 @@ test('an invariant fails the run although the service catches it', async () => {
 test('`always` sees each state of the origin, and `atEnd` the last one', async () => {
   const run = (checks: object) =>
     simulate(tiny(), {
+      ...PLAIN,
       shrink: false,
       origin: { stock: 1 },
       service: ({ origin }) =>
@@ -208,22 +211,26 @@ test('random faults form a valid timeline that affects one cluster process at a 
   const { service } = readWithInstances(new Source(scenario(fields).text, 'scenario'));
   const seen = new Set<string>();
   for (let seed = 1; seed <= 40; seed += 1) {
-    const timeline = drawFaults(service, {}, seed) as Array<Record<string, string>>;
-    scenario({ ...fields, timeline: timeline as never });
+    const drawn = drawFaults(service, {}, seed);
+    const aims = new Map(drawn.map((_, i) => [i, 'primary of key']));
+    const timeline = drawn.map(({ raw }) => raw) as Array<Record<string, string>>;
+    const steps = drawn.map(({ raw, isAimed }, i) => resolved(timelineStep(i, raw, isAimed), aims));
+    scenario({ ...fields, timeline: steps.map(({ raw }) => raw) as never });
     let freeMs = 0;
     for (const {
       at,
       do: action,
+      how,
       between,
       who = between,
       restart,
       for: length = restart,
     } of timeline) {
-      seen.add(`${action} ${who[0]}`);
+      seen.add(`${how ?? action} ${who[0]}`);
       if (who.startsWith('i')) continue;
       expect(Number.parseInt(at)).toBeGreaterThanOrEqual(freeMs);
-      freeMs = Number.parseInt(at) + Number.parseInt(length) + 2000;
+      freeMs = how === 'power' ? Infinity : Number.parseInt(at) + Number.parseInt(length) + 2000;
     }
   }
-  expect(seen.size).toBe(10);
+  expect(seen.size).toBe(13);
 });

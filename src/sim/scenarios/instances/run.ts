@@ -2,29 +2,35 @@
 import { stepsOfRun, type Failure } from '../../runner/run.ts';
 import type { Simulation } from '../../kernel/simulation.ts';
 import type { Verdict } from '../../runner/world.ts';
-import type { Raw } from '../scenario-source.ts';
+import { isRecord } from '../scenario-source.ts';
 import { compile, PARTS_MAX, type ServiceScenario } from '../service/compile.ts';
-import type { ServiceFile } from '../service/schema.ts';
+import type { Evidence } from '../service/evidence.ts';
 import type { ReadServiceFile } from '../service/service-file.ts';
-import { step } from '../service/steps/index.ts';
+import { CHECKER, DRIVER } from './hosts.ts';
+import type { Settings } from './options.ts';
+import { drawFaults } from './random-faults.ts';
 import { drive } from './sandbox/driver.ts';
 import type { Problem } from './sandbox/problem.ts';
-import type { ServiceOptions } from './types.ts';
-import { CHECKER, ENDING_MS, InstancesSubject } from './world.ts';
+import { resolved, timelineStep, type TimelineStep } from './timeline.ts';
+import { ENDING_MS, InstancesSubject } from './world.ts';
 
-const SPIN_TIMEOUT_MS = 5000;
 const SLOWDOWN_MAX = 64;
 
-/** A step of the timeline, as a user writes it. */
-export interface TimelineStep {
-  /** Its position in the whole timeline, which keys its random draws. */
-  readonly index: number;
-  readonly raw: Raw;
-  readonly parsed: ServiceFile['timeline'][number];
+/** What is kept of each seed. It is plain data, so that it can come from another process. */
+export interface SeedOutcome {
+  readonly hasFailed: boolean;
+  readonly evidence: Evidence;
+  /** Whether a fault has touched the service. */
+  readonly isTouched: boolean;
+  /** By kind. */
+  readonly warnings: ReadonlyMap<string, string>;
 }
 
 export interface ServiceRun {
   readonly seed: number;
+  /** All steps of the seed, with the victims that they had. */
+  readonly timeline: readonly TimelineStep[];
+  /** Those that took place. */
   readonly steps: readonly TimelineStep[];
   readonly failure: Failure | undefined;
   /** Undefined if an expectation or a checker of the cluster has failed. */
@@ -33,22 +39,43 @@ export interface ServiceRun {
   readonly expectations: readonly Verdict[];
   readonly state: Record<string, unknown>;
   readonly subject: InstancesSubject;
+  readonly outcome: SeedOutcome;
 }
 
-export const timelineOf = (raws: readonly Raw[]): TimelineStep[] =>
-  raws.map((raw, index) => ({ index, raw, parsed: step.parse(raw) }));
+/** Runs a seed with the scenario's timeline and its own random faults. */
+export async function runSeed(
+  read: ReadServiceFile,
+  settings: Settings,
+  seed: number,
+): Promise<ServiceRun> {
+  const { randomFaults } = settings;
+  const written = [read.raw['timeline']]
+    .flat()
+    .filter(isRecord)
+    .map((raw) => ({ raw, isAimed: false }));
+  const drawn = randomFaults === undefined ? [] : drawFaults(read.service, randomFaults, seed);
+  const timeline = [...written, ...drawn].map(({ raw, isAimed }, i) =>
+    timelineStep(i, raw, isAimed),
+  );
+  const run = await runService(read, settings, seed, timeline);
+  if (drawn.length < (randomFaults?.count ?? 0)) {
+    const message = `only ${drawn.length} of the ${randomFaults?.count} faults in \`randomFaults.count\` fit into the scenario; raise \`lasts\``;
+    run.subject.loop.warn('count', message);
+  }
+  return run;
+}
 
 /** @param steps those of `timeline` that take place */
 export async function runService(
   read: ReadServiceFile,
-  options: ServiceOptions,
+  settings: Settings,
   seed: number,
   timeline: readonly TimelineStep[],
   steps = timeline,
   { isQuiet = false, slowdown = 1 } = {},
 ): Promise<ServiceRun> {
   const file = { ...read.service, timeline: timeline.map(({ parsed }) => parsed) };
-  const plan = { file, options, state: options.state?.() ?? {} };
+  const plan = { file, timeline, settings, state: settings.state?.() ?? {} };
   let built: { subject: InstancesSubject; simulation: Simulation } | undefined;
   const run = stepsOfRun(
     {
@@ -57,45 +84,59 @@ export async function runService(
         return built.subject;
       },
     },
-    scenarioOf({ service: file, raw: read.raw }, seed, steps),
+    scenarioOf({ service: file, raw: read.raw }, settings, seed, steps),
   );
   if (built === undefined) throw new Error('the world was not built');
   const { subject, simulation } = built;
-  subject.loop.isQuiet = isQuiet;
-  const { spinTimeoutMs = SPIN_TIMEOUT_MS, signal } = options;
-  const result = await drive(run, subject.loop, { spinTimeoutMs, slowdown, signal });
-  if (result === undefined && subject.loop.first === undefined) {
+  const { loop, calls, faults } = subject;
+  loop.isQuiet = isQuiet;
+  const { spinTimeoutMs, signal } = settings;
+  const stopWatching = subject.liveness.watchRequests();
+  const result = await drive(run, loop, { spinTimeoutMs, slowdown, signal }).finally(stopWatching);
+  if (result === undefined && loop.first === undefined) {
     if (slowdown >= SLOWDOWN_MAX) throw new Error('the simulation makes no progress');
-    return runService(read, options, seed, timeline, steps, { isQuiet, slowdown: slowdown * 2 });
+    return runService(read, settings, seed, timeline, steps, { isQuiet, slowdown: slowdown * 2 });
   }
-  const { problem, atUs: timeUs = 0 } = subject.loop.first ?? {};
-  const failure = problem && { oracle: problem.oracle, sentence: problem.message, timeUs };
+  const { problem, atUs: timeUs = 0 } = loop.first ?? {};
+  const failure =
+    (problem && { oracle: problem.oracle, sentence: problem.message, timeUs }) ?? result?.failure;
+  const expectations = result?.verdicts ?? [];
+  const evidence = {
+    ...{ seeds: 1, commandsSucceeded: calls.succeeded, commandsFailed: calls.failed },
+    ...{ faultsFired: faults.fired.size, failovers: faults.failovers },
+    invariants: loop.invariants + expectations.length,
+  };
+  const [all, own] = [timeline, steps].map((some) =>
+    some.map((step) => resolved(step, faults.aims)),
+  );
   return {
-    ...{ seed, steps, problem, subject, state: plan.state, traceHash: simulation.trace.hash },
-    failure: failure ?? result?.failure,
-    expectations: result?.verdicts ?? [],
+    ...{ seed, timeline: all, steps: own, problem, subject, failure, expectations },
+    ...{ state: plan.state, traceHash: simulation.trace.hash },
+    outcome: {
+      hasFailed: failure !== undefined,
+      evidence,
+      isTouched: faults.hasTouched,
+      warnings: loop.warnings,
+    },
   };
 }
 
 function scenarioOf(
   read: ReadServiceFile,
+  { liveness }: Settings,
   seed: number,
   steps: readonly TimelineStep[],
 ): ServiceScenario {
   const { timing, peers, faults, operations, ...rest } = compile(read, seed);
-  const kept = new Set(steps.map(({ index }) => index));
-  const isKept = ({ id }: { readonly id: number }): boolean => kept.has(Math.floor(id / PARTS_MAX));
-  const checker = {
-    name: CHECKER,
-    zone: 'none',
-    driftPpm: 0,
-    clockOffsetUs: 0,
-    timerLatenessUsMax: 0,
-  };
+  const dropped = new Set(read.service.timeline.keys());
+  for (const { index } of steps) dropped.delete(index);
+  const isKept = ({ id }: { readonly id: number }): boolean =>
+    !dropped.has(Math.floor(id / PARTS_MAX));
+  const exact = { zone: 'none', driftPpm: 0, clockOffsetUs: 0, timerLatenessUsMax: 0 };
   return {
     ...rest,
-    timing: { ...timing, convergeMs: timing.convergeMs + ENDING_MS },
-    peers: [...peers, checker],
+    timing: { ...timing, convergeMs: timing.convergeMs + ENDING_MS + 2 * liveness.withinMs },
+    peers: [...peers, ...[CHECKER, DRIVER].map((name) => ({ name, ...exact }))],
     faults: faults.filter(isKept),
     operations: operations.filter(isKept),
   };

@@ -10,7 +10,7 @@ import { promisify } from 'node:util';
 import { gunzip, gzip } from 'node:zlib';
 import { expect, onTestFinished, test } from 'vitest';
 import { simulate } from '../service/simulate.ts';
-import { failureOf, logOf, tiny } from './test-support.ts';
+import { failureOf, logOf, PLAIN, tiny } from './test-support.ts';
 
 /** References captured before the run, as a library loaded earlier would hold them. */
 const saved = {
@@ -130,6 +130,7 @@ test('a module that draws random numbers as it loads does not change the first r
   fs.writeFileSync(`${folder}/lazy.cjs`, 'exports.salt = Math.random();');
   const run = () =>
     simulate(tiny(), {
+      ...PLAIN,
       state: (): number[] => [],
       service({ state }) {
         createRequire(import.meta.url)(`${folder}/lazy.cjs`);

@@ -1,46 +1,44 @@
 /** Runs a user's service for each seed, and shrinks and reports the first failure. */
-import { z } from 'zod';
 import type { Verdict } from '../../runner/world.ts';
-import { isRecord, type Source } from '../scenario-source.ts';
+import { Source } from '../scenario-source.ts';
+import { addEvidence, evidenceText, NO_EVIDENCE, type Evidence } from '../service/evidence.ts';
 import { readServiceFile, type ReadServiceFile } from '../service/service-file.ts';
+import { instancesOf } from '../service/topology.ts';
 import { ServiceFailure } from './failure.ts';
-import { drawFaults, randomFaultsSchema } from './random-faults.ts';
+import { readOptions, settingsOf, type Settings } from './options.ts';
+import { drawFaults } from './random-faults.ts';
 import { Replay } from './replay.ts';
-import { runService, timelineOf, type ServiceRun, type TimelineStep } from './run.ts';
-import type { ServiceOptions } from './types.ts';
+import { runSeed, runService, type SeedOutcome, type ServiceRun } from './run.ts';
+import { runSeeds } from './seed-pool.ts';
+import type { TimelineStep } from './timeline.ts';
 
 export interface SimulatedService<State = Record<string, unknown>> {
   /** `undefined` if every seed has passed. */
   readonly failure: ServiceFailure | undefined;
-  /** The last seed that was run: the one that failed. The other fields are of its first run. */
+  /** The last seed that was run: the one that failed. The next three fields are of its first run. */
   readonly seed: number;
   readonly state: State;
   readonly expectations: readonly Verdict[];
   /** Identical for the same scenario, service and seed, in any process. */
   readonly traceHash: string;
+  readonly evidence: Evidence;
+  /** What the seeds have not tested, and what went wrong without failing one. */
+  readonly warnings: readonly string[];
+}
+
+export interface ScenarioText {
+  /** For the positions in error messages. */
+  readonly name: string;
+  readonly text: string;
 }
 
 const INSTANCES_DEFAULT = 3;
 const SHRINK_RUNS_MAX = 24;
 
-const callback = z.custom((value) => typeof value === 'function', 'must be a function');
-const optionsSchema = z.strictObject({
-  seed: z.int().min(0).default(1),
-  seeds: z.int().min(1).default(1),
-  without: z.string().optional(),
-  service: callback,
-  state: callback.optional(),
-  always: callback.optional(),
-  atEnd: callback.optional(),
-  origin: z.record(z.string(), z.unknown()).optional(),
-  randomFaults: z.preprocess(
-    (value) => (value === true ? {} : value === false ? undefined : value),
-    randomFaultsSchema.optional(),
-  ),
-  shrink: z.boolean().default(true),
-  spinTimeoutMs: z.int().min(1).optional(),
-  signal: z.instanceof(AbortSignal).optional(),
-});
+const SHARED_MODULES =
+  'the instances of `service` share their modules, so a lock or cache in a module hides races between processes; `entry` gives each its own';
+const UNTOUCHED =
+  'no fault touched the service; set `randomFaults`, or aim a step at `primary of KEY`, a proxy or an instance';
 
 /** Reads a scenario that may be run with a service, and so needs no traffic of its own. */
 export function readWithInstances(source: Source, without?: string): ReadServiceFile {
@@ -51,56 +49,101 @@ export function readWithInstances(source: Source, without?: string): ReadService
   });
 }
 
-/** @throws {TypeError} for an invalid option */
+/**
+ * @param replayOf the command that runs a seed again, if it is not that of the running test
+ * @throws {TypeError} for an invalid option
+ */
 export async function simulateService(
-  source: Source,
-  options: ServiceOptions,
+  scenario: ScenarioText,
+  given: object,
+  replayOf?: (seed: number) => string,
 ): Promise<SimulatedService> {
-  const parsed = optionsSchema.safeParse(options);
-  if (!parsed.success) {
-    const [{ path, message }] = parsed.error.issues;
-    throw new TypeError(
-      `simulate: ${[...(path.length > 0 ? [path.join('.')] : []), message].join(': ')}`,
-    );
+  const replay = new Replay();
+  const options = await readOptions(given);
+  const read = readWithInstances(new Source(scenario.text, scenario.name), options.without);
+  const settings = settingsOf(options, read.service);
+  const { randomFaults, jobs, signal } = settings;
+  const identity = [read.raw, randomFaults];
+  const first = replay.seedOf(identity) ?? settings.seed;
+  const last = replay.seedOf(identity) ?? first + settings.seeds - 1;
+  // Refuses ineffective settings before any process starts.
+  if (randomFaults !== undefined) drawFaults(read.service, randomFaults, first);
+  const outcomes: SeedOutcome[] = [];
+  if (jobs > 1 && last > first) {
+    const job = { ...scenario, options: sendable(given) };
+    // The seed that the result describes is run here.
+    const others = await runSeeds(job, { first, last: last - 1, jobs }, signal);
+    outcomes.push(...others.filter(({ hasFailed }) => !hasFailed));
   }
-  const { without, shrink, randomFaults } = parsed.data;
-  const read = readWithInstances(source, without);
-  const replay = new Replay([read.raw, randomFaults]);
-  const first = replay.seed ?? parsed.data.seed;
-  const last = replay.seed ?? first + parsed.data.seeds - 1;
-  const written = [read.raw['timeline']].flat().filter(isRecord);
-  for (let seed = first; ; seed += 1) {
-    const drawn = randomFaults === undefined ? [] : drawFaults(read.service, randomFaults, seed);
-    const timeline = timelineOf([...written, ...drawn]);
-    // Up to 25 reruns would each print the service's log again.
-    const run = (steps: readonly TimelineStep[]): Promise<ServiceRun> =>
-      runService(read, options, seed, timeline, steps, { isQuiet: true });
-    const original = await runService(read, options, seed, timeline);
-    const { state, expectations, traceHash } = original;
-    const result = { seed, state, expectations, traceHash };
-    if (original.failure === undefined) {
-      if (seed === last) return { ...result, failure: undefined };
-      continue;
+  for (let seed = first + outcomes.length; ; seed += 1) {
+    const run = await runSeed(read, settings, seed);
+    outcomes.push(run.outcome);
+    if (run.failure === undefined && seed < last) continue;
+    const command = replayOf?.(seed) ?? replay.command(identity, seed);
+    const failure = await failureOf(read, settings, run, command);
+    const { state, expectations, traceHash } = run;
+    const evidence = outcomes.map((own) => own.evidence).reduce(addEvidence, NO_EVIDENCE);
+    const warnings = warningsOf(outcomes, first);
+    if (failure === undefined) {
+      if (!outcomes.some(({ isTouched }) => isTouched)) warnings.push(UNTOUCHED);
+      if (settings.entry === undefined && instancesOf(read.service).length > 1)
+        warnings.push(SHARED_MODULES);
     }
-    // Neither is repeated: one takes long, and the other may have had real effects.
-    const mayRerun = shrink && !['spin', 'real-io'].includes(original.failure.oracle);
-    const again = mayRerun ? await run(timeline) : undefined;
-    const isReproducible = again && again.traceHash === traceHash && isSameFailure(original, again);
-    const smallest = isReproducible === true ? await shrunk(original, run) : original;
-    const { title, lasts: lastsMs } = read.service;
-    const findings = {
-      title,
-      lastsMs,
-      original,
-      smallest,
-      isReproducible,
-      replay: replay.command(seed),
-    };
-    return {
-      ...result,
-      failure: new ServiceFailure(findings, smallest.failure ?? original.failure),
-    };
+    const result = { failure, seed, state, expectations, traceHash, evidence, warnings };
+    if (!settings.quiet) printSummary(read.service.title, result);
+    return result;
   }
+}
+
+export function printSummary(
+  title: string,
+  {
+    failure,
+    evidence,
+    warnings,
+  }: { failure: unknown } & Pick<SimulatedService, 'evidence' | 'warnings'>,
+): void {
+  const verdict = `"${title}" ${failure === undefined ? 'passed' : 'failed'}: ${evidenceText(evidence)}`;
+  const lines = [verdict, ...warnings.map((warning) => `  Warning: ${warning}`)];
+  process.stderr.write(`${lines.join('\n')}\n`);
+}
+
+const sendable = (options: object): object =>
+  Object.fromEntries(
+    Object.entries(options)
+      .filter(([name]) => name !== 'signal')
+      .map(([name, value]) => [name, value instanceof URL ? value.href : value]),
+  );
+
+/** The first warning of each kind. */
+function warningsOf(outcomes: readonly SeedOutcome[], firstSeed: number): string[] {
+  const byKind = new Map<string, string>();
+  for (const [i, { warnings }] of outcomes.entries()) {
+    for (const [kind, message] of warnings) {
+      if (!byKind.has(kind)) byKind.set(kind, `seed ${firstSeed + i}: ${message}`);
+    }
+  }
+  return [...byKind.values()];
+}
+
+async function failureOf(
+  read: ReadServiceFile,
+  settings: Settings,
+  original: ServiceRun,
+  replay: string,
+): Promise<ServiceFailure | undefined> {
+  const { seed, timeline, failure, traceHash } = original;
+  if (failure === undefined) return undefined;
+  // Up to 25 reruns would each print the service's log again.
+  const run = (steps: readonly TimelineStep[]): Promise<ServiceRun> =>
+    runService(read, settings, seed, timeline, steps, { isQuiet: true });
+  // Neither is repeated: one takes long, and the other may have had real effects.
+  const mayRerun = settings.shrink && !['spin', 'real-io'].includes(failure.oracle);
+  const again = mayRerun ? await run(timeline) : undefined;
+  const isReproducible = again && again.traceHash === traceHash && isSameFailure(original, again);
+  const smallest = isReproducible === true ? await shrunk(original, run) : original;
+  const findings = { title: read.service.title, original, smallest, isReproducible, replay };
+  return new ServiceFailure(findings, smallest.failure ?? failure);
 }
 
 /** Messages contain values, so two failures are compared by the line of code that raised them. */

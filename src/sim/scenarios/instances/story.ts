@@ -212,7 +212,9 @@ function collapse(exchanges: readonly Exchange[]): Row[] {
     const { instance, server, request, reply } = exchange;
     const isRefused = /^\((?:nil|error|no reply)/.test(reply?.text ?? '');
     const what = isRefused ? request.split(' ', 2).join(' ') : request;
-    const identity = `${server === 'origin' ? instance : server} ${what} ${reply?.text}`;
+    // A call that has hung must not vanish among quick ones.
+    const waitedS = Math.floor(((reply?.atUs ?? Infinity) - exchange.atUs) / 1_000_000);
+    const identity = `${server === 'origin' ? instance : server} ${what} ${reply?.text} ${waitedS > 0}`;
     const earlier = recent.get(identity);
     if (earlier !== undefined && i < exchanges.length - 1) {
       earlier.repeats += 1;

@@ -13,12 +13,20 @@ export const tiny = (fields: ScenarioInput = {}) =>
     ...fields,
   });
 
+/** For tests of the sandbox, whose services need no cache. */
+export const PLAIN = { allowVacuous: true, quiet: true } as const;
+
 export async function failureOf(
   service: ServiceOptions['service'],
   options: Partial<ServiceOptions> = {},
   fields: ScenarioInput = {},
 ): Promise<ServiceFailure> {
-  const { failure } = await simulate(tiny(fields), { service, shrink: false, ...options });
+  const { failure } = await simulate(tiny(fields), {
+    service,
+    shrink: false,
+    ...PLAIN,
+    ...options,
+  });
   assert.ok(failure, 'the run passed');
   return failure;
 }
@@ -29,7 +37,12 @@ export async function logOf(
   fields: ScenarioInput = {},
   seed = 1,
 ): Promise<unknown[]> {
-  const { failure, state } = await simulate(tiny(fields), { seed, service, state: () => [] });
+  const { failure, state } = await simulate(tiny(fields), {
+    ...PLAIN,
+    seed,
+    service,
+    state: () => [],
+  });
   if (failure !== undefined) throw failure;
   return state;
 }

@@ -43,7 +43,7 @@ export interface InvariantContext<State = Record<string, unknown>, Row = unknown
   readonly invariant: Invariant;
 }
 
-/** The argument of `service` and `atEnd`. */
+/** The argument of `service`, `drive` and `atEnd`. */
 export interface ServiceContext<
   State = Record<string, unknown>,
   Row = unknown,
@@ -52,6 +52,8 @@ export interface ServiceContext<
   readonly seeds: string[];
   /** `host:port` of each proxy, for non-cluster clients. Empty unless `cluster.proxies` is set. */
   readonly proxies: string[];
+  /** `http://host:port` of each instance that had begun to listen when the function was called. */
+  readonly urls: string[];
   /** `i1`, `i2` and so on, as in the timeline. */
   readonly name: string;
   /** From 0. */
@@ -67,7 +69,8 @@ export interface ServiceContext<
   readonly sleep: (ms: number) => Promise<void>;
 }
 
-export type RandomFaultKind = 'crash' | 'pause' | 'partition';
+/** `outage`: a machine loses power until the scenario ends. `lose-reply`: as in the timeline. */
+export type RandomFaultKind = 'crash' | 'pause' | 'partition' | 'outage' | 'lose-reply';
 
 export interface RandomFaults {
   /** Default: all. */
@@ -78,9 +81,49 @@ export interface RandomFaults {
   readonly count?: number | undefined;
 }
 
-export interface ServiceOptions<State = Record<string, unknown>, Row = unknown> {
+export type Severity = 'fail' | 'warn' | 'off';
+
+/** The invariants that every service gets. Default: `fail` with `entry`, and `warn` with `service`. */
+export interface Liveness {
+  /** No command or HTTP request waits longer than `withinMs`. */
+  readonly hangs?: Severity | undefined;
+  /** Calls succeed again within `withinMs` after the last fault. */
+  readonly recovery?: Severity | undefined;
+  /** In virtual time. Default: 20,000. */
+  readonly withinMs?: number | undefined;
+}
+
+export interface ServiceOptions<State = Record<string, unknown>, Row = unknown> extends TestOptions<
+  State,
+  Row
+> {
   /** One instance of the service. It is called again whenever the instance restarts. */
   service(context: ServiceContext<State, Row>): unknown;
+}
+
+export type ProgramOptions<State = Record<string, unknown>, Row = unknown> = TestOptions<
+  State,
+  Row
+> & {
+  /** The program that each instance runs: a path from the working directory, or a file URL. */
+  readonly entry?: string | URL;
+  /** Added to its environment. A value can refer to the cluster's variables, as in `${REDIS_URL}`. */
+  readonly env?: Readonly<Record<string, string | number | undefined>>;
+} & ({ readonly entry: string | URL } | { readonly setup: string | URL });
+
+export interface TestOptions<State = Record<string, unknown>, Row = unknown> {
+  /**
+   * Sends requests to the instances, from a process that no fault hits. It starts when they listen,
+   * and they are stopped after it has returned.
+   */
+  drive?(context: ServiceContext<State, Row>): unknown;
+  /** A module whose exports are further options, such as `drive`. */
+  readonly setup?: string | URL;
+  /** The number of processes to spread the seeds over. Functions must then come from `setup`. */
+  readonly jobs?: number;
+  readonly liveness?: Liveness;
+  /** Lets a run pass that got no successful reply, or whose work is unfinished. Default: false. */
+  readonly allowVacuous?: boolean;
   /** Creates the test's own records, which the instances share and which survive their crashes. */
   state?(): State;
   /** The rows that the origin has at the start. */
@@ -93,7 +136,7 @@ export interface ServiceOptions<State = Record<string, unknown>, Row = unknown> 
   readonly randomFaults?: boolean | RandomFaults;
   /** Whether to rerun a failing seed, to find the faults that it needs. Default: true. */
   readonly shrink?: boolean;
-  /** The real time after which an instance that does not yield is stopped. Default: 5,000. */
+  /** The real time after which an instance that does not yield is stopped. Default: 5,000, or 30,000 with `entry`. */
   readonly spinTimeoutMs?: number;
   /** Abandons the simulation, which then rejects. Pass the test's signal. */
   readonly signal?: AbortSignal;

@@ -17,7 +17,7 @@ export const serviceOperation = z.discriminatedUnion('kind', [
   z.strictObject({ ...when, kind: z.literal('split'), shard: z.int().min(0).optional() }),
   z.strictObject({ ...when, kind: z.literal('join'), node: z.string() }),
   z.strictObject({ ...when, kind: z.literal('stop'), node: z.string(), restartMs: count }),
-  z.strictObject({ ...when, kind: z.literal('lose-reply'), instance: z.string() }),
+  z.strictObject({ ...when, kind: z.literal('lose-reply'), instance: z.string(), skip: count }),
   z.strictObject({ ...when, kind: z.literal('expire'), traffic: z.string(), share: z.number() }),
   z.strictObject({ ...when, kind: z.literal('burst'), traffic: z.string(), calls: count }),
   z.strictObject({

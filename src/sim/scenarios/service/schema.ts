@@ -261,7 +261,7 @@ export const serviceFileSchema = z.strictObject({
   lasts: about(duration, 'Duration of the traffic.').prefault('10s'),
   instances: about(
     upTo(1, LIMITS.groupProcesses, 'instances'),
-    'Instances of your own code, named i1, i2 and so on. Only for `simulate` with a `service`, where the default is 3.',
+    'Instances of your own code, named i1, i2 and so on. Only with an `entry` or a `service`, where the default is 3.',
   ).optional(),
   manifest: manifest.optional(),
   cluster: cluster.prefault({}),

@@ -10,8 +10,12 @@ import type { z } from 'zod';
 import { parseManifest } from '../../../tools/manifest/index.ts';
 import { applyManifest } from '../capture/index.ts';
 import {
+  commonOptionsSchema,
+  parseOptions,
+  printSummary,
   readWithInstances,
   simulateService,
+  type ProgramOptions,
   type ServiceOptions,
   type SimulatedService,
 } from '../instances/index.ts';
@@ -20,6 +24,8 @@ import { isRecord, Source } from '../scenario-source.ts';
 import type { Failure } from '../../runner/run.ts';
 import type { Verdict, World } from '../../runner/world.ts';
 import { serviceFileArbitrary } from './arbitrary.ts';
+import { addEvidence, NO_EVIDENCE, trafficEvidence, type Evidence } from './evidence.ts';
+import { recordRun } from './record.ts';
 import { SERVICE_FILE_VERSION, type serviceFileSchema } from './schema.ts';
 import { serviceWorld } from './world.ts';
 
@@ -54,6 +60,10 @@ export interface SimulateOptions {
   readonly seeds?: number;
   /** The name of a protection in the scenario to disable. */
   readonly without?: string;
+  /** Whether to leave out the summary and the warnings on stderr. Default: false. */
+  readonly quiet?: boolean;
+  /** Abandons the simulation, which then rejects. Pass the test's signal. */
+  readonly signal?: AbortSignal;
 }
 
 export interface Simulated {
@@ -65,6 +75,9 @@ export interface Simulated {
   readonly expectations: readonly Verdict[];
   /** Identical for the same scenario and seed, on any machine. */
   readonly traceHash: string;
+  readonly evidence: Evidence;
+  /** What the seeds have not tested. */
+  readonly warnings: readonly string[];
 }
 
 const WORLDS: readonly World[] = [serviceWorld];
@@ -93,33 +106,43 @@ export function scenario(
 }
 
 /**
- * Runs a scenario in virtual time, with several instances of your own `service`.
+ * Runs a scenario in virtual time, with several instances of your own `entry` or `service`.
  *
  * @throws {TypeError} for an invalid option
  */
 export function simulate<State = Record<string, unknown>, Row = unknown>(
   checked: CheckedScenario,
-  options: SimulateOptions & ServiceOptions<State, Row>,
+  options: SimulateOptions & (ServiceOptions<State, Row> | ProgramOptions<State, Row>),
 ): Promise<SimulatedService<State>>;
 /** Runs a scenario in virtual time. */
 export function simulate(checked: CheckedScenario, options?: SimulateOptions): Promise<Simulated>;
 export async function simulate(
-  { text }: CheckedScenario,
-  options: SimulateOptions | (SimulateOptions & ServiceOptions) = {},
+  { title, text }: CheckedScenario,
+  options: SimulateOptions = {},
 ): Promise<Simulated> {
   if (typeof text !== 'string') throw new TypeError('simulate: pass the result of scenario()');
-  if ('service' in options) return simulateService(new Source(text, NAME), options);
-  const { seed: first = 1, seeds = 1, without } = options;
+  if (['service', 'entry', 'setup'].some((name) => name in options)) {
+    return simulateService({ name: NAME, text }, options);
+  }
+  const { seed: first, seeds, without, quiet, signal } = parseOptions(commonOptionsSchema, options);
   const left = without === undefined ? {} : { without };
   const runnable = openTarget({ kind: 'file', name: NAME, text, ...left }, WORLDS);
-  let seed = first;
-  let result = await runnable.runAsync(seed);
-  while (result.failure === undefined && seed + 1 < first + seeds) {
-    seed += 1;
-    result = await runnable.runAsync(seed);
+  const steps = runnable.service?.timeline.length ?? 0;
+  let evidence = NO_EVIDENCE;
+  for (let seed = first; ; seed += 1) {
+    signal?.throwIfAborted();
+    const recorded = await recordRun(runnable.scenario(seed));
+    evidence = addEvidence(evidence, trafficEvidence(recorded, steps));
+    const { failure, verdicts: expectations, traceHash } = recorded.result;
+    if (failure === undefined && seed + 1 < first + seeds) continue;
+    const isUnchecked = failure === undefined && evidence.invariants === 0;
+    const warnings = isUnchecked
+      ? ['the scenario has no `expect`, so only the cluster was checked']
+      : [];
+    const result = { failure, seed, expectations, traceHash, evidence, warnings };
+    if (!quiet) printSummary(title, result);
+    return result;
   }
-  const { failure, verdicts: expectations, traceHash } = result;
-  return { failure, seed, expectations, traceHash };
 }
 
 /** A fast-check arbitrary that generates and shrinks clusters, traffic and faults. */

@@ -50,8 +50,11 @@ export const nodeAddress = (host: string): Address => ({ host, port: NODE_PORT }
 
 const metaAddress = (host: string): Address => ({ host, port: META_PORT });
 
-export const metaAddresses = ({ peers }: Pick<ClusterScenario, 'peers'>): Address[] =>
-  peers.filter(({ name }) => isMetaPeer(name)).map(({ name }) => metaAddress(name));
+export const metaAddresses = ({
+  peers,
+}: {
+  readonly peers: ReadonlyArray<{ readonly name: string }>;
+}): Address[] => peers.filter(({ name }) => isMetaPeer(name)).map(({ name }) => metaAddress(name));
 
 export function metaPeerOptions(
   name: string,

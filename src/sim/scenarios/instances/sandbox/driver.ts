@@ -7,6 +7,7 @@
  */
 import { url as debuggerUrl } from 'node:inspector';
 import { syncBuiltinESMExports } from 'node:module';
+import process from 'node:process';
 import { setImmediate } from 'node:timers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createContext, Script } from 'node:vm';
@@ -14,14 +15,21 @@ import { exclusively } from '../../../kernel/globals.ts';
 import { activeProcess } from '../../../kernel/simulation.ts';
 import type { Resumable, RunResult } from '../../../runner/run.ts';
 import { patchClocks } from './clocks.ts';
-import { context, fieldOf, invoke, Patches } from './context.ts';
+import { context, fieldOf, invoke, objectOf, Patches } from './context.ts';
 import { patchEscapes } from './escapes.ts';
-import type { EventLoop } from './event-loop.ts';
+import { isImmediate, type EventLoop } from './event-loop.ts';
+import { patchGlobals } from './globals.ts';
+import { patchHttp } from './http.ts';
+import { patchInterceptors } from './interceptors.ts';
+import { patchOutput } from './output.ts';
 import { Problem } from './problem.ts';
 import { patchRandomness } from './randomness.ts';
+import { realms } from './realms.ts';
 import { patchImmediates, patchLocalWork, watchResources } from './resources.ts';
 import { patchSdk } from './sdk.ts';
+import { patchServers } from './servers.ts';
 import { patchSockets } from './sockets.ts';
+import { isTimeout } from './timers.ts';
 import { VitestImports } from './vitest.ts';
 
 export interface DriverOptions {
@@ -54,7 +62,7 @@ export function drive(
 ): Promise<RunResult | undefined> {
   if (context.getStore() !== undefined) throw new Error('a service cannot call simulate');
   return exclusively(async () => {
-    if ('clock' in globalThis.setTimeout) {
+    if (realms().some(hasFakeTimers)) {
       throw new Error('simulate has its own virtual time: turn fake timers off before you call it');
     }
     const patches = new Patches();
@@ -73,37 +81,57 @@ export function drive(
 }
 
 const PATCHES = [
-  ...[patchClocks, patchRandomness, patchSockets, patchSdk],
-  ...[patchImmediates, patchLocalWork, patchEscapes, patchUncaught],
+  ...[
+    patchHttp,
+    patchClocks,
+    patchRandomness,
+    patchInterceptors,
+    patchSockets,
+    patchServers,
+    patchSdk,
+  ],
+  ...[patchImmediates, patchLocalWork, patchEscapes, patchOutput, patchUncaught, patchGlobals],
 ];
+
+/** A fake timer is never announced to the simulator, so it would never fire. */
+function hasFakeTimers(realm: typeof globalThis): boolean {
+  const [timeout, interval] = [realm.setTimeout(() => {}, 1), realm.setInterval(() => {}, 1)];
+  const immediate = realm.setImmediate(() => {});
+  const areReal =
+    isTimeout(objectOf(timeout)) &&
+    isTimeout(objectOf(interval)) &&
+    isImmediate(objectOf(immediate));
+  realm.clearTimeout(timeout);
+  realm.clearInterval(interval);
+  realm.clearImmediate(immediate);
+  return !areReal;
+}
 
 /** Thrown on purpose after an interruption; see `Driver.#interrupted`. */
 const UNWIND = new Error('unwinding the asynchronous stack of an interrupted service');
 
-const UNCAUGHT: ReadonlyMap<unknown, string> = new Map([
-  ['unhandledRejection', 'has an unhandled rejection'],
-  ['uncaughtException', 'has an uncaught exception'],
-  ['uncaughtExceptionMonitor', 'has an uncaught exception'],
-]);
+const UNCAUGHT = ['unhandledRejection', 'uncaughtException', 'uncaughtExceptionMonitor'] as const;
 
-/** What an instance leaves uncaught fails the run, and never reaches the test runner. */
+/** What an instance leaves uncaught is its own affair, and never reaches the test runner. */
 function patchUncaught(patches: Patches): void {
   const emit = fieldOf(process, 'emit');
   const value = (...args: unknown[]): unknown => {
-    const [event, error] = args;
-    const how = UNCAUGHT.get(event);
-    if (how === undefined) return invoke(emit, args, process);
+    const [event, error, promise] = args;
+    const kind = UNCAUGHT.find((name) => name === event);
+    if (kind === undefined) return invoke(emit, args, process);
     if (error === UNWIND) return true;
     const sandbox = context.getStore();
-    sandbox?.threw(how, error);
+    if (kind !== 'uncaughtExceptionMonitor') sandbox?.uncaught(kind, error, promise);
     return sandbox !== undefined || invoke(emit, args, process);
   };
   patches.define(process, 'emit', { value, writable: true });
   // Node.js has left the context by the time that it reports the exception of a microtask.
   const { queueMicrotask } = globalThis;
-  patches.intercept(globalThis, 'queueMicrotask', ({ sandbox, args: [callback] }) =>
-    queueMicrotask(() => sandbox.guard(() => invoke(callback, []))),
-  );
+  for (const realm of realms()) {
+    patches.intercept(realm, 'queueMicrotask', ({ sandbox, args: [callback] }) =>
+      queueMicrotask(() => sandbox.guard(() => invoke(callback, []))),
+    );
+  }
 }
 
 class Driver {

@@ -7,6 +7,7 @@
  * as reading a module, it lasts until that work is done.
  */
 import { AsyncResource } from 'node:async_hooks';
+import process from 'node:process';
 import { clearImmediate, clearTimeout, setTimeout } from 'node:timers';
 import { fieldOf, invoke } from './context.ts';
 import type { Problem } from './problem.ts';
@@ -38,6 +39,10 @@ export class EventLoop {
   readonly sandboxes = new Set<Sandbox>();
   /** Local work in progress on real threads, by async id or by an object of the caller's. */
   readonly localWork = new Set<unknown>();
+  /** The first of each kind. */
+  readonly warnings = new Map<string, string>();
+  /** The invariants that have been evaluated. */
+  invariants = 0;
   /** False while the real event loop runs between two turns. */
   isInTurn = false;
   /** No code of an instance runs once this is set. */
@@ -61,6 +66,10 @@ export class EventLoop {
 
   report(problem: Problem): void {
     this.#problem ??= { problem, atUs: this.#nowUs() };
+  }
+
+  warn(kind: string, message: string): void {
+    if (!this.warnings.has(kind)) this.warnings.set(kind, message);
   }
 
   /** Called from the constructor of `immediate`. From then on, only `finishTurn` runs it. */
@@ -100,6 +109,10 @@ export class EventLoop {
   close(): void {
     this.isOver = true;
     for (const immediate of this.#immediates.keys()) clearImmediate(immediate);
-    for (const { timers } of this.sandboxes) timers.clear();
+    for (const { timers, holds } of this.sandboxes) {
+      timers.clear();
+      for (const { dispose } of holds) dispose?.();
+      holds.clear();
+    }
   }
 }

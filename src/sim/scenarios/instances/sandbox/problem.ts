@@ -9,13 +9,21 @@ export type ServiceOracle =
   | 'never-settles'
   | 'leaked-timer'
   | 'real-io'
-  | 'spin';
+  | 'spin'
+  | 'vacuous'
+  | 'exit'
+  | 'hung-call'
+  | 'no-recovery';
 
 /** Enough to reach the user's code through the frames of Node.js and the simulator. */
 const FRAMES_CAPTURED = 24;
 const FRAMES_SHOWN = 5;
 const NODE_FRAME = /[( ]node:|\(<anonymous>\)|evalmachine\./;
-const SIMULATOR = new URL('../../..', import.meta.url).pathname;
+/** The simulator's folder, or that of the bundled program. */
+const SIMULATOR = new URL(import.meta.url).pathname.replace(
+  /(?:scenarios\/instances\/sandbox|chunks)\/[^/]+$/,
+  '',
+);
 const LIBRARY_FRAME = /[\\/]node_modules[\\/]/;
 const MOVED_HINT =
   '. `seeds` need a cluster client; for any other, set `cluster.proxies` and connect to `proxies[0]`';
@@ -26,6 +34,8 @@ export class Problem extends Error {
   readonly instance: string;
   /** The keys that the service has named. */
   keys: readonly string[] = [];
+  /** An earlier moment that the story must show. */
+  event: { readonly atUs: number; readonly text: string } | undefined;
   /** Holds the stack of the code that is responsible. */
   site: CallSite = callSite();
 
@@ -38,8 +48,8 @@ export class Problem extends Error {
   /** @param how completes "i1 …", such as "threw" */
   static ofError(instance: string, how: string, error: unknown): Problem {
     if (error instanceof Problem) return error;
-    const isError = error instanceof Error;
-    const text = isError ? `${error.name}: ${error.message}` : inspect(error);
+    const isError = isAnyError(error);
+    const text = textOfError(error);
     // Node.js marks the error of an 'error' event that has no listener.
     const marks = isError ? Object.getOwnPropertySymbols(error) : [];
     const isEvent = marks.some(({ description }) => description === 'kEnhanceStackBeforeInspector');
@@ -63,6 +73,13 @@ export class Problem extends Error {
     return path && relative('', path.startsWith('file:') ? fileURLToPath(path) : path);
   }
 }
+
+/** Under Jest, a test's `Error` is not this module's. */
+const isAnyError = (error: unknown): error is Error =>
+  error instanceof Error || Object.prototype.toString.call(error) === '[object Error]';
+
+export const textOfError = (error: unknown): string =>
+  isAnyError(error) ? `${error.name}: ${error.message}` : inspect(error);
 
 export interface CallSite {
   readonly stack?: string | undefined;

@@ -6,10 +6,12 @@ import crypto from 'node:crypto';
 import Module, { syncBuiltinESMExports } from 'node:module';
 import { types } from 'node:util';
 import { invoke, Patches, type Call } from './context.ts';
+import { realms } from './realms.ts';
 import type { Sandbox } from './sandbox.ts';
 
 export function patchRandomness(patches: Patches): void {
-  patches.intercept(Math, 'random', ({ sandbox }) => fraction(sandbox));
+  for (const realm of realms())
+    patches.intercept(realm.Math, 'random', ({ sandbox }) => fraction(sandbox));
   patches.intercept(globalThis.crypto, 'randomUUID', ({ sandbox }) => uuid(sandbox, 4));
   patches.intercept(globalThis.crypto, 'getRandomValues', ({ sandbox, real }) =>
     fill(sandbox, real()),

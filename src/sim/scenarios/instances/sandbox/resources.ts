@@ -9,12 +9,12 @@ import zlib from 'node:zlib';
 import { context, fieldOf, invoke, objectOf, type Patches } from './context.ts';
 import { isImmediate, type EventLoop } from './event-loop.ts';
 import { IN_A_FAKE } from './escapes.ts';
+import { realms } from './realms.ts';
 import type { Sandbox } from './sandbox.ts';
 import { isTimeout, type NodeTimeout } from './timers.ts';
 
 /** Real I/O that got past `escapes.ts`. It cannot be prevented here, only reported. */
 const ESCAPES: ReadonlyMap<string, string> = new Map([
-  ['TCPCONNECTWRAP', 'a TCP connection'],
   ['PIPECONNECTWRAP', 'a Unix socket'],
   ['GETADDRINFOREQWRAP', 'a DNS lookup (use the addresses in `seeds` and `proxies`)'],
   ['GETNAMEINFOREQWRAP', 'a DNS lookup'],
@@ -113,7 +113,7 @@ export function patchLocalWork(patches: Patches): void {
 
 /** Node.js ignores the clearing of an immediate that it has already taken from its queue. */
 export function patchImmediates(patches: Patches): void {
-  for (const owner of [globalThis, timers]) {
+  for (const owner of [...realms(), timers]) {
     patches.intercept(owner, 'clearImmediate', ({ sandbox, args, real }) => {
       const immediate = objectOf(args[0]);
       if (isImmediate(immediate)) sandbox.loop.cancelImmediate(immediate);

@@ -4,26 +4,62 @@
  *
  * After a kill, none of its callbacks runs again, so its pending promises never settle.
  */
+import type { EventEmitter } from 'node:events';
 import type {
   Address,
   ConnectAttempt,
+  Connection,
   ConnectHandler,
+  ListenHandler,
   Runtime,
 } from '../../../../base/runtime/index.ts';
+import type { Endpoint } from '../../../kernel/connection.ts';
 import { Stream, type Draws } from '../../../kernel/keyed-random.ts';
 import type { SimProcess } from '../../../kernel/process.ts';
 import { context } from './context.ts';
 import type { EventLoop } from './event-loop.ts';
-import { Problem } from './problem.ts';
+import { ownProcess } from './globals.ts';
+import { Problem, textOfError } from './problem.ts';
 import { VirtualTimers } from './timers.ts';
+
+export interface Host {
+  readonly process: SimProcess;
+  readonly ip: string;
+}
+
+export interface HostConnection extends Connection, Pick<Endpoint, 'probe' | 'fail'> {
+  readonly isRetransmitting: boolean;
+  /** Whether probes will soon notice a lost peer. */
+  hasKeepAlive: boolean;
+  /** Whether its client is known to give up on a command. */
+  hasTimeouts: boolean;
+  onClosed: (() => void) | undefined;
+}
+
+type Connecting<Handler, Name extends keyof Handler> = Omit<Handler, Name> &
+  Record<Name, (connection: HostConnection) => void>;
+export type HostConnectHandler = Connecting<ConnectHandler, 'onConnect'>;
+export type HostListenHandler = Connecting<ListenHandler, 'onConnection'>;
 
 /** The simulated network, as an instance sees it. */
 export interface Hosts {
   /** The process that a host name or an IP address refers to. */
-  find(host: string): { readonly process: SimProcess; readonly ip: string } | undefined;
-  connect(from: Sandbox, address: Address, handler: ConnectHandler): ConnectAttempt;
+  find(host: string): Host | undefined;
+  connect(from: Sandbox, address: Address, handler: HostConnectHandler): ConnectAttempt;
+  listen(at: Sandbox, port: number, handler: HostListenHandler): void;
+  /** A timer that was set at `setAtUs` has fired. It may be the timeout of a command. */
+  timerFired(of: Sandbox, setAtUs: number): void;
   /** Tells a service that used another address where it can connect. */
   readonly hint: string;
+}
+
+/** A socket or a server, which keeps a real process alive while it is referenced. */
+export interface Hold {
+  readonly description: string;
+  isReferenced: boolean;
+  release(): void;
+  /** Frees what would outlive the run. */
+  readonly dispose: (() => void) | undefined;
 }
 
 /** Virtual time stands still within a callback, so a loop that waits for the clock never ends. */
@@ -37,6 +73,20 @@ export class Sandbox {
   readonly loop: EventLoop;
   readonly hosts: Hosts;
   readonly timers: VirtualTimers = new VirtualTimers(this);
+  readonly holds = new Set<Hold>();
+  /** The ports that it listens on. */
+  readonly ports = new Set<number>();
+  /** What its code sees as `process`. */
+  readonly ownProcess: EventEmitter = ownProcess();
+  readonly globals = new Map<PropertyKey, unknown>([['process', this.ownProcess]]);
+  /** The last uncaught error that a handler of its own has taken. */
+  handledError: unknown;
+  /** Whether it has used the SDK, which connects only when it has a call to make. */
+  usesSdk = false;
+  /** The SDK's pending timers. */
+  sdkTimers = 0;
+  /** Added to the message of a failure. */
+  note = '';
   /** The wall-clock time of its start. */
   readonly timeOriginMs: number;
   /** The depth of `require` calls that it is in. */
@@ -79,8 +129,45 @@ export class Sandbox {
     try {
       callback();
     } catch (error) {
-      this.threw('has an uncaught exception', error);
+      this.uncaught('uncaughtException', error);
     }
+  }
+
+  /** As in Node.js, an uncaught error is fatal unless the instance has a handler for it. */
+  uncaught(
+    kind: 'uncaughtException' | 'unhandledRejection',
+    error: unknown,
+    promise?: unknown,
+  ): void {
+    const own = this.ownProcess;
+    const event = [kind, 'uncaughtException'].find((name) => own.listenerCount(name) > 0);
+    const how = `has an ${kind === 'uncaughtException' ? 'uncaught exception' : 'unhandled rejection'}`;
+    if (event === undefined || error instanceof Problem || !this.isAlive) {
+      this.threw(how, error);
+      return;
+    }
+    this.handledError = error;
+    this.loop.warn(
+      'handled',
+      `${this.name} ${how}, which its own handler took: ${textOfError(error)}`,
+    );
+    try {
+      own.emit(event, error, event === 'unhandledRejection' ? promise : kind);
+    } catch (next) {
+      if (event === 'uncaughtException') this.threw(how, next);
+      else this.uncaught('uncaughtException', next);
+    }
+  }
+
+  hold(description: string, dispose?: () => void): Hold {
+    const release = (): void => void this.holds.delete(hold);
+    const hold: Hold = { description, isReferenced: true, release, dispose };
+    this.holds.add(hold);
+    return hold;
+  }
+
+  timerFired(setAtUs: number): void {
+    this.hosts.timerFired(this, setAtUs);
   }
 
   /** Fails the run, and returns the error for the code that caused it. */
@@ -95,7 +182,9 @@ export class Sandbox {
   }
 
   report(problem: Problem): void {
-    if (this.isAlive) this.loop.report(problem);
+    if (!this.isAlive) return;
+    problem.message += this.note;
+    this.loop.report(problem);
   }
 
   /** Fails the run because of real I/O. */

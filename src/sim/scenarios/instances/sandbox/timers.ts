@@ -8,8 +8,8 @@
  */
 import { AsyncResource } from 'node:async_hooks';
 import { clearTimeout } from 'node:timers';
-import type { Timer, Timers } from '../../../../base/runtime/index.ts';
-import { invoke } from './context.ts';
+import type { Clock, Timer, Timers } from '../../../../base/runtime/index.ts';
+import { fieldOf, invoke } from './context.ts';
 import { callSite, isInLibrary, type CallSite } from './problem.ts';
 
 /** The fields that Node.js gives a timer. */
@@ -23,6 +23,8 @@ export const isTimeout = (resource: object): resource is NodeTimeout =>
   '_idleTimeout' in resource && '_onTimeout' in resource;
 
 const TIMEOUT_MS_MAX = 2 ** 31 - 1;
+/** The name of the callback of a socket's idle timeout. */
+const OF_SOCKET = 'bound _onTimeout';
 
 export interface PendingTimer {
   /** Such as "an interval of 100 ms". */
@@ -31,7 +33,8 @@ export interface PendingTimer {
 }
 
 interface TimersHost {
-  readonly runtime: { readonly timers: Timers };
+  readonly runtime: { readonly timers: Timers; readonly clock: Clock };
+  timerFired(setAtUs: number): void;
   admit(): boolean;
   guard(callback: () => unknown): void;
 }
@@ -55,7 +58,9 @@ export class VirtualTimers {
     const scope = new AsyncResource('VirtualTimeout');
     const pending = { delayMs, site: timeout.hasRef() ? callSite() : {} };
     let timer: Timer | undefined;
+    let setAtUs = 0;
     const arm = (): void => {
+      setAtUs = this.#host.runtime.clock.monotonicUs();
       timer?.cancel();
       this.#pending.set(timeout, pending);
       // A cleared timer keeps its event: the garbage collector clears some, at any time.
@@ -70,6 +75,8 @@ export class VirtualTimers {
         clearTimeout(timeout);
         // A timer that has fired can be refreshed.
         Reflect.set(timeout, '_onTimeout', callback);
+        if (callback !== undefined && fieldOf(callback, 'name') !== OF_SOCKET)
+          this.#host.timerFired(setAtUs);
       }
       scope.runInAsyncScope(() => this.#host.guard(() => invoke(callback, args, timeout)));
     };
@@ -81,14 +88,23 @@ export class VirtualTimers {
     arm();
   }
 
-  /**
-   * The oldest timer that would keep a real process alive. A library's timeouts do not count: some
-   * are left to run out after a correct shutdown, such as BullMQ's check for stalled jobs.
-   */
+  /** The oldest timer that would keep a real process alive. */
   get keepingAlive(): PendingTimer | undefined {
+    return this.#oldest(() => true);
+  }
+
+  /**
+   * The same without a library's timeouts: some are left to run out after a correct shutdown, such
+   * as BullMQ's check for stalled jobs.
+   */
+  get leaked(): PendingTimer | undefined {
+    return this.#oldest((timeout, site) => timeout._repeat !== null || !isInLibrary(site));
+  }
+
+  #oldest(counts: (timeout: NodeTimeout, site: CallSite) => boolean): PendingTimer | undefined {
     for (const [timeout, { delayMs, site }] of this.#pending) {
       if (callbackOf(timeout) === undefined || !timeout.hasRef()) continue;
-      if (timeout._repeat === null && isInLibrary(site)) continue;
+      if (!counts(timeout, site)) continue;
       const kind = timeout._repeat === null ? 'a timeout' : 'an interval';
       return { description: `${kind} of ${delayMs} ms`, site };
     }

@@ -3,18 +3,21 @@
  * reads the state that `vi.dynamicImportSettled` uses, so that virtual time waits for such imports.
  */
 import { fieldOf } from './context.ts';
+import type { RunningTest } from './realms.ts';
 
 const workerState = (): unknown => fieldOf(globalThis, '__vitest_worker__');
 
-/** The file and the name of the running test, under Vitest. */
-export function vitestTest():
-  | { readonly file: string; readonly name: string | undefined }
-  | undefined {
+/** The running test, under Vitest. */
+export function vitestTest(): RunningTest | undefined {
   const file = fieldOf(workerState(), 'filepath');
   const name = fieldOf(fieldOf(workerState(), 'current'), 'name');
   if (typeof file !== 'string') return undefined;
   const isTest = fieldOf(fieldOf(workerState(), 'current'), 'type') === 'test';
-  return { file, name: isTest && typeof name === 'string' ? name : undefined };
+  return {
+    runner: ['vitest', 'run'],
+    file,
+    name: isTest && typeof name === 'string' ? name : undefined,
+  };
 }
 
 export class VitestImports {

@@ -34,8 +34,12 @@ export const loseReply = stepKind({
   do: 'lose-reply',
   about:
     'The next write of each of these instances is executed, and its connection is reset before the reply arrives.',
-  fields: { who: whom },
-  operations: ({ who }, names) => names(who).map((instance) => ({ kind: 'lose-reply', instance })),
+  fields: {
+    who: whom,
+    skip: about(z.int().min(0), 'Writes that get their replies first.').default(0),
+  },
+  operations: ({ who, skip }, names) =>
+    names(who).map((instance) => ({ kind: 'lose-reply', instance, skip })),
 });
 
 export const addNode = stepKind({
