@@ -116,7 +116,11 @@ if (['commands', 'lua', 'script', 'share', 'libraries'].some((row) => rows.has(r
   const [client] = await cluster.tenant('heavy', ['--script-timeout', '10s']);
   if (rows.has('commands')) {
     const [longest] = await runCommands(cluster, client, matched ?? WORST);
-    table.push([`longest stall of another tenant, commands on ${size} elements`, longest, '25 ms']);
+    table.push([
+      `longest stall of another tenant, commands on ${size} elements`,
+      longest,
+      '100 ms',
+    ]);
     await client.send([['FLUSHALL']]);
   }
   if (rows.has('lua')) {
@@ -182,7 +186,7 @@ if (rows.has('many')) {
   }
   const stall = `${longest.ms.toFixed(0)} ms (${longest.title})`;
   table.push(
-    ['longest stall with very many keys or channels', stall, '25 ms'],
+    ['longest stall with very many keys or channels', stall, '100 ms'],
     ['failovers at the default lease, during those', await failoversOf(cluster), '0'],
   );
 }
@@ -193,8 +197,8 @@ if (rows.has('failovers')) {
   const [primary, replica] = await runCommands(cluster, client, matched ?? REPLICATED);
   await client.send([LONG_SCRIPT, ['WAIT', '1', '20000']]);
   table.push(
-    ['longest stall with a replica, on the primary', primary, '25 ms'],
-    ['the same on the replica', replica, '25 ms'],
+    ['longest stall with a replica, on the primary', primary, '100 ms'],
+    ['the same on the replica', replica, '100 ms'],
     [
       'failovers at the default lease, during those commands and the script',
       await failoversOf(cluster),

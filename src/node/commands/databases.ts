@@ -106,7 +106,7 @@ export const DATABASE_COMMANDS: readonly NodeCommand[] = [
     group: 'generic',
     summary: 'Moves a key, with its TTL, to another database that does not have it.',
     since: '1.0.0',
-    complexity: 'O(N) with N the size of the value',
+    complexity: 'O(N) with N the length of a string; O(1) for other types',
     mayBeSlow: true,
     syntax: 'key db',
     event: 'move_to',

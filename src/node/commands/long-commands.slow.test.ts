@@ -251,9 +251,10 @@ test.each([
   world.run(5000);
   world.received.length = 0;
   world.request(...request.split(' '));
-  world.stepUntil(10, () => {
+  // Each of about 200 slices reads this slow clock some 20 times.
+  world.until(() => {
     expect(world.cacheNode.cluster?.isOpenNow()).toBe(true);
     return world.received.length > 0;
-  });
+  }, 20_000);
   expect(world.received.join('')).toMatch(reply);
 });
