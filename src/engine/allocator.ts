@@ -126,6 +126,13 @@ export class Allocator {
     domain.isOverdrawn = this.shrink(domain, 0, REPAID_MAX) && !this.isFreeFor(domain, 0);
   }
 
+  /** @param ref 0 if the key does not exist yet */
+  pin(domain: Domain, hash: number, ref: number): void {
+    const { arena } = this.#parts;
+    const isEvictable = ref !== 0 && (domain.evictsAnyKey || arena.deadline(ref) !== 0);
+    this.claim.pins.add(hash, isEvictable ? arena.recordBytes(ref) : 0);
+  }
+
   #pinCommandKeys(): void {
     const { claim } = this;
     const { command } = claim;
@@ -136,7 +143,7 @@ export class Allocator {
   /** Whether `bytes` more would not fit even if all but the pinned keys were evicted. */
   #exceedsWithPins(domain: Domain, bytes: number): boolean {
     const { account } = domain;
-    const pinnedBytes = Math.max(0, this.claim.pins.bytes - this.claim.replacedBytes);
+    const pinnedBytes = Math.max(0, this.claim.pinnedBytes - this.claim.replacedBytes);
     const exceeds = (limitBytes: number, reservedBytes: number): boolean =>
       bytes + pinnedBytes + reservedBytes >
       limitBytes + headroomBytesOf(limitBytes) * HEADROOM_TO_BEGIN;
@@ -218,7 +225,7 @@ export class Allocator {
     const { budget, engine, leftovers, removal, sweep } = this.#parts;
     if (bytes > budget.liveBytesMax || bytes > domain.account.bytesLimit) return false;
     if (domain.evictsAnyKey) return !this.#exceedsWithPins(domain, bytes);
-    const missing = bytes - domain.evictableBytes;
+    const missing = bytes - Math.max(0, domain.evictableBytes - this.claim.pins.bytes);
     for (let sweeps = 0; ;) {
       const isFull = budget.isFullFor(
         missing + this.reservedBytes - removal.bytes,
@@ -322,12 +329,14 @@ export class Allocator {
 
   #evictOne(domain: Domain, isNodeFull: boolean): boolean {
     if (domain.policyName === 'noeviction' || domain.isLocked) return false;
-    const { budget, engine, evict } = this.#parts;
+    const { arena, budget, engine, evict } = this.#parts;
     const chosen = domain.policy.victim(engine.isApplying ? COPIES_SKIPPED_MAX : Infinity);
     const victim = chosen === 0 ? 0 : this.#unpinned(domain, chosen);
     if (victim === 0) return false;
     domain.countEviction(isNodeFull);
     if (isNodeFull) budget.liveBytesPromised = 0;
+    const { claim } = this;
+    if (domain.account === claim.account) claim.evictedBytes += arena.recordBytes(victim);
     evict(domain, victim);
     return true;
   }

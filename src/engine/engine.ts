@@ -253,7 +253,7 @@ export class Engine {
     if (length > KEY_LENGTH_MAX) return 0;
     const hash = this.hash.of(bytes, start, length);
     const ref = domain.index.find(hash, bytes, start, length, domain.number) | 0;
-    this.allocator.claim.pins.add(hash, ref && this.arena.recordBytes(ref));
+    this.allocator.pin(domain, hash, ref);
     return ref;
   }
 
@@ -477,9 +477,8 @@ export class Engine {
     // The compiler cannot know that a ref is below 2^31. Without `| 0` it uses a double.
     if (ref === 0) ref = domain.index.find(hash, bytes, start, length, domain.number) | 0;
     if (ref <= 0 || !this.#isLive(domain, ref, isToWrite)) ref = 0;
-    const { claim } = this.allocator;
-    if (claim.isPinning && (ref > 0 || isToWrite))
-      claim.pins.add(hash, ref && this.arena.recordBytes(ref));
+    const { allocator } = this;
+    if (allocator.claim.isPinning && (ref > 0 || isToWrite)) allocator.pin(domain, hash, ref);
     return ref;
   }
 

@@ -6,7 +6,7 @@ const CELLS_KEPT = 4096;
 
 export class KeyPins {
   count = 0;
-  /** The size of their records when they were pinned. */
+  /** The size, when they were pinned, of those that the policy could otherwise evict. */
   bytes = 0;
   /** Linear probing over pairs of a hash and its generation, so that clearing takes no time. */
   #cells = new Int32Array(2 * CELLS_INITIAL);

@@ -27,6 +27,8 @@ export class MemoryClaim {
   /** Set for a transaction or script: its namespace's account, and that account's initial usage. */
   account: DomainAccount | undefined;
   bytesAtStart = 0;
+  /** What has been evicted from that account since. */
+  evictedBytes = 0;
   #reservedIn: DomainAccount | undefined;
   /** The usage of that account up to which writes are guaranteed. */
   #reservedUpTo = 0;
@@ -38,7 +40,16 @@ export class MemoryClaim {
   begin(account: DomainAccount): void {
     this.account = account;
     this.bytesAtStart = account.ownBytes;
+    this.evictedBytes = 0;
     this.isPinning = true;
+  }
+
+  /** The size of the pinned keys, with what a transaction or script has added and removed. */
+  get pinnedBytes(): number {
+    const { account, pins } = this;
+    if (account === undefined) return pins.bytes;
+    const addedBytes = account.ownBytes + this.evictedBytes - this.bytesAtStart;
+    return Math.min(account.ownBytes, pins.bytes + addedBytes);
   }
 
   reserve(account: DomainAccount, bytes: number): void {

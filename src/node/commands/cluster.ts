@@ -312,9 +312,9 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     summary: 'Counts the keys of a slot.',
     syntax: 'slot',
     since: '3.0.0',
-    complexity: 'O(N) with N keys in the node, without blocking other clients',
+    complexity: 'O(N) with N keys in the node',
     needsAllKeys: false,
-    listsKeys: true,
+    needsNamespace: true,
     run: countKeysInSlot,
   }),
   sub({
@@ -324,9 +324,9 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     summary: 'Returns some keys of a slot.',
     syntax: 'slot count',
     since: '3.0.0',
-    complexity: 'O(N) with N keys in the node, without blocking other clients',
+    complexity: 'O(N) with N keys in the node',
     needsAllKeys: false,
-    listsKeys: true,
+    needsNamespace: true,
     run: getKeysInSlot,
   }),
   sub({

@@ -111,7 +111,11 @@ export const DATABASE_COMMANDS: readonly NodeCommand[] = [
     syntax: 'key db',
     event: 'move_to',
     writesOtherDatabase: true,
-    extraBytesOf: (call) => sizeAt(call, 1),
+    // A collection is not copied.
+    extraBytesOf: (call) => {
+      const ref = call.find(1);
+      return ref === 0 || call.engine.arena.isCollection(ref) ? 0 : sizeAt(call, 1);
+    },
     run: move,
   },
   {

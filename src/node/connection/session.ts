@@ -46,6 +46,8 @@ export class Session extends SessionState implements ConnectionHandler {
   #blocked: Blocked | undefined;
   #retry: Retry | undefined;
   #overdue: BlockReason | undefined;
+  /** Whether no further reply can reach the client, so that no blocked request may run. */
+  #hasHungUp = false;
   /** Whether it has yielded, and continues in a later turn. */
   #hasYielded = false;
   #hasEnded = false;
@@ -282,7 +284,7 @@ export class Session extends SessionState implements ConnectionHandler {
   /** Reruns the blocked request, if kept, and continues. Ignored if the reason differs. */
   resume(reason: BlockReason): void {
     const { blocked } = this;
-    if (blocked?.reason !== reason || this.isDestroyed) return;
+    if (blocked?.reason !== reason || this.isDestroyed || this.#hasHungUp) return;
     const { request } = blocked.block;
     if (request !== undefined && this.hasKept()) {
       this.block({ reason: 'order', request });
@@ -388,6 +390,7 @@ export class Session extends SessionState implements ConnectionHandler {
   }
 
   #hangUp(): void {
+    this.#hasHungUp = true;
     this.connection.close();
     if (!this.closed && this.connection.bytesQueued === 0) this.#node.clients.lingers(this);
   }

@@ -107,8 +107,8 @@ export interface CommandFields<Node> extends KeySpec {
    * whether it needs no login, or is a plain `connection` or `transactions` command.
    */
   readonly isOfConnection?: boolean;
-  /** Whether it lists or counts keys, although its flags do not say that it reads. */
-  readonly listsKeys?: boolean;
+  /** Whether it waits for the namespace lock, although its flags say neither read nor write. */
+  readonly needsNamespace?: boolean;
   /** Whether it runs during `CLIENT PAUSE ALL`. */
   readonly ignoresPause?: boolean;
   /** Whether it runs immediately after `MULTI` instead of being queued. */

@@ -148,7 +148,7 @@ export class Command {
     this.isWork = this.isOperation || isScripting;
     this.isExec = spec.proxy === 'exec';
     const hasDataKeys = this.hasKeys && !this.isOfChannels;
-    this.usesKeyspace = hasDataKeys || touchesData || this.isExec || spec.listsKeys === true;
+    this.usesKeyspace = hasDataKeys || touchesData || this.isExec || spec.needsNamespace === true;
     this.proxy = spec.proxy ?? (this.hasOneKey ? 'key' : 'slot');
     this.writesOtherDatabase = spec.writesOtherDatabase ?? false;
     this.extraBytesOf = spec.extraBytesOf;

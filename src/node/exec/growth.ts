@@ -8,6 +8,10 @@ const ARGUMENT_BYTES = 32;
 /** Parts of collections are allocated in few sizes. */
 const ROUNDING = 9 / 8;
 
+/** The most that this many arguments add as elements, if they have `bytes` in all. */
+export const bytesOfArguments = (bytes: number, count: number): number =>
+  bytes * ROUNDING + count * ARGUMENT_BYTES;
+
 /** Bytes of the value at the key in an argument. */
 export function sizeAt(call: Call, index: number): number {
   const ref = index < call.count ? call.find(index) : 0;
@@ -51,7 +55,7 @@ export function growthOf(call: Call, command: Command, valueBytesMax: number): n
   if (!command.mayGrow) return 0;
   const { starts, ends, count } = call;
   const first = command.isOfScripting ? 2 : 0;
-  const ownBytes = (ends[count - 1] - starts[first]) * ROUNDING + count * ARGUMENT_BYTES;
+  const ownBytes = bytesOfArguments(ends[count - 1] - starts[first], count);
   const extraBytes = command.extraBytesOf?.(call, valueBytesMax) ?? 0;
   return Math.ceil(ownBytes + Math.max(0, extraBytes));
 }

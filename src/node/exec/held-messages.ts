@@ -9,6 +9,8 @@ const BYTES_MAX = 16 * 1024 * 1024;
 const OVERHEAD_BYTES = 256;
 
 export class HeldMessages {
+  /** Whether a reply has counted the subscribers of one, so that they must not change. */
+  areCounted = false;
   readonly #sends: Array<() => Work> = [];
   #bytes = 0;
 
@@ -30,10 +32,12 @@ export class HeldMessages {
 
   *send(): Work {
     this.#bytes = 0;
+    this.areCounted = false;
     for (const send of this.#sends.splice(0)) yield* send();
   }
 
   discard(): void {
     this.#bytes = this.#sends.length = 0;
+    this.areCounted = false;
   }
 }

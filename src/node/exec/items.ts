@@ -9,6 +9,8 @@ import { writeArrayHeader } from '../../base/resp/index.ts';
 import type { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Call } from './call.ts';
 import { replyTooLong } from './errors.ts';
+import { bytesOfArguments } from './growth.ts';
+import { heldBytesOf } from './held-items.ts';
 import { reserveMemory } from './reservations.ts';
 import { isLongRequest, STEP_BYTES, STEP_ITEMS, type Rest, type Work } from './work.ts';
 
@@ -42,9 +44,8 @@ export interface ItemCommand<Node, Options extends Items> {
   readonly reply: 'array' | ((call: Call, total: number, options: Options) => void);
 }
 
-/** An element's lengths and index entry, and the rounding of a collection's parts. */
-const ELEMENT_BYTES = 32;
-const ROUNDING = 9 / 8;
+/** The part of an estimate that is certain to be needed. */
+const CERTAIN_SHARE = 8 / 9;
 
 /** The parser for items without options. */
 export function itemsFrom(first: number, width = 1): (call: Call) => Items | undefined {
@@ -99,8 +100,11 @@ function* runInSteps<Node extends ItemsHost, Options extends Items>(
   if (!fitsReply(call, node, replyStart, replyBytes)) return;
   // Items may replace the elements of a collection that exists.
   const isCertain = !hasOneKey || call.find(1) === 0;
+  if (!isCertain && command !== undefined && !call.engine.allocator.isFreeFor(domain, bytes)) {
+    bytes -= yield* heldBytesOf(call, command);
+  }
   const certainBytes = isCertain ? Math.min(bytes, call.ends[end - 1] - call.starts[first]) : 0;
-  if (!(yield* reserveMemory(call, bytes, certainBytes / ROUNDING))) return;
+  if (!(yield* reserveMemory(call, bytes, certainBytes * CERTAIN_SHARE))) return;
   if (reply === 'array') writeArrayHeader(out, (end - first) / width);
   if (hasOneKey) call.eventsSent = new Set();
   for (const [from, to] of stepsOf(call, options)) {
@@ -132,7 +136,7 @@ function newElementBytes(call: Call, from: number, to: number): number {
   if (call.command?.deniesOom !== true) return 0;
   let bytes = 0;
   for (let at = from; at < to; at++) bytes += call.length(at);
-  return bytes * ROUNDING + (to - from) * ELEMENT_BYTES;
+  return bytesOfArguments(bytes, to - from);
 }
 
 /** Otherwise it replaces the reply with an error. */

@@ -254,7 +254,10 @@ export class Suspensions {
 
   /** Channels belong to the tenant, so its subscribers get all of a request's messages or none. */
   #isPublishing(session: Session): boolean {
-    return this.#locksOf(session).some(({ work }) => work?.atomic.isPublishing === true);
+    return this.#locksOf(session).some(
+      ({ work }) =>
+        work !== undefined && (work.atomic.isPublishing || work.atomic.messages.areCounted),
+    );
   }
 
   /** The locks of the client's tenant. */

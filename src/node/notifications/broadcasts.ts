@@ -1,6 +1,6 @@
 /**
- * Collects the keys that the current command changes for clients that track by prefix. At its end
- * each gets one message for each prefix, as in Redis. Clients of one prefix share that list of keys.
+ * Collects the keys that the current command changes for clients that track by prefix. At its end, or
+ * at the end of a slice, each gets one message for each prefix. Clients of one prefix share that list.
  */
 import type { Session } from '../connection/session.ts';
 import type { TrackingMode } from './tracking-mode.ts';

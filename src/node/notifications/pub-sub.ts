@@ -311,6 +311,7 @@ export class PubSub {
       atomic.join();
     }
     const held = { tenant, kind, channel: channel.slice(), message: message.slice() };
+    atomic.messages.areCounted = true;
     atomic.messages.add(channel.length + message.length, () => this.#deliverInSteps(held));
     return this.listeners(session, kind, channel);
   }

@@ -1,0 +1,42 @@
+/** Corrects the estimate of a large `HSET`, `SADD` or `ZADD` by the items that its key already has. */
+import { TYPE } from '../../engine/index.ts';
+import type { Call } from './call.ts';
+import type { Command } from './command.ts';
+import { bytesOfArguments } from './growth.ts';
+import { STEP_ITEMS, type Work } from './work.ts';
+
+/** The type, the arguments of an item, and the name's place among them. Items end the request. */
+const FORMS = new Map<string, readonly [type: number, width: number, nameAt: number]>([
+  ['hset', [TYPE.hash, 2, 0]],
+  ['hmset', [TYPE.hash, 2, 0]],
+  ['sadd', [TYPE.set, 1, 0]],
+  ['zadd', [TYPE.sortedSet, 2, 1]],
+]);
+
+/**
+ * The part of the request's estimated growth that only replaces elements.
+ *
+ * @param reload puts the request back into `call` after a yield
+ */
+export function* heldBytesOf(call: Call, command: Command, reload = (): void => {}): Work<number> {
+  const form = FORMS.get(command.fullName);
+  let bytes = 0;
+  for (let end = call.count; form !== undefined; yield, reload()) {
+    const [type, width, nameAt] = form;
+    const { arena, collections } = call.engine;
+    const ref = call.find(1);
+    if (ref === 0 || !arena.isCollection(ref) || collections.typeOf(ref) !== type) break;
+    const { hash, set, sortedSet } = collections;
+    const collection = type === TYPE.hash ? hash : type === TYPE.set ? set : sortedSet;
+    collection.open(ref);
+    for (let left = STEP_ITEMS; left > 0 && end - width >= 2; left--, end -= width) {
+      const name = end - width + nameAt;
+      if (!collection.find(call.bytes, call.starts[name], call.length(name))) continue;
+      const valueBytes = width === 1 ? 0 : call.length(end - 1 - nameAt);
+      const keptBytes = type === TYPE.hash ? Math.min(valueBytes, hash.valueLength) : valueBytes;
+      bytes += bytesOfArguments(call.length(name) + keptBytes, width);
+    }
+    if (end - width < 2) break;
+  }
+  return bytes;
+}

@@ -1,0 +1,89 @@
+/** A request that fits is not refused, and one that does not fit stays within the memory bound. */
+import { expect, test } from 'vitest';
+import { startCacheNode } from '../../../test/harness/cache-node.ts';
+import { WireClient, type Request } from '../../../test/harness/wire-client.ts';
+
+const MEMORY_BYTES = 16 * 1024 ** 2;
+const VALUE = 'v'.repeat(1000);
+
+const times = <Item>(length: number, item: (at: number) => Item): Item[] =>
+  Array.from({ length }, (_, at) => item(at));
+/** Requests that add about this many kilobytes. */
+const hset = (kb: number) => ['HSET', 'h', ...times(kb, (at) => [`${at}`, VALUE]).flat()];
+const sadd = (kb: number) => ['SADD', 's', ...times(kb, (at) => `${at}${VALUE}`)];
+const zadd = (kb: number) => ['ZADD', 'z', ...times(kb, (at) => ['1', `${at}${VALUE}`]).flat()];
+const rpush = (key: string, kb: number) => ['RPUSH', key, ...times(kb, () => VALUE)];
+const multi = (...requests: Request[]): Request[] => [['MULTI'], ...requests, ['EXEC']];
+const script = (text: string): Request[] => [['EVAL', text, '0']];
+
+async function replyOf(policy: 'lru' | 'volatile-lru', setUp: Request[], requests: Request[]) {
+  await using running = await startCacheNode({ memoryBytes: MEMORY_BYTES, policy });
+  await using client = await WireClient.to(running.port);
+  for (const request of setUp) expect(String(await client.ask(...request))).toMatch(/^:/);
+  const reply = String((await client.exchange(requests)).at(-1));
+  expect(running.node.defaultDomain.account.bytes).toBeLessThan(MEMORY_BYTES * (9 / 8));
+  return reply;
+}
+
+test.each<[string, () => Request[], () => Request[]]>([
+  ['rewrites a hash', () => [hset(8500)], () => [hset(8500)]],
+  ['rewrites a set', () => [sadd(8500)], () => [sadd(8500)]],
+  ['rewrites a sorted set', () => [zadd(8000)], () => [zadd(8000)]],
+  ['deletes and rewrites a hash', () => [hset(8500)], () => multi(['DEL', 'h'], hset(8500))],
+  [
+    'rewrites a hash field by field',
+    () => [hset(8500)],
+    () => multi(...times(8500, (at) => ['HSET', 'h', `${at}`, VALUE])),
+  ],
+  [
+    'deletes a list, and copies another to its key',
+    () => [rpush('a', 5800), rpush('b', 5800)],
+    () => script("redis.call('DEL', 'b') return redis.call('COPY', 'a', 'b')"),
+  ],
+  [
+    'reuses a temporary key',
+    () => [zadd(2000)],
+    () =>
+      multi(...times(20, (at) => (at % 2 === 0 ? ['ZUNIONSTORE', 't', '1', 'z'] : ['DEL', 't']))),
+  ],
+  ['moves a set', () => [sadd(9000)], () => script("return redis.call('MOVE', 's', 1)")],
+])('a request that %s needs only the memory that it adds', async (_, setUp, requests) => {
+  expect(await replyOf('lru', setUp(), requests())).not.toContain('OOM');
+});
+
+test('a script cannot exceed the memory with keys that it has created', async () => {
+  const copies = script("for i = 1, 20 do redis.call('COPY', 'a', 'c' .. i) end");
+  expect(await replyOf('lru', [rpush('a', 4000)], copies)).toContain('OOM');
+});
+
+test('the source of a copy does not count as evictable', async () => {
+  const setUp = [rpush('a', 11_000), ['EXPIRE', 'a', '1000']];
+  expect(await replyOf('volatile-lru', setUp, [['COPY', 'a', 'b']])).toMatch(/^-OOM/);
+});
+
+test('a suspended transaction keeps its subscribers and scripts, and a stop runs no waiting write', async () => {
+  const running = await startCacheNode({ scriptMsMax: 60_000 });
+  const { node, port } = running;
+  const [writer, subscriber, flusher, waiter] = await Promise.all(
+    times(4, async () => WireClient.to(port)),
+  );
+  await subscriber.ask('SUBSCRIBE', 'news');
+  const sha = String(await writer.ask('SCRIPT', 'LOAD', 'return 7')).split('\r\n')[1];
+  const [spin] = script('for _ = 1, 2e7 do end return 1');
+  const replies = writer.exchange(multi(['PUBLISH', 'news', 'one'], spin, ['EVALSHA', sha, '0']));
+  await expect.poll(() => node.suspensions.isUsed, { interval: 1 }).toBe(true);
+  const [first] = await Promise.all([
+    subscriber.ask('UNSUBSCRIBE'),
+    flusher.ask('SCRIPT', 'FLUSH'),
+  ]);
+  expect(String(first)).toContain('message');
+  expect(String((await replies).at(-1))).toBe('*3\r\n:1\r\n:1\r\n:7\r\n');
+
+  const spinning = writer.ask(...spin);
+  await expect.poll(() => node.suspensions.isUsed, { interval: 1 }).toBe(true);
+  const reply = waiter.ask('INCR', 'count');
+  await flusher.ask('PING');
+  await running[Symbol.asyncDispose]();
+  await spinning;
+  expect(node.defaultDomain.items).toBe(String(await reply) === ':1\r\n' ? 1 : 0);
+});
