@@ -361,6 +361,12 @@ export class MetaPeer {
     this.#raft.transferLeadership(undefined, (outcome) => (outcome.accepted ? wait() : done()));
   }
 
+  #yieldLeadership(): void {
+    const message = `peer ${this.name} gets too little CPU to tell whether silent nodes are dead`;
+    this.runtime.log.write('warn', message);
+    this.#handOver(0, () => {});
+  }
+
   /** Must be called after each step of the Raft peer, and when it fails. */
   leadershipMayHaveChanged(role: Role, term: number): void {
     if (!this.#held.isEmpty && this.#isLeaderKnown()) this.#held.release();
@@ -474,6 +480,7 @@ export class MetaPeer {
         store,
         state,
         confirmLeadership: (done) => this.#confirmLeadership(done),
+        handOver: () => this.#yieldLeadership(),
         notLeading: () => this.#notLeading(),
       },
       {

@@ -39,6 +39,8 @@ export interface ControllerRules {
   heldMs(times: LeaseTimes): number;
   /** How much longer a silent node is waited for, given the leader's lag and that of the nodes. */
   adaptiveUs(localUs: number, nodesUs: number): number;
+  /** Whether a leader with this lag is too short of CPU to take a node's silence for its death. */
+  isStarved(localUs: number): boolean;
   /**
    * How long after its election a leader declares no node dead, because its predecessor may have
    * just granted a lease.
@@ -79,6 +81,12 @@ export interface ControllerRules {
   mayForgetReplica(complete: number, needed: number): boolean;
   /** How long a shard waits for missing copies, given the cluster's setting. */
   failoverWaitMs(configuredMs: number): number;
+  /**
+   * Whether a shard may restart empty although a dead node may still run with its data.
+   *
+   * @param reports for each live node, whether it has tried to reach that process and failed
+   */
+  isConfirmedGone(reports: readonly boolean[]): boolean;
   /** The most that a failover has lost, by the old primary's final report. Undefined: unknown. */
   lossBound(receipt: Receipt, report: DeposedReport | undefined): LossBound | undefined;
   /**
@@ -105,12 +113,15 @@ export interface ControllerRules {
 const JOIN_LAG_BYTES = 256 * 1024;
 /** Lag in time is limited too: a learner that is cut off does not know how many bytes it lacks. */
 const JOIN_LAG_MS = 1000;
+/** The shortest lease. */
+const STARVED_US = 1_000_000;
 
 export const CONTROLLER_RULES: ControllerRules = Object.freeze({
   firstMap: (planned: ShardMap) => planned,
   grantedMs,
   heldMs,
   adaptiveUs: (localUs: number, nodesUs: number) => adaptiveTimeouts(localUs, nodesUs).nodeUs,
+  isStarved: (localUs: number) => localUs >= STARVED_US,
   graceMs: heldMs,
   confirmsLeadership: () => true,
   mayReplace: ({ isAlive, isDown }: { isAlive: boolean; isDown: boolean }) => !isAlive && isDown,
@@ -127,6 +138,7 @@ export const CONTROLLER_RULES: ControllerRules = Object.freeze({
   },
   mayForgetReplica: (complete: number, needed: number) => complete >= needed,
   failoverWaitMs: (configuredMs: number) => configuredMs,
+  isConfirmedGone: (reports: readonly boolean[]) => reports.length > 0 && reports.every(Boolean),
   lossBound: ({ offsetNew }: Receipt, report: DeposedReport | undefined) => {
     if (report === undefined || report.offset < offsetNew) return undefined;
     const bytes = report.offset - offsetNew;

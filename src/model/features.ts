@@ -63,6 +63,8 @@ const INTRODUCED_IN = Object.freeze({
   shardSplits: 3,
   /** Proxies report the initial namespace of their clients. */
   proxyNamespaces: 4,
+  /** A shard restarts empty only once the other nodes cannot reach its copies either. */
+  absenceReports: 4,
 });
 
 export function hasFeature(version: number, feature: keyof typeof INTRODUCED_IN): boolean {

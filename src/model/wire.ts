@@ -182,6 +182,8 @@ export const heartbeatCallSchema = z.strictObject({
   isLoading: z.boolean().optional(),
   /** Shards that the node has just lost in a failover. From feature version 3. */
   deposed: z.array(deposedReportSchema).optional(),
+  /** Boot ids of dead nodes that this one has tried to reach, and cannot. From feature version 4. */
+  absent: z.array(z.string()).min(1).optional(),
   /** The version of the witness set in the node's map, if it has one. */
   witnessVersion: count.optional(),
   /** From the last push of `functions`. Absent: no tenant has a library. */

@@ -27,9 +27,9 @@ export class LeaderProbe {
   /** Does nothing while a probe is in flight. */
   start(leader: Address | undefined, onUnreachable: () => void): void {
     if (leader === undefined) return;
-    this.#probe ??= probeMachine(this.#runtime, [leader], this.#timeoutMs, (isUnreachable) => {
+    this.#probe ??= probeMachine(this.#runtime, [leader], this.#timeoutMs, (result) => {
       this.#probe = undefined;
-      if (isUnreachable) onUnreachable();
+      if (result === 'unreachable') onUnreachable();
     });
   }
 

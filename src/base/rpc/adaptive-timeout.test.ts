@@ -2,11 +2,18 @@ import { describe, expect, test } from 'vitest';
 import { Echo, Outcomes } from './test-support.ts';
 import { RpcWorld } from '../../../test/harness/simulated/rpc.ts';
 
+interface Setup {
+  readonly handshakeMs?: number;
+  readonly token?: string;
+  /** Whether the client knows no other server. */
+  readonly isSole?: boolean;
+}
+
 /** A client that has completed one call. */
-function served({ handshakeMs = 0, token }: { handshakeMs?: number; token?: string } = {}) {
+function served({ handshakeMs = 0, token, isSole = false }: Setup = {}) {
   const world = new RpcWorld();
   const server = world.serve('m1', new Echo(), { token }, handshakeMs);
-  const client = world.client(['m1'], { token });
+  const client = world.client(isSole ? ['m1'] : ['m1', 'gone'], { token });
   const ask = (): Outcomes => {
     const outcomes = new Outcomes();
     client.call('a', 1, 10_000, outcomes.take);
@@ -50,6 +57,21 @@ describe('a client', () => {
     const { outlasts, slowServer } = served();
     slowServer();
     expect(outlasts(900)).toBe(false);
+  });
+
+  test('extends the timeout for a slow server if it knows no other', () => {
+    const { outlasts, slowServer } = served({ isSole: true });
+    slowServer();
+    expect(outlasts(900)).toBe(true);
+  });
+
+  test('resumes a late handshake instead of starting another', () => {
+    const world = new RpcWorld();
+    world.serve('m1', new Echo(), { token: 'secret' }, 1500);
+    const outcomes = new Outcomes();
+    world.client(['m1'], { token: 'secret' }).call('a', 1, 10_000, outcomes.take);
+    world.run(2500);
+    expect(outcomes.last?.ok).toBe(true);
   });
 
   test('keeps the normal timeout for a fast server even if it is lagging itself', () => {

@@ -5,6 +5,9 @@
  * A paused process keeps its connections, so a server is pinged after `silenceMs` without data, and
  * times out if it stays silent for as long again. The adaptive timeout is added to that, unless a
  * probe finds the server's machine unreachable.
+ *
+ * A handshake that the server's machine has accepted outlives the connect timeout. Starting over would
+ * only add to the work of a server that is short of CPU, which would then never finish one.
  */
 import { CachectlError } from '../../model/errors.ts';
 import { formatAddress } from '../../model/quantities.ts';
@@ -43,6 +46,8 @@ export interface LinkHandler {
   onPush(topic: string, body: unknown): void;
   /** See `RpcClientOptions`. */
   onTlsWrite(): void;
+  /** The handshake has timed out, but continues until `handshakeMsMax`: see `awaitHandshake`. */
+  onLate(error: CachectlError): void;
   /** The final callback; not called after `close`. `isSilent`: the server timed out. */
   onLost(error: CachectlError, isSilent: boolean): void;
 }
@@ -50,9 +55,12 @@ export interface LinkHandler {
 export interface LinkSettings {
   readonly token: string | undefined;
   readonly connectTimeoutMs: number;
+  readonly handshakeMsMax: number;
   readonly silenceMs: number;
+  /** Whether the client knows no other server, so that leaving a slow one gains nothing. */
+  readonly isSole: boolean;
   readonly messageBytesMax: number;
-  /** How late pings have been answered, on all of a client's connections. */
+  /** How late pings and handshakes have been answered, on all of a client's connections. */
   readonly serverLag: Lag;
 }
 
@@ -71,7 +79,10 @@ export class ClientLink implements ConnectionHandler {
   #isReady = false;
   #isOver = false;
   #willFlush = false;
-  #timer: Timer;
+  #timer: Timer | undefined;
+  /** When the server's machine accepted the connection. */
+  #acceptedAtUs: number | undefined;
+  #wasLate = false;
   #probe: Timer | undefined;
   #hasArrived = false;
   /** Undefined unless a ping is outstanding. */
@@ -89,18 +100,16 @@ export class ClientLink implements ConnectionHandler {
     this.#settings = settings;
     this.#handler = handler;
     const { messageBytesMax: replyBytesMax } = settings;
-    const connectTimeoutMs = settings.connectTimeoutMs + Math.round(this.#adaptiveUs() / 1000);
     this.#parser = new ReplyParser({
       ...REPLY_LIMITS,
       depthMax: 1,
       elementCountMax: 4,
       replyBytesMax,
     });
-    this.#timer = runtime.timers.after(connectTimeoutMs, () => {
-      this.#timeOut(`no connection within ${connectTimeoutMs} ms`);
-    });
+    this.awaitHandshake();
     this.#probeServer(settings.connectTimeoutMs);
     const dialed: ConnectHandler = {
+      onAccepted: () => (this.#acceptedAtUs = runtime.clock.monotonicUs()),
       onConnect: (connection) => this.#greet(connection),
       onError: (error) => {
         this.#lose('ERR_CACHECTL_CONNECT', `cannot connect (${error.reason})`, error);
@@ -116,6 +125,25 @@ export class ClientLink implements ConnectionHandler {
   /** Bytes not yet written to the network. */
   get bytesQueued(): number {
     return this.#output.length + (this.#connection?.bytesQueued ?? 0);
+  }
+
+  /** Starts the connect timeout, or starts it again after `onLate`. */
+  awaitHandshake(): void {
+    const { clock, timers } = this.#runtime;
+    const { connectTimeoutMs, handshakeMsMax } = this.#settings;
+    const waitMs = connectTimeoutMs + Math.round(this.#adaptiveUs() / 1000);
+    const message = `no connection within ${waitMs} ms`;
+    this.#timer?.cancel();
+    this.#timer = timers.after(waitMs, () => {
+      const spentMs = (clock.monotonicUs() - (this.#acceptedAtUs ?? -Infinity)) / 1000;
+      if (spentMs >= handshakeMsMax) {
+        this.#timeOut(message);
+        return;
+      }
+      this.#wasLate = true;
+      this.#timer = timers.after(handshakeMsMax - spentMs, () => this.#timeOut(message));
+      this.#handler.onLate(new CachectlError('ERR_CACHECTL_CONNECT', `${this.name}: ${message}`));
+    });
   }
 
   /** @param text JSON */
@@ -135,7 +163,7 @@ export class ClientLink implements ConnectionHandler {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#isReady = false;
-    this.#timer.cancel();
+    this.#timer?.cancel();
     this.#probe?.cancel();
     this.#attempt?.cancel();
     this.#connection?.destroy();
@@ -175,6 +203,7 @@ export class ClientLink implements ConnectionHandler {
 
   #greet(connection: Connection): void {
     this.#attempt = undefined;
+    this.#acceptedAtUs ??= this.#runtime.clock.monotonicUs();
     this.#connection = connection;
     connection.start(this);
     if (this.#settings.token === undefined) {
@@ -186,6 +215,8 @@ export class ClientLink implements ConnectionHandler {
   }
 
   #ready(): void {
+    const nowUs = this.#runtime.clock.monotonicUs();
+    if (this.#wasLate) this.#settings.serverLag.note(this.#acceptedAtUs ?? nowUs, nowUs);
     this.#isReady = true;
     this.#watch();
     this.#handler.onReady();
@@ -218,7 +249,7 @@ export class ClientLink implements ConnectionHandler {
   }
 
   #watch(): void {
-    this.#timer.cancel();
+    this.#timer?.cancel();
     this.#hasArrived = false;
     const { clock, timers } = this.#runtime;
     const { silenceMs } = this.#settings;
@@ -243,15 +274,17 @@ export class ClientLink implements ConnectionHandler {
   #probeServer(timeoutMs: number): void {
     if (this.#adaptiveUs() === 0) return;
     this.#probe?.cancel();
-    this.#probe = probeMachine(this.#runtime, [this.address], timeoutMs, (isUnreachable) => {
-      if (isUnreachable) this.#timeOut(`its machine did not respond within ${timeoutMs} ms`);
+    this.#probe = probeMachine(this.#runtime, [this.address], timeoutMs, (result) => {
+      if (result === 'unreachable')
+        this.#timeOut(`its machine did not respond within ${timeoutMs} ms`);
     });
   }
 
   #adaptiveUs(): number {
     const { clock, timers } = this.#runtime;
     const serverUs = this.#settings.serverLag.us(clock.monotonicUs());
-    return adaptiveTimeouts(localLagUs(timers), serverUs).reconnectUs;
+    return adaptiveTimeouts(this.#settings.isSole ? serverUs : localLagUs(timers), serverUs)
+      .reconnectUs;
   }
 
   /** Batches the calls of one turn of the event loop into one write. */

@@ -5,6 +5,8 @@
  *   non-leader's redirection.
  * - While others answer, a server that has just timed out is dialed only if they name it: each
  *   attempt to reach a lost machine takes a whole connect timeout.
+ * - A late handshake continues while other servers are tried, and is resumed instead of dialing that
+ *   server again. Its time limit doubles with each failure, so a slow server gets fewer of them.
  * - Servers announce their group's addresses, so it finds them even if all have been replaced.
  * - A call that was refused without effect, by a non-leader or for lack of a quorum, is retried
  *   until its deadline. After a broken connection, only idempotent calls are retried.
@@ -72,6 +74,9 @@ const REDIRECTS_MAX = 3;
 /** How long a server that timed out is avoided: longer than an election takes. */
 const AVOIDED_US = 2_000_000;
 
+/** The limits on the first late handshake with a server, and on any. */
+const HANDSHAKE_MS = { first: 2000, max: 8000 } as const;
+
 /** Whether the call was refused without effect, so that it can be retried. */
 function isSentOn({ code, details }: CachectlError): boolean {
   if (code === 'ERR_CACHECTL_NOT_LEADER') return true;
@@ -88,6 +93,10 @@ export class RpcClient {
   #link: ClientLink | undefined;
   /** Links to non-leaders, kept open for their outstanding replies. */
   readonly #retired = new Set<ClientLink>();
+  /** By server: the links whose handshakes were late, until some server answers a call. */
+  readonly #late = new Map<string, ClientLink>();
+  /** By server: the time limit of its next handshake, if it has been raised. */
+  readonly #handshakeMs = new Map<string, number>();
   #retryTimer: Timer | undefined;
   readonly #book: AddressBook;
   readonly #serverLag = new Lag();
@@ -180,6 +189,7 @@ export class RpcClient {
     this.#retryTimer?.cancel();
     this.#link?.close();
     for (const link of this.#retired) link.close();
+    this.#dropLate();
     for (const call of this.#calls.values()) {
       this.#fail(call, 'ERR_CACHECTL_CLOSED', 'the client has been closed');
     }
@@ -202,17 +212,44 @@ export class RpcClient {
   }
 
   #dial(address: Address): void {
+    const name = formatAddress(address);
+    const late = this.#late.get(name);
+    this.#late.delete(name);
+    this.#link = late ?? this.#newLink(address, name);
+    if (late?.isReady === true) this.#connected(late);
+    else late?.awaitHandshake();
+  }
+
+  #connected(link: ClientLink): void {
+    this.#options.onState?.({ kind: 'connected', address: link.address });
+    for (const call of this.#calls.values()) {
+      if (call.link === undefined) this.#send(call, link);
+    }
+  }
+
+  #dropLate(): void {
+    for (const link of this.#late.values()) link.close();
+    this.#late.clear();
+    this.#handshakeMs.clear();
+  }
+
+  #newLink(address: Address, name: string): ClientLink {
     const { token, connectTimeoutMs } = this.#options;
+    const handshakeMsMax = this.#handshakeMs.get(name) ?? HANDSHAKE_MS.first;
+    const isSole = this.#book.present.length === 1;
     const { messageBytesMax } = this.#limits;
     const waits = { connectTimeoutMs, silenceMs: connectTimeoutMs / 2, serverLag: this.#serverLag };
-    const settings = { token, messageBytesMax, ...waits };
+    const settings = { token, messageBytesMax, handshakeMsMax, isSole, ...waits };
     const link: ClientLink = new ClientLink(this.#runtime, address, settings, {
       onReady: () => {
         this.#silentAtUs.delete(link.name);
-        this.#options.onState?.({ kind: 'connected', address });
-        for (const call of this.#calls.values()) {
-          if (call.link === undefined) this.#send(call, link);
-        }
+        if (link === this.#link) this.#connected(link);
+      },
+      onLate: (error) => {
+        this.#late.set(name, link);
+        this.#handshakeMs.set(name, Math.min(2 * handshakeMsMax, HANDSHAKE_MS.max));
+        this.#silentAtUs.set(name, this.#runtime.clock.monotonicUs());
+        this.#lost(link, error);
       },
       onReply: (id, outcome) => this.#replied(link, id, outcome),
       onPush: (topic, body) => {
@@ -222,11 +259,12 @@ export class RpcClient {
       },
       onTlsWrite: () => this.#options.onTlsWrite?.(),
       onLost: (error, isSilent) => {
+        if (this.#late.get(name) === link) this.#late.delete(name);
         if (isSilent) this.#silentAtUs.set(link.name, this.#runtime.clock.monotonicUs());
         this.#lost(link, error);
       },
     });
-    this.#link = link;
+    return link;
   }
 
   #isAvoided(address: Address): boolean {
@@ -255,6 +293,7 @@ export class RpcClient {
       return;
     }
     if (link === this.#link) {
+      if (!this.#isServed) this.#dropLate();
       this.#isServed = true;
       this.#redirects = 0;
     }
@@ -284,8 +323,8 @@ export class RpcClient {
       this.#tryNext(error);
       return;
     }
-    this.#dial(leader);
     this.#options.onState?.({ kind: 'disconnected', error });
+    if (!this.#isClosed) this.#dial(leader);
   }
 
   #lost(link: ClientLink, error: CachectlError): void {

@@ -21,7 +21,7 @@ export {
   viewOf,
   withView,
 } from './bytes.ts';
-export { probeMachine } from './probe.ts';
+export { probeMachine, type ProbeResult } from './probe.ts';
 export { Queue } from './queue.ts';
 export { SharedOutput } from './shared-output.ts';
 export { giveBytes, POOLED_BYTES_MIN, takeAtLeast, takeBytes } from './spare-bytes.ts';

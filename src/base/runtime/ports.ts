@@ -205,6 +205,8 @@ export interface ListenHandler {
 }
 
 export interface ConnectHandler {
+  /** The machine has accepted the TCP connection, and a TLS handshake begins. */
+  onAccepted?(): void;
   onConnect(connection: Connection): void;
   onError(error: SystemError): void;
 }

@@ -3,7 +3,7 @@
  * refuses a TCP connection even while the listening process gets no CPU, so only a lost machine
  * stays silent.
  *
- * A probe sends no data. Its result only shortens an adaptive timeout to the fixed one, so safety
+ * A probe sends no data. Its result only shortens a wait to the fixed timeout, so safety
  * never depends on it.
  */
 import type { Address, ConnectHandler, Runtime, Timer } from './ports.ts';
@@ -16,6 +16,9 @@ const SILENCE_CODES: ReadonlySet<string> = new Set([
   'ETIMEDOUT',
 ]);
 
+/** `open`: a port accepts. `closed`: the machine refuses, so the process has ended. */
+export type ProbeResult = 'open' | 'closed' | 'unreachable';
+
 /**
  * @param addresses ports of one machine; an answer from any of them counts
  * @param done called once, unless the probe is cancelled
@@ -24,32 +27,35 @@ export function probeMachine(
   { network, timers }: Pick<Runtime, 'network' | 'timers'>,
   addresses: readonly Address[],
   timeoutMs: number,
-  done: (isUnreachable: boolean) => void,
+  done: (result: ProbeResult) => void,
 ): Timer {
   let isOver = false;
+  let refusals = 0;
   const cancel = (): void => {
     isOver = true;
     timer.cancel();
     for (const attempt of attempts) attempt.cancel();
   };
-  const end = (isUnreachable: boolean): void => {
+  const end = (result: ProbeResult): void => {
     if (isOver) return;
     cancel();
-    done(isUnreachable);
+    done(result);
   };
   const handler: ConnectHandler = {
     onConnect: (connection) => {
       connection.destroy();
-      end(false);
+      end('open');
     },
     onError: ({ code }) => {
-      if (!SILENCE_CODES.has(code)) end(false);
+      if (code === 'ECONNREFUSED') {
+        if (++refusals === addresses.length) end('closed');
+      } else if (!SILENCE_CODES.has(code)) end('open');
     },
   };
   const attempts = addresses.map((address) => network.connect(address, handler));
   // In two halves: a stall of this process before the packet leaves must not use up the whole wait.
   let timer = timers.after(timeoutMs / 2, () => {
-    timer = timers.after(timeoutMs / 2, () => end(true));
+    timer = timers.after(timeoutMs / 2, () => end(refusals > 0 ? 'closed' : 'unreachable'));
   });
   return { cancel };
 }

@@ -91,6 +91,8 @@ export interface ControllerHost {
   readonly state: ClusterState;
   /** Whether this peer still led, in the same term, after this call was made. */
   confirmLeadership(done: (leads: boolean) => void): void;
+  /** Transfers leadership to another peer, if there is one. */
+  handOver(): void;
   /** The error that redirects a caller to the leader. */
   notLeading(): CachectlError;
 }
@@ -532,6 +534,7 @@ export class Controller {
   #tick(): void {
     this.#leases.tick(this.#nowUs(), localLagUs(this.#host.runtime.timers));
     this.#probes.tick(this.#nowUs());
+    if (this.#leases.takeHandOver(this.#nowUs())) this.#host.handOver();
     this.#feed();
     this.#securePorts.notify(this.#feeds.values(), this.#leases, this.#nowUs());
     this.#due();

@@ -18,6 +18,7 @@ import {
   asEpoch,
   GONE_AFTER_MS,
   isMoveOver,
+  isProxy,
   LEASE_TIMES,
   takesShards,
   TIMING,
@@ -172,6 +173,14 @@ export class Fleet {
   /** Whether it may have survived and is still awaited. */
   mayComeBack(node: NodeId): boolean {
     return this.mayHaveSurvived(node) && !this.isGone(node);
+  }
+
+  /** For each live node, whether its last heartbeat says that it cannot reach this dead one. */
+  absenceReports(node: NodeId): boolean[] {
+    const bootId = this.members.get(node)?.record.bootId ?? '';
+    return [...this.members.values()]
+      .filter(({ record, life }) => life === 'live' && !isProxy(record))
+      .map(({ heartbeat }) => heartbeat?.absent?.includes(bootId) === true);
   }
 
   /** Whether it returned so recently that clients may not have reconnected yet. */

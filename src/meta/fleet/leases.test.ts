@@ -140,7 +140,7 @@ describe('a node', () => {
     'is timed from the loss of the old leader only if it is unreachable: %j',
     ({ isUnreachable, untilUs }) => {
       const leases = elected(400_000, [500, 500], 0);
-      leases.probed(node, isUnreachable, 400_000);
+      leases.probed(node, isUnreachable ? 'unreachable' : 'open', 400_000);
       expectDeathAt(leases, 400_000, untilUs);
     },
   );
@@ -150,14 +150,14 @@ describe('a node', () => {
     leases.heard(heartbeat('one'), 0);
     leases.busy({ id: node, forMs: 10_000 }, 0);
     expect(leases.suspects(600_000)).toEqual([node]);
-    leases.probed(node, true, 0);
+    leases.probed(node, 'unreachable', 0);
     expectDeathAt(leases, 0, HELD_US);
   });
 
   test('that sent a heartbeat during a probe is not considered unreachable', () => {
     const leases = elected(0);
     leases.heard(heartbeat('one'), TICK_US);
-    leases.probed(node, true, 0);
+    leases.probed(node, 'unreachable', 0);
     expectDeathAt(leases, TICK_US, TICK_US + HELD_US + 3 * 500_000, 500_000);
   });
 
@@ -191,13 +191,25 @@ describe('a node', () => {
   });
 
   test.each([
-    { isConnected: true, moreUs: 3 * 1_600_000 },
+    { isConnected: true, moreUs: 3 * 900_000 },
     { isConnected: false, moreUs: 0 },
   ])('is given more time by a leader that lags: %j', ({ isConnected, moreUs }) => {
     const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
     leases.registered(node, 'one', 0, 'a');
     if (!isConnected) leases.disconnected(node, 0);
-    expectDeathAt(leases, 0, HELD_US + moreUs, 1_600_000);
+    expectDeathAt(leases, 0, HELD_US + moreUs, 900_000);
+  });
+
+  test('is not declared dead by a starved leader, until that has had CPU for a lease', () => {
+    const leases = new Leases(LEASE_TIMES, CONTROLLER_RULES, 0);
+    leases.registered(node, 'one', 0, 'a');
+    const endUs = 60_000_000;
+    for (let us = 0; us <= endUs; us += TICK_US) {
+      leases.tick(us, 1_600_000);
+      leases.disconnected(node, us);
+      leases.probed(node, 'open', us);
+    }
+    expectDeathAt(leases, endUs, endUs + HELD_US);
   });
 
   test('that an earlier leader registered is given the full grace period', () => {

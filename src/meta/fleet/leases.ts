@@ -10,6 +10,10 @@
  * as in a crash, or its machine is unreachable. For a lost node, `graceMs` counts from when the
  * previous leader fell silent. `sim/worlds/cluster/scripted/overload.test.ts` lists these rules.
  *
+ * A leader that lags has less evidence. Nodes disconnect from it, so a closed connection means a
+ * crash only if a probe agrees. Once it lags by a whole lease it is _starved_: silence says nothing, and
+ * only lost nodes are declared dead.
+ *
  * A node that has announced a long script or transaction is waited for until its time limit, unless
  * it is lost. That grants no lease.
  */
@@ -19,7 +23,7 @@ import {
   type LeaseTimes,
   type NodeId,
 } from '../../model/index.ts';
-import { invariant, Lag } from '../../base/runtime/index.ts';
+import { invariant, Lag, type ProbeResult } from '../../base/runtime/index.ts';
 import type { ControllerRules } from '../rules.ts';
 
 /** How often leases are checked for expiry. */
@@ -28,6 +32,8 @@ export const TICK_MS = 50;
 const LATE_HEARTBEATS = 2;
 /** Nodes that were waiting for the election have reached the new leader by then. */
 const ARRIVAL_US = 100_000;
+/** Long enough that peers which are all starved do not spend their CPU on changes of leader. */
+const UNDECIDED_US = 5_000_000;
 
 interface NodeLiveness {
   readonly bootId: string;
@@ -42,10 +48,12 @@ interface NodeLiveness {
   /** When its lease has certainly expired, unless it is renewed. */
   untilUs: number;
   heartbeat: HeartbeatCall | undefined;
-  /** Its heartbeat connection has closed, or a new process has claimed its name. */
+  /** Its connection has closed as in a crash, or a new process has claimed its name. */
   isDisconnected: boolean;
-  /** The last probe of its machine was not answered. */
-  isUnreachable: boolean;
+  /** Its connection has closed while this leader lagged. */
+  mayHaveLeft: boolean;
+  /** The result of the last probe of its ports. */
+  probe: ProbeResult | undefined;
   /** The longest adaptive timeout since its last heartbeat. */
   adaptiveUs: number;
   /** Its heartbeats are refused, so that its lease runs out. */
@@ -58,14 +66,19 @@ const UNHEARD = Object.freeze({
   heardAtUs: undefined,
   heartbeat: undefined,
   isDisconnected: false,
-  isUnreachable: false,
+  mayHaveLeft: false,
+  probe: undefined,
   adaptiveUs: 0,
   isExpiring: false,
   isDead: false,
   hasLeft: false,
 });
 
-const isCutOff = (life: NodeLiveness): boolean => life.isDisconnected || life.isUnreachable;
+const isCutOff = (life: NodeLiveness): boolean =>
+  life.isDisconnected ||
+  life.probe === 'unreachable' ||
+  // A refusal alone can also come from a firewall.
+  (life.mayHaveLeft && life.probe === 'closed');
 const isAwaited = (life: NodeLiveness): boolean => life.isInherited && life.heardAtUs === undefined;
 
 export class Leases {
@@ -78,6 +91,12 @@ export class Leases {
   #tickedAtUs: number;
   /** When this leader last resumed after a stall. */
   #stalledAtUs = -Infinity;
+  /** The time of the last `tick`, less this leader's lag then. */
+  #onTimeAtUs: number;
+  /** When this leader was last starved. */
+  #starvedAtUs = -Infinity;
+  /** Since when only its starvation has kept it from declaring some node dead. */
+  #undecidedSinceUs: number | undefined;
   /** Nodes that have announced a long script or transaction since their last heartbeat. */
   readonly #busyUntilUs = new Map<NodeId, number>();
   readonly #lags = new MachineLags();
@@ -94,6 +113,7 @@ export class Leases {
     this.#rules = rules;
     this.#electedAtUs = electedAtUs;
     this.#tickedAtUs = electedAtUs;
+    this.#onTimeAtUs = electedAtUs;
   }
 
   /** Adds a node from before the election, which may hold a lease from an earlier leader. */
@@ -151,7 +171,8 @@ export class Leases {
     if (!this.#busyUntilUs.delete(heartbeat.id)) this.#noteSilence(life, nowUs);
     life.heardAtUs = nowUs;
     life.isDisconnected = false;
-    life.isUnreachable = false;
+    life.mayHaveLeft = false;
+    life.probe = undefined;
     life.adaptiveUs = 0;
     life.untilUs = Math.max(life.untilUs, nowUs + this.#heldUs());
     life.heartbeat = heartbeat;
@@ -176,17 +197,20 @@ export class Leases {
   }
 
   /**
-   * The node's heartbeat connection has closed. Ignored just after this leader has stalled, because
-   * nodes disconnect from a silent leader.
+   * The node's heartbeat connection has closed. That is no sign of a crash if this leader has been
+   * late, because nodes disconnect from a silent leader.
    */
   disconnected(node: NodeId, nowUs: number): void {
     this.#detectStall(nowUs);
     this.#busyUntilUs.delete(node);
     const life = this.#lives.get(node);
-    if (life !== undefined && !this.#isCatchingUp(nowUs)) life.isDisconnected = true;
+    if (life === undefined) return;
+    const lags = nowUs - this.#onTimeAtUs >= this.#times.heartbeatMs * 1000;
+    if (lags || this.#isCatchingUp(nowUs)) life.mayHaveLeft = true;
+    else life.isDisconnected = true;
   }
 
-  /** Silent nodes that would be declared dead sooner if their machines were unreachable. */
+  /** Silent nodes that would be declared dead sooner if a probe found them lost. */
   suspects(nowUs: number): NodeId[] {
     const suspects: NodeId[] = [];
     for (const [node, life] of this.#lives) {
@@ -195,16 +219,23 @@ export class Leases {
       const isSuspect = isAwaited(life)
         ? silentUs >= ARRIVAL_US
         : silentUs > this.#lateUs() && (life.adaptiveUs > 0 || this.#busyUntilUs.has(node));
-      if (isSuspect) suspects.push(node);
+      if (isSuspect || life.mayHaveLeft) suspects.push(node);
     }
     return suspects;
   }
 
   /** Records a probe of the node's machine, unless a heartbeat has arrived since it started. */
-  probed(node: NodeId, isUnreachable: boolean, startedAtUs: number): void {
+  probed(node: NodeId, result: ProbeResult, startedAtUs: number): void {
     const life = this.#lives.get(node);
     if (life === undefined || (life.heardAtUs ?? life.sinceUs) > startedAtUs) return;
-    life.isUnreachable = isUnreachable;
+    life.probe = result;
+  }
+
+  /** True once for every `UNDECIDED_US` in which this leader was too starved to decide on a node. */
+  takeHandOver(nowUs: number): boolean {
+    const isDue = nowUs - (this.#undecidedSinceUs ?? nowUs) >= UNDECIDED_US;
+    if (isDue) this.#undecidedSinceUs = nowUs;
+    return isDue;
   }
 
   isOnTime(node: NodeId, nowUs: number): boolean {
@@ -249,6 +280,8 @@ export class Leases {
   /** Marks the nodes whose leases and extra waits have expired as dead. */
   tick(nowUs: number, localLagUs = 0): void {
     this.#detectStall(nowUs);
+    this.#onTimeAtUs = nowUs - localLagUs;
+    if (this.#rules.isStarved(localLagUs)) this.#starvedAtUs = nowUs;
     const lagUsOf = this.#lags.expected(nowUs);
     for (const life of this.#lives.values()) {
       const adaptiveUs = this.#rules.adaptiveUs(localLagUs, lagUsOf(life.machine));
@@ -260,13 +293,17 @@ export class Leases {
     for (const [node, untilUs] of this.#busyUntilUs) {
       if (nowUs >= untilUs || !this.isAlive(node)) this.#busyUntilUs.delete(node);
     }
+    const isBlind = nowUs < this.#starvedAtUs + this.#heldUs();
+    let isUndecided = false;
     for (const [node, life] of this.#lives) {
-      if (this.#busyUntilUs.has(node) && !life.isExpiring && !life.isUnreachable) continue;
+      if (this.#busyUntilUs.has(node) && !life.isExpiring && !isCutOff(life)) continue;
       const waitUs = isCutOff(life) ? 0 : Math.max(leastUs, life.adaptiveUs);
       if (life.isDead || nowUs < this.#untilUs(life) + waitUs) continue;
       invariant(isAwaited(life) || nowUs >= life.untilUs, 'a node is found dead within its lease');
-      life.isDead = true;
+      if (isBlind && !isCutOff(life) && !life.isExpiring) isUndecided = true;
+      else life.isDead = true;
     }
+    this.#undecidedSinceUs = isUndecided ? (this.#undecidedSinceUs ?? nowUs) : undefined;
   }
 
   /**

@@ -416,8 +416,9 @@ export class Cluster implements MetaLinkHandler {
   report(): NodeReport {
     this.#busyNotice.heartbeatSent(this.#node.runtime.clock.monotonicUs());
     if (this.#node.suspensions.isUsed) this.#busyNotice.sendBrief(this.#runtime, this.link);
+    const absent = this.#promises?.absences.report();
     const extras = { ...this.#node.functions.report, ...this.dataPath.report() };
-    const report = { ...this.#report.next(this.featureVersion), ...extras };
+    const report = { ...this.#report.next(this.featureVersion), ...extras, ...absent };
     if (this.#node.warmRestart?.isLoading === true) return { ...report, isLoading: true };
     const isRefusing = !this.isOpenNow() && this.leaseDueMs() === 0;
     return isRefusing ? { ...report, hasNoLease: true } : report;

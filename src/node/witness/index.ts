@@ -6,7 +6,8 @@
  * such quorum (`model/witnesses.ts`). A fenced witness gives the node no more promises, and
  * confirms the fence only after its last one has expired. So the old primary stops first.
  *
- * Start with `witness.ts` (giving promises) and `promises.ts` (collecting them).
+ * Start with `witness.ts` (giving promises) and `promises.ts` (collecting them). `absences.ts`
+ * uses the same request to check that a dead node is gone.
  */
 export { Promises } from './promises.ts';
 export { WITNESS_RULES, type WitnessRules } from './rules.ts';

@@ -4,11 +4,12 @@
  */
 import { NO_WITNESSES, type MapNode, type Push, type WitnessSet } from '../../model/index.ts';
 import { invariant, type Runtime } from '../../base/runtime/index.ts';
+import { Absences } from './absences.ts';
 import type { WitnessRules } from './rules.ts';
 import { WitnessLink } from './witness-link.ts';
 
 export interface PromisesHost {
-  readonly runtime: Pick<Runtime, 'clock' | 'network'>;
+  readonly runtime: Pick<Runtime, 'clock' | 'network' | 'timers'>;
   readonly rules: WitnessRules;
   readonly self: Pick<MapNode, 'id' | 'bootId'>;
   /** Enough witnesses have promised: the node may serve until then. */
@@ -19,6 +20,7 @@ export interface PromisesHost {
 const ASKS_APART_US = 100_000;
 
 export class Promises {
+  readonly absences: Absences;
   readonly #host: PromisesHost;
   #set: WitnessSet = NO_WITNESSES;
   #mapEpoch = 0;
@@ -34,10 +36,13 @@ export class Promises {
 
   constructor(host: PromisesHost) {
     this.#host = host;
+    this.absences = new Absences(host.runtime, host.self);
   }
 
   /** The map, its nodes and its witnesses must be of one revision of the metadata. */
-  mapChanged({ map, nodes, witnesses = NO_WITNESSES }: Push<'map'>): void {
+  mapChanged(push: Push<'map'>): void {
+    const { map, nodes, witnesses = NO_WITNESSES } = push;
+    this.absences.mapChanged(push);
     const { self, rules } = this.#host;
     const members = new Set(witnesses.members.map(({ bootId }) => bootId));
     const others = nodes.filter(({ id, bootId }) => members.has(bootId) && id !== self.id);
@@ -76,6 +81,7 @@ export class Promises {
 
   close(): void {
     this.#mayAsk = false;
+    this.absences.close();
     for (const link of this.#links.values()) link.end();
   }
 

@@ -11,11 +11,11 @@ import { invariant } from '../../base/runtime/index.ts';
 import { bitRot, diskError, diskFull, diskStall, misdirectedWrite, phantomWrite } from './disks.ts';
 import type { AnyRow } from './kind.ts';
 import { cut, halfOpen, isolate, reset, slowLinks } from './links.ts';
-import { clock, crash, pause, sleep, slow, starve, wipe } from './processes.ts';
+import { clock, crash, pause, sleep, slow, starve, throttle, wipe } from './processes.ts';
 
 const table = [
   ...[cut, isolate, slowLinks, reset, halfOpen],
-  ...[crash, wipe, pause, sleep, slow, starve, clock],
+  ...[crash, wipe, pause, sleep, slow, starve, throttle, clock],
   ...[diskError, diskFull, diskStall, bitRot, phantomWrite, misdirectedWrite],
 ] as const;
 const [first, ...others] = table.map(({ schema }) => schema);

@@ -182,6 +182,28 @@ function drawStarving(draws: Draws, peers: readonly string[], fromMs: number) {
   });
 }
 
+export const throttle = faultKind({
+  kind: 'throttle',
+  about: 'A process is held to a percentage of a core; handshakes and messages cost CPU time.',
+  fields: { peer: selector, percent: count.min(1).max(100), forMs: milliseconds },
+  firstId: 52_000,
+  draw: [
+    ({ draws, peer, forMs }) => [{ peer, percent: draws.between(1, 10), forMs }],
+    ({ draws, lengthMsMax }) => [
+      { peer: '@leader', percent: draws.between(1, 4), forMs: 2 * lengthMsMax },
+    ],
+  ],
+  usual: { percent: count.min(1).max(10) },
+  inject({ percent, forMs }, process, { healAfter }) {
+    process.cpuPercent = percent;
+    healAfter(forMs);
+    return `${process.name} gets ${percent}% of a core for ${forMs} ms`;
+  },
+  heal(process) {
+    process.cpuPercent = undefined;
+  },
+});
+
 export const clock = faultKind({
   kind: 'clock',
   about: 'From now on the clocks of a machine drift, and its wall clock jumps.',

@@ -99,6 +99,8 @@ export class Dial implements ConnectAttempt {
       this.#remote,
       secured,
     );
+    // Members are charged as in production, whether or not the scenario has TLS.
+    if (this.#security !== 'plain') for (const side of [link.from, link.to]) side.shakeHands();
     this.#connected = connected;
     this.#pending = this.#process.schedule(answerUs, 'connected', () => {
       this.#connected = undefined;

@@ -9,6 +9,7 @@ import { scryptSync } from 'node:crypto';
 import { invariant, SystemError } from '../../base/runtime/index.ts';
 import type { Crypto, Log, Random, Runtime } from '../../base/runtime/index.ts';
 import { SimClock, type ClockSettings } from './clock.ts';
+import { CALLBACK_US, HANDSHAKE_US } from './cpu-costs.ts';
 import { chooseBy, type CrashMode } from './crash-states.ts';
 import { SimDisk, type DiskCall, type DiskOutcome } from './disk.ts';
 import type { SimEvent } from './event-queue.ts';
@@ -60,6 +61,8 @@ export class SimProcess {
   tlsOf: (life: number) => SimTls = () => 'none';
   /** The duration of each callback. Events that become due meanwhile are delayed. */
   callbackUs = 0;
+  /** The percentage of a core that it is held to, if any: see `cpu-costs.ts`. */
+  cpuPercent: number | undefined;
   /** The total duration of completed pauses, during which its clock kept running. */
   heldUpUs = 0;
   /** Wraps each of its callbacks, for a program that needs a context. */
@@ -278,8 +281,22 @@ export class SimProcess {
 
   #call(what: string, run: () => void): void {
     if (this.callbackUs > 0) this.#busyUntilUs = this.#simulation.queue.nowUs + this.callbackUs;
+    this.#charge(CALLBACK_US);
     const { around } = this;
     this.#simulation.step(this, what, around === undefined ? run : around.bind(undefined, run));
+  }
+
+  /** Queues the work of its side of a handshake. */
+  shakeHands(): void {
+    if (this.cpuPercent === undefined) return;
+    this.enter(this.#life, 'handshake', () => this.#charge(HANDSHAKE_US));
+  }
+
+  /** Delays its next callback by the time that this much CPU takes at its share. */
+  #charge(cpuUs: number): void {
+    if (this.cpuPercent === undefined) return;
+    const fromUs = Math.max(this.#busyUntilUs, this.#simulation.queue.nowUs);
+    this.#busyUntilUs = fromUs + Math.ceil((cpuUs * 100) / this.cpuPercent);
   }
 
   /** Ends the current callback, and returns the time that it took. */
@@ -319,6 +336,7 @@ export class SimProcess {
     this.#backlog = [];
     this.#deathByEffect = undefined;
     this.callbackUs = 0;
+    this.cpuPercent = undefined;
   }
 
   #runtime(): Runtime {

@@ -14,12 +14,15 @@
  * - while its reachable copies are not proven to have every acknowledged write (`proof.ts`), or
  *   there are none, and a dead node may still have them. This lasts for the failover wait at most,
  *   counted only while some node is up. The shard then gets its best copy or restarts empty, and
- *   the receipt says so.
+ *   the receipt says so;
+ * - while it would restart empty, and some live node has not confirmed that it cannot reach the dead
+ *   holders either (`node/witness/absences.ts`).
  *
  * A shard without a primary belonged to a node that has restarted or was removed.
  */
 import {
   busyMs,
+  hasFeature,
   heldMs,
   GONE_AFTER_MS,
   asEpoch,
@@ -62,6 +65,8 @@ interface FailoverState {
   readonly positions: ReadonlyMap<NodeId, Candidate>;
   /** Whether they include every write that replicas have acknowledged. */
   readonly isProven: boolean;
+  /** The dead nodes that may still run with their copies. */
+  readonly survivors: readonly NodeId[];
   /** Whether a dead node may still return with its copy, within the failover wait. */
   readonly isWaiting: boolean;
 }
@@ -160,10 +165,11 @@ export class PromotionLoop implements ControllerLoop {
       const positions = positionsOf(fleet, shard, candidates, seal);
       const isProven = proofs.isProven(shard, (node) => positions.get(node));
       const lostAtUs = this.#lostSinceUs.get(shard.id) ?? nowUs;
-      const isWaiting = proofs
-        .survivors(shard)
-        .some((node) => nowUs < Math.max(lostAtUs, fleet.downSinceUs(node)) + waitUs);
-      const asked = { shard, candidates, positions, isProven, isWaiting };
+      const survivors = proofs.survivors(shard);
+      const isWaiting = survivors.some(
+        (node) => nowUs < Math.max(lostAtUs, fleet.downSinceUs(node)) + waitUs,
+      );
+      const asked = { shard, candidates, positions, isProven, survivors, isWaiting };
       const owesProof = (node: NodeId): boolean => !fleet.isDown(node) && !positions.has(node);
       const mayPromote = isProven || !(isWaiting || proofs.acknowledgers(shard).some(owesProof));
       const found =
@@ -248,8 +254,14 @@ export class PromotionLoop implements ControllerLoop {
     const sinceUs = this.#lostSinceUs.get(shard.id) ?? nowUs;
     const isAwaited = shard.primary !== null || candidates.some((node) => fleet.isLive(node));
     if (isAwaited && nowUs < sinceUs + LOST_US) return undefined;
+    if (!asked.survivors.every((node) => this.#isConfirmedGone(fleet, node))) return undefined;
     const to = emptiest.take(shard);
     return to === undefined ? undefined : emptyStart(shard, to);
+  }
+
+  #isConfirmedGone(fleet: Fleet, node: NodeId): boolean {
+    if (!hasFeature(fleet.state.featureVersion, 'absenceReports')) return true;
+    return this.#rules.isConfirmedGone(fleet.absenceReports(node));
   }
 
   #promote(

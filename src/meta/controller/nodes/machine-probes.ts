@@ -1,16 +1,23 @@
 /**
  * Probes the machines of silent nodes that the leader would wait for beyond their leases, and
- * reports the unreachable ones to `Leases`.
+ * reports the results to `Leases`.
  *
  * A firewall or the leader's own network can silence a probe too. So each round also probes a node
  * that is on time, and counts only if at least one machine answers.
  */
 import type { NodeId, NodeRecord } from '../../../model/index.ts';
-import { probeMachine, type Runtime } from '../../../base/runtime/index.ts';
+import {
+  localLagUs,
+  probeMachine,
+  type ProbeResult,
+  type Runtime,
+} from '../../../base/runtime/index.ts';
 import type { Leases } from '../../fleet/index.ts';
 
 /** The probe timeout, and the interval between rounds. */
 const ROUND_MS = 250;
+/** The interval grows by this part of the leader's lag, which is about one stall. */
+const LAG_SHARE = 8;
 
 type Target = Pick<NodeRecord, 'host' | 'id' | 'port' | 'replicationPort'>;
 
@@ -36,18 +43,20 @@ export class MachineProbes {
       .flatMap((id) => this.#host.state.nodes.get(id) ?? []);
     if (suspects.length === 0) return;
     const control = this.#controlFor(suspects, nowUs);
-    if (control === undefined) return;
-    this.#nextRoundAtUs = nowUs + ROUND_MS * 1000;
-    const targets = [...suspects, control];
-    const results = new Map<NodeId, boolean>();
+    // Probes cost CPU, which a leader that lags is short of.
+    this.#nextRoundAtUs =
+      nowUs + ROUND_MS * 1000 + localLagUs(this.#host.runtime.timers) / LAG_SHARE;
+    const targets = control === undefined ? suspects : [...suspects, control];
+    const results = new Map<NodeId, ProbeResult>();
     for (const { id, host, port, replicationPort } of targets) {
       // The client port is open to meta peers, but clients can fill its backlog during a stall.
       const addresses = [port, replicationPort].map((each) => ({ host, port: each }));
-      probeMachine(this.#host.runtime, addresses, ROUND_MS, (isUnreachable) => {
-        results.set(id, isUnreachable);
-        if (results.size < targets.length || ![...results.values()].includes(false)) return;
+      probeMachine(this.#host.runtime, addresses, ROUND_MS, (result) => {
+        results.set(id, result);
+        const isAnyAnswered = [...results.values()].some((each) => each !== 'unreachable');
+        if (results.size < targets.length || !isAnyAnswered) return;
         for (const node of suspects)
-          this.#leases.probed(node.id, results.get(node.id) === true, nowUs);
+          this.#leases.probed(node.id, results.get(node.id) ?? 'open', nowUs);
       });
     }
   }

@@ -15,6 +15,7 @@ export type NodeReport = Pick<
   | 'hasNoLease'
   | 'isLoading'
   | 'deposed'
+  | 'absent'
   | 'functionsDigest'
 >;
 

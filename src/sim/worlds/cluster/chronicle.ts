@@ -198,7 +198,7 @@ function handoversOf(
     const { oldPrimary, newPrimary, isEmpty, msAtRisk } = receipt;
     const kind = oldPrimary === newPrimary ? 'renewed' : receipt.kind;
     const bound = isEmpty === true || msAtRisk === null ? {} : { msAtRisk };
-    handovers.push({ epoch: asEpoch(at), kind, oldPrimary, ...bound });
+    handovers.push({ epoch: asEpoch(at), kind, oldPrimary, newPrimary, ...bound });
   }
   if (handovers.at(-1)?.epoch === epoch) return handovers;
   return [...handovers, { epoch, kind: 'renewed', oldPrimary: primary }];

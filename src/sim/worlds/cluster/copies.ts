@@ -28,6 +28,8 @@ export interface NodesView {
   isDown(node: NodeId): boolean;
   /** Whether the process was asked to shut down gracefully. */
   isStopping(process: SimProcess): boolean;
+  /** Whether the process runs, and would answer this node's check that it is gone. */
+  isInReach(process: SimProcess, of: NodeId): boolean;
 }
 
 export const extentOf = ({ history, backlog }: HeldShard): Extent => ({

@@ -2,7 +2,7 @@
  * The ground truth about writes. After each step of a node, the ledger inspects the node's shards
  * and reports the changes to the checker of each of their cells.
  */
-import { containsSlots, type NodeId } from '../../../model/index.ts';
+import { containsSlots, hasFeature, type NodeId } from '../../../model/index.ts';
 import type { HeldShard } from '../../../node/replication/index.ts';
 import { invariant } from '../../../base/runtime/index.ts';
 import type { SimProcess } from '../../kernel/process.ts';
@@ -67,6 +67,15 @@ export class Ledger implements NodesView {
 
   isStopping(process: SimProcess): boolean {
     return this.#stopping.has(process);
+  }
+
+  isInReach(process: SimProcess, of: NodeId): boolean {
+    const [other] = [...this.#ids].find(([, id]) => id === of) ?? [];
+    if (other === undefined || other === process || process.status !== 'running') return false;
+    const version = this.#nodes.get(other)?.cluster?.featureVersion ?? 0;
+    const { network } = this.#simulation;
+    const links = [network.link(process, other), network.link(other, process)];
+    return hasFeature(version, 'absenceReports') && links.every(({ cuts }) => cuts === 0);
   }
 
   stops(process: SimProcess): void {

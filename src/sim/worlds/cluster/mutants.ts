@@ -71,6 +71,12 @@ const MUTANTS = [
     mistakes: { rules: { failoverWaitMs: () => 0 } },
   },
   {
+    name: 'empties-on-its-own-word',
+    mistake: 'a shard restarts empty because the leader alone cannot hear the node that has it',
+    seenIn: 'cachectl: a meta leader that was short of CPU emptied the shards of running nodes',
+    mistakes: { rules: { isConfirmedGone: () => true } },
+  },
+  {
     name: 'forgets-a-lost-replica',
     mistake: 'the replica count falls before the others have what a lost replica acknowledged',
     seenIn: 'membership changes that shrink a quorum before the remaining members have caught up',

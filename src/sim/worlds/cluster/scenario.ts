@@ -130,7 +130,7 @@ export const CLUSTER_FAULTS = {
   kinds: [
     ...(['cut', 'isolate', 'slowLinks', 'reset', 'halfOpen', 'crash', 'pause', 'slow'] as const),
     ...(['clock', 'diskError', 'diskFull', 'diskStall', 'sleep'] as const),
-    'starve' as const,
+    ...(['starve', 'throttle'] as const),
   ],
   signals: [
     ...['leader', 'candidate', 'leading', 'nodeDown', 'failover', 'switch', 'frozen', 'restart'],

@@ -32,6 +32,7 @@ function afterWrite(holders: readonly string[], replicas: NodeId[], learners: No
     copiesOf: () => copies,
     isDown: (node) => down.has(node),
     isStopping: () => false,
+    isInReach: () => false,
   });
   const serve = (name: string, epoch: number): void => {
     const process = world.process(name);

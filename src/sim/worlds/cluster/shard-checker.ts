@@ -66,6 +66,8 @@ export interface Handover {
   /** `renewed`: the same node remains primary, with or without its data. */
   readonly kind: 'failover' | 'switch' | 'renewed';
   readonly oldPrimary: NodeId | null;
+  /** From the receipt, if there is one. */
+  readonly newPrimary?: NodeId | null;
   /** The loss bound in the receipt, or undefined if it has none. */
   readonly msAtRisk?: number;
   /** The boot id of the new primary. */
@@ -87,8 +89,8 @@ interface RecordedHandover extends Handover {
   /** The same members' copies from long enough ago that the leader knows of them. */
   readonly reported: readonly Copy[];
   /**
-   * The copies on nodes that were declared dead but still run, and are either still waited for or
-   * back. Excludes nodes that are shutting down.
+   * The copies on nodes that were declared dead but still run, and are still waited for, back, or
+   * within reach of the new primary. Excludes nodes that are shutting down.
    */
   readonly awaited: readonly Copy[];
   /** The copies of members that were declared dead, still run, and are within the failover wait. */
@@ -232,7 +234,7 @@ export class ShardChecker {
   }
 
   handedOver(handover: Handover): void {
-    const { epoch, kind, bootId, oldPrimary } = handover;
+    const { epoch, kind, bootId, oldPrimary, newPrimary = null } = handover;
     const last = this.#handovers.at(-1);
     // If a node is assigned the shard again before it has led, any loss belongs to the first
     // handover.
@@ -256,7 +258,11 @@ export class ShardChecker {
     );
     const isAwaited = ({ node }: Copy, sinceUs: number): boolean =>
       atUs - sinceUs < AWAITED_US || !this.#nodes.isDown(node);
-    const awaited = survivors.filter((copy) => isAwaited(copy, copy.deadSinceUs));
+    const isInReach = ({ process }: Copy): boolean =>
+      newPrimary !== null && this.#nodes.isInReach(process, newPrimary);
+    const awaited = survivors.filter(
+      (copy) => isAwaited(copy, copy.deadSinceUs) || isInReach(copy),
+    );
     // The failover wait starts with the loss of the primary, however long a replica has been away.
     const owing = survivors.filter(
       (copy) =>

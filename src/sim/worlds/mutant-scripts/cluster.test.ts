@@ -109,6 +109,17 @@ const quorumIsCutOff: ClusterScript = {
   },
 };
 
+const onlyCopyLosesLeader: ClusterScript = {
+  options: { replicas: 0 },
+  *play(cluster) {
+    const { primary } = cluster.roles;
+    yield cluster.write();
+    cluster.partition(primary, META_PEERS);
+    yield cluster.declaredDead(primary);
+    yield cluster.elapsed(1.5 * GONE_AFTER_MS);
+  },
+};
+
 const countFallsAfterLoss: ClusterScript = {
   options: { replicas: 2, tenants: ['quorum'] },
   *play(cluster) {
@@ -247,7 +258,11 @@ const deadPrimaryReadsMap: ClusterScript = {
       holders.every((name) => cluster.node(name)?.routing.map.epoch === cluster.state.map.epoch),
     );
     cluster.cut(META_PEERS, holders);
+    // The shard restarts empty only while the other node cannot reach them either.
+    const heal = cluster.partition(holders, cluster.roles.others);
     yield cluster.replaced(primary);
+    heal();
+    yield cluster.elapsed(5 * LEASE_TIMES.leaseMs);
   },
 };
 
@@ -402,6 +417,7 @@ const SCRIPTS: Readonly<Record<ClusterMutantName, readonly [ClusterScript, RegEx
   'learner-joins-early': [primaryLostDuringFirstSync, /^no-loss: .* empty, though/],
   'promotes-whoever-answers': [firstReplicaIsBehind, /^no-loss: .* had it, and has not restarted/],
   'gives-up-on-the-dead': [quorumIsCutOff, /^no-loss: .* had it, and has not restarted/],
+  'empties-on-its-own-word': [onlyCopyLosesLeader, /^no-loss: .* empty, though/],
   'forgets-a-lost-replica': [countFallsAfterLoss, /^no-loss: .* had it, and has not restarted/],
   'estimate-as-bound': [primaryAndLeaderLost, /^true-receipts: .* at most 0/],
   'health-from-heartbeats': [replicaIsCutOff, /^true-health: status said healthy/],

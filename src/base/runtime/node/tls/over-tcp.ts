@@ -16,6 +16,7 @@ export function overTcp(
     tcp.removeListener('error', onError);
     tcp.on('error', () => {});
     handshake = secure(tcp);
+    handler.onAccepted?.();
   });
   return {
     cancel: () => {
