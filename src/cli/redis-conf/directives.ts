@@ -1,8 +1,7 @@
 /** Typed access to a file's directives, which records those that were used and their problems. */
-import { resolve } from 'node:path';
 import { parseMemory } from '../../node/index.ts';
 import { ALIASES } from './names.ts';
-import type { ConfFile, Directive } from './read.ts';
+import { pathIn, type ConfFile, type Directive } from './read.ts';
 
 /** The syntax of a directive's only argument. */
 export interface Syntax<T> {
@@ -29,13 +28,14 @@ export const integer = (min = 0, max = Number.MAX_SAFE_INTEGER): Syntax<number> 
 export class Directives {
   readonly problems: string[];
   /** Warnings for the operator. */
-  readonly notices: string[] = [];
+  readonly notices: string[];
   readonly #file: ConfFile;
   readonly #unused: Set<Directive>;
 
   constructor(file: ConfFile) {
     this.#file = file;
     this.problems = [...file.problems];
+    this.notices = [...file.notices];
     this.#unused = new Set(file.directives);
   }
 
@@ -70,7 +70,7 @@ export class Directives {
   }
 
   resolve(path: string): string {
-    return resolve(this.#file.directory, path);
+    return pathIn(this.#file.directory, path);
   }
 
   /** @param which a directive, or the name of one whose last occurrence is meant */

@@ -1,8 +1,9 @@
 /** The syntax of `redis.conf`: comments, quoting, `include` and `dir`. */
 import { isUtf8 } from 'node:buffer';
-import { globSync, readFileSync, realpathSync, statSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { readFileSync, realpathSync, statSync } from 'node:fs';
+import { isAbsolute, resolve } from 'node:path';
 import { decodeText } from '../../model/text.ts';
+import { glob } from './glob.ts';
 
 export interface Directive {
   /** In lower case. */
@@ -19,11 +20,13 @@ export interface ConfFile {
   directory: string;
   /** Each starts with its place. None contains an argument that may be a password. */
   readonly problems: string[];
+  /** Warnings, in the same form. */
+  readonly notices: string[];
 }
 
 /** A bare part, then perhaps a quoted one, which must end the argument. */
 const ARGUMENT =
-  /[ \t\v\f]*(?=[^ \t\v\f])([^ \t"']*)(?:"((?:\\.|[^"\\])*)"|'((?:\\'|\\(?!')|[^'\\])*)')?(?=[ \t\v\f]|$)/sy;
+  /[ \t\v\f\r]*(?=[^ \t\v\f\r])([^ \t\r"']*)(?:"((?:\\.|[^"\\])*)"|'((?:\\'|\\(?!')|[^'\\])*)')?(?=[ \t\v\f\r]|$)/sy;
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', b: '\b', a: '\x07' };
 
 /** Splits a trimmed line, with one character for each byte. Undefined if quotes are unbalanced. */
@@ -43,14 +46,17 @@ export function splitArguments(line: string): string[] | undefined {
   return args;
 }
 
-/** A file's trimmed lines, with one character for each byte: comments may be in any encoding. */
+/**
+ * A file's trimmed lines, with one character for each byte: comments may be in any encoding. As in
+ * Redis, a CR ends no line, unless the file has no other line ends.
+ */
 export function linesOf(path: string): string[] {
   const bytes = readFileSync(path);
   const utf8 = bytes.includes(0) ? Buffer.from(decodeText(bytes)) : bytes;
-  return utf8
-    .toString('latin1')
-    .split(/\r\n?|\n/)
-    .map((line) => line.replaceAll(/^(?:\xEF\xBB\xBF)?[ \t\v\f]*|[ \t\v\f]+$/g, ''));
+  const text = utf8.toString('latin1');
+  return text
+    .split(text.includes('\n') ? '\n' : '\r')
+    .map((line) => line.replaceAll(/^(?:\xEF\xBB\xBF)?[ \t\v\f\r]*|[ \t\v\f\r]+$/g, ''));
 }
 
 /** Undefined unless all are valid UTF-8. */
@@ -63,7 +69,7 @@ export const reasonOf = (error: unknown): string =>
   error instanceof Error ? error.message : String(error);
 
 export function readConf(path: string): ConfFile {
-  const conf: ConfFile = { directives: [], directory: process.cwd(), problems: [] };
+  const conf: ConfFile = { directives: [], directory: process.cwd(), problems: [], notices: [] };
   readInto(conf, path, path, []);
   return conf;
 }
@@ -77,7 +83,7 @@ function readInto(conf: ConfFile, path: string, from: string, open: readonly str
   let realPath: string;
   try {
     lines = linesOf(path);
-    realPath = realpathSync(path);
+    realPath = realpathSync.native(path);
   } catch (error) {
     conf.problems.push(`${from}: ${reasonOf(error)}`);
     return;
@@ -87,8 +93,13 @@ function readInto(conf: ConfFile, path: string, from: string, open: readonly str
     return;
   }
   for (const [index, line] of lines.entries()) {
-    if (line === '' || line.startsWith('#')) continue;
     const place = `${path}:${index + 1}`;
+    if (/^#.*\r/s.test(line)) {
+      conf.notices.push(
+        `${place}: a carriage return ends no line, so the comment continues after it`,
+      );
+    }
+    if (line === '' || line.startsWith('#')) continue;
     const raw = splitArguments(line);
     const words = raw && decodeArguments(raw);
     if (words === undefined) {
@@ -99,20 +110,40 @@ function readInto(conf: ConfFile, path: string, from: string, open: readonly str
     const [name, args] = [words[0].toLowerCase(), words.slice(1)];
     if (name !== 'include' && name !== 'dir') conf.directives.push({ name, args, place });
     else if (args.length !== 1) conf.problems.push(`${place}: ${name} takes one argument`);
-    else if (name === 'dir') conf.directory = resolve(conf.directory, args[0]);
+    else if (name === 'dir') changeDirectory(conf, args[0], place);
     else {
-      for (const included of pathsOf(args[0], conf.directory)) {
+      for (const included of pathsOf(conf, args[0], place)) {
         readInto(conf, included, `${place}: include`, [...open, realPath]);
       }
     }
   }
 }
 
+/** An absolute path. `..` is left to the system, because after a link it leads to the target's parent. */
+export function pathIn(directory: string, path: string): string {
+  if (!path.split('/').includes('..')) return resolve(directory, path);
+  return isAbsolute(path) ? path : `${directory}/${path}`;
+}
+
+function changeDirectory(conf: ConfFile, path: string, place: string): void {
+  try {
+    conf.directory = realpathSync.native(`${pathIn(conf.directory, path)}/`);
+  } catch (error) {
+    conf.problems.push(`${place}: dir: ${reasonOf(error)}`);
+  }
+}
+
 /** As in Redis, a pattern may match nothing, and is not relative to the file that has it. */
-function pathsOf(pattern: string, directory: string): string[] {
-  if (!/[*?[]/.test(pattern)) return [resolve(directory, pattern)];
-  return globSync(pattern.replaceAll(/\*+/g, '*'), { cwd: directory })
-    .map((match) => resolve(directory, match))
-    .filter((match) => statSync(match, { throwIfNoEntry: false })?.isDirectory() !== true)
-    .toSorted();
+function pathsOf(conf: ConfFile, pattern: string, place: string): string[] {
+  if (!/[*?[]/.test(pattern)) return [pathIn(conf.directory, pattern)];
+  try {
+    const files = glob(pattern, conf.directory).filter(
+      (match) => statSync(match, { throwIfNoEntry: false })?.isDirectory() !== true,
+    );
+    if (files.length === 0) conf.notices.push(`${place}: include: no file matches ${pattern}`);
+    return files;
+  } catch (error) {
+    conf.problems.push(`${place}: include: ${reasonOf(error)}`);
+    return [];
+  }
 }

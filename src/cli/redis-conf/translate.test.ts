@@ -70,6 +70,15 @@ describe('syntax', () => {
     expect(values['unix-socket']).toBe(join(directory, 's'));
   });
 
+  test('a pattern without a match, and a comment with a carriage return, are warned of', () => {
+    const { values, warnings } = translate('maxmemory 64mb\nsave ""\n# a\rport 1\ninclude DIR/*.x');
+    expect(values).toMatchObject({ listen: { port: 6379 } });
+    expect(warnings).toEqual([
+      expect.stringMatching(/:3: a carriage return/),
+      expect.stringMatching(/:4: include: no file matches/),
+    ]);
+  });
+
   test('directives without an effect are listed once', () => {
     const { warnings } = translate('maxmemory 64mb\nsave ""\nhz 5\nhz 6\ntls-ciphers HIGH');
     expect(warnings).toEqual([expect.stringMatching(/no effect: hz, tls-ciphers$/)]);
@@ -112,6 +121,8 @@ test.each([
   ['unixsocketperm 800', /:1: unixsocketperm: expected/],
   [TLS, /:1: tls-port: .*tls-ca-cert-file/],
   [`${TLS}tls-auth-clients no\ntls-protocols TLSv1.3`, /:5: tls-protocols: .*--tls-min-v1.3/],
+  ['dir DIR/absent', /:1: dir: ENOENT/],
+  ['dir DIR/redis.conf', /:1: dir: ENOTDIR/],
   ['include DIR/absent', /:1: include: ENOENT/],
   ['include DIR/*.conf', /:1: include: the includes form a cycle/],
 ])('refuses %j with its line, and shows no password', (text, problem) => {
