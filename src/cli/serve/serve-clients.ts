@@ -32,7 +32,7 @@ export async function serveClients(served: Served): Promise<void> {
   const { exportTraces, runNode, runNodeHttp } = await import('./running-node.ts');
   const { networkOfPart } = await import('../processes/partition.ts');
   const { network: plainNetwork } = await import('../../base/runtime/node/network.ts');
-  const tls = await tlsOf(values);
+  const tls = await tlsOf(values, options.cluster === undefined);
   const log = {
     level: values['log-level'] ?? nodeSettings['log-level'].default,
     ...(values['log-format'] === undefined ? {} : { format: values['log-format'] }),

@@ -3,6 +3,7 @@
  * `.crt` and a `.key` for each name. Each file is replaced atomically, the key first; a process
  * that finds a mismatched pair waits for the certificate.
  */
+import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CachectlError } from '../../model/errors.ts';
@@ -12,9 +13,11 @@ import {
   certificatesOf,
   commonNameOf,
   hostsOf,
+  isIssuedBy,
   isMember,
   MEMBER_NAME,
   nameOf,
+  servesTls,
 } from '../../base/runtime/node/tls/certificate-files.ts';
 import {
   makeCa,
@@ -60,15 +63,18 @@ export async function createCertificate(order: CertificateOrder): Promise<Writte
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   const written: WrittenFile[] = [];
   if (!existsSync(join(directory, `${AUTHORITY}.crt`))) {
+    // X.509 finds an issuer and its revocation list by name, so no two CAs may share one.
+    const ca = await makeCa(`cachectl CA ${randomBytes(4).toString('hex')}`);
     written.push(
-      ...writePair(directory, AUTHORITY, await makeCa('cachectl'), {
+      ...writePair(directory, AUTHORITY, ca, {
         certificate: 'CA certificate: for all processes and clients',
         key: 'CA private key: store it elsewhere',
       }),
     );
   }
   const all = isOfClient ? hosts : [...new Set([...hosts, ...LOCAL_HOSTS, MEMBER_NAME])];
-  const made = await makeCertificate(caIn(directory), { name: commonName, hosts: all, days });
+  const wanted = { name: commonName, hosts: all, days, isClientOnly: isOfClient };
+  const made = await makeCertificate(caIn(directory), wanted);
   const whose = isOfClient ? 'the client' : 'all cluster members';
   return [
     ...written,
@@ -102,6 +108,8 @@ export async function renewCertificate(
     name: commonNameOf(before) ?? name,
     hosts,
     days,
+    // Earlier releases made all certificates valid for servers, which need a host name.
+    isClientOnly: !servesTls(before) || hosts.length === 0,
   });
   return writePair(directory, name, made, {
     certificate: 'running processes reload it within ten seconds, or immediately on SIGHUP',
@@ -112,9 +120,16 @@ export async function renewCertificate(
 /** Adds a certificate to the CA's revocation list. */
 export async function revokeCertificate(directory: string, file: string): Promise<WrittenFile> {
   const [certificate] = certificatesOf(file);
+  const ca = caIn(directory);
+  const caFile = join(directory, `${AUTHORITY}.crt`);
+  if (!isIssuedBy([certificate], certificatesOf(caFile).slice(0, 1))) {
+    const message = `${file} was not issued by the CA in ${caFile}, whose list cannot revoke it`;
+    const hint = `Pass the directory of '${nameOf(certificate.issuer)}' as --dir.`;
+    throw new CachectlError('ERR_CACHECTL_VALUE', message, { hint });
+  }
   const path = join(directory, `${AUTHORITY}.crl`);
   const before = existsSync(path) ? blocksOf(path).map(({ text }) => text) : [];
-  const list = await makeRevocations(caIn(directory), certificate.serialNumber, before[0]);
+  const list = await makeRevocations(ca, certificate.serialNumber, before);
   replaceFile(path, list, 0o644);
   return { path, meaning: `revokes '${nameOf(certificate.subject)}': pass it as --tls-crl` };
 }

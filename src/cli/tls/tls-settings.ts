@@ -71,6 +71,7 @@ export function checkClientCertificates(
  */
 export async function tlsOf(
   values: TlsSettingValues & ClientCertificateValues,
+  isStandalone = false,
 ): Promise<RunningTls | undefined> {
   const { 'tls-cert': cert, 'tls-key': key, 'tls-ca': ca, 'tls-crl': crl } = values;
   if (cert === undefined || key === undefined) {
@@ -82,7 +83,7 @@ export async function tlsOf(
     throw new CachectlError('ERR_CACHECTL_USAGE', message, { hint });
   }
   const { runTls } = await import('./running-tls.ts');
-  return runTls({ cert, key, ca, crl }, values['tls-mode'], {
+  return runTls({ cert, key, ca, crl, isStandalone }, values['tls-mode'], {
     required: values['tls-auth-clients'] ?? clientCertificateSettings['tls-auth-clients'].default,
     logsIn: values['tls-auth-clients-user'] === 'CN',
   });

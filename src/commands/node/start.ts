@@ -73,7 +73,7 @@ export default class NodeStart extends BaseCommand {
     const options = conf?.complete(ofValues) ?? ofValues;
     const fault = memoryFault(options.settings?.memoryBytes ?? 0, allowedBytes);
     if (isCheck) {
-      await tlsOf(values);
+      await tlsOf(values, options.cluster === undefined);
       for (const warning of conf?.warnings ?? []) this.warn(warning);
       if (fault !== undefined) this.warn(fault);
       this.log('The configuration is valid.');

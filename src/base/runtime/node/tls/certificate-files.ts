@@ -19,6 +19,8 @@ export interface CertificateFiles {
   readonly ca?: string | undefined;
   /** Certificate revocation lists. */
   readonly crl?: string | undefined;
+  /** No member connects to this server, so `ca` is only for clients, and need not have issued `cert`. */
+  readonly isStandalone?: boolean;
 }
 
 /** The files' contents, in the form that OpenSSL accepts. */
@@ -27,7 +29,8 @@ export interface Certificates {
   readonly chain: readonly X509Certificate[];
   readonly key: string;
   readonly authorities: readonly X509Certificate[];
-  readonly crl: string | undefined;
+  /** One list in each string: Node.js 24 ignores any further ones. */
+  readonly crl: string[] | undefined;
 }
 
 /** A problem with a certificate file, with a hint for the operator. */
@@ -152,19 +155,18 @@ export function readIdentity(files: CertificateFiles, nowMs: number) {
 export function readCertificates(files: CertificateFiles, nowMs: number): Certificates {
   const { chain, key } = readIdentity(files, nowMs);
   const [own] = chain;
-  if (own.ca) {
+  // `openssl req -x509` marks a self-signed certificate as a CA.
+  if (own.ca && files.isStandalone !== true) {
     throw new CertificateError(`${files.cert} is a CA certificate, not a server certificate`, MAKE);
   }
-  // Extended key usage; absent means any.
-  const uses: readonly string[] | undefined = own.keyUsage;
-  if (uses !== undefined && !uses.includes(SERVER_USE)) {
+  if (!servesTls(own)) {
     throw new CertificateError(
       `the extended key usage of ${files.cert} does not allow server authentication`,
       MAKE,
     );
   }
   const caCertificates = files.ca === undefined ? [] : certificatesOf(files.ca);
-  if (files.ca !== undefined && !isIssuedBy(chain, caCertificates)) {
+  if (files.ca !== undefined && files.isStandalone !== true && !isIssuedBy(chain, caCertificates)) {
     const message = `${files.cert} was issued by '${nameOf(chain.at(-1)?.issuer)}', which is not in ${files.ca}`;
     throw new CertificateError(message, MAKE);
   }
@@ -172,24 +174,16 @@ export function readCertificates(files: CertificateFiles, nowMs: number): Certif
   return { chain, key, authorities: caCertificates, crl };
 }
 
-function revocationsOf(path: string): string {
-  const lists = blocksOf(path).filter(({ label }) => label === 'X509 CRL');
-  if (lists.length > 0) return lists.map(({ text }) => text).join('\n');
-  throw new CertificateError(`${path} is not a certificate revocation list`, MAKE);
+/** Whether its extended key usage allows server authentication. Without one, any use is allowed. */
+export function servesTls(certificate: X509Certificate): boolean {
+  const uses: readonly string[] | undefined = certificate.keyUsage;
+  return uses === undefined || uses.includes(SERVER_USE);
 }
 
-const TIME_TAGS = [0x17, 0x18];
-
-/** Whether a CRL revokes the certificate. Searches the DER for its serial followed by a time. */
-export function isListed({ serialNumber }: X509Certificate, lists: string): boolean {
-  const digits = serialNumber.padStart(serialNumber.length + (serialNumber.length % 2), '0');
-  const bytes = [...Buffer.from(digits, 'hex')];
-  // DER prefixes a zero if the integer would otherwise be negative.
-  if (bytes[0] >= 0x80) bytes.unshift(0);
-  return [...lists.matchAll(BLOCK)].some(([text]) => {
-    const list = Buffer.from(text.replaceAll(/-----[^-]+-----|\s/g, ''), 'base64');
-    return TIME_TAGS.some((tag) => list.includes(Buffer.from([2, bytes.length, ...bytes, tag])));
-  });
+function revocationsOf(path: string): string[] {
+  const lists = blocksOf(path).filter(({ label }) => label === 'X509 CRL');
+  if (lists.length > 0) return lists.map(({ text }) => text);
+  throw new CertificateError(`${path} is not a certificate revocation list`, MAKE);
 }
 
 /** Orders the chain: the key's certificate first, and each certificate before its issuer. */

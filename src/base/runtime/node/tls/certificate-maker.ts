@@ -78,10 +78,20 @@ export interface Wanted {
   /** Subject alternative names: DNS names and IP addresses. */
   readonly hosts: readonly string[];
   readonly days: number;
+  /** Default: it is valid for servers too, since members connect to each other. */
+  readonly isClientOnly?: boolean;
 }
 
-/** Valid for both server and client authentication, since members connect to each other. */
-export async function makeCertificate(ca: Pair, { name, hosts, days }: Wanted): Promise<Pair> {
+/** Tells CAs of the same name apart. It must be the identifier in the CA's own certificate. */
+async function identifierOf(issuer: X509Certificate): Promise<Extension> {
+  const own = issuer.getExtension(SubjectKeyIdentifierExtension);
+  return own === null
+    ? AuthorityKeyIdentifierExtension.create(issuer.publicKey)
+    : new AuthorityKeyIdentifierExtension(own.keyId);
+}
+
+export async function makeCertificate(ca: Pair, wanted: Wanted): Promise<Pair> {
+  const { name, hosts, days, isClientOnly = false } = wanted;
   const issuer = new X509Certificate(ca.certificate);
   const keys = await makeKeys();
   const nowMs = Date.now();
@@ -92,9 +102,12 @@ export async function makeCertificate(ca: Pair, { name, hosts, days }: Wanted): 
   const extensions: Extension[] = [
     new BasicConstraintsExtension(false, undefined, true),
     new KeyUsagesExtension(KeyUsageFlags.digitalSignature, true),
-    new ExtendedKeyUsageExtension([ExtendedKeyUsage.serverAuth, ExtendedKeyUsage.clientAuth]),
+    new ExtendedKeyUsageExtension([
+      ...(isClientOnly ? [] : [ExtendedKeyUsage.serverAuth]),
+      ExtendedKeyUsage.clientAuth,
+    ]),
     await SubjectKeyIdentifierExtension.create(keys.publicKey),
-    await AuthorityKeyIdentifierExtension.create(issuer.publicKey),
+    await identifierOf(issuer),
   ];
   if (names.length > 0) extensions.push(new SubjectAlternativeNameExtension(names));
   const certificate = await X509CertificateGenerator.create({
@@ -113,19 +126,23 @@ export async function makeCertificate(ca: Pair, { name, hosts, days }: Wanted): 
 }
 
 /**
- * Creates a CRL that revokes one more certificate.
+ * Revokes one more certificate in the CA's list, and keeps the lists of other CAs.
  *
  * @param serial its serial number, in hexadecimal
- * @param before the previous CRL
+ * @param before the previous lists
  */
 export async function makeRevocations(
   ca: Pair,
   serial: string,
-  before: string | undefined,
+  before: readonly string[],
 ): Promise<string> {
   const issuer = new X509Certificate(ca.certificate);
   const now = new Date();
-  const known = before === undefined ? [] : new X509Crl(PemConverter.decode(before)[0]).entries;
+  const lists = before.map((text) => new X509Crl(PemConverter.decode(text)[0]));
+  const isOwn = await Promise.all(
+    lists.map(async (list) => list.verify({ publicKey: issuer }).catch(() => false)),
+  );
+  const known = lists.flatMap(({ entries }, index) => (isOwn[index] ? entries : []));
   const others = known.filter((entry) => entry.serialNumber.toLowerCase() !== serial.toLowerCase());
   const list = await X509CrlGenerator.create({
     issuer: issuer.subjectName.toJSON(),
@@ -135,9 +152,11 @@ export async function makeRevocations(
       ...others.map(({ serialNumber, revocationDate }) => ({ serialNumber, revocationDate })),
       { serialNumber: serial, revocationDate: now },
     ],
+    extensions: [await identifierOf(issuer)],
     signingKey: await readKey(ca.key),
     signingAlgorithm: ALGORITHM,
   });
   // The PEM label that OpenSSL expects.
-  return `${PemConverter.encode(list.rawData, 'X509 CRL')}\n`;
+  const own = PemConverter.encode(list.rawData, 'X509 CRL');
+  return [own, ...before.filter((_, index) => !isOwn[index]), ''].join('\n');
 }

@@ -9,13 +9,13 @@ import {
   certificatesOf,
   dateFault,
   isIssuedBy,
-  isListed,
   MEMBER_NAME,
   nameOf,
   readCertificates,
   type CertificateFiles,
   type Certificates,
 } from './certificate-files.ts';
+import { isListed } from './revocation-lists.ts';
 
 /** The size of the keys with which OpenSSL encrypts session tickets. */
 const TICKET_KEY_BYTES = 48;
@@ -31,7 +31,7 @@ export class Credentials {
   #options: SecureContextOptions;
   #context: SecureContext;
   #ticketKeys = randomBytes(TICKET_KEY_BYTES);
-  readonly #onRenewed = new Set<() => void>();
+  readonly #onRenewed = new Set<(trustsSame: boolean) => void>();
 
   /** @throws {CertificateError} if the files are invalid */
   constructor(files: CallerFiles) {
@@ -71,8 +71,8 @@ export class Credentials {
     return firstExpiryMs([...chain.slice(1), ...caCertificates]);
   }
 
-  /** @param callback called after each renewal */
-  onRenewed(callback: () => void): void {
+  /** @param callback called after each renewal, with whether the CAs and lists are unchanged */
+  onRenewed(callback: (trustsSame: boolean) => void): void {
     this.#onRenewed.add(callback);
   }
 
@@ -93,7 +93,7 @@ export class Credentials {
     this.#options = options;
     this.#found = found;
     this.#ticketKeys = ticketKeys;
-    for (const callback of this.#onRenewed) callback();
+    for (const callback of this.#onRenewed) callback(trustsSame);
     return true;
   }
 
@@ -108,6 +108,9 @@ export class Credentials {
     if (when !== undefined) return `${name} ${when}`;
     const { ca = 'the system CA store', crl } = this.files;
     if (reason === 'CERT_REVOKED') return `${name} has been revoked by ${crl ?? ca}`;
+    if (reason === 'UNABLE_TO_GET_CRL') {
+      return `${name} cannot be checked: ${crl} needs a list of each CA in its chain`;
+    }
     if (/SELF_SIGNED|LOCALLY|VERIFY_LEAF/.test(reason)) {
       return `${name} was issued by '${nameOf(certificate.issuer)}', which is not in ${ca}`;
     }
@@ -117,7 +120,7 @@ export class Credentials {
 
   /** Whether a previously accepted certificate is still trusted. */
   accepts(certificate: X509Certificate): boolean {
-    const { authorities: caCertificates = [], crl = '' } = this.#found;
+    const { authorities: caCertificates = [], crl = [] } = this.#found;
     const chain = [certificate];
     for (let next = certificate.issuerCertificate; next !== undefined;) {
       if (chain.length > 8) break;
@@ -182,8 +185,8 @@ function readFiles(files: CallerFiles): Partial<Certificates> {
 const textOf = (found: Partial<Certificates>): string =>
   [...(found.chain ?? []).map(String), found.key ?? '', trustOf(found)].join('\n');
 
-const trustOf = ({ authorities: caCertificates = [], crl = '' }: Partial<Certificates>): string =>
-  [...caCertificates.map(String), crl].join('\n');
+const trustOf = ({ authorities: caCertificates = [], crl = [] }: Partial<Certificates>): string =>
+  [...caCertificates.map(String), ...crl].join('\n');
 
 export function notOfMember(certificate: X509Certificate): string {
   return (

@@ -230,7 +230,7 @@ describe('new certificates', () => {
     const own = await testFiles();
     const { ca, directory, authority: issuer } = own;
     const crl = join(directory, 'ca.crl');
-    writeFileSync(crl, await makeRevocations(issuer, '1234', undefined));
+    writeFileSync(crl, await makeRevocations(issuer, '1234', []));
     const credentials = new Credentials({ ...own, crl });
     const settings = { allowsPlain: false, onRefused: () => {} };
     const port = await echo(new SecureNetwork(plain, credentials, settings), 'clients');
@@ -251,7 +251,7 @@ describe('new certificates', () => {
     );
     const [shop, cart] = callers;
     const closed = once(shop.socket, 'close');
-    writeFileSync(crl, await makeRevocations(issuer, shop.serial, readFileSync(crl, 'utf8')));
+    writeFileSync(crl, await makeRevocations(issuer, shop.serial, [readFileSync(crl, 'utf8')]));
     expect(credentials.poll()).toBe(true);
     await closed;
     cart.socket.write('again');

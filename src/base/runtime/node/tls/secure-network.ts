@@ -7,6 +7,7 @@
  * - While plaintext members are allowed, connections try TLS first. A member that answers in
  *   plaintext is connected to without TLS for a while.
  */
+import type { X509Certificate } from 'node:crypto';
 import { createServer, type Socket } from 'node:net';
 import {
   connect as connectSecurely,
@@ -18,7 +19,6 @@ import {
   type Address,
   type ConnectAttempt,
   type ConnectHandler,
-  type Connection,
   type ListenHandler,
   type Network,
   type Secured,
@@ -66,17 +66,14 @@ export class SecureNetwork implements Network {
   /** By address: until when to connect to that member in plaintext. */
   readonly #plainUntilMs = new Map<string, number>();
   /** Open connections with their peer certificates, to recheck after a reload. */
-  readonly #certified = new Map<
-    TLSSocket,
-    NonNullable<ReturnType<TLSSocket['getPeerX509Certificate']>>
-  >();
+  readonly #certified = new Map<TLSSocket, X509Certificate>();
   #plainMembers = 0;
 
   constructor(plain: Network, credentials: Credentials, options: SecureNetworkOptions) {
     this.#plain = plain;
     this.#credentials = credentials;
     this.#options = options;
-    credentials.onRenewed(() => this.#closeUntrusted());
+    credentials.onRenewed((trustsSame) => (trustsSame ? undefined : this.#closeUntrusted()));
   }
 
   get tls(): TlsFacts {
@@ -155,9 +152,11 @@ export class SecureNetwork implements Network {
     socket.once('secureConnect', () => {
       socket.removeListener('error', onError);
       this.#plainUntilMs.delete(name);
-      const fault = this.#faultOf(socket);
+      const fault = this.#faultOf(socket, this.#certify(socket));
       const connection =
-        fault === undefined ? this.#over(socket, { isMember: true }, tcp) : undefined;
+        fault === undefined
+          ? connectionOver(socket, { secured: { isMember: true }, tcp })
+          : undefined;
       if (connection !== undefined) {
         handler.onConnect(connection);
         return;
@@ -183,8 +182,7 @@ export class SecureNetwork implements Network {
   }
 
   /** Why the server is not a valid cluster member; undefined if it is. */
-  #faultOf(socket: TLSSocket): string | undefined {
-    const certificate = socket.getPeerX509Certificate();
+  #faultOf(socket: TLSSocket, certificate: X509Certificate | undefined): string | undefined {
     if (certificate === undefined) return 'the server presented no certificate';
     if (!socket.authorized) {
       return this.#credentials.refusalOf(certificate, String(socket.authorizationError));
@@ -200,13 +198,13 @@ export class SecureNetwork implements Network {
       rejectClient(socket, `-${caller === CERTIFICATE_REQUIRED ? 'NOAUTH' : 'ERR'} ${caller}\r\n`);
       return;
     }
-    const connection = this.#over(socket, caller);
+    const connection = connectionOver(socket, { secured: caller });
     if (connection !== undefined) handler.onConnection(connection);
   }
 
   /** Returns the client's identity, or the reason to reject it. */
   #verifyClient(socket: TLSSocket, security: Security): Secured | string {
-    const certificate = socket.getPeerX509Certificate();
+    const certificate = this.#certify(socket);
     const clients = security === 'clients' ? this.#options.clients : undefined;
     if (certificate === undefined) {
       if (clients?.required === 'yes') return CERTIFICATE_REQUIRED;
@@ -237,13 +235,14 @@ export class SecureNetwork implements Network {
     this.#options.onRefused(socket.remoteAddress ?? 'a disconnected client', reason);
   }
 
-  #over(socket: TLSSocket, secured: Secured, tcp?: Socket): Connection | undefined {
+  /** Call it once for a socket: in some releases of Node.js 24, the first call consumes the chain. */
+  #certify(socket: TLSSocket): X509Certificate | undefined {
     const certificate = socket.getPeerX509Certificate();
     if (certificate !== undefined) {
       this.#certified.set(socket, certificate);
       socket.once('close', () => this.#certified.delete(socket));
     }
-    return connectionOver(socket, { secured, tcp });
+    return certificate;
   }
 
   /** Closes connections whose certificate is revoked or whose CA is no longer trusted. */
