@@ -203,3 +203,6 @@ export class QuotaDivision<Id> {
     return grant;
   }
 }
+
+/** A client that gives this as its `LIB-NAME` uses only the rate quota that the others leave. */
+export const BACKGROUND_LIBRARY = 'cachectl-transfer';

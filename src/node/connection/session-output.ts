@@ -61,6 +61,7 @@ export interface OutputHost {
 }
 
 export abstract class SessionOutput {
+  abstract readonly libraryName: string;
   readonly connection: Connection;
   readonly #node: OutputHost;
   /** Undefined on a standalone node. */
@@ -485,7 +486,7 @@ export abstract class SessionOutput {
     if (this.origin.isShared) return;
     const refused = Math.min(bytes, this.#bytesRefused);
     this.#bytesRefused -= refused;
-    this.namespace?.tenant.moved(bytes - refused, this.#node.cluster?.nowUs ?? 0);
+    this.namespace?.tenant.moved(bytes - refused, this.#node.cluster?.nowUs ?? 0, this.libraryName);
   }
 
   /** Exempts the bytes of a request that a quota refused from the bandwidth charge. */

@@ -9,10 +9,13 @@
  * Otherwise one larger than a burst would never complete, and the failed ones would use up the
  * quota.
  *
+ * A background client is treated alike, but gets only the quota that the tenant's other clients leave.
+ *
  * Some requests are answered although the bandwidth is used up: connection set-up, introspection,
  * and those that fail before the quota check. A connection that moves too many bytes in this way
  * is not read until the debt is repaid.
  */
+import { BACKGROUND_LIBRARY } from '../../model/index.ts';
 import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import type { Session } from '../connection/session.ts';
@@ -50,6 +53,8 @@ export function refusesForQuota(
   const { session } = call;
   const { transaction } = session;
   const { nowUs } = clock;
+  if (isBackground(session) && !tenant.isShed)
+    return refusesBackground(call, isOperation, tenant, clock);
   if (transaction?.hasOperations === true && !tenant.isShed) {
     if (isOperation) tenant.charge(nowUs);
     blocksForDebt(session, tenant, clock, nowUs);
@@ -58,6 +63,31 @@ export function refusesForQuota(
   if (transaction?.quotaRefusal !== undefined) tenant.refused++;
   const refusal = transaction?.quotaRefusal ?? tenant.refusal(nowUs, isOperation);
   if (refusal === undefined) return false;
+  if (transaction !== undefined) transaction.quotaRefusal = refusal;
+  refuseAndPause(call, refusal, tenant.waitAfterRefusalMs(bytesOf(call), nowUs));
+  return true;
+}
+
+const isBackground = ({ libraryName }: Session): boolean => libraryName === BACKGROUND_LIBRARY;
+
+function refusesBackground(
+  call: Call,
+  isOperation: boolean,
+  tenant: TenantState,
+  clock: BatchClock,
+): boolean {
+  const { session } = call;
+  const { transaction } = session;
+  const { nowUs } = clock;
+  const hasBegun = transaction?.hasOperations === true;
+  const refusal = hasBegun
+    ? undefined
+    : (transaction?.quotaRefusal ?? tenant.backgroundRefusal(nowUs));
+  if (refusal === undefined) {
+    if (isOperation) tenant.chargeBackground(nowUs);
+    if (hasBegun) blocksForDebt(session, tenant, clock, nowUs);
+    return false;
+  }
   if (transaction !== undefined) transaction.quotaRefusal = refusal;
   refuseAndPause(call, refusal, tenant.waitAfterRefusalMs(bytesOf(call), nowUs));
   return true;
@@ -107,7 +137,7 @@ function blocksForDebt(
   clock: BatchClock,
   nowUs: number,
 ): boolean {
-  const timeoutMs = Math.min(tenant.debtMs(nowUs), RECHECK_MS);
+  const timeoutMs = Math.min(tenant.debtMs(nowUs, isBackground(session)), RECHECK_MS);
   if (timeoutMs === 0) return false;
   const onTimeout = (): void => {
     const laterUs = Math.max(clock.nowUs, nowUs + timeoutMs * 1000);

@@ -1,5 +1,6 @@
 /** One tenant's limits and usage on this node. Pure. */
 import {
+  BACKGROUND_LIBRARY,
   cpuUsPerSecondOf,
   PRIORITY_WEIGHTS,
   type Priority,
@@ -136,6 +137,9 @@ export class TenantState {
   #operationsAllowed: TokenBucket | undefined;
   #bytesAllowed: TokenBucket | undefined;
   #overdraft: TokenBucket | undefined;
+  /** The parts of `operations` and `bytesMoved` that used spare quota. They are no demand for more. */
+  #backgroundOperations = 0;
+  #backgroundBytes = 0;
   /** Rate-limits refusals. Clients pay its debt by being paused. */
   readonly #refusals = new TokenBucket(REFUSALS_PER_SECOND_MIN, 0);
   /** Rate-limits the bytes of refused requests, which still had to be read. */
@@ -321,8 +325,8 @@ export class TenantState {
     this.isActive = true;
     if (this.byFamily === NOTHING_DONE) this.byFamily = familyCounts();
     this.#operationsRate.restart(this.operations, nowUs);
-    this.#demandRate.restart(this.operations + this.refused, nowUs);
-    this.#bytesRate.restart(this.bytesMoved, nowUs);
+    this.#demandRate.restart(this.#demand, nowUs);
+    this.#bytesRate.restart(this.bytesMoved - this.#backgroundBytes, nowUs);
     this.cpuUsPerSecond = 0;
     this.cpuQuota?.restart(nowUs);
   }
@@ -350,6 +354,23 @@ export class TenantState {
     return OPS_REFUSALS.at(waitMs) ?? opsRefusal(waitMs);
   }
 
+  get #demand(): number {
+    return this.operations + this.refused - this.#backgroundOperations;
+  }
+
+  /** Like `refusal`, for background work. Such a refusal is no sign of a quota that is too low. */
+  backgroundRefusal(nowUs: number): string | undefined {
+    const bytesMs = this.#bytesAllowed?.spareWaitMs(nowUs) ?? 0;
+    if (bytesMs > 0) return `QUOTA bandwidth retry-after-ms=${bytesMs}`;
+    const waitMs = this.#operationsAllowed?.spareWaitMs(nowUs) ?? 0;
+    return waitMs === 0 ? undefined : (OPS_REFUSALS.at(waitMs) ?? opsRefusal(waitMs));
+  }
+
+  chargeBackground(nowUs: number): void {
+    this.#backgroundOperations++;
+    this.#operationsAllowed?.chargeSpare(1, nowUs);
+  }
+
   /** How long until the bandwidth quota is out of debt. */
   bandwidthDebtMs(nowUs: number): number {
     return debtMs(this.#bytesAllowed, nowUs);
@@ -371,7 +392,11 @@ export class TenantState {
   }
 
   /** How long until both rate quotas are out of debt. */
-  debtMs(nowUs: number): number {
+  debtMs(nowUs: number, isBackground = false): number {
+    if (isBackground) {
+      const buckets = [this.#operationsAllowed, this.#bytesAllowed];
+      return Math.max(...buckets.map((bucket) => bucket?.spareWaitMs(nowUs) ?? 0));
+    }
     return Math.max(debtMs(this.#operationsAllowed, nowUs), debtMs(this.#bytesAllowed, nowUs));
   }
 
@@ -397,17 +422,21 @@ export class TenantState {
   }
 
   /** Charges bytes received or sent. Any excess over the quota becomes debt. */
-  moved(bytes: number, nowUs: number): void {
+  moved(bytes: number, nowUs: number, libraryName = ''): void {
     this.bytesMoved += bytes;
-    this.#bytesAllowed?.charge(bytes, nowUs);
+    if (this.#bytesAllowed === undefined) return;
+    if (libraryName === BACKGROUND_LIBRARY) {
+      this.#backgroundBytes += bytes;
+      this.#bytesAllowed.chargeSpare(bytes, nowUs);
+    } else this.#bytesAllowed.charge(bytes, nowUs);
   }
 
   /** To be called about every quarter of a second while it is active. */
   sample(nowUs: number): void {
     if (nowUs >= this.#refusalsEndUs) this.#connectionsRefused = 0;
     this.#operationsRate.sample(this.operations, nowUs);
-    this.#demandRate.sample(this.operations + this.refused, nowUs);
-    this.#bytesRate.sample(this.bytesMoved, nowUs);
+    this.#demandRate.sample(this.#demand, nowUs);
+    this.#bytesRate.sample(this.bytesMoved - this.#backgroundBytes, nowUs);
     this.cpuQuota?.sample(nowUs);
   }
 

@@ -5,6 +5,9 @@
  * Tokens borrowed from the reserve are repaid from later refills, and the reserve is restored only
  * from tokens that go unused after that. So it allows one burst after each quiet period, and adds
  * nothing under sustained overload.
+ *
+ * Tokens that fit neither the bucket nor its reserve are _spare_. Background work is paid from those
+ * alone, so it never takes one that other work could have used.
  */
 
 /** The capacity is one token plus this many seconds of the rate, excluding the reserve. */
@@ -26,6 +29,7 @@ export class TokenBucket {
   #reserve: number;
   #borrowed = 0;
   #debtMax = Infinity;
+  #spare = 0;
 
   constructor(ratePerSecond: number, nowUs: number, reserve = 0) {
     this.#ratePerSecond = ratePerSecond;
@@ -86,6 +90,19 @@ export class TokenBucket {
     return this.#tokens < 0;
   }
 
+  /** Charges background work, which may put the spare tokens in debt. */
+  chargeSpare(count: number, nowUs: number): void {
+    if (nowUs !== this.#filledAtUs) this.#fill(nowUs);
+    this.#spare = Math.max(this.#spare - count, -this.#debtMax);
+  }
+
+  /** The least time until background work is out of debt; 0 if it is. */
+  spareWaitMs(nowUs: number): number {
+    if (nowUs !== this.#filledAtUs) this.#fill(nowUs);
+    if (this.#spare >= 0) return 0;
+    return Math.min(1000, Math.ceil((-this.#spare * 1000) / this.#ratePerSecond));
+  }
+
   /** How long until `take` may succeed, rounded up; at least 1. */
   waitMs(): number {
     if (this.#ratePerSecond === 0) return 1000;
@@ -112,7 +129,10 @@ export class TokenBucket {
     const more = Math.min(this.#borrowed, unused);
     this.#borrowed -= more;
     const least = this.#borrowed > 0 ? 0 : this.#ratePerSecond * BATCH_SECONDS;
-    this.#reserve = Math.min(this.#reserveMax, Math.max(least, this.#reserve + unused - more));
+    const reserve = Math.max(least, this.#reserve + unused - more);
+    const spare = Math.max(0, this.#reserve + unused - more - this.#reserveMax);
+    this.#reserve = Math.min(this.#reserveMax, reserve);
+    this.#spare = Math.min(this.#capacity, this.#spare + spare);
   }
 }
 

@@ -57,7 +57,7 @@ export class UsageReports {
       // A tenant becomes inactive only after a report that shows it idle.
       const { demandPerSecond, bandwidthPerSecond, cpuDemandUs = 0 } = usage;
       const wanted = demandPerSecond + bandwidthPerSecond + cpuDemandUs + tenant.connectionsWanted;
-      tenant.isActive = wanted > 0;
+      tenant.isActive = wanted + usage.opsPerSecond > 0;
       if (tenant.isActive) active.add(tenant);
     }
     for (let scanned = 0; scanned < IDLE_TENANTS_REPORTED; scanned++) {
