@@ -17,6 +17,7 @@ import { BackupWriter } from '../cli/transfer/backup-file.ts';
 import { isUrl, redisEndpoint } from '../cli/transfer/endpoints.ts';
 import { checkOutput, writeAtomically } from '../cli/transfer/files.ts';
 import { warnOfDatabases, warnOfNamespaces } from '../cli/transfer/notices.ts';
+import { RecordFile } from '../cli/transfer/record-file.ts';
 import { Plan } from '../cli/transfer/selection-flags.ts';
 import { TenantAccess } from '../cli/transfer/tenant-access.ts';
 import {
@@ -89,6 +90,7 @@ export default class Export extends TransferCommand {
     const routes = [...selections].map(([namespace, selection]): Route => async () => {
       const tally = selections.size > 1 ? this.tallyOf(namespace) : this.tally;
       const source = await this.#open(tenant, namespace, tally, selection, flags);
+      source.imported = new RecordFile(tenant.identityOf(namespace)).read();
       const server = await Server.connect({ ...endpoint, databases: selection.databases });
       this.resources.use(server);
       const isShared = selection.hasPatterns || flags['map-db'] !== undefined;

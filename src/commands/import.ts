@@ -18,6 +18,7 @@ import { isBackup, readBackup } from '../cli/transfer/backup-file.ts';
 import { isUrl, redisEndpoint } from '../cli/transfer/endpoints.ts';
 import { openInput } from '../cli/transfer/files.ts';
 import { otherNamespaces, warnOfDatabases } from '../cli/transfer/notices.ts';
+import { RecordFile } from '../cli/transfer/record-file.ts';
 import { Plan } from '../cli/transfer/selection-flags.ts';
 import { TenantAccess } from '../cli/transfer/tenant-access.ts';
 import { TransferCommand, transferFlags, type Route } from '../cli/transfer/transfer-command.ts';
@@ -96,6 +97,7 @@ export default class Import extends TransferCommand {
         tally,
         source,
         server: this.resources.use(await tenant.connect(namespace, selection)),
+        file: new RecordFile(tenant.identityOf(namespace)),
       };
     });
     return this.transfer('Import', await this.prepare(routes, flags), flags);

@@ -4,12 +4,12 @@ import { isIP } from 'node:net';
 import { CachectlError } from '../../model/errors.ts';
 import type { ClientRuntime } from '../../base/runtime/index.ts';
 import type { ClientTls } from '../../base/runtime/node/tls/secure-client.ts';
-import type { Endpoint } from '../../tools/transfer/index.ts';
+import { Pace, type Endpoint } from '../../tools/transfer/index.ts';
 import { targetSettings } from '../admin/cluster-target.ts';
 import { clientSettings, nodesOf, readCallSettings } from '../data/data-client.ts';
 import { clientRuntimeFor } from '../data/node-access.ts';
 import { toCachectlError } from '../failure.ts';
-import { duration, filePath, word } from '../input/kinds.ts';
+import { count, duration, filePath, word } from '../input/kinds.ts';
 import { readSettings, setting } from '../input/settings.ts';
 
 const redisSettings = {
@@ -40,7 +40,20 @@ const redisSettings = {
   ),
 };
 
-export const endpointSettings = { ...clientSettings, ...redisSettings, ...targetSettings };
+const paceSettings = {
+  rate: setting(
+    count({ min: 1, max: 100_000_000 }),
+    undefined,
+    'Most requests on keys per second to cachectl. Default: what the application leaves of its quota.',
+  ),
+};
+
+export const endpointSettings = {
+  ...clientSettings,
+  ...redisSettings,
+  ...paceSettings,
+  ...targetSettings,
+};
 
 type Flags = Readonly<Record<string, unknown>>;
 
@@ -157,9 +170,13 @@ function suggestAddress(thrown: unknown): never {
 export async function cacheEndpoint(role: Endpoint['role'], flags: Flags): Promise<Endpoint> {
   const settings = readCallSettings(flags);
   const timeoutMs = settings.timeout ?? redisSettings.timeout.default;
+  const { rate } = readSettings(paceSettings, { flags, environment: process.env });
+  const runtime = await clientRuntimeFor(settings['tls-ca'], settings.identity);
   return {
     role,
-    runtime: await clientRuntimeFor(settings['tls-ca'], settings.identity),
+    runtime,
+    yields: true,
+    pace: rate === undefined ? undefined : new Pace(runtime, rate),
     seeds: await nodesOf(settings, timeoutMs).catch(suggestAddress),
     username: settings.tenant,
     password: settings.secret,

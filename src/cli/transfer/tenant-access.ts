@@ -39,12 +39,14 @@ export class TenantAccess {
   /** Identifies the tenant across connections to nodes and to meta peers. */
   readonly #createdAtMs: number | undefined;
   readonly #isStandalone: boolean;
+  readonly #runId: string | undefined;
 
   private constructor({ endpoint, info, isCluster }: Server, flags: Flags, section: string) {
     const field = (name: string) => new RegExp(`^${name}:(.+)$`, 'm').exec(section)?.[1];
     const login = LOGIN.exec(endpoint.username ?? DEFAULT);
     this.#endpoint = endpoint;
     this.#flags = flags;
+    this.#runId = info.get('run_id');
     this.name = field('tenant') ?? login?.at(1) ?? DEFAULT;
     this.current = field('namespace') ?? login?.at(2) ?? DEFAULT;
     this.isNamespaceNamed = login?.at(2) !== undefined;
@@ -82,6 +84,12 @@ export class TenantAccess {
     if (namespace === this.current) return Server.connect(endpoint);
     const username = `${this.name}/${namespace}${this.#user === undefined ? '' : `:${this.#user}`}`;
     return Server.connect({ ...endpoint, username, password: endpoint.password ?? '' });
+  }
+
+  /** The same through every node and proxy of a cluster. A standalone node's ends with its process. */
+  identityOf(namespace: string): string {
+    const owner = this.#isStandalone ? this.#runId : (this.#createdAtMs ?? this.#runId);
+    return `${owner} ${this.name}/${namespace}`;
   }
 
   /** Whether the namespace exists; true if that is unknown. */

@@ -5,6 +5,7 @@ import { invariant } from '../../base/runtime/index.ts';
 import { clock, timers } from '../../base/runtime/node/clock.ts';
 import {
   copyToServer,
+  ImportRecord,
   Mirror,
   requireAbilities,
   type Selection,
@@ -25,6 +26,7 @@ import { progressBar, withoutProgress, withProgress } from '../output/progress.t
 import { untilStopped } from '../serve/until-stopped.ts';
 import { endpointSettings } from './endpoints.ts';
 import { noteSelection, warnOfEviction } from './notices.ts';
+import type { RecordFile } from './record-file.ts';
 import { selectionFlags } from './selection-flags.ts';
 import {
   copyReport,
@@ -78,11 +80,17 @@ export interface Part {
   readonly total: number;
 }
 
-/** Connects the two sides of a part. */
-export type Route = () => Promise<{ tally: Tally; source: Source; server: Server }>;
+/** Connects the two sides of a part. With `file`, the copied keys are recorded there. */
+export type Route = () => Promise<{
+  tally: Tally;
+  source: Source;
+  server: Server;
+  file?: RecordFile;
+}>;
 
 interface Job extends Part {
   readonly target: Target;
+  readonly file: RecordFile | undefined;
 }
 
 export abstract class TransferCommand extends BaseCommand {
@@ -118,7 +126,7 @@ export abstract class TransferCommand extends BaseCommand {
     const jobs: Job[] = [];
     const occupied: string[] = [];
     for (const route of routes) {
-      const { tally, source, server } = await route();
+      const { tally, source, server, file } = await route();
       if (source instanceof ServerSource) refuseSame(source.server, server);
       const target = await Target.open(server, tally, mode['allow-eviction'] || mode.verify);
       if (!mode.verify && !mode['allow-eviction']) {
@@ -126,7 +134,7 @@ export abstract class TransferCommand extends BaseCommand {
       }
       const selected = await source.countSelected();
       await target.requireDatabases(selected.keys());
-      const job = { tally, source, target, total: sumOfKeys(selected) };
+      const job = { tally, source, target, file, total: sumOfKeys(selected) };
       jobs.push(job);
       this.describe(job);
       if (!mode.verify) occupied.push(...(await this.#checkTarget(job, mode)));
@@ -159,6 +167,10 @@ export abstract class TransferCommand extends BaseCommand {
       await this.finish(this.reportOf(jobs, verifyReport), isEqual);
       return;
     }
+    for (const { tally, target, file } of jobs) {
+      file?.remove();
+      tally.record = file && new ImportRecord(target.server.endpoint.databases);
+    }
     if (mode.live) await this.#mirror(jobs, mode);
     else {
       await this.inTurn('Copied', jobs, async (job, stop) => {
@@ -170,6 +182,10 @@ export abstract class TransferCommand extends BaseCommand {
           release(earlier);
         }
       });
+    }
+    for (const { tally, file } of jobs) {
+      const warning = tally.record && (await file?.write(tally.record));
+      if (warning !== undefined) tally.warnings.add(warning);
     }
     await this.finish(
       this.reportOf(jobs, (tally, durationMs) => copyReport(kind, tally, durationMs)),

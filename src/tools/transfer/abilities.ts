@@ -2,9 +2,8 @@
 import { CachectlError } from '../../model/index.ts';
 import { dumpString, type RdbEntry } from '../../base/rdb/index.ts';
 import { ReplyError } from '../../base/resp/index.ts';
-import type { Source } from './contracts.ts';
+import { EXPIRING_MS, type Source } from './contracts.ts';
 import { Batch, isUnavailableCommand, sumOf, type Request, type Server } from './servers/index.ts';
-import { LARGE_BYTES } from './sinks/index.ts';
 import { ServerSource } from './sources/index.ts';
 import type { Tally } from './tally.ts';
 
@@ -35,7 +34,7 @@ export async function requireAbilities(
 }
 
 /**
- * Why a key of the target may have been skipped by an earlier transfer to this source.
+ * Why the target may have the last copy of a key that the source lacks at the start.
  *
  * @param allowsDeletion if true, only a type that the source lacks counts as a reason
  */
@@ -45,12 +44,17 @@ export function whyNotHeld(
   allowsEviction: boolean,
   allowsDeletion: boolean,
 ): string | undefined {
-  const { server, infos, keys } = source;
+  const { server, infos, keys, imported } = source;
   const typeReason = whyNotStored(source, entry, undefined);
   if (typeReason !== undefined || allowsDeletion || !server.isCachectl) return typeReason;
   if (!keys.has(entry.database)) return 'in a database that is empty on the source';
   if (!allowsEviction && sumOf(infos.values(), 'evicted_keys') > 0) return 'possibly evicted';
-  return whyNotStored(source, entry, LARGE_BYTES);
+  const nowMs = server.endpoint.runtime.clock.wallUs() / 1000;
+  if (entry.deadlineMs !== 0 && entry.deadlineMs <= nowMs + EXPIRING_MS) return undefined;
+  if (imported === undefined) return 'this machine has no record that an import has copied it';
+  return imported.wasCopied(entry.database, entry.keyBytes())
+    ? undefined
+    : 'not copied by the last import';
 }
 
 /**

@@ -42,6 +42,44 @@ export class KeySet {
     const words = this.#tables.get(number)?.words;
     return words !== undefined && words[find(words, first, second) + 1] !== 0;
   }
+
+  delete(database: number, key: Uint8Array): void {
+    if (this.#tables.size === 0) return;
+    const [number, first, second] = fingerprintOf(database, key);
+    const table = this.#tables.get(number);
+    if (table === undefined) return;
+    const { words } = table;
+    const mask = words.length - 1;
+    let at = find(words, first, second);
+    if (words[at + 1] === 0) return;
+    words[at + 1] = 0;
+    table.count--;
+    // A gap would hide the keys that were placed behind it.
+    for (at = (at + 2) & mask; words[at + 1] !== 0; at = (at + 2) & mask) {
+      const moved = words[at + 1];
+      words[at + 1] = 0;
+      insert(words, words[at], moved);
+    }
+  }
+
+  /** The set as words, in pieces: the number of tables, then each one's number, count, length and words. */
+  *encode(): Generator<Uint32Array> {
+    yield Uint32Array.of(this.#tables.size);
+    for (const [number, { words, count }] of this.#tables) {
+      yield Uint32Array.of(number, count, words.length);
+      yield words;
+    }
+  }
+
+  /** @param take returns the next words of an encoded set */
+  static decode(take: (count: number) => Uint32Array): KeySet {
+    const set = new KeySet();
+    for (let [tables] = take(1); tables > 0; tables--) {
+      const [number, count, length] = take(3);
+      set.#tables.set(number, { words: take(length), count });
+    }
+    return set;
+  }
 }
 
 function fingerprintOf(database: number, key: Uint8Array): [number, number, number] {

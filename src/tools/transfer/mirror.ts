@@ -107,6 +107,11 @@ export class Mirror {
         `${source.name} refuses CLIENT TRACKING, and keyspace notifications can miss changes, so the cutover copies all keys again`,
       );
     }
+    if (!source.server.info.has('run_id')) {
+      this.#tally.warnings.add(
+        `${source.name} reports no run_id. If its address leads to several servers, changes can be missed, so compare with --verify`,
+      );
+    }
     this.#watches = [source, this.#target].map(({ server }) => server.changes.watch());
     await source.check();
     await this.#overwrites.survey(this.#target, this.#allowsDeletion, stop);

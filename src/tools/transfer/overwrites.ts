@@ -1,7 +1,8 @@
 /**
  * Decides which keys a copy from cachectl must not overwrite. If an import has skipped a key, cachectl can have
  * an outdated value for it, and the old server has the only current one. So a key is protected if the two sides
- * differ at the start, and the source could not have held the target's value.
+ * differ at the start, and the import's record lists it as skipped or the source could not have held the
+ * target's value.
  *
  * The protection ends when the source's value changes. An announcement is not enough: the feed also reports a
  * new TTL, an expiry, and a key of the same name in another database.
@@ -55,7 +56,10 @@ export class Overwrites {
     const reader = new KeyReader(target.server);
     const knowsLimits = reportsLimits(source);
     const whyNot = (entry: RdbEntry, bytesMax: number): string | undefined =>
-      whyNotStored(source, entry, ignoresSize || !knowsLimits ? undefined : bytesMax);
+      whyNotStored(source, entry, ignoresSize || !knowsLimits ? undefined : bytesMax) ??
+      (!ignoresSize && source.imported?.wasSkipped(entry.database, entry.keyBytes()) === true
+        ? 'skipped by the last import'
+        : undefined);
     for (const database of target.keysOf(source).keys()) {
       if (!source.keys.has(database)) continue;
       if (!knowsLimits) {

@@ -1,5 +1,6 @@
 /** The counts and findings of an operation, for its progress display and its report. */
 import { isUtf8 } from 'node:buffer';
+import type { ImportRecord } from './import-record.ts';
 import { KeySet, nameOf } from './key-set.ts';
 
 const EXAMPLES_MAX = 10;
@@ -33,11 +34,19 @@ class Findings {
   readonly #seen = new KeySet();
   readonly #withdrawn = new Set<string>();
 
+  readonly #onEach: Findings['onAdd'];
+
+  /** @param onEach like `onAdd`, for the owner */
+  constructor(onEach?: Findings['onAdd']) {
+    this.#onEach = onEach;
+  }
+
   get all(): Finding[] {
     return [...this.#byReason.values()].filter(({ count }) => count > 0);
   }
 
   add(given: string, database: number, key: Buffer): void {
+    this.#onEach?.(database, key);
     this.onAdd?.(database, key);
     if (!this.#seen.add(database, key) && !this.#withdrawn.delete(nameOf(database, key))) return;
     const reason = this.#listedAs(given);
@@ -85,7 +94,9 @@ export class Tally {
   /** Keys of a file that had expired. */
   expired = 0;
   libraries = 0;
-  readonly skipped = new Findings();
+  /** The record that an import is making. */
+  record: ImportRecord | undefined;
+  readonly skipped = new Findings((database, key) => this.record?.note('skipped', database, key));
   /** Skipped keys for which the target has an earlier value. */
   readonly outdated = new Findings();
   /** Keys that a live copy has left on the target, although the source does not have them. */

@@ -192,6 +192,35 @@ describe.skipIf(redisServerIsMissing())('a transfer', () => {
     expect(await old.mget(names)).toEqual([large, large, 'fresh', null]);
   });
 
+  test('on the way back deletes only the keys that the last import has recorded', async () => {
+    await using redis = await startRedisServer();
+    await using node = await startCacheNode();
+    using old = clientOf(redis.port);
+    using cache = clientOf(node.port);
+    await send(old, [
+      ['SELECT', 3],
+      ['MSET', 'stays', 1, 'deleted', 1],
+    ]);
+    expect(await cachectl(['import', urlOf(redis), '--map-db', '3=0'], at(node))).toMatchObject({
+      exit: 0,
+    });
+    await old.set('never-copied', 1);
+    await cache.del('deleted');
+    const keysAfter = async (variables: Readonly<Record<string, string>>) => {
+      await using back = startLive(['export', urlOf(redis), '--map-db', '0=3', '--yes'], {
+        ...at(node),
+        ...variables,
+      });
+      await back.untilInSync();
+      return [(await back.cutOver()).exit, (await old.keys('*')).toSorted()];
+    };
+    expect(await keysAfter({ XDG_STATE_HOME: '/dev/null' })).toEqual([
+      5,
+      ['deleted', 'never-copied', 'stays'],
+    ]);
+    expect(await keysAfter({})).toEqual([5, ['never-copied', 'stays']]);
+  });
+
   test('tolerates expiry, a queue and an empty flush together, but not a mass deletion @all', async () => {
     await using redis = await startRedisServer();
     await using node = await startCacheNode();

@@ -24,6 +24,7 @@ export {
 export { librariesOf, libraryName, loadLibrary } from './libraries.ts';
 export { itemsOf, ServerLink, type Request } from './link.ts';
 export { migrationsFrom } from './migrations.ts';
+export { Pace } from './pace.ts';
 export { KeyReader } from './read-keys.ts';
 export { isUnavailableCommand, sleep } from './retry.ts';
 export { scan } from './scan.ts';

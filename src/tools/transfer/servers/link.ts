@@ -81,6 +81,11 @@ export class ServerLink {
     this.#client.close();
   }
 
+  /** Closes it as if it had broken. */
+  abort(reason: string): void {
+    if (this.failure === undefined) this.#client.close(reason);
+  }
+
   #checkSilence(): void {
     const { clock, timers } = this.#runtime;
     this.#timer = undefined;

@@ -1,5 +1,10 @@
 /** Routes requests to the primaries of a server or cluster, over one link for each node. */
-import { CachectlError, formatAddress, SLOT_COUNT } from '../../../model/index.ts';
+import {
+  BACKGROUND_LIBRARY,
+  CachectlError,
+  formatAddress,
+  SLOT_COUNT,
+} from '../../../model/index.ts';
 import { encodeRequest, ReplyError, type Reply } from '../../../base/resp/index.ts';
 import type { Address, ClientRuntime } from '../../../base/runtime/index.ts';
 import { readMoved, Topology } from '../../../sdk/nodes/topology.ts';
@@ -9,8 +14,10 @@ import { CONNECTION_BYTES } from './headroom.ts';
 import { infoOf, modeOf, type Info } from './info.ts';
 import { itemsOf, ServerLink, LOST, type Request } from './link.ts';
 import { Login } from './login.ts';
+import type { Pace } from './pace.ts';
 import { ReadBudget } from './read-budget.ts';
 import { errorOf, isFatal, isOutage, isTransient, Retry } from './retry.ts';
+import { SameServer } from './same-server.ts';
 import { Sentinel } from './sentinel.ts';
 import { SharedLink } from './shared-link.ts';
 import { SlotChanges } from './slot-changes.ts';
@@ -26,6 +33,10 @@ export interface Endpoint {
   readonly sentinelPassword?: string | undefined;
   /** Whether to read and write more than fits the server's free memory. */
   readonly allowsEviction?: boolean;
+  /** Whether it is cachectl, whose connections use only the rate quota that the application leaves. */
+  readonly yields?: boolean;
+  /** Limits the requests on keys. Default: no limit. */
+  readonly pace?: Pace | undefined;
   /** How to supply credentials, for the error when they are refused. */
   readonly loginHint?: string;
   /** What else to check if the first connection fails. */
@@ -60,6 +71,8 @@ export class Server implements Disposable {
   readonly #topology = new Topology();
   /** Each resolves to the error, if the login fails. */
   readonly #links = new Map<string, Promise<SharedLink | ReplyError>>();
+  /** By address. */
+  readonly #servers = new Map<string, SameServer>();
   readonly #login: Login;
   readonly #open = new Set<ServerLink>();
   #refreshing: Promise<void> | undefined;
@@ -182,6 +195,7 @@ export class Server implements Disposable {
       return link.exchange(batch.count + 2);
     };
     for (const retry = this.retry(); ; await this.refresh()) {
+      await this.endpoint.pace?.take(batch.count);
       const node = this.ownerOf(batch.slotAt(0));
       const sent = node === undefined ? NOT_SERVED : await this.#use(node, batch.database, send);
       const replies = sent instanceof ReplyError ? [sent] : sent;
@@ -258,10 +272,18 @@ export class Server implements Disposable {
   }
 
   /** Opens a dedicated connection. Returns a retryable error, and throws others. */
-  async dial(node: Address): Promise<ServerLink | ReplyError> {
+  dial(node: Address): Promise<ServerLink | ReplyError> {
+    const name = formatAddress(node);
+    const same = this.#servers.get(name) ?? new SameServer();
+    this.#servers.set(name, same);
+    return same.dial(() => this.#logIn(node));
+  }
+
+  async #logIn(node: Address): Promise<ServerLink | ReplyError> {
     if (this.#isClosed) throw new CachectlError('ERR_CACHECTL_CLOSED', `${this.name} is closed`);
     const { runtime, timeoutMs, loginHint } = this.endpoint;
     const link = new ServerLink(runtime, node, timeoutMs);
+    for (const old of this.#open) if (old.failure !== undefined) this.#open.delete(old);
     this.#open.add(link);
     const reply = await this.#login.run(link);
     if (reply === undefined) return link;
@@ -400,6 +422,9 @@ export class Server implements Disposable {
   async #dialUntouching(node: Address): Promise<ServerLink | ReplyError> {
     const link = await this.dial(node);
     if (link instanceof ReplyError) return link;
+    if (this.endpoint.yields === true) {
+      await link.ask('CLIENT', 'SETINFO', 'LIB-NAME', BACKGROUND_LIBRARY);
+    }
     const reply = await link.ask('CLIENT', 'NO-TOUCH', 'ON');
     this.touchesKeys = reply instanceof ReplyError;
     if (!(reply instanceof ReplyError) || !isTransient(reply)) return link;
@@ -428,10 +453,18 @@ export class Server implements Disposable {
     indexes: readonly number[],
     replies: Reply[],
   ): Promise<void> {
-    const error = await this.#use(node, batch.database, (link) =>
-      this.#exchange(link, batch, indexes, replies),
-    );
-    if (error instanceof ReplyError) for (const index of indexes) replies[index] = error;
+    const { pace } = this.endpoint;
+    const burst = pace?.burst ?? indexes.length;
+    for (let at = 0; at < indexes.length; at += burst) {
+      const part = burst >= indexes.length ? indexes : indexes.slice(at, at + burst);
+      if (pace !== undefined) await pace.take(part.length);
+      const error = await this.#use(node, batch.database, (link) =>
+        this.#exchange(link, batch, part, replies),
+      );
+      if (!(error instanceof ReplyError)) continue;
+      for (const index of indexes.slice(at)) replies[index] = error;
+      return;
+    }
   }
 
   async #exchange(

@@ -148,8 +148,10 @@ export class ServerWriter implements Sink {
     this.#piecewise.set(name, writing);
     const refusal = await writing;
     if (this.#piecewise.get(name) === writing) this.#piecewise.delete(name);
-    if (refusal === undefined) this.#tally.wrote(1);
-    else this.#tally.skipped.add(refusal, entry.database, entry.keyBytes());
+    if (refusal === undefined) {
+      this.#tally.wrote(1);
+      this.#tally.record?.note('copied', entry.database, entry.keyBytes());
+    } else this.#tally.skipped.add(refusal, entry.database, entry.keyBytes());
   }
 
   /** Returns the reason, if the value could not be written. */
@@ -190,10 +192,18 @@ export class ServerWriter implements Sink {
     let written = 0;
     for (let index = 0; index < replies.length; index++) {
       const reply = replies[index];
-      if (reply instanceof ReplyError)
+      if (reply instanceof ReplyError) {
         this.#tally.skipped.add(reply.text, batch.database, batch.keyAt(index));
-      else if (typeof reply === 'number') this.#tally.deleted += reply;
+        continue;
+      }
+      const isDeletion = typeof reply === 'number';
+      if (isDeletion) this.#tally.deleted += reply;
       else written++;
+      this.#tally.record?.note(
+        isDeletion ? 'deleted' : 'copied',
+        batch.database,
+        batch.keyAt(index),
+      );
     }
     this.#tally.wrote(written);
   }

@@ -6,6 +6,7 @@ import { CachectlError } from '../../../model/index.ts';
 import type { RdbEntry } from '../../../base/rdb/index.ts';
 import { ReplyError } from '../../../base/resp/index.ts';
 import { STEP_MS, type Sink, type Source } from '../contracts.ts';
+import type { ImportRecord } from '../import-record.ts';
 import { InFlight } from '../in-flight.ts';
 import { Selection } from '../selection.ts';
 import {
@@ -56,6 +57,8 @@ export class ServerSource implements Source {
   evictedAtMs = -Infinity;
   /** Whether `check` fails once the source has evicted a key. */
   refusesEviction = false;
+  /** For an export: the record of the last import into this namespace, if there is one. */
+  imported: ImportRecord | undefined;
   readonly #reader: KeyReader;
   readonly #tally: Tally;
   #feed: ChangeFeed | undefined;

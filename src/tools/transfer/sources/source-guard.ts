@@ -56,7 +56,8 @@ function restartIn({ before, now }: Observation): string | undefined {
     const old = before.get(node) ?? info;
     const isOther = ['run_id', 'process_id'].some((field) => info.get(field) !== old.get(field));
     const isYounger = sumOf([info], 'uptime_in_seconds') < sumOf([old], 'uptime_in_seconds') - 1;
-    if (isOther || isYounger) return `has restarted (node ${node})`;
+    if (isOther || isYounger)
+      return `has restarted, or another server has taken its address (node ${node})`;
   }
   return undefined;
 }

@@ -1,4 +1,6 @@
 /** The restrictions of the Redis side of a transfer, and the events that can happen during it. */
+import assert from 'node:assert/strict';
+import { cachectl } from '../../../harness/cachectl.ts';
 import { until } from '../../../harness/until.ts';
 import { clientOf, type Words } from '../data.ts';
 import { SOURCES, type Deployment, type SourceKind } from './deployments.ts';
@@ -78,6 +80,23 @@ async function writeAndSettle(deployment: Deployment): Promise<void> {
   await deployment.settle?.();
 }
 
+/** Imports the target while it is too full to read its large values, and then deletes a few keys. */
+async function importAllButSome({ url, variables, source, target }: Deployment): Promise<void> {
+  const client = target.client();
+  for (const index of range(3)) await client.set(`large:${index}`, 'x'.repeat(800_000));
+  await client.config('SET', 'maxmemory-policy', 'allkeys-lru');
+  const { output } = await until('the large values are skipped', async () => {
+    await source.client().del(range(3).map((index) => `large:${index}`));
+    const used = Number(/^used_memory:(\d+)/m.exec(await client.info('memory'))?.[1]);
+    await client.config('SET', 'maxmemory', used + 1_200_000);
+    const ended = await cachectl(['import', url, '--yes'], variables);
+    return ended.exit === 5 && ended;
+  });
+  assert.match(output, /Skipped:\n.*: 3\n/);
+  await client.config('SET', 'maxmemory', 0);
+  await source.write(deletions(FEW));
+}
+
 export const EVENTS = {
   writes: { isHarmless: true, deleted: FEW, happen: writeAndSettle },
   'writes in a gap of the feed': {
@@ -91,6 +110,19 @@ export const EVENTS = {
       await until('the test is connected again', () => source.everywhere('PING'));
       await writeAndSettle(deployment);
     },
+  },
+  'writes that one server behind the address misses': {
+    kinds: ['reader endpoint'],
+    isHarmless: true,
+    deleted: FEW,
+    happen: writeAndSettle,
+  },
+  'a way back to keys that the import has skipped': {
+    kinds: ['cachectl'],
+    isHarmless: false,
+    deleted: FEW,
+    prepare: importAllButSome,
+    happen: () => Promise.resolve(),
   },
   'a planned move': {
     kinds: ['Sentinel', 'resharding cluster', 'growing cluster'],

@@ -1,8 +1,10 @@
 /** The kinds of source, each with a target, and with the change of topology that it can undergo. */
+import { once } from 'node:events';
+import { connect, createServer } from 'node:net';
 import { until } from '../../../harness/until.ts';
 import { startCacheNode } from '../../../harness/cache-node.ts';
 import { ClusterProcesses } from '../../../harness/cluster-processes.ts';
-import { startRedisProgram, type RedisServer } from '../../../harness/redis-server.ts';
+import { freePort, startRedisProgram, type RedisServer } from '../../../harness/redis-server.ts';
 import { at, urlOf } from '../run.ts';
 import { MOVING, Store } from './store.ts';
 
@@ -87,6 +89,35 @@ const replicated: Start = async (stack, program) => {
     read: stack.use(new Store([replica.port])),
     settle,
     stall: async () => void (await redis.client(replica.port).client('PAUSE', 600_000, 'WRITE')),
+  };
+};
+
+/** Gives each new connection to the next of two replicas, of which the second misses all writes. */
+const balanced: Start = async (stack, program) => {
+  const { primary, replica, redis, settle } = await pairOf(stack, program);
+  const behind = await redisOf(stack, program, '--replicaof', '127.0.0.1', `${primary.port}`);
+  const control = stack.use(new Store([behind.port])).client();
+  let connections = 0;
+  const endpoint = createServer((client) => {
+    const upstream = connect([replica, behind][connections++ % 2].port, '127.0.0.1');
+    for (const socket of [client, upstream]) socket.on('error', () => {});
+    client.on('close', () => upstream.destroy()).pipe(upstream);
+    upstream.on('close', () => client.destroy()).pipe(client);
+  });
+  const port = await freePort();
+  await once(endpoint.listen(port, '127.0.0.1'), 'listening');
+  stack.defer(() => void endpoint.close());
+  redis.ports.push(behind.port);
+  return {
+    ...(await importOf(stack, { port }, new Store([primary.port]))),
+    redis,
+    read: stack.use(new Store([replica.port])),
+    settle,
+    async begin() {
+      await redis.client().publish('settle', '');
+      await until('both have all writes', async () => (await redis.client().wait(2, 100)) === 2);
+      await control.call('REPLICAOF', 'NO', 'ONE');
+    },
   };
 };
 
@@ -205,6 +236,7 @@ const cacheCluster: Start = async (stack, program) => {
 export const SOURCES = {
   standalone,
   replica: replicated,
+  'reader endpoint': balanced,
   Sentinel: monitored,
   'resharding cluster': migrating(0),
   'growing cluster': migrating(2),
