@@ -2,7 +2,7 @@
 import { plottedRates } from '../model/hit-curve.ts';
 import { useState } from 'preact/hooks';
 import type { CurveView } from '../meta/admin/index.ts';
-import { roughSize } from '../meta/admin/format.ts';
+import { NO_ESTIMATE, roughSize } from '../meta/admin/format.ts';
 import { useCluster } from './cluster-context.ts';
 import { Fault, useAttempt } from './dialog.tsx';
 import { TableHead } from './table.tsx';
@@ -27,6 +27,7 @@ export function CurvePlot({ name }: { readonly name: string }) {
       <summary>Hit rate by memory</summary>
       {curve === null && <p>No reads in the last 30 seconds.</p>}
       {curve !== undefined && curve !== null && <Drawn {...{ curve }} />}
+      {curve?.isPartial === true && <p>Other sizes are unknown: {NO_ESTIMATE}.</p>}
       {error !== undefined && <Fault {...{ error }} />}
     </details>
   );

@@ -90,3 +90,4 @@ export { Xorshift } from './policy/xorshift.ts';
 export { setInSteps } from './long-strings.ts';
 
 export { MemoryClaim } from './memory-claim.ts';
+export { CAPACITY_FACTORS } from './ghost.ts';

@@ -55,8 +55,20 @@ test("a tenant's capacity is its quota, even if its nodes' limits sum to more", 
   const merged = mergeCurves([node, node, node]);
   const curve = merged && withinQuota(merged, 2 * GIB);
   expect(curve?.capacityBytes).toBe(2 * GIB);
-  expect(curve?.points.map(({ memoryBytes }) => memoryBytes / GIB)).toEqual([1.5, 2, 3, 6, 12, 24]);
+  expect(curve?.points.map(({ memoryBytes }) => memoryBytes / GIB)).toEqual([1.5, 2, 12, 24]);
   expect(curve && adviceFor(curve)).toEqual([{ kind: 'give-back', bytes: 0.5 * GIB, points: 0 }]);
+});
+
+test('the hit rate at the quota is the measured one, whatever the estimates', () => {
+  const node = reported(1, 0.3, 0.9, 0.7, 0.7, 0.7);
+  const merged = mergeCurves([node, node, node]);
+  expect(merged && hitRateAt(withinQuota(merged, 2 * GIB), 2 * GIB)).toBeCloseTo(0.7);
+});
+
+test('there is no advice while most reads have no estimate', () => {
+  const known = reported(1, 0.1, 0.2, 0.4, 0.55, 0.6);
+  const curve = mergeCurves([known, { ...known, points: [known.points[2]], policies: [] }]);
+  expect([curve?.isPartial, curve && adviceFor(curve)]).toEqual([true, []]);
 });
 
 test('a tenant that uses little is advised to release most of its quota, if it has one', () => {

@@ -16,6 +16,23 @@ export interface HitCurve {
     readonly policy: EvictionPolicyName;
     readonly hitRate: number;
   }>;
+  /** Set if smaller or larger sizes have no estimate: too few samples, or data that still grow. */
+  readonly isPartial?: true;
+}
+
+/** The share of the reads for which an estimate must be known. */
+const KNOWN_SHARE_MIN = 0.8;
+
+/** A weighted mean, or undefined unless most of the weight has a value. */
+export function meanOfMost<Item>(
+  items: readonly Item[],
+  weightOf: (item: Item) => number,
+  valueOf: (item: Item) => number | undefined,
+): number | undefined {
+  const known = items.filter((item) => valueOf(item) !== undefined);
+  const weight = sumOf(known, weightOf);
+  if (weight === 0 || weight < KNOWN_SHARE_MIN * sumOf(items, weightOf)) return undefined;
+  return sumOf(known, (item) => (valueOf(item) ?? 0) * weightOf(item)) / weight;
 }
 
 /** The hit rate range of a plot, wide enough that a flat curve looks flat. */
@@ -38,25 +55,31 @@ export function mergeCurves(reported: readonly ReportedCurve[]): HitCurve | unde
   if (readsPerSecond === 0) return undefined;
   const factors = new Set(reported.flatMap(({ points }) => points.map(({ factor }) => factor)));
   const policies = new Set(reported.flatMap((one) => one.policies.map(({ policy }) => policy)));
-  /** The mean over nodes, weighted by their read rates. */
+  const readsOf = (one: ReportedCurve): number => one.readsPerSecond;
+  const atFactor = (factor: number) => (one: ReportedCurve) =>
+    one.points.find((point) => point.factor === factor)?.hitRate;
+  const measuredIn = atFactor(1);
+  const measured = meanOfMost(reported, readsOf, measuredIn);
+  if (measured === undefined) return undefined;
+  /** Averages differences, because the nodes that have an estimate may differ from the others. */
   const meanOf = (hitRateIn: (one: ReportedCurve) => number | undefined): number | undefined => {
-    const known = reported.filter((one) => hitRateIn(one) !== undefined);
-    const reads = sumOf(known, (one) => one.readsPerSecond);
-    const hits = sumOf(known, (one) => (hitRateIn(one) ?? 0) * one.readsPerSecond);
-    return reads === 0 ? undefined : hits / reads;
+    const gain = meanOfMost(reported, readsOf, (one) => {
+      const [other, own] = [hitRateIn(one), measuredIn(one)];
+      return other === undefined || own === undefined ? undefined : other - own;
+    });
+    return gain === undefined ? undefined : Math.max(0, Math.min(1, measured + gain));
   };
   let reached = 0;
   const points = [...factors]
     .toSorted((one, other) => one - other)
     .flatMap((factor) => {
-      const hitRate = meanOf(
-        ({ points: all }) => all.find((one) => one.factor === factor)?.hitRate,
-      );
+      const hitRate = meanOf(atFactor(factor));
       if (hitRate === undefined) return [];
       // More memory cannot lower the hit rate, so treat a dip as estimation noise.
-      reached = Math.max(reached, hitRate);
+      reached = Math.max(reached, factor < 1 ? Math.min(hitRate, measured) : hitRate);
       return [{ memoryBytes: Math.round(capacityBytes * factor), hitRate: reached }];
     });
+  const isPartial = [points.at(0), points.at(-1)].some((it) => it?.memoryBytes === capacityBytes);
   return {
     capacityBytes,
     readsPerSecond,
@@ -67,18 +90,23 @@ export function mergeCurves(reported: readonly ReportedCurve[]): HitCurve | unde
       );
       return hitRate === undefined ? [] : [{ policy, hitRate }];
     }),
+    ...(isPartial && { isPartial }),
   };
 }
 
 /**
  * The curve of a tenant with a memory quota. While much of it is free, each node may grow into all
- * of that, so their capacities add up to more than the tenant may hold.
+ * of that, so their capacities add up to more than the tenant may hold. The measured hit rate is
+ * still that of the quota.
  */
 export function withinQuota(curve: HitCurve, quotaBytes: number): HitCurve {
-  if (curve.capacityBytes <= quotaBytes) return curve;
-  const now = { memoryBytes: quotaBytes, hitRate: hitRateAt(curve, quotaBytes) };
-  const others = curve.points.filter(({ memoryBytes }) => memoryBytes !== quotaBytes);
-  const points = [...others, now].toSorted((one, other) => one.memoryBytes - other.memoryBytes);
+  const { capacityBytes } = curve;
+  if (capacityBytes <= quotaBytes) return curve;
+  const points = [
+    ...curve.points.filter(({ memoryBytes }) => memoryBytes < quotaBytes),
+    { memoryBytes: quotaBytes, hitRate: hitRateAt(curve, capacityBytes) },
+    ...curve.points.filter(({ memoryBytes }) => memoryBytes > capacityBytes),
+  ];
   return { ...curve, capacityBytes: quotaBytes, points };
 }
 
@@ -108,6 +136,7 @@ const LOST_POINTS_MAX = 0.5;
 /** The smallest hit rate gain that justifies more memory or another policy. */
 const WON_POINTS_MIN = 2;
 const GIVEN_BYTES_MIN = 1024 ** 2;
+const FULL_SHARE = 0.9;
 
 /** A tenant that does not fill its quota keeps this multiple of what it uses. */
 const HEADROOM = 2;
@@ -120,6 +149,7 @@ interface Occupancy {
 
 /** Suggests giving memory back, doubling it, or a better policy, where each is worthwhile. */
 export function adviceFor(curve: HitCurve, occupancy?: Occupancy): Advice[] {
+  if (curve.isPartial === true) return [];
   const { capacityBytes, points, policies } = curve;
   const now = hitRateAt(curve, capacityBytes);
   const pointsTo = (hitRate: number): number => Number((100 * (hitRate - now)).toFixed(2));
@@ -137,12 +167,14 @@ export function adviceFor(curve: HitCurve, occupancy?: Occupancy): Advice[] {
       : enough;
   // Without a quota, nothing is set aside for a tenant beyond what it uses.
   const heldBytes = Math.min(capacityBytes, maxMemoryBytes ?? usedBytes);
-  if (kept !== undefined && heldBytes - kept.memoryBytes >= GIVEN_BYTES_MIN) {
+  const won = pointsTo(hitRateAt(curve, 2 * capacityBytes));
+  // Below its quota, a tenant is short of the nodes' memory, if of any.
+  if (won >= WON_POINTS_MIN && usedBytes >= FULL_SHARE * (maxMemoryBytes ?? 0)) {
+    advice.push({ kind: 'grow', bytes: capacityBytes, points: won });
+  } else if (kept !== undefined && heldBytes - kept.memoryBytes >= GIVEN_BYTES_MIN) {
     const bytes = heldBytes - kept.memoryBytes;
     advice.push({ kind: 'give-back', bytes, points: pointsTo(kept.hitRate) });
   }
-  const won = pointsTo(hitRateAt(curve, 2 * capacityBytes));
-  if (won >= WON_POINTS_MIN) advice.push({ kind: 'grow', bytes: capacityBytes, points: won });
   const [best] = policies.toSorted((one, other) => other.hitRate - one.hitRate);
   if (best !== undefined && pointsTo(best.hitRate) >= WON_POINTS_MIN) {
     advice.push({ kind: 'policy', bytes: 0, policy: best.policy, points: pointsTo(best.hitRate) });

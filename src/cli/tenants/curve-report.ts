@@ -1,7 +1,8 @@
 /** Plots a tenant's hit rate by memory size on a terminal, and reports sizing advice. */
+import { few } from '../../model/few.ts';
 import { hitRateAt, plottedRates } from '../../model/hit-curve.ts';
 import type { AdviceView, CurveView } from '../../meta/admin/index.ts';
-import { describeAdvice, roughSize } from '../../meta/admin/format.ts';
+import { describeAdvice, NO_ESTIMATE, roughSize } from '../../meta/admin/format.ts';
 import type { Report } from '../output/output.ts';
 
 const WIDTH = 48;
@@ -24,6 +25,7 @@ export function describeCurve(name: string, curve: CurveView): string {
     const mark = memoryBytes === capacityBytes ? '  now' : '';
     return `${roughSize(memoryBytes).padStart(9)}  ${percent(hitRate).padStart(7)}${mark}`;
   });
+  if (curve.isPartial === true) return `The hit rate is ${percent(now)}. Other sizes are unknown: ${NO_ESTIMATE}.`;
   return ['hit rate by memory', '', ...plotOf(curve), '', ...values, '', ...others]
     .join('\n')
     .trimEnd();
@@ -53,14 +55,15 @@ function plotOf(curve: Curve): string[] {
   ];
 }
 
-export function adviceReport(advice: readonly AdviceView[]): Report {
+export function adviceReport(advice: readonly AdviceView[], unknown: readonly string[] = []): Report {
+  const lines = [...advice.map(describeAdvice), ...(unknown.length === 0 ? [] : [`No advice yet for ${few(unknown)}: ${NO_ESTIMATE}.`])];
   return {
     kind: 'AdviceList',
     data: advice,
     view:
-      advice.length === 0
+      lines.length === 0
         ? 'No tenant could release memory or would gain much from more.'
-        : advice.map(describeAdvice).join('\n'),
+        : lines.join('\n'),
     names: [...new Set(advice.map(({ tenant }) => tenant))],
   };
 }

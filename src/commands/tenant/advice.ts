@@ -10,7 +10,7 @@ export default class TenantAdvice extends AdminCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(TenantAdvice);
-    const { advice } = await this.ask(flags, 'tenant.advice', {});
-    await this.print(adviceReport(advice));
+    const { advice, unknown } = await this.ask(flags, 'tenant.advice', {});
+    await this.print(adviceReport(advice, unknown));
   }
 }

@@ -25,16 +25,20 @@ export const curveReads = {
   },
   'tenant.advice': (context) => {
     const usedBytes = usedBytesByTenant(context);
+    const unknown: string[] = [];
     const advice = [...reportedCurves(context)].flatMap(([tenant, reported]): AdviceView[] => {
       const curve = curveOf(context, tenant, reported);
       if (curve === undefined) return [];
       const { maxMemoryBytes } = readTenant(context.draft, tenant).value;
       const used = usedBytes?.get(tenant);
-      const occupancy = used === undefined ? undefined : { usedBytes: used, maxMemoryBytes };
-      return adviceFor(curve, occupancy).map((one) => ({ tenant, ...one }));
+      if (used === undefined || curve.isPartial === true) {
+        unknown.push(tenant);
+        return [];
+      }
+      return adviceFor(curve, { usedBytes: used, maxMemoryBytes }).map((one) => ({ tenant, ...one }));
     });
     const { revision } = context;
-    return { advice: advice.toSorted((one, other) => other.bytes - one.bytes), revision };
+    return { advice: advice.toSorted((one, other) => other.bytes - one.bytes), ...(unknown.length > 0 && { unknown: unknown.toSorted() }), revision };
   },
 } satisfies Partial<ReadHandlers>;
 

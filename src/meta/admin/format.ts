@@ -103,6 +103,8 @@ export function describeAdvice({ tenant, kind, bytes, policy, points }: AdviceVi
   }
 }
 
+export const NO_ESTIMATE = 'there are too few samples, or the data are still growing';
+
 /** Such as `12 by max-qps, 3 by max-connections`. */
 export function refusalsByQuota(refused: NonNullable<TenantUsageView['refused']>): string {
   const byQuota = [

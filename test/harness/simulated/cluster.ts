@@ -69,6 +69,8 @@ export interface ScriptedOptions extends WorldOptions {
   readonly metaPeers?: readonly string[];
   /** Default: `NODES`. */
   readonly nodes?: readonly string[];
+  /** Of each node. */
+  readonly memoryBytes?: number;
   /** By node. */
   readonly zones?: Readonly<Record<string, string>>;
   readonly meta?: Partial<MetaPeerOptions>;
@@ -100,6 +102,7 @@ export class ScriptedCluster extends SimWorld {
       peers: names.map((name) => ({ ...drawn.peers[0], name })),
       options: {
         ...drawn.options,
+        memoryBytes: options.memoryBytes ?? drawn.options.memoryBytes,
         ...{ shards: SHARDS, replicas: 1, lateNodes: [], backlogBytes: 1024 * 1024 },
         ...{ electionTimeoutMs: 300, heartbeatIntervalMs: 60, snapshotEveryEntries: 10_000 },
       },
