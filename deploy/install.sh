@@ -1,6 +1,7 @@
 #!/bin/sh
 # Installs this folder, which `cachectl init` wrote, in /etc/cachectl, and starts its systemd services.
-# Run it again to install a renewed certificate, a new role or changed lists of meta peers.
+# Run it again to install a renewed certificate, a revocation list, rotated tokens, a new role or changed
+# lists of meta peers.
 # Run it as root. With DESTDIR set, it only copies the files below that directory.
 set -eu
 cd "$(dirname "$0")"
@@ -23,6 +24,20 @@ settings_of() {
   awk '/^[^ #-]/ { skip = /^(meta|peers):/ } !skip' "$1"
 }
 
+# An environment file without its tokens.
+variables_of() {
+  grep -Ev '^(CACHECTL_(ALT_)?(ADMIN|PEER|JOIN|META|METRICS)_TOKEN(_DIGESTS)?=|# Token change )' "$1" || true
+}
+
+change_of() {
+  awk '/^# Token change / { change = $4 } END { print change + 0 }' "$1"
+}
+
+# Whether the first file differs from the second only by a later rotation of tokens.
+is_rotation() {
+  [ "$(change_of "$1")" -gt "$(change_of "$2")" ] && [ "$(variables_of "$1")" = "$(variables_of "$2")" ]
+}
+
 # The name of this machine's certificate, if it is installed already, for the same cluster.
 installed=
 for file in *.key; do
@@ -41,7 +56,8 @@ for file in *.yaml *.env *.key *.crt *.crl *.service; do
     [ -n "$installed" ] ||
       fail "$target exists with other contents, so nothing was installed. To replace it, remove it first."
     case $file in
-      "$installed.key" | "$installed.crt") ;;
+      "$installed.key" | "$installed.crt" | ca.crl) ;;
+      *.env) is_rotation "$file" "$target" || { kept="$kept $target"; continue; } ;;
       *.yaml) [ "$(settings_of "$file")" = "$(settings_of "$target")" ] || { kept="$kept $target"; continue; } ;;
       *) kept="$kept $target"; continue ;;
     esac

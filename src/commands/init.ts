@@ -33,9 +33,11 @@ import {
   withMachines,
   withoutMachine,
   withRoles,
+  type Machine,
 } from '../cli/setup/inventory.ts';
 import { MachineChanges } from '../cli/setup/machine-changes.ts';
 import { metaAddresses } from '../cli/setup/machine-files.ts';
+import { TOKEN_NAMES, type TokenName } from '../cli/setup/tokens.ts';
 import { writtenReport } from '../cli/tls/certificate-flags.ts';
 
 type WriteFlags = MachineFlags & { readonly add: boolean; readonly 'one-shard': boolean };
@@ -48,14 +50,15 @@ export default class Init extends DrainCommand {
   static override description =
     'Writes a folder for each machine with config files, certificates, tokens and systemd ' +
     'units, a first manifest, and a context for you. TLS, secrets, metrics and the console are ' +
-    'enabled. On a terminal, it prompts for missing hosts and memory. Only --remove, and ' +
-    '--replace without --with, connect to the cluster.';
+    'enabled. On a terminal, it prompts for missing hosts and memory. Only --remove, ' +
+    '--rotate, and --replace without --with, connect to the cluster.';
   static override examples = [
     '<%= config.bin %> init prod --hosts 10.0.0.1,10.0.0.2,10.0.0.3,10.0.0.4 --memory 4gb',
     '<%= config.bin %> init prod --add --hosts 10.0.0.5 --proxy-hosts 10.0.0.1,10.0.0.2',
     '<%= config.bin %> init prod --replace 10.0.0.3 --with 10.0.0.6',
     '<%= config.bin %> init prod --remove 10.0.0.3',
     '<%= config.bin %> init prod --renew',
+    '<%= config.bin %> init prod --rotate admin',
   ];
   static override args = {
     name: Args.string({ description: 'Name of the context.', default: 'prod', ignoreStdin: true }),
@@ -76,7 +79,7 @@ export default class Init extends DrainCommand {
     }),
     remove: Flags.string({
       summary:
-        'Drain this machine and remove it, unless that would lose the quorum or a copy of a shard.',
+        'Drain this machine, remove it and revoke its certificate, unless that would lose the quorum or a copy of a shard.',
       helpValue: oneHost.label,
       exclusive: [...OF_NEW_MACHINES, 'renew'],
     }),
@@ -84,6 +87,11 @@ export default class Init extends DrainCommand {
       summary: 'Renew the certificates of all machines.',
       exclusive: OF_NEW_MACHINES,
     }),
+    rotate: Flags.option({
+      summary: 'Take the next step in replacing this token without downtime.',
+      options: TOKEN_NAMES,
+      exclusive: [...OF_NEW_MACHINES, 'remove', 'renew', 'replace'],
+    })(),
     'one-shard': Flags.boolean({
       summary:
         'Make the proxies behave like a single Redis: their clients are the one-shard tenant ' +
@@ -105,6 +113,8 @@ export default class Init extends DrainCommand {
       const written = await directory.renew(directory.inventory().machines);
       await this.print(writtenReport('CertificateRenewed', written));
       this.say(RENEWED);
+    } else if (flags.rotate !== undefined) {
+      await this.#rotate(directory, flags.rotate, flags);
     } else if (flags.remove !== undefined) {
       await this.#remove(directory, parsed('--remove', flags.remove, oneHost), flags);
     } else if (flags.replace !== undefined) {
@@ -130,9 +140,9 @@ export default class Init extends DrainCommand {
     const machines = withRoles(flags['one-shard'] ? asOneShard(order) : order, before);
     if (flags.add) await directory.add(machines);
     else {
-      const { admin: token } = await directory.create(machines, shards);
+      const { admin } = await directory.create(machines, shards);
       const meta = metaAddresses(machines).join(',');
-      const context = { meta, token, tlsCa: resolve(directory.caFile) };
+      const context = { meta, token: admin.current, tlsCa: resolve(directory.caFile) };
       const { current = name, contexts } = readContexts();
       writeContexts({ current, contexts: { ...contexts, [name]: context } });
     }
@@ -175,8 +185,18 @@ export default class Init extends DrainCommand {
   }
 
   async #remove(directory: ClusterDirectory, host: string, flags: ChangeFlags): Promise<void> {
-    const machine = machineAt(host, directory.inventory());
-    const peers = await this.#changes(directory, flags).remove(machine);
+    const before = directory.inventory();
+    const changes = this.#changes(directory, flags);
+    const gone = before.removed.find((one) => one.host === host);
+    if (gone !== undefined && before.machines.every((one) => one.host !== host)) {
+      const notes = await this.#lockOut(directory, changes, gone);
+      await this.print(machineReport(before.machines, directory));
+      this.say(['', `${host} was removed earlier.`, ...notes].join('\n'));
+      return;
+    }
+    const machine = machineAt(host, before);
+    const peers = await changes.remove(machine);
+    const notes = await this.#lockOut(directory, changes, machine);
     const { archive, updated } = directory.remove(machine, peers);
     const { current, contexts } = readContexts();
     const meta = peers.map(({ address }) => address).join(',');
@@ -186,7 +206,48 @@ export default class Init extends DrainCommand {
     if (own.length > 0)
       writeContexts({ current, contexts: { ...contexts, ...Object.fromEntries(own) } });
     await this.print(machineReport(directory.inventory().machines, directory));
-    this.say(['', `Removed ${host}.`, ...removalSteps(machine, archive, updated)].join('\n'));
+    this.say(
+      ['', `Removed ${host}.`, ...notes, ...removalSteps(machine, archive, updated)].join('\n'),
+    );
+  }
+
+  /** Warns of whatever the machine's files can still do, and returns what they cannot. */
+  async #lockOut(
+    directory: ClusterDirectory,
+    changes: MachineChanges,
+    machine: Machine,
+  ): Promise<string[]> {
+    const obstacle = await changes.revoke(machine);
+    if (obstacle !== undefined)
+      this.warn(`${machine.host} is not locked out, and can join again: ${obstacle}`);
+    const { admin, peer } = directory.tokens.all();
+    if (admin.current === (peer ?? admin).current) {
+      const tokens = machine.meta === undefined ? 'join token works' : 'admin and join tokens work';
+      this.warn(
+        `its ${tokens} without a certificate until you finish: cachectl init --rotate admin`,
+      );
+    }
+    return obstacle === undefined
+      ? [
+          'Its certificate is revoked. Its metrics token works until you run this with --rotate metrics.',
+        ]
+      : [];
+  }
+
+  async #rotate(directory: ClusterDirectory, name: TokenName, flags: ChangeFlags): Promise<void> {
+    const { rotate } = await import('../cli/setup/rotation.ts');
+    const old = directory.adminToken;
+    const { updated, steps } = await rotate(directory, name, {
+      timeoutMs: timeoutOf(flags),
+      confirm: async (question) => confirmOrRefuse(question, flags),
+    });
+    const token = directory.adminToken;
+    const { current, contexts } = readContexts();
+    const own = contextsOf(directory).filter(([, one]) => one.token === old && old !== token);
+    const changed = Object.fromEntries(own.map(([context, one]) => [context, { ...one, token }]));
+    if (own.length > 0) writeContexts({ current, contexts: { ...contexts, ...changed } });
+    await this.print(machineReport(updated, directory));
+    this.say(['', ...steps].join('\n'));
   }
 
   /** Connects to the cluster of the directory, whichever context is the current one. */

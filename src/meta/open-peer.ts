@@ -50,8 +50,12 @@ export function openMetaPeer(
 /**
  * Nodes and proxies have member certificates too, but with a join token must not pass for peers.
  */
-function proofOptions({ token }: MetaPeerOptions, peer: () => MetaPeer | undefined) {
-  return { secret: token, requiresProof: () => peer()?.tokens.hasJoinTokens ?? true };
+function proofOptions({ token, altToken }: MetaPeerOptions, peer: () => MetaPeer | undefined) {
+  return {
+    secret: token,
+    altSecret: altToken,
+    requiresProof: () => peer()?.tokens.hasJoinTokens ?? true,
+  };
 }
 
 function openOnDisk(

@@ -38,7 +38,7 @@ import type {
 } from '../base/runtime/index.ts';
 import { CONTROLLER_RULES, type ControllerRules } from './rules.ts';
 import { ClusterState, type Fleet, unheardFleet } from './fleet/index.ts';
-import { TokenHolders } from './token-holders.ts';
+import { TokenHolders, type ConfiguredTokens } from './token-holders.ts';
 import { Controller, NODE_METHODS, type NodeAccount } from './controller/index.ts';
 import { DIRECTORY_METHOD, directoryOf } from './directory.ts';
 import type { ExternalKeeping } from './external/index.ts';
@@ -76,7 +76,7 @@ export type CallHandler = (
 /** Handlers by method. They are called only while this peer leads. */
 export type CallTable = ReadonlyMap<string, CallHandler>;
 
-export interface MetaPeerOptions {
+export interface MetaPeerOptions extends ConfiguredTokens {
   readonly name: string;
   /** The cachectl version, reported in the peer's identity. */
   readonly version?: string;
@@ -93,10 +93,6 @@ export interface MetaPeerOptions {
   readonly directory: string | undefined;
   /** An external store that keeps the metadata instead of the peers' disks. */
   readonly external?: ExternalKeeping | undefined;
-  /** The cluster token. If set, every caller must authenticate. */
-  readonly token?: string | undefined;
-  /** Accepted as a token with the role `join`. */
-  readonly joinToken?: string | undefined;
   /** Settings for the cluster, if this peer is the one that creates it. */
   readonly shardCount: number;
   readonly replicas: number;
@@ -182,7 +178,7 @@ export class MetaPeer {
     this.#raft = raft;
     this.state = new ClusterState(runtime.log);
     this.store = new RaftMetadataStore(machine, raft, options.storeOptions);
-    this.tokens = new TokenHolders(this, options.joinToken);
+    this.tokens = new TokenHolders(this, options);
     this.group = new PeerGroup(raft, {
       identity: () => this.#membership.identity(),
       ask: (address, answered) =>
@@ -198,7 +194,7 @@ export class MetaPeer {
         onCall: (session, method, body, answer) => this.#take(session, method, body, answer),
         onClose: (session) => this.#controller?.sessionClosed(session),
       },
-      { token: options.token, holderOf: (token) => this.tokens.holderOf(token) },
+      { token: options.token, tokens: this.tokens },
     );
     this.#takers = {
       peer: (connection, received) => transport.adopt(connection, received),
@@ -381,10 +377,12 @@ export class MetaPeer {
   #follow(): void {
     const { state, store } = this;
     state.load(store.view());
+    this.tokens.stateChanged();
     this.#migration.tick();
     store.watch('', state.revision, {
       onEvents: (revision, events) => {
         state.apply(revision, events);
+        this.tokens.stateChanged();
         this.#controller?.stateChanged();
         this.#migration.tick();
       },

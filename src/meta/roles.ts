@@ -11,7 +11,7 @@ const OF_ADMINS: ReadonlySet<string> = new Set([
   ...['user.create', 'user.update', 'user.delete', 'user.rotate-secret'],
   ...['tenant.set-secret', 'user.set-secret', 'secret.list'],
   ...['tenant.end-overlap', 'user.end-overlap'],
-  ...['token.create', 'token.list', 'token.delete'],
+  ...['token.create', 'token.list', 'token.delete', 'certificate.revoke'],
   ...['meta.add', 'meta.remove', 'meta.migrate', 'meta.snapshot', 'upgrade.finalize'],
   'cluster.stop',
 ]);

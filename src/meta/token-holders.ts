@@ -1,6 +1,9 @@
 /**
- * The tokens that a meta peer accepts besides the cluster token: the stored ones, and the
- * configured join token, which lets nodes join before any token has been created.
+ * The credentials that a meta peer accepts: the cluster token, the stored tokens, and configured ones,
+ * which work before any token has been created.
+ *
+ * Where machines are told apart by their certificates, the tokens that they share count only together
+ * with a member certificate. Revoking that certificate then locks a machine out with all its files.
  */
 import { CachectlError, digestOf, METADATA_KEYS, type AdminToken } from '../model/index.ts';
 import type { RpcSession } from '../base/rpc/index.ts';
@@ -9,33 +12,74 @@ import type { ClusterState } from './fleet/index.ts';
 import { asHolder } from './roles.ts';
 import type { MetadataStore } from './store/index.ts';
 
+export interface ConfiguredTokens {
+  /** The cluster token, which peers present to each other. If set, every caller must authenticate. */
+  readonly token?: string | undefined;
+  /** Accepted as a token with the role `join`. */
+  readonly joinToken?: string | undefined;
+  /** Accepted like those two, during a rotation. */
+  readonly altToken?: string | undefined;
+  readonly altJoinToken?: string | undefined;
+  /** Whether the cluster token and all join tokens need a member certificate. */
+  readonly bindsTokens?: boolean;
+  /** The SHA-256 digests of further tokens with full access, which need no certificate. */
+  readonly adminDigests?: readonly string[];
+}
+
 interface HoldersHost {
-  readonly runtime: Pick<Runtime, 'clock'>;
+  readonly runtime: Pick<Runtime, 'clock' | 'network'>;
   readonly state: ClusterState;
   readonly store: MetadataStore;
 }
 
 export class TokenHolders {
   readonly #host: HoldersHost;
-  readonly #configured: AdminToken | undefined;
+  readonly #tokens: ConfiguredTokens;
+  readonly #configured: readonly AdminToken[];
+  #accessChanges = -1;
 
-  constructor(host: HoldersHost, joinToken: string | undefined) {
+  constructor(host: HoldersHost, tokens: ConfiguredTokens) {
     this.#host = host;
-    if (joinToken === undefined) return;
-    const digest = digestOf(joinToken);
-    const id = `tok_${digestOf(digest).slice(0, 8)}`;
-    this.#configured = { id, name: 'join-token', role: 'join', digest, createdAtMs: 0 };
+    this.#tokens = tokens;
+    this.#configured = digestsOf(tokens.joinToken, tokens.altJoinToken).map((digest) => {
+      const id = `tok_${digestOf(digest).slice(0, 8)}`;
+      return { id, name: 'join-token', role: 'join', digest, createdAtMs: 0 };
+    });
   }
 
   /** Whether some members of the cluster are not to be trusted with the control plane. */
   get hasJoinTokens(): boolean {
-    const stored = [...this.#host.state.adminTokens.values()];
-    return this.#configured !== undefined || stored.some(({ role }) => role === 'join');
+    const all = [...this.#configured, ...this.#host.state.adminTokens.values()];
+    return all.some(({ role }) => role === 'join');
   }
 
-  /** Undefined for the cluster token and for unknown ones. */
-  holderOf(token: string): AdminToken | undefined {
-    return this.#withDigest(digestOf(token));
+  /**
+   * Whether the token has full access.
+   *
+   * @param isMember whether the caller has presented a member certificate
+   */
+  isUnrestricted(given: string, isMember = false): boolean {
+    const { token, altToken, adminDigests = [] } = this.#tokens;
+    const shared = this.#takesShared(isMember) ? digestsOf(token, altToken) : [];
+    return [...shared, ...adminDigests].includes(digestOf(given));
+  }
+
+  /** Undefined for unrestricted tokens and for unknown ones. */
+  holderOf(token: string, isMember = false): AdminToken | undefined {
+    const holder = this.#withDigest(digestOf(token));
+    return holder?.role === 'join' && !this.#takesShared(isMember) ? undefined : holder;
+  }
+
+  /** Must be called after each change of the cluster state, also on a follower. */
+  stateChanged(): void {
+    const { state, runtime } = this.#host;
+    if (state.changes.access === this.#accessChanges) return;
+    this.#accessChanges = state.changes.access;
+    runtime.network.revoke?.(state.revocations);
+  }
+
+  #takesShared(isMember: boolean): boolean {
+    return isMember || this.#tokens.bindsTokens !== true;
   }
 
   /** Authorizes a call for a token's holder. Returns the body to execute, or a `CachectlError`. */
@@ -56,8 +100,8 @@ export class TokenHolders {
   }
 
   #withDigest(digest: string): AdminToken | undefined {
-    if (digest === this.#configured?.digest) return this.#configured;
-    return this.#host.state.adminTokens.get(digest);
+    const configured = this.#configured.find((one) => one.digest === digest);
+    return configured ?? this.#host.state.adminTokens.get(digest);
   }
 
   /**
@@ -70,3 +114,6 @@ export class TokenHolders {
     return (createdAt ?? Infinity) > state.revisionOf(METADATA_KEYS.adminToken(name));
   }
 }
+
+const digestsOf = (...tokens: ReadonlyArray<string | undefined>): string[] =>
+  tokens.flatMap((token) => (token === undefined ? [] : [digestOf(token)]));

@@ -42,7 +42,7 @@ export const FIRST_COUNTERS: Counters = Object.freeze({
 export const AUDIT_EVENTS_MAX = 10_000;
 
 /** Categories that record changes, even when the controller makes them. */
-const CHANGES = /^(tenant|namespace|user|token|meta|upgrade|cluster|config|rollout)\./;
+const CHANGES = /^(tenant|namespace|user|token|certificate|meta|upgrade|cluster|config|rollout)\./;
 
 /** Whether the cluster caused it by itself, as it does failovers, moves and hot-key events. */
 export const isRoutineEvent = ({ who, operation }: AuditEvent): boolean =>

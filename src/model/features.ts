@@ -65,6 +65,8 @@ const INTRODUCED_IN = Object.freeze({
   proxyNamespaces: 4,
   /** A shard restarts empty only once the other nodes cannot reach its copies either. */
   absenceReports: 4,
+  /** Member certificates can be revoked in the metadata: see `revocation.ts`. */
+  revocations: 4,
 });
 
 export function hasFeature(version: number, feature: keyof typeof INTRODUCED_IN): boolean {

@@ -53,6 +53,7 @@ export * from './placement/index.ts';
 export * from './priority.ts';
 export * from './quantities.ts';
 export * from './quota-shares.ts';
+export * from './revocation.ts';
 export * from './receipt.ts';
 export * from './replicas-needed.ts';
 export * from './restore.ts';

@@ -51,6 +51,9 @@ export const METADATA_KEYS = {
   /** `AdminToken`. */
   adminTokens: 'admin-tokens/',
   adminToken: (name: string) => `admin-tokens/${name}`,
+  /** `Revocation`. */
+  revocations: 'revocations/',
+  revocation: (name: string) => `revocations/${name}`,
   /** `FormerSecret`. */
   formerSecrets: 'former-secrets/',
   formerSecret: (tenant: string) => `former-secrets/${tenant}`,

@@ -43,6 +43,8 @@ export interface TransportOptions {
   readonly address: Address;
   /** Shared by the peers. Each handshake proves possession of it. */
   readonly secret?: string | undefined;
+  /** Also accepted from others, during a rotation. */
+  readonly altSecret?: string | undefined;
   /** Whether others must prove it too. Peers of earlier releases cannot. */
   readonly requiresProof?: () => boolean;
   readonly limits?: Partial<TransportLimits>;
@@ -214,7 +216,10 @@ export class PeerTransport implements Transport {
     if (to !== own.peer) {
       return `this is peer ${own.peer}, and not ${to}: correct the address of ${to}`;
     }
-    if (own.secret !== undefined && own.requiresProof?.() && !isProven(own.secret, greeting)) {
+    const isPeer = [own.secret, own.altSecret].some(
+      (it) => it !== undefined && isProven(it, greeting),
+    );
+    if (own.secret !== undefined && own.requiresProof?.() && !isPeer) {
       return `${from} has not proved that it is a peer: give all peers the same admin token, and upgrade them`;
     }
     const other = this.#inboundFrom(from).find(({ hello }) => hello?.store !== store);

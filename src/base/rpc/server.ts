@@ -25,8 +25,12 @@ export interface RpcHandler {
 export interface RpcServerOptions {
   /** The token that clients must send with `AUTH`. Undefined: no authentication. */
   readonly token?: string | undefined;
-  /** Looks up an admin token, which also grants access. Undefined: it is not valid. */
-  readonly holderOf?: (token: string) => AdminToken | undefined;
+  /** Decides on tokens instead. `isMember`: the client has presented a member certificate. */
+  readonly tokens?: {
+    isUnrestricted(token: string, isMember: boolean): boolean;
+    /** Looks up a token with a role. Undefined: it is not valid. */
+    holderOf(token: string, isMember: boolean): AdminToken | undefined;
+  };
   readonly limits?: Partial<RpcServerLimits>;
 }
 
@@ -40,7 +44,7 @@ export class RpcServer {
   readonly #runtime: ServerRuntime;
   readonly #handler: RpcHandler;
   readonly #token: string | undefined;
-  readonly #holderOf: (token: string) => AdminToken | undefined;
+  readonly #tokens: RpcServerOptions['tokens'];
   readonly #sessions = new Set<ServerSession>();
   readonly #guesses: LoginAttempts;
   #lastId = 0;
@@ -52,7 +56,7 @@ export class RpcServer {
     this.#runtime = runtime;
     this.#guesses = new LoginAttempts(runtime, REFUSAL_MS_MAX);
     this.#handler = handler;
-    this.#holderOf = options.holderOf ?? (() => undefined);
+    this.#tokens = options.tokens;
     this.#token = options.token;
     this.#watchIdle();
   }
@@ -76,10 +80,11 @@ export class RpcServer {
     }
     this.#lastId++;
     const isOpenToAll = this.#token === undefined;
+    const isMember = connection.secured?.isMember === true;
     const owner = {
       limits: this.limits,
-      isToken: (text: string) => this.#isToken(text),
-      holderOf: this.#holderOf,
+      isToken: (text: string) => this.#isToken(text, isMember),
+      holderOf: (text: string) => this.#tokens?.holderOf(text, isMember),
       // Valid tokens are never delayed by guesses from their address: leases depend on them.
       refuse: (host: string, answer: () => void) => this.#guesses.tried(host, '', false, answer),
       onCall: this.#handler.onCall.bind(this.#handler),
@@ -102,8 +107,9 @@ export class RpcServer {
   }
 
   /** Compares hashes, so that the time does not depend on the token or its length. */
-  #isToken(text: string): boolean {
-    return this.#token === undefined || isSameToken(text, this.#token);
+  #isToken(text: string, isMember: boolean): boolean {
+    if (this.#token === undefined) return true;
+    return this.#tokens?.isUnrestricted(text, isMember) ?? isSameToken(text, this.#token);
   }
 
   #watchIdle(): void {

@@ -226,9 +226,17 @@ export interface TlsFacts {
   readonly plainMembers: number;
 }
 
+/** The member certificates with this common name whose validity begins at this time or earlier. */
+export interface RevokedName {
+  readonly name: string;
+  readonly notBeforeMs: number;
+}
+
 export interface Network {
   /** Undefined if the process has no certificates. */
   readonly tls?: TlsFacts | undefined;
+  /** With TLS: refuses exactly these from now on, in both directions, and closes their connections. */
+  revoke?(revoked: readonly RevokedName[]): void;
   /** @param security default: `plain` */
   listen(address: ListenAddress, handler: ListenHandler, security?: Security): void;
   /** @param security default: `plain` */

@@ -48,7 +48,8 @@ const CREATE_TIMEOUT_MS = 30_000;
 const POLL_MS = 50;
 
 /** Settings that describe another deployment: its store, certificates and addresses. */
-const FOREIGN = /^CACHECTL_(STORE|TLS_|ANNOUNCE_|REPLICATION_PORT|PROCESSES|META_TOKEN|JOIN_TOKEN)/;
+const FOREIGN =
+  /^CACHECTL_(STORE|TLS_|ANNOUNCE_|REPLICATION_PORT|PROCESSES|META_TOKEN|(ALT_)?(JOIN|PEER)_TOKEN|ADMIN_TOKEN_DIGESTS)/;
 
 /** A namespace of the tenant `default`, so that it needs no password. */
 const ONE_SHARD = Object.freeze({ tenant: 'default', name: 'app' });

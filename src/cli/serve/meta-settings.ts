@@ -103,15 +103,48 @@ export const metaSettings = {
     ),
     secret: true,
   },
+  'admin-token-digests': {
+    ...setting(
+      word('SHA-256 digests in hex, separated by commas', /^[0-9a-f]{64}(?:,[0-9a-f]{64})*$/),
+      undefined,
+      'SHA-256 digests of admin tokens, in hex and separated by commas. Requires the peer token.',
+    ),
+    secret: true,
+  },
+  'peer-token': {
+    ...setting(
+      word('1 to 512 printable characters', /^[!-~]{1,512}$/),
+      undefined,
+      'Token with which peers authenticate each other, instead of the admin token. It and all join tokens then need a member certificate.',
+    ),
+    secret: true,
+  },
+  'alt-peer-token': {
+    ...setting(
+      word('1 to 512 printable characters', /^[!-~]{1,512}$/),
+      undefined,
+      'Also accepted as the peer token, during a rotation.',
+    ),
+    secret: true,
+  },
   'join-token': {
     ...setting(
       word('1 to 512 printable characters', /^[!-~]{1,512}$/),
       undefined,
-      'Token with the role `join`, for nodes and proxies. Requires the admin token.',
+      'Token with the role `join`, for nodes and proxies. Requires the admin or peer token.',
+    ),
+    secret: true,
+  },
+  'alt-join-token': {
+    ...setting(
+      word('1 to 512 printable characters', /^[!-~]{1,512}$/),
+      undefined,
+      'Also accepted as the join token, during a rotation.',
     ),
     secret: true,
   },
   'metrics-token': nodeSettings['metrics-token'],
+  'alt-metrics-token': nodeSettings['alt-metrics-token'],
   'alert-webhook': {
     ...setting(
       webAddress,

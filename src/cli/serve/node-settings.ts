@@ -130,6 +130,14 @@ export const nodeSettings = {
     ),
     secret: true,
   },
+  'alt-metrics-token': {
+    ...setting(
+      word('1 to 512 printable characters', /^[!-~]{1,512}$/),
+      undefined,
+      'Also accepted as the metrics token, during a rotation.',
+    ),
+    secret: true,
+  },
   'otlp-endpoint': setting(
     webAddress,
     undefined,

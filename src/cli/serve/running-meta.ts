@@ -34,6 +34,7 @@ import { recordRun } from './run-record.ts';
 import type { ClientIdentity } from '../admin/cluster-target.ts';
 import type { RunningTls } from '../tls/running-tls.ts';
 import { metaSettings, type MetaSettingValues } from './meta-settings.ts';
+import { tokensOf } from './meta-tokens.ts';
 
 /** A meta peer that serves in this process. */
 export interface RunningMeta {
@@ -76,7 +77,7 @@ function listenFor({ host, port }: Address): Address {
  */
 export function metaOptionsOf(values: MetaSettingValues, version: string): MetaPeerOptions {
   const name = values.name ?? metaSettings.name.default;
-  const token = values['admin-token'];
+  const tokens = tokensOf(values);
   const { peers: bootstrap } = values;
   const own = bootstrap?.get(name);
   const listen = values.listen ?? (own === undefined ? DEFAULT_LISTEN : listenFor(own));
@@ -86,24 +87,18 @@ export function metaOptionsOf(values: MetaSettingValues, version: string): MetaP
     const hint = `Every peer must be in --peers: add '${name}=${address.format(listen)}', or correct the name.`;
     throw new CachectlError('ERR_CACHECTL_USAGE', message, { hint });
   }
-  if (token === undefined && !isLoopback(listen.host)) {
+  if (tokens.token === undefined && !isLoopback(listen.host)) {
     const message = `cannot listen on ${address.format(listen)}: without a token, a meta peer listens on loopback addresses only`;
     const hint =
       'Choose a token. Set it as CACHECTL_ADMIN_TOKEN on all peers and clients, and as CACHECTL_META_TOKEN on nodes.';
     throw new CachectlError('ERR_CACHECTL_USAGE', message, { hint });
-  }
-  const joinToken = values['join-token'];
-  if (joinToken !== undefined && (token === undefined || token === joinToken)) {
-    const message = 'CACHECTL_JOIN_TOKEN requires a different token in CACHECTL_ADMIN_TOKEN';
-    throw new CachectlError('ERR_CACHECTL_USAGE', message);
   }
   return {
     name,
     version,
     location: { zone: values.zone, machine: values.machine },
     listen,
-    token,
-    joinToken,
+    ...tokens,
     bootstrap,
     address: own,
     cluster: values.cluster ?? metaSettings.cluster.default,
@@ -241,6 +236,7 @@ export async function runHttp(
     readonly listen: Address;
     readonly token: string | undefined;
     readonly metricsToken: string | undefined;
+    readonly altMetricsToken?: string | undefined;
     readonly version: string;
     readonly secure?: RunningTls['http'] | undefined;
     /** For the key browser's connections to nodes. */
@@ -258,6 +254,7 @@ export async function runHttp(
       role: 'meta',
       version,
       token: metricsToken,
+      altToken: options.altMetricsToken,
       death: record.death,
     });
     const keyBrowser = new NodeKeyBrowser(peer, options.tlsCa, options.identity);

@@ -164,7 +164,11 @@ export async function runNode(
 export async function runNodeHttp(
   running: RunningNode,
   http: RunningNodeHttp,
-  options: { readonly token: string | undefined; readonly version: string },
+  options: {
+    readonly token: string | undefined;
+    readonly altToken?: string | undefined;
+    readonly version: string;
+  },
 ): Promise<RunningNode> {
   const { MetricsPage } = await import('../../observe/http/metrics-page.ts');
   const { node } = running;

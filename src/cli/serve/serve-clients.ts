@@ -58,7 +58,7 @@ export async function serveClients(served: Served): Promise<void> {
   const stoppedEarly = options.warmRestart && untilServerStopped();
   const savesAtShutdown =
     options.savesAtShutdown ?? (process.connected && SAVES_VARIABLE in process.env);
-  const { http: listen, 'metrics-token': token } = values;
+  const { http: listen, 'metrics-token': token, 'alt-metrics-token': altToken } = values;
   let server: RunningNodeHttp | undefined;
   let alone: RunningNode | undefined;
   let running: RunningNode;
@@ -79,7 +79,8 @@ export async function serveClients(served: Served): Promise<void> {
       name: options.name ?? address.format(alone.node.address),
       version,
     });
-    if (server !== undefined) running = await runNodeHttp(running, server, { token, version });
+    if (server !== undefined)
+      running = await runNodeHttp(running, server, { token, altToken, version });
   } catch (error) {
     await server?.close();
     // It may have loaded its data, and deleted the file.

@@ -6,7 +6,7 @@
  *     certs/           the CA, and a certificate for each machine
  *     machines/HOST/   everything that one machine needs; moved to `.removed` with the machine
  *
- * Of the settings in a machine's files, it changes only the lists of meta peers. The three folders
+ * Of the settings in a machine's files, it changes only the lists of meta peers and the tokens. The three folders
  * are private to the user, and ignored by git.
  */
 import {
@@ -20,8 +20,12 @@ import {
 } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { CachectlError } from '../../model/errors.ts';
-import { random } from '../../base/runtime/node/random.ts';
-import { certificatesOf, hostsOf } from '../../base/runtime/node/tls/certificate-files.ts';
+import type { RevokedName } from '../../base/runtime/index.ts';
+import {
+  certificatesOf,
+  commonNameOf,
+  hostsOf,
+} from '../../base/runtime/node/tls/certificate-files.ts';
 import {
   createCertificate,
   renewCertificate,
@@ -40,12 +44,13 @@ import {
   type Machine,
   type ProcessRole,
 } from './inventory.ts';
-import { roleFiles, type ClusterLayout, type Settings, type Tokens } from './machine-files.ts';
+import { roleFiles, type ClusterLayout, type Settings } from './machine-files.ts';
+import { newSecret, TokenFiles } from './token-files.ts';
+import { TOKEN_NAMES, withTokens, type Tokens } from './tokens.ts';
 
 const FOLDERS = ['secrets', 'certs', 'machines'];
 const SCHEMA = 'manifest.schema.json';
 const INVENTORY = 'machines/inventory.json';
-const SECRET_BYTES = 24;
 const CERTIFICATE_DAYS = 365;
 const SCRIPTS = ['install.sh', 'start.sh'];
 
@@ -65,11 +70,13 @@ tenants:
 
 export class ClusterDirectory {
   readonly path: string;
+  readonly tokens: TokenFiles;
   readonly #templates: string;
 
   /** @param templates the folder `deploy` of the package */
   constructor(path: string, templates: string) {
     this.path = path;
+    this.tokens = new TokenFiles(join(path, 'secrets'));
     this.#templates = templates;
   }
 
@@ -82,7 +89,7 @@ export class ClusterDirectory {
   }
 
   get adminToken(): string {
-    return this.#read('secrets/admin-token').trim();
+    return this.tokens.read('admin').current;
   }
 
   get caFile(): string {
@@ -91,6 +98,65 @@ export class ClusterDirectory {
 
   folderOf(machine: Machine): string {
     return join(this.path, 'machines', folderOf(machine));
+  }
+
+  /** The files of the machine's certificate. */
+  pairOf(machine: Machine, folder = this.folderOf(machine)): { cert: string; key: string } {
+    const [cert, key] = ['crt', 'key'].map((kind) => join(folder, `${folderOf(machine)}.${kind}`));
+    return { cert, key };
+  }
+
+  /**
+   * What covers the latest certificate of a machine, or of a removed one, and all earlier ones.
+   * Undefined if the certificate is gone, or another machine has one that it would cover too.
+   */
+  revocationOf(machine: Machine): RevokedName | undefined {
+    const { machines, removed } = this.inventory();
+    const certs = join(this.path, 'certs');
+    const own = machines.find(({ host }) => host === machine.host);
+    const index = removed.findLastIndex(({ host }) => host === machine.host);
+    const certificatesIn = (one: Machine, ...folders: string[]): RevokedName[] =>
+      folders
+        .map((folder) => this.pairOf(one, folder).cert)
+        .filter((path) => existsSync(path))
+        .map((path) => certificatesOf(path)[0])
+        .map((it) => ({ name: commonNameOf(it) ?? '', notBeforeMs: it.validFromDate.getTime() }));
+    const folders =
+      own === undefined ? [this.#archiveOf(machine, index)] : [this.folderOf(own), certs];
+    const latest = certificatesIn(machine, ...folders)
+      .toSorted((one, other) => other.notBeforeMs - one.notBeforeMs)
+      .at(0);
+    const others = machines.flatMap((one) =>
+      one === own ? [] : certificatesIn(one, this.folderOf(one)),
+    );
+    const isShared = others.some(({ name }) => name === latest?.name);
+    return isShared || latest?.name === '' ? undefined : latest;
+  }
+
+  /** Writes the current tokens into the machines' folders, and returns those that have changed. */
+  writeTokens(): Machine[] {
+    const tokens = this.tokens.all();
+    return this.inventory().machines.filter((machine) =>
+      this.#edit(machine, 'env', (text, role) => withTokens(text, role, tokens)),
+    );
+  }
+
+  /** Copies the CA's revocation list to the machines that use it, and returns the others. */
+  spreadRevocationList(): Machine[] {
+    return this.inventory().machines.filter((machine) => {
+      const uses = rolesOf(machine).map(
+        (role) => this.settingsOf(machine, role)?.['tls-crl'] === 'ca.crl',
+      );
+      if (uses.includes(true)) {
+        replaceFile(join(this.folderOf(machine), 'ca.crl'), this.#read('certs/ca.crl'), 0o644);
+        this.#refresh(machine);
+      }
+      return uses.includes(false);
+    });
+  }
+
+  #archiveOf(machine: Machine, index: number): string {
+    return join(this.path, 'machines/.removed', `${index + 1}-${folderOf(machine)}`);
   }
 
   /** @throws {CachectlError} `ERR_CACHECTL_EXISTS` */
@@ -125,10 +191,9 @@ export class ClusterDirectory {
       written.push(folder);
       this.#write(`${folder}/.gitignore`, '*\n');
     }
-    for (const name of ['admin-token', 'join-token', 'metrics-token', 'default', 'app']) {
-      const secret = Buffer.from(random.bytes(SECRET_BYTES)).toString('hex');
-      this.#write(`secrets/${name}`, `${secret}\n`, 0o600);
-    }
+    for (const name of TOKEN_NAMES) this.tokens.write(name, { current: newSecret() });
+    for (const name of ['default', 'app'])
+      this.#write(`secrets/${name}`, `${newSecret()}\n`, 0o600);
     this.#write(
       'cluster.yaml',
       firstManifest(machines.some(({ namespace }) => namespace !== undefined)),
@@ -136,7 +201,7 @@ export class ClusterDirectory {
     written.push('cluster.yaml');
     this.#write(SCHEMA, this.#template(SCHEMA));
     written.push(SCHEMA);
-    const tokens = this.#tokens();
+    const tokens = this.tokens.all();
     const layout = { machines, isNew: true, shards, tokens };
     for (const machine of machines) await this.#writeMachine(machine, layout, []);
     this.#writeInventory({ machines, removed: [] });
@@ -156,7 +221,7 @@ export class ClusterDirectory {
     });
     this.#refuseExisting(paths, 'If it is left from an earlier attempt, remove it.');
     const after = withMachines(before, changed);
-    const layout = { machines: after.machines, isNew: false, tokens: this.#tokens() };
+    const layout = { machines: after.machines, isNew: false, tokens: this.tokens.all() };
     for (const machine of changed) await this.#writeMachine(machine, layout, before.machines);
     this.#writeInventory(after);
   }
@@ -168,9 +233,11 @@ export class ClusterDirectory {
    */
   remove(gone: Machine, peers: readonly Peer[]): { archive: string; updated: Machine[] } {
     const after = withoutMachine(this.inventory(), gone);
-    const updated = after.machines.filter((machine) => this.#writePeers(machine, peers));
+    const updated = after.machines.filter((machine) =>
+      this.#edit(machine, 'yaml', (text, role) => withPeers(text, role, peers)),
+    );
     const name = folderOf(gone);
-    const archive = join(this.path, 'machines/.removed', `${after.removed.length}-${name}`);
+    const archive = this.#archiveOf(gone, after.removed.length - 1);
     mkdirSync(join(archive, '..'), { recursive: true });
     if (existsSync(this.folderOf(gone))) renameSync(this.folderOf(gone), archive);
     mkdirSync(archive, { recursive: true });
@@ -302,23 +369,23 @@ export class ClusterDirectory {
     });
   }
 
-  /** @returns whether a file has changed */
-  #writePeers(machine: Machine, peers: readonly Peer[]): boolean {
+  /**
+   * @param edit returns undefined to leave a role's file as it is
+   * @returns whether a file has changed
+   */
+  #edit(
+    machine: Machine,
+    kind: 'yaml' | 'env',
+    edit: (text: string, role: ProcessRole) => string | undefined,
+  ): boolean {
     const changed = rolesOf(machine).filter((role) => {
-      const path = join(this.folderOf(machine), `${role}.yaml`);
-      const text = existsSync(path)
-        ? withPeers(readFileSync(path, 'utf8'), role, peers)
-        : undefined;
+      const path = join(this.folderOf(machine), `${role}.${kind}`);
+      const text = existsSync(path) ? edit(readFileSync(path, 'utf8'), role) : undefined;
       if (text !== undefined) replaceFile(path, text, statSync(path).mode);
       return text !== undefined;
     });
     if (changed.length > 0) this.#refresh(machine);
     return changed.length > 0;
-  }
-
-  #tokens(): Tokens {
-    const read = (name: string) => this.#read(`secrets/${name}-token`).trim();
-    return { admin: read('admin'), join: read('join'), metrics: read('metrics') };
   }
 
   #refuseExisting(files: readonly string[], hint: string): void {

@@ -98,7 +98,7 @@ export function removalSteps(
     `If ${gone.host} still runs, stop it: sudo systemctl disable --now ${rolesOf(gone)
       .map((role) => `cachectl-${role}`)
       .join(' ')}`,
-    `Its certificate and tokens stay valid, so erase /etc/cachectl there. Its folder is now ${archive}.`,
+    `Its folder is now ${archive}.`,
     ...(updated.length === 0
       ? []
       : [

@@ -7,7 +7,7 @@
  */
 import { CachectlError } from '../../model/errors.ts';
 import { few } from '../../model/few.ts';
-import { isProxy } from '../../model/index.ts';
+import { FIRST_FEATURE_VERSION, hasFeature, isProxy } from '../../model/index.ts';
 import { parseAddress } from '../../model/quantities.ts';
 import type {
   NodeView,
@@ -100,7 +100,7 @@ export class MachineChanges {
     for (const weakness of weaknessesOf(after)) operator.warn(weakness);
     if (machine.proxy !== undefined) {
       operator.warn(
-        `move the clients of its proxy, ${addressOf(machine, 'proxy')}, before you stop it`,
+        `move the clients of its proxy, ${addressOf(machine, 'proxy')}: it stops serving once it is removed`,
       );
     }
     if (operator.confirm !== undefined) {
@@ -128,6 +128,21 @@ export class MachineChanges {
     if (replacement?.node !== undefined) await this.#rebalance();
     const { peers: remaining } = await operator.ask('meta.peers', {});
     return remaining.filter(({ name }) => name !== peer?.name);
+  }
+
+  /** Revokes its certificate in the cluster. Returns why that was not possible. */
+  async revoke(machine: Machine): Promise<string | undefined> {
+    const revocation = this.#directory.revocationOf(machine);
+    if (revocation === undefined) return 'its certificate is missing, or has no name of its own';
+    const { featureVersion = FIRST_FEATURE_VERSION } = await this.#operator.ask(
+      'cluster.status',
+      {},
+    );
+    if (!hasFeature(featureVersion, 'revocations')) {
+      return 'that needs feature version 4. Upgrade, run cachectl upgrade finalize, and repeat this command';
+    }
+    await this.#operator.ask('certificate.revoke', { ...revocation, host: machine.host });
+    return undefined;
   }
 
   /** Its node and proxy rejoin by themselves, but a meta peer with an empty disk is a new member. */

@@ -10,7 +10,8 @@ import { roleFiles } from './machine-files.ts';
 
 test('a machine with a host name accepts IPv4 and IPv6 connections', async () => {
   const machine = { host: 'cache1.example', proxy: 'p1' };
-  const tokens = { admin: 'a', join: 'j', metrics: 'm' };
+  const token = { current: 'token' };
+  const tokens = { admin: token, peer: token, join: token, metrics: token };
   const files = roleFiles(machine, 'proxy', { machines: [machine], isNew: true, tokens });
   const config = parse(files.get('proxy.yaml') ?? '') as Record<string, string>;
   const host = parseAddress(config['tls-listen'])?.host ?? 'invalid';

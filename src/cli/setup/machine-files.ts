@@ -1,7 +1,7 @@
 /**
  * The config files and tokens of one machine. Pure.
  *
- * Only meta peers get the admin token. Paths of certificates are relative, so that the same files work
+ * Paths of certificates are relative, so that the same files work
  * in the machine's folder and in /etc/cachectl.
  */
 import { isIP } from 'node:net';
@@ -15,6 +15,7 @@ import {
   type Machine,
   type ProcessRole,
 } from './inventory.ts';
+import { environmentOf, type Tokens } from './tokens.ts';
 
 export const PORTS = Object.freeze({
   meta: { main: 7500, http: 7580 },
@@ -27,12 +28,6 @@ const httpPortOf = ({ processes = 1 }: Machine, role: ProcessRole): number =>
   role === 'node' && PORTS.node.http + processes > PORTS.meta.main ? 7700 : PORTS[role].http;
 
 export type Settings = Readonly<Record<string, unknown>>;
-
-export interface Tokens {
-  readonly admin: string;
-  readonly join: string;
-  readonly metrics: string;
-}
 
 export interface ClusterLayout {
   /** All of them, including those that are being added. */
@@ -75,14 +70,6 @@ export function roleFiles(
 /** On the machine itself, its name often resolves to a loopback address. `::` accepts IPv4 too. */
 export const listenHostOf = ({ host }: Machine): string =>
   isIP(host) !== 0 || isLoopback(host) ? host : '::';
-
-function environmentOf(role: ProcessRole, { admin, join, metrics }: Tokens): string {
-  const own =
-    role === 'meta'
-      ? [`CACHECTL_ADMIN_TOKEN=${admin}`, `CACHECTL_JOIN_TOKEN=${join}`]
-      : [`CACHECTL_META_TOKEN=${join}`];
-  return [...own, `CACHECTL_METRICS_TOKEN=${metrics}`, ''].join('\n');
-}
 
 export function settingsOf(machine: Machine, role: ProcessRole, layout: ClusterLayout): Settings {
   const { host, memory, processes, zone } = machine;

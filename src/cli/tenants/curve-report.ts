@@ -25,7 +25,8 @@ export function describeCurve(name: string, curve: CurveView): string {
     const mark = memoryBytes === capacityBytes ? '  now' : '';
     return `${roughSize(memoryBytes).padStart(9)}  ${percent(hitRate).padStart(7)}${mark}`;
   });
-  if (curve.isPartial === true) return `The hit rate is ${percent(now)}. Other sizes are unknown: ${NO_ESTIMATE}.`;
+  if (curve.isPartial === true)
+    return `The hit rate is ${percent(now)}. Other sizes are unknown: ${NO_ESTIMATE}.`;
   return ['hit rate by memory', '', ...plotOf(curve), '', ...values, '', ...others]
     .join('\n')
     .trimEnd();
@@ -55,8 +56,14 @@ function plotOf(curve: Curve): string[] {
   ];
 }
 
-export function adviceReport(advice: readonly AdviceView[], unknown: readonly string[] = []): Report {
-  const lines = [...advice.map(describeAdvice), ...(unknown.length === 0 ? [] : [`No advice yet for ${few(unknown)}: ${NO_ESTIMATE}.`])];
+export function adviceReport(
+  advice: readonly AdviceView[],
+  unknown: readonly string[] = [],
+): Report {
+  const lines = [
+    ...advice.map(describeAdvice),
+    ...(unknown.length === 0 ? [] : [`No advice yet for ${few(unknown)}: ${NO_ESTIMATE}.`]),
+  ];
   return {
     kind: 'AdviceList',
     data: advice,

@@ -46,7 +46,12 @@ export default class MetaStart extends BaseCommand {
     const { version } = this.config;
     const storeNetwork = await storeNetworkOf(values);
     const options = { ...metaOptionsOf(values, version), storeNetwork };
-    const { http: listen, 'admin-token': token, 'metrics-token': metricsToken } = values;
+    const {
+      http: listen,
+      'metrics-token': metricsToken,
+      'alt-metrics-token': altMetricsToken,
+    } = values;
+    const tokens = { token: options.token, metricsToken, altMetricsToken };
     const log = {
       level: values['log-level'] ?? metaSettings['log-level'].default,
       ...(values['log-format'] === undefined ? {} : { format: values['log-format'] }),
@@ -60,7 +65,7 @@ export default class MetaStart extends BaseCommand {
       if (listen === undefined) return meta;
       const { 'tls-ca': tlsCa, 'tls-cert': cert, 'tls-key': key } = values;
       const identity = cert === undefined || key === undefined ? undefined : { cert, key };
-      return runHttp(meta, { listen, token, metricsToken, version, secure, tlsCa, identity });
+      return runHttp(meta, { listen, ...tokens, version, secure, tlsCa, identity });
     };
     let running = await run({ directory, store });
     const { peer, http } = running;

@@ -14,7 +14,9 @@ const curveViewSchema = z
     policies: z
       .array(z.strictObject({ policy: evictionPolicySchema, hitRate: share }))
       .meta({ description: 'Other eviction policies at the current memory limit.' }),
-    isPartial: z.literal(true).optional().meta({ description: 'Estimates are missing: there are too few samples, or the data still grow.' }),
+    isPartial: z.literal(true).optional().meta({
+      description: 'Estimates are missing: there are too few samples, or the data still grow.',
+    }),
   })
   .nullable()
   .meta({ description: 'Null if there were no reads in the last 30 seconds.' });
@@ -43,6 +45,13 @@ export const CURVE_OPERATIONS = [
     'GET /v1/advice',
     'List tenants that could release memory, or would benefit from more memory or another policy.',
     {},
-    z.strictObject({ advice: z.array(adviceViewSchema), unknown: z.array(z.string()).optional().meta({ description: 'Tenants with reads, but without enough evidence for advice.' }), revision: revisionSchema }),
+    z.strictObject({
+      advice: z.array(adviceViewSchema),
+      unknown: z
+        .array(z.string())
+        .optional()
+        .meta({ description: 'Tenants with reads, but without enough evidence for advice.' }),
+      revision: revisionSchema,
+    }),
   ),
 ] as const;

@@ -35,10 +35,17 @@ export const curveReads = {
         unknown.push(tenant);
         return [];
       }
-      return adviceFor(curve, { usedBytes: used, maxMemoryBytes }).map((one) => ({ tenant, ...one }));
+      return adviceFor(curve, { usedBytes: used, maxMemoryBytes }).map((one) => ({
+        tenant,
+        ...one,
+      }));
     });
     const { revision } = context;
-    return { advice: advice.toSorted((one, other) => other.bytes - one.bytes), ...(unknown.length > 0 && { unknown: unknown.toSorted() }), revision };
+    return {
+      advice: advice.toSorted((one, other) => other.bytes - one.bytes),
+      ...(unknown.length > 0 && { unknown: unknown.toSorted() }),
+      revision,
+    };
   },
 } satisfies Partial<ReadHandlers>;
 

@@ -1,6 +1,12 @@
-/** Rows of the table in `schemas.ts`: tokens of people and programs. */
+/** Rows of the table in `schemas.ts`: the credentials of people, programs and machines. */
 import { z } from 'zod';
-import { adminTokenSchema, nameSchema, revisionSchema, ROLES } from '../../model/index.ts';
+import {
+  adminTokenSchema,
+  nameSchema,
+  revisionSchema,
+  revocationSchema,
+  ROLES,
+} from '../../model/index.ts';
 import { operation, writeFields, writtenFields } from './operation.ts';
 
 const DAY_MS = 86_400_000;
@@ -43,5 +49,13 @@ export const TOKEN_OPERATIONS = [
     { name: nameSchema, ...writeFields },
     z.strictObject({ name: nameSchema, ...writtenFields }),
     ['ERR_CACHECTL_NOT_FOUND'],
+  ),
+  operation(
+    'certificate.revoke',
+    'POST /v1/revocations',
+    'Revoke the member certificates of a common name that became valid at a time or earlier, and close their connections.',
+    { ...revocationSchema.omit({ atMs: true }).shape, ...writeFields },
+    z.strictObject({ name: z.string(), ...writtenFields }),
+    ['ERR_CACHECTL_CONFLICT'],
   ),
 ] as const;

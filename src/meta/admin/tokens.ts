@@ -1,10 +1,12 @@
-/** Admin tokens: generated here, shown once, and stored as a hash. */
+/** Admin tokens: generated here, shown once, and stored as a hash. Also revokes machines. */
 import {
   adminTokenSchema,
   CachectlError,
   digestOf,
   hasFeature,
   METADATA_KEYS,
+  revocationSchema,
+  type Revocation,
   type AdminToken,
 } from '../../model/index.ts';
 import { conflict, exists, notFound, type ReadHandlers, type WriteHandlers } from './handlers.ts';
@@ -60,6 +62,19 @@ export const tokenWrites = {
     draft.delete(key);
     const text = found.value.id;
     draft.event({ operation: 'token.delete', subject: `token ${name}`, message: text });
+    return () => ({ name });
+  },
+  'certificate.revoke': ({ draft, fleet, nowMs: atMs }, { name, notBeforeMs, host }) => {
+    if (!hasFeature(fleet.state.featureVersion, 'revocations')) {
+      const hint = 'Upgrade all processes, then run: cachectl upgrade finalize';
+      throw conflict('revoking a certificate needs feature version 4', hint);
+    }
+    const key = METADATA_KEYS.revocation(name);
+    if ((draft.read(key, revocationSchema)?.value.notBeforeMs ?? -1) < notBeforeMs) {
+      draft.put(key, { name, notBeforeMs, atMs, host } satisfies Revocation);
+      const message = 'its member certificates are no longer accepted';
+      draft.event({ operation: 'certificate.revoke', subject: `certificate ${name}`, message });
+    }
     return () => ({ name });
   },
 } satisfies Partial<WriteHandlers>;

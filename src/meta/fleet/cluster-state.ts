@@ -8,6 +8,7 @@
 import type { z } from 'zod';
 import {
   adminTokenSchema,
+  revocationSchema,
   asEpoch,
   asRevision,
   budgetRecordSchema,
@@ -50,6 +51,7 @@ import {
   userSchema,
   witnessRecordSchema,
   type AdminToken,
+  type Revocation,
   type BudgetRecord,
   type ClusterSettings,
   type ConfigDocument,
@@ -151,6 +153,7 @@ export class ClusterState {
     recentFunctionsSchema,
     ({ number }) => number,
   );
+  readonly #revocations = new Table<Revocation, string>(revocationSchema, ({ name }) => name);
   readonly #adminTokens = new Table<AdminToken, string>(adminTokenSchema, ({ digest }) => digest);
   readonly #configs = new Table<ConfigDocument, string>(configDocumentSchema, ({ name }) => name);
   readonly #versions = new Table<ConfigDocument, string>(
@@ -308,6 +311,10 @@ export class ClusterState {
   /** By the token's digest (`digestOf`). */
   get adminTokens(): ReadonlyMap<string, AdminToken> {
     return this.#adminTokens.byKey;
+  }
+
+  get revocations(): Revocation[] {
+    return [...this.#revocations.byKey.values()];
   }
 
   /** The newest version of each document. */
@@ -512,6 +519,9 @@ export class ClusterState {
         return this.#users;
       case METADATA_KEYS.adminTokens:
         return this.#adminTokens;
+      case METADATA_KEYS.revocations:
+        changes.access++;
+        return this.#revocations;
       case METADATA_KEYS.formerSecrets:
         changes.access++;
         return this.#formerSecrets;

@@ -13,7 +13,6 @@ import { CachectlError, isLoopback, LoginAttempts, type AdminToken } from '../..
 import { OPERATIONS } from '../admin/index.ts';
 import type { MetaPeer } from '../peer.ts';
 import { isOfConsole } from './console.ts';
-import { isSameToken } from '../../base/rpc/index.ts';
 
 export type TokenSource = Pick<MetaPeer, 'runtime' | 'tokens'>;
 
@@ -77,7 +76,7 @@ export class HttpAccess {
       return holder === undefined ? refusalWithoutToken(request) : undefined;
     }
     if (given === undefined) return tokenError('this cluster requires a token');
-    const isValid = holder !== undefined || isSameToken(given, this.#clusterToken);
+    const isValid = holder !== undefined || this.#peer.tokens.isUnrestricted(given);
     await new Promise<void>((resolve) => {
       this.#logins.tried(request.ip, holder?.id ?? '', isValid, resolve);
     });

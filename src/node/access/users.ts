@@ -10,6 +10,7 @@ import {
   type SecretRecord,
   type User,
 } from '../../model/index.ts';
+import type { Runtime } from '../../base/runtime/index.ts';
 import type { Command } from '../exec/command.ts';
 import type { Session } from '../connection/session.ts';
 import { Access } from './access.ts';
@@ -24,7 +25,7 @@ export interface UsersHost {
   readonly sessions: ReadonlyMap<number, Session>;
   readonly table: { withContainers(): Command[] };
   readonly clients: { end(session: Session, text: string): void };
-  readonly runtime: { readonly log: { write(level: 'error', message: string): void } };
+  readonly runtime: Pick<Runtime, 'log' | 'network'>;
   rightsChanged(session: Session): void;
 }
 
@@ -58,7 +59,8 @@ export class Users {
   }
 
   /** Applies a push from the leader, to open connections too. */
-  take({ users, formerSecrets, disconnects = [], isGuarded }: Push<'access'>): void {
+  take({ users, formerSecrets, disconnects = [], isGuarded, revocations }: Push<'access'>): void {
+    this.#node.runtime.network.revoke?.(revocations ?? []);
     this.disconnects = disconnects;
     this.isGuarded = isGuarded === true;
     const commands = this.#node.table.withContainers();

@@ -23,6 +23,8 @@ export interface MetricsPageOptions {
   readonly version: string;
   /** A bearer token that grants read access to metrics only. */
   readonly token: string | undefined;
+  /** Also accepted, during a rotation. */
+  readonly altToken?: string | undefined;
   /** What killed the previous process; undefined after a clean exit or on the first start. */
   readonly death: string | undefined;
 }
@@ -53,14 +55,15 @@ interface Made {
 
 export class MetricsPage {
   readonly #read: () => MetricSteps;
-  readonly #token: string | undefined;
+  readonly #tokens: readonly string[];
   readonly #process = new Registry();
   readonly #always: readonly Metric[];
   readonly #made = new Map<string, Made>();
 
-  constructor(read: () => MetricSteps, { role, version, token, death }: MetricsPageOptions) {
+  constructor(read: () => MetricSteps, options: MetricsPageOptions) {
+    const { role, version, token, altToken, death } = options;
     this.#read = read;
-    this.#token = token;
+    this.#tokens = [token, altToken].filter((it) => it !== undefined);
     const one = { type: 'gauge', help: 'Always 1.' } as const;
     const info = {
       ...one,
@@ -85,14 +88,14 @@ export class MetricsPage {
 
   /** Whether a token is required. */
   get isGuarded(): boolean {
-    return this.#token !== undefined;
+    return this.#tokens.length > 0;
   }
 
   /** Whether an `Authorization` header has the token for metrics. */
   admits(authorization: string | undefined): boolean {
     const [scheme, given] = (authorization ?? '').split(' ');
-    if (this.#token === undefined || scheme.toLowerCase() !== 'bearer') return false;
-    return given !== undefined && isSameToken(given, this.#token);
+    if (scheme.toLowerCase() !== 'bearer') return false;
+    return given !== undefined && this.#tokens.some((token) => isSameToken(given, token));
   }
 
   /** @param accept the request's `Accept` header */

@@ -120,7 +120,8 @@ test('init, one start for each machine and apply lead to a write over TLS @all',
 test('the console and metrics are enabled, and data access requires a secret @all', async () => {
   expect(await statusOf('1:7580', '/')).toBe(200);
   expect(await statusOf('1:7580', '/v1/status', read('secrets/admin-token'))).toBe(200);
-  expect(await statusOf('1:7580', '/v1/status', read('secrets/join-token'))).toBe(403);
+  expect(await statusOf('1:7580', '/v1/status', read('secrets/join-token'))).toBe(401);
+  expect(await statusOf('1:7580', '/v1/status', read('secrets/peer-token'))).toBe(401);
   for (const address of ['2:7580', '2:7480']) {
     expect(await statusOf(address, '/metrics', read('secrets/metrics-token'))).toBe(200);
     expect(await statusOf(address, '/metrics')).toBe(401);
@@ -175,7 +176,7 @@ test('after a restore from a snapshot, the nodes rejoin over TLS with their data
   client.disconnect();
 }, 180_000);
 
-test('machines are added without overwriting anything, and only meta peers get the admin token @all', async () => {
+test('machines are added without overwriting anything, and none gets the admin token @all', async () => {
   const own = () => contents().filter(({ path }) => !/\/data(\.old)?\/|inventory/.test(path));
   const before = own();
   expect(await shell(block('cachectl init prod --hosts'), 6)).toContain('--add');
@@ -191,7 +192,8 @@ test('machines are added without overwriting anything, and only meta peers get t
     contents('prod/machines/*/*').flatMap((one) =>
       one.text.includes(read(file)) ? [one.path] : [],
     );
-  expect(withSecret('secrets/admin-token').toSorted()).toEqual(
+  expect(withSecret('secrets/admin-token')).toEqual([]);
+  expect(withSecret('secrets/peer-token').toSorted()).toEqual(
     [1, 2, 3, 4].map((number) => `prod/machines/${network}${number}/meta.env`),
   );
   expect(withSecret('certs/ca.key')).toEqual([]);
@@ -276,6 +278,22 @@ test('install.sh installs renewed certificates and new peers, and keeps local ch
   expect(installed(certificate)).toBe(read(`certs/${certificate}`));
   expect(installed('meta.yaml')).toContain('m5=');
   expect(installed('node.yaml')).toContain('weight: 2');
+  await shell('rm -r root');
+});
+
+test('install.sh installs rotated tokens and a new revocation list, but keeps edited tokens @all', async () => {
+  const install = 'DESTDIR="$PWD/root" prod/machines/10.0.0.1/install.sh';
+  const installed = (file: string) =>
+    readFileSync(join(home, 'root/etc/cachectl', file), 'utf8').trim();
+  const revoke = (name: string) =>
+    `cachectl cert create --dir prod/certs --name ${name} --client; cachectl cert revoke prod/certs/${name}.crt --dir prod/certs`;
+  await shell("echo 'tls-crl: ca.crl' >>prod/machines/10.0.0.1/node.yaml");
+  expect(await shell(`${revoke('first')}; ${install}`)).toContain('will still accept it');
+  await shell(`${revoke('second')}; cachectl init prod --rotate metrics; ${install}`);
+  expect(installed('ca.crl')).toBe(read('certs/ca.crl'));
+  expect(installed('node.env')).toContain(read('secrets/metrics-token.next'));
+  const edit = 'echo CACHECTL_META_TOKEN=own >>root/etc/cachectl/node.env';
+  expect(await shell(`${edit}; ${install}`, 1)).toContain('node.env');
   await shell('rm -r root');
 });
 

@@ -17,6 +17,7 @@ import {
   type ListenHandler,
   type Network,
   type Secured,
+  type RevokedName,
   type Security,
   type SystemError,
   type Timer,
@@ -110,6 +111,10 @@ export class ImpairedNetwork implements Network {
     return this.#network.tls;
   }
 
+  revoke(revoked: readonly RevokedName[]): void {
+    this.#network.revoke?.(revoked);
+  }
+
   /** Replaces all rules, for existing connections too. */
   setRules(rules: readonly LinkRule[]): void {
     this.#rules = rules;
@@ -135,6 +140,7 @@ export class ImpairedNetwork implements Network {
     let opened: Connection | undefined;
     let isSettled = false;
     const impaired: ConnectHandler = {
+      onAccepted: () => path.in.push(() => handler.onAccepted?.()),
       onConnect: (connection) => {
         opened = connection;
         path.in.push(() => {

@@ -41,7 +41,11 @@ export class DeathLoop implements ControllerLoop {
         // A proxy has no data to return with, and may be replaced permanently.
         change.dependsOn(key);
         change.delete(key);
-        const message = hasShutDown ? 'a proxy that has stopped' : LOST_PROXY;
+        const isRemoved = state.revocations.some(
+          ({ host, atMs }) => host === record.host && atMs >= record.registeredAtMs,
+        );
+        const unannounced = isRemoved ? 'a proxy whose certificate was revoked' : LOST_PROXY;
+        const message = hasShutDown ? 'a proxy that has stopped' : unannounced;
         change.event({ operation: 'node.remove', subject, message });
         continue;
       }

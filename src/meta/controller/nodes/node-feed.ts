@@ -231,16 +231,19 @@ export class NodeFeed {
   }
 
   /** Never repeated: pushes within a session are delivered reliably and in order. */
-  #feedAccess({ changes, users, formerSecrets, secretHistories, isGuarded }: ClusterState): void {
+  #feedAccess(state: ClusterState): void {
+    const { changes, users, formerSecrets, secretHistories, isGuarded } = state;
     if (this.details?.takesAccess !== true || this.#accessChanges === changes.access) return;
     this.#accessChanges = changes.access;
     const disconnects = [...secretHistories.values()].flatMap(({ tenant, user, spared }) =>
       spared === undefined ? [] : [{ tenant, user, spared }],
     );
+    const { revocations } = state;
     this.session.push('access', {
       users: Array.from(users.values(), withCurrentRules),
       formerSecrets: [...formerSecrets.values()],
       ...(disconnects.length === 0 ? {} : { disconnects }),
+      ...(revocations.length === 0 ? {} : { revocations }),
       ...(isGuarded ? { isGuarded } : {}),
     });
   }

@@ -74,10 +74,19 @@ export class Curves {
     const capacityBytes = Math.floor(Math.min(account.bytesLimit, this.#memoryBytes()));
     const isFull = evicted > 0 || last.bytes >= FULL_SHARE * capacityBytes;
     const isGrowing = periods.length < PERIODS || last.bytes > GROWTH_MAX * periods[0].bytes;
-    const gains = domains.map(({ domain, reads: weight }) => ({ byChoice: gainsOf(domain), weight }));
+    const gains = domains.map(({ domain, reads: weight }) => ({
+      byChoice: gainsOf(domain),
+      weight,
+    }));
     /** @param fits whether all of the tenant's data would stay, so that nothing changes */
     const hitRateWith = (choice: number | string, fits: boolean): number | undefined => {
-      const gain = fits ? 0 : meanOfMost(gains, (it) => it.weight, (it) => it.byChoice.get(choice));
+      const gain = fits
+        ? 0
+        : meanOfMost(
+            gains,
+            (it) => it.weight,
+            (it) => it.byChoice.get(choice),
+          );
       return gain === undefined ? undefined : Math.max(0, Math.min(1, hits / reads + gain));
     };
     const points = CAPACITY_FACTORS.flatMap((factor) => {
@@ -120,7 +129,9 @@ function gainsOf({ ghost }: Domain): ReadonlyMap<number | string, number> {
   if (own === undefined || estimates.some(({ readsSampled }) => readsSampled < SAMPLES_MIN)) {
     return byChoice;
   }
-  for (const { capacityFactor, hitRate = own } of estimates) byChoice.set(capacityFactor, hitRate - own);
-  for (const { policy, hitRate = own } of ghost.otherPolicies()) byChoice.set(policy, hitRate - own);
+  for (const { capacityFactor, hitRate = own } of estimates)
+    byChoice.set(capacityFactor, hitRate - own);
+  for (const { policy, hitRate = own } of ghost.otherPolicies())
+    byChoice.set(policy, hitRate - own);
   return byChoice;
 }

@@ -260,6 +260,8 @@ export function isMember(certificate: X509Certificate): boolean {
 
 /** Undefined if the subject has no common name, or several. */
 export function commonNameOf(certificate: X509Certificate): string | undefined {
+  // If `toLegacyObject` is the first to load `node:tls`, that module lacks `createSecureContext`.
+  process.getBuiltinModule('node:tls');
   const name: unknown = certificate.toLegacyObject().subject?.CN;
   return typeof name === 'string' ? name : undefined;
 }

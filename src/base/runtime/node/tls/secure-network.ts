@@ -14,6 +14,7 @@ import {
   createServer as createSecureServer,
   type TLSSocket,
 } from 'node:tls';
+import { isDeepStrictEqual } from 'node:util';
 import {
   SystemError,
   type Address,
@@ -21,6 +22,7 @@ import {
   type ConnectHandler,
   type ListenHandler,
   type Network,
+  type RevokedName,
   type Secured,
   type Security,
   type TlsFacts,
@@ -68,6 +70,7 @@ export class SecureNetwork implements Network {
   /** Open connections with their peer certificates, to recheck after a reload. */
   readonly #certified = new Map<TLSSocket, X509Certificate>();
   #plainMembers = 0;
+  #revoked: readonly RevokedName[] = [];
 
   constructor(plain: Network, credentials: Credentials, options: SecureNetworkOptions) {
     this.#plain = plain;
@@ -79,6 +82,22 @@ export class SecureNetwork implements Network {
   get tls(): TlsFacts {
     const { expiresAtMs: certificateEndsMs, caExpiresAtMs: caEndsMs } = this.#credentials;
     return { certificateEndsMs, caEndsMs, plainMembers: this.#plainMembers };
+  }
+
+  revoke(revoked: readonly RevokedName[]): void {
+    if (isDeepStrictEqual(revoked, this.#revoked)) return;
+    this.#revoked = revoked;
+    for (const [socket, certificate] of this.#certified) {
+      if (this.#revocationOf(certificate) !== undefined) socket.destroy();
+    }
+  }
+
+  #revocationOf(certificate: X509Certificate): string | undefined {
+    if (this.#revoked.length === 0 || !isMember(certificate)) return undefined;
+    const [own, fromMs] = [commonNameOf(certificate), certificate.validFromDate.getTime()];
+    return this.#revoked.some(({ name, notBeforeMs }) => name === own && fromMs <= notBeforeMs)
+      ? `the certificate 'CN=${own}' has been revoked: its machine was removed from the cluster`
+      : undefined;
   }
 
   listen(address: Address, handler: ListenHandler, security: Security = 'plain'): void {
@@ -188,7 +207,7 @@ export class SecureNetwork implements Network {
       return this.#credentials.refusalOf(certificate, String(socket.authorizationError));
     }
     // The host name check also accepts a wildcard or a common name, which a user's certificate may have.
-    return isMember(certificate) ? undefined : notOfMember(certificate);
+    return isMember(certificate) ? this.#revocationOf(certificate) : notOfMember(certificate);
   }
 
   #onSecure(socket: TLSSocket, handler: ListenHandler, security: Security): void {
@@ -214,7 +233,7 @@ export class SecureNetwork implements Network {
     if (!socket.authorized) {
       return this.#credentials.refusalOf(certificate, String(socket.authorizationError));
     }
-    if (isMember(certificate)) return { isMember: true };
+    if (isMember(certificate)) return this.#revocationOf(certificate) ?? { isMember: true };
     if (security === 'members') return notOfMember(certificate);
     const login = clients?.logsIn === true ? commonNameOf(certificate) : undefined;
     return { isMember: false, ...(login === undefined ? {} : { login }) };

@@ -11,7 +11,14 @@ const MIB = 1024 ** 2;
 const VALUE = 'v'.repeat(4000);
 
 const adviceSchema = z.object({
-  advice: z.array(z.object({ kind: z.string(), bytes: z.number(), policy: z.string().optional(), points: z.number() })),
+  advice: z.array(
+    z.object({
+      kind: z.string(),
+      bytes: z.number(),
+      policy: z.string().optional(),
+      points: z.number(),
+    }),
+  ),
   unknown: z.array(z.string()).optional(),
 });
 const curveSchema = z.object({
@@ -78,7 +85,12 @@ test.each(CASES)('advice holds for data of $load quotas ($seed)', ({ load, kind,
   const draws = new Stream(seed, 'advice').sequence(0);
   const quotaBytes = draws.between(2, 3) * MIB;
   const keys = Math.round((load * quotaBytes) / VALUE.length);
-  const tenant = tenantWith(seed, { quotaBytes, keys, skew: draws.between(2, 4), readsPerSecond: 100 });
+  const tenant = tenantWith(seed, {
+    quotaBytes,
+    keys,
+    skew: draws.between(2, 4),
+    readsPerSecond: 100,
+  });
   tenant.run(120);
   const before = tenant.run(60);
   expect(Math.abs(tenant.nowPercent() - before)).toBeLessThan(2);
@@ -90,7 +102,9 @@ test.each(CASES)('advice holds for data of $load quotas ($seed)', ({ load, kind,
     const real = tenant.run(60) - before;
     console.log('ADV', seed, load, own, points, real);
     // Each measurement is of 6,000 reads, and so is off by up to 1.5 points itself.
-    expect(Math.abs(real - points), `${own}: ${points} promised, ${real} real`).toBeLessThan(3 + points / 4);
+    expect(Math.abs(real - points), `${own}: ${points} promised, ${real} real`).toBeLessThan(
+      3 + points / 4,
+    );
   }
 });
 
