@@ -47,6 +47,8 @@ const QUIET_SECONDS = 60;
 /** The counts are halved after this many reads per resident record. */
 const READS_PER_RECORD = 8;
 const READS_MIN = 65_536;
+/** A quiet domain takes long to read that much, so it also halves them this often, given enough samples. */
+const QUIET_HALVING = { seconds: 20, samples: 1000 } as const;
 /**
  * A miniature restarts at a higher sampling rate if it could hold this many times more keys. A
  * restart causes cold misses, so it also requires few reads so far, or too few records.
@@ -121,6 +123,7 @@ export class Ghost {
   /** Reads since the counts were last halved, and the threshold for halving. */
   #reads = 0;
   #readsMax = READS_MIN;
+  #halvedAtSeconds = 0;
   /** All reads and misses of the real cache, with decay. */
   #ownReads = 0;
   #ownMisses = 0;
@@ -352,7 +355,7 @@ export class Ghost {
     this.#reads += this.#readsNew;
     this.#ownReads += this.#readsNew;
     this.#ownMisses += this.#missesNew;
-    const forgets = this.#reads >= this.#readsMax;
+    const forgets = this.#reads >= this.#readsMax || this.#isQuietAndStale();
     for (const miniature of this.#miniatures) {
       const rate = miniature.sampleBelow / 2 ** 32;
       miniature.readsExpected += this.#readsNew * rate;
@@ -363,8 +366,19 @@ export class Ghost {
     this.#missesNew = 0;
     if (!forgets) return;
     this.#reads = 0;
+    this.#halvedAtSeconds = this.#nowSeconds;
     this.#ownReads /= 2;
     this.#ownMisses /= 2;
+  }
+
+  #isQuietAndStale(): boolean {
+    const { seconds, samples } = QUIET_HALVING;
+    const sinceSeconds = Math.max(
+      this.#halvedAtSeconds,
+      (this.#busySeconds ?? Infinity) + QUIET_SECONDS,
+    );
+    if (this.#nowSeconds < sinceSeconds + seconds) return false;
+    return this.#miniatures.every(({ readsSampled }) => readsSampled >= samples);
   }
 }
 

@@ -91,7 +91,8 @@ test.each(CASES)('advice holds for data of $load quotas ($seed)', ({ load, kind,
     skew: draws.between(2, 4),
     readsPerSecond: 100,
   });
-  tenant.run(120);
+  // Its rare keys must have been read since the nodes began to sample all, after a minute.
+  tenant.run(180);
   const before = tenant.run(60);
   expect(Math.abs(tenant.nowPercent() - before)).toBeLessThan(2);
   const { advice, unknown } = tenant.advice();
@@ -100,11 +101,8 @@ test.each(CASES)('advice holds for data of $load quotas ($seed)', ({ load, kind,
     tenant.update({ maxMemoryBytes: quotaBytes + (own === 'grow' ? bytes : -bytes), policy });
     tenant.run(60);
     const real = tenant.run(60) - before;
-    console.log('ADV', seed, load, own, points, real);
     // Each measurement is of 6,000 reads, and so is off by up to 1.5 points itself.
-    expect(Math.abs(real - points), `${own}: ${points} promised, ${real} real`).toBeLessThan(
-      3 + points / 4,
-    );
+    expect(Math.abs(real - points), `${own}: ${points} promised, ${real} real`).toBeLessThan(3);
   }
 });
 
