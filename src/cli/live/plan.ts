@@ -73,11 +73,14 @@ export function planTimeline(service: ServiceFile, hasTraffic: boolean): Planned
 const isLiveFault = (fault: StepFault): fault is LiveFault =>
   FAULT_KINDS.some((kind) => kind === fault.kind);
 
+/** Files written for 0.2.0 may name its version. They run at the newest, as they did then. */
+const FEATURE_VERSION_MIN = 3;
+
 function* settingProblems(service: ServiceFile, hasTraffic: boolean): Generator<string> {
   const { cluster, traffic } = service;
   if (cluster.mistakes.length > 0)
     yield 'cluster.mistakes: bugs are injected only in the simulator';
-  if (cluster.featureVersion !== FEATURE_VERSION) {
+  if (cluster.featureVersion < FEATURE_VERSION_MIN) {
     yield `cluster.featureVersion: a new cluster has version ${FEATURE_VERSION}`;
   }
   for (const [name, { reading = 'leases' }] of hasTraffic ? Object.entries(traffic) : []) {

@@ -175,7 +175,6 @@ export async function cacheEndpoint(role: Endpoint['role'], flags: Flags): Promi
   return {
     role,
     runtime,
-    yields: true,
     pace: rate === undefined ? undefined : new Pace(runtime, rate),
     seeds: await nodesOf(settings, timeoutMs).catch(suggestAddress),
     username: settings.tenant,

@@ -44,7 +44,7 @@ export class TenantAccess {
   private constructor({ endpoint, info, isCluster }: Server, flags: Flags, section: string) {
     const field = (name: string) => new RegExp(`^${name}:(.+)$`, 'm').exec(section)?.[1];
     const login = LOGIN.exec(endpoint.username ?? DEFAULT);
-    this.#endpoint = endpoint;
+    this.#endpoint = { ...endpoint, yields: true };
     this.#flags = flags;
     this.#runId = info.get('run_id');
     this.name = field('tenant') ?? login?.at(1) ?? DEFAULT;
@@ -69,6 +69,7 @@ export class TenantAccess {
 
   /** Logs in, and learns the tenant's namespaces. */
   static async open(role: Endpoint['role'], flags: Flags): Promise<TenantAccess> {
+    // Without `yields`: a standalone node identifies itself only to a client with no library name.
     using server = await Server.connect(await cacheEndpoint(role, flags));
     // During an upgrade, only some nodes have the section.
     const replies = [...(await server.askAll('INFO', 'namespaces')).values()];

@@ -319,9 +319,8 @@ describe.skipIf(redisServerIsMissing())('a transfer', () => {
     expect(await idleSeconds()).toBeGreaterThanOrEqual(
       idle + Math.floor((performance.now() - startMs) / 1000) - 1,
     );
-    expect([exit, output]).toEqual([5, expect.stringContaining('Kept 4 keys')]);
-    expect([await old.exists(...refused, 'timed', 'events'), await old.exists('deleted')]).toEqual([
-      4, 0,
-    ]);
+    expect([exit, output]).toEqual([5, expect.stringContaining('Kept 3 keys')]);
+    const kept = await old.exists(...refused, 'timed');
+    expect([kept, await old.exists('deleted', 'events')]).toEqual([3, 0]);
   });
 });
