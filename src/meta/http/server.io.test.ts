@@ -14,6 +14,7 @@ import { type OperationOutput } from '../admin/index.ts';
 import { isRead } from '../admin/reads.ts';
 import { readMetaMetrics, type MetaPeer } from '../index.ts';
 import { startHttp, type RunningHttp } from './server.ts';
+import { digestOf } from '../../model/index.ts';
 import { ANYWHERE, HeardNodes, openPeer, type Document } from './test-support.ts';
 import { until } from '../../../test/harness/until.ts';
 
@@ -29,7 +30,7 @@ let nodes: HeardNodes;
 
 beforeAll(async () => {
   await buildConsole();
-  peer = await openPeer(runtime);
+  peer = await openPeer(runtime, { adminDigests: [digestOf('right')] });
   await new Promise<void>((resolve, reject) => {
     peer.listen((error) => (error === undefined ? resolve() : reject(error)));
   });
@@ -210,6 +211,7 @@ test('every operation conforms to the OpenAPI document', { timeout: 60_000 }, as
   await ok('user.list', { tenant: 'shop' });
   await ok('user.show', bob);
   await ok('user.delete', bob);
+  await ok('certificate.revoke', { name: 'gone', notBeforeMs: 1 });
   await ok('token.create', { name: 'ci', role: 'viewer', lifetimeMs: 60_000 });
   await ok('token.list');
   await ok('token.delete', { name: 'ci' });

@@ -47,6 +47,7 @@ export interface MetricsSource {
 
 export interface HttpOptions {
   readonly listen: Address;
+  /** The cluster token. If it is set, requests need a token that the peer accepts. */
   readonly token: string | undefined;
   readonly metrics: MetricsSource;
   /** Version of cachectl. */
