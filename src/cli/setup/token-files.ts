@@ -1,4 +1,4 @@
-/** The tokens in `secrets/`: `NAME-token`, and during a rotation `NAME-token.next` or `.previous`. */
+/** The tokens among the secrets of `init`: `NAME-token`, and during a rotation `NAME-token.next` or `.previous`. */
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { CachectlError } from '../../model/errors.ts';

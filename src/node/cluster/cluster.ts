@@ -420,8 +420,7 @@ export class Cluster implements MetaLinkHandler {
     const extras = { ...this.#node.functions.report, ...this.dataPath.report() };
     const report = { ...this.#report.next(this.featureVersion), ...extras, ...absent };
     if (this.#node.warmRestart?.isLoading === true) return { ...report, isLoading: true };
-    const isRefusing = !this.isOpenNow() && this.leaseDueMs() === 0;
-    return isRefusing ? { ...report, hasNoLease: true } : report;
+    return !this.isOpenNow() && this.leaseDueMs() === 0 ? { ...report, hasNoLease: true } : report;
   }
 
   onBusyNodes(busy: HeartbeatAnswer['busy']): void {
