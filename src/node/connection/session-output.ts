@@ -61,7 +61,7 @@ export interface OutputHost {
 }
 
 export abstract class SessionOutput {
-  abstract readonly libraryName: string;
+  abstract readonly labels: { readonly libraryName: string };
   readonly connection: Connection;
   readonly #node: OutputHost;
   /** Undefined on a standalone node. */
@@ -486,7 +486,8 @@ export abstract class SessionOutput {
     if (this.origin.isShared) return;
     const refused = Math.min(bytes, this.#bytesRefused);
     this.#bytesRefused -= refused;
-    this.namespace?.tenant.moved(bytes - refused, this.#node.cluster?.nowUs ?? 0, this.libraryName);
+    const nowUs = this.#node.cluster?.nowUs ?? 0;
+    this.namespace?.tenant.moved(bytes - refused, nowUs, this.labels.libraryName);
   }
 
   /** Exempts the bytes of a request that a quota refused from the bandwidth charge. */

@@ -68,7 +68,7 @@ export function refusesForQuota(
   return true;
 }
 
-const isBackground = ({ libraryName }: Session): boolean => libraryName === BACKGROUND_LIBRARY;
+const isBackground = ({ labels }: Session): boolean => labels.libraryName === BACKGROUND_LIBRARY;
 
 function refusesBackground(
   call: Call,
