@@ -173,12 +173,13 @@ export class LivenessChecker {
     const requests = [...this.#requests].flatMap(
       ([response, { sandbox, route, sinceUs, pausedUs }]) => {
         // A handler need not answer a client that has left.
+        const isAnswered = response.headersSent || response.writableEnded;
         const isLeft = response.req.socket.destroyed;
-        if (!sandbox.isAlive || (isLeft && (response.headersSent || !this.#isMachineLost))) {
+        if (!sandbox.isAlive || (isLeft && (isAnswered || !this.#isMachineLost))) {
           this.#requests.delete(response);
           return [];
         }
-        if (response.headersSent) return [];
+        if (isAnswered) return [];
         const waitedUs = this.#nowUs - sinceUs - (sandbox.process.heldUpUs - pausedUs);
         return { sandbox, what: `its own answer to ${route}`, keys: [], sinceUs, waitedUs };
       },

@@ -233,6 +233,15 @@ test('a request that is never answered hangs, although no command does', async (
   expect(failure?.sentence).toContain('i1 has waited 6.0 s for its own answer to GET /cart.');
 });
 
+test('a request that is answered after its client has left does not hang', async () => {
+  const files = {
+    'server.cjs': `require('node:http').createServer((_, response) => setTimeout(() => response.end('late'), 2000)).listen(80)`,
+  };
+  const timeline = [{ at: 0, do: 'crash', who: 'n1', how: 'power' } as const];
+  const { failure } = await run(files, { ...load, allowVacuous: true }, { timeline });
+  expect(failure).toBeUndefined();
+});
+
 test('seeds give the same result in several processes', async () => {
   const entry = project({
     ...CACHE_ASIDE('{}'),
