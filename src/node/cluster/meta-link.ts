@@ -1,9 +1,8 @@
 /**
- * A node's connection to the meta leader: it registers, sends heartbeats and applies pushes.
+ * A node's connection to the meta leader: it registers, sends heartbeats and passes pushes to
+ * `push-receiver.ts`.
  *
  * - A heartbeat reply renews the lease, counted from when the heartbeat was sent.
- * - Pushes never roll state back. Heartbeats carry the versions that the node has, and the leader
- *   resends anything newer.
  * - The node registers on each new connection, and when the leader does not know it. It sends a
  *   heartbeat first, so a new leader that knows the node renews its lease immediately.
  * - A node belongs to the first cluster that it registered in, or to one restored from it
@@ -11,28 +10,20 @@
  *
  * It does not depend on a cache node, so the simulator can load-test it alone.
  */
-import type { z } from 'zod';
 import {
   CachectlError,
-  epochRegression,
   grantedMs,
   heartbeatAnswerSchema,
   LEASE_TIMES,
-  PUSHES,
   readKnown,
   registerAnswerSchema,
-  asEpoch,
-  asRevision,
   nodesDigest,
-  shardMapFault,
-  withChanges,
   withLease,
   type Epoch,
   type HeartbeatCall,
   type LeaveCall,
   type NodeDetailsCall,
   type NodeFacts,
-  type Push,
   type PushTopic,
   type RegisterAnswer,
   type RegisterCall,
@@ -50,7 +41,8 @@ import { localLagUs, type Address, type Runtime, type Timer } from '../../base/r
 import { LeaderReports } from '../observability/reports/leader-reports.ts';
 import { Lease, type LeaseRules } from './lease.ts';
 import type { MetaLinkHandler } from './meta-link-handler.ts';
-import { PushAnswers, type ConfirmFences } from './push-answers.ts';
+import { PushAnswers } from './push-answers.ts';
+import { PushReceiver } from './push-receiver.ts';
 import { Rejoin } from './rejoin.ts';
 import { forOlderLeader } from '../observability/reports/node-report.ts';
 import { OwnDetails } from '../observability/reports/own-details.ts';
@@ -128,14 +120,8 @@ export class MetaLink {
   #heartbeatsInFlight = 0;
   /** The length of the last lease that was granted. */
   #leaseMs = 0;
-  #mapEpoch: Epoch = asEpoch(0);
-  /** The last map applied, which is the base for `map-changes`. */
-  #mapTaken: Push<'map'> | undefined;
-  #tenantsRevision: Revision = asRevision(0);
-  #namespaceNext = 0;
-  #configVersion = '';
+  readonly #pushes: PushReceiver;
   readonly #rejoin: Rejoin;
-  readonly #answers: PushAnswers;
   readonly #details: OwnDetails;
   #hasReported = false;
   /** Messages logged since the last heartbeat reply. */
@@ -148,9 +134,14 @@ export class MetaLink {
     this.lease = new Lease(options.leaseRules);
     this.reports = new LeaderReports(options.facts, () => this.#ownLeader);
     this.#details = new OwnDetails(options.secure);
-    this.#answers = new PushAnswers(runtime.timers, options.facts, () => this.#client);
+    this.#pushes = new PushReceiver(
+      { hasChanges: () => this.hasChanges(), note: (level, message) => this.#note(level, message) },
+      handler,
+      new PushAnswers(runtime.timers, options.facts, () => this.#client),
+      this.#details,
+    );
     this.#rejoin = new Rejoin(runtime, options, {
-      known: () => ({ map: this.#mapTaken, namespaceNext: this.#namespaceNext }),
+      known: () => ({ map: this.#pushes.mapTaken, namespaceNext: this.#pushes.namespaceNext }),
       onRefused: (cluster, why) => this.#supersededBy(cluster, why),
       onAccepted: (cluster, firstEpoch, leader) => this.#rejoined(cluster, firstEpoch, leader),
     });
@@ -158,12 +149,12 @@ export class MetaLink {
 
   /** The epoch of the map that was applied last; 0: none was. */
   get mapEpoch(): Epoch {
-    return this.#mapEpoch;
+    return this.#pushes.mapEpoch;
   }
 
   /** The revision of the tenants that were applied last; 0: none were. */
   get tenantsRevision(): Revision {
-    return this.#tenantsRevision;
+    return this.#pushes.tenantsRevision;
   }
 
   /** Undefined until the node has been registered once. */
@@ -188,7 +179,7 @@ export class MetaLink {
       token,
       connectTimeoutMs: CONNECT_TIMEOUT_MS,
       isMeant: (cluster) => this.#isOwn(cluster),
-      onPush: (topic, body) => this.#pushed(topic, body),
+      onPush: (topic, body) => this.#pushes.take(topic, body),
       onState: (state) => this.#stateChanged(state),
       onTlsWrite: () => this.#handler.onTlsWrite?.(),
     });
@@ -268,8 +259,7 @@ export class MetaLink {
 
   #rejoined(clusterId: string, firstEpoch: Epoch, leader: Address | undefined): void {
     this.#registration &&= { ...this.#registration, clusterId };
-    // The two clusters may use the same version for different settings.
-    this.#configVersion = 'rejoined';
+    this.#pushes.clusterChanged();
     this.#handler.onRejoined?.(firstEpoch);
     this.#runtime.log.write('info', `meta: rejoined the restored cluster ${clusterId}`);
     this.#client?.close();
@@ -350,7 +340,7 @@ export class MetaLink {
 
   #reportLeaderLate(): void {
     if (this.#registration === undefined || this.#isSuperseded) return;
-    const { leaseMs } = this.#mapTaken?.witnesses ?? {};
+    const { leaseMs } = this.#pushes.mapTaken?.witnesses ?? {};
     this.#handler.onLeaderLate?.(
       leaseMs === undefined
         ? this.#registration.leaseMs
@@ -401,13 +391,13 @@ export class MetaLink {
     const isOlder = this.#isOlderIn === this.#connections;
     const reported = this.#handler.report();
     const report = isOlder ? forOlderLeader(reported) : reported;
-    const witnessVersion = this.#mapTaken?.witnesses?.version;
+    const witnessVersion = this.#pushes.mapTaken?.witnesses?.version;
     const call: HeartbeatCall = {
       id,
       bootId,
-      mapEpoch: this.#mapEpoch,
-      tenantsRevision: this.#tenantsRevision,
-      configVersion: this.#configVersion,
+      mapEpoch: this.#pushes.mapEpoch,
+      tenantsRevision: this.#pushes.tenantsRevision,
+      configVersion: this.#pushes.configVersion,
       ...report,
       ...(witnessVersion === undefined ? {} : { witnessVersion }),
       ...(isOlder || this.#answeredIn === this.#connections ? {} : this.#firstWords()),
@@ -433,9 +423,9 @@ export class MetaLink {
 
   /** Extra fields for the first heartbeats on a connection, whose leader may be new. */
   #firstWords(): Pick<HeartbeatCall, 'nodesDigest' | 'heldUpMs'> {
-    if (this.#mapTaken === undefined) return {};
+    if (this.#pushes.mapTaken === undefined) return {};
     const stalledMs = Math.round(localLagUs(this.#runtime.timers) / 1000);
-    return { nodesDigest: nodesDigest(this.#mapTaken), heldUpMs: stalledMs };
+    return { nodesDigest: nodesDigest(this.#pushes.mapTaken), heldUpMs: stalledMs };
   }
 
   #answered(outcome: RpcOutcome, sentAtUs: number, defaultLeaseMs: number): void {
@@ -455,136 +445,13 @@ export class MetaLink {
         sentAtUs,
         receivedAtUs: nowUs,
         answerEpoch: answer.data.mapEpoch,
-        ownEpoch: this.#mapEpoch,
+        ownEpoch: this.#pushes.mapEpoch,
         leaseMs,
       });
       if (!wasLeased && this.lease.isHeld(nowUs)) this.#handler.onLeased();
       return;
     }
     this.#note('warn', `heartbeat not answered: ${wordsOf(outcome.error)}`);
-  }
-
-  #pushed(topic: string, body: unknown): void {
-    const handler = this.#handler;
-    switch (topic) {
-      case 'map':
-        this.#parse(topic, PUSHES.map, body, (push) => this.#takeMap(push));
-        break;
-      case 'map-changes':
-        this.#parse(topic, PUSHES[topic], body, (push) => {
-          const whole = this.#mapTaken && withChanges(this.#mapTaken, push);
-          if (whole !== undefined) this.#takeMap(whole);
-        });
-        break;
-      case 'tenants':
-        this.#parse(topic, PUSHES.tenants, body, (push, ignored) =>
-          this.#takeTenants(push, ignored),
-        );
-        break;
-      case 'config':
-        this.#parse(topic, PUSHES.config, body, (push) => this.#takeConfig(push));
-        break;
-      case 'quotas':
-        this.#parse(topic, PUSHES.quotas, body, (push) => handler.onQuotas(push));
-        break;
-      case 'access':
-        this.#parse(topic, PUSHES[topic], body, (push) => handler.onAccess?.(push));
-        break;
-      case 'guardrails':
-        this.#parse(topic, PUSHES[topic], body, (push) => handler.onGuardrails?.(push));
-        break;
-      case 'functions':
-        this.#parse(topic, PUSHES[topic], body, (push) => handler.onFunctions?.(push));
-        this.hasChanges();
-        break;
-      case 'secure-ports':
-        this.#parse(topic, PUSHES[topic], body, (push) => handler.onSecurePorts?.(push));
-        break;
-      case 'fence':
-        this.#parse(topic, PUSHES.fence, body, (push) => this.#fence(push));
-        break;
-      case 'seal':
-        this.#parse(topic, PUSHES.seal, body, (push) =>
-          handler.onSeal(push, this.#answers.to(push.id)),
-        );
-        break;
-      case 'freeze':
-        this.#parse(topic, PUSHES.freeze, body, (push) =>
-          handler.onFreeze(push, this.#answers.to(push.id)),
-        );
-        break;
-      case 'thaw':
-        this.#parse(topic, PUSHES.thaw, body, (push) => handler.onThaw(push));
-        break;
-      case 'throttle':
-        this.#parse(topic, PUSHES.throttle, body, (push) => handler.onThrottle(push));
-        break;
-      case 'stop':
-        this.#parse(topic, PUSHES.stop, body, (push) => handler.onStop?.(push));
-        break;
-      case 'objectives':
-        this.#parse(topic, PUSHES.objectives, body, (push) => handler.onObjectives?.(push));
-        break;
-      default:
-        this.#note('warn', `this release does not support pushes of '${topic}'`);
-    }
-  }
-
-  #takeMap(push: Push<'map'>): void {
-    const [known, given] = [this.#mapTaken, push].map((it) => it?.witnesses?.version ?? -1);
-    if (push.map.epoch < this.#mapEpoch || given < known) return;
-    const fault = shardMapFault(push.map) ?? epochRegression(this.#mapTaken?.map, push.map);
-    if (fault !== undefined) {
-      this.#note('error', `shard map rejected: ${fault}`);
-      return;
-    }
-    this.#mapEpoch = push.map.epoch;
-    this.#mapTaken = push;
-    this.#handler.onMap(push);
-    if (given > known) this.hasChanges();
-  }
-
-  #fence(push: Push<'fence'>): void {
-    const confirm: ConfirmFences = (fences) => this.#answers.confirm(fences);
-    if (this.#handler.onFence === undefined) confirm(push.fences);
-    else this.#handler.onFence(push, confirm);
-  }
-
-  #takeTenants(push: Push<'tenants'>, ignored: readonly string[]): void {
-    if (push.revision <= this.#tenantsRevision) return;
-    // A delta was missed. The next heartbeat shows the gap, and the leader resends it.
-    if (push.since > this.#tenantsRevision) return;
-    this.#tenantsRevision = push.revision;
-    this.#namespaceNext = push.namespaceNext;
-    const reported = [...push.tenants.map(({ name }) => name), ...push.removedTenants];
-    const isLeft = (message: string) =>
-      push.since > 0 && !reported.some((name) => message.startsWith(`${name}: `));
-    const before = this.#details.ignoredFieldsOf('tenants');
-    this.skipUnknown('tenants', [...before.filter(isLeft), ...ignored]);
-    this.#handler.onTenants(push);
-  }
-
-  #takeConfig(push: Push<'config'>): void {
-    if (push.version === this.#configVersion) return;
-    this.#configVersion = push.version;
-    this.#handler.onConfig(push);
-  }
-
-  #parse<Schema extends z.ZodType>(
-    topic: PushTopic,
-    schema: Schema,
-    body: unknown,
-    take: (push: z.output<Schema>, ignored: readonly string[]) => void,
-  ): void {
-    const parsed = readKnown(schema, body);
-    if (parsed.success) {
-      const { passedOver: ignored } = parsed;
-      for (const message of ignored) {
-        this.#note('warn', `${topic}: ${message}; a newer release has written it`);
-      }
-      if (topic !== 'tenants') this.skipUnknown(topic, ignored);
-      take(parsed.data, ignored);
-    } else this.#note('error', `invalid push of ${topic}: ${parsed.error.message}`);
   }
 
   /** Logs each message at most once until the next heartbeat reply. */
