@@ -3,7 +3,6 @@
  * holds a lease, and enforces tenants and quotas. A standalone node has none of this.
  */
 import {
-  isOwnBootId,
   FIRST_FEATURE_VERSION,
   nodeIdOfName,
   roleOf,
@@ -13,11 +12,9 @@ import {
   type Push,
   type SavedShards,
   type SecurePort,
-  type ShardId,
 } from '../../model/index.ts';
 import type { Domain } from '../../engine/index.ts';
 import {
-  invariant,
   localLagUs,
   withContinuousClock,
   type ContinuousClock,
@@ -42,19 +39,15 @@ import { Auth, Secrets, Shedding, TenantLimits, Tenants } from '../tenants/index
 import { Outage } from '../outage/index.ts';
 import { BusyNodes } from '../routing/busy-nodes.ts';
 import { BusyNotice } from './busy-notice.ts';
-import { Promises, Witness, WITNESS_RULES } from '../witness/index.ts';
 import { topologyFor } from '../routing/client-topology.ts';
 import type { ClusterHost } from './cluster-host.ts';
 import { factsAsTheyAre, type ClusterOptions } from './cluster-options.ts';
 import { TrackingCoverage, isAmong } from './tracking-coverage.ts';
-import { Freezes } from './freezes.ts';
-import { ShardWaiters } from './shard-waiters.ts';
 import { listenAndJoin } from './listen.ts';
 import { MemoryForCopies } from './memory-for-copies.ts';
 import { MetaLink } from './meta-link.ts';
 import type { MetaLinkHandler } from './meta-link-handler.ts';
 import type { ConfirmFences, ReportPositions } from './push-answers.ts';
-import { UnconfirmedReplies } from './unconfirmed-replies.ts';
 import { Durability, mustStay } from '../replication/durability.ts';
 import { GracefulShutdown } from './graceful-shutdown.ts';
 import { Publications } from './publications.ts';
@@ -65,10 +58,12 @@ import { ownShareOf, ReplicatedShards } from './replicated-shards.ts';
 import { Router } from './router.ts';
 import { Routing } from '../routing/routing.ts';
 import { finishLostWork } from './shards-lost.ts';
+import { ShardGates } from './shard-gates.ts';
 import type { ShardSizes } from './shard-sizes.ts';
 import { isResuming, Stopping } from './stopping.ts';
 import type { Topology } from '../routing/topology.ts';
 import { FullReplication } from './full-replication.ts';
+import { WitnessRoles } from './witness-roles.ts';
 
 export class Cluster implements MetaLinkHandler {
   readonly options: ClusterOptions;
@@ -97,13 +92,11 @@ export class Cluster implements MetaLinkHandler {
   readonly #node: ClusterHost;
   /** Its clock includes machine suspension, which the lease depends on. */
   readonly #runtime: Runtime & { readonly clock: ContinuousClock };
-  readonly #freezes = new Freezes();
   readonly #busyNotice = new BusyNotice();
   readonly #coverage: TrackingCoverage;
   readonly #forwarders: Forwarders;
   bootId: string | undefined;
-  readonly #waiters: ShardWaiters;
-  readonly #unconfirmed: UnconfirmedReplies;
+  readonly #gates: ShardGates;
   readonly #shedding: Shedding;
   readonly #memoryForCopies: MemoryForCopies;
   readonly #regularReports: RegularReports;
@@ -115,10 +108,7 @@ export class Cluster implements MetaLinkHandler {
   #isEmptying = false;
   /** Undefined until the node has started. */
   link: MetaLink | undefined;
-  readonly #witness: Witness;
-  /** Undefined for a proxy, which holds no shards and so needs no promises. */
-  #promises: Promises | undefined;
-  #hasWitnesses = false;
+  readonly #roles: WitnessRoles;
   featureVersion = FIRST_FEATURE_VERSION;
   /** Whether the tenants have been received. */
   hasTenants = false;
@@ -136,12 +126,12 @@ export class Cluster implements MetaLinkHandler {
     this.outage = new Outage(this, this.#runtime, () => node.proxyHook !== undefined);
     this.busyNodes = new BusyNodes(node.runtime.clock);
     this.dataPath = new DataPath(this, node);
-    this.#witness = new Witness(node.runtime, options.witnessRules ?? WITNESS_RULES);
+    this.#roles = new WitnessRoles(this, node);
     this.routing = new Routing(this.self, options.routingRules, options.speaksTls);
     this.tenants = new Tenants(node.engine, node.defaultDomain);
     this.guardrails = new Guardrails(this.tenants, node.engine, node.runtime.random);
     this.replication = new Replication(replicationOptionsOf(this, node, this.#runtime, sizes));
-    this.replication.onCleared = (held) => this.#shardReady(held.id);
+    this.replication.onCleared = (held) => this.#gates.shardReady(held.id);
     this.replication.onProgress = () => this.link?.hasChanges();
     this.states = new ReplicatedShards(this.replication, () => this.clockUs(), sizes);
     this.durability = new Durability(this.replication, this.#runtime.timers, () => this.nowUs);
@@ -156,14 +146,13 @@ export class Cluster implements MetaLinkHandler {
       nowUs: () => this.nowUs,
       bootId: () => this.bootId,
     });
-    this.#waiters = new ShardWaiters(node.blocked, this);
-    this.#unconfirmed = new UnconfirmedReplies(this.#runtime.timers);
+    this.#gates = new ShardGates(this, node, this.#runtime.timers);
     this.limits = new TenantLimits(this, node.turn.cpu);
     this.#shedding = new Shedding();
     this.#memoryForCopies = new MemoryForCopies(node.engine);
     const { routing, states, tenants } = this;
     const { clock } = this.#runtime;
-    const freezes = this.#freezes;
+    const { freezes } = this.#gates;
     this.#report = new HeartbeatReport({ node, tenants, clock, routing, states, freezes, sizes });
     this.#replicaEndpoint = new ReplicaEndpoint(this.#runtime, (connection) =>
       node.clients.accept(connection, { isToReplica: true }),
@@ -180,7 +169,7 @@ export class Cluster implements MetaLinkHandler {
     });
     this.router = new Router(this, {
       forwarders: this.#forwarders,
-      waiters: this.#waiters,
+      waiters: this.#gates.waiters,
       staleMs: (shard, role) =>
         this.replication.held(shard)?.isHalfApplied === true
           ? Infinity
@@ -208,42 +197,31 @@ export class Cluster implements MetaLinkHandler {
     const rules = leaseRules === undefined ? {} : { leaseRules };
     const options = { addresses: meta, token, facts, secure, onRefused, ...rules };
     this.link = new MetaLink(this.#runtime, options, this);
-    if (this.#node.proxyHook === undefined) {
-      this.#promises = new Promises({
-        runtime: this.#runtime,
-        rules: this.options.witnessRules ?? WITNESS_RULES,
-        self: known,
-        onPromised: (untilUs) => this.extendLease(untilUs),
-      });
-    }
+    this.#roles.joined(this.#runtime, known);
     this.link.start();
   }
 
   extendLease(untilUs: number): void {
     const wasOpen = this.isOpenNow();
     this.link?.lease.extend(untilUs, this.clockUs());
-    if (!wasOpen && this.isOpenNow()) this.#releaseHeld();
+    if (!wasOpen && this.isOpenNow()) this.#gates.releaseHeld();
   }
 
   onLeaderLate(leaseMs: number): void {
-    const isProxy = this.#node.proxyHook !== undefined;
-    invariant(isProxy || this.#promises !== undefined, 'a node renews its lease without promises');
-    if (this.#promises !== undefined) this.#promises.ask(leaseMs);
-    else if (this.#hasWitnesses) this.extendLease(this.clockUs() + leaseMs * 1000);
+    this.#roles.renew(leaseMs);
   }
 
   /** Answers another node as its witness. */
   promise(witnessBootId: string, bootId: string, mapEpoch: number, leaseMs: number): boolean {
-    const isMeant = isOwnBootId(witnessBootId, this.bootId);
-    return isMeant && this.#witness.promise(bootId, mapEpoch, leaseMs);
+    return this.#roles.promise(witnessBootId, bootId, mapEpoch, leaseMs);
   }
 
   onFence({ fences }: Push<'fence'>, confirm: ConfirmFences): void {
-    this.#witness.fence(fences, confirm);
+    this.#roles.witness.fence(fences, confirm);
   }
 
   onRejoined(firstEpoch: number): void {
-    this.#witness.fenceAll(firstEpoch);
+    this.#roles.witness.fenceAll(firstEpoch);
   }
 
   /** Whether a meta leader has answered within the length of a lease. */
@@ -254,8 +232,9 @@ export class Cluster implements MetaLinkHandler {
   /** The number of shards frozen for a handover while there is no leader to finish it. */
   stuckShards(): number {
     if (this.hasLeader()) return 0;
-    return this.routing.map.shards.filter(({ id }) => this.#freezes.frozenBy(id) !== undefined)
-      .length;
+    return this.routing.map.shards.filter(
+      ({ id }) => this.#gates.freezes.frozenBy(id) !== undefined,
+    ).length;
   }
 
   /** Hands its shards over first, and serves until then. */
@@ -283,11 +262,11 @@ export class Cluster implements MetaLinkHandler {
   }
 
   #end(done: () => void): void {
-    this.#waiters.releaseAll();
+    this.#gates.waiters.releaseAll();
     this.#regularReports.flush(this.link?.reports, this.clockUs(), this.#runtime.clock.wallUs());
-    this.#witness.stop();
+    this.#roles.witness.stop();
     this.outage.close();
-    this.#promises?.close();
+    this.#roles.promises?.close();
     this.#node.proxyHook?.close();
     this.#forwarders.close();
     this.publications.close();
@@ -355,7 +334,7 @@ export class Cluster implements MetaLinkHandler {
   maySendReplies(session: SessionOutput): boolean {
     if (this.options.leaseRules?.rechecksLease() === false) return true;
     this.beginBatch();
-    return session.closed || !this.#unconfirmed.holdsBack(session, this.isOpen);
+    return session.closed || !this.#gates.unconfirmed.holdsBack(session, this.isOpen);
   }
 
   leaseDueMs(nowUs = this.clockUs()): number {
@@ -388,7 +367,7 @@ export class Cluster implements MetaLinkHandler {
   }
 
   closed(session: Session): void {
-    this.#unconfirmed.forget(session);
+    this.#gates.unconfirmed.forget(session);
     this.auth.leave(session);
   }
 
@@ -416,7 +395,7 @@ export class Cluster implements MetaLinkHandler {
   report(): NodeReport {
     this.#busyNotice.heartbeatSent(this.#node.runtime.clock.monotonicUs());
     if (this.#node.suspensions.isUsed) this.#busyNotice.sendBrief(this.#runtime, this.link);
-    const absent = this.#promises?.absences.report();
+    const absent = this.#roles.promises?.absences.report();
     const extras = { ...this.#node.functions.report, ...this.dataPath.report() };
     const report = { ...this.#report.next(this.featureVersion), ...extras, ...absent };
     if (this.#node.warmRestart?.isLoading === true) return { ...report, isLoading: true };
@@ -437,7 +416,7 @@ export class Cluster implements MetaLinkHandler {
   }
 
   onLeased(): void {
-    this.#releaseHeld();
+    this.#gates.releaseHeld();
   }
 
   onMap(push: Push<'map'>): void {
@@ -445,11 +424,10 @@ export class Cluster implements MetaLinkHandler {
     finishLostWork(this.#node.suspensions, this.routing.map, push.map, this.self);
     this.outage.note({ map: push });
     const { map, nodes, replicas, witnesses } = push;
-    this.#hasWitnesses = (witnesses?.members.length ?? 0) > 0;
     this.leaseMs = witnesses?.leaseMs;
     this.featureVersion = push.featureVersion ?? FIRST_FEATURE_VERSION;
     this.replication.writer.featureVersion = this.featureVersion;
-    this.#promises?.mapChanged(push);
+    this.#roles.mapChanged(push);
     const mapBefore = this.routing.map;
     // Check under the old map first, to cover reads since the last tick.
     this.#invalidateStaleClients();
@@ -463,16 +441,16 @@ export class Cluster implements MetaLinkHandler {
     this.#sizes.divide(this.routing.shardBySlot, map.shards.length);
     this.#node.proxyHook?.mapChanged();
     this.tenants.mapChanged(nodes.length, this.#sizes.lead(map, this.self), nowUs);
-    this.#freezes.mapChanged(map);
+    this.#gates.freezes.mapChanged(map);
     this.states.mapChanged(map, this.routing.nodes);
     this.#node.warmRestart?.mapChanged();
     this.#invalidateStaleClients();
-    for (const { id } of map.shards) if (!this.#mayServe(id)) this.routing.setFrozen(id, true);
+    this.#gates.restore(map);
     this.durability.copiesWanted = (replicas ?? 0) + 1;
     this.copies.mapChanged(this.routing, this.durability.copiesWanted);
     this.#memoryForCopies.mapChanged(map, this.self);
     this.#node.engine.ownShare = ownShareOf(map, this.routing.nodes, this.self);
-    this.#releaseHeld();
+    this.#gates.releaseHeld();
     this.stopping.mapChanged();
   }
 
@@ -499,7 +477,7 @@ export class Cluster implements MetaLinkHandler {
   /** The load of a warm restart is over. The quota shares do not reflect it yet. */
   shardsLoaded(): void {
     this.tenants.mapChanged(this.routing.nodes.size, true, this.clockUs());
-    this.#releaseHeld();
+    this.#gates.releaseHeld();
   }
 
   onStop(push: Push<'stop'>): void {
@@ -551,34 +529,11 @@ export class Cluster implements MetaLinkHandler {
   onFreeze(push: Push<'freeze'>, answer: ReportPositions): void {
     // Quotas need the exact size of a shard that changes hands. The leader repeats its request.
     if (!this.#sizes.isCounted(push.shard)) return;
-    this.#node.suspensions.whenIdle(push.shard, () => this.#freeze(push, answer));
-  }
-
-  #freeze(push: Push<'freeze'>, answer: ReportPositions): void {
-    if (!this.#freezes.freeze(push, this.routing.map, this.self)) {
-      answer([], `this node cannot freeze shard ${push.shard} at epoch ${push.epoch}`);
-      return;
-    }
-    this.routing.setFrozen(push.shard, true);
-    const position = this.states.freeze(push.shard);
-    if (position !== undefined) answer([position]);
+    this.#node.suspensions.whenIdle(push.shard, () => this.#gates.freeze(push, answer));
   }
 
   onThaw(push: Push<'thaw'>): void {
-    if (!this.#freezes.thaw(push)) return;
-    this.states.thaw(push.shard);
-    this.#shardReady(push.shard);
-  }
-
-  /** Resumes serving a shard, unless it is still frozen or being cleared. */
-  #shardReady(shard: ShardId): void {
-    if (!this.#mayServe(shard)) return;
-    this.routing.setFrozen(shard, false);
-    this.#releaseHeld();
-  }
-
-  #mayServe(shard: ShardId): boolean {
-    return this.#freezes.frozenBy(shard) === undefined && this.states.isReady(shard);
+    this.#gates.thaw(push);
   }
 
   onThrottle(push: Push<'throttle'>): void {
@@ -587,14 +542,5 @@ export class Cluster implements MetaLinkHandler {
 
   onObjectives(push: Push<'objectives'>): void {
     this.#regularReports.ask(push);
-  }
-
-  #releaseHeld(): void {
-    if (this.#node.turn.isSkipped) {
-      this.#runtime.timers.defer(() => this.#releaseHeld());
-      return;
-    }
-    this.#unconfirmed.tick(this.isOpenNow());
-    this.#waiters.release((shard) => this.#mayServe(shard));
   }
 }
