@@ -5,49 +5,33 @@
  * when the peer loses leadership. A commit still in flight then may succeed, which is safe because
  * every commit is conditional on the keys that it depends on.
  */
-import type { z } from 'zod';
 import {
   busyCallSchema,
   CachectlError,
-  curvesCallSchema,
   fencedCallSchema,
   functionsCallSchema,
-  guardrailsCallSchema,
   hasFeature,
   heartbeatCallSchema,
-  hotKeysCallSchema,
   leaveCallSchema,
   nodeDetailsCallSchema,
-  interruptionsCallSchema,
-  lossesCallSchema,
-  refusalsCallSchema,
-  workloadCallSchema,
   registerCallSchema,
   rejoinCallSchema,
   reportCallSchema,
-  requestTimesCallSchema,
   serviceLevelsCallSchema,
   usageCallSchema,
   withLease,
-  workCallSchema,
   type BusyCall,
-  type CurvesCall,
   type HeartbeatAnswer,
   type HeartbeatCall,
-  type RequestTimesCall,
   type ReportedKey,
   type LeaseTimes,
   type NodeDetailsCall,
   type NodeId,
-  type RefusalsCall,
-  type WorkloadCall,
   type RegisterAnswer,
   type RegisterCall,
-  type WorkCall,
 } from '../../model/index.ts';
 import type { RpcSession } from '../../base/rpc/index.ts';
 import { invariant, localLagUs, type Runtime, type Timer } from '../../base/runtime/index.ts';
-import { HistoryLoop, UsageLoop } from '../history/index.ts';
 import { ObjectiveLoop, type AlertSink } from '../objectives/index.ts';
 import type { MetadataStore } from '../store/index.ts';
 import {
@@ -57,18 +41,14 @@ import {
   Leases,
   longestLease,
   TICK_MS,
-  HotKeyReports,
-  LatestReports,
   Answers,
   ReportedTenants,
 } from '../fleet/index.ts';
 import { Commits, type ControllerLoop, type LoopTime, type NodePush } from '../change/index.ts';
 import { Confirmations } from './confirmations.ts';
-import { GuardrailLoop } from './guardrails.ts';
 import { HotKeyLoop } from './hot-keys.ts';
 import { makeLoops, type LoopOptions } from './loops.ts';
-import { InterruptionLoop } from './interruptions.ts';
-import { LossLoop } from './losses.ts';
+import { NodeReports, type NodeAccount, type TakeReport } from './node-reports.ts';
 import {
   type AdmissionView,
   type Answer,
@@ -107,20 +87,6 @@ export interface ControllerOptions extends LoopOptions {
   readonly alerts?: AlertSink | undefined;
 }
 
-/** A node's reports other than heartbeats. */
-export interface NodeAccount {
-  /** Each of these reports is undefined unless it is recent. */
-  readonly requestTimes: RequestTimesCall | undefined;
-  readonly work: WorkCall | undefined;
-  readonly workloads: WorkloadCall | undefined;
-  readonly curves: CurvesCall | undefined;
-  readonly refusals: RefusalsCall | undefined;
-  /** Undefined if the node has sent none in this session. */
-  readonly details: NodeDetailsCall | undefined;
-  /** Topics of `PUSHES` that the node has not applied despite repeated pushes. */
-  readonly refused: readonly string[];
-}
-
 interface Slot {
   readonly loop: ControllerLoop;
   isCommitting: boolean;
@@ -128,14 +94,6 @@ interface Slot {
 }
 
 const RETRY_MS = 200;
-/** Nodes report request times every 15 seconds. */
-const REQUEST_TIMES_KEPT_MS = 35_000;
-/** Nodes report work and workloads every 5 seconds. */
-const WORK_KEPT_MS = 15_000;
-/** Nodes report curves every 15 seconds. */
-const CURVES_KEPT_MS = 35_000;
-/** Nodes report them every second, while there are any. */
-const REFUSALS_KEPT_MS = 3000;
 
 export class Controller {
   readonly #host: ControllerHost;
@@ -151,17 +109,8 @@ export class Controller {
   readonly #answers = new Answers();
   readonly #reportedTenants = new ReportedTenants();
   readonly objectives: ObjectiveLoop;
-  readonly history = new HistoryLoop();
-  readonly #usage = new UsageLoop();
-  readonly #hotKeys = new HotKeyReports();
-  readonly #losses = new LossLoop();
-  readonly #interruptions = new InterruptionLoop();
-  readonly #guardrails = new GuardrailLoop();
-  readonly #requestTimes = new LatestReports<RequestTimesCall>(REQUEST_TIMES_KEPT_MS);
-  readonly #work = new LatestReports<WorkCall>(WORK_KEPT_MS);
-  readonly #workloads = new LatestReports<WorkloadCall>(WORK_KEPT_MS);
-  readonly #curves = new LatestReports<CurvesCall>(CURVES_KEPT_MS);
-  readonly #refusals = new LatestReports<RefusalsCall>(REFUSALS_KEPT_MS);
+  readonly #reports = new NodeReports();
+  readonly history = this.#reports.history;
   readonly #securePorts: SecurePorts;
   readonly #slots: readonly Slot[];
   readonly #maps = new EncodedMaps();
@@ -201,12 +150,12 @@ export class Controller {
     );
     this.objectives = new ObjectiveLoop(options.alerts);
     this.#restore = new RestoreLoop(host.state, leases, options.electedAtUs);
+    const { hotKeys, history, losses, interruptions, guardrails, usage } = this.#reports;
     const loops = [
       this.#restore,
       ...makeLoops({ ...options, times }, (node) => this.#feeds.get(node)?.details),
-      ...[this.objectives, new HotKeyLoop(this.#hotKeys), this.history, this.#losses],
-      this.#interruptions,
-      ...[this.#guardrails, this.#usage],
+      ...[this.objectives, new HotKeyLoop(hotKeys), history, losses],
+      ...[interruptions, guardrails, usage],
     ];
     this.#slots = loops.map((loop) => ({ loop, isCommitting: false, wakeAtUs: Infinity }));
     for (const { id, bootId, host: machine, state } of host.state.nodes.values()) {
@@ -222,17 +171,13 @@ export class Controller {
   }
 
   hotKeysOf(node: NodeId): readonly ReportedKey[] {
-    return this.#hotKeys.of(node, this.#nowUs());
+    return this.#reports.hotKeys.of(node, this.#nowUs());
   }
 
   accountOf(node: NodeId): NodeAccount {
     const feed = this.#feeds.get(node);
     return {
-      requestTimes: this.#requestTimes.of(node, this.#nowUs()),
-      work: this.#work.of(node, this.#nowUs()),
-      workloads: this.#workloads.of(node, this.#nowUs()),
-      curves: this.#curves.of(node, this.#nowUs()),
-      refusals: this.#refusals.of(node, this.#nowUs()),
+      ...this.#reports.of(node, this.#nowUs()),
       details: feed?.details,
       refused: feed?.refused ?? [],
     };
@@ -378,10 +323,7 @@ export class Controller {
   #takeOwn(method: string, session: RpcSession, body: unknown, answer: Answer): void {
     const nowUs = this.#nowUs();
     let reply: unknown = null;
-    const take = <Call extends { readonly id: NodeId }>(
-      schema: z.ZodType<Call>,
-      keep: (call: Call) => void,
-    ): void => {
+    const take: TakeReport = (schema, keep) => {
       const call = parsed(schema, body, answer);
       if (call === undefined || !this.#isOfNode(call.id, session, answer)) return;
       keep(call);
@@ -390,27 +332,8 @@ export class Controller {
     if (method === 'node.busy') take(busyCallSchema, (it) => this.#takeBusy(session, it));
     else if (method === 'node.details') take(nodeDetailsCallSchema, (it) => this.#takeDetails(it));
     else if (method === 'node.usage')
-      take(usageCallSchema, (it) => (reply = this.#usage.take(it, this.#host.state)));
-    else if (method === 'node.hot-keys')
-      take(hotKeysCallSchema, (it) => this.#hotKeys.take(it, nowUs));
-    else if (method === 'node.losses') take(lossesCallSchema, (it) => this.#losses.take(it));
-    else if (method === 'node.interruptions')
-      take(interruptionsCallSchema, (it) => this.#interruptions.take(it));
-    else if (method === 'node.guardrails')
-      take(guardrailsCallSchema, (it) => this.#guardrails.take(it));
-    else if (method === 'node.request-times')
-      take(requestTimesCallSchema, (it) => this.#requestTimes.take(it.id, it, nowUs));
-    else if (method === 'node.work') take(workCallSchema, (it) => this.#takeWork(it));
-    else if (method === 'node.workloads')
-      take(workloadCallSchema, (it) => this.#workloads.take(it.id, it, nowUs));
-    else if (method === 'node.curves')
-      take(curvesCallSchema, (it) => this.#curves.take(it.id, it, nowUs));
-    else take(refusalsCallSchema, (it) => this.#refusals.take(it.id, it, nowUs));
-  }
-
-  #takeWork({ load, ...work }: WorkCall): void {
-    this.#work.take(work.id, work, this.#nowUs());
-    if (load !== undefined) this.history.tenants.take(work.id, load);
+      take(usageCallSchema, (it) => (reply = this.#reports.usage.take(it, this.#host.state)));
+    else this.#reports.take(method, take, nowUs);
   }
 
   #takeBusy(session: RpcSession, call: BusyCall): void {
@@ -521,12 +444,7 @@ export class Controller {
       this.#down.delete(id);
       this.#feeds.delete(id);
       this.#reportedTenants.forget(id);
-      this.#hotKeys.forget(id);
-      this.#requestTimes.forget(id);
-      this.#work.forget(id);
-      this.#workloads.forget(id);
-      this.#curves.forget(id);
-      this.#refusals.forget(id);
+      this.#reports.forget(id);
       this.#securePorts.forget(id);
     }
   }

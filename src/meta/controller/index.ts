@@ -8,5 +8,6 @@
  *
  * Start with `../rules.ts` (the safety rules), `controller.ts` and `loops.ts`.
  */
-export { Controller, type NodeAccount } from './controller.ts';
+export { Controller } from './controller.ts';
 export { NODE_METHODS } from './nodes/index.ts';
+export type { NodeAccount } from './node-reports.ts';
