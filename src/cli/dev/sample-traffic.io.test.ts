@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { nodeOptionsOf, nodeSettings } from '../serve/node-settings.ts';
+import { nodeSettings } from '../serve/node-settings.ts';
+import { nodeOptionsOf } from '../serve/node-options.ts';
 import { runNode } from '../serve/running-node.ts';
 import { readSettings } from '../input/settings.ts';
 import { SampleTraffic } from './sample-traffic.ts';

@@ -4,7 +4,8 @@ import { describe, expect, test } from 'vitest';
 import { LIVE_SETTINGS } from '../../model/index.ts';
 import { KEY_LENGTH_MAX, VALUE_LENGTH_MAX } from '../../engine/index.ts';
 import { REQUEST_BYTES_CEILING } from '../../base/resp/index.ts';
-import { nodeOptionsOf, nodeSettings } from './node-settings.ts';
+import { nodeSettings } from './node-settings.ts';
+import { nodeOptionsOf } from './node-options.ts';
 import { runNode } from './running-node.ts';
 import { readSettings } from '../input/settings.ts';
 

@@ -2,7 +2,8 @@
 import { hostname, networkInterfaces } from 'node:os';
 import { CachectlError, isLoopback } from '../../model/index.ts';
 import type { NodeOptions } from '../../node/index.ts';
-import { nodeOptionsOf, nodeSettings } from './node-settings.ts';
+import { nodeSettings } from './node-settings.ts';
+import { nodeOptionsOf } from './node-options.ts';
 import { choice, count, word } from '../input/kinds.ts';
 import { setting, type Values } from '../input/settings.ts';
 

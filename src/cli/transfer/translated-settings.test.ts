@@ -3,7 +3,8 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { translate, TRANSLATED_PARAMETERS } from '../../tools/transfer/check/settings.ts';
 import { readSettings } from '../input/settings.ts';
-import { nodeOptionsOf, nodeSettings } from '../serve/node-settings.ts';
+import { nodeSettings } from '../serve/node-settings.ts';
+import { nodeOptionsOf } from '../serve/node-options.ts';
 
 const number = fc
   .tuple(fc.nat(99), fc.nat(14))

@@ -2,11 +2,8 @@ import { Flags } from '@oclif/core';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { refuseStranded } from '../../cli/serve/announced-host.ts';
 import { joinedByEnvironment, withReason } from '../../cli/serve/joining.ts';
-import {
-  nodeOptionsOf,
-  nodeSettings,
-  type NodeSettingValues,
-} from '../../cli/serve/node-settings.ts';
+import { nodeSettings, type NodeSettingValues } from '../../cli/serve/node-settings.ts';
+import { nodeOptionsOf } from '../../cli/serve/node-options.ts';
 import { serveClients } from '../../cli/serve/serve-clients.ts';
 import { fileOf, flagsOf, readSettings } from '../../cli/input/settings.ts';
 import { tlsOf } from '../../cli/tls/tls-settings.ts';

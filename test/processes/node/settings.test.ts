@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { LIVE_SETTINGS } from '../../../src/model/index.ts';
-import { nodeOptionsOf } from '../../../src/cli/serve/node-settings.ts';
+import { nodeOptionsOf } from '../../../src/cli/serve/node-options.ts';
 import { keyText } from '../../../src/node/key-text.ts';
 import type { NodeSettings } from '../../../src/node/index.ts';
 import { PARAMETERS } from '../../../src/node/parameters.ts';
