@@ -7,48 +7,21 @@
  */
 import type { z } from 'zod';
 import {
-  adminTokenSchema,
-  revocationSchema,
   asEpoch,
   asRevision,
-  budgetRecordSchema,
   changedTenant,
   storedSettingsSchema,
-  configDocumentSchema,
   countersSchema,
   EMPTY_SHARD_MAP,
   epochSchema,
-  formerSecretSchema,
   FEATURE_VERSION,
   FIRST_COUNTERS,
   FIRST_FEATURE_VERSION,
-  functionsRecordSchema,
-  guardrailHitsSchema,
-  guardrailsSchema,
-  hotKeyRecordSchema,
-  loadHistorySchema,
-  lossRecordSchema,
   METADATA_KEYS,
-  moveSchema,
-  namespaceSchema,
   NO_WITNESSES,
-  nodeRecordSchema,
-  recentLoadSchema,
-  tenantIntervalSchema,
-  objectivesRecordSchema,
   readKnown,
   restoreRecordSchema,
-  rolloutPlanSchema,
-  rolloutSchema,
-  secretHistorySchema,
   shardMapFault,
-  shardSchema,
-  stopOrderSchema,
-  tenantRolloutSchema,
-  tenantSchema,
-  usagePlaceSchema,
-  usageSourceSchema,
-  userSchema,
   witnessRecordSchema,
   type AdminToken,
   type Revocation,
@@ -58,7 +31,6 @@ import {
   type Counters,
   type FormerSecret,
   type FunctionsRecord,
-  recentFunctionsSchema,
   type RecentFunctions,
   type GuardrailHits,
   type GuardrailsRecord,
@@ -77,8 +49,6 @@ import {
   type Rollout,
   type RolloutPlan,
   type SecretHistory,
-  type Shard,
-  type ShardId,
   type ShardMap,
   type StopOrder,
   type Tenant,
@@ -92,20 +62,13 @@ import { invariant, type Log } from '../../base/runtime/index.ts';
 import type { Compare, StoreView, WatchEvent } from '../store/index.ts';
 import { EventIndex } from './event-index.ts';
 import { ReceiptIndex } from './receipt-index.ts';
-import { Table } from './table.ts';
+import { RecordTables } from './record-tables.ts';
 import { TenantChanges } from './tenant-changes.ts';
 
 export class ClusterState {
+  readonly #tables = new RecordTables();
   /** A change counter for each part of the store. */
-  readonly changes = {
-    map: 0,
-    nodes: 0,
-    tenants: 0,
-    configs: 0,
-    access: 0,
-    guardrails: 0,
-    functions: 0,
-  };
+  readonly changes = this.#tables.changes;
   readonly tenantChanges = new TenantChanges();
   readonly receipts = new ReceiptIndex();
   readonly events = new EventIndex();
@@ -118,79 +81,6 @@ export class ClusterState {
   #counters = FIRST_COUNTERS;
   #map: ShardMap | undefined;
   readonly #revisions = new Map<string, Revision>();
-  readonly #shards = new Table<Shard, ShardId>(shardSchema, ({ id }) => id);
-  readonly #nodes = new Table<NodeRecord, NodeId>(nodeRecordSchema, ({ id }) => id);
-  readonly #stops = new Table<StopOrder, NodeId>(stopOrderSchema, ({ id }) => id);
-  readonly #tenants = new Table<Tenant, string>(tenantSchema, ({ name }) => name);
-  readonly #namespaces = new Table<Namespace, string>(
-    namespaceSchema,
-    ({ tenant, name }) => `${tenant}/${name}`,
-  );
-  readonly #users = new Table<User, string>(userSchema, ({ tenant, name }) =>
-    METADATA_KEYS.user(tenant, name),
-  );
-  readonly #formerSecrets = new Table<FormerSecret, string>(
-    formerSecretSchema,
-    ({ tenant }) => tenant,
-  );
-  readonly #secretHistories = new Table<SecretHistory, string>(
-    secretHistorySchema,
-    ({ tenant, user }) => METADATA_KEYS.secretHistory(tenant, user),
-  );
-  readonly #guardrails = new Table<GuardrailsRecord, string>(
-    guardrailsSchema,
-    ({ tenant, namespace }) => METADATA_KEYS.guardrail(tenant, namespace),
-  );
-  readonly #guardrailHits = new Table<GuardrailHits, string>(
-    guardrailHitsSchema,
-    ({ tenant, namespace, rule }) => METADATA_KEYS.guardrailHit(tenant, namespace, rule),
-  );
-  readonly #functions = new Table<FunctionsRecord, number>(
-    functionsRecordSchema,
-    ({ number }) => number,
-  );
-  readonly #recentFunctions = new Table<RecentFunctions, number>(
-    recentFunctionsSchema,
-    ({ number }) => number,
-  );
-  readonly #revocations = new Table<Revocation, string>(revocationSchema, ({ name }) => name);
-  readonly #adminTokens = new Table<AdminToken, string>(adminTokenSchema, ({ digest }) => digest);
-  readonly #configs = new Table<ConfigDocument, string>(configDocumentSchema, ({ name }) => name);
-  readonly #versions = new Table<ConfigDocument, string>(
-    configDocumentSchema,
-    ({ name, version }) => `${name}/${version}`,
-  );
-  readonly #rollouts = new Table<Rollout, string>(rolloutSchema, ({ document }) => document);
-  readonly #rolloutPlans = new Table<RolloutPlan, string>(
-    rolloutPlanSchema,
-    ({ document }) => document,
-  );
-  readonly #tenantRollouts = new Table<TenantRollout, string>(
-    tenantRolloutSchema,
-    ({ tenant }) => tenant,
-  );
-  readonly #moves = new Table<Move, number>(moveSchema, ({ id }) => id);
-  readonly #objectives = new Table<ObjectivesRecord, string>(
-    objectivesRecordSchema,
-    ({ tenant }) => tenant,
-  );
-  readonly #budgets = new Table<BudgetRecord, string>(budgetRecordSchema, ({ tenant }) => tenant);
-  readonly #hotKeys = new Table<HotKeyRecord, string>(hotKeyRecordSchema, ({ tenant, key }) =>
-    METADATA_KEYS.hotKey(tenant, key),
-  );
-  readonly #histories = new Table<LoadHistory, string>(
-    loadHistorySchema,
-    () => METADATA_KEYS.loadHistory,
-  );
-  readonly #recentLoads = new Table<RecentLoadRecord, number>(recentLoadSchema, ({ atMs }) => atMs);
-  readonly #intervals = new Table<TenantInterval, number>(tenantIntervalSchema, ({ atMs }) => atMs);
-  readonly #usages = new Table<UsagePlace, string>(usagePlaceSchema, ({ day, part }) =>
-    METADATA_KEYS.usagePart(day, part),
-  );
-  readonly #usageSources = new Table<UsageSource, string>(usageSourceSchema, ({ boot }) => boot);
-  readonly #losses = new Table<LossRecord, string>(lossRecordSchema, ({ tenant, kind }) =>
-    METADATA_KEYS.loss(tenant, kind),
-  );
   readonly #log: Pick<Log, 'write'> | undefined;
 
   /** @param log reports records that cannot be parsed and are treated as absent */
@@ -237,7 +127,7 @@ export class ClusterState {
   /** Keeps its object identity until the map changes. */
   get map(): ShardMap {
     if (this.#map === undefined) {
-      const shards = [...this.#shards.byKey.values()].sort((a, b) => a.id - b.id);
+      const shards = [...this.#tables.shards.byKey.values()].sort((a, b) => a.id - b.id);
       this.#map = { epoch: this.#epoch, shards };
       const fault = shardMapFault(this.#map);
       invariant(fault === undefined, `the shard map is invalid: ${fault ?? ''}`);
@@ -246,12 +136,12 @@ export class ClusterState {
   }
 
   get nodes(): ReadonlyMap<NodeId, NodeRecord> {
-    return this.#nodes.byKey;
+    return this.#tables.nodes.byKey;
   }
 
   /** The nodes whose saved data is waited for when they are down. See also `isStopping`. */
   get stops(): ReadonlyMap<NodeId, StopOrder> {
-    return this.#stops.byKey;
+    return this.#tables.stops.byKey;
   }
 
   /** Whether `cluster stop` has stopped the node's last process, and it is still awaited. */
@@ -266,88 +156,88 @@ export class ClusterState {
   }
 
   get tenants(): ReadonlyMap<string, Tenant> {
-    return this.#tenants.byKey;
+    return this.#tables.tenants.byKey;
   }
 
   /** By `tenant/name`. */
   get namespaces(): ReadonlyMap<string, Namespace> {
-    return this.#namespaces.byKey;
+    return this.#tables.namespaces.byKey;
   }
 
   /** By store key. */
   get users(): ReadonlyMap<string, User> {
-    return this.#users.byKey;
+    return this.#tables.users.byKey;
   }
 
   /** By tenant. */
   get formerSecrets(): ReadonlyMap<string, FormerSecret> {
-    return this.#formerSecrets.byKey;
+    return this.#tables.formerSecrets.byKey;
   }
 
   /** By store key. */
   get secretHistories(): ReadonlyMap<string, SecretHistory> {
-    return this.#secretHistories.byKey;
+    return this.#tables.secretHistories.byKey;
   }
 
   /** By store key. */
   get guardrails(): ReadonlyMap<string, GuardrailsRecord> {
-    return this.#guardrails.byKey;
+    return this.#tables.guardrails.byKey;
   }
 
   /** By store key. */
   get guardrailHits(): ReadonlyMap<string, GuardrailHits> {
-    return this.#guardrailHits.byKey;
+    return this.#tables.guardrailHits.byKey;
   }
 
   /** By the tenant's number. */
   get functions(): ReadonlyMap<number, FunctionsRecord> {
-    return this.#functions.byKey;
+    return this.#tables.functions.byKey;
   }
 
   get recentFunctions(): ReadonlyMap<number, RecentFunctions> {
-    return this.#recentFunctions.byKey;
+    return this.#tables.recentFunctions.byKey;
   }
 
   /** By the token's digest (`digestOf`). */
   get adminTokens(): ReadonlyMap<string, AdminToken> {
-    return this.#adminTokens.byKey;
+    return this.#tables.adminTokens.byKey;
   }
 
   get revocations(): Revocation[] {
-    return [...this.#revocations.byKey.values()];
+    return [...this.#tables.revocations.byKey.values()];
   }
 
   /** The newest version of each document. */
   get configs(): ReadonlyMap<string, ConfigDocument> {
-    return this.#configs.byKey;
+    return this.#tables.configs.byKey;
   }
 
   configVersion(name: string, version: number): ConfigDocument | undefined {
-    return this.#versions.byKey.get(`${name}/${version}`);
+    return this.#tables.versions.byKey.get(`${name}/${version}`);
   }
 
   /** The locations of tenant usage records, by store key. */
   get usages(): ReadonlyMap<string, UsagePlace> {
-    return this.#usages.byKey;
+    return this.#tables.usages.byKey;
   }
 
   get usageSources(): ReadonlyMap<string, UsageSource> {
-    return this.#usageSources.byKey;
+    return this.#tables.usageSources.byKey;
   }
 
   /** By document. */
   get rollouts(): ReadonlyMap<string, Rollout> {
-    return this.#rollouts.byKey;
+    return this.#tables.rollouts.byKey;
   }
 
   /** By document. */
   get rolloutPlans(): ReadonlyMap<string, RolloutPlan> {
-    return this.#rolloutPlans.byKey;
+    return this.#tables.rolloutPlans.byKey;
   }
 
   /** By tenant. */
   get tenantRollouts(): ReadonlyMap<string, TenantRollout> {
-    return this.#tenantRollouts.byKey;
+    return this.#tables.tenantRollouts.byKey;
   }
 
   /** The tenant as a node should see it, including a rollout's changes if they have reached it. */
@@ -359,41 +249,41 @@ export class ClusterState {
   }
 
   get moves(): ReadonlyMap<number, Move> {
-    return this.#moves.byKey;
+    return this.#tables.moves.byKey;
   }
 
   /** By tenant. */
   get objectives(): ReadonlyMap<string, ObjectivesRecord> {
-    return this.#objectives.byKey;
+    return this.#tables.objectives.byKey;
   }
 
   /** The last stored error budgets, by tenant. */
   get budgets(): ReadonlyMap<string, BudgetRecord> {
-    return this.#budgets.byKey;
+    return this.#tables.budgets.byKey;
   }
 
   /** By store key. */
   get hotKeys(): ReadonlyMap<string, HotKeyRecord> {
-    return this.#hotKeys.byKey;
+    return this.#tables.hotKeys.byKey;
   }
 
   get recentLoads(): ReadonlyMap<number, RecentLoadRecord> {
-    return this.#recentLoads.byKey;
+    return this.#tables.recentLoads.byKey;
   }
 
   /** By their start. */
   get tenantIntervals(): ReadonlyMap<number, TenantInterval> {
-    return this.#intervals.byKey;
+    return this.#tables.intervals.byKey;
   }
 
   /** Undefined until the first interval is complete. */
   get loadHistory(): LoadHistory | undefined {
-    return this.#histories.byKey.get(METADATA_KEYS.loadHistory);
+    return this.#tables.histories.byKey.get(METADATA_KEYS.loadHistory);
   }
 
   /** By store key. */
   get losses(): ReadonlyMap<string, LossRecord> {
-    return this.#losses.byKey;
+    return this.#tables.losses.byKey;
   }
 
   /** Revision of the key's last change; 0 if the key does not exist. */
@@ -493,91 +383,11 @@ export class ClusterState {
     this.#log?.write('error', unknownForm(key, value));
   }
 
-  /** Returns the key's table, and increments its change counter. */
-  #tableOf(
-    key: string,
-  ):
-    | { put(key: string, value: string): readonly string[] | undefined; remove(key: string): void }
-    | undefined {
-    const { changes } = this;
-    switch (key.slice(0, key.indexOf('/') + 1)) {
-      case METADATA_KEYS.shards:
-        changes.map++;
-        this.#map = undefined;
-        return this.#shards;
-      case METADATA_KEYS.nodes:
-        changes.nodes++;
-        return this.#nodes;
-      case METADATA_KEYS.tenants:
-        changes.tenants++;
-        return this.#tenants;
-      case METADATA_KEYS.namespaces:
-        changes.tenants++;
-        return this.#namespaces;
-      case METADATA_KEYS.users:
-        changes.access++;
-        return this.#users;
-      case METADATA_KEYS.adminTokens:
-        return this.#adminTokens;
-      case METADATA_KEYS.revocations:
-        changes.access++;
-        return this.#revocations;
-      case METADATA_KEYS.formerSecrets:
-        changes.access++;
-        return this.#formerSecrets;
-      case METADATA_KEYS.secretHistories:
-        changes.access++;
-        return this.#secretHistories;
-      case METADATA_KEYS.guardrails:
-        changes.guardrails++;
-        return this.#guardrails;
-      case METADATA_KEYS.functions:
-        changes.functions++;
-        return this.#functions;
-      case METADATA_KEYS.recentFunctions:
-        changes.functions++;
-        return this.#recentFunctions;
-      case METADATA_KEYS.guardrailHits:
-        return this.#guardrailHits;
-      case METADATA_KEYS.configs:
-        changes.configs++;
-        return this.#configs;
-      case METADATA_KEYS.configHistories:
-        changes.configs++;
-        return this.#versions;
-      case METADATA_KEYS.rollouts:
-        changes.configs++;
-        return this.#rollouts;
-      case METADATA_KEYS.tenantRollouts:
-        changes.tenants++;
-        return this.#tenantRollouts;
-      case METADATA_KEYS.rolloutPlans:
-        return this.#rolloutPlans;
-      case METADATA_KEYS.stops:
-        return this.#stops;
-      case METADATA_KEYS.moves:
-        return this.#moves;
-      case METADATA_KEYS.objectives:
-        return this.#objectives;
-      case METADATA_KEYS.budgets:
-        return this.#budgets;
-      case METADATA_KEYS.hotKeys:
-        return this.#hotKeys;
-      case METADATA_KEYS.histories:
-        return this.#histories;
-      case METADATA_KEYS.recentLoads:
-        return this.#recentLoads;
-      case METADATA_KEYS.tenantIntervals:
-        return this.#intervals;
-      case METADATA_KEYS.usages:
-        return this.#usages;
-      case METADATA_KEYS.usageSources:
-        return this.#usageSources;
-      case METADATA_KEYS.losses:
-        return this.#losses;
-      default:
-        return undefined;
-    }
+  /** Returns the table of a key that is about to change. */
+  #tableOf(key: string): ReturnType<RecordTables['of']> {
+    const table = this.#tables.of(key);
+    if (table === this.#tables.shards) this.#map = undefined;
+    return table;
   }
 }
 
