@@ -15,7 +15,8 @@
  * Start with `peer.ts`, `rules.ts` and `controller/index.ts`.
  */
 export { openMetaPeer } from './open-peer.ts';
-export type { CallTable, MetaPeer, MetaPeerOptions } from './peer.ts';
+export type { MetaPeer } from './peer.ts';
+export type { CallTable, MetaPeerOptions } from './peer-options.ts';
 export { META_METRICS, readMetaMetrics } from './metrics.ts';
 export type { Alert, AlertSink } from './objectives/index.ts';
 export type { Destination } from './migration/index.ts';

@@ -12,7 +12,8 @@ import { invariant, type Runtime } from '../base/runtime/index.ts';
 import { ExternalMembership, openExternalPeer, type ExternalKeeping } from './external/index.ts';
 import { BOOTSTRAP_RULES, Membership, nameOf } from './group/index.ts';
 import { currentDirectory } from './migration/index.ts';
-import { MetaPeer, type MetaPeerOptions } from './peer.ts';
+import { MetaPeer } from './peer.ts';
+import type { MetaPeerOptions } from './peer-options.ts';
 import { RaftCounts } from './raft-counts.ts';
 import { StoreMachine } from './store/index.ts';
 

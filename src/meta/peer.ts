@@ -14,23 +14,13 @@ import {
   formatAddress,
   LEASE_TIMES,
   type ReportedKey,
-  type LeaseTimes,
   type NodeId,
   type ObjectiveKind,
-  type Tenant,
 } from '../model/index.ts';
-import {
-  type PeerTransport,
-  type PeerObserver,
-  type PeerOptions,
-  type PeerStatus,
-  type RaftLimits,
-  type Role,
-} from '../raft/index.ts';
+import type { PeerTransport, PeerStatus, Role } from '../raft/index.ts';
 import { RpcClient, RpcServer, type RpcOutcome, type RpcSession } from '../base/rpc/index.ts';
 import type {
   Address,
-  ClientRuntime,
   Listener,
   ListenHandler,
   Runtime,
@@ -38,12 +28,10 @@ import type {
 } from '../base/runtime/index.ts';
 import { CONTROLLER_RULES, type ControllerRules } from './rules.ts';
 import { ClusterState, type Fleet, unheardFleet } from './fleet/index.ts';
-import { TokenHolders, type ConfiguredTokens } from './token-holders.ts';
+import { TokenHolders } from './token-holders.ts';
 import { Controller, NODE_METHODS, type NodeAccount } from './controller/index.ts';
 import { DIRECTORY_METHOD, directoryOf } from './directory.ts';
-import type { ExternalKeeping } from './external/index.ts';
 import {
-  type BootstrapRules,
   Introductions,
   askIdentity,
   IDENTITY_METHOD,
@@ -55,75 +43,11 @@ import {
 } from './group/index.ts';
 import { HeldCalls } from './held-calls.ts';
 import type { AlertSink, ObjectiveStatus } from './objectives/index.ts';
-import { Migration, movedTo, type Destination } from './migration/index.ts';
+import { Migration, movedTo } from './migration/index.ts';
 import { type PortTakers, takeConnection } from './shared-port.ts';
 import type { RaftCounts } from './raft-counts.ts';
-import {
-  RaftMetadataStore,
-  type StoreMachine,
-  type MetadataStore,
-  type RaftStoreOptions,
-} from './store/index.ts';
-
-/** Handles one RPC method. It must call `answer` exactly once, now or later. */
-export type CallHandler = (
-  body: unknown,
-  answer: (outcome: RpcOutcome) => void,
-  /** Undefined if the call did not arrive through the RPC port. */
-  session: RpcSession | undefined,
-) => void;
-
-/** Handlers by method. They are called only while this peer leads. */
-export type CallTable = ReadonlyMap<string, CallHandler>;
-
-export interface MetaPeerOptions extends ConfiguredTokens {
-  readonly name: string;
-  /** The cachectl version, reported in the peer's identity. */
-  readonly version?: string;
-  /** Its zone and machine, if configured. Reported in its identity, for `sim capture`. */
-  readonly location?: { readonly zone: string | undefined; readonly machine: string | undefined };
-  /** The group's name. Connections and data from another group are refused. */
-  readonly cluster: string;
-  readonly listen: Address;
-  /** The address advertised to peers, nodes and clients. Default: `listen`. */
-  readonly address?: Address | undefined;
-  /** The peers of a new group, including this one: see `group/bootstrap.ts`. */
-  readonly bootstrap?: ReadonlyMap<string, Address> | undefined;
-  /** This peer's own directory, relative to the disk's root. Undefined with an external store. */
-  readonly directory: string | undefined;
-  /** An external store that keeps the metadata instead of the peers' disks. */
-  readonly external?: ExternalKeeping | undefined;
-  /** Settings for the cluster, if this peer is the one that creates it. */
-  readonly shardCount: number;
-  readonly replicas: number;
-  /** Eviction policy of the tenant `default`. */
-  readonly policy?: Tenant['policy'];
-  readonly initialNodes: number;
-  /** How long the first shard map waits for `initialNodes`. */
-  readonly initialNodesMs?: number;
-  /** Feature version of a new cluster. Default: the newest. */
-  readonly featureVersion?: number;
-  /** Whether a new cluster serves other machines only once the tenant `default` has a secret. */
-  readonly isGuarded?: boolean;
-  /** Creates additional RPC handlers, once the peer is open. */
-  readonly makeCalls?: (peer: MetaPeer) => CallTable;
-  readonly times?: LeaseTimes;
-  readonly raftLimits?: Partial<RaftLimits>;
-  readonly raftStorage?: Pick<PeerOptions, 'snapshotEntries' | 'segmentBytesMax'>;
-  readonly storeOptions?: Partial<RaftStoreOptions>;
-  /** For tests, which replace single rules with mutants. */
-  readonly rules?: Partial<ControllerRules>;
-  readonly bootstrapRules?: Partial<BootstrapRules>;
-  readonly observer?: PeerObserver;
-  /** The network for reaching external stores. Default: the runtime's. */
-  readonly storeNetwork?: ClientRuntime['network'] | undefined;
-  /** Called after a migration. The peer no longer leads; call `bring`, then reopen it at `to`. */
-  readonly onMoved?: (to: Destination) => void;
-  /** Receives the leader's alerts about error budgets that burn too fast. */
-  readonly alerts?: AlertSink | undefined;
-  /** Called when the peer has stopped permanently, after a disk error or an internal failure. */
-  readonly onFailure?: (error: Error) => void;
-}
+import { RaftMetadataStore, type StoreMachine, type MetadataStore } from './store/index.ts';
+import type { CallTable, MetaPeerOptions } from './peer-options.ts';
 
 /** The methods that nodes call; see `src/model/wire.ts`. */
 const NODE_CALLS: ReadonlySet<string> = new Set(NODE_METHODS);

@@ -1,5 +1,6 @@
 /** Exposes the admin API as RPC handlers of a meta peer: `MetaPeerOptions.makeCalls`. */
-import type { CallHandler, CallTable, MetaPeer } from '../peer.ts';
+import type { MetaPeer } from '../peer.ts';
+import type { CallHandler, CallTable } from '../peer-options.ts';
 import { clusterReads } from './cluster.ts';
 import { DEPART_METHOD, departCall } from './departures.ts';
 import { readingOf } from './handlers.ts';

@@ -5,7 +5,7 @@
 import { z } from 'zod';
 import { CachectlError } from '../../model/index.ts';
 import { isMoveOver } from '../../model/move-phase.ts';
-import type { CallHandler } from '../peer.ts';
+import type { CallHandler } from '../peer-options.ts';
 import type { OperationName } from './schemas.ts';
 import type { AdminService } from './service.ts';
 import { nodeViewSchema, moveViewSchema } from './views.ts';
