@@ -17,7 +17,7 @@ import {
   type Shard,
   type ShardId,
 } from '../../src/model/index.ts';
-import { RpcClient } from '../../src/base/rpc/index.ts';
+import { RpcClient } from '../../src/rpc/index.ts';
 import type { Address, Runtime } from '../../src/base/runtime/index.ts';
 
 const HEARTBEAT_MS = 250;

@@ -5,7 +5,7 @@
 
 /** The layers of `src`: what each folder may import, besides itself. */
 export const LAYERS: Readonly<Record<string, readonly string[]>> = (() => {
-  const belowRaft = ['base/runtime', 'base/resp', 'base/rpc', 'base/wal', 'engine', 'model'];
+  const belowRaft = ['base/runtime', 'base/resp', 'rpc', 'base/wal', 'engine', 'model'];
   const ground = [...belowRaft, 'raft'];
   const parts = ['meta', 'node', 'sdk', 'observe'];
   const tools = ['tools/manifest', 'tools/load', 'tools/transfer'];
@@ -19,7 +19,7 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = (() => {
     'base/rdb': ['base/runtime', 'base/resp'],
     'base/wal': ['base/runtime'],
     raft: ['base/runtime', 'base/resp', 'base/wal'],
-    'base/rpc': ['base/runtime', 'base/resp', 'model'],
+    rpc: ['base/runtime', 'base/resp', 'model'],
     meta: ground,
     node: [...ground, 'base/lua', 'base/rdb'],
     sdk: belowRaft,

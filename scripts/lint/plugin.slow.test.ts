@@ -125,7 +125,7 @@ describe('the layer rules', () => {
   const up = (folder: string) => '../'.repeat(folder.split('/').length);
   const above: ReadonlyArray<readonly [floor: string, above: readonly string[]]> = [
     ['base/runtime', ['base/resp', 'engine', 'model', 'node']],
-    ['base/resp', ['engine', 'raft', 'model', 'node']],
+    ['base/resp', ['engine', 'raft', 'model', 'rpc', 'node']],
     ['engine', ['base/resp', 'raft', 'model', 'node']],
     ['model', ['base/resp', 'engine', 'raft', 'meta', 'sdk']],
     ['raft', ['engine', 'model', 'meta', 'sim']],

@@ -1,7 +1,7 @@
 /** What a meta peer is opened with. */
 import type { LeaseTimes, Tenant } from '../model/index.ts';
 import type { PeerObserver, PeerOptions, RaftLimits } from '../raft/index.ts';
-import type { RpcOutcome, RpcSession } from '../base/rpc/index.ts';
+import type { RpcOutcome, RpcSession } from '../rpc/index.ts';
 import type { Address, ClientRuntime } from '../base/runtime/index.ts';
 import type { ControllerRules } from './rules.ts';
 import type { ConfiguredTokens } from './token-holders.ts';

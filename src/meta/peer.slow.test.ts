@@ -6,7 +6,7 @@ import {
   type Receipt,
   type Shard,
 } from '../model/index.ts';
-import type { RpcOutcome } from '../base/rpc/index.ts';
+import type { RpcOutcome } from '../rpc/index.ts';
 import { put } from './store/test-support.ts';
 import type { CallTable } from './index.ts';
 import { at, idOf, StubNode } from '../../test/harness/simulated/stub-node.ts';

@@ -18,7 +18,7 @@ import {
   type ObjectiveKind,
 } from '../model/index.ts';
 import type { PeerTransport, PeerStatus, Role } from '../raft/index.ts';
-import { RpcClient, RpcServer, type RpcOutcome, type RpcSession } from '../base/rpc/index.ts';
+import { RpcClient, RpcServer, type RpcOutcome, type RpcSession } from '../rpc/index.ts';
 import type {
   Address,
   Listener,

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { asClusterId, asPeerId, PeerTransport } from '../raft/index.ts';
-import { RpcClient } from '../base/rpc/index.ts';
+import { RpcClient } from '../rpc/index.ts';
 import { AdminWorld } from '../../test/harness/simulated/meta.ts';
 
 const ADMIN_TOKEN = 'the-admin-token';

@@ -6,7 +6,7 @@
  * with a member certificate. Revoking that certificate then locks a machine out with all its files.
  */
 import { CachectlError, digestOf, METADATA_KEYS, type AdminToken } from '../model/index.ts';
-import type { RpcSession } from '../base/rpc/index.ts';
+import type { RpcSession } from '../rpc/index.ts';
 import type { Runtime } from '../base/runtime/index.ts';
 import type { ClusterState } from './fleet/index.ts';
 import { asHolder } from './roles.ts';

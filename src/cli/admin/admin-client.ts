@@ -3,7 +3,7 @@ import { userInfo } from 'node:os';
 import { CachectlError, type ErrorCode } from '../../model/errors.ts';
 import type { OperationInput, OperationName, OperationOutput } from '../../meta/admin/index.ts';
 import { isRead } from '../../meta/admin/reads.ts';
-import { RpcClient, TLS_REQUIRED } from '../../base/rpc/index.ts';
+import { RpcClient, TLS_REQUIRED } from '../../rpc/index.ts';
 import { clock, timers } from '../../base/runtime/node/clock.ts';
 import { random } from '../../base/runtime/node/random.ts';
 import { ask, callPeers } from './ask.ts';

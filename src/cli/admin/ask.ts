@@ -1,5 +1,5 @@
 /** Promise-based calls to the meta peers, typed by the admin API's table of operations. */
-import type { RpcClient, RpcOutcome } from '../../base/rpc/index.ts';
+import type { RpcClient, RpcOutcome } from '../../rpc/index.ts';
 import type { OperationInput, OperationName, OperationOutput } from '../../meta/admin/index.ts';
 import { isRead } from '../../meta/admin/reads.ts';
 

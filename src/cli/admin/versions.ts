@@ -2,7 +2,7 @@
 import { few } from '../../model/few.ts';
 import { parseAddress } from '../../model/quantities.ts';
 import type { PeerView } from '../../meta/admin/index.ts';
-import { RpcClient } from '../../base/rpc/index.ts';
+import { RpcClient } from '../../rpc/index.ts';
 import type { Network } from '../../base/runtime/index.ts';
 import { clock, timers } from '../../base/runtime/node/clock.ts';
 import { random } from '../../base/runtime/node/random.ts';

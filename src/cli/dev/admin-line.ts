@@ -1,6 +1,6 @@
 /** An admin API client for the live view, which polls with short timeouts. */
 import type { OperationOutput } from '../../meta/admin/index.ts';
-import { RpcClient } from '../../base/rpc/index.ts';
+import { RpcClient } from '../../rpc/index.ts';
 import type { Address } from '../../base/runtime/index.ts';
 import { clock, timers } from '../../base/runtime/node/clock.ts';
 import { network } from '../../base/runtime/node/network.ts';

@@ -5,7 +5,7 @@ import { few, plural } from '../../model/few.ts';
 import { HEALTH_COMMAND, parseHealth, type ServingHealth } from '../../model/health.ts';
 import { exchange } from '../../tools/load/exchange.ts';
 import { DIRECTORY_METHOD, type Directory } from '../../meta/directory.ts';
-import { RpcClient } from '../../base/rpc/index.ts';
+import { RpcClient } from '../../rpc/index.ts';
 import { callPeers } from '../admin/ask.ts';
 import { ReplyError, replyText } from '../../base/resp/index.ts';
 import { CERTIFICATE_REQUIRED } from '../../base/runtime/node/tls/handshake-error.ts';

@@ -1,6 +1,6 @@
 /** Admin requests to a live cluster. They are retried, because faults may delay any of them. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { RpcClient } from '../../base/rpc/index.ts';
+import { RpcClient } from '../../rpc/index.ts';
 import type { Address } from '../../base/runtime/index.ts';
 import { clock, timers } from '../../base/runtime/node/clock.ts';
 import { network } from '../../base/runtime/node/network.ts';

@@ -4,7 +4,7 @@
  * it there is no change. If the change then fails, a second event says so.
  */
 import { ADDRESS_FORM, CachectlError, few, parseAddress } from '../../model/index.ts';
-import type { RpcOutcome } from '../../base/rpc/index.ts';
+import type { RpcOutcome } from '../../rpc/index.ts';
 import { invariant } from '../../base/runtime/index.ts';
 import type { NewEvent } from '../change/index.ts';
 import { conflict, exists, notFound } from './handlers.ts';

@@ -7,7 +7,7 @@ import {
   METADATA_KEYS,
   namespaceSchema,
 } from '../../model/index.ts';
-import type { RpcOutcome } from '../../base/rpc/index.ts';
+import type { RpcOutcome } from '../../rpc/index.ts';
 import { put } from '../store/test-support.ts';
 import { StubNode } from '../../../test/harness/simulated/stub-node.ts';
 import type { OperationOutput } from './schemas.ts';

@@ -12,7 +12,7 @@
  */
 import { CachectlError, type Revision } from '../../model/index.ts';
 import { invariant, InvariantError } from '../../base/runtime/index.ts';
-import type { RpcOutcome } from '../../base/rpc/index.ts';
+import type { RpcOutcome } from '../../rpc/index.ts';
 import type { CommitOutcome, StoreRefusal } from '../store/index.ts';
 import { generatedEvent } from './audit.ts';
 import { billReads } from './bills.ts';

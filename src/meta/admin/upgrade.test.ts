@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { FEATURE_VERSION, METADATA_KEYS } from '../../model/index.ts';
-import { RpcServer } from '../../base/rpc/index.ts';
+import { RpcServer } from '../../rpc/index.ts';
 import { KEEPERS, type Keeper, AdminWorld } from '../../../test/harness/simulated/meta.ts';
 import { StubNode } from '../../../test/harness/simulated/stub-node.ts';
 

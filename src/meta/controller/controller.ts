@@ -30,7 +30,7 @@ import {
   type RegisterAnswer,
   type RegisterCall,
 } from '../../model/index.ts';
-import type { RpcSession } from '../../base/rpc/index.ts';
+import type { RpcSession } from '../../rpc/index.ts';
 import { invariant, localLagUs, type Runtime, type Timer } from '../../base/runtime/index.ts';
 import { ObjectiveLoop, type AlertSink } from '../objectives/index.ts';
 import type { MetadataStore } from '../store/index.ts';

@@ -10,7 +10,7 @@
 import { z } from 'zod';
 import { certificateDatesSchema, type CachectlError, type ErrorCode } from '../../model/index.ts';
 import { asPeerId, type PeerId } from '../../raft/index.ts';
-import { RpcClient } from '../../base/rpc/index.ts';
+import { RpcClient } from '../../rpc/index.ts';
 import type { Address, Random, Runtime } from '../../base/runtime/index.ts';
 
 /** Answered by every meta peer, whether it leads or not. */

@@ -3,7 +3,7 @@
  * in a session, and on the next call after the peers change. So a caller can still find the group
  * after its original peers are gone, and notices if another group takes over their addresses.
  */
-import { GROUP_TOPIC, type RpcSession, type ServerGroup } from '../../base/rpc/index.ts';
+import { GROUP_TOPIC, type RpcSession, type ServerGroup } from '../../rpc/index.ts';
 import type { PeerGroup } from './peer-group.ts';
 
 export class Introductions {

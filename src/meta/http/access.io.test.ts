@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import { bootFingerprint, METADATA_KEYS, ROLES } from '../../model/index.ts';
 import { MetricsPage } from '../../observe/http/metrics-page.ts';
-import { RpcClient, type RpcOutcome } from '../../base/rpc/index.ts';
+import { RpcClient, type RpcOutcome } from '../../rpc/index.ts';
 import { createRuntime } from '../../base/runtime/node/index.ts';
 import { OPERATIONS, type Operation } from '../admin/index.ts';
 import { NODE_METHODS } from '../controller/index.ts';

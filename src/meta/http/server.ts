@@ -5,7 +5,7 @@
 import type { Server } from 'node:http';
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
 import { CachectlError, ERRORS, formatAddress, formatSize, isLoopback } from '../../model/index.ts';
-import type { RpcOutcome } from '../../base/rpc/index.ts';
+import type { RpcOutcome } from '../../rpc/index.ts';
 import type { Address } from '../../base/runtime/index.ts';
 import { bindHostOf } from '../../base/runtime/node/bind-host.ts';
 import { ADMIN_TIMEOUT_MS, OPERATIONS, type Operation } from '../admin/index.ts';

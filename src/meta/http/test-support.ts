@@ -1,7 +1,7 @@
 /** Stub nodes and helpers for tests of the admin API over real sockets. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { nodeIdOfName, roleOf, type NodeFacts } from '../../model/index.ts';
-import { RpcClient, type RpcOutcome } from '../../base/rpc/index.ts';
+import { RpcClient, type RpcOutcome } from '../../rpc/index.ts';
 import type { Runtime } from '../../base/runtime/index.ts';
 import { adminCalls } from '../admin/index.ts';
 import { openMetaPeer, type MetaPeer, type MetaPeerOptions } from '../index.ts';

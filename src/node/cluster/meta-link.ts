@@ -31,12 +31,7 @@ import {
   type SecurePort,
   type ShardId,
 } from '../../model/index.ts';
-import {
-  RpcClient,
-  TLS_REQUIRED,
-  type RpcClientState,
-  type RpcOutcome,
-} from '../../base/rpc/index.ts';
+import { RpcClient, TLS_REQUIRED, type RpcClientState, type RpcOutcome } from '../../rpc/index.ts';
 import { localLagUs, type Address, type Runtime, type Timer } from '../../base/runtime/index.ts';
 import { LeaderReports } from '../observability/reports/leader-reports.ts';
 import { Lease, type LeaseRules } from './lease.ts';

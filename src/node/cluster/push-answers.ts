@@ -1,6 +1,6 @@
 /** Answers the leader's pushes that ask for something: seals, freezes and fences. */
 import type { FencedCall, NodeFacts, ReachedPosition, ReportCall } from '../../model/index.ts';
-import type { RpcClient } from '../../base/rpc/index.ts';
+import type { RpcClient } from '../../rpc/index.ts';
 import type { Timers } from '../../base/runtime/index.ts';
 
 /** Answers a `seal` or a `freeze`. */

@@ -14,7 +14,7 @@ import {
   type Push,
   type RejoinCall,
 } from '../../model/index.ts';
-import { RpcClient, type RpcOutcome } from '../../base/rpc/index.ts';
+import { RpcClient, type RpcOutcome } from '../../rpc/index.ts';
 import type { Address, Runtime, Timer } from '../../base/runtime/index.ts';
 
 export interface RejoinOptions {

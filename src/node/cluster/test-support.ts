@@ -27,7 +27,7 @@ import {
   type ShardMap,
   type Tenant,
 } from '../../model/index.ts';
-import type { RpcOutcome, RpcSession } from '../../base/rpc/index.ts';
+import type { RpcOutcome, RpcSession } from '../../rpc/index.ts';
 import type { Address, Runtime } from '../../base/runtime/index.ts';
 import { TableLeader } from '../warm-up/table-leader.ts';
 

@@ -1,6 +1,6 @@
 /** Reports the outcome of a save or load to the meta leader, which records an event. */
 import { hasFeature, type WarmRestartCall } from '../../model/index.ts';
-import { RpcClient } from '../../base/rpc/index.ts';
+import { RpcClient } from '../../rpc/index.ts';
 import type { Runtime } from '../../base/runtime/index.ts';
 import type { Cluster } from '../cluster/index.ts';
 

@@ -22,7 +22,7 @@ import {
 } from '../../model/index.ts';
 import type { Runtime } from '../../base/runtime/index.ts';
 import type { Arguments } from '../exec/request.ts';
-import type { RpcOutcome } from '../../base/rpc/index.ts';
+import type { RpcOutcome } from '../../rpc/index.ts';
 import type { LibraryEdit } from './library-edits.ts';
 import { headingOfFlags, type Heading } from './shebang.ts';
 

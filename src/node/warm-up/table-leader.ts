@@ -18,7 +18,7 @@ import {
   type ReportCall,
   type ShardMap,
 } from '../../model/index.ts';
-import { RpcServer, type RpcOutcome, type RpcSession } from '../../base/rpc/index.ts';
+import { RpcServer, type RpcOutcome, type RpcSession } from '../../rpc/index.ts';
 import type { Address, Listener, Runtime, SystemError } from '../../base/runtime/index.ts';
 
 const { heartbeatMs, leaseMs, marginMs } = LEASE_TIMES;

@@ -9,7 +9,7 @@ import { collectDefaultMetrics, Registry } from '@prometheus-io/client';
 import type { Metric, MetricSteps } from '../../model/index.ts';
 import { measureLoopLag } from './loop-lag.ts';
 import { MetricsText, type TextMetric, type TextSample } from './metrics-text.ts';
-import { isSameToken } from '../../base/rpc/index.ts';
+import { isSameToken } from '../../rpc/index.ts';
 
 /** The response to a scrape. */
 export interface Page {

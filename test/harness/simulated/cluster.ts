@@ -17,7 +17,7 @@ import {
   type Snapshot,
 } from '../../../src/meta/snapshot/index.ts';
 import type { CacheNode, KnownNodes, NodeOptions } from '../../../src/node/index.ts';
-import type { RpcOutcome } from '../../../src/base/rpc/index.ts';
+import type { RpcOutcome } from '../../../src/rpc/index.ts';
 import type { Runtime } from '../../../src/base/runtime/index.ts';
 import type { SimProcess } from '../../../src/sim/kernel/process.ts';
 import { SCRIPT_STEPS_A_MS } from '../../../src/sim/kernel/script-time.ts';

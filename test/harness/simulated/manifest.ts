@@ -1,7 +1,7 @@
 /** Applies manifests to a simulated meta group. */
 import { AdminWorld } from './meta.ts';
 import { StubNode } from './stub-node.ts';
-import type { RpcOutcome } from '../../../src/base/rpc/index.ts';
+import type { RpcOutcome } from '../../../src/rpc/index.ts';
 import {
   changesOf,
   executePlan,

@@ -7,7 +7,7 @@ import {
   shardSlots,
   type Shard,
 } from '../../../src/model/index.ts';
-import type { RpcOutcome } from '../../../src/base/rpc/index.ts';
+import type { RpcOutcome } from '../../../src/rpc/index.ts';
 import type { Address, Runtime } from '../../../src/base/runtime/index.ts';
 import type { SimProcess } from '../../../src/sim/index.ts';
 import {

@@ -6,7 +6,7 @@ import {
   type RpcClientOptions,
   type RpcHandler,
   type RpcServerOptions,
-} from '../../../src/base/rpc/index.ts';
+} from '../../../src/rpc/index.ts';
 import type { Connection } from '../../../src/base/runtime/index.ts';
 import type { SimProcess } from '../../../src/sim/kernel/process.ts';
 import { SimWorld } from './world.ts';

@@ -12,7 +12,7 @@ import {
   type RegisterAnswer,
   type ShardPosition,
 } from '../../../src/model/index.ts';
-import { RpcClient, type RpcOutcome } from '../../../src/base/rpc/index.ts';
+import { RpcClient, type RpcOutcome } from '../../../src/rpc/index.ts';
 import type { Runtime } from '../../../src/base/runtime/index.ts';
 import type { SimProcess } from '../../../src/sim/index.ts';
 import { heartbeatFrom, shardReport, tenantUsage } from '../../../src/meta/fleet/test-support.ts';

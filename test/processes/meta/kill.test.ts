@@ -1,7 +1,7 @@
 /** Real meta peers, each a process of its own, killed without warning. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { nodeIdOfName, registerAnswerSchema, type NodeFacts } from '../../../src/model/index.ts';
-import { RpcClient, type RpcOutcome } from '../../../src/base/rpc/index.ts';
+import { RpcClient, type RpcOutcome } from '../../../src/rpc/index.ts';
 import { createRuntime } from '../../../src/base/runtime/node/index.ts';
 import { ClusterProcesses } from '../../harness/cluster-processes.ts';
 import { until } from '../../harness/until.ts';

@@ -24,7 +24,7 @@ import {
   type FunctionsCall,
   type FunctionsRecord,
 } from '../../../model/index.ts';
-import type { RpcOutcome } from '../../../base/rpc/index.ts';
+import type { RpcOutcome } from '../../../rpc/index.ts';
 import type { Runtime } from '../../../base/runtime/index.ts';
 import { Change, type Commits } from '../../change/index.ts';
 import type { ClusterState } from '../../fleet/index.ts';

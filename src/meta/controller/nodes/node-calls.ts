@@ -1,7 +1,7 @@
 /** The RPC methods that nodes call, and helpers for their handlers. */
 import type { z } from 'zod';
 import { CachectlError, readKnown, type NodeId } from '../../../model/index.ts';
-import type { RpcOutcome } from '../../../base/rpc/index.ts';
+import type { RpcOutcome } from '../../../rpc/index.ts';
 
 export type Answer = (outcome: RpcOutcome) => void;
 

@@ -28,7 +28,7 @@ import {
   type FunctionsRecord,
   type RecentFunctions,
 } from '../../../model/index.ts';
-import { encodePush, type RpcSession } from '../../../base/rpc/index.ts';
+import { encodePush, type RpcSession } from '../../../rpc/index.ts';
 import { type ClusterState, configOf } from '../../fleet/index.ts';
 import { WholeMaps } from './whole-maps.ts';
 

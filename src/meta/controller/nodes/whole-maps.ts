@@ -3,7 +3,7 @@
  * connect together each need one. Sending them at once would exhaust the leader's memory and delay
  * its handling of heartbeats.
  */
-import type { RpcSession } from '../../../base/rpc/index.ts';
+import type { RpcSession } from '../../../rpc/index.ts';
 
 /** Sustained write rate: half of what one core can do. */
 const BYTES_PER_US = 300;

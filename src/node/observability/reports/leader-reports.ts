@@ -20,7 +20,7 @@ import {
   type WorkCall,
   type WorkloadCall,
 } from '../../../model/index.ts';
-import type { RpcClient, RpcOutcome } from '../../../base/rpc/index.ts';
+import type { RpcClient, RpcOutcome } from '../../../rpc/index.ts';
 
 const TIMEOUT_MS = 2000;
 /** A commit, and the wait for all nodes. */

@@ -1,6 +1,6 @@
 /** A simulated process that sends the timeline's admin requests to the cluster. */
 import { z } from 'zod';
-import { RpcClient } from '../../../base/rpc/index.ts';
+import { RpcClient } from '../../../rpc/index.ts';
 import type { Address, Runtime } from '../../../base/runtime/index.ts';
 import type { Simulation } from '../../kernel/simulation.ts';
 import type { ServiceOperation } from './operation.ts';

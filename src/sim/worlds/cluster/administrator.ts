@@ -3,7 +3,7 @@
  * ignoring failures, and resumes paused moves when the fault phase ends.
  */
 import { z } from 'zod';
-import { RpcClient, type RpcOutcome } from '../../../base/rpc/index.ts';
+import { RpcClient, type RpcOutcome } from '../../../rpc/index.ts';
 import type { Address, Runtime } from '../../../base/runtime/index.ts';
 import type { Simulation } from '../../kernel/simulation.ts';
 import type { AdminOperation } from './scenario.ts';

@@ -5,7 +5,7 @@
 import { z } from 'zod';
 import { CachectlError, revisionSchema } from '../../../model/index.ts';
 import type { CallTable, MetaPeer } from '../../../meta/index.ts';
-import type { RpcOutcome } from '../../../base/rpc/index.ts';
+import type { RpcOutcome } from '../../../rpc/index.ts';
 
 const entry = z.strictObject({
   key: z.string(),

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { adminCalls } from '../../../meta/admin/index.ts';
 import { MetaWorld } from '../../../../test/harness/simulated/meta.ts';
 import { LEASE_RULES } from '../../../node/index.ts';
-import type { RpcOutcome } from '../../../base/rpc/index.ts';
+import type { RpcOutcome } from '../../../rpc/index.ts';
 import { SimNode } from './node.ts';
 
 const PORT = 7500;

@@ -1,7 +1,7 @@
 /** A client of the store: reads, and commits that are conditional on what it has read. */
 import { asRevision, type Revision } from '../../../model/index.ts';
 import type { KeyChange, Entry } from '../../../meta/index.ts';
-import type { RpcOutcome } from '../../../base/rpc/index.ts';
+import type { RpcOutcome } from '../../../rpc/index.ts';
 import { commitAnswer, readAnswer, type CommitAnswer, type CommitCall } from './calls.ts';
 import type { ControlOperation } from './scenario.ts';
 import { SequentialClient } from './sequential-client.ts';

@@ -5,7 +5,7 @@
  * A write with an unknown outcome is recorded as such, and the client moves on. An operation that
  * certainly had no effect is retried.
  */
-import { RpcClient } from '../../../base/rpc/index.ts';
+import { RpcClient } from '../../../rpc/index.ts';
 import type { Address, Runtime } from '../../../base/runtime/index.ts';
 import type { Operation } from '../../checkers/linearizability-model.ts';
 import type { Simulation } from '../../kernel/simulation.ts';

@@ -6,7 +6,7 @@ import {
   type CachectlError,
   type Revision,
 } from '../../../model/index.ts';
-import type { RpcOutcome } from '../../../base/rpc/index.ts';
+import type { RpcOutcome } from '../../../rpc/index.ts';
 import type { TenantRequest } from './scenario.ts';
 import { SequentialClient, type SequentialClientOptions } from './sequential-client.ts';
 import type { TenantInput, TenantOutput } from './tenant-model.ts';

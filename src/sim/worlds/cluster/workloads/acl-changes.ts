@@ -7,7 +7,7 @@
  * the nodes must have the new rules, too.
  */
 import { z } from 'zod';
-import { RpcClient } from '../../../../base/rpc/index.ts';
+import { RpcClient } from '../../../../rpc/index.ts';
 import type { Runtime } from '../../../../base/runtime/index.ts';
 import { OracleViolation } from '../../../kernel/simulation.ts';
 import { metaAddresses } from '../parts.ts';

@@ -1,10 +1,10 @@
 import { connect } from 'node:net';
 import fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { patternBytes, sizeSweep } from '../../../test/harness/size-sweep.ts';
-import { createRuntime } from '../runtime/node/index.ts';
-import { type Connection, OutputBuffer, type Runtime } from '../runtime/index.ts';
-import { encodeRequest } from '../resp/index.ts';
+import { patternBytes, sizeSweep } from '../../test/harness/size-sweep.ts';
+import { createRuntime } from '../base/runtime/node/index.ts';
+import { type Connection, OutputBuffer, type Runtime } from '../base/runtime/index.ts';
+import { encodeRequest } from '../base/resp/index.ts';
 import {
   RpcClient,
   type RpcHandler,
@@ -13,7 +13,7 @@ import {
   type RpcSession,
 } from './index.ts';
 import { Echo, follower, Outcomes } from './test-support.ts';
-import { PORT, RpcWorld } from '../../../test/harness/simulated/rpc.ts';
+import { PORT, RpcWorld } from '../../test/harness/simulated/rpc.ts';
 
 /** A client that sends raw bytes and records what it receives. */
 class RawClient {

@@ -1,7 +1,7 @@
 /** Serves calls on connections that the caller accepts, so the port can be shared. */
-import { LoginAttempts, type AdminToken } from '../../model/index.ts';
-import { writeError } from '../resp/index.ts';
-import { OutputBuffer, type Connection, type Runtime, type Timer } from '../runtime/index.ts';
+import { LoginAttempts, type AdminToken } from '../model/index.ts';
+import { writeError } from '../base/resp/index.ts';
+import { OutputBuffer, type Connection, type Runtime, type Timer } from '../base/runtime/index.ts';
 import { RPC_SERVER_LIMITS, type RpcServerLimits } from './limits.ts';
 import type { RpcOutcome } from './messages.ts';
 import { type RpcSession, ServerSession } from './server-session.ts';

@@ -12,9 +12,9 @@
  *   until its deadline. After a broken connection, only idempotent calls are retried.
  * - Every call settles exactly once, by its deadline. Calls in flight are limited.
  */
-import { CachectlError, type ErrorCode } from '../../model/errors.ts';
-import { formatAddress, parseAddress } from '../../model/quantities.ts';
-import { Lag, type Address, type Timer } from '../runtime/index.ts';
+import { CachectlError, type ErrorCode } from '../model/errors.ts';
+import { formatAddress, parseAddress } from '../model/quantities.ts';
+import { Lag, type Address, type Timer } from '../base/runtime/index.ts';
 import { AddressBook } from './address-book.ts';
 import { ClientLink, type ClientRuntime } from './client-link.ts';
 import { RPC_CLIENT_LIMITS, type RpcClientLimits } from './limits.ts';

@@ -4,8 +4,8 @@
  * Its memory is bounded: one partial request, and limits on calls in flight and unsent output. A
  * client that does not read its output is disconnected.
  */
-import type { AdminToken } from '../../model/admin-token.ts';
-import { CachectlError } from '../../model/errors.ts';
+import type { AdminToken } from '../model/admin-token.ts';
+import { CachectlError } from '../model/errors.ts';
 import {
   INCOMPLETE,
   OVERSIZED,
@@ -15,7 +15,7 @@ import {
   RequestReader,
   writeEncoded,
   writeError,
-} from '../resp/index.ts';
+} from '../base/resp/index.ts';
 import {
   OutputBuffer,
   type Address,
@@ -23,7 +23,7 @@ import {
   type ConnectionHandler,
   type Runtime,
   type SystemError,
-} from '../runtime/index.ts';
+} from '../base/runtime/index.ts';
 import type { RpcServerLimits } from './limits.ts';
 import {
   encodeOutcome,

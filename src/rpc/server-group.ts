@@ -2,7 +2,7 @@
  * Announces a group's servers. It is pushed before a session's first reply and on changes, so that
  * clients find the servers even after all have been replaced.
  */
-import type { Address } from '../runtime/index.ts';
+import type { Address } from '../base/runtime/index.ts';
 
 export const GROUP_TOPIC = 'group';
 

@@ -9,8 +9,8 @@
  * A handshake that the server's machine has accepted outlives the connect timeout. Starting over would
  * only add to the work of a server that is short of CPU, which would then never finish one.
  */
-import { CachectlError } from '../../model/errors.ts';
-import { formatAddress } from '../../model/quantities.ts';
+import { CachectlError } from '../model/errors.ts';
+import { formatAddress } from '../model/quantities.ts';
 import {
   encodeRequest,
   INCOMPLETE,
@@ -19,8 +19,8 @@ import {
   REPLY_LIMITS,
   ReplyError,
   ReplyParser,
-} from '../resp/index.ts';
-import { adaptiveTimeouts, localLagUs, OutputBuffer, probeMachine } from '../runtime/index.ts';
+} from '../base/resp/index.ts';
+import { adaptiveTimeouts, localLagUs, OutputBuffer, probeMachine } from '../base/runtime/index.ts';
 import type {
   Address,
   ConnectAttempt,
@@ -31,7 +31,7 @@ import type {
   Runtime,
   SystemError,
   Timer,
-} from '../runtime/index.ts';
+} from '../base/runtime/index.ts';
 import { decodeServerMessage, type RpcOutcome } from './messages.ts';
 
 /** What every release replies to a plaintext connection on a TLS port. */

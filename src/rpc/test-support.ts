@@ -1,5 +1,5 @@
 /** RPC handlers for tests, and a recorder of outcomes. */
-import { CachectlError } from '../../model/index.ts';
+import { CachectlError } from '../model/index.ts';
 import type { RpcHandler, RpcOutcome } from './index.ts';
 
 /** Records each call, and replies with its method and body. */

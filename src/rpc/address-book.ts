@@ -2,7 +2,7 @@
  * The addresses that a client tries: first those that the servers last announced, then the
  * configured ones. A round tries each once, from a random start so that clients spread out.
  */
-import type { Address, Runtime } from '../runtime/index.ts';
+import type { Address, Runtime } from '../base/runtime/index.ts';
 
 export class AddressBook {
   readonly #random: Runtime['random'];

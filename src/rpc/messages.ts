@@ -5,10 +5,10 @@
  * for a call, `>3 push topic json` for a push, and `+OK`, `+PONG` or `-ERR …` otherwise. Replies to
  * calls come in any order.
  */
-import { CachectlError, ERRORS, type ErrorCode } from '../../model/errors.ts';
-import { type Reply, replyText, writeBulkText, writePushHeader } from '../resp/index.ts';
-import { OutputBuffer } from '../runtime/index.ts';
-import { isObject } from '../runtime/json.ts';
+import { CachectlError, ERRORS, type ErrorCode } from '../model/errors.ts';
+import { type Reply, replyText, writeBulkText, writePushHeader } from '../base/resp/index.ts';
+import { OutputBuffer } from '../base/runtime/index.ts';
+import { isObject } from '../base/runtime/json.ts';
 
 export type RpcOutcome =
   | { readonly ok: true; readonly body: unknown }

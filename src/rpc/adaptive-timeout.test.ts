@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { Echo, Outcomes } from './test-support.ts';
-import { RpcWorld } from '../../../test/harness/simulated/rpc.ts';
+import { RpcWorld } from '../../test/harness/simulated/rpc.ts';
 
 interface Setup {
   readonly handshakeMs?: number;

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { RpcHandler, RpcSession } from './index.ts';
-import { CachectlError } from '../../model/errors.ts';
+import { CachectlError } from '../model/errors.ts';
 import { Echo, follower, Outcomes } from './test-support.ts';
-import { PORT, RpcWorld } from '../../../test/harness/simulated/rpc.ts';
+import { PORT, RpcWorld } from '../../test/harness/simulated/rpc.ts';
 
 const json = fc.jsonValue({ maxDepth: 4 });
 
