@@ -75,7 +75,6 @@ export class HeldShard {
           continue;
         }
         this.#leave(request);
-        this.#counts.failed++;
         onFailed();
         giveUp(request);
       }

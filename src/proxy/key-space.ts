@@ -222,7 +222,6 @@ export class KeySpace implements LinkOwner {
     this.#routes = this.#routes.map((route) => (route === link ? undefined : route));
     const { counts, runtime } = this.#host;
     for (const write of sent.filter(({ effect }) => effect !== READS)) {
-      counts.failed++;
       counts.unanswered++;
       this.#host.onFailed();
       giveUp(write);

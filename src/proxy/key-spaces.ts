@@ -19,6 +19,7 @@ const REQUEST_BYTES_FREE = 16 * 1024;
 const TOUCHING_SPACES = 2 * VERSIONS;
 /** The key spaces of a database that read from primaries. */
 const PRIMARY_SPACES = 2 * TOUCHING_SPACES;
+const UNSERVED = 'CLUSTERDOWN';
 const READONLY = ['READONLY'];
 const NO_TOUCH = ['CLIENT', 'NO-TOUCH', 'ON'];
 const ARRAY_MARK = 0x2a;
@@ -104,6 +105,15 @@ export class KeySpaces {
     });
     node.runtime.timers.defer(() => session.loseReply(number));
     return undefined;
+  }
+
+  /** A request was given up. Alerts and objectives count that as the error which no client gets. */
+  countFailure(namespace: Session['namespace'], waitedUs?: number): void {
+    this.counts.failed++;
+    this.#host.node.countError(UNSERVED);
+    if (namespace === undefined) return;
+    namespace.tenant.service?.failed(UNSERVED);
+    this.#cluster().dataPath.refused('unreachable', namespace.tenant, waitedUs);
   }
 
   /** The shared connections for fan-out commands. */
@@ -285,10 +295,12 @@ export class KeySpaces {
       onHeld: () => this.#host.onHeld(),
       namesSlots: () => hasFeature(this.#cluster().featureVersion, 'shardSplits'),
       onFailed: (waitedUs?: number) => {
-        const { dataPath, tenants } = this.#cluster();
+        const { tenants } = this.#cluster();
         const { domain } = view;
-        if (!tenants.hasDomain(domain.id)) return;
-        dataPath.refused('unreachable', tenants.namespaceOf(domain).tenant, waitedUs);
+        this.countFailure(
+          tenants.hasDomain(domain.id) ? tenants.namespaceOf(domain) : undefined,
+          waitedUs,
+        );
       },
     };
     return new KeySpace(host, this.#nextId++);

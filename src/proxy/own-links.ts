@@ -45,6 +45,8 @@ export interface OwnLinksHost extends NodeLinksHost {
   primaryOf(slot: number): MapNode | undefined;
   readonly counts: HoldCounts;
   clientCount(): number;
+  /** The client's request has waited for its shard in vain. */
+  onTimeout(session: Session): void;
 }
 
 /** A connection's node, and the greeting that is its pool key. */
@@ -200,7 +202,7 @@ export class OwnLinks implements LinkOwner {
   askOnce(long: LongRequest): void {
     const { session, slot } = long;
     const onTimeout = (): void => {
-      this.#host.counts.failed++;
+      this.#host.onTimeout(session);
       giveUp(long);
     };
     this.#askOnce({ session, slot, untilUs: this.#waitLimitUs(), onTimeout }, long);

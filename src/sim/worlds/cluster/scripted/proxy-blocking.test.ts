@@ -215,6 +215,8 @@ test('without replicas, writes wait and are then disconnected, while reads go on
   expect(reader.asker(50)('LLEN', 'a')).toBe(':0\r\n');
   cluster.run(3500);
   expect([writer.replies, worker.replies]).toEqual([[CLOSED], [CLOSED]]);
+  // The shipped alert depends on this count.
+  expect(cluster.nodes.get('x1')?.stats.errorsByCode.get('CLUSTERDOWN')).toBe(4);
   patient.send(['RPUSH', 'a', '3']);
   replica.start();
   cluster.until(() => patient.replies.length > 0);
