@@ -67,6 +67,8 @@ const INTRODUCED_IN = Object.freeze({
   absenceReports: 4,
   /** Member certificates can be revoked in the metadata: see `revocation.ts`. */
   revocations: 4,
+  /** A stopping node tells proxies that it has not executed their unanswered requests. */
+  closingNotices: 4,
 });
 
 export function hasFeature(version: number, feature: keyof typeof INTRODUCED_IN): boolean {

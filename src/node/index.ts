@@ -28,6 +28,7 @@ export {
   CARRY_INVALIDATE,
   CARRY_LISTENERS,
   CARRY_SENTINEL,
+  CLOSING_NOTICE,
   isSentBack,
 } from './routing/proxied.ts';
 export { ROUTING_RULES, SHARD_ROLE, type Routing, type RoutingRules } from './routing/routing.ts';

@@ -96,7 +96,7 @@ export class ClusterProxy implements ProxyHook {
     this.#fanOuts = new FanOuts(node, this.#spaces);
     this.#ownLinks = new OwnLinks({
       ...{ runtime: node.runtime, inFlight, onWritten, counts: this.#spaces.counts },
-      onTimeout: ({ namespace }) => this.#spaces.countFailure(namespace, holdMs() * 1000),
+      onLate: ({ namespace }) => this.#spaces.countFailure(namespace, holdMs() * 1000),
       clientCount: () => node.sessions.size,
       destinationOf: (it, session) => this.#spaces.destinationOf(it, session),
       primaryOf: (slot) => this.#primaryOf(slot),

@@ -13,7 +13,7 @@ import { writeNull, writeVerbatim } from '../base/resp/index.ts';
 import { OutputBuffer } from '../base/runtime/index.ts';
 import { answerHere } from './answer-here.ts';
 import { joinInfo } from './joined-info.ts';
-import { holdMsOf } from './held-shard.ts';
+import { holdMsOf, longHoldMsOf } from './held-shard.ts';
 import {
   integerIn,
   joinBy,
@@ -141,7 +141,8 @@ export class FanOuts {
   ): void {
     const { session } = call;
     const { clock } = this.#node.runtime;
-    const untilUs = clock.monotonicUs() + holdMsOf(this.#node) * 1000;
+    const untilUs =
+      clock.monotonicUs() + Math.max(holdMsOf(this.#node), longHoldMsOf(session.namespace)) * 1000;
     const isWanted = (): boolean => !session.closed && !session.hasLostReply;
     const client = this.#expect(call);
     const receiver =

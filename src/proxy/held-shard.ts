@@ -5,7 +5,7 @@
  * The queue needs no limit of its own: a client is not read while one of its requests is held.
  */
 import { LEASE_TIMES } from '../model/index.ts';
-import type { NodeParts } from '../node/index.ts';
+import type { NodeParts, Session } from '../node/index.ts';
 import type { UpstreamLink } from './link.ts';
 import {
   clientsOf,
@@ -16,16 +16,34 @@ import {
   type Request,
 } from './request.ts';
 
-/** The longest that a request is held: three leases. A promotion takes about one. */
+/** How long a request is held: three leases. A promotion takes about one. */
 export function holdMsOf({ cluster }: Pick<NodeParts, 'cluster'>): number {
   return 3 * (cluster?.leaseMs ?? LEASE_TIMES.leaseMs);
 }
+
+const STORE_HOLD_MS = 45_000;
+
+/**
+ * The same for a connected client of a namespace with one shard and no eviction, such as a job
+ * queue. It has no other shard to turn to, and RQ's workers exit if they are disconnected in a job.
+ */
+export function longHoldMsOf(namespace: Session['namespace']): number {
+  const isStore =
+    namespace?.record.slot !== undefined && namespace.tenant.record.policy === 'noeviction';
+  return isStore ? STORE_HOLD_MS : 0;
+}
+
+/** A client that has given up must not have its write executed long afterwards. */
+export const isConnected = ({
+  closed,
+  hasEnded,
+}: Pick<ReplyReceiver, 'closed' | 'hasEnded'>): boolean => closed === false && hasEnded === false;
 
 /** The totals of all shards of a proxy. */
 export class HoldCounts {
   requests = 0;
   bytes = 0;
-  /** Requests that were given up because no node served them. */
+  /** Requests that no node has served in time. */
   failed = 0;
   /** Writes that a node may have executed, and whose reply did not arrive. */
   unanswered = 0;
@@ -62,20 +80,27 @@ export class HeldShard {
     (wasSent ? this.#sentBack : this.#others).push(request);
   }
 
-  /** Gives up the requests that have timed out. */
-  expire(nowUs: number, onFailed: () => void): void {
+  /**
+   * Gives up the requests that have timed out.
+   *
+   * @param longHoldMs see `longHoldMsOf`
+   * @param onLate called at each tick for each request that has waited for three leases
+   */
+  expire(nowUs: number, longHoldMs: number, onLate: (request: Request) => void): void {
     const holdUs = this.#counts.holdMs() * 1000;
     if (this.#sinceBusyUs() <= holdUs) return;
-    const isOverdue = ({ sinceUs }: Request): boolean => nowUs - sinceUs > holdUs;
+    const isLate = ({ sinceUs }: Request): boolean => nowUs - sinceUs > holdUs;
+    const mayStay = ({ sinceUs, receiver }: Request): boolean =>
+      nowUs - sinceUs <= longHoldMs * 1000 && clientsOf(receiver).some(isConnected);
     for (const list of [this.#sentBack, this.#others]) {
-      if (!list.some(isOverdue)) continue;
+      if (!list.some(isLate)) continue;
       for (const request of list.splice(0)) {
-        if (!isOverdue(request)) {
+        if (isLate(request)) onLate(request);
+        if (!isLate(request) || mayStay(request)) {
           list.push(request);
           continue;
         }
         this.#leave(request);
-        onFailed();
         giveUp(request);
       }
     }

@@ -35,6 +35,8 @@ export interface KeySpaceHost {
   readonly inFlight: InFlight;
   /** Undefined: all requests go to primaries. */
   readonly replicas: ReplicaChoice | undefined;
+  /** See `longHoldMsOf`. */
+  longHoldMs(): number;
   /** Whether nodes understand a `CARRY.AGAIN` that names slots. */
   namesSlots(): boolean;
   /** For connections in this database. */
@@ -72,6 +74,8 @@ export class KeySpace implements LinkOwner {
     resend: (request) => this.#resend(request),
   });
   #tickedUs = 0;
+  /** The arrival of the newest request that was counted as late. */
+  #countedUs = -Infinity;
   /** The shards of the last map. */
   #shards: readonly Shard[];
   readonly #formers = new FormerShards();
@@ -174,9 +178,14 @@ export class KeySpace implements LinkOwner {
     for (const former of this.#formers.open) {
       if (!this.#isInUse(former)) this.#formers.open.delete(former);
     }
+    const countedUs = this.#countedUs;
+    const onLate = ({ sinceUs }: Request): void => {
+      if (sinceUs > countedUs) this.#host.onFailed(this.#host.counts.holdMs() * 1000);
+      this.#countedUs = Math.max(this.#countedUs, sinceUs);
+    };
     for (const [shard, held] of this.#held) {
       // Expire by the previous tick's time, so that a stalled proxy retries once more.
-      held.expire(tickedUs, () => this.#host.onFailed(this.#host.counts.holdMs() * 1000));
+      held.expire(tickedUs, this.#host.longHoldMs(), onLate);
       if (nowUs >= held.againAtUs) this.#tryAgain(shard, held);
     }
   }

@@ -3,7 +3,7 @@ import { hasFeature, isProxy, type MapNode } from '../model/index.ts';
 import type { Domain } from '../engine/index.ts';
 import { CARRY, type Command, type NodeParts, type Routing, type Session } from '../node/index.ts';
 import type { RespVersion } from '../base/resp/index.ts';
-import { HoldCounts, holdMsOf } from './held-shard.ts';
+import { HoldCounts, holdMsOf, longHoldMsOf } from './held-shard.ts';
 import { contentOf, elementsOf } from './joined-reply.ts';
 import { KeySpace } from './key-space.ts';
 import type { Destination, UpstreamLink } from './link.ts';
@@ -107,7 +107,7 @@ export class KeySpaces {
     return undefined;
   }
 
-  /** A request was given up. Alerts and objectives count that as the error which no client gets. */
+  /** A request is late or lost. Alerts and objectives count that as the error which no client gets. */
   countFailure(namespace: Session['namespace'], waitedUs?: number): void {
     this.counts.failed++;
     this.#host.node.countError(UNSERVED);
@@ -275,6 +275,9 @@ export class KeySpaces {
     { noTouch = false, readsReplicas = false } = {},
   ): KeySpace {
     const { node } = this.#host;
+    const { tenants } = this.#cluster();
+    const namespace = (): Session['namespace'] =>
+      tenants.hasDomain(view.domain.id) ? tenants.namespaceOf(view.domain) : undefined;
     const host = {
       ...(pushSetup === undefined ? {} : { onDeaf: () => pushSetup.onDeaf() }),
       runtime: node.runtime,
@@ -294,14 +297,8 @@ export class KeySpaces {
       onWritten: (link: UpstreamLink) => this.#host.onWritten(link),
       onHeld: () => this.#host.onHeld(),
       namesSlots: () => hasFeature(this.#cluster().featureVersion, 'shardSplits'),
-      onFailed: (waitedUs?: number) => {
-        const { tenants } = this.#cluster();
-        const { domain } = view;
-        this.countFailure(
-          tenants.hasDomain(domain.id) ? tenants.namespaceOf(domain) : undefined,
-          waitedUs,
-        );
-      },
+      longHoldMs: () => longHoldMsOf(namespace()),
+      onFailed: (waitedUs?: number) => this.countFailure(namespace(), waitedUs),
     };
     return new KeySpace(host, this.#nextId++);
   }

@@ -9,7 +9,7 @@
  * - It connects on demand. If it is lost, unanswered requests are returned to its owner.
  */
 import type { CachectlError } from '../model/index.ts';
-import { isSentBack } from '../node/index.ts';
+import { CLOSING_NOTICE, isSentBack, latin1 } from '../node/index.ts';
 import { encodeRequest, ReplySkimmer, SKIMMED_ERROR } from '../base/resp/index.ts';
 import {
   invariant,
@@ -230,8 +230,12 @@ export class UpstreamLink implements ConnectionHandler {
     if (silentUs > SILENCE_US) this.lose('stopped responding');
   }
 
-  /** Closes the connection and returns the unanswered requests to the owner. */
-  lose(reason: string): void {
+  /**
+   * Closes the connection and returns the unanswered requests to the owner.
+   *
+   * @param areUnread whether the node has said that it executes none of them
+   */
+  lose(reason: string, areUnread = false): void {
     const connection = this.#connection;
     this.#connection = undefined;
     this.#dialer.cancel();
@@ -240,7 +244,8 @@ export class UpstreamLink implements ConnectionHandler {
     this.#scripts = new WeakSet();
     this.clientId = undefined;
     this.#refusal = '';
-    const requests = this.#sent.takeAll();
+    const taken = this.#sent.takeAll();
+    const requests = areUnread ? { sent: [], unsent: [...taken.sent, ...taken.unsent] } : taken;
     // Reset it, so that an abandoned write cannot execute after its client's next request.
     if (requests.sent.some(({ effect }) => effect === CHANGES)) connection?.reset();
     else connection?.destroy();
@@ -270,6 +275,7 @@ export class UpstreamLink implements ConnectionHandler {
       const to = skimmer.position;
       if (skimmer.isPush) {
         this.#pushed(bytes, from, to);
+        if (this.#connection === undefined) return;
         from = to;
         continue;
       }
@@ -337,7 +343,10 @@ export class UpstreamLink implements ConnectionHandler {
     this.#begun.append(bytes, start, end);
     const push = this.#begun.bytes.slice(0, this.#begun.length);
     this.#begun.clear();
-    this.#onPush?.(push);
+    const isNotice =
+      push.length === CLOSING_NOTICE.length && latin1(push, 0, push.length) === CLOSING_NOTICE;
+    if (isNotice) this.lose('is stopping', true);
+    else this.#onPush?.(push);
   }
 
   /** Handles a complete reply. */

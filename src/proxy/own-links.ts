@@ -9,7 +9,7 @@ import type { MapNode } from '../model/index.ts';
 import { CARRY_AGAIN, latin1, type Call, type Session } from '../node/index.ts';
 import { REPLIES, writeNullArray } from '../base/resp/index.ts';
 import { invariant, OutputBuffer } from '../base/runtime/index.ts';
-import type { HoldCounts } from './held-shard.ts';
+import { isConnected, longHoldMsOf, type HoldCounts } from './held-shard.ts';
 import { UpstreamLink, type Destination, type LinkOwner, type LostRequests } from './link.ts';
 import { isError } from './joined-reply.ts';
 import { livingAmong, type NodeLinksHost } from './node-links.ts';
@@ -38,6 +38,7 @@ const MARKER = encoded([CARRY_AGAIN, '0']);
 const UNBLOCKED = '-UNBLOCKED client unblocked via CLIENT UNBLOCK';
 /** The delay before a slot's primary is looked up again. */
 const AGAIN_MS = 20;
+const LATE_AGAIN_MS = 100;
 
 export interface OwnLinksHost extends NodeLinksHost {
   destinationOf(node: MapNode, session: Session): Destination;
@@ -45,8 +46,8 @@ export interface OwnLinksHost extends NodeLinksHost {
   primaryOf(slot: number): MapNode | undefined;
   readonly counts: HoldCounts;
   clientCount(): number;
-  /** The client's request has waited for its shard in vain. */
-  onTimeout(session: Session): void;
+  /** The client's request has waited for its shard for three leases. */
+  onLate(session: Session): void;
 }
 
 /** A connection's node, and the greeting that is its pool key. */
@@ -141,6 +142,8 @@ export class OwnLinks implements LinkOwner {
   readonly #once = new Map<Session, UpstreamLink>();
   /** When the node had read the request on such a connection. */
   readonly #readAtUs = new WeakMap<UpstreamLink, number>();
+  /** The deadline that each client has last missed. */
+  readonly #lateAtUs = new WeakMap<Session, number>();
   #isCancelling = false;
   #isClosed = false;
 
@@ -201,10 +204,7 @@ export class OwnLinks implements LinkOwner {
    */
   askOnce(long: LongRequest): void {
     const { session, slot } = long;
-    const onTimeout = (): void => {
-      this.#host.onTimeout(session);
-      giveUp(long);
-    };
+    const onTimeout = (): void => giveUp(long);
     this.#askOnce({ session, slot, untilUs: this.#waitLimitUs(), onTimeout }, long);
   }
 
@@ -218,8 +218,8 @@ export class OwnLinks implements LinkOwner {
       if (mayBlock) this.#leaveWhenEnded(session, link, isRead);
       const askAgain = (): void => {
         this.#once.delete(session);
-        // Time spent blocked at the node does not count toward the timeout.
-        const wasThere = this.#nowUs() - sinceUs > BLOCKED_MS * 1000;
+        // Time spent blocked at the node does not count toward the timeout. Connecting does.
+        const wasThere = link.replies > 0 && this.#nowUs() - sinceUs > BLOCKED_MS * 1000;
         const untilUs = wasThere ? this.#waitLimitUs() : waiting.untilUs;
         const again = { ...waiting, untilUs };
         this.#later(again, () => this.#askOnce(again, long));
@@ -442,8 +442,14 @@ export class OwnLinks implements LinkOwner {
 
   #later({ session, untilUs, onTimeout }: Waiting, proceed: () => void): void {
     // Check before the delay, so that a stalled proxy retries once more.
-    const isOver = this.#nowUs() >= untilUs;
-    this.#host.runtime.timers.after(AGAIN_MS, () => {
+    const lateMs = (this.#nowUs() - untilUs) / 1000;
+    const longMs = isConnected(session) ? longHoldMsOf(session.namespace) : 0;
+    const isOver = lateMs >= Math.max(0, longMs - this.#host.counts.holdMs());
+    if (lateMs >= 0 && this.#lateAtUs.get(session) !== untilUs) {
+      this.#lateAtUs.set(session, untilUs);
+      this.#host.onLate(session);
+    }
+    this.#host.runtime.timers.after(lateMs < 0 ? AGAIN_MS : LATE_AGAIN_MS, () => {
       if (session.closed || this.#isClosed) return;
       if (isOver) onTimeout();
       else proceed();

@@ -16,6 +16,8 @@ export interface ReplyReceiver {
   readonly clients?: readonly ReplyReceiver[];
   /** For a client: whether it has disconnected. */
   readonly closed?: boolean;
+  /** For a client: whether it has closed its side. */
+  readonly hasEnded?: boolean;
   /** For a client: whether one of its requests was given up. */
   readonly hasLostReply?: boolean;
   /** Scripts that the request calls by digest. Whichever node gets it is sent them first. */

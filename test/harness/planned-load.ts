@@ -54,6 +54,8 @@ export class PlannedLoad {
   pauseMs = 30;
   /** How many the workers have received. */
   jobs = 0;
+  /** How many connections were closed. */
+  disconnects = 0;
   /** Broken promises. */
   readonly faults: string[] = [];
   readonly #runtime: ClientRuntime;
@@ -222,6 +224,7 @@ export class PlannedLoad {
       },
       onClose: () => {
         this.#connections.delete(connection);
+        this.disconnects++;
         role.onClose?.();
         timers.after(RECONNECT_MS, () => this.#start(role, turn + 1));
       },

@@ -50,6 +50,7 @@ import type { MetaLinkHandler } from './meta-link-handler.ts';
 import type { ConfirmFences, ReportPositions } from './push-answers.ts';
 import { Durability, mustStay } from '../replication/durability.ts';
 import { GracefulShutdown } from './graceful-shutdown.ts';
+import { dismissProxies } from './dismiss-proxies.ts';
 import { Publications } from './publications.ts';
 import { PushedSettings } from './pushed-settings.ts';
 import { replicationOptionsOf } from './replication-options.ts';
@@ -109,6 +110,7 @@ export class Cluster implements MetaLinkHandler {
   /** Undefined until the node has started. */
   link: MetaLink | undefined;
   readonly #roles: WitnessRoles;
+  #hasEnded = false;
   featureVersion = FIRST_FEATURE_VERSION;
   /** Whether the tenants have been received. */
   hasTenants = false;
@@ -144,7 +146,7 @@ export class Cluster implements MetaLinkHandler {
       hasTenants: () => this.hasTenants,
       knowsGuard: () => this.link?.hasReported === true || this.outage.clusterId !== undefined,
       nowUs: () => this.nowUs,
-      bootId: () => this.bootId,
+      bootId: () => (this.#hasEnded ? undefined : this.bootId),
     });
     this.#gates = new ShardGates(this, node, this.#runtime.timers);
     this.limits = new TenantLimits(this, node.turn.cpu);
@@ -180,13 +182,8 @@ export class Cluster implements MetaLinkHandler {
   /** Starts listening for replication and replica reads, then joins the cluster. */
   start(ports: ClientPorts, done: Started): void {
     const { options, replication, routing } = this;
-    const parts = {
-      options,
-      replication,
-      routing,
-      node: this.#node,
-      readers: this.#replicaEndpoint,
-    };
+    const readers = this.#replicaEndpoint;
+    const parts = { options, replication, routing, readers, node: this.#node };
     listenAndJoin(parts, ports, (facts, secure) => this.#join(facts, secure), done);
   }
 
@@ -263,6 +260,8 @@ export class Cluster implements MetaLinkHandler {
 
   #end(done: () => void): void {
     this.#gates.waiters.releaseAll();
+    this.#hasEnded = true;
+    dismissProxies(this.#node.sessions.values(), this.featureVersion);
     this.#regularReports.flush(this.link?.reports, this.clockUs(), this.#runtime.clock.wallUs());
     this.#roles.witness.stop();
     this.outage.close();

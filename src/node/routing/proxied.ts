@@ -38,6 +38,9 @@ export function sendBack(route: RouteState, routing: Routing, slot: number): str
   return routing.isPrimaryOf(slot) ? AGAIN : routing.redirection(slot, false);
 }
 
+/** A push: the node closes the connection, and has executed no request that it has not answered. */
+export const CLOSING_NOTICE = '>1\r\n+closing\r\n';
+
 /** Serves these slots again on this connection. */
 export function takeAgain({ sentBack }: RouteState, range: SlotRange | undefined): void {
   if (range !== undefined) sentBack?.fill(0, range.slotFirst, range.slotLast + 1);

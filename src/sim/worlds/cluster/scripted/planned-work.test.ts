@@ -53,6 +53,7 @@ class Run extends WarmWorld {
   survive(work: PlannedWork): void {
     const { cluster, load } = this;
     load.isOn = true;
+    load.disconnects = 0;
     this.#burst();
     this.#do(work);
     cluster.run(300);
@@ -60,6 +61,9 @@ class Run extends WarmWorld {
     this.#untilHealthy();
     for (let tick = 0; tick < 50 && load.outstanding.length > 0; tick++) cluster.run(100);
     assert.deepEqual([...load.faults, ...load.outstanding], [], `after ${work}`);
+    const mayDisconnect =
+      work === 'proxy stop' || (work === 'cluster stop' && this.#home === QUEUE);
+    if (!mayDisconnect) assert.equal(load.disconnects, 0, `disconnects at ${work}`);
   }
 
   /** Keeps every client busy around the next step. That is too expensive for the whole run. */
@@ -98,7 +102,7 @@ class Run extends WarmWorld {
       case 'cluster stop':
         this.#call('cluster.stop', { waitMs: 60_000 });
         cluster.until(() => NODES.every((name) => this.isDown(name)));
-        cluster.run(this.#draws.pick([100, 5000]));
+        cluster.run(this.#draws.pick([100, 6000]));
         for (const name of NODES) this.start(name);
         this.#untilHealthy();
     }

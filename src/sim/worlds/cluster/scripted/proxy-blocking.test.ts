@@ -222,3 +222,33 @@ test('without replicas, writes wait and are then disconnected, while reads go on
   cluster.until(() => patient.replies.length > 0);
   expect(patient.replies).toEqual(['1']);
 });
+
+test("a queue's requests wait for 45 seconds, but not those of a client that has left @all", () => {
+  const cluster = newCluster();
+  const outcome = cluster.call('tenant.create', {
+    name: 'app',
+    oneShard: true,
+    policy: 'noeviction',
+  });
+  const { secret } = z.object({ secret: z.string() }).parse(outcome?.ok === true && outcome.body);
+  cluster.run(500);
+  const [patient, gone, worker, late] = clientsOf(cluster, 4);
+  for (const client of [patient, gone, worker, late]) client.asker(200)('AUTH', 'app', secret);
+  const heal = cluster.cutOff('x1', NODES);
+  patient.send(['INCRBY', 'n', '1']);
+  gone.send(['INCRBY', 'n', '10']);
+  cluster.run(5000);
+  gone.use((connection) => connection.close());
+  cluster.run(25_000);
+  heal();
+  cluster.until(() => patient.replies.length === 2);
+  patient.ask(['GET', 'n']);
+  expect(patient.replies).toEqual(['OK', '1', '1']);
+  cluster.cutOff('x1', NODES);
+  late.send(['GET', 'n']);
+  worker.send(['BLPOP', 'jobs', '0']);
+  cluster.run(44_000);
+  expect([late.replies, worker.replies]).toEqual([['OK'], ['OK']]);
+  cluster.run(8000);
+  expect([late.replies.at(-1), worker.replies.at(-1)]).toEqual([CLOSED, CLOSED]);
+});
