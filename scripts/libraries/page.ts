@@ -72,6 +72,25 @@ Each client, and each library for caching, sessions, rate limits, locks and job 
 ${librariesTable(rows)}
 \`error\`: the library reports a failure. \`wrong\`: it gives a wrong result or hangs. An empty cell: the library has no cluster mode, or was not tested.
 
-\`npm run libraries\` runs one program per library, from \`libraries/\`, against a standalone node, a three-node cluster, its proxies, \`redis-server\` and a three-node Redis Cluster. JavaScript libraries come from npm, and most Python libraries from conda-forge (\`--conda\`). The others have the older versions of Debian 12 (\`--debian\`, as root). Neither has a client for Java or .NET, so Jedis, Lettuce, Spring Data Redis and StackExchange.Redis are untested.
+\`npm run libraries\` runs one program per library, from \`libraries/\`, against a standalone node, a three-node cluster, its proxies, \`redis-server\` and a three-node Redis Cluster. JavaScript libraries come from npm, and most Python libraries from conda-forge (\`--conda\`). The others have the older versions of Debian 12 (\`--debian\`, as root).
+
+## Clients of Java, .NET, Go and PHP
+
+These were built from their sources, and are not part of \`npm run libraries\`; the tests replay their handshakes. Each had its default settings and a tenant's login, and wrote and read keys in a loop. The cluster had three nodes, one replica and a lease of 3 or 5 s. The proxy that the [Sentinels](proxy.md#sentinel-clients) named was stopped, its successor was killed, and then a primary node was killed. \`works\`: the client went on afterwards, although calls can fail meanwhile. For replica reads, \`MONITOR\` showed that replicas served them.
+
+| Client | Standalone | Proxy | Sentinel | Replica reads by Sentinel | Cluster | Replica reads in a cluster |
+|---|---|---|---|---|---|---|
+| Lettuce 6.5.5 | works | works | works | works | works (1) | works (1) |
+| Jedis 7.5.3 | works | works | works | no such option | works | works |
+| StackExchange.Redis 2.8.58 | works | works | stalls (2) | stalls (2) | works | works |
+| go-redis 9.22.0 | works | works | works | works | works | works |
+| rueidis 1.0.76 | works | works | works | works | works | works |
+| Predis 3.6.0 | works | works | works | works | fails after the failover (3) | no such option |
+
+1. A call that was sent to the killed node can wait for Lettuce's timeout of one minute. Lower it, and enable topology refresh.
+2. When a proxy leaves or returns, the client's Sentinel handlers block threads of the .NET pool. On two busy cores, that stalled the whole process for 20 s to over a minute; with Redis Sentinel, for about 10 s. With a minimum of 200 threads (\`ThreadPool.SetMinThreads\`), it recovered from each step.
+3. Predis does not refresh its slot map when a connection is refused. Create a new client, as each PHP request does, or use a proxy.
+
+In a cluster, a replica has only some of its primary's shards, so primaries served about a quarter of the replica reads of Lettuce, StackExchange.Redis and rueidis.
 `;
 }
