@@ -42,8 +42,7 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 
 - Keys are limited to 64 KiB, and values to 64 MiB by default. \`proto-max-bulk-len\` raises the latter to at most 512 MiB, or 256 MiB in a cluster.
 - \`XREADGROUP\` returns at most 1,000 entries per stream, and about 10,000 in total.
-- In a cluster, outside transactions and scripts, \`SORT\` with \`BY\` or \`GET\` patterns is refused after 250 ms of CPU time. Large \`BITOP\`, \`PFCOUNT\` and \`PFMERGE\` commands, and set operations on thousands of keys, have the [time limits of a transaction](#scripts-and-transactions). \`XAUTOCLAIM\` returns after 100 ms regardless of \`COUNT\`, and \`XCLAIM\` accepts 10,000 IDs.
-- In a cluster, \`MOVE\` accepts collections of up to 8 MiB.
+- \`XAUTOCLAIM\` returns after 100 ms regardless of \`COUNT\`, and \`XCLAIM\` accepts 10,000 IDs.
 - \`SWAPDB\` fails the transactions of all clients that watch a key in either database.
 - HyperLogLogs have the same bytes as in Redis, with \`hll-sparse-max-bytes\` fixed at 3000. \`PFCOUNT\` does not count as a change for \`WATCH\` and tracking.
 - Distances stored by \`STOREDIST\` can differ from those of Redis in their last digits. Scores and Lua numbers are printed with the fewest digits that parse to the same number; Redis occasionally prints one more.
@@ -57,21 +56,21 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - A command that needs more [working memory](production.md#memory) than the node has returns \`-OOM\` and changes nothing.
 - \`MONITOR\` truncates arguments at 16 KiB.
 - \`RESTORE\` validates \`IDLETIME\` and \`FREQ\` but ignores them. It rejects unsupported types. Valkey 9.1 rejects dumps of hashes with field TTLs.
-- Commands on large collections run in steps, and other clients are served in between. A reply reflects the data when the command started. Writes to the keys of a storing command, such as \`ZUNIONSTORE\`, wait until it finishes. While several tenants overload a node, such commands get about 5% of its time.
+- A long reply reflects the data when the command started, and other clients are served while it is written. While several tenants overload a node, such replies get about 5% of its time.
 
 ## Scripts and transactions
 
 Lua scripts return the same results and errors as in Redis, with the differences below. These also apply to [functions](functions.md).
 
-**Other clients.** Redis answers \`BUSY\` to all clients during a slow script. In a cluster, cachectl suspends a script, a transaction or a command with thousands of arguments or a value of megabytes every 2 ms, and serves other namespaces in between. It stays atomic:
+**Other clients.** Redis answers \`BUSY\` to all clients during a slow script. cachectl suspends a long script, transaction or command every 2 ms, and serves other namespaces in between. It stays atomic:
 
-- Requests for keys of its own namespace on that node wait until it ends. \`PING\`, \`INFO\` and subscriptions do not.
-- Keys neither expire nor are evicted by other clients while it runs. Its messages and keyspace events are sent when it ends, up to 16 MiB.
+- Requests for keys of its own namespace on that node wait until it ends. \`PING\` and \`INFO\` do not. Subscriptions wait only once it has published.
+- No key of the namespace expires or is evicted by another client while it runs, and it evicts no key that it has used. Its messages and keyspace events are sent when it ends, up to 16 MiB.
 - \`SCRIPT KILL\` and \`FUNCTION KILL\`, sent to the node, stop the tenant's scripts that have not written.
 - On a replica, the namespace's next write from the primary waits until it ends, and so does all later replication from that node.
 - A node suspends two scripts or transactions of a tenant at a time, and 16 in all. Further ones wait.
 
-A standalone node does not suspend. In a cluster, only [some work](benchmarks.md#tenant-isolation) takes one step.
+A standalone node has one namespace. Only [some work](benchmarks.md#tenant-isolation) cannot be suspended.
 
 **Time.** Time that a script spends suspended does not count. cachectl has two limits, and \`lua-time-limit\` and \`busy-reply-threshold\` are read-only:
 
@@ -84,8 +83,8 @@ A standalone node does not suspend. In a cluster, only [some work](benchmarks.md
 
 **Full memory.** As in Redis, the decision is made before the first write. A transaction with a command that needs memory is refused whole, and a script is refused at its first write, or immediately if it has a \`#!lua\` line without \`allow-oom\` or \`no-writes\`. Admitted writes can use [limited headroom](durability.md#eviction). Unlike in Redis:
 
-- A transaction or script is also refused if its estimated size would use more than half of the headroom.
-- A script that exhausts the headroom is stopped with \`OOM\`, and its writes so far remain.
+- A command, transaction or script is also refused whole if its estimated size cannot fit: beside its own keys if the policy evicts any key, otherwise in half of the headroom.
+- A script whose own keys exhaust the memory and the headroom is stopped with \`OOM\`, and its writes so far remain.
 - Commands that need no memory can be queued after \`MULTI\`, as in Redis 8.8. Redis 7.0 refuses them.
 - A proxy queues every command, and \`EXEC\` then fails with \`EXECABORT\`.
 - A write to an existing string that needs no more memory, such as \`INCR\`, succeeds on a full node.
@@ -99,7 +98,7 @@ Every stop after a write is [reported](durability.md#data-loss-events).
 - A tenant's scripts can use \`script-memory\` (64 MB), or four times that after a write.
 - Each tenant has its own script cache of 16 MiB. Above 128 MiB for all tenants, the largest cache is dropped, and its clients get \`NOSCRIPT\`.
 - \`AUTH\` and \`HELLO\` are refused in a transaction, which belongs to one tenant and one protocol version.
-- In a cluster, a script cannot flush a database.
+- In a cluster, a script can flush a database only in a one-shard tenant.
 - \`server\` is another name for \`redis\`, as in Valkey. Valkey's constants, such as \`server.VALKEY_VERSION\`, are not defined.
 - Read-only scripts and functions can call \`PFCOUNT\`, which Redis refuses.
 - \`pairs\` returns nothing for \`_G\` and for libraries such as \`string\`.

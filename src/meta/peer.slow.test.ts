@@ -333,6 +333,7 @@ describe('a dead primary', () => {
     nodes[0].stored = { bytes: 5000, items: 20 };
     world.run(500);
     nodes[0].process.kill();
+    for (const other of nodes.slice(1)) other.absent = [nodes[0].bootId];
     world.run(5000);
     expect(shardsOf(world)[0].primary).toBe(a);
     world.until('it is given away', () => shardsOf(world)[0].primary !== a, 15_000);

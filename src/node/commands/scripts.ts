@@ -139,7 +139,6 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     since: '2.6.0',
     syntax: '[ASYNC|SYNC]',
     proxy: 'script-flush',
-    needsNamespace: true,
     run: flush,
   }),
   spec({

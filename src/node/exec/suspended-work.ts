@@ -99,6 +99,10 @@ export class SuspendedWork {
     return isSure ? this.atomic.slot : undefined;
   }
 
+  get isTransaction(): boolean {
+    return this.#command.isExec;
+  }
+
   /** False once its command has blocked on keys. */
   get blocksClient(): boolean {
     return this.session.blocked === this.#blocked;

@@ -236,9 +236,19 @@ export class Suspensions {
     if (this.#node.waiting.isServing) return false;
     const mustWait = command.usesKeyspace
       ? this.locks(session) || this.#hasNoPlace(call, command)
-      : command.spec.group === 'pubsub' && this.#isPublishing(session);
+      : this.#wouldDisturb(session, command);
     if (mustWait) session.block({ reason: 'namespace', request: call.keep() });
     return mustWait;
+  }
+
+  /** Whether a command without keys would change what a suspended request of its tenant relies on. */
+  #wouldDisturb(session: Session, { spec, fullName }: Command): boolean {
+    if (spec.group === 'pubsub') return this.#isPublishing(session);
+    // A transaction may still call a script by its hash.
+    return (
+      fullName === 'script|flush' &&
+      this.#locksOf(session).some((it) => it.work?.isTransaction === true)
+    );
   }
 
   /** Whether a request that may be suspended has to wait for other work. */

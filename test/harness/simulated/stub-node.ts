@@ -45,6 +45,8 @@ export class StubNode {
   stored = { bytes: 0, items: 0 };
   lagMs = 0;
   reportsNoLease = false;
+  /** The boot ids of dead nodes that it says it cannot reach. */
+  absent: string[] = [];
   answersSeals = true;
   /** A push topic that it ignores, as an older release would. */
   refuses: string | undefined;
@@ -155,6 +157,7 @@ export class StubNode {
       shards: this.positions.map((it) => shardReport({ ...written, ...stored, lagMs, ...it })),
       tenants: this.usage.map((usage) => tenantUsage(usage)),
       ...(this.reportsNoLease ? { hasNoLease: true } : {}),
+      ...(this.absent.length > 0 ? { absent: this.absent } : {}),
       memoryBytes: 1024 * 1024,
     });
   }

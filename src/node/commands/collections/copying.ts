@@ -15,7 +15,7 @@ const RECORD_BYTES = 256;
 const BY_NAME_BYTES = 64 * 1024;
 /** A follower copies by name at once, so it is sent the elements, unless they are too many. */
 const BY_CONTENTS_BYTES_MAX = 64 * 1024 * 1024;
-const DESCRIBED_BYTES = 32 * 1024;
+const DESCRIBED_BYTES = 8 * 1024;
 
 /** The record of the key in an argument. It may move, but is not evicted. */
 const pinned = ({ engine, bytes, starts, ends }: Call, domain: Domain, index: number): number =>

@@ -28,7 +28,7 @@ export function entryBytes(stream: Stream): number {
 }
 
 /** Writes an array of `count` entries from rank `first`, in the direction `by`. */
-export function writeEntries(
+function writeEntries(
   out: OutputBuffer,
   stream: Stream,
   first: number,
