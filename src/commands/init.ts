@@ -224,7 +224,7 @@ export default class Init extends DrainCommand {
     if (admin.current === (peer ?? admin).current) {
       const tokens = machine.meta === undefined ? 'join token works' : 'admin and join tokens work';
       this.warn(
-        `its ${tokens} without a certificate until you finish: cachectl init --rotate admin`,
+        `its ${tokens} without a certificate until you run this with --rotate admin, to its last step`,
       );
     }
     return obstacle === undefined
@@ -240,6 +240,7 @@ export default class Init extends DrainCommand {
     const { updated, steps } = await rotate(directory, name, {
       timeoutMs: timeoutOf(flags),
       confirm: async (question) => confirmOrRefuse(question, flags),
+      isUpgraded: async () => this.#changes(directory, flags).canRevoke(),
     });
     const token = directory.adminToken;
     const { current, contexts } = readContexts();

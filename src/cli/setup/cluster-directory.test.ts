@@ -5,6 +5,8 @@ import { ClusterDirectory } from './cluster-directory.ts';
 import type { Machine } from './inventory.ts';
 import { testDirectory } from '../../../test/harness/directories.ts';
 
+const TEMPLATES = join(import.meta.dirname, '../../../deploy');
+
 test('a failed init removes its own files, and keeps existing ones', async () => {
   const path = testDirectory();
   writeFileSync(join(path, 'notes.txt'), 'mine');
@@ -13,9 +15,28 @@ test('a failed init removes its own files, and keeps existing ones', async () =>
   expect(readdirSync(path)).toEqual(['notes.txt']);
 });
 
+test('a certificate that init has not issued is found, also after the removal', async () => {
+  const directory = new ClusterDirectory(testDirectory(), TEMPLATES);
+  const machines = [1, 2].map((at) => ({ host: `10.0.0.${at}`, meta: `m${at}`, proxy: `p${at}` }));
+  await directory.create(machines);
+  for (const [at, file] of ['/etc/cachectl/10.0.0.1.crt', '/etc/pki/10.0.0.2.crt'].entries()) {
+    const path = join(directory.folderOf(machines[at]), 'proxy.yaml');
+    writeFileSync(path, readFileSync(path, 'utf8').replace(/^tls-cert: .*/m, `tls-cert: ${file}`));
+  }
+  const expectFound = (): void => {
+    const others = machines.map((machine) => directory.otherCertificateOf(machine));
+    expect(others).toEqual([undefined, '/etc/pki/10.0.0.2.crt']);
+    const names = machines.map((machine) => directory.revocationOf(machine)?.name);
+    expect(names).toEqual(['10.0.0.1', '10.0.0.2']);
+  };
+  expectFound();
+  directory.remove(machines[1], [{ name: 'm1', address: '10.0.0.1:7500' }]);
+  expectFound();
+});
+
 test("new machines get the others' edits, and a removal changes only the lists of peers", async () => {
   const path = testDirectory();
-  const directory = new ClusterDirectory(path, join(import.meta.dirname, '../../../deploy'));
+  const directory = new ClusterDirectory(path, TEMPLATES);
   const [one, two, three, four] = [1, 2, 3, 4].map((at) => {
     return { host: `10.0.0.${at}`, meta: `m${at}`, node: `n${at}`, memory: '1gb' };
   });

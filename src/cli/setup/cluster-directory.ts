@@ -51,6 +51,8 @@ import { TOKEN_NAMES, withTokens, type Tokens } from './tokens.ts';
 const FOLDERS = ['secrets', 'certs', 'machines'];
 const SCHEMA = 'manifest.schema.json';
 const INVENTORY = 'machines/inventory.json';
+/** Where `install.sh` puts a machine's folder. */
+const INSTALLED = '/etc/cachectl';
 const CERTIFICATE_DAYS = 365;
 const SCRIPTS = ['install.sh', 'start.sh'];
 
@@ -111,19 +113,16 @@ export class ClusterDirectory {
    * Undefined if the certificate is gone, or another machine has one that it would cover too.
    */
   revocationOf(machine: Machine): RevokedName | undefined {
-    const { machines, removed } = this.inventory();
-    const certs = join(this.path, 'certs');
+    const { machines } = this.inventory();
     const own = machines.find(({ host }) => host === machine.host);
-    const index = removed.findLastIndex(({ host }) => host === machine.host);
     const certificatesIn = (one: Machine, ...folders: string[]): RevokedName[] =>
       folders
         .map((folder) => this.pairOf(one, folder).cert)
         .filter((path) => existsSync(path))
         .map((path) => certificatesOf(path)[0])
         .map((it) => ({ name: commonNameOf(it) ?? '', notBeforeMs: it.validFromDate.getTime() }));
-    const folders =
-      own === undefined ? [this.#archiveOf(machine, index)] : [this.folderOf(own), certs];
-    const latest = certificatesIn(machine, ...folders)
+    const certs = own === undefined ? [] : [join(this.path, 'certs')];
+    const latest = certificatesIn(machine, this.#lastFolderOf(machine), ...certs)
       .toSorted((one, other) => other.notBeforeMs - one.notBeforeMs)
       .at(0);
     const others = machines.flatMap((one) =>
@@ -131,6 +130,15 @@ export class ClusterDirectory {
     );
     const isShared = others.some(({ name }) => name === latest?.name);
     return isShared || latest?.name === '' ? undefined : latest;
+  }
+
+  /** A certificate that the machine's settings name instead of its own, which `revocationOf` does not cover. */
+  otherCertificateOf(machine: Machine): string | undefined {
+    const own = this.pairOf(machine, INSTALLED).cert;
+    return rolesOf(machine)
+      .map((role) => this.settingsOf(machine, role, this.#lastFolderOf(machine))?.['tls-cert'])
+      .filter((file) => typeof file === 'string')
+      .find((file) => resolve(INSTALLED, file) !== own);
   }
 
   /** Writes the current tokens into the machines' folders, and returns those that have changed. */
@@ -153,6 +161,15 @@ export class ClusterDirectory {
       }
       return uses.includes(false);
     });
+  }
+
+  /** The folder of a machine, or of a removed one. */
+  #lastFolderOf(machine: Machine): string {
+    const { machines, removed } = this.inventory();
+    const isIt = ({ host }: Machine): boolean => host === machine.host;
+    return machines.some(isIt)
+      ? this.folderOf(machine)
+      : this.#archiveOf(machine, removed.findLastIndex(isIt));
   }
 
   #archiveOf(machine: Machine, index: number): string {
@@ -290,8 +307,12 @@ export class ClusterDirectory {
    *
    * @throws {CachectlError} `ERR_CACHECTL_CONFIG_FILE`
    */
-  settingsOf(machine: Machine, role: ProcessRole): Settings | undefined {
-    const path = join(this.folderOf(machine), `${role}.yaml`);
+  settingsOf(
+    machine: Machine,
+    role: ProcessRole,
+    folder = this.folderOf(machine),
+  ): Settings | undefined {
+    const path = join(folder, `${role}.yaml`);
     return existsSync(path) ? parseSettings(path, readFileSync(path, 'utf8')) : undefined;
   }
 

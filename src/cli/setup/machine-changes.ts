@@ -134,15 +134,20 @@ export class MachineChanges {
   async revoke(machine: Machine): Promise<string | undefined> {
     const revocation = this.#directory.revocationOf(machine);
     if (revocation === undefined) return 'its certificate is missing, or has no name of its own';
+    if (!(await this.canRevoke())) {
+      return 'that needs feature version 4. Upgrade, run cachectl upgrade finalize, and repeat this command';
+    }
+    await this.#operator.ask('certificate.revoke', { ...revocation, host: machine.host });
+    const other = this.#directory.otherCertificateOf(machine);
+    return other && `it uses the certificate ${other}. Revoke that at its CA, and use --tls-crl`;
+  }
+
+  async canRevoke(): Promise<boolean> {
     const { featureVersion = FIRST_FEATURE_VERSION } = await this.#operator.ask(
       'cluster.status',
       {},
     );
-    if (!hasFeature(featureVersion, 'revocations')) {
-      return 'that needs feature version 4. Upgrade, run cachectl upgrade finalize, and repeat this command';
-    }
-    await this.#operator.ask('certificate.revoke', { ...revocation, host: machine.host });
-    return undefined;
+    return hasFeature(featureVersion, 'revocations');
   }
 
   /** Its node and proxy rejoin by themselves, but a meta peer with an empty disk is a new member. */

@@ -13,11 +13,14 @@ import { nextStep, type RotationStep, type TokenName } from './tokens.ts';
 interface RotationHost {
   readonly timeoutMs: number;
   confirm(question: string): Promise<void>;
+  /** Whether the cluster's feature version excludes the releases that know no peer token. */
+  isUpgraded(): Promise<boolean>;
 }
 
 /**
  * @returns the machines whose files have changed, and what the operator must do next
- * @throws {CachectlError} `ERR_CACHECTL_CONFLICT` if a meta peer lacks the previous step
+ * @throws {CachectlError} `ERR_CACHECTL_CONFLICT` if a meta peer lacks the previous step, or could not start
+ * from the new files
  */
 export async function rotate(
   directory: ClusterDirectory,
@@ -29,6 +32,11 @@ export async function rotate(
   if (name === 'peer' && peer === undefined) {
     const hint = 'Rotate the admin token first, which gives the peers their own.';
     throw new CachectlError('ERR_CACHECTL_CONFLICT', 'this cluster has no peer token', { hint });
+  }
+  if (name === 'admin' && peer === undefined && !(await host.isUpgraded())) {
+    const message = 'rotating the admin token needs feature version 4. Nothing was changed';
+    const hint = 'Upgrade all processes, then run: cachectl upgrade finalize';
+    throw new CachectlError('ERR_CACHECTL_CONFLICT', message, { hint });
   }
   const before = tokens.read(name);
   const step = nextStep(name, before, newSecret());
