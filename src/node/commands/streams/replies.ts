@@ -26,15 +26,3 @@ export function entryBytes(stream: Stream): number {
   while (stream.nextField()) bytes += stream.nameLength + stream.valueLength;
   return bytes;
 }
-
-/** Writes an array of `count` entries from rank `first`, in the direction `by`. */
-function writeEntries(
-  out: OutputBuffer,
-  stream: Stream,
-  first: number,
-  count: number,
-  by: 1 | -1 = 1,
-): void {
-  writeArrayHeader(out, count);
-  stream.walk(first, count, by, () => writeEntry(out, stream));
-}
