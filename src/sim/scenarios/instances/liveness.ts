@@ -49,6 +49,8 @@ export class LivenessChecker {
   /** When a command that may block for ever was first seen on a dead connection. */
   readonly #deadSinceUs = new WeakMap<Sent, number>();
   #checkedUs = 0;
+  #hasServed = false;
+  #lastAnswer: string | undefined;
 
   constructor(simulation: Simulation, calls: Calls, loop: EventLoop, settings: LivenessSettings) {
     this.#simulation = simulation;
@@ -123,6 +125,12 @@ export class LivenessChecker {
     return true;
   }
 
+  /** What has never worked is not checked for recovery, and a test may ignore error responses. */
+  checkServed(): void {
+    if (this.#hasServed || this.#lastAnswer === undefined) return;
+    this.#loop.warn('unserved', `no request to an instance succeeded. Last: ${this.#lastAnswer}`);
+  }
+
   /** A command that the service has not awaited. */
   unfinished(): Waiting | undefined {
     return this.#waiting().at(0);
@@ -159,6 +167,8 @@ export class LivenessChecker {
     this.#requests.delete(response);
     const { sandbox, route } = request;
     const kind = route.replaceAll(/\/[^/]*\d[^/]*/g, '/:id');
+    this.#hasServed ||= response.statusCode < 400;
+    this.#lastAnswer = `${route} with status ${response.statusCode}`;
     if (response.statusCode < 500) {
       this.#calls.worked(sandbox, kind);
       return;

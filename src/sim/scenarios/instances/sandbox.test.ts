@@ -8,7 +8,7 @@ import os from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { gunzip, gzip } from 'node:zlib';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { simulate } from '../service/simulate.ts';
 import { failureOf, logOf, PLAIN, tiny } from './test-support.ts';
 
@@ -46,6 +46,37 @@ test('every kind of timer runs in virtual time, also through a saved function', 
     ...['timeout 100', 'signal 200', 'interval 300', 'refreshed 400', 'interval 600'],
     ...['refreshed 900', 6000],
   ]);
+});
+
+test("a socket's timeout that is set again fires once, in virtual time", async () => {
+  const log = await logOf(async ({ state }) => {
+    const start = performance.now();
+    const socket = new net.Socket();
+    socket.on('timeout', () => state.push(Math.round(performance.now() - start)));
+    socket.setTimeout(100);
+    await sleep(50);
+    socket.setTimeout(500);
+    await sleep(550);
+    socket.setTimeout(2);
+    // Real time passes, and virtual time does not.
+    for (let i = 0; i < 10; i += 1) await fs.promises.stat(import.meta.filename);
+    await sleep(10);
+  });
+  expect(log).toEqual([550, 602]);
+});
+
+test('an instance leaves no finalizer for the garbage collector to call', async () => {
+  const registry = new FinalizationRegistry(() => {});
+  const [inside, outside] = [{}, {}];
+  await logOf(() => registry.register(inside, 1, inside));
+  registry.register(outside, 2, outside);
+  expect([registry.unregister(inside), registry.unregister(outside)]).toEqual([false, true]);
+});
+
+test("a signal to an instance's own pid reaches no real process", async () => {
+  using kill = vi.spyOn(process, 'kill').mockReturnValue(true);
+  const { oracle } = await failureOf(() => process.kill(process.pid, 'SIGTERM'));
+  expect([oracle, kill.mock.calls]).toEqual(['real-io', []]);
 });
 
 test('ticks, promises and immediates run in the order of Node.js, and keep their context', async () => {

@@ -392,6 +392,7 @@ export class InstancesSubject extends ServiceSubject {
 
   #endInstances(): void {
     this.#enter('recovery');
+    this.liveness.checkServed();
     for (const process of [...this.#instances.keys()]) process.kill();
     const { file, settings } = this.#plan;
     const { succeeded, failed, lastError } = this.calls;

@@ -242,6 +242,28 @@ test('a request that is answered after its client has left does not hang', async
   expect(failure).toBeUndefined();
 });
 
+test.for([200, 404, 500])(
+  'a server that always answers %i warns unless that is a success',
+  async (status) => {
+    const files = {
+      'server.cjs': `require('node:http').createServer((_, response) => response.writeHead(${status}).end()).listen(80)`,
+    };
+    const { warnings } = await run(files, { ...load, allowVacuous: true });
+    const warning = `seed 1: no request to an instance succeeded. Last: GET / with status ${status}`;
+    expect(warnings.includes(warning)).toBe(status !== 200);
+  },
+);
+
+test("a socket's idle timeout is not taken for the timeout of a command", async () => {
+  const files = {
+    'main.cjs': `const redis = new (require('ioredis').Redis)(process.env.REDIS_URL);
+      setTimeout(() => { new (require('node:net').Socket)().setTimeout(200); redis.incr('n'); }, 500);`,
+  };
+  const timeline = [{ at: '300ms', do: 'crash', who: 'n1', how: 'power' } as const];
+  const { failure } = await run(files, { liveness: { withinMs: 2000 } }, { timeline });
+  expect(failure?.oracle).toBe('hung-call');
+});
+
 test('seeds give the same result in several processes', async () => {
   const entry = project({
     ...CACHE_ASIDE('{}'),

@@ -25,7 +25,7 @@ import { patchOutput } from './output.ts';
 import { Problem } from './problem.ts';
 import { patchRandomness } from './randomness.ts';
 import { realms } from './realms.ts';
-import { patchImmediates, patchLocalWork, watchResources } from './resources.ts';
+import { patchFinalizers, patchImmediates, patchLocalWork, watchResources } from './resources.ts';
 import { patchSdk } from './sdk.ts';
 import { patchServers } from './servers.ts';
 import { patchSockets } from './sockets.ts';
@@ -89,6 +89,7 @@ const PATCHES = [
     patchSockets,
     patchServers,
     patchSdk,
+    patchFinalizers,
   ],
   ...[patchImmediates, patchLocalWork, patchEscapes, patchOutput, patchUncaught, patchGlobals],
 ];

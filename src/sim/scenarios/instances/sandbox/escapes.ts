@@ -64,6 +64,10 @@ export function patchEscapes(patches: Patches): void {
   }
   for (const realm of realms()) {
     refuse(realm, 'WebSocket', ({ args }) => `a WebSocket to ${textOf(args[0])}`);
+    // An instance's `process.pid` is virtual, and may be that of any real process.
+    refuse(realm.process, 'kill', ({ args: [, signal] }) =>
+      signal === 0 ? undefined : 'a signal to a process',
+    );
     patches.intercept(realm.process, 'exit', ({ sandbox, args: [code = 0] }) => {
       throw sandbox.fail('no-exception', `${sandbox.name} called process.exit(${textOf(code)})`);
     });

@@ -111,6 +111,15 @@ export function patchLocalWork(patches: Patches): void {
   }
 }
 
+/**
+ * The garbage collector runs at any real time, so an instance gets no finalizers. That of `fetch`
+ * would cancel an unread response between two turns.
+ */
+export function patchFinalizers(patches: Patches): void {
+  for (const { FinalizationRegistry } of realms())
+    patches.intercept(objectOf(FinalizationRegistry.prototype), 'register', () => {});
+}
+
 /** Node.js ignores the clearing of an immediate that it has already taken from its queue. */
 export function patchImmediates(patches: Patches): void {
   for (const owner of [...realms(), timers]) {

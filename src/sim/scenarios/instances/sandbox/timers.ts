@@ -15,6 +15,8 @@ import { callSite, isInLibrary, type CallSite } from './problem.ts';
 /** The fields that Node.js gives a timer. */
 export interface NodeTimeout extends NodeJS.Timeout {
   _idleTimeout: number;
+  /** Null until it is first scheduled. */
+  _idleStart: number | null;
   _timerArgs: unknown[] | undefined;
   _repeat: number | null;
 }
@@ -23,13 +25,19 @@ export const isTimeout = (resource: object): resource is NodeTimeout =>
   '_idleTimeout' in resource && '_onTimeout' in resource;
 
 const TIMEOUT_MS_MAX = 2 ** 31 - 1;
-/** The name of the callback of a socket's idle timeout. */
-const OF_SOCKET = 'bound _onTimeout';
+/** The names that versions of Node.js give the callback of a socket's idle timeout. */
+const OF_SOCKET = new Set<unknown>(['bound _onTimeout', 'onStreamTimeout']);
 
 export interface PendingTimer {
   /** Such as "an interval of 100 ms". */
   readonly description: string;
   readonly site: CallSite;
+}
+
+interface Adopted {
+  readonly delayMs: number;
+  readonly site: CallSite;
+  timer?: Timer;
 }
 
 interface TimersHost {
@@ -45,26 +53,28 @@ const callbackOf = (timeout: NodeTimeout): unknown =>
 
 export class VirtualTimers {
   readonly #host: TimersHost;
-  readonly #pending = new Map<NodeTimeout, { delayMs: number; site: CallSite }>();
+  readonly #pending = new Map<NodeTimeout, Adopted>();
 
   constructor(host: TimersHost) {
     this.#host = host;
   }
 
-  /** Called from the constructor of `timeout`, before Node.js schedules it. */
+  /**
+   * Called from the constructor of `timeout`, before Node.js schedules it. A socket also reuses a
+   * timer that has fired or was cleared, which Node.js announces after it has scheduled it.
+   */
   adopt(timeout: NodeTimeout): void {
     const delayMs = Math.trunc(timeout._idleTimeout);
     const args = timeout._timerArgs ?? [];
     const scope = new AsyncResource('VirtualTimeout');
-    const pending = { delayMs, site: timeout.hasRef() ? callSite() : {} };
-    let timer: Timer | undefined;
+    const pending: Adopted = { delayMs, site: timeout.hasRef() ? callSite() : {} };
     let setAtUs = 0;
     const arm = (): void => {
       setAtUs = this.#host.runtime.clock.monotonicUs();
-      timer?.cancel();
+      this.#pending.get(timeout)?.timer?.cancel();
       this.#pending.set(timeout, pending);
       // A cleared timer keeps its event: the garbage collector clears some, at any time.
-      if (this.#host.admit()) timer = this.#host.runtime.timers.after(delayMs, fire);
+      if (this.#host.admit()) pending.timer = this.#host.runtime.timers.after(delayMs, fire);
     };
     const fire = (): void => {
       const callback = callbackOf(timeout);
@@ -75,12 +85,14 @@ export class VirtualTimers {
         clearTimeout(timeout);
         // A timer that has fired can be refreshed.
         Reflect.set(timeout, '_onTimeout', callback);
-        if (callback !== undefined && fieldOf(callback, 'name') !== OF_SOCKET)
+        if (callback !== undefined && !OF_SOCKET.has(fieldOf(callback, 'name')))
           this.#host.timerFired(setAtUs);
       }
       scope.runInAsyncScope(() => this.#host.guard(() => invoke(callback, args, timeout)));
     };
     timeout._idleTimeout = TIMEOUT_MS_MAX;
+    if (timeout._idleStart !== null)
+      invoke(fieldOf(Object.getPrototypeOf(timeout), 'refresh'), [], timeout);
     timeout.refresh = () => {
       if (callbackOf(timeout) !== undefined) arm();
       return timeout;
