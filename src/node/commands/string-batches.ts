@@ -164,9 +164,9 @@ function storing(parse: (call: Call) => Pairs | undefined, reply: Uint8Array): H
 function parseExpiring(call: Call): Pairs | undefined {
   const pairCount = call.integer(1, 'ERR invalid numkeys value');
   if (Number.isNaN(pairCount)) return undefined;
-  if (pairCount < 1 || pairCount > INT32_MAX) return void call.fail('ERR invalid numkeys value');
+  if (pairCount < 1 || pairCount > INT32_MAX) return call.fail('ERR invalid numkeys value');
   const end = 2 + pairCount * 2;
-  if (end > call.count) return void call.fail('ERR wrong number of key-value pairs');
+  if (end > call.count) return call.fail('ERR wrong number of key-value pairs');
   const options = parseValueOptions(call, end, 'msetex');
   if (options === undefined) return undefined;
   const { ttl, timeIndex, onlyIfMissing, onlyIfPresent } = options;
@@ -225,7 +225,7 @@ export const STRING_BATCH_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(N) with N keys',
     syntax: 'key value [key value ...]',
     mayBeSlow: true,
-    run: storing((call) => (call.count % 2 === 1 ? NEW_PAIRS : void call.failArity()), REPLIES.one),
+    run: storing((call) => (call.count % 2 === 1 ? NEW_PAIRS : call.failArity()), REPLIES.one),
   },
   {
     name: 'msetex',

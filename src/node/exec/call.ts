@@ -349,7 +349,7 @@ export class Call extends Arguments {
    * Replies with an error. `text` begins with its code, such as `ERR`, and is Latin-1, like the
    * result of `text()`. Trailing line breaks are removed, and others become spaces.
    */
-  fail(text: string): void {
+  fail(text: string): undefined {
     if (text === ERRORS.outOfMemory) this.refusedForMemory();
     this.failAsScript(text);
   }
@@ -383,7 +383,7 @@ export class Call extends Arguments {
     this.fail(text);
   }
 
-  failArity(): void {
+  failArity(): undefined {
     this.fail(`ERR wrong number of arguments for '${this.commandName}' command`);
   }
 

@@ -50,7 +50,7 @@ const CERTAIN_SHARE = 8 / 9;
 /** The parser for items without options. */
 export function itemsFrom(first: number, width = 1): (call: Call) => Items | undefined {
   const items = { first, width };
-  return (call) => ((call.count - first) % width === 0 ? items : void call.failArity());
+  return (call) => ((call.count - first) % width === 0 ? items : call.failArity());
 }
 
 export const replyTotal = (call: Call, total: number): void => call.replyInteger(total);

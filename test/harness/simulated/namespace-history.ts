@@ -65,7 +65,7 @@ const modelOf = (evicts: boolean): Model<Sizes, readonly Part[], readonly string
       .filter((state) => state !== undefined),
   isReadOnly: () => false,
   ignoresState: () => false,
-  stateKey: (sizes) => JSON.stringify(Object.entries(sizes).sort()),
+  stateKey: (sizes) => JSON.stringify(Object.entries(sizes).sort(([a], [b]) => a.localeCompare(b))),
   describeInput: (parts) => JSON.stringify(parts),
   describeOutput: (_parts, replies) => replies.join(),
   describeState: (sizes) => JSON.stringify(sizes),

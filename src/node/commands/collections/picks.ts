@@ -1,7 +1,7 @@
 /** Random elements: `HRANDFIELD`, `SRANDMEMBER`, `ZRANDMEMBER` and `SPOP`. */
 import type { Collection, FieldTable } from '../../../engine/index.ts';
 import { writeArrayHeader, writeDouble, writeSetHeader } from '../../../base/resp/index.ts';
-import { OutputBuffer, type Random } from '../../../base/runtime/index.ts';
+import type { OutputBuffer, Random } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ITEMS_AT_ONCE, STEP_BYTES, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 import { replyInSteps } from '../../exec/reading.ts';

@@ -11,7 +11,7 @@ import {
 import { placesInOrder, type Compare } from '../../exec/sort-in-steps.ts';
 import { WorkingMemoryError, type Workspace } from '../../exec/working-memory.ts';
 import type { Work } from '../../exec/work.ts';
-import { Maker } from './maker.ts';
+import type { Maker } from './maker.ts';
 
 /** The work between two yields, in bytes. Each member also counts a fixed overhead. */
 const PIECE_BYTES = 32 * 1024;

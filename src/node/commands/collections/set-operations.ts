@@ -17,7 +17,7 @@ import { writeName } from './replies.ts';
 import { eachOf } from './walks.ts';
 import { SETS_SEARCHED, Sources } from './sources.ts';
 import { storeWhole } from './storing.ts';
-import { Maker } from './maker.ts';
+import type { Maker } from './maker.ts';
 
 type Operation = 'inter' | 'union' | 'diff';
 type Sets = ReadonlyArray<FieldTable | undefined> | ManySets;

@@ -20,7 +20,7 @@ import type { Rest, Work } from '../../exec/work.ts';
 import { replyInSteps } from '../../exec/reading.ts';
 import { FirstMembers, type MemberOrder } from './first-members.ts';
 import { doubleOf, parseDouble } from './scores.ts';
-import { Maker } from './maker.ts';
+import type { Maker } from './maker.ts';
 import { storeWhole } from './storing.ts';
 
 interface Options {

@@ -33,7 +33,7 @@ import { eachOf } from './walks.ts';
 import { parseScore } from './scores.ts';
 import { SETS_SEARCHED, Sources } from './sources.ts';
 import { storeWhole } from './storing.ts';
-import { Maker } from './maker.ts';
+import type { Maker } from './maker.ts';
 
 type Operation = 'union' | 'inter' | 'diff';
 type Source = SortedSet | FieldTable;

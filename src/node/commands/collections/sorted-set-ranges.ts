@@ -22,7 +22,7 @@ import { ofSortedSet } from './sorted-sets.ts';
 import { putScored } from './scored-members.ts';
 import { eachFrom, replyRange, type ReplyForm } from './walks.ts';
 import { storeWhole } from './storing.ts';
-import { Maker } from './maker.ts';
+import type { Maker } from './maker.ts';
 
 type By = 'rank' | 'score' | 'member';
 type RanksOf = (set: SortedSet) => Ranks;

@@ -55,13 +55,13 @@ function parseAdditions(call: Call): Additions | undefined {
   }
   const left = call.count - first;
   const problem = left === 0 || left % 2 !== 0 ? ERRORS.syntax : contradictionIn(given, left / 2);
-  if (problem !== undefined) return void call.fail(problem);
+  if (problem !== undefined) return call.fail(problem);
   return given === 0 ? PLAIN : { first, width: 2, given };
 }
 
 /** Redis parses `ZINCRBY` as a `ZADD`, so an option in place of the increment is a syntax error. */
 const parseIncrement = (call: Call): Additions | undefined =>
-  optionIn(call, 2) === 0 ? INCREMENT : void call.fail(ERRORS.syntax);
+  optionIn(call, 2) === 0 ? INCREMENT : call.fail(ERRORS.syntax);
 
 /** `add` parses the scores again, to avoid an array per call. It checks a single one itself. */
 function areScores(call: Call, from: number, to: number, { first }: Additions): boolean {

@@ -8,7 +8,7 @@ import { ERRORS } from '../../exec/errors.ts';
 import { sizeAt } from '../../exec/growth.ts';
 import { evictFor, releaseSources, reserveMemory } from '../../exec/reservations.ts';
 import type { Rest, Work } from '../../exec/work.ts';
-import { Workspace } from '../../exec/working-memory.ts';
+import type { Workspace } from '../../exec/working-memory.ts';
 import type { NodeParts } from '../../node-parts.ts';
 import { create, mayCreate } from './access.ts';
 import { Maker } from './maker.ts';

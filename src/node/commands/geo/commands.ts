@@ -25,7 +25,7 @@ function parseAdditions(call: Call): Additions | undefined {
     options.add(call.word(first++));
   }
   const isWhole = first < call.count && (call.count - first) % 3 === 0;
-  if (!isWhole || (options.has('xx') && options.has('nx'))) return void call.fail(ERRORS.syntax);
+  if (!isWhole || (options.has('xx') && options.has('nx'))) return call.fail(ERRORS.syntax);
   return { first, width: 3, options };
 }
 

@@ -24,11 +24,11 @@ import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { itemsFrom, overItems, replyTotal } from '../../exec/items.ts';
 import { isLongRequest, type Rest, type Work } from '../../exec/work.ts';
 import { replyInSteps } from '../../exec/reading.ts';
-import { LongReply } from '../../exec/long-reply.ts';
+import type { LongReply } from '../../exec/long-reply.ts';
 import { ofStream } from './entries.ts';
 import { failNoGroup, finishGroup, nameIn, openGroup } from './group-access.ts';
 import { boundIn, idsIn, writeId } from './ids.ts';
-import { haveSameBytes, OutputBuffer } from '../../../base/runtime/index.ts';
+import { haveSameBytes, type OutputBuffer } from '../../../base/runtime/index.ts';
 
 /** If a consumer has at most this share of the pending entries, its own are looked up directly. */
 const OWN_SHARE_MIN = 1 / 64;

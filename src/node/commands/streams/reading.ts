@@ -24,7 +24,7 @@ import {
   type Rest,
   type Work,
 } from '../../exec/work.ts';
-import { LongReply } from '../../exec/long-reply.ts';
+import type { LongReply } from '../../exec/long-reply.ts';
 import { Reading } from '../../exec/reading.ts';
 import { idIn, idText, parseId } from './ids.ts';
 import { BLOCK_TIMEOUT, parseRead, type ReadOptions } from './read-options.ts';
@@ -55,7 +55,7 @@ function* relativeIds(call: Call, { first, end }: ReadOptions): Work<Ids | undef
     const { stream } = call.engine.collections;
     const isThere = open(call, key, stream);
     const at = key - first + end;
-    if (call.is(at, '>')) return void call.fail(NEW_ONES);
+    if (call.is(at, '>')) return call.fail(NEW_ONES);
     if (!isRelative(call, at)) {
       if (idIn(call, at, scratchId) === undefined) return undefined;
     } else if (isThere) {

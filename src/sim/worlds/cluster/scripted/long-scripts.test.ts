@@ -138,7 +138,7 @@ test('a proxy still times out on a node that is silent but not busy', () => {
   cluster.simulation.network.cut(link);
   client.send(['SET', KEY, 'later']);
   cluster.run(5000);
-  expect(client.replies).toEqual(['done', expect.stringContaining('stopped responding')]);
+  expect(client.replies).toEqual(['done', 'closed']);
 });
 
 /** As in Node.js, a TLS connection takes one write, and queues the others until the next turn. */

@@ -175,8 +175,8 @@ const ARGUMENTS = new Set([
   ...['inWaves', 'gates', 'bakeMs', 'message', 'unset', 'isTenant', 'isExact', 'force', 'to'],
   ...['hash', 'overlapMs', 'disconnect', 'isLeaving', 'plan', 'throttleBytes', 'address'],
 ]);
-/** Operations that create no setting: a token is replaced rather than changed. */
-const ACTIONS = /^(token\.|cluster\.stop|shard\.)/;
+/** Operations that create no setting: a token or certificate is replaced, not changed. */
+const ACTIONS = /^(token\.|certificate\.|cluster\.stop|shard\.)/;
 
 describe('settings @all', () => {
   const cluster = new ScriptedCluster();
