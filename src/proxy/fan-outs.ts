@@ -13,7 +13,7 @@ import { writeNull, writeVerbatim } from '../base/resp/index.ts';
 import { OutputBuffer } from '../base/runtime/index.ts';
 import { answerHere } from './answer-here.ts';
 import { joinInfo } from './joined-info.ts';
-import { holdMsOf, longHoldMsOf } from './held-shard.ts';
+import { holdMsOf, isConnected, longHoldMsOf } from './held-shard.ts';
 import {
   integerIn,
   joinBy,
@@ -70,7 +70,7 @@ interface FanOut {
   readonly changes: boolean;
   readonly isWanted: () => boolean;
   /** It is retried until this monotonic time, and once more afterwards. */
-  readonly untilUs: number;
+  readonly untilUs: () => number;
 }
 
 /** Replies already collected while another node was unavailable. */
@@ -141,8 +141,11 @@ export class FanOuts {
   ): void {
     const { session } = call;
     const { clock } = this.#node.runtime;
-    const untilUs =
-      clock.monotonicUs() + Math.max(holdMsOf(this.#node), longHoldMsOf(session.namespace)) * 1000;
+    const sinceUs = clock.monotonicUs();
+    const untilUs = (): number => {
+      const longMs = isConnected(session) ? longHoldMsOf(session.namespace) : 0;
+      return sinceUs + Math.max(holdMsOf(this.#node), longMs) * 1000;
+    };
     const isWanted = (): boolean => !session.closed && !session.hasLostReply;
     const client = this.#expect(call);
     const receiver =
@@ -164,7 +167,7 @@ export class FanOuts {
   #tick(fanOut: FanOut, heard?: Heard): void {
     const { links, join, changes, requestsFor, receiver, number } = fanOut;
     const { clock, timers } = this.#node.runtime;
-    const isLast = clock.monotonicUs() >= fanOut.untilUs;
+    const isLast = clock.monotonicUs() >= fanOut.untilUs();
     const nodes = fanOut.nodes();
     const holdMs = holdMsOf(this.#node);
     const wasBusy = ({ id }: MapNode): boolean =>
@@ -330,7 +333,7 @@ export class FanOuts {
     return { receiver: receiverFor(session), number: session.expectReply(true) };
   }
 
-  /** The primaries that cover the client's keys. Empty if any shard has none. */
+  /** The primaries that cover the client's keys. Empty if any shard lacks a live one. */
   #primaries({ domain }: Session): MapNode[] {
     const { routing } = this.#cluster;
     const { nodes } = routing;
@@ -339,7 +342,8 @@ export class FanOuts {
       shards.map(({ primary }) => (primary === null ? undefined : nodes.get(primary))),
     );
     const found = [...primaries].filter((node) => node !== undefined);
-    return found.length === primaries.size ? found : [];
+    const areUp = found.length === primaries.size && found.every(({ state }) => state !== 'down');
+    return areUp ? found : [];
   }
 }
 

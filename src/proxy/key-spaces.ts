@@ -318,7 +318,9 @@ function isUsed({ spaces, nodeLinks }: Database, nowUs: number, isTracked: boole
   return (
     (isTracked && spaces.length > VERSIONS) ||
     spaces.some(
-      (space) => space !== undefined && (space.isBusy || space.usedUs > nowUs - UNUSED_US),
+      (space) =>
+        space !== undefined &&
+        (space.isBusy || space.isHolding || space.usedUs > nowUs - UNUSED_US),
     ) ||
     nodeLinks.some((links) => links?.isIdle === false)
   );
