@@ -69,6 +69,8 @@ const INTRODUCED_IN = Object.freeze({
   revocations: 4,
   /** A stopping node tells proxies that it has not executed their unanswered requests. */
   closingNotices: 4,
+  /** Proxies hold the writes that lack replicas. Older ones would hold the shard's reads too. */
+  heldWrites: 4,
 });
 
 export function hasFeature(version: number, feature: keyof typeof INTRODUCED_IN): boolean {

@@ -2,7 +2,7 @@
  * The checks of admission that depend on a client's tenant: guardrails, replicas and quotas. Each
  * returns false after it has replied with an error.
  */
-import type { RefusalReason } from '../../model/index.ts';
+import { hasFeature, type RefusalReason } from '../../model/index.ts';
 import { refuse } from '../exec/refuse.ts';
 import type { Way } from '../exec/ways.ts';
 import type { Durability } from '../replication/durability.ts';
@@ -23,6 +23,7 @@ const CPU_RECHECK_MS = 100;
 export interface TenantLimitsHost {
   /** The cluster's clock at the current batch. */
   readonly nowUs: number;
+  readonly featureVersion: number;
   readonly tenants: Tenants;
   readonly routing: Routing;
   readonly durability: Durability;
@@ -90,12 +91,13 @@ export class TenantLimits {
     slot: number,
     mayReturn = true,
   ): boolean {
-    const { routing, durability } = this.#host;
+    const { routing, durability, featureVersion } = this.#host;
     if (!command.isWrite || !routing.isPrimaryOf(slot)) return true;
     const refusal = durability.refusal(tenant.record, [slot]);
     if (refusal === undefined) return true;
     this.#host.dataPath.refused('NOREPLICAS', tenant);
-    const isHeld = mayReturn && call.session.origin.routesItself;
+    const isHeld =
+      mayReturn && call.session.origin.routesItself && hasFeature(featureVersion, 'heldWrites');
     return refuse(call, command, isHeld ? sendBack(call.session.route, routing, slot) : refusal);
   }
 

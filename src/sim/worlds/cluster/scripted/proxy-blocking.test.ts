@@ -223,6 +223,14 @@ test('without replicas, writes wait and are then disconnected, while reads go on
   expect(patient.replies).toEqual(['1']);
 });
 
+test('before feature version 4, a write without replicas is refused at once @all', () => {
+  const shape = { metaPeers: ['m1'], nodes: ['n1', 'n2'], meta: { featureVersion: 3 } };
+  const cluster = new ScriptedCluster({ ...shape, ack: 'replica' });
+  cluster.process(cluster.nodeOf('a', 'replica')).kill();
+  cluster.run(13_000);
+  expect(cluster.connect('x1').asker(50)('RPUSH', 'a', '1')).toMatch(/^-NOREPLICAS/);
+});
+
 test("a queue's requests wait for 45 seconds, but not those of a client that has left @all", () => {
   const cluster = newCluster();
   const outcome = cluster.call('tenant.create', {

@@ -30,11 +30,13 @@ test('every kind of request waits through an outage of 30 s, unless its client l
   // A proxy closes nothing as unused in its first minute.
   cluster.run(50_000);
   // Each has a database of its own, so that no other request keeps its connections in use.
-  const [observer, gone, ...clients] = [0, 0, ...REQUESTS.map((_, at) => at + 1)].map((database) => {
-    const client = cluster.connect('x1');
-    send(client, `AUTH app ${secret};SELECT ${database};SET kept v;RPUSH jobs one`);
-    return client;
-  });
+  const [observer, gone, ...clients] = [0, 0, ...REQUESTS.map((_, at) => at + 1)].map(
+    (database) => {
+      const client = cluster.connect('x1');
+      send(client, `AUTH app ${secret};SELECT ${database};SET kept v;RPUSH jobs one`);
+      return client;
+    },
+  );
   cluster.run(500);
   assert(cluster.call('cluster.stop', { waitMs: 60_000 })?.ok);
   cluster.until(() => NODES.every((name) => world.isDown(name)));
