@@ -6,6 +6,7 @@ import type { LivenessSettings } from './liveness.ts';
 import { fileOf, openEntry } from './program/entry.ts';
 import type { Entry } from './program/program.ts';
 import { randomFaultsSchema } from './random-faults.ts';
+import { SEED_VERSION, type SeedVersion } from './replay.ts';
 import { objectOf } from './sandbox/context.ts';
 import type { ServiceOptions } from './types.ts';
 
@@ -66,6 +67,7 @@ export interface Settings extends Omit<Options, 'entry' | 'liveness' | 'spinTime
   readonly entry: Entry | undefined;
   readonly liveness: LivenessSettings;
   readonly spinTimeoutMs: number;
+  readonly seedVersion: SeedVersion;
 }
 
 /** @throws {TypeError} */
@@ -135,6 +137,7 @@ export function settingsOf(options: Options, scenario: ServiceFile): Settings {
     ...options,
     entry: entry === undefined ? undefined : openEntry(scenario, entry, env),
     liveness: { hangs, recovery, withinMs },
+    seedVersion: SEED_VERSION,
     spinTimeoutMs:
       options.spinTimeoutMs ?? (entry === undefined ? SPIN_TIMEOUT_MS : PROGRAM_SPIN_TIMEOUT_MS),
   };

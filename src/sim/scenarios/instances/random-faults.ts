@@ -16,9 +16,11 @@ import {
   slotOfName,
   subjectOf,
 } from '../service/topology.ts';
+import { SEED_VERSION } from './replay.ts';
 import type { RandomFaultKind, RandomFaults } from './types.ts';
 
-const KINDS = ['crash', 'pause', 'partition', 'outage', 'lose-reply'] as const;
+const VERSION_1_KINDS = ['crash', 'pause', 'partition'] as const;
+const KINDS = [...VERSION_1_KINDS, 'outage', 'lose-reply'] as const;
 const LENGTH_MS = { min: 200, max: 3000 };
 /** Requests are short bursts of commands, so the next write is nearly always the first of one. */
 const SKIPPED_WRITES_MAX = 7;
@@ -53,10 +55,15 @@ interface Busy {
 }
 
 /** @throws {TypeError} for a selector or a kind that can have no effect */
-export function drawFaults(file: ServiceFile, settings: RandomFaults, seed: number): DrawnStep[] {
+export function drawFaults(
+  file: ServiceFile,
+  settings: RandomFaults,
+  seed: number,
+  version = SEED_VERSION,
+): DrawnStep[] {
   const { count = Math.ceil(file.lasts / MS_PER_FAULT) } = settings;
   const instances = instancesOf(file);
-  const groups = groupsOf(file, settings);
+  const groups = groupsOf(file, settings, version === 1 ? VERSION_1_KINDS : KINDS);
   const subject = (name: string): string => (instances.includes(name) ? name : 'cluster');
   const busy = file.timeline.flatMap((step): Busy[] => {
     const isForGood = step.do === 'stop' || (step.do === 'crash' && step.restart === undefined);
@@ -88,7 +95,8 @@ export function drawFaults(file: ServiceFile, settings: RandomFaults, seed: numb
     if (busy.some(overlaps)) continue;
     busy.push(own);
     const step = stepOf(draws, kind, name, `${forMs}ms`);
-    const isAimed = (selector === 'nodes' || selector === 'proxies') && draws.chance([3, 4]);
+    const isAimed =
+      version > 1 && (selector === 'nodes' || selector === 'proxies') && draws.chance([3, 4]);
     const sides = 'between' in step && { and: isAimed ? ['nodes', 'peers'] : othersOf(file, name) };
     steps.push({ atMs: fromMs, raw: { at: `${fromMs}ms`, ...step, ...sides }, isAimed });
   }
@@ -96,7 +104,11 @@ export function drawFaults(file: ServiceFile, settings: RandomFaults, seed: numb
 }
 
 /** Each selector is drawn equally often, however many processes it has. */
-function groupsOf(file: ServiceFile, { who, kinds }: RandomFaults): Group[] {
+function groupsOf(
+  file: ServiceFile,
+  { who, kinds }: RandomFaults,
+  usual: readonly RandomFaultKind[],
+): Group[] {
   const instances = instancesOf(file);
   const known = new Set([...members(file).map(({ name }) => name), ...instances]);
   const applies = (kind: RandomFaultKind, name: string): boolean =>
@@ -104,7 +116,7 @@ function groupsOf(file: ServiceFile, { who, kinds }: RandomFaults): Group[] {
   const groups = [who ?? ['instances', 'nodes', 'proxies']].flat().flatMap((selector) => {
     const all = namesOf(file, selector);
     const names = all.some(isOfKey) ? [selector] : all.filter((name) => known.has(name));
-    const own = (kinds ?? KINDS).filter((kind) => names.some((name) => applies(kind, name)));
+    const own = (kinds ?? usual).filter((kind) => names.some((name) => applies(kind, name)));
     if (own.length > 0) return { selector, names, kinds: own };
     if (who === undefined) return [];
     throw new TypeError(

@@ -10,6 +10,18 @@ import { vitestTest } from './sandbox/vitest.ts';
 
 const VARIABLE = 'CACHECTL_SIM_REPLAY';
 
+/**
+ * How a seed becomes faults and a placement. A token names it, and so keeps its meaning. Version 1
+ * is that of release 0.2.0: three kinds of faults, none aimed, and one placement for all seeds.
+ */
+export type SeedVersion = 1 | 2;
+export const SEED_VERSION: SeedVersion = 2;
+
+export interface Token {
+  readonly seed: number;
+  readonly seedVersion: SeedVersion;
+}
+
 /** @param identity what determines the faults of a seed */
 const idOf = (identity: unknown): string =>
   createHash('sha256').update(JSON.stringify(identity)).digest('hex').slice(0, 6);
@@ -19,13 +31,15 @@ export class Replay {
   readonly #test = vitestTest() ?? jestTest();
 
   /** The seed that the environment asks for. */
-  seedOf(identity: unknown): number | undefined {
-    const [, seed, id] = /^(\d+)@(\w+)$/.exec(process.env[VARIABLE] ?? '') ?? [];
-    return id === idOf(identity) ? Number(seed) : undefined;
+  tokenOf(identity: unknown): Token | undefined {
+    const [, seed, mark, id] = /^(\d+)@(v2_)?(\w+)$/.exec(process.env[VARIABLE] ?? '') ?? [];
+    if (id !== idOf(identity)) return undefined;
+    return { seed: Number(seed), seedVersion: mark === undefined ? 1 : 2 };
   }
 
-  command(identity: unknown, seed: number): string {
-    return [`${VARIABLE}=${seed}@${idOf(identity)}`, ...this.#words().map(quoted)].join(' ');
+  command(identity: unknown, { seed, seedVersion }: Token): string {
+    const token = `${seed}@${seedVersion === 1 ? '' : `v${seedVersion}_`}${idOf(identity)}`;
+    return [`${VARIABLE}=${token}`, ...this.#words().map(quoted)].join(' ');
   }
 
   #words(): string[] {

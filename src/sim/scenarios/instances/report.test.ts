@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { Cluster, Redis } from 'ioredis';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { Source } from '../scenario-source.ts';
 import { scenario, simulate } from '../service/simulate.ts';
 import { drawFaults } from './random-faults.ts';
@@ -233,4 +233,28 @@ test('random faults form a valid timeline that affects one cluster process at a 
     }
   }
   expect(seen.size).toBe(13);
+});
+
+test('a replay token of 0.2.0 keeps its faults and placement, and a new one differs', async () => {
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const replayed = async (token: string) => {
+    vi.stubEnv('CACHECTL_SIM_REPLAY', token);
+    const { faults, message, replay } = await failureOf(
+      async ({ seeds, invariant }) => invariant(await new Cluster(seeds).get('id'), 'stop', 'id'),
+      { randomFaults: true },
+      { lasts: '6s', cluster: { peers: 1, nodes: 3, shards: 3 } },
+    );
+    expect(replay).toContain(`=${token} `);
+    return { faults, primary: /i1 > (n\d) +GET id/.exec(message)?.[1] };
+  };
+  // As release 0.2.0 reports them.
+  const faults = [
+    { at: '2163ms', do: 'pause', who: 'n2', for: '2913ms' },
+    { at: '2332ms', do: 'isolate', who: 'i1', for: '1119ms' },
+    { at: '3858ms', do: 'crash', who: 'i1', restart: '1895ms' },
+  ];
+  expect(await replayed('2@2bc3f5')).toEqual({ faults, primary: 'n2' });
+  const current = await replayed('2@v2_2bc3f5');
+  expect(current.faults).not.toEqual(faults);
+  expect(current.primary).toBe('n3');
 });

@@ -48,12 +48,13 @@ export async function runSeed(
   settings: Settings,
   seed: number,
 ): Promise<ServiceRun> {
-  const { randomFaults } = settings;
+  const { randomFaults, seedVersion } = settings;
   const written = [read.raw['timeline']]
     .flat()
     .filter(isRecord)
     .map((raw) => ({ raw, isAimed: false }));
-  const drawn = randomFaults === undefined ? [] : drawFaults(read.service, randomFaults, seed);
+  const drawn =
+    randomFaults === undefined ? [] : drawFaults(read.service, randomFaults, seed, seedVersion);
   const timeline = [...written, ...drawn].map(({ raw, isAimed }, i) =>
     timelineStep(i, raw, isAimed),
   );

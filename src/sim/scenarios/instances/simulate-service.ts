@@ -61,11 +61,11 @@ export async function simulateService(
   const replay = new Replay();
   const options = await readOptions(given);
   const read = readWithInstances(new Source(scenario.text, scenario.name), options.without);
-  const settings = settingsOf(options, read.service);
-  const { randomFaults, jobs, signal } = settings;
-  const identity = [read.raw, randomFaults];
-  const first = replay.seedOf(identity) ?? settings.seed;
-  const last = replay.seedOf(identity) ?? first + settings.seeds - 1;
+  const identity = [read.raw, options.randomFaults];
+  const token = replay.tokenOf(identity);
+  const settings = { ...settingsOf(options, read.service), ...(token && { ...token, seeds: 1 }) };
+  const { randomFaults, jobs, signal, seed: first, seedVersion } = settings;
+  const last = first + settings.seeds - 1;
   // Refuses ineffective settings before any process starts.
   if (randomFaults !== undefined) drawFaults(read.service, randomFaults, first);
   const outcomes: SeedOutcome[] = [];
@@ -79,7 +79,7 @@ export async function simulateService(
     const run = await runSeed(read, settings, seed);
     outcomes.push(run.outcome);
     if (run.failure === undefined && seed < last) continue;
-    const command = replayOf?.(seed) ?? replay.command(identity, seed);
+    const command = replayOf?.(seed) ?? replay.command(identity, { seed, seedVersion });
     const failure = await failureOf(read, settings, run, command);
     const { state, expectations, traceHash } = run;
     const evidence = outcomes.map((own) => own.evidence).reduce(addEvidence, NO_EVIDENCE);

@@ -85,7 +85,7 @@ export class InstancesSubject extends ServiceSubject {
 
   constructor(simulation: Simulation, scenario: ServiceScenario, hooks: BuildHooks, plan: Plan) {
     const recorder = new Recorder();
-    super(simulation, scenario, hooks, recorder);
+    super(simulation, scenario, hooks, recorder, plan.settings.seedVersion > 1);
     const { file, settings } = plan;
     const nowUs = (): number => simulation.queue.nowUs;
     this.recorder = recorder;

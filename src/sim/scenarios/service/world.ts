@@ -73,6 +73,7 @@ export class ServiceSubject implements Subject {
     scenario: ServiceScenario,
     hooks: BuildHooks,
     recorder: Recorder,
+    variesPlacement = false,
   ) {
     this.#simulation = simulation;
     this.#scenario = scenario;
@@ -87,7 +88,7 @@ export class ServiceSubject implements Subject {
     this.#cast = castOf(service);
     const cluster = clusterOf(service, scenario);
     const bugs = mistakesOf(service);
-    const placement = service.instances === undefined ? {} : rotatedPlacement(scenario.seed);
+    const placement = variesPlacement ? rotatedPlacement(scenario.seed) : {};
     const rules = { ...bugs.rules, ...placement };
     this.#cluster = new ClusterSubject(simulation, cluster, { ...bugs, rules }, hooks, {
       accounts: this.#cast.watchers,
