@@ -22,6 +22,11 @@ export interface Trouble {
   readonly cause: string;
 }
 
+/** A failure after which an instance has not shown that it still works. */
+export interface Doubt {
+  readonly cause: string;
+}
+
 export interface KeyUse {
   readonly key: string;
   readonly user: string;
@@ -41,6 +46,8 @@ export class Calls implements ConnectionObserver {
   readonly recent: KeyUse[] = [];
   /** By instance, and then by `COMMANDS` or an HTTP route. */
   readonly troubles = new Map<Sandbox, Map<string, Trouble>>();
+  /** By instance, and then by `COMMANDS` or the name of a blocking command. Outlives the instance. */
+  readonly doubts = new Map<Sandbox, Map<string, Doubt>>();
   /** The instances whose next write loses its reply, each with a callback for that moment. */
   readonly losingReply = new Map<string, { skip: number; readonly onLost: () => void }>();
   readonly #file: ServiceFile;
@@ -73,8 +80,13 @@ export class Calls implements ConnectionObserver {
     this.#disconnected(sandbox, remote.host, `loses a connection to ${remote.host}: ${cause}`);
   }
 
-  sent({ remote: { host: server }, user }: RecordedConnection, { keys, isWork }: Sent): void {
+  sent(
+    { sandbox, remote: { host: server }, user }: RecordedConnection,
+    { name, keys, isWork, blocksMs }: Sent,
+  ): void {
     if (!isWork) return;
+    // A worker that waits for a job again has recovered, even if no job comes.
+    if (blocksMs > 0) for (const kind of [name, COMMANDS]) this.doubts.get(sandbox)?.delete(kind);
     const nowUs = this.history.nowUs();
     this.usedUs.set(server, nowUs);
     const key = keys.at(0);
@@ -105,6 +117,8 @@ export class Calls implements ConnectionObserver {
     if (REFUSAL.test(error)) return;
     this.history.note(sandbox.name, `> ${remote.host} ${command?.name} fails: ${error}`);
     this.troubled(sandbox, COMMANDS, error);
+    // The commands of its other connections say nothing about a worker's loop.
+    if (command !== undefined && command.blocksMs > 0) this.#doubt(sandbox, command.name, error);
   }
 
   losesReply({ sandbox: { name } }: RecordedConnection, { text }: Command): boolean {
@@ -119,6 +133,7 @@ export class Calls implements ConnectionObserver {
   worked(sandbox: Sandbox, kind: string): void {
     this.#working.add(kind);
     this.troubles.get(sandbox)?.delete(kind);
+    this.doubts.get(sandbox)?.delete(kind);
   }
 
   troubled(sandbox: Sandbox, kind: string, cause: string): void {
@@ -128,6 +143,7 @@ export class Calls implements ConnectionObserver {
     const own = this.troubles.get(sandbox) ?? new Map<string, Trouble>();
     own.set(kind, { sinceUs: own.get(kind)?.sinceUs ?? lastUs, lastUs, cause });
     this.troubles.set(sandbox, own);
+    if (kind === COMMANDS) this.#doubt(sandbox, kind, cause);
   }
 
   connectionsOf(sandbox: Sandbox): RecordedConnection[] {
@@ -138,6 +154,11 @@ export class Calls implements ConnectionObserver {
   forget(sandbox: Sandbox): void {
     for (const connection of this.connectionsOf(sandbox)) this.connections.delete(connection);
     this.troubles.delete(sandbox);
+  }
+
+  #doubt(sandbox: Sandbox, kind: string, cause: string): void {
+    const own = this.doubts.get(sandbox) ?? new Map<string, Doubt>();
+    if (!own.has(kind)) this.doubts.set(sandbox, own.set(kind, { cause }));
   }
 
   #disconnected(sandbox: Sandbox, server: string, text: string): void {

@@ -167,3 +167,34 @@ test("a test's stub of fetch is called, and the mock timers of node:test are ref
   const refused = simulate(tiny(), { service: ignore }).finally(() => mock.timers.reset());
   await expect(refused).rejects.toThrow('turn fake timers off');
 });
+
+test.for([
+  ['stalls', { resends: false }, 'no command has succeeded'],
+  ['stalls beside a busy client', { resends: false, isBusy: true }, 'it has not sent BLPOP again'],
+  ['is idle', { blocks: false }, 'no command has succeeded'],
+  ['waits for a job again', {}, undefined],
+] as const)(
+  'a worker that %s after it reconnects passes, and silence warns',
+  async ([, given, text]) => {
+    const { resends, blocks, isBusy } = { resends: true, blocks: true, isBusy: false, ...given };
+    const timeline = [{ at: '300ms', do: 'crash', who: 'n1', restart: '200ms' } as const];
+    const { failure, warnings } = await simulate(tiny({ lasts: '4s', timeline }), {
+      ...{ quiet: true, liveness: { recovery: 'fail' } },
+      async service(context) {
+        const redis = new Redis(context.seeds[0], { autoResendUnfulfilledCommands: resends });
+        await redis.on('error', ignore).set('started', 1);
+        const work = async (): Promise<never> => {
+          for (;;) await redis.blpop('jobs', 0);
+        };
+        if (blocks) work().catch(ignore);
+        await (isBusy ? counting('n')(context) : context.stopped);
+        redis.disconnect();
+      },
+    });
+    expect(failure).toBeUndefined();
+    const unknown = expect.stringContaining(
+      `it is unknown whether i1 recovers: ${text}`,
+    ) as unknown;
+    expect(warnings.filter((one) => one.includes('recover'))).toEqual(text ? [unknown] : []);
+  },
+);

@@ -5,7 +5,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { IncomingMessage, ServerResponse } from 'node:http';
 import type { Simulation } from '../../kernel/simulation.ts';
-import { COMMANDS, type Calls, type Trouble } from './calls.ts';
+import { COMMANDS, type Calls, type Doubt, type Trouble } from './calls.ts';
 import type { RecordedConnection, Sent } from './connections.ts';
 import { context, fieldOf } from './sandbox/context.ts';
 import type { EventLoop } from './sandbox/event-loop.ts';
@@ -48,6 +48,7 @@ export class LivenessChecker {
   readonly #requests = new Map<ServerResponse, Request>();
   /** When a command that may block for ever was first seen on a dead connection. */
   readonly #deadSinceUs = new WeakMap<Sent, number>();
+  #doubts: ReadonlyArray<{ sandbox: Sandbox; kind: string; doubt: Doubt }> = [];
   #checkedUs = 0;
   #hasServed = false;
   #lastAnswer: string | undefined;
@@ -123,6 +124,33 @@ export class LivenessChecker {
       this.#violated(recovery, new Problem('no-recovery', sandbox.name, message));
     }
     return true;
+  }
+
+  /** To be called as the running instances are stopped. What fails later is part of their shutdown. */
+  stopping(sandboxes: readonly Sandbox[]): void {
+    this.#doubts = sandboxes.flatMap((sandbox) =>
+      [...(this.#calls.doubts.get(sandbox) ?? [])].map(([kind, doubt]) => ({
+        sandbox,
+        kind,
+        doubt,
+      })),
+    );
+  }
+
+  /** A stalled client is as silent as an idle one, so silence can only be a warning. */
+  checkSilence(): void {
+    if (this.#settings.recovery === 'off') return;
+    for (const { sandbox, kind, doubt } of this.#doubts) {
+      if (this.#calls.doubts.get(sandbox)?.get(kind) !== doubt) continue;
+      const what =
+        kind === COMMANDS
+          ? `no command has succeeded since a failure (${doubt.cause})`
+          : `it has not sent ${kind} again since that failed (${doubt.cause})`;
+      this.#loop.warn(
+        'no-recovery',
+        `it is unknown whether ${sandbox.name} recovers: ${what}. It is idle or has stalled; give it work after the last fault, and check the result`,
+      );
+    }
   }
 
   /** What has never worked is not checked for recovery, and a test may ignore error responses. */

@@ -320,6 +320,8 @@ export class InstancesSubject extends ServiceSubject {
   #stop(stage: Stage, instances: ReadonlyArray<Instance | Program | undefined>): void {
     if (stage === 'returning') {
       this.#kill(this.#driver);
+      const running = [...this.#instances.values()].filter(({ status }) => status !== 'settled');
+      this.liveness.stopping(running.map(({ sandbox }) => sandbox));
       if (this.#plan.settings.entry !== undefined) this.#note('the instances get SIGTERM');
     }
     this.#enter(stage);
@@ -393,6 +395,7 @@ export class InstancesSubject extends ServiceSubject {
   #endInstances(): void {
     this.#enter('recovery');
     this.liveness.checkServed();
+    this.liveness.checkSilence();
     for (const process of [...this.#instances.keys()]) process.kill();
     const { file, settings } = this.#plan;
     const { succeeded, failed, lastError } = this.calls;
