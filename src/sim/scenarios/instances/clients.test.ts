@@ -145,3 +145,75 @@ test.for([
   );
   expect(log.at(0)).toBe(expected);
 });
+
+type Load = (redis: Redis, context: ServiceContext) => unknown;
+
+const repeat = async ({ signal, sleep }: ServiceContext, call: () => Promise<unknown>) => {
+  for (; !signal.aborted; await sleep(100)) await call().catch(ignore);
+};
+
+const ticking: Load = (redis, { signal }) => {
+  const tick = (): void => {
+    if (signal.aborted) return;
+    setTimeout(tick, 100);
+    redis.incr('n').catch(ignore);
+  };
+  tick();
+};
+
+test.for<readonly [string, 'hung-call' | undefined, Load, number?]>([
+  ['a timer that sets itself again', 'hung-call', ticking],
+  [
+    'a loop that sleeps and does not await its calls',
+    'hung-call',
+    (redis, context) => repeat(context, async () => void redis.incr('n').catch(ignore)),
+  ],
+  [
+    'a timeout on an earlier call only',
+    'hung-call',
+    async (redis, { sleep }) => {
+      await sleep(600);
+      await Promise.race([redis.incr('n'), sleep(100)]);
+      await redis.incr('n');
+    },
+  ],
+  ['that timer, and a `commandTimeout` of the same length', undefined, ticking, 100],
+  ['`commandTimeout`', undefined, (redis, context) => repeat(context, () => redis.incr('n')), 300],
+  [
+    'a race with the sleep that also paces its loop',
+    undefined,
+    (redis, context) => repeat(context, () => Promise.race([redis.incr('n'), context.sleep(100)])),
+  ],
+  [
+    "node-redis' `socketTimeout`",
+    undefined,
+    async (_, context) => {
+      const socket = { socketTimeout: 300 };
+      const client = createClient({ url: `redis://${context.seeds[0]}`, socket });
+      await client.on('error', ignore).connect();
+      await repeat(context, () => client.incr('n'));
+    },
+  ],
+  [
+    'the SDK',
+    undefined,
+    async (_, context) => {
+      const cache = await connect({ seeds: context.seeds });
+      await repeat(context, () => cache.get('n'));
+      await cache.close();
+    },
+  ],
+])('after a power loss, a service with %s gives: %s', async ([, oracle, load, commandTimeout]) => {
+  const timeline = [{ at: '450ms', do: 'crash', who: 'n1', how: 'power' } as const];
+  const { failure } = await simulate(tiny({ lasts: '3s', timeline }), {
+    ...{ quiet: true, shrink: false, allowVacuous: true },
+    liveness: { hangs: 'fail', withinMs: 1500 },
+    async service(context) {
+      const redis = new Redis(context.seeds[0], commandTimeout ? { commandTimeout } : {});
+      await load(redis.on('error', ignore), context);
+      await context.stopped;
+      redis.disconnect();
+    },
+  });
+  expect(failure?.oracle, failure?.message).toBe(oracle);
+});

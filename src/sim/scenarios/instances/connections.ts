@@ -98,6 +98,8 @@ export interface Sent extends Command {
   /** For how long its instance had been paused by then. */
   readonly pausedUs: number;
   hasTimedOut: boolean;
+  /** Whether a command on its connection has timed out while it waited. */
+  isExcused: boolean;
 }
 
 export interface ConnectionObserver {
@@ -116,6 +118,8 @@ export class RecordedConnection extends InstanceConnection {
   readonly sandbox: Sandbox;
   readonly unanswered: Sent[] = [];
   user: string = DEFAULT_TENANT;
+  /** When the last command that has a reply was sent, on the clock of its instance. */
+  answeredUs = -Infinity;
   readonly #observer: ConnectionObserver;
   /** A request is an array of strings, so it parses as a reply. */
   readonly #requests = new ReplyParser();
@@ -174,9 +178,11 @@ export class RecordedConnection extends InstanceConnection {
 
   /**
    * A timeout is invisible on the wire. But a timer that was set as a command was written, and
-   * that fires before the reply, is taken for one.
+   * that fires before the reply, is taken for one. It also excuses the commands that wait with that
+   * one, whose timers may be older than their writes, as after a reconnect. Later ones need their own.
    */
   timerFired(setAtUs: number): void {
+    let isTimeout = false;
     for (const command of this.unanswered) {
       const leadUs = command.sentUs - setAtUs;
       if (leadUs < 0 || leadUs > TIMEOUT_LEAD_US || command.hasTimedOut || !command.isWork)
@@ -184,10 +190,11 @@ export class RecordedConnection extends InstanceConnection {
       const waitedMs = (this.sandbox.runtime.clock.monotonicUs() - command.sentUs) / 1000;
       const isLate = this.isRetransmitting || this.probe() !== 'answered';
       if (!isLate && waitedMs < command.blocksMs + SLOW_MS) continue;
-      this.hasTimeouts = true;
+      isTimeout = true;
       command.hasTimedOut = true;
       this.#observer.ended(this, command, 'timed out');
     }
+    if (isTimeout) for (const command of this.unanswered) command.isExcused = true;
   }
 
   #closed(cause: string | undefined): void {
@@ -214,7 +221,7 @@ export class RecordedConnection extends InstanceConnection {
     }
     const exchange = this.#observer.history.add(name, this.remote.host, command.text, command.keys);
     const times = { sentUs: runtime.clock.monotonicUs(), pausedUs: process.heldUpUs };
-    const sent = { ...command, ...times, exchange, hasTimedOut: false };
+    const sent = { ...command, ...times, exchange, hasTimedOut: false, isExcused: false };
     this.unanswered.push(sent);
     this.#observer.sent(this, sent);
   }
@@ -236,6 +243,7 @@ export class RecordedConnection extends InstanceConnection {
     const command = this.unanswered.shift();
     if (command === undefined) return;
     const { exchange, name, hasTimedOut } = command;
+    if (command.isWork) this.answeredUs = command.sentUs;
     history.answer(exchange, textOf(reply));
     if (reply === 'QUEUED') this.#queued.push(exchange);
     else if (!hasTimedOut)

@@ -104,6 +104,14 @@ export class ClusterHosts implements Hosts {
       if (connection.sandbox === of) connection.timerFired(setAtUs);
     }
   }
+
+  isAnsweredSince(of: Sandbox, sinceUs: number): boolean {
+    const own = this.#calls.connectionsOf(of);
+    return (
+      own.some(({ answeredUs }) => answeredUs >= sinceUs) &&
+      own.every(({ unanswered }) => (unanswered.at(-1)?.sentUs ?? -Infinity) < sinceUs)
+    );
+  }
 }
 
 function endpointOf(connection: Connection): Endpoint {

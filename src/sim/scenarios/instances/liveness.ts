@@ -227,7 +227,7 @@ export class LivenessChecker {
 
   #waitingOn(connection: RecordedConnection): Waiting | undefined {
     const { sandbox, remote } = connection;
-    const command = connection.unanswered.find(({ isWork }) => isWork);
+    const command = connection.unanswered.find(({ isWork, isExcused }) => isWork && !isExcused);
     if (command === undefined || connection.hasTimeouts) return undefined;
     const { text, keys, exchange, blocksMs, pausedUs } = command;
     let sinceUs = exchange.atUs;

@@ -97,6 +97,11 @@ export function callSite(): CallSite {
 
 export const isInLibrary = (site: CallSite): boolean => LIBRARY_FRAME.test(framesOf(site)[0] ?? '');
 
+export function isSameSite(one: CallSite, other: CallSite): boolean {
+  const frames = framesOf(one).join();
+  return frames !== '' && frames === framesOf(other).join();
+}
+
 function framesOf({ stack = '' }: CallSite): string[] {
   return stack
     .split('\n')

@@ -31,7 +31,7 @@ export interface HostConnection extends Connection, Pick<Endpoint, 'probe' | 'fa
   readonly isRetransmitting: boolean;
   /** Whether probes will soon notice a lost peer. */
   hasKeepAlive: boolean;
-  /** Whether its client is known to give up on a command. */
+  /** Whether its client is known to give up on every command. */
   hasTimeouts: boolean;
   onClosed: (() => void) | undefined;
 }
@@ -49,6 +49,8 @@ export interface Hosts {
   listen(at: Sandbox, port: number, handler: HostListenHandler): void;
   /** A timer that was set at `setAtUs` has fired. It may be the timeout of a command. */
   timerFired(of: Sandbox, setAtUs: number): void;
+  /** Whether it has sent commands since then, and all of them have been answered. */
+  isAnsweredSince(of: Sandbox, sinceUs: number): boolean;
   /** Tells a service that used another address where it can connect. */
   readonly hint: string;
 }
@@ -168,6 +170,10 @@ export class Sandbox {
 
   timerFired(setAtUs: number): void {
     this.hosts.timerFired(this, setAtUs);
+  }
+
+  isAnsweredSince(sinceUs: number): boolean {
+    return this.hosts.isAnsweredSince(this, sinceUs);
   }
 
   /** Fails the run, and returns the error for the code that caused it. */

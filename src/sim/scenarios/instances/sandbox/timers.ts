@@ -5,12 +5,16 @@
  * `AbortSignal.timeout` and sockets, also if a library has saved the function before the run. So
  * the functions stay as they are, and each new `Timeout` is adopted instead: its real delay is set
  * to the maximum, and a simulated timer fires it. Clearing and `unref` need no replacement.
+ *
+ * A timer that fires may be the timeout of a command, unless it paces a loop. A timeout has nothing
+ * left to do once the reply has come. So a timer that fires after the reply and is then set again
+ * is an interval in another form, and so are its successors, also when replies stop.
  */
 import { AsyncResource } from 'node:async_hooks';
 import { clearTimeout } from 'node:timers';
 import type { Clock, Timer, Timers } from '../../../../base/runtime/index.ts';
 import { fieldOf, invoke } from './context.ts';
-import { callSite, isInLibrary, type CallSite } from './problem.ts';
+import { callSite, isInLibrary, isSameSite, type CallSite } from './problem.ts';
 
 /** The fields that Node.js gives a timer. */
 export interface NodeTimeout extends NodeJS.Timeout {
@@ -37,12 +41,14 @@ export interface PendingTimer {
 interface Adopted {
   readonly delayMs: number;
   readonly site: CallSite;
+  readonly callback: unknown;
   timer?: Timer;
 }
 
 interface TimersHost {
   readonly runtime: { readonly timers: Timers; readonly clock: Clock };
   timerFired(setAtUs: number): void;
+  isAnsweredSince(sinceUs: number): boolean;
   admit(): boolean;
   guard(callback: () => unknown): void;
 }
@@ -51,9 +57,15 @@ interface TimersHost {
 const callbackOf = (timeout: NodeTimeout): unknown =>
   Reflect.get(timeout, '_onTimeout') ?? undefined;
 
+const kindOf = ({ delayMs, callback }: Adopted): string => `${delayMs} ${String(callback)}`;
+
 export class VirtualTimers {
   readonly #host: TimersHost;
   readonly #pending = new Map<NodeTimeout, Adopted>();
+  /** The kinds of timers that have been cleared, as a client's timeouts are. They pace no loop. */
+  readonly #cleared = new Set<string>();
+  /** The timer that has fired last, if setting it again would continue a loop. */
+  #beat: { readonly atUs: number; readonly of: Adopted } | undefined;
 
   constructor(host: TimersHost) {
     this.#host = host;
@@ -67,10 +79,16 @@ export class VirtualTimers {
     const delayMs = Math.trunc(timeout._idleTimeout);
     const args = timeout._timerArgs ?? [];
     const scope = new AsyncResource('VirtualTimeout');
-    const pending: Adopted = { delayMs, site: timeout.hasRef() ? callSite() : {} };
+    const pending: Adopted = {
+      delayMs,
+      site: timeout.hasRef() ? callSite() : {},
+      callback: callbackOf(timeout),
+    };
     let setAtUs = 0;
+    let isPacing = false;
     const arm = (): void => {
       setAtUs = this.#host.runtime.clock.monotonicUs();
+      isPacing = this.#continuesLoop(pending, setAtUs);
       this.#pending.get(timeout)?.timer?.cancel();
       this.#pending.set(timeout, pending);
       // A cleared timer keeps its event: the garbage collector clears some, at any time.
@@ -85,8 +103,8 @@ export class VirtualTimers {
         clearTimeout(timeout);
         // A timer that has fired can be refreshed.
         Reflect.set(timeout, '_onTimeout', callback);
-        if (callback !== undefined && !OF_SOCKET.has(fieldOf(callback, 'name')))
-          this.#host.timerFired(setAtUs);
+        if (callback === undefined) this.#cleared.add(kindOf(pending));
+        else if (!OF_SOCKET.has(fieldOf(callback, 'name'))) this.#fired(pending, setAtUs, isPacing);
       }
       scope.runInAsyncScope(() => this.#host.guard(() => invoke(callback, args, timeout)));
     };
@@ -98,6 +116,19 @@ export class VirtualTimers {
       return timeout;
     };
     arm();
+  }
+
+  #fired(timer: Adopted, setAtUs: number, isPacing: boolean): void {
+    const host = this.#host;
+    const isBeat = isPacing || (host.isAnsweredSince(setAtUs) && !this.#cleared.has(kindOf(timer)));
+    this.#beat = isBeat ? { atUs: host.runtime.clock.monotonicUs(), of: timer } : undefined;
+    if (!isPacing) host.timerFired(setAtUs);
+  }
+
+  #continuesLoop({ callback, site }: Adopted, nowUs: number): boolean {
+    const beat = this.#beat;
+    if (beat?.atUs !== nowUs) return false;
+    return beat.of.callback === callback || isSameSite(beat.of.site, site);
   }
 
   /** The oldest timer that would keep a real process alive. */
