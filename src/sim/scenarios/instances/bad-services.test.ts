@@ -1,11 +1,12 @@
 import { execFile, execFileSync } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { open } from 'node:fs/promises';
+import { chmodSync, chown, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { open, utimes } from 'node:fs/promises';
 import { get } from 'node:http';
 import { connect as connectSocket, createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import sqlite, { DatabaseSync } from 'node:sqlite';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { afterAll, expect, test } from 'vitest';
@@ -111,6 +112,29 @@ test.for<Case>([
   ['execFileSync', () => execFileSync('touch', [file]), 'the child process touch'],
   ['writeFileSync', () => writeFileSync(file, ''), `fs.writeFileSync(${file})`],
   ['open', () => open(file, 'a'), `fs.open(${file}) for writing`],
+  ['chmodSync', () => chmodSync(folder, 0o700), `fs.chmodSync(${folder})`],
+  ['chown', () => chown(folder, -1, -1, () => {}), `fs.chown(${folder})`],
+  ['utimes', () => utimes(folder, 0, 0), `fs.utimes(${folder})`],
+  [
+    'a handle for reading',
+    async () => {
+      await using handle = await open(folder);
+      await handle.utimes(0, 0);
+    },
+    `FileHandle.utimes(${folder})`,
+  ],
+  ['SQLite', () => new sqlite.DatabaseSync(file), `the SQLite file ${file}`],
+  [
+    'a named import of SQLite',
+    () => new DatabaseSync(`${file}.db`).exec('CREATE TABLE visits (n)'),
+    'the SQLite file ',
+  ],
+  ['a backup', () => sqlite.backup(new DatabaseSync(':memory:'), file), `the SQLite file ${file}`],
+  [
+    'VACUUM INTO',
+    () => new DatabaseSync(':memory:').exec(`VACUUM INTO '${file}'`),
+    `the SQLite file ${file}`,
+  ],
 ])('real I/O via %s is blocked and reported, even if it is caught', async ([, use, expected]) => {
   const before = accepted;
   const failure = await failureOf(async (context) => {
@@ -123,6 +147,21 @@ test.for<Case>([
   expect(failure.oracle).toBe('real-io');
   expect(failure.sentence).toContain(`i1 used real I/O: ${expected}`);
   expect([accepted, existsSync(file)]).toEqual([before, false]);
+});
+
+test('a SQLite database in memory, or one that is only read, is allowed', async () => {
+  const path = join(folder, 'prices.db');
+  const fill = 'CREATE TABLE prices AS SELECT 7 AS price; VACUUM';
+  using outside = new DatabaseSync(path);
+  outside.exec(fill);
+  const log = await logOf(({ state }) => {
+    using own = new DatabaseSync(':memory:');
+    using read = new DatabaseSync(path, { readOnly: true });
+    own.exec(fill);
+    for (const each of [own, read])
+      state.push(each.prepare("SELECT * FROM prices, json_each('[1]')").get()?.['price']);
+  });
+  expect(log).toEqual([7, 7]);
 });
 
 test('a connection from outside the run, or from another instance, is refused', async () => {

@@ -178,6 +178,12 @@ test.for([
     'addon.node cannot be loaded in a simulation',
   ],
   [
+    'opens a SQLite file',
+    `import { DatabaseSync } from 'node:sqlite'; new DatabaseSync(import.meta.filename + '.db')`,
+    'real-io',
+    'main.mjs.db. Use `:memory:`',
+  ],
+  [
     'uses another address',
     `(await import('node:net')).connect(6379)`,
     'real-io',

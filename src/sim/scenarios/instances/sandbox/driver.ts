@@ -29,6 +29,7 @@ import { patchFinalizers, patchImmediates, patchLocalWork, watchResources } from
 import { patchSdk } from './sdk.ts';
 import { patchServers } from './servers.ts';
 import { patchSockets } from './sockets.ts';
+import { patchSqlite } from './sqlite.ts';
 import { isTimeout } from './timers.ts';
 import { VitestImports } from './vitest.ts';
 
@@ -90,6 +91,7 @@ const PATCHES = [
     patchServers,
     patchSdk,
     patchFinalizers,
+    patchSqlite,
   ],
   ...[patchImmediates, patchLocalWork, patchEscapes, patchOutput, patchUncaught, patchGlobals],
 ];

@@ -7,17 +7,20 @@ import dgram from 'node:dgram';
 import fs from 'node:fs';
 import { devNull } from 'node:os';
 import workerThreads from 'node:worker_threads';
-import { fieldOf, type Call, type Patches } from './context.ts';
+import { fieldOf, objectOf, Patches, type Call } from './context.ts';
 import { realms } from './realms.ts';
 
 export const IN_A_FAKE = 'Pass the service a fake instead, or use `origin` as its database';
 
+const ATTRIBUTE_CHANGES = ['chmod', 'chown', 'utimes'];
 const FILE_CHANGES = [
   ...['writeFile', 'appendFile', 'truncate', 'copyFile', 'cp', 'rename', 'link', 'symlink'],
-  ...['mkdir', 'mkdtemp', 'rm', 'rmdir', 'unlink', 'createWriteStream'],
+  ...['mkdir', 'mkdtemp', 'mkdtempDisposable', 'rm', 'rmdir', 'unlink', 'createWriteStream'],
+  ...ATTRIBUTE_CHANGES.flatMap((name) => [name, `l${name}`, `f${name}`]),
 ];
 const WRITES = /^(?:writeFile|appendFile|createWriteStream)$/;
-const WRITE_FLAGS = fs.constants.O_WRONLY | fs.constants.O_RDWR;
+const WRITE_FLAGS =
+  fs.constants.O_WRONLY | fs.constants.O_RDWR | fs.constants.O_CREAT | fs.constants.O_TRUNC;
 const STDOUT_FD = 1;
 const STDERR_FD = 2;
 
@@ -62,6 +65,17 @@ export function patchEscapes(patches: Patches): void {
         : undefined,
     );
   }
+  // A handle that is open for reading can still change the attributes of its file.
+  patches.intercept(fs.promises, 'open', ({ args: [path], real }) =>
+    Promise.resolve(real()).then((handle) => {
+      for (const name of ATTRIBUTE_CHANGES) {
+        new Patches().intercept(objectOf(handle), name, ({ sandbox }) => {
+          throw sandbox.escape(`FileHandle.${name}(${textOf(path)})`, IN_A_FAKE);
+        });
+      }
+      return handle;
+    }),
+  );
   for (const realm of realms()) {
     refuse(realm, 'WebSocket', ({ args }) => `a WebSocket to ${textOf(args[0])}`);
     // An instance's `process.pid` is virtual, and may be that of any real process.
