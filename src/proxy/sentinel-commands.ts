@@ -73,7 +73,7 @@ export class SentinelCall extends Arguments {
     writeSimpleString(this.out, 'OK');
   }
 
-  fail(text: string): void {
+  fail(text: string): undefined {
     writeError(this.out, text);
   }
 
