@@ -112,7 +112,8 @@ export class AtomicExecution {
     const limit = budget.exceeded(call.command?.isWrite);
     if (limit === undefined) return undefined;
     this.stopped(call, 'time');
-    return (this.exceeded = `ERR the command was stopped after ${limit}`);
+    this.exceeded = `ERR the command was stopped after ${limit}`;
+    return this.running === undefined ? this.exceeded : budget.timeoutError('script', limit);
   }
 
   /** What the node does until `resume` counts neither as its time nor as its writes. */
