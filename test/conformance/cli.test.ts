@@ -38,8 +38,6 @@ beforeAll(async () => {
   shape = await startProduction('--warm-restart');
   environment = {
     ...shape.cluster.credentials,
-    // For the meta peer that a test adds.
-    CACHECTL_JOIN_TOKEN: shape.cluster.tokensOf('meta')?.['CACHECTL_JOIN_TOKEN'] ?? '',
     CACHECTL_META: shape.cluster.meta,
     CACHECTL_TIMEOUT: '60s',
     XDG_CONFIG_HOME: directory,
@@ -287,7 +285,10 @@ test('meta peers and snapshots', async () => {
   await run(`meta snapshot restore @/cluster.snapshot --name m9 --data-dir @/m9 --peers ${peers}`);
 
   const address = `127.0.0.1:${await freePort()}`;
-  await using peer = start(`meta start --name m2 --listen ${address} --data-dir @/m2`);
+  await using peer = start(
+    `meta start --name m2 --listen ${address} --data-dir @/m2`,
+    shape.cluster.tokensOf('meta'),
+  );
   await peer.line(/ serves /);
   await run(`meta add m2 ${address}`);
   await until('m2 votes', async () => {
