@@ -24,7 +24,7 @@ describe.skipIf(redisServerIsMissing())('a target that runs out of memory', () =
       using target = clientOf(node.port);
       await send(source, collectionOf(type, 'key', itemsOf(count)));
       await send(target, collectionOf(type, 'key', ['old']));
-      await target.set('ballast', 'x'.repeat(3 * MIB));
+      await target.set('ballast', 'x'.repeat(3.375 * MIB));
       const before = await contentsOf(node.port);
       const args = ['import', urlOf(redis), '--yes'];
       const { exit, output } = await cachectl(args, at(node));
