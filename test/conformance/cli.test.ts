@@ -49,7 +49,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true });
 });
 
-type Variables = Record<string, string>;
+type Variables = NodeJS.Dict<string>;
 
 /** @param line arguments separated by spaces; `@` stands for the temporary directory */
 function start(line: string, variables: Variables = {}): Started {
