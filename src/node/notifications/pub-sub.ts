@@ -121,6 +121,7 @@ export class PubSub {
   /** @param slot that of new shard channels */
   *#change(change: SubscriptionChange, slot: number | undefined, reply: LongReply): Work {
     const { session, audience } = change;
+    const { user } = session;
     audience.unsettled++;
     this.#changes.set(session, change);
     try {
@@ -132,6 +133,8 @@ export class PubSub {
         slot === undefined || this.#node.cluster?.routing.shows(slot, session) === true;
       if (isHere && this.#changes.get(session) === change) this.#apply(change);
       else reply.failure = 'TRYAGAIN a shard has moved while the subscriptions were being changed';
+      // Its names were admitted under the permissions that it had at the start.
+      if (session.user !== user) this.#node.rightsChanged(session);
     } finally {
       if (this.#changes.get(session) === change) this.cancelChange(session);
     }
@@ -146,8 +149,6 @@ export class PubSub {
     session.standingChanged();
     if (!isBegun) this.#cleanUp(session, audience, kind, changed.values(), changed.length);
     this.#settle(audience);
-    // Its permissions may have changed during the steps.
-    if (isBegun) this.#node.rightsChanged(session);
   }
 
   /** Drops the client's change in steps, if it has one. */

@@ -2,6 +2,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import type { SimClient } from '../../../test/harness/simulated/client.ts';
 import { NodeWorld } from '../../../test/harness/simulated/node.ts';
+import type { KnownUser } from '../access/users.ts';
 
 const NAMES = Array.from({ length: 5000 }, (_, at) => `{t}${at}`);
 const [EARLY, LATE] = [NAMES[0], NAMES[4999]];
@@ -93,7 +94,13 @@ describe.each(KINDS)('%s of very many names @all', (subscribe, unsubscribe, publ
   test('checks the permissions again, and leaves nothing behind after a disconnection', () => {
     const { world, client, during, isEmpty } = begin();
     const reviewed = vi.spyOn(world.cacheNode, 'rightsChanged');
-    during([subscribe, ...NAMES], () => expect(reviewed).not.toHaveBeenCalled());
+    during([subscribe, ...NAMES], () => {});
+    expect(reviewed).not.toHaveBeenCalled();
+    client.ask(['RESET']);
+    world.run(200);
+    const session = [...world.cacheNode.sessions.values()].at(-1);
+    const record = { tenant: 'default', name: 'app' } as KnownUser['record'];
+    during([subscribe, ...NAMES], () => session?.setUser({ record, access: undefined }));
     expect(reviewed).toHaveBeenCalledOnce();
     client.ask(['RESET']);
     world.run(200);
