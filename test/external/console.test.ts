@@ -100,7 +100,8 @@ describe.skipIf(executable === undefined)('the console', () => {
   test('shows slow commands, errors and clients, for all nodes or for one', async () => {
     const keys = Array.from({ length: 30 }, (_, key) => `GET <i>${key}</i>\r\n`);
     const slowFrom = (us: number) => `CONFIG SET slowlog-log-slower-than ${us}\r\n`;
-    const requests = `${slowFrom(0)}${keys.join('')}${slowFrom(10_000)}QUIT\r\n`;
+    // A row names the slowest key of its command, and an earlier GET may have been preempted.
+    const requests = `SLOWLOG RESET\r\n${slowFrom(0)}${keys.join('')}${slowFrom(10_000)}QUIT\r\n`;
     await exchange(nodePort, requests, Infinity);
     await page.getByRole('link', { name: 'Cluster' }).click();
     await node('n1', 'up').click();
