@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks';
 import type { EventView } from '../meta/admin/index.ts';
 import { clockTime, dateAndTime } from './format.ts';
 import { Card } from './card.tsx';
+import { isOfPerson } from './event-marks.ts';
 
 interface Props {
   readonly events: readonly EventView[] | undefined;
@@ -11,11 +12,6 @@ interface Props {
 }
 
 const NONE: readonly EventView[] = [];
-
-/** The actor of the events that the cluster causes itself. */
-const CLUSTER = 'controller';
-
-const isOfPerson = ({ who }: EventView): boolean => who !== CLUSTER;
 
 function has(event: EventView, words: readonly string[]): boolean {
   const text = `${event.operation} ${event.subject} ${event.words} ${event.who}`.toLowerCase();

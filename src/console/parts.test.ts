@@ -2,9 +2,11 @@
 import { execFileSync } from 'node:child_process';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { asRevision } from '../model/index.ts';
 import { ticksOf, UNITS, zoomedWithin, type Unit } from './axes.ts';
 import { pathOf, type CellKind } from './cells.ts';
 import { keysOfChanges } from './changes-stream.ts';
+import { marksOf } from './event-marks.ts';
 import { clusterIntervals, columnOf, hitPercent, timelineOf } from './history.ts';
 import { goodShare } from './objectives.ts';
 import { whyCommand } from './why-command.ts';
@@ -149,4 +151,37 @@ test('an objective without requests has no current share, rather than 100%', () 
   const objective = { target: 0.99, burnRates: [{ windowMs: 300_000, rate: 0 }] };
   expect(goodShare(objective)).toBe(1);
   expect(goodShare({ ...objective, isIdle: true })).toBeUndefined();
+});
+
+test('failures and changes are marked once each, and a burst shares a mark', () => {
+  const rows = [
+    [1, 'node.down', 'node n2', 'controller'],
+    [2, 'shard.failover', 'shard 1', 'controller'],
+    [2, 'shard.failover', 'shard 4', 'controller'],
+    [12, 'move.begin', 'shard 1', 'controller'],
+    [20, 'shard.failover.planned', 'shard 7', 'ann'],
+    [60, 'shard.failover', 'shard 2', 'controller'],
+  ] as const;
+  const events = rows.map(([second, operation, subject, who], number) => {
+    return {
+      number,
+      atMs: second * 1000,
+      operation,
+      subject,
+      who,
+      words: '',
+      revision: asRevision(1),
+    };
+  });
+  const lists = fc.shuffledSubarray(events).map((some) => [...some, ...events.toReversed()]);
+  fc.assert(
+    fc.property(lists, (list) => {
+      expect(marksOf(list)).toEqual([
+        { at: 1, kind: 'failure', label: 'node.down node n2' },
+        { at: 2, kind: 'failure', label: 'shard.failover shard 1 and 1 more' },
+        { at: 20, kind: 'change', label: 'shard.failover.planned shard 7' },
+        { at: 60, kind: 'failure', label: 'shard.failover shard 2' },
+      ]);
+    }),
+  );
 });

@@ -1,5 +1,6 @@
 /** The options with which uPlot draws a plot. Its colors come from the style sheet. */
 import type UPlot from 'uplot';
+import type { EventMark } from './event-marks.ts';
 import type { Range } from './history.ts';
 
 export const HEIGHT_PX = 170;
@@ -12,6 +13,7 @@ export interface Scene {
   readonly ticks: readonly number[];
   readonly partial: readonly Range[];
   readonly quota: number | undefined;
+  readonly marks: readonly EventMark[];
   format(value: number): string;
   onZoom(range: Range | undefined): void;
   /** The index of the sample under the pointer. */
@@ -42,7 +44,7 @@ export function optionsOf(
   return {
     width: element.clientWidth,
     height: HEIGHT_PX,
-    padding: [10, 22, 0, 0],
+    padding: [10, 28, 0, 0],
     legend: { show: false },
     cursor: {
       y: false,
@@ -67,7 +69,11 @@ export function optionsOf(
     ],
     hooks: {
       init: [({ over }) => over.addEventListener('dblclick', () => scene().onZoom(undefined))],
-      drawAxes: [(plot) => shade(plot, scene().partial, color('partial')())],
+      drawAxes: [
+        (plot) => shade(plot, scene().partial, color('partial')()),
+        (plot) => drawMarks(plot, scene(), 'change', color('quiet')()),
+        (plot) => drawMarks(plot, scene(), 'failure', color('bad')()),
+      ],
       draw: [(plot) => drawQuota(plot, scene().quota, color('bad')())],
       setCursor: [({ cursor }) => scene().onPoint(cursor.idx ?? undefined)],
       setSelect: [(plot) => zoomToSelection(plot, scene())],
@@ -101,6 +107,24 @@ function shade(plot: UPlot, ranges: readonly Range[], color: string): void {
   for (const [from, to] of ranges) {
     ctx.fillRect(xOf(from), bbox.top, xOf(to) - xOf(from), bbox.height);
   }
+  ctx.restore();
+}
+
+function drawMarks(plot: UPlot, scene: Scene, kind: EventMark['kind'], color: string): void {
+  const { ctx, bbox } = plot;
+  const [from, to] = scene.range;
+  ctx.save();
+  ctx.strokeStyle = color;
+  ctx.lineWidth = devicePixelRatio;
+  ctx.setLineDash(kind === 'change' ? [3 * devicePixelRatio, 3 * devicePixelRatio] : []);
+  ctx.beginPath();
+  for (const mark of scene.marks) {
+    if (mark.kind !== kind || mark.at < from || mark.at > to) continue;
+    const x = Math.round(plot.valToPos(mark.at, 'x', true));
+    ctx.moveTo(x, bbox.top);
+    ctx.lineTo(x, bbox.top + bbox.height);
+  }
+  ctx.stroke();
   ctx.restore();
 }
 

@@ -2,6 +2,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import UPlot from 'uplot';
 import { ticksOf, type Unit } from './axes.ts';
+import type { EventMark } from './event-marks.ts';
 import { clockTime } from './format.ts';
 import { columnOf, type Interval, type Timeline, type Value } from './history.ts';
 import { HEIGHT_PX, optionsOf, type Scene } from './plot-canvas.ts';
@@ -26,10 +27,11 @@ interface Props<Sample> {
   readonly series: ReadonlyArray<Series<Sample>>;
   readonly quota?: number | undefined;
   readonly time: TimeRange;
+  readonly marks: readonly EventMark[];
 }
 
 export function Plot<Sample extends Interval>(props: Props<Sample>) {
-  const { title, unit, timeline, series, quota, time } = props;
+  const { title, unit, timeline, series, quota, time, marks } = props;
   const { at, samples, partial } = timeline;
   const { range } = time;
   const [pointed, setPointed] = useState<number>();
@@ -42,7 +44,7 @@ export function Plot<Sample extends Interval>(props: Props<Sample>) {
   const isAbove = quota !== undefined && highest > 0 && quota > QUOTA_FACTOR_MAX * highest;
   const line = isAbove ? undefined : quota;
   const place = useCanvas(series.map(({ color }) => color).join(' '), at, columns, {
-    ...{ range, partial, quota: line, format: (value) => unit.format(value) },
+    ...{ range, partial, marks, quota: line, format: (value) => unit.format(value) },
     ticks: ticksOf(unit, Math.max(highest, 1.05 * (line ?? 0))),
     onZoom: (to) => time.zoom(to),
     onPoint: setPointed,
@@ -113,6 +115,6 @@ function useCanvas(colors: string, at: readonly number[], columns: Value[][], sc
       drawn.setScale('x', { min: from, max: to });
       drawn.setScale('y', { min: 0, max: latest.current.scene.ticks.at(-1) ?? 1 });
     });
-  }, [colors, at, from, to, scene.quota]);
+  }, [colors, at, from, to, scene.quota, scene.marks]);
   return place;
 }

@@ -2,21 +2,93 @@
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { ObjectiveView } from '../meta/admin/index.ts';
 import { UNITS, type Unit } from './axes.ts';
+import type { EventMark } from './event-marks.ts';
 import { clusterIntervals, hitPercent, timelineOf, type Interval, type Value } from './history.ts';
+import { MarkList, useMarks } from './mark-list.tsx';
 import { goodShare } from './objectives.ts';
-import { Plot } from './plot.tsx';
+import { Plot, type Series } from './plot.tsx';
 import { usePolled } from './polled.ts';
 import { SPANS, TimeControls, useTimeRange, type Span, type TimeRange } from './time-range.tsx';
 
 type Sample = ReturnType<typeof clusterIntervals>[number];
 
-const PLOTS: ReadonlyArray<readonly [string, Unit, string, (sample: Sample) => Value]> = [
-  ['Operations per second', UNITS.count, 'All tenants', (it) => it.opsPerSecond],
-  ['Hit rate', UNITS.percent, 'All reads', hitPercent],
-  ['Memory in use', UNITS.bytes, 'All nodes', (it) => it.usedBytes],
-  ['Evictions per second', UNITS.count, 'All nodes', (it) => (1000 * it.evicted) / it.forMs],
-  ['Replication lag', UNITS.lagMs, 'Slowest replica', (it) => it.lagMs],
+type NodeSample = NonNullable<Sample['nodes']>[number];
+
+interface Row {
+  readonly title: string;
+  readonly unit: Unit;
+  readonly label: string;
+  readonly value: (sample: Sample) => Value;
+  /** Gives a series for each node. */
+  readonly ofNode?: (node: NodeSample) => Value;
+  /** The nodes' series replace the cluster's. */
+  readonly isRedundant?: true;
+}
+
+const ms = (us: Value = null): Value => (us === null ? null : us / 1000);
+
+const ROWS: readonly Row[] = [
+  {
+    title: 'Operations per second',
+    unit: UNITS.count,
+    label: 'All nodes',
+    value: (it) => it.opsPerSecond,
+    ofNode: (it) => it.opsPerSecond,
+  },
+  {
+    title: 'Latency of GET and SET, p99',
+    unit: UNITS.latencyMs,
+    label: 'Slowest node',
+    value: (it) => ms(it.p99Us),
+    ofNode: (it) => ms(it.p99Us),
+    isRedundant: true,
+  },
+  { title: 'Hit rate', unit: UNITS.percent, label: 'All reads', value: hitPercent },
+  {
+    title: 'Memory in use',
+    unit: UNITS.bytes,
+    label: 'All nodes',
+    value: (it) => it.usedBytes,
+    ofNode: (it) => it.usedBytes,
+  },
+  {
+    title: 'Evictions per second',
+    unit: UNITS.count,
+    label: 'All nodes',
+    value: (it) => (1000 * it.evicted) / it.forMs,
+  },
+  {
+    title: 'Replication lag',
+    unit: UNITS.lagMs,
+    label: 'Slowest replica',
+    value: (it) => it.lagMs,
+  },
 ];
+
+/** No red, which marks failures. */
+const NODE_COLORS = ['second', 'third', 'fourth', 'fifth', 'sixth', 'seventh', 'ink'];
+
+function seriesOf(row: Row, names: readonly string[]): Array<Series<Sample>> {
+  const { label, value, ofNode, isRedundant = false } = row;
+  const whole = { label, value, color: 'accent' };
+  if (ofNode === undefined || names.length === 0) return [whole];
+  const nodes = names.map((name, at) => ({
+    label: name,
+    color: NODE_COLORS[at % NODE_COLORS.length],
+    value: (sample: Sample) => {
+      const node = sample.nodes?.find((it) => it.name === name);
+      return node === undefined ? null : ofNode(node);
+    },
+  }));
+  return isRedundant ? nodes : [whole, ...nodes];
+}
+
+/** The nodes of all samples, or none if the latest has none, as in a cluster that has grown large. */
+function nodeNames(samples: readonly Pick<Sample, 'nodes'>[]): string[] {
+  if (samples.at(-1)?.nodes === undefined) return [];
+  const names = new Set(samples.flatMap(({ nodes = [] }) => nodes.map(({ name }) => name)));
+  return [...names].toSorted((one, other) => one.localeCompare(other, 'en', { numeric: true }));
+}
 
 /** The interval at which `live.ts` polls the objectives. */
 const OBJECTIVES_MS = 5000;
@@ -41,27 +113,39 @@ export function Plots({ objectives }: { readonly objectives: Objectives }) {
       ),
     [span, day, recent],
   );
+  // The day's samples have no nodes.
+  const names = span === 'day' ? [] : nodeNames(recent?.samples ?? []);
+  const marks = useMarks();
   const [openedMs] = useState(() => Date.now());
   const time = useTimeRange(span, recent?.nowMs ?? recent?.samples.at(-1)?.atMs ?? openedMs);
   return (
     <section aria-label={SPANS[span].title}>
       <TimeControls {...{ span, time }} onSpan={setSpan} />
       <div class="plots">
-        {PLOTS.map(([title, unit, label, value]) => (
+        {ROWS.map((row) => (
           <Plot
-            key={title}
-            {...{ title, unit, timeline, time }}
-            series={[{ label, value, color: 'accent' }]}
+            key={row.title}
+            title={row.title}
+            unit={row.unit}
+            series={seriesOf(row, names)}
+            {...{ timeline, time, marks }}
           />
         ))}
-        <ObjectivePlot {...{ objectives, time }} />
+        <ObjectivePlot {...{ objectives, time, marks }} />
       </div>
+      <MarkList {...{ marks }} range={time.range} />
     </section>
   );
 }
 
+interface ObjectiveProps {
+  readonly objectives: Objectives;
+  readonly time: TimeRange;
+  readonly marks: readonly EventMark[];
+}
+
 /** The peers keep no history of the latency objectives, so this begins when the page is opened. */
-function ObjectivePlot({ objectives, time }: { objectives: Objectives; time: TimeRange }) {
+function ObjectivePlot({ objectives, time, marks }: ObjectiveProps) {
   const [samples, setSamples] = useState<ReadonlyArray<Interval & { share: number }>>([]);
   useEffect(() => {
     const shares = (objectives ?? []).flatMap((one) =>
@@ -79,7 +163,7 @@ function ObjectivePlot({ objectives, time }: { objectives: Objectives; time: Tim
       title="Calls within threshold"
       unit={UNITS.percent}
       series={[{ label: 'Worst tenant', color: 'accent', value: ({ share }) => 100 * share }]}
-      {...{ timeline, time }}
+      {...{ timeline, time, marks }}
     />
   );
 }

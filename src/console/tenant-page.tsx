@@ -52,7 +52,7 @@ export function TenantPage({ name, isRestricted }: Props) {
         )}
       </div>
       <Notices {...answer} />
-      <TenantPlots {...{ tenant }} />
+      <TenantPlots {...{ tenant, isRestricted }} />
       <SlowCard {...{ name }} />
       <Card title="Namespaces">
         <NamespaceTable {...{ namespaces }} onEdited={reload} />

@@ -5,6 +5,7 @@ import type { RefusalCause, TenantSample } from '../model/index.ts';
 import { UNITS, type Unit } from './axes.ts';
 import { Fault, Warnings } from './dialog.tsx';
 import { hitPercent, timelineOf, type Value } from './history.ts';
+import { MarkList, useMarks } from './mark-list.tsx';
 import { Plot, type Series } from './plot.tsx';
 import { usePolled } from './polled.ts';
 import { SPANS, TimeControls, useTimeRange, type Span } from './time-range.tsx';
@@ -59,7 +60,14 @@ function plotsOf(tenant: TenantView, samples: readonly TenantSample[]): Row[] {
   ];
 }
 
-export function TenantPlots({ tenant }: { readonly tenant: TenantView }) {
+interface Props {
+  readonly tenant: TenantView;
+  /** The token is restricted to this tenant. */
+  readonly isRestricted: boolean;
+}
+
+export function TenantPlots({ tenant, isRestricted }: Props) {
+  const marks = useMarks(!isRestricted);
   const [span, setSpan] = useState<Span>('minutes');
   const path = `v1/tenants/${tenant.name}/history?span=${span}`;
   const { answer, error } = usePolled<'tenant.history'>(path, SPANS[span].pollMs);
@@ -72,9 +80,10 @@ export function TenantPlots({ tenant }: { readonly tenant: TenantView }) {
       <TimeControls {...{ span, time }} onSpan={setSpan} />
       <div class="plots">
         {plotsOf(tenant, answer.samples).map(([title, unit, series, quota]) => (
-          <Plot key={title} {...{ title, unit, series, quota, timeline, time }} />
+          <Plot key={title} {...{ title, unit, series, quota, timeline, time, marks }} />
         ))}
       </div>
+      <MarkList {...{ marks }} range={time.range} />
       <p class="quiet note">
         A gap has no data. In a shaded interval, some nodes or proxies did not report.
       </p>

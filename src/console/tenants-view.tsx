@@ -121,6 +121,7 @@ function Row({ tenant, load, losses, onEdit }: RowProps) {
     <tr>
       <th scope="row">
         <a href={tenantAddress(name)}>{name}</a>
+        {tenant.oneShard === true && <span class="quiet"> (one shard)</span>}
         {losses.map(({ kind, words: message }) => (
           <span key={kind} title={message}>
             {' '}

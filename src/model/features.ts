@@ -71,6 +71,8 @@ const INTRODUCED_IN = Object.freeze({
   closingNotices: 4,
   /** Proxies hold the writes that lack replicas. Older ones would hold the shard's reads too. */
   heldWrites: 4,
+  /** The cluster's history has latencies, and each node's load. */
+  nodeHistory: 4,
 });
 
 export function hasFeature(version: number, feature: keyof typeof INTRODUCED_IN): boolean {

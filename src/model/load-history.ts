@@ -3,6 +3,18 @@ import { z } from 'zod';
 
 const count = z.int().min(0);
 
+/** More series cannot be told apart in a plot, and would inflate the metadata. */
+export const SAMPLED_NODES_MAX = 32;
+
+const nodeSampleSchema = z.strictObject({
+  name: z.string(),
+  opsPerSecond: count.meta({ description: 'Including the requests that proxies forward.' }),
+  usedBytes: count,
+  p99Us: count.nullable().meta({
+    description: 'Latency of GET and SET in the last second; null if there were none.',
+  }),
+});
+
 const loadSampleSchema = z.strictObject({
   atMs: count.meta({ description: 'Start of the interval, in Unix milliseconds.' }),
   opsPerSecond: count.meta({ description: 'Average over the interval.' }),
@@ -11,6 +23,15 @@ const loadSampleSchema = z.strictObject({
   evicted: count.meta({ description: 'Keys evicted.' }),
   usedBytes: count.meta({ description: 'Memory used by all nodes at the end of the interval.' }),
   lagMs: count.meta({ description: 'Highest replication lag of any replica.' }),
+  p99Us: count.optional().meta({
+    description: 'Highest `p99Us` of any node. Absent if unknown, and before feature version 4.',
+  }),
+  nodes: z
+    .array(nodeSampleSchema)
+    .optional()
+    .meta({
+      description: `The live nodes. Absent for the span day, above ${SAMPLED_NODES_MAX} nodes, and before feature version 4.`,
+    }),
 });
 
 export type LoadSample = Readonly<z.infer<typeof loadSampleSchema>>;

@@ -279,7 +279,14 @@ describe.skipIf(executable === undefined)('the console', () => {
     await node('n2', 'down', /0 primaries/).waitFor();
     await node('n3', 'up', /64 primaries/).waitFor();
     await page.getByRole('button', { name: 'Close' }).click();
-    await page.getByRole('listitem').filter({ hasText: 'shard.failover' }).first().waitFor();
+    await page.locator('.events li').filter({ hasText: 'shard.failover' }).first().waitFor();
+  });
+
+  test('plots each node, and marks the failover', async () => {
+    await page.getByLabel('Last hour').check();
+    await plot('Latency of GET and SET, p99').getByText(/^n3 /).waitFor();
+    const marks = page.getByRole('list', { name: 'Marked on the plots' });
+    await marks.getByText('shard.failover shard').first().waitFor();
   });
 
   test('keeps working after a leader change, and after losing its connection', async () => {

@@ -1,5 +1,7 @@
 /** The stored load history of the cluster. */
 import { expect, test } from 'vitest';
+import { METADATA_KEYS } from '../../model/index.ts';
+import { put } from '../store/test-support.ts';
 import { HistoryLoop } from './history-loop.ts';
 import { LeaderWorld } from './test-support.ts';
 
@@ -29,4 +31,37 @@ test('the history survives a leader change and a node restart', () => {
   expect(dayOf(world).length).toBeGreaterThan(before.length);
   expect(dayOf(world).every((sample) => sample.hits >= 0 && sample.hits <= 120)).toBe(true);
   expect(world.loop.recent.length).toBe(60);
+});
+
+function worldAt(featureVersion: number): LeaderWorld<HistoryLoop> {
+  const world = new LeaderWorld(new HistoryLoop());
+  const settings = { id: 'c', shardCount: 1, replicas: 0, createdAtMs: 0, featureVersion };
+  world.apply([put(METADATA_KEYS.settings, settings)]);
+  return world;
+}
+
+test("the hour has each node's load, also for a new leader, and the day has the worst latency", () => {
+  const world = worldAt(4);
+  world.run(15, 1);
+  world.p99Us = 900;
+  world.run(0.5, 1);
+  world.p99Us = 40;
+  world.run(15, 1);
+  world.loop = new HistoryLoop();
+  world.run(0.25, 1);
+  const nodes = world.loop.hour.flatMap((sample) => sample.nodes ?? []);
+  expect(nodes).toHaveLength(world.loop.hour.length);
+  expect(nodes[0]).toEqual({ name: 'n1', opsPerSecond: 7, usedBytes: 9, p99Us: null });
+  expect(new Set(nodes.map(({ p99Us }) => p99Us))).toEqual(new Set([null, 900, 40]));
+  expect(dayOf(world).map(({ p99Us }) => p99Us)).toEqual([undefined, undefined, 900]);
+  expect(world.records(METADATA_KEYS.loadHistory).join()).not.toContain('nodes');
+});
+
+test('nothing is stored that 0.2.0 does not know before feature version 4', () => {
+  const world = worldAt(3);
+  world.p99Us = 40;
+  world.run(15, 1);
+  const stored = world.records('history/').join();
+  expect(stored).toContain('opsPerSecond');
+  expect(stored).not.toMatch(/nodes|p99Us/);
 });

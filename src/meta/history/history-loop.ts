@@ -8,7 +8,7 @@
 import { hasFeature, METADATA_KEYS, type LoadSample } from '../../model/index.ts';
 import type { ClusterState, Fleet } from '../fleet/index.ts';
 import { Change, type ControllerLoop, type LoopStep, type LoopTime } from '../change/index.ts';
-import { LoadSampler, merged } from './load-sampler.ts';
+import { LoadSampler, merged, nodeLoads } from './load-sampler.ts';
 import { TenantHistory } from './tenant-history.ts';
 
 const EVERY_US = 5_000_000;
@@ -63,9 +63,12 @@ export class HistoryLoop implements ControllerLoop {
     return { wakeAtUs: this.#dueAtUs, commit: change.isEmpty ? undefined : change };
   }
 
-  #sample({ leaseholders }: Fleet, wallMs: number): void {
+  #sample({ leaseholders, state }: Fleet, wallMs: number): void {
     const heartbeats = leaseholders.flatMap(({ heartbeat }) => heartbeat ?? []);
-    const sample = this.#sampler.sample(wallMs, heartbeats);
+    const sample = {
+      ...this.#sampler.sample(wallMs, heartbeats),
+      ...(hasFeature(state.featureVersion, 'nodeHistory') ? nodeLoads(leaseholders) : {}),
+    };
     // A new leader has not heard from everyone yet, and a sum without them would look like a drop.
     const isKnown = heartbeats.length > 0 && heartbeats.length === leaseholders.length;
     const kept = this.#hour.filter(({ atMs }) => atMs > wallMs - HOUR_MS && atMs < wallMs);

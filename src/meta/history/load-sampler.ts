@@ -1,11 +1,15 @@
 /** Builds load samples from heartbeats. Pure. */
 import {
+  isProxy,
   LAG_UNKNOWN_MS,
+  SAMPLED_NODES_MAX,
   type HeartbeatCall,
   type LoadSample,
   type NodeId,
 } from '../../model/index.ts';
 import { lagOf } from '../admin/format.ts';
+import { opsOf } from '../admin/node-load.ts';
+import type { Member } from '../fleet/index.ts';
 
 const COUNTED = ['hits', 'misses', 'evicted'] as const;
 
@@ -39,7 +43,25 @@ export class LoadSampler {
   }
 }
 
-/** Merges consecutive samples into one. `samples` must not be empty. */
+/** The part of a sample that describes single nodes. */
+export function nodeLoads(members: readonly Member[]): Pick<LoadSample, 'nodes' | 'p99Us'> {
+  const nodes = members.flatMap(({ record, heartbeat }) => {
+    if (heartbeat === undefined || isProxy(record)) return [];
+    const { usedBytes, measures } = heartbeat;
+    const p99Us = measures?.p99Us ?? null;
+    return [{ name: record.name, opsPerSecond: opsOf(heartbeat), usedBytes, p99Us }];
+  });
+  return { ...highestP99(nodes), ...(nodes.length > SAMPLED_NODES_MAX ? {} : { nodes }) };
+}
+
+function highestP99(
+  all: ReadonlyArray<{ readonly p99Us?: number | null | undefined }>,
+): Pick<LoadSample, 'p99Us'> {
+  const known = all.flatMap(({ p99Us }) => p99Us ?? []);
+  return known.length === 0 ? {} : { p99Us: Math.max(...known) };
+}
+
+/** Merges consecutive samples into one, without their nodes. `samples` must not be empty. */
 export function merged(samples: readonly LoadSample[]): LoadSample {
   const [first] = samples;
   const last = samples[samples.length - 1];
@@ -53,5 +75,6 @@ export function merged(samples: readonly LoadSample[]): LoadSample {
     evicted: sumOf('evicted'),
     usedBytes: last.usedBytes,
     lagMs: Math.max(...samples.map(({ lagMs }) => lagMs)),
+    ...highestP99(samples),
   };
 }

@@ -25,6 +25,7 @@ export class LeaderWorld<Loop extends ControllerLoop> {
   more: Readonly<Record<string, unknown>> = {};
   /** Its usage reports for other tenants. */
   others: ReadonlyArray<Readonly<Record<string, unknown>>> = [];
+  p99Us: number | null = null;
   /** The number of records written. */
   writes = 0;
   readonly #records = new Map<string, string>();
@@ -77,6 +78,8 @@ export class LeaderWorld<Loop extends ControllerLoop> {
     const usage = tenantUsage({ opsPerSecond: 7, demandPerSecond: 7 });
     const shop = { ...usage, hits: this.hits, ...this.more };
     const tenants = [shop, ...this.others.map((other) => ({ ...usage, ...other }))];
-    return heartbeatFrom(id, { bootId: this.bootId, usedBytes: 9, memoryBytes: 10, tenants });
+    const measures = { operations: 0, errors: 0, evicted: 0, p99Us: this.p99Us };
+    const memory = { usedBytes: 9, memoryBytes: 10 };
+    return heartbeatFrom(id, { bootId: this.bootId, ...memory, tenants, measures });
   }
 }
