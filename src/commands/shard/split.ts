@@ -1,16 +1,18 @@
 import { Flags } from '@oclif/core';
 import { CachectlError } from '../../model/errors.ts';
+import { plural } from '../../model/few.ts';
 import type { SplitPlan } from '../../meta/admin/index.ts';
 import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { roughSize } from '../../cli/admin/admin-views.ts';
 import { shardArgument } from '../../cli/input/arguments.ts';
+import { canPrompt, confirmOrRefuse, yesFlag } from '../../cli/input/confirm.ts';
 import type { Report } from '../../cli/output/output.ts';
 
 export default class ShardSplit extends AdminCommand {
   static override summary = 'Split shards into halves while they serve.';
   static override description =
     'Both halves stay on the same nodes, and no data is copied. Run rebalance afterwards to ' +
-    'move them. Shards cannot be merged again.';
+    'move them. Shards cannot be merged again, so on a terminal --all asks for confirmation.';
   static override examples = [
     '<%= config.bin %> shard split 7',
     '<%= config.bin %> shard split --all --dry-run',
@@ -21,6 +23,7 @@ export default class ShardSplit extends AdminCommand {
   static override flags = {
     all: Flags.boolean({ summary: 'Split every shard, which doubles their number.' }),
     'dry-run': Flags.boolean({ summary: 'Only show the resulting shards.' }),
+    yes: yesFlag,
     ...adminFlags,
   };
 
@@ -36,6 +39,11 @@ export default class ShardSplit extends AdminCommand {
       await this.print(splitReport(plan));
       this.say(`Nothing was changed. The cluster would have ${shardsAfter} shards.`);
       return;
+    }
+    // Scripts of earlier releases pass no --yes, so only a terminal is asked.
+    if (flags.all && canPrompt()) {
+      const question = `Split ${plural(shardsBefore, 'shard')} into ${shardsAfter}? This cannot be undone.`;
+      await confirmOrRefuse(question, flags);
     }
     const done = await this.ask(flags, 'shard.split', { ...selection, ifShards: shardsBefore });
     await this.print(splitReport(done));

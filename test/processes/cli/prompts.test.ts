@@ -5,15 +5,20 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { cachectlBin } from '../../harness/cachectl.ts';
+import { cachectl, cachectlBin } from '../../harness/cachectl.ts';
+import { ClusterProcesses } from '../../harness/cluster-processes.ts';
 
 const hasTerminal = spawnSync('script', ['--version']).error === undefined;
 const [CTRL_C, CTRL_D, CTRL_U] = ['\u0003', '\u0004', '\u0015'];
 
-/** Runs `cachectl init`, and types each answer when its cue appears. */
-async function init(...dialogue: ReadonlyArray<readonly [cue: string, keys: string]>) {
+type Dialogue = ReadonlyArray<readonly [cue: string, keys: string]>;
+
+const init = async (...dialogue: Dialogue) => onTerminal('init', ...dialogue);
+
+/** Runs a command, and types each answer when its cue appears. */
+async function onTerminal(args: string, ...dialogue: Dialogue) {
   const home = mkdtempSync(join(tmpdir(), 'cachectl-prompts-'));
-  const command = `stty rows 40 cols 200; exec '${process.execPath}' '${cachectlBin}' init`;
+  const command = `stty rows 40 cols 200; exec '${process.execPath}' '${cachectlBin}' ${args}`;
   const env = { PATH: process.env['PATH'], HOME: home };
   const script = spawn('script', ['-qec', command, '/dev/null'], { cwd: home, env });
   const closed = once(script, 'close');
@@ -54,3 +59,21 @@ describe.skipIf(!hasTerminal)('cachectl init on a terminal', () => {
     expect(readdirSync(home)).toEqual([]);
   });
 });
+
+test.skipIf(!hasTerminal)(
+  'shard split --all asks on a terminal, and nowhere else @all',
+  async () => {
+    await using cluster = await ClusterProcesses.start({ nodes: 1, replicas: 0 });
+    const count = async () => (await cluster.ask('cluster.status', {})).shards.total;
+    const before = await count();
+    const split = `shard split --all --meta ${cluster.meta} --timeout 30s`;
+    expect(await onTerminal(split, ['cannot be undone', 'n\r'])).toMatchObject({ exit: 7 });
+    expect(await count()).toBe(before);
+    expect(await onTerminal(split, ['cannot be undone', 'y\r'])).toMatchObject({ exit: 0 });
+    await cluster.untilHealthy();
+    expect(await onTerminal(`${split} --yes`)).toMatchObject({ exit: 0 });
+    await cluster.untilHealthy();
+    expect(await cachectl(split.split(' '))).toMatchObject({ exit: 0 });
+    expect(await count()).toBe(8 * before);
+  },
+);
