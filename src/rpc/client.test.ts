@@ -103,6 +103,18 @@ describe('a call', () => {
     });
   });
 
+  test('names a leader that the others know, if it does not answer', () => {
+    const world = new RpcWorld();
+    world.serve(
+      'm1',
+      follower(() => `m2:${PORT}`),
+    );
+    const outcomes = new Outcomes();
+    world.client(['m1', 'm2']).call('a', 1, 1500, outcomes.take);
+    world.run(1600);
+    expect(outcomes.error?.message).toContain('the meta leader at m2:7500 is too slow');
+  });
+
   test('waits for a leader, and lists the servers that answered if there is none', () => {
     const world = new RpcWorld();
     let leader: string | null = null;

@@ -114,6 +114,8 @@ export class RpcClient {
   readonly #silentAtUs = new Map<string, number>();
   /** A server's explanation of why there is no leader, with the remedy. */
   #problem: string | undefined;
+  /** The leader according to the last server that refused a call. */
+  #namedLeader: string | undefined;
   #isClosed = false;
 
   constructor(runtime: ClientRuntime, options: RpcClientOptions) {
@@ -307,6 +309,8 @@ export class RpcClient {
     this.#heardAtUs.set(link.name, this.#runtime.clock.monotonicUs());
     const problem = error.details?.['problem'];
     this.#problem = typeof problem === 'string' ? problem : undefined;
+    const named = error.details?.['leader'];
+    this.#namedLeader = typeof named === 'string' ? named : undefined;
     if (link !== this.#link) {
       this.#dropIfIdle(link);
       if (this.#link?.isReady === true) this.#send(call, this.#link);
@@ -316,7 +320,6 @@ export class RpcClient {
     this.#leave(link);
     this.#retired.add(link);
     this.#dropIfIdle(link);
-    const named = error.details?.['leader'];
     const leader = typeof named === 'string' ? parseAddress(named) : undefined;
     this.#redirects++;
     if (leader === undefined || this.#redirects > REDIRECTS_MAX) {
@@ -406,7 +409,12 @@ export class RpcClient {
   #failWithoutLeader(call: Call, answered: readonly string[]): void {
     const silent = this.#book.present.map(formatAddress).filter((name) => !answered.includes(name));
     const rest = silent.length === 0 ? '' : `; ${silent.join(', ')} did not`;
-    const message = `no meta peer leads: ${answered.join(', ')} answered${rest}${this.#problem === undefined ? '' : `. ${this.#problem}`}`;
+    const leader = this.#namedLeader;
+    const cause =
+      leader === undefined || answered.includes(leader)
+        ? 'no meta peer leads'
+        : `the meta leader at ${leader} is too slow or unreachable`;
+    const message = `${cause}: ${answered.join(', ')} answered${rest}${this.#problem === undefined ? '' : `. ${this.#problem}`}`;
     this.#fail(call, 'ERR_CACHECTL_NO_QUORUM', message, { answered, silent });
   }
 

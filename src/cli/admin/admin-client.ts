@@ -10,10 +10,12 @@ import { ask, callPeers } from './ask.ts';
 import type { ClusterTarget } from './cluster-target.ts';
 import { rememberPeers } from './contexts.ts';
 import { addresses } from '../input/kinds.ts';
+import { pause } from '../output/pause.ts';
 import { withProgress } from '../output/progress.ts';
 import { networkTo } from './target-network.ts';
 
 const CONNECT_MS_MAX = 2000;
+const REPORT_POLL_MS = 200;
 
 export class AdminClient {
   readonly #target: ClusterTarget;
@@ -43,7 +45,7 @@ export class AdminClient {
     const client = await (this.#client ??= this.#connect());
     const output = await withProgress(
       `waiting for the meta peers (${describeTarget(this.#target)})`,
-      () => ask(client, name, body, this.#timeoutMs),
+      () => this.#onceReported(() => ask(client, name, body, this.#timeoutMs)),
     ).catch((error: CachectlError) => {
       throw olderPeers(error) ?? withTargetHint(error, this.#target);
     });
@@ -52,6 +54,21 @@ export class AdminClient {
       rememberPeers(context, addresses.format(client.learned));
     }
     return output;
+  }
+
+  /** Repeats a call that was refused because nodes that have just joined are yet to report. */
+  async #onceReported<Output>(call: () => Promise<Output>): Promise<Output> {
+    const endUs = clock.monotonicUs() + this.#timeoutMs * 1000;
+    for (;;) {
+      try {
+        return await call();
+      } catch (error) {
+        const isEarly =
+          error instanceof CachectlError && error.details?.['isAwaitingReports'] === true;
+        if (!isEarly || clock.monotonicUs() >= endUs) throw error;
+        await pause(REPORT_POLL_MS);
+      }
+    }
   }
 
   /** Calls an idempotent method that is not part of the admin API. @throws {CachectlError} */

@@ -168,11 +168,16 @@ function peers({ status }: Facts): Check {
 }
 
 /** No row for a cluster without TLS. */
-function certificates({ status: { certificates: all }, nowMs }: Facts): Check[] {
+function certificates({ status, nowMs }: Facts): Check[] {
+  const { certificates: all } = status;
   if (all === undefined) return [];
   const check = 'certificates';
-  const problems = [...certificateProblems(all, nowMs)];
-  if (problems.length === 0) return [ok(check, 'all are valid for at least 30 days')];
+  const problems = [...certificateProblems(all, status, nowMs)];
+  if (problems.length === 0) {
+    const areKnown = all.every(({ certificateEndsMs }) => certificateEndsMs !== undefined);
+    const which = areKnown ? 'all' : 'those of the running members';
+    return [ok(check, `${which} are valid for at least 30 days`)];
+  }
   const hasExpired = all.some(({ certificateEndsMs = Infinity }) => certificateEndsMs <= nowMs);
   const finding = problems.map((problem) => problem.finding).join('; ');
   return [(hasExpired ? failure : warning)(check, finding, problems[0].remedy)];

@@ -184,6 +184,10 @@ function headline({ state, shardsServed, shardsTotal, nodes }: CacheFinding): st
     case 'serving':
       return `The cache is serving all ${shards}. ${plane}`;
     case 'partial':
+      // Nodes with different shard maps can claim the same shard.
+      if (shardsServed === shardsTotal) {
+        return `The nodes disagree on whether all ${shards} are served. ${plane}`;
+      }
       return `Only ${shardsServed} of ${shards} are confirmed to be served. ${plane}`;
     case 'not-serving':
       return `The cache is not serving. ${plane}`;

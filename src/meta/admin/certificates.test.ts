@@ -15,6 +15,27 @@ test.for([
   ],
 ] as const)('a warning names %s', ([, ownDays, caDays, findings]) => {
   const dates = ownDays && { certificateEndsMs: ownDays * DAY_MS, caEndsMs: caDays * DAY_MS };
-  const problems = certificateProblems([{ name: 'm1', role: 'meta', ...dates }], 0);
+  const members = { peers: [{ name: 'm1', isReachable: true }], nodes: [] };
+  const problems = certificateProblems([{ name: 'm1', role: 'meta', ...dates }], members, 0);
   expect(Array.from(problems, ({ finding }) => finding)).toEqual(findings);
+});
+
+test('members that are down are not also reported for an unknown expiry', () => {
+  const all = [
+    { name: 'm1', role: 'meta' },
+    { name: 'n1', role: 'node' },
+    { name: 'n2', role: 'node' },
+    { name: 'x1', role: 'proxy' },
+  ] as const;
+  const members = {
+    peers: [{ name: 'm1', isReachable: false }],
+    nodes: [
+      { name: 'n1', isAlive: false },
+      { name: 'n2', isAlive: true },
+    ],
+    proxies: [{ name: 'x1', isAlive: false }],
+  };
+  expect([...certificateProblems([...all], members, 0)]).toMatchObject([
+    { finding: 'the certificate expiry of n2 is unknown' },
+  ]);
 });

@@ -1,14 +1,24 @@
 /** Warnings about expiring certificates, for `status` and `doctor`. Imports no schemas. */
 import { few, plural } from '../../model/few.ts';
 import type { ServingProblem } from './serving.ts';
-import type { ClusterStatus } from './views.ts';
+import type { ClusterStatus, NodeView, PeerView } from './views.ts';
 
 const DAY_MS = 86_400_000;
 const WARNING_MS = 30 * DAY_MS;
 
 type Certificates = NonNullable<ClusterStatus['certificates']>;
 
-export function* certificateProblems(all: Certificates, nowMs: number): Iterable<ServingProblem> {
+interface Members {
+  readonly peers: ReadonlyArray<Pick<PeerView, 'isReachable' | 'name'>>;
+  readonly nodes: ReadonlyArray<Pick<NodeView, 'isAlive' | 'name'>>;
+  readonly proxies?: Members['nodes'] | undefined;
+}
+
+export function* certificateProblems(
+  all: Certificates,
+  { peers, nodes, proxies = [] }: Members,
+  nowMs: number,
+): Iterable<ServingProblem> {
   const expiring = (endsOf: (one: Certificates[number]) => number | undefined) => {
     const found = all.filter((one) => (endsOf(one) ?? Infinity) - nowMs < WARNING_MS);
     if (found.length === 0) return undefined;
@@ -32,11 +42,17 @@ export function* certificateProblems(all: Certificates, nowMs: number): Iterable
       remedy: 'Replace the CA and all certificates that it issued: see docs/security.md',
     };
   }
-  const unknown = all.filter(({ certificateEndsMs }) => certificateEndsMs === undefined);
+  // A member that is down cannot report, and is a problem of its own.
+  const isDown = ({ name, role }: Certificates[number]): boolean =>
+    role === 'meta'
+      ? peers.some((peer) => peer.name === name && !peer.isReachable)
+      : [...nodes, ...proxies].some((node) => node.name === name && !node.isAlive);
+  const unknown = all.filter((one) => one.certificateEndsMs === undefined && !isDown(one));
   if (unknown.length > 0) {
     yield {
       finding: `the certificate expiry of ${namesOf(unknown)} is unknown`,
-      remedy: 'They are down, or run an older release: check their certificate files',
+      remedy:
+        'It has not been reported to this meta leader yet. If this lasts, check the files with: cachectl cert show',
     };
   }
 }

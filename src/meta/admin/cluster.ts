@@ -123,7 +123,7 @@ function status(context: Reading): ClusterStatus {
       ...members.flatMap(describeIgnored),
       ...upgradeWarnings(context),
       ...Array.from(
-        certificateProblems(certificates ?? [], context.nowMs),
+        certificateProblems(certificates ?? [], { peers, nodes, proxies }, context.nowMs),
         ({ finding, remedy }) => `${finding}. ${remedy}`,
       ),
     ],

@@ -185,6 +185,9 @@ describe('a node of another release', () => {
       world.call('node.list', {}).nodes.every(({ heardAgoMs }) => heardAgoMs !== null);
     world.until('they are heard', areHeard);
     expect(refusal()).toContain('one-shard namespaces: a, b');
+    expect(world.callAll([['namespace.create', jobs]])).toMatchObject([
+      { error: { details: { isAwaitingReports: true } } },
+    ]);
     report(stubs[0], a);
     world.until('a has told', () => refusal().endsWith('one-shard namespaces: b'));
     report(stubs[1], b);

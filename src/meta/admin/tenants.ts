@@ -358,7 +358,11 @@ function refuseWithOlderNodes({ fleet, host }: Writing): void {
   if (older.length === 0) return;
   const names = few(older.map(({ name }) => name));
   const text = `not all nodes are known to support one-shard namespaces: ${names}`;
-  throw conflict(text, 'Upgrade them first. If they have only just started, try again.');
+  const isAwaitingReports = older.every(({ id }) => host.accountOf(id)?.details === undefined);
+  const hint = isAwaitingReports
+    ? 'They have not reported their release yet. Try again, and upgrade them if this lasts.'
+    : 'Upgrade them first.';
+  throw new CachectlError('ERR_CACHECTL_CONFLICT', text, { hint, details: { isAwaitingReports } });
 }
 
 function alwaysThere(what: string): CachectlError {

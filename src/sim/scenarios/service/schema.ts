@@ -255,7 +255,7 @@ const queue = z.strictObject({
 
 export const serviceFileSchema = z.strictObject({
   version: z.literal(SERVICE_FILE_VERSION),
-  title: about(z.string().min(1).max(200), 'One line for the reports.'),
+  title: about(z.string().min(1).max(200), 'One line for the reports. Required in a file.'),
   teaches: about(z.string().max(2000), 'What the scenario demonstrates.').optional(),
   seed: about(z.int().min(0), 'The only seed to run, unless you give another.').optional(),
   lasts: about(duration, 'Duration of the traffic.').prefault('10s'),
