@@ -26,6 +26,8 @@ export class EndpointBook {
   #own: SecurePort | undefined;
   #nodes: readonly MapNode[] = [];
   #ports: ReadonlyMap<NodeId, SecurePort> = new Map();
+  /** Whether the leader has sent the list of TLS ports. */
+  #knowsPorts = false;
   #plain: Endpoints = { nodes: new Map(), replicas: new Map(), unreached: new Set() };
   #secure: Endpoints = this.#plain;
 
@@ -42,11 +44,16 @@ export class EndpointBook {
   /** Sets this node's TLS ports, which it knows before the leader pushes them. */
   takeOwn(port: SecurePort): void {
     this.#own = port;
-    this.takePorts([...this.#ports.values()]);
+    this.#setPorts([...this.#ports.values()]);
   }
 
   /** Replaces the TLS ports of the other nodes. */
   takePorts(ports: readonly SecurePort[]): void {
+    this.#knowsPorts = true;
+    this.#setPorts(ports);
+  }
+
+  #setPorts(ports: readonly SecurePort[]): void {
     const all = this.#own === undefined ? ports : [...ports, this.#own];
     this.#ports = new Map(all.map((port) => [port.id, port]));
     this.#tick();
@@ -58,7 +65,8 @@ export class EndpointBook {
 
   /** The address and security for forwarding requests to a node. */
   wayTo({ id, host, port }: MapNode): readonly [Address, Security] {
-    const secure = this.#ports.get(id)?.port;
+    // The map can arrive first. Its port may be a TLS port, and the greeting holds a credential.
+    const secure = this.#ports.get(id)?.port ?? (this.#knowsPorts ? undefined : port);
     const isSecure = this.#speaksTls && secure !== undefined;
     return isSecure ? [{ host, port: secure }, 'members'] : [{ host, port }, 'plain'];
   }

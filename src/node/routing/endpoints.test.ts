@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest';
+import { nodeIdOfName, PUSHES } from '../../model/index.ts';
+import { EndpointBook } from './endpoints.ts';
+
+const self = nodeIdOfName('x1');
+const other = PUSHES.map.shape.nodes.element.parse({
+  ...{ id: nodeIdOfName('n1'), name: 'n1', bootId: '0'.repeat(16), zone: 'z' },
+  ...{ host: 'n1', port: 7400, replicationPort: 17_400, state: 'up' },
+  ...{ machine: 'n1', weight: 1, memoryBytes: 1, version: '' },
+});
+const at = (port: number) => ({ host: 'n1', port });
+
+test('a member with a certificate uses plaintext only once it knows that a node has no TLS port', () => {
+  const book = new EndpointBook(self, true);
+  book.takeOwn({ id: self, port: 7600 });
+  expect(book.wayTo(other)).toEqual([at(7400), 'members']);
+  book.takePorts([{ id: other.id, port: 7401 }]);
+  expect(book.wayTo(other)).toEqual([at(7401), 'members']);
+  book.takePorts([]);
+  expect(book.wayTo(other)).toEqual([at(7400), 'plain']);
+});
+
+test('a member without a certificate uses plaintext at once', () => {
+  expect(new EndpointBook(self, false).wayTo(other)).toEqual([at(7400), 'plain']);
+});
