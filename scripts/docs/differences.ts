@@ -70,7 +70,7 @@ Lua scripts return the same results and errors as in Redis, with the differences
 - On a replica, the namespace's next write from the primary waits until it ends, and so does all later replication from that node.
 - A node suspends two scripts or transactions of a tenant at a time, and 16 in all. Further ones wait.
 
-A standalone node has one namespace. Only [some work](benchmarks.md#tenant-isolation) cannot be suspended.
+A standalone node has one namespace. Only [some work](#work-that-is-not-suspended) cannot be suspended.
 
 **Time.** Time that a script spends suspended does not count. cachectl has two limits, and \`lua-time-limit\` and \`busy-reply-threshold\` are read-only:
 
@@ -102,6 +102,18 @@ Every stop after a write is [reported](durability.md#data-loss-events).
 - \`server\` is another name for \`redis\`, as in Valkey. Valkey's constants, such as \`server.VALKEY_VERSION\`, are not defined.
 - Read-only scripts and functions can call \`PFCOUNT\`, which Redis refuses.
 - \`pairs\` returns nothing for \`_G\` and for libraries such as \`string\`.
+
+### Work that is not suspended
+
+All tenants of a node wait for the following work. The times are from the machine of the [benchmarks](benchmarks.md#tenant-isolation).
+
+- Checking the keys of one request, and queueing it after \`MULTI\`: about 20 ms each for a million.
+- A blocking command on a replica or after \`CLIENT REPLY SKIP\`, a change of subscriptions on a proxy, in a transaction or with replies turned off, \`PUBSUB\`, and rechecking a subscriber's permissions. Above 16,384 keys or channels, the node first sends a [busy notice](one-primary.md#commands-that-outlast-a-lease).
+- Matching one message against all of its tenant's patterns.
+- Copying one string or element, except in \`SET\`, \`RESTORE\` and \`BITOP\`: 1 to 3 ms for each megabyte, up to \`max-value-size\`.
+- Loading a function library: about 250 ms for the largest, of 2 MiB.
+- A garbage collection's last phase, and the growth of a large table on the heap: about 90 ms with 500,000 subscribed channels, and 400 ms with as many patterns.
+- The rest of suspended work when its node loses the shard, and the rest of a large change when a replica gets a new shard map.
 
 ## The test suites of clients
 

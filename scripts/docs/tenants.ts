@@ -34,8 +34,20 @@ Quotas apply to the whole cluster. The meta leader divides them among nodes and 
 - **Overshoot.** A tenant gets at most 105% of a rate over ten seconds, and about 200% in one second, except without a meta leader and for 3 seconds after a node takes over shards.
 - **Debt.** One request can exceed a bandwidth or CPU quota, and the tenant then repays the excess: bandwidth for at most 30 seconds, and CPU in full. Refused requests add no debt. Requests through a proxy do not wait for CPU debt: they pass until it reaches a second.
 - **Bandwidth** counts every command. Clients can still connect when it is used up: \`AUTH\`, \`HELLO\` and \`SELECT\` always pass, and commands such as \`INFO\` pass within a small overdraft.
-- **Bursts.** An idle node or proxy accepts a jump to about 2.5 times an equal share of the quota. Steady bursts of up to a fifth of a second's share pass at the full rate, and those of up to half a second's at about half of it. Larger ones are partly refused.
 - **Connections** never exceed the quota. A login waits up to 2.5 seconds for its node's share to grow. A client that does not log in is refused at its first data command.
+
+### Bursts
+
+Each node or proxy enforces its share of a rate quota, and allows short bursts. Take a tenant with \`--max-qps 3000\` whose traffic is spread over three nodes, so that each has a share of 1,000 requests per second:
+
+| Traffic to one node | Result |
+|---|---|
+| A jump from idle to about 2,500 requests per second | Accepted, while the meta leader enlarges that node's share |
+| Repeated batches of up to 200 requests, a fifth of the share | Accepted at the full 1,000 requests per second |
+| Repeated batches of 200 to 500 requests | Accepted at about 500 requests per second |
+| Larger batches | A part of each gets \`-QUOTA\` |
+
+If a job sends large pipelines, make them smaller or raise the quota.
 
 ## Choosing an eviction policy
 

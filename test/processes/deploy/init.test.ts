@@ -17,7 +17,7 @@ import { until } from '../../harness/until.ts';
 import { cachectlBin } from '../../harness/cachectl.ts';
 import { redisServerIsMissing } from '../../harness/redis-server.ts';
 
-const pages = ['production', 'operations']
+const pages = ['production', 'backups']
   .map((name) => readFileSync(join(import.meta.dirname, `../../../docs/${name}.md`), 'utf8'))
   .join('');
 const home = mkdtempSync(join(tmpdir(), 'cachectl-init-'));
