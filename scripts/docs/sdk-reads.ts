@@ -71,15 +71,16 @@ With JSON, a \`Map\`, \`Set\`, \`RegExp\` or typed array causes a process warnin
 
 ## Keys of wrapped functions
 
-With a string as \`key\`, \`wrap\` appends the arguments, and different arguments get different keys. Give each function its own \`key\`.
+With a string as \`key\`, \`wrap\` appends the arguments: the key of \`price('a7')\` is \`price:["a7"]\`, and deleting that key invalidates the call. Calls with different arguments never share a value. Give each function its own \`key\`.
 
 | Argument | In the key |
 | --- | --- |
-| JSON values, \`Date\`, \`Buffer\` | As \`JSON.stringify\` writes it. An \`undefined\` property counts as absent. |
-| \`undefined\`, \`NaN\`, \`-0\`, \`Map\`, \`Set\`, \`RegExp\`, typed arrays, \`URL\`, \`URLSearchParams\`, \`Headers\`, class instances, and strings in the exact format of \`toISOString\` | In an internal form that includes the type |
-| Functions, symbols, \`BigInt\`, circular values, and objects with private, non-enumerable or symbol fields and no \`toJSON\` | Refused with \`ERR_CACHECTL_VALUE\` |
+| JSON values, \`Date\`, \`Buffer\`, \`URL\`, class instances, and objects with \`toJSON\` | As \`JSON.stringify\` writes it. An \`undefined\` property counts as absent. |
+| \`undefined\`, \`NaN\`, \`-0\`, \`Map\`, \`Set\`, \`RegExp\`, typed arrays, \`URLSearchParams\` and \`Headers\` | In an internal form that includes the type |
+| Functions, symbols, and objects with private, non-enumerable or symbol fields and no \`toJSON\`, such as an \`AbortSignal\` | No key: the call is not cached |
+| \`BigInt\` and circular values | Refused with \`ERR_CACHECTL_VALUE\` |
 
-Pass a function as \`key\` for refused arguments, and to delete keys by name. Do not change an argument until the call has resolved.
+Arguments that have the same JSON but different types, such as a \`Date\` and its string, replace each other's cached value. A call is also not cached if its arguments change before the function runs, as when concurrent calls share an object that the function modifies. The first uncached call of a function causes a process warning. Pass a function as \`key\` to cache such calls.
 
 ## Load context
 

@@ -28,6 +28,7 @@ import { type Argument, type NodeStatus, wireKey } from './nodes/index.ts';
 import { type CacheOptions, type Settings, readOptions } from './options.ts';
 import { inPortions, PORTION_MAX } from './portions.ts';
 import {
+  formerKeysOf,
   CachedValues,
   type Lookup,
   type PutOptions,
@@ -190,6 +191,15 @@ export class CacheClient implements AsyncDisposable {
 
   /** Returns whether the key existed. */
   delete(key: Key, options: DeleteOptions = NO_OPTIONS): Promise<boolean> {
+    const former = typeof key === 'string' ? formerKeysOf(key) : [];
+    if (former.length === 0) return this.#delete(key, options);
+    // A reader may move a former entry to the key meanwhile, so the key is deleted again.
+    return Promise.all([key, ...former].map((each) => this.#delete(each, options))).then(
+      async (found) => (await this.#delete(key, options)) || found.includes(true),
+    );
+  }
+
+  #delete(key: Key, options: DeleteOptions): Promise<boolean> {
     return new Promise((resolve, reject) => {
       const onReply = (removed: number): void => resolve(removed > 0);
       const { holdOffMs, keepTrying, ...settings } = readDeleteOptions(options);
@@ -341,7 +351,7 @@ export class CacheClient implements AsyncDisposable {
     load: (...args: Args) => unknown,
     options: WrapOptions<Args, unknown>,
   ): (...args: Args) => Promise<unknown> {
-    return wrapped(this.#reader, load, options);
+    return wrapped(this.#reader, (message) => this.#runtime.warn?.(message), load, options);
   }
 
   /**

@@ -144,7 +144,7 @@ test('a result is not stored under the key of arguments that have changed since'
   const query = { user: 'ada' };
   const reading = orders(query);
   query.user = 'bob';
-  await expect(reading).rejects.toMatchObject({ code: 'ERR_CACHECTL_VALUE' });
+  expect(await reading).toBe('bob');
   expect(await orders({ user: 'ada' })).toBe('ada');
 });
 

@@ -1,16 +1,17 @@
 /**
- * The arguments of a wrapped function as part of a key. Different arguments give different keys,
- * and an argument whose state cannot be read is refused.
+ * The arguments of a wrapped function as text. Different arguments give different texts, and an
+ * argument whose state cannot be read gives none.
  *
- * JSON values, dates and buffers are written as `JSON.stringify` writes them, because applications
- * delete these keys by name. As in JSON, an `undefined` property counts as absent. Everything else
- * is an object that names its kind, and so is a JSON value that looks like another type.
+ * JSON values, dates and buffers are written as `JSON.stringify` writes them. As in JSON, an
+ * `undefined` property counts as absent. Everything else is an object that names its kind, and so is a
+ * JSON value that looks like another type. `call-names.ts` makes keys of these texts.
  */
 import { types } from 'node:util';
 import { CachectlError } from '../../model/errors.ts';
 
-const KIND = '\0kind';
-const ISO_DATE = /^(?:\d{4}|[+-]\d{6})-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/;
+export const KIND = '\0kind';
+export const TIMESTAMP = /(?:\d{4}|[+-]\d{6})-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z/;
+const ISO_DATE = new RegExp(`^${TIMESTAMP.source}$`);
 /** Private fields in a class's source: native, compiled to helpers, or kept in a `WeakMap`. */
 const PRIVATE_STATE = /\.#[\p{ID_Start}_$]|PrivateField|__private|\.get\(this\)/u;
 
@@ -142,15 +143,4 @@ function hasPrivateState(prototype: object): boolean {
     PRIVATE_STATE.test(String(prototype.constructor));
   hasPrivateStateByPrototype.set(prototype, isPrivate);
   return isPrivate;
-}
-
-/**
- * A load runs after the cache has answered. If the caller has changed the arguments by then, the
- * result would be stored under the key of other arguments.
- */
-export function checkUnchanged(args: readonly unknown[], json: string): void {
-  if (jsonOf(args) === json) return;
-  const message = 'the arguments of a wrapped function were changed before it was called';
-  const hint = 'Pass a copy, or await the call before you change them.';
-  throw new CachectlError('ERR_CACHECTL_VALUE', message, { hint });
 }

@@ -41,6 +41,9 @@ export interface FlightHost {
   onOver(flight: Flight): void;
 }
 
+/** The result of a loader that cannot load its key. Nothing is stored, and other callers read again. */
+export const WITHDRAWN = Symbol('withdrawn');
+
 /** Limit for tags inherited from other callers, which could otherwise grow with every read. */
 const FOREIGN_TAGS_MAX = 32;
 
@@ -52,6 +55,8 @@ export class Flight {
   /** Whether the result came from the cache. */
   isHit = false;
   isStale = false;
+  /** The options whose loader has returned `WITHDRAWN`. */
+  withdrawn: FillOptions<unknown> | undefined;
   /** Queries sent to the cache. Each counts only after the synchronous code that started it. */
   queries = 0;
   readonly #host: FlightHost;
@@ -244,7 +249,9 @@ export class Flight {
       this.#tags = { ...this.#foreignTags, ...tags };
       if (found.state === 'negative') {
         this.#unusable = found.packed;
-        const isOfUse = await this.#hasTags(tags, unpack(found.packed).tags);
+        const note = unpack(found.packed);
+        const isOfUse =
+          note.identity === settings.identity && (await this.#hasTags(tags, note.tags));
         return isOfUse ? { kind: 'found', found: { state: 'negative' } } : { kind: 'unusable' };
       }
       // The write may be waiting for this read, so load without storing.
@@ -271,7 +278,8 @@ export class Flight {
   /** Undefined if the value is unusable. */
   async #unpacked(packed: Uint8Array, wanted: TagVersions): Promise<Payload | undefined> {
     try {
-      const { bytes, tags } = unpack(packed);
+      const { bytes, tags, identity } = unpack(packed);
+      if (identity !== this.settings.identity) return undefined;
       if (!(await this.#hasTags(wanted, tags))) return undefined;
       return { bytes, value: await this.decode(bytes), isTaken: false };
     } catch (error) {
@@ -324,9 +332,20 @@ export class Flight {
     let input: FillInput<Payload>;
     try {
       const { value, settings, isSkipped } = await load.run(runtime.timers, this.#options.load);
-      loadTimes.add(key, durationMs());
-      this.#kept = settings;
-      input = { kind: 'loaded', value: await this.#packed(value), isSkipped };
+      if (value === WITHDRAWN) {
+        this.withdrawn = this.#options;
+        stats.loads--;
+        input = { kind: 'loaded', value: undefined, isSkipped: true };
+      } else {
+        loadTimes.add(key, durationMs());
+        this.#kept = settings;
+        const payload = await payloadOf(this.#host.values, key, this.#options, value);
+        input = {
+          kind: 'loaded',
+          value: payload && { ...payload, freshMs: payload.bytes && settings.ttlMs },
+          isSkipped,
+        };
+      }
     } catch (error) {
       stats.loadFailures++;
       input = { kind: 'load-failed', error };
@@ -339,22 +358,6 @@ export class Flight {
     this.#feed(input);
   }
 
-  /** Undefined if the source has no value. */
-  async #packed(value: unknown): Promise<Payload | undefined> {
-    if (value === undefined) return undefined;
-    try {
-      const encoded = encodeWith(this.codec, value);
-      this.#host.values.warnOfLoss(this.key, this.codec, value, encoded);
-      const bytes = typeof encoded === 'string' ? Buffer.from(encoded) : encoded;
-      // Decode it, so that the first caller sees the same value as later ones.
-      const freshMs = this.#kept.ttlMs;
-      return { bytes, freshMs, value: await this.decode(bytes), isTaken: false };
-    } catch (error) {
-      this.#host.values.warn(this.key, 'is not cached', error);
-      return { bytes: undefined, value, isTaken: false };
-    }
-  }
-
   #trouble(during: 'read' | 'decode', error: unknown): { readonly kind: 'trouble' } {
     this.#host.values.trouble(this.key, during, error);
     return { kind: 'trouble' };
@@ -362,5 +365,24 @@ export class Flight {
 
   #nowMs(): number {
     return this.#host.runtime.clock.monotonicUs() / 1000;
+  }
+}
+
+/** A loaded value in the form that a cached one has. Undefined if the source has no value. */
+export async function payloadOf(
+  values: CachedValues,
+  key: string,
+  { codec = codecs.json<unknown>(), schema }: FillOptions<unknown>,
+  value: unknown,
+): Promise<Payload | undefined> {
+  if (value === undefined) return undefined;
+  try {
+    const encoded = encodeWith(codec, value);
+    values.warnOfLoss(key, codec, value, encoded);
+    const bytes = typeof encoded === 'string' ? Buffer.from(encoded) : encoded;
+    return { bytes, value: await decodeWith(codec, schema, bytes), isTaken: false };
+  } catch (error) {
+    values.warn(key, 'is not cached', error);
+    return { bytes: undefined, value, isTaken: false };
   }
 }

@@ -5,7 +5,9 @@
  *
  * Start with `fill.ts` (the state machine), `flight.ts` (its I/O) and `reader.ts` (sharing).
  */
-export { checkUnchanged, jsonOf } from './arguments-key.ts';
+export { jsonOf } from './arguments-key.ts';
+export { callNameOf, formerKeysOf } from './call-names.ts';
+export { WITHDRAWN } from './flight.ts';
 export { CachedValues } from './cached-values.ts';
 export { isLoadedElsewhere } from './lease-protocol.ts';
 export { NearCache } from './near-cache.ts';

@@ -4,6 +4,8 @@
  *
  *     0x01, flags, length of the tags' JSON (32 bits), that JSON, the codec's bytes
  *
+ * An identity is written as one more tag, so earlier releases reload such a value, and never misuse it.
+ *
  * Behind the last byte may be how long the value can be given past its time: see `grace-mark.ts`.
  */
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
@@ -21,7 +23,18 @@ const UNPACKED_BYTES_MAX = 512 * 1024 * 1024;
 /** Tags by name, each with its version when the value was loaded. */
 export type TagVersions = Readonly<Record<string, string>>;
 
-export type PackSettings = Pick<FillSettings, 'compressAbove' | 'graceMs' | 'endsItself'>;
+export type PackSettings = Pick<
+  FillSettings,
+  'compressAbove' | 'graceMs' | 'endsItself' | 'identity'
+>;
+
+interface Unpacked {
+  readonly bytes: Uint8Array;
+  readonly tags: TagVersions;
+  readonly identity?: string;
+}
+
+const IDENTITY_TAG = '\0identity';
 
 const NOTHING = new Uint8Array();
 const encoder = new TextEncoder();
@@ -29,9 +42,10 @@ const decoder = new TextDecoder('utf-8', { fatal: true });
 
 export function pack(
   encoded: Uint8Array | string,
-  tags: TagVersions,
-  { compressAbove, graceMs, endsItself }: PackSettings,
+  versions: TagVersions,
+  { compressAbove, graceMs, endsItself, identity }: PackSettings,
 ): Uint8Array {
+  const tags = identity === undefined ? versions : { ...versions, [IDENTITY_TAG]: identity };
   const bytes = typeof encoded === 'string' ? encoder.encode(encoded) : encoded;
   const hasTags = Object.keys(tags).length > 0;
   const isCompressed = bytes.length > compressAbove;
@@ -51,7 +65,7 @@ export function pack(
 }
 
 /** @throws if the bytes are not a valid packed value */
-export function unpack(packed: Uint8Array): { bytes: Uint8Array; tags: TagVersions } {
+export function unpack(packed: Uint8Array): Unpacked {
   const isMarked = markedGraceMs(packed) !== undefined;
   const stored = isMarked ? packed.subarray(0, -GRACE_MARK_BYTES) : packed;
   if (stored[0] !== HEAD) return { bytes: stored, tags: {} };
@@ -63,7 +77,10 @@ export function unpack(packed: Uint8Array): { bytes: Uint8Array; tags: TagVersio
   const body = stored.subarray(bodyAt);
   const bytes =
     stored[1] === COMPRESSED ? inflateRawSync(body, { maxOutputLength: UNPACKED_BYTES_MAX }) : body;
-  return { bytes, tags: names.length === 0 ? {} : readTags(JSON.parse(decoder.decode(names))) };
+  const all = names.length === 0 ? {} : readTags(JSON.parse(decoder.decode(names)));
+  if (!Object.hasOwn(all, IDENTITY_TAG)) return { bytes, tags: all };
+  const { [IDENTITY_TAG]: identity, ...tags } = all;
+  return { bytes, tags, identity };
 }
 
 function readTags(tags: unknown): TagVersions {

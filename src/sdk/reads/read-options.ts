@@ -150,6 +150,8 @@ export interface FillSettings {
   readonly limitLoad: boolean;
   /** Whether readers ignore bytes after the encoded value. */
   readonly endsItself: boolean;
+  /** Tells apart the wrapped calls that have one key: see `call-names.ts`. */
+  readonly identity?: string;
 }
 
 /** A codec for values of any type. */

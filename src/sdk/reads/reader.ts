@@ -7,13 +7,14 @@
 import { CachectlError } from '../../model/errors.ts';
 import { type Reply, replyText, isList } from '../../base/resp/index.ts';
 import type { ClientRuntime } from '../../base/runtime/index.ts';
-import { codecs } from '../codecs.ts';
+import { codecs, decodeCopy } from '../codecs.ts';
 import type { Argument } from '../nodes/call.ts';
 import { PORTION_MAX } from '../portions.ts';
 import { type Signal, untilAborted } from '../signals.ts';
 import type { CachedValues } from './cached-values.ts';
-import { Flight, type FlightHost, type Payload } from './flight.ts';
+import { Flight, type FlightHost, type Payload, payloadOf, WITHDRAWN } from './flight.ts';
 import { tokenIn } from './lease-protocol.ts';
+import { Load } from './load.ts';
 import { type LoadLimit, LoadLimiter } from './load-limiter.ts';
 import { type LoadMany, ManyLoads } from './load-many.ts';
 import { LoadTimes } from './load-times.ts';
@@ -99,13 +100,63 @@ export class Reader {
     onAsked?: () => void,
     onFacts?: (facts: ReadFacts) => void,
   ): Promise<unknown> {
+    return this.#withinLimit(key, options, settings, (limited) =>
+      this.#read(key, limited, settings, onAsked, onFacts),
+    );
+  }
+
+  /** Loads a value for one caller, as a read does, but neither shares nor stores it. */
+  loadUncached(
+    key: string,
+    options: FillOptions<unknown>,
+    settings: FillSettings,
+  ): Promise<unknown> {
+    return this.#withinLimit(key, options, settings, async (limited) => {
+      if (this.#isClosed) throw closedError();
+      this.stats.loads++;
+      const { value } = await new Load(key, settings, undefined)
+        .run(this.#host.runtime.timers, limited.load)
+        .catch((error: unknown) => {
+          this.stats.loadFailures++;
+          throw error;
+        });
+      this.stats.misses++;
+      return (await payloadOf(this.#values, key, options, value))?.value;
+    });
+  }
+
+  /** Removes a fresh value from the cache, and returns it as its loader did. A failure is a miss. */
+  async take(
+    key: string,
+    { codec = codecs.json<unknown>() }: Pick<FillOptions<unknown>, 'codec'>,
+    { graceMs, tags: wanted, ttlMs }: FillSettings,
+  ): Promise<{ readonly value: unknown; readonly freshMs: number } | undefined> {
+    const request = { graceMs, windowMs: graceMs, loadMs: 0, isLoading: false };
+    try {
+      const found = await this.#values.leases.get(key, request);
+      if (found.state !== 'hit') return undefined;
+      await this.#values.remove(key);
+      const { bytes, tags } = unpack(found.value);
+      const hasTags = wanted.every((tag) => Object.hasOwn(tags, tag));
+      if (!hasTags || !(await this.#values.tags.areCurrent(tags))) return undefined;
+      return { value: await decodeCopy(codec, bytes), freshMs: found.freshMs ?? ttlMs };
+    } catch (error) {
+      this.#values.trouble(key, 'read', error);
+      return undefined;
+    }
+  }
+
+  #withinLimit(
+    key: string,
+    options: FillOptions<unknown>,
+    settings: FillSettings,
+    run: (limited: FillOptions<unknown>) => Promise<unknown>,
+  ): Promise<unknown> {
     const limiter = this.#limiter;
-    if (limiter === undefined) return this.#read(key, options, settings, onAsked, onFacts);
+    if (limiter === undefined) return run(options);
     const load = (context: LoadContext): unknown =>
       this.#limited(`'${key}'`, 1, context.signal, settings, () => options.load(context));
-    return limiter.yieldDuring(() =>
-      this.#read(key, { ...options, load }, settings, onAsked, onFacts),
-    );
+    return limiter.yieldDuring(() => run({ ...options, load }));
   }
 
   async #read(
@@ -123,8 +174,13 @@ export class Reader {
     // The next flight begins after this call, so one more is enough, and late callers share it.
     const isSuspect = flight.isHit
       ? flight.queries === queries
-      : hasBegunLoading && (await flight.isOutdated());
+      : hasBegunLoading && flight.withdrawn === undefined && (await flight.isOutdated());
     if (isSuspect && !this.#isClosed) {
+      flight = this.#join(key, options, settings, undefined);
+      payload = await resultOf(flight, options.signal);
+    }
+    while (!flight.isHit && flight.withdrawn !== undefined) {
+      if (flight.withdrawn === options) return WITHDRAWN;
       flight = this.#join(key, options, settings, undefined);
       payload = await resultOf(flight, options.signal);
     }
@@ -296,7 +352,8 @@ export class Reader {
     // An aborted caller starts no load.
     if (options.signal?.aborted === true) throw options.signal.reason;
     const shared = this.#flights.get(key);
-    if (shared?.codec === (options.codec ?? codecs.json<unknown>())) {
+    const codec = options.codec ?? codecs.json<unknown>();
+    if (shared?.codec === codec && shared.settings.identity === settings.identity) {
       onAsked?.();
       return shared;
     }

@@ -1,0 +1,105 @@
+import fc from 'fast-check';
+import { expect, onTestFinished, test } from 'vitest';
+import { z } from 'zod';
+import { MemoryCache } from '../memory/index.ts';
+import { jsonOf } from './reads/index.ts';
+
+const DAY = '2026-01-01T00:00:00.000Z';
+
+class Filter {
+  readonly page = 2;
+}
+
+async function connect(): ReturnType<MemoryCache['connect']> {
+  const cache = await new MemoryCache().connect({ timeout: '20s' });
+  onTestFinished(() => cache.close());
+  return cache;
+}
+
+function warningsAbout(name: string): string[] {
+  const messages: string[] = [];
+  const note = ({ message }: Error) => message.includes(`'${name}'`) && messages.push(message);
+  process.on('warning', note);
+  onTestFinished(() => void process.off('warning', note));
+  return messages;
+}
+
+test('a call whose arguments have changed is neither shared nor stored', async () => {
+  const cache = await connect();
+  let round = 0;
+  const property = fc.asyncProperty(fc.array(fc.boolean(), { maxLength: 6 }), async (changes) => {
+    const userOf = cache.wrap(({ user }: { user: string }) => user, { key: `user${round++}` });
+    const queries = changes.map(() => ({ user: 'ada' }));
+    const calls = queries.map((query) => userOf(query));
+    for (const [i, query] of queries.entries()) if (changes[i]) query.user = `other${i}`;
+    for (const [i, user] of (await Promise.all(calls)).entries()) {
+      expect(['ada', queries[i].user]).toContain(user);
+    }
+    expect(await userOf({ user: 'ada' })).toBe('ada');
+  });
+  await fc.assert(property, { numRuns: 20 });
+});
+
+test('an uncached call returns the form of a cached one, and warns once', async () => {
+  const warnings = warningsAbout('orders');
+  const load = (_user: string, options: { limit?: number; signal?: AbortSignal }) => ({
+    limit: (options.limit ??= 10),
+    at: new Date(DAY),
+    secret: 1,
+  });
+  const schema = z.object({ limit: z.number(), at: z.string() });
+  const orders = (await connect()).wrap(load, { key: 'orders', schema: schema as never });
+  const shared = {};
+  const { signal } = new AbortController();
+  const results = await Promise.all([
+    orders('a', shared),
+    orders('b', shared),
+    orders('c', { signal }),
+  ]);
+  expect(results).toStrictEqual(results.map(() => ({ limit: 10, at: DAY })));
+  await expect.poll(() => warnings).toEqual([expect.stringContaining('is not cached')]);
+});
+
+const TYPED = {
+  timestamp: [DAY],
+  'nested timestamps': [{ since: DAY, until: [new Date(0), DAY], [DAY]: `"${DAY}"` }],
+  instance: [new Filter()],
+  toJSON: [{ toJSON: () => 'a7' }],
+  URL: [new URL('https://example.com/a')],
+};
+
+test.each(Object.entries(TYPED))('%s: deleting by name invalidates', async (_kind, args) => {
+  const cache = await connect();
+  let loads = 0;
+  const report = cache.wrap((..._args: unknown[]) => ++loads, { key: 'report' });
+  await cache.put({ key: `report:${jsonOf(args)}`, value: 'of 0.2.0' });
+  expect([await report(...args), await report(...args)]).toEqual(['of 0.2.0', 'of 0.2.0']);
+  for (const expected of [1, 2]) {
+    await cache.delete(`report:${JSON.stringify(args)}`);
+    expect([await report(...args), await report(...args)]).toEqual([expected, expected]);
+  }
+});
+
+test.each([...TYPED.timestamp, ...TYPED['nested timestamps']])(
+  'deleting by name removes an entry of 0.2.0 that was never read: %j',
+  async (argument) => {
+    const cache = await connect();
+    await cache.put({ key: `report:${jsonOf([argument])}`, value: 'old' });
+    expect(await cache.delete(`report:${JSON.stringify([argument])}`)).toBe(true);
+    expect(await cache.wrap((_: unknown) => 'new', { key: 'report' })(argument)).toBe('new');
+  },
+);
+
+test('arguments with the same JSON never get the result of each other', async () => {
+  const kindOf = (value: object | string) =>
+    value instanceof Filter ? undefined : value.constructor.name;
+  const cached = (await connect()).wrap(kindOf, { key: 'kind', negativeTtl: '1m' });
+  const values = [DAY, new Date(DAY), { toJSON: () => DAY }, new Filter(), { page: 2 }];
+  const rounds = fc.array(fc.array(fc.constantFrom(...values), { maxLength: 3 }), { maxLength: 4 });
+  const property = fc.asyncProperty(rounds, async (all) => {
+    for (const round of all) {
+      expect(await Promise.all(round.map((value) => cached(value)))).toEqual(round.map(kindOf));
+    }
+  });
+  await fc.assert(property, { numRuns: 15 });
+});
