@@ -75,6 +75,9 @@ const INTRODUCED_IN = Object.freeze({
   nodeHistory: 4,
 });
 
+/** The first version that has the feature. */
+export const versionWith = (feature: keyof typeof INTRODUCED_IN): number => INTRODUCED_IN[feature];
+
 export function hasFeature(version: number, feature: keyof typeof INTRODUCED_IN): boolean {
   return version >= INTRODUCED_IN[feature];
 }

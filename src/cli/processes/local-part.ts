@@ -40,7 +40,7 @@ export interface PartListener {
 }
 
 export const SHUTDOWN_MESSAGES = { save: 'shutdown', noSave: 'shutdown nosave' } as const;
-/** Set for a proxy whose nodes save their data when it passes `SHUTDOWN` on. */
+/** Set for the processes of a standalone node that saves its data, as when a proxy passes `SHUTDOWN` on. */
 export const SAVES_VARIABLE = 'CACHECTL_PARTS_SAVE';
 /** The number of proxies that share a standalone node's port. */
 export const PROXIES_VARIABLE = 'CACHECTL_PARTS_PROXIES';

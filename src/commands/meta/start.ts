@@ -1,8 +1,9 @@
 import { Flags } from '@oclif/core';
-import { CachectlError } from '../../model/index.ts';
+import { CachectlError, versionWith } from '../../model/index.ts';
 import { keepCompiledCode } from '../../base/runtime/node/compiled-code.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { address } from '../../cli/input/kinds.ts';
+import { SAVES_VARIABLE } from '../../cli/processes/local-part.ts';
 import { ignoreStreamErrors } from '../../cli/serve/last-resort.ts';
 import { metaSettings } from '../../cli/serve/meta-settings.ts';
 import type { MetaPlace, RunningMeta } from '../../cli/serve/running-meta.ts';
@@ -45,7 +46,11 @@ export default class MetaStart extends BaseCommand {
     const { metaOptionsOf, runHttp, runMeta } = await import('../../cli/serve/running-meta.ts');
     const { version } = this.config;
     const storeNetwork = await storeNetworkOf(values);
-    const options = { ...metaOptionsOf(values, version), storeNetwork };
+    // The metadata of a standalone node. Nobody can finalize its upgrade, so earlier releases must
+    // always be able to open it.
+    const isOfNode = process.connected && SAVES_VARIABLE in process.env;
+    const founding = isOfNode ? { featureVersion: versionWith('warmRestart') } : {};
+    const options = { ...metaOptionsOf(values, version), ...founding, storeNetwork };
     const {
       http: listen,
       'metrics-token': metricsToken,
