@@ -17,11 +17,14 @@ export async function main(argv: string[]): Promise<void> {
   settings.enableAutoTranspile = false;
   guardOutput();
   try {
-    const pjson = describePackage();
-    const isStale = isCheckout && manifestIsStale(base) && !(await writeManifest(base, pjson));
+    const server = serverOf(argv);
+    const pjson = describePackage(server);
     // A stale manifest would hide commands, so all are loaded instead, which is slower.
+    const ignoreManifest =
+      server !== undefined ||
+      (isCheckout && manifestIsStale(base) && !(await writeManifest(base, pjson)));
     const version = versionOf(pjson.version, base);
-    await run(argv, { root: base, pjson, version, ignoreManifest: isStale });
+    await run(argv, { root: base, pjson, version, ignoreManifest });
   } catch (thrown) {
     if (thrown instanceof Errors.ExitError) return endWith(thrown.oclif.exit ?? 1);
     const error = toCachectlError(thrown);
@@ -30,8 +33,17 @@ export async function main(argv: string[]): Promise<void> {
   }
 }
 
-/** package.json, with oclif's configuration. */
-export function describePackage(): Interfaces.PJSON {
+/** The file of the command, if it starts a server. The manifest would stay in its memory. */
+function serverOf([role, verb]: readonly string[]): string | undefined {
+  return ['node', 'meta', 'proxy'].includes(role) && verb === 'start' ? `${role}/start` : undefined;
+}
+
+/**
+ * package.json, with oclif's configuration.
+ *
+ * @param files the commands that it has
+ */
+export function describePackage(files = '**/*'): Interfaces.PJSON {
   const text = readFileSync(join(dirname(base), 'package.json'), 'utf8');
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- our own package.json
   const pjson = JSON.parse(text) as Interfaces.PJSON;
@@ -47,7 +59,7 @@ export function describePackage(): Interfaces.PJSON {
       commands: {
         strategy: 'pattern',
         target: './commands',
-        globPatterns: ['**/*.{js,ts}', '!**/*.{d.ts,test.ts,test.js}'],
+        globPatterns: [`${files}.{js,ts}`, '!**/*.{d.ts,test.ts,test.js}'],
       },
       helpClass: './cli/help',
       hooks: { command_not_found: './cli/not-found' },

@@ -5,13 +5,13 @@ import type { LocalPart } from '../cli/processes/local-part.ts';
 import type { DevSession } from '../cli/dev/session.ts';
 import { invokedAs } from '../cli/dev/invoked-as.ts';
 import { LOCAL_NODES_MAX, LocalCluster } from '../cli/dev/local-cluster.ts';
-import { nodeSettings } from '../cli/serve/node-settings.ts';
+import { nodeSettings, processMemory } from '../cli/serve/node-settings.ts';
 import type { Report } from '../cli/output/output.ts';
 import { flagsOf, readSettings } from '../cli/input/settings.ts';
 import { untilStopped } from '../cli/serve/until-stopped.ts';
 
 const { memory, policy } = nodeSettings;
-const settings = { memory, policy };
+const settings = { memory: { ...memory, kind: processMemory }, policy };
 
 export default class Dev extends BaseCommand {
   static override summary = 'Run a local cluster for development and testing.';

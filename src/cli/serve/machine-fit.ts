@@ -1,8 +1,9 @@
 /** Fits a node's memory settings to the limit of its machine or container. */
+import { CachectlError } from '../../model/errors.ts';
 import { formatSize } from '../../model/quantities.ts';
 import { MEMORY_BYTES_MAX, MEMORY_BYTES_MIN } from '../../engine/index.ts';
 import { NODE_SETTINGS } from '../../node/index.ts';
-import type { NodeSettingValues } from './node-settings.ts';
+import { processMemory, type NodeSettingValues } from './node-settings.ts';
 
 const MIB = 1024 ** 2;
 /** The memory of an empty process, and the overhead on its data: see docs/production.md. */
@@ -37,6 +38,23 @@ export function fitToMachine(
     ...values,
     memory,
   };
+}
+
+/** The fewest processes among which this much memory can be divided. */
+export const processesFor = (memoryBytes: number): number =>
+  Math.ceil(memoryBytes / MEMORY_BYTES_MAX);
+
+/** @throws {CachectlError} if the share of one process is too small or too large */
+export function checkMemoryShare(memoryBytes: number, processes: number): void {
+  const least = processesFor(memoryBytes);
+  if (processes >= least && memoryBytes >= processes * MEMORY_BYTES_MIN) return;
+  const each = processes === 1 ? 'one process' : `each of ${processes} processes`;
+  const message = `--memory is '${formatSize(memoryBytes)}', which is not ${processMemory.form} for ${each}`;
+  const hint =
+    processes < least
+      ? `Use --processes ${least} or more.`
+      : 'Use more memory, or fewer processes.';
+  throw new CachectlError('ERR_CACHECTL_VALUE', message, { hint });
 }
 
 /** A warning if the node's memory does not fit in the limit. */

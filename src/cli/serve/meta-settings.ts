@@ -1,9 +1,9 @@
 /** The user-facing settings of a meta peer. */
 import { nameSchema, parseAddress } from '../../model/index.ts';
-import { POLICY_NAMES } from '../../engine/index.ts';
+import { POLICY_NAMES } from '../../engine/policy/policy-names.ts';
 import type { Address } from '../../base/runtime/index.ts';
 import { address, choice, count, filePath, word, type Kind } from '../input/kinds.ts';
-import { nodeSettings } from './node-settings.ts';
+import { logSettings, machineName, metricsSettings, zoneName } from './role-settings.ts';
 import { setting, type Values } from '../input/settings.ts';
 import { storeAddress } from './store-address.ts';
 import { tlsSettings } from '../tls/tls-settings.ts';
@@ -60,12 +60,12 @@ export const metaSettings = {
   ),
   http: setting(address, undefined, 'Address of the HTTP API and the console. Default: disabled.'),
   zone: setting(
-    nodeSettings.zone.kind,
+    zoneName,
     undefined,
     'Availability zone of the peer, for `sim capture`. Default: that of a node on the same host.',
   ),
   machine: setting(
-    nodeSettings.machine.kind,
+    machineName,
     undefined,
     'Machine of the peer, for `sim capture`. Default: that of a node on the same host.',
   ),
@@ -143,8 +143,7 @@ export const metaSettings = {
     ),
     secret: true,
   },
-  'metrics-token': nodeSettings['metrics-token'],
-  'alt-metrics-token': nodeSettings['alt-metrics-token'],
+  ...metricsSettings,
   'alert-webhook': {
     ...setting(
       webAddress,
@@ -171,8 +170,7 @@ export const metaSettings = {
     'Number of nodes to wait for, up to ten seconds, before the initial shard placement.',
   ),
   ...tlsSettings,
-  'log-level': nodeSettings['log-level'],
-  'log-format': nodeSettings['log-format'],
+  ...logSettings,
 };
 
 export type MetaSettingValues = Values<typeof metaSettings>;

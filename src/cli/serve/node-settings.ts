@@ -24,16 +24,18 @@ import {
 } from '../input/kinds.ts';
 import { setting, type Values } from '../input/settings.ts';
 import { clientCertificateSettings, tlsSettings } from '../tls/tls-settings.ts';
+import {
+  logSettings,
+  machineName,
+  memberName,
+  metricsSettings,
+  zoneName,
+} from './role-settings.ts';
 import { socketSettings } from './unix-socket.ts';
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 1440 * MINUTE_MS;
 const SIZE_MAX = 2 ** 40;
-
-const name = word(
-  'up to 63 letters, digits, dots, dashes and underscores',
-  /^[A-Za-z0-9][\w.-]{0,62}$/,
-);
 
 const limit = <T>(kind: Kind<T>, fallback: T, summary: string) => ({
   ...setting(kind, fallback, summary),
@@ -47,20 +49,6 @@ const cluster = <T, Default extends T | undefined>(
   ...setting(kind, fallback, summary),
   group: 'CLUSTER',
 });
-/** Takes any Kubernetes label value, such as `US-ASHBURN-AD-1`. */
-const zoneName: Kind<string> = {
-  ...name,
-  parse: (text) => name.parse(text)?.toLowerCase().replaceAll('.', '_'),
-};
-
-const log = <T, Default extends T | undefined>(
-  kind: Kind<T>,
-  fallback: Default,
-  summary: string,
-) => ({
-  ...setting(kind, fallback, summary),
-  group: 'LOG',
-});
 
 /** More than the cores of a typical machine. */
 const PROCESSES_MAX = 256;
@@ -72,6 +60,9 @@ const processCount: Kind<number> = {
     text.trim().toLowerCase() === 'auto' ? availableParallelism() : processNumber.parse(text),
   format: processNumber.format,
 };
+
+/** The part of `memory` that one process can have. */
+export const processMemory = size({ min: MEMORY_BYTES_MIN, max: MEMORY_BYTES_MAX });
 
 export const nodeSettings = {
   listen: setting(address, { host: '127.0.0.1', port: 7400 }, 'Address for clients.'),
@@ -99,22 +90,7 @@ export const nodeSettings = {
     undefined,
     'HTTP address for metrics and health checks. Default: disabled.',
   ),
-  'metrics-token': {
-    ...setting(
-      word('1 to 512 printable characters', /^[!-~]{1,512}$/),
-      undefined,
-      'Token that gives Prometheus access to /metrics only.',
-    ),
-    secret: true,
-  },
-  'alt-metrics-token': {
-    ...setting(
-      word('1 to 512 printable characters', /^[!-~]{1,512}$/),
-      undefined,
-      'Also accepted as the metrics token, during a rotation.',
-    ),
-    secret: true,
-  },
+  ...metricsSettings,
   'otlp-endpoint': setting(
     webAddress,
     undefined,
@@ -125,11 +101,11 @@ export const nodeSettings = {
     undefined,
     'Full URL for spans. Overrides --otlp-endpoint.',
   ),
-  name: setting(name, undefined, 'Name of the node. Default: its address.'),
+  name: setting(memberName, undefined, 'Name of the node. Default: its address.'),
   memory: setting(
-    size({ min: MEMORY_BYTES_MIN, max: MEMORY_BYTES_MAX }),
+    size({ min: MEMORY_BYTES_MIN, max: MEMORY_BYTES_MAX * PROCESSES_MAX }),
     NODE_SETTINGS.memoryBytes,
-    'Memory for keys, values and the index. The default is lower on machines with little memory.',
+    'Memory for keys, values and the index: at most 15.5gb for each process. The default is lower on machines with little memory.',
   ),
   processes: setting(
     processCount,
@@ -211,7 +187,7 @@ export const nodeSettings = {
     isSwitch: true,
   },
   machine: cluster(
-    word('1 to 255 printable characters', /^[!-~]{1,255}$/),
+    machineName,
     undefined,
     "Machine of the node. A shard's primary and replicas are placed on different machines. Default: the host name.",
   ),
@@ -394,16 +370,7 @@ export const nodeSettings = {
     50,
     'Microseconds to wait for more requests to batch when the node is falling behind. Saves CPU. 0: disabled.',
   ),
-  'log-level': log(
-    choice(['debug', 'info', 'warn', 'error', 'silent'] as const),
-    'info',
-    'Minimum log level.',
-  ),
-  'log-format': log(
-    choice(['text', 'json'] as const),
-    undefined,
-    'Log format. Default: text on a terminal, otherwise json.',
-  ),
+  ...logSettings,
 };
 
 export type NodeSettingValues = Values<typeof nodeSettings>;

@@ -1,9 +1,9 @@
 /** The hosts and memory of `cachectl init`, from flags or prompts. */
 import { Flags } from '@oclif/core';
-import { MEMORY_BYTES_MIN } from '../../engine/index.ts';
 import { CachectlError } from '../../model/errors.ts';
 import { canPrompt, promptContext } from '../input/confirm.ts';
 import { badValue, count, type Kind } from '../input/kinds.ts';
+import { checkMemoryShare, processesFor } from '../serve/machine-fit.ts';
 import { metaSettings } from '../serve/meta-settings.ts';
 import { nodeSettings } from '../serve/node-settings.ts';
 import { defaultMetaHosts, hostList, type Machine, type MachineOrder } from './inventory.ts';
@@ -11,7 +11,8 @@ import { defaultMetaHosts, hostList, type Machine, type MachineOrder } from './i
 const memory = nodeSettings.memory.kind;
 
 /** More would use the port of the meta peer. `auto` is not accepted: the cores are unknown here. */
-const processCount = count({ min: 1, max: 100 });
+const PROCESSES_MAX = 100;
+const processCount = count({ min: 1, max: PROCESSES_MAX });
 
 const hostsFlag = (summary: string) => Flags.string({ summary, helpValue: hostList.label });
 
@@ -23,7 +24,7 @@ export const machineFlags = {
   }),
   processes: Flags.string({
     summary:
-      'Processes of each node, one for each core. Default: 1, or with --add, as on the last node.',
+      'Processes of each node, one for each core. Default: one for each 15.5gb of --memory, and with --add, at least as many as on the last node.',
     helpValue: processCount.label,
   }),
   shards: Flags.string({
@@ -61,7 +62,7 @@ export async function readMachineOrder(
     ?.split(',')
     .map((zone) => parsed('--zones', zone.trim(), nodeSettings.zone.kind));
   const lastNode = existing.findLast(({ node }) => node !== undefined);
-  const processes = given('processes', processCount) ?? lastNode?.processes;
+  const ordered = given('processes', processCount);
   const shards = given('shards', metaSettings.shards.kind);
   const needsNodes = isNew || (meta === undefined && proxy === undefined);
   const node =
@@ -73,10 +74,11 @@ export async function readMachineOrder(
     given('memory', memory) ??
     memory.parse(lastNode?.memory ?? '') ??
     (await ask('--memory', 'Memory for data on each node, such as 4gb:', memory));
-  if (bytes < MEMORY_BYTES_MIN * (processes ?? 1)) {
-    const form = `at least ${memory.format(MEMORY_BYTES_MIN)} for each of ${processes} processes`;
-    throw badValue('--memory', memory.format(bytes), form);
-  }
+  const least = processesFor(bytes);
+  const processes =
+    ordered ??
+    (least > (lastNode?.processes ?? 1) ? Math.min(least, PROCESSES_MAX) : lastNode?.processes);
+  checkMemoryShare(bytes, processes ?? 1);
   return {
     hosts: {
       node,

@@ -4,6 +4,7 @@
  *
  * Reference: the ustar format of POSIX `pax`, with GNU's binary sizes from 8 GiB on.
  */
+import { z } from 'zod';
 import { CachectlError } from '../../model/errors.ts';
 import type { NamedFile } from '../../tools/transfer/index.ts';
 import type { Output } from './files.ts';
@@ -121,7 +122,7 @@ export async function readBackup(file: NamedFile): Promise<BackedUpNamespace[]> 
     });
   const index = members.get(INDEX);
   if (index === undefined) throw failure(`is a tar archive without a complete ${INDEX}`);
-  const namespaces = await namespacesIn(index.read(0, INDEX_BYTES_MAX).toString());
+  const namespaces = namespacesIn(index.read(0, INDEX_BYTES_MAX).toString());
   if (namespaces === undefined)
     throw failure(`has a ${INDEX} that is damaged, or of a later release`);
   return namespaces.map((namespace) => {
@@ -133,8 +134,7 @@ export async function readBackup(file: NamedFile): Promise<BackedUpNamespace[]> 
   });
 }
 
-async function namespacesIn(text: string): Promise<NamespaceSettings[] | undefined> {
-  const { z } = await import('zod');
+function namespacesIn(text: string): NamespaceSettings[] | undefined {
   const namespace = z.strictObject({
     name: z.string().regex(/^[a-z\d][\w-]{0,62}$/),
     oneShard: z.boolean(),

@@ -45,13 +45,15 @@ export default class NodeStart extends BaseCommand {
     });
     const file = await fileOf(flags.config, nodeSettings);
     const given = readSettings(nodeSettings, { flags, environment: process.env, file });
-    const { fitToMachine, memoryFault } = await import('../../cli/serve/machine-fit.ts');
+    const { checkMemoryShare, fitToMachine, memoryFault } =
+      await import('../../cli/serve/machine-fit.ts');
     const { memoryAllowed } = await import('../../base/runtime/node/machine.ts');
     const allowedBytes = memoryAllowed();
     const { processes = 1 } = given;
     const { 'redis-conf': redisConf, check: isCheck } = flags;
     const reason = joinedByEnvironment(flags, given);
     withReason(reason, () => requireStandalone(given, redisConf));
+    if (given.memory !== undefined) checkMemoryShare(given.memory, processes);
     if (processes > 1 && !isCheck) {
       const { serveTogether } = await import('../../cli/processes/serve-together.ts');
       await serveTogether(fitToMachine(given, allowedBytes, processes), processes);

@@ -5,6 +5,7 @@
  */
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { openConnections } from './connection.ts';
+import { Shrinking } from './shrink.ts';
 
 const MB = 1_000_000;
 const YOUNG_SPACE = 'new_space';
@@ -129,11 +130,16 @@ export function keepHeapSmall(isolatesTenants = false): void {
       heldMs: Math.min(active, active + idle - TICK_MS),
     };
   };
+  const shrinking = new Shrinking();
   let isCollecting = false;
   setInterval(() => {
-    if (isCollecting) watch.collected(sample());
+    const state = sample();
     const wasCollecting = isCollecting;
-    isCollecting = !wasCollecting && watch.isTime(sample());
+    if (wasCollecting) {
+      watch.collected(state);
+      shrinking.end();
+    }
+    isCollecting = !wasCollecting && (shrinking.begin(state) || watch.isTime(state));
     if (isolatesTenants && isCollecting !== wasCollecting) {
       setFlagsFromString(isCollecting ? '--compact' : '--no-compact');
     }

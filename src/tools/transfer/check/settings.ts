@@ -49,10 +49,10 @@ function nearest(
 function memory(bytes: number): Advice {
   const advice = nearest('memory', bytes);
   if (bytes <= MEMORY_BYTES_MAX) return advice;
-  const nodes = Math.ceil(bytes / MEMORY_BYTES_MAX);
+  const processes = Math.ceil(bytes / MEMORY_BYTES_MAX);
   return {
     ...advice,
-    note: `${advice.note}: ${formatSize(bytes)} takes ${nodes} nodes, without replicas`,
+    note: `one process allows no more: ${formatSize(bytes)} takes --processes ${processes}, or ${processes} nodes without replicas`,
   };
 }
 

@@ -1,0 +1,52 @@
+/**
+ * Returns the memory that start-up has left unused: gaps in V8's pages, and the compilers' scratch
+ * space in the C heap. That is a fifth of an empty node. Compacting pauses the process for some tens of
+ * milliseconds, so it happens once, and only when the process is idle.
+ */
+import { setFlagsFromString } from 'node:v8';
+
+/** By then the process has joined its cluster and warmed up. */
+const UPTIME_MS_MIN = 20_000;
+/** The event loop utilization below which a process is idle. */
+const WORK_SHARE_MAX = 0.1;
+const EVACUATION_FLAG = '--compaction-max-evacuated-bytes-mb-for-reduce-memory';
+
+export class Shrinking {
+  #state: 'waiting' | 'collecting' | 'done' = 'waiting';
+
+  /** @returns whether to start a collection now, which will be the one that shrinks the heap */
+  begin({ nowMs, workShare }: { readonly nowMs: number; readonly workShare: number }): boolean {
+    if (this.#state !== 'waiting' || nowMs < UPTIME_MS_MIN || workShare >= WORK_SHARE_MAX)
+      return false;
+    this.#state = 'collecting';
+    setFlagsFromString('--memory-saver-mode');
+    setFlagsFromString(`${EVACUATION_FLAG}=12`);
+    return true;
+  }
+
+  /** Call after each collection. */
+  end(): void {
+    if (this.#state !== 'collecting') return;
+    this.#state = 'done';
+    setFlagsFromString('--no-memory-saver-mode');
+    setFlagsFromString(`${EVACUATION_FLAG}=1`);
+    trimNativeHeap();
+  }
+}
+
+/** By itself, glibc returns only the free memory at the top of its heap. */
+function trimNativeHeap(): void {
+  // oxlint-disable-next-line typescript/unbound-method -- it is only put back
+  const { emitWarning } = process;
+  // The notice that `node:ffi` is experimental would break a JSON log.
+  process.emitWarning = () => {};
+  try {
+    const signatures = { malloc_trim: { arguments: ['u64'], return: 'i32' } } as const;
+    using libc = process.getBuiltinModule('node:ffi').dlopen('libc.so.6', signatures);
+    libc.functions.malloc_trim(0n);
+  } catch {
+    // Without glibc or `node:ffi`, the memory stays available for reuse.
+  } finally {
+    process.emitWarning = emitWarning;
+  }
+}
