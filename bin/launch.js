@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { constants } from 'node:os';
 
 const follower = new URL('follow-starter.js', import.meta.url).href;
@@ -17,6 +17,7 @@ export const canReplaceProcess = process.execve !== undefined && process.platfor
  * @param {Readonly<Record<string, string | undefined>>} env
  */
 export function launch(node, args, env = process.env) {
+  if (node !== process.execPath) requireStartable(node);
   if (canReplaceProcess) {
     process.removeAllListeners('warning');
     process.execve?.(node, [node, ...args], env);
@@ -36,4 +37,28 @@ export function launch(node, args, env = process.env) {
   child.on('exit', (code, signal) => {
     process.exit(signal ? 128 + constants.signals[signal] : (code ?? 1));
   });
+}
+
+/**
+ * Exits with the cause if the included Node cannot run on this system. Slim images lack a library that
+ * it needs, and Alpine has another C library.
+ *
+ * @param {string} node
+ */
+function requireStartable(node) {
+  const { status, error, stderr } = spawnSync(node, ['--version'], { encoding: 'utf8' });
+  if (status === 0) return;
+  const library = /(\S+): cannot open shared object file/.exec(stderr ?? '')?.[1];
+  const cause =
+    library === undefined
+      ? `cannot run on this system: ${error?.message ?? stderr.trim()}`
+      : `needs the system library ${library}, which is missing`;
+  const install = library?.startsWith('libatomic.')
+    ? 'Install it (apt-get install libatomic1, or dnf install libatomic), or use'
+    : 'Use';
+  console.error(
+    `cachectl: the included Node.js (${node}) ${cause}.\n` +
+      `  ${install} Node.js 24 or newer, and install cachectl with --omit=optional.`,
+  );
+  process.exit(1);
 }

@@ -5,6 +5,7 @@
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { z } from 'zod';
+import { reachedFrom } from './imports.ts';
 
 /** The folder of the CommonJS bundle, for programs that use `require`, such as Jest and NestJS. */
 const COMMON_JS = 'cjs';
@@ -40,7 +41,6 @@ await cache.close();
 
 [Guide](docs/sdk-guide.md), [reference](docs/sdk.md), [read-through caching](docs/sdk-reads.md), [write-through and write-behind](docs/sdk-writes.md), [errors](docs/errors.md).
 `;
-const IMPORT = /(?:from|import|import\()\s*['"]([^'"]+)['"]/g;
 
 /** @param out has `dist`, and gets `build/client` */
 export async function writeClientPackage(root: string, out: string): Promise<void> {
@@ -50,7 +50,7 @@ export async function writeClientPackage(root: string, out: string): Promise<voi
   const entries = Object.values(ENTRIES).flatMap((entry) =>
     ['js', 'd.ts'].map((ending) => join(dist, `${entry}.${ending}`)),
   );
-  for (const file of reachedFrom(entries, join(dist, NODE.to))) {
+  for (const file of reachedFrom(entries, PEERS, join(dist, NODE.to))) {
     const folders = file.endsWith('.d.ts') ? ['dist', COMMON_JS] : ['dist'];
     for (const folder of folders) {
       const copy = join(target, folder, relative(dist, file));
@@ -167,24 +167,6 @@ async function buildCommonJs(dist: string, folder: string): Promise<void> {
     },
   });
   writeFileSync(join(folder, 'package.json'), '{ "type": "commonjs" }\n');
-}
-
-/** @param bundled a file that is bundled separately, so its imports are not followed */
-function reachedFrom(entries: readonly string[], bundled: string): ReadonlySet<string> {
-  const reached = new Set(entries);
-  for (const file of reached) {
-    if (file === bundled) continue;
-    for (const [, specifier] of readFileSync(file, 'utf8').matchAll(IMPORT)) {
-      if (specifier.startsWith('node:') || PEERS.includes(specifier)) continue;
-      if (!specifier.startsWith('.')) {
-        throw new Error(`the client has no dependencies, and ${file} imports '${specifier}'`);
-      }
-      const path = join(dirname(file), specifier);
-      const isTypes = file.endsWith('.d.ts');
-      reached.add(isTypes ? path.replace(/\.[jt]s$/, '.d.ts') : path);
-    }
-  }
-  return reached;
 }
 
 const manifestSchema = z.object({

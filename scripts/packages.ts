@@ -1,9 +1,10 @@
-/** The library in `dist`, and the two packages that are published: `build/cachectl` and `build/client`. */
+/** The library in `dist`, and the packages: `build/cachectl`, `build/lite` and `build/client`. */
 import { execFileSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeClientPackage } from './client-package.ts';
 import { writeCommandPackage } from './command-package.ts';
+import { writeLitePackage } from './lite-package.ts';
 
 const root = join(import.meta.dirname, '..');
 
@@ -17,4 +18,5 @@ export async function buildPackages(out: string): Promise<void> {
   execFileSync(process.execPath, [...tsc, ...options], { cwd: root, stdio: 'inherit' });
   await writeClientPackage(root, out);
   writeCommandPackage(root, out);
+  await writeLitePackage(out);
 }

@@ -4,7 +4,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, sep } from 'node:path';
 import { deflateRawSync } from 'node:zlib';
 import type { Plugin } from 'vite';
 import { instrumentedLua } from '../src/base/lua/instrumented.ts';
@@ -27,6 +27,23 @@ const ENTRIES = [
   'meta/http/console.ts',
 ];
 
+/**
+ * V8 keeps the source of each loaded file in memory, with two bytes for each character unless all are
+ * Latin-1. Lines and the names of functions stay, for stack traces.
+ */
+export const COMPACT_OUTPUT = {
+  entryFileNames: '[name].js',
+  chunkFileNames: 'chunks/[name]-[hash].js',
+  comments: false,
+  minify: {
+    compress: false,
+    mangle: { toplevel: false, keepNames: true },
+    codegen: { removeWhitespace: false, asciiOnly: true },
+  },
+};
+
+const MODEL = join(sources, 'model') + sep;
+
 const nameOf = (path: string): string => path.slice(0, -'.ts'.length);
 
 /** @param folder `program`, next to a `package.json` with the version */
@@ -39,7 +56,10 @@ export async function buildProgram(folder: string): Promise<void> {
     root: sources,
     configFile: false,
     logLevel: 'warn',
-    plugins: [embedLua(), optimizeRequestPath(sources)],
+    plugins: [
+      embedLua(join(sources, 'base', 'lua', 'instrumented.ts')),
+      optimizeRequestPath(sources),
+    ],
     ssr: { noExternal: true },
     build: {
       ssr: true,
@@ -51,7 +71,9 @@ export async function buildProgram(folder: string): Promise<void> {
       target: 'node24',
       rolldownOptions: {
         input: Object.fromEntries(ENTRIES.map((path) => [nameOf(path), join(sources, path)])),
-        output: { entryFileNames: '[name].js', chunkFileNames: 'chunks/[name]-[hash].js' },
+        output: COMPACT_OUTPUT,
+        // So a process builds only the schemas that it uses, and not all that `model/index.ts` exports.
+        treeshake: { moduleSideEffects: (id) => (join(id).startsWith(MODEL) ? false : undefined) },
         checks: { bundlerTimings: false },
       },
     },
@@ -66,7 +88,7 @@ export async function buildProgram(folder: string): Promise<void> {
  * One top-level `await` anywhere makes the bundler move the code of entries into `chunks`, where
  * they no longer find their workers.
  */
-function checkWorkerPaths(folder: string): void {
+export function checkWorkerPaths(folder: string): void {
   const moved = globSync('chunks/*.js', { cwd: folder }).filter((path) =>
     /worker.*import\.meta\.url/i.test(readFileSync(join(folder, path), 'utf8')),
   );
@@ -76,8 +98,7 @@ function checkWorkerPaths(folder: string): void {
 }
 
 /** Instruments Lua's interpreter now, so that a node does not stall for it at its first script. */
-function embedLua(): Plugin {
-  const path = join(sources, 'base', 'lua', 'instrumented.ts');
+export function embedLua(path: string): Plugin {
   const packed = (): string => deflateRawSync(instrumentedLua()).toString('base64');
   return {
     name: 'embed-lua',

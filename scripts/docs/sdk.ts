@@ -42,7 +42,7 @@ The SDK is a cache client for Node.js 20 and newer. It also works with Redis and
 
 \`\`\`sh excerpt
 npm pack PATH/build/client
-npm install ./cachectl-client-0.2.0.tgz
+npm install ./cachectl-client-0.3.0.tgz
 \`\`\`
 
 The package has no dependencies, supports \`import\` and \`require\`, and runs under \`--permission --allow-net\`. The full \`cachectl\` package exports the same client.

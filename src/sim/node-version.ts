@@ -4,5 +4,5 @@ import { needNode } from '../base/runtime/node/needed-version.ts';
 needNode(
   24,
   "'cachectl/sim'",
-  '. Use an npm script or `npx node`: they run the Node.js that comes with cachectl',
+  '. Upgrade Node.js. With the full package, npm scripts and `npx node` run its own Node.js',
 );

@@ -142,7 +142,7 @@ test('help and shell completion', async () => {
 test('commands that show the cluster', async () => {
   await show({
     status: 'n1',
-    version: '0.2.0',
+    version: '0.3.0',
     'node list': 'n3',
     'node show n1': 'n1',
     'shard list': 'n2',

@@ -1,8 +1,10 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect, test } from 'vitest';
+import { testDirectory } from '../../harness/directories.ts';
 
 const launcher = join(import.meta.dirname, '../../../bin/launch.js');
 
@@ -37,6 +39,17 @@ test.each([true, false])('forwards each signal once (execve: %s)', async (replac
   child.kill('SIGTERM');
   const [exit] = await once(child, 'exit');
   expect(exit).toBe(41);
+});
+
+test('a Node that lacks a system library is reported with the remedy', () => {
+  const node = join(testDirectory(), 'node');
+  const loader =
+    'error while loading shared libraries: libatomic.so.1: cannot open shared object file';
+  writeFileSync(node, `#!/bin/sh\necho "node: ${loader}" >&2; exit 127`, { mode: 0o755 });
+  const script = `(await import(${JSON.stringify(launcher)})).launch(${JSON.stringify(node)}, [])`;
+  const run = spawnSync(process.execPath, ['--input-type=module', '--eval', script]);
+  expect(String(run.stderr)).toMatch(/system library libatomic\.so\.1.*\n.*install libatomic1/);
+  expect(run.status).toBe(1);
 });
 
 test('exits with 128 + the signal number if a signal kills the child', () => {

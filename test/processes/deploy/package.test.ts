@@ -1,6 +1,6 @@
 /**
- * The published packages work as installed: cachectl with its dependencies, and the client with
- * none. `npm run try -- packages` installs them with npm on every Node version.
+ * The published packages work as installed: the full and the lite package with their dependencies, and
+ * the client with none. `npm run try -- packages` installs them with npm on every Node version.
  */
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -19,6 +19,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import packageJson from '../../../package.json' with { type: 'json' };
 import { buildPackages } from '../../../scripts/packages.ts';
 import { installed } from '../../../scripts/test-program.ts';
 import { startNode } from '../../harness/cachectl.ts';
@@ -29,6 +30,9 @@ const root = join(import.meta.dirname, '../../..');
 let app: string;
 /** An application that has the client's package and no other. */
 let service: string;
+/** A project that has the lite package. */
+let lite: string;
+const LITE_ARCHIVE = `cachectl-lite-${packageJson.version}.tgz`;
 
 beforeAll(async () => {
   app = mkdtempSync(join(tmpdir(), 'cachectl-package-'));
@@ -46,6 +50,10 @@ beforeAll(async () => {
   const client = join(installed, 'build', 'client');
   execFileSync('npm', ['pack', client, '--pack-destination', service], { stdio: 'pipe' });
   unpack(service, '@cachectl/client');
+  lite = join(app, 'lite');
+  mkdirSync(join(lite, 'node_modules'), { recursive: true });
+  cpSync(join(installed, 'build', LITE_ARCHIVE), join(lite, LITE_ARCHIVE));
+  unpack(lite, 'cachectl');
 });
 
 function unpack(folder: string, name: string): void {
@@ -58,9 +66,11 @@ afterAll(() => {
   rmSync(app, { recursive: true });
 });
 
-function node(...args: readonly string[]): string {
-  return execFileSync(process.execPath, args, { cwd: app, encoding: 'utf8' });
+function nodeIn(cwd: string, ...args: readonly string[]): string {
+  return execFileSync(process.execPath, args, { cwd, encoding: 'utf8' });
 }
+
+const node = (...args: readonly string[]): string => nodeIn(app, ...args);
 
 test('the CLI runs and finds its commands', () => {
   const bin = join('node_modules', 'cachectl', 'bin', 'cachectl.js');
@@ -94,6 +104,38 @@ test('npm installs the tarball into an empty folder, and the CLI finds its bundl
   run('--input-type=module', '--eval', entries.map((path) => `import 'cachectl${path}';`).join(''));
 });
 
+test("the install of README.md is small, keeps the project's Node.js, and runs the example @all", () => {
+  const cwd = testDirectory();
+  const readme = readFileSync(join(root, 'README.md'), 'utf8');
+  const [, example = ''] = /```js\n([^]*?)```/.exec(readme) ?? [];
+  const [, install = '', command = ''] = /^(cp PATH.*\n.*)\n(node .*)$/m.exec(readme) ?? [];
+  writeFileSync(join(cwd, 'package.json'), '{}');
+  writeFileSync(join(cwd, command.replace('node ', '')), example);
+  const env = {
+    ...process.env,
+    ...{ npm_config_prefer_offline: 'true', npm_config_audit: 'false' },
+    PATH: `${dirname(process.execPath)}:${process.env['PATH']}`,
+  };
+  const shell = (line: string) => spawnSync('sh', ['-ec', line], { cwd, env, encoding: 'utf8' });
+  const installing = shell(install.replace('PATH', installed));
+  expect(installing.status, installing.stderr).toBe(0);
+  expect(readdirSync(join(cwd, 'node_modules', '.bin'))).toEqual(['cachectl']);
+  // With ioredis.
+  expect(Number.parseInt(shell('du -sk node_modules').stdout, 10) * 1024).toBeLessThan(30e6);
+  expect(shell(command).stderr).toMatch(/order-id \d+ was issued twice/);
+
+  const server = `import { connect } from 'cachectl';
+    const cache = await connect({ seeds: process.env.CACHECTL_SEEDS.split(',') });
+    for (;;) await cache.incr('visits').then(() => new Promise((done) => setTimeout(done, 100)));`;
+  writeFileSync(join(cwd, 'server.mjs'), server);
+  const scenario =
+    'version: 2\ntitle: Visits\nlasts: 1s\ncluster: { peers: 1, nodes: 2, shards: 2 }';
+  writeFileSync(join(cwd, 'visits.yaml'), scenario);
+  const flags = '--entry server.mjs --seeds 2 --jobs 2';
+  const simulating = shell(`node_modules/.bin/cachectl sim run visits.yaml ${flags}`);
+  expect(simulating.status, simulating.stdout + simulating.stderr).toBe(0);
+});
+
 test('the package includes the console', () => {
   const own = join(app, 'node_modules', 'cachectl', 'program');
   const page = readFileSync(join(own, 'console', 'bundle', 'index.html'), 'utf8');
@@ -110,7 +152,9 @@ test.each([
   ['cachectl/sim', 'runScenario'],
 ])('%s exports %s', (name, member) => {
   const script = `console.log(typeof (await import('${name}'))['${member}'])`;
-  expect(node('--input-type=module', '--eval', script)).toBe('function\n');
+  for (const folder of [app, lite]) {
+    expect(nodeIn(folder, '--input-type=module', '--eval', script)).toBe('function\n');
+  }
 });
 
 test('cachectl/sim can be required from a sandbox with its own globals, as in Jest', () => {
@@ -123,7 +167,9 @@ test('cachectl/sim can be required from a sandbox with its own globals, as in Je
       const service = () => console.log(new Date().toISOString().slice(0, 16));
       simulate(scenario({ lasts: '1s', instances: 1 }), { service, allowVacuous: true });\`;
     require('node:vm').runInNewContext(require('node:fs').readFileSync(file) + test, { ...globals, ...timers });`;
-  expect(node('--input-type=commonjs', '--eval', script)).toBe('2026-01-01T00:00\n');
+  for (const folder of [app, lite]) {
+    expect(nodeIn(folder, '--input-type=commonjs', '--eval', script)).toBe('2026-01-01T00:00\n');
+  }
 });
 
 /** The locations and codes of the compiler errors in `lines`. */
@@ -150,7 +196,7 @@ test('a service can use its type declarations @all', () => {
     'export const mistakenToo: number = runScenario;',
   ];
   const lib = ['--lib', 'es2024,esnext.disposable', '--types', 'node'];
-  const places = typeErrors(app, lines, { options: ['--target', 'es2024', ...lib] });
+  const places = typeErrors(lite, lines, { options: ['--target', 'es2024', ...lib] });
   expect(places).toEqual(['service.ts(5,14): error TS2322', 'service.ts(6,14): error TS2322']);
 });
 
@@ -325,7 +371,7 @@ test('the example service reads from the cache, and survives a cache outage @all
 });
 
 test('a project with simulated tests passes as its users run it @all', { timeout: 300_000 }, () => {
-  const project = join(app, 'simulated-service');
+  const project = join(lite, 'simulated-service');
   cpSync(join(root, 'examples', 'simulated-service'), project, { recursive: true });
   const run = spawnSync(process.execPath, ['--test'], { cwd: project, encoding: 'utf8' });
   expect(run.status, run.stdout).toBe(0);
@@ -348,12 +394,12 @@ test('the injected bugs of a service are found, and a replay gives the same trac
 });
 
 test("under Vitest's own loader, a service may import its client, and a replay works @all", () => {
-  const cwd = join(app, 'vitest-project');
+  const cwd = join(lite, 'vitest-project');
   cpSync(join(root, 'test', 'fixtures', 'vitest-project'), cwd, { recursive: true });
   const PATH = `${dirname(process.execPath)}:${process.env['PATH']}`;
   const shell = (command: string): string => {
     // The installed modules are links, which `npx` does not find.
-    const direct = command.replace('npx vitest', 'node ../node_modules/vitest/vitest.mjs');
+    const direct = command.replace('npx vitest', 'node ../../node_modules/vitest/vitest.mjs');
     const env = { PATH, NO_COLOR: '1' };
     const run = spawnSync('sh', ['-c', direct], { cwd, encoding: 'utf8', env });
     return run.stdout + run.stderr;

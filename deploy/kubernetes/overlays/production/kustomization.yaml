@@ -10,7 +10,7 @@ components:
   - ../../components/cert-manager
   - ../../components/monitoring
 images:
-  - { name: cachectl, newTag: 0.2.0 }
+  - { name: cachectl, newTag: 0.3.0 }
 patches:
   - path: patches.yaml
   # Prometheus scrapes pod addresses, which the certificate does not have.
