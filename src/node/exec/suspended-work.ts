@@ -26,7 +26,7 @@ export type SuspendedWorkHost = ContextHost & {
           isReplicaOf(slot: number): boolean;
           isServing(slot: number): boolean;
         };
-        readonly replication: Pick<Replication, 'ofSlot' | 'readEnded'> & {
+        readonly replication: Pick<Replication, 'ofSlot' | 'readEnded' | 'hasFollowerBehind'> & {
           readonly writer: { pump(): void };
         };
       }
@@ -97,6 +97,11 @@ export class SuspendedWork {
   get onlySlot(): number | undefined {
     const isSure = this.#hasOneSlot && this.#context.block?.hasRemovals !== true;
     return isSure ? this.atomic.slot : undefined;
+  }
+
+  /** The duration of its slices so far. */
+  get tookUs(): number {
+    return this.#tookUs;
   }
 
   get isTransaction(): boolean {

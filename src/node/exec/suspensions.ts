@@ -15,7 +15,8 @@
  *   to the shard go first, which is safe because they share no key. The reply then waits for
  *   replicas and the lease like any other.
  * - **A full sync** waits before it reads a namespace that has such changes. Afterwards that
- *   namespace's next long request waits in turn, so that it cannot starve the sync.
+ *   namespace's next long write waits in turn, so that it cannot starve the sync. It also waits for
+ *   a follower that is behind: applying a result can take longer than computing it.
  * - **On a replica** the stream waits before it changes the namespace: see `replication/long-frame.ts`.
  * - **A switchover, a move or a shutdown** goes ahead only once the work has ended.
  * - **A split** leaves it running if all its changes are in one slot. They go to that slot's new shard.
@@ -43,8 +44,10 @@ const SUSPENDED_PER_TENANT_MAX = 2;
 /** How often a waiting script rechecks whether it still has to wait. */
 const RECHECK_MS = 20;
 
-/** A full sync gets as long as it has waited, within these limits. */
-const SYNC_TURN_MS = { min: 10, max: 1000 } as const;
+/** The limits of the followers' turn. A full sync gets as long as it has waited. */
+const FOLLOWERS_TURN_MS = { min: 10, max: 1000 } as const;
+/** A follower that is behind gets up to this multiple of the time that the write took. */
+const CATCH_UP_FACTOR = 8;
 const DELETED = 'ERR the tenant or namespace of this connection was deleted';
 
 /** The databases of a namespace, by number. */
@@ -84,12 +87,12 @@ interface Deferred {
 }
 
 export class Suspensions {
-  /** Whether any namespace is locked, or leaves its turn to a full sync. */
+  /** Whether any namespace is locked, or leaves its turn to followers. */
   isUsed = false;
   readonly #node: SuspensionsHost;
   readonly #locks = new Map<Keyspace, Lock>();
-  /** Namespaces whose long requests wait for a full sync. */
-  readonly #syncTurns = new Set<Keyspace>();
+  /** Namespaces whose long writes wait for followers. */
+  readonly #followersTurns = new Set<Keyspace>();
   #deferred: Deferred[] = [];
   #isStopped = false;
   #whenStopped: (() => void) | undefined;
@@ -178,10 +181,10 @@ export class Suspensions {
   /** Clients continue in later turns, so that this is safe in the middle of a map change. */
   #release(lock: Lock): void {
     const node = this.#node;
-    const { work, keyspace, syncSinceUs } = lock;
+    const { work, keyspace } = lock;
     lock.isReleased = true;
     this.#locks.delete(keyspace);
-    if (syncSinceUs !== undefined) this.#giveSyncItsTurn(keyspace, syncSinceUs);
+    if (work?.atomic.budget.hasWritten === true) this.#giveFollowersTheirTurn(lock, work);
     // Not at once: a map that has forced it to end decides whether the reply may be sent.
     if (work !== undefined) node.turn.afterReplies(() => this.#reply(lock, work));
     if (this.#locks.size === 0 && this.#whenStopped !== undefined) {
@@ -195,18 +198,25 @@ export class Suspensions {
     this.#resumeBlocked();
   }
 
-  #giveSyncItsTurn(keyspace: Keyspace, sinceUs: number): void {
-    const { clock, timers } = this.#node.runtime;
-    const waitedMs = (clock.monotonicUs() - sinceUs) / 1000;
-    this.#syncTurns.add(keyspace);
-    timers.after(Math.min(SYNC_TURN_MS.max, Math.max(SYNC_TURN_MS.min, waitedMs)), () => {
-      this.#syncTurns.delete(keyspace);
+  #giveFollowersTheirTurn({ keyspace, syncSinceUs }: Lock, work: SuspendedWork): void {
+    const { runtime, cluster } = this.#node;
+    const { clock, timers } = runtime;
+    const { min, max } = FOLLOWERS_TURN_MS;
+    const isBehind = (): boolean => cluster?.replication.hasFollowerBehind(work.atomic.slot) === true;
+    if (syncSinceUs === undefined && !isBehind()) return;
+    const nowUs = clock.monotonicUs();
+    const untilUs = nowUs + Math.min(max * 1000, CATCH_UP_FACTOR * work.tookUs);
+    const check = (): void => {
+      if (clock.monotonicUs() < untilUs && isBehind()) return void timers.after(min, check);
+      this.#followersTurns.delete(keyspace);
       this.#resumeBlocked();
-    });
+    };
+    this.#followersTurns.add(keyspace);
+    timers.after(Math.min(max, Math.max(min, (nowUs - (syncSinceUs ?? nowUs)) / 1000)), check);
   }
 
   #resumeBlocked(): void {
-    this.isUsed = this.#locks.size + this.#syncTurns.size > 0;
+    this.isUsed = this.#locks.size + this.#followersTurns.size > 0;
     for (const client of this.#node.blocked.of('namespace')) {
       if (!this.locks(client)) this.#resumeLater(client, 'namespace');
     }
@@ -256,7 +266,7 @@ export class Suspensions {
     const { session } = call;
     const hasParts = isScript || isExec;
     const mayWriteLong = isExec || (isWrite && (isScript || mayBeSlow || isLongRequest(call)));
-    if (mayWriteLong && this.#syncTurns.has(this.#node.databases.of(session))) return true;
+    if (mayWriteLong && this.#followersTurns.has(this.#node.databases.of(session))) return true;
     if (!hasParts) return false;
     const own = this.#locksOf(session).length;
     return own >= SUSPENDED_PER_TENANT_MAX || this.#locks.size >= SUSPENDED_MAX;

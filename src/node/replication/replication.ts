@@ -227,6 +227,12 @@ export class Replication {
     return this.#bySlot[slot];
   }
 
+  /** Whether a follower does not keep up with the slot's shard; without a slot, with any. */
+  hasFollowerBehind(slot: number | undefined): boolean {
+    const held = slot === undefined ? undefined : this.ofSlot(slot);
+    return [...this.#sources].some((source) => source.isBehind(held));
+  }
+
   /** Call when the set of one-shard namespaces may have changed. */
   namespacesChanged(): void {
     for (const source of this.#sources) source.namespacesChanged();

@@ -27,6 +27,7 @@ import type { Following } from './following.ts';
 import { DataFrames } from './data-frames.ts';
 import { FullSyncs } from './full-syncs.ts';
 import { answerCall, isCall, refusalOf } from './greeting.ts';
+import type { HeldShard } from './held-shard.ts';
 import type { LinkFacts } from './link-facts.ts';
 import { RowReader } from './rows.ts';
 import { SourceOutput, TURN_BYTES } from './source-output.ts';
@@ -36,6 +37,10 @@ const ITEMS_BYTES = 48 * 1024;
 const TICK_MS = 50;
 /** Counted in ticks: a follower only answers, so it is silent while this node is stalled. */
 const SILENT_TICKS_MAX = 5000 / TICK_MS;
+/** A follower acknowledges at least every 100 ms, also while it applies a long frame. */
+const ANSWERING_TICKS_MAX = 500 / TICK_MS;
+/** The lag from which a follower is behind. One that is being repaired must get close, to join. */
+const LAG_US_MAX = { replica: 500_000, repair: 50_000 } as const;
 /** The limit on a frame from the follower. */
 const FOLLOWER_FRAME_BYTES_MAX = 4 * 1024 * 1024;
 
@@ -104,6 +109,28 @@ export class SourceLink {
   get facts(): LinkFacts {
     const { bytesQueued } = this.#connection;
     return { sinceMs: this.#sinceMs, bytesAllocated: this.#out.bytes.length, bytesQueued };
+  }
+
+  /**
+   * Whether the follower answers, but does not keep up with a shard's stream.
+   *
+   * @param only undefined: any shard
+   */
+  isBehind(only: HeldShard | undefined): boolean {
+    const { node } = this;
+    if (node === undefined || this.#silentTicks > ANSWERING_TICKS_MAX) return false;
+    const nowUs = this.#host.runtime.clock.monotonicUs();
+    return [...this.#following.values()].some(({ held, state, cursor }) => {
+      if (state !== 'streaming' || (only !== undefined && held !== only)) return false;
+      const { isCaughtUp, ackedOffset } = held.follower(node);
+      // It acknowledges nothing during a full sync.
+      const lagUs = held.marks.waitingUs(
+        isCaughtUp ? ackedOffset : cursor,
+        held.backlog.end,
+        nowUs,
+      );
+      return lagUs > LAG_US_MAX[isCaughtUp && held.replicas.includes(node) ? 'replica' : 'repair'];
+    });
   }
 
   /** Sends pending data at the end of this event loop turn. */

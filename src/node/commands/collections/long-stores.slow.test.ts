@@ -1,5 +1,6 @@
 /** Stores that span several event loop turns, and hold their namespace meanwhile. */
-import { expect, test } from 'vitest';
+import assert from 'node:assert/strict';
+import { describe, expect, test } from 'vitest';
 import { asRevision } from '../../../model/index.ts';
 import { mapOf, tenantOf } from '../../cluster/test-support.ts';
 import { CLOSED } from '../../../../test/harness/simulated/client.ts';
@@ -215,4 +216,46 @@ test('a shard is frozen only after a store, so that its stream does not advance 
     position,
     2,
   ]);
+});
+
+describe('beside continuous stores', () => {
+  const RUN_MS = 4500;
+
+  /**
+   * One client stores again and again. The follower applies a store in `applyMs`.
+   *
+   * @returns the number of stores, and the most that the follower has lacked
+   */
+  function race(applyMs: number, isAnswering = true): { stores: number; behindMax: number } {
+    const world = new Writers(ofSet, { isReplicated: true, tickUs: 300 });
+    world.follow([0], FIRST_EPOCH);
+    world.run(100);
+    world.ack(world.sent('DATA').at(-1) ?? assert.fail());
+    world.heard.length = 0;
+    let [requests, applied, behindMax] = [0, 0, 0];
+    for (let ms = 0, dueMs = applyMs; ms < RUN_MS; ms += 10) {
+      if (world.received.length === requests && ++requests > 0)
+        world.request('SUNIONSTORE', '{key}2', 'key');
+      world.run(10);
+      const frames = world.sent('DATA');
+      if (applied === frames.length) dueMs = ms + applyMs;
+      if (ms >= dueMs) {
+        world.ack(frames[applied++]);
+        dueMs = ms + applyMs;
+      }
+      if (isAnswering) world.say('ACK', 1, '');
+      behindMax = Math.max(behindMax, frames.length - applied);
+    }
+    return { stores: world.received.length, behindMax };
+  }
+
+  test('a slow follower does not fall ever further behind, and a silent one delays nothing', () => {
+    const { stores } = race(10);
+    const storeMs = RUN_MS / stores;
+    const slow = race(4 * storeMs);
+    console.log(stores, slow, race(Infinity, false));
+    expect(slow.behindMax).toBeLessThan(stores / 8);
+    expect(slow.stores).toBeGreaterThan(stores / 5);
+    expect(race(Infinity, false).stores).toBeGreaterThan(0.9 * stores);
+  });
 });
