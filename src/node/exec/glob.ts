@@ -24,80 +24,90 @@ export interface GlobOptions {
 /** Whether all of `bytes[start, end)` matches; by default all of `bytes`. */
 export type GlobMatcher = (bytes: Uint8Array, start?: number, end?: number) => boolean;
 
-/** Matches one byte (a literal, any byte, or a set), or is a star. */
-type Part = number | 'any' | 'star' | Uint8Array;
-
 /**
- * Compiles a pattern. Even the worst pattern takes a small fraction of pattern length times text
- * length: when the naive search for a section between stars gets slow, a bit-parallel one takes
- * over.
+ * A compiled pattern: a string of parts. A part is a literal byte or one of the codes below, and `SET`
+ * is followed by a bit for each byte. A _section_ is a run of parts without a star.
+ *
+ * It is one string because a node may keep a million, and the garbage collector visits every object.
  */
+export type Glob = string;
+
+const ANY_BYTE = 256;
+const ANY_TEXT = 257;
+const SET = 258;
+const SET_CODES = 256 / 16;
+const CODES_A_CALL = 4096;
+
 export function globMatcher(pattern: Uint8Array, options: GlobOptions = {}): GlobMatcher {
   const isStar = pattern.length === 1 && pattern[0] === STAR;
   if (isStar && options.isOfChannels !== true) return () => true;
-  const sections = sectionsOf(compile(pattern, options.ignoreCase === true));
-  const lengthMin = sections.reduce((sum, { length }) => sum + length, 0);
+  const glob = compileGlob(pattern, options.ignoreCase === true);
+  return (bytes, start, end) => matchesGlob(glob, bytes, start, end);
+}
+
+/**
+ * Even the worst pattern takes a small fraction of pattern length times text length: when the naive
+ * search for a section gets slow, a bit-parallel one takes over.
+ */
+export function matchesGlob(glob: Glob, bytes: Uint8Array, start = 0, end = bytes.length): boolean {
   // The empty string matches no part, not even a star.
-  const matchesEmpty = pattern.length === 0;
-  return (bytes, start = 0, end = bytes.length) =>
-    start === end ? matchesEmpty : end - start >= lengthMin && matches(sections, bytes, start, end);
-}
-
-/** A run of parts without a star. */
-type Section = ReadonlyArray<Exclude<Part, 'star'>>;
-
-/** Splits a pattern at its stars. */
-function sectionsOf(parts: readonly Part[]): Section[] {
-  const sections: Array<Array<Exclude<Part, 'star'>>> = [[]];
-  for (const part of parts) {
-    if (part === 'star') sections.push([]);
-    else sections.at(-1)?.push(part);
+  if (start === end) return glob.length === 0;
+  let at = start;
+  let part = 0;
+  for (; isInSection(glob, part); part = after(glob, part)) {
+    if (at === end || !accepts(glob, part, bytes[at++])) return false;
   }
-  return sections;
-}
-
-/** The text must be at least as long as all sections together. */
-function matches(
-  sections: readonly Section[],
-  bytes: Uint8Array,
-  start: number,
-  end: number,
-): boolean {
-  const first = sections[0];
-  if (!matchesAt(first, bytes, start)) return false;
-  if (sections.length === 1) return first.length === end - start;
-  const last = sections[sections.length - 1];
-  const limit = end - last.length;
-  if (!matchesAt(last, bytes, limit)) return false;
-  let at = start + first.length;
-  for (let index = 1; index < sections.length - 1; index++) {
-    at = find(sections[index], bytes, at, limit);
+  while (part < glob.length) {
+    const first = ++part;
+    let length = 0;
+    for (; isInSection(glob, part); part = after(glob, part)) if (++length > end - at) return false;
+    if (part === glob.length) return matched(glob, first, length, bytes, end - length) === length;
+    at = find(glob, first, length, bytes, at, end);
     if (at === -1) return false;
-    at += sections[index].length;
+    at += length;
   }
-  return true;
+  return at === end;
 }
 
-function matchesAt(section: Section, bytes: Uint8Array, at: number): boolean {
-  for (let index = 0; index < section.length; index++) {
-    if (!accepts(section[index], bytes[at + index])) return false;
+const isInSection = (glob: Glob, part: number): boolean =>
+  part < glob.length && glob.charCodeAt(part) !== ANY_TEXT;
+
+const after = (glob: Glob, part: number): number =>
+  part + (glob.charCodeAt(part) === SET ? 1 + SET_CODES : 1);
+
+function accepts(glob: Glob, part: number, byte: number): boolean {
+  const code = glob.charCodeAt(part);
+  if (code !== SET) return code === byte || code === ANY_BYTE;
+  return ((glob.charCodeAt(part + 1 + (byte >> 4)) >> (byte & 15)) & 1) === 1;
+}
+
+/** How many of the `length` parts from `first` on match the bytes from `at` on, in a row. */
+function matched(glob: Glob, first: number, length: number, bytes: Uint8Array, at: number): number {
+  let count = 0;
+  for (let part = first; count < length && accepts(glob, part, bytes[at + count]); count++) {
+    part = after(glob, part);
   }
-  return true;
+  return count;
 }
 
 /** Above this many comparisons per byte of text, the bit-parallel search is faster. */
 const COMPARISONS_A_BYTE = 8;
 
-/** The first match of the section in `bytes[from, limit)`, or -1. */
-function find(section: Section, bytes: Uint8Array, from: number, limit: number): number {
-  const { length } = section;
+/** The first match in `bytes[from, limit)` of the `length` parts from `first` on, or -1. */
+function find(
+  glob: Glob,
+  first: number,
+  length: number,
+  bytes: Uint8Array,
+  from: number,
+  limit: number,
+): number {
   let comparisons = (limit - from) * COMPARISONS_A_BYTE;
   for (let at = from; at + length <= limit; at++) {
-    let index = 0;
-    while (index < length && accepts(section[index], bytes[at + index])) index++;
-    if (index === length) return at;
-    comparisons -= index;
-    if (comparisons < 0) return findAtOnce(section, bytes, at + 1, limit);
+    const count = matched(glob, first, length, bytes, at);
+    if (count === length) return at;
+    comparisons -= count;
+    if (comparisons < 0) return findAtOnce(glob, first, length, bytes, at + 1, limit);
   }
   return -1;
 }
@@ -106,14 +116,20 @@ function find(section: Section, bytes: Uint8Array, from: number, limit: number):
  * Like `find`, with one bit for each prefix of the section that the text so far ends with.
  * Reference: "shift-and" in Baeza-Yates and Gonnet, "A new approach to text searching".
  */
-function findAtOnce(section: Section, bytes: Uint8Array, from: number, limit: number): number {
-  const { length } = section;
+function findAtOnce(
+  glob: Glob,
+  first: number,
+  length: number,
+  bytes: Uint8Array,
+  from: number,
+  limit: number,
+): number {
   const words = Math.ceil(length / 32);
   /** By byte: which parts accept it. */
   const accepting = new Int32Array(256 * words);
-  for (const [index, part] of section.entries()) {
+  for (let index = 0, part = first; index < length; index++, part = after(glob, part)) {
     for (let byte = 0; byte < 256; byte++) {
-      if (accepts(part, byte)) accepting[byte * words + (index >> 5)] |= 1 << (index & 31);
+      if (accepts(glob, part, byte)) accepting[byte * words + (index >> 5)] |= 1 << (index & 31);
     }
   }
   const state = new Int32Array(words);
@@ -131,33 +147,42 @@ function findAtOnce(section: Section, bytes: Uint8Array, from: number, limit: nu
   return -1;
 }
 
-function accepts(part: Exclude<Part, 'star'>, byte: number): boolean {
-  if (typeof part === 'number') return part === byte;
-  return part === 'any' || part[byte] === 1;
-}
-
-function compile(pattern: Uint8Array, foldsCase: boolean): Part[] {
-  const parts: Part[] = [];
+export function compileGlob(pattern: Uint8Array, foldsCase = false): Glob {
+  const codes: number[] = [];
   let at = 0;
   while (at < pattern.length) {
     const byte = pattern[at];
     if (byte === STAR) {
-      if (parts.at(-1) !== 'star') parts.push('star');
-      at++;
+      codes.push(ANY_TEXT);
+      while (at < pattern.length && pattern[at] === STAR) at++;
     } else if (byte === QUESTION) {
-      parts.push('any');
+      codes.push(ANY_BYTE);
       at++;
     } else if (byte === OPEN) {
       const members = new Uint8Array(256);
       at = readSet(pattern, at + 1, members, foldsCase);
-      parts.push(members);
+      addSet(codes, members);
     } else {
       if (byte === BACKSLASH && at + 1 < pattern.length) at++;
-      parts.push(foldsCase ? bothCases(pattern[at]) : pattern[at]);
+      if (foldsCase) addSet(codes, bothCases(pattern[at]));
+      else codes.push(pattern[at]);
       at++;
     }
   }
-  return parts;
+  let glob = '';
+  for (let from = 0; from < codes.length; from += CODES_A_CALL) {
+    glob += String.fromCharCode(...codes.slice(from, from + CODES_A_CALL));
+  }
+  return glob;
+}
+
+function addSet(codes: number[], members: Uint8Array): void {
+  codes.push(SET);
+  for (let from = 0; from < 256; from += 16) {
+    let bits = 0;
+    for (let bit = 0; bit < 16; bit++) bits |= members[from + bit] << bit;
+    codes.push(bits);
+  }
 }
 
 /** Reads a set whose `[` is before `from`; returns the position after it. */

@@ -7,6 +7,7 @@ import {
 } from '../../base/resp/index.ts';
 import { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Session } from '../connection/session.ts';
+import { matchesGlob } from '../exec/glob.ts';
 import { latin1 } from '../exec/request.ts';
 import type { Audience, ChannelKind } from './subscriptions.ts';
 
@@ -29,13 +30,16 @@ export function deliveriesOf(
   if (subscribers.size > 0)
     deliveries.push(new Delivery(subscribers, word, [channel, message], key));
   if (kind === 'shardChannel') return deliveries;
-  for (const [pattern, matches] of audience.matchers) {
-    if (!matches(channel)) continue;
+  for (const [pattern, glob] of audience.globs) {
+    if (!matchesGlob(glob, channel)) continue;
     const parts = [Buffer.from(pattern, 'latin1'), channel, message];
     deliveries.push(new Delivery(audience.subscribers('pattern', pattern), 'pmessage', parts, key));
   }
   return deliveries;
 }
+
+export const receiversOf = (deliveries: readonly Delivery[]): number =>
+  deliveries.reduce((sum, { sessions }) => sum + sessions.size, 0);
 
 /** One message for the subscribers of a channel or pattern. For many, it is encoded once. */
 class Delivery {

@@ -8,7 +8,7 @@
  */
 import { slotOfChannel } from '../slots.ts';
 import type { Runtime } from '../../base/runtime/index.ts';
-import { latin1, type Call } from '../exec/call.ts';
+import type { Call } from '../exec/call.ts';
 import { announceStall, type LongStallHost } from '../exec/stalls.ts';
 import {
   type Publication,
@@ -22,7 +22,7 @@ import type { HeldMessages } from '../exec/held-messages.ts';
 import type { LongReply } from '../exec/long-reply.ts';
 import type { Read } from '../exec/reading.ts';
 import { ITEMS_AT_ONCE, type Work } from '../exec/work.ts';
-import { deliveriesOf } from './deliveries.ts';
+import { deliveriesOf, receiversOf } from './deliveries.ts';
 import type { Session } from '../connection/session.ts';
 import { SubscriptionChange, writeChange } from './subscription-change.ts';
 
@@ -287,23 +287,16 @@ export class PubSub {
 
   /** What `deliver` would return for a message of this client. */
   listeners(session: Session, kind: ChannelKind, channel: Uint8Array): number {
-    const audience = this.audienceOf(session);
-    if (audience === undefined) return 0;
-    let count = audience.subscribers(kind, latin1(channel, 0, channel.length)).size;
-    if (kind === 'shardChannel') return count;
-    for (const [pattern, matches] of audience.matchers) {
-      if (matches(channel)) count += audience.subscribers('pattern', pattern).size;
-    }
-    return count;
+    return receiversOf(deliveriesOf(this.audienceOf(session), kind, channel, channel));
   }
 
   /** Publishes to all nodes, or to those of the shard; returns the number of local deliveries. */
   publish(session: Session, kind: ChannelKind, channel: Uint8Array, message: Uint8Array): number {
     const { atomic, suspensions, cluster } = this.#node;
     const tenant = tenantOf(session);
+    const deliveries = deliveriesOf(this.#audiences.get(tenant), kind, channel, message);
+    const count = receiversOf(deliveries);
     if (!atomic.isRunning) {
-      const deliveries = deliveriesOf(this.#audiences.get(tenant), kind, channel, message);
-      const count = deliveries.reduce((sum, { sessions }) => sum + sessions.size, 0);
       if (count <= CLIENTS_A_STEP || !suspensions.allows(session, undefined)) {
         cluster?.publications.spread({ tenant, kind, channel, message });
         for (const each of deliveries) for (const client of each.sessions) each.sendTo(client);
@@ -314,7 +307,7 @@ export class PubSub {
     const held = { tenant, kind, channel: channel.slice(), message: message.slice() };
     atomic.messages.areCounted = true;
     atomic.messages.add(channel.length + message.length, () => this.#deliverInSteps(held));
-    return this.listeners(session, kind, channel);
+    return count;
   }
 
   /** Delivers a keyspace event about `key` to the subscribers on this node. */

@@ -53,6 +53,12 @@ export class SubscriptionChange {
     for (const name of isAll ? [] : before) if (names.add(name).size % STEP_ITEMS === 0) yield;
     let count = countOf(session, kind);
     let [stepNames, stepBytes] = [0, 0];
+    const isStepOver = ({ length }: string): boolean => {
+      stepBytes += length;
+      if (++stepNames < STEP_ITEMS && stepBytes < STEP_BYTES) return false;
+      [stepNames, stepBytes] = [0, 0];
+      return true;
+    };
     for (const name of isAll ? before : namesIn(request)) {
       if (isBegun ? !names.has(name) : isAll || names.delete(name)) {
         const sign = isBegun ? 1 : -1;
@@ -60,14 +66,14 @@ export class SubscriptionChange {
         this.bytes += sign * (SUBSCRIPTION_BYTES + name.length);
         this.changed.push(name);
         if (isBegun) names.add(name);
-        if (isBegun) audience.add(session, kind, name);
       }
       writeChange(out, session, kind, isBegun, name, count);
-      stepBytes += name.length;
-      if (++stepNames < STEP_ITEMS && stepBytes < STEP_BYTES) continue;
-
-      [stepNames, stepBytes] = [0, 0];
-      yield;
+      if (isStepOver(name)) yield;
+    }
+    // Not in the loop above: tables of equal size grow at the same name, which takes long for each.
+    for (const name of isBegun ? this.changed : []) {
+      audience.add(session, kind, name);
+      if (isStepOver(name)) yield;
     }
   }
 }

@@ -1,5 +1,5 @@
 /** The subscription state of `pub-sub.ts`. */
-import { globMatcher, type GlobMatcher } from '../exec/glob.ts';
+import { compileGlob, type Glob } from '../exec/glob.ts';
 
 /** A cluster-wide channel, a pattern of such channels, or a shard channel. */
 export type ChannelKind = 'channel' | 'pattern' | 'shardChannel';
@@ -34,7 +34,8 @@ export class Audience<Client extends Subscriber<Client>> {
     pattern: new Map(),
     shardChannel: new Map(),
   };
-  readonly matchers = new Map<string, GlobMatcher>();
+  /** The patterns of `entries`, compiled. */
+  readonly globs = new Map<string, Glob>();
   /** The changes in steps that are in progress. */
   unsettled = 0;
   /** Shared by the names that only this client has, so a set of one is never changed. */
@@ -74,8 +75,7 @@ export class Audience<Client extends Subscriber<Client>> {
     const alone = this.#alone.get(client) ?? new Set([client]);
     this.#alone.set(client, alone);
     this.entries[kind].set(name, alone);
-    if (kind !== 'pattern') return;
-    this.matchers.set(name, globMatcher(Buffer.from(name, 'latin1'), { isOfChannels: true }));
+    if (kind === 'pattern') this.globs.set(name, compileGlob(Buffer.from(name, 'latin1')));
   }
 
   remove(client: Client, kind: ChannelKind, name: string): void {
@@ -86,7 +86,7 @@ export class Audience<Client extends Subscriber<Client>> {
       return;
     }
     this.entries[kind].delete(name);
-    if (kind === 'pattern') this.matchers.delete(name);
+    if (kind === 'pattern') this.globs.delete(name);
   }
 }
 
