@@ -6,6 +6,11 @@ import { copyBytes } from '../runtime/index.ts';
 import type { LuaExports } from './interpreter.ts';
 import type { LuaMachine } from './machine.ts';
 
+/** The most that is copied without a chance to suspend. */
+export const PIECE_BYTES = 256 * 1024;
+/** Copying a byte to fresh memory costs as much as copying this many otherwise. */
+const FRESH_PRICE = 16;
+
 export class LongCalls {
   readonly #lua: LuaMachine;
   readonly #exports: LuaExports;
@@ -40,6 +45,30 @@ export class LongCalls {
     const address = lua.scratchFor(end - start);
     copyBytes(bytes, start, lua.heap.bytes, address, end - start);
     this.#enter((state) => this.#exports.lua_pushlstring(state, address, end - start), end - start);
+  }
+
+  /** Pushes a long string, and calls `next`. See `HostCalls.callThen`. */
+  pushThen(bytes: Uint8Array, next: () => number): number {
+    const address = this.#lua.scratchFor(bytes.length);
+    return this.copyThen(bytes, address, () => {
+      this.#lua.pushPart(address, bytes.length);
+      return next();
+    });
+  }
+
+  /** Copies the bytes into the machine's memory, and calls `next`. See `HostCalls.callThen`. */
+  copyThen(bytes: Uint8Array, address: number, next: () => number, from = 0): number {
+    const lua = this.#lua;
+    const { calls } = lua;
+    for (let at = from; at < bytes.length;) {
+      const length = Math.min(PIECE_BYTES, bytes.length - at);
+      copyBytes(bytes, at, lua.heap.bytes, address + at, length);
+      lua.charge(length * FRESH_PRICE);
+      at += length;
+      if (calls.isSuspensionDue && calls.canSuspend)
+        return calls.suspendThen(() => this.copyThen(bytes, address, next, at));
+    }
+    return next();
   }
 
   /** Raises the error of setting a key that is nil or NaN. Its handler may take long. */

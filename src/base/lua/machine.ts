@@ -268,15 +268,24 @@ export class LuaMachine extends LuaStack {
    * @param name the chunk name in errors, after an `@`; encoded as Latin-1
    */
   load(program: Uint8Array, name: string): boolean {
-    return this.#loaded(this.#compiler(program, name)(this.calls.state));
+    const { address, compile } = this.#compiler(program, name);
+    this.heap.bytes.set(program, address);
+    return this.#loaded(compile(this.calls.state));
   }
 
   /** Like `load`, in a host function. See `HostCalls.callThen`. */
   loadThen(program: Uint8Array, name: string, next: (isLoaded: boolean) => number): number {
-    return this.calls.callThen(this.#compiler(program, name), (it) => next(this.#loaded(it)));
+    const { address, compile } = this.#compiler(program, name);
+    return this.long.copyThen(program, address, () =>
+      this.calls.callThen(compile, (status) => next(this.#loaded(status))),
+    );
   }
 
-  #compiler(program: Uint8Array, name: string): (state: number) => number {
+  /** The caller copies the program to `address`. */
+  #compiler(
+    program: Uint8Array,
+    name: string,
+  ): { address: number; compile: (state: number) => number } {
     const space = program[0] === COMPILED ? ' ' : '';
     const [label] = name.split('\0', 1);
     // Anchor the name on the stack: the parser uses it, and the collector could free it.
@@ -285,9 +294,11 @@ export class LuaMachine extends LuaStack {
     const pointer = this.scratchFor(length + label.length + 1);
     const memory = this.heap.bytes;
     memory.set(Buffer.from(space), pointer);
-    memory.set(program, pointer + space.length);
     memory.set(Buffer.from(`${label}\0`, 'latin1'), pointer + length);
-    return (state) => this.lua.luaL_loadbuffer(state, pointer, length, pointer + length);
+    return {
+      address: pointer + space.length,
+      compile: (state) => this.lua.luaL_loadbuffer(state, pointer, length, pointer + length),
+    };
   }
 
   #loaded(status: number): boolean {
@@ -326,6 +337,13 @@ export class LuaMachine extends LuaStack {
       calls.opaqueFrames++;
     }
     return calls.isSuspended ? undefined : this.isFine(status);
+  }
+
+  /** Like `start`, in a host function. See `HostCalls.callThen`. */
+  startThen(args: number, handler: number, next: (hasReturned: boolean) => number): number {
+    const hasReturned = this.start(args, handler);
+    if (hasReturned !== undefined) return next(hasReturned);
+    return this.calls.continueWith((status) => next(this.isFine(status)));
   }
 
   resume(): boolean | undefined {

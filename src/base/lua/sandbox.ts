@@ -201,14 +201,15 @@ export class Sandbox {
   }
 
   /**
-   * Like `LuaMachine.call`, without arguments or results, using `globals` during the call.
-   * Functions that it defines see the usual globals when they are called later.
+   * Like `LuaMachine.startThen`, without arguments, using `globals` during the call. Functions that
+   * it defines see the usual globals when they are called later.
    */
-  callWithGlobals(globals: number): boolean {
+  callWithGlobals(globals: number, next: (hasReturned: boolean) => number): number {
     this.#showGlobals(globals);
-    const hasRun = this.lua.call(0, 0);
-    this.#showGlobals(this.#globals);
-    return hasRun;
+    return this.lua.startThen(0, 0, (hasReturned) => {
+      this.#showGlobals(this.#globals);
+      return next(hasReturned);
+    });
   }
 
   #showGlobals(globals: number): void {

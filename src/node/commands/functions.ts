@@ -28,7 +28,7 @@ import {
   tenantOf,
   type LibraryEdit,
 } from '../scripts/index.ts';
-import type { Rest } from '../exec/work.ts';
+import type { Rest, Work } from '../exec/work.ts';
 import { container, subcommandsWith } from './container.ts';
 import { readKeysEnd, runScript, scriptCommand } from './scripts.ts';
 
@@ -82,7 +82,7 @@ function change(
   session.block({ reason: 'functions' });
 }
 
-function load(call: Call, node: NodeParts): void {
+function* load(call: Call, node: NodeParts): Work {
   const last = call.count - 1;
   for (let index = 2; index < last; index++) {
     if (call.is(index, 'replace')) continue;
@@ -93,14 +93,14 @@ function load(call: Call, node: NodeParts): void {
     call.fail(LIBRARIES_TOO_LARGE);
     return;
   }
-  const libraries = node.scripts.compile(call, [call.text(last)]);
+  const libraries = yield* node.scripts.compile(call, [call.text(last)]);
   if (libraries === undefined) return;
   const [{ name }] = libraries;
   const whenPresent = last > 2 ? undefined : () => `ERR Library '${name}' already exists`;
   change(call, node, [name], adding(libraries, whenPresent), (out) => writeBulkText(out, name));
 }
 
-function restore(call: Call, node: NodeParts): void {
+function* restore(call: Call, node: NodeParts): Work {
   const policy = call.count === 4 ? call.word(3) : 'append';
   if (call.count > 4) {
     call.failSubcommand();
@@ -116,7 +116,7 @@ function restore(call: Call, node: NodeParts): void {
     return;
   }
   const texts = codes.map((code) => latin1(code, 0, code.length));
-  const libraries = node.scripts.compile(call, texts);
+  const libraries = yield* node.scripts.compile(call, texts);
   if (libraries === undefined) return;
   const alone = adding(libraries, (name) => `ERR Library '${name}' already exists`)(
     { byName: new Map(), functions: new Map() },

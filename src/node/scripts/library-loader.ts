@@ -40,18 +40,32 @@ export class LibraryLoader {
     this.#globals = sandbox.makeGlobals('redis', { ...Object.fromEntries(allowed), ...register });
   }
 
-  /** Returns the library, or an error reply. */
-  load(code: string): LoadedLibrary | string {
+  /**
+   * Loads a library in a host function, which may be suspended and must return what this returns.
+   *
+   * @param next gets the library, or an error reply
+   */
+  loadThen(code: string, next: (loaded: LoadedLibrary | string) => number): number {
     const metadata = readMetadata(code);
-    if (typeof metadata === 'string') return `ERR ${metadata}`;
+    if (typeof metadata === 'string') return next(`ERR ${metadata}`);
     const lua = this.#lua;
-    lua.top = 0;
-    if (!lua.load(Buffer.from(code.slice(metadata.length), 'latin1'), SOURCE)) {
-      return `ERR Error compiling function: ${lua.text(-1)}`;
-    }
-    this.#registered = new Map();
-    const hasRun = this.#sandbox.callWithGlobals(this.#globals);
-    const registered = [...this.#registered.values()];
+    const { top } = lua;
+    const end = (loaded: LoadedLibrary | string): number => {
+      lua.top = top;
+      return next(loaded);
+    };
+    return lua.loadThen(Buffer.from(code.slice(metadata.length), 'latin1'), SOURCE, (isLoaded) => {
+      if (!isLoaded) return end(`ERR Error compiling function: ${lua.text(-1)}`);
+      this.#registered = new Map();
+      return this.#sandbox.callWithGlobals(this.#globals, (hasRun) =>
+        end(this.#resultOf(metadata.name, code, hasRun)),
+      );
+    });
+  }
+
+  #resultOf(libraryName: string, code: string, hasRun: boolean): LoadedLibrary | string {
+    const lua = this.#lua;
+    const registered = [...(this.#registered?.values() ?? [])];
     this.#registered = undefined;
     if (!hasRun) {
       const isTable = lua.typeOf(-1) === LUA_TYPE.table;
@@ -67,7 +81,7 @@ export class LibraryLoader {
       flags,
     }));
     return {
-      library: { name: metadata.name, code, functions },
+      library: { name: libraryName, code, functions },
       callbacks: new Map(registered.map(({ name, callback }) => [name, callback])),
     };
   }

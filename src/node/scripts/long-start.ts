@@ -1,6 +1,6 @@
 /**
- * Starts a script that takes long to compile, or has very many arguments. A host function does both
- * as a part of the program, where it can be suspended, and then calls the script.
+ * Starts a script or function that takes long to load, or has very many or long arguments. A host
+ * function prepares both as a part of the program, where it can be suspended, and then makes the call.
  */
 import type { LuaMachine, Sandbox } from '../../base/lua/index.ts';
 import type { RequestArguments } from '../exec/request.ts';
@@ -8,14 +8,13 @@ import type { RequestArguments } from '../exec/request.ts';
 /** Shorter source compiles within a few milliseconds. */
 export const COMPILED_AT_ONCE_BYTES = 32 * 1024;
 
-export const SOURCE = '@user_script';
+/** A longer argument is copied in pieces. */
+const ARGUMENT_BYTES_AT_ONCE = 1024 * 1024;
 
 export interface Start {
-  /** The handle of the compiled function, or its source. */
-  readonly code: number | Uint8Array;
-  /** Called with the handle of the new function, or with the compiler's error. */
-  readonly onCompiled: (result: number | string) => void;
-  /** Undefined if the script is only compiled. The keys are arguments `[keysStart, keysEnd)`. */
+  /** Pushes the function and returns what `next` returns, or returns 0. See `HostCalls.callThen`. */
+  readonly load: (next: () => number) => number;
+  /** Undefined if the code is only loaded. The keys are arguments `[keysStart, keysEnd)`. */
   readonly request: RequestArguments | undefined;
   readonly keysStart: number;
   readonly keysEnd: number;
@@ -40,21 +39,11 @@ export class LongStart {
   }
 
   readonly #run = (): number => {
-    const lua = this.#lua;
     const start = this.#start;
     this.#start = undefined;
     if (start === undefined) return 0;
-    const { code, onCompiled } = start;
     this.#sandbox.pushHandler();
-    if (typeof code === 'number') {
-      lua.pushKept(code);
-      return this.#pushArguments(start);
-    }
-    return lua.loadThen(code, SOURCE, (isLoaded) => {
-      lua.pushCopy(-1);
-      onCompiled(isLoaded ? lua.keep() : lua.text(-1));
-      return isLoaded ? this.#pushArguments(start) : 0;
-    });
+    return start.load(() => this.#pushArguments(start));
   };
 
   #pushArguments({ request, keysStart, keysEnd, globals }: Start): number {
@@ -81,26 +70,25 @@ export class LongStart {
     const lua = this.#lua;
     const { argumentBytes, starts, ends } = request;
     let at = from;
+    const afterPush = (): number => {
+      lua.setItem(-2, at - first + 1);
+      return this.#pushItems(request, first, at + 1, to, next);
+    };
     for (; at < to && !lua.calls.isSuspensionDue; at++) {
+      if (ends[at] - starts[at] > ARGUMENT_BYTES_AT_ONCE) {
+        return lua.long.pushThen(argumentBytes.subarray(starts[at], ends[at]), afterPush);
+      }
       lua.long.pushBytes(argumentBytes, starts[at], ends[at]);
-      if (lua.calls.isSuspended) break;
+      if (lua.calls.isSuspended) return lua.calls.continueWith(afterPush);
       lua.setItem(-2, at - first + 1);
     }
     if (at === to) return next();
-    const isPushed = lua.calls.isSuspended;
-    if (!isPushed) lua.calls.suspend();
-    return lua.calls.continueWith(() => {
-      if (isPushed) lua.setItem(-2, at - first + 1);
-      return this.#pushItems(request, first, isPushed ? at + 1 : at, to, next);
-    });
+    return lua.calls.suspendThen(() => this.#pushItems(request, first, at, to, next));
   }
 
   /** The error handler has added the script's location to an error, which is then raised again. */
   #call(): number {
     const lua = this.#lua;
-    const end = (hasReturned: boolean): number => (hasReturned ? 1 : lua.raise());
-    const hasReturned = lua.start(lua.top - 2, 1);
-    if (hasReturned !== undefined) return end(hasReturned);
-    return lua.calls.continueWith((status) => end(lua.isFine(status)));
+    return lua.startThen(lua.top - 2, 1, (hasReturned) => (hasReturned ? 1 : lua.raise()));
   }
 }

@@ -19,9 +19,12 @@ import type { Script } from './script-cache.ts';
 import { ScriptRequest } from './script-request.ts';
 import type { Rest, Work } from '../exec/work.ts';
 
+/** A script, a function, or the code of a library. */
+export type Program = Script | Pick<FoundFunction, 'name' | 'heading'>;
+
 /** How a script is called. */
-export interface ScriptCall {
-  readonly script: Script | FoundFunction;
+export interface ScriptCall<Code = Script | FoundFunction> {
+  readonly script: Code;
   readonly mayWrite: boolean;
   /** The keys are arguments `[keysStart, keysEnd)`; `ARGV` follows. */
   readonly keysStart: number;
@@ -117,7 +120,7 @@ export class NodeHost implements ScriptHost {
    * Atomically calls the function on the stack, between the error handler and its arguments, and
    * writes its return value.
    */
-  run(call: Call, of: ScriptCall, lua: LuaMachine, reply: LuaToReply): Outcome {
+  run(call: Call, of: ScriptCall<Program>, lua: LuaMachine, reply: LuaToReply): Outcome {
     const { script, mayWrite, slot } = of;
     const { atomic } = this.#node;
     const { memory } = atomic;

@@ -14,20 +14,22 @@ import { ERRORS } from '../exec/errors.ts';
 import type { Session } from '../connection/session.ts';
 import type { FoundFunction } from './function-libraries.ts';
 import { LibraryLoader, type LoadedLibrary } from './library-loader.ts';
-import { COMPILED_AT_ONCE_BYTES, LongStart, SOURCE } from './long-start.ts';
+import { COMPILED_AT_ONCE_BYTES, LongStart, type Start } from './long-start.ts';
 import { LuaToReply, writeFailure } from './lua-to-reply.ts';
 import {
   NodeHost,
   ScriptEnded,
   TOO_MUCH_MEMORY,
   type Outcome,
+  type Program,
   type ScriptCall,
   type ScriptsHost,
 } from './node-host.ts';
 import { redisLibrary, systemLibrary } from './redis-library.ts';
 import { LOADED_BYTES_MAX, ScriptCache, type Script } from './script-cache.ts';
+import { headingOfFlags } from './shebang.ts';
 import { SpareMemory } from './spare-memory.ts';
-import { ITEMS_AT_ONCE, type Rest, type Work } from '../exec/work.ts';
+import { andThen, isLongRequest, type Rest, type Work } from '../exec/work.ts';
 
 interface Machine {
   /** The tenant's number for scripts, and `functionsKey` of it for functions. */
@@ -37,7 +39,7 @@ interface Machine {
   readonly reply: LuaToReply;
   readonly longStart: LongStart;
   /** Replaces the reply of a script that has ended, or was only compiled. */
-  replyInstead: ((call: Call) => void) | undefined;
+  replyInstead: (() => void) | undefined;
   /** The addresses of these names. */
   readonly names: { readonly keys: number; readonly argv: number };
   /** Each script's handle for its compiled function. */
@@ -53,6 +55,11 @@ const CACHES_BYTES_MAX = 128 * 1024 * 1024;
 const MACHINES_MAX = 16;
 /** A larger machine is discarded after use, since its memory never shrinks. */
 const MACHINE_BYTES_KEPT = 32 * 1024 * 1024;
+
+const SOURCE = '@user_script';
+/** For code that is only loaded. */
+const NOT_CALLED = { mayWrite: false, keysStart: 0, keysEnd: 0, slot: undefined } as const;
+const LIBRARY = { ...NOT_CALLED, script: { name: 'library', heading: headingOfFlags([]) } };
 
 export class Scripts {
   /** Whether a script is executing. */
@@ -131,13 +138,7 @@ export class Scripts {
       cache.keep(script);
       writeBulkText(call.out, script.sha);
     };
-    if (isLong(script)) {
-      return this.run(
-        call,
-        { script, mayWrite: false, keysStart: 0, keysEnd: 0, slot: undefined },
-        keep,
-      );
-    }
+    if (isLong(script)) return this.run(call, { ...NOT_CALLED, script }, keep);
     const compile = (machine: Machine) => this.#functionOf(call, machine, script);
     if (this.#use(call, tenantOf(call.session), compile) === undefined) cache.forget(script);
     else keep();
@@ -163,17 +164,22 @@ export class Scripts {
   }
 
   /** Checks the code of libraries, and finds their functions; undefined after an error reply. */
-  compile(call: Call, codes: readonly string[]): FunctionLibrary[] | undefined {
-    return this.#use(call, functionsKey(tenantOf(call.session)), (machine) => {
-      const libraries: FunctionLibrary[] = [];
-      for (const code of codes) {
-        const loaded = loadLibrary(call, machine, code);
-        if (loaded === undefined) return undefined;
-        machine.loader.unload(loaded);
-        libraries.push(loaded.library);
-      }
-      return libraries;
-    });
+  *compile(call: Call, codes: readonly string[]): Work<FunctionLibrary[] | undefined> {
+    const libraries: FunctionLibrary[] = [];
+    for (const code of codes) {
+      const check = (machine: Machine): Rest => {
+        const load = (): number =>
+          loadLibrary(call, machine, code, (loaded) => {
+            machine.loader.unload(loaded);
+            libraries.push(loaded.library);
+            return 0;
+          });
+        return this.#startLong(call, machine, LIBRARY, load, () => {});
+      };
+      yield* andThen(this.#use(call, functionsKey(tenantOf(call.session)), check));
+      if (call.failed) return undefined;
+    }
+    return libraries;
   }
 
   /** A library was replaced or removed. */
@@ -199,13 +205,14 @@ export class Scripts {
       const { sandbox, host, names } = machine;
       const { lua } = sandbox;
       lua.top = 0;
-      const isToCompile = isScript && isLong(script) && !machine.functions.has(script);
-      if (isToCompile || onLoaded !== undefined || call.count > ITEMS_AT_ONCE) {
-        return this.#startLong(call, machine, of, onLoaded);
+      const isToLoad = isScript
+        ? isLong(script) && !machine.functions.has(script)
+        : callbackOf(machine, script) === undefined;
+      if (isToLoad || onLoaded !== undefined || isLongRequest(call)) {
+        const load = this.#loadOf(call, machine, script);
+        return load && this.#startLong(call, machine, of, load, onLoaded);
       }
-      const kept = isScript
-        ? this.#functionOf(call, machine, script)
-        : callbackOf(call, machine, script);
+      const kept = isScript ? this.#functionOf(call, machine, script) : callbackOf(machine, script);
       if (kept === undefined) return;
       sandbox.pushHandler();
       lua.pushKept(kept);
@@ -218,40 +225,46 @@ export class Scripts {
     });
   }
 
+  /** How `LongStart` gets the function to call. Undefined after an error reply. */
+  #loadOf(call: Call, machine: Machine, script: ScriptCall['script']): Start['load'] | undefined {
+    if (!('sha' in script)) return (next) => pushCallback(call, machine, script, next);
+    const { lua } = machine.sandbox;
+    if (!isLong(script) || machine.functions.has(script)) {
+      const kept = this.#functionOf(call, machine, script);
+      return kept === undefined ? undefined : (next) => pushKept(machine, kept, next);
+    }
+    const cache = this.#cacheOf(call.session);
+    return (next) =>
+      lua.loadThen(script.body.subarray(script.heading.bytes), SOURCE, (isLoaded) => {
+        if (isLoaded) {
+          lua.pushCopy(-1);
+          machine.functions.set(script, lua.keep());
+          return next();
+        }
+        const error = compileError(lua.text(-1));
+        machine.replyInstead = () => refuseSource(call, cache, script, error);
+        return 0;
+      });
+  }
+
+  /** @param onLoaded if given, the code is only loaded, and this replies */
   #startLong(
     call: Call,
     machine: Machine,
-    of: ScriptCall,
+    of: ScriptCall<Program>,
+    load: Start['load'],
     onLoaded: (() => void) | undefined,
   ): Rest {
     const { script, keysStart, keysEnd } = of;
-    const { sandbox, host, functions } = machine;
-    const isScript = 'sha' in script;
-    const code = !isScript
-      ? callbackOf(call, machine, script)
-      : isLong(script)
-        ? (functions.get(script) ?? script.body.subarray(script.heading.bytes))
-        : this.#functionOf(call, machine, script);
-    if (code === undefined) return;
-    const cache = this.#cacheOf(call.session);
+    const { sandbox, host } = machine;
     const replyStart = call.out.length;
-    const replyInstead = (write: () => void): void => {
-      machine.replyInstead = ({ out }) => {
-        out.length = replyStart;
-        write();
-      };
-    };
-    const onCompiled = (result: number | string): void => {
-      if (!isScript) return;
-      if (typeof result === 'number') functions.set(script, result);
-      else replyInstead(() => refuseSource(call, cache, script, compileError(result)));
-    };
-    if (onLoaded !== undefined) replyInstead(onLoaded);
+    machine.replyInstead = onLoaded;
     if (!this.#node.atomic.isRunning) call.load(call.keep());
     const request = onLoaded === undefined ? call.view() : undefined;
-    const globals = isScript ? machine.names : undefined;
+    const globals = 'sha' in script ? machine.names : undefined;
+    sandbox.lua.top = 0;
     sandbox.pushHandler();
-    machine.longStart.push({ code, onCompiled, request, keysStart, keysEnd, globals });
+    machine.longStart.push({ load, request, keysStart, keysEnd, globals });
     const outcome = host.run(call, of, sandbox.lua, machine.reply);
     return this.#conclude(call, machine, script, outcome, replyStart);
   }
@@ -259,14 +272,16 @@ export class Scripts {
   #conclude(
     call: Call,
     machine: Machine,
-    script: ScriptCall['script'],
+    script: Program,
     outcome: Outcome,
     replyStart: number,
   ): Rest {
     const { sandbox, host, replyInstead } = machine;
     if (outcome !== 'suspended') machine.replyInstead = undefined;
     if (outcome === 'returned') {
-      replyInstead?.(call);
+      if (replyInstead === undefined) return;
+      call.out.length = replyStart;
+      replyInstead();
     } else if (outcome === 'suspended') {
       machine.isBusy = true;
       this.#machineInUse = undefined;
@@ -279,7 +294,7 @@ export class Scripts {
     }
   }
 
-  *#resume(call: Call, machine: Machine, script: ScriptCall['script'], replyStart: number): Work {
+  *#resume(call: Call, machine: Machine, script: Program, replyStart: number): Work {
     const { host, sandbox, reply } = machine;
     for (let outcome: Outcome = 'suspended'; outcome === 'suspended';) {
       yield* host.pause();
@@ -450,32 +465,47 @@ function refuseSource(call: Call, cache: ScriptCache, script: Script, error: str
 
 const functionsKey = (tenant: number): number => -1 - tenant;
 
-/** Undefined after an error reply. */
-function loadLibrary(call: Call, machine: Machine, code: string): LoadedLibrary | undefined {
-  const loaded = machine.loader.load(code);
-  const { lua } = machine.sandbox;
-  lua.top = 0;
-  if (typeof loaded !== 'string') return loaded;
-  call.fail(lua.isSpent ? TOO_MUCH_MEMORY : loaded);
-  return undefined;
+/** Calls `next` with the library, in a host function. Otherwise an error becomes the reply. */
+function loadLibrary(
+  call: Call,
+  machine: Machine,
+  code: string,
+  next: (loaded: LoadedLibrary) => number,
+): number {
+  return machine.loader.loadThen(code, (loaded) => {
+    if (typeof loaded !== 'string') return next(loaded);
+    machine.replyInstead = () => call.fail(machine.sandbox.lua.isSpent ? TOO_MUCH_MEMORY : loaded);
+    return 0;
+  });
 }
 
-/** Loads the library if needed and returns the function's handle. Undefined after an error. */
-function callbackOf(
+/** Loads the function's library if needed, and pushes the function, in a host function. */
+function pushCallback(
   call: Call,
   machine: Machine,
   { library, name }: FoundFunction,
-): number | undefined {
-  let loaded = machine.libraries.get(library);
-  if (loaded === undefined) {
-    loaded = loadLibrary(call, machine, library.code);
-    if (loaded === undefined) return undefined;
+  next: () => number,
+): number {
+  const push = (loaded: LoadedLibrary): number => {
     machine.libraries.set(library, loaded);
-  }
-  const callback = loaded.callbacks.get(name);
-  if (callback === undefined)
-    call.fail(`ERR the library ${library.name} no longer registers ${name}`);
-  return callback;
+    const kept = loaded.callbacks.get(name);
+    if (kept !== undefined) return pushKept(machine, kept, next);
+    machine.replyInstead = () =>
+      call.fail(`ERR the library ${library.name} no longer registers ${name}`);
+    return 0;
+  };
+  const loaded = machine.libraries.get(library);
+  return loaded === undefined ? loadLibrary(call, machine, library.code, push) : push(loaded);
+}
+
+function pushKept({ sandbox }: Machine, kept: number, next: () => number): number {
+  sandbox.lua.pushKept(kept);
+  return next();
+}
+
+/** The function's handle, if its library is loaded. */
+function callbackOf({ libraries }: Machine, { library, name }: FoundFunction): number | undefined {
+  return libraries.get(library)?.callbacks.get(name);
 }
 
 function pushArguments(

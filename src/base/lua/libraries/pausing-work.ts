@@ -4,12 +4,10 @@
  * Each of its loops begins an iteration with `mustPause`. If that is set, it passes its rest to `add`
  * and returns, and so do the loops around it. A short call allocates nothing for this.
  */
-import { Continuations, copyBytes, type OutputBuffer } from '../../runtime/index.ts';
+import { Continuations, type OutputBuffer } from '../../runtime/index.ts';
+import { PIECE_BYTES } from '../long-calls.ts';
 import type { LuaMachine } from '../machine.ts';
 
-/** Copying a byte to fresh memory costs as much as copying this many otherwise. */
-const FRESH_PRICE = 16;
-const PIECE_BYTES = 256 * 1024;
 /** A larger table takes long to grow. */
 const ENTRIES_AT_ONCE = 1024;
 
@@ -81,23 +79,16 @@ export class PausingWork extends Continuations {
   /** Pushes the buffer's content as the host function's result, and empties the buffer. */
   returnBytes(out: OutputBuffer): number {
     const lua = this.#lua;
-    if (out.length > PIECE_BYTES) return this.#returnLong(out, lua.scratchFor(out.length), 0);
+    if (out.length > PIECE_BYTES) return this.#returnLong(out);
     lua.pushBytes(out.bytes, 0, out.length);
     out.clear();
     return 1;
   }
 
-  #returnLong(out: OutputBuffer, address: number, from: number): number {
-    const lua = this.#lua;
-    const { length } = out;
-    for (let at = from; ; at += PIECE_BYTES) {
-      if (this.mustPause()) return lua.calls.suspendThen(() => this.#returnLong(out, address, at));
-      if (at >= length) break;
-      copyBytes(out.bytes, at, lua.heap.bytes, address + at, Math.min(PIECE_BYTES, length - at));
-      lua.charge(PIECE_BYTES * FRESH_PRICE);
-    }
-    out.clear();
-    lua.pushPart(address, length);
-    return 1;
+  #returnLong(out: OutputBuffer): number {
+    return this.#lua.long.pushThen(out.view(), () => {
+      out.clear();
+      return 1;
+    });
   }
 }

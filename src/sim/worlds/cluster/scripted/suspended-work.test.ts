@@ -301,6 +301,22 @@ test('FUNCTION KILL stops a suspended function, and SCRIPT KILL does not @all', 
   expect(world.ask(own, ['MGET', FIRST, SECOND])).toBe('1,1');
 });
 
+test('a slow library is suspended while it is checked, and while its first call loads it', () => {
+  const world = new World();
+  const [own, other] = TENANTS.map((tenant) => world.connect(tenant));
+  const library = `#!lua name=l
+    ${spin(200)} redis.register_function('first', function(KEYS) return ${incr(1)} end)`;
+  for (const request of [
+    ['FUNCTION', 'LOAD', library],
+    ['FCALL', 'first', '1', FIRST],
+  ]) {
+    world.begin([request, ['PING']], own);
+    expect([world.ask(other, ['PING']), own.replies]).toEqual(['PONG', []]);
+    world.cluster.until(() => own.replies.length === 2);
+    expect(own.replies.splice(0)).toEqual([request[0] === 'FCALL' ? '1' : 'l', 'PONG']);
+  }
+});
+
 test('a warm restart saves all of a suspended script @all', () => {
   const world = new WarmWorld({ nodes: ['n1'], hasScriptTime: true });
   const { cluster } = world;
