@@ -140,9 +140,8 @@ export function loadSortedSet(store: CollectionStore, set: SortedSet, run: Eleme
   return true;
 }
 
-/** Adding 0 turns -0 into 0. */
 const scoreOf = ({ bytes, starts, nameLengths }: ElementRun, element: number): number =>
-  viewOf(bytes).getFloat64(starts[element] + nameLengths[element], true) + 0;
+  viewOf(bytes).getFloat64(starts[element] + nameLengths[element], true);
 
 /** Whether the run is sorted, and starts after the set's last member. */
 function isAscending(set: SortedSet, run: ElementRun): boolean {

@@ -14,9 +14,9 @@ const SHORT = 253;
 const INTEGER = 254;
 const DOUBLE = 255;
 
-/** The encoded size of a score, which must not be -0. */
+/** The encoded size of a score. */
 export function scoreBytes(score: number): number {
-  if ((score | 0) !== score) return 9;
+  if (!Object.is(score | 0, score)) return 9;
   if (score >= 0 && score < SHORT) return 1;
   return (score << 16) >> 16 === score ? 3 : 5;
 }

@@ -104,9 +104,18 @@ export class SortedSet extends SortedLeaf {
 
   /** Like `set`, directly after `find`, whose result is `isThere`. */
   give(bytes: Uint8Array, start: number, length: number, score: number, isThere: boolean): boolean {
+    // Adding 0 turns -0 into 0. Only `put` keeps it, for a restored set.
+    return this.#give(bytes, start, length, score + 0, isThere);
+  }
+
+  #give(
+    bytes: Uint8Array,
+    start: number,
+    length: number,
+    given: number,
+    isThere: boolean,
+  ): boolean {
     this.assertEditing();
-    // 0 and -0 are the same score.
-    const given = score + 0;
     if (isThere && this.score === given) return false;
     const { journal } = this.store;
     if (journal.isOn) this.#noteMember(journal, bytes, start, length, given);
@@ -127,7 +136,8 @@ export class SortedSet extends SortedLeaf {
     value: Uint8Array,
     valueStart: number,
   ): boolean {
-    return this.set(name, start, length, viewOf(value).getFloat64(valueStart, true));
+    const score = viewOf(value).getFloat64(valueStart, true);
+    return this.#give(name, start, length, score, this.find(name, start, length));
   }
 
   cut(bytes: Uint8Array, start: number, length: number): boolean {
@@ -189,7 +199,13 @@ export class SortedSet extends SortedLeaf {
     this.abandon();
     let start = 0;
     for (const [at, end] of ends.entries()) {
-      this.set(kept.bytes, start, end - start, scores[at]);
+      this.#give(
+        kept.bytes,
+        start,
+        end - start,
+        scores[at],
+        this.find(kept.bytes, start, end - start),
+      );
       start = end;
     }
   }

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EFFORT } from '../../../../test/harness/effort.ts';
+import { dumpWith, listpackOf } from '../../../../test/harness/dumps.ts';
 import { Engine, Journal } from '../../../engine/index.ts';
 import { DumpWriter } from '../../../base/rdb/index.ts';
 import { withView } from '../../../base/runtime/index.ts';
@@ -13,6 +14,7 @@ const TYPES = {
   list: { add: 'RPUSH', read: ['LRANGE', '0', '-1'] },
   'sorted set': { add: 'ZADD', read: ['ZRANGE', '0', '-1', 'WITHSCORES'] },
 } as const;
+const SORTED_SET_LISTPACK = 17;
 type Type = keyof typeof TYPES;
 type Element = [name: string, value: string, score: number];
 
@@ -21,7 +23,11 @@ const text = fc.oneof(
   { weight: 8, arbitrary: fc.stringMatching(/^[a-z]{0,12}$/) },
   { weight: 1, arbitrary: fc.nat(200).map((length) => 'x'.repeat(length)) },
 );
-const score = fc.oneof(fc.integer({ min: -3, max: 3 }), fc.double({ noNaN: true }));
+/** Without -0, which only `RESTORE` keeps. */
+const score = fc.oneof(
+  fc.integer({ min: -3, max: 3 }),
+  fc.double({ noNaN: true }).map((it) => it + 0),
+);
 /** Dumps on both sides of the size that is stored directly. */
 const elements = fc.uniqueArray(fc.tuple(text, text, score), {
   minLength: 1,
@@ -53,6 +59,24 @@ function described(engine: Engine, domain: Parameters<Engine['flush']>[0]): stri
   engine.collections.describe(engine.find(domain, Buffer.from('copy'), 0, 4), journal);
   return Buffer.from(journal.out.view()).toString('latin1');
 }
+
+test('a restored score of -0 keeps its sign, as in Redis, unless the set is packed anew', () => {
+  const ask = new NodeWorld().mainClient.asker(5);
+  const scoreAfter = (dump: Buffer): string | undefined => {
+    ask('RESTORE', 'key', '0', dump, 'REPLACE');
+    return ask('ZSCORE', 'key', 'zero').split('\r\n').at(1);
+  };
+  const beside = (...names: string[]): Buffer =>
+    dumpOf('sorted set', [['zero', '', -0], ...names.map((name): Element => [name, '', 1])]);
+  const packed = listpackOf(['zero', '-0']);
+  const dumps = [
+    beside('short'),
+    beside('x'.repeat(65)),
+    beside(...Array.from({ length: 200 }, (_, at) => `${at}`)),
+    dumpWith(SORTED_SET_LISTPACK, (writer) => writer.string(packed, 0, packed.length)),
+  ];
+  expect(dumps.map(scoreAfter)).toEqual(['0', '-0', '-0', '-0']);
+});
 
 test('a restored collection equals one built by commands from the same elements', () => {
   const ask = new NodeWorld().mainClient.asker(5);

@@ -92,7 +92,7 @@ function restoreSmall(call: Call, node: NodeParts, deadlineMs: number): boolean 
   if (restored.kind !== 'collection' || parts.count > SMALL_PARTS_MAX) return false;
   const { type } = restored;
   if (type !== 'sorted set') readElements(parts, type === 'hash');
-  else if (!readMembers(parts)) return false;
+  else if (!readMembers(parts, fitsSmall(node, parts.count / 2, parts))) return false;
   if (type !== 'list' && run.hasEqualNames()) return false;
   const { collections } = call.engine;
   const collection = collections.of(typeOf(type));
@@ -112,7 +112,7 @@ function readElements(parts: Parts, hasValues: boolean): void {
 }
 
 /** False if a score is invalid. */
-function readMembers(parts: Parts): boolean {
+function readMembers(parts: Parts, isSmall: boolean): boolean {
   const { bytes, count } = parts;
   scored.clear();
   scored.reserve(parts.startOf(count) + count * SCORE_BYTES);
@@ -120,7 +120,7 @@ function readMembers(parts: Parts): boolean {
   const isReversed = isDescending(parts);
   for (let done = 0; done < count; done += 2) {
     const at = isReversed ? count - 2 - done : done;
-    const score = scoreAt(parts, at + 1);
+    const score = scoreAt(parts, at + 1, isSmall);
     if (Number.isNaN(score)) return false;
     run.add(scored.length, parts.lengthOf(at), SCORE_BYTES);
     scored.append(bytes, parts.startOf(at), parts.startOf(at + 1));
@@ -130,10 +130,20 @@ function readMembers(parts: Parts): boolean {
   return true;
 }
 
-/** NaN if it is invalid. Adding 0 turns -0 into 0. */
-function scoreAt(parts: Parts, index: number): number {
-  if (parts.hasBinaryScores) return parts.binaryScoreAt(index) + 0;
-  return doubleOf(parts.bytes, parts.startOf(index), parts.startOf(index + 1)) + 0;
+/**
+ * NaN if it is invalid. As in Redis, -0 becomes 0 only if the set is converted to the small encoding.
+ *
+ * @param isSmall whether the set fits that encoding
+ */
+function scoreAt(parts: Parts, index: number, isSmall: boolean): number {
+  if (!parts.hasBinaryScores)
+    return doubleOf(parts.bytes, parts.startOf(index), parts.startOf(index + 1));
+  return isSmall ? parts.binaryScoreAt(index) + 0 : parts.binaryScoreAt(index);
+}
+
+function fitsSmall({ engine }: NodeParts, members: number, { longest }: Parts): boolean {
+  const { sortedSetEntriesMax, sortedSetValueBytesMax } = engine.collections.store.limits;
+  return members <= sortedSetEntriesMax && longest <= sortedSetValueBytesMax;
 }
 
 interface Restoring {
@@ -166,9 +176,10 @@ function* putDump(maker: Maker, restoring: Restoring): Work {
     problem = yield* dump.decode(parts, () => {
       isEmpty &&= parts.count === 0;
       maker.failure = check?.(parts.longest);
+      const isSmall = type === 'sorted set' && fitsSmall(node, dump.count ?? 0, parts);
       for (let done = 0; done < parts.count && !isDue; done += stride) {
         const at = dump.isDescending ? parts.count - stride - done : done;
-        if (isNew?.(at) === false || !putElement(maker, type, parts, at)) return false;
+        if (isNew?.(at) === false || !putElement(maker, type, parts, at, isSmall)) return false;
       }
       return maker.failure === undefined;
     });
@@ -209,7 +220,13 @@ function duplicateCheck(
 }
 
 /** False if its score or deadline is invalid. */
-function putElement(maker: Maker, type: CollectionName, parts: Parts, at: number): boolean {
+function putElement(
+  maker: Maker,
+  type: CollectionName,
+  parts: Parts,
+  at: number,
+  isSmall: boolean,
+): boolean {
   const { bytes } = parts;
   const start = parts.startOf(at);
   const length = parts.lengthOf(at);
@@ -220,7 +237,7 @@ function putElement(maker: Maker, type: CollectionName, parts: Parts, at: number
   const valueStart = start + length;
   const valueEnd = valueStart + parts.lengthOf(at + 1);
   if (type === 'sorted set') {
-    const score = scoreAt(parts, at + 1);
+    const score = scoreAt(parts, at + 1, isSmall);
     putScored(maker, bytes, start, length, score);
     return !Number.isNaN(score);
   }

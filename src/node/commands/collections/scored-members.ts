@@ -160,7 +160,7 @@ export class ScoredMembers {
         this.pageAt(index),
         this.startAt(index),
         this.lengthAt(index),
-        this.scoreAt(index),
+        this.scoreAt(index) + 0,
       );
     });
   }
@@ -232,7 +232,7 @@ export class ScoredMembers {
   }
 }
 
-/** Adds a member and its score to a sorted set that is being built. */
+/** Adds a member and its score to a sorted set that is being built. It keeps -0: add 0 to avoid that. */
 export function putScored(
   maker: Maker,
   name: Uint8Array,

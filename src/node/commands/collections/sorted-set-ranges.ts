@@ -188,7 +188,7 @@ function* putRange(maker: Maker, set: SortedSet, first: number, count: number): 
 }
 
 function keep(maker: Maker, { octets, nameStart, nameLength, score }: SortedSet): void {
-  putScored(maker, octets, nameStart, nameLength, score);
+  putScored(maker, octets, nameStart, nameLength, score + 0);
 }
 
 function replyCount(call: Call, by: By): void {
