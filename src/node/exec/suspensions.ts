@@ -9,8 +9,8 @@
  * - **Expiry and eviction** skip its domains: see `Domain.isLocked`. A write that would evict from
  *   them borrows from the headroom instead.
  * - **Its view is fixed**: see `context.ts`.
- * - **Messages and keyspace events** are sent at the end: see `held-messages.ts`. Invalidations are
- *   not delayed. They carry no data, and the read that follows one is blocked.
+ * - **Messages and keyspace events** are sent at the end: see `held-messages.ts`. So are broadcast
+ *   invalidations. Others need not wait: they carry no data, and the read that follows one is blocked.
  * - **Replication.** Its changes enter the stream as one block at the end. Other namespaces' writes
  *   to the shard go first, which is safe because they share no key. The reply then waits for
  *   replicas and the lease like any other.
@@ -55,6 +55,7 @@ type Keyspace = ReadonlyMap<number, Domain>;
 
 export type SuspensionsHost = SuspendedWorkHost & {
   readonly proxyHook: unknown;
+  readonly tracking: { flushBroadcasts(): void };
   readonly rules: { locksNamespace(command: Command): boolean };
   readonly databases: { of(session: Pick<Session, 'namespace'>): Keyspace };
   readonly turn: Pick<Turn, 'schedule' | 'afterReplies'>;
@@ -190,6 +191,7 @@ export class Suspensions {
     if (this.#locks.size === 0 && this.#whenStopped !== undefined) {
       node.turn.afterReplies(this.#whenStopped);
     }
+    node.tracking.flushBroadcasts();
     node.waiting.unlocked();
     if (keyspace.get(0)?.isLeaving !== true) node.serveWaiting();
     node.cluster?.replication.writer.pump();
@@ -202,7 +204,8 @@ export class Suspensions {
     const { runtime, cluster } = this.#node;
     const { clock, timers } = runtime;
     const { min, max } = FOLLOWERS_TURN_MS;
-    const isBehind = (): boolean => cluster?.replication.hasFollowerBehind(work.atomic.slot) === true;
+    const isBehind = (): boolean =>
+      cluster?.replication.hasFollowerBehind(work.atomic.slot) === true;
     if (syncSinceUs === undefined && !isBehind()) return;
     const nowUs = clock.monotonicUs();
     const untilUs = nowUs + Math.min(max * 1000, CATCH_UP_FACTOR * work.tookUs);
@@ -286,7 +289,7 @@ export class Suspensions {
   }
 
   /** Whether the client's namespace is locked. */
-  locks(session: Session): boolean {
+  locks(session: Pick<Session, 'namespace'>): boolean {
     return this.#locks.get(this.#node.databases.of(session))?.isExclusive === true;
   }
 

@@ -1,8 +1,10 @@
 /**
- * Collects the keys that the current command changes for clients that track by prefix. At its end, or
- * at the end of a slice, each gets one message for each prefix. Clients of one prefix share that list.
+ * Collects the keys that the current command changes for clients that track by prefix. At its end,
+ * each gets one message for each prefix. Clients of one prefix share that list. A suspended request
+ * that changes very many keys sends them between its slices, since one list would take long to build.
  */
 import type { Session } from '../connection/session.ts';
+import { ITEMS_AT_ONCE } from '../exec/work.ts';
 import type { TrackingMode } from './tracking-mode.ts';
 
 export type SendKeys = (session: Session, keys: readonly Uint8Array[]) => void;
@@ -28,10 +30,14 @@ export class Broadcasts {
     changed.set(key, changed.has(key) && changed.get(key) !== writer ? undefined : writer);
   }
 
-  flush(modes: ReadonlyMap<Session, TrackingMode>): void {
-    const all = [...this.#changed];
-    this.#changed.clear();
-    for (const [namespace, changed] of all) {
+  /** @param isLocked whether a suspended request holds the namespace */
+  flush(
+    modes: ReadonlyMap<Session, TrackingMode>,
+    isLocked: (namespace: Session['namespace']) => boolean,
+  ): void {
+    for (const [namespace, changed] of [...this.#changed]) {
+      if (changed.size <= ITEMS_AT_ONCE && isLocked(namespace)) continue;
+      this.#changed.delete(namespace);
       const byPrefix = new Map<string, Buffer[]>();
       for (const [session, { broadcast, prefixes, noLoop }] of modes) {
         if (!broadcast || session.namespace !== namespace) continue;

@@ -40,6 +40,7 @@ export interface TrackingHost {
   readonly atomic: { readonly isRunning: boolean };
   readonly databases: { namespaceOf(domain: Domain): Session['namespace'] };
   readonly turn: { afterReplies(callback: () => void): void };
+  readonly suspensions: { locks(session: Pick<Session, 'namespace'>): boolean };
 }
 
 export class Tracking {
@@ -51,6 +52,7 @@ export class Tracking {
   readonly #table: TrackingTable<Session>;
   #broadcasters = 0;
   readonly #broadcasts = new Broadcasts((session, keys) => this.send(session, keys));
+  #willFlush = false;
   #isTidying = false;
 
   constructor(node: TrackingHost) {
@@ -130,7 +132,7 @@ export class Tracking {
   /** To be called after each command while tracking is used. */
   commandDone(session: Session): void {
     if (session.isTracking) this.#table.makeReady();
-    if (this.#broadcasts.areWaiting) this.#flushBroadcasts();
+    this.flushBroadcasts();
     // `CLIENT CACHING` applies to one command, or to a whole transaction.
     const mode = this.#modes.get(session);
     if (mode?.caching === undefined || session.lastCommand.startsWith('client|')) return;
@@ -210,12 +212,24 @@ export class Tracking {
     writer?: Session,
   ): void {
     // A suspended request has no `commandDone` in this turn.
-    if (!this.#broadcasts.areWaiting) this.#node.turn.afterReplies(this.#flushBroadcasts);
+    if (!this.#willFlush) this.#node.turn.afterReplies(this.#endTurn);
+    this.#willFlush = true;
     this.#broadcasts.note(namespace, latin1(bytes, start, end), writer);
-    if (writer === undefined && !this.#node.atomic.isRunning) this.#flushBroadcasts();
+    if (writer === undefined && !this.#node.atomic.isRunning) this.flushBroadcasts();
   }
 
-  readonly #flushBroadcasts = (): void => this.#broadcasts.flush(this.#modes);
+  readonly #endTurn = (): void => {
+    this.#willFlush = false;
+    this.flushBroadcasts();
+  };
+
+  /** To be called when a namespace is unlocked, before another request can lock it. */
+  flushBroadcasts(): void {
+    if (this.#broadcasts.areWaiting) this.#broadcasts.flush(this.#modes, this.#isLocked);
+  }
+
+  readonly #isLocked = (namespace: Session['namespace']): boolean =>
+    this.#node.suspensions.locks({ namespace });
 
   /** Invalidates everything after a flush of these databases of the writer's namespace. */
   invalidateAll(writer: Session, domains: readonly Domain[]): void {

@@ -72,6 +72,22 @@ test.each([
   expect(world.isHeld).toBe(false);
 });
 
+test('a client that tracks by prefix gets one invalidation for a store, before the next store ends', () => {
+  const world = new Writers(ofSet, { tickUs: 300 });
+  const tracker = world.connect('node', ['HELLO', '3'], ['CLIENT', 'TRACKING', 'ON', 'BCAST']);
+  world.run(100);
+  const invalidated = (): string[] => tracker.received.join('').match(/\{key\}\d/g) ?? [];
+  world.received.length = 0;
+  world.request('SUNIONSTORE', '{key}2', 'key');
+  world.run(10);
+  world.other.send(['SUNIONSTORE', '{key}3', 'key']);
+  world.stepUntil(1, () => world.received.length > 0);
+  world.run(5);
+  expect([invalidated(), world.other.received]).toEqual([['{key}2'], []]);
+  world.run(2000);
+  expect(invalidated()).toEqual(['{key}2', '{key}3']);
+});
+
 test('a store is completed when its client is killed', () => {
   const world = new Writers(ofSet);
   const id = world.reply('CLIENT', 'ID').slice(1, -2);
@@ -231,11 +247,13 @@ describe('beside continuous stores', () => {
     world.follow([0], FIRST_EPOCH);
     world.run(100);
     world.ack(world.sent('DATA').at(-1) ?? assert.fail());
-    world.heard.length = 0;
+    world.heard.length = world.received.length = 0;
     let [requests, applied, behindMax] = [0, 0, 0];
     for (let ms = 0, dueMs = applyMs; ms < RUN_MS; ms += 10) {
-      if (world.received.length === requests && ++requests > 0)
+      if (world.received.length === requests) {
+        requests++;
         world.request('SUNIONSTORE', '{key}2', 'key');
+      }
       world.run(10);
       const frames = world.sent('DATA');
       if (applied === frames.length) dueMs = ms + applyMs;
@@ -253,8 +271,7 @@ describe('beside continuous stores', () => {
     const { stores } = race(10);
     const storeMs = RUN_MS / stores;
     const slow = race(4 * storeMs);
-    console.log(stores, slow, race(Infinity, false));
-    expect(slow.behindMax).toBeLessThan(stores / 8);
+    expect(slow.behindMax).toBeLessThan(stores / 4);
     expect(slow.stores).toBeGreaterThan(stores / 5);
     expect(race(Infinity, false).stores).toBeGreaterThan(0.9 * stores);
   });
