@@ -49,15 +49,18 @@ export const NODE_LAYERS: ReadonlyArray<readonly string[]> = [
   ['access'],
   ['tenants'],
   ['connection'],
+  ['proxy-hook.ts'],
   ['notifications', 'scripts', 'client-compat', 'outage', 'witness', 'warm-up'],
-  ['admission', 'fixed-parameters.ts', 'health.ts'],
-  ['parameters.ts'],
+  ['admission'],
   ['observability'],
   ['cluster'],
   ['persistence', 'housekeeping.ts'],
   ['config.ts'],
   ['node-parts.ts'],
-  ['proxy-hook.ts', 'commands', 'executor.ts'],
+  ['fixed-parameters.ts', 'health.ts'],
+  ['parameters.ts'],
+  ['introspection'],
+  ['commands', 'executor.ts'],
   ['node.ts'],
   ['index.ts'],
 ];
@@ -69,28 +72,15 @@ export const NODE_LAYERS: ReadonlyArray<readonly string[]> = [
 export const NODE_TYPES_FROM_ABOVE: Readonly<Record<string, readonly string[]>> = {
   // A request carries its client and its tenant through every layer.
   'connection/session.ts': ['exec', 'access', 'tenants'],
-  'connection/lent-values.ts': ['exec'],
-  'connection/turn.ts': ['exec'],
   'access/index.ts': ['exec'],
   'tenants/tenants.ts': ['exec'],
   'tenants/tenant-state.ts': ['exec'],
   // State that a higher layer keeps in a session or a namespace.
   'admission/guardrails/namespace-rules.ts': ['exec', 'tenants'],
   'notifications/subscriptions.ts': ['connection'],
-
   'notifications/watched.ts': ['connection'],
-  // What a node is started with.
-  'config.ts': ['tenants', 'connection', 'warm-up', 'cluster'],
-  'proxy-hook.ts': ['notifications', 'admission', 'health.ts', 'cluster', 'node-parts.ts'],
-  // Code that shows or saves the whole node.
-  'node-parts.ts': [
-    'fixed-parameters.ts',
-    'health.ts',
-    'parameters.ts',
-    'observability',
-    'persistence',
-  ],
-  'cluster/index.ts': ['health.ts'],
+  // The warm-up starts nodes of its own.
+  'config.ts': ['warm-up'],
 };
 
 /** The folder of `src` that runs in a browser, and so may import no Node.js module. */

@@ -1,8 +1,9 @@
 /** A node's start-up options. */
 import type { User } from '../model/index.ts';
 import type { CollectionLimits } from '../engine/index.ts';
-import type { Address, ListenAddress, SystemError } from '../base/runtime/index.ts';
+import type { Address } from '../base/runtime/index.ts';
 import type { ClusterOptions } from './cluster/cluster-options.ts';
+import type { ClientPortOptions } from './connection/client-ports.ts';
 import type { WarmRestartOptions } from './persistence/rules.ts';
 import type { NodeSettings } from './settings.ts';
 
@@ -31,21 +32,8 @@ export const NODE_RULES: NodeRules = Object.freeze({
   bytesToRemove: () => 0,
 });
 
-export interface ClientAddress extends ListenAddress {
-  readonly isSecure?: boolean;
-  /** Whether the process drops it, before the node starts, if the machine does not have it. */
-  readonly isOptional?: boolean;
-}
-
 /** Fixed for the life of the node. */
-export interface NodeOptions {
-  listen: ListenAddress;
-  /** Whether `listen` accepts only TLS. */
-  isTlsOnly?: boolean;
-  /** An additional address for TLS clients. */
-  tlsListen?: ListenAddress;
-  /** Further addresses of a standalone node. */
-  alsoListens?: readonly ClientAddress[];
+export interface NodeOptions extends ClientPortOptions {
   /** The ACL users of a standalone node, which may include `default`. Secrets are SHA-256 hashes. */
   users?: readonly User[];
   /** Whether a standalone node refuses remote clients while `default` needs no password. */
@@ -55,8 +43,6 @@ export interface NodeOptions {
   /** The absolute path of the `redis.conf` that it was started from. */
   configFile?: string;
   collectionLimits?: Partial<CollectionLimits>;
-  /** Whether other proxies listen on the same ports; the kernel then picks one for each client. */
-  sharesPorts?: boolean;
   /** Whether the process of a cluster node starts without a `WarmUp`. */
   skipsWarmUp?: boolean;
   /** 40 hex digits. Default: random. */
@@ -83,6 +69,3 @@ export interface NodeOptions {
   cluster?: ClusterOptions;
   rules?: Partial<NodeRules>;
 }
-
-/** Called once with the address, and with an error if the node cannot listen on it. */
-export type Started = (error: SystemError | undefined, address: Address) => void;

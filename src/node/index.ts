@@ -39,18 +39,19 @@ export { COLLECTION_PARAMETERS, PARAMETERS, parseMemory } from './parameters.ts'
 export type { Call, Command } from './exec/index.ts';
 export { globMatcher } from './exec/glob.ts';
 export { slotIn } from './slots.ts';
-export { describeNode } from './observability/info.ts';
+export { describeNode } from './introspection/info.ts';
 export { NO_SLOT } from './exec/transaction.ts';
-export type { ClientAddress, NodeOptions, NodeRules } from './config.ts';
+export type { NodeOptions, NodeRules } from './config.ts';
+export type { ClientAddress } from './connection/client-ports.ts';
 export type { Session } from './connection/index.ts';
-export type { ProxyHook, ProxyCounts, MakeProxyHook, SentinelHook } from './proxy-hook.ts';
+export type { ProxyHook, ProxyCounts, SentinelHook } from './proxy-hook.ts';
 export { DATABASES_MAX } from './tenants/database-numbers.ts';
 export { DATABASES_DEFAULT } from './exec/numbered-databases.ts';
-export { NODE_METRICS, NodeMetrics, SHARDS_SHOWN } from './observability/metrics/node-metrics.ts';
-export { TENANTS_NAMED } from './observability/metrics/tenant-counts.ts';
+export { NODE_METRICS, NodeMetrics, SHARDS_SHOWN } from './introspection/metrics/node-metrics.ts';
+export { TENANTS_NAMED } from './introspection/metrics/tenant-counts.ts';
 export { REDIS_VERSION } from './version.ts';
 export { CacheNode } from './node.ts';
-export type { NodeParts } from './node-parts.ts';
+export type { MakeProxyHook, NodeParts } from './node-parts.ts';
 export {
   DATA_FILE,
   DOWNTIME_MS_DEFAULT,

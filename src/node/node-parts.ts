@@ -138,4 +138,6 @@ export interface NodeParts {
   ): void;
 }
 
+export type MakeProxyHook = (node: NodeParts) => ProxyHook;
+
 export type Handler = (call: Call, node: NodeParts) => Rest;

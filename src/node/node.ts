@@ -30,7 +30,8 @@ import {
 } from './exec/index.ts';
 import { Executor } from './executor.ts';
 import { COMMANDS } from './commands/index.ts';
-import { NODE_RULES, type NodeOptions, type NodeRules, type Started } from './config.ts';
+import { NODE_RULES, type NodeOptions, type NodeRules } from './config.ts';
+import type { Started } from './connection/client-ports.ts';
 import {
   BlockedClients,
   ClientMemory,
@@ -43,12 +44,12 @@ import {
   type Session,
   RequestTimes,
 } from './connection/index.ts';
-import type { ProxyHook, MakeProxyHook } from './proxy-hook.ts';
+import type { ProxyHook } from './proxy-hook.ts';
 import { HotKeys } from './observability/hot-keys/index.ts';
 import { NodeHousekeeping } from './housekeeping.ts';
 import { LatencyMonitor, Monitors, SlowLog, Traces } from './observability/index.ts';
 import { NodeStats } from './stats/stats.ts';
-import type { NodeParts } from './node-parts.ts';
+import type { MakeProxyHook, NodeParts } from './node-parts.ts';
 import { WarmRestart } from './persistence/index.ts';
 import type { ProcessFacts } from './process-facts.ts';
 import type { Ranges } from './replication/index.ts';

@@ -2,12 +2,11 @@
  * The hook that turns a node into a proxy. Clients connect as to any node, but their key commands
  * are forwarded to the cluster's nodes. A proxy serves no shard itself.
  */
+import type { NodeId } from '../model/index.ts';
 import type { Address, SystemError } from '../base/runtime/index.ts';
 import type { Call } from './exec/call.ts';
 import type { Command } from './exec/command.ts';
 import type { Session } from './connection/session.ts';
-import type { NodeParts } from './node-parts.ts';
-import type { SilentNode } from './observability/reports/data-path.ts';
 
 export interface ProxyCounts {
   /** Requests queued for an unavailable shard. */
@@ -20,6 +19,12 @@ export interface ProxyCounts {
   readonly nodeErrors: number;
   /** Clients in a blocking command on a node. */
   readonly blockedClients: number;
+}
+
+/** A primary that does not answer a proxy's probes. */
+interface SilentNode {
+  readonly node: NodeId;
+  readonly forMs: number;
 }
 
 export interface SentinelHook {
@@ -67,5 +72,3 @@ export interface ProxyHook {
   forget(session: Session): void;
   close(): void;
 }
-
-export type MakeProxyHook = (node: NodeParts) => ProxyHook;

@@ -21,8 +21,7 @@ import {
   type Runtime,
 } from '../../base/runtime/index.ts';
 import { Users } from '../access/index.ts';
-import type { Started } from '../config.ts';
-import type { ClientPorts } from '../connection/client-ports.ts';
+import type { ClientPorts, Started } from '../connection/client-ports.ts';
 import { type Ranges, Replication } from '../replication/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { SessionOutput } from '../connection/session-output.ts';

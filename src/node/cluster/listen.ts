@@ -1,8 +1,7 @@
 /** Opens a member's ports besides those for clients, and works out what it registers as. */
 import type { NodeFacts, SecurePort } from '../../model/index.ts';
 import type { Address, Runtime } from '../../base/runtime/index.ts';
-import type { Started } from '../config.ts';
-import type { ClientPorts } from '../connection/client-ports.ts';
+import type { ClientPorts, Started } from '../connection/client-ports.ts';
 import type { ProxyHook } from '../proxy-hook.ts';
 import type { Replication } from '../replication/index.ts';
 import { announced, nodeFacts, securePortOf, type ClusterOptions } from './cluster-options.ts';

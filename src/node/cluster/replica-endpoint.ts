@@ -11,7 +11,7 @@ import type {
   Security,
   SystemError,
 } from '../../base/runtime/index.ts';
-import type { Started } from '../config.ts';
+import type { Started } from '../connection/client-ports.ts';
 import type { ClusterOptions } from './cluster-options.ts';
 
 export class ReplicaEndpoint {

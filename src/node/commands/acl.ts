@@ -26,7 +26,7 @@ import type { Denial } from '../access/index.ts';
 import { denialFor } from '../admission/rights.ts';
 import type { Call } from '../exec/call.ts';
 import { subcommandOf } from '../exec/refusal.ts';
-import { userOf } from '../observability/client-list.ts';
+import { userOf } from '../introspection/client-list.ts';
 import { CATEGORIES, categoriesOf } from '../exec/command-description.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { container, subcommandsWith } from './container.ts';

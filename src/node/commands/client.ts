@@ -8,7 +8,7 @@ import {
   isVisible,
   listedClients,
   parseClientFilter,
-} from '../observability/client-list.ts';
+} from '../introspection/client-list.ts';
 import { ERRORS } from '../exec/errors.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { caching, getRedirect, tracking, trackingInfo } from './client-tracking.ts';

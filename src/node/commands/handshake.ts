@@ -17,7 +17,7 @@ import { ERRORS } from '../exec/errors.ts';
 import { parseInteger } from '../exec/numbers.ts';
 import type { Session } from '../connection/session.ts';
 import { REDIS_VERSION } from '../version.ts';
-import { modeOf } from '../observability/info.ts';
+import { modeOf } from '../introspection/info.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 
 const group = 'connection';

@@ -7,7 +7,7 @@ import {
   writeInteger,
   parseInteger,
 } from '../../base/resp/index.ts';
-import { LENT_BYTES_MIN } from '../connection/lent-values.ts';
+import { LENT_BYTES_MIN } from '../exec/lent-values.ts';
 import type { Call } from '../exec/call.ts';
 import { BYTES_AT_ONCE, type Rest } from '../exec/work.ts';
 import { accessOfSet } from './options/key-options.ts';

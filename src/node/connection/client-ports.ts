@@ -3,16 +3,33 @@ import { isLoopback } from '../../model/index.ts';
 import type {
   Address,
   Connection,
+  ListenAddress,
   Listener,
   Runtime,
   SystemError,
 } from '../../base/runtime/index.ts';
-import type { ClientAddress, NodeOptions, Started } from '../config.ts';
 
-export type ClientPortOptions = Pick<
-  NodeOptions,
-  'listen' | 'tlsListen' | 'alsoListens' | 'isTlsOnly' | 'sharesPorts' | 'cluster'
->;
+export interface ClientAddress extends ListenAddress {
+  readonly isSecure?: boolean;
+  /** Whether the process drops it, before the node starts, if the machine does not have it. */
+  readonly isOptional?: boolean;
+}
+
+export interface ClientPortOptions {
+  listen: ListenAddress;
+  /** Whether `listen` accepts only TLS. */
+  isTlsOnly?: boolean;
+  /** An additional address for TLS clients. */
+  tlsListen?: ListenAddress;
+  /** Further addresses of a standalone node. */
+  alsoListens?: readonly ClientAddress[];
+  /** Whether other proxies listen on the same ports; the kernel then picks one for each client. */
+  sharesPorts?: boolean;
+  cluster?: { readonly announceHost: string; readonly speaksTls?: boolean };
+}
+
+/** Called once with the address, and with an error if the node cannot listen on it. */
+export type Started = (error: SystemError | undefined, address: Address) => void;
 
 export class ClientPorts {
   readonly #runtime: Pick<Runtime, 'network' | 'log'>;

@@ -24,7 +24,7 @@ import { ERRORS } from './errors.ts';
 import { parseInt64, parseInteger } from './numbers.ts';
 import { Arguments, type RequestArguments } from './request.ts';
 import { WrongTypeError } from './wrong-type.ts';
-import type { LentValues } from '../connection/lent-values.ts';
+import type { LentValues } from './lent-values.ts';
 import type { Session } from '../connection/session.ts';
 import type { CrossSlots } from '../stats/cross-slots.ts';
 import type { Ranges } from '../replication/index.ts';

@@ -8,7 +8,6 @@
 import { writeError } from '../../base/resp/index.ts';
 import { invariant, type Runtime } from '../../base/runtime/index.ts';
 import type { Session } from '../connection/session.ts';
-import type { Turn } from '../connection/turn.ts';
 import type { TenantState } from '../tenants/tenant-state.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
@@ -18,7 +17,7 @@ import { describeRequest, type SlowRequest } from './slow-request.ts';
 
 export interface LongReadsHost {
   readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'log'>;
-  readonly turn: Pick<Turn, 'schedule'>;
+  readonly turn: { schedule(tenant: TenantState | undefined, task: () => void): void };
   readonly clientMemory: { readonly isShortOfOutput: boolean };
   readonly executor: {
     took(command: Command, durationUs: number, request: () => SlowRequest): void;

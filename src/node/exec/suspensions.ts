@@ -31,7 +31,6 @@
 import type { ShardId } from '../../model/index.ts';
 import type { Domain } from '../../engine/index.ts';
 import type { Session } from '../connection/session.ts';
-import type { Turn } from '../connection/turn.ts';
 import type { NamespaceState } from '../tenants/tenants.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
@@ -58,7 +57,10 @@ export type SuspensionsHost = SuspendedWorkHost & {
   readonly tracking: { flushBroadcasts(): void };
   readonly rules: { locksNamespace(command: Command): boolean };
   readonly databases: { of(session: Pick<Session, 'namespace'>): Keyspace };
-  readonly turn: Pick<Turn, 'schedule' | 'afterReplies'>;
+  readonly turn: {
+    schedule(tenant: NamespaceState['tenant'] | undefined, task: () => void): void;
+    afterReplies(callback: () => void): void;
+  };
   readonly blocked: { of(reason: 'namespace'): Session[] };
   readonly waiting: { readonly isServing: boolean; unlocked(): void };
   serveWaiting(): void;

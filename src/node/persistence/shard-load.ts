@@ -4,9 +4,9 @@
  * client, and no replica can follow those shards.
  */
 import { savedEpochOf, type SavedShards } from '../../model/index.ts';
-import { invariant, type SystemError } from '../../base/runtime/index.ts';
+import type { Engine } from '../../engine/index.ts';
+import { invariant, type Runtime, type SystemError } from '../../base/runtime/index.ts';
 import type { Cluster } from '../cluster/index.ts';
-import type { NodeParts } from '../node-parts.ts';
 import type { HeldShard } from '../replication/index.ts';
 import { slotIn } from '../slots.ts';
 import type { DataFileReader } from './data-file.ts';
@@ -18,7 +18,7 @@ const POLL_MS = 10;
 const LIVED_ON = 'have had another primary, or have restarted, since the save';
 
 export interface ShardLoadHost {
-  readonly node: Pick<NodeParts, 'engine' | 'runtime'>;
+  readonly node: { readonly engine: Engine; readonly runtime: Runtime };
   readonly cluster: Cluster;
   readonly rules: WarmRestartRules;
   readonly head: Head;

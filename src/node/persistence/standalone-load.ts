@@ -1,8 +1,9 @@
 /** Loads the saved data of a standalone node, before it serves. */
 import { formatSize } from '../../model/index.ts';
-import { MEMORY_BYTES_MAX } from '../../engine/index.ts';
+import { MEMORY_BYTES_MAX, type Domain, type Engine } from '../../engine/index.ts';
 import { invariant, SystemError } from '../../base/runtime/index.ts';
-import type { NodeParts } from '../node-parts.ts';
+import type { Databases } from '../exec/index.ts';
+import type { NodeSettings } from '../settings.ts';
 import type { DataFileReader } from './data-file.ts';
 import type { Head } from './file-format.ts';
 import { RecordLoader } from './record-loader.ts';
@@ -10,7 +11,12 @@ import { RecordLoader } from './record-loader.ts';
 /** The code of an error that other settings would fix. */
 const DOES_NOT_FIT = 'ENOMEM';
 
-export type StandaloneNode = Pick<NodeParts, 'engine' | 'databases' | 'defaultDomain' | 'settings'>;
+export interface StandaloneNode {
+  readonly engine: Engine;
+  readonly databases: Databases;
+  readonly defaultDomain: Domain;
+  readonly settings: Pick<NodeSettings, 'policy'>;
+}
 
 export interface LoadedKeys {
   readonly loaded: number;

@@ -13,9 +13,9 @@ import {
   type SavedShards,
   type WarmRestartCall,
 } from '../../model/index.ts';
-import { invariant, type SystemError } from '../../base/runtime/index.ts';
+import { invariant, type Runtime, type SystemError } from '../../base/runtime/index.ts';
 import type { Cluster } from '../cluster/index.ts';
-import type { NodeParts } from '../node-parts.ts';
+import type { FunctionLibraries } from '../scripts/function-libraries.ts';
 import { ofDatabases, ofShards } from './contents.ts';
 import {
   checkWritable,
@@ -44,7 +44,14 @@ const SHORT_RUN_MS = 10_000;
 const OUTCOME_WAIT_MS = 5000;
 const OUTCOME_POLL_MS = 50;
 
-type WarmNode = StandaloneNode & Pick<NodeParts, 'runtime' | 'cluster' | 'changes' | 'functions'>;
+interface WarmNode extends StandaloneNode {
+  readonly runtime: Runtime;
+  /** Undefined: the node is standalone. */
+  readonly cluster: Cluster | undefined;
+  /** Keys changed since the start. */
+  readonly changes: number;
+  readonly functions: FunctionLibraries;
+}
 type Finished = (error: CachectlError | undefined) => void;
 
 const DEFAULT_TENANT_NUMBER = 0;

@@ -4,7 +4,7 @@ import { test } from 'vitest';
 import { Engine } from '../../engine/index.ts';
 import { namespaceOf, tenantOf, tenantsPush } from '../cluster/test-support.ts';
 import { Guardrails } from '../admission/guardrails/guardrails.ts';
-import { TenantMetrics } from '../observability/metrics/tenant-counts.ts';
+import { TenantMetrics } from '../introspection/metrics/tenant-counts.ts';
 import { KEY_COUNTERS, NO_KEY_COUNTS } from './key-counts.ts';
 import { ServiceCounter } from './service-counter.ts';
 import { Tenants } from './tenants.ts';

@@ -7,14 +7,13 @@
 import { DEFAULT_TENANT, digestOf, isLoopback, type User } from '../../model/index.ts';
 import { AccessLog } from '../access/access-log.ts';
 import { Users, type UsersHost } from '../access/users.ts';
-import type { NodeOptions } from '../config.ts';
 import type { Session } from '../connection/session.ts';
 import { ERRORS } from '../exec/errors.ts';
 import { sameBytes } from '../same-bytes.ts';
 import type { NodeSettings } from '../settings.ts';
 
 export interface StandaloneAuthHost extends UsersHost {
-  readonly options: Pick<NodeOptions, 'users' | 'isProtected'>;
+  readonly options: { readonly users?: readonly User[]; readonly isProtected?: boolean };
   readonly settings: Pick<NodeSettings, 'secret'>;
   readonly nowMs: number;
 }

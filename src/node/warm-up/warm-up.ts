@@ -27,7 +27,8 @@ import {
   type Runtime,
   type Timer,
 } from '../../base/runtime/index.ts';
-import type { NodeOptions, Started } from '../config.ts';
+import type { NodeOptions } from '../config.ts';
+import type { Started } from '../connection/client-ports.ts';
 import type { ProcessFacts } from '../process-facts.ts';
 import { MemoryNetwork } from '../../base/runtime/memory-network.ts';
 import { TableLeader } from './table-leader.ts';

@@ -19,6 +19,7 @@ import type { TenantState } from '../../tenants/tenant-state.ts';
 import type { NodeReport } from './node-report.ts';
 import { RefusalSeries } from './refusal-series.ts';
 import { UnansweredLinks } from './unanswered-links.ts';
+import type { ProxyHook } from '../../proxy-hook.ts';
 
 interface ReportingCluster {
   readonly featureVersion: number;
@@ -27,16 +28,10 @@ interface ReportingCluster {
   readonly tenants: { all(): Iterable<TenantState> };
 }
 
-/** A primary that does not answer a proxy's probes. */
-export interface SilentNode {
-  readonly node: NodeId;
-  readonly forMs: number;
-}
-
 interface ReportingNode {
   readonly runtime: { readonly clock: Clock };
   readonly engine: { readonly usedBytes: number; readonly memoryBytes: number };
-  readonly proxyHook: { readonly silentNodes: readonly SilentNode[] } | undefined;
+  readonly proxyHook: Pick<ProxyHook, 'silentNodes'> | undefined;
 }
 
 /** Above this share of its memory, a node refuses writes whatever the tenant's quota is. */
