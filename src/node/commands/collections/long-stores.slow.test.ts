@@ -72,15 +72,16 @@ test.each([
   expect(world.isHeld).toBe(false);
 });
 
-test('a client that tracks by prefix gets one invalidation for a store, before the next store ends', () => {
+test('a client that tracks by prefix gets one invalidation for a long write, before the next one ends', () => {
   const world = new Writers(ofSet, { tickUs: 300 });
   const tracker = world.connect('node', ['HELLO', '3'], ['CLIENT', 'TRACKING', 'ON', 'BCAST']);
   world.run(100);
   const invalidated = (): string[] => tracker.received.join('').match(/\{key\}\d/g) ?? [];
+  const members = Array.from({ length: ELEMENTS }, (_, number) => `${number}`);
   world.received.length = 0;
-  world.request('SUNIONSTORE', '{key}2', 'key');
-  world.run(10);
-  world.other.send(['SUNIONSTORE', '{key}3', 'key']);
+  world.request('SADD', '{key}2', ...members);
+  world.stepUntil(1, () => world.isHeld);
+  world.other.send(['SADD', '{key}3', ...members]);
   world.stepUntil(1, () => world.received.length > 0);
   world.run(5);
   expect([invalidated(), world.other.received]).toEqual([['{key}2'], []]);
