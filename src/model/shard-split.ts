@@ -32,6 +32,11 @@ export function ledSince({ epoch, split }: Pick<Shard, 'epoch' | 'split'>): Epoc
   return split?.at === epoch ? split.from : epoch;
 }
 
+/** The last epoch in which any shard got another primary, or its primary restarted. */
+export function lastPrimaryChange({ shards }: ShardMap): number {
+  return shards.reduce((last, shard) => Math.max(last, ledSince(shard)), 0);
+}
+
 /**
  * Returns the map of the next epoch. The new shards are appended in the order of `ids`.
  *

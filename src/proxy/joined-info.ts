@@ -9,7 +9,7 @@ const SUMMED: ReadonlySet<string> = new Set([
   ...['used_memory_rss', 'used_memory_peak'],
   ...['maxmemory', 'live_bytes', 'payload_bytes', 'index_bytes', 'policy_bytes'],
   ...['expired_keys', 'evicted_keys', 'keyspace_hits', 'keyspace_misses'],
-  'number_of_cached_scripts',
+  ...['number_of_cached_scripts', 'dataset_id'],
 ]);
 /** Fields summed over this proxy and its siblings. */
 const OF_CLIENTS: ReadonlySet<string> = new Set([
@@ -25,6 +25,7 @@ const RATIOS: ReadonlyMap<string, readonly [part: string, whole: string]> = new 
   ['used_memory_dataset_perc', ['used_memory_dataset', 'used_memory']],
   ['mem_fragmentation_ratio', ['used_memory_rss', 'used_memory']],
 ]);
+const DATASET_ID = /^dataset_id:.*\r\n/m;
 const KEYSPACE = '# Keyspace\r\n';
 const DATABASE = /^(db\d+):keys=(\d+),expires=(\d+),avg_ttl=(\d+)$/gm;
 const UNITS = ['B', 'K', 'M', 'G', 'T'];
@@ -47,7 +48,10 @@ export function joinInfo(
   };
   for (const text of nodes) add(text, SUMMED);
   for (const text of [own, ...siblings]) add(text, OF_CLIENTS);
-  const received = own.replaceAll(/^(\w+):(.*?)\r$/gm, (line, name: string) => {
+  // A partial sum would prove nothing about the other nodes.
+  const hasAllIds = nodes.every((text) => DATASET_ID.test(text));
+  const fields = hasAllIds ? own : own.replace(DATASET_ID, '');
+  const received = fields.replaceAll(/^(\w+):(.*?)\r$/gm, (line, name: string) => {
     const [part, whole] = RATIOS.get(name)?.map((field) => sums.get(field)) ?? [];
     if (part !== undefined && whole !== undefined && whole > 0) {
       const isPercent = name.endsWith('_perc');

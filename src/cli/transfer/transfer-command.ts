@@ -169,7 +169,7 @@ export abstract class TransferCommand extends BaseCommand {
     }
     for (const { tally, target, file } of jobs) {
       file?.remove();
-      tally.record = file && new ImportRecord(target.server.endpoint.databases);
+      tally.record = file && new ImportRecord(target.datasetId, target.server.endpoint.databases);
     }
     if (mode.live) await this.#mirror(jobs, mode);
     else {

@@ -91,6 +91,7 @@ function resetStat(call: Call, node: NodeParts): void {
   requestTimes.reset();
   for (const command of table.all()) command.resetCounters();
   for (const domain of databases.default.values()) {
+    if (domain.evicted > 0) databases.countLoss(databases.default);
     domain.hits = domain.misses = domain.expired = domain.expiredFields = 0;
     domain.evicted = domain.crowdedOut = 0;
   }

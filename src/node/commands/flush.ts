@@ -15,7 +15,8 @@ const SHARD_MOVES =
 export function flush(call: Call, node: NodeParts, domains: readonly Domain[]): Rest {
   if (call.count > 2 || (call.count === 2 && !call.is(1, 'async') && !call.is(1, 'sync')))
     return call.fail(ERRORS.syntax);
-  const { cluster, fills, tracking, watches } = node;
+  const { cluster, databases, fills, tracking, watches } = node;
+  if (domains.some(({ items }) => items > 0)) databases.countLoss(databases.of(call.session));
   if (cluster !== undefined) return removeServedKeys(call, node, cluster, domains);
   for (const domain of domains) {
     fills.flushed(domain);

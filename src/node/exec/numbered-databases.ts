@@ -25,6 +25,8 @@ export class Databases {
   readonly #node: DatabasesHost;
   /** The databases of a standalone node. */
   readonly #own: Map<number, Domain>;
+  /** By set of databases. */
+  readonly #losses = new WeakMap<object, number>();
 
   constructor(node: DatabasesHost) {
     this.#node = node;
@@ -40,6 +42,15 @@ export class Databases {
   /** The databases of the tenant `default`, or of a standalone node. */
   get default(): ReadonlyMap<number, Domain> {
     return this.of({ namespace: this.#node.cluster?.tenants.default });
+  }
+
+  /** Counts an event after which a missing key need not have been deleted, such as a flush. */
+  countLoss(databases: ReadonlyMap<number, Domain>): void {
+    this.#losses.set(databases, (this.#losses.get(databases) ?? 0) + 1);
+  }
+
+  lossesOf(session: Pick<Session, 'namespace'>): number {
+    return this.#losses.get(this.of(session)) ?? 0;
   }
 
   /** Undefined on a standalone node. */
@@ -58,6 +69,7 @@ export class Databases {
   swap(one: Domain, other: Domain): void {
     const [first, second] = [this.numberOf(one), this.numberOf(other)];
     this.#own.set(first, other).set(second, one);
+    this.countLoss(this.#own);
     this.#node.defaultDomain = this.#own.get(0) ?? this.#node.defaultDomain;
   }
 

@@ -12,6 +12,7 @@ import {
 } from '../routing/topology.ts';
 import type { NodeParts } from '../node-parts.ts';
 import { clientsOf } from './client-list.ts';
+import { datasetIdOf } from './dataset-id.ts';
 import { LATENCY_PERCENTILES, type LatencyHistogram } from '../stats/latency-histogram.ts';
 import { nearestRedisPolicy } from '../parameters.ts';
 import type { Session } from '../connection/session.ts';
@@ -58,6 +59,12 @@ const SECTIONS: readonly Section[] = [
   },
   { name: 'keyspace', title: 'Keyspace', isDefault: true, fields: keyspace },
   { name: 'namespaces', title: 'Namespaces', isDefault: false, fields: namespaces },
+  {
+    name: 'dataset',
+    title: 'Dataset',
+    isDefault: false,
+    fields: (node, session) => [['dataset_id', datasetIdOf(node, session)]],
+  },
 ];
 
 /** The requested sections, or the default ones if none is named. */

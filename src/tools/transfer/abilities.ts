@@ -3,7 +3,14 @@ import { CachectlError } from '../../model/index.ts';
 import { dumpString, type RdbEntry } from '../../base/rdb/index.ts';
 import { ReplyError } from '../../base/resp/index.ts';
 import { EXPIRING_MS, type Source } from './contracts.ts';
-import { Batch, isUnavailableCommand, sumOf, type Request, type Server } from './servers/index.ts';
+import {
+  Batch,
+  datasetIdIn,
+  isUnavailableCommand,
+  sumOf,
+  type Request,
+  type Server,
+} from './servers/index.ts';
 import { ServerSource } from './sources/index.ts';
 import type { Tally } from './tally.ts';
 
@@ -52,9 +59,13 @@ export function whyNotHeld(
   const nowMs = server.endpoint.runtime.clock.wallUs() / 1000;
   if (entry.deadlineMs !== 0 && entry.deadlineMs <= nowMs + EXPIRING_MS) return undefined;
   if (imported === undefined) return 'this machine has no record that an import has copied it';
-  return imported.wasCopied(entry.database, entry.keyBytes())
+  if (!imported.wasCopied(entry.database, entry.keyBytes())) return 'not copied by the last import';
+  const datasetId = datasetIdIn(infos);
+  if (datasetId === undefined)
+    return 'possibly lost: a node or proxy is too old or does not answer';
+  return datasetId === imported.datasetId
     ? undefined
-    : 'not copied by the last import';
+    : 'possibly lost in a restart, failover, move or flush since the import began';
 }
 
 /**

@@ -7,7 +7,7 @@
  *    unannounced, the source has lost data, and they are kept.
  * 2. The source must not have evicted keys, because the feed announces an eviction like a deletion.
  * 3. A key that was on the target from the start is kept if the source could not hold it, or if the
- *    source is cachectl and no import has recorded it as copied.
+ *    source is cachectl and no import has recorded it as copied, or cachectl may have lost it since.
  * 4. If an unusual share of the keys disappears, the user must confirm it.
  *
  * A key that is about to expire on the target needs no proof.

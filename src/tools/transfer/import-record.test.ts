@@ -19,7 +19,7 @@ test('a stored record has the latest outcome of each key, under the mapped datab
   });
   fc.assert(
     fc.property(rounds, (later) => {
-      const record = new ImportRecord(new Map([[3, 0]]));
+      const record = new ImportRecord(2 ** 45 + 1, new Map([[3, 0]]));
       const latest: string[] = [];
       for (const [outcome, step] of [['copied', 1] as const, ...later]) {
         for (let key = 0; key < KEYS; key += step) {
@@ -32,6 +32,7 @@ test('a stored record has the latest outcome of each key, under the mapped datab
         assert.equal(read.wasCopied(0, Buffer.from(`${key}`)), outcome === 'copied');
         assert.equal(read.wasSkipped(0, Buffer.from(`${key}`)), outcome === 'skipped');
       }
+      assert.equal(read.datasetId, 2 ** 45 + 1);
       assert(!read.wasCopied(3, Buffer.from('1')));
     }),
     { numRuns: 4 },
@@ -39,7 +40,7 @@ test('a stored record has the latest outcome of each key, under the mapped datab
 });
 
 test('a damaged record proves nothing', () => {
-  const record = new ImportRecord();
+  const record = new ImportRecord(1);
   record.note('copied', 0, Buffer.from('key'));
   const bytes = bytesOf(record);
   const damaged = [Buffer.of(), bytes.subarray(0, -1), Buffer.from(bytes).fill(7, 20, 21)];

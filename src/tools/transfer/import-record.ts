@@ -1,6 +1,7 @@
 /**
  * The keys that an import has copied into a namespace, and those that it has skipped. It is the proof
  * that the way back needs: cachectl lacks a key that it never got as it lacks one that was deleted.
+ * So does it lack a key that it has lost, so the proof holds only while the dataset ID is the same.
  *
  * It holds hashes of names, under the namespace's own database numbers.
  */
@@ -8,16 +9,19 @@ import { createHash } from 'node:crypto';
 import { KeySet } from './key-set.ts';
 import type { DatabaseMap } from './selection.ts';
 
-const FORMAT = 'cachectl import record 1';
+const FORMAT = 'cachectl import record 2';
 const DIGEST_BYTES = 32;
 
 export class ImportRecord {
+  /** The namespace's, before the first write. NaN if it was unknown. */
+  readonly datasetId: number;
   #copied = new KeySet();
   #skipped = new KeySet();
   readonly #databases: DatabaseMap | undefined;
 
   /** @param databases the namespace's number for each database that is noted */
-  constructor(databases?: DatabaseMap) {
+  constructor(datasetId: number | undefined, databases?: DatabaseMap) {
+    this.datasetId = datasetId ?? NaN;
     this.#databases = databases;
   }
 
@@ -32,7 +36,7 @@ export class ImportRecord {
       at += body.copy(new Uint8Array(words.buffer), 0, at, at + words.byteLength);
       return words;
     };
-    const record = new ImportRecord();
+    const record = new ImportRecord(new Float64Array(take(2).buffer)[0]);
     record.#copied = KeySet.decode(take);
     record.#skipped = KeySet.decode(take);
     return record;
@@ -40,7 +44,8 @@ export class ImportRecord {
 
   encode(write: (bytes: Uint8Array) => void): void {
     const digest = createHash('sha256').update(FORMAT);
-    for (const words of [...this.#copied.encode(), ...this.#skipped.encode()]) {
+    const id = Float64Array.of(this.datasetId);
+    for (const words of [id, ...this.#copied.encode(), ...this.#skipped.encode()]) {
       const bytes = new Uint8Array(words.buffer);
       digest.update(bytes);
       write(bytes);

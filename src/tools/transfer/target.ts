@@ -3,6 +3,7 @@ import { CachectlError } from '../../model/index.ts';
 import type { Source } from './contracts.ts';
 import {
   countSelected,
+  datasetIdIn,
   growthOf,
   keysByDatabase,
   readInfos,
@@ -41,6 +42,11 @@ export class Target {
     const target = new Target(server, tally, allowsEviction);
     await target.check();
     return target;
+  }
+
+  /** As of the last `check`. */
+  get datasetId(): number | undefined {
+    return datasetIdIn(this.#infos);
   }
 
   /** The number of keys in each database that the source covers, as of the last `check`. */

@@ -11,6 +11,7 @@ export { ChangeFeed } from './change-feed.ts';
 export { absentKeys, countSelected } from './count-keys.ts';
 export { HISTOGRAM_BYTES } from './headroom.ts';
 export {
+  datasetIdIn,
   growthOf,
   type Info,
   keysByDatabase,

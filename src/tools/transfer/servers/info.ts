@@ -46,7 +46,7 @@ export async function readInfos(server: Server): Promise<Map<string, Info>> {
 async function readOnce(server: Server): Promise<Map<string, Info>> {
   const [general, commands] = await Promise.all([
     server.askAll('INFO'),
-    server.askAll('INFO', 'commandstats'),
+    server.askAll('INFO', 'commandstats', ...(server.isCachectl ? ['dataset'] : [])),
   ]);
   const infos = new Map<string, Info>();
   for (const [node, reply] of general) {
@@ -113,6 +113,13 @@ export function sumOf(infos: Iterable<Info>, field: string): number {
   let sum = 0;
   for (const info of infos) sum += Number(/\d+/.exec(info.get(field) ?? '')?.[0] ?? 0);
   return sum;
+}
+
+/** It changes whenever cachectl may have lost keys, except by counted evictions. Undefined: unknown. */
+export function datasetIdIn(infos: ReadonlyMap<string, Info>): number | undefined {
+  const isKnown = [...infos.values()].every((info) => info.has('dataset_id'));
+  const id = sumOf(infos.values(), 'dataset_id');
+  return isKnown && id > 0 ? id : undefined;
 }
 
 /** The number of keys that have a TTL. */

@@ -13,6 +13,7 @@ import {
   absentKeys,
   ChangeFeed,
   countSelected,
+  datasetIdIn,
   growthOf,
   KeyReader,
   keysByDatabase,
@@ -141,11 +142,14 @@ export class ServerSource implements Source {
     const observation = { before, now, wasInvalidated, selection };
     guardSource(this.name, observation);
     this.#noteEvictions(observation);
+    // A node can lose a shard, and still lead others.
+    const hasNewDataset = before.size > 0 && datasetIdIn(before) !== datasetIdIn(now);
+    if (hasNewDataset) this.suspicion ??= 'a failover, a move or a flush';
     const lostPrimary = lostPrimaryIn(observation);
     if (lostPrimary !== undefined) this.suspicion = `the failover of ${lostPrimary}`;
     const wipes = wipesIn(before, now);
     this.#wipes += wipes;
-    if (wipes > 0 || lostPrimary !== undefined) this.#incidents++;
+    if (wipes > 0 || lostPrimary !== undefined || hasNewDataset) this.#incidents++;
     // The feed does not announce `SWAPDB`, and the counts do not show which databases it swapped.
     if (!server.isCluster && growthOf(before, now, 'cmdstat_swapdb') > 0)
       this.#suspectAll('SWAPDB');

@@ -97,6 +97,27 @@ async function importAllButSome({ url, variables, source, target }: Deployment):
   await source.write(deletions(FEW));
 }
 
+async function importAll({ url, variables }: Deployment): Promise<void> {
+  const { exit, output } = await cachectl(['import', url, '--yes'], variables);
+  assert.equal(exit, 0, output);
+}
+
+/** Loses too few keys for the guard against mass deletions. */
+async function importAndCrash(deployment: Deployment): Promise<void> {
+  const { read, source, target } = deployment;
+  const spared = (await read.client(read.ports.at(-1)).keys('*')).slice(10);
+  for (const side of [source, target]) await side.client().del(spared);
+  await importAll(deployment);
+  await deployment.crash?.();
+}
+
+async function importAndFlush(deployment: Deployment): Promise<void> {
+  const { source } = deployment;
+  await importAll(deployment);
+  await source.client().flushdb();
+  await source.write(range(KEYS - 10).map((index) => writeOf(index, 'refilled')));
+}
+
 export const EVENTS = {
   writes: { isHarmless: true, deleted: FEW, happen: writeAndSettle },
   'writes in a gap of the feed': {
@@ -122,6 +143,18 @@ export const EVENTS = {
     isHarmless: false,
     deleted: FEW,
     prepare: importAllButSome,
+    happen: () => Promise.resolve(),
+  },
+  'a way back to keys that a shard has lost since the import': {
+    kinds: ['cachectl cluster'],
+    isHarmless: false,
+    prepare: importAndCrash,
+    happen: () => Promise.resolve(),
+  },
+  'a way back to keys that were flushed since the import': {
+    kinds: ['cachectl'],
+    isHarmless: false,
+    prepare: importAndFlush,
     happen: () => Promise.resolve(),
   },
   'a planned move': {

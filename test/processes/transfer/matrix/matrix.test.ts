@@ -78,7 +78,7 @@ function sampleOf(cells: readonly Cell[]): Cell[] {
   for (const gain of [3, 2, 1]) {
     for (const cell of ordered) {
       // A cluster of processes takes as long as five other cells.
-      if (cell.kind === 'cachectl cluster' && cell.event !== 'a crash that loses keys') continue;
+      if (cell.kind === 'cachectl cluster' && eventOf(cell.event).kinds === undefined) continue;
       if (cell.kind === 'cachectl cluster' && (cell.mode !== 'live' || isRefused(cell))) continue;
       if (traitsOf(cell).filter((trait) => !covered.has(trait)).length < gain) continue;
       for (const trait of traitsOf(cell)) covered.add(trait);
@@ -178,7 +178,8 @@ async function runCell(cell: Cell): Promise<void> {
   await deployment.settle?.();
   await event.prepare?.(deployment);
   const atStart = await source.contents();
-  let [afterEvent, copied, evicted] = [atStart, await target.contents(), 0];
+  const existing = await target.contents();
+  let [afterEvent, copied, evicted] = [atStart, existing, 0];
 
   const { exit, output } = await transfer(cell, deployment, async () => {
     expect(differing(atStart, await source.contents()), 'the source before the event').toEqual([]);
@@ -194,7 +195,7 @@ async function runCell(cell: Cell): Promise<void> {
   const deleted = new Set(event.deleted?.map((index) => `0 ${keyOf(index)}`));
   const isGone = (name: string): boolean =>
     !left.has(name) && !found.has(name) && !deleted.has(name);
-  expect([...copied.keys()].filter(isGone), output).toEqual([]);
+  expect([...existing.keys(), ...copied.keys()].filter(isGone), output).toEqual([]);
 
   if (isRefused(cell) && event.isHarmless)
     expect([exit, output]).toEqual([1, expect.stringContaining('nothing was changed')]);
