@@ -73,6 +73,8 @@ const INTRODUCED_IN = Object.freeze({
   heldWrites: 4,
   /** The cluster's history has latencies, and each node's load. */
   nodeHistory: 4,
+  /** Heartbeats say how much spare quota a tenant's transfers use. */
+  backgroundUse: 4,
 });
 
 /** The first version that has the feature. */

@@ -8,7 +8,8 @@
  *
  * Each node keeps a small reserve so that new demand is admitted. The rest follows demand with
  * max-min fairness, so one node can have all but `RESERVED` of the limit. Up to half of any surplus
- * is headroom in proportion to demand, and the remainder is divided by weight.
+ * is headroom in proportion to demand, and the remainder is divided by weight. While there is
+ * background work, most of that remainder follows it instead.
  *
  * The share that a node loses with its shards is free immediately, since their requests go
  * elsewhere. So are the earlier shares of a node that leads no shard.
@@ -18,6 +19,8 @@
 const RESERVED = 0.04;
 /** The fraction of what is spare that may follow the demand, as headroom. */
 const HEADROOM_PART = 0.5;
+/** The fraction of the remainder that follows background work. The rest is for new demand. */
+const BACKGROUND_PART = 0.85;
 /** A rate is reported as the mean of a second, so one heartbeat shows only a quarter of a step. */
 const STEP_FACTOR = 4;
 
@@ -33,6 +36,8 @@ export interface Demand<Id> {
   readonly held: number;
   /** Its expected part of the load, such as the number of shards that it leads. */
   readonly weight: number;
+  /** The rate at which background work uses its spare share. Default: 0. */
+  readonly background?: number;
 }
 
 interface Grant {
@@ -133,6 +138,13 @@ export class QuotaDivision<Id> {
     const times = Math.min(this.#headroom, (left * HEADROOM_PART) / Math.max(1, claimed));
     for (const { node, claim } of claims) {
       const more = Math.floor(claim * times);
+      targets.set(node, (targets.get(node) ?? 0) + more);
+      left -= more;
+    }
+    const used = demands.reduce((sum, { background = 0 }) => sum + background, 0);
+    const lent = used === 0 ? 0 : (left * BACKGROUND_PART) / used;
+    for (const { node, background = 0 } of demands) {
+      const more = Math.floor(background * lent);
       targets.set(node, (targets.get(node) ?? 0) + more);
       left -= more;
     }

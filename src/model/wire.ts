@@ -97,6 +97,10 @@ const tenantUsageSchema = z.strictObject({
   bandwidthPerSecond: count,
   /** CPU microseconds per second, plus its debt. Only with a CPU quota. */
   cpuDemandUs: count.optional(),
+  /** Spare quota that transfers use, per second. Absent if none, or before feature version 4. */
+  background: z
+    .strictObject({ opsPerSecond: count, bandwidthBytes: count, cpuUs: count })
+    .optional(),
   hits: count,
   misses: count,
   evicted: count,

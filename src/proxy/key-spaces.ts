@@ -1,5 +1,5 @@
 /** The key spaces of this proxy's clients. One that stays unused has its connections closed. */
-import { hasFeature, isProxy, type MapNode } from '../model/index.ts';
+import { BACKGROUND_LIBRARY, hasFeature, isProxy, type MapNode } from '../model/index.ts';
 import type { Domain } from '../engine/index.ts';
 import { CARRY, type Command, type NodeParts, type Routing, type Session } from '../node/index.ts';
 import type { RespVersion } from '../base/resp/index.ts';
@@ -19,9 +19,13 @@ const REQUEST_BYTES_FREE = 16 * 1024;
 const TOUCHING_SPACES = 2 * VERSIONS;
 /** The key spaces of a database that read from primaries. */
 const PRIMARY_SPACES = 2 * TOUCHING_SPACES;
+/** The key spaces of a database for clients other than transfers. */
+const FOREGROUND_SPACES = 2 * PRIMARY_SPACES;
 const UNSERVED = 'CLUSTERDOWN';
 const READONLY = ['READONLY'];
 const NO_TOUCH = ['CLIENT', 'NO-TOUCH', 'ON'];
+/** CPU time is limited at the nodes, so they must know which requests yield. */
+const BACKGROUND = ['CLIENT', 'SETINFO', 'LIB-NAME', BACKGROUND_LIBRARY];
 const ARRAY_MARK = 0x2a;
 export const TRACKING = ['CLIENT', 'TRACKING', 'ON'];
 
@@ -49,7 +53,7 @@ export interface KeySpaceView {
 }
 
 interface Database extends KeySpaceView {
-  /** By protocol version, then again for tracking clients, then all again for `NO-TOUCH`, and for replicas. */
+  /** By protocol version, then again for tracking clients, then all again for `NO-TOUCH`, for replicas, and for transfers. */
   readonly spaces: Array<KeySpace | undefined>;
   /** Indexed by protocol version minus 2. */
   readonly nodeLinks: Array<NodeLinks | undefined>;
@@ -70,16 +74,18 @@ export class KeySpaces {
   /** The client's current key space. Tracking clients have their own, so nodes track only those. */
   of(session: Session, readsReplicas = false): KeySpace {
     const { version, isTracking, noTouch } = session;
+    const { isBackground } = session.labels;
     const database = this.#databaseOf(session);
     const place =
       (isTracking ? version : version - 2) +
       (noTouch ? TOUCHING_SPACES : 0) +
-      (readsReplicas ? PRIMARY_SPACES : 0);
+      (readsReplicas ? PRIMARY_SPACES : 0) +
+      (isBackground ? FOREGROUND_SPACES : 0);
     return (database.spaces[place] ??= this.#open(
       database,
       version,
       isTracking ? this.#trackingIn(database.domain) : undefined,
-      { noTouch, readsReplicas },
+      { noTouch, readsReplicas, isBackground },
     ));
   }
 
@@ -272,7 +278,7 @@ export class KeySpaces {
     view: KeySpaceView,
     version: RespVersion,
     pushSetup: PushSetup | undefined,
-    { noTouch = false, readsReplicas = false } = {},
+    { noTouch = false, readsReplicas = false, isBackground = false } = {},
   ): KeySpace {
     const { node } = this.#host;
     const { tenants } = this.#cluster();
@@ -289,6 +295,7 @@ export class KeySpaces {
       destinationOf: (it: MapNode): Destination => {
         const plain = this.destinationIn(it, view, version);
         const modes = [...(noTouch ? [NO_TOUCH] : []), ...(readsReplicas ? [READONLY] : [])];
+        if (isBackground) modes.push(BACKGROUND);
         const destination = { ...plain, greeting: [...plain.greeting, ...modes] };
         if (pushSetup === undefined) return destination;
         const greeting = [...destination.greeting, ...pushSetup.orders];

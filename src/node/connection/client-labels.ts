@@ -1,4 +1,5 @@
 /** What a client calls itself. The memory of these strings counts as its input. */
+import { BACKGROUND_LIBRARY } from '../../model/index.ts';
 
 /** The memory overhead of a tracking prefix. */
 const PREFIX_BYTES = 50;
@@ -12,6 +13,11 @@ export class ClientLabels {
   /** Counts the client's tracking prefixes too, in place of any earlier ones. */
   countPrefixes(prefixes: readonly string[]): void {
     this.#prefixBytes = prefixes.reduce((sum, prefix) => sum + PREFIX_BYTES + prefix.length, 0);
+  }
+
+  /** Whether it uses only the quota that its tenant's other clients leave. */
+  get isBackground(): boolean {
+    return this.libraryName === BACKGROUND_LIBRARY;
   }
 
   get bytes(): number {

@@ -17,7 +17,10 @@ import { describeRequest, type SlowRequest } from './slow-request.ts';
 
 export interface LongReadsHost {
   readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'log'>;
-  readonly turn: { schedule(tenant: TenantState | undefined, task: () => void): void };
+  readonly turn: {
+    readonly cpu: { inBackground(): void };
+    schedule(tenant: TenantState | undefined, task: () => void): void;
+  };
   readonly clientMemory: { readonly isShortOfOutput: boolean };
   readonly executor: {
     took(command: Command, durationUs: number, request: () => SlowRequest): void;
@@ -152,6 +155,7 @@ export class LongReads {
         this.#node.runtime.timers.after(RETRY_MS, () => this.#schedule(lane));
         return;
       }
+      if (read.session.labels.isBackground) this.#node.turn.cpu.inBackground();
       this.#runSlice(read);
       this.#schedule(lane);
     });

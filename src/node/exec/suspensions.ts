@@ -58,6 +58,7 @@ export type SuspensionsHost = SuspendedWorkHost & {
   readonly rules: { locksNamespace(command: Command): boolean };
   readonly databases: { of(session: Pick<Session, 'namespace'>): Keyspace };
   readonly turn: {
+    readonly cpu: { inBackground(): void };
     schedule(tenant: NamespaceState['tenant'] | undefined, task: () => void): void;
     afterReplies(callback: () => void): void;
   };
@@ -149,6 +150,7 @@ export class Suspensions {
     const { turn, runtime } = this.#node;
     turn.schedule(lock.namespace?.tenant, () => {
       if (lock.isReleased) return;
+      if (lock.work?.session.labels.isBackground === true) turn.cpu.inBackground();
       const owedMs = Math.min(this.#owedMs(lock), RECHECK_MS);
       if (owedMs > 0) runtime.timers.after(owedMs, () => this.#schedule(lock));
       else if (!this.#runSlice(lock, true)) this.#schedule(lock);

@@ -33,6 +33,7 @@ export class CpuMeter {
   #tenant: TenantState | undefined;
   #sinceUs = 0;
   #isAdmitted = false;
+  #isBackground = false;
   /** The last reading of the process's CPU time, and when it was taken. */
   #usedUs = 0;
   #readAtUs = -Infinity;
@@ -64,6 +65,11 @@ export class CpuMeter {
     this.#isAdmitted = true;
   }
 
+  /** Records that the current span is for a background client, and so is paid from spare quota. */
+  inBackground(): void {
+    this.#isBackground = true;
+  }
+
   /** Call when a request of this tenant is admitted. It has waited for at most one span. */
   served(tenant: TenantState): void {
     let longest: Span | undefined;
@@ -91,11 +97,13 @@ export class CpuMeter {
     if (this.#tenant !== undefined) this.#charge(this.#tenant, durationUs, nowUs);
     this.#tenant = next;
     this.#sinceUs = nowUs;
-    this.#isAdmitted = false;
+    this.#isAdmitted = this.#isBackground = false;
   }
 
   #charge(tenant: TenantState, durationUs: number, nowUs: number): void {
-    if (this.#isAdmitted) tenant.cpuQuota?.charge(durationUs, nowUs);
+    // Refusals add no debt, or a background client's retries could keep it out for ever.
+    if (this.#isBackground) tenant.chargeBackgroundCpu(this.#isAdmitted ? durationUs : 0, nowUs);
+    else if (this.#isAdmitted) tenant.cpuQuota?.charge(durationUs, nowUs);
     else tenant.cpuQuota?.chargeOverhead(durationUs, nowUs);
     if (!tenant.isOutranked || durationUs < LONG_SPAN_US) return;
     const span = { tenant, durationUs };

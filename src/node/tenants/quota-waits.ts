@@ -15,7 +15,6 @@
  * and those that fail before the quota check. A connection that moves too many bytes in this way
  * is not read until the debt is repaid.
  */
-import { BACKGROUND_LIBRARY } from '../../model/index.ts';
 import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import type { Session } from '../connection/session.ts';
@@ -53,7 +52,7 @@ export function refusesForQuota(
   const { session } = call;
   const { transaction } = session;
   const { nowUs } = clock;
-  if (isBackground(session) && !tenant.isShed)
+  if (session.labels.isBackground && !tenant.isShed)
     return refusesBackground(call, isOperation, tenant, clock);
   if (transaction?.hasOperations === true && !tenant.isShed) {
     if (isOperation) tenant.charge(nowUs);
@@ -67,8 +66,6 @@ export function refusesForQuota(
   refuseAndPause(call, refusal, tenant.waitAfterRefusalMs(bytesOf(call), nowUs));
   return true;
 }
-
-const isBackground = ({ labels }: Session): boolean => labels.libraryName === BACKGROUND_LIBRARY;
 
 function refusesBackground(
   call: Call,
@@ -137,7 +134,7 @@ function blocksForDebt(
   clock: BatchClock,
   nowUs: number,
 ): boolean {
-  const timeoutMs = Math.min(tenant.debtMs(nowUs, isBackground(session)), RECHECK_MS);
+  const timeoutMs = Math.min(tenant.debtMs(nowUs, session.labels.isBackground), RECHECK_MS);
   if (timeoutMs === 0) return false;
   const onTimeout = (): void => {
     const laterUs = Math.max(clock.nowUs, nowUs + timeoutMs * 1000);

@@ -135,6 +135,7 @@ export class TenantLimits {
     if (!tenant.isActive) this.#host.tenants.wake(tenant, this.#host.nowUs);
     cpu.enter(tenant);
     if (isSlow) cpu.flush();
+    if (session.labels.isBackground && !this.#hasSpareCpu(call, command, tenant)) return false;
     const quotaMs = tenant.cpuQuota?.waitMs(cpu.nowUs) ?? 0;
     const waitMs = Math.max(quotaMs, isSlow ? tenant.priorityDebt.waitMs(cpu.nowUs) : 0);
     // The commands of a transaction were admitted when they were queued.
@@ -156,6 +157,18 @@ export class TenantLimits {
     const refusal = isQuota ? `QUOTA cpu retry-after-ms=${waitMs}` : overloaded(waitMs);
     if (isShared) call.fail(refusal);
     else refuseAndPause(call, refusal, CPU_RECHECK_MS);
+    return false;
+  }
+
+  /** A background client gets only the CPU time that the tenant's other clients leave. */
+  #hasSpareCpu(call: Call, command: Command, { cpuQuota }: TenantState): boolean {
+    const { transaction, origin } = call.session;
+    this.#cpu.inBackground();
+    const waitMs = cpuQuota?.bucket.spareWaitMs(this.#cpu.nowUs) ?? 0;
+    if (waitMs === 0 || command.isExec || transaction?.hasOperations === true) return true;
+    const refusal = `QUOTA cpu retry-after-ms=${waitMs}`;
+    if (origin.isShared) call.fail(refusal);
+    else refuseAndPause(call, refusal, Math.min(waitMs, CPU_RECHECK_MS));
     return false;
   }
 

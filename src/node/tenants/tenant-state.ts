@@ -13,6 +13,7 @@ import { DomainAccount, type Domain } from '../../engine/index.ts';
 import { AccessLog } from '../access/access-log.ts';
 import { COMMAND_GROUPS } from '../exec/groups.ts';
 import { RecentRate } from '../stats/recent-rate.ts';
+import { BackgroundUse } from './background-use.ts';
 import { CpuQuota } from './cpu-quota.ts';
 import { NO_KEY_COUNTS, sumKeyCounts, type KeyCounts } from './key-counts.ts';
 import { PriorityDebt } from './priority-debt.ts';
@@ -137,9 +138,8 @@ export class TenantState {
   #operationsAllowed: TokenBucket | undefined;
   #bytesAllowed: TokenBucket | undefined;
   #overdraft: TokenBucket | undefined;
-  /** The parts of `operations` and `bytesMoved` that used spare quota. They are no demand for more. */
-  #backgroundOperations = 0;
-  #backgroundBytes = 0;
+  /** Its operations and bytes also count in `operations` and `bytesMoved`. */
+  readonly background = new BackgroundUse();
   /** Rate-limits refusals. Clients pay its debt by being paused. */
   readonly #refusals = new TokenBucket(REFUSALS_PER_SECOND_MIN, 0);
   /** Rate-limits the bytes of refused requests, which still had to be read. */
@@ -326,7 +326,7 @@ export class TenantState {
     if (this.byFamily === NOTHING_DONE) this.byFamily = familyCounts();
     this.#operationsRate.restart(this.operations, nowUs);
     this.#demandRate.restart(this.#demand, nowUs);
-    this.#bytesRate.restart(this.bytesMoved - this.#backgroundBytes, nowUs);
+    this.#bytesRate.restart(this.bytesMoved - this.background.bytes, nowUs);
     this.cpuUsPerSecond = 0;
     this.cpuQuota?.restart(nowUs);
   }
@@ -355,7 +355,7 @@ export class TenantState {
   }
 
   get #demand(): number {
-    return this.operations + this.refused - this.#backgroundOperations;
+    return this.operations + this.refused - this.background.operations;
   }
 
   /** Like `refusal`, for background work. Such a refusal is no sign of a quota that is too low. */
@@ -367,8 +367,15 @@ export class TenantState {
   }
 
   chargeBackground(nowUs: number): void {
-    this.#backgroundOperations++;
+    this.background.operations++;
     this.#operationsAllowed?.chargeSpare(1, nowUs);
+  }
+
+  /** Charges the CPU time of background work. */
+  chargeBackgroundCpu(durationUs: number, nowUs: number): void {
+    if (this.cpuQuota === undefined) return;
+    this.background.cpuUs += durationUs;
+    this.cpuQuota.bucket.chargeSpare(durationUs, nowUs);
   }
 
   /** How long until the bandwidth quota is out of debt. */
@@ -426,7 +433,7 @@ export class TenantState {
     this.bytesMoved += bytes;
     if (this.#bytesAllowed === undefined) return;
     if (libraryName === BACKGROUND_LIBRARY) {
-      this.#backgroundBytes += bytes;
+      this.background.bytes += bytes;
       this.#bytesAllowed.chargeSpare(bytes, nowUs);
     } else this.#bytesAllowed.charge(bytes, nowUs);
   }
@@ -436,8 +443,9 @@ export class TenantState {
     if (nowUs >= this.#refusalsEndUs) this.#connectionsRefused = 0;
     this.#operationsRate.sample(this.operations, nowUs);
     this.#demandRate.sample(this.#demand, nowUs);
-    this.#bytesRate.sample(this.bytesMoved - this.#backgroundBytes, nowUs);
+    this.#bytesRate.sample(this.bytesMoved - this.background.bytes, nowUs);
     this.cpuQuota?.sample(nowUs);
+    this.background.sample(nowUs);
   }
 
   /** Reported as demand, so that the node keeps a share to repay it with. */

@@ -14,8 +14,8 @@ import { at } from './run.ts';
 const directory = suiteDirectory();
 const VALUE = 'v'.repeat(1000);
 const KEYS = Array.from({ length: 1000 }, (_, index) => `key:${index}`);
-/** The application's 100 calls per second are a tenth of each. */
-const QUOTAS = [{ maxQps: 1000 }, { maxBandwidthBytes: 1_000_000 }];
+/** The application's 100 calls per second are about a tenth of each. */
+const QUOTAS = [{ maxQps: 1000 }, { maxBandwidthBytes: 1_000_000 }, { maxCpu: 0.1 }];
 
 test.each(sampled(QUOTAS, 2))('no call of the application is refused with %j', async (quota) => {
   await using cluster = await ClusterProcesses.start({ nodes: 2, replicas: 0, metaPeers: 1 });

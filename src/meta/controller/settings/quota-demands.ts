@@ -43,10 +43,11 @@ export const KINDS: Readonly<Record<Kind, KindRules>> = {
   },
   bandwidthBytes: {
     limitOf: ({ maxBandwidthBytes }) => maxBandwidthBytes,
-    demandOf: ({ bandwidthPerSecond, demandPerSecond, opsPerSecond }, share) => {
+    demandOf: ({ bandwidthPerSecond, demandPerSecond, opsPerSecond, background }, share) => {
       const byUse = demandByUse(bandwidthPerSecond, share);
       // Refused requests would have moved as many bytes as the others.
-      const asked = Math.ceil((bandwidthPerSecond * demandPerSecond) / Math.max(1, opsPerSecond));
+      const served = Math.max(1, opsPerSecond - (background?.opsPerSecond ?? 0));
+      const asked = Math.ceil((bandwidthPerSecond * demandPerSecond) / served);
       return Math.max(byUse, asked);
     },
     headroom: RATE_HEADROOM,
@@ -97,8 +98,9 @@ export function demandsOf(
   const demands = members.map(({ node, shards }): Demand<NodeId> => {
     const usage = usages.get(node);
     const demand = usage === undefined ? 0 : rules.demandOf(usage, shares.get(node) ?? Infinity);
-    if (rules.isHeld) return { node, demand, held: usage?.connections ?? 0, weight: 1 };
-    return { node, demand, held: 0, weight: proxies.has(node) ? proxyWeight : shards };
+    if (kind === 'connections') return { node, demand, held: usage?.connections ?? 0, weight: 1 };
+    const weight = proxies.has(node) ? proxyWeight : shards;
+    return { node, demand, held: 0, weight, background: usage?.background?.[kind] ?? 0 };
   });
   if (!rules.isHeld) return demands;
   // A cluster client connects to every node, but a proxy's client only to that proxy.

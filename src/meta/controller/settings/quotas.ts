@@ -173,8 +173,8 @@ export class QuotaLoop implements ControllerLoop {
     const idle: Array<readonly [string, Usages]> = [];
     for (const [name, byNode] of usages) {
       const isActive = [...byNode.values()].some(
-        ({ demandPerSecond, bandwidthPerSecond, cpuDemandUs = 0 }) =>
-          demandPerSecond + bandwidthPerSecond + cpuDemandUs > 0,
+        ({ demandPerSecond, bandwidthPerSecond, cpuDemandUs = 0, background }) =>
+          demandPerSecond + bandwidthPerSecond + cpuDemandUs > 0 || background !== undefined,
       );
       if (isActive || wantsConnections(byNode)) yield [name, byNode];
       else idle.push([name, byNode]);

@@ -46,7 +46,12 @@ export class UsageReports {
       const { connectionsWanted, record } = tenant;
       const reportsWanted =
         record.maxConnections !== undefined && hasFeature(featureVersion, 'wantedConnections');
-      tenants.push(reportsWanted ? { ...usage, connectionsWanted } : usage);
+      const background = hasFeature(featureVersion, 'backgroundUse') && tenant.background.recent;
+      tenants.push({
+        ...usage,
+        ...(reportsWanted && { connectionsWanted }),
+        ...(background && { background }),
+      });
       if (tenant.share !== undefined) quotaShares.push(tenant.share);
       return usage;
     };
@@ -57,7 +62,7 @@ export class UsageReports {
       // A tenant becomes inactive only after a report that shows it idle.
       const { demandPerSecond, bandwidthPerSecond, cpuDemandUs = 0 } = usage;
       const wanted = demandPerSecond + bandwidthPerSecond + cpuDemandUs + tenant.connectionsWanted;
-      tenant.isActive = wanted + usage.opsPerSecond > 0;
+      tenant.isActive = wanted + usage.opsPerSecond > 0 || tenant.background.recent !== undefined;
       if (tenant.isActive) active.add(tenant);
     }
     for (let scanned = 0; scanned < IDLE_TENANTS_REPORTED; scanned++) {

@@ -1,6 +1,7 @@
 /** CPU quotas, priorities and tenant script timeouts, with full meta peers, nodes and proxies. */
 import { expect, test } from 'vitest';
 import type { OperationInput } from '../../../meta/admin/index.ts';
+import { BACKGROUND_LIBRARY } from '../../../model/index.ts';
 import type { SimClient } from '../../../../test/harness/simulated/client.ts';
 import { AdminWorld } from '../../../../test/harness/simulated/meta.ts';
 import { nodeOptions } from '../../../../test/harness/simulated/world.ts';
@@ -74,6 +75,20 @@ test.each([
   world.repeat(10_000, [clients, ENDLESS]);
   expect(scriptMs(clients)).toBeGreaterThanOrEqual(350);
   expect(scriptMs(clients)).toBeLessThanOrEqual(650);
+});
+
+test.each(['n1', 'p1'])('a transfer at %s gets only the CPU quota that is left', (host) => {
+  const world = new CpuWorld();
+  const limits = { maxCpu: 0.1, scriptTimeoutMs: SCRIPT_MS };
+  const [application, transfer] = world.clients('shop', limits, host, 2);
+  world.reply(transfer, ['CLIENT', 'SETINFO', 'LIB-NAME', BACKGROUND_LIBRARY]);
+  world.repeat(5000, [[transfer], ENDLESS]);
+  expect(scriptMs([transfer])).toBeGreaterThanOrEqual(350);
+  expect(scriptMs([transfer])).toBeLessThanOrEqual(550);
+  transfer.replies.length = 0;
+  world.repeat(5000, [[application, transfer], ENDLESS]);
+  expect(scriptMs([application])).toBeGreaterThanOrEqual(350);
+  expect(scriptMs([transfer])).toBeLessThanOrEqual(SCRIPT_MS);
 });
 
 test('a tenant with a large CPU debt is rejected until it is repaid, and others are not', () => {

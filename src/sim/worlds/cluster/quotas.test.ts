@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { OperationInput } from '../../../meta/admin/index.ts';
 import { AdminWorld } from '../../../../test/harness/simulated/meta.ts';
-import { slotOfKey } from '../../../model/index.ts';
+import { BACKGROUND_LIBRARY, slotOfKey } from '../../../model/index.ts';
 import type { SimClient } from '../../../../test/harness/simulated/client.ts';
 import { sampled } from '../../../../test/harness/effort.ts';
 import { QuotaChecker } from './quota-checker.ts';
@@ -60,6 +60,18 @@ class QuotaWorld extends AdminWorld {
     this.run(2000);
   }
 
+  /** Reads at the member as fast as a transfer may. Returns the part of the quota that it gets. */
+  transfer(member: string, seconds: number, parts: Readonly<Record<string, number>>): number {
+    const [client] = this.pool(member, 1);
+    const request = ['GET', this.#keyAt(member)];
+    client.ask(['CLIENT', 'SETINFO', 'LIB-NAME', BACKGROUND_LIBRARY]);
+    for (let ms = 0; ms < seconds * 1000; ms += FLOOD_MS) {
+      client.send(...Array.from({ length: (QPS * FLOOD_MS) / 1000 }, () => request));
+      this.read(FLOOD_MS / 1000, parts, FLOOD_MS);
+    }
+    return count([client], 'v') / seconds / QPS;
+  }
+
   /** @param parts reads per second for each member, as a fraction of `QPS` */
   read(seconds: number, parts: Readonly<Record<string, number>>, stepMs: number): number[] {
     return Array.from({ length: (seconds * 1000) / stepMs }, () => {
@@ -115,6 +127,20 @@ describe.each(RATES)('a quota of %s', (quota, quotas) => {
     expect(world.served).toBeGreaterThan(7 * QPS);
     expect(world.call('tenant.show', { name: 'shop' }).usage.refused).toBeUndefined();
   });
+
+  test.each(sampled(['p1', 'n1'], 1))(
+    'is left to a transfer at %s, unless it is used',
+    (member) => {
+      const world = new QuotaWorld(2, quotas);
+      world.prepareReaders();
+      world.transfer(member, 2, {});
+      const alone = world.transfer(member, 2, {});
+      expect(alone).toBeGreaterThan(0.7);
+      expect(alone).toBeLessThan(1.05);
+      for (const other of ['p2', 'n2', member]) world.transfer(member, 2, { [other]: 0.12 });
+      expect(world.refused).toBe(0);
+    },
+  );
 
   test('is reached, and exceeded by at most 5 % in any ten seconds @all', () => {
     const world = new QuotaWorld(2, quotas);

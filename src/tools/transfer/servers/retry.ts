@@ -88,7 +88,7 @@ export class Retry {
     const nowUs = this.#runtime.clock.monotonicUs();
     if (this.#failures++ === 0) this.#sinceUs = nowUs;
     // A transfer yields to the application, so it waits for as long as that uses the whole rate.
-    if (/^QUOTA (?:ops|bandwidth) /.test(error.text)) this.#sinceUs = nowUs;
+    if (/^QUOTA (?:ops|bandwidth|cpu) /.test(error.text)) this.#sinceUs = nowUs;
     const limitMs = error.code === 'OOM' ? Math.min(OOM_MS, this.#limitMs) : this.#limitMs;
     if (!isTransient(error) || nowUs - this.#sinceUs >= limitMs * 1000) {
       throw errorOf(this.#name, error);

@@ -50,6 +50,8 @@ export interface Endpoint {
 /** A cluster or a Sentinel gets this many timeouts to fail over. Redis Cluster needs about 20 s by default. */
 const FAILOVER_TIMEOUTS = 3;
 const NOT_SERVED = new ReplyError('CLUSTERDOWN Hash slot not served');
+/** A proxy reports a node's refusal of a queued command only at `EXEC`. */
+const DISCARDED = /^EXECABORT Transaction discarded because of: /;
 const DEMOTED = new ReplyError('MASTERDOWN the primary has become a replica');
 
 export class Server implements Disposable {
@@ -199,8 +201,9 @@ export class Server implements Disposable {
       const node = this.ownerOf(batch.slotAt(0));
       const sent = node === undefined ? NOT_SERVED : await this.#use(node, batch.database, send);
       const replies = sent instanceof ReplyError ? [sent] : sent;
-      const error = replies.find((reply) => reply instanceof ReplyError);
-      if (error === undefined) return [...itemsOf(replies.at(-1))];
+      const first = replies.find((reply) => reply instanceof ReplyError);
+      if (first === undefined) return [...itemsOf(replies.at(-1))];
+      const error = new ReplyError(first.text.replace(DISCARDED, ''));
       if (isFatal(error)) throw this.errorOf(error);
       if (!isTransient(error) || ['ASK', 'GUARD'].includes(error.code)) return [error];
       await retry.after(error);
