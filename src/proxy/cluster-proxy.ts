@@ -378,9 +378,21 @@ export class ClusterProxy implements ProxyHook {
         call.fail(ERRORS.noCluster);
         return;
       case 'fan-out':
-        if (command.isWrite) this.#nears.wroteAll(call.nowMs, call.session);
-        this.#fanOuts.askAll(call, command);
+        if (command.isWrite) this.#writeAll(call, command);
+        else this.#fanOuts.askAll(call, command);
     }
+  }
+
+  /** The near cache can fill again while the write is held. */
+  #writeAll(call: Call, command: Command): void {
+    const { session } = call;
+    this.#nears.wroteAll(call.nowMs, session);
+    this.#fanOuts.askAll(call, command, {
+      onSuccess: (done) => {
+        this.#nears.wroteAll(this.#node.nowMs, session);
+        done();
+      },
+    });
   }
 
   /** Sends the request to the slot's primary. */

@@ -1,5 +1,5 @@
 /** Fans commands out to all nodes, and merges their replies into one. */
-import type { MapNode } from '../model/index.ts';
+import { lastPrimaryChange, type MapNode } from '../model/index.ts';
 import {
   Arguments,
   describeNode,
@@ -13,7 +13,7 @@ import { writeNull, writeVerbatim } from '../base/resp/index.ts';
 import { OutputBuffer } from '../base/runtime/index.ts';
 import { answerHere } from './answer-here.ts';
 import { joinInfo } from './joined-info.ts';
-import { holdMsOf, isConnected, longHoldMsOf } from './held-shard.ts';
+import { backoffMs, holdMsOf, isConnected, longHoldMsOf } from './held-shard.ts';
 import {
   integerIn,
   joinBy,
@@ -24,7 +24,7 @@ import {
   type Join,
 } from './joined-reply.ts';
 import type { KeySpaces } from './key-spaces.ts';
-import type { NodeLinks } from './node-links.ts';
+import { isOutcomeUnknown, type NodeLinks } from './node-links.ts';
 import {
   bytesOf,
   encoded,
@@ -38,9 +38,14 @@ import {
 import { readCursor, stopsOf } from './scan-cursor.ts';
 import { Scan } from './scan.ts';
 
-/** The retry delay after a node was unavailable. */
+/** The first retry delay after a node was unavailable. */
 const AGAIN_MS = 20;
 const SLOW_LOG_COUNT_DEFAULT = 10;
+/** Precedes a write, so that none of it is executed while a primary cannot be reached. */
+const PROBE: NonNullable<FanOutOptions['first']> = {
+  requestsFor: () => [encoded(['PING'])],
+  join: (out, [reply]) => out.append(reply),
+};
 const NULL = /^(?:_|\$-1)\r\n/;
 
 /** Overrides the fan-out that the command's tips describe. */
@@ -50,7 +55,7 @@ export interface FanOutOptions {
   readonly isOfNodes?: boolean;
   readonly join?: Join;
   readonly requestFor?: (node: MapNode, nodes: readonly MapNode[]) => Uint8Array;
-  /** A request sent to the same nodes first. Its merged reply is dropped, even an error. */
+  /** A read that is sent to the same nodes first. Its merged reply is dropped, even an error. */
   readonly first?: Pick<FanOut, 'requestsFor' | 'join'>;
   /** Runs after all have succeeded. The client gets its reply, or a failure, on `done`. */
   readonly onSuccess?: (done: (failure?: Uint8Array) => void) => void;
@@ -66,16 +71,17 @@ interface FanOut {
   /** The requests for one node. */
   readonly requestsFor: (node: MapNode, nodes: readonly MapNode[]) => readonly Uint8Array[];
   readonly join: Join;
-  /** Whether it writes. Then it is not retried, since it may have partly executed. */
+  /** Whether it writes. Then only the nodes that have certainly not executed it are asked again. */
   readonly changes: boolean;
   readonly isWanted: () => boolean;
+  readonly sinceUs: number;
   /** It is retried until this monotonic time, and once more afterwards. */
   readonly untilUs: () => number;
 }
 
 /** Replies already collected while another node was unavailable. */
 interface Heard {
-  /** The map's epoch. Keys may have moved in another one. */
+  /** The map's epoch; for a write, that of the last change of a primary. Keys may have moved in another one. */
   readonly epoch: number;
   /** By boot id, with one reply for each request. */
   readonly replies: ReadonlyMap<string, readonly Uint8Array[]>;
@@ -136,9 +142,10 @@ export class FanOuts {
   /** Starts a fan-out, and retries it for as long as a keyed request would be held. */
   #fanOut(
     call: Call,
-    question: Omit<FanOut, 'receiver' | 'number' | 'isWanted' | 'untilUs'>,
-    { first, onSuccess }: Pick<FanOutOptions, 'first' | 'onSuccess'> = {},
+    question: Omit<FanOut, 'receiver' | 'number' | 'isWanted' | 'sinceUs' | 'untilUs'>,
+    options: Pick<FanOutOptions, 'first' | 'onSuccess'> = {},
   ): void {
+    const { first = question.changes ? PROBE : undefined, onSuccess } = options;
     const { session } = call;
     const { clock } = this.#node.runtime;
     const sinceUs = clock.monotonicUs();
@@ -155,10 +162,13 @@ export class FanOuts {
             if (isError(reply)) give(client, reply);
             else onSuccess((failure) => give(client, failure ?? reply));
           });
-    const fanOut = { ...question, ...client, receiver, isWanted, untilUs };
-    if (first === undefined) this.#tick(fanOut);
-    else
-      this.#tick({ ...fanOut, ...first, receiver: whenWhole(receiver, () => this.#tick(fanOut)) });
+    const fanOut = { ...question, ...client, receiver, isWanted, sinceUs, untilUs };
+    if (first === undefined) {
+      this.#tick(fanOut);
+      return;
+    }
+    const next = whenWhole(receiver, () => this.#tick(fanOut));
+    this.#tick({ ...fanOut, ...first, changes: false, receiver: next });
   }
 
   /**
@@ -174,21 +184,28 @@ export class FanOuts {
       this.#cluster.busyNodes.sinceBusyUs(id) < holdMs * 1000;
     const proceed = (next?: Heard): boolean => {
       if (!fanOut.isWanted() || (isLast && !nodes.some(wasBusy))) return false;
-      timers.after(AGAIN_MS, () => this.#tick(fanOut, next));
+      const delayMs = backoffMs(AGAIN_MS, changes ? clock.monotonicUs() - fanOut.sinceUs : 0);
+      timers.after(delayMs, () => this.#tick(fanOut, next));
       return true;
     };
     if (nodes.length === 0 || nodes.some((node) => links.isFull(node))) {
       if (!proceed(heard)) giveUp(fanOut);
       return;
     }
-    const { epoch } = this.#cluster.routing.map;
+    const { map } = this.#cluster.routing;
+    const epoch = changes ? lastPrimaryChange(map) : map.epoch;
+    const known = heard?.epoch === epoch ? heard.replies : undefined;
+    // A node that has executed a write would have to repeat it, for the shards that it has gained.
+    if (changes && known === undefined && (heard?.replies.size ?? 0) > 0) {
+      giveUp(fanOut);
+      return;
+    }
     const askAgain = (replies: readonly Uint8Array[]): boolean =>
+      !(changes && replies.some(isOutcomeUnknown)) &&
       proceed({ epoch, replies: repliesByNode(nodes, replies) });
     const requests = nodes.map((node) => requestsFor(node, nodes));
     const parts = requests.flat().length;
-    const again = changes ? {} : { askAgain };
-    const joined = new JoinedReply({ receiver, number, parts, join, changes, ...again });
-    const known = heard?.epoch === epoch ? heard.replies : undefined;
+    const joined = new JoinedReply({ receiver, number, parts, join, changes, askAgain });
     let part = 0;
     for (const [at, node] of nodes.entries()) {
       const replies = known?.get(node.bootId);

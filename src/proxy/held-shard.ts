@@ -21,6 +21,12 @@ export function holdMsOf({ cluster }: Pick<NodeParts, 'cluster'>): number {
   return 3 * (cluster?.leaseMs ?? LEASE_TIMES.leaseMs);
 }
 
+const AGAIN_MS_MAX = 100;
+
+/** The delay before the next attempt. It adds at most a quarter to the time waited so far. */
+export const backoffMs = (leastMs: number, waitedUs: number): number =>
+  Math.min(AGAIN_MS_MAX, Math.max(leastMs, Math.floor(waitedUs / 4000)));
+
 const STORE_HOLD_MS = 45_000;
 
 /**
@@ -62,6 +68,8 @@ export class HeldShard {
   readonly #others: Request[] = [];
   /** The time of the next retry, unless a new map arrives first. */
   againAtUs = 0;
+  /** The same for reads alone, which a primary that lacks replicas still serves. */
+  readsAgainAtUs = Infinity;
   /** The link that returned requests, and may return more. */
   from: UpstreamLink | undefined;
 
@@ -126,6 +134,28 @@ export class HeldShard {
       }
     }
     return [...first, ...later];
+  }
+
+  /** Takes out the requests of the clients that have no write here. */
+  takeReads(): readonly Request[] {
+    const lists = [this.#sentBack, this.#others];
+    const writes = lists.flat().filter(({ effect }) => effect !== READS);
+    const writers = new Set(writes.flatMap(({ receiver }) => clientsOf(receiver)));
+    const isFree = ({ effect, receiver }: Request): boolean =>
+      effect === READS && !clientsOf(receiver).some((client) => writers.has(client));
+    const reads: Request[] = [];
+    for (const list of lists) {
+      for (const request of list.splice(0)) {
+        if (!isFree(request)) {
+          list.push(request);
+          continue;
+        }
+        this.#leave(request);
+        if (isAbandoned(request)) giveUp(request);
+        else reads.push(request);
+      }
+    }
+    return reads;
   }
 
   #leave({ bytes }: Request): void {

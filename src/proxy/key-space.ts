@@ -14,7 +14,7 @@ import { splitsBetween, type MapNode, type NodeId, type Shard } from '../model/i
 import { CARRY_AGAIN, type Routing } from '../node/index.ts';
 import { encodeRequest } from '../base/resp/index.ts';
 import { FormerShards } from './former-shards.ts';
-import { HeldShard, type HoldCounts } from './held-shard.ts';
+import { backoffMs, HeldShard, type HoldCounts } from './held-shard.ts';
 import { UpstreamLink, type Destination, type LinkOwner, type LostRequests } from './link.ts';
 import { livingAmong } from './node-links.ts';
 import type { ReplicaChoice } from './replica-choice.ts';
@@ -23,8 +23,8 @@ import { giveUp, isAbandoned, NO_SHARD, DISCARD_REPLY, READS, type Request } fro
 import type { InFlight } from './sent-requests.ts';
 import { Stalls } from './stalls.ts';
 
-/** Retry delays after a primary has refused a request, and after its connection was lost. */
-const REFUSED_AGAIN_US = 5000;
+/** The first retry delay after a primary has refused a request, and the one after its connection was lost. */
+const REFUSED_AGAIN_MS = 5;
 const LOST_AGAIN_US = 50_000;
 
 export interface KeySpaceHost {
@@ -74,6 +74,8 @@ export class KeySpace implements LinkOwner {
     resend: (request) => this.#resend(request),
   });
   #tickedUs = 0;
+  /** A new map restarts the backoff, because its nodes are about to serve. */
+  #mapChangedUs = 0;
   /** The arrival of the newest request that was counted as late. */
   #countedUs = -Infinity;
   /** The shards of the last map. */
@@ -187,11 +189,13 @@ export class KeySpace implements LinkOwner {
       // Expire by the previous tick's time, so that a stalled proxy retries once more.
       held.expire(tickedUs, this.#host.longHoldMs(), onLate);
       if (nowUs >= held.againAtUs) this.#tryAgain(shard, held);
+      else if (nowUs >= held.readsAgainAtUs) this.#tryReads(shard, held);
     }
   }
 
   /** Resets the routes and closes the links to nodes that are gone. */
   mapChanged(): void {
+    this.#mapChangedUs = this.#host.runtime.clock.monotonicUs();
     this.#routes = [];
     const { shards } = this.#host.routing.map;
     for (const whole of splitsBetween(this.#shards, shards).keys()) this.#retire(whole);
@@ -219,9 +223,15 @@ export class KeySpace implements LinkOwner {
 
   onSentBack(link: UpstreamLink, request: Request): void {
     const held = this.#heldShard(request.shard);
+    const nowUs = this.#host.runtime.clock.monotonicUs();
+    if (held.from === undefined) {
+      const sinceUs = Math.max(request.sinceUs, this.#mapChangedUs);
+      const waitedUs = request.effect === READS ? 0 : nowUs - sinceUs;
+      held.againAtUs = nowUs + backoffMs(REFUSED_AGAIN_MS, waitedUs) * 1000;
+    }
+    held.readsAgainAtUs = nowUs + REFUSED_AGAIN_MS * 1000;
     held.from = link;
     this.#leaveOut(link, this.#shardOf(request.shard)?.id);
-    held.againAtUs = this.#host.runtime.clock.monotonicUs() + REFUSED_AGAIN_US;
     held.add(request, true);
   }
 
@@ -240,6 +250,7 @@ export class KeySpace implements LinkOwner {
       if (isDropped(request)) continue;
       const held = this.#heldShard(request.shard);
       held.againAtUs = againAtUs;
+      held.readsAgainAtUs = Infinity;
       held.add(request, true);
     }
     for (const request of this.#stalls.ended(link)) this.#resend(request);
@@ -272,15 +283,27 @@ export class KeySpace implements LinkOwner {
     const link = this.#linkToShard(shard);
     if (link === undefined) return;
     this.#held.delete(shard);
-    const nowUs = this.#host.runtime.clock.monotonicUs();
     this.#routes[shard] = link;
-    if (link === from) {
-      const { id = shard, slotFirst = 0, slotLast = 0 } = this.#shardOf(shard) ?? {};
-      const words = this.#host.namesSlots() ? [id, slotFirst, slotLast] : [id];
-      encodeRequest(link.out, [CARRY_AGAIN, ...words.map(String)]);
-      link.add(DISCARD_REPLY, 0, shard, READS, 1, nowUs);
-    }
+    if (link === from) this.#reopen(link, shard);
     for (const request of held.take()) link.submit({ ...request, shard });
+  }
+
+  /** Sends the reads that need not wait for the backoff of the writes. */
+  #tryReads(shard: number, held: HeldShard): void {
+    const link = held.from;
+    if (link === undefined || link.has(shard)) return;
+    const reads = link === this.#linkToShard(shard) ? held.takeReads() : [];
+    if (reads.length === 0) return;
+    this.#reopen(link, shard);
+    for (const request of reads) link.submit({ ...request, shard });
+  }
+
+  /** Tells a node that has returned requests for the shard to serve the next ones. */
+  #reopen(link: UpstreamLink, shard: number): void {
+    const { id = shard, slotFirst = 0, slotLast = 0 } = this.#shardOf(shard) ?? {};
+    const words = this.#host.namesSlots() ? [id, slotFirst, slotLast] : [id];
+    encodeRequest(link.out, [CARRY_AGAIN, ...words.map(String)]);
+    link.add(DISCARD_REPLY, 0, shard, READS, 1, this.#host.runtime.clock.monotonicUs());
   }
 
   #linkToShard(shard: number): UpstreamLink | undefined {

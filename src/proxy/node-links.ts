@@ -31,6 +31,11 @@ export function livingAmong(nodes: ReadonlyMap<unknown, MapNode>): ReadonlySet<s
 }
 
 const LINKS_PER_NODE = 4;
+const UNKNOWN = 'CLUSTERDOWN outcome unknown';
+
+/** Whether this error is for a request that the node may have executed. */
+export const isOutcomeUnknown = (reply: Uint8Array): boolean =>
+  Buffer.from(reply.subarray(1, 1 + UNKNOWN.length)).toString('latin1') === UNKNOWN;
 
 export class NodeLinks implements LinkOwner {
   readonly #host: NodeLinksHost;
@@ -117,7 +122,7 @@ export class NodeLinks implements LinkOwner {
 
   onLost(link: UpstreamLink, { sent, unsent }: LostRequests, reason: string): void {
     this.#links.delete(link);
-    for (const request of [...sent, ...unsent])
-      giveError(request, `CLUSTERDOWN ${link.name}: ${reason}`);
+    for (const request of sent) giveError(request, `${UNKNOWN}: ${link.name}: ${reason}`);
+    for (const request of unsent) giveError(request, `CLUSTERDOWN ${link.name}: ${reason}`);
   }
 }

@@ -95,9 +95,10 @@ export class TenantLimits {
     if (!command.isWrite || !routing.isPrimaryOf(slot)) return true;
     const refusal = durability.refusal(tenant.record, [slot]);
     if (refusal === undefined) return true;
-    this.#host.dataPath.refused('NOREPLICAS', tenant);
     const isHeld =
       mayReturn && call.session.origin.routesItself && hasFeature(featureVersion, 'heldWrites');
+    // The proxy counts a held write, once, if it is not served in time.
+    if (!isHeld) this.#host.dataPath.refused('NOREPLICAS', tenant);
     return refuse(call, command, isHeld ? sendBack(call.session.route, routing, slot) : refusal);
   }
 
