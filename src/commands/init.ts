@@ -51,7 +51,7 @@ export default class Init extends DrainCommand {
     'Writes a folder for each machine with config files, certificates, tokens and systemd ' +
     'units, a first manifest, and a context for you. TLS, secrets, metrics and the console are ' +
     'enabled. On a terminal, it prompts for missing hosts and memory. Only --remove, ' +
-    '--rotate, and --replace without --with, connect to the cluster.';
+    '--lock-out, --rotate, and --replace without --with, connect to the cluster.';
   static override examples = [
     '<%= config.bin %> init prod --hosts 10.0.0.1,10.0.0.2,10.0.0.3,10.0.0.4 --memory 4gb',
     '<%= config.bin %> init prod --add --hosts 10.0.0.5 --proxy-hosts 10.0.0.1,10.0.0.2',
@@ -82,6 +82,11 @@ export default class Init extends DrainCommand {
         'Drain this machine, remove it and revoke its certificate, unless that would lose the quorum or a copy of a shard.',
       helpValue: oneHost.label,
       exclusive: [...OF_NEW_MACHINES, 'renew'],
+    }),
+    'lock-out': Flags.boolean({
+      summary:
+        'Revoke the certificates of all removed machines, also if their addresses are in use again.',
+      exclusive: [...OF_NEW_MACHINES, 'remove', 'renew', 'replace', 'rotate'],
     }),
     renew: Flags.boolean({
       summary: 'Renew the certificates of all machines.',
@@ -115,6 +120,8 @@ export default class Init extends DrainCommand {
       this.say(RENEWED);
     } else if (flags.rotate !== undefined) {
       await this.#rotate(directory, flags.rotate, flags);
+    } else if (flags['lock-out']) {
+      await this.#lockOutAll(directory, flags);
     } else if (flags.remove !== undefined) {
       await this.#remove(directory, parsed('--remove', flags.remove, oneHost), flags);
     } else if (flags.replace !== undefined) {
@@ -187,7 +194,7 @@ export default class Init extends DrainCommand {
   async #remove(directory: ClusterDirectory, host: string, flags: ChangeFlags): Promise<void> {
     const before = directory.inventory();
     const changes = this.#changes(directory, flags);
-    const gone = before.removed.find((one) => one.host === host);
+    const gone = before.removed.findLast((one) => one.host === host);
     if (gone !== undefined && before.machines.every((one) => one.host !== host)) {
       const notes = await this.#lockOut(directory, changes, gone);
       await this.print(machineReport(before.machines, directory));
@@ -195,6 +202,9 @@ export default class Init extends DrainCommand {
       return;
     }
     const machine = machineAt(host, before);
+    if (gone !== undefined) {
+      this.warn(`this removes the new machine at ${host}. For the earlier one, use --lock-out`);
+    }
     const peers = await changes.remove(machine);
     const notes = await this.#lockOut(directory, changes, machine);
     const { archive, updated } = directory.remove(machine, peers);
@@ -209,6 +219,18 @@ export default class Init extends DrainCommand {
     this.say(
       ['', `Removed ${host}.`, ...notes, ...removalSteps(machine, archive, updated)].join('\n'),
     );
+  }
+
+  async #lockOutAll(directory: ClusterDirectory, flags: ChangeFlags): Promise<void> {
+    const { machines, removed } = directory.inventory();
+    const changes = this.#changes(directory, flags);
+    const lines = removed.length === 0 ? ['No machine was removed.'] : [];
+    for (const machine of removed) {
+      const notes = await this.#lockOut(directory, changes, machine);
+      lines.push([`${machine.host} was removed earlier.`, ...notes].join(' '));
+    }
+    await this.print(machineReport(machines, directory));
+    this.say(['', ...lines].join('\n'));
   }
 
   /** Warns of whatever the machine's files can still do, and returns what they cannot. */

@@ -301,12 +301,12 @@ export class MetaPeer {
   #follow(): void {
     const { state, store } = this;
     state.load(store.view());
-    this.tokens.stateChanged();
+    this.#accessMayHaveChanged();
     this.#migration.tick();
     store.watch('', state.revision, {
       onEvents: (revision, events) => {
         state.apply(revision, events);
-        this.tokens.stateChanged();
+        this.#accessMayHaveChanged();
         this.#controller?.stateChanged();
         this.#migration.tick();
       },
@@ -315,6 +315,15 @@ export class MetaPeer {
         this.#controller?.stateChanged();
       },
     });
+  }
+
+  /** On an external store, a revoked peer could still become the leader, which no member would reach. */
+  #accessMayHaveChanged(): void {
+    const hasChanged = this.tokens.stateChanged();
+    if (!hasChanged || this.keptIn === undefined || this.runtime.network.tls?.isRevoked !== true)
+      return;
+    const message = 'its certificate has been revoked: its machine was removed from the cluster';
+    this.#options.onFailure?.(new Error(message));
   }
 
   /** Called when the other peers have migrated the metadata to `store` without this one. */
@@ -436,6 +445,14 @@ export class MetaPeer {
     });
   }
 
+  #tokensInUse() {
+    const controller = this.#controller;
+    const members = controller?.fleet.leaseholders.map(({ record: { id, name } }) => {
+      return { name, token: controller.tokenIdOf(id) };
+    });
+    return { own: this.tokens.ownId, members: members ?? [] };
+  }
+
   #take(
     session: RpcSession,
     method: string,
@@ -446,14 +463,15 @@ export class MetaPeer {
     if (method === IDENTITY_METHOD) {
       const { version } = this.#options;
       const versioned = version === undefined ? {} : { version };
+      const { reach, tokens } = identityCallSchema.safeParse(given).data ?? {};
       const body = {
+        ...(tokens === true && session.holder === undefined && { tokens: this.#tokensInUse() }),
         ...this.#membership.identity(),
         ...versioned,
         ...this.#options.location,
         featureVersion: FEATURE_VERSION,
         certificate: certificateDatesOf(this.runtime.network.tls),
       };
-      const reach = identityCallSchema.safeParse(given).data?.reach;
       // Connecting to a store that the caller names is a step of a migration.
       const probe = session.holder && this.tokens.asHolder(session.holder, 'meta.migrate', {});
       if (reach === undefined) answer({ ok: true, body });

@@ -5,7 +5,13 @@
  * Where machines are told apart by their certificates, the tokens that they share count only together
  * with a member certificate. Revoking that certificate then locks a machine out with all its files.
  */
-import { CachectlError, digestOf, METADATA_KEYS, type AdminToken } from '../model/index.ts';
+import {
+  CachectlError,
+  digestOf,
+  METADATA_KEYS,
+  tokenIdOf,
+  type AdminToken,
+} from '../model/index.ts';
 import type { RpcSession } from '../rpc/index.ts';
 import type { Runtime } from '../base/runtime/index.ts';
 import type { ClusterState } from './fleet/index.ts';
@@ -42,8 +48,7 @@ export class TokenHolders {
     this.#host = host;
     this.#tokens = tokens;
     this.#configured = digestsOf(tokens.joinToken, tokens.altJoinToken).map((digest) => {
-      const id = `tok_${digestOf(digest).slice(0, 8)}`;
-      return { id, name: 'join-token', role: 'join', digest, createdAtMs: 0 };
+      return { id: tokenIdOf(digest), name: 'join-token', role: 'join', digest, createdAtMs: 0 };
     });
   }
 
@@ -70,12 +75,18 @@ export class TokenHolders {
     return holder?.role === 'join' && !this.#takesShared(isMember) ? undefined : holder;
   }
 
-  /** Must be called after each change of the cluster state, also on a follower. */
-  stateChanged(): void {
+  /** The ID of the token that this peer presents to the others. */
+  get ownId(): string | undefined {
+    return digestsOf(this.#tokens.token).map(tokenIdOf).at(0);
+  }
+
+  /** Must be called after each change of the cluster state, also on a follower. Returns whether access has changed. */
+  stateChanged(): boolean {
     const { state, runtime } = this.#host;
-    if (state.changes.access === this.#accessChanges) return;
+    if (state.changes.access === this.#accessChanges) return false;
     this.#accessChanges = state.changes.access;
     runtime.network.revoke?.(state.revocations);
+    return true;
   }
 
   #takesShared(isMember: boolean): boolean {

@@ -1,5 +1,6 @@
 /** Named tokens for the people and programs that administer a cluster, each with a role. */
 import { z } from 'zod';
+import { digestOf } from './access-rules.ts';
 import { nameSchema } from './id-schemas.ts';
 
 /** `operator` runs the cluster, `admin` also manages access, `join` is for nodes and proxies. */
@@ -20,3 +21,6 @@ export const adminTokenSchema = z.strictObject({
 });
 
 export type AdminToken = Readonly<z.infer<typeof adminTokenSchema>>;
+
+/** The ID of a token with this digest. It reveals nothing about the token. */
+export const tokenIdOf = (digest: string): string => `tok_${digestOf(digest).slice(0, 8)}`;

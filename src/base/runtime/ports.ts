@@ -224,6 +224,8 @@ export interface TlsFacts {
   readonly caEndsMs?: number | undefined;
   /** Plaintext connections with members since the start. */
   readonly plainMembers: number;
+  /** Whether `Network.revoke` covers its own certificate. */
+  readonly isRevoked?: boolean;
 }
 
 /** The member certificates with this common name whose validity begins at this time or earlier. */

@@ -1,6 +1,6 @@
 /** The syntax of `redis.conf`: comments, quoting, `include` and `dir`. */
 import { isUtf8 } from 'node:buffer';
-import { readFileSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { isAbsolute, resolve } from 'node:path';
 import { decodeText } from '../../model/text.ts';
 import { glob } from './glob.ts';
@@ -122,26 +122,33 @@ function readInto(conf: ConfFile, path: string, from: string, open: readonly str
 /** An absolute path. `..` is left to the system, because after a link it leads to the target's parent. */
 export function pathIn(directory: string, path: string): string {
   if (!path.split('/').includes('..')) return resolve(directory, path);
-  return isAbsolute(path) ? path : `${directory}/${path}`;
+  if (isAbsolute(path)) return path;
+  return existsSync(directory) ? `${directory}/${path}` : resolve(directory, path);
 }
 
+/** Redis refuses a missing `dir`, where it would save its data. A node needs it only for relative paths. */
 function changeDirectory(conf: ConfFile, path: string, place: string): void {
   try {
     conf.directory = realpathSync.native(`${pathIn(conf.directory, path)}/`);
   } catch (error) {
-    conf.problems.push(`${place}: dir: ${reasonOf(error)}`);
+    conf.directory = resolve(conf.directory, path);
+    conf.notices.push(`${place}: dir: ${reasonOf(error)}. Redis would not start`);
   }
 }
+
+const isDirectory = (path: string): boolean =>
+  statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
 
 /** As in Redis, a pattern may match nothing, and is not relative to the file that has it. */
 function pathsOf(conf: ConfFile, pattern: string, place: string): string[] {
   if (!/[*?[]/.test(pattern)) return [pathIn(conf.directory, pattern)];
   try {
-    const files = glob(pattern, conf.directory).filter(
-      (match) => statSync(match, { throwIfNoEntry: false })?.isDirectory() !== true,
-    );
-    if (files.length === 0) conf.notices.push(`${place}: include: no file matches ${pattern}`);
-    return files;
+    const files = glob(pattern, conf.directory).filter((match) => !isDirectory(match));
+    if (files.length > 0) return files;
+    const none = `${place}: include: no file matches ${pattern}`;
+    if (isAbsolute(pattern) || isDirectory(conf.directory)) conf.notices.push(none);
+    else conf.problems.push(`${none}, because dir ${conf.directory} is not a directory`);
+    return [];
   } catch (error) {
     conf.problems.push(`${place}: include: ${reasonOf(error)}`);
     return [];

@@ -80,6 +80,11 @@ describe('syntax', () => {
     ]);
   });
 
+  test('a missing dir on which no include depends is only a warning', () => {
+    const { warnings } = translate('maxmemory 64mb\nsave ""\ndir DIR/absent');
+    expect(warnings).toEqual([expect.stringMatching(/:3: dir: ENOENT.*Redis would not start/)]);
+  });
+
   test('directives without an effect are listed once', () => {
     const { warnings } = translate('maxmemory 64mb\nsave ""\nhz 5\nhz 6\ntls-ciphers HIGH');
     expect(warnings).toEqual([expect.stringMatching(/no effect: hz, tls-ciphers$/)]);
@@ -122,8 +127,8 @@ test.each([
   ['unixsocketperm 800', /:1: unixsocketperm: expected/],
   [TLS, /:1: tls-port: .*tls-ca-cert-file/],
   [`${TLS}tls-auth-clients no\ntls-protocols TLSv1.3`, /:5: tls-protocols: .*--tls-min-v1.3/],
-  ['dir DIR/absent', /:1: dir: ENOENT/],
-  ['dir DIR/redis.conf', /:1: dir: ENOTDIR/],
+  ['dir DIR/absent\ninclude *.conf', /:2: include: .*absent is not a directory/],
+  ['dir DIR/redis.conf\ninclude *.conf', /:2: include: .*redis.conf is not a directory/],
   ['include DIR/absent', /:1: include: ENOENT/],
   ['include DIR/*.conf', /:1: include: the includes form a cycle/],
 ])('refuses %j with its line, and shows no password', (text, problem) => {

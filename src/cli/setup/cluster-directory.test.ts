@@ -1,5 +1,6 @@
 import { appendFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { ClusterDirectory } from './cluster-directory.ts';
 import type { Machine } from './inventory.ts';
@@ -32,6 +33,19 @@ test('a certificate that init has not issued is found, also after the removal', 
   expectFound();
   directory.remove(machines[1], [{ name: 'm1', address: '10.0.0.1:7500' }]);
   expectFound();
+});
+
+test('a removed machine and the next one at its address are revoked apart', async () => {
+  const directory = new ClusterDirectory(testDirectory(), TEMPLATES);
+  const [old, next] = ['p1', 'p2'].map((proxy) => ({ host: '10.0.0.2', proxy }));
+  await directory.create([{ host: '10.0.0.1', meta: 'm1' }, old]);
+  const revocation = directory.revocationOf(old);
+  directory.remove(old, [{ name: 'm1', address: '10.0.0.1:7500' }]);
+  // The dates of a certificate are in whole seconds.
+  await sleep(1100);
+  await directory.add([next]);
+  expect(directory.revocationOf(old)).toEqual(revocation);
+  expect(directory.revocationOf(next)?.notBeforeMs).toBeGreaterThan(revocation?.notBeforeMs ?? NaN);
 });
 
 test("new machines get the others' edits, and a removal changes only the lists of peers", async () => {

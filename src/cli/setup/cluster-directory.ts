@@ -36,6 +36,7 @@ import { editsFor, parseSettings, withPeers, type Peer } from './config-edits.ts
 import {
   folderOf,
   inventorySchema,
+  isSame,
   newRolesOf,
   rolesOf,
   withMachines,
@@ -114,7 +115,7 @@ export class ClusterDirectory {
    */
   revocationOf(machine: Machine): RevokedName | undefined {
     const { machines } = this.inventory();
-    const own = machines.find(({ host }) => host === machine.host);
+    const own = machines.find((one) => isSame(one, machine));
     const certificatesIn = (one: Machine, ...folders: string[]): RevokedName[] =>
       folders
         .map((folder) => this.pairOf(one, folder).cert)
@@ -125,11 +126,14 @@ export class ClusterDirectory {
     const latest = certificatesIn(machine, this.#lastFolderOf(machine), ...certs)
       .toSorted((one, other) => other.notBeforeMs - one.notBeforeMs)
       .at(0);
-    const others = machines.flatMap((one) =>
-      one === own ? [] : certificatesIn(one, this.folderOf(one)),
-    );
-    const isShared = others.some(({ name }) => name === latest?.name);
-    return isShared || latest?.name === '' ? undefined : latest;
+    if (latest === undefined || latest.name === '') return undefined;
+    // The next machine at its address has the same name, in a later certificate.
+    const isShared = (one: Machine): boolean =>
+      certificatesIn(one, this.folderOf(one)).some(
+        ({ name, notBeforeMs }) =>
+          name === latest.name && (one.host !== machine.host || notBeforeMs <= latest.notBeforeMs),
+      );
+    return machines.some((one) => one !== own && isShared(one)) ? undefined : latest;
   }
 
   /** A certificate that the machine's settings name instead of its own, which `revocationOf` does not cover. */
@@ -166,7 +170,7 @@ export class ClusterDirectory {
   /** The folder of a machine, or of a removed one. */
   #lastFolderOf(machine: Machine): string {
     const { machines, removed } = this.inventory();
-    const isIt = ({ host }: Machine): boolean => host === machine.host;
+    const isIt = (one: Machine): boolean => isSame(one, machine);
     return machines.some(isIt)
       ? this.folderOf(machine)
       : this.#archiveOf(machine, removed.findLastIndex(isIt));

@@ -182,6 +182,10 @@ export function newRolesOf(machine: Machine, before: readonly Machine[]): Machin
   return { ...machine, meta: own('meta'), node: own('node'), proxy: own('proxy') };
 }
 
+/** A later machine can have the address of a removed one, but never the names of its processes. */
+export const isSame = (one: Machine, other: Machine): boolean =>
+  one.host === other.host && PROCESS_ROLES.every((role) => one[role] === other[role]);
+
 /** @param changed machines that are new, or have new roles */
 export function withMachines(inventory: Inventory, changed: readonly Machine[]): Inventory {
   const all = new Map([...inventory.machines, ...changed].map((one) => [one.host, one]));

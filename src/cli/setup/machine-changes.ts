@@ -29,7 +29,7 @@ import { wholeName } from '../processes/whole-name.ts';
 import type { ClusterDirectory } from './cluster-directory.ts';
 import type { Peer } from './config-edits.ts';
 import { weaknessesOf } from './init-report.ts';
-import { ROLE_NAMES, rolesOf, withoutMachine, type Machine } from './inventory.ts';
+import { isSame, ROLE_NAMES, rolesOf, withoutMachine, type Machine } from './inventory.ts';
 import { addressOf, PORTS } from './machine-files.ts';
 import { quorumObstacle, shardObstacle, type Obstacle } from './removal-checks.ts';
 
@@ -137,9 +137,26 @@ export class MachineChanges {
     if (!(await this.canRevoke())) {
       return 'that needs feature version 4. Upgrade, run cachectl upgrade finalize, and repeat this command';
     }
-    await this.#operator.ask('certificate.revoke', { ...revocation, host: machine.host });
+    await this.#takeLeadershipFrom(machine);
+    const isReused = this.#machines.some(
+      (one) => one.host === machine.host && !isSame(one, machine),
+    );
+    const host = isReused ? undefined : machine.host;
+    await this.#operator.ask('certificate.revoke', { ...revocation, host });
     const other = this.#directory.otherCertificateOf(machine);
     return other && `it uses the certificate ${other}. Revoke that at its CA, and use --tls-crl`;
+  }
+
+  /** On an external store its peer is still a member, and no other member could reach it as the leader. */
+  async #takeLeadershipFrom({ meta }: Machine): Promise<void> {
+    if (!this.#hasStore || meta === undefined) return;
+    const leaderOf = (peers: readonly PeerView[]) => peers.find(({ role }) => role === 'leader');
+    if (leaderOf((await this.#operator.ask('meta.peers', {})).peers)?.name !== meta) return;
+    await this.#operator.ask('meta.transfer-leader', {});
+    await this.#untilPeers(
+      `${meta} still leads`,
+      (peers) => (leaderOf(peers)?.name ?? meta) !== meta,
+    );
   }
 
   async canRevoke(): Promise<boolean> {

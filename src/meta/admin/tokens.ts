@@ -6,14 +6,13 @@ import {
   hasFeature,
   METADATA_KEYS,
   revocationSchema,
+  tokenIdOf,
   type Revocation,
   type AdminToken,
 } from '../../model/index.ts';
 import { conflict, exists, notFound, type ReadHandlers, type WriteHandlers } from './handlers.ts';
 import { readTenant } from './tenants.ts';
 import type { AdminTokenView } from './token-operations.ts';
-
-const ID_DIGITS = 8;
 
 export const tokenReads = {
   'token.list': ({ draft, revision }) => ({
@@ -42,7 +41,7 @@ export const tokenWrites = {
     const { secret } = context.secret();
     const digest = digestOf(secret);
     const token: AdminToken = {
-      id: `tok_${digestOf(digest).slice(0, ID_DIGITS)}`,
+      id: tokenIdOf(digest),
       name,
       role,
       ...(tenant === undefined ? {} : { tenant }),

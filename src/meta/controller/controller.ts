@@ -170,6 +170,11 @@ export class Controller {
     return this.#fleet.tick(this.#nowUs());
   }
 
+  /** Undefined unless the node is connected with a join token. */
+  tokenIdOf(node: NodeId): string | undefined {
+    return this.#feeds.get(node)?.session.holder?.id;
+  }
+
   hotKeysOf(node: NodeId): readonly ReportedKey[] {
     return this.#reports.hotKeys.of(node, this.#nowUs());
   }

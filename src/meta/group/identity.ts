@@ -53,12 +53,21 @@ const identitySchema = z.object({
   featureVersion: z.int().optional(),
   /** Absent: its release does not report it. */
   certificate: certificateDatesSchema.optional(),
+  /** The IDs of the tokens that it presents and, if it leads, that the connected members do. */
+  tokens: z
+    .object({
+      own: z.string().optional(),
+      members: z.array(z.object({ name: z.string(), token: z.string().optional() })),
+    })
+    .optional(),
 });
 
 /** Optional questions in an identity call. */
 export const identityCallSchema = z.object({
   /** Asks whether the peer can reach this store. */
   reach: z.string().optional(),
+  /** Asks which tokens are in use. It needs full access. */
+  tokens: z.boolean().optional(),
 });
 
 export type Identity = Readonly<z.infer<typeof identitySchema>>;
@@ -83,6 +92,7 @@ export function askIdentity(
     readonly address: Address;
     readonly token: string | undefined;
     readonly reach?: string;
+    readonly tokens?: boolean;
   },
   timeoutMs: number,
   done: (answer: IdentityAnswer) => void,

@@ -81,7 +81,9 @@ export class SecureNetwork implements Network {
 
   get tls(): TlsFacts {
     const { expiresAtMs: certificateEndsMs, caExpiresAtMs: caEndsMs } = this.#credentials;
-    return { certificateEndsMs, caEndsMs, plainMembers: this.#plainMembers };
+    const { own } = this.#credentials;
+    const isRevoked = own !== undefined && this.#revocationOf(own) !== undefined;
+    return { certificateEndsMs, caEndsMs, plainMembers: this.#plainMembers, isRevoked };
   }
 
   revoke(revoked: readonly RevokedName[]): void {
