@@ -8,11 +8,14 @@ import { planTimeline, type PlannedStep } from './plan.ts';
 import { provision, type Secrets } from './provision.ts';
 import { Timeline } from './timeline.ts';
 import { LiveTraffic } from './traffic.ts';
+import { readSuccesses, successesBetween, type Successes } from './use.ts';
 
 export interface LiveScenarioOptions {
   readonly service: ServiceFile;
   /** The seed of the scenario's own traffic; undefined to generate none. */
   readonly trafficSeed: number | undefined;
+  /** Whether to count the commands for `successes`. */
+  readonly countsCommands?: boolean;
   /** The path of `bin/cachectl.js`. */
   readonly program: string;
   readonly say: (message: string) => void;
@@ -30,6 +33,7 @@ export class LiveScenario implements AsyncDisposable {
   readonly #steps: readonly PlannedStep[];
   readonly #controller = new AbortController();
   #timeline: Timeline | undefined;
+  #successesBefore: Successes = new Map();
 
   /** @throws {CachectlError} before anything is started, if the scenario cannot be played */
   constructor(options: LiveScenarioOptions) {
@@ -57,6 +61,10 @@ export class LiveScenario implements AsyncDisposable {
       seed === undefined ? undefined : new LiveTraffic({ service, seed, cluster, secrets });
     this.traffic = traffic;
     const steps = this.#steps;
+    const count = async (): Promise<void> => {
+      if (this.#options.countsCommands === true)
+        this.#successesBefore = await readSuccesses(cluster);
+    };
     this.#timeline = new Timeline({
       steps,
       lastsMs: service.lasts,
@@ -65,7 +73,9 @@ export class LiveScenario implements AsyncDisposable {
       traffic,
       signal,
       say,
+      beforeSteps: count,
     });
+    await count();
     await this.#timeline.prepare();
     await traffic?.warmUp(signal);
   }
@@ -86,6 +96,11 @@ export class LiveScenario implements AsyncDisposable {
   /** One line for each step that has not been played in full. */
   shortfalls(): string[] {
     return this.#timeline?.shortfalls() ?? [];
+  }
+
+  /** The commands on data that have succeeded since the first step, at least. */
+  async successes(): Promise<number> {
+    return successesBetween(this.#successesBefore, await readSuccesses(this.cluster));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

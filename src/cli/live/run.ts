@@ -32,7 +32,7 @@ export interface LiveOptions {
   readonly hasTraffic: boolean;
   /** Whether the timeline waits until the command has created its ready file. */
   readonly waitsForReady: boolean;
-  /** Whether a command that succeeds without all of the faults is a failure. */
+  /** Whether a command that succeeds without all of the faults, or without using the cluster, is a failure. */
   readonly isStrict: boolean;
   readonly say: (message: string) => void;
   readonly warn: (message: string) => void;
@@ -65,6 +65,7 @@ export async function runLive(options: LiveOptions): Promise<number> {
   await using live = new LiveScenario({
     service,
     trafficSeed,
+    countsCommands: isStrict,
     program: process.argv[1],
     say,
     warn,
@@ -77,9 +78,21 @@ export async function runLive(options: LiveOptions): Promise<number> {
   if (shortfalls.length > 0)
     warn(['the timeline was not played in full:', ...shortfalls].join('\n  '));
   for (const line of live.traffic?.summary() ?? []) say(line);
-  if (!isStrict || exitCode !== 0 || shortfalls.length === 0) return exitCode;
-  say('Error: --strict: the command has not been tested under all faults.');
-  return 1;
+  if (!isStrict || exitCode !== 0) return exitCode;
+  if (shortfalls.length > 0) {
+    say('Error: --strict: the command has not been tested under all faults.');
+    return 1;
+  }
+  const successes = await live.successes();
+  if (successes === 0) {
+    say(
+      'Error: --strict: no command on data has succeeded since the first step, so nothing was tested. Check that the command uses REDIS_URL or CACHECTL_SEEDS, and its login.',
+    );
+    return 1;
+  }
+  say(`At least ${plural(successes, 'command')} succeeded since the first step.`);
+  if (hasTraffic) warn("--strict cannot tell the command's calls from those of --traffic");
+  return 0;
 }
 
 async function readScenario({ file, without, warn }: LiveOptions): Promise<ServiceFile> {

@@ -24,6 +24,8 @@ export interface TimelineOptions {
   /** Stops the timeline. Faults that are in effect then stay. */
   readonly signal: AbortSignal;
   readonly say: (message: string) => void;
+  /** Awaited when the first step is due. */
+  readonly beforeSteps: () => Promise<void>;
 }
 
 type Progress = 'started' | 'finished' | { readonly failure: string };
@@ -55,6 +57,7 @@ export class Timeline {
     try {
       for (const step of steps.filter((each) => !this.#progress.has(each))) {
         await this.#until(step.atMs);
+        if (playing.length === 0) await this.#options.beforeSteps();
         playing.push(this.#play(step));
       }
       await Promise.all([...playing, this.#until(lastsMs)]);

@@ -31,7 +31,8 @@ export default class SimLive extends BaseCommand {
     }),
     traffic: Flags.boolean({ summary: "Also generate the scenario's own traffic and queues." }),
     strict: Flags.boolean({
-      summary: 'Exit with 1 unless the timeline has steps, and all were played in full.',
+      summary:
+        'Exit with 1 unless all steps were played in full, and a command on data succeeded after the first.',
     }),
     without: Flags.string({ summary: 'Protection to disable, by its name in the file.' }),
   };

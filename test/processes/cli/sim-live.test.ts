@@ -63,7 +63,7 @@ timeline: [{ at: 0s, do: partition, between: n1, and: [leader, n2], for: 4m }]`;
   expect(stderr).toContain('not finished: partition n1 and leader, n2 for 4m at 0ms');
 });
 
-test('--strict fails a command that ends before a step, and not one that outlasts it @all', async () => {
+test('--strict fails a command that ends before a step @all', async () => {
   const step = (at: string) =>
     `lasts: 10m\n${ONE_NODE}\ntimeline: [{ at: ${at}, do: pause, who: primary of k, for: 1ms }]`;
   await using early = live(step('9m'), '--strict', '--', 'true');
@@ -76,12 +76,22 @@ test('--strict fails a command that ends before a step, and not one that outlast
     exit: 1,
     stderr: expect.stringContaining('no timeline'),
   });
-  const marker = join(root, 'resumed');
-  const script = `until [ -e ${marker} ]; do sleep 0.1; done`;
-  await using late = live(step('0s'), '--strict', '--', 'sh', '-c', script);
-  await expect.poll(() => late.log()).toContain('n1 resumes');
+});
+
+test.each([
+  ['get k', 0, 'At least 1 command succeeded'],
+  ['incr k', 1, 'nothing was tested'],
+])('--strict needs a success after the first step: %s gives %i @all', async (call, exit, text) => {
+  const scenario = `lasts: 10m
+cluster: { peers: 1, nodes: 1, proxies: 1, replicas: 0, shards: 1, lease: 5s }
+timeline: [{ at: 0s, do: pause, who: primary of k, for: 1ms }]`;
+  const marker = join(root, `resumed-${exit}`);
+  const script = `redis-cli -u "$REDIS_URL" set k text; touch "$CACHECTL_READY_FILE"
+    until [ -e ${marker} ]; do sleep 0.1; done; redis-cli -u "$REDIS_URL" ${call}; true`;
+  await using run = live(scenario, '--strict', '--wait-ready', '--', 'sh', '-c', script);
+  await expect.poll(() => run.log()).toContain('n1 resumes');
   writeFileSync(marker, '');
-  expect((await late.ended()).exit).toBe(0);
+  expect(await run.ended()).toMatchObject({ exit, stderr: expect.stringContaining(text) });
 });
 
 test('passes arguments to the command, returns its exit code, and lists unplayed steps', async () => {

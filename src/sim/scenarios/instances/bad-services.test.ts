@@ -164,6 +164,30 @@ test('a SQLite database in memory, or one that is only read, is allowed', async 
   expect(log).toEqual([7, 7]);
 });
 
+test('a SQLite statement that was prepared before the run cannot write', async () => {
+  using database = new DatabaseSync(join(folder, 'visits.db'));
+  database.exec('CREATE TABLE visits (n)');
+  const insert = database.prepare('INSERT INTO visits VALUES (1)');
+  for (let run = 0; run < 2; run++) {
+    expect((await failureOf(() => insert.run())).oracle).toBe('real-io');
+    insert.run();
+  }
+  expect(database.prepare('SELECT * FROM visits').all()).toHaveLength(2);
+});
+
+test.for(['new DatabaseSync(file)', "backup(new DatabaseSync(':memory:'), file)"])(
+  'a named import of SQLite after that of the simulator creates no file: %s @all',
+  (use) => {
+    const support = JSON.stringify(join(import.meta.dirname, 'test-support.ts'));
+    const script = `const { failureOf } = await import(${support});
+      const { backup, DatabaseSync } = await import('node:sqlite');
+      const file = ${JSON.stringify(file)};
+      console.log((await failureOf(() => ${use})).oracle);`;
+    const oracle = execFileSync(process.execPath, ['--input-type=module', '-e', script]);
+    expect([String(oracle), existsSync(file)]).toEqual(['real-io\n', false]);
+  },
+);
+
 test('a connection from outside the run, or from another instance, is refused', async () => {
   const real = connectSocket(port, '127.0.0.1').on('error', () => {});
   await Promise.all([once(real, 'connect'), once(server, 'connection')]);

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { randomUUID } from 'node:crypto';
 import { createConnection } from 'node:net';
 import fastify from 'fastify';
@@ -194,6 +195,29 @@ test.for<readonly [string, 'hung-call' | undefined, Load, number?]>([
       await repeat(context, () => client.incr('n'));
     },
   ],
+  [
+    "node-redis' command timeout, which ends when the command is written",
+    'hung-call',
+    async (_, context) => {
+      const commandOptions = { timeout: 300 };
+      const client = createClient({ url: `redis://${context.seeds[0]}`, commandOptions });
+      await client.on('error', ignore).connect();
+      await repeat(context, () => client.incr('n'));
+    },
+  ],
+  ...[false, true].map(
+    (isJoined) =>
+      [
+        `a race with ${isJoined ? 'AbortSignal.any' : 'AbortSignal.timeout'}`,
+        undefined,
+        (redis: Redis, context: Parameters<typeof repeat>[0]) =>
+          repeat(context, () => {
+            const signal = AbortSignal.timeout(300);
+            const aborted = once(isJoined ? AbortSignal.any([signal]) : signal, 'abort');
+            return Promise.race([redis.incr('n'), aborted]);
+          }),
+      ] as const,
+  ),
   [
     'the SDK',
     undefined,

@@ -14,6 +14,7 @@ import { createContext, Script } from 'node:vm';
 import { exclusively } from '../../../kernel/globals.ts';
 import { activeProcess } from '../../../kernel/simulation.ts';
 import type { Resumable, RunResult } from '../../../runner/run.ts';
+import { patchAbortSignals } from './abort-signals.ts';
 import { patchClocks } from './clocks.ts';
 import { context, fieldOf, invoke, objectOf, Patches } from './context.ts';
 import { patchEscapes } from './escapes.ts';
@@ -92,6 +93,7 @@ const PATCHES = [
     patchSdk,
     patchFinalizers,
     patchSqlite,
+    patchAbortSignals,
   ],
   ...[patchImmediates, patchLocalWork, patchEscapes, patchOutput, patchUncaught, patchGlobals],
 ];

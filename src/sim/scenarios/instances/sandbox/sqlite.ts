@@ -24,21 +24,28 @@ const SQLITE = {
 
 /** The databases that have an authorizer: ours, or the service's own. */
 const authorized = new WeakSet<object>();
+/** Those with the service's own. */
+const foreign = new WeakSet<object>();
 
-export function patchSqlite(patches: Patches): void {
-  const sqlite = loadQuietly();
-  // Node.js does not update the ES exports of this module, so the statements are checked too.
-  const methods = objectOf(fieldOf(fieldOf(sqlite, 'DatabaseSync'), 'prototype'));
-  for (const name of ['exec', 'prepare', 'createTagStore']) {
-    patches.intercept(methods, name, ({ self, real }) => {
-      if (!authorized.has(objectOf(self))) watch(self);
-      return real();
-    });
-  }
-  patches.intercept(methods, 'setAuthorizer', ({ self, real }) => {
-    const result = real();
-    authorized.add(objectOf(self));
-    return result;
+/** The database of each statement, also of those that were made before a run. */
+const owners = new WeakMap<object, unknown>();
+
+const sqlite = loadQuietly();
+const methodsOf = (name: string): object => objectOf(fieldOf(fieldOf(sqlite, name), 'prototype'));
+
+// Node.js never updates the ES exports of this module, so these are wrapped from the import on.
+patchExports(new Patches());
+
+function patchExports(patches: Patches): void {
+  const methods = methodsOf('DatabaseSync');
+  const prepare = fieldOf(methods, 'prepare');
+  patches.define(methods, 'prepare', {
+    writable: true,
+    value(this: unknown, ...args: unknown[]): unknown {
+      const statement = invoke(prepare, args, this);
+      owners.set(objectOf(statement), this);
+      return statement;
+    },
   });
   patches.intercept(sqlite, 'DatabaseSync', ({ sandbox, args: [path, options], real }) => {
     if (HARMLESS.test(nameOf(path)) || fieldOf(options, 'readOnly') === true) return real();
@@ -48,6 +55,36 @@ export function patchSqlite(patches: Patches): void {
     throw refusal(sandbox, path);
   });
 }
+
+/** Checks the statements of databases that were opened before the run, or by an earlier named import. */
+export function patchSqlite(patches: Patches): void {
+  const methods = methodsOf('DatabaseSync');
+  for (const name of ['exec', 'prepare', 'createTagStore']) {
+    patches.intercept(methods, name, ({ self, real }) => {
+      if (!authorized.has(objectOf(self))) watch(self);
+      return real();
+    });
+  }
+  for (const name of ['run', 'get', 'all', 'iterate']) {
+    patches.intercept(methodsOf('StatementSync'), name, ({ self, real }) => {
+      const database = owners.get(objectOf(self));
+      // SQLite authorizes a statement as it prepares it, and prepares it again after this.
+      if (database !== undefined && isOnFile(database) && !foreign.has(objectOf(database)))
+        watch(database);
+      return real();
+    });
+  }
+  patches.intercept(methods, 'setAuthorizer', ({ self, real }) => {
+    const result = real();
+    authorized.add(objectOf(self));
+    foreign.add(objectOf(self));
+    return result;
+  });
+}
+
+const isOnFile = (database: unknown): boolean =>
+  fieldOf(database, 'isOpen') === true &&
+  invoke(fieldOf(database, 'location'), [], database) !== null;
 
 function watch(database: unknown): void {
   const location = invoke(fieldOf(database, 'location'), [], database);
@@ -61,6 +98,7 @@ function watch(database: unknown): void {
     return SQLITE.deny;
   };
   invoke(fieldOf(database, 'setAuthorizer'), [authorize], database);
+  foreign.delete(objectOf(database));
 }
 
 function mayWrite(action: number, subject: string, value: unknown, schema: unknown): boolean {

@@ -43,6 +43,8 @@ interface Adopted {
   readonly site: CallSite;
   readonly callback: unknown;
   timer?: Timer;
+  /** Absent: always. */
+  hasEffect?: () => boolean;
 }
 
 interface TimersHost {
@@ -66,6 +68,7 @@ export class VirtualTimers {
   readonly #cleared = new Set<string>();
   /** The timer that has fired last, if setting it again would continue a loop. */
   #beat: { readonly atUs: number; readonly of: Adopted } | undefined;
+  #latest: Adopted | undefined;
 
   constructor(host: TimersHost) {
     this.#host = host;
@@ -84,6 +87,7 @@ export class VirtualTimers {
       site: timeout.hasRef() ? callSite() : {},
       callback: callbackOf(timeout),
     };
+    this.#latest = pending;
     let setAtUs = 0;
     let isPacing = false;
     const arm = (): void => {
@@ -118,7 +122,13 @@ export class VirtualTimers {
     arm();
   }
 
+  /** The timer that was just set is no timeout of a command if it fires without an effect. */
+  latestHasEffectWhile(hasEffect: () => boolean): void {
+    if (this.#latest !== undefined) this.#latest.hasEffect = hasEffect;
+  }
+
   #fired(timer: Adopted, setAtUs: number, isPacing: boolean): void {
+    if (timer.hasEffect?.() === false) return;
     const host = this.#host;
     const isBeat = isPacing || (host.isAnsweredSince(setAtUs) && !this.#cleared.has(kindOf(timer)));
     this.#beat = isBeat ? { atUs: host.runtime.clock.monotonicUs(), of: timer } : undefined;
