@@ -48,7 +48,7 @@ test('an uncached call returns the form of a cached one, and warns once', async 
     secret: 1,
   });
   const schema = z.object({ limit: z.number(), at: z.string() });
-  const orders = (await connect()).wrap(load, { key: 'orders', schema: schema as never });
+  const orders = (await connect()).wrap(load, { key: 'orders', schema });
   const shared = {};
   const { signal } = new AbortController();
   const results = await Promise.all([
@@ -86,7 +86,9 @@ test.each([...TYPED.timestamp, ...TYPED['nested timestamps']])(
     const cache = await connect();
     await cache.put({ key: `report:${jsonOf([argument])}`, value: 'old' });
     expect(await cache.delete(`report:${JSON.stringify([argument])}`)).toBe(true);
-    expect(await cache.wrap((_: unknown) => 'new', { key: 'report' })(argument)).toBe('new');
+    expect(await cache.wrap((_argument: unknown) => 'new', { key: 'report' })(argument)).toBe(
+      'new',
+    );
   },
 );
 

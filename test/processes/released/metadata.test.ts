@@ -25,6 +25,7 @@ const SHAPE = { metaPeers: 1, nodes: 0, replicas: 1, adminToken: 'admin' };
 /** The command that printed each file. A sample has some of them. */
 const ANSWERS = {
   'tenant-shop.json': 'tenant show shop',
+  'tenant-queue.json': 'tenant show queue',
   'config.json': 'config list',
   'slo.json': 'slo',
   'namespaces.json': 'namespace list shop',
@@ -34,8 +35,18 @@ const ANSWERS = {
 };
 /** Fields that depend on what has happened since. */
 const MEASURED = new Set(['usage', 'losses', 'budgetLeft', 'burnRates', 'isAlerting']);
-const LOGINS = { 'shop.json': 'shop', 'user.json': 'shop:reports' };
-const FIRST_PORT = { e95b7d1: 26_500, a0fac94: 27_500, '6de3ecd': 29_500, '00c5a4a': 28_500 };
+const LOGINS = { 'shop.json': 'shop', 'queue.json': 'queue', 'user.json': 'shop:reports' };
+const FIRST_PORT = {
+  e95b7d1: 26_500,
+  a0fac94: 27_500,
+  '6de3ecd': 29_500,
+  '00c5a4a': 28_500,
+  '8a6a72a1': 28_600,
+};
+const NODES: Record<string, string[] | undefined> = {
+  '00c5a4a': ['n1', 'n2'],
+  '8a6a72a1': ['n1', 'n2', 'n3'],
+};
 /** The records that users have written. */
 const STORED = /^(tenants|namespaces|users|admin-tokens|guardrails|objectives|functions|config)\b/;
 
@@ -101,7 +112,7 @@ describe.skipIf(isMissing)('the metadata of an earlier release', () => {
     expectSuccess(await cachectl(restore));
     await cluster.start(...cluster.metas);
     // Since feature version 2, a restore admits new nodes once the old ones are back or removed.
-    for (const node of release === '00c5a4a' ? ['n1', 'n2'] : []) {
+    for (const node of NODES[release] ?? []) {
       const remove = async () => cluster.ask('node.remove', { node, force: true });
       await until(`${node} is removed`, remove);
     }
@@ -131,12 +142,43 @@ describe.skipIf(isMissing)('the metadata of an earlier release', () => {
     await expectWhole(cluster, sample);
   });
 
+  test('has the history of 8a6a72a1 @all', async () => {
+    const sample = new Sample('8a6a72a1');
+    const meta = `127.0.0.1:${await freePort()}`;
+    // Usage is kept for three months.
+    const clock = `const { now } = Date; Date.now = () => now() - ${Date.now() - Date.UTC(2024, 0, 2, 12)};`;
+    const environment = {
+      NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(clock)}`,
+    };
+    const flags = ['--name', 'm1', '--listen', meta, '--data-dir', sample.path('m1')];
+    await using peer = startCachectl(['meta', 'start', ...flags], environment);
+    await peer.line(/ serves /);
+    const run = async (command: string) =>
+      cachectl(command.split(' '), {
+        ...environment,
+        CACHECTL_META: meta,
+        CACHECTL_TIMEOUT: '60s',
+      });
+    for (const [file, command] of Object.entries({
+      'status.json': 'status',
+      'shards.json': 'shard list',
+      'receipts.json': 'receipt list',
+      'usage.json': 'tenant usage --daily --since 7d',
+    })) {
+      const { out } = await run(`${command} --json`);
+      expect(JSON.parse(out).data, command).toMatchObject(JSON.parse(sample.text(file)).data);
+    }
+    expect((await run('event export')).out).toContain(sample.text('audit.jsonl'));
+    expect((await run(`apply -f ${sample.path('rotated.yaml')}`)).exit).toBe(7);
+  });
+
   // The peers have fixed ports, so they run in the simulator.
   test.each(RELEASES)('is in the data directories of %s, as in its snapshot', (release) => {
     const sample = new Sample(release);
     const world = new SimWorld();
     const peers: MetaPeer[] = [];
-    const addresses = META_PEERS.map(
+    const names = META_PEERS.filter((name) => sample.has(name));
+    const addresses = names.map(
       (name, index) => [name, { host: '127.0.0.1', port: FIRST_PORT[release] + index }] as const,
     );
     for (const [name, listen] of addresses) {
@@ -157,6 +199,6 @@ describe.skipIf(isMissing)('the metadata of an earlier release', () => {
     const expected = stored(readSnapshot(sample.path('cluster.snapshot')).entries);
     expect(expected.map(({ key }) => key)).toContain('tenants/shop');
     const found = peers.map(({ store }) => stored(store.view().list('')));
-    expect(found).toEqual(META_PEERS.map(() => expected));
+    expect(found).toEqual(names.map(() => expected));
   });
 });

@@ -36,7 +36,6 @@ export class Shrinking {
 
 /** By itself, glibc returns only the free memory at the top of its heap. */
 function trimNativeHeap(): void {
-  // oxlint-disable-next-line typescript/unbound-method -- it is only put back
   const { emitWarning } = process;
   // The notice that `node:ffi` is experimental would break a JSON log.
   process.emitWarning = () => {};
