@@ -29,6 +29,7 @@ export const QUICK_CHECKS: readonly Check[] = [
 /** These have no cache, and take a minute. */
 export const LINT_CHECKS: readonly Check[] = [
   { name: 'lint', args: ['node_modules/oxlint/bin/oxlint'] },
+  { name: 'public types', args: ['scripts/public-types.ts'] },
   { name: 'dead code', args: ['node_modules/knip/bin/knip.js'] },
 ];
 
