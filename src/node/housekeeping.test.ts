@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { expect, test } from 'vitest';
 import type { Runtime } from '../base/runtime/index.ts';
 import { SimWorld, nodeOptions } from '../../test/harness/simulated/world.ts';
@@ -29,4 +30,30 @@ test('a node eventually frees flushed keys, despite long process pauses', () => 
   expect(engine.arena.bytesLive).toBeGreaterThan(2_000_000);
   world.run(200_000);
   expect(engine.arena.bytesLive).toBe(kept.bytes);
+});
+
+/** A standalone node that has been idle for a while, with one client. */
+function idleNode() {
+  const world = new SimWorld();
+  world.addMember('node', 'standalone');
+  world.run(10);
+  const client = world.connect('node');
+  world.run(2050);
+  return { world, client, node: world.cacheNodes.get('node') ?? assert.fail() };
+}
+
+test('an idle node wakes once a second', () => {
+  const { world } = idleNode();
+  const before = world.simulation.steps;
+  world.run(10_000);
+  expect(world.simulation.steps - before).toBe(10);
+});
+
+test.each([50, 700, 1500, 2900])('an idle node expires a key on time, after %i ms', (ttlMs) => {
+  const { world, client, node } = idleNode();
+  client.send(['SET', 'key', 'value', 'PX', String(ttlMs)]);
+  world.run(ttlMs - 1);
+  expect(node.defaultDomain.items).toBe(1);
+  world.run(110);
+  expect(node.defaultDomain.items).toBe(0);
 });

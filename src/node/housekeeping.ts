@@ -3,7 +3,8 @@
  * half a millisecond, with clients served in between. While there is a backlog of records to free,
  * turns run more often and use up to a third of the time.
  *
- * When the node is saturated, a round has one turn, and freeing uses a tenth of the time.
+ * When the node is saturated, a round has one turn, and freeing uses a tenth of the time. When it
+ * is idle and nothing expires soon, there is one round a second, until `wake` is called.
  */
 import {
   TURN_BYTES,
@@ -15,6 +16,10 @@ import type { Runtime, Timer } from '../base/runtime/index.ts';
 import type { LatencyMonitor } from './observability/latency-monitor.ts';
 
 const ROUND_MS = 100;
+/** Rates and reports need a round each second. */
+const SLEEP_ROUNDS = 10;
+/** Rounds without work before it sleeps. */
+const QUIET_ROUNDS = 3;
 /** The pause between turns when there is no backlog. */
 const TURN_MS = 3;
 const TURNS_A_ROUND = Math.floor(ROUND_MS / TURN_MS);
@@ -41,14 +46,20 @@ export interface HousekeepingHost {
 
 export class NodeHousekeeping {
   readonly #node: HousekeepingHost;
-  readonly #eachRound: () => void;
+  readonly #eachRound: (rounds: number) => boolean;
   #timer: Timer | undefined;
   #turnsLeft = 0;
+  #quietRounds = 0;
+  /** Undefined while it is awake. */
+  #sleptAtUs: number | undefined;
   #expired = 0;
   #evicted = 0;
 
-  /** @param eachRound other work to do ten times a second */
-  constructor(node: HousekeepingHost, eachRound: () => void) {
+  /**
+   * @param eachRound other work to do ten times a second. It is given the number of rounds since
+   *   its last call, and returns whether it needs the next one.
+   */
+  constructor(node: HousekeepingHost, eachRound: (rounds: number) => boolean) {
     this.#node = node;
     this.#eachRound = eachRound;
   }
@@ -59,23 +70,54 @@ export class NodeHousekeeping {
 
   stop(): void {
     this.#timer?.cancel();
+    this.#sleptAtUs = undefined;
+  }
+
+  /** Must be called when anything happens that may lead to work. */
+  wake(): void {
+    this.#quietRounds = 0;
+    if (this.#sleptAtUs !== undefined) this.#endSleep(this.#sleptAtUs);
+  }
+
+  #endSleep(sleptAtUs: number): void {
+    const sleptMs = (this.#node.runtime.clock.monotonicUs() - sleptAtUs) / US_PER_MS;
+    const rounds = Math.min(SLEEP_ROUNDS, Math.floor(sleptMs / ROUND_MS) + 1);
+    this.stop();
+    this.#schedule(Math.max(0, rounds * ROUND_MS - sleptMs), rounds);
   }
 
   /** Must be called for each expired or evicted record. */
   removed(reason: RemovalReason): void {
+    this.wake();
     if (reason === 'evicted') this.#evicted++;
     else this.#expired++;
   }
 
-  #schedule(delayMs: number): void {
-    this.#timer = this.#node.runtime.timers.after(delayMs, () => {
+  #schedule(delayMs: number, rounds = 1): void {
+    const { clock, timers } = this.#node.runtime;
+    this.#timer = timers.after(delayMs, () => {
+      this.#sleptAtUs = undefined;
+      const quietRounds = this.#quietRounds;
       this.#node.beginBatch();
       if (this.#turnsLeft === 0) {
-        this.#eachRound();
+        // Its own batch is no sign of work.
+        this.#quietRounds = quietRounds + 1;
+        if (this.#eachRound(rounds)) this.#quietRounds = 0;
         this.#turnsLeft = TURNS_A_ROUND;
       }
-      this.#schedule(this.#turn());
+      const restMs = this.#turn();
+      if (this.#maySleep()) {
+        this.#sleptAtUs = clock.monotonicUs();
+        this.#schedule(SLEEP_ROUNDS * ROUND_MS, SLEEP_ROUNDS);
+      } else this.#schedule(restMs);
     });
+  }
+
+  #maySleep(): boolean {
+    if (this.#quietRounds < QUIET_ROUNDS) return false;
+    const { arena, nowMs } = this.#node.engine;
+    const { earliestMs, fields } = arena.deadlines;
+    return Math.min(earliestMs, fields?.earliestMs ?? Infinity) > nowMs + SLEEP_ROUNDS * ROUND_MS;
   }
 
   /** Returns the delay until the next turn. */
@@ -101,6 +143,7 @@ export class NodeHousekeeping {
     if (this.#expired > 0) latency.add('expire-cycle', tookUs);
     if (this.#evicted > 0) latency.add('eviction-cycle', tookUs);
     this.#turnsLeft--;
+    if (state !== 'done') this.#quietRounds = 0;
     // The pause is capped, because `tookUs` includes any time that the process was suspended.
     const rest = engine.isOverloaded ? REST_OVERLOADED : REST;
     const owedMs = Math.min(ROUND_MS, Math.round((rest.times * tookUs) / US_PER_MS));

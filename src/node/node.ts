@@ -139,7 +139,7 @@ export class CacheNode implements NodeParts {
 
   readonly turn: Turn;
   readonly #ports: ClientPorts;
-  readonly #housekeeping = new NodeHousekeeping(this, () => this.#eachRound());
+  readonly housekeeping = new NodeHousekeeping(this, (rounds) => this.#eachRound(rounds));
 
   #rounds = 0;
   readonly #idleClients: IdleClients;
@@ -176,7 +176,7 @@ export class CacheNode implements NodeParts {
       isOwn: (domain, octets, start, length) =>
         this.cluster?.replication.mayEvict(domain, octets, start, start + length) ?? true,
       onRemoval: (domain, octets, start, length, reason) => {
-        this.#housekeeping.removed(reason);
+        this.housekeeping.removed(reason);
         if (reason === 'evicted') this.stats.evicted++;
         this.cluster?.replication.removed(domain, octets, start, length);
         if (this.waiting.isUsed) {
@@ -224,7 +224,7 @@ export class CacheNode implements NodeParts {
         done(error, address);
         return;
       }
-      this.#housekeeping.start();
+      this.housekeeping.start();
       if (this.cluster === undefined) {
         this.warnIfOpen('CACHECTL_SECRET');
         done(undefined, address);
@@ -241,7 +241,7 @@ export class CacheNode implements NodeParts {
   }
 
   #close(done: () => void): void {
-    this.#housekeeping.stop();
+    this.housekeeping.stop();
     for (const session of this.sessions.values()) session.close();
     let isListening = true;
     this.#ports.close(() => (isListening = false));
@@ -274,6 +274,7 @@ export class CacheNode implements NodeParts {
   /** To be called after a change to `settings`. */
   settingsChanged(): void {
     const { settings } = this;
+    this.housekeeping.wake();
     if (this.cluster !== undefined) {
       settings.valueBytesMax = Math.min(settings.valueBytesMax, REPLICATED_VALUE_BYTES_MAX);
     }
@@ -303,6 +304,7 @@ export class CacheNode implements NodeParts {
 
   /** Assigns a new client to its tenant. Returns an error if it is rejected. */
   admit(session: Session): string | undefined {
+    this.housekeeping.wake();
     return (this.cluster?.auth ?? this.standaloneAuth).opened(session);
   }
 
@@ -326,6 +328,7 @@ export class CacheNode implements NodeParts {
 
   /** Reads the clock, once for all requests of a batch and all batches of a turn. */
   beginBatch(): void {
+    this.housekeeping.wake();
     this.turn.beginBatch();
     const isSameTurn = this.turn.hasReplies;
     if (isSameTurn && this.cluster === undefined) return;
@@ -446,17 +449,21 @@ export class CacheNode implements NodeParts {
     if (this.sessions.size > 0) this.waiting.serve(this.executor.callOf(session));
   }
 
-  #eachRound(): void {
+  /** Returns whether anything is waiting for the next round. */
+  #eachRound(rounds: number): boolean {
     this.stats.sample(this.runtime.clock.monotonicUs(), this.sessions.size, this.engine.usedBytes);
     const { out } = this;
-    if (++this.#rounds % OUTPUT_ROUNDS === 0 && out.bytes.length > 16 * OUTPUT_BYTES) out.release();
+    this.#rounds = (this.#rounds + rounds) % OUTPUT_ROUNDS;
+    if (this.#rounds < rounds && out.bytes.length > 16 * OUTPUT_BYTES) out.release();
     this.pause.tick();
-    this.#idleClients.tick();
+    const isAnyClientDue = this.#idleClients.tick();
     this.fills.leases.sweep(this.fills.nowMs);
     if (this.waiting.isUsed) this.waiting.tick();
     // An expiry or eviction can unblock a client too.
     if (this.waiting.hasReady) this.serveWaiting();
-    this.hotKeys.tick();
+    this.hotKeys.tick(rounds);
     this.cluster?.tick();
+    if (isAnyClientDue || this.pause.isOn) return true;
+    return this.cluster !== undefined && (this.tracking.isUsed || !this.cluster.hasLeader());
   }
 }

@@ -61,6 +61,7 @@ export interface ClusterHost extends AuthNode, ReplicatingNode {
       }
     | undefined;
   readonly runtime: Runtime;
+  readonly housekeeping: { wake(): void };
   readonly blocked: BlockedClients<Session>;
   readonly options: { readonly listen: Address };
   /** The cluster's config documents override some of these. */

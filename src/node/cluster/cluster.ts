@@ -204,6 +204,7 @@ export class Cluster implements MetaLinkHandler {
   }
 
   onLeaderLate(leaseMs: number): void {
+    this.#node.housekeeping.wake();
     this.#roles.renew(leaseMs);
   }
 
@@ -369,7 +370,7 @@ export class Cluster implements MetaLinkHandler {
     this.auth.leave(session);
   }
 
-  /** To be called about ten times a second. */
+  /** To be called about ten times a second, or once a second while the node is idle. */
   tick(): void {
     this.tenants.tick(this.nowUs);
     this.outage.tick();
@@ -418,6 +419,7 @@ export class Cluster implements MetaLinkHandler {
   }
 
   onMap(push: Push<'map'>): void {
+    this.#node.housekeeping.wake();
     this.replication.finishFrames();
     finishLostWork(this.#node.suspensions, this.routing.map, push.map, this.self);
     this.outage.note({ map: push });
@@ -453,6 +455,7 @@ export class Cluster implements MetaLinkHandler {
   }
 
   onTenants(push: Push<'tenants'>): void {
+    this.#node.housekeeping.wake();
     this.outage.note({ tenants: push });
     const gone = this.tenants.apply(push, this.#runtime.clock.monotonicUs());
     this.#node.suspensions.abort(gone);

@@ -24,6 +24,8 @@ const REQUEST_TIMEOUT = 'ERR the rest of a command did not arrive in time; closi
 
 /** The wall clock may drift from the monotonic one; a larger change is a clock jump. */
 const JUMP_MS = 500;
+/** The longest time between two ticks. */
+const SOON_MS = 1000;
 
 export class IdleClients {
   readonly #node: IdleClientsHost;
@@ -37,8 +39,8 @@ export class IdleClients {
     this.#aheadMs = this.#ahead();
   }
 
-  /** Call periodically. */
-  tick(): void {
+  /** Call periodically. Returns whether a client has unsent output, or times out soon. */
+  tick(): boolean {
     this.#followClock();
     const node = this.#node;
     const { idleTimeoutMs, requestTimeoutMs, outputTimeoutMs } = node.settings;
@@ -46,7 +48,9 @@ export class IdleClients {
     const before = this.#late;
     const late = new Set<Session>();
     this.#late = late;
+    let isAnyDue = false;
     const isLate = (session: Session, idleMs: number, idleMsMax: number): boolean => {
+      isAnyDue ||= idleMsMax > 0 && idleMs + SOON_MS > idleMsMax;
       if (idleMsMax === 0 || idleMs <= idleMsMax) return false;
       late.add(session);
       return before.has(session);
@@ -56,6 +60,7 @@ export class IdleClients {
       const { bytesQueued } = session.connection;
       const stuckMs = session.stuckOutput.sample(session.bytesSent, bytesQueued, monotonicMs);
       if (bytesQueued > 0) {
+        isAnyDue = true;
         if (outputTimeoutMs > 0 && stuckMs > outputTimeoutMs) node.clients.endSlow(session);
         else if (session.stuckOutput.isStuck) session.readAhead();
       } else if (session.isWaiting) {
@@ -69,6 +74,7 @@ export class IdleClients {
         session.close();
       }
     }
+    return isAnyDue;
   }
 
   /** A jump of the wall clock must not count as idle time. */

@@ -4,6 +4,7 @@
  * generation also grows to 48 MB when many objects survive, as those of new clients do.
  */
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { processor } from './clock.ts';
 import { openConnections } from './connection.ts';
 import { Shrinking } from './shrink.ts';
 
@@ -11,6 +12,8 @@ const MB = 1_000_000;
 const YOUNG_SPACE = 'new_space';
 const YOUNG_TICK_MS = 100;
 const TICK_MS = 1000;
+/** A process is idle below this CPU time per tick. */
+const IDLE_US = 50_000;
 /** The young generation stops growing at this size. */
 const YOUNG_BYTES_ENOUGH = 6 * MB;
 const GARBAGE_BYTES_MIN = 12 * MB;
@@ -114,7 +117,7 @@ export function keepHeapSmall(isolatesTenants = false): void {
   for (const mode of ['', '-for-optimize-memory', '-for-reduce-memory']) {
     setFlagsFromString(`--compaction-max-evacuated-bytes-mb${mode}=1`);
   }
-  setInterval(limitYoungSpace, YOUNG_TICK_MS).unref();
+  const young = new YoungSpace();
   const watch = new GarbageWatch();
   let before = performance.eventLoopUtilization();
   const sample = (): HeapState => {
@@ -133,6 +136,7 @@ export function keepHeapSmall(isolatesTenants = false): void {
   const shrinking = new Shrinking();
   let isCollecting = false;
   setInterval(() => {
+    young.tick();
     const state = sample();
     const wasCollecting = isCollecting;
     if (wasCollecting) {
@@ -145,6 +149,24 @@ export function keepHeapSmall(isolatesTenants = false): void {
     }
     if (isCollecting) startCollection();
   }, TICK_MS).unref();
+}
+
+/** Watches the young generation while the process works. In an idle one it may not grow at all. */
+class YoungSpace {
+  #timer: NodeJS.Timeout | undefined = setInterval(limitYoungSpace, YOUNG_TICK_MS).unref();
+  #usedUs = 0;
+
+  tick(): void {
+    const usedUs = processor.usedUs();
+    const isIdle = usedUs - this.#usedUs < IDLE_US;
+    this.#usedUs = usedUs;
+    if (!isIdle) this.#timer ??= setInterval(limitYoungSpace, YOUNG_TICK_MS).unref();
+    else if (this.#timer !== undefined) {
+      clearInterval(this.#timer);
+      this.#timer = undefined;
+      setFlagsFromString('--semi-space-growth-factor=1');
+    }
+  }
 }
 
 function limitYoungSpace(): void {

@@ -107,12 +107,12 @@ export class HotKeys {
     this.#aim();
   }
 
-  /** To be called ten times a second. */
-  tick(): void {
-    this.#sampler.tick();
+  /** To be called ten times a second, or on an idle node with the number of those ticks. */
+  tick(ticks = 1): void {
+    for (let tick = 0; tick < ticks; tick++) this.#sampler.tick();
     this.#countNoted();
-    this.#ticks = (this.#ticks + 1) % TICKS_PER_SECOND;
-    if (this.#ticks > 0) return;
+    this.#ticks = (this.#ticks + ticks) % TICKS_PER_SECOND;
+    if (this.#ticks >= ticks) return;
     const { nowMs, settings } = this.#node;
     this.#tracker.tidy(nowMs);
     // Ranking all keys blocks clients for up to a millisecond.

@@ -73,7 +73,7 @@ export class RegularReports {
     ];
   }
 
-  /** To be called about ten times a second. */
+  /** To be called about ten times a second, or once a second while the node is idle. */
   report(leader: LeaderReports | undefined, nowUs: number, wallUs: number): void {
     for (const send of this.#reports) send(leader, nowUs, wallUs);
   }

@@ -147,6 +147,8 @@ test('without a meta leader a pool can move, and the connection quota still hold
   expect(moved).toHaveLength(20);
   const more = ['x1', 'n1', 'n2', 'n3'].flatMap((host) => run.logIn(host, secret, 20));
   expect(6 + moved.length + more.length).toBeLessThanOrEqual(QUOTA);
+  // Each node is granted as many as the fullest has, and which of these it got is a matter of timing.
+  for (const client of more) client.send(['QUIT']);
   run.restartProxy();
   // Refused logins count as demand for a while.
   run.run(5000);
