@@ -4,8 +4,8 @@ import type { PeerId, PeerStatus } from '../../raft/index.ts';
 import type { Address } from '../../base/runtime/index.ts';
 import { nameOf, type IdentityAnswer } from './identity.ts';
 
-/** Ticks between two requests to a peer that has answered. */
-const PAUSE_TICKS = 5;
+/** Ticks between two requests to a peer that has answered. Each costs a TLS handshake. */
+const PAUSE_TICKS = 30;
 
 interface Host {
   certificate(): CertificateDates;
