@@ -5,6 +5,7 @@
 import {
   asRevision,
   EMPTY_SHARD_MAP,
+  HeartbeatSeries,
   nodeIdOfName,
   nodesDigest,
   roleOf,
@@ -88,6 +89,7 @@ export class LightNode {
   readonly #facts: NodeFacts;
   readonly #client: RpcClient;
   readonly #shards = new Map<ShardId, Shard>();
+  readonly #series = new HeartbeatSeries();
   #mapEpoch = EMPTY_SHARD_MAP.epoch;
   #nodes: NodeList | undefined;
   #tenantsRevision = asRevision(0);
@@ -119,6 +121,7 @@ export class LightNode {
       connectTimeoutMs: 2000,
       onPush: (topic, body) => this.#pushed(topic, body),
       onState: ({ kind }) => {
+        this.#series.restart();
         if (kind === 'connected') this.#hasReported = false;
       },
     });
@@ -159,8 +162,12 @@ export class LightNode {
     this.#runtime.timers.after(HEARTBEAT_MS, () => this.#beat());
     if (!this.#isRegistered) return;
     const sentAtUs = this.#runtime.clock.monotonicUs();
-    this.#client.call('node.heartbeat', this.#heartbeat(), CALL_MS, (outcome) => {
+    const isAnswered = this.#leasedUntilUs - sentAtUs >= (CALL_MS - 1.5 * HEARTBEAT_MS) * 1000;
+    const { method, body } = this.#series.next(this.#heartbeat(), isAnswered);
+    this.#client.call(method, body, CALL_MS, (outcome) => {
       if (this.#isClosed) return;
+      if (!outcome.ok) this.#series.restart();
+      else if (method === 'node.heartbeat') this.#series.accepted();
       if (outcome.ok) {
         this.#leasedUntilUs = Math.max(this.#leasedUntilUs, sentAtUs + CALL_MS * 1000);
         this.#reportDetails();
@@ -189,7 +196,8 @@ export class LightNode {
       role: roleOf(shard, id) ?? 'replica',
       isCaughtUp: true,
       lagBytes: 0,
-      lagMs: 0,
+      // As in a real node, the time since a replica last heard from its primary always varies.
+      lagMs: shard.primary === id ? 0 : this.#runtime.random.uint32() % HEARTBEAT_MS,
       bytes: 50_000_000,
       items: 400_000,
       opsPerSecond: CALLS_PER_SECOND,

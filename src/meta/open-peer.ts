@@ -117,6 +117,7 @@ function openMetaPeerAs(
           options.observer?.onStep?.(core, input, effects);
           peer?.leadershipMayHaveChanged(core.role, core.term);
         },
+        onTimer: () => peer?.pulse(),
         onFailure: (error) => {
           options.observer?.onFailure?.(error);
           peer?.leadershipMayHaveChanged('follower', 0);

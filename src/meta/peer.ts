@@ -298,6 +298,11 @@ export class MetaPeer {
     if (leadsIn !== undefined) this.#beginLeadership(leadsIn, this.runtime.clock.monotonicUs());
   }
 
+  /** To be called when the Raft peer's timer fires. */
+  pulse(): void {
+    this.#controller?.pulse();
+  }
+
   #follow(): void {
     const { state, store } = this;
     state.load(store.view());

@@ -75,6 +75,8 @@ const INTRODUCED_IN = Object.freeze({
   nodeHistory: 4,
   /** Heartbeats say how much spare quota a tenant's transfers use. */
   backgroundUse: 4,
+  /** Most heartbeats carry only the figures that have changed: see `heartbeat-changes.ts`. */
+  heartbeatChanges: 4,
 });
 
 /** The first version that has the feature. */

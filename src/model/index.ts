@@ -29,6 +29,7 @@ export * from './few.ts';
 export * from './function-library.ts';
 export * from './guardrail.ts';
 export * from './health.ts';
+export * from './heartbeat-changes.ts';
 export * from './hit-curve.ts';
 export * from './hot-key-record.ts';
 export * from './id-schemas.ts';

@@ -1,9 +1,10 @@
 /**
  * The protocol between a node and the meta leader, on one connection that the node opens.
  *
- * The node calls `node.register` once, then `node.heartbeat`. The leader pushes state and orders. A
- * push that needs an answer has an `id`, and is answered by a call of `node.report`. Everything is
- * idempotent: pushes are repeated until heartbeats show that they have arrived.
+ * The node calls `node.register` once, then `node.heartbeat` or its short form
+ * (`heartbeat-changes.ts`). The leader pushes state and orders. A push that needs an answer has an
+ * `id`, and is answered by a call of `node.report`. Everything is idempotent: pushes are repeated
+ * until heartbeats show that they have arrived.
  */
 import { z } from 'zod';
 import { certificateDatesSchema } from './certificate-dates.ts';
@@ -144,6 +145,8 @@ export const registerAnswerSchema = z.strictObject({
 export const heartbeatCallSchema = z.strictObject({
   id: nodeIdSchema,
   bootId: z.string(),
+  /** Counts the heartbeats of this process, in both forms. From feature version 4. */
+  number: count.optional(),
   /** The epoch of the node's map. The leader pushes the map again if this is outdated. */
   mapEpoch: epochSchema,
   tenantsRevision: revisionSchema,
@@ -207,6 +210,8 @@ export const heartbeatAnswerSchema = z.strictObject({
   busy: z.array(busyCallSchema).optional(),
   /** The lease length minus the margin. Default: as in the registration reply. */
   leaseMs: count.optional(),
+  /** In reply to a full heartbeat with a number: the next ones may have the short form. */
+  takesChanges: z.literal(true).optional(),
 });
 
 export const reportCallSchema = z.strictObject({

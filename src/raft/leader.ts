@@ -86,8 +86,9 @@ export class Leader {
       this.#isOver = true;
       return;
     }
-    this.#heartbeatDueUs = nowUs + heartbeatIntervalUs;
-    this.replication.heartbeat(this.reads.context);
+    const isSent = this.reads.beganAtUs >= this.#heartbeatDueUs;
+    this.#heartbeatDueUs = (isSent ? this.reads.beganAtUs : nowUs) + heartbeatIntervalUs;
+    if (!isSent) this.replication.heartbeat(this.reads.context);
   }
 
   /** @returns the index of the first command, or why the commands were refused. */

@@ -31,10 +31,15 @@ import { encodeCommand, type SessionCommand, type SessionStateMachine } from './
 import type { LogStore, SnapshotStore, Transport } from './stores.ts';
 import type { Configuration, Index, PeerId, RefusalReason, Term } from './types.ts';
 
-/** Read-only hooks for test oracles, metrics and logs. */
+/** Hooks for the peer's owner, test oracles, metrics and logs. */
 export interface PeerObserver {
   /** After each step, before its effects are performed. */
   onStep?(core: RaftCore, input: Input, effects: Effects): void;
+  /**
+   * Its timer has fired: on a leader, once per heartbeat interval. Reads that are requested here are
+   * confirmed by that heartbeat, and cost no further messages.
+   */
+  onTimer?(): void;
   /** The peer has stopped permanently after a fatal error. */
   onFailure?(error: Error): void;
 }
@@ -103,6 +108,8 @@ export class RaftPeer {
   readonly #proposer: Proposer;
   readonly #leaderProbe: LeaderProbe;
   #inputs: Input[] = [];
+  /** The reads that the core has not been given yet. */
+  readonly #newReads: number[] = [];
   #isStepping = false;
   #isStopped = false;
   /** The value last passed to the core. */
@@ -171,7 +178,7 @@ export class RaftPeer {
     }
     const read = this.#nextNumber();
     this.#reads.add(read, done);
-    this.#later(() => this.#step({ kind: 'read', read }));
+    if (this.#newReads.push(read) === 1) this.#later(() => this.#beginReads());
   }
 
   /**
@@ -280,6 +287,10 @@ export class RaftPeer {
     for (const { number, commands } of this.#batches.splice(0)) {
       this.#step({ kind: 'propose', proposal: number, commands });
     }
+  }
+
+  #beginReads(): void {
+    for (const read of this.#newReads.splice(0)) this.#step({ kind: 'read', read });
   }
 
   #administer(input: Input, done: (outcome: AdministrationOutcome) => void): void {
@@ -399,7 +410,10 @@ export class RaftPeer {
       this.#step({ kind: 'waitLimit', waitLimitUs });
     }
     if (waitLimitUs > 0 && core.isLeaderSilent(nowUs)) this.#probeLeader();
-    if (core.wakeAtUs <= nowUs) this.#step({ kind: 'tick' });
+    this.#parts.observer.onTimer?.();
+    // The reads go first, so that the round which confirms them is the heartbeat.
+    for (const read of this.#newReads.splice(0)) this.#inputs.push({ kind: 'read', read });
+    if (core.wakeAtUs <= nowUs || this.#inputs.length > 0) this.#step({ kind: 'tick' });
     else this.#armTimer();
   }
 

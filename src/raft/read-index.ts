@@ -29,6 +29,8 @@ export class ReadRounds {
   #waiting: Reader[] = [];
   #round: Round | undefined;
   #context = 0;
+  /** When the last round sent its heartbeats. */
+  beganAtUs = -Infinity;
 
   constructor(state: RaftState, replication: Replication) {
     this.#state = state;
@@ -85,6 +87,7 @@ export class ReadRounds {
     const index = this.#state.log.commit;
     this.#round = { context: this.#context, index, readers: this.#waiting };
     this.#waiting = [];
+    this.beganAtUs = this.#state.nowUs;
     this.#replication.heartbeat(this.#context);
   }
 

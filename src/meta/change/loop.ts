@@ -4,7 +4,7 @@
  * It is stepped when its inputs may have changed, and at the time that it asked for. It compares
  * the desired state with the actual one, and returns one idempotent step: a commit, pushes to
  * nodes, both, or nothing. It is not stepped while its commit is in flight, and then sees the
- * outcome.
+ * outcome. The counters in heartbeats are no such input: see `controller/rest.ts`.
  *
  * A loop may keep in memory only what it can rebuild, such as how long it has seen a condition or
  * which nodes it has asked. So it can be stopped between any two steps, and a new leader continues
@@ -42,6 +42,8 @@ export interface LoopStep {
 export interface ControllerLoop {
   readonly name: string;
   step(fleet: Fleet, time: LoopTime): LoopStep;
+  /** Whether it needs a step now, given when a node last reported other figures for its tenants. */
+  awaitsUsage?(changedAtUs: number, nowUs: number): boolean;
 }
 
 /** A step that does nothing. */

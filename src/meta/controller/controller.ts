@@ -4,6 +4,9 @@
  * It is created once its peer leads and has applied all earlier commits, and is stopped permanently
  * when the peer loses leadership. A commit still in flight then may succeed, which is safe because
  * every commit is conditional on the keys that it depends on.
+ *
+ * While anything is in progress it ticks every `TICK_MS`. At rest (`rest.ts`) it has no timer, and
+ * checks the leases on the Raft peer's. Either timer shows `Leases` whether this leader is on time.
  */
 import {
   busyCallSchema,
@@ -11,6 +14,7 @@ import {
   fencedCallSchema,
   functionsCallSchema,
   hasFeature,
+  heartbeatAfter,
   heartbeatCallSchema,
   leaveCallSchema,
   nodeDetailsCallSchema,
@@ -32,6 +36,7 @@ import {
 } from '../../model/index.ts';
 import type { RpcSession } from '../../rpc/index.ts';
 import { invariant, localLagUs, type Runtime, type Timer } from '../../base/runtime/index.ts';
+import { isObject } from '../../base/runtime/json.ts';
 import { ObjectiveLoop, type AlertSink } from '../objectives/index.ts';
 import type { MetadataStore } from '../store/index.ts';
 import {
@@ -40,11 +45,10 @@ import {
   FleetWatch,
   Leases,
   longestLease,
-  TICK_MS,
   Answers,
   ReportedTenants,
 } from '../fleet/index.ts';
-import { Commits, type ControllerLoop, type LoopTime, type NodePush } from '../change/index.ts';
+import { Commits, type NodePush } from '../change/index.ts';
 import { Confirmations } from './confirmations.ts';
 import { HotKeyLoop } from './hot-keys.ts';
 import { makeLoops, type LoopOptions } from './loops.ts';
@@ -63,7 +67,9 @@ import {
   Registrations,
   SecurePorts,
 } from './nodes/index.ts';
+import { isAtRest } from './rest.ts';
 import { RestoreLoop } from './restore/index.ts';
+import { LoopSchedule } from './schedule.ts';
 
 export interface ControllerHost {
   readonly runtime: Pick<Runtime, 'clock' | 'log' | 'network' | 'timers'>;
@@ -87,13 +93,8 @@ export interface ControllerOptions extends LoopOptions {
   readonly alerts?: AlertSink | undefined;
 }
 
-interface Slot {
-  readonly loop: ControllerLoop;
-  isCommitting: boolean;
-  wakeAtUs: number;
-}
-
-const RETRY_MS = 200;
+/** How often a controller that has no changes to handle checks whether it can rest. */
+const REST_CHECK_US = 250_000;
 
 export class Controller {
   readonly #host: ControllerHost;
@@ -112,15 +113,21 @@ export class Controller {
   readonly #reports = new NodeReports();
   readonly history = this.#reports.history;
   readonly #securePorts: SecurePorts;
-  readonly #slots: readonly Slot[];
+  readonly #loops: LoopSchedule;
   readonly #maps = new EncodedMaps();
   readonly #feeds = new Map<NodeId, NodeFeed>();
+  readonly #feedsBySession = new WeakMap<RpcSession, NodeFeed>();
   /** Nodes that were down when the node records were last read. */
   readonly #down = new Set<NodeId>();
   #nodesSeen = -1;
   #seen = { revision: 0, epoch: 0 };
+  /** Undefined at rest. */
   #timer: Timer | undefined;
-  #isDue = false;
+  /** Whether anything but load figures has changed since the last tick. */
+  #hasChanges = false;
+  #restCheckAtUs = 0;
+  /** False with an external store, where there is no Raft peer. */
+  #hasPulse = false;
   #isStopped = false;
 
   constructor(host: ControllerHost, options: ControllerOptions) {
@@ -157,7 +164,10 @@ export class Controller {
       ...[this.objectives, new HotKeyLoop(hotKeys), history, losses],
       ...[interruptions, guardrails, usage],
     ];
-    this.#slots = loops.map((loop) => ({ loop, isCommitting: false, wakeAtUs: Infinity }));
+    this.#loops = new LoopSchedule(
+      { ...host, commits: this.#commits, fleet: () => this.fleet, push: (it) => this.#push(it) },
+      loops,
+    );
     for (const { id, bootId, host: machine, state } of host.state.nodes.values()) {
       if (state === 'down') this.#down.add(id);
       else leases.inherited(id, bootId, machine);
@@ -192,8 +202,27 @@ export class Controller {
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
+    this.#loops.stop();
     this.#commits.stop();
     this.#functions.stop();
+    this.#confirmations.flush();
+  }
+
+  /** To be called when the Raft peer's timer fires, before its heartbeat. Without it, no rest. */
+  pulse(): void {
+    const nowUs = this.#nowUs();
+    this.#hasPulse = true;
+    this.#confirmations.flush();
+    if (this.#timer !== undefined) {
+      if (!this.#mayRest(nowUs)) return;
+      this.#timer.cancel();
+      this.#timer = undefined;
+    } else if (this.#hasChanges || !this.#leases.areCalm(nowUs)) {
+      this.#tick();
+      return;
+    }
+    this.#leases.tick(nowUs, localLagUs(this.#host.runtime.timers));
+    this.#loops.stepDue(nowUs);
   }
 
   /** Must be called after each change of the cluster state. */
@@ -220,7 +249,8 @@ export class Controller {
 
   /** Handles an RPC from a node; `method` is one of `NODE_METHODS`. */
   nodeCall(method: string, session: RpcSession, body: unknown, answer: Answer): void {
-    if (method === 'node.register') this.#takeRegistration(body, answer);
+    if (method === 'node.heartbeat-changes') this.#heartbeatChanges(session, body, answer);
+    else if (method === 'node.register') this.#takeRegistration(body, answer);
     else if (method === 'node.heartbeat') this.#heartbeat(session, body, answer);
     else if (method === 'node.rejoin') this.#rejoin(body, answer);
     else if (method === 'node.report') this.#report(session, body, answer);
@@ -243,6 +273,7 @@ export class Controller {
   #takeRegistration(body: unknown, answer: Answer): void {
     const call = parsed(registerCallSchema, body, answer);
     if (call === undefined) return;
+    this.#wake();
     this.#restore.restarted(call.facts.id, this.#nowUs());
     if (!this.#refusesForRestore(answer)) this.#register(call, answer);
   }
@@ -255,6 +286,7 @@ export class Controller {
   #rejoin(body: unknown, answer: Answer): void {
     const call = parsed(rejoinCallSchema, body, answer);
     if (call === undefined) return;
+    this.#wake();
     const result = this.#restore.offered(call, this.#nowUs());
     answer(result instanceof Error ? { ok: false, error: result } : { ok: true, body: result });
   }
@@ -272,24 +304,56 @@ export class Controller {
 
   #heartbeat(session: RpcSession, body: unknown, answer: Answer): void {
     const reported = parsed(heartbeatCallSchema, body, answer);
-    if (reported === undefined || this.#refusesForRestore(answer)) return;
+    if (reported === undefined) return;
+    this.#wake();
+    this.#heard(session, reported, 'full', answer);
+  }
+
+  #heartbeatChanges(session: RpcSession, body: unknown, answer: Answer): void {
+    const previous = this.#feedsBySession.get(session)?.reported;
+    const changes = isObject(body) ? body : {};
+    const reported = previous && heartbeatAfter(previous, changes);
+    if (reported === undefined) {
+      const message =
+        'the changes are invalid, or do not follow the last heartbeat of this session';
+      answer({ ok: false, error: new CachectlError('ERR_CACHECTL_VALUE', message) });
+      return;
+    }
+    if (reported.tenants !== previous?.tenants) this.#loops.usageChanged(this.#nowUs());
+    this.#heard(session, reported, changes['mayWait'] === true ? 'routine' : 'short', answer);
+  }
+
+  #heard(
+    session: RpcSession,
+    reported: HeartbeatCall,
+    form: 'full' | 'short' | 'routine',
+    answer: Answer,
+  ): void {
+    if (this.#refusesForRestore(answer)) return;
     const heartbeat = this.#reportedTenants.complete(reported, this.#host.state.tenants.size);
     if (!this.#leases.heard(heartbeat, this.#nowUs())) {
       answer({ ok: false, error: unknownNode(heartbeat.id) });
       return;
     }
-    this.#feedOf(session, heartbeat).heard(heartbeat);
+    const feed = this.#feedOf(session, heartbeat);
+    feed.heard(heartbeat);
+    feed.reported = reported;
+    const takesChanges = form === 'full' && reported.number !== undefined;
     // Read on receipt: if the lease grew before the reply, the leader would wait too briefly for
     // it.
     const leaseMs = this.#host.state.settings?.leaseMs;
     if (!this.#options.rules.confirmsLeadership()) {
-      this.#answerHeartbeat(heartbeat, leaseMs, answer);
+      this.#answerHeartbeat(heartbeat, leaseMs, takesChanges, answer);
       return;
     }
-    this.#confirmations.ask((leads) => {
-      if (leads && !this.#isStopped) this.#answerHeartbeat(heartbeat, leaseMs, answer);
-      else answer({ ok: false, error: this.#host.notLeading() });
-    });
+    const confirmed = (leads: boolean): void => {
+      if (!leads || this.#isStopped) answer({ ok: false, error: this.#host.notLeading() });
+      else this.#answerHeartbeat(heartbeat, leaseMs, takesChanges, answer);
+    };
+    // A leader that lags would delay the reply by more than one Raft heartbeat.
+    const isPunctual = this.#hasPulse && localLagUs(this.#host.runtime.timers) === 0;
+    if (form === 'routine' && isPunctual) this.#confirmations.join(confirmed);
+    else this.#confirmations.ask(confirmed);
   }
 
   #report(session: RpcSession, body: unknown, answer: Answer): void {
@@ -352,6 +416,7 @@ export class Controller {
     // Push before replying: until it has the access settings, the node serves only local clients.
     feed?.feed(this.#host.state, this.#nowUs());
     this.#securePorts.take(call);
+    this.#wake();
   }
 
   /** Whether this is the node's heartbeat session. If not, answers the call with an error. */
@@ -372,6 +437,7 @@ export class Controller {
   #answerHeartbeat(
     { id, bootId }: HeartbeatCall,
     leaseMs: number | undefined,
+    takesChanges: boolean,
     answer: Answer,
   ): void {
     // The node may have been declared dead while leadership was being confirmed.
@@ -385,6 +451,7 @@ export class Controller {
     const body: HeartbeatAnswer = {
       mapEpoch: state.map.epoch,
       ...(leaseMs === undefined ? {} : { leaseMs: rules.grantedMs(withLease(times, leaseMs)) }),
+      ...(takesChanges && { takesChanges }),
     };
     const busy = hasFeature(state.featureVersion, 'busyNodes')
       ? this.#leases.busyNodes(this.#nowUs())
@@ -424,6 +491,8 @@ export class Controller {
     const feed = new NodeFeed(session, bootId, this.#maps);
     if (feed.details !== undefined) this.#securePorts.take(feed.details);
     this.#feeds.set(id, feed);
+    this.#feedsBySession.set(session, feed);
+    this.#wake();
     return feed;
   }
 
@@ -460,53 +529,32 @@ export class Controller {
     if (this.#leases.takeHandOver(this.#nowUs())) this.#host.handOver();
     this.#feed();
     this.#securePorts.notify(this.#feeds.values(), this.#leases, this.#nowUs());
-    this.#due();
+    this.#hasChanges = false;
+    this.#loops.stepAll();
     const waitMs = this.#leases.nextTickMs(this.#nowUs());
     this.#timer = this.#host.runtime.timers.after(waitMs, () => this.#tick());
   }
 
-  /** Schedules a step of all loops. Calls within one event loop turn are coalesced. */
-  #due(): void {
-    if (this.#isDue || this.#isStopped) return;
-    this.#isDue = true;
-    this.#host.runtime.timers.defer(() => {
-      this.#isDue = false;
-      if (this.#isStopped) return;
-      let { fleet } = this;
-      for (const slot of this.#slots) {
-        // A loop must decide on the same revision that its commit is conditional on.
-        if (fleet.revision !== this.#host.state.revision) ({ fleet } = this);
-        this.#step(slot, fleet);
-      }
-    });
+  /** Has the loops stepped from the next tick on, until the cluster is at rest again. */
+  #wake(): void {
+    this.#hasChanges = true;
   }
 
-  #step(slot: Slot, fleet: Fleet): void {
-    if (this.#isStopped || slot.isCommitting) return;
-    if (this.#host.state.isRestoring && slot.loop !== this.#restore) return;
-    const { clock, timers } = this.#host.runtime;
-    const nowUs = clock.monotonicUs();
-    const time: LoopTime = { nowUs, wallMs: Math.floor(clock.wallUs() / 1000) };
-    const step = slot.loop.step(fleet, time);
-    for (const push of step.pushes ?? []) this.#push(push);
-    // Loops are stepped every TICK_MS anyway, so only an earlier wake-up needs a timer.
-    const { wakeAtUs } = step;
-    if (wakeAtUs !== undefined && wakeAtUs < nowUs + TICK_MS * 1000 && wakeAtUs !== slot.wakeAtUs) {
-      slot.wakeAtUs = wakeAtUs;
-      timers.after(Math.max(0, (wakeAtUs - nowUs) / 1000), () => this.#due());
-    }
-    if (step.commit === undefined) return;
-    invariant(fleet.revision === this.#host.state.revision, 'a loop decided on stale metadata');
-    slot.isCommitting = true;
-    this.#commits.commit(step.commit, (outcome) => {
-      if (outcome === 'stopped') return;
-      const proceed = (): void => {
-        slot.isCommitting = false;
-        this.#due();
-      };
-      if (outcome === 'failed') timers.after(RETRY_MS, proceed);
-      else proceed();
-    });
+  /** Like `#wake`, and steps them at once. */
+  #due(): void {
+    this.#wake();
+    this.#loops.stepAll();
+  }
+
+  #mayRest(nowUs: number): boolean {
+    if (this.#hasChanges || nowUs < this.#restCheckAtUs) return false;
+    this.#restCheckAtUs = nowUs + REST_CHECK_US;
+    return (
+      this.#securePorts.isSettled &&
+      this.#leases.areCalm(nowUs) &&
+      ![...this.#feeds.values()].some((feed) => feed.awaitsMap(this.#host.state)) &&
+      isAtRest(this.fleet)
+    );
   }
 
   #push({ node, topic, body }: NodePush): void {

@@ -379,13 +379,13 @@ export function trackFirstSeen<Key>(
 }
 
 /** Each heartbeat's reports by shard. Cached, because a heartbeat can list thousands of shards. */
-const copies = new WeakMap<HeartbeatCall, ReadonlyMap<ShardId, ShardReport>>();
+const copies = new WeakMap<HeartbeatCall['shards'], ReadonlyMap<ShardId, ShardReport>>();
 
-function copiesIn(heartbeat: HeartbeatCall): ReadonlyMap<ShardId, ShardReport> {
-  let byShard = copies.get(heartbeat);
+function copiesIn({ shards }: HeartbeatCall): ReadonlyMap<ShardId, ShardReport> {
+  let byShard = copies.get(shards);
   if (byShard === undefined) {
-    byShard = new Map(heartbeat.shards.map((report) => [report.shard, report]));
-    copies.set(heartbeat, byShard);
+    byShard = new Map(shards.map((report) => [report.shard, report]));
+    copies.set(shards, byShard);
   }
   return byShard;
 }

@@ -26,7 +26,7 @@ import {
 import { invariant, Lag, type ProbeResult } from '../../base/runtime/index.ts';
 import type { ControllerRules } from '../rules.ts';
 
-/** How often leases are checked for expiry. */
+/** How often leases are checked for expiry, unless the cluster is at rest. */
 export const TICK_MS = 50;
 /** A heartbeat is late this many intervals after the last one. */
 const LATE_HEARTBEATS = 2;
@@ -240,6 +240,17 @@ export class Leases {
 
   isOnTime(node: NodeId, nowUs: number): boolean {
     return nowUs - (this.#lives.get(node)?.heardAtUs ?? -Infinity) <= this.#lateUs();
+  }
+
+  /** Whether no live node is late, disconnected or busy, so that no lease ends soon. */
+  areCalm(nowUs: number): boolean {
+    const sinceUs = nowUs - this.#lateUs();
+    for (const life of this.#lives.values()) {
+      if (life.isDead) continue;
+      const isLeaving = life.isDisconnected || life.mayHaveLeft || life.isExpiring;
+      if (isLeaving || (life.heardAtUs ?? -Infinity) < sinceUs) return false;
+    }
+    return this.#busyUntilUs.size === 0;
   }
 
   /** Notes a registration attempt. A new process under a known name suggests the old one ended. */

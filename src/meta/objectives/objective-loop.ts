@@ -85,7 +85,9 @@ export class ObjectiveLoop implements ControllerLoop {
     const { nowUs, wallMs } = time;
     const { state } = fleet;
     const passedUs = this.#tickedUs === undefined ? 0 : nowUs - this.#tickedUs;
-    if (this.#tickedUs !== undefined && passedUs < TICK_US) return NO_STEP;
+    if (this.#tickedUs !== undefined && passedUs < TICK_US) {
+      return state.objectives.size === 0 ? NO_STEP : { wakeAtUs: this.#tickedUs + TICK_US };
+    }
     this.#tickedUs = nowUs;
     const passedMs = Math.min(PASSED_MS_MAX, Math.round(passedUs / 1000));
     this.#follow(state);
@@ -102,7 +104,8 @@ export class ObjectiveLoop implements ControllerLoop {
       tenantBudgets.pass(passedMs);
       tenantBudgets.lose(lostMs);
     }
-    return { pushes, commit: this.#changedAlerts(state, time) ?? this.#sums(state, time) };
+    const commit = this.#changedAlerts(state, time) ?? this.#sums(state, time);
+    return { pushes, commit, wakeAtUs: nowUs + TICK_US };
   }
 
   #follow({ objectives, budgets }: ClusterState): void {

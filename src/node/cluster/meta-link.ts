@@ -3,6 +3,8 @@
  * `push-receiver.ts`.
  *
  * - A heartbeat reply renews the lease, counted from when the heartbeat was sent.
+ * - Heartbeats have the short form (`model/heartbeat-changes.ts`) once the leader has accepted a full
+ *   one. A new connection or any failure leads to a full one again.
  * - The node registers on each new connection, and when the leader does not know it. It sends a
  *   heartbeat first, so a new leader that knows the node renews its lease immediately.
  * - A node belongs to the first cluster that it registered in, or to one restored from it
@@ -13,7 +15,9 @@
 import {
   CachectlError,
   grantedMs,
+  hasFeature,
   heartbeatAnswerSchema,
+  HeartbeatSeries,
   LEASE_TIMES,
   readKnown,
   registerAnswerSchema,
@@ -113,6 +117,7 @@ export class MetaLink {
   #heartbeatTimer: Timer | undefined;
   #changesTimer: Timer | undefined;
   #heartbeatsInFlight = 0;
+  readonly #series = new HeartbeatSeries();
   /** The length of the last lease that was granted. */
   #leaseMs = 0;
   readonly #pushes: PushReceiver;
@@ -226,6 +231,7 @@ export class MetaLink {
   }
 
   #stateChanged(state: RpcClientState): void {
+    this.#series.restart();
     if (state.kind === 'disconnected') {
       if (state.error !== undefined) this.#note('warn', wordsOf(state.error));
       this.#reportLeaderLate();
@@ -328,9 +334,9 @@ export class MetaLink {
     this.#heartbeatTimer = this.#runtime.timers.after(heartbeatMs, () => this.#heartbeat());
     const nowUs = this.#runtime.clock.monotonicUs();
     this.lease.tick(nowUs);
-    this.#beat();
-    // The previous heartbeat has not been answered.
-    if (this.lease.grantedMs(nowUs) < this.#leaseMs - 1.5 * heartbeatMs) this.#reportLeaderLate();
+    const isAnswered = this.lease.grantedMs(nowUs) >= this.#leaseMs - 1.5 * heartbeatMs;
+    this.#beat(isAnswered);
+    if (!isAnswered) this.#reportLeaderLate();
   }
 
   #reportLeaderLate(): void {
@@ -378,7 +384,8 @@ export class MetaLink {
     });
   }
 
-  #beat(): void {
+  /** @param mayWait whether it is a regular one, and the previous one has renewed the lease */
+  #beat(mayWait = false): void {
     const registration = this.#registration;
     if (this.#client === undefined || registration === undefined || this.#isWary) return;
     if (this.#heartbeatsInFlight >= HEARTBEATS_MAX) return;
@@ -400,10 +407,16 @@ export class MetaLink {
     const sentAtUs = this.#runtime.clock.monotonicUs();
     const connection = this.#connections;
     this.#heartbeatsInFlight++;
-    this.#client.call('node.heartbeat', call, this.#leaseMs, (outcome) => {
+    const isNumbered =
+      !isOlder && hasFeature(this.#pushes.mapTaken?.featureVersion ?? 0, 'heartbeatChanges');
+    const { method, body } = isNumbered
+      ? this.#series.next(call, mayWait)
+      : { method: 'node.heartbeat', body: call };
+    this.#client.call(method, body, this.#leaseMs, (outcome) => {
       this.#heartbeatsInFlight--;
+      if (!outcome.ok) this.#series.restart();
       if (!isOlder && !outcome.ok && outcome.error.code === 'ERR_CACHECTL_VALUE') {
-        this.#isOlderIn = this.#connections;
+        if (method === 'node.heartbeat') this.#isOlderIn = this.#connections;
         this.#beat();
         return;
       }
@@ -429,6 +442,7 @@ export class MetaLink {
       if (!answer.success) return;
       const { leaseMs = defaultLeaseMs } = answer.data;
       this.#leaseMs = leaseMs;
+      if (answer.data.takesChanges === true) this.#series.accepted();
       this.#logged.clear();
       this.#isSuperseded = false;
       this.#rejoin.cancel();

@@ -53,21 +53,26 @@ export class ReplicatedShards {
   progressOf(shard: ShardId): ShardProgress {
     const held = this.replication.held(shard);
     if (held === undefined) return NOTHING;
-    const { copiedBytes, copyTotalBytes, bytesAWrite, backlog } = held;
-    const common = { ...held.position, copiedBytes, copyTotalBytes, bytesAWrite };
-    if (held.role === 'primary') {
+    const { copiedBytes, copyTotalBytes, bytesAWrite, backlog, position } = held;
+    const isPrimary = held.role === 'primary';
+    const isLacking = !isPrimary && held.isLacking;
+    let lagBytes = isPrimary ? 0 : held.lagBytes;
+    let lagMs = this.lagMsOf(shard);
+    if (isPrimary && held.isWatched) {
       const acked = held.slowestAck;
-      const isAlone = !held.isWatched;
-      const waitingUs = isAlone ? 0 : held.marks.waitingUs(acked, backlog.end, this.#nowUs());
-      const lagBytes = isAlone ? 0 : backlog.end - acked;
-      return { ...common, isCaughtUp: true, lagBytes, lagMs: Math.round(waitingUs / 1000) };
+      lagBytes = backlog.end - acked;
+      lagMs = Math.round(held.marks.waitingUs(acked, backlog.end, this.#nowUs()) / 1000);
     }
     return {
-      ...common,
-      isCaughtUp: held.isWhole && !held.isLacking,
-      ...(held.isLacking ? { isLacking: true } : {}),
-      lagBytes: held.lagBytes,
-      lagMs: this.lagMsOf(shard),
+      epoch: position.epoch,
+      offset: position.offset,
+      isCaughtUp: isPrimary || (held.isWhole && !isLacking),
+      isLacking: isLacking || undefined,
+      lagBytes,
+      lagMs,
+      copiedBytes,
+      copyTotalBytes,
+      bytesAWrite,
     };
   }
 

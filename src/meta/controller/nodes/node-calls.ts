@@ -7,7 +7,7 @@ export type Answer = (outcome: RpcOutcome) => void;
 
 export const NODE_METHODS = [
   ...['node.register', 'node.heartbeat', 'node.report', 'node.fenced', 'node.leave'],
-  ...['node.busy', 'node.rejoin', 'node.warm-restart', 'node.functions'],
+  ...['node.heartbeat-changes', 'node.busy', 'node.rejoin', 'node.warm-restart', 'node.functions'],
   ...['node.service-levels', 'node.hot-keys', 'node.request-times', 'node.details'],
   ...['node.losses', 'node.interruptions', 'node.work', 'node.workloads'],
   ...['node.guardrails', 'node.curves', 'node.refusals', 'node.usage'],

@@ -171,6 +171,8 @@ export class NodeFeed {
   /** By topic: the heartbeat on which its last repeat was counted. */
   readonly #countedAt = new Map<string, HeartbeatCall | undefined>();
   #known: HeartbeatCall | undefined;
+  /** The last heartbeat as the node has sent it, to which its next changes refer. */
+  reported: HeartbeatCall | undefined;
   /** Digest of the nodes in the map that the node had when the session began. */
   #nodesDigest: string | undefined;
   #map = { mark: '', epoch: 0, atUs: -Infinity };
@@ -215,6 +217,11 @@ export class NodeFeed {
   /** Topics that the node has not applied despite repeated pushes. */
   get refused(): readonly string[] {
     return [...this.#repeats].flatMap(([topic, count]) => (count >= REPEATS_MIN ? [topic] : []));
+  }
+
+  /** Whether a change of the map is held back, to be sent with later ones. */
+  awaitsMap(state: ClusterState): boolean {
+    return this.#map.mark !== EncodedMaps.markOf(state);
   }
 
   /** Sends what the node does not have. */

@@ -27,6 +27,11 @@ export class SecurePorts {
     this.#settledAtUs = electedAtUs + SETTLED_US;
   }
 
+  /** False while nodes may still be reporting to a new leader. */
+  get isSettled(): boolean {
+    return this.#isSettled;
+  }
+
   take({ id, secure }: NodeDetailsCall): void {
     const before = this.#ports.get(id);
     if (JSON.stringify(before) === JSON.stringify(secure)) return;

@@ -65,6 +65,8 @@ export class QuotaLoop implements ControllerLoop {
   #dueAtUs = 0;
   #dividedAtUs = -Infinity;
   #checkedAtUs = -Infinity;
+  /** Whether connections were waiting for a share at the last check. */
+  #areAnyWaiting = false;
   #mapEpoch: Epoch | undefined;
   /** Round-robin cursor into the idle tenants. */
   #idleNext = 0;
@@ -72,6 +74,11 @@ export class QuotaLoop implements ControllerLoop {
   constructor({ leaseMs, marginMs }: LeaseTimes, rules = CONTROLLER_RULES) {
     this.#rules = rules;
     this.#handoverMs = leaseMs + marginMs;
+  }
+
+  awaitsUsage(changedAtUs: number, nowUs: number): boolean {
+    const isNew = changedAtUs >= this.#checkedAtUs || this.#areAnyWaiting;
+    return isNew && nowUs >= this.#checkedAtUs + CHECK_EVERY_US;
   }
 
   step({ state, leaseholders }: Fleet, { nowUs }: LoopTime): LoopStep {
@@ -86,16 +93,10 @@ export class QuotaLoop implements ControllerLoop {
     // Some node's usage is still unknown. The current shares are safe until it reports.
     if (heartbeats.length < leaseholders.length) return { wakeAtUs: nowUs + EVERY_MAP_US };
     const all = usagesOf(heartbeats);
+    this.#areAnyWaiting = [...all.values()].some(wantsConnections);
     const due = isDue
       ? [...this.#due(all)]
       : [...all].filter(([name, usages]) => this.#isOutgrown(state, name, usages));
-    if (!isDue && due.length === 0) return { wakeAtUs: this.#dueAtUs };
-    const led = ledBy(map);
-    const weighed = { epoch: map.epoch, weights: shardWeights(map) };
-    const nodes = heartbeats.map((heartbeat): LivingNode => {
-      const { id: node } = heartbeat;
-      return { node, heartbeat, ...holdingsOf(led.get(node) ?? [], weighed, heartbeat) };
-    });
     if (isDue) {
       this.#mapEpoch = map.epoch;
       this.#dividedAtUs = nowUs;
@@ -103,6 +104,13 @@ export class QuotaLoop implements ControllerLoop {
       const names = new Set(due.map(([name]) => name));
       for (const name of this.#divided.keys()) if (!names.has(name)) this.#divided.delete(name);
     }
+    if (due.length === 0) return { wakeAtUs: this.#dueAtUs };
+    const led = ledBy(map);
+    const weighed = { epoch: map.epoch, weights: shardWeights(map) };
+    const nodes = heartbeats.map((heartbeat): LivingNode => {
+      const { id: node } = heartbeat;
+      return { node, heartbeat, ...holdingsOf(led.get(node) ?? [], weighed, heartbeat) };
+    });
     return { pushes: this.#divideAll(state, nodes, due, nowUs), wakeAtUs: this.#dueAtUs };
   }
 

@@ -49,17 +49,26 @@ export class ShardReports {
       const role = roleOf(shard, routing.self);
       if (role === undefined) continue;
       const writes = states.replication.held(shard.id)?.writes ?? 0;
-      const frozenBy = freezes.frozenBy(shard.id);
+      const progress = states.progressOf(shard.id);
+      // No spreads: they would take most of the time of an idle node's heartbeat.
       reports.push({
         shard: shard.id,
         role,
-        ...states.progressOf(shard.id),
+        epoch: progress.epoch,
+        offset: progress.offset,
+        isCaughtUp: progress.isCaughtUp,
+        isLacking: progress.isLacking,
+        lagBytes: progress.lagBytes,
+        lagMs: progress.lagMs,
+        copiedBytes: progress.copiedBytes,
+        copyTotalBytes: progress.copyTotalBytes,
+        bytesAWrite: progress.bytesAWrite,
         bytes: sizes.bytes(shard.id),
         items: sizes.items(shard.id),
         opsPerSecond: this.#rates.sample(shard.id, routing.operations[shard.id], nowUs),
         // A primary counts from when it became one.
         writesPerSecond: Math.max(0, this.#writeRates.sample(shard.id, writes, nowUs)),
-        ...(frozenBy === undefined ? {} : { frozenBy }),
+        frozenBy: freezes.frozenBy(shard.id),
       });
     }
     return reports;
