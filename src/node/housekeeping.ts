@@ -46,10 +46,12 @@ export interface HousekeepingHost {
 
 export class NodeHousekeeping {
   readonly #node: HousekeepingHost;
-  readonly #eachRound: (rounds: number) => boolean;
+  readonly #eachRound: (rounds: number) => number;
   #timer: Timer | undefined;
   #turnsLeft = 0;
   #quietRounds = 0;
+  /** The length of the next sleep, or of the current one. */
+  #sleepRounds = SLEEP_ROUNDS;
   /** Undefined while it is awake. */
   #sleptAtUs: number | undefined;
   #expired = 0;
@@ -57,9 +59,9 @@ export class NodeHousekeeping {
 
   /**
    * @param eachRound other work to do ten times a second. It is given the number of rounds since
-   *   its last call, and returns whether it needs the next one.
+   *   its last call, and returns how many milliseconds it can wait for the next.
    */
-  constructor(node: HousekeepingHost, eachRound: (rounds: number) => boolean) {
+  constructor(node: HousekeepingHost, eachRound: (rounds: number) => number) {
     this.#node = node;
     this.#eachRound = eachRound;
   }
@@ -81,7 +83,7 @@ export class NodeHousekeeping {
 
   #endSleep(sleptAtUs: number): void {
     const sleptMs = (this.#node.runtime.clock.monotonicUs() - sleptAtUs) / US_PER_MS;
-    const rounds = Math.min(SLEEP_ROUNDS, Math.floor(sleptMs / ROUND_MS) + 1);
+    const rounds = Math.min(this.#sleepRounds, Math.floor(sleptMs / ROUND_MS) + 1);
     this.stop();
     this.#schedule(Math.max(0, rounds * ROUND_MS - sleptMs), rounds);
   }
@@ -102,19 +104,19 @@ export class NodeHousekeeping {
       if (this.#turnsLeft === 0) {
         // Its own batch is no sign of work.
         this.#quietRounds = quietRounds + 1;
-        if (this.#eachRound(rounds)) this.#quietRounds = 0;
+        this.#sleepRounds = Math.min(SLEEP_ROUNDS, Math.ceil(this.#eachRound(rounds) / ROUND_MS));
         this.#turnsLeft = TURNS_A_ROUND;
       }
       const restMs = this.#turn();
       if (this.#maySleep()) {
         this.#sleptAtUs = clock.monotonicUs();
-        this.#schedule(SLEEP_ROUNDS * ROUND_MS, SLEEP_ROUNDS);
+        this.#schedule(this.#sleepRounds * ROUND_MS, this.#sleepRounds);
       } else this.#schedule(restMs);
     });
   }
 
   #maySleep(): boolean {
-    if (this.#quietRounds < QUIET_ROUNDS) return false;
+    if (this.#quietRounds < QUIET_ROUNDS || this.#sleepRounds < 2) return false;
     const { arena, nowMs } = this.#node.engine;
     const { earliestMs, fields } = arena.deadlines;
     return Math.min(earliestMs, fields?.earliestMs ?? Infinity) > nowMs + SLEEP_ROUNDS * ROUND_MS;

@@ -449,8 +449,8 @@ export class CacheNode implements NodeParts {
     if (this.sessions.size > 0) this.waiting.serve(this.executor.callOf(session));
   }
 
-  /** Returns whether anything is waiting for the next round. */
-  #eachRound(rounds: number): boolean {
+  /** Returns how many milliseconds the next round may be put off on an idle node. */
+  #eachRound(rounds: number): number {
     this.stats.sample(this.runtime.clock.monotonicUs(), this.sessions.size, this.engine.usedBytes);
     const { out } = this;
     this.#rounds = (this.#rounds + rounds) % OUTPUT_ROUNDS;
@@ -463,7 +463,8 @@ export class CacheNode implements NodeParts {
     if (this.waiting.hasReady) this.serveWaiting();
     this.hotKeys.tick(rounds);
     this.cluster?.tick();
-    if (isAnyClientDue || this.pause.isOn) return true;
-    return this.cluster !== undefined && (this.tracking.isUsed || !this.cluster.hasLeader());
+    if (isAnyClientDue || this.pause.isOn) return 0;
+    if (this.cluster === undefined) return Infinity;
+    return this.tracking.isUsed ? 0 : this.cluster.tickDueMs();
   }
 }

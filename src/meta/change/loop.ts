@@ -42,8 +42,8 @@ export interface LoopStep {
 export interface ControllerLoop {
   readonly name: string;
   step(fleet: Fleet, time: LoopTime): LoopStep;
-  /** Whether it needs a step now, given when a node last reported other figures for its tenants. */
-  awaitsUsage?(changedAtUs: number, nowUs: number): boolean;
+  /** A further deadline, given when a node last reported other figures for its tenants. */
+  usageDueAtUs?(changedAtUs: number): number;
 }
 
 /** A step that does nothing. */

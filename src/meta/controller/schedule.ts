@@ -4,13 +4,15 @@
  * All loops are stepped after a change. While the cluster is at rest (`rest.ts`), a loop is stepped
  * only at its deadline, and once a second for those that take samples.
  */
-import { invariant } from '../../base/runtime/index.ts';
-import type { Runtime } from '../../base/runtime/index.ts';
+import { TIMING } from '../../model/index.ts';
+import { invariant, type Runtime } from '../../base/runtime/index.ts';
 import type { Commits, ControllerLoop, LoopTime, NodePush } from '../change/index.ts';
 import { TICK_MS, type ClusterState, type Fleet } from '../fleet/index.ts';
 
 const RETRY_MS = 200;
 const SAMPLE_US = 1_000_000;
+/** The time between two calls of `stepDue`. Only an earlier deadline needs a timer. */
+const PULSE_US = TIMING.raftHeartbeatMs * 1000;
 
 interface ScheduleHost {
   readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
@@ -64,15 +66,25 @@ export class LoopSchedule {
     });
   }
 
-  /** Steps the loops whose time has come. To be called regularly while the cluster is at rest. */
+  /** Steps the loops whose time has come. To be called with each Raft heartbeat at rest. */
   stepDue(nowUs: number): void {
     const isSampled = nowUs >= this.#sampleAtUs;
     if (isSampled) this.#sampleAtUs = nowUs + SAMPLE_US;
-    const isDue = ({ loop, wakeAtUs }: Slot): boolean =>
-      nowUs >= wakeAtUs || loop.awaitsUsage?.(this.#usageChangedAtUs, nowUs) === true;
-    const due = isSampled ? this.#slots : this.#slots.filter(isDue);
+    const { timers } = this.#host.runtime;
+    const due: Slot[] = [];
+    for (const slot of this.#slots) {
+      const atUs = this.#deadlineOf(slot);
+      if (isSampled || atUs <= nowUs) due.push(slot);
+      if (atUs <= nowUs || atUs >= nowUs + PULSE_US || atUs === slot.timerAtUs) continue;
+      slot.timerAtUs = atUs;
+      timers.after((atUs - nowUs) / 1000, () => this.#stepEach([slot], false));
+    }
     // Deferred, so that the Raft heartbeat that this rides on is not delayed.
-    if (due.length > 0) this.#host.runtime.timers.defer(() => this.#stepEach(due, false));
+    if (due.length > 0) timers.defer(() => this.#stepEach(due, false));
+  }
+
+  #deadlineOf({ loop, wakeAtUs }: Slot): number {
+    return Math.min(wakeAtUs, loop.usageDueAtUs?.(this.#usageChangedAtUs) ?? Infinity);
   }
 
   #stepEach(slots: readonly Slot[], isTicking: boolean): void {

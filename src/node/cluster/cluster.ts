@@ -379,6 +379,11 @@ export class Cluster implements MetaLinkHandler {
     this.#regularReports.report(this.link?.reports, this.clockUs(), this.#runtime.clock.wallUs());
   }
 
+  /** How long an idle node may go without a `tick`. */
+  tickDueMs(): number {
+    return this.hasLeader() ? (this.#regularReports.dueAtUs - this.clockUs()) / 1000 : 0;
+  }
+
   /** Reports the hot keys to the leader. To be called about once a second. */
   reportHotKeys(): void {
     this.#hotKeyReports.report(this.#node.hotKeys, this.link?.reports);
@@ -542,6 +547,7 @@ export class Cluster implements MetaLinkHandler {
   }
 
   onObjectives(push: Push<'objectives'>): void {
+    this.#node.housekeeping.wake();
     this.#regularReports.ask(push);
   }
 }

@@ -32,6 +32,10 @@ export class ServiceLevels {
     }
   }
 
+  get dueAtUs(): number {
+    return this.#asked.length === 0 ? Infinity : this.#dueAtUs;
+  }
+
   /** What is to be sent now, if anything. */
   due(nowUs: number): ServiceLevelsCall['levels'] | undefined {
     if (this.#asked.length === 0 || nowUs < this.#dueAtUs) return undefined;

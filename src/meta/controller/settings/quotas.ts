@@ -76,9 +76,9 @@ export class QuotaLoop implements ControllerLoop {
     this.#handoverMs = leaseMs + marginMs;
   }
 
-  awaitsUsage(changedAtUs: number, nowUs: number): boolean {
+  usageDueAtUs(changedAtUs: number): number {
     const isNew = changedAtUs >= this.#checkedAtUs || this.#areAnyWaiting;
-    return isNew && nowUs >= this.#checkedAtUs + CHECK_EVERY_US;
+    return isNew ? this.#checkedAtUs + CHECK_EVERY_US : Infinity;
   }
 
   step({ state, leaseholders }: Fleet, { nowUs }: LoopTime): LoopStep {
@@ -104,7 +104,7 @@ export class QuotaLoop implements ControllerLoop {
       const names = new Set(due.map(([name]) => name));
       for (const name of this.#divided.keys()) if (!names.has(name)) this.#divided.delete(name);
     }
-    if (due.length === 0) return { wakeAtUs: this.#dueAtUs };
+    if (due.length === 0) return all.size === 0 ? {} : { wakeAtUs: this.#dueAtUs };
     const led = ledBy(map);
     const weighed = { epoch: map.epoch, weights: shardWeights(map) };
     const nodes = heartbeats.map((heartbeat): LivingNode => {

@@ -78,6 +78,11 @@ export class RegularReports {
     for (const send of this.#reports) send(leader, nowUs, wallUs);
   }
 
+  /** When a report is due that must not be a second late. */
+  get dueAtUs(): number {
+    return this.#serviceLevels.dueAtUs;
+  }
+
   /** The process has stopped serving. */
   flush(leader: LeaderReports | undefined, nowUs: number, wallUs: number): void {
     if (leader !== undefined) this.#reportUsage(leader, this.#usage.final(nowUs, wallUs));

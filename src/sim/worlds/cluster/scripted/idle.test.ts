@@ -1,4 +1,5 @@
 /** What an idle cluster costs, and that it still notices what happens. */
+import assert from 'node:assert/strict';
 import { expect, test, vi } from 'vitest';
 import { heldMs, LEASE_TIMES, nodeIdOfName } from '../../../../model/index.ts';
 import { FleetWatch } from '../../../../meta/fleet/index.ts';
@@ -23,7 +24,7 @@ function activityOf(cluster: ScriptedCluster) {
   using snapshots = vi.spyOn(FleetWatch.prototype, 'tick');
   cluster.run(SECONDS * 1000);
   const timers = steps.mock.calls.filter(([, what]) => what === 'timer');
-  const followers = META_PEERS.filter((name) => name !== leader.name);
+  const follower = META_PEERS.find((name) => name !== leader.name) ?? assert.fail();
   const timersOf = (name: string): number =>
     timers.filter(([process]) => process.name === name).length / SECONDS;
   const stepsOf = (name: string): number =>
@@ -33,8 +34,8 @@ function activityOf(cluster: ScriptedCluster) {
     nodeTimers: timersOf(NODES[0]),
     proxyTimers: timersOf('x1'),
     leaderTimers: timersOf(leader.name),
-    followerTimers: timersOf(followers[0]),
-    followerSteps: stepsOf(followers[0]),
+    followerTimers: timersOf(follower),
+    followerSteps: stepsOf(follower),
     snapshots: snapshots.mock.calls.length / SECONDS,
   };
 }
