@@ -292,6 +292,7 @@ export class Cluster implements MetaLinkHandler {
   beginBatch(wallUs = this.#runtime.clock.wallUs()): void {
     this.nowUs = this.#runtime.clock.at(wallUs);
     this.isOpen = this.#isOpenAt(this.nowUs);
+    this.replication.writer.batches.turnRuns(this.nowUs);
   }
 
   /** The clock for leases and replica staleness. */
@@ -465,6 +466,7 @@ export class Cluster implements MetaLinkHandler {
     const gone = this.tenants.apply(push, this.#runtime.clock.monotonicUs());
     this.#node.suspensions.abort(gone);
     this.guardrails.tenantsChanged(this.clockUs());
+    this.durability.tenantsChanged(this.tenants.all());
     this.#node.settings.policy = this.tenants.default.tenant.record.policy;
     if (gone.length > 0) this.auth.endNamespaces(new Set(gone));
     if (push.oneShard !== undefined) this.replication.namespacesChanged();

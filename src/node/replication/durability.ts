@@ -106,6 +106,12 @@ export class Durability {
     this.#nowUs = nowUs;
   }
 
+  /** Call when the tenants have changed. They share streams, so one limit affects all writes. */
+  tenantsChanged(tenants: Iterable<{ readonly record: Tenant }>): void {
+    const limits = [...tenants].map(({ record }) => record.maxUnreplicated);
+    this.#replication.setLimitsLag(limits.some(({ ms, bytes }) => (ms ?? bytes) !== undefined));
+  }
+
   /** The error for a write to these slots, or undefined if it may proceed. */
   refusal(tenant: Tenant, slots: readonly number[]): string | undefined {
     let refusal: string | undefined;
@@ -124,7 +130,7 @@ export class Durability {
     const waitingUs = held.marks.waitingUs(held.replicatedOffset, end, this.#nowUs());
     const usedOfTime = waitingUs / ((ms ?? Infinity) * 1000);
     if (used >= 1 || usedOfTime >= 1) return NO_REPLICAS;
-    // Replicas delay their acks by a few milliseconds unless asked.
+    // Do not wait for the batch to fill.
     if (used >= 0.5 || usedOfTime >= 0.5) this.#replication.writer.hurry();
     return undefined;
   }

@@ -18,21 +18,21 @@ import {
 import {
   KNOWS_COLLECTIONS,
   KNOWS_ONE_SHARD,
+  KNOWS_POLLS,
   partsOf,
   REPLICATION_VERSION,
   writeFrame,
   type Frame,
 } from './frames.ts';
+import { Acks } from './acks.ts';
 import { CopyRetries } from './copy-retries.ts';
 import type { FollowerHost } from './follower-host.ts';
 import type { HeldShard } from './held-shard.ts';
 import type { LinkFacts } from './link-facts.ts';
 import { applyInSteps, AT_ONCE_BYTES, awaitReaders } from './long-frame.ts';
 import { PacedFrames, type FrameWork, type Steps } from './paced-frames.ts';
-import { RowReader, writeRow } from './rows.ts';
+import { RowReader } from './rows.ts';
 import { NOTHING as NOWHERE } from './stream-history.ts';
-
-const NOTHING = new Uint8Array(0);
 
 interface Copying {
   copy: number;
@@ -58,32 +58,27 @@ const RETRY_MS_MIN = 20;
 const RETRY_MS_MAX = 1000;
 const CONNECT_MS_MAX = 1000;
 const SILENT_US_MAX = 2_000_000;
-const WATCH_MS = 250;
-const ACK_GATHER_MS = 10;
-/** After this long without an `ACK` it sends its clock, to learn how fresh its replicas are. */
-const SILENCE_US_MAX = 100_000;
+/** Also how stale a replica may seem, beyond the round trip. */
+const WATCH_MS = 150;
+const REFUSED_US = 125_000;
 
 export class FollowerLink {
   readonly node: NodeId;
   readonly #host: FollowerHost;
   readonly #address: Address;
   readonly #shards = new Map<ShardId, Followed>();
-  readonly #unacked = new Set<Followed>();
+  readonly #acks: Acks;
   /** Shards whose full sync is complete, but whose freshness is not known yet. */
   readonly #newlyWhole = new Set<HeldShard>();
   readonly #retries = new CopyRetries();
   readonly #rows = new RowReader();
-  readonly #table = new OutputBuffer(1024);
   readonly #out = new OutputBuffer(4096);
   #attempt: ConnectAttempt | undefined;
   #connection: Connection | undefined;
   #frames: PacedFrames | undefined;
   #isWelcome = false;
-  #willAck = false;
-  #willAckNow = false;
   #failures = 0;
   #receivedAtUs = 0;
-  #ackedAtUs = 0;
   /** The source's reports cover all writes before this time; 0: unknown. */
   #coveredUs = 0;
   #sinceMs = 0;
@@ -94,6 +89,10 @@ export class FollowerLink {
     this.#host = host;
     this.node = node;
     this.#address = address;
+    this.#acks = new Acks(host.runtime, (args) => {
+      writeFrame(this.#out, args);
+      this.#send();
+    });
     this.#connect();
     this.#scheduleWatch();
   }
@@ -213,7 +212,7 @@ export class FollowerLink {
       },
     });
     const who = [clusterId() ?? '', nodeId, this.#host.credentialFor(this.node)] as const;
-    const knows = [KNOWS_COLLECTIONS, KNOWS_ONE_SHARD];
+    const knows = [KNOWS_COLLECTIONS, KNOWS_ONE_SHARD, KNOWS_POLLS];
     writeFrame(this.#out, ['HELLO', REPLICATION_VERSION, ...who, ...knows]);
     this.#send();
   }
@@ -229,7 +228,7 @@ export class FollowerLink {
       followed.copying = undefined;
       followed.copyTaken = 0;
     }
-    this.#unacked.clear();
+    this.#acks.clear();
     this.#newlyWhole.clear();
     this.#coveredUs = 0;
     this.#out.clear();
@@ -263,7 +262,7 @@ export class FollowerLink {
     if (frame.name === 'DATA') return this.#takeData(frame.bytes(1), frame.bytes(2));
     if (frame.name === 'TICK') return this.#takeTick(frame);
     if (frame.name === 'ASK') {
-      this.#ackNow();
+      this.#acks.sendWithTurn();
       return undefined;
     }
     if (frame.name === 'SPLIT') {
@@ -300,6 +299,7 @@ export class FollowerLink {
     if (frame.name !== 'WELCOME') return frame.name === 'REFUSED' ? frame.text(3) : 'no WELCOME';
     if (frame.text(2) !== this.node) return 'another node answers at that address';
     this.#isWelcome = true;
+    this.#acks.isPolling = frame.text(3) === KNOWS_POLLS;
     this.#failures = 0;
     for (const followed of this.#shards.values()) this.#ask(followed);
     this.#host.onReached();
@@ -322,8 +322,7 @@ export class FollowerLink {
     const parts = partsOf(frame);
     if (Number.isNaN(offset) || parts === undefined) return 'malformed STREAM frame';
     held.beginStream(parts, offset);
-    this.#unacked.add(followed);
-    this.#ackNow();
+    this.#acks.caughtUp(followed);
     return undefined;
   }
 
@@ -402,8 +401,7 @@ export class FollowerLink {
       if (held.isLacking && !wasLacking) this.#reportLacking(held);
       held.complete();
       followed.copying = undefined;
-      this.#unacked.add(followed);
-      this.#ackNow();
+      this.#acks.caughtUp(followed);
       this.#newlyWhole.add(held);
       this.#freshen(held, copying.coveredUs);
     });
@@ -422,7 +420,7 @@ export class FollowerLink {
       if (next.done === true) return next.value;
       // Neither end must take the paused connection for a dead one.
       this.#receivedAtUs = this.#host.runtime.clock.monotonicUs();
-      if (this.#receivedAtUs - this.#ackedAtUs > SILENCE_US_MAX) this.#writeAck(NOTHING);
+      this.#acks.showLife(this.#receivedAtUs);
       yield next.value;
     }
   }
@@ -454,7 +452,7 @@ export class FollowerLink {
       if (!isApplied) return 'malformed effects';
       this.#finishCopy(followed);
       if (rows.isLast) this.#hasAll(held);
-      this.#ackSoon(followed);
+      this.#acks.applied(followed, end - start, this.#receivedAtUs);
     }
     this.#host.onApplied();
     return undefined;
@@ -485,9 +483,7 @@ export class FollowerLink {
       if (end <= held.backlog.end) this.#hasAll(held);
       else held.lagBytes = end - held.backlog.end;
     }
-    if (this.#host.runtime.clock.monotonicUs() - this.#ackedAtUs > SILENCE_US_MAX) {
-      this.#writeAck(NOTHING);
-    }
+    if (!this.#acks.isPolling) this.#acks.showLife(this.#receivedAtUs);
     return undefined;
   }
 
@@ -506,60 +502,25 @@ export class FollowerLink {
     if (this.#newlyWhole.delete(held)) this.#host.onWhole(held);
   }
 
-  /** Batches acknowledgements for a few milliseconds: an ACK costs as much as several effects. */
-  #ackSoon(followed: Followed): void {
-    this.#unacked.add(followed);
-    if (this.#willAck) return;
-    this.#willAck = true;
-    this.#host.runtime.timers.after(ACK_GATHER_MS, () => {
-      this.#willAck = false;
-      this.#sendAcks();
-    });
-  }
-
-  /** Acknowledges once, at the end of this turn. */
-  #ackNow(): void {
-    if (this.#willAckNow) return;
-    this.#willAckNow = true;
-    this.#host.runtime.timers.defer(() => {
-      this.#willAckNow = false;
-      this.#sendAcks();
-    });
-  }
-
-  /** A shard is only acknowledged when it is synced and lacks nothing. */
-  #sendAcks(): void {
-    const table = this.#table;
-    for (const { held, isAsked, copyTaken } of this.#unacked) {
-      if (!held.isWhole || held.isLacking || !isAsked) continue;
-      writeRow(table, held.id, held.epoch, held.backlog.end, copyTaken);
-    }
-    this.#unacked.clear();
-    if (table.length === 0) return;
-    this.#writeAck(table.view());
-    table.clear();
-  }
-
-  #writeAck(table: Uint8Array): void {
-    this.#ackedAtUs = this.#host.runtime.clock.monotonicUs();
-    writeFrame(this.#out, ['ACK', this.#ackedAtUs, table]);
-    this.#send();
-  }
-
-  /** Periodically retries refused requests and failed syncs, and times out a silent source. */
+  /**
+   * Periodically polls the source, retries refused requests and failed syncs, and times out a silent
+   * source. All links of a node do so at the same moments, and share one wake-up.
+   */
   #scheduleWatch(): void {
     const { runtime } = this.#host;
-    this.#watch = runtime.timers.after(WATCH_MS, () => {
+    const pastMs = Math.floor(runtime.clock.monotonicUs() / 1000) % WATCH_MS;
+    this.#watch = runtime.timers.after(WATCH_MS - pastMs, () => {
       const nowUs = runtime.clock.monotonicUs();
       const sinceBusyUs = this.#host.sinceBusyUs?.(this.node) ?? Infinity;
       const silentUs = Math.min(nowUs - this.#receivedAtUs, sinceBusyUs);
       if (this.#connection !== undefined && silentUs > SILENT_US_MAX) {
         this.#retry('the source timed out');
       }
+      this.#acks.poll();
       const freeShare = this.#host.freeShare();
       for (const followed of this.#shards.values()) {
         if (this.#retries.isDue(followed.held, freeShare, nowUs)) this.#ask(followed, true);
-        const isDue = nowUs - followed.refusedAtUs > WATCH_MS * 500;
+        const isDue = nowUs - followed.refusedAtUs > REFUSED_US;
         if (!followed.isAsked && isDue) this.#ask(followed);
       }
       this.#scheduleWatch();

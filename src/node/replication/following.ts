@@ -14,6 +14,4 @@ export interface Following {
   /** `walking`: the current walk covers this shard; `waiting`: the next one will. */
   walk: 'none' | 'waiting' | 'walking';
   readonly credit: CopyCredit;
-  /** When the follower was last sent the end of the stream. */
-  reportedAtUs: number;
 }

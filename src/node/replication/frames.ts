@@ -5,27 +5,27 @@
  *
  * Follower to source:
  *
- *     HELLO version cluster node secret knows…  identity, and features: `collections`, `one-shard`
+ *     HELLO version cluster node secret knows…  identity, and features: `collections`, `one-shard`,
+ *                                               `polls`
  *     FOLLOW shard epoch at-epoch at-offset     requests the stream of the primary of `epoch`
  *     LACKS shard                               out of memory: data is missing until the next sync
  *     READY shard copy at                       ready to receive the full sync numbered `copy`
- *     ACK at table                              applied offsets (`rows.ts`); `at` is the follower's
- *                                               clock, which the source echoes
+ *     ACK at table [1]                          applied offsets (`rows.ts`); `at` is the follower's
+ *                                               clock, which the source echoes; 1: requests a TICK
  *     STEPPED step worked                       applied this step of a sync, in `worked` µs
  *     UNFOLLOW shard
  *
  * Source to follower:
  *
- *     WELCOME version node
+ *     WELCOME version node [polls]
  *     STREAM shard epoch offset (epoch offset)…   resumes at `offset`; the stream's history follows
  *     COPY shard epoch copy                       announces a full sync; expects READY
  *     ITEMS step (shard copy effects)…            records of full syncs; expects STEPPED
  *     COPIED shard copy offset at                 complete once applied up to `offset`
  *     DATA table effects                          stream effects; see `rows.ts`
  *     ASK                                         requests an immediate ACK
- *     TICK at (shard epoch offset copied total)…  the current end of each stream that no recent
- *                                                 DATA has reported. The reported offsets cover all
- *                                                 writes made before `at`; 0: unknown
+ *     TICK at (shard epoch offset copied total)…  the current end of each stream. The offsets cover
+ *                                                 all writes made before `at`; 0: unknown
  *     REFUSED shard epoch message                 refuses that epoch's FOLLOW, or with 0 0 a HELLO
  *     SPLIT                                       has split shards: repeat each refused FOLLOW
  *
@@ -66,6 +66,11 @@ export const REPLICATION_VERSION = 8;
 export const KNOWS_COLLECTIONS = 'collections';
 /** Likewise for namespaces that keep all keys in one shard. */
 export const KNOWS_ONE_SHARD = 'one-shard';
+/**
+ * If both ends name this, the follower requests each `TICK`, and delays its `ACK`s unless it gets `ASK`.
+ * Otherwise the source sends ticks by itself, and expects prompt acknowledgements.
+ */
+export const KNOWS_POLLS = 'polls';
 
 /** Memory is allocated as bytes arrive, not by the declared length. */
 export const FRAME_BYTES_MAX = ARGUMENT_BYTES_CEILING;

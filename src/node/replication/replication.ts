@@ -88,6 +88,7 @@ export class Replication {
   readonly #sourceHost: SourceHost;
   readonly #followerHost: FollowerHost;
   #listener: Listener | undefined;
+  #limitsLag = false;
   #shards: readonly Shard[] = [];
 
   constructor(options: ReplicationOptions) {
@@ -127,6 +128,7 @@ export class Replication {
         return isOver ? undefined : throttle.bytesPerSecond;
       },
       isOverloaded: options.isOverloaded,
+      limitsLag: () => this.#limitsLag,
       isHalfWritten: (shard, domain) =>
         options.isHalfWritten?.(shard, domain) === true && this.#rules.awaitsSuspended(),
       promise: options.promise ?? (() => false),
@@ -183,6 +185,12 @@ export class Replication {
       },
     };
     runtime.network.listen(address, handler, 'members');
+  }
+
+  /** Whether some tenant limits unreplicated writes, so that each batch must be acknowledged at once. */
+  setLimitsLag(limitsLag: boolean): void {
+    if (limitsLag && !this.#limitsLag) this.writer.hurry();
+    this.#limitsLag = limitsLag;
   }
 
   /** Applies the rest of any long frame now: see `long-frame.ts`. */

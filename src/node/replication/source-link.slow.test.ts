@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { asShardId, SLOT_COUNT, slotOfKey, type Namespace, type Push } from '../../model/index.ts';
 import { namespaceOf, tenantOf, tenantsPush } from '../cluster/test-support.ts';
 import { FIRST_EPOCH, NodeWorld } from '../../../test/harness/simulated/node.ts';
-import { KNOWS_COLLECTIONS } from './frames.ts';
+import { KNOWS_COLLECTIONS, KNOWS_ONE_SHARD, KNOWS_POLLS } from './frames.ts';
 
 /** Keys of the first and of the second of two shards. */
 function keysOf(shard: 0 | 1, count: number): string[] {
@@ -67,7 +67,7 @@ describe('a follower that does not support single-shard namespaces', () => {
 });
 
 describe('the replication stream', () => {
-  test('batches a millisecond of writes to a shard into one frame', () => {
+  test('sends a write at once after a pause, and batches those that follow it', () => {
     const world = new NodeWorld({ isReplicated: true });
     world.follow([0], FIRST_EPOCH);
     for (const value of ['a', 'b', 'c', 'd']) {
@@ -75,10 +75,10 @@ describe('the replication stream', () => {
       world.run(0.15);
     }
     expect(world.received).toHaveLength(3);
-    expect(world.sent('DATA')).toEqual([]);
-    world.run(3);
-    expect(world.received).toHaveLength(4);
     expect(world.sent('DATA')).toHaveLength(1);
+    world.run(4);
+    expect(world.received).toHaveLength(4);
+    expect(world.sent('DATA')).toHaveLength(2);
     expect(world.sent('ASK')).toEqual([]);
   });
 
@@ -139,25 +139,43 @@ describe('the replication stream', () => {
 });
 
 describe('a link', () => {
-  test('reports stream offsets, except for streams that have just sent data', () => {
+  const POLLING = [KNOWS_COLLECTIONS, KNOWS_ONE_SHARD, KNOWS_POLLS];
+
+  test('reports all stream offsets every 50 ms to a follower that does not poll', () => {
     const world = new NodeWorld({ shards: 2, isReplicated: true });
     world.follow([0, 1], FIRST_EPOCH);
-    const [key] = keysOf(0, 1);
-    const shardsTold = (): string[] => {
-      const ticks = world.sent('TICK');
-      world.heard.length = 0;
-      return [...new Set(ticks.flatMap((tick) => tick.filter((_, at) => at % 5 === 2)))].sort();
-    };
-    world.run(300);
-    expect(shardsTold()).toEqual(['0', '1']);
-    for (let turn = 0; turn < 60; turn++) {
-      world.request('SET', key, 'value');
-      world.run(5);
-    }
-    expect(world.sent('DATA', 0).length).toBeGreaterThan(30);
-    expect(shardsTold()).toEqual(['1']);
-    world.run(300);
-    expect(shardsTold()).toEqual(['0', '1']);
+    world.heard.length = 0;
+    world.run(500);
+    const shards = world.sent('TICK').map((tick) => tick.filter((_, at) => at % 5 === 2).join());
+    expect(shards).toEqual(Array.from({ length: 10 }, () => '0,1'));
+  });
+
+  test('answers a poll at once, and otherwise reports once a second', () => {
+    const world = new NodeWorld({ shards: 2, isReplicated: true });
+    world.follow([0, 1], FIRST_EPOCH, POLLING);
+    world.run(100);
+    world.heard.length = 0;
+    world.run(2000);
+    expect(world.sent('TICK')).toHaveLength(2);
+    world.say('ACK', 77, '', 1);
+    world.run(1);
+    expect(world.sent('TICK').map(([, at]) => at)).toEqual(['0', '0', '77']);
+  });
+
+  test.each([
+    [{}, 0],
+    [{ ms: 20 }, 1],
+    [{ bytes: 1_000_000 }, 1],
+  ])('asks a polling follower for each ack if any tenant has the limit %o', (limit, asks) => {
+    const world = new NodeWorld({ isReplicated: true });
+    world.follow([0], FIRST_EPOCH, POLLING);
+    const tenants = [tenantOf('default', 0), { ...tenantOf('shop', 1), maxUnreplicated: limit }];
+    world.leader.push('tenants', tenantsPush(2, tenants, [namespaceOf('default', 'default', 0)]));
+    world.run(10);
+    world.heard.length = 0;
+    world.request('SET', 'key', 'value');
+    world.run(5);
+    expect(world.sent('ASK')).toHaveLength(asks);
   });
 });
 

@@ -12,12 +12,14 @@ import {
   type Connection,
   type OutputBuffer,
   type SystemError,
+  type Timer,
 } from '../../base/runtime/index.ts';
 import type { Backlog } from './backlog.ts';
 import {
   FrameReader,
   KNOWS_COLLECTIONS,
   KNOWS_ONE_SHARD,
+  KNOWS_POLLS,
   REPLICATION_VERSION,
   writeFrame,
   type Frame,
@@ -34,13 +36,16 @@ import { SourceOutput, TURN_BYTES } from './source-output.ts';
 import type { SourceHost } from './source-rules.ts';
 
 const ITEMS_BYTES = 48 * 1024;
+/** For a follower that does not poll, and for full syncs, which a tick continues after a wait. */
 const TICK_MS = 50;
-/** Counted in ticks: a follower only answers, so it is silent while this node is stalled. */
-const SILENT_TICKS_MAX = 5000 / TICK_MS;
-/** A follower acknowledges at least every 100 ms, also while it applies a long frame. */
-const ANSWERING_TICKS_MAX = 500 / TICK_MS;
+/** A follower acknowledges at least every 150 ms, also while it applies a long frame. */
+const ANSWERING_US_MAX = 500_000;
 /** The lag from which a follower is behind. One that is being repaired must get close, to join. */
 const LAG_US_MAX = { replica: 500_000, repair: 50_000 } as const;
+/** Otherwise: a follower that has stalled must find a sign of life when it resumes. */
+const RARE_TICK_MS = 1000;
+/** Counted in ticks, so that a stall of this node does not count as the follower's silence. */
+const SILENT_MS_MAX = 5000;
 /** The limit on a frame from the follower. */
 const FOLLOWER_FRAME_BYTES_MAX = 4 * 1024 * 1024;
 
@@ -65,7 +70,11 @@ export class SourceLink {
   #nextCopy = 1;
   #willPump = false;
   #isClosed = false;
-  #silentTicks = 0;
+  #silentMs = 0;
+  #heardAtUs = 0;
+  #tick: Timer | undefined;
+  #isTickRare = false;
+  #isPolled = false;
   /** The follower's clock, as last received while `leadsAlone` was true. */
   #followerUs = 0;
   #hasGreeted = false;
@@ -84,7 +93,8 @@ export class SourceLink {
     this.#reader = new FrameReader(FOLLOWER_FRAME_BYTES_MAX, (frame) => this.#take(frame));
     connection.start({
       onData: (bytes, start, end) => {
-        this.#silentTicks = 0;
+        this.#silentMs = 0;
+        this.#heardAtUs = host.runtime.clock.monotonicUs();
         const message = this.#reader.push(bytes, start, end);
         if (message !== undefined) this.close(message, true);
         else this.pump();
@@ -118,8 +128,8 @@ export class SourceLink {
    */
   isBehind(only: HeldShard | undefined): boolean {
     const { node } = this;
-    if (node === undefined || this.#silentTicks > ANSWERING_TICKS_MAX) return false;
     const nowUs = this.#host.runtime.clock.monotonicUs();
+    if (node === undefined || nowUs - this.#heardAtUs > ANSWERING_US_MAX) return false;
     return [...this.#following.values()].some(({ held, state, cursor }) => {
       if (state !== 'streaming' || (only !== undefined && held !== only)) return false;
       const { isCaughtUp, ackedOffset } = held.follower(node);
@@ -153,6 +163,7 @@ export class SourceLink {
       : 'follower disconnected';
     const from = this.node ?? this.remote;
     runtime.log.write(isStranger ? 'warn' : 'debug', event, { from, reason: message });
+    this.#tick?.cancel();
     this.#output.close();
     this.#connection.destroy();
     onClose(this);
@@ -237,7 +248,9 @@ export class SourceLink {
     this.node = asNodeId(frame.text(3));
     this.#knowsCollections = frame.text(5) === KNOWS_COLLECTIONS;
     this.#knowsOneShard = frame.text(6) === KNOWS_ONE_SHARD;
-    writeFrame(this.#out, ['WELCOME', REPLICATION_VERSION, this.#host.nodeId]);
+    this.#isPolled = frame.text(7) === KNOWS_POLLS;
+    const knows = this.#isPolled ? [KNOWS_POLLS] : [];
+    writeFrame(this.#out, ['WELCOME', REPLICATION_VERSION, this.#host.nodeId, ...knows]);
     return undefined;
   }
 
@@ -268,7 +281,6 @@ export class SourceLink {
       copy: 0,
       walk: 'none',
       credit: new CopyCredit(this.#host.runtime.clock.monotonicUs()),
-      reportedAtUs: -Infinity,
     };
     this.#following.set(held.id, following);
     const mayResume = this.#host.rules.mayResume(held, atEpoch, atOffset);
@@ -307,6 +319,7 @@ export class SourceLink {
     following.copy = this.#nextCopy++;
     this.#syncs.items.drop(held.id);
     writeFrame(this.#out, ['COPY', held.id, epoch, following.copy]);
+    if (this.#isTickRare) this.#scheduleTick();
   }
 
   #takeReady(frame: Frame): string | undefined {
@@ -342,6 +355,7 @@ export class SourceLink {
       held.acked(this.node, offset);
       this.#host.onAck(held);
     }
+    if (frame.number(3) === 1 && this.node !== undefined) this.#writeTick(this.node);
     return undefined;
   }
 
@@ -433,36 +447,46 @@ export class SourceLink {
       );
       if (next === following.cursor) return;
       following.cursor = next;
+      this.#isAsking ||= this.#isPolled && this.#needsPromptAck(held);
     }
-    if (following.cursor === backlog.end) {
-      following.reportedAtUs = this.#host.runtime.clock.monotonicUs();
-    }
+  }
+
+  /** A learner's lag decides when it joins, and a tenant's limit whether writes are refused. */
+  #needsPromptAck({ replicas }: HeldShard): boolean {
+    return this.#host.limitsLag() || (this.node !== undefined && !replicas.includes(this.node));
   }
 
   /** Periodically reports the end of each stream, and times out a silent follower. */
   #scheduleTick(): void {
-    const { runtime } = this.#host;
-    runtime.timers.after(TICK_MS, () => {
-      if (this.#isClosed) return;
-      if (++this.#silentTicks > SILENT_TICKS_MAX) {
+    const periodMs = this.#isPolled && !this.#isSyncing() ? RARE_TICK_MS : TICK_MS;
+    this.#tick?.cancel();
+    this.#isTickRare = periodMs === RARE_TICK_MS;
+    this.#tick = this.#host.runtime.timers.after(periodMs, () => {
+      this.#silentMs += periodMs;
+      if (this.#silentMs > SILENT_MS_MAX) {
         this.close('the follower timed out');
         return;
       }
       // `WELCOME` must be the first frame that a follower receives.
-      if (this.node !== undefined) this.#writeTick();
-      this.pumpNow();
+      if (this.node !== undefined) this.#writeTick(this.node);
       this.#scheduleTick();
+      this.pumpNow();
     });
   }
 
-  #writeTick(): void {
+  #isSyncing(): boolean {
+    for (const { state, walk } of this.#following.values()) {
+      if (state !== 'streaming' || walk !== 'none') return true;
+    }
+    return false;
+  }
+
+  #writeTick(node: NodeId): void {
     const args: [string, ...number[]] = ['TICK', this.#followerUs];
-    const reportedBeforeUs = this.#host.runtime.clock.monotonicUs() - TICK_MS * 1000;
-    for (const { held, epoch, state, copy, walk, reportedAtUs } of this.#following.values()) {
-      if (state !== 'streaming' || this.node === undefined) continue;
-      if (walk === 'none' && reportedAtUs > reportedBeforeUs) continue;
+    for (const { held, epoch, state, copy, walk } of this.#following.values()) {
+      if (state !== 'streaming') continue;
       const total = walk === 'none' || copy === 0 ? 0 : this.#host.bytesOf(held.id);
-      args.push(held.id, epoch, held.backlog.end, held.follower(this.node).copiedBytes, total);
+      args.push(held.id, epoch, held.backlog.end, held.follower(node).copiedBytes, total);
     }
     writeFrame(this.#out, args);
   }

@@ -34,6 +34,8 @@ export interface SourceHost extends GreetingHost {
   /** The size of the shard's records, if known. */
   bytesOf(shard: ShardId): number;
   hasCollections(shard: ShardId): boolean;
+  /** See `Replication.setLimitsLag`. */
+  limitsLag(): boolean;
   /** Whether some namespace keeps all its keys in the shard. */
   isHome(shard: ShardId): boolean;
   /** The rate limit of this shard's full syncs in bytes a second; undefined: none. 0: paused. */

@@ -1,7 +1,7 @@
 /** Appends a primary's changes to the streams of its shards, and schedules their sending. */
 import { FIRST_FEATURE_VERSION, hasFeature } from '../../model/index.ts';
 import type { Domain } from '../../engine/index.ts';
-import { invariant, type OutputBuffer, type Timer } from '../../base/runtime/index.ts';
+import { invariant, type OutputBuffer } from '../../base/runtime/index.ts';
 import {
   bytesOfDel,
   bytesOfEdit,
@@ -17,14 +17,8 @@ import { LongBlock } from './long-block.ts';
 import type { ReplicationOptions, ReplicationRules } from './replication-options.ts';
 import type { SourceLink } from './source-link.ts';
 import { AtomicEffects, type BlockWriter } from './atomic-effects.ts';
+import { Batches } from './batches.ts';
 import type { Ranges } from './string-patches.ts';
-
-/**
- * A frame costs both ends as much as several effects, so effects are batched up to this time or
- * size.
- */
-const GATHER_MS = 2;
-const GATHER_BYTES = 64 * 1024;
 
 /** The client whose block is written. It is told of each shard whose stream ends after the block. */
 interface Author {
@@ -37,9 +31,8 @@ export class StreamWriter implements BlockWriter {
   readonly #options: ReplicationOptions;
   readonly #rules: ReplicationRules;
   readonly #sources: ReadonlySet<SourceLink>;
-  #pumpTimer: Timer | undefined;
-  #gatheredBytes = 0;
-  #willHurry = false;
+  readonly batches: Batches;
+  #isHurried = false;
   /** Effects of the running transaction or script. */
   #block: AtomicEffects | undefined;
   #atomicEffects: AtomicEffects;
@@ -53,6 +46,7 @@ export class StreamWriter implements BlockWriter {
     this.#options = options;
     this.#rules = rules;
     this.#sources = sources;
+    this.batches = new Batches(options, () => this.#send());
     this.#atomicEffects = new AtomicEffects(options.spaces, this);
   }
 
@@ -97,7 +91,7 @@ export class StreamWriter implements BlockWriter {
     if (effects === undefined || !held.isWatched) backlog.skip(effects?.length ?? 1);
     else if (effects instanceof LongBlock) backlog.appendBlock(effects.retain());
     else backlog.appendFrom(effects.bytes, 0, effects.length);
-    this.#pumpSoon(effects?.length ?? GATHER_BYTES);
+    this.#pumpSoon(effects?.length);
     this.#author?.noteWrite(held);
   }
 
@@ -223,33 +217,29 @@ export class StreamWriter implements BlockWriter {
     held.marks.note(held.backlog.end, this.#options.nowUs());
   }
 
-  /** Batches the effects of a few turns into one frame. */
-  #pumpSoon(bytes: number): void {
-    if (this.#sources.size === 0) return;
-    this.#gatheredBytes += bytes;
-    if (this.#gatheredBytes >= GATHER_BYTES) {
-      this.#gatheredBytes = 0;
-      this.#options.afterReplies(() => this.pump());
-    } else {
-      this.#pumpTimer ??= this.#options.runtime.timers.after(GATHER_MS, () => this.pump());
-    }
+  /** @param bytes undefined: unknown */
+  #pumpSoon(bytes: number | undefined): void {
+    if (this.#sources.size > 0) this.batches.added(bytes);
   }
 
   /** Sends pending effects, and continues full syncs. */
   pump(): void {
-    this.#gatheredBytes = 0;
-    this.#pumpTimer?.cancel();
-    this.#pumpTimer = undefined;
-    for (const source of this.#sources) source.pumpNow();
+    this.batches.sendNow();
+  }
+
+  #send(): void {
+    const isHurried = this.#isHurried;
+    this.#isHurried = false;
+    for (const source of this.#sources) {
+      if (isHurried) source.ask();
+      else source.pumpNow();
+    }
   }
 
   /** Sends pending effects at the end of this turn with an `ASK`, for a write that is waiting. */
   hurry(): void {
-    if (this.#willHurry || this.#sources.size === 0) return;
-    this.#willHurry = true;
-    this.#options.afterReplies(() => {
-      this.#willHurry = false;
-      for (const source of this.#sources) source.ask();
-    });
+    if (this.#sources.size === 0) return;
+    this.#isHurried = true;
+    this.batches.sendWithTurn();
   }
 }
