@@ -216,8 +216,12 @@ export interface ConnectAttempt {
   cancel(): void;
 }
 
+/** `ffi`: OpenSSL and epoll through `node:ffi`. `node`: `node:tls`. */
+export type TlsStackName = 'ffi' | 'node';
+
 /** The TLS status of this process. */
 export interface TlsFacts {
+  readonly stack?: TlsStackName;
   /** The earliest expiry of the certificates that it depends on, in wall-clock time. */
   readonly certificateEndsMs: number | undefined;
   /** The same for its CAs only. */

@@ -10,6 +10,7 @@ import {
 } from '../../base/runtime/node/tls/certificate-files.ts';
 import {
   Credentials,
+  loadFfiStack,
   SecureNetwork,
   serveHttps,
   type CallerFiles,
@@ -34,17 +35,21 @@ export interface RunningTls {
 }
 
 /** @throws {CachectlError} if the files are invalid */
-export function runTls(
+export async function runTls(
   files: CallerFiles,
-  mode: TlsSettingValues['tls-mode'],
+  values: Pick<TlsSettingValues, 'tls-mode' | 'tls-stack'>,
   clients: ClientCertificates,
-): RunningTls {
+): Promise<RunningTls> {
   const credentials = withCachectlErrors(() => new Credentials(files));
-  const allowsPlain = mode !== 'require';
+  const allowsPlain = values['tls-mode'] !== 'require';
+  const stack = values['tls-stack'] === 'node' ? undefined : await loadFfiStack(credentials);
   return {
     credentials,
     http: (server) => serveHttps(server, credentials, { allowsPlain }),
     network: (plain, log) => {
+      if (typeof stack === 'string') {
+        log.write('debug', 'TLS uses node:tls instead of node:ffi', { reason: stack });
+      }
       let refusals = 0;
       const renewal = new Renewal(credentials, log);
       const timer = setInterval(() => {
@@ -54,6 +59,7 @@ export function runTls(
       timer.unref();
       process.on('SIGHUP', () => renewal.poll(true));
       return new SecureNetwork(plain, credentials, {
+        stack: typeof stack === 'string' ? undefined : stack,
         allowsPlain,
         clients,
         onRefused: (from, reason) => {

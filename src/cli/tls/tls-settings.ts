@@ -22,6 +22,14 @@ export const tlsSettings = {
     ),
     group: 'TLS',
   },
+  'tls-stack': {
+    ...setting(
+      choice(['auto', 'node'] as const),
+      'auto',
+      'With `auto`, TLS calls OpenSSL through node:ffi where it can, which needs less CPU. With `node`, it always uses node:tls.',
+    ),
+    group: 'TLS',
+  },
 };
 
 /** For nodes and proxies. The names and values are those of Redis. */
@@ -83,7 +91,7 @@ export async function tlsOf(
     throw new CachectlError('ERR_CACHECTL_USAGE', message, { hint });
   }
   const { runTls } = await import('./running-tls.ts');
-  return runTls({ cert, key, ca, crl, isStandalone }, values['tls-mode'], {
+  return runTls({ cert, key, ca, crl, isStandalone }, values, {
     required: values['tls-auth-clients'] ?? clientCertificateSettings['tls-auth-clients'].default,
     logsIn: values['tls-auth-clients-user'] === 'CN',
   });

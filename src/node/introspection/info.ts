@@ -103,6 +103,7 @@ function server(node: NodeParts, session: Session): readonly Field[] {
     ...(facts.os === undefined ? [] : [['os', facts.os] as const]),
     ['arch_bits', 64],
     ['node_version', facts.version],
+    ['tls_stack', node.runtime.network.tls?.stack ?? 'none'],
     ['process_id', facts.pid],
     ['run_id', node.nodeId],
     ['tcp_port', portOf(node, session)],

@@ -82,6 +82,25 @@ function runDeferred(): void {
   }
 }
 
+/**
+ * For a poller that serves all ready sockets in one call: runs what `serve` has deferred right after
+ * it, without an immediate. Callbacks that were deferred earlier still wait for the other sockets.
+ */
+export function asTurn(serve: () => void): void {
+  if (willRunDeferred) {
+    serve();
+    return;
+  }
+  willRunDeferred = true;
+  try {
+    serve();
+  } catch (error) {
+    runDeferredSoon();
+    throw error;
+  }
+  runDeferred();
+}
+
 function afterLong(delayMs: number, callback: () => void): Timer {
   let timer = timers.after(TIMEOUT_MS_MAX, () => {
     timer = timers.after(delayMs - TIMEOUT_MS_MAX, callback);

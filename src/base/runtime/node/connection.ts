@@ -41,7 +41,7 @@ const input = withView(new Uint8Array(64 * 1024));
 export const openConnections = { count: 0 };
 
 /** After our side has finished, how long to wait for the peer to finish too. */
-const LINGER_MS = 1000;
+export const LINGER_MS = 1000;
 
 /** A larger output buffer is too costly to give away, so its unsent part is copied instead. */
 const LENT_BYTES_MAX = 16 * 1024;
@@ -60,6 +60,16 @@ function plain(host = ''): string {
   return host.replace(/^::ffff:(?=\d+\.\d+\.\d+\.\d+$)/i, '');
 }
 
+export function addressesOf(
+  socket: Socket,
+  socketPath?: string,
+): Pick<Connection, 'local' | 'remote'> {
+  return {
+    local: { host: socketPath ?? plain(socket.localAddress), port: socket.localPort ?? 0 },
+    remote: { host: socketPath ?? plain(socket.remoteAddress), port: socket.remotePort ?? 0 },
+  };
+}
+
 /** A connection's TLS state, and any bytes that were read before it was created. */
 export interface Origin {
   /** Absent for plaintext. */
@@ -71,7 +81,7 @@ export interface Origin {
   readonly socketPath?: string;
 }
 
-const noHandler: ConnectionHandler = {
+export const noHandler: ConnectionHandler = {
   onData() {},
   onDrain() {},
   onEnd() {},
@@ -117,8 +127,7 @@ export class HandleConnection implements Connection, CoalescedConnection, Direct
     this.secured = secured;
     this.direct = secured === undefined && handle.fd >= 0 ? this : undefined;
     if (received !== undefined) this.#keep(received.length, received);
-    this.local = { host: socketPath ?? plain(socket.localAddress), port: socket.localPort ?? 0 };
-    this.remote = { host: socketPath ?? plain(socket.remoteAddress), port: socket.remotePort ?? 0 };
+    ({ local: this.local, remote: this.remote } = addressesOf(socket, socketPath));
     openConnections.count++;
     handle.useUserBuffer(input);
     handle.onread = () => this.#onRead(lastReadResult());

@@ -5,6 +5,8 @@ import {
   type Address,
   type Connection,
   type Listener,
+  type Network,
+  type Security,
   type SystemError,
   type Timer,
 } from '../ports.ts';
@@ -12,7 +14,7 @@ import { clientRuntime } from './client.ts';
 import { network } from './network.ts';
 import { timers } from './clock.ts';
 import { secureClientRuntime } from './tls/secure-client.ts';
-import { secureNetwork } from './tls/test-support.ts';
+import { secureNetwork, STACKS, testFiles } from './tls/test-support.ts';
 
 const ANY: Address = { host: '127.0.0.1', port: 0 };
 
@@ -40,15 +42,27 @@ function collect(connection: Connection): Promise<Buffer> {
   });
 }
 
-const { network: secure, files } = await secureNetwork();
+const files = await testFiles();
 const secureClient = secureClientRuntime({ ca: readFileSync(files.ca) });
+const stacks = await Promise.all(
+  STACKS.map(async (name) => [name, (await secureNetwork({}, files, name)).network] as const),
+);
 
-describe.each([
+type Pair = readonly [name: string, Pick<Network, 'connect'>, Network, Security];
+
+describe.each<Pair>([
   ['a node', network, network, 'plain'],
   ['a client', clientRuntime.network, network, 'plain'],
-  ['a node by TLS', secure, secure, 'members'],
-  ['a client by TLS', secureClient.network, secure, 'clients'],
-] as const)('the real network of %s', (_name, dialer, listening, security) => {
+  ...stacks.flatMap(([name, server]): Pair[] => [
+    ...stacks.map(([own, node]): Pair => [
+      `a node by TLS, ${own} to ${name}`,
+      node,
+      server,
+      'members',
+    ]),
+    [`a client by TLS to ${name}`, secureClient.network, server, 'clients'],
+  ]),
+])('the real network of %s', (_name, dialer, listening, security) => {
   function connect(address: Address): Promise<Connection> {
     return new Promise((resolve, reject) => {
       dialer.connect(address, { onConnect: resolve, onError: reject }, security);

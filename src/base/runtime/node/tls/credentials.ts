@@ -118,15 +118,9 @@ export class Credentials {
     return `${name} is not accepted: ${reason}`;
   }
 
-  /** Whether a previously accepted certificate is still trusted. */
-  accepts(certificate: X509Certificate): boolean {
+  /** Whether a previously accepted chain is still trusted. */
+  accepts(chain: readonly X509Certificate[]): boolean {
     const { authorities: caCertificates = [], crl = [] } = this.#found;
-    const chain = [certificate];
-    for (let next = certificate.issuerCertificate; next !== undefined;) {
-      if (chain.length > 8) break;
-      chain.push(next);
-      next = next.issuerCertificate === next ? undefined : next.issuerCertificate;
-    }
     return isIssuedBy(chain, caCertificates) && !chain.some((one) => isListed(one, crl));
   }
 

@@ -33,7 +33,7 @@ export function firstBytesOf(socket: Socket, use: (bytes: Buffer) => void): void
 export function rejectClient(socket: Socket, message: string): void {
   socket.on('error', () => {});
   // Discard its input, or its close would never be seen.
-  socket.on('data', () => {});
+  socket.on('data', () => {}).resume();
   const timer = setTimeout(() => socket.destroy(), LEAVING_MS);
   socket.once('close', () => clearTimeout(timer));
   socket.end(message);

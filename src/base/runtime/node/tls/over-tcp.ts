@@ -9,6 +9,8 @@ export function overTcp(
   secure: (tcp: Socket) => ConnectAttempt,
 ): ConnectAttempt {
   const tcp = connect(options);
+  // The TLS stack begins to read.
+  tcp.pause();
   const onError = (error: Error): void => handler.onError(handshakeError(error));
   let handshake: ConnectAttempt | undefined;
   tcp.once('error', onError);

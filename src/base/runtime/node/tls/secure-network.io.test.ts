@@ -16,9 +16,8 @@ import {
 } from '../../ports.ts';
 import { network as plain } from '../network.ts';
 import { makeCa, makeCertificate, makeRevocations } from './certificate-maker.ts';
-import { Credentials } from './credentials.ts';
-import { SecureNetwork } from './secure-network.ts';
-import { secureNetwork, testFiles, type TestFiles } from './test-support.ts';
+import type { SecureNetworkOptions } from './secure-network.ts';
+import { secureNetwork as networkOf, STACKS, testFiles, type TestFiles } from './test-support.ts';
 
 const ANY: Address = { host: '127.0.0.1', port: 0 };
 
@@ -94,187 +93,193 @@ async function saySecurely(port: number, options: ConnectionOptions): Promise<st
   return pieces.join('');
 }
 
-describe('a connecting peer', () => {
-  it('is accepted as a member only with a member certificate', async () => {
-    const refusals: string[] = [];
-    const onRefused = (_from: string, reason: string): void => void refusals.push(reason);
-    const { network } = await secureNetwork({ onRefused }, files);
-    const port = await echo(network, 'members');
-    expect(await say(network, port)).toBe('hello');
-    expect(await saySecurely(port, {})).toMatch(/^-ERR only cluster members may connect/);
+describe.each(STACKS)('with the %s stack', (stack) => {
+  const secureNetwork = (options: Partial<SecureNetworkOptions> = {}, given?: TestFiles) =>
+    networkOf(options, given, stack);
 
-    const wanted = { name: 'billing', hosts: [], days: 1 };
-    const { certificate: cert, key } = await makeCertificate(files.authority, wanted);
-    expect(await saySecurely(port, { cert, key })).toBe(
-      "-ERR the certificate 'CN=billing' is not a cluster member certificate: it lacks the name node.cachectl.internal\r\n",
-    );
-    expect(refusals).toHaveLength(2);
-    const clients = await echo(network, 'clients');
-    expect(await saySecurely(clients, { cert, key })).toBe('hello');
-    expect(await saySecurely(clients, {})).toBe('hello');
-  });
+  describe('a connecting peer', () => {
+    it('is accepted as a member only with a member certificate', async () => {
+      const refusals: string[] = [];
+      const onRefused = (_from: string, reason: string): void => void refusals.push(reason);
+      const { network } = await secureNetwork({ onRefused }, files);
+      const port = await echo(network, 'members');
+      expect(await say(network, port)).toBe('hello');
+      expect(await saySecurely(port, {})).toMatch(/^-ERR only cluster members may connect/);
 
-  it.each([
-    { name: 'node.cachectl.internal', hosts: [] },
-    { name: 'billing', hosts: ['*.cachectl.internal'] },
-  ])('does not accept a server as a member by the names $name, $hosts', async (wanted) => {
-    const own = await testFiles();
-    const { network: member } = await secureNetwork({}, own);
-    await own.renew(wanted);
-    const port = await echo((await secureNetwork({}, own)).network, 'everybody');
-    expect(await say(member, port).catch(String)).toContain('is not a cluster member certificate');
-  });
-
-  it.each(['clients', 'members'] as const)(
-    'gets the reason when the %s port rejects its certificate',
-    async (security) => {
-      const { network } = await secureNetwork({}, files);
-      const port = await echo(network, security);
-      const wanted = { name: 'n9', hosts: ['node.cachectl.internal'], days: 1 };
-      const foreign = await makeCertificate(await makeCa('foreign'), wanted);
-      expect(await saySecurely(port, { cert: foreign.certificate, key: foreign.key })).toBe(
-        `-ERR the certificate 'CN=n9' was issued by 'CN=foreign', which is not in ${files.ca}\r\n`,
+      const wanted = { name: 'billing', hosts: [], days: 1 };
+      const { certificate: cert, key } = await makeCertificate(files.authority, wanted);
+      expect(await saySecurely(port, { cert, key })).toBe(
+        "-ERR the certificate 'CN=billing' is not a cluster member certificate: it lacks the name node.cachectl.internal\r\n",
       );
-      const expired = await makeCertificate(files.authority, { ...wanted, days: 0 });
-      expect(await saySecurely(port, { cert: expired.certificate, key: expired.key })).toMatch(
-        /^-ERR the certificate 'CN=n9' expired at .*, and by this machine's clock it is /,
-      );
-    },
-  );
-
-  it('rejects a server whose certificate is from another CA', async () => {
-    const { network: other } = await secureNetwork();
-    const { network } = await secureNetwork({}, files);
-    expect(await say(network, await echo(other, 'everybody'))).toBe(
-      `the certificate 'CN=n1' was issued by 'CN=test', which is not in ${files.ca}`,
-    );
-  });
-});
-
-describe('plaintext', () => {
-  it('gets an error on a TLS port', async () => {
-    const { network } = await secureNetwork({}, files);
-    const port = await echo(network, 'clients');
-    const socket = connectPlainly(port, '127.0.0.1');
-    socket.write('PING\r\n');
-    const pieces: string[] = [];
-    for await (const piece of socket) pieces.push(String(piece));
-    expect(pieces.join('')).toBe('-ERR this port speaks TLS\r\n');
-  });
-
-  it('works between members in both directions until it is disallowed', async () => {
-    const { network: going } = await secureNetwork({ allowsPlain: true }, files);
-    const { network: there } = await secureNetwork({ allowsPlain: false }, files);
-    const [plainPort, goingPort, therePort] = [
-      await echo(plain, 'members'),
-      await echo(going, 'members'),
-      await echo(there, 'members'),
-    ];
-    expect(await say(going, plainPort)).toBe('hello');
-    expect(await say(plain, goingPort)).toBe('hello');
-    expect(await say(there, goingPort)).toBe('hello');
-    expect(await say(going, therePort)).toBe('hello');
-    expect(await say(plain, therePort)).toBe('-ERR this port speaks TLS\r\n');
-    expect(await say(there, plainPort)).toBe('the server does not speak TLS at this port');
-    expect(going.tls.plainMembers).toBe(2);
-  });
-});
-
-describe('new certificates', () => {
-  it('are presented to new connections, and stay in use if a reload fails', async () => {
-    const own = await testFiles();
-    const { network, credentials } = await secureNetwork({}, own);
-    const port = await echo(network, 'clients');
-    const serialShown = async (): Promise<string | undefined> => {
-      const socket = connectSecurely({ host: '127.0.0.1', port, ca: readFileSync(own.ca) });
-      onTestFinished(() => void socket.destroy());
-      await new Promise((resolve) => {
-        socket.once('secureConnect', resolve);
-      });
-      return socket.getPeerX509Certificate()?.serialNumber;
-    };
-    const before = credentials.own?.serialNumber;
-    expect(await serialShown()).toBe(before);
-    expect(credentials.poll()).toBe(false);
-    await own.renew();
-    expect(credentials.poll()).toBe(true);
-    expect(await serialShown()).toBe(credentials.own?.serialNumber);
-    expect(credentials.own?.serialNumber).not.toBe(before);
-
-    writeFileSync(own.key, 'damaged');
-    expect(() => credentials.poll()).toThrow(/own\.key has no certificate and no key/);
-    expect(await serialShown()).toBe(credentials.own?.serialNumber);
-  });
-
-  it('close connections that rely on a removed CA, and prevent reconnection', async () => {
-    const own = await testFiles();
-    const { network, credentials } = await secureNetwork({}, own);
-    const port = await echo(network, 'members');
-    const caller = await secureNetwork({}, own);
-    const closed = Promise.withResolvers<void>();
-    const connection = await new Promise<Connection>((resolve, reject) => {
-      const handler = { onConnect: resolve, onError: reject };
-      caller.network.connect({ host: '127.0.0.1', port }, handler, 'members');
+      expect(refusals).toHaveLength(2);
+      const clients = await echo(network, 'clients');
+      expect(await saySecurely(clients, { cert, key })).toBe('hello');
+      expect(await saySecurely(clients, {})).toBe('hello');
     });
-    const onClose = (): void => closed.resolve();
-    connection.start({ onData() {}, onDrain() {}, onEnd: onClose, onClose });
-    const next = await makeCa('next');
-    writeFileSync(own.ca, next.certificate);
-    await own.renew({}, next);
-    credentials.poll();
-    await closed.promise;
-    expect(await say(caller.network, port)).toMatch(/was issued by 'CN=next'/);
-  });
 
-  it('close only the connection whose certificate is revoked', async () => {
-    const own = await testFiles();
-    const { ca, directory, authority: issuer } = own;
-    const crl = join(directory, 'ca.crl');
-    writeFileSync(crl, await makeRevocations(issuer, '1234', []));
-    const credentials = new Credentials({ ...own, crl });
-    const settings = { allowsPlain: false, onRefused: () => {} };
-    const port = await echo(new SecureNetwork(plain, credentials, settings), 'clients');
-    const callers = await Promise.all(
-      ['shop', 'cart'].map(async (name) => {
-        const pair = await makeCertificate(issuer, {
-          name,
-          hosts: [],
-          days: 1,
-        });
-        const identity = { cert: pair.certificate, key: pair.key, ca: readFileSync(ca) };
-        const socket = connectSecurely({ host: '127.0.0.1', port, ...identity });
-        onTestFinished(() => void socket.destroy());
-        socket.on('error', () => {}).write('hello');
-        await once(socket, 'data');
-        return { socket, serial: new X509Certificate(pair.certificate).serialNumber };
-      }),
+    it.each([
+      { name: 'node.cachectl.internal', hosts: [] },
+      { name: 'billing', hosts: ['*.cachectl.internal'] },
+    ])('does not accept a server as a member by the names $name, $hosts', async (wanted) => {
+      const own = await testFiles();
+      const { network: member } = await secureNetwork({}, own);
+      await own.renew(wanted);
+      const port = await echo((await secureNetwork({}, own)).network, 'everybody');
+      expect(await say(member, port).catch(String)).toContain(
+        'is not a cluster member certificate',
+      );
+    });
+
+    it.each(['clients', 'members'] as const)(
+      'gets the reason when the %s port rejects its certificate',
+      async (security) => {
+        const { network } = await secureNetwork({}, files);
+        const port = await echo(network, security);
+        const wanted = { name: 'n9', hosts: ['node.cachectl.internal'], days: 1 };
+        const foreign = await makeCertificate(await makeCa('foreign'), wanted);
+        expect(await saySecurely(port, { cert: foreign.certificate, key: foreign.key })).toBe(
+          `-ERR the certificate 'CN=n9' was issued by 'CN=foreign', which is not in ${files.ca}\r\n`,
+        );
+        const expired = await makeCertificate(files.authority, { ...wanted, days: 0 });
+        expect(await saySecurely(port, { cert: expired.certificate, key: expired.key })).toMatch(
+          /^-ERR the certificate 'CN=n9' expired at .*, and by this machine's clock it is /,
+        );
+      },
     );
-    const [shop, cart] = callers;
-    const closed = once(shop.socket, 'close');
-    writeFileSync(crl, await makeRevocations(issuer, shop.serial, [readFileSync(crl, 'utf8')]));
-    expect(credentials.poll()).toBe(true);
-    await closed;
-    cart.socket.write('again');
-    expect(String(await once(cart.socket, 'data'))).toBe('again');
-  });
-});
 
-it('rejected clients leak no sockets, however they disconnect', async () => {
-  const { network } = await secureNetwork({}, files);
-  const [members, clients] = [await echo(network, 'members'), await echo(network, 'clients')];
-  const open = (): number =>
-    process.getActiveResourcesInfo().filter((name) => /^T(CPSocket|LS)Wrap$/.test(name)).length;
-  const before = open();
-  for (let caller = 0; caller < 12; caller++) {
-    const host = '127.0.0.1';
-    const secure = connectSecurely({ host, port: members, ca: readFileSync(files.ca) });
-    const plainly = connectPlainly(clients, host);
-    for (const socket of [secure, plainly]) socket.on('error', () => {}).write('hello');
-    await once(secure, 'data');
-    // Unread data precedes the FIN.
-    secure.end('more');
-    if (caller % 2 === 0) plainly.resetAndDestroy();
-    else plainly.resume().end('more');
-  }
-  await expect.poll(open).toBeLessThanOrEqual(before);
+    it('rejects a server whose certificate is from another CA', async () => {
+      const { network: other } = await secureNetwork();
+      const { network } = await secureNetwork({}, files);
+      expect(await say(network, await echo(other, 'everybody'))).toBe(
+        `the certificate 'CN=n1' was issued by 'CN=test', which is not in ${files.ca}`,
+      );
+    });
+  });
+
+  describe('plaintext', () => {
+    it('gets an error on a TLS port', async () => {
+      const { network } = await secureNetwork({}, files);
+      const port = await echo(network, 'clients');
+      const socket = connectPlainly(port, '127.0.0.1');
+      socket.write('PING\r\n');
+      const pieces: string[] = [];
+      for await (const piece of socket) pieces.push(String(piece));
+      expect(pieces.join('')).toBe('-ERR this port speaks TLS\r\n');
+    });
+
+    it('works between members in both directions until it is disallowed', async () => {
+      const { network: going } = await secureNetwork({ allowsPlain: true }, files);
+      const { network: there } = await secureNetwork({ allowsPlain: false }, files);
+      const [plainPort, goingPort, therePort] = [
+        await echo(plain, 'members'),
+        await echo(going, 'members'),
+        await echo(there, 'members'),
+      ];
+      expect(await say(going, plainPort)).toBe('hello');
+      expect(await say(plain, goingPort)).toBe('hello');
+      expect(await say(there, goingPort)).toBe('hello');
+      expect(await say(going, therePort)).toBe('hello');
+      expect(await say(plain, therePort)).toBe('-ERR this port speaks TLS\r\n');
+      expect(await say(there, plainPort)).toBe('the server does not speak TLS at this port');
+      expect(going.tls.plainMembers).toBe(2);
+    });
+  });
+
+  describe('new certificates', () => {
+    it('are presented to new connections, and stay in use if a reload fails', async () => {
+      const own = await testFiles();
+      const { network, credentials } = await secureNetwork({}, own);
+      const port = await echo(network, 'clients');
+      const serialShown = async (): Promise<string | undefined> => {
+        const socket = connectSecurely({ host: '127.0.0.1', port, ca: readFileSync(own.ca) });
+        onTestFinished(() => void socket.destroy());
+        await new Promise((resolve) => {
+          socket.once('secureConnect', resolve);
+        });
+        return socket.getPeerX509Certificate()?.serialNumber;
+      };
+      const before = credentials.own?.serialNumber;
+      expect(await serialShown()).toBe(before);
+      expect(credentials.poll()).toBe(false);
+      await own.renew();
+      expect(credentials.poll()).toBe(true);
+      expect(await serialShown()).toBe(credentials.own?.serialNumber);
+      expect(credentials.own?.serialNumber).not.toBe(before);
+
+      writeFileSync(own.key, 'damaged');
+      expect(() => credentials.poll()).toThrow(/own\.key has no certificate and no key/);
+      expect(await serialShown()).toBe(credentials.own?.serialNumber);
+    });
+
+    it('close connections that rely on a removed CA, and prevent reconnection', async () => {
+      const own = await testFiles();
+      const { network, credentials } = await secureNetwork({}, own);
+      const port = await echo(network, 'members');
+      const caller = await secureNetwork({}, own);
+      const closed = Promise.withResolvers<void>();
+      const connection = await new Promise<Connection>((resolve, reject) => {
+        const handler = { onConnect: resolve, onError: reject };
+        caller.network.connect({ host: '127.0.0.1', port }, handler, 'members');
+      });
+      const onClose = (): void => closed.resolve();
+      connection.start({ onData() {}, onDrain() {}, onEnd: onClose, onClose });
+      const next = await makeCa('next');
+      writeFileSync(own.ca, next.certificate);
+      await own.renew({}, next);
+      credentials.poll();
+      await closed.promise;
+      expect(await say(caller.network, port)).toMatch(/was issued by 'CN=next'/);
+    });
+
+    it('close only the connection whose certificate is revoked', async () => {
+      const own = await testFiles();
+      const { ca, directory, authority: issuer } = own;
+      const crl = join(directory, 'ca.crl');
+      writeFileSync(crl, await makeRevocations(issuer, '1234', []));
+      const { network, credentials } = await secureNetwork({}, { ...own, crl });
+      const port = await echo(network, 'clients');
+      const callers = await Promise.all(
+        ['shop', 'cart'].map(async (name) => {
+          const pair = await makeCertificate(issuer, {
+            name,
+            hosts: [],
+            days: 1,
+          });
+          const identity = { cert: pair.certificate, key: pair.key, ca: readFileSync(ca) };
+          const socket = connectSecurely({ host: '127.0.0.1', port, ...identity });
+          onTestFinished(() => void socket.destroy());
+          socket.on('error', () => {}).write('hello');
+          await once(socket, 'data');
+          return { socket, serial: new X509Certificate(pair.certificate).serialNumber };
+        }),
+      );
+      const [shop, cart] = callers;
+      const closed = once(shop.socket, 'close');
+      writeFileSync(crl, await makeRevocations(issuer, shop.serial, [readFileSync(crl, 'utf8')]));
+      expect(credentials.poll()).toBe(true);
+      await closed;
+      cart.socket.write('again');
+      expect(String(await once(cart.socket, 'data'))).toBe('again');
+    });
+  });
+
+  it('rejected clients leak no sockets, however they disconnect', async () => {
+    const { network } = await secureNetwork({}, files);
+    const [members, clients] = [await echo(network, 'members'), await echo(network, 'clients')];
+    const open = (): number =>
+      process.getActiveResourcesInfo().filter((name) => /^T(CPSocket|LS)Wrap$/.test(name)).length;
+    const before = open();
+    for (let caller = 0; caller < 12; caller++) {
+      const host = '127.0.0.1';
+      const secure = connectSecurely({ host, port: members, ca: readFileSync(files.ca) });
+      const plainly = connectPlainly(clients, host);
+      for (const socket of [secure, plainly]) socket.on('error', () => {}).write('hello');
+      await once(secure, 'data');
+      // Unread data precedes the FIN.
+      secure.end('more');
+      if (caller % 2 === 0) plainly.resetAndDestroy();
+      else plainly.resume().end('more');
+    }
+    await expect.poll(open).toBeLessThanOrEqual(before);
+  });
 });

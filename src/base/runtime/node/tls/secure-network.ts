@@ -9,17 +9,13 @@
  */
 import type { X509Certificate } from 'node:crypto';
 import { createServer, type Socket } from 'node:net';
-import {
-  connect as connectSecurely,
-  createServer as createSecureServer,
-  type TLSSocket,
-} from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
 import {
   SystemError,
   type Address,
   type ConnectAttempt,
   type ConnectHandler,
+  type Connection,
   type ListenHandler,
   type Network,
   type RevokedName,
@@ -29,20 +25,17 @@ import {
 } from '../../ports.ts';
 import { connectionOver } from '../connection.ts';
 import { listenOn, SOCKET_OPTIONS } from '../network.ts';
-import { commonNameOf, isMember, MEMBER_NAME } from './certificate-files.ts';
+import { commonNameOf, isMember } from './certificate-files.ts';
 import { notOfMember, type Credentials } from './credentials.ts';
-import { firstBytesOf, isHandshake, rejectClient } from './first-bytes.ts';
+import { rejectClient } from './first-bytes.ts';
 import { CERTIFICATE_REQUIRED, handshakeError, isInPlainText } from './handshake-error.ts';
+import { nodeStack } from './node-stack.ts';
 import { overTcp } from './over-tcp.ts';
+import type { Handshake, TlsStack } from './tls-stack.ts';
 
-const HANDSHAKE_MS = 10_000;
 /** How long to use plaintext for a member that did not speak TLS. */
 const PLAIN_MS = 10_000;
-/**
- * An ALPN protocol that no server selects. Its CRLF makes a line-based plaintext server reply at
- * once instead of waiting for the end of the line.
- */
-const LINE_END = 'cachectl\r\n';
+const MEMBER: Secured = { isMember: true };
 
 /** How the ports for clients treat client certificates. */
 export interface ClientCertificates {
@@ -53,6 +46,8 @@ export interface ClientCertificates {
 }
 
 export interface SecureNetworkOptions {
+  /** For the same credentials. Default: `node:tls`. */
+  readonly stack?: TlsStack | undefined;
   /** Default: optional, without a login. */
   readonly clients?: ClientCertificates;
   /** Whether members may use plaintext, during a migration to TLS. */
@@ -65,10 +60,11 @@ export class SecureNetwork implements Network {
   readonly #plain: Network;
   readonly #credentials: Credentials;
   readonly #options: SecureNetworkOptions;
+  readonly #stack: TlsStack;
   /** By address: until when to connect to that member in plaintext. */
   readonly #plainUntilMs = new Map<string, number>();
-  /** Open connections with their peer certificates, to recheck after a reload. */
-  readonly #certified = new Map<TLSSocket, X509Certificate>();
+  /** Open connections that have peer certificates, to recheck after a reload. */
+  readonly #certified = new Set<Handshake>();
   #plainMembers = 0;
   #revoked: readonly RevokedName[] = [];
 
@@ -76,6 +72,7 @@ export class SecureNetwork implements Network {
     this.#plain = plain;
     this.#credentials = credentials;
     this.#options = options;
+    this.#stack = options.stack ?? nodeStack(credentials);
     credentials.onRenewed((trustsSame) => (trustsSame ? undefined : this.#closeUntrusted()));
   }
 
@@ -83,14 +80,15 @@ export class SecureNetwork implements Network {
     const { expiresAtMs: certificateEndsMs, caExpiresAtMs: caEndsMs } = this.#credentials;
     const { own } = this.#credentials;
     const isRevoked = own !== undefined && this.#revocationOf(own) !== undefined;
-    return { certificateEndsMs, caEndsMs, plainMembers: this.#plainMembers, isRevoked };
+    const { name: stack } = this.#stack;
+    return { certificateEndsMs, caEndsMs, plainMembers: this.#plainMembers, isRevoked, stack };
   }
 
   revoke(revoked: readonly RevokedName[]): void {
     if (isDeepStrictEqual(revoked, this.#revoked)) return;
     this.#revoked = revoked;
-    for (const [socket, certificate] of this.#certified) {
-      if (this.#revocationOf(certificate) !== undefined) socket.destroy();
+    for (const handshake of this.#certified) {
+      if (this.#revocationOf(handshake.chain[0]) !== undefined) handshake.destroy();
     }
   }
 
@@ -107,31 +105,14 @@ export class SecureNetwork implements Network {
       this.#plain.listen(address, handler);
       return;
     }
-    const credentials = this.#credentials;
     const ignoresCertificates = security === 'clients' && this.#options.clients?.required === 'no';
-    const securely = createSecureServer({
-      ...credentials.options,
-      requestCert: credentials.hasCa && !ignoresCertificates,
-      rejectUnauthorized: false,
-      handshakeTimeout: HANDSHAKE_MS,
-      allowHalfOpen: true,
+    const accept = this.#stack.acceptor({
+      requestsCertificate: this.#credentials.hasCa && !ignoresCertificates,
+      onSecure: (handshake) => this.#onSecure(handshake, handler, security),
+      onFailed: ({ message }, from) => this.#refused(from, `the handshake failed: ${message}`),
+      onPlain: (socket, received) => this.#onPlain(socket, received, handler, security),
     });
-    credentials.onRenewed(() => securely.setSecureContext(credentials.options));
-    securely.on('secureConnection', (socket) => this.#onSecure(socket, handler, security));
-    securely.on('tlsClientError', (error, socket) => {
-      this.#refused(socket, `the handshake failed: ${error.message}`);
-      socket.destroy();
-    });
-    const server = createServer(SOCKET_OPTIONS, (socket) => {
-      firstBytesOf(socket, (bytes) => {
-        if (isHandshake(bytes)) {
-          socket.unshift(bytes);
-          securely.emit('connection', socket);
-        } else {
-          this.#onPlain(socket, bytes, handler, security);
-        }
-      });
-    });
+    const server = createServer({ ...SOCKET_OPTIONS, pauseOnConnect: true }, accept);
     listenOn(server, address, handler);
   }
 
@@ -152,47 +133,34 @@ export class SecureNetwork implements Network {
     handler: ConnectHandler,
   ): ConnectAttempt {
     let attempt: ConnectAttempt | undefined;
-    const socket = connectSecurely({
-      socket: tcp,
-      secureContext: this.#credentials.context,
-      servername: MEMBER_NAME,
-      ALPNProtocols: [LINE_END],
-      rejectUnauthorized: false,
-    });
-    const onError = (error: NodeJS.ErrnoException): void => {
-      // Some plaintext servers just close the connection.
-      const isPlain = isInPlainText(error) || error.code === 'ECONNRESET';
-      if (this.#options.allowsPlain && isPlain) {
-        this.#plainUntilMs.set(name, Date.now() + PLAIN_MS);
-        attempt = this.#connectPlainly(address, handler);
-      } else {
-        handler.onError(handshakeError(error));
-      }
-    };
-    socket.once('error', onError);
-    socket.once('secureConnect', () => {
-      socket.removeListener('error', onError);
-      this.#plainUntilMs.delete(name);
-      const fault = this.#faultOf(socket, this.#certify(socket));
-      const connection =
-        fault === undefined
-          ? connectionOver(socket, { secured: { isMember: true }, tcp })
-          : undefined;
-      if (connection !== undefined) {
-        handler.onConnect(connection);
-        return;
-      }
-      socket.on('error', () => {});
-      socket.destroy();
-      const message = fault ?? 'the connection was closed while connecting';
-      handler.onError(new SystemError(fault === undefined ? 'ECONNRESET' : 'EPROTO', message));
+    const shaking = this.#stack.connect(tcp, {
+      onFailed: (error) => {
+        // Some plaintext servers just close the connection.
+        const isPlain = isInPlainText(error) || error.code === 'ECONNRESET';
+        if (this.#options.allowsPlain && isPlain) {
+          this.#plainUntilMs.set(name, Date.now() + PLAIN_MS);
+          attempt = this.#connectPlainly(address, handler);
+        } else {
+          handler.onError(handshakeError(error));
+        }
+      },
+      onSecure: (handshake) => {
+        this.#plainUntilMs.delete(name);
+        const fault = this.#faultOf(handshake);
+        const connection = fault === undefined ? this.#open(handshake, MEMBER) : undefined;
+        if (connection !== undefined) {
+          handler.onConnect(connection);
+          return;
+        }
+        handshake.destroy();
+        const message = fault ?? 'the connection was closed while connecting';
+        handler.onError(new SystemError(fault === undefined ? 'ECONNRESET' : 'EPROTO', message));
+      },
     });
     return {
       cancel: () => {
         attempt?.cancel();
-        socket.removeListener('error', onError);
-        socket.on('error', () => {});
-        if (socket.listenerCount('secureConnect') > 0) socket.destroy();
+        shaking.cancel();
       },
     };
   }
@@ -203,73 +171,69 @@ export class SecureNetwork implements Network {
   }
 
   /** Why the server is not a valid cluster member; undefined if it is. */
-  #faultOf(socket: TLSSocket, certificate: X509Certificate | undefined): string | undefined {
+  #faultOf({ chain, verifyError }: Handshake): string | undefined {
+    const certificate = chain.at(0);
     if (certificate === undefined) return 'the server presented no certificate';
-    if (!socket.authorized) {
-      return this.#credentials.refusalOf(certificate, String(socket.authorizationError));
-    }
-    // The host name check also accepts a wildcard or a common name, which a user's certificate may have.
+    if (verifyError !== undefined) return this.#credentials.refusalOf(certificate, verifyError);
+    // A host name check would also accept a wildcard or a common name, which a user's certificate may have.
     return isMember(certificate) ? this.#revocationOf(certificate) : notOfMember(certificate);
   }
 
-  #onSecure(socket: TLSSocket, handler: ListenHandler, security: Security): void {
-    const caller = this.#verifyClient(socket, security);
+  #onSecure(handshake: Handshake, handler: ListenHandler, security: Security): void {
+    const caller = this.#verifyClient(handshake, security);
     if (typeof caller === 'string') {
-      this.#refused(socket, caller);
-      rejectClient(socket, `-${caller === CERTIFICATE_REQUIRED ? 'NOAUTH' : 'ERR'} ${caller}\r\n`);
+      this.#refused(handshake.socket.remoteAddress, caller);
+      handshake.reject(`-${caller === CERTIFICATE_REQUIRED ? 'NOAUTH' : 'ERR'} ${caller}\r\n`);
       return;
     }
-    const connection = connectionOver(socket, { secured: caller });
+    const connection = this.#open(handshake, caller);
     if (connection !== undefined) handler.onConnection(connection);
   }
 
   /** Returns the client's identity, or the reason to reject it. */
-  #verifyClient(socket: TLSSocket, security: Security): Secured | string {
-    const certificate = this.#certify(socket);
+  #verifyClient({ chain, verifyError }: Handshake, security: Security): Secured | string {
+    const certificate = chain.at(0);
     const clients = security === 'clients' ? this.#options.clients : undefined;
     if (certificate === undefined) {
       if (clients?.required === 'yes') return CERTIFICATE_REQUIRED;
       if (security !== 'members') return { isMember: false };
       return 'only cluster members may connect to this port, and no certificate was presented';
     }
-    if (!socket.authorized) {
-      return this.#credentials.refusalOf(certificate, String(socket.authorizationError));
-    }
-    if (isMember(certificate)) return this.#revocationOf(certificate) ?? { isMember: true };
+    if (verifyError !== undefined) return this.#credentials.refusalOf(certificate, verifyError);
+    if (isMember(certificate)) return this.#revocationOf(certificate) ?? MEMBER;
     if (security === 'members') return notOfMember(certificate);
     const login = clients?.logsIn === true ? commonNameOf(certificate) : undefined;
     return { isMember: false, ...(login === undefined ? {} : { login }) };
   }
 
-  #onPlain(socket: Socket, received: Buffer, handler: ListenHandler, security: Security): void {
+  #onPlain(socket: Socket, received: Uint8Array, handler: ListenHandler, security: Security): void {
     if (security !== 'clients' && this.#options.allowsPlain) {
       this.#plainMembers++;
       const connection = connectionOver(socket, { received });
       if (connection !== undefined) handler.onConnection(connection);
       return;
     }
-    this.#refused(socket, 'it does not speak TLS');
+    this.#refused(socket.remoteAddress, 'it does not speak TLS');
     rejectClient(socket, '-ERR this port speaks TLS\r\n');
   }
 
-  #refused(socket: Socket, reason: string): void {
-    this.#options.onRefused(socket.remoteAddress ?? 'a disconnected client', reason);
+  #refused(from: string | undefined, reason: string): void {
+    this.#options.onRefused(from ?? 'a disconnected client', reason);
   }
 
-  /** Call it once for a socket: in some releases of Node.js 24, the first call consumes the chain. */
-  #certify(socket: TLSSocket): X509Certificate | undefined {
-    const certificate = socket.getPeerX509Certificate();
-    if (certificate !== undefined) {
-      this.#certified.set(socket, certificate);
-      socket.once('close', () => this.#certified.delete(socket));
+  #open(handshake: Handshake, secured: Secured): Connection | undefined {
+    const connection = handshake.open(secured);
+    if (connection !== undefined && handshake.chain.length > 0) {
+      this.#certified.add(handshake);
+      handshake.socket.once('close', () => this.#certified.delete(handshake));
     }
-    return certificate;
+    return connection;
   }
 
   /** Closes connections whose certificate is revoked or whose CA is no longer trusted. */
   #closeUntrusted(): void {
-    for (const [socket, certificate] of this.#certified) {
-      if (!this.#credentials.accepts(certificate)) socket.destroy();
+    for (const handshake of this.#certified) {
+      if (!this.#credentials.accepts(handshake.chain)) handshake.destroy();
     }
   }
 }

@@ -2,13 +2,19 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { TlsStackName } from '../../ports.ts';
 import { network } from '../network.ts';
 import { makeCa, makeCertificate, type Pair, type Wanted } from './certificate-maker.ts';
 import { MEMBER_NAME, type CertificateFiles } from './certificate-files.ts';
 import { Credentials } from './credentials.ts';
+import { loadFfiStack } from './ffi/index.ts';
 import { SecureNetwork, type SecureNetworkOptions } from './secure-network.ts';
 
 const HOSTS = ['127.0.0.1', 'localhost', MEMBER_NAME];
+
+/** The TLS stacks that this platform must have. */
+export const STACKS: readonly TlsStackName[] =
+  process.platform === 'linux' ? ['node', 'ffi'] : ['node'];
 
 /** The files of one certificate, and its CA. */
 export interface TestFiles extends CertificateFiles {
@@ -40,10 +46,13 @@ export async function testFiles(wanted: Partial<Wanted> = {}): Promise<TestFiles
 export async function secureNetwork(
   options: Partial<SecureNetworkOptions> = {},
   given?: TestFiles,
+  stack: TlsStackName = 'node',
 ): Promise<{ network: SecureNetwork; credentials: Credentials; files: TestFiles }> {
   const files = given ?? (await testFiles());
-  const { cert, key, ca } = files;
-  const credentials = new Credentials({ cert, key, ca });
-  const settings = { allowsPlain: false, onRefused: () => {}, ...options };
+  const { cert, key, ca, crl } = files;
+  const credentials = new Credentials({ cert, key, ca, crl });
+  const loaded = stack === 'node' ? undefined : await loadFfiStack(credentials);
+  if (typeof loaded === 'string') throw new Error(`no TLS through node:ffi: ${loaded}`);
+  const settings = { allowsPlain: false, onRefused: () => {}, stack: loaded, ...options };
   return { network: new SecureNetwork(network, credentials, settings), credentials, files };
 }
