@@ -7,7 +7,8 @@ import { withConstantBindings } from './constant-bindings.ts';
 import { withPlainFields } from './plain-fields.ts';
 
 /** Paths below `src`. */
-const REQUEST_PATH = /^\/(engine|node|proxy|base\/(lua|rdb|resp|runtime(?!\/node\/tls)))\/.*\.ts$/;
+const REQUEST_PATH =
+  /^\/(engine|node|proxy|base\/(lua|rdb|resp|runtime(?!\/node\/tls\/(?!ffi))))\/.*\.ts$/;
 
 export function optimizeRequestPath(sources: string): Plugin {
   const root = normalizePath(sources);

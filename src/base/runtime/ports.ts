@@ -174,6 +174,11 @@ export interface Connection {
    * array and give the buffer a new one.
    */
   send(output: OutputBuffer): void;
+  /**
+   * Like `send`, for a part of an array that the caller keeps. Present if the transport copies anyway,
+   * as to encrypt.
+   */
+  sendFrom?(bytes: Uint8Array, start: number, end: number): void;
   /** No `onData` from now until `resume`. */
   pause(): void;
   resume(): void;

@@ -32,6 +32,10 @@ it("delivers each client's output in order, even under backpressure", () => {
         else output.release();
       };
       const sendAll = (client: (typeof clients)[number], isTaken: boolean) => {
+        const sendFrom = (bytes: Uint8Array, start: number, end: number) =>
+          void client.sent.push(bytes.slice(start, end));
+        const isEncrypted = client === clients[0] && client.parked.bytes > 0;
+        if (isEncrypted && client.parked.sendInPlace({ sendFrom })) return;
         for (let part = client.parked.take(); part !== undefined; part = client.parked.take())
           send(client, part, isTaken);
       };

@@ -3,7 +3,7 @@
  * more memory than the data of a small node.
  *
  * Replies that wait for the end of the turn are "parked" in one array, as a linked list of pieces
- * for each session. They are copied out to be sent, so the network never reads memory that is being
+ * for each session. They are encrypted or copied out to be sent, so the network never reads memory that is being
  * written, and a slow client pins only about its output's length. A message for many clients is one
  * array for all of them.
  */
@@ -13,6 +13,7 @@ import {
   OutputBuffer,
   SharedOutput,
   withView,
+  type Connection,
 } from '../../base/runtime/index.ts';
 import { ForwardedReplies } from './forwarded-replies.ts';
 import { LentValues } from '../exec/lent-values.ts';
@@ -84,6 +85,19 @@ export class Outputs {
       const start = at + PIECE_HEADER_BYTES;
       output.append(this.#octets, start, start + this.#words[(at >>> 2) + 1]);
     }
+    this.#forget(pieces);
+  }
+
+  /** Sends a client's parked output from where it is, if that is one piece and the connection can. */
+  sendInPlace(pieces: Pieces, connection: Pick<Connection, 'sendFrom'>): boolean {
+    if (connection.sendFrom === undefined || pieces.first !== pieces.last) return false;
+    const start = pieces.first + PIECE_HEADER_BYTES;
+    connection.sendFrom(this.#octets, start, start + pieces.bytes);
+    this.#forget(pieces);
+    return true;
+  }
+
+  #forget(pieces: Pieces): void {
     pieces.first = 0;
     pieces.bytes = 0;
     if (--this.#clients === 0) this.#end = PIECE_HEADER_BYTES;

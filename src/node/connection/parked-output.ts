@@ -1,5 +1,5 @@
 /** One client's replies and messages, in order, that are sent at the end of the turn. */
-import type { OutputBuffer } from '../../base/runtime/index.ts';
+import type { Connection, OutputBuffer } from '../../base/runtime/index.ts';
 import type { Outputs, Pieces } from './outputs.ts';
 
 /** Messages are sent early once this much has accumulated. */
@@ -41,11 +41,15 @@ export class ParkedOutput {
     for (const message of this.#takeShared()) output.append(message);
   }
 
+  /** Sends all of it without a copy, if that is possible. There must be some. */
+  sendInPlace(connection: Pick<Connection, 'sendFrom'>): boolean {
+    return this.#shared === undefined && this.#outputs.sendInPlace(this.#pieces, connection);
+  }
+
   /** The next part, to be sent at once; undefined if there is none. */
   take(): OutputBuffer | undefined {
     if (this.#pieces.bytes > 0) return this.#outputs.unpark(this.#pieces);
-    const messages = this.#takeShared();
-    return messages.length === 0 ? undefined : this.#outputs.shared(messages);
+    return this.#shared === undefined ? undefined : this.#outputs.shared(this.#takeShared());
   }
 
   #takeShared(): ReadonlyArray<Uint8Array<ArrayBuffer>> {

@@ -433,6 +433,12 @@ export abstract class SessionOutput {
       parked.moveTo(this.#open);
       return;
     }
+    const { bytes } = parked;
+    if (!this.#closed && parked.sendInPlace(this.connection)) {
+      this.#countSent(bytes);
+      this.#checkQueued();
+      return;
+    }
     for (let part = parked.take(); part !== undefined; part = parked.take()) this.#send(part);
   }
 
@@ -450,12 +456,7 @@ export abstract class SessionOutput {
       lent?.drop();
       return;
     }
-    const node = this.#node;
-    this.#timed?.answered(this.namespace?.tenant, this.origin.isShared);
-    const bytes = output.length + (lent?.bytes ?? 0);
-    this.#bytesSent += bytes;
-    node.stats.outputBytes += bytes;
-    if (this.namespace !== undefined) this.moved(bytes);
+    this.#countSent(output.length + (lent?.bytes ?? 0));
     if (lent === undefined) {
       this.connection.send(output);
     } else {
@@ -464,6 +465,13 @@ export abstract class SessionOutput {
       if (!this.isWriting()) this.#flushLent();
     }
     this.#checkQueued();
+  }
+
+  #countSent(bytes: number): void {
+    this.#timed?.answered(this.namespace?.tenant, this.origin.isShared);
+    this.#bytesSent += bytes;
+    this.#node.stats.outputBytes += bytes;
+    if (this.namespace !== undefined) this.moved(bytes);
   }
 
   #flushLent(): void {

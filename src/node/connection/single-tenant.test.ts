@@ -24,6 +24,12 @@ test('logins and health probes do not count as another tenant', () => {
   }
 });
 
+test('a login with its first requests in the same packet does not count as another tenant', () => {
+  const world = worldOfShop();
+  world.client().ask(['AUTH', 'shop:app', 'any'], ['SET', '{a}', 'x'.repeat(1000)]);
+  expect(world.cacheNode.turn.isShared).toBe(false);
+});
+
 test.each([
   ['one keyed request', [['GET', '{a}']]],
   ['many requests without keys', Array.from({ length: 10 }, () => ['PING'])],

@@ -151,7 +151,10 @@ export class Turn implements RequestPrefetcher {
   /** Buffers a client's input until the end of the turn; false if the caller must handle it now. */
   gather(session: Session, bytes: Uint8Array, start: number, end: number): boolean {
     const length = end - start;
-    if (session.route.keyRequests > 0 || !isIncidental(session, length)) this.#noteOwner(session);
+    // A first piece may begin with a login, so its tenant is known only afterwards.
+    const isFirst = session.commandCount === 0 && length <= PIECE_BYTES_MAX;
+    const counts = session.route.keyRequests > 0 || !(isFirst || isIncidental(session, length));
+    if (counts) this.#noteOwner(session);
     if (this.#isRunning) return false;
     if (length > PIECE_BYTES_MAX) {
       this.queueIfShared();
@@ -198,10 +201,12 @@ export class Turn implements RequestPrefetcher {
         this.#domain = session.domain;
         this.#prefetched = this.prefetcher(this.#bytes, start, end);
       }
+      const wasNew = session.commandCount === 0;
       const hadKeys = session.route.keyRequests > 0;
       if (this.#sharedTurns === 0) session.takeGathered(this.#bytes, start, end);
       else this.#takeShared(session, start, end);
-      if (!hadKeys && session.route.keyRequests > 0) this.#noteOwner(session);
+      const isLongFirst = wasNew && end - start > HANDSHAKE.bytes && session.blocked === undefined;
+      if (isLongFirst || (!hadKeys && session.route.keyRequests > 0)) this.#noteOwner(session);
       start = end;
     }
     this.#isRunning = false;

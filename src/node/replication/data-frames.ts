@@ -9,13 +9,13 @@ import type { SourceOutput } from './source-output.ts';
 const TABLE_BYTES = 128 * ROW_BYTES;
 /** The approximate limit of a frame, unless a single effect is larger. */
 const EFFECTS_BYTES = 48 * 1024;
-/** From this length on effects get their own frame: batching would copy them twice. */
-const ALONE_BYTES = 16 * 1024;
 
 export class DataFrames {
   readonly #output: SourceOutput;
   readonly #table = new OutputBuffer(TABLE_BYTES);
-  readonly #effects = new OutputBuffer(EFFECTS_BYTES);
+  /** Views of the backlogs, and their total length. */
+  #pieces: Uint8Array[] = [];
+  #bytes = 0;
 
   constructor(output: SourceOutput) {
     this.#output = output;
@@ -28,9 +28,6 @@ export class DataFrames {
    * @returns the offset after them; unchanged if the backlog has nothing there
    */
   add(shard: ShardId, epoch: number, offset: number, backlog: Backlog): number {
-    const isAlone = backlog.end - offset >= ALONE_BYTES;
-    if (isAlone) this.write();
-    const pieces: Uint8Array[] = [];
     let end = offset;
     while (end - offset < EFFECTS_BYTES && backlog.read(end)) {
       const { readBytes, readStart, readEnd, readBlock } = backlog;
@@ -43,25 +40,22 @@ export class DataFrames {
         this.#table.clear();
         return end;
       }
-      if (isAlone) pieces.push(readBytes.subarray(readStart, readEnd));
-      else this.#effects.append(readBytes, readStart, readEnd);
+      this.#pieces.push(readBytes.subarray(readStart, readEnd));
       end += readEnd - readStart;
     }
     if (end === offset) return offset;
     writeRow(this.#table, shard, epoch, offset, end - offset, end === backlog.end);
-    if (isAlone) this.#write(pieces);
-    else if (this.#effects.length >= EFFECTS_BYTES) this.write();
+    this.#bytes += end - offset;
+    if (this.#bytes >= EFFECTS_BYTES) this.write();
     return end;
   }
 
-  /** Writes the pending effects as a frame. */
+  /** Writes the pending effects as a frame. Call it before any backlog changes. */
   write(): void {
-    if (this.#table.length > 0) this.#write([this.#effects.view()]);
-  }
-
-  #write(effects: readonly Uint8Array[]): void {
-    writeFrame(this.#output.out, ['DATA', this.#table.view(), effects]);
+    if (this.#table.length === 0) return;
+    writeFrame(this.#output.out, ['DATA', this.#table.view(), this.#pieces]);
     this.#table.clear();
-    this.#effects.clear();
+    this.#pieces = [];
+    this.#bytes = 0;
   }
 }

@@ -1,12 +1,12 @@
 /** A `Connection` over an `SslSocket` whose handshake is complete. Writes reach the kernel at once. */
 import { isRecoverable } from '../../../invariant.ts';
-import type {
-  Address,
-  Connection,
-  ConnectionHandler,
+import {
   OutputBuffer,
-  Secured,
-  SystemError,
+  type Address,
+  type Connection,
+  type ConnectionHandler,
+  type Secured,
+  type SystemError,
 } from '../../../ports.ts';
 import { coalescing, type CoalescedConnection } from '../../coalescing.ts';
 import {
@@ -132,18 +132,29 @@ export class SslConnection implements Connection, CoalescedConnection, Watcher {
   }
 
   send(output: OutputBuffer): void {
-    const socket = this.#socket;
     const { bytes, length } = output;
-    if (this.#state !== 'open' || length === 0) {
-      output.clear();
-      return;
-    }
-    // Within `onReady`, queued output may remain although no ciphertext does.
-    const isBehind = this.#writing !== undefined || this.#waiting !== undefined;
-    const taken = isBehind ? 0 : socket.write(bytes, length);
+    const taken = this.#writeNow(bytes, 0, length);
     if (taken === length) output.clear();
     else (this.#waiting ??= new WaitingOutput()).add(output, taken);
-    if (socket.error !== undefined) this.destroy();
+  }
+
+  sendFrom(bytes: Uint8Array, start: number, end: number): void {
+    const from = this.#writeNow(bytes, start, end);
+    if (from === end) return;
+    const rest = new OutputBuffer(end - from);
+    rest.append(bytes, from, end);
+    (this.#waiting ??= new WaitingOutput()).add(rest);
+  }
+
+  /** Returns where the bytes begin that must be queued. */
+  #writeNow(bytes: Uint8Array, start: number, end: number): number {
+    if (this.#state !== 'open') return end;
+    // Within `onReady`, queued output may remain although no ciphertext does.
+    if (this.#writing !== undefined || this.#waiting !== undefined) return start;
+    const from = this.#socket.write(bytes, start, end);
+    if (this.#socket.error === undefined) return from;
+    this.destroy();
+    return end;
   }
 
   #onWritable(): void {
@@ -166,7 +177,7 @@ export class SslConnection implements Connection, CoalescedConnection, Watcher {
   #writeAll(pieces: readonly Uint8Array[]): number {
     let sum = 0;
     for (const piece of pieces) {
-      const taken = this.#socket.write(piece, piece.length);
+      const taken = this.#socket.write(piece, 0, piece.length);
       sum += taken;
       if (taken < piece.length) break;
     }

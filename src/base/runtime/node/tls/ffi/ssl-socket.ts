@@ -16,6 +16,7 @@
 import type { Socket } from 'node:net';
 import { constants } from 'node:os';
 import { withView } from '../../../bytes.ts';
+import { invariant } from '../../../invariant.ts';
 import { allocate, c, ffi, lastErrno, NULL, takeSslError } from './library.ts';
 import { peerOf } from './peer.ts';
 import { failureOf, READABLE, watch, WRITABLE, type Watcher } from './poller.ts';
@@ -181,19 +182,18 @@ export class SslSocket implements Watcher {
     this.error ??= error;
   }
 
-  /** Encrypts and sends `bytes[0, length)` until the socket is full. Returns how many it has taken. */
-  write(bytes: Uint8Array, length: number): number {
-    let taken = 0;
-    while (taken < length && this.#unsent === undefined && this.error === undefined) {
-      if (!this.#hasSsl) break;
-      const start = ffi.getRawPointer(bytes);
-      const count = Math.min(length - taken, WRITTEN_BYTES_MAX);
-      const result = c.SSL_write(this.#ssl, taken === 0 ? start : start + BigInt(taken), count);
-      if (result !== count) this.#failedInSsl();
+  /** Encrypts and sends `bytes[start, end)` until the socket is full. Returns where it has stopped. */
+  write(bytes: Uint8Array, start: number, end: number): number {
+    invariant(start >= 0 && end <= bytes.length, 'a write exceeds its array');
+    let from = start;
+    while (from < end && this.#hasSsl && this.#unsent === undefined && this.error === undefined) {
+      const count = Math.min(end - from, WRITTEN_BYTES_MAX);
+      const at = ffi.getRawPointer(bytes) + BigInt(from);
+      if (c.SSL_write(this.#ssl, at, count) !== count) this.#failedInSsl();
       this.#sendOutgoing();
-      taken += count;
+      from += count;
     }
-    return taken;
+    return from;
   }
 
   /** Sends `close_notify`. */
