@@ -15,6 +15,7 @@ import { KEY_LENGTH_MAX } from './record-sizes.ts';
 export const PREFETCHED_MAX = 64;
 /** The request that fills a batch may have further keys. */
 const CAPACITY = 2 * PREFETCHED_MAX;
+const ONE_KEY_MIN = 16;
 const ABSENT = -1;
 
 export class PrefetchedKeys {
@@ -52,6 +53,13 @@ export class PrefetchedKeys {
 
   get isFull(): boolean {
     return this.#count >= PREFETCHED_MAX;
+  }
+
+  /** Whether the batch has several keys, and all seem to be the same one. */
+  get isOfOneKey(): boolean {
+    const hashes = this.#hashes;
+    for (let at = 1; at < this.#count; at++) if (hashes[at] !== hashes[0]) return false;
+    return this.#count >= ONE_KEY_MIN;
   }
 
   /** Whether the keys at these offsets are next in the batch, and their records are known. */

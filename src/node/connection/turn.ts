@@ -30,6 +30,9 @@ const PUSHED_CLIENTS_MAX = 128;
 /** Longer input is not worth copying: it has enough requests to prefetch, or large ones. */
 const PIECE_BYTES_MAX = 4 * 1024;
 
+/** After a batch on one key, such as a queue, this many requests are not prefetched. */
+const UNPREFETCHED_MAX = 1024;
+
 /** The most that counts as a new connection's handshake. */
 const HANDSHAKE = { commands: 8, bytes: 512 } as const;
 
@@ -81,6 +84,8 @@ export class Turn implements RequestPrefetcher {
   #willEnd = false;
   /** Requests that were prefetched and not yet executed. */
   #prefetched = 0;
+  /** Requests until prefetching is tried again. */
+  #unprefetched = 0;
   /** The domain of the client whose requests are being prefetched. */
   #domain: Domain;
   readonly #parked = new Queue<SessionOutput>();
@@ -197,7 +202,7 @@ export class Turn implements RequestPrefetcher {
     for (let session = sessions.take(); session !== undefined; session = sessions.take()) {
       const end = this.#ends.take() ?? start;
       this.#pieceEnd = end;
-      if (this.#prefetched === 0 && this.#engine.isLarge) {
+      if (this.#needsPrefetch()) {
         this.#domain = session.domain;
         this.#prefetched = this.prefetcher(this.#bytes, start, end);
       }
@@ -243,15 +248,20 @@ export class Turn implements RequestPrefetcher {
 
   /** Call before parsing a request. Prefetches its keys and those of the following ones, if not done yet. */
   lookAhead({ domain, reader }: Session): void {
-    if (this.#prefetched > 0 || !this.#engine.isLarge) return;
+    if (!this.#needsPrefetch()) return;
     this.#domain = domain;
     this.#prefetched = reader.lookAhead(this);
+  }
+
+  #needsPrefetch(): boolean {
+    return this.#prefetched === 0 && this.#unprefetched === 0 && this.#engine.isLarge;
   }
 
   /** Call before executing a request. */
   requestCame(): void {
     if (this.#sharedTurns > 0 && ++this.#untimed === UNTIMED_MAX) this.#checkTime();
     if (this.#prefetched > 0) this.#prefetched--;
+    else if (this.#unprefetched > 0) this.#unprefetched--;
   }
 
   #checkTime(): void {
@@ -449,6 +459,7 @@ export class Turn implements RequestPrefetcher {
       }
     }
     prefetched.lookUp();
+    if (prefetched.isOfOneKey) this.#unprefetched = UNPREFETCHED_MAX;
     return seen;
   }
 

@@ -40,7 +40,8 @@ export function parseTrim(call: Call, isAdding: boolean): TrimOptions | undefine
   let id: WantedId | undefined;
   let at = 2;
   for (; at < call.count && id === undefined; at++) {
-    const hasMore = at + 1 < call.count;
+    // No option is as short as the usual id, `*`.
+    const hasMore = at + 1 < call.count && call.length(at) > 1;
     const isLength = hasMore && call.is(at, 'maxlen');
     if (isLength || (hasMore && call.is(at, 'minid'))) {
       if (bound !== undefined) return fail(call, BOTH);
