@@ -131,7 +131,11 @@ export class HandleConnection implements Connection, CoalescedConnection, Direct
     openConnections.count++;
     handle.useUserBuffer(input);
     handle.onread = () => this.#onRead(lastReadResult());
-    socket.on('error', (error) => (this.#error ??= toSystemError(error)));
+    socket.on('error', (error) => {
+      this.#error ??= toSystemError(error);
+      // Node.js leaves a TLS socket open after a malformed record.
+      socket.destroy();
+    });
     socket.on('close', () => this.#onClosed());
   }
 

@@ -55,7 +55,11 @@ export class SocketConnection implements Connection {
     this.secured = secured;
     this.local = { host: socket.localAddress ?? '', port: socket.localPort ?? 0 };
     this.remote = { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 };
-    socket.on('error', (error) => (this.#error ??= systemErrorOf(error)));
+    socket.on('error', (error) => {
+      this.#error ??= systemErrorOf(error);
+      // Node.js leaves a TLS socket open after a malformed record.
+      socket.destroy();
+    });
     socket.on('end', () => {
       if (!this.#closing) this.#handler.onEnd();
     });

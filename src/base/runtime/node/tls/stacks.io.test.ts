@@ -1,0 +1,125 @@
+/** What both TLS stacks must do below the level of `secure-network.io.test.ts`. */
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { connect, type ConnectionOptions } from 'node:tls';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { churn, drawFrom } from '../../../../../test/harness/tls-churn.ts';
+import { OutputBuffer, type Connection, type Listener, type Network } from '../../ports.ts';
+import { openConnections } from '../connection.ts';
+import { makeCa, makeCertificate } from './certificate-maker.ts';
+import { secureNetwork, STACKS, testFiles } from './test-support.ts';
+
+const host = '127.0.0.1';
+
+function send(connection: Connection, bytes: Uint8Array): void {
+  const output = new OutputBuffer(0);
+  output.append(bytes);
+  connection.send(output);
+}
+
+async function serve(network: Network, onConnection: (connection: Connection) => void) {
+  const listener = await new Promise<Listener>((resolve, reject) => {
+    const handler = { onListening: resolve, onConnection, onError: reject };
+    network.listen({ host, port: 0 }, handler, 'clients');
+  });
+  onTestFinished(() => listener.close(() => {}));
+  return listener.address.port;
+}
+
+function echo(connection: Connection): void {
+  connection.start({
+    onData(bytes, start, end) {
+      if (connection.sendFrom === undefined) send(connection, bytes.subarray(start, end));
+      else connection.sendFrom(bytes, start, end);
+      if (connection.bytesQueued > 0) connection.pause();
+    },
+    onDrain: () => connection.resume(),
+    onEnd: () => connection.close(),
+    onClose() {},
+  });
+}
+
+/** Sends `hello`, half-closes, and returns all that arrives. */
+async function greet(options: ConnectionOptions) {
+  const socket = connect({ host, ...options });
+  let session: Buffer | undefined;
+  let [text, isResumed] = ['', false];
+  socket.on('session', (given: Buffer) => (session = given));
+  socket.on('secureConnect', () => (isResumed = socket.isSessionReused()));
+  socket.on('data', (bytes) => (text += String(bytes))).end('hello');
+  await once(socket, 'close');
+  return { text, session, isResumed };
+}
+
+describe.each(STACKS)('the %s stack', (stack) => {
+  it('serves good clients exactly beside malformed ones, and keeps no socket', async () => {
+    const { network, files } = await secureNetwork({}, undefined, stack);
+    const port = await serve(network, echo);
+    const open = () => [
+      openConnections.count,
+      process.getActiveResourcesInfo().filter((name) => name === 'TCPSocketWrap').length,
+    ];
+    const before = open();
+    const exchangeOf = (payload: Buffer) => ({ request: payload, reply: payload });
+    await churn({ port, tls: { ca: readFileSync(files.ca) }, exchangeOf }, drawFrom(1), 200);
+    await expect.poll(open, { timeout: 20_000 }).toEqual(before);
+  });
+
+  describe.each(['TLSv1.2', 'TLSv1.3'] as const)('with %s', (maxVersion) => {
+    it('keeps the first request and the end while paused, and replies after a half-close', async () => {
+      const { network, files } = await secureNetwork({}, undefined, stack);
+      const port = await serve(network, (connection) => {
+        const seen: string[] = [];
+        connection.pause();
+        connection.start({
+          onData: (bytes, start, end) => seen.push(Buffer.from(bytes.slice(start, end)).toString()),
+          onDrain() {},
+          onEnd() {
+            send(connection, Buffer.from(seen.join()));
+            connection.close();
+          },
+          onClose() {},
+        });
+        setTimeout(() => {
+          seen.push('resumed');
+          connection.resume();
+        }, 20);
+      });
+      const { text } = await greet({ port, ca: readFileSync(files.ca), maxVersion });
+      expect(text).toBe('resumed,hello');
+    });
+
+    it('gives a resumed session its login, and only while its CA is trusted', async () => {
+      const files = await testFiles();
+      const other = await makeCa('other');
+      const ca = readFileSync(files.ca, 'utf8');
+      const { certificate: cert, key } = await makeCertificate(other, {
+        name: 'shop',
+        hosts: [],
+        days: 1,
+      });
+      const clients = { required: 'yes', logsIn: true } as const;
+      const { network, credentials } = await secureNetwork({ clients }, files, stack);
+      const port = await serve(network, (connection) => {
+        send(connection, Buffer.from(`${connection.secured?.login}:`));
+        echo(connection);
+      });
+      const options = { port, ca, maxVersion };
+      const resumed = async ({ session }: Awaited<ReturnType<typeof greet>>) =>
+        greet({ ...options, ...(session && { session }) });
+
+      const rejected = await greet({ ...options, cert, key });
+      expect(rejected.text).toMatch(/^-ERR .* which is not in/);
+      expect((await resumed(rejected)).text).toMatch(/^-(ERR|NOAUTH) /);
+
+      writeFileSync(files.ca, ca + other.certificate);
+      credentials.poll();
+      const accepted = await greet({ ...options, cert, key });
+      expect(await resumed(accepted)).toMatchObject({ text: 'shop:hello', isResumed: true });
+
+      writeFileSync(files.ca, ca);
+      credentials.poll();
+      expect((await resumed(accepted)).text).toMatch(/^-NOAUTH /);
+    });
+  });
+});
