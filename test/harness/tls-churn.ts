@@ -17,6 +17,7 @@ type Draw = (end: number) => number;
 type Client = (target: ChurnTarget, draw: Draw) => Promise<void>;
 
 const HOST = '127.0.0.1';
+const LEAVING_MS = 50;
 const SIZES = [1, 100, 16_384, 16_385, 70_000, 300_000];
 
 const ignoringErrors = <Of extends Socket>(socket: Of): Of => socket.on('error', () => {});
@@ -73,6 +74,8 @@ const altering =
     });
     const { request } = target.exchangeOf(payloadOf(draw));
     socket.resume().write(request, () => socket.write(request, () => tcp.end()));
+    // The server may still be waiting for the rest of a handshake.
+    tcp.once('finish', () => setTimeout(() => tcp.destroy(), LEAVING_MS));
     await closed(tcp);
   };
 

@@ -53,7 +53,19 @@ const PROBE_BYTES = 4096;
 const DELAYED_BYTES_MAX = 1024 * 1024;
 
 /** Reused for each write, until one completes asynchronously. */
-let spareRequest: WriteRequest = createWriteRequest();
+let spareRequest = newRequest();
+/** A TLS write to a broken socket completes within its call, and still claims to be in flight. */
+let statusWithinCall = 0;
+
+function noteStatus(status: number): void {
+  statusWithinCall = status;
+}
+
+function newRequest(): WriteRequest {
+  const request = createWriteRequest();
+  request.oncomplete = noteStatus;
+  return request;
+}
 
 /** Unmaps the IPv4-mapped addresses of a socket bound to `::`, which clients do not expect. */
 function plain(host = ''): string {
@@ -236,7 +248,7 @@ export class HandleConnection implements Connection, CoalescedConnection, Direct
     if (this.#wasTaken(status, pieces, output.bytes)) output.recycle();
     else this.#writing = output;
     if (this.secured !== undefined) this.#bytesWaiting = output.bytes;
-    return status === 0 && !this.#isWriting;
+    return this.#error === undefined && !this.#isWriting;
   }
 
   /**
@@ -247,12 +259,18 @@ export class HandleConnection implements Connection, CoalescedConnection, Direct
    */
   #wasTaken(status: number, bytes: Uint8Array | readonly Uint8Array[], length: number): boolean {
     if (status !== 0) {
+      statusWithinCall = 0;
       this.#fail(status, 'write');
       return true;
     }
     if (!lastWriteWasAsync()) return true;
     const request = spareRequest;
-    spareRequest = createWriteRequest();
+    spareRequest = newRequest();
+    if (statusWithinCall !== 0) {
+      this.#fail(statusWithinCall, 'write');
+      statusWithinCall = 0;
+      return true;
+    }
     request.oncomplete = (result) => this.#onWritten(result);
     this.#isWriting = true;
     if (this.secured !== undefined) {

@@ -8,6 +8,7 @@ import { OutputBuffer, type Connection, type Listener, type Network } from '../.
 import { openConnections } from '../connection.ts';
 import { makeCa, makeCertificate } from './certificate-maker.ts';
 import { secureNetwork, STACKS, testFiles } from './test-support.ts';
+import { HANDSHAKE_MS } from './tls-stack.ts';
 
 const host = '127.0.0.1';
 
@@ -62,7 +63,7 @@ describe.each(STACKS)('the %s stack', (stack) => {
     const before = open();
     const exchangeOf = (payload: Buffer) => ({ request: payload, reply: payload });
     await churn({ port, tls: { ca: readFileSync(files.ca) }, exchangeOf }, drawFrom(1), 200);
-    await expect.poll(open, { timeout: 20_000 }).toEqual(before);
+    await expect.poll(open, { timeout: 3 * HANDSHAKE_MS }).toEqual(before);
   });
 
   describe.each(['TLSv1.2', 'TLSv1.3'] as const)('with %s', (maxVersion) => {
