@@ -446,17 +446,23 @@ test('idle replication links stay open, even if a full sync is paused', () => {
   expect(began()).toBe(before);
 });
 
-test('a replica acknowledges within milliseconds, and immediately if a client is waiting', () => {
+test('a replica acknowledges within 150 ms, and immediately if a client is waiting', () => {
   const world = new ReplicationWorld(1, {});
   const { id, primary } = world.shardOf(Buffer.from('key:1'));
   const { replication, process } = world.node(primary) ?? {};
   const held = replication?.held(id);
   if (held === undefined || process === undefined) throw new Error('no primary leads the shard');
   const isAcked = (): boolean => held.isAckedBy(1, held.backlog.end);
-  world.write('key:1', 'first', 0);
-  world.run(3);
-  expect(isAcked()).toBe(false);
-  world.run(12);
+  const offsets = new Set<number>();
+  for (let write = 0; write < 100; write++) {
+    world.write('key:1', 'first', 0);
+    world.run(5);
+    offsets.add(held.slowestAck);
+  }
+  // About one acknowledgement every 50 ms.
+  expect(offsets.size).toBeGreaterThanOrEqual(10);
+  expect(offsets.size).toBeLessThanOrEqual(15);
+  world.run(150);
   expect(isAcked()).toBe(true);
   world.write('key:1', 'second', 0);
   let isPublished = false;
