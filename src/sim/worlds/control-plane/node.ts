@@ -17,6 +17,7 @@ import {
 import { Freezes } from '../../../node/cluster/freezes.ts';
 import type { LeaseRules } from '../../../node/cluster/lease.ts';
 import { MetaLink } from '../../../node/cluster/meta-link.ts';
+import { Absences } from '../../../node/witness/absences.ts';
 import {
   withContinuousClock,
   type Address,
@@ -60,14 +61,17 @@ export class SimNode {
       bootId: Buffer.from(runtime.random.bytes(8)).toString('hex'),
       version: '0',
     };
+    // No node of this world answers as a witness, so a dead one is always confirmed as absent.
+    const absences = new Absences(continuous, facts);
     this.#link = new MetaLink(
       continuous,
       { addresses, facts, leaseRules: rules },
       {
-        report: () => this.#report(),
-        onMap: ({ map }: Push<'map'>) => {
-          this.#map = map;
-          this.#freezes.mapChanged(map);
+        report: () => ({ ...this.#report(), ...absences.report() }),
+        onMap: (push: Push<'map'>) => {
+          this.#map = push.map;
+          this.#freezes.mapChanged(push.map);
+          absences.mapChanged(push);
         },
         onTenants: () => {},
         onConfig: () => {},
