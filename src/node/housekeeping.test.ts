@@ -57,3 +57,15 @@ test.each([50, 700, 1500, 2900])('an idle node expires a key on time, after %i m
   world.run(110);
   expect(node.defaultDomain.items).toBe(0);
 });
+
+test.each([0, 300, 600, 900])('a new client of an idle node gets its whole timeout, %i', (ms) => {
+  const { world, node } = idleNode();
+  world.connect('node', ['CONFIG', 'SET', 'timeout', '1']);
+  world.until(() => node.stats.disconnectedIdle === 2);
+  world.run(2000 + ms);
+  world.connect('node');
+  world.run(990);
+  expect(node.sessions.size).toBe(1);
+  world.run(300);
+  expect(node.sessions.size).toBe(0);
+});

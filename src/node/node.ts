@@ -304,7 +304,6 @@ export class CacheNode implements NodeParts {
 
   /** Assigns a new client to its tenant. Returns an error if it is rejected. */
   admit(session: Session): string | undefined {
-    this.housekeeping.wake();
     return (this.cluster?.auth ?? this.standaloneAuth).opened(session);
   }
 

@@ -54,6 +54,8 @@ export class Clients {
 
   accept(connection: Connection, { isToReplica }: Pick<Session, 'isToReplica'>): void {
     const node = this.#node;
+    // An idle node last read its clock up to a second ago.
+    node.beginBatch();
     if (node.sessions.size - this.#lingering.size >= node.settings.clientsMax) {
       node.stats.connectionsBeyondMax++;
       node.cluster?.dataPath.refused('max-clients', undefined);
