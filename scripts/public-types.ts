@@ -11,7 +11,9 @@ import { publicTypesSchema } from './public-types/shapes.ts';
 
 const SNAPSHOT = join(import.meta.dirname, 'public-types', 'snapshot.json');
 
-const { values } = parseArgs({ options: { update: { type: 'boolean' }, since: { type: 'string' } } });
+const { values } = parseArgs({
+  options: { update: { type: 'boolean' }, since: { type: 'string' } },
+});
 const now = readPublicTypes(join(import.meta.dirname, '..'));
 const before =
   values.since === undefined
@@ -23,7 +25,9 @@ if (breaks.length > 0) process.exitCode = 1;
 else if (values.update === true) {
   // One line for each type keeps the file and its changes short.
   const sections = Object.entries(now).map(([section, entries]) => {
-    const lines = Object.entries(entries).map((pair) => pair.map((it) => JSON.stringify(it)).join(': '));
+    const lines = Object.entries(entries).map((pair) =>
+      pair.map((it) => JSON.stringify(it)).join(': '),
+    );
     return `"${section}": {\n${lines.toSorted().join(',\n')}\n}`;
   });
   writeFileSync(SNAPSHOT, `{\n${sections.join(',\n')}\n}\n`);
