@@ -66,6 +66,39 @@ describe.each(STACKS)('the %s stack', (stack) => {
     await expect.poll(open, { timeout: 3 * HANDSHAKE_MS }).toEqual(before);
   });
 
+  it('reads a busy connection several times in a turn, but not after a pause', async () => {
+    const { network, files } = await secureNetwork({}, undefined, stack);
+    const sent = 16 * 1024 * 1024;
+    let [received, turnBytes, turnBytesMax, bytesWhilePaused] = [0, 0, 0, 0];
+    let isPaused = false;
+    const port = await serve(network, (connection) => {
+      const endTurn = (): void => {
+        turnBytes = 0;
+        isPaused = false;
+        connection.resume();
+      };
+      connection.start({
+        onData(_, start, end) {
+          if (turnBytes === 0) setImmediate(endTurn);
+          if (isPaused) bytesWhilePaused += end - start;
+          received += end - start;
+          turnBytes += end - start;
+          turnBytesMax = Math.max(turnBytesMax, turnBytes);
+          isPaused = received > sent / 2;
+          if (isPaused) connection.pause();
+        },
+        onDrain() {},
+        onEnd: () => connection.close(),
+        onClose() {},
+      });
+    });
+    const socket = connect({ host, port, ca: readFileSync(files.ca) });
+    await once(socket.resume().end(Buffer.alloc(sent)), 'close');
+    expect([received, bytesWhilePaused]).toEqual([sent, 0]);
+    // More than one read and the input that came with the handshake.
+    expect(turnBytesMax).toBeGreaterThan(160 * 1024);
+  });
+
   describe.each(['TLSv1.2', 'TLSv1.3'] as const)('with %s', (maxVersion) => {
     it('keeps the first request and the end while paused, and replies after a half-close', async () => {
       const { network, files } = await secureNetwork({}, undefined, stack);

@@ -20,6 +20,12 @@ import { WaitingOutput } from '../../waiting-output.ts';
 import { READABLE, WRITABLE, type Watcher } from './poller.ts';
 import { plaintext, type SslSocket } from './ssl-socket.ts';
 
+/**
+ * Reads of one socket in a turn, as in libuv. A replication link or a proxy's connection carries the
+ * traffic of many clients, and would fall behind them with a single read.
+ */
+const READS_MAX = 32;
+
 export class SslConnection implements Connection, CoalescedConnection, Watcher {
   /** See `Coalescing`. */
   lastReadWindow = 0;
@@ -102,14 +108,20 @@ export class SslConnection implements Connection, CoalescedConnection, Watcher {
 
   onReady(events: number): void {
     const socket = this.#socket;
-    if (events & READABLE) {
+    if (events & READABLE) this.#onReadable();
+    if (events & WRITABLE) this.#onWritable();
+    if (socket.error !== undefined) this.destroy();
+  }
+
+  #onReadable(): void {
+    const socket = this.#socket;
+    for (let left = READS_MAX; left > 0; left--) {
       const count = socket.receive();
       const length = count > 0 && this.#state === 'open' ? socket.decrypt(count) : 0;
       if (length > 0) this.#deliver(plaintext, length);
       if (socket.hasEnded) this.#onEnded();
+      if (!socket.mayReceiveAfter(count)) return;
     }
-    if (events & WRITABLE) this.#onWritable();
-    if (socket.error !== undefined) this.destroy();
   }
 
   #deliver(bytes: Uint8Array, length: number): void {

@@ -114,6 +114,11 @@ export class SslSocket implements Watcher {
     return 0;
   }
 
+  /** Whether more input is likely, and still wanted, after `receive` has returned `count`. */
+  mayReceiveAfter(count: number): boolean {
+    return count === READ_BYTES && this.#isReading && this.error === undefined;
+  }
+
   /** What `receive` has just read, valid until the next call of any socket. */
   received(count: number): Uint8Array {
     return wire.subarray(0, count);
