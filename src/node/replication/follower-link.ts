@@ -58,7 +58,7 @@ const RETRY_MS_MIN = 20;
 const RETRY_MS_MAX = 1000;
 const CONNECT_MS_MAX = 1000;
 const SILENT_US_MAX = 2_000_000;
-/** Also how stale a replica may seem, beyond the round trip. */
+/** Also how stale a replica may seem without writes, beyond the round trip. */
 const WATCH_MS = 150;
 const REFUSED_US = 125_000;
 

@@ -44,6 +44,8 @@ const ANSWERING_US_MAX = 500_000;
 const LAG_US_MAX = { replica: 500_000, repair: 50_000 } as const;
 /** Otherwise: a follower that has stalled must find a sign of life when it resumes. */
 const RARE_TICK_MS = 1000;
+/** Once the follower's clock has advanced this much, a `TICK` echoes it with the next effects. */
+const ECHO_US = 25_000;
 /** Counted in ticks, so that a stall of this node does not count as the follower's silence. */
 const SILENT_MS_MAX = 5000;
 /** The limit on a frame from the follower. */
@@ -77,6 +79,8 @@ export class SourceLink {
   #isPolled = false;
   /** The follower's clock, as last received while `leadsAlone` was true. */
   #followerUs = 0;
+  /** Its value in the latest `TICK`. */
+  #echoedUs = 0;
   #hasGreeted = false;
   #knowsCollections = false;
   #knowsOneShard = false;
@@ -424,8 +428,12 @@ export class SourceLink {
     if (this.#out.length > 0) this.pump();
   }
 
-  /** Writes the new effects of all streams. */
+  /**
+   * Writes the new effects of all streams. Polls alone would make a replica seem too stale for a lag
+   * limit such as 100 ms, and a `TICK` that leaves with effects costs no wake-up.
+   */
   #writeData(): void {
+    const before = this.#out.length;
     for (const following of this.#following.values()) {
       const { held, state } = following;
       if (state !== 'streaming' || following.cursor === held.backlog.end) continue;
@@ -433,6 +441,10 @@ export class SourceLink {
       else this.#beginCopy(following);
     }
     this.#data.write();
+    const isEchoDue = this.#isPolled && this.#followerUs - this.#echoedUs >= ECHO_US;
+    if (isEchoDue && this.#out.length > before && this.node !== undefined) {
+      this.#writeTick(this.node);
+    }
   }
 
   /** Adds a stream's unsent effects to the next `DATA` frame. */
@@ -483,6 +495,7 @@ export class SourceLink {
 
   #writeTick(node: NodeId): void {
     const args: [string, ...number[]] = ['TICK', this.#followerUs];
+    this.#echoedUs = this.#followerUs;
     for (const { held, epoch, state, copy, walk } of this.#following.values()) {
       if (state !== 'streaming') continue;
       const total = walk === 'none' || copy === 0 ? 0 : this.#host.bytesOf(held.id);

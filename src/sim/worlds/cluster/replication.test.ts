@@ -446,6 +446,20 @@ test('idle replication links stay open, even if a full sync is paused', () => {
   expect(began()).toBe(before);
 });
 
+test('a replica under steady writes always qualifies for a lag limit of 75 ms', () => {
+  const world = new ReplicationWorld(1, {});
+  const { id, replicas } = world.shardOf(Buffer.from('key:1'));
+  const { replication, process } = world.node(replicas[0]) ?? {};
+  const held = replication?.held(id);
+  if (held === undefined || process === undefined) throw new Error('the shard has no replica');
+  const lagsUs = Array.from({ length: 150 }, () => {
+    world.write('key:1', 'value', 0);
+    world.run(5);
+    return process.clock.monotonicUs() - held.freshAtUs;
+  });
+  expect(Math.max(...lagsUs.slice(30))).toBeLessThan(75_000);
+});
+
 test('a replica acknowledges within 150 ms, and immediately if a client is waiting', () => {
   const world = new ReplicationWorld(1, {});
   const { id, primary } = world.shardOf(Buffer.from('key:1'));
