@@ -66,6 +66,17 @@ function drawRequest(draws: Draws): Request {
   ]);
 }
 
+/** Few of the requests above meet a flush that takes several slices. */
+function drawAroundFlushes(draws: Draws): Request {
+  return draws.pick<Request>([
+    { way: 'alone', parts: [{ kind: 'ballast', count: 800 }] },
+    { way: 'alone', parts: [{ kind: 'flush' }] },
+    { way: 'transaction', parts: [{ kind: 'keys' }] },
+    { way: 'transaction', parts: LISTS.map((key) => ({ kind: 'push', key, count: 1 })) },
+    { way: 'transaction', parts: LISTS.map((key) => ({ kind: 'length', key })) },
+  ]);
+}
+
 class HistoryWorld extends NodeWorld {
   readonly history: Entry[] = [];
   suspendedMs = 0;
@@ -88,7 +99,7 @@ class HistoryWorld extends NodeWorld {
     this.run(50);
   }
 
-  play(seed: number): void {
+  play(seed: number, draw: typeof drawRequest): void {
     const clients = NAMESPACES.flatMap((namespace) =>
       times(CLIENTS_EACH, (at) => ({
         ...{ namespace, name: `${namespace} ${at}`, left: ROUNDS },
@@ -111,7 +122,7 @@ class HistoryWorld extends NodeWorld {
           const { name, namespace: key } = client;
           this.history.push({ client: name, key, input: sent.parts, calledAt: sent.at, returned });
         } else if (sent === undefined && client.left > 0 && draws.chance([1, 4])) {
-          const request = drawRequest(draws);
+          const request = draw(draws);
           const words = this.#encode(request);
           connection.send(...words);
           client.sent = { ...request, count: words.length, at: ms };
@@ -153,9 +164,14 @@ class HistoryWorld extends NodeWorld {
   }
 }
 
-function violationOf(policy: EvictionPolicyName, seed: number, rules: Partial<NodeRules> = {}) {
+function violationOf(
+  policy: EvictionPolicyName,
+  seed: number,
+  rules: Partial<NodeRules> = {},
+  draw = drawRequest,
+) {
   const world = new HistoryWorld(policy, rules);
-  world.play(seed);
+  world.play(seed, draw);
   expect(world.suspendedMs).toBeGreaterThan(0);
   expect(world.history.length).toBeGreaterThan(ROUNDS);
   return violationIn(world.history, policy !== 'noeviction');
@@ -170,7 +186,13 @@ test.each(['tinylfu', 'lru', 'lfu', 'allkeys-random', 'noeviction'] as const)(
   },
 );
 
-test.each<[string, EvictionPolicyName, Partial<NodeRules>]>([
+test('histories around long flushes are serializable', () => {
+  for (let seed = 1; seed <= runs(5) * EFFORT; seed++) {
+    expect(violationOf('noeviction', seed, {}, drawAroundFlushes), `seed ${seed}`).toBeUndefined();
+  }
+});
+
+test.each<[string, EvictionPolicyName, Partial<NodeRules>, typeof drawRequest?]>([
   ['a transaction or script evicts its own keys', 'lfu', { pinsKeys: () => false }],
   ['a removal makes room for a copy', 'lru', { bytesToRemove: (bytes) => bytes }],
   ['admitted requests reserve no memory', 'noeviction', { reservesMemory: () => false }],
@@ -178,8 +200,9 @@ test.each<[string, EvictionPolicyName, Partial<NodeRules>]>([
     'FLUSHDB takes no lock',
     'noeviction',
     { locksNamespace: ({ fullName }) => fullName !== 'flushdb' },
+    drawAroundFlushes,
   ],
-])('the mutant is caught: %s', (_mistake, policy, rules) => {
+])('the mutant is caught: %s', (_mistake, policy, rules, draw = drawRequest) => {
   const seeds = times(30, (at) => at + 1);
-  expect(seeds.some((seed) => violationOf(policy, seed, rules) !== undefined)).toBe(true);
+  expect(seeds.some((seed) => violationOf(policy, seed, rules, draw) !== undefined)).toBe(true);
 });

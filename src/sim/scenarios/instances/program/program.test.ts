@@ -236,7 +236,8 @@ test('a request that is never answered hangs, although no command does', async (
   const files = { 'server.cjs': `require('node:http').createServer(() => {}).listen(80)` };
   const drive: TestOptions<string[]>['drive'] = ({ urls }) => fetch(`${urls[0]}/cart?token=1`);
   const { failure } = await run(files, { ...load, drive });
-  expect(failure?.sentence).toContain('i1 has waited 6.0 s for its own answer to GET /cart.');
+  // Calls are checked every 100 ms.
+  expect(failure?.sentence).toMatch(/i1 has waited 6\.[01] s for its own answer to GET \/cart\./);
 });
 
 test('a request that is answered after its client has left does not hang', async () => {
