@@ -2,12 +2,13 @@
  * Requests per CPU second of a cluster as it is deployed: three nodes with one replica, TLS, and a
  * tenant with quotas and an ACL user, beside Redis Cluster with the same replicas, TLS and ACL.
  *
- *     npm run bench -- deployed [--server PATH]… [--rounds 5] [--pipelines 16,1] [--requests 30000]
+ *     npm run bench -- deployed [--server PATH]… [--rounds 5] [--pipelines 16,1] [--seconds 3]
  *                               [--mixes cache,sessions,limiter] [--no-proxy] [--against-checkout PATH]
  *
  * The CPU time is that of all server processes, meta peers included. They share one core, and the
  * client has another. All servers get the same requests, in alternating rounds after a warm-up.
- * With pipelining, a round has four times `--requests`.
+ * A round lasts at least `--seconds` on each server. A round of the warm-up has `--requests`, or four
+ * times as many with pipelining.
  *
  * The proxy rows use no TLS, because twemproxy (`nutcracker`) has none.
  */
@@ -29,6 +30,7 @@ import {
 import { inTurn } from './support/peers.ts';
 import { CLIENT_CORE, describeMachine, pin } from './support/redis-servers.ts';
 import { ReplayClient } from './support/replay-client.ts';
+import { inRounds, rangeText, ROUND_SECONDS } from './support/rounds.ts';
 
 const WARM_UP_ROUNDS = 4;
 const FILL_PIPELINE = 16;
@@ -40,6 +42,7 @@ const { values: flags } = parseArgs({
     server: { type: 'string', multiple: true, default: ['redis-server'] },
     rounds: { type: 'string', default: '5' },
     pipelines: { type: 'string', default: '16,1' },
+    seconds: { type: 'string', default: `${ROUND_SECONDS}` },
     requests: { type: 'string', default: '30000' },
     mixes: { type: 'string', default: Object.keys(MIXES).join() },
     proxy: { type: 'boolean', default: true },
@@ -48,6 +51,7 @@ const { values: flags } = parseArgs({
 });
 
 interface Sample {
+  readonly seconds: number;
   readonly perCpuSecond: number;
   readonly hitRate: number;
   readonly p99Ms: number;
@@ -59,19 +63,28 @@ async function measure(
   mix: Mix,
   pipeline: number,
 ): Promise<Sample[][]> {
-  const samples = sides.map((): Sample[] => []);
-  const length = Number(flags.requests) * (pipeline === 1 ? 1 : 4);
-  for (let round = 0; round < WARM_UP_ROUNDS + Number(flags.rounds); round++) {
+  const play = async (length: number, round: number): Promise<Sample[]> => {
     const requests = Array.from({ length }, () => mix.next()).flat();
+    const samples: Sample[] = [];
     for (const [i, { deployment, client }] of inTurn([...sides.entries()], round)) {
       const send = client.prepare(requests, pipeline);
       const before = cpuSecondsOf(deployment.pids);
       const replayed = await send();
       const perCpuSecond = requests.length / (cpuSecondsOf(deployment.pids) - before);
-      if (round >= WARM_UP_ROUNDS) samples[i].push({ ...replayed, perCpuSecond });
+      samples[i] = { ...replayed, perCpuSecond };
     }
+    return samples;
+  };
+  const length = Number(flags.requests) * (pipeline === 1 ? 1 : 4);
+  let perSecond = 0;
+  for (let round = 0; round < WARM_UP_ROUNDS; round++) {
+    const samples = await play(length, round);
+    perSecond = Math.max(perSecond, ...samples.map(({ seconds }) => length / seconds));
   }
-  return samples;
+  return inRounds(
+    { rounds: Number(flags.rounds), seconds: Number(flags.seconds), perSecond },
+    play,
+  );
 }
 
 /** Prints a row for each server. The first has the ratio to the best of the others in each round. */
@@ -81,15 +94,13 @@ function print(label: string, names: readonly string[], samples: readonly Sample
     ({ perCpuSecond }, round) =>
       perCpuSecond / Math.max(...peers.map((peer) => peer[round].perCpuSecond)),
   );
-  const [ratio, low, high] = [median(ratios), Math.min(...ratios), Math.max(...ratios)].map(
-    (value) => value.toFixed(2),
-  );
+  const ratio = `${median(ratios).toFixed(2)} ${rangeText(ratios)}`;
   for (const [i, own] of samples.entries()) {
     const of = (field: keyof Sample): number => median(own.map((sample) => sample[field]));
     const cells = [
       ...[label, names[i], Math.round(of('perCpuSecond')).toLocaleString('en')],
       Number.isNaN(of('hitRate')) ? '' : `${(100 * of('hitRate')).toFixed(1)}%`,
-      ...[of('p99Ms').toFixed(1), i === 0 ? `${ratio} (${low} to ${high})` : ''],
+      ...[of('p99Ms').toFixed(1), i === 0 ? ratio : ''],
     ];
     console.log(`| ${cells.join(' | ')} |`);
   }
@@ -131,7 +142,7 @@ const tls = { cert, key, ca };
 const checkout = flags['against-checkout'];
 const other = checkout === undefined ? undefined : resolve(checkout, 'bin/cachectl.js');
 
-console.log(`${describeMachine()}\n`);
+console.log(`${describeMachine()}; ${flags.rounds} rounds of at least ${flags.seconds} s\n`);
 console.log('| Workload | Server | Requests per CPU second | Hit rate | p99, ms | Ratio |');
 console.log('| --- | --- | --: | --: | --: | --: |');
 await compare(

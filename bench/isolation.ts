@@ -1,7 +1,7 @@
 /**
  * Latency of one tenant while another floods its node.
  *
- *     npm run bench -- isolation [--rounds 5] [--seconds 2] [--floods reads,pipelines,...] [--proxy]
+ *     npm run bench -- isolation [--rounds 5] [--seconds 3] [--floods reads,pipelines,...] [--proxy]
  *                                [--usual-priority]
  *
  * The tenant `default` sends 5,000 reads and writes per second (`support/noting-load.ts`). Another
@@ -9,7 +9,7 @@
  * which a proxy shares with `--proxy`. If permitted, its main thread gets real-time priority, so that
  * a stall is its own CPU time; with `--usual-priority`, the JIT's threads and other processes preempt
  * it. All clients run on the other core, where the quiet one has real-time priority too, and sleeps
- * between requests. Rounds alternate, and the figures are medians.
+ * between requests. Rounds alternate, and the figures are medians; the ratio has the range of its rounds.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -24,6 +24,7 @@ import { ClusterProcesses } from '../test/harness/cluster-processes.ts';
 import { CostClient, cpuMsOf } from './support/cost-cluster.ts';
 import { NotingLoad, percentilesOf } from './support/noting-load.ts';
 import { CLIENT_CORE, describeMachine, SERVER_CORE, pin } from './support/redis-servers.ts';
+import { rangeText, ROUND_SECONDS } from './support/rounds.ts';
 
 const QUIET_PER_SECOND = 5000;
 const FLOOD = join(import.meta.dirname, 'support/isolation-flood.ts');
@@ -78,7 +79,7 @@ const FLOODS: Readonly<Record<string, Flood>> = {
 const { values } = parseArgs({
   options: {
     rounds: { type: 'string', default: '5' },
-    seconds: { type: 'string', default: '2' },
+    seconds: { type: 'string', default: `${ROUND_SECONDS}` },
     floods: { type: 'string', default: Object.keys(FLOODS).join(',') },
     'usual-priority': { type: 'boolean', default: false },
     proxy: { type: 'boolean', default: false },
@@ -175,7 +176,9 @@ console.log('| --- | --: | --: | --: | --: | --: | --: |');
 const p99Of = (name: string): number => median((seen.get(name) ?? []).map(([, p99]) => p99));
 for (const [name, rounds] of seen) {
   const cells = rounds[0].map((_, at) => median(rounds.map((row) => row[at])).toFixed(0));
-  console.log(`| ${[name, ...cells].join(' | ')} | ${(p99Of(name) / p99Of('none')).toFixed(2)}× |`);
+  const range = rangeText(rounds.map(([, p99]) => p99 / p99Of('none')));
+  const ratio = `${(p99Of(name) / p99Of('none')).toFixed(2)} ${range}`;
+  console.log(`| ${[name, ...cells, ratio].join(' | ')} |`);
 }
 const { tenants } = await cluster.ask('cluster.usage', {});
 const evicted = tenants.find(({ tenant }) => tenant === 'default')?.evicted ?? NaN;

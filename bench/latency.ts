@@ -3,7 +3,7 @@
  *
  * The options of `support/peers.ts` select the other servers.
  *
- *     npm run bench -- latency [--rounds 10] [--seconds 1] [--rates 10000,20000,40000]
+ *     npm run bench -- latency [--rounds 5] [--seconds 3] [--rates 10000,20000,40000]
  *                              [--expiring 100000] [--priority real-time]
  *
  * Each server is pinned to one core and the load generator to the other. The load is open-loop:
@@ -26,11 +26,12 @@ import { writeExpiring } from './support/expiring-records.ts';
 import { NOTED_WORKLOAD, NotingLoad, percentilesOf, type Span } from './support/noting-load.ts';
 import { inTurn, peerOptions, ratioToBest, startAll, stopAll } from './support/peers.ts';
 import { CLIENT_CORE, describeMachine } from './support/redis-servers.ts';
+import { ROUND_SECONDS } from './support/rounds.ts';
 
 const { values } = parseArgs({
   options: {
-    rounds: { type: 'string', default: '10' },
-    seconds: { type: 'string', default: '1' },
+    rounds: { type: 'string', default: '5' },
+    seconds: { type: 'string', default: `${ROUND_SECONDS}` },
     rates: { type: 'string', default: '10000,20000,40000' },
     expiring: { type: 'string', default: '0' },
     priority: { type: 'string', default: 'real-time' },

@@ -2,11 +2,11 @@
  * The headline benchmark: throughput and CPU time of common workloads, compared with Redis and Valkey.
  *
  *     npm run bench -- redis [--server PATH]... [--pipelines 1,16] [--only 'core|large|GET|BullMQ']
- *                            [--rounds 5] [--seconds 1] [--first-seconds 1.2] [--against-checkout PATH]
+ *                            [--rounds 5] [--seconds 3] [--first-seconds 1.2] [--against-checkout PATH]
  *
  * One process of the built package serves all workloads. All servers are pinned to one core and
- * redis-benchmark, with 50 connections, to another. They take turns with the same number of requests. A
- * row has the medians of its rounds, and our ratios to the best of the other servers, with their range:
+ * redis-benchmark, with 50 connections, to another. They take turns with the same number of requests,
+ * for at least `--seconds` each. A row has the medians of its rounds, and our ratios to the best of the other servers, with their range:
  * above 1, we are ahead. The first round, which includes JIT compilation, is reported separately. Where
  * our core is well below 100% busy the client is the limit, and only the CPU ratio tells the servers apart.
  */
@@ -18,6 +18,7 @@ import { runBullMqJobs } from './support/bullmq-load.ts';
 import { inTurn, ratioToBest } from './support/peers.ts';
 import { measure, type Sample } from './support/redis-client.ts';
 import { describeMachine } from './support/redis-servers.ts';
+import { inRounds, rangeText, ROUND_SECONDS } from './support/rounds.ts';
 import { type SecuredServer, startSecured } from './support/secured-servers.ts';
 import { type Workload, WORKLOADS } from './support/workloads.ts';
 
@@ -25,7 +26,7 @@ const CONNECTIONS = 50;
 /** With this many random writes for each key, 2% of the keys are missing. */
 const FILLS_PER_KEY = 4;
 
-/** Jobs per round. The warm-up is two rounds. */
+/** Jobs in each of the two rounds of the warm-up. */
 const JOBS = 3000;
 /** The time for a new node's own warm-up. */
 const START_MS = 5000;
@@ -37,7 +38,7 @@ const { values: flags } = parseArgs({
     pipelines: { type: 'string', default: '1,16' },
     only: { type: 'string', default: '' },
     rounds: { type: 'string', default: '5' },
-    seconds: { type: 'string', default: '1' },
+    seconds: { type: 'string', default: `${ROUND_SECONDS}` },
     'first-seconds': { type: 'string', default: '1.2' },
   },
 });
@@ -58,6 +59,8 @@ interface Ratios {
   readonly throughput: number;
   readonly perCpuSecond: number;
   readonly firstRound: number;
+  /** The ratios of each round. */
+  readonly each: Readonly<Record<'perCpuSecond' | 'throughput', readonly number[]>>;
 }
 
 /** By server. */
@@ -70,7 +73,7 @@ await using started = await startSecured(flags.server, flags['against-checkout']
 const { servers } = started;
 const workloads = WORKLOADS.filter(({ name, group }) => only.test(name) || only.test(group));
 await sleep(START_MS);
-console.log(`${describeMachine()}; medians of ${rounds} rounds of about ${seconds} s`);
+console.log(`${describeMachine()}; medians of ${rounds} rounds of at least ${seconds} s`);
 for (const pipeline of pipelines) {
   if (workloads.length > 0) printHead(`Pipeline ${pipeline}`);
   const rows = new Map<Workload, Ratios>();
@@ -84,32 +87,33 @@ for (const pipeline of pipelines) {
 }
 if (only.test('BullMQ')) {
   printHead('Jobs');
-  const first = await onEach(runJobs);
-  await onEach(runJobs);
-  printRow('BullMQ add and process', { first, rounds: await inRounds(runJobs) });
+  const first = await onEach((server) => runJobs(server, JOBS));
+  const warm = await onEach((server) => runJobs(server, JOBS));
+  printRow('BullMQ add and process', { first, rounds: await roundsOf(runJobs, warm, seconds) });
 }
 
-async function runJobs(server: SecuredServer): Promise<Sample> {
+async function runJobs(server: SecuredServer, jobs: number): Promise<Sample> {
   await server.flush();
   const [before, startMs] = [readCpuTime(server.pid), performance.now()];
-  await runBullMqJobs(server.port, JOBS);
+  await runBullMqJobs(server.port, jobs);
   const after = readCpuTime(server.pid);
   if (before === undefined || after === undefined) throw new Error(`${server.name} has stopped`);
   return {
-    operationsPerSecond: (JOBS * 1000) / (performance.now() - startMs),
-    userUs: ((after.userMs - before.userMs) * 1000) / JOBS,
-    systemUs: ((after.systemMs - before.systemMs) * 1000) / JOBS,
+    operationsPerSecond: (jobs * 1000) / (performance.now() - startMs),
+    userUs: ((after.userMs - before.userMs) * 1000) / jobs,
+    systemUs: ((after.systemMs - before.systemMs) * 1000) / jobs,
   };
 }
 
 async function compare(workload: Workload, pipeline: number): Promise<Samples> {
-  const { keyCount, request, fill, consumes } = workload;
+  const { keyCount, request, fill, consumes, grows } = workload;
   const load = { pipeline, connections: CONNECTIONS, valueBytes: 1, keyCount };
   const write = async (server: SecuredServer, requests: number): Promise<void> => {
     if (fill !== undefined)
       await measure(server, { ...load, pipeline: 16, command: fill, requests });
   };
   const run = async (server: SecuredServer, requests: number): Promise<Sample> => {
+    if (grows) await server.flush();
     if (consumes) await write(server, requests + CONNECTIONS * pipeline);
     const { port, options } = workload.group === 'tls' ? server.tls : { ...server, options: [] };
     return measure({ ...server, port }, { ...load, command: request, requests, options });
@@ -127,10 +131,10 @@ async function compare(workload: Workload, pipeline: number): Promise<Samples> {
     const { operationsPerSecond } = await run(servers[servers.length - 1], requests);
     if (requests / operationsPerSecond > 0.04) rate = operationsPerSecond;
   }
-  const runFor = (duration: number) => (server: SecuredServer) =>
-    run(server, Math.max(least, Math.ceil(rate * duration)));
-  const first = await onEach(runFor(Number(flags['first-seconds'])));
-  return { first, rounds: await inRounds(runFor(roundSeconds)) };
+  const runAtLeast = (server: SecuredServer, requests: number) =>
+    run(server, Math.max(least, Math.ceil(requests)));
+  const first = await onEach((server) => runAtLeast(server, rate * Number(flags['first-seconds'])));
+  return { first, rounds: await roundsOf(runAtLeast, first, roundSeconds) };
 }
 
 async function onEach(run: (server: SecuredServer) => Promise<Sample>): Promise<Sample[]> {
@@ -139,14 +143,21 @@ async function onEach(run: (server: SecuredServer) => Promise<Sample>): Promise<
   return samples;
 }
 
-async function inRounds(run: (server: SecuredServer) => Promise<Sample>): Promise<Sample[][]> {
-  const samples = servers.map((): Sample[] => []);
-  for (let round = 0; round < rounds; round++) {
+/** @param before samples from which the size of a round is estimated */
+async function roundsOf(
+  run: (server: SecuredServer, requests: number) => Promise<Sample>,
+  before: readonly Sample[],
+  roundSeconds: number,
+): Promise<Sample[][]> {
+  const perSecond = Math.max(...before.map((sample) => sample.operationsPerSecond));
+  return inRounds({ rounds, seconds: roundSeconds, perSecond }, async (requests, round) => {
+    const samples: Array<Sample & { readonly seconds: number }> = [];
     for (const [at, server] of inTurn([...servers.entries()], round)) {
-      samples[at].push(await run(server));
+      const sample = await run(server, requests);
+      samples[at] = { ...sample, seconds: requests / sample.operationsPerSecond };
     }
-  }
-  return samples;
+    return samples;
+  });
 }
 
 function printHead(title: string): void {
@@ -169,15 +180,21 @@ function printRow(name: string, { first, rounds: samples }: Samples): Ratios {
   );
   const firstRound = ratioToBest(first.map((sample) => [rateOf(sample)])).ratio;
   console.log(row(name, ...cells, busy, throughput.text, perCpuSecond.text, firstRound.toFixed(2)));
-  return { name, throughput: throughput.ratio, perCpuSecond: perCpuSecond.ratio, firstRound };
+  const each = { throughput: throughput.each, perCpuSecond: perCpuSecond.each };
+  return { name, each, throughput: throughput.ratio, perCpuSecond: perCpuSecond.ratio, firstRound };
 }
 
 function printSummary(group: string, rows: readonly Ratios[]): void {
   const blank = Array<string>(servers.length + 1).fill('');
   const columns = ['throughput', 'perCpuSecond', 'firstRound'] as const;
-  const means = columns.map((column) =>
-    Math.exp(rows.reduce((sum, it) => sum + Math.log(it[column]), 0) / rows.length).toFixed(2),
-  );
+  const meanOf = (ratioOf: (row: Ratios) => number): number =>
+    Math.exp(rows.reduce((sum, it) => sum + Math.log(ratioOf(it)), 0) / rows.length);
+  const means = columns.map((column) => {
+    const mean = meanOf((it) => it[column]).toFixed(2);
+    if (column === 'firstRound') return mean;
+    const each = Array.from({ length: rounds }, (_, at) => meanOf((it) => it.each[column][at]));
+    return `${mean} ${rangeText(each)}`;
+  });
   const worsts = columns.map((column) => {
     const worst = rows.reduce((least, it) => (it[column] < least[column] ? it : least));
     return `${worst[column].toFixed(2)} (${worst.name})`;

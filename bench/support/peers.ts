@@ -23,6 +23,7 @@ import {
   startNodeOf,
   startPinned,
 } from './redis-servers.ts';
+import { rangeText } from './rounds.ts';
 
 export const peerOptions = {
   server: { type: 'string', multiple: true },
@@ -77,13 +78,12 @@ export function inTurn<Item>(items: readonly Item[], round: number): readonly It
 export function ratioToBest(
   [ours, ...others]: ReadonlyArray<readonly number[]>,
   best = Math.max,
-): { readonly ratio: number; readonly text: string } {
+): { readonly ratio: number; readonly each: readonly number[]; readonly text: string } {
   const medians = others.map((rounds) => median(rounds));
   const peer = others[medians.indexOf(best(...medians))];
   const ratio = median(ours) / median(peer);
   const each = ours.map((score, round) => score / peer[round]);
-  const range = [Math.min(...each), Math.max(...each)].map((it) => it.toFixed(2)).join('–');
-  return { ratio, text: `${ratio.toFixed(2)} (${range})` };
+  return { ratio, each, text: `${ratio.toFixed(2)} ${rangeText(each)}` };
 }
 
 async function startServer(program: string, ioThreads?: string): Promise<Contender> {

@@ -13,9 +13,11 @@ export interface Workload {
   readonly fill?: readonly string[];
   /** Whether each request uses up what one `fill` has written. */
   readonly consumes?: true;
+  /** Whether its data would grow from round to round, so that each round starts empty. */
+  readonly grows?: true;
 }
 
-type Requests = Pick<Workload, 'keyCount' | 'request' | 'fill' | 'consumes'>;
+type Requests = Pick<Workload, 'keyCount' | 'request' | 'fill' | 'consumes' | 'grows'>;
 
 const words = (text: string): string[] => text.split(' ');
 
@@ -60,7 +62,7 @@ const CORE: Record<string, Requests> = {
   'SADD, 100,000 members': { keyCount: 100_000, request: words(`SADD set m:${RANDOM}`) },
   'ZADD, 100,000 members': { keyCount: 100_000, request: zadd },
   'ZRANGE of 10': { keyCount: 100_000, request: words('ZRANGE z 500 509 WITHSCORES'), fill: zadd },
-  LPUSH: { keyCount: 1, request: lpush },
+  LPUSH: { keyCount: 1, request: lpush, grows: true },
   'LRANGE of 100': { keyCount: 1000, request: words('LRANGE l 0 99'), fill: lpush },
   RPOP: { keyCount: 1, request: words('RPOP l'), fill: lpush, consumes: true },
   'XADD MAXLEN ~': { keyCount: 1, request: words('XADD x MAXLEN ~ 10000 * a 1 b 2') },

@@ -54,9 +54,9 @@ export async function compareFailovers(site: Site, options: FailoverOptions): Pr
   const theirs = hasValkey ? await measureValkey(site, options) : [];
   console.log(`\n${describeMachine()}\n`);
   console.log(
-    '| Fault | Times | Median | Worst | Median / Valkey | Worst / Valkey | Other keys, worst |',
+    '| Fault | Times | Best | Median | Worst | Median / Valkey | Worst / Valkey | Other keys, worst |',
   );
-  console.log('| --- | --: | --: | --: | --: | --: | --: |');
+  console.log('| --- | --: | --: | --: | --: | --: | --: | --: |');
   for (const row of [...ours, ...theirs]) {
     const { medianMs, worstMs, otherKeysMs } = statisticsOf(row);
     const base = theirs
@@ -70,6 +70,7 @@ export async function compareFailovers(site: Site, options: FailoverOptions): Pr
     const cells = [
       row.name,
       row.samples.length,
+      seconds(Math.min(...row.samples.map(({ failoverMs }) => failoverMs))),
       seconds(medianMs),
       seconds(worstMs),
       ...ratios,

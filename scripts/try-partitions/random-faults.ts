@@ -39,6 +39,7 @@ export async function runRandomFaults(site: Site, options: FaultOptions): Promis
   await using cluster = await CachectlCluster.start(site, machines, replicas);
   using workload = new Workload(cluster.targets);
   const violations: string[] = [];
+  const totals = new Map<string, number>();
   const endMs = nowMs() + options.seconds * 1000;
   for (let episode = options.episode; nowMs() < endMs; episode++) {
     const faults = drawEpisode(seed, episode, machines);
@@ -60,12 +61,44 @@ export async function runRandomFaults(site: Site, options: FaultOptions): Promis
       ...(hasRecovered ? [] : [`no recovery: ${history.health.at(-1)?.problems.join('; ')}`]),
     ];
     say(`  ${summaryOf(history)}`);
+    for (const [name, count] of countsOf(faults, history, found.length)) {
+      totals.set(name, (totals.get(name) ?? 0) + count);
+    }
     for (const violation of found) say(`  VIOLATION ${violation}`);
     violations.push(...found.map((violation) => `seed ${seed}, episode ${episode}: ${violation}`));
     if (!hasRecovered) break;
     await cluster.settle();
   }
+  console.log(`\n| Seed ${seed}, ${options.seconds} s | Count |\n| --- | --: |`);
+  for (const [name, count] of totals) console.log(`| ${name} | ${count.toLocaleString('en')} |`);
   return violations;
+}
+
+/** One episode's part of the table of totals. */
+function countsOf(
+  faults: readonly Fault[],
+  { keys, receipts, mayLoseDurableWrites: mayLose }: History,
+  violations: number,
+): Array<readonly [string, number]> {
+  const lost = (isDurable: boolean): number =>
+    keys.filter((key) => key.isDurable === isDurable).flatMap(lostWrites).length;
+  const ofKind = (kind: Fault['kind']): number => faults.filter((it) => it.kind === kind).length;
+  return [
+    ['Episodes', 1],
+    ['Power losses', ofKind('power loss')],
+    ['Killed processes', ofKind('kill')],
+    ['Partitions', ofKind('partition')],
+    ['Pauses', ofKind('pause')],
+    ['Failovers of a shard', receipts.filter(({ kind }) => kind === 'failover').length],
+    ['Acknowledged writes', keys.flatMap(acknowledged).length],
+    ['Lost with `--ack primary`', lost(false)],
+    [
+      'Lost with `replica` or `quorum`, with all copies away beyond the wait',
+      mayLose ? lost(true) : 0,
+    ],
+    ['Lost with `replica` or `quorum` otherwise', mayLose ? 0 : lost(true)],
+    ['Violations', violations],
+  ];
 }
 
 async function record(
