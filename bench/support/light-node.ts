@@ -162,8 +162,7 @@ export class LightNode {
     this.#runtime.timers.after(HEARTBEAT_MS, () => this.#beat());
     if (!this.#isRegistered) return;
     const sentAtUs = this.#runtime.clock.monotonicUs();
-    const isAnswered = this.#leasedUntilUs - sentAtUs >= (CALL_MS - 1.5 * HEARTBEAT_MS) * 1000;
-    const { method, body } = this.#series.next(this.#heartbeat(), isAnswered);
+    const { method, body } = this.#series.next(this.#heartbeat());
     this.#client.call(method, body, CALL_MS, (outcome) => {
       if (this.#isClosed) return;
       if (!outcome.ok) this.#series.restart();

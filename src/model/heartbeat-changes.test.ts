@@ -65,7 +65,7 @@ test('a leader gets exactly the heartbeat that the node has made, or refuses it'
     for (const [at, { node, shards, fate }] of steps.entries()) {
       const changed = made.shards.map((shard, index) => ({ ...shard, ...shards.at(index) }));
       made = heartbeatCallSchema.parse(overWire({ ...made, shards: changed, ...node }));
-      const { method, body } = series.next(made, false);
+      const { method, body } = series.next(made);
       if (fate === 'finds a new leader') known = undefined;
       isGap ||= fate !== 'arrives';
       if (fate === 'is lost') continue;
@@ -90,10 +90,10 @@ test('a leader gets exactly the heartbeat that the node has made, or refuses it'
 
 test('the short form is used only after a leader has accepted a full heartbeat', () => {
   const series = new HeartbeatSeries();
-  const next = () => series.next(FIRST, true);
+  const next = () => series.next(FIRST);
   expect([next().method, next().method]).toEqual(['node.heartbeat', 'node.heartbeat']);
   series.accepted();
-  expect(next()).toEqual({ method: 'node.heartbeat-changes', body: { number: 3, mayWait: true } });
+  expect(next()).toEqual({ method: 'node.heartbeat-changes', body: { number: 3 } });
   series.restart();
   expect(next().method).toBe('node.heartbeat');
 });

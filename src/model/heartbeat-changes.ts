@@ -32,8 +32,6 @@ interface HeartbeatChanges {
   load?: Fields;
   /** Each of `SHARD_COUNTS` that has changed in any shard, with its value for every shard. */
   shards?: Record<string, readonly unknown[]>;
-  /** The node's lease has time left, so the reply may wait for the leader's next Raft heartbeat. */
-  mayWait?: true;
 }
 
 /** The node's side: numbers its heartbeats, and shortens those that it can. */
@@ -54,8 +52,8 @@ export class HeartbeatSeries {
     this.#isAccepted = false;
   }
 
-  /** The call to make for this heartbeat. `mayWait`: see `HeartbeatChanges`. */
-  next(call: HeartbeatCall, mayWait: boolean): { readonly method: string; readonly body: unknown } {
+  /** The call to make for this heartbeat. */
+  next(call: HeartbeatCall): { readonly method: string; readonly body: unknown } {
     const fields: Fields = call;
     const values = FIELDS.map((field) => comparable(fields[field]));
     const changes: HeartbeatChanges = { number: ++this.#number };
@@ -66,7 +64,6 @@ export class HeartbeatSeries {
     this.#values = values;
     this.#shards = call.shards;
     if (!isShort) return { method: 'node.heartbeat', body: { ...call, number: changes.number } };
-    if (mayWait) changes.mayWait = true;
     return { method: 'node.heartbeat-changes', body: changes };
   }
 

@@ -86,7 +86,8 @@ export class Leader {
       this.#isOver = true;
       return;
     }
-    const isSent = this.reads.beganAtUs >= this.#heartbeatDueUs;
+    // A round of reads is a heartbeat too.
+    const isSent = this.reads.beganAtUs > nowUs - heartbeatIntervalUs;
     this.#heartbeatDueUs = (isSent ? this.reads.beganAtUs : nowUs) + heartbeatIntervalUs;
     if (!isSent) this.replication.heartbeat(this.reads.context);
   }

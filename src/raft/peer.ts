@@ -35,10 +35,7 @@ import type { Configuration, Index, PeerId, RefusalReason, Term } from './types.
 export interface PeerObserver {
   /** After each step, before its effects are performed. */
   onStep?(core: RaftCore, input: Input, effects: Effects): void;
-  /**
-   * Its timer has fired: on a leader, once per heartbeat interval. Reads that are requested here are
-   * confirmed by that heartbeat, and cost no further messages.
-   */
+  /** Its timer has fired: on a leader, at least once per heartbeat interval. */
   onTimer?(): void;
   /** The peer has stopped permanently after a fatal error. */
   onFailure?(error: Error): void;
@@ -108,8 +105,6 @@ export class RaftPeer {
   readonly #proposer: Proposer;
   readonly #leaderProbe: LeaderProbe;
   #inputs: Input[] = [];
-  /** The reads that the core has not been given yet. */
-  readonly #newReads: number[] = [];
   #isStepping = false;
   #isStopped = false;
   /** The value last passed to the core. */
@@ -178,7 +173,7 @@ export class RaftPeer {
     }
     const read = this.#nextNumber();
     this.#reads.add(read, done);
-    if (this.#newReads.push(read) === 1) this.#later(() => this.#beginReads());
+    this.#later(() => this.#step({ kind: 'read', read }));
   }
 
   /**
@@ -287,10 +282,6 @@ export class RaftPeer {
     for (const { number, commands } of this.#batches.splice(0)) {
       this.#step({ kind: 'propose', proposal: number, commands });
     }
-  }
-
-  #beginReads(): void {
-    for (const read of this.#newReads.splice(0)) this.#step({ kind: 'read', read });
   }
 
   #administer(input: Input, done: (outcome: AdministrationOutcome) => void): void {
@@ -411,9 +402,7 @@ export class RaftPeer {
     }
     if (waitLimitUs > 0 && core.isLeaderSilent(nowUs)) this.#probeLeader();
     this.#parts.observer.onTimer?.();
-    // The reads go first, so that the round which confirms them is the heartbeat.
-    for (const read of this.#newReads.splice(0)) this.#inputs.push({ kind: 'read', read });
-    if (core.wakeAtUs <= nowUs || this.#inputs.length > 0) this.#step({ kind: 'tick' });
+    if (core.wakeAtUs <= nowUs) this.#step({ kind: 'tick' });
     else this.#armTimer();
   }
 

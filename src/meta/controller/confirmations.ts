@@ -1,9 +1,6 @@
 /**
  * Batches leadership confirmations for heartbeats. Each round costs a round trip to every peer, and
  * a thousand nodes would otherwise need four thousand rounds per second.
- *
- * A heartbeat is confirmed only by a round that began after it arrived. One that can wait starts no
- * round of its own: the next Raft heartbeat, which is sent anyway, serves as its round.
  */
 import type { Clock, Timers } from '../../base/runtime/index.ts';
 
@@ -42,16 +39,6 @@ export class Confirmations {
     const waitUs = this.#beganAtUs + PER_NODE_US * state.nodes.size - clock.monotonicUs();
     if (waitUs >= WAIT_US_MIN) timers.after(waitUs / 1000, () => this.#begin());
     else this.#begin();
-  }
-
-  /** Like `ask`, but waits for `flush` or for another caller's round. */
-  join(done: (leads: boolean) => void): void {
-    this.#waiting.push(done);
-  }
-
-  /** Begins a round now if anyone is waiting. */
-  flush(): void {
-    if (this.#waiting.length > 0 && !this.#isDue) this.#begin();
   }
 
   #begin(): void {

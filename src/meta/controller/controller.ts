@@ -126,8 +126,6 @@ export class Controller {
   /** Whether anything but load figures has changed since the last tick. */
   #hasChanges = false;
   #restCheckAtUs = 0;
-  /** False with an external store, where there is no Raft peer. */
-  #hasPulse = false;
   #isStopped = false;
 
   constructor(host: ControllerHost, options: ControllerOptions) {
@@ -205,14 +203,11 @@ export class Controller {
     this.#loops.stop();
     this.#commits.stop();
     this.#functions.stop();
-    this.#confirmations.flush();
   }
 
-  /** To be called when the Raft peer's timer fires, before its heartbeat. Without it, no rest. */
+  /** To be called when the Raft peer's timer fires. Without it, no rest. */
   pulse(): void {
     const nowUs = this.#nowUs();
-    this.#hasPulse = true;
-    this.#confirmations.flush();
     if (this.#timer !== undefined) {
       if (!this.#mayRest(nowUs)) return;
       this.#timer.cancel();
@@ -320,13 +315,13 @@ export class Controller {
       return;
     }
     if (reported.tenants !== previous?.tenants) this.#loops.usageChanged(this.#nowUs());
-    this.#heard(session, reported, changes['mayWait'] === true ? 'routine' : 'short', answer);
+    this.#heard(session, reported, 'short', answer);
   }
 
   #heard(
     session: RpcSession,
     reported: HeartbeatCall,
-    form: 'full' | 'short' | 'routine',
+    form: 'full' | 'short',
     answer: Answer,
   ): void {
     if (this.#refusesForRestore(answer)) return;
@@ -346,14 +341,10 @@ export class Controller {
       this.#answerHeartbeat(heartbeat, leaseMs, takesChanges, answer);
       return;
     }
-    const confirmed = (leads: boolean): void => {
+    this.#confirmations.ask((leads) => {
       if (!leads || this.#isStopped) answer({ ok: false, error: this.#host.notLeading() });
       else this.#answerHeartbeat(heartbeat, leaseMs, takesChanges, answer);
-    };
-    // A leader that lags would delay the reply by more than one Raft heartbeat.
-    const isPunctual = this.#hasPulse && localLagUs(this.#host.runtime.timers) === 0;
-    if (form === 'routine' && isPunctual) this.#confirmations.join(confirmed);
-    else this.#confirmations.ask(confirmed);
+    });
   }
 
   #report(session: RpcSession, body: unknown, answer: Answer): void {

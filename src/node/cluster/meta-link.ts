@@ -334,9 +334,9 @@ export class MetaLink {
     this.#heartbeatTimer = this.#runtime.timers.after(heartbeatMs, () => this.#heartbeat());
     const nowUs = this.#runtime.clock.monotonicUs();
     this.lease.tick(nowUs);
-    const isAnswered = this.lease.grantedMs(nowUs) >= this.#leaseMs - 1.5 * heartbeatMs;
-    this.#beat(isAnswered);
-    if (!isAnswered) this.#reportLeaderLate();
+    this.#beat();
+    // The previous heartbeat has not been answered.
+    if (this.lease.grantedMs(nowUs) < this.#leaseMs - 1.5 * heartbeatMs) this.#reportLeaderLate();
   }
 
   #reportLeaderLate(): void {
@@ -384,8 +384,7 @@ export class MetaLink {
     });
   }
 
-  /** @param mayWait whether it is a regular one, and the previous one has renewed the lease */
-  #beat(mayWait = false): void {
+  #beat(): void {
     const registration = this.#registration;
     if (this.#client === undefined || registration === undefined || this.#isWary) return;
     if (this.#heartbeatsInFlight >= HEARTBEATS_MAX) return;
@@ -410,7 +409,7 @@ export class MetaLink {
     const isNumbered =
       !isOlder && hasFeature(this.#pushes.mapTaken?.featureVersion ?? 0, 'heartbeatChanges');
     const { method, body } = isNumbered
-      ? this.#series.next(call, mayWait)
+      ? this.#series.next(call)
       : { method: 'node.heartbeat', body: call };
     this.#client.call(method, body, this.#leaseMs, (outcome) => {
       this.#heartbeatsInFlight--;

@@ -48,13 +48,14 @@ test('an idle cluster sets few timers, sends few bytes and takes few snapshots',
   // Four full heartbeats have 35 KB.
   expect(activity.nodeBytes).toBeLessThan(1200);
   // The Raft heartbeats, and a few that fire once a second.
-  expect(activity.leaderTimers).toBeLessThan(23);
+  expect(activity.leaderTimers).toBeLessThan(28);
   expect(activity.followerTimers).toBeLessThan(13);
-  // A Raft round for each heartbeat of the four members would add 32.
-  expect(activity.followerSteps).toBeLessThan(52);
+  // A Raft round for each heartbeat of the four members, some of which replace Raft's own.
+  expect(activity.followerSteps).toBeLessThan(78);
   expect(activity.proxyTimers).toBeLessThan(15);
   expect(activity.snapshots).toBeLessThan(3);
-  // Replication has timers of its own.
+  // Replication adds a poll and a rare tick for each link.
+  expect(activity.nodeTimers).toBeLessThan(30);
   expect(activityOf(idleCluster({ replicas: 0 })).nodeTimers).toBeLessThan(15);
 });
 
