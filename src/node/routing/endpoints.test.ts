@@ -20,6 +20,20 @@ test('a member with a certificate uses plaintext only once it knows that a node 
   expect(book.wayTo(other)).toEqual([at(7400), 'plain']);
 });
 
+test.each([
+  [true, 'members'],
+  [undefined, 'plain'],
+] as const)(
+  'beside a node with isOnly %s, one that is not listed yet gets %s',
+  (isOnly, security) => {
+    const book = new EndpointBook(self, true);
+    const joined = { ...other, id: nodeIdOfName('n2') };
+    book.takeNodes([other, joined]);
+    book.takePorts([{ id: other.id, port: 7401, ...(isOnly && { isOnly }) }]);
+    expect(book.wayTo(joined)).toEqual([at(7400), security]);
+  },
+);
+
 test('a member without a certificate uses plaintext at once', () => {
   expect(new EndpointBook(self, false).wayTo(other)).toEqual([at(7400), 'plain']);
 });

@@ -5,7 +5,7 @@
  * A node without such a port, as during a migration to TLS, is listed at the address of the
  * answering node, which forwards requests to it: see `client-compat/forwarders.ts`.
  */
-import type { MapNode, NodeId, SecurePort } from '../../model/index.ts';
+import { isProxy, type MapNode, type NodeId, type SecurePort } from '../../model/index.ts';
 import type { Address, Security } from '../../base/runtime/index.ts';
 import { replicaEndpointOf } from './replica-identity.ts';
 import type { TopologyNode } from './topology.ts';
@@ -66,9 +66,19 @@ export class EndpointBook {
   /** The address and security for forwarding requests to a node. */
   wayTo({ id, host, port }: MapNode): readonly [Address, Security] {
     // The map can arrive first. Its port may be a TLS port, and the greeting holds a credential.
-    const secure = this.#ports.get(id)?.port ?? (this.#knowsPorts ? undefined : port);
+    const secure = this.#ports.get(id)?.port ?? (this.#expectsPlain() ? undefined : port);
     const isSecure = this.#speaksTls && secure !== undefined;
     return isSecure ? [{ host, port: secure }, 'members'] : [{ host, port }, 'plain'];
+  }
+
+  /** Where all nodes serve only TLS, one that is not listed has just joined. */
+  #expectsPlain(): boolean {
+    const listed = this.#nodes.flatMap((node) =>
+      isProxy(node) ? [] : (this.#ports.get(node.id) ?? []),
+    );
+    return (
+      this.#knowsPorts && (listed.length === 0 || listed.some(({ isOnly }) => isOnly !== true))
+    );
   }
 
   #tick(): void {
