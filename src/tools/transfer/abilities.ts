@@ -65,7 +65,7 @@ export function whyNotHeld(
     return 'possibly lost: a node or proxy is too old or does not answer';
   return datasetId === imported.datasetId
     ? undefined
-    : 'possibly lost in a restart, failover, move or flush since the import began';
+    : 'possibly lost in a restart, failover, move or flush since the import';
 }
 
 /**

@@ -13,8 +13,8 @@ const FORMAT = 'cachectl import record 2';
 const DIGEST_BYTES = 32;
 
 export class ImportRecord {
-  /** The namespace's, before the first write. NaN if it was unknown. */
-  readonly datasetId: number;
+  /** The namespace's before the first write, or at the cutover of a live import. NaN if it was unknown. */
+  datasetId: number;
   #copied = new KeySet();
   #skipped = new KeySet();
   readonly #databases: DatabaseMap | undefined;

@@ -141,6 +141,8 @@ export class Mirror {
     const [source, target, tally] = [this.#source, this.#target, this.#tally];
     const drain = async (): Promise<void> => {
       for (let isDone = false; !isDone;) isDone = await this.#step(true);
+      // What the target has lost so far is copied again, or found missing below.
+      if (tally.record !== undefined) tally.record.datasetId = target.datasetId ?? NaN;
     };
     const isAnnounced = (key: Buffer): boolean => this.#isDirty(key);
     const lag = await source.catchUp(true);
