@@ -92,6 +92,14 @@ test.each([...TYPED.timestamp, ...TYPED['nested timestamps']])(
   },
 );
 
+test('an entry of 0.2.0 that fails the schema is loaded again', async () => {
+  const cache = await connect();
+  await cache.put({ key: `report:${jsonOf([DAY])}`, value: { sum: '1' } });
+  const schema = z.object({ total: z.number() });
+  const report = cache.wrap((_day: string) => ({ total: 2 }), { key: 'report', schema });
+  expect(await report(DAY)).toEqual({ total: 2 });
+});
+
 test('arguments with the same JSON never get the result of each other', async () => {
   const kindOf = (value: object | string) =>
     value instanceof Filter ? undefined : value.constructor.name;

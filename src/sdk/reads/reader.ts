@@ -21,6 +21,7 @@ import { LoadTimes } from './load-times.ts';
 import { unpack } from './packing.ts';
 import { Pauses } from './pauses.ts';
 import type { FillOptions, FillSettings, LoadContext } from './read-options.ts';
+import { decodeWith } from './stored-value.ts';
 
 export interface ReadStats {
   /** Reads served by the cache, including negative entries, and all other reads. */
@@ -125,10 +126,13 @@ export class Reader {
     });
   }
 
-  /** Removes a fresh value from the cache, and returns it as its loader did. A failure is a miss. */
+  /**
+   * Removes a fresh value from the cache, and returns it as its loader did. A failure is a miss, and so
+   * is a value that fails the schema.
+   */
   async take(
     key: string,
-    { codec = codecs.json<unknown>() }: Pick<FillOptions<unknown>, 'codec'>,
+    { codec = codecs.json<unknown>(), schema }: Pick<FillOptions<unknown>, 'codec' | 'schema'>,
     { graceMs, tags: wanted, ttlMs }: FillSettings,
   ): Promise<{ readonly value: unknown; readonly freshMs: number } | undefined> {
     const request = { graceMs, windowMs: graceMs, loadMs: 0, isLoading: false };
@@ -139,6 +143,7 @@ export class Reader {
       const { bytes, tags } = unpack(found.value);
       const hasTags = wanted.every((tag) => Object.hasOwn(tags, tag));
       if (!hasTags || !(await this.#values.tags.areCurrent(tags))) return undefined;
+      if (schema !== undefined) await decodeWith(codec, schema, bytes);
       return { value: await decodeCopy(codec, bytes), freshMs: found.freshMs ?? ttlMs };
     } catch (error) {
       this.#values.trouble(key, 'read', error);
