@@ -11,6 +11,11 @@ class ExamplesFirst extends CommandHelp {
     return description === undefined ? undefined : this.wrap(description);
   }
 
+  /** oclif lists each flag once, and leaves a gap wherever another flag excludes it too. */
+  protected override defaultUsage(): string {
+    return super.defaultUsage().replaceAll(/ \| (?= \||[\])])/g, '');
+  }
+
   protected override sections() {
     const sections = super.sections();
     const isExamples = (section: { header: string }) => section.header === 'EXAMPLES';

@@ -85,6 +85,12 @@ describe('syntax', () => {
     expect(warnings).toEqual([expect.stringMatching(/:3: dir: ENOENT.*Redis would not start/)]);
   });
 
+  test('the advice for a maxmemory beyond one process is a command that is accepted', () => {
+    expect(translate('maxmemory 40gb\nsave ""').warnings).toContainEqual(
+      expect.stringContaining('--processes 3 (without --redis-conf)'),
+    );
+  });
+
   test('directives without an effect are listed once', () => {
     const { warnings } = translate('maxmemory 64mb\nsave ""\nhz 5\nhz 6\ntls-ciphers HIGH');
     expect(warnings).toEqual([expect.stringMatching(/no effect: hz, tls-ciphers$/)]);

@@ -13,6 +13,13 @@ describe('help', () => {
     expect(out.indexOf('EXAMPLES')).toBeLessThan(out.indexOf('USAGE'));
   });
 
+  test.each(['init', 'sim run'])('of %s has no empty alternatives', async (command) => {
+    const { out } = await cachectl([...command.split(' '), '--help']);
+    const usage = /^USAGE\n([^]*?)\n\n/m.exec(out)?.[1];
+    expect(usage).toContain(' | ');
+    expect(usage).not.toMatch(/[[|]\s*[\]|]/);
+  });
+
   test('at top level starts with examples and lists exit codes', async () => {
     const { out } = await cachectl(['--help']);
     expect(out).toMatch(/^EXAMPLES\n {2}\$ cachectl dev /);

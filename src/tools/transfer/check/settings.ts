@@ -52,7 +52,7 @@ function memory(bytes: number): Advice {
   const processes = Math.ceil(bytes / MEMORY_BYTES_MAX);
   return {
     ...advice,
-    note: `one process allows no more: ${formatSize(bytes)} takes --processes ${processes}, or ${processes} nodes without replicas`,
+    note: `one process allows no more: ${formatSize(bytes)} takes --processes ${processes} (without --redis-conf), or ${processes} nodes without replicas`,
   };
 }
 
