@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { LIVE_SETTINGS } from '../../model/index.ts';
 import { KEY_LENGTH_MAX, VALUE_LENGTH_MAX } from '../../engine/index.ts';
 import { REQUEST_BYTES_CEILING } from '../../base/resp/index.ts';
-import { nodeSettings } from './node-settings.ts';
+import { nodeSettings, processMemory } from './node-settings.ts';
 import { nodeOptionsOf } from './node-options.ts';
 import { runNode } from './running-node.ts';
 import { readSettings } from '../input/settings.ts';
@@ -26,7 +26,10 @@ async function serves(flags: Readonly<Record<string, string>>): Promise<string> 
 
 type Edge = readonly [name: string, edge: 'min' | 'max', text: string];
 
-const edges = Object.entries(nodeSettings).flatMap(([name, { kind }]): Edge[] => {
+/** `node start` divides a larger `--memory` among its processes, or refuses it. */
+const ofOneProcess = { ...nodeSettings, memory: { kind: processMemory } };
+
+const edges = Object.entries(ofOneProcess).flatMap(([name, { kind }]): Edge[] => {
   const textOf = (value: number) => `${value}${kind.label === '<duration>' ? 'ms' : ''}`;
   const { min, max } = kind.range ?? {};
   if (min === undefined || max === undefined) return [];
