@@ -221,9 +221,11 @@ export class RaftCore {
   #dispatch(message: Message): void {
     const state = this.#state;
     switch (message.kind) {
-      case 'preVote':
-        answerPreVote(state, message, this.#hasLiveLeader());
+      case 'preVote': {
+        const isGranted = answerPreVote(state, message, this.#hasLiveLeader());
+        if (isGranted && this.#candidacy?.yieldsTo(message) === true) this.#follow();
         break;
+      }
       case 'preVoteResponse':
         if (this.#candidacy?.isAnsweredBy(message) === true) {
           this.#count(message.from, message.granted);

@@ -86,6 +86,14 @@ export class Candidacy {
     return this.role === 'preCandidate' && response.nextTerm === this.term;
   }
 
+  /**
+   * Whether to withdraw in favor of a rival's pre-vote. Peers that resume from a stall time out
+   * together, and would split the vote. The lower id goes on.
+   */
+  yieldsTo({ from, nextTerm }: PreVote): boolean {
+    return this.role === 'preCandidate' && nextTerm === this.term && from < this.#state.id;
+  }
+
   #otherVoters(): readonly PeerId[] {
     const { configuration, id } = this.#state;
     return membersOf(configuration).filter((peer) => peer !== id && isVoter(configuration, peer));
@@ -110,13 +118,15 @@ export function hasLiveLeader(state: RaftState, isLeader: boolean): boolean {
 /**
  * Answers a pre-vote. Even a peer that believes it is a learner answers, because its configuration
  * may be outdated.
+ * @returns whether it was granted.
  */
-export function answerPreVote(state: RaftState, message: PreVote, loyal: boolean): void {
+export function answerPreVote(state: RaftState, message: PreVote, loyal: boolean): boolean {
   const granted =
     message.nextTerm > state.term &&
     !loyal &&
     state.rules.isUpToDate(positionOf(message), state.votingPosition);
   state.send(message.from, { kind: 'preVoteResponse', nextTerm: message.nextTerm, granted });
+  return granted;
 }
 
 /**
