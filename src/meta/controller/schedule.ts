@@ -1,5 +1,5 @@
 /**
- * Decides when each loop is stepped, and carries out what it returns.
+ * Decides when each loop is stepped, and executes what it returns.
  *
  * All loops are stepped after a change. While the cluster is at rest (`rest.ts`), a loop is stepped
  * only at its deadline, and once a second for those that take samples.

@@ -60,7 +60,7 @@ function described(engine: Engine, domain: Parameters<Engine['flush']>[0]): stri
   return Buffer.from(journal.out.view()).toString('latin1');
 }
 
-test('a restored score of -0 keeps its sign, as in Redis, unless the set is packed anew', () => {
+test('a restored score of -0 keeps its sign, as in Redis, unless the set is repacked', () => {
   const ask = new NodeWorld().mainClient.asker(5);
   const scoreAfter = (dump: Buffer): string | undefined => {
     ask('RESTORE', 'key', '0', dump, 'REPLACE');
