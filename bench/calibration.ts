@@ -7,7 +7,6 @@
  * each seed, and `sim live`'s runner plays them against a new cluster on loopback. Both
  * sides are evaluated by the same measures, and the medians are compared.
  */
-import { cpus, release } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { retrying } from '../src/cli/live/admin.ts';
@@ -24,6 +23,7 @@ import {
 } from '../src/sim/scenarios/service/schema.ts';
 import type { ScenarioInput } from '../src/sim/scenarios/service/simulate.ts';
 import { cachectlBin } from '../test/harness/cachectl.ts';
+import { describeMachine } from './support/redis-servers.ts';
 
 const MOVES_MS_MAX = 300_000;
 
@@ -191,9 +191,7 @@ function errorOf(simulated: number, real: number): string {
   return `${simulated > real ? '+' : ''}${Math.round((100 * (simulated - real)) / real)}%`;
 }
 
-console.log(
-  `${cpus()[0].model}, ${cpus().length} cores, Linux ${release()}, Node ${process.version}`,
-);
+console.log(describeMachine());
 console.log(`\nMedians of ${seeds} simulated and ${runs} real runs, with their range.\n`);
 console.log('| Scenario | Measure | Group | Simulated | Real | Error |');
 console.log('| --- | --- | --- | --: | --: | --: |');

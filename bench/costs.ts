@@ -2,11 +2,12 @@
  * What one tenant can cost the others: stalls, CPU share, resident memory and failovers.
  *
  *     npm run bench -- costs [--rows commands,many,lua,script,share,memory,failovers] [--match REGEX]
+ *                            [--rounds 3]
  *
  * A stall is the node's CPU time while another tenant's `PING` waits. The commands come from the
  * command table (`test/conformance/costs.ts`). By default it runs the worst of each kind; `--match .`
  * runs all, which takes half an hour. The row `many` has very many keys or channels, and a replica.
- * The row `libraries` times `FUNCTION LOAD`. Linux only.
+ * The row `libraries` times `FUNCTION LOAD`. Each round has new clusters. Linux only.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -21,6 +22,7 @@ import {
 } from './support/cost-limits.ts';
 import { scenes } from './support/cost-scenes.ts';
 import { CLIENT_CORE, describeMachine, startNode, pin } from './support/redis-servers.ts';
+import { spreadText } from './support/rounds.ts';
 
 const WORST = [
   /^restore, (string|stream|hash), compressed, directly/,
@@ -48,6 +50,7 @@ const { values: flags } = parseArgs({
     rows: { type: 'string', default: 'commands,many,lua,script,share,memory,failovers' },
     size: { type: 'string', default: '1000000' },
     match: { type: 'string' },
+    rounds: { type: 'string', default: '3' },
   },
 });
 const size = Number(flags.size);
@@ -60,15 +63,20 @@ const matched = flags.match === undefined ? undefined : [new RegExp(flags.match)
 // Building the payloads takes seconds.
 const cases = rows.has('commands') || rows.has('failovers') ? costCases(size) : [];
 
+interface Stall {
+  readonly ms: number;
+  readonly title: string;
+}
+
 function printStalls(stalls: readonly number[], title: string, error: string): void {
   const times = stalls.map((ms) => ms.toFixed(0).padStart(5)).join('');
   console.log(`${times}  ${title} ${error.slice(0, 60)}`);
 }
 
-async function failoversOf({ cluster }: CostCluster): Promise<string> {
+async function failoversOf({ cluster }: CostCluster): Promise<number> {
   // Long enough for a lease to run out.
   await sleep(2000);
-  return `${(await cluster.ask('receipt.list', {})).receipts.length}`;
+  return (await cluster.ask('receipt.list', {})).receipts.length;
 }
 
 /** Prints each command's stalls, and returns the longest on each node with its title. */
@@ -76,7 +84,7 @@ async function runCommands(
   cluster: CostCluster,
   client: CostClient,
   patterns: readonly RegExp[],
-): Promise<string[]> {
+): Promise<Stall[]> {
   const longest = cluster.nodes.map(() => ({ ms: 0, title: '' }));
   // A replica has applied everything once it has acknowledged it.
   const settle = async () => client.send([['WAIT', `${cluster.nodes.length - 1}`, '20000']]);
@@ -103,24 +111,30 @@ async function runCommands(
       }
     }
   }
-  return longest.map(({ ms, title }) => `${ms.toFixed(0)} ms (${title})`);
+  return longest;
 }
 
-const table: string[][] = [];
-const quartersOf = (times: number[]): string => `${times.map((ms) => ms.toFixed(0)).join(', ')} ms`;
-pin(process.pid, CLIENT_CORE);
-console.log(`${describeMachine()}\n${size} elements; stalls in ms of CPU time`);
+/** The figures of each round, by the row's label. `title` names the case that gave a figure. */
+const table = new Map<string, Array<{ value: number; title: string; target: string }>>();
 
-if (['commands', 'lua', 'script', 'share', 'libraries'].some((row) => rows.has(row))) {
+function note(label: string, value: number, target: string, title = ''): void {
+  table.set(label, [...(table.get(label) ?? []), { value, title, target }]);
+}
+
+function noteStall(label: string, { ms, title }: Stall, targetMs: number): void {
+  note(`${label}, ms`, ms, `${targetMs}`, title);
+}
+
+function noteQuarters(label: string, times: readonly number[]): void {
+  for (const [at, ms] of times.entries()) note(`${label}, quarter ${at + 1}, ms`, ms, 'equal');
+}
+
+async function measureOneNode(): Promise<void> {
   await using cluster = await CostCluster.start(0);
   const [client] = await cluster.tenant('heavy', ['--script-timeout', '10s']);
   if (rows.has('commands')) {
     const [longest] = await runCommands(cluster, client, matched ?? WORST);
-    table.push([
-      `longest stall of another tenant, commands on ${size} elements`,
-      longest,
-      '100 ms',
-    ]);
+    noteStall(`longest stall of another tenant, commands on ${size} elements`, longest, 100);
     await client.send([['FLUSHALL']]);
   }
   if (rows.has('lua')) {
@@ -129,42 +143,36 @@ if (['commands', 'lua', 'script', 'share', 'libraries'].some((row) => rows.has(r
     for (const [title, request] of Object.entries(luaCases(size))) {
       let error = '';
       const [ms] = await cluster.stallsDuring(async () => (error = await client.send([request])));
-      console.log(`${ms.toFixed(0).padStart(5)}  ${title} ${error.slice(0, 60)}`);
+      printStalls([ms], title, error);
       if (ms > longest.ms) longest = { ms, title };
     }
-    table.push(['the same in Lua', `${longest.ms.toFixed(0)} ms (${longest.title})`, '25 ms']);
+    noteStall('the same in Lua', longest, 25);
     await client.send([['FLUSHALL']]);
   }
   if (rows.has('script')) {
     let error = '';
     const [ms] = await cluster.stallsDuring(async () => (error = await client.send([LONG_SCRIPT])));
-    table.push([
-      'the same during a script of 5 s that has written',
-      `${ms.toFixed(0)} ms ${error}`,
-      '25 ms',
-    ]);
+    noteStall('the same during a script of 5 s that has written', { ms, title: error }, 25);
   }
   if (rows.has('share')) {
-    const share = `${(await highShare(cluster)).toFixed(0)}%`;
-    table.push(["a `high` tenant's share beside a `low` one with endless scripts", share, '90%']);
+    const label = "a `high` tenant's share beside a `low` one with endless scripts, %";
+    note(label, await highShare(cluster), '90');
   }
   if (rows.has('libraries')) {
     const quarters = await libraryQuarters(client, () => performance.now());
-    table.push(['1,000 `FUNCTION LOAD`s in a cluster, by quarter', quartersOf(quarters), 'equal']);
+    noteQuarters('1,000 `FUNCTION LOAD`s in a cluster', quarters);
   }
 }
-if (rows.has('libraries')) {
+
+async function measureStandalone(): Promise<void> {
   const node = await startNode('cachectl');
   await using _stop = { [Symbol.asyncDispose]: async () => node.stop() };
   using client = new CostClient(node.port);
   const quarters = await libraryQuarters(client, () => cpuMsOf(node.pid));
-  table.push(['the same on a standalone node, in CPU time', quartersOf(quarters), 'equal']);
+  noteQuarters('the same on a standalone node, in CPU time', quarters);
 }
-if (rows.has('memory')) {
-  const ratio = `${(await residentRatio(size)).toFixed(2)}×`;
-  table.push(['peak resident memory, relative to the documented bound', ratio, '1.0×']);
-}
-if (rows.has('many')) {
+
+async function measureMany(): Promise<void> {
   console.log('Very many keys or channels; the stalls of the primary and of the replica:');
   await using cluster = await CostCluster.start(1);
   const chosen = scenes(size).filter(({ title }) =>
@@ -184,28 +192,40 @@ if (rows.has('many')) {
     printStalls(stalls, title, error);
     if (stalls[0] > longest.ms) longest = { ms: stalls[0], title };
   }
-  const stall = `${longest.ms.toFixed(0)} ms (${longest.title})`;
-  table.push(
-    ['longest stall with very many keys or channels', stall, '100 ms'],
-    ['failovers at the default lease, during those', await failoversOf(cluster), '0'],
-  );
+  noteStall('longest stall with very many keys or channels', longest, 100);
+  note('failovers at the default lease, during those', await failoversOf(cluster), '0');
 }
-if (rows.has('failovers')) {
+
+async function measureWithReplica(): Promise<void> {
   console.log('With a replica; the stalls of the primary and of the replica:');
   await using cluster = await CostCluster.start(1);
   const [client] = await cluster.tenant('heavy', []);
   const [primary, replica] = await runCommands(cluster, client, matched ?? REPLICATED);
   await client.send([LONG_SCRIPT, ['WAIT', '1', '20000']]);
-  table.push(
-    ['longest stall with a replica, on the primary', primary, '100 ms'],
-    ['the same on the replica', replica, '100 ms'],
-    [
-      'failovers at the default lease, during those commands and the script',
-      await failoversOf(cluster),
-      '0',
-    ],
-  );
+  noteStall('longest stall with a replica, on the primary', primary, 100);
+  noteStall('the same on the replica', replica, 100);
+  const label = 'failovers at the default lease, during those commands and the script';
+  note(label, await failoversOf(cluster), '0');
 }
-console.log('\n| | measured | target |\n| --- | --: | --: |');
-for (const row of table) console.log(`| ${row.join(' | ')} |`);
+
+pin(process.pid, CLIENT_CORE);
+console.log(`${describeMachine()}\n${size} elements; stalls in ms of CPU time`);
+for (let round = 0; round < Number(flags.rounds); round++) {
+  if (['commands', 'lua', 'script', 'share', 'libraries'].some((row) => rows.has(row))) {
+    await measureOneNode();
+  }
+  if (rows.has('libraries')) await measureStandalone();
+  if (rows.has('memory')) {
+    const percent = 100 * (await residentRatio(size));
+    note('peak resident memory, % of the documented bound', percent, '100');
+  }
+  if (rows.has('many')) await measureMany();
+  if (rows.has('failovers')) await measureWithReplica();
+}
+console.log('\n| | measured | target | worst case |\n| --- | --: | --: | --- |');
+for (const [label, figures] of table) {
+  const values = figures.map(({ value }) => value);
+  const { target, title } = figures[values.indexOf(Math.max(...values))];
+  console.log(`| ${label} | ${spreadText(values, 0)} | ${target} | ${title} |`);
+}
 console.log(`\nIt took ${process.uptime().toFixed(0)} s.`);

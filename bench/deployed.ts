@@ -30,7 +30,7 @@ import {
 import { inTurn } from './support/peers.ts';
 import { CLIENT_CORE, describeMachine, pin } from './support/redis-servers.ts';
 import { ReplayClient } from './support/replay-client.ts';
-import { inRounds, rangeText, ROUND_SECONDS } from './support/rounds.ts';
+import { inRounds, ROUND_SECONDS, spreadText } from './support/rounds.ts';
 
 const WARM_UP_ROUNDS = 4;
 const FILL_PIPELINE = 16;
@@ -94,13 +94,12 @@ function print(label: string, names: readonly string[], samples: readonly Sample
     ({ perCpuSecond }, round) =>
       perCpuSecond / Math.max(...peers.map((peer) => peer[round].perCpuSecond)),
   );
-  const ratio = `${median(ratios).toFixed(2)} ${rangeText(ratios)}`;
   for (const [i, own] of samples.entries()) {
     const of = (field: keyof Sample): number => median(own.map((sample) => sample[field]));
     const cells = [
       ...[label, names[i], Math.round(of('perCpuSecond')).toLocaleString('en')],
       Number.isNaN(of('hitRate')) ? '' : `${(100 * of('hitRate')).toFixed(1)}%`,
-      ...[of('p99Ms').toFixed(1), i === 0 ? ratio : ''],
+      ...[of('p99Ms').toFixed(1), i === 0 ? spreadText(ratios) : ''],
     ];
     console.log(`| ${cells.join(' | ')} |`);
   }

@@ -1,31 +1,36 @@
 /**
  * The CPU time of large removals, and of the short requests that must not pay for long work.
  *
- *     npm run bench -- long-work [--server PATH]... [--against-checkout PATH] [--rounds 5]
+ *     npm run bench -- long-work [--server PATH]... [--against-checkout PATH] [--rounds 3] [--seconds 3]
+ *                                [--only REGEX]
  *
- * A row has each server's median, and our ratio to each of the others: above 1, we cost more. Linux only.
+ * The servers take turns. In a round, each repeats a batch and undoes it for `--seconds`; only the
+ * batches count. A row has each server's median, and our ratio to each of the others with its range:
+ * above 1, we cost more. Linux only.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { median } from '../src/tools/load/index.ts';
 import type { Words } from '../test/conformance/costs.ts';
 import { CostClient, cpuMsOf } from './support/cost-cluster.ts';
-import { inTurn, peerOptions, startAll, stopAll } from './support/peers.ts';
+import { inTurn, peerOptions, ratioToBest, startAll, stopAll } from './support/peers.ts';
 import { CLIENT_CORE, describeMachine, pin } from './support/redis-servers.ts';
+import { ROUND_SECONDS, spreadText } from './support/rounds.ts';
 
 const MEMBERS = 500_000;
-const REMOVALS_A_ROUND = 3;
-const SHORT_A_ROUND = 100_000;
+const REMOVALS_PER_BATCH = 3;
+const SHORT_PER_BATCH = 100_000;
 /** The time for a new node's own warm-up. */
 const START_MS = 3000;
-const WARM_UP_ROUNDS = 2;
+/** The kernel adds a process's CPU time when it sleeps. */
+const ACCOUNTING_MS = 20;
+const WARM_UP_MS = 500;
 
 interface Row {
   readonly title: string;
   /** The requests of one operation. */
   readonly requests: readonly Words[];
   readonly times: number;
-  /** Undoes a round. */
+  /** Undoes a batch. */
   readonly restore?: () => Iterable<Words>;
 }
 
@@ -39,14 +44,14 @@ function* additions(key: string, count: number): Generator<Words> {
 const removal = (key: string, count: number): Row => ({
   title: `ZREMRANGEBYRANK ${key}, ${count} of ${MEMBERS}`,
   requests: [['ZREMRANGEBYRANK', key, '0', `${count - 1}`]],
-  times: REMOVALS_A_ROUND,
-  restore: () => additions(key, count * REMOVALS_A_ROUND),
+  times: REMOVALS_PER_BATCH,
+  restore: () => additions(key, count * REMOVALS_PER_BATCH),
 });
 
 const short = (title: string, ...requests: Words[]): Row => ({
   title,
   requests,
-  times: SHORT_A_ROUND,
+  times: SHORT_PER_BATCH,
 });
 
 const KEYS = ['log', 'log}1'];
@@ -59,8 +64,36 @@ const ROWS = [
 ];
 
 const { values: flags } = parseArgs({
-  options: { ...peerOptions, rounds: { type: 'string', default: '5' } },
+  options: {
+    ...peerOptions,
+    rounds: { type: 'string', default: '3' },
+    seconds: { type: 'string', default: `${ROUND_SECONDS}` },
+    only: { type: 'string', default: '' },
+  },
 });
+
+/** Returns the CPU time of one operation, in microseconds. */
+async function play(
+  { name, pid, client }: (typeof servers)[number],
+  { title, requests, times, restore }: Row,
+  durationMs: number,
+): Promise<number> {
+  const batch = Array.from({ length: times }, () => requests).flat();
+  const endMs = performance.now() + durationMs;
+  let [cpuMs, operations] = [0, 0];
+  while (performance.now() < endMs) {
+    const startMs = cpuMsOf(pid);
+    const error = await client.send(batch);
+    if (error !== '') throw new Error(`${name}, ${title}: ${error}`);
+    await sleep(ACCOUNTING_MS);
+    cpuMs += cpuMsOf(pid) - startMs;
+    operations += times;
+    await client.send(restore?.() ?? []);
+    await sleep(ACCOUNTING_MS);
+  }
+  return (cpuMs * 1000) / operations;
+}
+
 pin(process.pid, CLIENT_CORE);
 const contenders = await startAll(flags, 1000, 16);
 const servers = contenders.map((it) => ({ ...it, client: new CostClient(it.port) }));
@@ -72,24 +105,17 @@ try {
   console.log(
     `| | ${servers.map(({ name }) => name).join(' | ')} |\n| --- |${' --: |'.repeat(servers.length)}`,
   );
-  for (const { title, requests, times, restore } of ROWS) {
-    const all = Array.from({ length: times }, () => requests).flat();
-    const costs = new Map(servers.map((server) => [server, [] as number[]]));
-    for (let round = 0; round < WARM_UP_ROUNDS + Number(flags.rounds); round++) {
-      for (const server of inTurn(servers, round)) {
-        const startMs = cpuMsOf(server.pid);
-        const error = await server.client.send(all);
-        if (error !== '') throw new Error(`${server.name}, ${title}: ${error}`);
-        // The kernel adds the CPU time when the server sleeps.
-        await sleep(20);
-        const costUs = ((cpuMsOf(server.pid) - startMs) * 1000) / times;
-        if (round >= WARM_UP_ROUNDS) costs.get(server)?.push(costUs);
-        await server.client.send(restore?.() ?? []);
+  for (const row of ROWS.filter(({ title }) => new RegExp(flags.only).test(title))) {
+    for (const server of servers) await play(server, row, WARM_UP_MS);
+    const costs = servers.map((): number[] => []);
+    for (let round = 0; round < Number(flags.rounds); round++) {
+      for (const [at, server] of inTurn([...servers.entries()], round)) {
+        costs[at].push(await play(server, row, Number(flags.seconds) * 1000));
       }
     }
-    const [ours, ...others] = [...costs.values()].map((rounds) => median(rounds));
-    const cells = others.map((other) => `${other.toFixed(2)} (${(ours / other).toFixed(2)})`);
-    console.log(`| ${title} | ${ours.toFixed(2)} | ${cells.join(' | ')} |`);
+    const [ours, ...others] = costs;
+    const cells = others.map((other) => `${spreadText(other)}; ${ratioToBest([ours, other]).text}`);
+    console.log(`| ${row.title} | ${spreadText(ours)} | ${cells.join(' | ')} |`);
   }
 } finally {
   for (const { client } of servers) client[Symbol.dispose]();

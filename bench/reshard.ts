@@ -1,25 +1,26 @@
 /**
  * Cost of adding a fourth node to a cluster under load, compared with Valkey or Redis Cluster.
  *
- *     npm run bench -- reshard [--server PATH]… [--rounds 3] [--keys 1000000] [--rate 20000]
- *                              [--replicas 0] [--only ours|redis] [--drain]
+ *     npm run bench -- reshard [--server PATH]… [--rounds 3] [--keys 2000000] [--rate 10000]
+ *                              [--seconds 3] [--replicas 0] [--only ours|redis] [--drain]
  *
  * The peers move a quarter of the slots by atomic slot migration, which needs Valkey 9 or Redis 8.4.
  * Keys and load are the same: ioredis sends four reads for each write at a fixed rate. `--drain` also
- * removes the node again. Each round has a new cluster.
+ * removes the node again. Each round has a new cluster, and measures for `--seconds` before and after
+ * the move. A move that ends sooner is reported: it needs more `--keys`.
  */
-import { cpus, release } from 'node:os';
 import { parseArgs } from 'node:util';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { z } from 'zod';
 import { SLOT_COUNT } from '../src/model/index.ts';
-import { median } from '../src/tools/load/index.ts';
 import { ClusterProcesses } from '../test/harness/cluster-processes.ts';
 import { until } from '../test/harness/until.ts';
 import { WireClient } from '../test/harness/wire-client.ts';
 import { fillCluster } from './support/cluster-fill.ts';
+import { inTurn, ratioToBest } from './support/peers.ts';
 import { RedisCluster } from './support/redis-cluster.ts';
-import { nameIn } from './support/redis-servers.ts';
+import { describeMachine, nameIn } from './support/redis-servers.ts';
+import { ROUND_SECONDS, spreadText } from './support/rounds.ts';
 import { SteadyClient } from './support/steady-load.ts';
 import { describeErrors, type Phase } from './support/steady-plan.ts';
 
@@ -31,10 +32,10 @@ const OWN = 'cachectl';
 const { values } = parseArgs({
   options: {
     server: { type: 'string', multiple: true, default: ['valkey-server'] },
-    keys: { type: 'string', default: '1000000' },
-    rate: { type: 'string', default: '20000' },
+    keys: { type: 'string', default: '2000000' },
+    rate: { type: 'string', default: '10000' },
     replicas: { type: 'string', default: '0' },
-    seconds: { type: 'string', default: '8' },
+    seconds: { type: 'string', default: `${ROUND_SECONDS}` },
     rounds: { type: 'string', default: '3' },
     only: { type: 'string' },
     drain: { type: 'boolean', default: false },
@@ -171,42 +172,51 @@ function print({ what, movedBytes, tookMs, phases }: Outcome): void {
   }
 }
 
-/** Summarizes the runs that added the node: the medians, and all values in order. */
+/** Prints the medians of the rounds, with their range. */
 function summarize(outcomes: readonly Outcome[]): void {
-  const rates = new Map<string, number>();
-  for (const [what, runs] of Map.groupBy(outcomes, (outcome) => outcome.what)) {
-    const rate = median(runs.map(({ movedBytes, tookMs }) => movedBytes / 1000 / tookMs));
-    rates.set(what, rate);
-    const rises = runs.map(({ phases: [before, during] }) => during.p99 / before.p99);
-    rises.sort((a, b) => a - b);
-    const all = rises.map((rise) => rise.toFixed(1)).join(', ');
-    console.log(
-      `${what}: ${rate.toFixed(1)} MB/s; p99 during it ${median(rises).toFixed(1)}x that of before (${all})`,
-    );
+  const rateOf = ({ movedBytes, tookMs }: Outcome): number => movedBytes / 1000 / tookMs;
+  const byServer = Map.groupBy(outcomes, (outcome) => outcome.what);
+  console.log('\n| | Time, s | MB/s | p99 before, ms | p99 during, ms | Failed calls |');
+  console.log('| --- | --: | --: | --: | --: | --: |');
+  for (const [what, runs] of byServer) {
+    const spreadOf = (valueOf: (run: Outcome) => number): string =>
+      spreadText(runs.map(valueOf), 1);
+    const cells = [
+      ...[what, spreadOf(({ tookMs }) => tookMs / 1000), spreadOf(rateOf)],
+      ...[0, 1].map((phase) => spreadOf(({ phases }) => phases[phase].p99)),
+      runs.flatMap(({ phases }) => phases).reduce((sum, { errors }) => sum + errors, 0),
+    ];
+    console.log(`| ${cells.join(' | ')} |`);
   }
-  const own = rates.get(OWN);
-  for (const [what, rate] of rates) {
-    if (own === undefined || what.startsWith(OWN)) continue;
-    console.log(`${(own / rate).toFixed(2)}x the bytes a second of ${what}`);
+  const own = byServer.get(OWN);
+  const peers = [...byServer].flatMap(([what, runs]) => (what.startsWith(OWN) ? [] : [runs]));
+  if (own !== undefined && peers.length > 0) {
+    const { text } = ratioToBest([own, ...peers].map((runs) => runs.map(rateOf)));
+    console.log(`\nMB/s relative to the better peer: ${text}`);
+  }
+  const shortestMs = Math.min(...outcomes.map(({ tookMs }) => tookMs));
+  if (shortestMs < phaseMs) {
+    const took = (shortestMs / 1000).toFixed(1);
+    console.log(`\nThe shortest move took ${took} s, less than ${values.seconds} s: raise --keys.`);
   }
 }
 
-console.log(
-  `${cpus()[0].model}, ${cpus().length} cores, Linux ${release()}, Node ${process.version}`,
-);
+console.log(describeMachine());
 console.log(
   `\n${keys} keys of ${VALUE_BYTES} B, ${values.replicas} replicas, ${values.rate} ops/s asked for.\n`,
 );
 console.log('| | MB moved | s | MB/s | phase | ops/s | p50 ms | p99 ms | max ms | errors |');
 console.log('| --- | --: | --: | --: | --- | --: | --: | --: | --: | --: |');
 const outcomes: Outcome[] = [];
-const add = (more: readonly Outcome[]): void => {
-  for (const outcome of more) print(outcome);
-  outcomes.push(...more);
-};
+const sides = [
+  ...(values.only === 'redis' ? [] : [ours]),
+  ...(values.only === 'ours' ? [] : values.server).map((path) => async () => [await redis(path)]),
+];
 for (let round = 0; round < Number(values.rounds); round++) {
-  if (values.only !== 'redis') add(await ours());
-  if (values.only !== 'ours') for (const program of values.server) add([await redis(program)]);
+  for (const play of inTurn(sides, round)) {
+    const played = await play();
+    for (const outcome of played) print(outcome);
+    outcomes.push(...played);
+  }
 }
-console.log('');
 summarize(outcomes);

@@ -3,12 +3,13 @@
  *
  * See `support/scale-world.ts` and docs/scale.md.
  *
- *     npm run bench -- scale [--nodes 1000] [--shards 10000] [--replicas 1]
+ *     npm run bench -- scale [--nodes 1000] [--shards 10000] [--replicas 1] [--rounds 3]
  *
- * Durations are in simulated time. The simulation itself takes a few minutes.
+ * Each round has a new cluster. Durations are in simulated time; a round takes a few real minutes.
  */
 import { parseArgs } from 'node:util';
 import { describeMachine } from './support/redis-servers.ts';
+import { ROUND_SECONDS, spreadText } from './support/rounds.ts';
 import { ScaleWorld, type Span } from './support/scale-world.ts';
 
 const { values: flags } = parseArgs({
@@ -16,6 +17,7 @@ const { values: flags } = parseArgs({
     nodes: { type: 'string', default: '1000' },
     shards: { type: 'string', default: '10000' },
     replicas: { type: 'string', default: '1' },
+    rounds: { type: 'string', default: '3' },
   },
 });
 const options = {
@@ -23,65 +25,65 @@ const options = {
   shards: Number(flags.shards),
   replicas: Number(flags.replicas),
 };
-if (!(options.nodes >= 10 && options.shards >= 1 && options.replicas >= 1)) {
-  console.error('usage: npm run bench -- scale [--nodes N] [--shards N] [--replicas N]');
+const rounds = Number(flags.rounds);
+if (!(rounds >= 1 && options.nodes >= 10 && options.shards >= 1 && options.replicas >= 1)) {
+  console.error(
+    'usage: npm run bench -- scale [--nodes N] [--shards N] [--replicas N] [--rounds N]',
+  );
   process.exit(2);
 }
 
-const REST_MS = 2000;
+const REST_MS = ROUND_SECONDS * 1000;
 /** The fraction of the nodes that fail, all in one zone. */
 const DYING = 0.1;
 
-const world = new ScaleWorld(options);
-const areLed = (): boolean =>
-  world.nodes.reduce((sum, node) => sum + node.primaries, 0) === options.shards;
-const haveOneMap = (): boolean => new Set(world.nodes.map(({ mapEpoch }) => mapEpoch)).size === 1;
-const haveLeases = (): boolean => world.nodes.every(({ hasLease }) => hasLease);
+/** Each column's title, value and decimal places. */
+const COLUMNS: ReadonlyArray<readonly [string, (span: Span) => number, number]> = [
+  ['Time, s', (span) => span.seconds, 2],
+  ['Leader’s CPU, ms', (span) => span.cpuMs, 0],
+  ['Longest turn, ms', (span) => span.longestTurnMs, 0],
+  ['A node’s CPU, ms', (span) => span.nodeMs, 0],
+  ['Longest turn, ms', (span) => span.nodeLongestTurnMs, 0],
+  ['MB to nodes', (span) => span.toNodesBytes / 1e6, 1],
+  ['MB from nodes', (span) => span.fromNodesBytes / 1e6, 1],
+];
 
-const megabytes = (bytes: number): string => (bytes / 1e6).toFixed(1);
-
-function report(message: string, span: Span): void {
-  const { seconds, cpuMs, longestTurnMs, nodeMs, nodeLongestTurnMs } = span;
-  const cells = [
-    message,
-    `${seconds.toFixed(2)} s`,
-    `${Math.round(cpuMs)} ms`,
-    `${Math.round(longestTurnMs)} ms`,
-    `${Math.round(nodeMs)} ms`,
-    `${Math.round(nodeLongestTurnMs)} ms`,
-    megabytes(span.toNodesBytes),
-    megabytes(span.fromNodesBytes),
-  ];
-  console.log(`| ${cells.join(' | ')} |`);
+/** Returns the title and the cost of each phase. */
+function play(): Array<readonly [string, Span]> {
+  const world = new ScaleWorld(options);
+  const areLed = (): boolean =>
+    world.nodes.reduce((sum, node) => sum + node.primaries, 0) === options.shards;
+  const haveOneMap = (): boolean => new Set(world.nodes.map(({ mapEpoch }) => mapEpoch)).size === 1;
+  const haveLeases = (): boolean => world.nodes.every(({ hasLease }) => hasLease);
+  const phases: Array<readonly [string, Span]> = [];
+  const until = (title: string, isOver: () => boolean): void => {
+    phases.push([title, world.until(title, isOver)]);
+  };
+  until('A new cluster starts to serve', () => areLed() && haveOneMap() && haveLeases());
+  world.pass(REST_MS);
+  phases.push(['At rest', world.pass(REST_MS)]);
+  for (const command of ['CLUSTER SLOTS', 'CLUSTER SLOTS', 'CLUSTER SHARDS']) {
+    const span = world.ask(command);
+    phases.push([`${command}, a reply of ${(span.replyBytes / 1e6).toFixed(1)} MB`, span]);
+  }
+  world.killNodes(Math.floor(options.nodes * DYING));
+  until('A tenth of the nodes die, and their shards fail over', areLed);
+  until('All nodes get the new map', haveOneMap);
+  world.killLeader();
+  until('The meta leader dies, and another is elected', () => world.leading !== undefined);
+  phases.push(['After the election', world.pass(REST_MS)]);
+  const leased = world.nodes.filter(({ hasLease }) => hasLease).length;
+  console.log(`${leased} of ${world.nodes.length} nodes hold their leases.`);
+  if (leased < world.nodes.length) process.exitCode = 1;
+  return phases;
 }
 
-console.log(`${describeMachine()}\n${JSON.stringify(options)}\n`);
-console.log(
-  '| until | time | leader’s CPU | longest turn | a node’s CPU | longest turn | MB to nodes | MB from nodes |',
-);
-console.log('| --- | --: | --: | --: | --: | --: | --: | --: |');
-report(
-  'a new cluster serves',
-  world.until('all shards are led', () => areLed() && haveOneMap() && haveLeases()),
-);
-world.pass(REST_MS);
-report('two seconds at rest are over', world.pass(REST_MS));
-for (const command of ['CLUSTER SLOTS', 'CLUSTER SLOTS', 'CLUSTER SHARDS']) {
-  const span = world.ask(command);
-  report(`a client has its ${megabytes(span.replyBytes)} MB of ${command}`, span);
+console.log(`${describeMachine()}; ${rounds} rounds\n${JSON.stringify(options)}\n`);
+const played = Array.from({ length: rounds }, play);
+console.log(`\n| Phase | ${COLUMNS.map(([title]) => title).join(' | ')} |`);
+console.log(`| --- |${' --: |'.repeat(COLUMNS.length)}`);
+for (const [at, [title]] of played[0].entries()) {
+  const spans = played.map((phases) => phases[at][1]);
+  const cells = COLUMNS.map(([, valueOf, digits]) => spreadText(spans.map(valueOf), digits));
+  console.log(`| ${title} | ${cells.join(' | ')} |`);
 }
-world.killNodes(Math.floor(options.nodes * DYING));
-report(
-  'a tenth of the nodes has died, and their shards are led by others',
-  world.until('the shards are led again', areLed),
-);
-report('all nodes know the new map', world.until('all know the map', haveOneMap));
-world.killLeader();
-report(
-  'the meta leader has died, and another leads',
-  world.until('another peer leads', () => world.leading !== undefined),
-);
-report('two seconds later', world.pass(REST_MS));
-const leased = world.nodes.filter(({ hasLease }) => hasLease).length;
-console.log(`\n${leased} of ${world.nodes.length} nodes hold their leases.`);
-process.exitCode = leased === world.nodes.length ? 0 : 1;

@@ -1,4 +1,5 @@
 /** Rounds in which all servers get the same number of requests, and none ends too soon. */
+import { median } from '../../src/tools/load/index.ts';
 
 /** The shortest round whose figures are published: shorter ones differ widely between runs. */
 export const ROUND_SECONDS = 3;
@@ -34,7 +35,16 @@ export async function inRounds<Sample extends { readonly seconds: number }>(
   return played[0].map((_, server) => played.map((samples) => samples[server]));
 }
 
+const numberText = (value: number, digits: number): string =>
+  value.toLocaleString('en', { minimumFractionDigits: digits, maximumFractionDigits: digits });
+
 /** The lowest and the highest value, in parentheses. */
 export function rangeText(values: readonly number[], digits = 2): string {
-  return `(${Math.min(...values).toFixed(digits)} to ${Math.max(...values).toFixed(digits)})`;
+  const [lowest, highest] = [Math.min(...values), Math.max(...values)];
+  return `(${numberText(lowest, digits)} to ${numberText(highest, digits)})`;
+}
+
+/** The median, followed by the range. */
+export function spreadText(values: readonly number[], digits = 2): string {
+  return `${numberText(median(values), digits)} ${rangeText(values, digits)}`;
 }
