@@ -1,6 +1,6 @@
 import { COMMANDS } from '../../src/node/commands/index.ts';
 import type { CommandSpec } from '../../src/node/exec/command.ts';
-import type { CommandGroup } from '../../src/node/exec/groups.ts';
+import type { CommandGroup } from '../../src/node/request/groups.ts';
 
 const GROUPS: Readonly<Record<CommandGroup, string>> = {
   string: 'Strings',

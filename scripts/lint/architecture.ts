@@ -39,24 +39,26 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = (() => {
 
 /**
  * The layers of `src/node`, from the bottom up: its subfolders, and the files beside them. Each may
- * import those in earlier rows.
+ * import only those in earlier rows, also as types.
  */
 export const NODE_LAYERS: ReadonlyArray<readonly string[]> = [
   ['key-text.ts', 'same-bytes.ts', 'slots.ts', 'small-integer.ts', 'version.ts'],
   ['process-facts.ts', 'settings.ts', 'stats', 'routing'],
-  ['replication'],
-  ['exec'],
+  ['replication', 'request'],
   ['access'],
   ['tenants'],
   ['connection'],
+  ['exec'],
+  ['auth'],
   ['proxy-hook.ts'],
-  ['notifications', 'scripts', 'client-compat', 'outage', 'witness', 'warm-up'],
+  ['notifications', 'scripts', 'outage', 'witness'],
   ['admission'],
+  ['client-compat'],
   ['observability'],
   ['cluster'],
   ['persistence', 'housekeeping.ts'],
   ['config.ts'],
-  ['node-parts.ts'],
+  ['node-parts.ts', 'warm-up'],
   ['fixed-parameters.ts', 'health.ts'],
   ['parameters.ts'],
   ['introspection'],
@@ -64,24 +66,6 @@ export const NODE_LAYERS: ReadonlyArray<readonly string[]> = [
   ['node.ts'],
   ['index.ts'],
 ];
-
-/**
- * The exceptions to `NODE_LAYERS`: files whose types lower layers may name with `import type`, and
- * those layers. For anything else, declare what is needed as an interface in the lower layer.
- */
-export const NODE_TYPES_FROM_ABOVE: Readonly<Record<string, readonly string[]>> = {
-  // A request carries its client and its tenant through every layer.
-  'connection/session.ts': ['exec', 'access', 'tenants'],
-  'access/index.ts': ['exec'],
-  'tenants/tenants.ts': ['exec'],
-  'tenants/tenant-state.ts': ['exec'],
-  // State that a higher layer keeps in a session or a namespace.
-  'admission/guardrails/namespace-rules.ts': ['exec', 'tenants'],
-  'notifications/subscriptions.ts': ['connection'],
-  'notifications/watched.ts': ['connection'],
-  // The warm-up starts nodes of its own.
-  'config.ts': ['warm-up'],
-};
 
 /** The folder of `src` that runs in a browser, and so may import no Node.js module. */
 export const BROWSER = 'console';

@@ -183,12 +183,12 @@ describe('the layer rules', () => {
     expect(allowed).toEqual(pairs.filter(({ from, to }) => to === from || to.layer < from.layer));
   });
 
-  test('let a subfolder of the node import from above only the listed types', () => {
+  test('apply the layers of the node to types too', () => {
     const cases = [
       ['exec', "import type { A } from '../connection/session.ts';", true],
-      ['exec', "import { A } from '../connection/session.ts';", false],
-      ['exec', "import { type A } from '../connection/session.ts';", false],
-      ['exec', "import type { A } from '../connection/clients.ts';", false],
+      ['connection', "import type { A } from '../exec/call.ts';", false],
+      ['connection', "import { type A } from '../exec/call.ts';", false],
+      ['connection', "type A = import('../exec/call.ts').A;", false],
       ['exec', "import type { A } from '../node.ts';", false],
       ['exec', "import type { A } from '../misc/a.ts';", false],
       ['stats', "import type { A } from '../connection/session.ts';", false],

@@ -16,7 +16,6 @@ import {
   LAYERS,
   IMPURE_MEMBERS,
   NODE_LAYERS,
-  NODE_TYPES_FROM_ABOVE,
   PURE_GLOBALS,
   PURE_MODULES,
   PURE_PACKAGES,
@@ -33,7 +32,6 @@ interface Node {
   readonly name?: string;
   readonly value?: unknown;
   readonly computed?: boolean;
-  readonly importKind?: string;
   readonly object?: Node;
   readonly property?: Node;
   readonly source?: Node | null;
@@ -78,7 +76,7 @@ const nodePartOf = (path: string) => path.slice(NODE.length).split('/')[0];
 const nodeLayerOf = (part: string) => NODE_LAYERS.findIndex((layer) => layer.includes(part));
 
 /** Checks an import from one file of `src/node` to another. */
-function nodeLayerProblem(path: string, node: Node, target: string): string | undefined {
+function nodeLayerProblem(path: string, target: string): string | undefined {
   const from = nodePartOf(path);
   const to = nodePartOf(target);
   if (from === to) return undefined;
@@ -87,8 +85,6 @@ function nodeLayerProblem(path: string, node: Node, target: string): string | un
     return `${NODE}${unlisted} has no layer: give it one in scripts/lint/architecture.ts`;
   }
   if (nodeLayerOf(to) < nodeLayerOf(from)) return undefined;
-  const isExcepted = NODE_TYPES_FROM_ABOVE[target.slice(NODE.length)]?.includes(from);
-  if (isExcepted && node.importKind === 'type') return undefined;
   return `${NODE}${from} may not import ${NODE}${to}, which is not in a lower layer`;
 }
 
@@ -147,7 +143,7 @@ function floors(context: Context): Visitor {
           context.report({ node, message });
         }
       } else if (folder === 'node' && targetFolder === 'node') {
-        const message = nodeLayerProblem(path, node, target);
+        const message = nodeLayerProblem(path, target);
         if (message !== undefined) context.report({ node, message });
       }
     },

@@ -8,9 +8,9 @@ import type { Command } from './exec/command.ts';
 import { failureOf } from './exec/failure.ts';
 import { runCommand, runRequest } from './exec/long-work.ts';
 import { resolve } from './exec/refusal.ts';
-import type { RequestArguments } from './exec/request.ts';
+import type { RequestArguments } from './request/request.ts';
 import { describeRequest, type SlowRequest } from './exec/slow-request.ts';
-import type { QueuedRequest } from './exec/transaction.ts';
+import { transactionOf, type QueuedRequest } from './exec/transaction.ts';
 import type { Rest, Work } from './exec/work.ts';
 import { WrongTypeError } from './exec/wrong-type.ts';
 import type { NodeParts } from './node-parts.ts';
@@ -71,7 +71,7 @@ export class Executor {
     const lengthBefore = out.length;
     const command = this.#admitted(call, wayOf(session));
     if (session.transaction !== undefined && command?.isAtOnce !== true) {
-      session.transaction.add(call, command);
+      transactionOf(session)?.add(call, command);
     } else if (command !== undefined) {
       this.#run(call, command, false);
       session.timed?.replied(command);

@@ -34,13 +34,13 @@ export {
 export { ROUTING_RULES, SHARD_ROLE, type Routing, type RoutingRules } from './routing/routing.ts';
 export { clusterCursor, OTHER_EPOCH, readClusterCursor } from './commands/cluster-scan.ts';
 export { parseScanOptions } from './commands/keyspace.ts';
-export { Arguments, latin1 } from './exec/request.ts';
+export { Arguments, latin1 } from './request/request.ts';
 export { COLLECTION_PARAMETERS, PARAMETERS, parseMemory } from './parameters.ts';
 export type { Call, Command } from './exec/index.ts';
-export { globMatcher } from './exec/glob.ts';
+export { globMatcher } from './request/glob.ts';
 export { slotIn } from './slots.ts';
 export { describeNode } from './introspection/info.ts';
-export { NO_SLOT } from './exec/transaction.ts';
+export { NO_SLOT, transactionOf, type Transaction } from './exec/transaction.ts';
 export type { NodeOptions, NodeRules } from './config.ts';
 export type { ClientAddress } from './connection/client-ports.ts';
 export type { Session } from './connection/index.ts';

@@ -15,7 +15,7 @@ import {
 import { Engine, type Domain } from '../engine/index.ts';
 import type { RequestLimits } from '../base/resp/index.ts';
 import { OutputBuffer, type Address, type Runtime } from '../base/runtime/index.ts';
-import { Admission, reviewRights } from './admission/index.ts';
+import { Admission, Pause, reviewRights } from './admission/index.ts';
 import { Cluster, ShardSizes } from './cluster/index.ts';
 import {
   AtomicExecution,
@@ -39,7 +39,6 @@ import {
   Clients,
   IdleClients,
   Outputs,
-  Pause,
   Turn,
   type Session,
   RequestTimes,
@@ -55,7 +54,7 @@ import type { ProcessFacts } from './process-facts.ts';
 import type { Ranges } from './replication/index.ts';
 import { sameBytes } from './same-bytes.ts';
 import { FunctionLibraries, Scripts } from './scripts/index.ts';
-import { StandaloneAuth } from './tenants/standalone-auth.ts';
+import { StandaloneAuth } from './auth/standalone-auth.ts';
 import { slotIn } from './slots.ts';
 import { NODE_SETTINGS, requestLimits, type NodeSettings } from './settings.ts';
 import {

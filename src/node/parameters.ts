@@ -11,7 +11,7 @@ import {
   type PolicyName,
 } from '../engine/index.ts';
 import { parseEventClasses, REPLICATED_VALUE_BYTES_MAX } from '../model/index.ts';
-import { INT32_MIN } from './exec/numbers.ts';
+import { INT32_MIN } from './request/numbers.ts';
 import type { NodeSettings } from './settings.ts';
 import { FIXED_PARAMETERS } from './fixed-parameters.ts';
 import type { NodeParts } from './node-parts.ts';

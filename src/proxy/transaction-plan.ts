@@ -1,5 +1,5 @@
 /** Analyzes a transaction before the proxy sends it to a node. */
-import { Arguments, type Command, type Session } from '../node/index.ts';
+import { Arguments, type Command, type Session, type Transaction } from '../node/index.ts';
 import { encodeRequest } from '../base/resp/index.ts';
 import { OutputBuffer } from '../base/runtime/index.ts';
 import { trackedKeys } from './client-reply.ts';
@@ -7,8 +7,6 @@ import { HANDLING_RULES } from './handling.ts';
 import { writeRequest } from './request.ts';
 import type { Script } from './script-texts.ts';
 import type { Scripts } from './scripts.ts';
-
-export type Transaction = NonNullable<Session['transaction']>;
 
 export interface Publication {
   /** Its place in the transaction. */

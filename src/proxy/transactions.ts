@@ -2,8 +2,7 @@
  * `MULTI` to `EXEC`: the proxy queues the commands, as a node does, and sends them together to the
  * primary of their slot. A client that watches keys has a dedicated connection until then.
  */
-import type { Call, Command, NodeParts, Session } from '../node/index.ts';
-import { NO_SLOT } from '../node/index.ts';
+import { NO_SLOT, transactionOf, type Call, type Command, type NodeParts, type Session, type Transaction } from '../node/index.ts';
 import {
   REPLIES,
   writeArrayHeader,
@@ -45,7 +44,6 @@ import {
   connectionCommandIn,
   needsNode,
   planOf,
-  type Transaction,
   type TransactionPlan,
 } from './transaction-plan.ts';
 import type { WaitQueues } from './wait-queues.ts';
@@ -97,7 +95,7 @@ export class Transactions {
   /** A command whose own keys are in several slots can only be in a batch. */
   #mayQueueApart(call: Call, command: Command): boolean {
     const { session } = call;
-    const { transaction } = session;
+    const transaction = transactionOf(session);
     const isBatch =
       command.spec.isBatchable?.(call) === true && this.#host.ownLinks.of(session) === undefined;
     if (transaction === undefined || !isBatch || !this.batches.areSplitFor(session)) {
@@ -112,7 +110,7 @@ export class Transactions {
   /** Returns true if `EXEC` must run locally, as without keys. Otherwise this handles it. */
   exec(call: Call, nowUs: number): boolean {
     const { session } = call;
-    const { transaction } = session;
+    const transaction = transactionOf(session);
     const { node, ownLinks } = this.#host;
     if (transaction === undefined || transaction.isBroken) {
       ownLinks.unwatch(session);

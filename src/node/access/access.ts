@@ -6,12 +6,27 @@
  * - A command on the whole keyspace either filters out the keys that the user may not see, or needs
  *   access to all keys. So do the keyless commands that reveal keys.
  */
-import type { KeyPattern, RuleSet } from '../../model/index.ts';
-import { categoriesOf } from '../exec/command-description.ts';
-import type { Command } from '../exec/command.ts';
-import { globMatcher, type GlobMatcher } from '../exec/glob.ts';
-import type { Arguments } from '../exec/request.ts';
-import type { KeyAccess } from '../exec/request-keys.ts';
+import type { KeyPattern, RuleSet, User } from '../../model/index.ts';
+import { globMatcher, type GlobMatcher } from '../request/glob.ts';
+import type { Arguments } from '../request/request.ts';
+import type { KeyAccess, RequestKeys } from '../request/request-keys.ts';
+
+export interface KnownUser {
+  readonly record: User;
+  /** Undefined: unrestricted within its tenant. */
+  readonly access: Access | undefined;
+}
+
+/** The part of `Command` that ACL rules refer to. */
+interface RuledCommand {
+  readonly fullName: string;
+  readonly categories: readonly string[];
+  readonly subcommands: { readonly size: number };
+  readonly isAlwaysAllowed: boolean;
+  readonly channels: string | undefined;
+  readonly needsAllKeys: boolean | ((request: Arguments) => boolean);
+  keysOf(request: Arguments): RequestKeys;
+}
 
 /** The reason for a denial. `object` is the command, key or channel. */
 export interface Denial {
@@ -24,16 +39,16 @@ interface Pattern extends KeyPattern {
 }
 
 class CompiledSet {
-  readonly #commands = new Set<Command>();
+  readonly #commands = new Set<RuledCommand>();
   /** Commands that are allowed only with certain first arguments. */
-  readonly #firstArguments = new Map<Command, Set<string>>();
+  readonly #firstArguments = new Map<RuledCommand, Set<string>>();
   readonly #keys: readonly Pattern[];
   readonly #channels: readonly string[];
   readonly #channelMatchers: readonly GlobMatcher[];
   readonly hasAllKeys: boolean;
   readonly #hasAllChannels: boolean;
 
-  constructor({ commands, keys, channels }: RuleSet, all: readonly Command[]) {
+  constructor({ commands, keys, channels }: RuleSet, all: readonly RuledCommand[]) {
     for (const rule of commands) this.#apply(rule, all);
     this.#keys = keys.map((key) => ({
       ...key,
@@ -49,13 +64,13 @@ class CompiledSet {
     return this.hasAllKeys && this.#hasAllChannels;
   }
 
-  allows(call: Arguments, command: Command): boolean {
+  allows(call: Arguments, command: RuledCommand): boolean {
     if (this.#commands.has(command)) return true;
     const first = this.#firstArguments.get(command);
     return first !== undefined && call.count > 1 && first.has(call.word(1));
   }
 
-  allowsEach(commands: readonly Command[]): boolean {
+  allowsEach(commands: readonly RuledCommand[]): boolean {
     return commands.every((command) => this.#commands.has(command));
   }
 
@@ -75,21 +90,21 @@ class CompiledSet {
     return this.#channelMatchers.some((matches) => matches(name));
   }
 
-  #apply(rule: string, all: readonly Command[]): void {
+  #apply(rule: string, all: readonly RuledCommand[]): void {
     const isAdded = rule.startsWith('+');
     const name = rule.slice(1);
     const [outer, argument] = name.split('|', 2);
     for (const command of all) {
-      const { fullName, spec } = command;
+      const { fullName } = command;
       const isMeant = name.startsWith('@')
-        ? name === '@all' || categoriesOf(spec).includes(name)
+        ? name === '@all' || command.categories.includes(name)
         : fullName === name || (argument === undefined && fullName.startsWith(`${name}|`));
       if (!isMeant) continue;
       if (isAdded) this.#commands.add(command);
       else this.#commands.delete(command);
       this.#firstArguments.delete(command);
     }
-    const plain = all.find(({ fullName, spec }) => fullName === outer && !spec.subcommands);
+    const plain = all.find((it) => it.fullName === outer && it.subcommands.size === 0);
     if (argument === undefined || plain === undefined || !isAdded) return;
     this.#firstArguments.set(plain, (this.#firstArguments.get(plain) ?? new Set()).add(argument));
   }
@@ -100,17 +115,17 @@ const NO_ACCESS: KeyAccess = { flags: [], reads: false, writes: false };
 export class Access {
   readonly #sets: readonly CompiledSet[];
 
-  constructor(sets: readonly RuleSet[], all: readonly Command[]) {
+  constructor(sets: readonly RuleSet[], all: readonly RuledCommand[]) {
     this.#sets = sets.map((set) => new CompiledSet(set, all));
   }
 
   /** Whether the rules allow everything. */
-  isFree(all: readonly Command[]): boolean {
+  isFree(all: readonly RuledCommand[]): boolean {
     return this.#sets.some((set) => set.isFree && set.allowsEach(all));
   }
 
   /** Undefined if the request is allowed. */
-  denialOf(call: Arguments, command: Command): Denial | undefined {
+  denialOf(call: Arguments, command: RuledCommand): Denial | undefined {
     if (command.isAlwaysAllowed) return undefined;
     let denial: Denial | undefined;
     for (const set of this.#sets) {
@@ -136,7 +151,7 @@ export class Access {
   }
 }
 
-function denialIn(set: CompiledSet, call: Arguments, command: Command): Denial | undefined {
+function denialIn(set: CompiledSet, call: Arguments, command: RuledCommand): Denial | undefined {
   const { channels, needsAllKeys } = command;
   const { bytes, starts, ends } = call;
   const keys = command.keysOf(call);

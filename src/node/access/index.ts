@@ -5,7 +5,6 @@
  * table. Admission then checks each request of a restricted user. A change applies to open
  * connections at once, and a user whose rules a node cannot parse is denied all access there.
  *
- * Start with `access.ts`, then `users.ts`.
+ * Start with `access.ts`. `auth/users.ts` applies the pushes.
  */
-export type { Denial } from './access.ts';
-export { Users, type KnownUser } from './users.ts';
+export type { Denial, KnownUser } from './access.ts';

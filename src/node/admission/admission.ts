@@ -10,14 +10,15 @@
  * for a request that is refused or redirected. For a client without restrictions the path allocates
  * nothing.
  */
-import type { Auth, TenantLimits } from '../tenants/index.ts';
+import type { Auth } from '../auth/index.ts';
+import type { TenantLimits } from './tenant-limits.ts';
 import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import { replyTooLong } from '../exec/errors.ts';
 import type { AtomicExecution } from '../exec/atomic-execution.ts';
 
 import type { Suspensions } from '../exec/suspensions.ts';
-import type { Pause } from '../connection/pause.ts';
+import type { Pause } from './pause.ts';
 import type { ProxyHook } from '../proxy-hook.ts';
 import type { Tracking } from '../notifications/tracking.ts';
 import type { AccessLog } from '../access/access-log.ts';

@@ -9,4 +9,6 @@
  * Start with `admission.ts`, then `exec/ways.ts`.
  */
 export { Admission } from './admission.ts';
+export { Pause } from './pause.ts';
 export { reviewRights } from './review.ts';
+export { TenantLimits } from './tenant-limits.ts';

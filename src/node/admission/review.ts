@@ -9,9 +9,9 @@ import { DEFAULT_TENANT } from '../../model/index.ts';
 import { announceStall, type LongStallHost } from '../exec/stalls.ts';
 import type { CommandTable } from '../exec/command-table.ts';
 import { subcommandOf } from '../exec/refusal.ts';
-import { Arguments, requestOf } from '../exec/request.ts';
+import { Arguments, requestOf } from '../request/request.ts';
 import type { Session } from '../connection/session.ts';
-import { CHANNEL_KINDS } from '../notifications/subscriptions.ts';
+import { CHANNEL_KINDS } from '../connection/subscriptions.ts';
 import { denialFor } from './rights.ts';
 
 interface Listeners {

@@ -4,7 +4,7 @@ import type { AccessLog } from '../access/access-log.ts';
 import type { Denial, KnownUser } from '../access/index.ts';
 import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
-import type { Arguments } from '../exec/request.ts';
+import type { Arguments } from '../request/request.ts';
 import { reject } from '../exec/refuse.ts';
 import type { Way } from '../exec/ways.ts';
 import type { Session } from '../connection/session.ts';

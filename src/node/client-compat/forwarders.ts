@@ -23,9 +23,9 @@ import { OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
 import { WAYS } from '../exec/ways.ts';
 import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
-import type { RequestArguments } from '../exec/request.ts';
+import type { RequestArguments } from '../request/request.ts';
 import type { Session } from '../connection/session.ts';
-import type { Transaction } from '../exec/transaction.ts';
+import { transactionOf, type Transaction } from '../exec/transaction.ts';
 import { Forwarder, type Forwarded } from './forwarder.ts';
 import { Handovers } from './handovers.ts';
 import { isIoredis } from './ioredis.ts';
@@ -33,7 +33,7 @@ import { isStackExchange } from './stack-exchange.ts';
 import type { BusyNodes } from '../routing/busy-nodes.ts';
 import { CLUSTER_ERRORS, type Routing } from '../routing/routing.ts';
 import type { TenantState } from '../tenants/tenant-state.ts';
-import type { TenantLimits } from '../tenants/tenant-limits.ts';
+import type { TenantLimits } from '../admission/tenant-limits.ts';
 import type { Tenants } from '../tenants/tenants.ts';
 
 /** The command with which a node opens a forwarding connection. */
@@ -146,7 +146,7 @@ export class Forwarders {
 
   #takeOver(call: Call, command: Command, { slot, redirection, isWhole }: Redirected): boolean {
     const { session } = call;
-    const { transaction } = session;
+    const transaction = transactionOf(session);
     if (this.#isSendingAway) {
       // ioredis retries a whole pipeline if all its requests failed with the same error.
       const isRefused =

@@ -19,7 +19,7 @@ import type { CpuMeter } from '../tenants/cpu-meter.ts';
 import type { WaitingTenant } from '../tenants/shedding.ts';
 import type { SlowLog } from '../observability/slow-log.ts';
 import type { WorkingNode } from '../observability/reports/work-reports.ts';
-import type { AuthNode } from '../tenants/auth.ts';
+import type { AuthNode } from '../auth/auth.ts';
 
 /** What replication needs from the node. */
 export interface ReplicatingNode {

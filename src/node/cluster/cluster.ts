@@ -20,12 +20,13 @@ import {
   type ContinuousClock,
   type Runtime,
 } from '../../base/runtime/index.ts';
-import { Users } from '../access/index.ts';
+import { TenantLimits } from '../admission/index.ts';
+import { Auth, Secrets, Users } from '../auth/index.ts';
 import type { ClientPorts, Started } from '../connection/client-ports.ts';
 import { type Ranges, Replication } from '../replication/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { SessionOutput } from '../connection/session-output.ts';
-import { Guardrails } from '../admission/guardrails/index.ts';
+import { Guardrails } from '../tenants/guardrails/index.ts';
 import { Forwarders, DepartedNodes, LastClients } from '../client-compat/index.ts';
 import {
   DataPath,
@@ -34,7 +35,7 @@ import {
   RegularReports,
   type NodeReport,
 } from '../observability/reports/index.ts';
-import { Auth, Secrets, Shedding, TenantLimits, Tenants } from '../tenants/index.ts';
+import { Shedding, Tenants } from '../tenants/index.ts';
 import { Outage } from '../outage/index.ts';
 import { BusyNodes } from '../routing/busy-nodes.ts';
 import { BusyNotice } from './busy-notice.ts';

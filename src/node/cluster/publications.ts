@@ -10,7 +10,7 @@ import { isProxy, type MapNode, type NodeId } from '../../model/index.ts';
 import { encodeRequest } from '../../base/resp/index.ts';
 import { OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
 import { slotOfChannel } from '../slots.ts';
-import type { Publication } from '../notifications/subscriptions.ts';
+import type { Publication } from '../connection/subscriptions.ts';
 import { Forwarder } from '../client-compat/forwarder.ts';
 import { CARRY } from '../client-compat/forwarders.ts';
 import type { DataPath } from '../observability/reports/data-path.ts';

@@ -5,7 +5,7 @@
 import { writeArrayHeader, writeInteger, writeVerbatim } from '../../base/resp/index.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
-import { parseInteger } from '../exec/numbers.ts';
+import { parseInteger } from '../request/numbers.ts';
 import { REDIS_VERSION } from '../version.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { container, subcommandsWith } from './container.ts';

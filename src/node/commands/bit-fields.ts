@@ -2,7 +2,7 @@
 import { writeArrayHeader, writeBigInteger, writeNull } from '../../base/resp/index.ts';
 import { untilNul, type Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
-import { parseInt64 } from '../exec/numbers.ts';
+import { parseInt64 } from '../request/numbers.ts';
 import { accessOfBitfield } from './options/key-options.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { bitOffset } from './bits.ts';

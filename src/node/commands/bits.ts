@@ -2,7 +2,7 @@
 import { REPLIES, writeEncoded, writeInteger } from '../../base/resp/index.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
-import { parseInteger } from '../exec/numbers.ts';
+import { parseInteger } from '../request/numbers.ts';
 import { extensionTo, numberAt } from '../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { countOnes, onesIn, skipBytes } from './bit-scans.ts';

@@ -3,7 +3,7 @@ import { writeBulkText, writeMapHeader } from '../../base/resp/index.ts';
 import { isOperator } from '../admission/rights.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
-import { globMatcher } from '../exec/glob.ts';
+import { globMatcher } from '../request/glob.ts';
 import type { NodeSettings } from '../settings.ts';
 import { PARAMETERS, redisPolicyName, type Parameter } from '../parameters.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';

@@ -15,7 +15,7 @@ import {
   parseExtended,
   type Extended,
 } from './algorithms/extended-precision.ts';
-import { INT64_DIGITS_MAX, INT64_MAX, INT64_MIN, parseInt64 } from '../exec/numbers.ts';
+import { INT64_DIGITS_MAX, INT64_MAX, INT64_MIN, parseInt64 } from '../request/numbers.ts';
 import { parseSmallInteger } from '../small-integer.ts';
 import type { NodeCommand } from '../node-parts.ts';
 

@@ -1,7 +1,7 @@
 /** Numbered databases; see `exec/numbered-databases.ts`. */
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
-import { INT32_MAX, INT32_MIN, parseInteger } from '../exec/numbers.ts';
+import { INT32_MAX, INT32_MIN, parseInteger } from '../request/numbers.ts';
 import { sizeAt } from '../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import type { Rest } from '../exec/work.ts';

@@ -6,7 +6,7 @@
  */
 import { isStringDump, measureDump, readDump, type DumpedEntry } from '../../base/rdb/index.ts';
 import type { Call } from '../exec/call.ts';
-import { Arguments } from '../exec/request.ts';
+import { Arguments } from '../request/request.ts';
 
 export const PAYLOAD = 3;
 /** Decoding this much takes a few milliseconds at most. */

@@ -23,7 +23,7 @@ import { longestValueOf, PAYLOAD } from './dump-limits.ts';
 import { storeLongString } from './long-strings.ts';
 import { restoreStream, workingBytesOf } from './streams/dumps.ts';
 import { ERRORS } from '../exec/errors.ts';
-import { INT64_MAX, parseInt64, parseInteger } from '../exec/numbers.ts';
+import { INT64_MAX, parseInt64, parseInteger } from '../request/numbers.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { replyDump } from './collections/dumping.ts';
 

@@ -18,7 +18,7 @@ import {
 } from '../../base/resp/index.ts';
 import type { OutputBuffer } from '../../base/runtime/index.ts';
 import { latin1, type Call } from '../exec/call.ts';
-import { globMatcher } from '../exec/glob.ts';
+import { globMatcher } from '../request/glob.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import {
   adding,

@@ -14,7 +14,7 @@ import {
 import type { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
-import { parseInteger } from '../exec/numbers.ts';
+import { parseInteger } from '../request/numbers.ts';
 import type { Session } from '../connection/session.ts';
 import { REDIS_VERSION } from '../version.ts';
 import { modeOf } from '../introspection/info.ts';

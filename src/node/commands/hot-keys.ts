@@ -10,7 +10,7 @@ import {
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
 import type { HotKeySession, SessionOptions } from '../observability/hot-keys/index.ts';
-import { INT32_MAX } from '../exec/numbers.ts';
+import { INT32_MAX } from '../request/numbers.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { container, subcommandsWith } from './container.ts';
 

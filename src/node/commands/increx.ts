@@ -22,7 +22,7 @@ import {
   parseExtended,
   type Extended,
 } from './algorithms/extended-precision.ts';
-import { INT64_MAX, INT64_MIN, parseInt64 } from '../exec/numbers.ts';
+import { INT64_MAX, INT64_MIN, parseInt64 } from '../request/numbers.ts';
 import type { NodeCommand } from '../node-parts.ts';
 import { isUnit } from './options/value-options.ts';
 

@@ -14,7 +14,7 @@ import type { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
 import type { Command, KeyPositions } from '../exec/command.ts';
 import { categoriesOf, flagsOf, shownKeyRange } from '../exec/command-description.ts';
-import { globMatcher } from '../exec/glob.ts';
+import { globMatcher } from '../request/glob.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { parseSyntax, type SyntaxArgument } from './algorithms/syntax.ts';
 import { container, subcommandsWith } from './container.ts';

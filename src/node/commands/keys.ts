@@ -10,7 +10,7 @@ import { canRenameInPlace, grownByRename, renameInPlace } from '../../engine/ind
 import { copyBytes, giveBytes, takeAtLeast } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
-import { INT32_MAX, INT32_MIN } from '../exec/numbers.ts';
+import { INT32_MAX, INT32_MIN } from '../request/numbers.ts';
 import { sizeAt } from '../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import type { Rest, Work } from '../exec/work.ts';

@@ -3,7 +3,7 @@ import { SLOT_COUNT } from '../../model/index.ts';
 import { writeArrayHeader, writeBulk, writeBulkText } from '../../base/resp/index.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
-import { globMatcher, type GlobMatcher } from '../exec/glob.ts';
+import { globMatcher, type GlobMatcher } from '../request/glob.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { slotIn } from '../slots.ts';
 import { STEP_BYTES, STEP_ITEMS, type Rest, type Work } from '../exec/work.ts';

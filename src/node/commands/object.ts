@@ -1,7 +1,7 @@
 /** `OBJECT`: a key's metadata. */
 import { REPLIES, writeBulkText, writeEncoded, writeInteger } from '../../base/resp/index.ts';
 import type { Call } from '../exec/call.ts';
-import { parseInt64 } from '../exec/numbers.ts';
+import { parseInt64 } from '../request/numbers.ts';
 import type { NodeCommand } from '../node-parts.ts';
 import { encodingOf } from './collections/types.ts';
 import { container } from './container.ts';

@@ -2,10 +2,10 @@
 import { writeArrayHeader, writeBulk, writeInteger } from '../../base/resp/index.ts';
 import { announceStall } from '../exec/stalls.ts';
 import type { Call } from '../exec/call.ts';
-import { globMatcher } from '../exec/glob.ts';
+import { globMatcher } from '../request/glob.ts';
 import { writeChange } from '../notifications/subscription-change.ts';
 import type { Session } from '../connection/session.ts';
-import type { ChannelKind } from '../notifications/subscriptions.ts';
+import type { ChannelKind } from '../connection/subscriptions.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { replyInSteps } from '../exec/reading.ts';
 import { atOnce, type Rest } from '../exec/work.ts';

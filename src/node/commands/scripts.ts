@@ -2,7 +2,7 @@
 import { writeArrayHeader, writeInteger } from '../../base/resp/index.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
-import { parseInteger } from '../exec/numbers.ts';
+import { parseInteger } from '../request/numbers.ts';
 import { SHA_LENGTH, type FoundFunction, type Script } from '../scripts/index.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import type { Rest } from '../exec/work.ts';

@@ -11,7 +11,7 @@ import type { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
 import { followersOf } from '../routing/topology.ts';
 import { describeNode, masterFor } from '../introspection/info.ts';
-import { parseInteger } from '../exec/numbers.ts';
+import { parseInteger } from '../request/numbers.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { container, subcommandsWith } from './container.ts';
 

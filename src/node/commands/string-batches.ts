@@ -6,7 +6,7 @@ import { itemsFrom, overItems, type Items } from '../exec/items.ts';
 import { sizeAt } from '../exec/growth.ts';
 import { ERRORS } from '../exec/errors.ts';
 import { deadlineFrom } from './options/deadline.ts';
-import { INT32_MAX } from '../exec/numbers.ts';
+import { INT32_MAX } from '../request/numbers.ts';
 import type { Handler, NodeCommand, NodeParts } from '../node-parts.ts';
 import { isUnit, parseValueOptions } from './options/value-options.ts';
 import { replyStoredValue } from './strings.ts';

@@ -7,11 +7,11 @@ import {
   writeInteger,
   parseInteger,
 } from '../../base/resp/index.ts';
-import { LENT_BYTES_MIN } from '../exec/lent-values.ts';
+import { LENT_BYTES_MIN } from '../connection/lent-values.ts';
 import type { Call } from '../exec/call.ts';
 import { BYTES_AT_ONCE, type Rest } from '../exec/work.ts';
 import { accessOfSet } from './options/key-options.ts';
-import type { Arguments } from '../exec/request.ts';
+import type { Arguments } from '../request/request.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { deadlineFrom, type DeadlineUnit } from './options/deadline.ts';
 import { holds } from './options/value-conditions.ts';

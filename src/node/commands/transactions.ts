@@ -2,7 +2,7 @@
 import { writeNullArray } from '../../base/resp/index.ts';
 import { CLUSTER_ERRORS } from '../routing/routing.ts';
 import type { Call } from '../exec/call.ts';
-import { NO_SLOT, type Transaction } from '../exec/transaction.ts';
+import { NO_SLOT, transactionOf, type Transaction } from '../exec/transaction.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { runTransaction } from '../exec/transaction-run.ts';
 import { overItems, type Items } from '../exec/items.ts';
@@ -33,7 +33,7 @@ function discard(call: Call): void {
 
 function exec(call: Call, node: NodeParts): Rest {
   const { session } = call;
-  const { transaction } = session;
+  const transaction = transactionOf(session);
   if (transaction === undefined) {
     call.fail('ERR EXEC without MULTI');
     return;

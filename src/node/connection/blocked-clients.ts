@@ -6,7 +6,7 @@
  * `onEnd` is called in all four, so no other component has to detect disconnects.
  */
 import type { Runtime, Timer } from '../../base/runtime/index.ts';
-import type { RequestArguments } from '../exec/request.ts';
+import type { RequestArguments } from '../request/request.ts';
 import { TransientSet } from './transient-set.ts';
 
 /** Why a request cannot be admitted yet. It has not been charged to its tenant. */

@@ -16,7 +16,6 @@ export { ClientPorts } from './client-ports.ts';
 export { Clients } from './clients.ts';
 export { IdleClients } from './idle-clients.ts';
 export { Outputs } from './outputs.ts';
-export { Pause } from './pause.ts';
 export { RequestTimes } from './request-times.ts';
 export type { Session } from './session.ts';
 export { Turn } from './turn.ts';

@@ -16,7 +16,7 @@ import {
   type Connection,
 } from '../../base/runtime/index.ts';
 import { ForwardedReplies } from './forwarded-replies.ts';
-import { LentValues } from '../exec/lent-values.ts';
+import { LentValues } from './lent-values.ts';
 
 const PARKED_BYTES = 256 * 1024;
 /** Each piece starts with the offset of the client's next piece (or 0) and its own length. */

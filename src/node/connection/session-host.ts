@@ -1,6 +1,6 @@
 /** What a session needs of its node. */
 import type { SystemError } from '../../base/runtime/index.ts';
-import type { RequestArguments } from '../exec/request.ts';
+import type { RequestArguments } from '../request/request.ts';
 import type { RequestTimes } from './request-times.ts';
 import type { NodeStats } from '../stats/stats.ts';
 import type { BlockedClients } from './blocked-clients.ts';

@@ -19,7 +19,7 @@ import type { NamespaceState } from '../tenants/tenants.ts';
 import type { NodeStats } from '../stats/stats.ts';
 import type { NodeSettings } from '../settings.ts';
 import { SessionWrites } from './session-writes.ts';
-import type { LentValues } from '../exec/lent-values.ts';
+import type { LentValues } from './lent-values.ts';
 import { ORIGINS, type Origin } from '../access/origin.ts';
 import type { Outputs } from './outputs.ts';
 import { ParkedOutput } from './parked-output.ts';

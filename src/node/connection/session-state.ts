@@ -7,11 +7,10 @@
 import { RequestReader, type RequestLimits, type RespVersion } from '../../base/resp/index.ts';
 import type { Connection } from '../../base/runtime/index.ts';
 import type { Domain } from '../../engine/index.ts';
-import type { KnownUser } from '../access/users.ts';
-import type { Subscriptions } from '../notifications/subscriptions.ts';
+import type { KnownUser } from '../access/index.ts';
+import type { Subscriptions } from './subscriptions.ts';
 import { SessionOutput, type OutputHost } from './session-output.ts';
-import type { Transaction } from '../exec/transaction.ts';
-import type { Watched } from '../notifications/watched.ts';
+import type { Watched } from './watched.ts';
 import { RouteState } from '../routing/route-state.ts';
 import { LoginState } from '../tenants/login-state.ts';
 import { QuotaState } from '../tenants/quota-state.ts';
@@ -24,6 +23,23 @@ const INPUT_BYTES_KEPT = 512;
 
 /** The state of `CLIENT REPLY`. */
 export type ReplyMode = 'on' | 'off' | 'skip-next' | 'skip-this';
+
+/** A transaction without its commands, which `transactionOf` in `exec` provides. */
+export interface OpenTransaction {
+  readonly count: number;
+  /** Its approximate memory use. */
+  readonly bytes: number;
+  /** Whether a quota has admitted one of its commands. */
+  readonly hasOperations: boolean;
+  /** Whether any of its commands writes or publishes. */
+  readonly writesOrPublishes: boolean;
+  /** Whether a request was refused, so that `EXEC` fails. */
+  isBroken: boolean;
+  /** The quota error that broke it. Later commands are refused without using the quota. */
+  quotaRefusal: string | undefined;
+  /** The name of its first unknown command. */
+  unknownCommand: string | undefined;
+}
 
 export interface StateHost extends OutputHost {
   readonly defaultDomain: Domain;
@@ -54,7 +70,7 @@ export abstract class SessionState extends SessionOutput {
   noTouch = false;
   replyMode: ReplyMode = 'on';
   /** The transaction between `MULTI` and its end. */
-  transaction: Transaction | undefined;
+  transaction: OpenTransaction | undefined;
   /** The keys that it watches; undefined: none. */
   watched: Watched | undefined;
   /** Undefined: it has no subscriptions. Only `PubSub` changes this. */

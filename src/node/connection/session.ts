@@ -13,7 +13,7 @@ import {
   type OutputBuffer,
   type SystemError,
 } from '../../base/runtime/index.ts';
-import type { RequestArguments } from '../exec/request.ts';
+import type { RequestArguments } from '../request/request.ts';
 import { tooSmallSettingOf } from '../settings.ts';
 import type { Block, Blocked, BlockReason, Retry } from './blocked-clients.ts';
 import type { SessionHost } from './session-host.ts';

@@ -21,10 +21,10 @@ import { invariant, type OutputBuffer } from '../../base/runtime/index.ts';
 import type { Command } from './command.ts';
 import type { TenantState } from '../tenants/tenant-state.ts';
 import { ERRORS } from './errors.ts';
-import { parseInt64, parseInteger } from './numbers.ts';
-import { Arguments, type RequestArguments } from './request.ts';
+import { parseInt64, parseInteger } from '../request/numbers.ts';
+import { Arguments, type RequestArguments } from '../request/request.ts';
 import { WrongTypeError } from './wrong-type.ts';
-import type { LentValues } from './lent-values.ts';
+import type { LentValues } from '../connection/lent-values.ts';
 import type { Session } from '../connection/session.ts';
 import type { CrossSlots } from '../stats/cross-slots.ts';
 import type { Ranges } from '../replication/index.ts';
@@ -32,7 +32,7 @@ import type { NodeSettings } from '../settings.ts';
 import { slotIn } from '../slots.ts';
 import { ITEMS_AT_ONCE } from './work.ts';
 
-export { latin1, untilNul } from './request.ts';
+export { latin1, untilNul } from '../request/request.ts';
 
 const NO_RANGES: Ranges = [];
 const NO_REPLY = new Uint8Array(0);

@@ -1,5 +1,6 @@
 /** Derives the flags, ACL categories and key range that `COMMAND` reports from a command's spec. */
-import type { CommandFlag, CommandSpec, KeyPositions } from './command.ts';
+import type { KeyPositions } from '../request/request-keys.ts';
+import type { CommandFlag, CommandSpec } from './command-spec.ts';
 
 /** In the order in which Redis lists them. */
 const FLAGS: readonly CommandFlag[] = [

@@ -6,10 +6,10 @@
  * A typical command on keys needs only the required fields, `keys`, `isStateless` and `run`.
  */
 import type { Call } from './call.ts';
-import type { CommandGroup } from './groups.ts';
+import type { CommandGroup } from '../request/groups.ts';
 import type { DeclaredHandling } from './proxy-handling.ts';
-import type { Arguments } from './request.ts';
-import type { KeyPositions, KeySpec } from './request-keys.ts';
+import type { Arguments } from '../request/request.ts';
+import type { KeyPositions, KeySpec } from '../request/request-keys.ts';
 import type { Scans } from './scan-size.ts';
 import type { Rest } from './work.ts';
 

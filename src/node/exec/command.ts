@@ -2,16 +2,17 @@
 import { invariant } from '../../base/runtime/index.ts';
 import { LatencyHistogram } from '../stats/latency-histogram.ts';
 import type { Call } from './call.ts';
+import { categoriesOf } from './command-description.ts';
 import type { CommandSpec } from './command-spec.ts';
-import { COMMAND_GROUPS } from './groups.ts';
+import { COMMAND_GROUPS } from '../request/groups.ts';
 import type { ProxyHandling } from './proxy-handling.ts';
-import type { Arguments } from './request.ts';
-import { RequestKeys, type KeyAccess } from './request-keys.ts';
+import type { Arguments } from '../request/request.ts';
+import { RequestKeys, type KeyAccess } from '../request/request-keys.ts';
 import { scanSize } from './scan-size.ts';
 import type { Rest } from './work.ts';
 
 export type { CommandFlag, CommandSpec } from './command-spec.ts';
-export type { KeyPositions } from './request-keys.ts';
+export type { KeyPositions } from '../request/request-keys.ts';
 
 /** The flags in `KeyPositions.access` that modify a key. */
 const CHANGES = /insert|update|delete/;
@@ -155,6 +156,11 @@ export class Command {
     invariant(!this.isStateless || !this.isBlocking, 'a blocking command is declared stateless');
     this.isPlain = spec.run !== undefined && spec.subcommands === undefined;
     this.subcommands = new Map(subcommands.map((command) => [command.spec.name, command]));
+  }
+
+  /** Its ACL categories, such as `@read`. */
+  get categories(): readonly string[] {
+    return categoriesOf(this.spec);
   }
 
   /** Whether the arity allows this many arguments, including the name. */

@@ -4,7 +4,7 @@
  */
 import type { Engine } from '../../engine/index.ts';
 import type { KnownUser } from '../access/index.ts';
-import type { NamespaceRules } from '../admission/guardrails/namespace-rules.ts';
+import type { NamespaceRules } from '../tenants/guardrails/namespace-rules.ts';
 import type { Session } from '../connection/session.ts';
 import type { AtomicEffects } from '../replication/atomic-effects.ts';
 import type { StreamWriter } from '../replication/stream-writer.ts';

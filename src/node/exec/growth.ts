@@ -1,7 +1,7 @@
 /** Estimates the memory that a write adds, so that a transaction can be refused up front. */
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
-import { parseInteger } from './numbers.ts';
+import { parseInteger } from '../request/numbers.ts';
 
 /** A record's header, or an element's lengths and index entry. */
 const ARGUMENT_BYTES = 32;

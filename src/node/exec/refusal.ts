@@ -2,7 +2,7 @@
 import { reject } from './refuse.ts';
 import { latin1, untilNul, type Call } from './call.ts';
 import type { Command } from './command.ts';
-import type { Arguments } from './request.ts';
+import type { Arguments } from '../request/request.ts';
 import { isSecretArgument, REDACTED } from './secret-arguments.ts';
 
 const NAME_SHOWN_MAX = 128;

@@ -1,9 +1,9 @@
 /** How many keys or elements a request would scan, for `max-scan`. Each command declares it. */
 import type { Collection, Domain, Engine } from '../../engine/index.ts';
 import { OutputBuffer } from '../../base/runtime/index.ts';
-import { parseInteger } from './numbers.ts';
-import type { Arguments } from './request.ts';
-import type { RequestKeys } from './request-keys.ts';
+import { parseInteger } from '../request/numbers.ts';
+import type { Arguments } from '../request/request.ts';
+import type { RequestKeys } from '../request/request-keys.ts';
 
 /** What is needed of a `Call`. */
 interface Measured extends Arguments {

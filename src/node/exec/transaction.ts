@@ -1,10 +1,11 @@
 /** The requests that a client has queued between `MULTI` and `EXEC`. */
 import { REPLIES, writeEncoded } from '../../base/resp/index.ts';
 import { copyBytes, invariant, OutputBuffer } from '../../base/runtime/index.ts';
+import type { OpenTransaction, SessionState } from '../connection/session-state.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { ERRORS } from './errors.ts';
-import type { RequestArguments } from './request.ts';
+import type { RequestArguments } from '../request/request.ts';
 import { growthOf } from './growth.ts';
 
 /** A request within a transaction or script. */
@@ -35,22 +36,17 @@ const BUFFER_BYTES = 512;
 export const NO_SLOT = -1;
 
 /** All requests share one buffer. `seek` selects the one that the `QueuedRequest` fields show. */
-export class Transaction implements QueuedRequest {
-  /** Whether a request was refused, so that `EXEC` fails. */
+export class Transaction implements OpenTransaction, QueuedRequest {
   isBroken = false;
-  /** The quota error that broke it. Later commands are refused without using the quota. */
   quotaRefusal: string | undefined;
   hasWritesLeft = false;
-  /** The name of its first unknown command. */
   unknownCommand: string | undefined;
   /** The slot of all keys so far. */
   commonSlot = NO_SLOT;
   isAcrossSlots = false;
-  /** Whether a quota has admitted one of its commands. */
   hasOperations = false;
   /** A representative command for routing: a write if there is one, else one with keys. */
   typical: Command | undefined;
-  /** Whether any of its commands writes or publishes. */
   writesOrPublishes = false;
   /** Whether all its commands are stateless; see `CommandSpec`. */
   isStateless = true;
@@ -81,7 +77,6 @@ export class Transaction implements QueuedRequest {
     this.#growthOf = estimate;
   }
 
-  /** Its approximate memory use. */
   get bytes(): number {
     const own = this.#count * REQUEST_BYTES + this.#arguments * ARGUMENT_BYTES;
     return own + this.#out.bytes.length;
@@ -213,6 +208,10 @@ export class Transaction implements QueuedRequest {
     this.#out.length = this.#count = this.#arguments = 0;
   }
 }
+
+/** The client's open transaction, with its commands. */
+export const transactionOf = ({ transaction }: SessionState): Transaction | undefined =>
+  transaction instanceof Transaction ? transaction : undefined;
 
 const SPARE_MAX = 64;
 const SPARE_BYTES_MAX = 16 * 1024;

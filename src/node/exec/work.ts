@@ -6,7 +6,7 @@
  * Other namespaces may run at a yield. So a generator ends its edit first, and looks up its keys
  * again afterwards, because their records may have moved.
  */
-import type { Arguments } from './request.ts';
+import type { Arguments } from '../request/request.ts';
 
 export type Work<Result = void> = Generator<undefined, Result>;
 

@@ -2,7 +2,7 @@
 import { averageTtlMs } from '../../engine/index.ts';
 import { hasRightTo } from '../admission/review.ts';
 import { mayRequireClusterEnabled } from '../client-compat/cluster-enabled.ts';
-import { Arguments, requestOf } from '../exec/request.ts';
+import { Arguments, requestOf } from '../request/request.ts';
 import {
   followersOf,
   masterOf,

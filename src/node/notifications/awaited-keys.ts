@@ -6,7 +6,7 @@
  */
 import type { Domain, Engine } from '../../engine/index.ts';
 import type { Call } from '../exec/call.ts';
-import { Arguments, type RequestArguments } from '../exec/request.ts';
+import { Arguments, type RequestArguments } from '../request/request.ts';
 import { KeyTable } from './key-table.ts';
 import { STEP_ITEMS, type Work } from '../exec/work.ts';
 

@@ -7,9 +7,9 @@ import {
 } from '../../base/resp/index.ts';
 import { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Session } from '../connection/session.ts';
-import { matchesGlob } from '../exec/glob.ts';
-import { latin1 } from '../exec/request.ts';
-import type { Audience, ChannelKind } from './subscriptions.ts';
+import { matchesGlob } from '../request/glob.ts';
+import { latin1 } from '../request/request.ts';
+import type { Audience, ChannelKind } from '../connection/subscriptions.ts';
 
 /** Writing this much to subscribers one by one is cheaper than allocating a shared message. */
 const COPIED_BYTES_MAX = 1024;

@@ -17,7 +17,7 @@ import {
   SUBSCRIPTION_BYTES,
   type ChannelKind,
   type Subscriptions,
-} from './subscriptions.ts';
+} from '../connection/subscriptions.ts';
 import type { HeldMessages } from '../exec/held-messages.ts';
 import type { LongReply } from '../exec/long-reply.ts';
 import type { Read } from '../exec/reading.ts';

@@ -2,7 +2,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import type { SimClient } from '../../../test/harness/simulated/client.ts';
 import { NodeWorld } from '../../../test/harness/simulated/node.ts';
-import type { KnownUser } from '../access/users.ts';
+import type { KnownUser } from '../access/index.ts';
 
 const NAMES = Array.from({ length: 5000 }, (_, at) => `{t}${at}`);
 const [EARLY, LATE] = [NAMES[0], NAMES[4999]];

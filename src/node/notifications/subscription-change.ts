@@ -13,8 +13,12 @@ import {
 import type { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { Call } from '../exec/call.ts';
-import { Arguments, type RequestArguments } from '../exec/request.ts';
-import { SUBSCRIPTION_BYTES, type Audience, type ChannelKind } from './subscriptions.ts';
+import { Arguments, type RequestArguments } from '../request/request.ts';
+import {
+  SUBSCRIPTION_BYTES,
+  type Audience,
+  type ChannelKind,
+} from '../connection/subscriptions.ts';
 import { STEP_BYTES, STEP_ITEMS, type Work } from '../exec/work.ts';
 
 const WORDS: Readonly<Record<ChannelKind, readonly [begun: string, ended: string]>> = {

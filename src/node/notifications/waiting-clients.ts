@@ -20,7 +20,7 @@ import { announceStall, type LongStallHost } from '../exec/stalls.ts';
 import { latin1, type Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import { ERRORS } from '../exec/errors.ts';
-import type { RequestArguments } from '../exec/request.ts';
+import type { RequestArguments } from '../request/request.ts';
 import { WrongTypeError } from '../exec/wrong-type.ts';
 import type { Session } from '../connection/session.ts';
 import type { Turn } from '../connection/turn.ts';

@@ -3,7 +3,7 @@ import { ledSince, type ShardMap } from '../../model/index.ts';
 import { lastFieldMs, type Domain, type Engine } from '../../engine/index.ts';
 import { latin1 } from '../exec/call.ts';
 import { KeyTable } from './key-table.ts';
-import type { Watch, Watched, Watcher } from './watched.ts';
+import type { Watch, Watched, Watcher } from '../connection/watched.ts';
 
 /** The memory overhead of a watched key. */
 const WATCH_BYTES = 200;

@@ -21,7 +21,7 @@ import {
   type FunctionsCall,
 } from '../../model/index.ts';
 import type { Runtime } from '../../base/runtime/index.ts';
-import type { Arguments } from '../exec/request.ts';
+import type { Arguments } from '../request/request.ts';
 import type { RpcOutcome } from '../../rpc/index.ts';
 import type { LibraryEdit } from './library-edits.ts';
 import { headingOfFlags, type Heading } from './shebang.ts';

@@ -4,7 +4,7 @@
  */
 import type { FunctionLibrary, LibraryFunction } from '../../model/index.ts';
 import { LUA_TYPE, type LuaLibrary, type LuaMachine, type Sandbox } from '../../base/lua/index.ts';
-import { untilNul } from '../exec/request.ts';
+import { untilNul } from '../request/request.ts';
 import { FLAGS } from './shebang.ts';
 
 export interface LoadedLibrary {

@@ -3,7 +3,7 @@
  * function prepares both as a part of the program, where it can be suspended, and then makes the call.
  */
 import type { LuaMachine, Sandbox } from '../../base/lua/index.ts';
-import type { RequestArguments } from '../exec/request.ts';
+import type { RequestArguments } from '../request/request.ts';
 
 /** Shorter source compiles within a few milliseconds. */
 export const COMPILED_AT_ONCE_BYTES = 32 * 1024;

@@ -1,5 +1,5 @@
 /**
- * Tenants on a node: authentication, isolation and quotas.
+ * Tenants on a node: isolation, quotas and guardrails.
  *
  * The leader pushes tenants and namespaces, and each database of a namespace is a separate domain
  * of the engine. A login binds a connection to one namespace. Quotas are cluster-wide, but each
@@ -7,10 +7,7 @@
  * memory by eviction, and connections at login. Heartbeats report usage and demand, from which the
  * leader redivides the shares. Under CPU contention, tenants of lower priority are shed.
  *
- * Start with `auth.ts`, `tenant-limits.ts` (the admission checks) and `tenant-state.ts`.
+ * Start with `tenants.ts` and `tenant-state.ts`. `admission/tenant-limits.ts` has the checks.
  */
-export { Auth } from './auth.ts';
-export { Secrets } from './secrets.ts';
 export { Shedding } from './shedding.ts';
-export { TenantLimits } from './tenant-limits.ts';
 export { Tenants } from './tenants.ts';

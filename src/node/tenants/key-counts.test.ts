@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { test } from 'vitest';
 import { Engine } from '../../engine/index.ts';
 import { namespaceOf, tenantOf, tenantsPush } from '../cluster/test-support.ts';
-import { Guardrails } from '../admission/guardrails/guardrails.ts';
+import { Guardrails } from './guardrails/guardrails.ts';
 import { TenantMetrics } from '../introspection/metrics/tenant-counts.ts';
 import { KEY_COUNTERS, NO_KEY_COUNTS } from './key-counts.ts';
 import { ServiceCounter } from './service-counter.ts';

@@ -11,7 +11,7 @@ import {
 } from '../../model/index.ts';
 import { DomainAccount, type Domain } from '../../engine/index.ts';
 import { AccessLog } from '../access/access-log.ts';
-import { COMMAND_GROUPS } from '../exec/groups.ts';
+import { COMMAND_GROUPS } from '../request/groups.ts';
 import { RecentRate } from '../stats/recent-rate.ts';
 import { BackgroundUse } from './background-use.ts';
 import { CpuQuota } from './cpu-quota.ts';

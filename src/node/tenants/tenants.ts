@@ -14,7 +14,7 @@ import {
 } from '../../model/index.ts';
 import { DOMAIN_MAX, DomainAccount, type Domain, type Engine } from '../../engine/index.ts';
 import { invariant } from '../../base/runtime/index.ts';
-import type { NamespaceRules } from '../admission/guardrails/namespace-rules.ts';
+import type { NamespaceRules } from './guardrails/namespace-rules.ts';
 import { placeOfSpace, spaceNumberOf } from './database-numbers.ts';
 import { limitOf, TenantState } from './tenant-state.ts';
 

@@ -5,7 +5,7 @@
  * reported as lacking. Databases have the source's numbers throughout a transfer. Only the target's
  * `Server` and the file sink translate them.
  */
-import { globMatcher, type GlobMatcher } from '../../node/exec/glob.ts';
+import { globMatcher, type GlobMatcher } from '../../node/request/glob.ts';
 
 /** The target's database for each selected database of the source. No two have the same target. */
 export type DatabaseMap = ReadonlyMap<number, number>;

@@ -1,7 +1,7 @@
 /** Key lists prefixed by their count, as in `SINTERCARD 2 one other`. */
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
-import { parseInteger } from '../../exec/numbers.ts';
+import { parseInteger } from '../../request/numbers.ts';
 
 export interface CountedKeysErrors {
   readonly notPositive: string;

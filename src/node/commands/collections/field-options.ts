@@ -1,6 +1,6 @@
 /** Argument parsing for the hash field expiry commands, with Redis's error texts. */
 import type { Call } from '../../exec/call.ts';
-import { parseInteger } from '../../exec/numbers.ts';
+import { parseInteger } from '../../request/numbers.ts';
 import type { DeadlineUnit } from '../options/deadline.ts';
 import type { Items } from '../../exec/items.ts';
 

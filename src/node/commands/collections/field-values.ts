@@ -3,7 +3,7 @@
  */
 import { REPLIES, writeEncoded } from '../../../base/resp/index.ts';
 import type { Call } from '../../exec/call.ts';
-import { INT32_MAX, parseInteger } from '../../exec/numbers.ts';
+import { INT32_MAX, parseInteger } from '../../request/numbers.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { isUnit } from '../options/value-options.ts';
 import { overItems, type Items } from '../../exec/items.ts';

@@ -7,7 +7,7 @@ import {
 } from '../../../base/resp/index.ts';
 import { latin1, type Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
-import { INT64_DIGITS_MAX, INT64_MAX, INT64_MIN, parseInt64 } from '../../exec/numbers.ts';
+import { INT64_DIGITS_MAX, INT64_MAX, INT64_MIN, parseInt64 } from '../../request/numbers.ts';
 import { parseSmallInteger } from '../../small-integer.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import {

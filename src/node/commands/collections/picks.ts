@@ -6,7 +6,7 @@ import type { Call } from '../../exec/call.ts';
 import { ITEMS_AT_ONCE, STEP_BYTES, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 import { replyInSteps } from '../../exec/reading.ts';
 import { removedTogether, removeInPlace } from './removals.ts';
-import { INT64_MAX, parseInt64 } from '../../exec/numbers.ts';
+import { INT64_MAX, parseInt64 } from '../../request/numbers.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import { openToMeasure } from '../../exec/scan-size.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';

@@ -10,7 +10,7 @@ import { writeArrayHeader, writeBulkText, writeDouble } from '../../../base/resp
 import { OutputBuffer } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
-import { globMatcher, type GlobMatcher } from '../../exec/glob.ts';
+import { globMatcher, type GlobMatcher } from '../../request/glob.ts';
 import type { NodeCommand } from '../../node-parts.ts';
 import { parseCursor } from '../keyspace.ts';
 import { open } from './access.ts';

@@ -2,7 +2,7 @@ import { strictEqual } from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { it } from 'vitest';
 import { EFFORT } from '../../../../test/harness/effort.ts';
-import { Arguments, requestOf } from '../../exec/request.ts';
+import { Arguments, requestOf } from '../../request/request.ts';
 import { parseDouble, parseScore } from './scores.ts';
 
 it('reads a decimal score from bytes exactly as from its text', () => {

@@ -1,7 +1,7 @@
 /** Parses sorted set scores and ranges. */
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
-import { latin1, type Arguments } from '../../exec/request.ts';
+import { latin1, type Arguments } from '../../request/request.ts';
 
 const DECIMAL = /^[+-]?(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?$/i;
 const HEXADECIMAL = /^([+-]?)0x([\da-f]*)\.?([\da-f]*)(?:p([+-]?\d+))?$/i;

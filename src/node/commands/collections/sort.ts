@@ -14,7 +14,7 @@ import type { Workspace } from '../../exec/working-memory.ts';
 import { WrongTypeError } from '../../exec/wrong-type.ts';
 import { destinationOfSort } from '../options/key-options.ts';
 import { sizeAt } from '../../exec/growth.ts';
-import { latin1, type Arguments } from '../../exec/request.ts';
+import { latin1, type Arguments } from '../../request/request.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import type { Rest, Work } from '../../exec/work.ts';
 import { replyInSteps } from '../../exec/reading.ts';

@@ -2,7 +2,7 @@
 import { writeBulkText, writeNullArray } from '../../../base/resp/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
-import type { Arguments } from '../../exec/request.ts';
+import type { Arguments } from '../../request/request.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { bytesFrom, edit, finish, leave, open, openToWrite } from '../collections/access.ts';
 import { itemsFrom, overItems, replyTotal, type Items } from '../../exec/items.ts';

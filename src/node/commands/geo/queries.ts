@@ -2,7 +2,7 @@
 import type { SortedSet } from '../../../engine/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
-import type { Arguments } from '../../exec/request.ts';
+import type { Arguments } from '../../request/request.ts';
 import { positionOf, type Position } from './geohash.ts';
 import { positionIn, shapeIn, type MeasuredShape } from './notation.ts';
 

@@ -2,7 +2,7 @@
 import { writeBigInteger, writeInteger } from '../../../base/resp/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
-import { INT64_MAX, INT64_MIN, parseInt64 } from '../../exec/numbers.ts';
+import { INT64_MAX, INT64_MIN, parseInt64 } from '../../request/numbers.ts';
 import { parseSmallInteger } from '../../small-integer.ts';
 
 /** Seconds or milliseconds, relative to now or as Unix time. */

@@ -1,6 +1,6 @@
 /** Options that decide which keys a request has, or what it does to them. */
-import type { Arguments } from '../../exec/request.ts';
-import { keyAccess, type KeyAccess } from '../../exec/request-keys.ts';
+import type { Arguments } from '../../request/request.ts';
+import { keyAccess, type KeyAccess } from '../../request/request-keys.ts';
 
 const READ = keyAccess('RO access');
 const READ_AND_WRITE = keyAccess('RW access update');

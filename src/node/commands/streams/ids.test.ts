@@ -4,7 +4,7 @@ import { it } from 'vitest';
 import { EFFORT } from '../../../../test/harness/effort.ts';
 import { newId } from '../../../engine/index.ts';
 import { OutputBuffer } from '../../../base/runtime/index.ts';
-import { Arguments, requestOf } from '../../exec/request.ts';
+import { Arguments, requestOf } from '../../request/request.ts';
 import { parseId, writeId } from './ids.ts';
 
 const EDGES = [0n, 10n ** 9n, 2n ** 32n, 10n ** 15n, 2n ** 53n, 2n ** 64n];

@@ -11,7 +11,7 @@ import {
 import { writeBulk, writeBulkText } from '../../../base/resp/index.ts';
 import { viewOf, withView, OutputBuffer } from '../../../base/runtime/index.ts';
 import { latin1, type Call } from '../../exec/call.ts';
-import type { Arguments } from '../../exec/request.ts';
+import type { Arguments } from '../../request/request.ts';
 
 const INVALID_ID = 'ERR Invalid stream ID specified as stream command argument';
 

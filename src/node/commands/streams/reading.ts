@@ -11,7 +11,7 @@ import {
 } from '../../../base/resp/index.ts';
 import { OutputBuffer } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
-import type { Arguments, RequestArguments } from '../../exec/request.ts';
+import type { Arguments, RequestArguments } from '../../request/request.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { nextMarked, type Marks } from '../../notifications/index.ts';
 import { open } from '../collections/access.ts';

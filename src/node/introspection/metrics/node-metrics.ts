@@ -15,7 +15,7 @@ import {
 import type { MemoryReport } from '../../../engine/index.ts';
 import type { FamilyCounts } from '../../tenants/tenant-state.ts';
 import type { Command } from '../../exec/command.ts';
-import { COMMAND_GROUPS } from '../../exec/groups.ts';
+import { COMMAND_GROUPS } from '../../request/groups.ts';
 import { healthOf } from '../../health.ts';
 import type { LatencyHistogram } from '../../stats/latency-histogram.ts';
 import type { NodeParts } from '../../node-parts.ts';

@@ -9,7 +9,7 @@ import { WORKLOAD_TENANTS_MAX, type Workload } from '../../../model/index.ts';
 import { KEY_LENGTH_MAX } from '../../../engine/index.ts';
 import type { Call } from '../../exec/call.ts';
 import type { Command } from '../../exec/command.ts';
-import type { CommandGroup } from '../../exec/groups.ts';
+import type { CommandGroup } from '../../request/groups.ts';
 
 const EARLY_SAMPLES_MAX = 256;
 const COLLECTION_GROUPS = new Set<CommandGroup>(['hash', 'list', 'set', 'sorted-set', 'stream']);

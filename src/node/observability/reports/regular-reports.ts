@@ -1,7 +1,7 @@
 /** The periodic reports that a node sends besides its heartbeats. */
 import type { Push } from '../../../model/index.ts';
 import type { Interruptions } from '../../exec/interruptions.ts';
-import type { Guardrails } from '../../admission/guardrails/index.ts';
+import type { Guardrails } from '../../tenants/guardrails/index.ts';
 import type { WorkloadSample } from '../hot-keys/workload-sample.ts';
 import type { RequestTimes } from '../../connection/request-times.ts';
 import { Curves } from './curves.ts';

@@ -6,7 +6,7 @@
  */
 import { DEFAULT_TENANT, digestOf, isLoopback, type User } from '../../model/index.ts';
 import { AccessLog } from '../access/access-log.ts';
-import { Users, type UsersHost } from '../access/users.ts';
+import { Users, type UsersHost } from './users.ts';
 import type { Session } from '../connection/session.ts';
 import { ERRORS } from '../exec/errors.ts';
 import { sameBytes } from '../same-bytes.ts';

@@ -15,8 +15,8 @@ import {
 } from '../../../model/index.ts';
 import { Xorshift, type Domain, type Engine } from '../../../engine/index.ts';
 import type { Random } from '../../../base/runtime/index.ts';
-import type { TenantState } from '../../tenants/tenant-state.ts';
-import type { NamespaceState, Tenants } from '../../tenants/tenants.ts';
+import type { TenantState } from '../tenant-state.ts';
+import type { NamespaceState, Tenants } from '../tenants.ts';
 import { ArrivalRule } from './arrival-rule.ts';
 import { DeadlineRules } from './deadline-rules.ts';
 import type { GuardedClient } from './guarded.ts';

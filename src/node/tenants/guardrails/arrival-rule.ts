@@ -3,7 +3,7 @@
  * affected, so a reconnect storm disconnects no other client.
  */
 import { limitIn, type GuardrailSettings } from '../../../model/index.ts';
-import { TokenBucket } from '../../tenants/token-bucket.ts';
+import { TokenBucket } from '../token-bucket.ts';
 import type { GuardedClient } from './guarded.ts';
 import { CountedRule } from './counted-rule.ts';
 import { refusalText } from './request-rules.ts';

@@ -13,13 +13,7 @@ import {
 import type { Runtime } from '../../base/runtime/index.ts';
 import type { Command } from '../exec/command.ts';
 import type { Session } from '../connection/session.ts';
-import { Access } from './access.ts';
-
-export interface KnownUser {
-  readonly record: User;
-  /** Undefined: unrestricted within its tenant. */
-  readonly access: Access | undefined;
-}
+import { Access, type KnownUser } from '../access/access.ts';
 
 export interface UsersHost {
   readonly sessions: ReadonlyMap<number, Session>;

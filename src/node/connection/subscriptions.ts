@@ -1,5 +1,5 @@
 /** The subscription state of `pub-sub.ts`. */
-import { compileGlob, type Glob } from '../exec/glob.ts';
+import { compileGlob, type Glob } from '../request/glob.ts';
 
 /** A cluster-wide channel, a pattern of such channels, or a shard channel. */
 export type ChannelKind = 'channel' | 'pattern' | 'shardChannel';

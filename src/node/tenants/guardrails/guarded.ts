@@ -1,7 +1,7 @@
 /** The parts of `Call`, `Command` and `Session` that guardrails use. */
 import type { Address } from '../../../base/runtime/index.ts';
-import type { Arguments } from '../../exec/request.ts';
-import type { KeyAccess, RequestKeys } from '../../exec/request-keys.ts';
+import type { Arguments } from '../../request/request.ts';
+import type { KeyAccess, RequestKeys } from '../../request/request-keys.ts';
 
 export interface GuardedClient {
   readonly connection: { readonly remote: Address };

@@ -4,7 +4,7 @@
  * tenant is at its quota, and further logins are refused immediately.
  */
 import type { Runtime } from '../../base/runtime/index.ts';
-import type { TenantState } from './tenant-state.ts';
+import type { TenantState } from '../tenants/tenant-state.ts';
 
 const POLL_MS = 50;
 /** A heartbeat, the handover of shares from other nodes, and a margin. */

@@ -18,7 +18,7 @@
 import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import type { Session } from '../connection/session.ts';
-import type { TenantState } from './tenant-state.ts';
+import type { TenantState } from '../tenants/tenant-state.ts';
 
 /** The RESP framing around a request with a short name and fewer than ten arguments. */
 const FRAME_BYTES = 10;

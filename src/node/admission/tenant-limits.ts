@@ -10,12 +10,12 @@ import type { Routing } from '../routing/routing.ts';
 import { sendBack } from '../routing/proxied.ts';
 import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
-import type { NamespaceRules } from '../admission/guardrails/namespace-rules.ts';
-import type { CpuMeter } from './cpu-meter.ts';
-import { CPU_WAIT_MS_MAX } from './cpu-quota.ts';
+import type { NamespaceRules } from '../tenants/guardrails/namespace-rules.ts';
+import type { CpuMeter } from '../tenants/cpu-meter.ts';
+import { CPU_WAIT_MS_MAX } from '../tenants/cpu-quota.ts';
 import { refuseAndPause, refusesForQuota, throttle } from './quota-waits.ts';
-import { overloaded, type TenantState } from './tenant-state.ts';
-import type { Tenants } from './tenants.ts';
+import { overloaded, type TenantState } from '../tenants/tenant-state.ts';
+import type { Tenants } from '../tenants/tenants.ts';
 
 /** How often a waiting request rechecks the debt, since the share may have grown. */
 const CPU_RECHECK_MS = 100;

@@ -1,19 +1,20 @@
 /** Authenticates connections, and assigns each to a tenant, namespace and user. */
 import { DEFAULT_NAMESPACE, DEFAULT_TENANT, isLoopback, isOwnBootId } from '../../model/index.ts';
 import { invariant, type Runtime } from '../../base/runtime/index.ts';
-import type { KnownUser, Users } from '../access/index.ts';
+import type { KnownUser } from '../access/index.ts';
+import type { Users } from './users.ts';
 import { refuse } from '../exec/refuse.ts';
 import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import { ERRORS } from '../exec/errors.ts';
 import { ORIGINS, type Origin } from '../access/origin.ts';
 import type { Session } from '../connection/session.ts';
-import { placeOfSpace } from './database-numbers.ts';
+import { placeOfSpace } from '../tenants/database-numbers.ts';
 import { ConnectionWaits } from './connection-waits.ts';
 import { Disconnects, NO_SECRET } from './disconnects.ts';
 import { EarlyLogins } from './early-logins.ts';
 import type { Secrets } from './secrets.ts';
-import type { NamespaceState, Tenants } from './tenants.ts';
+import type { NamespaceState, Tenants } from '../tenants/tenants.ts';
 import type { NodeSettings } from '../settings.ts';
 
 /** What authentication needs from the node. */
