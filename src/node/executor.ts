@@ -67,7 +67,7 @@ export class Executor {
     call.nowMs = node.nowMs;
     call.failed = false;
     node.stats.commands++;
-    session.commandCount++;
+    session.countCommand();
     const lengthBefore = out.length;
     const command = this.#admitted(call, wayOf(session));
     if (session.transaction !== undefined && command?.isAtOnce !== true) {
@@ -114,7 +114,7 @@ export class Executor {
     const node = this.#node;
     const { atomic, hotKeys } = node;
     call.command = command;
-    call.session.lastCommand = command.fullName;
+    call.session.noteCommand(command.fullName);
     const run = command.run;
     if (run === undefined) return;
     const isTimed =

@@ -6,7 +6,14 @@
  * command is valid. No part is sent twice.
  */
 import { hasFeature } from '../model/index.ts';
-import { Arguments, slotIn, type Call, type NodeParts, type Session, type Transaction } from '../node/index.ts';
+import {
+  Arguments,
+  slotIn,
+  type Call,
+  type NodeParts,
+  type Session,
+  type Transaction,
+} from '../node/index.ts';
 import { encodeRequest, writeArrayHeader, writeBulk } from '../base/resp/index.ts';
 import { OutputBuffer } from '../base/runtime/index.ts';
 import { elementsOf, isError, joinBy, JoinedReply, type Join } from './joined-reply.ts';

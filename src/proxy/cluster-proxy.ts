@@ -259,7 +259,7 @@ export class ClusterProxy implements ProxyHook {
     // A command that is not queued inside a transaction reports that error itself.
     if (session.transaction !== undefined) return true;
     command.calls++;
-    session.lastCommand = command.fullName;
+    session.noteCommand(command.fullName);
     session.timed?.replied(command);
     if (this.#node.monitors.isUsed) this.#node.monitors.forwarded(call, command);
     if (handling === 'key' || handling === 'near-cache') this.#askKey(call, command);

@@ -66,8 +66,9 @@ export class Draining {
     if (this.isClosing) fanOuts.endWaits();
     const activeMs = clock.wallUs() / 1000 - SILENT_MS;
     for (const session of node.sessions.values()) {
-      if (session.isBehindOthers) session.closeAfterReply ||= this.isClosing;
-      else if (this.isClosing || isIdle(session, activeMs)) session.close();
+      if (session.isBehindOthers) {
+        if (this.isClosing) session.closeAfterReply();
+      } else if (this.isClosing || isIdle(session, activeMs)) session.close();
     }
     const sessions = [...node.sessions.values()];
     const isOwed = sessions.some((it) => it.isBehindOthers || hasUnread(it));

@@ -122,7 +122,7 @@ export function throttle(
   const bytes = bytesOf(call) + replyBytes;
   tenant.overdraw(bytes, nowUs);
   session.quota.overdraftBytes += bytes;
-  const mayWait = session.blocked === undefined && !session.closeAfterReply;
+  const mayWait = session.blocked === undefined && !session.isClosing;
   if (mayWait && session.quota.overdraftBytes > OVERDRAFT_BYTES_MAX)
     blocksForDebt(session, tenant, clock, nowUs);
 }

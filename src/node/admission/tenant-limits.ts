@@ -46,7 +46,7 @@ export class TenantLimits {
     // Until its first operation it may turn out to belong to another tenant, or to a proxy.
     if (arrivals !== undefined && command.isOperation && !session.login.hasArrived) {
       const refusal = arrivals.refusal(session, this.#host.nowUs, call.nowMs);
-      session.closeAfterReply = refusal !== undefined;
+      if (refusal !== undefined) session.closeAfterReply();
       if (refusal !== undefined) return refuse(call, command, refusal);
       session.login.hasArrived = true;
     }

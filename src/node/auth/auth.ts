@@ -114,10 +114,9 @@ export class Auth {
     if (user !== undefined && known === undefined) return false;
     if (this.#host.tenants.databaseOf(namespace, place.database) === undefined) return false;
     this.leave(session);
-    session.database = place.database;
-    this.#place(session, namespace);
+    this.#place(session, namespace, place.database);
     session.login.notReadyError = undefined;
-    session.origin = origin;
+    session.setOrigin(origin);
     // Its clients are counted where they are connected.
     session.login.hasPlace = true;
     session.setAuthenticated(true);
@@ -183,7 +182,7 @@ export class Auth {
   /** `RESET`. */
   reset(session: Session): void {
     this.leave(session);
-    session.origin = ORIGINS.client;
+    session.setOrigin(ORIGINS.client);
     this.#place(session, this.#first);
     this.#become(session, undefined);
     this.#begin(session);
@@ -198,7 +197,7 @@ export class Auth {
   hasPlace(call: Call, command: Command): boolean {
     const { session } = call;
     if (command.isOfConnection || this.#takePlace(session)) return true;
-    session.closeAfterReply = true;
+    session.closeAfterReply();
     session.namespace?.tenant.countRefusal('connections', this.#host.nowUs());
     return refuse(call, command, QUOTA_CONNECTIONS);
   }
@@ -425,7 +424,7 @@ export class Auth {
       return NO_MORE_NAMESPACES;
     }
     this.leave(session);
-    session.origin = ORIGINS.client;
+    session.setOrigin(ORIGINS.client);
     this.#place(session, namespace);
     // One that was counted keeps its place, even if the quota has been lowered since.
     tenant.connections++;
@@ -468,15 +467,15 @@ export class Auth {
    * Puts a connection into a namespace, without counting it; false if its database cannot be
    * created.
    */
-  #place(session: Session, namespace: NamespaceState): boolean {
-    const domain = this.#host.tenants.databaseOf(namespace, session.database);
+  #place(session: Session, namespace: NamespaceState, database = session.database): boolean {
+    const domain = this.#host.tenants.databaseOf(namespace, database);
     if (domain === undefined) return false;
     if (session.domain !== domain) this.#host.node.tracking.disable(session);
     if (session.subscriptions?.audience.tenant !== namespace.tenant.record.number) {
       this.#host.node.pubSub.leave(session);
     }
-    session.namespace = namespace;
-    session.domain = domain;
+    session.setNamespace(namespace);
+    session.select(database, domain);
     this.#host.tenants.wake(namespace.tenant, this.#host.nowUs());
     session.login.hasPlace = false;
     return true;
@@ -484,7 +483,7 @@ export class Auth {
 
   leave(session: Session): void {
     this.releasePlace(session);
-    session.namespace = undefined;
+    session.setNamespace(undefined);
   }
 
   /** Stops counting the connection against its tenant's quota. */

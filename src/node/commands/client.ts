@@ -88,12 +88,12 @@ function onOff(call: Call, set: (isOn: boolean) => void): void {
 
 function reply(call: Call): void {
   if (call.is(2, 'on')) {
-    call.session.replyMode = 'on';
+    call.session.chooseReplies('on');
     call.ok();
   } else if (call.is(2, 'off')) {
-    call.session.replyMode = 'off';
+    call.session.chooseReplies('off');
   } else if (call.is(2, 'skip')) {
-    if (call.session.replyMode !== 'off') call.session.replyMode = 'skip-next';
+    call.session.chooseReplies('skip');
   } else {
     call.fail(ERRORS.syntax);
   }
@@ -232,7 +232,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     flags: ['admin', ...connectionFlags],
     proxy: 'local',
     isForOneShardTenants: true,
-    run: (call) => onOff(call, (isOn) => (call.session.noEvict = isOn)),
+    run: (call) => onOff(call, (isOn) => call.session.setNoEvict(isOn)),
   }),
   sub({
     name: 'no-touch',
@@ -241,7 +241,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     syntax: '<ON | OFF>',
     since: '7.2.0',
     proxy: 'local',
-    run: (call) => onOff(call, (isOn) => (call.session.noTouch = isOn)),
+    run: (call) => onOff(call, (isOn) => call.session.setNoTouch(isOn)),
   }),
   sub({
     name: 'reply',

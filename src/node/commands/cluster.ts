@@ -412,8 +412,7 @@ function carry(call: Call, node: NodeParts): void {
     call.fail('NOPERM only nodes of this cluster may run this command');
     return;
   }
-  session.version = call.is(3, '3') ? 3 : 2;
-  session.standingChanged();
+  session.setVersion(call.is(3, '3') ? 3 : 2);
   // For `CARRY.DETACH`.
   if (session.origin.kind === 'proxy') writeInteger(call.out, session.id);
   else call.ok();

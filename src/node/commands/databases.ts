@@ -17,8 +17,7 @@ function select(call: Call, node: NodeParts): void {
     call.fail(domain);
     return;
   }
-  session.domain = domain;
-  session.database = number;
+  session.select(number, domain);
   call.ok();
 }
 
@@ -73,7 +72,8 @@ function swapdb(call: Call, node: NodeParts): void {
   if (one === other) return;
   node.databases.swap(one, other);
   for (const session of node.sessions.values()) {
-    if (domains.includes(session.domain)) session.domain = session.domain === one ? other : one;
+    const { database, domain } = session;
+    if (domains.includes(domain)) session.select(database, domain === one ? other : one);
   }
   node.changes++;
   for (const domain of domains) {

@@ -89,8 +89,7 @@ function hello(call: Call, node: NodeParts): void {
       return;
     }
     if (greeting.clientName !== undefined) session.labels.name = greeting.clientName;
-    session.version = greeting.version;
-    session.standingChanged();
+    session.setVersion(greeting.version);
     writeHello(out, node, session);
   };
   if (user !== undefined) {
@@ -184,16 +183,10 @@ function reset(call: Call, node: NodeParts): void {
   node.monitors.remove(session);
   node.hotKeys.followers.remove(session);
   session.endTransaction();
-  session.domain = node.defaultDomain;
-  session.database = 0;
-  session.version = 2;
+  session.resetChoices(node.defaultDomain);
   session.labels.name = '';
   session.route.readonlyMode = false;
   session.route.lagMsMax = Infinity;
-  session.noEvict = false;
-  session.noTouch = false;
-  // `CLIENT REPLY SKIP` may apply to this command's own reply.
-  if (session.replyMode !== 'skip-this') session.replyMode = 'on';
   session.login.hasGivenSecret = false;
   if (node.cluster === undefined) node.standaloneAuth.reset(session);
   else node.cluster.auth.reset(session);

@@ -17,7 +17,7 @@ function multi(call: Call, node: NodeParts): void {
     call.fail('ERR MULTI calls can not be nested');
     return;
   }
-  session.transaction = node.transactions.take();
+  session.beginTransaction(node.transactions.take());
   call.ok();
 }
 

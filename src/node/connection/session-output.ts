@@ -20,7 +20,7 @@ import type { NodeStats } from '../stats/stats.ts';
 import type { NodeSettings } from '../settings.ts';
 import { SessionWrites } from './session-writes.ts';
 import type { LentValues } from './lent-values.ts';
-import { ORIGINS, type Origin } from '../access/origin.ts';
+import type { Origin } from '../access/origin.ts';
 import type { Outputs } from './outputs.ts';
 import { ParkedOutput } from './parked-output.ts';
 import { StuckOutput } from './stuck-output.ts';
@@ -62,11 +62,10 @@ export interface OutputHost {
 
 export abstract class SessionOutput {
   abstract readonly labels: { readonly libraryName: string };
+  abstract readonly namespace: NamespaceState | undefined;
+  abstract readonly origin: Origin;
   readonly connection: Connection;
   readonly #node: OutputHost;
-  /** Undefined on a standalone node. */
-  namespace: NamespaceState | undefined;
-  origin: Origin = ORIGINS.client;
   #closed = false;
   #hasLostReply = false;
   #bytesSent = 0;

@@ -1,13 +1,15 @@
 /**
  * Who a client is, and what it has chosen with its commands. `session.ts` executes its requests.
  *
- * What another folder remembers about a connection is in an object whose class it defines. The
- * writable fields are Redis' connection state, which commands such as `SELECT` and `MULTI` change.
+ * What another folder remembers about a connection is in an object whose class it defines. The rest
+ * changes only through the methods here.
  */
 import { RequestReader, type RequestLimits, type RespVersion } from '../../base/resp/index.ts';
 import type { Connection } from '../../base/runtime/index.ts';
 import type { Domain } from '../../engine/index.ts';
 import type { KnownUser } from '../access/index.ts';
+import { ORIGINS, type Origin } from '../access/origin.ts';
+import type { NamespaceState } from '../tenants/tenants.ts';
 import type { Subscriptions } from './subscriptions.ts';
 import { SessionOutput, type OutputHost } from './session-output.ts';
 import type { Watched } from './watched.ts';
@@ -62,20 +64,17 @@ export abstract class SessionState extends SessionOutput {
   readonly route = new RouteState();
   readonly proxy = new ProxyState();
 
-  domain: Domain;
-  /** The number of `domain` among the databases of its namespace. */
-  database = 0;
-  version: RespVersion = 2;
-  noEvict = false;
-  noTouch = false;
-  replyMode: ReplyMode = 'on';
-  /** The transaction between `MULTI` and its end. */
-  transaction: OpenTransaction | undefined;
-  /** The keys that it watches; undefined: none. */
-  watched: Watched | undefined;
-  /** Undefined: it has no subscriptions. Only `PubSub` changes this. */
-  subscriptions: Subscriptions<Session> | undefined;
-
+  #namespace: NamespaceState | undefined;
+  #origin: Origin = ORIGINS.client;
+  #domain: Domain;
+  #database = 0;
+  #version: RespVersion = 2;
+  #noEvict = false;
+  #noTouch = false;
+  #replyMode: ReplyMode = 'on';
+  #transaction: OpenTransaction | undefined;
+  #watched: Watched | undefined;
+  #subscriptions: Subscriptions<Session> | undefined;
   #authenticated = true;
   #user: KnownUser | undefined;
   #isFree = true;
@@ -87,9 +86,58 @@ export abstract class SessionState extends SessionOutput {
     this.id = id;
     this.isToReplica = isToReplica;
     this.isSecure = connection.secured !== undefined;
-    this.domain = node.defaultDomain;
+    this.#domain = node.defaultDomain;
     this.reader = new RequestReader(node.requestLimits, INPUT_BYTES_KEPT);
     this.setAuthenticated(!node.needsSecret());
+  }
+
+  /** Undefined on a standalone node. */
+  get namespace(): NamespaceState | undefined {
+    return this.#namespace;
+  }
+
+  get origin(): Origin {
+    return this.#origin;
+  }
+
+  get domain(): Domain {
+    return this.#domain;
+  }
+
+  /** The number of `domain` among the databases of its namespace. */
+  get database(): number {
+    return this.#database;
+  }
+
+  get version(): RespVersion {
+    return this.#version;
+  }
+
+  get noEvict(): boolean {
+    return this.#noEvict;
+  }
+
+  get noTouch(): boolean {
+    return this.#noTouch;
+  }
+
+  get replyMode(): ReplyMode {
+    return this.#replyMode;
+  }
+
+  /** The transaction between `MULTI` and its end. */
+  get transaction(): OpenTransaction | undefined {
+    return this.#transaction;
+  }
+
+  /** The keys that it watches; undefined: none. */
+  get watched(): Watched | undefined {
+    return this.#watched;
+  }
+
+  /** Undefined: it has no subscriptions. */
+  get subscriptions(): Subscriptions<Session> | undefined {
+    return this.#subscriptions;
   }
 
   get authenticated(): boolean {
@@ -114,6 +162,77 @@ export abstract class SessionState extends SessionOutput {
   /** Whether it gets invalidations, in any mode. */
   get getsInvalidations(): boolean {
     return this.#getsInvalidations;
+  }
+
+  /** For `Auth`, and for a suspended request, which keeps the namespace that it began in. */
+  setNamespace(namespace: NamespaceState | undefined): void {
+    this.#namespace = namespace;
+  }
+
+  /** For `Auth`. */
+  setOrigin(origin: Origin): void {
+    this.#origin = origin;
+  }
+
+  select(database: number, domain: Domain): void {
+    this.#database = database;
+    this.#domain = domain;
+  }
+
+  setVersion(version: RespVersion): void {
+    this.#version = version;
+    this.standingChanged();
+  }
+
+  setNoEvict(isOn: boolean): void {
+    this.#noEvict = isOn;
+  }
+
+  setNoTouch(isOn: boolean): void {
+    this.#noTouch = isOn;
+  }
+
+  /** `CLIENT REPLY`. */
+  chooseReplies(mode: 'on' | 'off' | 'skip'): void {
+    if (mode !== 'skip') this.#replyMode = mode;
+    else if (this.#replyMode !== 'off') this.#replyMode = 'skip-next';
+  }
+
+  /** Advances `CLIENT REPLY SKIP` past a request. Returns whether its reply is suppressed. */
+  protected passReply(): boolean {
+    const mode = this.#replyMode;
+    if (mode === 'skip-next') this.#replyMode = 'skip-this';
+    else if (mode === 'skip-this') this.#replyMode = 'on';
+    return mode === 'off' || mode === 'skip-this';
+  }
+
+  /** The part of `RESET` that concerns no other component. */
+  resetChoices(defaultDomain: Domain): void {
+    this.select(0, defaultDomain);
+    this.setVersion(2);
+    this.#noEvict = this.#noTouch = false;
+    // `CLIENT REPLY SKIP` may apply to this command's own reply.
+    if (this.#replyMode !== 'skip-this') this.chooseReplies('on');
+  }
+
+  beginTransaction(transaction: OpenTransaction): void {
+    this.#transaction = transaction;
+  }
+
+  /** Discards the queued commands. */
+  endTransaction(): void {
+    this.#transaction = undefined;
+  }
+
+  /** For `Watches`. */
+  setWatched(watched: Watched | undefined): void {
+    this.#watched = watched;
+  }
+
+  /** For `PubSub`. */
+  setSubscriptions(subscriptions: Subscriptions<Session> | undefined): void {
+    this.#subscriptions = subscriptions;
+    this.standingChanged();
   }
 
   setAuthenticated(authenticated: boolean): void {

@@ -34,13 +34,11 @@ const DIRECT_READS_MAX = 8;
 
 export class Session extends SessionState implements ConnectionHandler {
   readonly #node: SessionHost;
-  /** The `Executor` counts its commands, and names the latest. */
-  commandCount = 0;
-  lastCommand = 'NULL';
-  /** Whether it has exceeded the pipeline limit. The rest of that pipeline is then refused. */
-  isOverPipeline = false;
+  #commandCount = 0;
+  #lastCommand = 'NULL';
+  #isOverPipeline = false;
   /** Closes once the replies so far are sent. */
-  closeAfterReply = false;
+  #isClosing = false;
   #connectedAtMs: number;
   #lastActiveMs: number;
   #blocked: Blocked | undefined;
@@ -71,6 +69,14 @@ export class Session extends SessionState implements ConnectionHandler {
     this.#node = node;
     this.#connectedAtMs = node.nowMs;
     this.#lastActiveMs = node.nowMs;
+  }
+
+  get commandCount(): number {
+    return this.#commandCount;
+  }
+
+  get lastCommand(): string {
+    return this.#lastCommand;
   }
 
   get connectedAtMs(): number {
@@ -111,6 +117,30 @@ export class Session extends SessionState implements ConnectionHandler {
     return this.#inputBytesHeld;
   }
 
+  /** Whether it closes once the replies so far are sent. */
+  get isClosing(): boolean {
+    return this.#isClosing;
+  }
+
+  /** Executes no further request. Unlike `close`, it leaves the closing to the end of a batch. */
+  closeAfterReply(): void {
+    this.#isClosing = true;
+  }
+
+  countCommand(): void {
+    this.#commandCount++;
+  }
+
+  noteCommand(fullName: string): void {
+    this.#lastCommand = fullName;
+  }
+
+  /** Whether its pipeline is too long. Once it is, so is the rest of that pipeline. */
+  exceedsPipeline(requestsMax: number): boolean {
+    if (this.batchCount > requestsMax) this.#isOverPipeline = true;
+    return this.#isOverPipeline;
+  }
+
   /** Keeps its age and idle time when the wall clock is set. */
   followClock(jumpMs: number): void {
     this.#connectedAtMs += jumpMs;
@@ -119,17 +149,12 @@ export class Session extends SessionState implements ConnectionHandler {
 
   /** Applies `CLIENT REPLY OFF` and `SKIP` to the reply that begins at this offset. */
   muteReply(replyStart: number): void {
-    if (this.replyMode === 'skip-next') {
-      this.replyMode = 'skip-this';
-    } else {
-      this.#node.out.length = replyStart;
-      if (this.replyMode === 'skip-this') this.replyMode = 'on';
-    }
+    if (this.passReply()) this.#node.out.length = replyStart;
   }
 
   /** Discards the queued commands and the watched keys. */
-  endTransaction(): void {
-    this.transaction = undefined;
+  override endTransaction(): void {
+    super.endTransaction();
     if (this.watched !== undefined) this.#node.watches.end(this);
   }
 
@@ -175,9 +200,9 @@ export class Session extends SessionState implements ConnectionHandler {
   }
 
   #take(bytes: Uint8Array, start: number, end: number): void {
-    if (!this.reader.hasUnfinished) this.isOverPipeline = false;
+    if (!this.reader.hasUnfinished) this.#isOverPipeline = false;
     // While requests are waiting or over the limit, new input is part of the same pipeline.
-    if (!this.isOverPipeline && !this.#isWaiting()) this.#countBeforeAll = this.commandCount;
+    if (!this.#isOverPipeline && !this.#isWaiting()) this.#countBeforeAll = this.#commandCount;
     try {
       this.reader.push(bytes, start, end);
       if (!this.#isWaiting()) this.#run();
@@ -194,7 +219,7 @@ export class Session extends SessionState implements ConnectionHandler {
 
   /** Lets a stuck client finish sending. Call it periodically. */
   readAhead(): void {
-    if (this.closeAfterReply || this.#hasEnded || this.isDestroyed) return;
+    if (this.#isClosing || this.#hasEnded || this.isDestroyed) return;
     if (mayReadAhead(this.reader, this.#node)) this.connection.resume();
     else this.#proceed();
   }
@@ -229,7 +254,7 @@ export class Session extends SessionState implements ConnectionHandler {
     if (this.#hasEnded) return;
     // A half-closed client still gets its pending replies, and nothing more.
     this.sendParked();
-    if (this.#isWaiting() || this.connection.bytesQueued > 0) this.closeAfterReply = true;
+    if (this.#isWaiting() || this.connection.bytesQueued > 0) this.#isClosing = true;
     else this.#hangUp();
   }
 
@@ -307,7 +332,7 @@ export class Session extends SessionState implements ConnectionHandler {
   answer(reason: BlockReason, write: (out: OutputBuffer) => void): void {
     if (this.#blocked?.reason !== reason || this.isDestroyed) return;
     // `CLIENT REPLY SKIP` applied to this request, not to the next.
-    if (this.isBlocked && this.replyMode === 'skip-this') this.replyMode = 'on';
+    if (this.isBlocked && this.replyMode === 'skip-this') this.passReply();
     this.#unblock();
     this.respond(write);
     if (!this.closed && !this.#isWaiting()) this.#continue();
@@ -351,7 +376,7 @@ export class Session extends SessionState implements ConnectionHandler {
   protected override repliesSent(): void {
     if (this.hasLostReply) this.close();
     else if (this.#blocked !== undefined) this.resume('order');
-    else if (this.closeAfterReply) this.#hangUp();
+    else if (this.#isClosing) this.#hangUp();
     else this.#continue();
     this.#endIfDone();
   }
@@ -362,12 +387,12 @@ export class Session extends SessionState implements ConnectionHandler {
 
   /** Whether the current request arrived alone, not in a pipeline. */
   get isAlone(): boolean {
-    return this.commandCount - this.#countBefore === 1 && !this.reader.hasMore;
+    return this.#commandCount - this.#countBefore === 1 && !this.reader.hasMore;
   }
 
   /** The length of the current pipeline so far, including the current request. */
   get batchCount(): number {
-    return this.commandCount - this.#countBeforeAll;
+    return this.#commandCount - this.#countBeforeAll;
   }
 
   /** Whether it is blocked with a request that is still to be executed. */
@@ -382,7 +407,7 @@ export class Session extends SessionState implements ConnectionHandler {
 
   /** Closes the connection after what has been written so far. */
   close(): void {
-    this.closeAfterReply = true;
+    this.#isClosing = true;
     this.#stopWaitingForKey();
     if (this.isWriting()) return;
     this.sendParked();
@@ -451,21 +476,21 @@ export class Session extends SessionState implements ConnectionHandler {
     node.beginBatch();
     this.beginWriting();
     this.#lastActiveMs = node.nowMs;
-    this.#countBefore = this.commandCount;
+    this.#countBefore = this.#commandCount;
     const keyRequestsBefore = this.route.keyRequests;
     if (held !== undefined) this.#executeAgain(held);
     // The retried request may have been forwarded.
     if (held === undefined || !this.mustSettle()) this.#executeRequests();
     this.#overdue = undefined;
     // Charged afterwards, so that a request is not refused for its own bytes.
-    const count = this.commandCount - this.#countBefore;
+    const count = this.#commandCount - this.#countBefore;
     if (this.namespace !== undefined && count > 0) {
       if (this.route.keyRequests > keyRequestsBefore + 1) this.route.sendsPipelines = true;
       this.moved(this.#bytesUncharged);
       this.#bytesUncharged = 0;
     }
     this.endWriting();
-    if (!this.closeAfterReply) return;
+    if (!this.#isClosing) return;
     this.sendParked();
     if (!this.#isWaiting()) this.#hangUp();
   }
@@ -486,10 +511,10 @@ export class Session extends SessionState implements ConnectionHandler {
     const { reader } = this;
     const node = this.#node;
     this.#awaitsDrain = this.isClogged;
-    while (!this.#awaitsDrain && !this.#isWaiting() && !this.closeAfterReply && !this.#isDetached) {
+    while (!this.#awaitsDrain && !this.#isWaiting() && !this.#isClosing && !this.#isDetached) {
       if (node.turn.isOver && reader.hasMore) {
         this.#hasYielded = true;
-        node.turn.deferToNext(this, this.commandCount > this.#countBefore);
+        node.turn.deferToNext(this, this.#commandCount > this.#countBefore);
         return;
       }
       node.turn.lookAhead(this);
@@ -514,7 +539,7 @@ export class Session extends SessionState implements ConnectionHandler {
         if (this.transaction !== undefined) this.transaction.isBroken = true;
         if (code !== OVERSIZED) {
           node.stats.protocolErrors++;
-          this.closeAfterReply = true;
+          this.#isClosing = true;
         }
       }
     }

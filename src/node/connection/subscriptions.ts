@@ -1,4 +1,4 @@
-/** The subscription state of `pub-sub.ts`. */
+/** A client's subscriptions, and their index; see `notifications/pub-sub.ts`. */
 import { compileGlob, type Glob } from '../request/glob.ts';
 
 /** A cluster-wide channel, a pattern of such channels, or a shard channel. */

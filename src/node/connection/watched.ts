@@ -1,10 +1,11 @@
-/** The `WATCH` state of `watches.ts`. */
+/** The `WATCH` state of a client; see `notifications/watches.ts`. */
 import type { Domain } from '../../engine/index.ts';
 
-/** A client that watches keys, or a multi-turn command. */
+/** A client that watches keys. */
 export interface Watcher {
   readonly domain: Domain;
-  watched: Watched | undefined;
+  readonly watched: Watched | undefined;
+  setWatched(watched: Watched | undefined): void;
 }
 
 export interface Watch {

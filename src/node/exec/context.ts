@@ -54,7 +54,7 @@ export function enterContext(node: ContextHost, session: Session, next: Context)
   engine.allocator.claim = next.atomic.memory.claim;
   node.nowMs = engine.nowMs = next.nowMs;
   if (cluster !== undefined) cluster.isOpen = next.isOpen;
-  session.namespace = next.namespace;
+  session.setNamespace(next.namespace);
   session.setUser(next.user);
   if (next.namespace !== undefined) next.namespace.rules = next.rules;
   return previous;

@@ -87,7 +87,6 @@ export class PubSub {
     subscriptions.names[kind].add(name);
     subscriptions.bytes += SUBSCRIPTION_BYTES + name.length;
     subscriptions.audience.add(session, kind, name);
-    session.standingChanged();
   }
 
   unsubscribe(session: Session, kind: ChannelKind, name: string): void {
@@ -146,7 +145,6 @@ export class PubSub {
     subscriptions.names[kind] = names;
     subscriptions.bytes += bytes;
     this.#endIfEmpty(session, subscriptions);
-    session.standingChanged();
     if (!isBegun) this.#cleanUp(session, audience, kind, changed.values(), changed.length);
     this.#settle(audience);
   }
@@ -167,8 +165,7 @@ export class PubSub {
     this.cancelChange(session);
     if (session.subscriptions === undefined) return;
     const { audience, names } = session.subscriptions;
-    session.subscriptions = undefined;
-    session.standingChanged();
+    session.setSubscriptions(undefined);
     for (const kind of CHANNEL_KINDS) {
       const { size } = names[kind];
       if (size > ITEMS_AT_ONCE && this.#node.cluster !== undefined)
@@ -179,17 +176,18 @@ export class PubSub {
   }
 
   #subscriptionsOf(session: Session): Subscriptions<Session> {
-    return (session.subscriptions ??= {
+    const subscriptions = session.subscriptions ?? {
       audience: this.#audienceIn(tenantOf(session)),
       names: { channel: new Set(), pattern: new Set(), shardChannel: new Set() },
       bytes: 0,
-    });
+    };
+    session.setSubscriptions(subscriptions);
+    return subscriptions;
   }
 
   #endIfEmpty(session: Session, { audience, names }: Subscriptions<Session>): void {
     if (CHANNEL_KINDS.some((kind) => names[kind].size > 0)) return;
-    session.subscriptions = undefined;
-    session.standingChanged();
+    session.setSubscriptions(undefined);
     this.#dropIfUnused(audience);
   }
 

@@ -270,7 +270,7 @@ export class Tracking {
 
   /** Whether `listener` may get the invalidations of `session`. It lingers briefly after `QUIT`. */
   canListen(listener: Session | undefined, session: Session): listener is Session {
-    if (listener?.origin.isShared !== false || listener.closeAfterReply) return false;
+    if (listener?.origin.isShared !== false || listener.isClosing) return false;
     return listener.namespace?.tenant === session.namespace?.tenant;
   }
 

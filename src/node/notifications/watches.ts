@@ -38,12 +38,13 @@ export class Watches {
   /** @param slot the key's, in a cluster */
   add(session: Watcher, bytes: Uint8Array, start: number, end: number, slot: number): void {
     const { domain } = session;
-    const watched = (session.watched ??= {
+    const watched = session.watched ?? {
       watches: new Map(),
       further: undefined,
       hasChanged: false,
       bytes: 0,
-    });
+    };
+    session.setWatched(watched);
     if (watched.watches.size >= SINGLE_WATCHES_MAX && this.#node.cluster !== undefined) {
       this.#addFurther(watched, domain, bytes, start, end, slot);
       return;
@@ -152,7 +153,7 @@ export class Watches {
       if (others?.size === 0) this.#byHash.delete(hash);
     }
     if (session.watched?.further !== undefined) this.#dropTables(session.watched);
-    session.watched = undefined;
+    session.setWatched(undefined);
     this.#node.observers.update();
   }
 

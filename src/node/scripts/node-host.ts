@@ -212,8 +212,8 @@ export class NodeHost implements ScriptHost {
     this.request.clear();
     // A script's `SELECT` does not outlast it. `SWAPDB` may have changed the domain.
     const domain = databases.of(session).get(this.#database) ?? this.#domain ?? session.domain;
-    session.domain = call.domain = domain;
-    session.database = this.#database;
+    session.select(this.#database, domain);
+    call.domain = domain;
   }
 
   /** A node without primaries has no share of a memory quota, and nothing to write to. */

@@ -10,8 +10,7 @@ export interface GuardedClient {
   readonly connectedAtMs: number;
   /** The length of its current pipeline so far. */
   readonly batchCount: number;
-  /** Whether that exceeds its namespace's limit. */
-  isOverPipeline: boolean;
+  exceedsPipeline(requestsMax: number): boolean;
   /** Discards the commands queued since `MULTI`. */
   endTransaction(): void;
 }

@@ -64,11 +64,9 @@ export class RequestRules {
     const rule = this.#pipeline;
     if (rule === undefined || !command.isOperation) return true;
     const { session } = call;
-    const { batchCount } = session;
-    if (batchCount > rule.value) session.isOverPipeline = true;
-    if (!session.isOverPipeline) return true;
+    if (!session.exceedsPipeline(rule.value)) return true;
     const message = `the limit is ${rule.value} pipelined requests`;
-    return !this.#refuses(rule, call, command, `${batchCount} at once`, message);
+    return !this.#refuses(rule, call, command, `${session.batchCount} at once`, message);
   }
 
   /** Rechecks a request that has waited. Rules that only count have already counted it. */
