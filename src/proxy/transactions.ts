@@ -2,7 +2,15 @@
  * `MULTI` to `EXEC`: the proxy queues the commands, as a node does, and sends them together to the
  * primary of their slot. A client that watches keys has a dedicated connection until then.
  */
-import { NO_SLOT, transactionOf, type Call, type Command, type NodeParts, type Session, type Transaction } from '../node/index.ts';
+import {
+  NO_SLOT,
+  transactionOf,
+  type Call,
+  type Command,
+  type NodeParts,
+  type Session,
+  type Transaction,
+} from '../node/index.ts';
 import {
   REPLIES,
   writeArrayHeader,

@@ -29,7 +29,7 @@ import {
 } from '../../model/index.ts';
 import type { RpcOutcome, RpcSession } from '../../rpc/index.ts';
 import type { Address, Runtime } from '../../base/runtime/index.ts';
-import { TableLeader } from '../warm-up/table-leader.ts';
+import { TableLeader } from './table-leader.ts';
 
 /** Records the nodes' calls, and answers as the test configures it. */
 export class TestLeader extends TableLeader {

@@ -31,7 +31,7 @@ import type { NodeOptions } from '../config.ts';
 import type { Started } from '../connection/client-ports.ts';
 import type { ProcessFacts } from '../process-facts.ts';
 import { MemoryNetwork } from '../../base/runtime/memory-network.ts';
-import { TableLeader } from './table-leader.ts';
+import { TableLeader } from '../cluster/table-leader.ts';
 
 const NAMES = ['rehearsal-1', 'rehearsal-2'] as const;
 const SHARDS = 16;
