@@ -82,6 +82,8 @@ With a string as \`key\`, \`wrap\` appends the arguments: the key of \`price('a7
 
 Arguments that have the same JSON but different types, such as a \`Date\` and its string, replace each other's cached value. A call is also not cached if its arguments change before the function runs, as when concurrent calls share an object that the function modifies. The first uncached call of a function causes a process warning. Pass a function as \`key\` to cache such calls.
 
+Release 0.2.0 stored calls with a \`URL\`, an instance, an object with \`toJSON\` or an ISO date string under another key. The first read moves such an entry to its name. To prevent that after a deletion, \`delete\` also sets one of 256 empty keys \`cachectl:deleted:N\`, for 30 days. While entries of 0.2.0 remain, delete through the SDK, and do not remove those keys.
+
 ## Load context
 
 \`\`\`ts

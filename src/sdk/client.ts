@@ -28,8 +28,9 @@ import { type Argument, type NodeStatus, wireKey } from './nodes/index.ts';
 import { type CacheOptions, type Settings, readOptions } from './options.ts';
 import { inPortions, PORTION_MAX } from './portions.ts';
 import {
-  formerKeysOf,
   CachedValues,
+  deletionMarkerOf,
+  formerKeysOf,
   type Lookup,
   type PutOptions,
   Reader,
@@ -191,12 +192,21 @@ export class CacheClient implements AsyncDisposable {
 
   /** Returns whether the key existed. */
   delete(key: Key, options: DeleteOptions = NO_OPTIONS): Promise<boolean> {
-    const former = typeof key === 'string' ? formerKeysOf(key) : [];
-    if (former.length === 0) return this.#delete(key, options);
-    // A reader may move a former entry to the key meanwhile, so the key is deleted again.
-    return Promise.all([key, ...former].map((each) => this.#delete(each, options))).then(
-      async (found) => (await this.#delete(key, options)) || found.includes(true),
-    );
+    const isCall = typeof key === 'string' && deletionMarkerOf(key) !== undefined;
+    return isCall ? this.#deleteCall(key, options) : this.#delete(key, options);
+  }
+
+  /** Also invalidates what 0.2.0 stored for a wrapped call, under another key. */
+  async #deleteCall(key: string, options: DeleteOptions): Promise<boolean> {
+    const [found] = await Promise.all([
+      Promise.all([key, ...formerKeysOf(key)].map((each) => this.#delete(each, options))),
+      this.#writes.markDeleted(key),
+    ]);
+    // A reader may have moved a former entry to the key meanwhile. A key that existed and has no
+    // known former one is deleted only once: it may be a lock, which another client holds by now.
+    const mayBeMoved = !found[0] || found.length > 1;
+    const isMoved = mayBeMoved && (await this.#delete(key, options));
+    return isMoved || found.includes(true);
   }
 
   #delete(key: Key, options: DeleteOptions): Promise<boolean> {

@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { z } from 'zod';
@@ -80,15 +81,50 @@ test.each(Object.entries(TYPED))('%s: deleting by name invalidates', async (_kin
   }
 });
 
+test('an entry of 0.2.0 is never returned after a deletion by name, in any client', async () => {
+  const leaves = fc.constantFrom<unknown>(7, 'a', ...Object.values(TYPED).flat());
+  const nested = fc.oneof(leaves, fc.array(leaves, { maxLength: 2 }), fc.record({ a: leaves }));
+  const calls = fc.array(nested, { minLength: 1, maxLength: 3 });
+  // The number of turns by which a read precedes the deletion, if there is one.
+  const leads = fc.option(fc.nat(4));
+  const property = fc.asyncProperty(calls, leads, async (args, lead) => {
+    const server = new MemoryCache();
+    await using reader = await server.connect({ timeout: '20s' });
+    await using writer = await server.connect({ timeout: '20s' });
+    const report = reader.namespace('eu').wrap((..._args: unknown[]) => 'new', { key: 'report' });
+    await writer.put({ key: `eu:report:${jsonOf(args)}`, value: 'of 0.2.0' });
+    const early = lead === null ? undefined : report(...args);
+    for (let turn = 0; turn < (lead ?? 0); turn++) await nextTurn();
+    await writer.namespace('eu').delete(`report:${JSON.stringify(args)}`);
+    await early;
+    expect(await report(...args)).toBe('new');
+  });
+  await fc.assert(property, { numRuns: 40 });
+});
+
+test('a deletion by name leaves the entries of 0.2.0 of other calls', async () => {
+  const cache = await connect();
+  const report = cache.wrap((_url: URL) => 'new', { key: 'report' });
+  const urls = ['a', 'b'].map((path) => new URL(`https://example.com/${path}`));
+  for (const url of urls) await cache.put({ key: `report:${jsonOf([url])}`, value: 'of 0.2.0' });
+  await cache.delete(`report:${JSON.stringify([urls[0]])}`);
+  expect([await report(urls[0]), await report(urls[1])]).toEqual(['new', 'of 0.2.0']);
+});
+
+test('an entry of 0.2.0 that could outlive the marker of its deletion is not used', async () => {
+  const cache = await connect();
+  await cache.put({ key: `report:${jsonOf(TYPED.URL)}`, value: 'of 0.2.0', ttl: '60d' });
+  expect(await cache.wrap((_url: URL) => 'new', { key: 'report' })(TYPED.URL[0])).toBe('new');
+});
+
 test.each([...TYPED.timestamp, ...TYPED['nested timestamps']])(
-  'deleting by name removes an entry of 0.2.0 that was never read: %j',
+  'deleting by name also removes a timestamp’s entry for processes of 0.2.0: %j',
   async (argument) => {
     const cache = await connect();
-    await cache.put({ key: `report:${jsonOf([argument])}`, value: 'old' });
+    const former = `report:${jsonOf([argument])}`;
+    await cache.put({ key: former, value: 'old' });
     expect(await cache.delete(`report:${JSON.stringify([argument])}`)).toBe(true);
-    expect(await cache.wrap((_argument: unknown) => 'new', { key: 'report' })(argument)).toBe(
-      'new',
-    );
+    expect(await cache.get(former)).toBeUndefined();
   },
 );
 

@@ -56,7 +56,7 @@ export function wrapped<Args extends readonly unknown[]>(
     // The load runs after the cache has answered. Other arguments would give another key's value.
     const loadUnchanged = () => (jsonOrError(args) === json ? load(...args) : WITHDRAWN);
     const fill = async ({ keepFor }: LoadContext): Promise<unknown> => {
-      const former = typed && (await reader.take(typed.formerKey, options, settings));
+      const former = typed && (await reader.takeFormer(name, typed.formerKey, options, settings));
       if (former === undefined) return loadUnchanged();
       keepFor(Math.max(1, Math.ceil(former.freshMs)));
       return former.value;

@@ -3,6 +3,7 @@ import type { ClientRuntime } from '../../base/runtime/index.ts';
 import { CHANNELS } from '../channels.ts';
 import { type Codec, lossOf } from '../codecs.ts';
 import type { Ask } from '../nodes/call.ts';
+import { deletionMarkerOf, MARKER_TTL_MS } from './call-names.ts';
 import { type FoundPacked, LeaseProtocol } from './lease-protocol.ts';
 import { pack, type TagVersions } from './packing.ts';
 import type { FillSettings } from './read-options.ts';
@@ -38,6 +39,20 @@ export class CachedValues {
   /** Deletes the key unconditionally. */
   async remove(key: string): Promise<void> {
     await this.#ask(key, ['DEL', key]);
+  }
+
+  /** Records that a wrapped call was deleted by name. */
+  async markDeleted(key: string): Promise<void> {
+    const marker = deletionMarkerOf(key);
+    if (marker !== undefined)
+      await this.#ask(marker, ['SET', marker, '', 'PX', `${MARKER_TTL_MS}`]);
+  }
+
+  /** Whether a wrapped call may have been deleted by name within the last `withinMs`. */
+  async mayBeDeleted(key: string, withinMs: number): Promise<boolean> {
+    const marker = deletionMarkerOf(key);
+    if (marker === undefined || withinMs > MARKER_TTL_MS) return true;
+    return (await this.peek(marker)) !== undefined;
   }
 
   /**

@@ -4,9 +4,11 @@
  *
  * JSON drops their types: a `Date` looks like its string, and an instance like a plain object. The
  * stored value therefore has an identity, which only a call with the same types accepts. Release 0.2.0
- * put the types into the key instead. Its entries are still read and deleted.
+ * put the types into the key instead. Its entries are still read, unless the call has been deleted by
+ * name since. A name does not tell the types, so a deletion leaves a marker for the reader.
  */
 import { createHash } from 'node:crypto';
+import { slotOfKey } from '../../model/slots.ts';
 import { KIND, TIMESTAMP } from './arguments-key.ts';
 
 export interface CallName {
@@ -21,6 +23,10 @@ const MARK = JSON.stringify(KIND);
 const TIMESTAMP_VALUE = new RegExp(`(?<=[[,:])("${TIMESTAMP.source}")(?=[\\],}])`);
 /** Each may have been a `Date` or a string. Beyond this many, all are taken for strings. */
 const TIMESTAMPS_MIXED_MAX = 4;
+/** Calls share this many markers. One that is set for another call costs a load, once. */
+const MARKERS = 256;
+/** An entry of 0.2.0 that lives longer could outlast its marker, and is not used. */
+export const MARKER_TTL_MS = 30 * 24 * 3600 * 1000;
 
 /** @param json the arguments, from `jsonOf` */
 export function callNameOf(prefix: string, json: string): CallName {
@@ -43,9 +49,19 @@ function withoutTypes(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([name, it]) => [name, withoutTypes(it)]));
 }
 
+const isCallName = (key: string): boolean => key.endsWith(']') && key.includes(':[');
+
+/** The key that marks the deletion of this one, or undefined if it cannot be a wrapped call's. */
+export function deletionMarkerOf(key: string): string | undefined {
+  if (!isCallName(key)) return undefined;
+  // Without the braces of a hash tag, so that the whole name counts.
+  const bytes = Buffer.from(key.replaceAll('{', '('));
+  return `cachectl:deleted:${slotOfKey(bytes, 0, bytes.length) % MARKERS}`;
+}
+
 /** The keys that 0.2.0 may have used for the call with this key. Only those of strings can be known. */
 export function formerKeysOf(key: string): string[] {
-  if (!key.endsWith(']') || !key.includes(':[')) return [];
+  if (!isCallName(key)) return [];
   // The timestamps are at the odd indexes.
   const parts = key.split(TIMESTAMP_VALUE);
   if (parts.length === 1) return [];

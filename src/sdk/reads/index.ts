@@ -6,7 +6,7 @@
  * Start with `fill.ts` (the state machine), `flight.ts` (its I/O) and `reader.ts` (sharing).
  */
 export { jsonOf } from './arguments-key.ts';
-export { callNameOf, formerKeysOf } from './call-names.ts';
+export { callNameOf, deletionMarkerOf, formerKeysOf } from './call-names.ts';
 export { WITHDRAWN } from './flight.ts';
 export { CachedValues } from './cached-values.ts';
 export { isLoadedElsewhere } from './lease-protocol.ts';

@@ -127,10 +127,11 @@ export class Reader {
   }
 
   /**
-   * Removes a fresh value from the cache, and returns it as its loader did. A failure is a miss, and so
-   * is a value that fails the schema.
+   * Removes the fresh value that 0.2.0 stored under `key` for the call `name`, and returns it as its
+   * loader did. A failure is a miss, and so is a value that fails the schema or may have been deleted.
    */
-  async take(
+  async takeFormer(
+    name: string,
     key: string,
     { codec = codecs.json<unknown>(), schema }: Pick<FillOptions<unknown>, 'codec' | 'schema'>,
     { graceMs, tags: wanted, ttlMs }: FillSettings,
@@ -140,11 +141,13 @@ export class Reader {
       const found = await this.#values.leases.get(key, request);
       if (found.state !== 'hit') return undefined;
       await this.#values.remove(key);
+      const freshMs = found.freshMs ?? ttlMs;
+      if (await this.#values.mayBeDeleted(name, Math.max(ttlMs, freshMs))) return undefined;
       const { bytes, tags } = unpack(found.value);
       const hasTags = wanted.every((tag) => Object.hasOwn(tags, tag));
       if (!hasTags || !(await this.#values.tags.areCurrent(tags))) return undefined;
       if (schema !== undefined) await decodeWith(codec, schema, bytes);
-      return { value: await decodeCopy(codec, bytes), freshMs: found.freshMs ?? ttlMs };
+      return { value: await decodeCopy(codec, bytes), freshMs };
     } catch (error) {
       this.#values.trouble(key, 'read', error);
       return undefined;

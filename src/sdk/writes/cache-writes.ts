@@ -21,6 +21,7 @@ export class CacheWrites {
   readonly #reader: Pick<Reader, 'forget' | 'invalidateTags' | 'whileSaving'>;
   readonly #removals: UntilDone;
   readonly #invalidations: UntilDone;
+  readonly #markers: UntilDone;
   readonly #timers: ClientRuntime['timers'];
   /** Timers of the delayed second deletions, by key. */
   readonly #again = new Map<string, Timer>();
@@ -38,6 +39,10 @@ export class CacheWrites {
     this.#timers = runtime.timers;
     this.#removals = new UntilDone(runtime.timers, (key) => this.#remove(key));
     this.#invalidations = new UntilDone(runtime.timers, (tag) => reader.invalidateTags([tag]));
+    this.#markers = new UntilDone(runtime.timers, async (key) => {
+      await values.markDeleted(key);
+      await this.#remove(key);
+    });
   }
 
   /** Deletes the key and invalidates its loads. A failure is also retried in the background. */
@@ -53,6 +58,19 @@ export class CacheWrites {
   /** Deletes the key as soon as the cache can be reached. */
   removeLater(key: string): void {
     this.#removals.add(key, undefined);
+  }
+
+  /**
+   * Keeps readers from the entry that 0.2.0 may have stored for a wrapped call. It does not reject: a
+   * failure is retried in the background.
+   */
+  async markDeleted(key: string): Promise<void> {
+    await this.#values.markDeleted(key).catch((error: unknown) => {
+      this.#values.trouble(key, 'store', error);
+      // An ACL user who cannot access the marker uses no such entry.
+      const isDenied = error instanceof CachectlError && error.code === 'ERR_CACHECTL_AUTH';
+      if (!isDenied) this.#markers.add(key, undefined);
+    });
   }
 
   /**
@@ -197,10 +215,11 @@ export class CacheWrites {
     const keys = [...this.#again.keys()];
     for (const timer of this.#again.values()) timer.cancel();
     this.#again.clear();
-    const retries = [this.#removals.flush(), this.#invalidations.flush()];
+    const retries = [this.#removals.flush(), this.#invalidations.flush(), this.#markers.flush()];
     await Promise.all([...retries, ...keys.map((key) => this.removeSoon(key))]);
     this.#removals.close();
     this.#invalidations.close();
+    this.#markers.close();
   }
 }
 
