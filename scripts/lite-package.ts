@@ -10,7 +10,7 @@ import { dirname, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { z } from 'zod';
 import { reachedFrom } from './imports.ts';
-import { checkWorkerPaths, COMPACT_OUTPUT, embedLua } from './program.ts';
+import { bundleForNode, embedLua } from './program.ts';
 
 const COPIED = ['LICENSE', 'bin', 'deploy', 'program', 'scenarios', 'dist/sim/require.cjs'];
 /** Files that are loaded by path, or that find other files relative to themselves. */
@@ -53,7 +53,15 @@ export async function writeLitePackage(out: string): Promise<void> {
   );
   copyTypes(types, external, dist, join(target, 'dist'));
   const entries = types.map((file) => relative(dist, file).slice(0, -'.d.ts'.length));
-  await bundle(dist, [...entries, ...LOADED_BY_PATH], external, join(target, 'dist'));
+  await bundleForNode(join(target, 'dist'), {
+    root: dist,
+    plugins: [embedLua(join(dist, 'base', 'lua', 'instrumented.js'))],
+    target: 'node20',
+    external,
+    input: Object.fromEntries(
+      [...entries, ...LOADED_BY_PATH].map((entry) => [entry, join(dist, `${entry}.js`)]),
+    ),
+  });
   const dependencies = { [SHARED]: manifest.dependencies[SHARED] };
   const text = JSON.stringify({ ...manifest, dependencies }, undefined, 2);
   writeFileSync(join(target, 'package.json'), `${text}\n`);
@@ -79,37 +87,6 @@ function copyTypes(
     mkdirSync(dirname(join(folder, path)), { recursive: true });
     writeFileSync(join(folder, path), text);
   }
-}
-
-async function bundle(
-  dist: string,
-  entries: readonly string[],
-  external: string[],
-  folder: string,
-): Promise<void> {
-  const { build } = await import('vite');
-  await build({
-    root: dist,
-    configFile: false,
-    logLevel: 'warn',
-    plugins: [embedLua(join(dist, 'base', 'lua', 'instrumented.js'))],
-    ssr: { noExternal: true, external },
-    build: {
-      ssr: true,
-      outDir: folder,
-      emptyOutDir: false,
-      copyPublicDir: false,
-      license: { fileName: 'licenses.md' },
-      minify: false,
-      target: 'node20',
-      rolldownOptions: {
-        input: Object.fromEntries(entries.map((entry) => [entry, join(dist, `${entry}.js`)])),
-        output: COMPACT_OUTPUT,
-        checks: { bundlerTimings: false },
-      },
-    },
-  });
-  checkWorkerPaths(folder);
 }
 
 /** npm would give the archive the same name as that of the full package. */

@@ -6,7 +6,7 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { deflateRawSync } from 'node:zlib';
-import type { Plugin } from 'vite';
+import type { InlineConfig, Plugin, Rolldown } from 'vite';
 import { instrumentedLua } from '../src/base/lua/instrumented.ts';
 import { BUILD_FILE, buildOf } from '../src/cli/build.ts';
 import { buildConsole, consoleBundle } from './console.ts';
@@ -31,7 +31,7 @@ const ENTRIES = [
  * V8 keeps the source of each loaded file in memory, with two bytes for each character unless all are
  * Latin-1. Lines and the names of functions stay, for stack traces.
  */
-export const COMPACT_OUTPUT = {
+const COMPACT_OUTPUT = {
   entryFileNames: '[name].js',
   chunkFileNames: 'chunks/[name]-[hash].js',
   comments: false,
@@ -50,17 +50,43 @@ const nameOf = (path: string): string => path.slice(0, -'.ts'.length);
 export async function buildProgram(folder: string): Promise<void> {
   await buildConsole();
   rmSync(folder, { recursive: true, force: true });
-  const { build } = await import('vite');
   const { optimizeRequestPath } = await import('./optimize/index.ts');
-  await build({
+  await bundleForNode(folder, {
     root: sources,
-    configFile: false,
-    logLevel: 'warn',
     plugins: [
       embedLua(join(sources, 'base', 'lua', 'instrumented.ts')),
       optimizeRequestPath(sources),
     ],
-    ssr: { noExternal: true },
+    target: 'node24',
+    input: Object.fromEntries(ENTRIES.map((path) => [nameOf(path), join(sources, path)])),
+    // So a process builds only the schemas that it uses, and not all that `model/index.ts` exports.
+    treeshake: { moduleSideEffects: (id) => (join(id).startsWith(MODEL) ? false : undefined) },
+  });
+  writeFileSync(join(folder, BUILD_FILE), `${buildOf(join(sources, '..'))}\n`);
+  cpSync(consoleBundle, join(folder, 'console', 'bundle'), { recursive: true });
+  describeCommands(folder);
+}
+
+interface Bundle extends Pick<Rolldown.InputOptions, 'input' | 'treeshake'> {
+  readonly root: string;
+  readonly plugins: NonNullable<InlineConfig['plugins']>;
+  readonly target: string;
+  /** The dependencies that stay outside the bundle. */
+  readonly external?: string[];
+}
+
+/** Adds a bundle, and the licenses of its dependencies, to a folder. */
+export async function bundleForNode(
+  folder: string,
+  { root, plugins, target, external = [], ...inputs }: Bundle,
+): Promise<void> {
+  const { build } = await import('vite');
+  await build({
+    root,
+    configFile: false,
+    logLevel: 'warn',
+    plugins,
+    ssr: { noExternal: true, external },
     build: {
       ssr: true,
       outDir: folder,
@@ -68,27 +94,18 @@ export async function buildProgram(folder: string): Promise<void> {
       copyPublicDir: false,
       license: { fileName: 'licenses.md' },
       minify: false,
-      target: 'node24',
-      rolldownOptions: {
-        input: Object.fromEntries(ENTRIES.map((path) => [nameOf(path), join(sources, path)])),
-        output: COMPACT_OUTPUT,
-        // So a process builds only the schemas that it uses, and not all that `model/index.ts` exports.
-        treeshake: { moduleSideEffects: (id) => (join(id).startsWith(MODEL) ? false : undefined) },
-        checks: { bundlerTimings: false },
-      },
+      target,
+      rolldownOptions: { ...inputs, output: COMPACT_OUTPUT, checks: { bundlerTimings: false } },
     },
   });
   checkWorkerPaths(folder);
-  writeFileSync(join(folder, BUILD_FILE), `${buildOf(join(sources, '..'))}\n`);
-  cpSync(consoleBundle, join(folder, 'console', 'bundle'), { recursive: true });
-  describeCommands(folder);
 }
 
 /**
  * One top-level `await` anywhere makes the bundler move the code of entries into `chunks`, where
  * they no longer find their workers.
  */
-export function checkWorkerPaths(folder: string): void {
+function checkWorkerPaths(folder: string): void {
   const moved = globSync('chunks/*.js', { cwd: folder }).filter((path) =>
     /worker.*import\.meta\.url/i.test(readFileSync(join(folder, path), 'utf8')),
   );

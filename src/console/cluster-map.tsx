@@ -109,27 +109,23 @@ function Finder({ status }: Pick<Props, 'status'>) {
   );
 }
 
+const LEGEND = [
+  { kind: 'primary', path: 'M1 1h7v7h-7z', label: 'primary' },
+  { kind: 'replica', path: 'M1.5 1.5h6v6h-6z', label: 'replica' },
+  { kind: 'behind', path: 'M2 2l5 5m0-5l-5 5', label: 'lagging or down' },
+];
+
 function Legend() {
   return (
     <ul class="legend" aria-label="Legend">
-      <li>
-        <svg viewBox="0 0 9 9" class="cells" aria-hidden="true">
-          <path class="primary" d="M1 1h7v7h-7z" />
-        </svg>
-        primary
-      </li>
-      <li>
-        <svg viewBox="0 0 9 9" class="cells" aria-hidden="true">
-          <path class="replica" d="M1.5 1.5h6v6h-6z" />
-        </svg>
-        replica
-      </li>
-      <li>
-        <svg viewBox="0 0 9 9" class="cells" aria-hidden="true">
-          <path class="behind" d="M2 2l5 5m0-5l-5 5" />
-        </svg>
-        lagging or down
-      </li>
+      {LEGEND.map(({ kind, path, label }) => (
+        <li key={kind}>
+          <svg viewBox="0 0 9 9" class="cells" aria-hidden="true">
+            <path class={kind} d={path} />
+          </svg>
+          {label}
+        </li>
+      ))}
     </ul>
   );
 }

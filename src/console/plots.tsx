@@ -27,14 +27,13 @@ interface Row {
 
 const ms = (us: Value = null): Value => (us === null ? null : us / 1000);
 
+/** A figure of each node, and their total. */
+function totalRow(title: string, unit: Unit, field: 'opsPerSecond' | 'usedBytes'): Row {
+  return { title, unit, label: 'All nodes', value: (it) => it[field], ofNode: (it) => it[field] };
+}
+
 const ROWS: readonly Row[] = [
-  {
-    title: 'Operations per second',
-    unit: UNITS.count,
-    label: 'All nodes',
-    value: (it) => it.opsPerSecond,
-    ofNode: (it) => it.opsPerSecond,
-  },
+  totalRow('Operations per second', UNITS.count, 'opsPerSecond'),
   {
     title: 'Latency of GET and SET, p99',
     unit: UNITS.latencyMs,
@@ -44,13 +43,7 @@ const ROWS: readonly Row[] = [
     isRedundant: true,
   },
   { title: 'Hit rate', unit: UNITS.percent, label: 'All reads', value: hitPercent },
-  {
-    title: 'Memory in use',
-    unit: UNITS.bytes,
-    label: 'All nodes',
-    value: (it) => it.usedBytes,
-    ofNode: (it) => it.usedBytes,
-  },
+  totalRow('Memory in use', UNITS.bytes, 'usedBytes'),
   {
     title: 'Evictions per second',
     unit: UNITS.count,

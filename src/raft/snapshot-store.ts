@@ -15,7 +15,7 @@ import { type Coroutine, waitFor, runCoroutine } from '../base/runtime/coroutine
 import type { SnapshotSink, SnapshotStore } from './stores.ts';
 import type { ClusterId, SnapshotMetadata } from './types.ts';
 import type { LogRuntime } from '../base/wal/log.ts';
-import { isDirectoryFixture, lockDirectory } from '../base/wal/directory.ts';
+import { isDirectoryFixture, openLocked } from '../base/wal/directory.ts';
 import { remedyFor, StorageError, runStorageSteps } from '../base/wal/storage-error.ts';
 import { decodeSnapshotMetadata, encodeSnapshotMetadata } from '../base/wal/format.ts';
 
@@ -298,17 +298,12 @@ class Opening {
     this.#directory = options.directory;
   }
 
-  *steps(): Coroutine<FileSnapshotStore> {
-    const { disk } = this.#runtime;
-    yield* waitFor((done) => disk.makeDirectory(this.#directory, done));
-    const lock = yield* lockDirectory(disk, this.#directory);
-    try {
-      const held = yield* this.#readAll();
-      return new FileSnapshotStore(this.#runtime, this.#options, lock, held);
-    } catch (error) {
-      yield* waitFor((done) => lock.release(done));
-      throw error;
-    }
+  steps(): Coroutine<FileSnapshotStore> {
+    return openLocked(this.#runtime.disk, this.#directory, (lock) => this.#open(lock));
+  }
+
+  *#open(lock: FileLock): Coroutine<FileSnapshotStore> {
+    return new FileSnapshotStore(this.#runtime, this.#options, lock, yield* this.#readAll());
   }
 
   *#readAll(): Coroutine<SnapshotMetadata[]> {

@@ -10,8 +10,27 @@ export function isDirectoryFixture(name: string): boolean {
   return name === LOCK_NAME || name === 'lost+found';
 }
 
-/** @throws {StorageError} `locked` if a running process holds the lock. */
-export function* lockDirectory(disk: Disk, directory: string): Coroutine<FileLock> {
+/**
+ * Creates and locks the directory, and hands the lock to `open`. It is released if that fails.
+ *
+ * @throws {StorageError} `locked` if a running process holds the lock.
+ */
+export function* openLocked<Opened>(
+  disk: Disk,
+  directory: string,
+  open: (lock: FileLock) => Coroutine<Opened>,
+): Coroutine<Opened> {
+  yield* waitFor((done) => disk.makeDirectory(directory, done));
+  const lock = yield* lockDirectory(disk, directory);
+  try {
+    return yield* open(lock);
+  } catch (error) {
+    yield* waitFor((done) => lock.release(done));
+    throw error;
+  }
+}
+
+function* lockDirectory(disk: Disk, directory: string): Coroutine<FileLock> {
   const path = `${directory}/${LOCK_NAME}`;
   try {
     return yield* waitFor<FileLock>((done) => disk.lock(path, done));

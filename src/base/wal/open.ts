@@ -15,7 +15,7 @@ import {
   type SnapshotMetadata,
 } from './records.ts';
 import { type LogRuntime, type LogSettings, segmentName, WriteAheadLog } from './log.ts';
-import { isDirectoryFixture, lockDirectory } from './directory.ts';
+import { isDirectoryFixture, openLocked } from './directory.ts';
 import { remedyFor, StorageError, runStorageSteps } from './storage-error.ts';
 import { readSegmentHeader, STORE_ID_BYTES } from './format.ts';
 import { LOG_START, recoverLog, type Recovery, type Segment } from './recovery.ts';
@@ -78,19 +78,13 @@ class Opening {
     this.#directory = options.directory;
   }
 
-  *steps(): Coroutine<OpenedLog> {
-    const { disk } = this.#runtime;
-    yield* waitFor((done) => disk.makeDirectory(this.#directory, done));
-    const lock = yield* lockDirectory(disk, this.#directory);
-    try {
-      const segments = yield* this.#readSegments();
-      return segments.length === 0
-        ? yield* this.#create(lock)
-        : yield* this.#continue(lock, segments);
-    } catch (error) {
-      yield* waitFor((done) => lock.release(done));
-      throw error;
-    }
+  steps(): Coroutine<OpenedLog> {
+    return openLocked(this.#runtime.disk, this.#directory, (lock) => this.#open(lock));
+  }
+
+  *#open(lock: FileLock): Coroutine<OpenedLog> {
+    const segments = yield* this.#readSegments();
+    return yield* segments.length === 0 ? this.#create(lock) : this.#continue(lock, segments);
   }
 
   *#readSegments(): Coroutine<Segment[]> {

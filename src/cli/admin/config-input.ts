@@ -71,6 +71,11 @@ export async function readSettingsFile(path: string): Promise<ConfigValues> {
   );
 }
 
+export const messageFlag = Flags.string({
+  char: 'm',
+  summary: 'Reason for the change, recorded in the history.',
+});
+
 /** The flags that control the rollout of a change. */
 export const rolloutFlags = {
   gates: Flags.string({

@@ -3,6 +3,7 @@ import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { guardOf, revisionFlag } from '../../cli/admin/guard.ts';
 import {
   configWrittenReport,
+  messageFlag,
   readSettingsFile,
   rolloutFlags,
   rolloutTermsOf,
@@ -26,10 +27,7 @@ export default class ConfigApply extends AdminCommand {
       summary: 'YAML file of settings, or - for standard input.',
       required: true,
     }),
-    message: Flags.string({
-      char: 'm',
-      summary: 'Reason for the change, recorded in the history.',
-    }),
+    message: messageFlag,
     ...rolloutFlags,
     'if-revision': revisionFlag,
     ...adminFlags,

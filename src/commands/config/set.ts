@@ -4,6 +4,7 @@ import { AdminCommand, adminFlags } from '../../cli/admin/admin-command.ts';
 import { guardOf, revisionFlag } from '../../cli/admin/guard.ts';
 import {
   configWrittenReport,
+  messageFlag,
   nothingToSet,
   parseSettings,
   rolloutFlags,
@@ -32,10 +33,7 @@ export default class ConfigSet extends AdminCommand {
   };
   static override flags = {
     unset: Flags.string({ summary: 'Setting to remove from the document.', multiple: true }),
-    message: Flags.string({
-      char: 'm',
-      summary: 'Reason for the change, recorded in the history.',
-    }),
+    message: messageFlag,
     ...rolloutFlags,
     'if-revision': revisionFlag,
     ...adminFlags,
