@@ -45,7 +45,7 @@ npm pack PATH/build/client
 npm install ./cachectl-client-0.3.0.tgz
 \`\`\`
 
-The package has no dependencies, supports \`import\` and \`require\`, and runs under \`--permission --allow-net\`. The full \`cachectl\` package exports the same client.
+The package has no dependencies, supports \`import\` and \`require\`, and runs under \`--permission --allow-net\`. The [full and lite packages](getting-started.md#install) export the same client as \`cachectl\`.
 
 Save this as \`hello.mjs\`, and run it with \`node hello.mjs\` while \`npm start\` is running in the checkout:
 
