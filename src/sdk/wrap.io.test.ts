@@ -3,7 +3,8 @@ import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { z } from 'zod';
 import { MemoryCache } from '../memory/index.ts';
-import { jsonOf } from './reads/index.ts';
+import { CachectlError } from '../model/errors.ts';
+import { deletionMarkerOf, jsonOf } from './reads/index.ts';
 
 const DAY = '2026-01-01T00:00:00.000Z';
 
@@ -109,6 +110,21 @@ test('a deletion by name leaves the entries of 0.2.0 of other calls', async () =
   for (const url of urls) await cache.put({ key: `report:${jsonOf([url])}`, value: 'of 0.2.0' });
   await cache.delete(`report:${JSON.stringify([urls[0]])}`);
   expect([await report(urls[0]), await report(urls[1])]).toEqual(['new', 'of 0.2.0']);
+});
+
+test('a deletion by name that was retried after an outage covers the entry of 0.2.0', async () => {
+  const server = new MemoryCache();
+  await using writer = await server.connect({ timeout: '20s' });
+  const name = `report:${JSON.stringify(TYPED.URL)}`;
+  await writer.put({ key: `report:${jsonOf(TYPED.URL)}`, value: 'of 0.2.0' });
+  server.cutOff();
+  const deleted = writer.delete(name, { keepTrying: true }).catch((error: unknown) => error);
+  await server.pass('21s');
+  expect(await deleted).toBeInstanceOf(CachectlError);
+  server.restore();
+  await using reader = await server.connect({ timeout: '20s' });
+  await expect.poll(() => reader.ttl(deletionMarkerOf(name) ?? '')).toBeDefined();
+  expect(await reader.wrap((_url: URL) => 'new', { key: 'report' })(TYPED.URL[0])).toBe('new');
 });
 
 test('an entry of 0.2.0 that could outlive the marker of its deletion is not used', async () => {
