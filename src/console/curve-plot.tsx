@@ -25,7 +25,7 @@ export function CurvePlot({ name }: { readonly name: string }) {
       }}
     >
       <summary>Hit rate by memory</summary>
-      {curve === null && <p>No reads in the last 30 seconds.</p>}
+      {curve === null && <p>No reads were reported in the last 30 seconds.</p>}
       {curve !== undefined && curve !== null && <Drawn {...{ curve }} />}
       {curve?.isPartial === true && <p>Other sizes are unknown: {NO_ESTIMATE}.</p>}
       {error !== undefined && <Fault {...{ error }} />}

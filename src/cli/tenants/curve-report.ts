@@ -14,7 +14,7 @@ const percent = (share: number): string => `${(100 * share).toFixed(1)} %`;
 
 /** The memory axis is logarithmic; `●` marks the tenant's current size. */
 export function describeCurve(name: string, curve: CurveView): string {
-  if (curve === null) return `Tenant '${name}' had no reads in the last 30 seconds.`;
+  if (curve === null) return `No reads of tenant '${name}' were reported in the last 30 seconds.`;
   const { capacityBytes, points, policies } = curve;
   const now = hitRateAt(curve, capacityBytes);
   const others = policies.map(({ policy, hitRate }) => {

@@ -19,7 +19,7 @@ const curveViewSchema = z
     }),
   })
   .nullable()
-  .meta({ description: 'Null if there were no reads in the last 30 seconds.' });
+  .meta({ description: 'Null if no reads were reported in the last 30 seconds.' });
 export type CurveView = z.infer<typeof curveViewSchema>;
 
 const adviceViewSchema = z.strictObject({
@@ -50,7 +50,9 @@ export const CURVE_OPERATIONS = [
       unknown: z
         .array(z.string())
         .optional()
-        .meta({ description: 'Tenants with reads, but without enough evidence for advice.' }),
+        .meta({
+          description: 'Tenants with data or reads, but without enough evidence for advice.',
+        }),
       revision: revisionSchema,
     }),
   ),

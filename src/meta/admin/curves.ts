@@ -1,6 +1,7 @@
 /** Tenants' hit rate curves, from the nodes' latest estimates. */
 import {
   adviceFor,
+  isProxy,
   mergeCurves,
   METADATA_KEYS,
   nodeRecordSchema,
@@ -8,6 +9,7 @@ import {
   withinQuota,
   type HitCurve,
   type ReportedCurve,
+  type Tenant,
 } from '../../model/index.ts';
 import type { AdviceView, CurveView } from './curve-operations.ts';
 import type { Reading, ReadHandlers } from './handlers.ts';
@@ -16,22 +18,21 @@ import { usedBytesByTenant } from './usage.ts';
 
 export const curveReads = {
   'tenant.curve': (context, { name }) => {
-    readTenant(context.draft, name);
-    const { revision } = context;
-    return {
-      curve: viewOf(curveOf(context, name, reportedCurves(context).get(name) ?? [])),
-      revision,
-    };
+    const { value: tenant } = readTenant(context.draft, name);
+    const curve = curveOf(tenant, reportedCurves(context), haveAllReported(context));
+    return { curve: viewOf(curve), revision: context.revision };
   },
   'tenant.advice': (context) => {
     const usedBytes = usedBytesByTenant(context);
     const unknown: string[] = [];
-    const advice = [...reportedCurves(context)].flatMap(([tenant, reported]): AdviceView[] => {
-      const curve = curveOf(context, tenant, reported);
-      if (curve === undefined) return [];
-      const { maxMemoryBytes } = readTenant(context.draft, tenant).value;
-      const used = usedBytes?.get(tenant);
-      if (used === undefined || curve.isPartial === true) {
+    const [reported, isComplete] = [reportedCurves(context), haveAllReported(context)];
+    const tenants = context.draft.readAll(METADATA_KEYS.tenants, tenantSchema);
+    const advice = tenants.flatMap(({ value }): AdviceView[] => {
+      const { name: tenant, maxMemoryBytes } = value;
+      const curve = curveOf(value, reported, isComplete);
+      const used = usedBytes === undefined ? undefined : (usedBytes.get(tenant) ?? 0);
+      if (curve === undefined && used === 0) return [];
+      if (used === undefined || curve === undefined || curve.isPartial === true) {
         unknown.push(tenant);
         return [];
       }
@@ -49,16 +50,22 @@ export const curveReads = {
   },
 } satisfies Partial<ReadHandlers>;
 
-/** Undefined: nothing was read recently, or the tenant has been deleted. */
+/** Undefined: no reads were reported recently. */
 function curveOf(
-  { draft }: Reading,
-  name: string,
-  reported: readonly ReportedCurve[],
+  { name, maxMemoryBytes = Infinity }: Tenant,
+  reported: ReadonlyMap<string, readonly ReportedCurve[]>,
+  isComplete: boolean,
 ): HitCurve | undefined {
-  const tenant = draft.read(METADATA_KEYS.tenant(name), tenantSchema)?.value;
-  const curve = mergeCurves(reported);
-  return tenant && curve && withinQuota(curve, tenant.maxMemoryBytes ?? Infinity);
+  const merged = mergeCurves(reported.get(name) ?? []);
+  const curve = merged && withinQuota(merged, maxMemoryBytes);
+  return curve === undefined || isComplete ? curve : { ...curve, isPartial: true };
 }
+
+/** The curves of only some nodes add up to a part of the capacity. */
+const haveAllReported = ({ fleet, host }: Reading): boolean =>
+  [...fleet.members.values()].every(
+    ({ record }) => isProxy(record) || host.accountOf(record.id)?.mayOweCurves !== true,
+  );
 
 function reportedCurves({ draft, host }: Reading): Map<string, ReportedCurve[]> {
   const byTenant = new Map<string, ReportedCurve[]>();

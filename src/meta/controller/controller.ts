@@ -190,7 +190,7 @@ export class Controller {
   accountOf(node: NodeId): NodeAccount {
     const feed = this.#feeds.get(node);
     return {
-      ...this.#reports.of(node, this.#nowUs()),
+      ...this.#reports.of(node, this.#nowUs(), this.#options.electedAtUs),
       details: feed?.details,
       refused: feed?.refused ?? [],
     };

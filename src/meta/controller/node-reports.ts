@@ -32,6 +32,8 @@ export interface NodeAccount {
   readonly workloads: WorkloadCall | undefined;
   readonly curves: CurvesCall | undefined;
   readonly refusals: RefusalsCall | undefined;
+  /** It has reported no curves, but this leader is too new to conclude that it has none. */
+  readonly mayOweCurves?: boolean;
   /** Undefined if the node has sent none in this session. */
   readonly details: NodeDetailsCall | undefined;
   /** Topics of `PUSHES` that the node has not applied despite repeated pushes. */
@@ -50,6 +52,7 @@ const REQUEST_TIMES_KEPT_MS = 35_000;
 const WORK_KEPT_MS = 15_000;
 /** Nodes report curves every 15 seconds. */
 const CURVES_KEPT_MS = 35_000;
+const CURVES_AWAITED_US = 17_000_000;
 /** Nodes report them every second, while there are any. */
 const REFUSALS_KEPT_MS = 3000;
 
@@ -88,12 +91,14 @@ export class NodeReports {
     if (load !== undefined) this.history.tenants.take(work.id, load);
   }
 
-  of(node: NodeId, nowUs: number): Omit<NodeAccount, 'details' | 'refused'> {
+  of(node: NodeId, nowUs: number, electedAtUs: number): Omit<NodeAccount, 'details' | 'refused'> {
+    const curves = this.#curves.of(node, nowUs);
     return {
       requestTimes: this.#requestTimes.of(node, nowUs),
       work: this.#work.of(node, nowUs),
       workloads: this.#workloads.of(node, nowUs),
-      curves: this.#curves.of(node, nowUs),
+      curves,
+      mayOweCurves: curves === undefined && nowUs < electedAtUs + CURVES_AWAITED_US,
       refusals: this.#refusals.of(node, nowUs),
     };
   }

@@ -6,6 +6,7 @@ import { hitRateAt } from '../../../../model/index.ts';
 import { Stream } from '../../../kernel/keyed-random.ts';
 import { EFFORT, sampled } from '../../../../../test/harness/effort.ts';
 import { ScriptedCluster } from '../../../../../test/harness/simulated/cluster.ts';
+import { META_PEERS } from '../../../../../test/harness/simulated/world.ts';
 
 const MIB = 1024 ** 2;
 const VALUE = 'v'.repeat(4000);
@@ -37,8 +38,12 @@ interface Workload {
 }
 
 /** A tenant on three nodes, whose application stores each key that it misses. */
-function tenantWith(seed: number, { quotaBytes, keys, skew, readsPerSecond }: Workload) {
-  const cluster = new ScriptedCluster({ seed, metaPeers: ['m1'], memoryBytes: 64 * MIB });
+function tenantWith(
+  seed: number,
+  { quotaBytes, keys, skew, readsPerSecond }: Workload,
+  metaPeers: readonly string[] = ['m1'],
+) {
+  const cluster = new ScriptedCluster({ seed, metaPeers, memoryBytes: 64 * MIB });
   const call = (operation: string, input: object = {}): unknown => {
     const outcome = cluster.call(operation, input);
     return outcome?.ok === true ? outcome.body : assert.fail(JSON.stringify(outcome));
@@ -67,7 +72,8 @@ function tenantWith(seed: number, { quotaBytes, keys, skew, readsPerSecond }: Wo
     const { curve } = curveSchema.parse(call('tenant.curve', { name: 'default' }));
     return 100 * hitRateAt(curve, curve.capacityBytes);
   };
-  return { run, update, nowPercent, advice: () => adviceSchema.parse(call('tenant.advice')) };
+  const advice = () => adviceSchema.parse(call('tenant.advice'));
+  return { cluster, run, update, nowPercent, advice };
 }
 
 /** By the size of the data in quotas, and the advice that it must get. */
@@ -110,4 +116,20 @@ test('a tenant whose data still grow is told that there is no advice yet', () =>
   const tenant = tenantWith(1, { quotaBytes: 16 * MIB, keys: 1500, skew: 3, readsPerSecond: 20 });
   tenant.run(80);
   expect(tenant.advice()).toEqual({ advice: [], unknown: ['default'] });
+});
+
+test('a new leader gives the same advice, or says that it has none yet', () => {
+  const workload = { quotaBytes: 16 * MIB, keys: 30, skew: 1, readsPerSecond: 20 };
+  const tenant = tenantWith(1, workload, META_PEERS);
+  tenant.run(80);
+  const before = tenant.advice();
+  expect(before.advice).toMatchObject([{ kind: 'give-back' }]);
+  tenant.cluster.leader.kill();
+  tenant.run(2);
+  const answers = Array.from({ length: 18 }, () => {
+    tenant.run(1);
+    return JSON.stringify(tenant.advice());
+  });
+  const expected = [{ advice: [], unknown: ['default'] }, before];
+  expect([...new Set(answers)]).toEqual(expected.map((it) => JSON.stringify(it)));
 });
