@@ -37,6 +37,7 @@ export async function requireAbilities(
     await requireStrings(source, incapable(server, noRestore));
     tally.warnings.add(`${server.name} refuses ${noRestore}. Only strings can be copied`);
   }
+  server.warnUnlessYielding(tally.warnings);
   if (source instanceof ServerSource) warnOfClocks(source.server, server, tally);
 }
 

@@ -1,8 +1,9 @@
 /** A backup and a restore use only the quota that the tenant's application leaves. */
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { cachectl } from '../../harness/cachectl.ts';
+import { cachectl, startNode } from '../../harness/cachectl.ts';
 import { ClusterProcesses } from '../../harness/cluster-processes.ts';
 import { suiteDirectory } from '../../harness/directories.ts';
 import { sampled } from '../../harness/effort.ts';
@@ -52,6 +53,17 @@ test.each(sampled(QUOTAS, 2))('no call of the application is refused with %j', a
   stop.abort();
   await running;
   expect(refusals).toEqual([]);
+});
+
+test('a transfer that cannot yield says so, unless it has a rate', async () => {
+  const conf = join(directory, 'redis.conf');
+  writeFileSync(conf, 'user default on nopass ~* &* +@all -client|setinfo\n');
+  await using node = await startNode('--redis-conf', conf);
+  const file = join(directory, 'unmarked.rdb');
+  for (const [command, ...flags] of [['export'], ['import'], ['import', '--rate', '100']]) {
+    const { exit, output } = await cachectl([command, file, '--yes', ...flags], at(node));
+    expect([exit, output.includes('refuses CLIENT SETINFO')]).toEqual([0, flags.length === 0]);
+  }
 });
 
 test('--rate sets the least time that a transfer takes', async () => {

@@ -34,6 +34,10 @@ export function isTransient(reply: ReplyError): boolean {
 export const isUnavailableCommand = ({ text }: ReplyError): boolean =>
   /^ERR unknown (?:sub)?command|^GUARD denied/i.test(text);
 
+/** Whether a tenant's rate quota has refused the request. */
+export const isOverRate = ({ text }: ReplyError): boolean =>
+  /^QUOTA (?:ops|bandwidth|cpu) /.test(text);
+
 export const isFatal = ({ code }: ReplyError): boolean => FATAL.has(code);
 
 /** @param name the server, such as `the source 10.0.0.5:6379` */
@@ -88,7 +92,7 @@ export class Retry {
     const nowUs = this.#runtime.clock.monotonicUs();
     if (this.#failures++ === 0) this.#sinceUs = nowUs;
     // A transfer yields to the application, so it waits for as long as that uses the whole rate.
-    if (/^QUOTA (?:ops|bandwidth|cpu) /.test(error.text)) this.#sinceUs = nowUs;
+    if (isOverRate(error)) this.#sinceUs = nowUs;
     const limitMs = error.code === 'OOM' ? Math.min(OOM_MS, this.#limitMs) : this.#limitMs;
     if (!isTransient(error) || nowUs - this.#sinceUs >= limitMs * 1000) {
       throw errorOf(this.#name, error);

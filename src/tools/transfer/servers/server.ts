@@ -16,7 +16,7 @@ import { itemsOf, ServerLink, LOST, type Request } from './link.ts';
 import { Login } from './login.ts';
 import type { Pace } from './pace.ts';
 import { ReadBudget } from './read-budget.ts';
-import { errorOf, isFatal, isOutage, isTransient, Retry } from './retry.ts';
+import { errorOf, isFatal, isOutage, isOverRate, isTransient, Retry } from './retry.ts';
 import { SameServer } from './same-server.ts';
 import { Sentinel } from './sentinel.ts';
 import { SharedLink } from './shared-link.ts';
@@ -79,6 +79,8 @@ export class Server implements Disposable {
   readonly #open = new Set<ServerLink>();
   #refreshing: Promise<void> | undefined;
   #isClosed = false;
+  /** Whether the server has refused the mark of a connection that yields. */
+  #isUnmarked = false;
 
   private constructor(endpoint: Endpoint) {
     this.endpoint = endpoint;
@@ -110,6 +112,14 @@ export class Server implements Disposable {
   /** Whether another node can take the place of a primary. */
   get failsOver(): boolean {
     return this.isCluster || this.#sentinel !== undefined;
+  }
+
+  /** Warns if nothing keeps a transfer from using the application's quota. */
+  warnUnlessYielding(warnings: Set<string>): void {
+    if (!this.#isUnmarked || !this.isCachectl || this.endpoint.pace !== undefined) return;
+    warnings.add(
+      `${this.name} refuses CLIENT SETINFO, so the transfer can use up the tenant's rate quotas. Allow that command, or pass --rate`,
+    );
   }
 
   owns(node: Address, slot: number): boolean {
@@ -165,7 +175,7 @@ export class Server implements Disposable {
         if (isFatal(reply)) throw this.errorOf(reply);
         if (!isTransient(reply) || (returnsLost && reply.code === LOST)) continue;
         failed.push(index);
-        error = reply;
+        if (error === undefined || !isOverRate(reply)) error = reply;
         // Behind a proxy the failed node is unknown, so mark the key's slot.
         if (isOutage(reply) && reply.code !== LOST) this.changes.note(batch.slotAt(index));
       }
@@ -173,7 +183,8 @@ export class Server implements Disposable {
       if (!this.isCluster && isOutage(error)) this.changes.noteAll();
       if (failed.length < open.length) retry.progressed();
       await retry.after(error);
-      await this.refresh();
+      // A quota says nothing about the slot map, and reading that would use up bandwidth.
+      if (!isOverRate(error)) await this.refresh();
       open = failed;
     }
   }
@@ -426,7 +437,8 @@ export class Server implements Disposable {
     const link = await this.dial(node);
     if (link instanceof ReplyError) return link;
     if (this.endpoint.yields === true) {
-      await link.ask('CLIENT', 'SETINFO', 'LIB-NAME', BACKGROUND_LIBRARY);
+      const marked = await link.ask('CLIENT', 'SETINFO', 'LIB-NAME', BACKGROUND_LIBRARY);
+      if (marked instanceof ReplyError && !isTransient(marked)) this.#isUnmarked = true;
     }
     const reply = await link.ask('CLIENT', 'NO-TOUCH', 'ON');
     this.touchesKeys = reply instanceof ReplyError;

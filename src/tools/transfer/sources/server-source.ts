@@ -89,6 +89,7 @@ export class ServerSource implements Source {
     await source.check();
     const lag = await source.catchUp(false);
     if (lag !== undefined) throw lag;
+    server.warnUnlessYielding(tally.warnings);
     const ranksByUse = (info: Info): boolean =>
       sumOf([info], 'maxmemory') > 0 && /lru|lfu/.test(info.get('maxmemory_policy') ?? '');
     if (
