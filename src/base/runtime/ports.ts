@@ -120,6 +120,11 @@ export type Security = 'plain' | 'clients' | 'members' | 'everybody';
 export interface Secured {
   /** Whether its certificate makes it a member of this cluster. */
   readonly isMember: boolean;
+  /**
+   * It may be a removed machine, whose files hold the nodes' credentials: a machine has been revoked,
+   * and this peer was asked for a certificate and has presented no member's.
+   */
+  readonly isSuspect?: true;
   /** The user that its certificate names, if certificates log in. Never set for a member. */
   readonly login?: string;
 }

@@ -1,7 +1,9 @@
-import { appendFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+import { readCertificates } from '../../base/runtime/node/tls/certificate-files.ts';
+import { createCertificate, revokeCertificate } from '../tls/certificate-directory.ts';
 import { ClusterDirectory } from './cluster-directory.ts';
 import type { Machine } from './inventory.ts';
 import { testDirectory } from '../../../test/harness/directories.ts';
@@ -46,6 +48,37 @@ test('a removed machine and the next one at its address are revoked apart', asyn
   await directory.add([next]);
   expect(directory.revocationOf(old)).toEqual(revocation);
   expect(directory.revocationOf(next)?.notBeforeMs).toBeGreaterThan(revocation?.notBeforeMs ?? NaN);
+});
+
+test('while the CA is replaced, a renewal gives a certificate that works, or changes nothing', async () => {
+  const directory = new ClusterDirectory(testDirectory(), TEMPLATES);
+  const machine = { host: '10.0.0.1', meta: 'm1' };
+  await directory.create([machine]);
+  const [certs, next] = [join(directory.path, 'certs'), testDirectory()];
+  const files = { ...directory.pairOf(machine), ca: join(directory.folderOf(machine), 'ca.crt') };
+  const issuer = () => readCertificates(files, Date.now()).chain[0].issuer;
+  const old = issuer();
+  await createCertificate({ directory: next, name: 'n', hosts: [], days: 1, isOfClient: false });
+  cpSync(join(next, 'ca.key'), join(certs, 'ca.key'));
+  await expect(directory.renew([machine])).rejects.toThrow('is not the key of any CA');
+  appendFileSync(directory.caFile, readFileSync(join(next, 'ca.crt')));
+  await expect(directory.renew([machine])).rejects.toThrow('10.0.0.1 lacks the CA');
+  expect(issuer()).toBe(old);
+  cpSync(directory.caFile, files.ca);
+  await directory.renew([machine]);
+  cpSync(join(next, 'ca.crt'), files.ca);
+  expect(issuer()).not.toBe(old);
+  expect((await revokeCertificate(certs, files.cert)).meaning).toContain('10.0.0.1');
+});
+
+test('nodes whose client ports ask for no certificate are found', async () => {
+  const directory = new ClusterDirectory(testDirectory(), TEMPLATES);
+  const edits = ['tls-auth-clients: yes', 'tls-auth-clients: no', 'listen: 0.0.0.0:7390'];
+  const machines = edits.map((_, at) => ({ host: `10.0.0.${at}`, meta: `m${at}`, node: `n${at}` }));
+  await directory.create(machines);
+  for (const [at, edit] of edits.entries())
+    appendFileSync(join(directory.folderOf(machines[at]), 'node.yaml'), `${edit}\n`);
+  expect(directory.uncheckedNodes()).toEqual(machines.slice(1));
 });
 
 test("new machines get the others' edits, and a removal changes only the lists of peers", async () => {

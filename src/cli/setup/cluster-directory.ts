@@ -20,6 +20,7 @@ import {
 } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { CachectlError } from '../../model/errors.ts';
+import { few } from '../../model/few.ts';
 import type { RevokedName } from '../../base/runtime/index.ts';
 import {
   certificatesOf,
@@ -27,6 +28,7 @@ import {
   hostsOf,
 } from '../../base/runtime/node/tls/certificate-files.ts';
 import {
+  caIn,
   createCertificate,
   renewCertificate,
   replaceFile,
@@ -143,6 +145,14 @@ export class ClusterDirectory {
       .map((role) => this.settingsOf(machine, role, this.#lastFolderOf(machine))?.['tls-cert'])
       .filter((file) => typeof file === 'string')
       .find((file) => resolve(INSTALLED, file) !== own);
+  }
+
+  /** The machines whose node has a client port on which it cannot tell members from others. */
+  uncheckedNodes(): Machine[] {
+    return this.inventory().machines.filter((machine) => {
+      const { listen, 'tls-auth-clients': required } = this.settingsOf(machine, 'node') ?? {};
+      return listen !== undefined || required === 'no' || required === false;
+    });
   }
 
   /** Writes the current tokens into the machines' folders, and returns those that have changed. */
@@ -280,6 +290,7 @@ export class ClusterDirectory {
     days = CERTIFICATE_DAYS,
     hosts: readonly string[] = [],
   ): Promise<WrittenFile[]> {
+    this.#requireTrusted();
     const written: WrittenFile[] = [];
     for (const machine of machines) {
       const name = folderOf(machine);
@@ -293,6 +304,19 @@ export class ClusterDirectory {
       }
     }
     return written;
+  }
+
+  /** A process cannot start with a certificate of a CA that it lacks, and refuses members that have one. */
+  #requireTrusted(): void {
+    const { certificate } = caIn(join(this.path, 'certs'));
+    const lacking = this.inventory().machines.filter((machine) => {
+      const path = join(this.folderOf(machine), 'ca.crt');
+      return existsSync(path) && !certificatesOf(path).map(String).includes(certificate);
+    });
+    if (lacking.length === 0) return;
+    const message = `the ca.crt of ${few(lacking.map(({ host }) => host))} lacks the CA that would sign. Nothing was changed`;
+    const hint = `Copy ${this.caFile} to their folders, and to ${INSTALLED} on the machines.`;
+    throw new CachectlError('ERR_CACHECTL_CONFLICT', message, { hint });
   }
 
   /** @throws {CachectlError} */

@@ -3,7 +3,7 @@
  * `.crt` and a `.key` for each name. Each file is replaced atomically, the key first; a process
  * that finds a mismatched pair waits for the certificate.
  */
-import { randomBytes } from 'node:crypto';
+import { randomBytes, X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CachectlError } from '../../model/errors.ts';
@@ -15,6 +15,7 @@ import {
   hostsOf,
   isIssuedBy,
   isMember,
+  keyOf,
   MEMBER_NAME,
   nameOf,
   servesTls,
@@ -122,7 +123,7 @@ export async function revokeCertificate(directory: string, file: string): Promis
   const [certificate] = certificatesOf(file);
   const ca = caIn(directory);
   const caFile = join(directory, `${AUTHORITY}.crt`);
-  if (!isIssuedBy([certificate], certificatesOf(caFile).slice(0, 1))) {
+  if (!isIssuedBy([certificate], [new X509Certificate(ca.certificate)])) {
     const message = `${file} was not issued by the CA in ${caFile}, whose list cannot revoke it`;
     const hint = `Pass the directory of '${nameOf(certificate.issuer)}' as --dir.`;
     throw new CachectlError('ERR_CACHECTL_VALUE', message, { hint });
@@ -139,11 +140,18 @@ function refuseMemberName(hosts: readonly string[]): void {
   throw badValue('--host', MEMBER_NAME, 'allowed for a client: it identifies a cluster member');
 }
 
-function caIn(directory: string): Pair {
+/** The CA that signs. While one is replaced, `ca.crt` has several, and `ca.key` selects it. */
+export function caIn(directory: string): Pair {
   const certificate = join(directory, `${AUTHORITY}.crt`);
   const key = join(directory, `${AUTHORITY}.key`);
   if (existsSync(key) && existsSync(certificate)) {
-    return { certificate: readFileSync(certificate, 'utf8'), key: readFileSync(key, 'utf8') };
+    const privateKey = keyOf(key);
+    const own = certificatesOf(certificate).find((one) => one.checkPrivateKey(privateKey));
+    if (own !== undefined) return { certificate: String(own), key: readFileSync(key, 'utf8') };
+    const message = `${key} is not the key of any CA in ${certificate}`;
+    throw new CachectlError('ERR_CACHECTL_VALUE', message, {
+      hint: "Append that CA's certificate to the file.",
+    });
   }
   const missing = existsSync(certificate) ? key : certificate;
   const hint = 'Copy the CA certificate and its key there temporarily.';

@@ -106,6 +106,7 @@ export class Auth {
     space: number,
     { origin, user }: { readonly origin: Origin; readonly user: string | undefined },
   ): boolean {
+    if (session.connection.secured?.isSuspect === true) return false;
     const place = placeOfSpace(space);
     const namespace = this.#host.tenants.withNumber(place.namespace);
     if (!isOwnBootId(bootId, this.#host.bootId()) || namespace === undefined) return false;

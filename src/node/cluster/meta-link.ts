@@ -83,7 +83,8 @@ const LOGGED_MAX = 20;
 
 /** The error's message. For a refused token it names the setting of nodes, not of clients. */
 function wordsOf({ code, message }: CachectlError): string {
-  if (code !== 'ERR_CACHECTL_AUTH' || message.endsWith(TLS_REQUIRED)) return message;
+  const isOfTls = message.endsWith(TLS_REQUIRED) || message.includes("the certificate '");
+  if (code !== 'ERR_CACHECTL_AUTH' || isOfTls) return message;
   return `${message}: set CACHECTL_META_TOKEN to the token of the meta peers, or to a join token`;
 }
 

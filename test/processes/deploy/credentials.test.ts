@@ -1,6 +1,8 @@
 /** Tokens are rotated, and a machine is locked out, in a cluster from a directory of 0.2.0. */
-import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { connect } from 'node:tls';
 import { parseEnv } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
@@ -77,6 +79,26 @@ function accepts(token: string, host?: string, folder = folderOf(host ?? '')): P
     const question = { address: { host: FIRST, port: 7500 }, token };
     askIdentity(runtime, question, 30_000, ({ kind }) => resolve(kind === 'identity'));
   });
+}
+
+/** Whether the first node takes internal traffic with a boot id from the disk of the leaving meta peer. */
+async function carries(host?: string): Promise<boolean> {
+  const stored = readdirSync(join(home, LEAVING), { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map(({ parentPath, name }) => readFileSync(join(parentPath, name), 'latin1'));
+  const ids = new Set(stored.join('').match(/(?<="bootId":")\w+/g));
+  const read = (file: string) => readFileSync(join(prod, 'certs', file));
+  const pair = host && { cert: read(`${host}.crt`), key: read(`${host}.key`) };
+  const socket = connect({ host: FIRST, port: 7400, ca: read('ca.crt'), ...pair });
+  try {
+    for (const id of ids) {
+      socket.write(`CARRY ${id} 0 2\r\n`);
+      if (String(await once(socket, 'data')) === '+OK\r\n') return true;
+    }
+    return false;
+  } finally {
+    socket.destroy();
+  }
 }
 
 describe('a cluster from the files of 0.2.0 @all', { timeout: 600_000 }, () => {
@@ -164,6 +186,7 @@ describe('a cluster from the files of 0.2.0 @all', { timeout: 600_000 }, () => {
     await until('its proxy is gone', async () => !(await isListed()));
     await untilHealthy();
     expect((await read()).exit).not.toBe(0);
+    expect([await carries(), await carries(SECOND)]).toEqual([false, true]);
 
     await (await start('meta', FIRST)).line(/ serves /);
     await untilHealthy();

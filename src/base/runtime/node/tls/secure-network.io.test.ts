@@ -28,9 +28,14 @@ beforeAll(async () => {
 });
 
 /** Starts an echo server. */
-async function echo(network: Network, security: Security): Promise<number> {
+async function echo(
+  network: Network,
+  security: Security,
+  note?: (connection: Connection) => void,
+): Promise<number> {
   const listener = await new Promise<Listener>((resolve, reject) => {
-    const onConnection = (connection: Connection): void =>
+    const onConnection = (connection: Connection): void => {
+      note?.(connection);
       connection.start({
         onData(bytes, start, end) {
           const output = new OutputBuffer();
@@ -43,6 +48,7 @@ async function echo(network: Network, security: Security): Promise<number> {
         onEnd: () => connection.close(),
         onClose() {},
       });
+    };
     network.listen(ANY, { onListening: resolve, onConnection, onError: reject }, security);
   });
   onTestFinished(
@@ -144,6 +150,22 @@ describe.each(STACKS)('with the %s stack', (stack) => {
         expect(await saySecurely(port, { cert: expired.certificate, key: expired.key })).toMatch(
           /^-ERR the certificate 'CN=n9' expired at .*, and by this machine's clock it is /,
         );
+      },
+    );
+
+    it.each(['optional', 'no'] as const)(
+      'is suspect after a removal if it could have shown a member certificate: %s',
+      async (required) => {
+        const { network } = await secureNetwork({ clients: { required, logsIn: false } }, files);
+        const suspects: boolean[] = [];
+        const port = await echo(network, 'clients', ({ secured }) =>
+          suspects.push(secured?.isSuspect === true),
+        );
+        await saySecurely(port, {});
+        network.revoke([{ name: 'n9', notBeforeMs: 0 }]);
+        await saySecurely(port, {});
+        await say(network, port);
+        expect(suspects).toEqual([false, required === 'optional', false]);
       },
     );
 

@@ -105,9 +105,8 @@ export class SecureNetwork implements Network {
       this.#plain.listen(address, handler);
       return;
     }
-    const ignoresCertificates = security === 'clients' && this.#options.clients?.required === 'no';
     const accept = this.#stack.acceptor({
-      requestsCertificate: this.#credentials.hasCa && !ignoresCertificates,
+      requestsCertificate: this.#requestsCertificate(security),
       onSecure: (handshake) => this.#onSecure(handshake, handler, security),
       onFailed: ({ message }, from) => this.#refused(from, `the handshake failed: ${message}`),
       onPlain: (socket, received) => this.#onPlain(socket, received, handler, security),
@@ -179,6 +178,11 @@ export class SecureNetwork implements Network {
     return isMember(certificate) ? this.#revocationOf(certificate) : notOfMember(certificate);
   }
 
+  #requestsCertificate(security: Security): boolean {
+    const ignoresCertificates = security === 'clients' && this.#options.clients?.required === 'no';
+    return this.#credentials.hasCa && !ignoresCertificates;
+  }
+
   #onSecure(handshake: Handshake, handler: ListenHandler, security: Security): void {
     const caller = this.#verifyClient(handshake, security);
     if (typeof caller === 'string') {
@@ -194,16 +198,18 @@ export class SecureNetwork implements Network {
   #verifyClient({ chain, verifyError }: Handshake, security: Security): Secured | string {
     const certificate = chain.at(0);
     const clients = security === 'clients' ? this.#options.clients : undefined;
+    const isSuspect = this.#revoked.length > 0 && this.#requestsCertificate(security);
+    const other: Secured = { isMember: false, ...(isSuspect && { isSuspect }) };
     if (certificate === undefined) {
       if (clients?.required === 'yes') return CERTIFICATE_REQUIRED;
-      if (security !== 'members') return { isMember: false };
+      if (security !== 'members') return other;
       return 'only cluster members may connect to this port, and no certificate was presented';
     }
     if (verifyError !== undefined) return this.#credentials.refusalOf(certificate, verifyError);
     if (isMember(certificate)) return this.#revocationOf(certificate) ?? MEMBER;
     if (security === 'members') return notOfMember(certificate);
     const login = clients?.logsIn === true ? commonNameOf(certificate) : undefined;
-    return { isMember: false, ...(login === undefined ? {} : { login }) };
+    return login === undefined ? other : { ...other, login };
   }
 
   #onPlain(socket: Socket, received: Uint8Array, handler: ListenHandler, security: Security): void {
