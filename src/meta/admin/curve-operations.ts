@@ -47,12 +47,9 @@ export const CURVE_OPERATIONS = [
     {},
     z.strictObject({
       advice: z.array(adviceViewSchema),
-      unknown: z
-        .array(z.string())
-        .optional()
-        .meta({
-          description: 'Tenants with data or reads, but without enough evidence for advice.',
-        }),
+      unknown: z.array(z.string()).optional().meta({
+        description: 'Tenants with data or reads, but without enough evidence for advice.',
+      }),
       revision: revisionSchema,
     }),
   ),
