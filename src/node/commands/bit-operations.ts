@@ -6,7 +6,7 @@ import { ERRORS } from '../exec/errors.ts';
 import { combinedSize } from '../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { Workspace } from '../exec/working-memory.ts';
-import { KeyTable } from '../notifications/key-table.ts';
+import { firstMentions } from '../exec/hash-index.ts';
 import { BYTES_AT_ONCE, type Rest, type Work } from '../exec/work.ts';
 import { releaseSources } from '../exec/reservations.ts';
 import { bitKernels, BLOCK_BYTES } from './bit-kernels.ts';
@@ -28,7 +28,7 @@ const SOURCES_TOGETHER = 256;
 /** The arguments with the sources that matter, and the length of the longest. The first stays first. */
 function* sourcesOf(call: Call): Work<{ sources: number[]; length: number }> {
   const { arena, hash } = call.engine;
-  const firstMentions = new KeyTable();
+  const firstOf = firstMentions(call, hash);
   const counts = new Uint8Array(call.count);
   let length = 0;
   for (let index = 3; index < call.count; index++) {
@@ -36,10 +36,7 @@ function* sourcesOf(call: Call): Work<{ sources: number[]; length: number }> {
     const ref = call.string(call.read(index));
     length = Math.max(length, ref && arena.valueLength(ref));
     if (index === 3) continue;
-    const [start, end] = [call.starts[index], call.ends[index]];
-    const code = hash.of(call.bytes, start, end - start);
-    const first = firstMentions.get(code, call.bytes, start, end) || index;
-    if (first === index) firstMentions.set(code, call.bytes, start, end, index);
+    const first = firstOf(index);
     counts[first] += counts[first] === MENTIONS_MAX ? -1 : 1;
   }
   const sources = [3];

@@ -4,10 +4,11 @@
  * They are indexed in steps, under the namespace lock, once the command has found nothing. From then on
  * a key is marked when it changes, so that a wake-up looks only at the marked ones.
  */
-import type { Domain, Engine } from '../../engine/index.ts';
+import type { Engine } from '../../engine/index.ts';
+import { haveSameBytes } from '../../base/runtime/index.ts';
+import { firstMentions, HashIndex } from '../exec/hash-index.ts';
 import type { Call } from '../exec/call.ts';
 import { Arguments, type RequestArguments } from '../request/request.ts';
-import { KeyTable } from './key-table.ts';
 import { STEP_ITEMS, type Work } from '../exec/work.ts';
 
 /** For each argument, 1 if it is a key that the command must look at. Undefined: all its keys. */
@@ -27,19 +28,19 @@ export interface KeyRange {
 }
 
 export class AwaitedKeys {
-  readonly domain: Domain;
+  /** The number of distinct keys. */
+  size = 0;
   readonly request: RequestArguments;
   readonly marks: Uint8Array;
   readonly #engine: Engine;
   readonly #arguments: Arguments;
   readonly #range: KeyRange;
-  /** The last argument that names each key. */
-  readonly #table = new KeyTable();
-  /** For each argument, the previous one that names the same key, or 0. */
+  /** The first argument that names each key. */
+  readonly #index = new HashIndex(Infinity);
+  /** For each argument, another one that names the same key, or 0. */
   readonly #repeats: Int32Array;
 
   constructor(call: Call, range: KeyRange, request: RequestArguments) {
-    this.domain = call.domain;
     this.request = request;
     this.marks = new Uint8Array(range.end);
     this.#engine = call.engine;
@@ -48,28 +49,25 @@ export class AwaitedKeys {
     this.#repeats = new Int32Array(range.end);
   }
 
-  /** The number of distinct keys. */
-  get size(): number {
-    return this.#table.size;
-  }
-
   /** The number of keys, with repetitions. */
   get length(): number {
     return this.#range.end - this.#range.first;
   }
 
   *index(): Work {
-    const { bytes, starts, ends } = this.#arguments;
+    const firstOf = firstMentions(this.#arguments, this.#engine.hash, this.#index);
+    const repeats = this.#repeats;
     for (let key = this.#range.first; key < this.#range.end; key++) {
-      const hash = this.#engine.hash.of(bytes, starts[key], ends[key] - starts[key]);
-      this.#repeats[key] = this.#table.set(hash, bytes, starts[key], ends[key], key);
+      const first = firstOf(key);
+      if (first === key) this.size++;
+      else [repeats[key], repeats[first]] = [repeats[first], key];
       if (key % STEP_ITEMS === 0) yield;
     }
   }
 
   has(bytes: Uint8Array, start: number, end: number): boolean {
     const hash = this.#engine.hash.of(bytes, start, end - start);
-    return this.#table.get(hash, bytes, start, end) !== 0;
+    return this.#find(hash, bytes, start, end) !== 0;
   }
 
   /** The names of its keys, possibly with repetitions. */
@@ -90,9 +88,17 @@ export class AwaitedKeys {
 
   /** Marks the key in `bytes[start, end)`, and returns whether it is one of these. */
   changed(hash: number, bytes: Uint8Array, start: number, end: number): boolean {
-    const last = this.#table.get(hash, bytes, start, end);
-    for (let key = last; key !== 0; key = this.#repeats[key]) this.marks[key] = 1;
-    return last !== 0;
+    const first = this.#find(hash, bytes, start, end);
+    for (let key = first; key !== 0; key = this.#repeats[key]) this.marks[key] = 1;
+    return first !== 0;
+  }
+
+  #find(hash: number, bytes: Uint8Array, start: number, end: number): number {
+    const own = this.#arguments;
+    const isSame = (key: number): boolean =>
+      own.length(key) === end - start &&
+      haveSameBytes(own.bytes, own.starts[key], bytes, start, end - start);
+    return this.#index.find(hash, isSame) ?? 0;
   }
 
   /** Call when the command has found nothing. */

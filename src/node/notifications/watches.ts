@@ -1,9 +1,10 @@
 /** `WATCH`: a client's transaction is aborted if a key that it watches has changed. */
 import { ledSince, type ShardMap } from '../../model/index.ts';
 import { lastFieldMs, type Domain, type Engine } from '../../engine/index.ts';
+import { haveSameBytes, OutputBuffer } from '../../base/runtime/index.ts';
 import { latin1 } from '../exec/call.ts';
-import { KeyTable } from './key-table.ts';
 import type { Watch, Watched, Watcher } from '../connection/watched.ts';
+import { HashIndex } from '../exec/hash-index.ts';
 
 /** The memory overhead of a watched key. */
 const WATCH_BYTES = 200;
@@ -25,7 +26,7 @@ export class Watches {
   /** By the key's hash. */
   readonly #byHash = new Map<number, Set<Watch>>();
   /** A cluster has no `SWAPDB` and flushes key by key, so only `changed` consults these. */
-  readonly #tables = new Map<Domain, Map<Watched, KeyTable>>();
+  readonly #tables = new Map<Domain, Map<Watched, KeySet>>();
 
   constructor(node: WatchesHost) {
     this.#node = node;
@@ -89,12 +90,12 @@ export class Watches {
     if (!further.epochs.has(slot)) further.epochs.set(slot, this.epochOf(slot));
     let table = this.#tables.get(domain)?.get(watched);
     if (table === undefined) {
-      table = new KeyTable();
-      const tables = this.#tables.get(domain) ?? new Map<Watched, KeyTable>();
+      table = new KeySet();
+      const tables = this.#tables.get(domain) ?? new Map<Watched, KeySet>();
       this.#tables.set(domain, tables.set(watched, table));
       further.domains.add(domain);
     }
-    const isNew = table.set(this.#hashOf(bytes, start, end), bytes, start, end, 1) === 0;
+    const isNew = table.add(this.#hashOf(bytes, start, end), bytes, start, end);
     if (isNew) watched.bytes += FURTHER_WATCH_BYTES + end - start;
   }
 
@@ -106,7 +107,7 @@ export class Watches {
     }
     if (this.#tables.size === 0) return;
     for (const [watched, table] of this.#tables.get(domain) ?? []) {
-      watched.hasChanged ||= table.get(hash, bytes, start, end) !== 0;
+      watched.hasChanged ||= table.has(hash, bytes, start, end);
     }
   }
 
@@ -174,6 +175,35 @@ export class Watches {
 
   #hashOf(bytes: Uint8Array, start: number, end: number): number {
     return this.#node.engine.hash.of(bytes, start, end - start);
+  }
+}
+
+/** A set of keys without a heap object for each. */
+class KeySet {
+  readonly #index = new HashIndex(Infinity);
+  readonly #keys = new OutputBuffer();
+  /** Where each key begins, and the last one ends. */
+  readonly #bounds = [0];
+
+  has(hash: number, bytes: Uint8Array, start: number, end: number): boolean {
+    return this.#index.find(hash, this.#matcher(bytes, start, end)) !== undefined;
+  }
+
+  /** Returns whether it is new. */
+  add(hash: number, bytes: Uint8Array, start: number, end: number): boolean {
+    const matches = this.#matcher(bytes, start, end);
+    if (this.#index.findOrAdd(hash, this.#bounds.length - 1, matches) !== undefined) return false;
+    this.#keys.leap();
+    this.#keys.append(bytes, start, end);
+    this.#bounds.push(this.#keys.length);
+    return true;
+  }
+
+  #matcher(bytes: Uint8Array, start: number, end: number): (at: number) => boolean {
+    const bounds = this.#bounds;
+    return (at) =>
+      bounds[at + 1] - bounds[at] === end - start &&
+      haveSameBytes(this.#keys.bytes, bounds[at], bytes, start, end - start);
   }
 }
 

@@ -206,16 +206,14 @@ function duplicateCheck(
   const { hash } = node.engine;
   const { random } = node.runtime;
   const secondHash = new KeyHash(random.uint32(), random.uint32());
-  const index = new HashIndex(space, count);
+  const index = new HashIndex(count, space);
   let second = 0;
   const isSame = (value: number): boolean => value === second;
   return (at) => {
     const [start, length] = [parts.startOf(at), parts.lengthOf(at)];
     const first = hash.of(parts.bytes, start, length);
     second = secondHash.of(parts.bytes, start, length);
-    if (index.find(first, isSame) !== undefined) return false;
-    index.add(first, second);
-    return true;
+    return index.findOrAdd(first, second, isSame) === undefined;
   };
 }
 

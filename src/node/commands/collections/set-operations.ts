@@ -1,193 +1,141 @@
 /** Set intersection, union and difference. */
-import { FieldTable, TYPE, type SortedSet } from '../../../engine/index.ts';
+import { TYPE } from '../../../engine/index.ts';
 import { writeInteger, writeSetHeader, type RespVersion } from '../../../base/resp/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
-import { HashIndex, INDEXED_BYTES } from '../../exec/hash-index.ts';
+import { HashIndex, hashOfMember, INDEXED_BYTES } from '../../exec/hash-index.ts';
 import type { LongReply } from '../../exec/long-reply.ts';
+import { placesInOrder } from '../../exec/sort-in-steps.ts';
 import type { Workspace } from '../../exec/working-memory.ts';
 import { combinedSize } from '../../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import type { Rest, Work } from '../../exec/work.ts';
 import { replyInSteps } from '../../exec/reading.ts';
-import { open } from './access.ts';
 import { countedKeys } from './counted-keys.ts';
-import { countedAt, keysFrom, ManySets, withManySets } from './many-sets.ts';
+import { SETS_SEARCHED, withOperands, type OperandKeys, type Operands, type Source } from './operands.ts';
 import { writeName } from './replies.ts';
-import { eachOf } from './walks.ts';
-import { SETS_SEARCHED, Sources } from './sources.ts';
+import { eachOf, ELEMENT_BYTES, PIECE_BYTES } from './walks.ts';
 import { storeWhole } from './storing.ts';
 import type { Maker } from './maker.ts';
 
 type Operation = 'inter' | 'union' | 'diff';
-type Sets = ReadonlyArray<FieldTable | undefined> | ManySets;
+/** Gets a cursor at a member, and returns whether to continue. */
+type Visit = (source: Source) => boolean;
+/** Gets a source's cursor at a candidate member. */
+type OnFound = (source: Source, place: number, isFirst: boolean) => void;
 
-const cursorsOf = (sets: Sets): FieldTable[] => (sets instanceof ManySets ? [] : thereIn(sets));
-
-/** Opens a cursor on each set at arguments `[first, end)`; undefined for a missing key. */
-function openAll(call: Call, first: number, end: number): Array<FieldTable | undefined> {
-  const sets: Array<FieldTable | undefined> = [];
-  const { collections } = call.engine;
-  const { set } = collections;
-  const sources = new Sources<FieldTable>();
-  for (let key = first; key < end; key++) {
-    const isThere = open(call, key, set);
-    sets.push(
-      isThere ? sources.open(set.ref, (place) => collections.anotherSet(place)) : undefined,
-    );
-  }
-  return sets;
+/** Visits each member of the result once. */
+function combine(operation: Operation, sets: Operands, space: Workspace, visit: Visit): Work {
+  if (operation === 'inter') return eachInAll(sets, visit);
+  return operation === 'diff' ? eachOnlyInFirst(sets, space, visit) : eachInAny(sets, space, visit);
 }
 
-/** Visits each member of the result once, until `visit` returns false. */
-function* combine(
-  operation: Operation,
-  sets: Sets,
-  space: Workspace,
-  visit: (set: FieldTable | SortedSet) => boolean,
+/** Walking the smallest source needs the fewest lookups. `onFound` gets them in order of size. */
+export function* eachInAll(sets: Operands, visit: Visit, onFound?: OnFound): Work {
+  if (sets.hasMissing) return;
+  const { counts } = sets;
+  const order = yield* placesInOrder(counts.length, (one, other) => counts[one] - counts[other]);
+  yield* eachTested(sets, order, true, visit, onFound);
+}
+
+/** Visits the members of the source at `order[0]` that all the others have, or that none has. */
+function* eachTested(
+  sets: Operands,
+  order: ArrayLike<number>,
+  isInOthers: boolean,
+  visit: Visit,
+  onFound?: OnFound,
 ): Work {
-  if (sets instanceof ManySets) {
-    if (operation === 'inter') yield* sets.eachInAll(visit);
-    else if (operation === 'diff') yield* sets.eachOnlyInFirst(space, visit);
-    else yield* sets.eachInAny(space, visit);
-    return;
-  }
-  const there = thereIn(sets);
-  if (operation === 'inter' && sets.includes(undefined)) return;
-  if (operation === 'diff' && sets[0] === undefined) return;
-  // Walking the smallest set needs the fewest lookups.
-  if (operation === 'inter') putSmallestFirst(there);
-  const others = there.slice(1);
-  const isWanted: Test =
-    operation === 'inter'
-      ? (set) => isInAll(others, set)
-      : operation === 'diff'
-        ? yield* isInNone(there[0], others, space)
-        : isNew(there, space);
-  let isEnough = false;
-  for (const set of operation === 'union' ? there : there.slice(0, 1)) {
-    const visitWanted = (): boolean => {
-      isEnough = isWanted(set) && !visit(set);
-      return !isEnough;
-    };
-    yield* eachOf(set, visitWanted, operation === 'union' ? 1 : there.length);
-    if (isEnough) return;
-    if (there.length > SETS_SEARCHED) yield;
+  const walked = sets.walked(order[0]);
+  let left = PIECE_BYTES;
+  walked.begin();
+  for (let rank = 0; walked.next(); rank++) {
+    onFound?.(walked, order[0], true);
+    let at = 1;
+    for (; ; at++) {
+      if ((left -= walked.elementBytes + ELEMENT_BYTES) <= 0) {
+        yield;
+        left = PIECE_BYTES;
+        walked.resume();
+        walked.seek(rank);
+      }
+      if (at === order.length) break;
+      const found = sets.find(order[at], walked);
+      if ((found !== undefined) !== isInOthers) break;
+      if (found !== undefined) onFound?.(found, order[at], false);
+    }
+    if (at === order.length && !visit(walked)) return;
   }
 }
 
-export function putSmallestFirst(sets: Array<FieldTable | SortedSet>): void {
-  for (let at = 1; at < sets.length; at++) {
-    if (sets[at].count < sets[0].count) [sets[0], sets[at]] = [sets[at], sets[0]];
-  }
-}
-
-/** A predicate on a set's current member. */
-type Test = (set: FieldTable | SortedSet) => boolean;
-
-/** Whether `set` has `walked`'s current member. A sorted set is left positioned on it. */
-export function hasMemberOf(set: FieldTable | SortedSet, walked: FieldTable | SortedSet): boolean {
-  if (set instanceof FieldTable) {
-    if (walked instanceof FieldTable) return set.hasMemberOf(walked);
-  } else if (!(walked instanceof FieldTable)) {
-    return set.findMemberOf(walked);
-  }
-  return set.find(walked.octets, walked.nameStart, walked.nameLength);
-}
-
-export function isInAll(
-  sets: ReadonlyArray<FieldTable | SortedSet>,
-  walked: FieldTable | SortedSet,
-): boolean {
-  for (let at = 0; at < sets.length; at++) if (!hasMemberOf(sets[at], walked)) return false;
-  return true;
-}
-
-export function isInAny(
-  sets: ReadonlyArray<FieldTable | SortedSet>,
-  walked: FieldTable | SortedSet,
-): boolean {
-  for (let at = 0; at < sets.length; at++) if (hasMemberOf(sets[at], walked)) return true;
+/** Whether a source before `place` has `walked`'s current member. */
+export function isInEarlier(sets: Operands, place: number, walked: Source): boolean {
+  for (let at = 0; at < place; at++) if (sets.find(at, walked) !== undefined) return true;
   return false;
 }
 
-type Counted = ReadonlyArray<{ readonly count: number } | undefined>;
-
-export const countOf = (sets: Counted): number =>
-  sets.reduce((sum, set) => sum + (set?.count ?? 0), 0);
-
-/** The most working memory for the index that an operation on many sets uses. */
-export function indexBytesOf(operation: Operation, sets: Counted | ManySets): number {
-  // An atomic command claims no memory in advance.
-  if (sets instanceof ManySets) return 0;
-  if (sets.length <= SETS_SEARCHED || operation === 'inter') return 0;
-  return countOf(operation === 'diff' ? sets.slice(0, 1) : thereIn(sets)) * INDEXED_BYTES;
+function* eachInAny(sets: Operands, space: Workspace, visit: Visit): Work {
+  const { length } = sets.counts;
+  // For each member so far, the place of a source that has it.
+  const seen = length > SETS_SEARCHED ? new HashIndex(sets.members, space) : undefined;
+  for (let place = 0; place < length; place++) {
+    const walked = sets.walked(place);
+    const has = (other: number): boolean => other !== place && sets.find(other, walked) !== undefined;
+    const isSeen = (): boolean =>
+      seen === undefined
+        ? isInEarlier(sets, place, walked)
+        : seen.findOrAdd(hashOfMember(space, walked), place, has) !== undefined;
+    yield* eachOf(walked, () => isSeen() || visit(walked));
+    if (seen !== undefined) yield;
+  }
 }
 
-/** For walking the sets in order: tests that no earlier set has the member. */
-function isNew(sets: readonly FieldTable[], space: Workspace): Test {
-  if (sets.length <= SETS_SEARCHED) {
-    return (set) => {
-      for (const other of sets) {
-        if (other === set) return true;
-        if (hasMemberOf(other, set)) return false;
-      }
-      return true;
-    };
+/** The cost is bounded by the total size of the sources. */
+export function* eachOnlyInFirst(sets: Operands, space: Workspace, visit: Visit): Work {
+  if (sets.positions[0] !== 0) return;
+  const others = sets.counts.length - 1;
+  const { bytes } = sets.walked(0);
+  if (others <= SETS_SEARCHED || bytes * others <= sets.bytes - bytes) {
+    const places = sets.counts.map((_, place) => place);
+    return yield* eachTested(sets, places, false, visit);
   }
-  const seen = new HashIndex(space, countOf(sets));
-  let walked = 0;
-  const hasMember = (place: number): boolean =>
-    place !== walked && hasMemberOf(sets[place], sets[walked]);
-  return (set) => {
-    while (sets[walked] !== set) walked++;
-    const hash = seen.hashOf(set);
-    if (seen.find(hash, hasMember) !== undefined) return false;
-    seen.add(hash, walked);
-    return true;
-  };
-}
-
-/** Tests that none of `others` has a member of `first`. The cost is bounded by their total size. */
-export function* isInNone(
-  first: FieldTable | SortedSet,
-  others: ReadonlyArray<FieldTable | SortedSet>,
-  space: Workspace,
-): Generator<undefined, Test> {
-  const total = others.reduce((sum, { bytes }) => sum + bytes, 0);
-  if (others.length <= SETS_SEARCHED || first.bytes * others.length <= total) {
-    return (set) => !isInAny(others, set);
-  }
-  // For each member of `first` that another set has, the place of that set.
-  const common = new HashIndex(space, first.count);
-  for (const [place, other] of others.entries()) {
-    const hasMember = (earlier: number): boolean =>
-      earlier !== place && hasMemberOf(others[earlier], other);
-    yield* eachOf(other, () => {
-      if (!hasMemberOf(first, other)) return;
-      const hash = common.hashOf(other);
-      if (common.find(hash, hasMember) === undefined) common.add(hash, place);
+  // For each member of the first source that another has, the place of that one.
+  const common = new HashIndex(sets.counts[0], space);
+  for (let place = 1; place <= others; place++) {
+    const walked = sets.walked(place);
+    const has = (other: number): boolean => other !== place && sets.find(other, walked) !== undefined;
+    yield* eachOf(walked, () => {
+      if (sets.find(0, walked) !== undefined) common.findOrAdd(hashOfMember(space, walked), place, has);
     });
     yield;
   }
-  const hasFirst = (place: number): boolean => hasMemberOf(others[place], first);
-  return () => common.find(common.hashOf(first), hasFirst) === undefined;
+  const first = sets.walked(0);
+  const hasFirst = (other: number): boolean => sets.find(other, first) !== undefined;
+  const isCommon = (): boolean => common.find(hashOfMember(space, first), hasFirst) !== undefined;
+  yield* eachOf(first, () => isCommon() || visit(first));
 }
 
-function reply(call: Call, node: NodeParts, operation: Operation, many?: ManySets): Rest {
+/** The most working memory for an operation's index. Under the lock it claims none in advance. */
+export function indexBytesOf(operation: Operation, { cursors, counts, members }: Operands): number {
+  if (cursors.length <= SETS_SEARCHED || operation === 'inter') return 0;
+  return (operation === 'diff' ? counts[0] : members) * INDEXED_BYTES;
+}
+
+function reply(call: Call, node: NodeParts, operation: Operation): Rest {
   const { version } = call;
-  const sets = many?.checked(false) ?? openAll(call, 1, call.count);
-  return replyInSteps(call, node, {
-    collections: cursorsOf(sets),
-    workingBytes: indexBytesOf(operation, sets),
-    write: (to, space) => writeAll(to, operation, sets, space, version),
-  });
+  return withOperands(call, { first: 1, end: call.count }, (sets) =>
+    replyInSteps(call, node, {
+      collections: sets.cursors,
+      workingBytes: indexBytesOf(operation, sets),
+      write: (to, space) => writeAll(to, operation, sets, space, version),
+    }),
+  );
 }
 
 function* writeAll(
   { head, out }: LongReply,
   operation: Operation,
-  sets: Sets,
+  sets: Operands,
   space: Workspace,
   version: RespVersion,
 ): Work {
@@ -200,60 +148,57 @@ function* writeAll(
   writeSetHeader(head, count, version);
 }
 
-/** The distinct cursors, without missing keys. */
-export function thereIn<Of>(sets: ReadonlyArray<Of | undefined>): Of[] {
-  if (sets.length > SETS_SEARCHED) return [...new Set(sets)].filter((set) => set !== undefined);
-  return sets.filter((set, at): set is Of => set !== undefined && sets.indexOf(set) === at);
-}
-
 /** Replaces key 1 with the result, or deletes it if the result is empty. */
-function store(call: Call, node: NodeParts, operation: Operation, many?: ManySets): Rest {
-  const sets = many?.checked(false) ?? openAll(call, 2, call.count);
-  return storeWhole(call, node, {
-    key: 1,
-    type: TYPE.set,
-
-    event: `s${operation}store`,
-    workingBytes: indexBytesOf(operation, sets),
-    make: (maker, space) => putAll(maker, operation, sets, space),
-  });
+function store(call: Call, node: NodeParts, operation: Operation): Rest {
+  return withOperands(call, { first: 2, end: call.count }, (sets) =>
+    storeWhole(call, node, {
+      key: 1,
+      type: TYPE.set,
+      event: `s${operation}store`,
+      workingBytes: indexBytesOf(operation, sets),
+      make: (maker, space) => putAll(maker, operation, sets, space),
+    }),
+  );
 }
 
-function* putAll(maker: Maker, operation: Operation, sets: Sets, space: Workspace): Work {
+function* putAll(maker: Maker, operation: Operation, sets: Operands, space: Workspace): Work {
   yield* combine(operation, sets, space, ({ octets, nameStart, nameLength }) => {
     maker.put(octets, nameStart, nameLength);
     return true;
   });
 }
 
-function sintercard(call: Call, node: NodeParts, many?: ManySets): Rest {
-  const keys = countedKeys(call, 1);
-  if (keys === 0) return;
+function sintercard(call: Call, node: NodeParts): Rest {
+  const count = countedKeys(call, 1);
+  const keys: OperandKeys = { first: 2, end: 2 + count };
+  const limit = count === 0 ? undefined : parseLimit(call, keys.end);
+  if (limit === undefined) return;
+  return withOperands(call, keys, (sets) => replyCommonCount(call, node, sets, limit));
+}
+
+/** Parses the options of an `INTERCARD` command; 0: no limit. Undefined after an error reply. */
+export function parseLimit(call: Call, from: number): number | undefined {
   let limit = 0;
-  const after = keys + 2;
-  for (let at = after; at < call.count; at += 2) {
-    if (!call.is(at, 'limit') || at + 1 === call.count) {
-      call.fail(ERRORS.syntax);
-      return;
-    }
+  for (let at = from; at < call.count; at += 2) {
+    if (!call.is(at, 'limit') || at + 1 === call.count) return void call.fail(ERRORS.syntax);
     const wrong = "ERR LIMIT can't be negative";
     limit = call.integer(at + 1, wrong);
-    if (Number.isNaN(limit)) return;
-    if (limit < 0) {
-      call.fail(wrong);
-      return;
-    }
+    if (Number.isNaN(limit)) return undefined;
+    if (limit < 0) return void call.fail(wrong);
   }
-  const sets = many?.checked(false) ?? openAll(call, 2, after);
+  return limit;
+}
+
+export function replyCommonCount(call: Call, node: NodeParts, sets: Operands, limit: number): Rest {
   return replyInSteps(call, node, {
-    collections: cursorsOf(sets),
-    write: (to, space) => writeCount(to, sets, space, limit),
+    collections: sets.cursors,
+    write: (to) => writeCount(to, sets, limit),
   });
 }
 
-function* writeCount({ out }: LongReply, sets: Sets, space: Workspace, limit: number): Work {
+function* writeCount({ out }: LongReply, sets: Operands, limit: number): Work {
   let count = 0;
-  yield* combine('inter', sets, space, () => ++count !== limit);
+  yield* eachInAll(sets, () => ++count !== limit);
   writeInteger(out, count);
 }
 
@@ -274,7 +219,7 @@ function replying(operation: Operation, summary: string): NodeCommand {
     complexity: COST,
     syntax: 'key [key ...]',
     mayBeSlow: true,
-    run: withManySets((call, node, many) => reply(call, node, operation, many), keysFrom(1)),
+    run: (call, node) => reply(call, node, operation),
   };
 }
 
@@ -296,7 +241,7 @@ function storing(operation: Operation, summary: string): NodeCommand {
     syntax: 'destination key [key ...]',
     mayBeSlow: true,
     extraBytesOf: (call) => combinedSize(call, operation, 2),
-    run: withManySets((call, node, many) => store(call, node, operation, many), keysFrom(2)),
+    run: (call, node) => store(call, node, operation),
   };
 }
 
@@ -320,6 +265,6 @@ export const SET_OPERATION_COMMANDS: readonly NodeCommand[] = [
     complexity: COST,
     syntax: 'numkeys key [key ...] [LIMIT limit]',
     mayBeSlow: true,
-    run: withManySets(sintercard, countedAt(1)),
+    run: sintercard,
   },
 ];

@@ -1,61 +1,35 @@
 /** Union, intersection and difference of sorted sets and plain sets, with scores. */
-import { TYPE, type FieldTable, type SortedSet } from '../../../engine/index.ts';
-import {
-  writeArrayHeader,
-  writeDouble,
-  writeInteger,
-  type RespVersion,
-} from '../../../base/resp/index.ts';
+import { TYPE } from '../../../engine/index.ts';
+import { writeArrayHeader, writeDouble, type RespVersion } from '../../../base/resp/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
-import { HashIndex } from '../../exec/hash-index.ts';
+import { HashIndex, hashOfMember } from '../../exec/hash-index.ts';
 import type { LongReply } from '../../exec/long-reply.ts';
 import type { Workspace } from '../../exec/working-memory.ts';
-import { WrongTypeError } from '../../exec/wrong-type.ts';
 import { COMBINE, combinedSize, numberAt } from '../../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import type { Rest, Work } from '../../exec/work.ts';
 import { replyInSteps } from '../../exec/reading.ts';
 import { countedKeys } from './counted-keys.ts';
-import { countedAt, ManySets, withManySets } from './many-sets.ts';
+import { SETS_SEARCHED, withOperands, type Operands, type Source } from './operands.ts';
 import { MEMBER_BYTES, ScoredMembers } from './scored-members.ts';
 import {
-  countOf,
-  hasMemberOf,
+  eachInAll,
+  eachOnlyInFirst,
   indexBytesOf,
-  isInAll,
-  isInAny,
-  isInNone,
-  putSmallestFirst,
-  thereIn,
+  isInEarlier,
+  parseLimit,
+  replyCommonCount,
 } from './set-operations.ts';
 import { eachOf } from './walks.ts';
 import { parseScore } from './scores.ts';
-import { SETS_SEARCHED, Sources } from './sources.ts';
 import { storeWhole } from './storing.ts';
 import type { Maker } from './maker.ts';
 
 type Operation = 'union' | 'inter' | 'diff';
-type Source = SortedSet | FieldTable;
-type Opened = ReadonlyArray<Source | undefined> | ManySets;
-
-const cursorsOf = (sources: Opened): Source[] =>
-  sources instanceof ManySets ? [] : thereIn(sources);
 
 /** The score of a plain set's members. */
 const SCORE_OF_SET = 1;
-
-/** Opens a cursor on the set or sorted set at a key; undefined if the key is missing. */
-function openSource(call: Call, index: number, sources: Sources<Source>): Source | undefined {
-  const ref = call.read(index);
-  if (ref === 0) return undefined;
-  const { arena, collections } = call.engine;
-  const type = arena.isCollection(ref) ? collections.typeOf(ref) : undefined;
-  if (type !== TYPE.set && type !== TYPE.sortedSet) throw new WrongTypeError();
-  return sources.open(ref, (place) =>
-    type === TYPE.set ? collections.anotherSet(place) : collections.anotherSortedSet(place),
-  );
-}
 
 const scoreOf = (source: Source): number => ('score' in source ? source.score : SCORE_OF_SET);
 
@@ -110,144 +84,97 @@ function aggregated(one: number, other: number, { aggregate }: Options): number 
   return aggregate === 'max' ? Math.max(one, other) : finite(one + other);
 }
 
-function* combine(
-  { operation, sources, options }: Combined,
-  space: Workspace,
-): Generator<undefined, ScoredMembers> {
+function* combine({ operation, sets, options }: Combined, space: Workspace): Work<ScoredMembers> {
   const members = new ScoredMembers(space);
-  if (sources instanceof ManySets) {
-    yield* combineMany(members, operation, sources, options, space);
-    return members;
-  }
-  const weighted = sources.map((source, at) => ({ source, weight: options.weights[at] }));
-  if (operation === 'union') {
-    const there = weighted.filter((each): each is Weighted => each.source !== undefined);
-    if (there.length <= SETS_SEARCHED) yield* unite(members, there, options);
-    else yield* uniteMany(members, there, options, new HashIndex(space, countOf(sources)));
-    return members;
-  }
-  if (operation === 'inter') {
-    if (sources.includes(undefined)) return members;
-    weighted.sort((one, other) => (one.source?.count ?? 0) - (other.source?.count ?? 0));
-  }
-  const [{ source: first, weight }, ...others] = weighted;
-  if (first === undefined) return members;
-  const there = thereIn(others.map(({ source }) => source));
-  if (operation === 'diff') {
-    const isWanted = yield* isInNone(first, there, space);
-    const addWanted = (): void => {
-      if (isWanted(first)) members.add(first, scoreOf(first));
-    };
-    yield* eachOf(first, addWanted, there.length + 1);
-    return members;
-  }
-  const addCommon = (): void => {
-    if (!isInAll(there, first)) return;
-    let score = finite(weight * scoreOf(first));
-    for (const { source = first, weight: factor } of others) {
-      score = aggregated(score, finite(factor * scoreOf(source)), options);
-    }
-    members.add(first, score);
-  };
-  yield* eachOf(first, addCommon, sources.length);
-  return members;
-}
-
-function combineMany(
-  members: ScoredMembers,
-  operation: Operation,
-  many: ManySets,
-  options: Options,
-  space: Workspace,
-): Work {
-  const { weights } = options;
-  if (operation === 'union') {
-    return uniteMany(members, many.weighted(weights), options, new HashIndex(space, many.members));
-  }
+  const weighted: Weighted = (source, place) =>
+    finite(options.weights[sets.positions[place]] * scoreOf(source));
   let score = 0;
   const add = (source: Source): boolean => {
     members.add(source, operation === 'diff' ? scoreOf(source) : score);
     return true;
   };
-  if (operation === 'diff') return many.eachOnlyInFirst(space, add);
-  return many.eachInAll(add, (source, at, isFirst) => {
-    const own = finite(weights[at] * scoreOf(source));
-    score = isFirst ? own : aggregated(score, own, options);
-  });
+  if (operation === 'diff') {
+    yield* eachOnlyInFirst(sets, space, add);
+  } else if (operation === 'inter') {
+    yield* eachInAll(sets, add, (source, place, isFirst) => {
+      const own = weighted(source, place);
+      score = isFirst ? own : aggregated(score, own, options);
+    });
+  } else if (sets.counts.length <= SETS_SEARCHED) {
+    yield* unite(members, sets, weighted, options);
+  } else {
+    yield* uniteByIndex(members, sets, weighted, options, space);
+  }
+  return members;
 }
 
-interface Weighted {
-  readonly source: Source;
-  readonly weight: number;
-}
+/** The weighted score of a source's current member. */
+type Weighted = (source: Source, place: number) => number;
 
-function* unite(members: ScoredMembers, sources: readonly Weighted[], options: Options): Work {
-  const before: Source[] = [];
-  for (const { source, weight } of sources) {
-    const after = sources.slice(before.length + 1);
+function* unite(members: ScoredMembers, sets: Operands, weighted: Weighted, options: Options): Work {
+  const { length } = sets.counts;
+  for (let place = 0; place < length; place++) {
+    const source = sets.walked(place);
     yield* eachOf(source, () => {
-      if (isInAny(before, source)) return;
-      let score = finite(weight * scoreOf(source));
-      for (const other of after) {
-        if (!hasMemberOf(other.source, source)) continue;
-        score = aggregated(score, finite(other.weight * scoreOf(other.source)), options);
+      if (isInEarlier(sets, place, source)) return;
+      let score = weighted(source, place);
+      for (let later = place + 1; later < length; later++) {
+        const other = sets.find(later, source);
+        if (other !== undefined) score = aggregated(score, weighted(other, later), options);
       }
       members.add(source, score);
     });
-    before.push(source);
   }
 }
 
 /** Tracks members in an index instead of looking each up in every set. */
-function* uniteMany(
+function* uniteByIndex(
   members: ScoredMembers,
-  sources: Iterable<Weighted>,
+  sets: Operands,
+  weighted: Weighted,
   options: Options,
-  places: HashIndex,
+  space: Workspace,
 ): Work {
-  for (const { source, weight } of sources) {
-    const isSame = (place: number): boolean => members.isNamedLike(place, source);
+  const index = new HashIndex(sets.members, space);
+  for (let place = 0; place < sets.counts.length; place++) {
+    const source = sets.walked(place);
+    const isSame = (at: number): boolean => members.isNamedLike(at, source);
     yield* eachOf(source, () => {
-      const hash = places.hashOf(source);
-      const score = finite(weight * scoreOf(source));
-      const place = places.find(hash, isSame);
-      if (place === undefined) {
-        places.add(hash, members.count);
-        members.add(source, score);
-      } else {
-        members.setScoreAt(place, aggregated(members.scoreAt(place), score, options));
-      }
+      const score = weighted(source, place);
+      const at = index.findOrAdd(hashOfMember(space, source), members.count, isSame);
+      if (at === undefined) members.add(source, score);
+      else members.setScoreAt(at, aggregated(members.scoreAt(at), score, options));
     });
     yield;
   }
 }
 
 interface Combined {
-  readonly sources: Opened;
+  readonly sets: Operands;
   readonly options: Options;
   readonly operation: Operation;
 }
 
-function workingBytesOf({ operation, sources }: Combined): number {
-  const [first = 0, ...others] = cursorsOf(sources).map(
-    ({ bytes, count }) => bytes + count * MEMBER_BYTES,
-  );
-  const membersBytes = others.reduce(COMBINE[operation], first);
-  return membersBytes + indexBytesOf(operation, sources);
+function workingBytesOf({ operation, sets }: Combined): number {
+  const [first = 0, ...others] = sets.cursors.map(({ bytes, count }) => bytes + count * MEMBER_BYTES);
+  return others.reduce(COMBINE[operation], first) + indexBytesOf(operation, sets);
 }
 
-/** Parses `numkeys` at argument `at`, then the keys and options. */
-function combined(
+/** Parses `numkeys` at argument `at`, then the keys and options, and calls `next`. */
+function withCombined(
   call: Call,
   operation: Operation,
   at: number,
-  many?: ManySets,
-): Combined | undefined {
-  const keys = keysFrom(call, at);
-  if (keys === 0) return undefined;
-  const sources = many?.checked(true) ?? openSources(call, at, keys);
-  const options = parseOptions(call, at + keys + 1, keys, operation, at > 1);
-  return options && { sources, options, operation };
+  next: (found: Combined) => Rest,
+): Rest {
+  const count = keysFrom(call, at);
+  if (count === 0) return;
+  const [first, end] = [at + 1, at + 1 + count];
+  const keys = { first, end, allowsSorted: true, isWeighted: operation !== 'diff' };
+  return withOperands(call, keys, (sets) => {
+    const options = parseOptions(call, end, count, operation, at > 1);
+    return options && next({ sets, options, operation });
+  });
 }
 
 function keysFrom(call: Call, at: number): number {
@@ -258,22 +185,15 @@ function keysFrom(call: Call, at: number): number {
   });
 }
 
-function openSources(call: Call, at: number, keys: number): Array<Source | undefined> {
-  const sources = new Sources<Source>();
-  const opened: Array<Source | undefined> = [];
-  for (let key = 1; key <= keys; key++) opened.push(openSource(call, at + key, sources));
-  return opened;
-}
-
-function reply(call: Call, node: NodeParts, operation: Operation, many?: ManySets): Rest {
-  const found = combined(call, operation, 1, many);
-  if (found === undefined) return;
+function reply(call: Call, node: NodeParts, operation: Operation): Rest {
   const { version } = call;
-  return replyInSteps(call, node, {
-    collections: cursorsOf(found.sources),
-    workingBytes: workingBytesOf(found),
-    write: (to, space) => writeAll(to, found, space, version),
-  });
+  return withCombined(call, operation, 1, (found) =>
+    replyInSteps(call, node, {
+      collections: found.sets.cursors,
+      workingBytes: workingBytesOf(found),
+      write: (to, space) => writeAll(to, found, space, version),
+    }),
+  );
 }
 
 function* writeAll(
@@ -294,65 +214,30 @@ function* writeAll(
   });
 }
 
-function store(call: Call, node: NodeParts, operation: Operation, many?: ManySets): Rest {
-  const found = combined(call, operation, 2, many);
-  if (found === undefined) return;
-  return storeWhole(call, node, {
-    key: 1,
-    type: TYPE.sortedSet,
-
-    event: `z${operation}store`,
-    workingBytes: workingBytesOf(found),
-    make: (maker, space) => putAll(maker, found, space),
-  });
+function store(call: Call, node: NodeParts, operation: Operation): Rest {
+  return withCombined(call, operation, 2, (found) =>
+    storeWhole(call, node, {
+      key: 1,
+      type: TYPE.sortedSet,
+      event: `z${operation}store`,
+      workingBytes: workingBytesOf(found),
+      make: (maker, space) => putAll(maker, found, space),
+    }),
+  );
 }
 
 function* putAll(maker: Maker, found: Combined, space: Workspace): Work {
   const members = yield* combine(found, space);
-
   yield* members.giveTo(maker);
 }
 
-function zintercard(call: Call, node: NodeParts, many?: ManySets): Rest {
-  const keys = keysFrom(call, 1);
-  if (keys === 0) return;
-  const sources = many?.checked(true) ?? openSources(call, 1, keys);
-  let limit = Infinity;
-  for (let at = keys + 2; at < call.count; at += 2) {
-    if (!call.is(at, 'limit') || at + 1 === call.count) {
-      call.fail(ERRORS.syntax);
-      return;
-    }
-    const wrong = "ERR LIMIT can't be negative";
-    const given = call.integer(at + 1, wrong);
-    if (Number.isNaN(given)) return;
-    if (given < 0) {
-      call.fail(wrong);
-      return;
-    }
-    limit = given || Infinity;
-  }
-  return replyInSteps(call, node, {
-    collections: cursorsOf(sources),
-    write: (to) => writeCount(to, sources, limit),
+function zintercard(call: Call, node: NodeParts): Rest {
+  const count = keysFrom(call, 1);
+  if (count === 0) return;
+  return withOperands(call, { first: 2, end: 2 + count, allowsSorted: true }, (sets): Rest => {
+    const limit = parseLimit(call, 2 + count);
+    if (limit !== undefined) return replyCommonCount(call, node, sets, limit);
   });
-}
-
-function* writeCount({ out }: LongReply, sources: Opened, limit: number): Work {
-  let count = 0;
-  if (sources instanceof ManySets) {
-    yield* sources.eachInAll(() => ++count < limit);
-  } else if (!sources.includes(undefined)) {
-    const there = thereIn(sources);
-    putSmallestFirst(there);
-    const [first, ...others] = there;
-    const countCommon = (): boolean => {
-      if (isInAll(others, first)) count++;
-      return count < limit;
-    };
-    yield* eachOf(first, countCommon, others.length + 1);
-  }
-  writeInteger(out, count);
 }
 
 const COST = 'O(N*log(N)) with N members in total';
@@ -377,11 +262,7 @@ function replying(operation: Operation, summary: string): NodeCommand {
     complexity: COST,
     syntax: `${SYNTAX[operation]} [WITHSCORES]`,
     mayBeSlow: true,
-    run: withManySets(
-      (call, node, many) => reply(call, node, operation, many),
-      countedAt(1),
-      operation !== 'diff',
-    ),
+    run: (call, node) => reply(call, node, operation),
   };
 }
 
@@ -403,11 +284,7 @@ function storing(operation: Operation, since: string, summary: string): NodeComm
     syntax: `destination ${SYNTAX[operation]}`,
     mayBeSlow: true,
     extraBytesOf: (call) => combinedSize(call, operation, 3, 3 + numberAt(call, 2)),
-    run: withManySets(
-      (call, node, many) => store(call, node, operation, many),
-      countedAt(2),
-      operation !== 'diff',
-    ),
+    run: (call, node) => store(call, node, operation),
   };
 }
 
@@ -435,6 +312,6 @@ export const SORTED_SET_OPERATION_COMMANDS: readonly NodeCommand[] = [
     complexity: COST,
     syntax: 'numkeys key [key ...] [LIMIT limit]',
     mayBeSlow: true,
-    run: withManySets(zintercard, countedAt(1)),
+    run: zintercard,
   },
 ];

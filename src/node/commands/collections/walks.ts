@@ -8,18 +8,14 @@ import { STEP_BYTES, type Rest, type Work } from '../../exec/work.ts';
 import { replyInSteps } from '../../exec/reading.ts';
 
 /** The work between two yields, in bytes. Each element also counts a fixed overhead. */
-const PIECE_BYTES = 32 * 1024;
-const ELEMENT_BYTES = 128;
+export const PIECE_BYTES = 32 * 1024;
+export const ELEMENT_BYTES = 128;
 
-/**
- * Visits all elements, until `visit` returns false.
- *
- * @param weight how many lookups a visit may make
- */
-export function* eachOf(collection: Collection, visit: () => boolean | void, weight = 1): Work {
+/** Visits all elements, until `visit` returns false. */
+export function* eachOf(collection: Collection, visit: () => boolean | void): Work {
   let left = PIECE_BYTES;
   for (collection.begin(); collection.next();) {
-    left -= (collection.elementBytes + ELEMENT_BYTES) * weight;
+    left -= collection.elementBytes + ELEMENT_BYTES;
     if (visit() === false) return;
     if (left > 0) continue;
     yield;

@@ -30,7 +30,6 @@ import { idIn, idText, parseId } from './ids.ts';
 import { BLOCK_TIMEOUT, parseRead, type ReadOptions } from './read-options.ts';
 import { writeEntry } from './replies.ts';
 import { fitsReply } from '../collections/reply-sizes.ts';
-import { Sources } from '../collections/sources.ts';
 
 const STREAMS_TOGETHER = 64;
 const ENTRIES_TOGETHER = 32;
@@ -148,12 +147,16 @@ function* replyWith(call: Call, node: NodeParts, found: readonly Found[]): Work 
 
 function replyFromSnapshot(call: Call, node: NodeParts, found: readonly Found[]): void {
   const { version } = call;
-  const sources = new Sources<Stream>();
+  // A request may name one key very often.
+  const byRef = new Map<number, Stream>();
   const streams = found.map(({ key, ...range }) => {
-    const stream = sources.open(call.find(key), () => call.engine.collections.anotherStream());
+    const ref = call.find(key);
+    const stream = byRef.get(ref) ?? call.engine.collections.anotherStream();
+    stream.open(ref);
+    byRef.set(ref, stream);
     return { ...range, stream, name: call.copy(key) };
   });
-  const opened = streams.map(({ stream }) => stream);
+  const opened = [...byRef.values()];
   const write = function* ({ out }: LongReply): Work {
     writeStreamsHeader(out, version, streams.length);
     for (const { stream, name, first, count } of streams) {
