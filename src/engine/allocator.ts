@@ -13,7 +13,7 @@ import { mostEvictable, type Domain } from './domain.ts';
 import type { ExpirySweep } from './expiry-sweep.ts';
 import type { MemoryBudget } from './memory-budget.ts';
 import { headroomBytesOf } from './headroom.ts';
-import { MemoryClaim } from './memory-claim.ts';
+import type { MemoryClaim } from './memory-claim.ts';
 import type { UnpinnedVictims } from './unpinned-victims.ts';
 
 /** Limits a write's work after a limit was lowered, or if only other domains have expired keys. */
@@ -37,6 +37,7 @@ const REPAID_MAX = 8192;
 
 export interface AllocatorParts {
   /** The current time, and whether the current write is replicated. */
+  readonly host: { readonly context: { readonly claim: MemoryClaim } };
   readonly engine: { readonly nowMs: number; readonly isApplying: boolean };
   readonly arena: Arena;
   readonly budget: MemoryBudget;
@@ -52,8 +53,6 @@ export interface AllocatorParts {
 }
 
 export class Allocator {
-  /** That of the running request. */
-  claim = new MemoryClaim();
   /** Reserved by suspended requests, and not yet used. */
   reservedBytes = 0;
   #isMakingRoom = false;
@@ -63,6 +62,11 @@ export class Allocator {
   constructor(parts: AllocatorParts) {
     this.#parts = parts;
     this.#crowding = new Crowding(parts.domains, parts.budget);
+  }
+
+  /** That of the running request. */
+  get claim(): MemoryClaim {
+    return this.#parts.host.context.claim;
   }
 
   /** Frees memory for a record of this size. Replicated writes ignore the account's limit. */

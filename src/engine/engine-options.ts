@@ -2,6 +2,7 @@
 import type { Random } from '../base/runtime/index.ts';
 import type { Domain } from './domain.ts';
 import type { IsOwn } from './domain-policies.ts';
+import type { MemoryClaim } from './memory-claim.ts';
 
 /** Why the engine removed a record. `emptied`: all fields of a hash have expired. */
 export type RemovalReason = 'expired' | 'emptied' | 'evicted';
@@ -33,7 +34,16 @@ export interface RecordObserver {
   cleared(domain: Domain): void;
 }
 
+/** The state of the running request. */
+export interface EngineContext {
+  /** The current Unix time in milliseconds, set by the caller. */
+  nowMs: number;
+  readonly claim: MemoryClaim;
+}
+
 export interface EngineOptions {
+  /** For a caller that switches between requests. Default: the engine has a context of its own. */
+  host?: { readonly context: EngineContext };
   /** All memory the engine may hold: records, index, policies. At least 1 MiB. */
   memoryBytes: number;
   random: Random;

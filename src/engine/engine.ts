@@ -21,7 +21,7 @@ import { DomainPolicies } from './domain-policies.ts';
 import { DomainRemoval } from './domain-removal.ts';
 import { DomainMaintenance } from './domain-maintenance.ts';
 import { Domain } from './domain.ts';
-import type { EngineOptions, RecordObserver } from './engine-options.ts';
+import type { EngineContext, EngineOptions, RecordObserver } from './engine-options.ts';
 import { ExpirySweep } from './expiry-sweep.ts';
 import { FieldSweep } from './field-sweep.ts';
 import { PrefetchedKeys } from './prefetched-keys.ts';
@@ -38,6 +38,7 @@ import { ReadyMemory } from './ready-memory.ts';
 import { KEY_LENGTH_MAX, PARTS_DOMAIN, placeBytesOf } from './record-sizes.ts';
 import { RecordKeeper } from './record-keeper.ts';
 import { relocate } from './relocate.ts';
+import { MemoryClaim } from './memory-claim.ts';
 import { Allocator } from './allocator.ts';
 import { Slabs } from './slabs.ts';
 import { storedLength } from './string-records.ts';
@@ -45,8 +46,7 @@ import { TableMemory } from './table-memory.ts';
 import { UnpinnedVictims } from './unpinned-victims.ts';
 
 export class Engine {
-  /** The current Unix time in milliseconds, set by the caller. */
-  nowMs = 0;
+  readonly #host: { readonly context: EngineContext };
   /** Whether the node is overloaded. Hit rate estimation then samples fewer keys. */
   isOverloaded = false;
   readonly arena: Arena;
@@ -79,6 +79,7 @@ export class Engine {
 
   constructor(options: EngineOptions) {
     checkLimit(options.memoryBytes);
+    this.#host = options.host ?? { context: { nowMs: 0, claim: new MemoryClaim() } };
     this.#random = options.random;
     this.#records = options.records;
     this.hash = new KeyHash(options.random.uint32(), options.random.uint32());
@@ -121,6 +122,7 @@ export class Engine {
     this.#budget = new MemoryBudget(options, this.arena, this.tables, this.#domains);
     this.#keeper = new RecordKeeper(this, this.#budget, options);
     this.allocator = new Allocator({
+      host: this.#host,
       engine: this,
       arena: this.arena,
       budget: this.#budget,
@@ -141,6 +143,14 @@ export class Engine {
         this.#keeper.removeAndNotify(domain, ref, 'evicted');
       },
     });
+  }
+
+  get nowMs(): number {
+    return this.#host.context.nowMs;
+  }
+
+  set nowMs(nowMs: number) {
+    this.#host.context.nowMs = nowMs;
   }
 
   get memoryBytes(): number {

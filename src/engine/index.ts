@@ -89,5 +89,6 @@ export { CHUNK_BYTES, CHUNK_WORDS, POLICY_NAMES, type PolicyName } from './polic
 export { Xorshift } from './policy/xorshift.ts';
 export { setInSteps } from './long-strings.ts';
 
+export type { EngineContext } from './engine-options.ts';
 export { MemoryClaim } from './memory-claim.ts';
 export { CAPACITY_FACTORS } from './ghost.ts';

@@ -19,6 +19,7 @@ import { Admission, Pause, reviewRights } from './admission/index.ts';
 import { Cluster, ShardSizes } from './cluster/index.ts';
 import {
   AtomicExecution,
+  Context,
   commandOf,
   CommandTable,
   Databases,
@@ -100,7 +101,7 @@ export class CacheNode implements NodeParts {
   readonly longReads = new LongReads(this);
   readonly workingMemory = new WorkingMemory(this);
   readonly transactions: Transactions;
-  atomic: AtomicExecution = new AtomicExecution(this);
+  context: Context = new Context(new AtomicExecution(this));
   readonly suspensions: Suspensions = new Suspensions(this);
   readonly watches = new Watches(this);
   readonly pubSub = new PubSub(this);
@@ -127,7 +128,6 @@ export class CacheNode implements NodeParts {
   defaultDomain: Domain;
   readonly databases: Databases;
   requestLimits: RequestLimits;
-  nowMs = 0;
   readonly clients = new Clients(this);
   readonly clientMemory = new ClientMemory(this);
   /** Keys changed since the start. */
@@ -165,9 +165,10 @@ export class CacheNode implements NodeParts {
     this.#idleClients = new IdleClients(this);
     this.#logins = new LoginAttempts(runtime);
     this.requestTimes = new RequestTimes(runtime.clock);
-    this.nowMs = Math.floor(runtime.clock.wallUs() / 1000);
+    this.context.nowMs = Math.floor(runtime.clock.wallUs() / 1000);
     const sizes = options.cluster === undefined ? undefined : new ShardSizes(runtime.timers);
     this.engine = new Engine({
+      host: this,
       ...(sizes === undefined ? {} : { records: sizes }),
       memoryBytes: this.settings.memoryBytes,
       random: runtime.random,
@@ -187,13 +188,11 @@ export class CacheNode implements NodeParts {
       },
       onFieldsExpired: (domain, ref) => this.#fieldsExpired(domain, ref),
     });
-    this.engine.allocator.claim = this.atomic.memory.claim;
     this.transactions = new Transactions(options.cluster !== undefined, this.settings);
     this.engine.collections.store.journal.isOn = options.cluster !== undefined;
     Object.assign(this.engine.collections.store.limits, options.collectionLimits);
     this.startedAtWallMs = this.nowMs;
     this.startupBytes = this.engine.usedBytes;
-    this.engine.nowMs = this.nowMs;
     this.tracking = new Tracking(this);
     this.hotKeys = new HotKeys(this);
     this.defaultDomain = this.engine.addDomain(DEFAULT_DOMAIN, this.settings.policy);
@@ -333,8 +332,15 @@ export class CacheNode implements NodeParts {
     const wallUs = this.runtime.clock.wallUs();
     if (this.cluster !== undefined) this.cluster.beginBatch(wallUs);
     if (isSameTurn) return;
-    this.nowMs = Math.floor(wallUs / 1000);
-    this.engine.nowMs = this.nowMs;
+    this.context.nowMs = Math.floor(wallUs / 1000);
+  }
+
+  get atomic(): AtomicExecution {
+    return this.context.atomic;
+  }
+
+  get nowMs(): number {
+    return this.context.nowMs;
   }
 
   get scriptLimits(): ScriptLimits | undefined {

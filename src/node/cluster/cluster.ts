@@ -88,8 +88,6 @@ export class Cluster implements MetaLinkHandler {
   readonly outage: Outage;
   /** `clockUs()` at the start of the current batch. */
   nowUs = 0;
-  /** Whether the node may act as a primary in the current batch. */
-  isOpen = false;
   readonly #node: ClusterHost;
   /** Its clock includes machine suspension, which the lease depends on. */
   readonly #runtime: Runtime & { readonly clock: ContinuousClock };
@@ -289,10 +287,15 @@ export class Cluster implements MetaLinkHandler {
     return topologyFor(session, this.routing, this.isOpen && this.stuckShards() === 0);
   }
 
+  /** Whether the node may act as a primary in the current batch. */
+  get isOpen(): boolean {
+    return this.#node.context.isOpen;
+  }
+
   /** Checks the lease for the next batch, so that an expiry during a pause is noticed. */
   beginBatch(wallUs = this.#runtime.clock.wallUs()): void {
     this.nowUs = this.#runtime.clock.at(wallUs);
-    this.isOpen = this.#isOpenAt(this.nowUs);
+    this.#node.context.isOpen = this.#isOpenAt(this.nowUs);
     this.replication.writer.batches.turnRuns(this.nowUs);
   }
 

@@ -67,6 +67,7 @@ export function replicationOptionsOf(
     isOverloaded: () => node.turn.isOverloaded,
     isHalfWritten: (shard, domain) => node.suspensions.isHalfWritten(shard, domain),
     readers: node.suspensions,
+    host: node,
     onApplied: (domain, bytes, start, end) => node.keyInvalidated(domain, bytes, start, end),
     ...(options.replicationRules === undefined ? {} : { rules: options.replicationRules }),
   };

@@ -1,56 +1,13 @@
 /**
- * A reply that is built over several turns, and sent in parts once it is complete.
- *
- * Its buffers are resized in place and freed as they are sent, which V8 does not account for. New
- * arrays would trigger a GC of tens of milliseconds every 20 MB, with almost no garbage to collect.
- * For the same reason the part being written uses a borrowed buffer.
+ * A reply that is built over several turns, and sent in parts once it is complete. Its memory is freed
+ * as it is sent. New arrays would trigger a GC of tens of milliseconds every 20 MB, so it is kept in a
+ * `LongBlock`, and the part being written uses a borrowed buffer.
  */
 import { OutputBuffer } from '../../base/runtime/index.ts';
+import { LongBlock } from '../replication/long-block.ts';
 
 /** The most sent at a time: copying the whole reply would block the event loop. */
 const PART_BYTES = 64 * 1024;
-/** The unit in which memory is freed. */
-const BLOCK_BYTES = 8 * PART_BYTES;
-
-/** Blocks that are kept for the next reply, which saves their page faults. */
-const SPARE_BLOCKS_MAX = 2;
-const spareBlocks: Block[] = [];
-
-/** A part of the reply. Its resizable array stays private: it would deoptimize shared code. */
-class Block {
-  readonly #buffer = new ArrayBuffer(0, { maxByteLength: BLOCK_BYTES });
-  readonly #octets = new Uint8Array(this.#buffer);
-  #length = 0;
-  #taken = 0;
-
-  /** Appends as much as fits from `start` on; returns where the rest begins. */
-  add(bytes: Uint8Array, start: number, end: number): number {
-    const at = this.#length;
-    const until = Math.min(end, start + BLOCK_BYTES - at);
-    this.#length += until - start;
-    if (this.#length > this.#buffer.byteLength) this.#buffer.resize(this.#length);
-    this.#octets.set(bytes.subarray(start, until), at);
-    return until;
-  }
-
-  /** Moves the next part to the end of `to`; false after the last. */
-  moveTo(to: OutputBuffer): boolean {
-    const end = Math.min(this.#length, this.#taken + PART_BYTES);
-    const part = this.#octets.subarray(this.#taken, end);
-    to.reserve(part.length);
-    to.bytes.set(part, to.length);
-    to.length += part.length;
-    this.#taken = end;
-    return end < this.#length;
-  }
-
-  /** Frees the block, which must not be used afterwards. */
-  end(): void {
-    this.#length = this.#taken = 0;
-    if (spareBlocks.length < SPARE_BLOCKS_MAX) spareBlocks.push(this);
-    else this.#buffer.resize(0);
-  }
-}
 
 export class LongReply {
   /** The buffer to append to. */
@@ -59,9 +16,9 @@ export class LongReply {
   readonly head = new OutputBuffer(32);
   /** An error that replaces the reply. */
   failure: string | undefined;
-  /** The parts already moved out of `out`. */
-  readonly #blocks: Block[] = [];
-  #bytesBefore = 0;
+  /** The parts already moved out of `out`, and how much of them is sent. */
+  #earlier: LongBlock | undefined;
+  #sentBytes = 0;
 
   constructor() {
     this.out.reserve(2 * PART_BYTES);
@@ -71,24 +28,20 @@ export class LongReply {
   reset(): void {
     this.#empty();
     this.failure = undefined;
-    this.#bytesBefore = this.head.length = 0;
+    this.head.length = 0;
     this.out.reserve(2 * PART_BYTES);
   }
 
   /** The size of what has not been written yet. */
   get bytes(): number {
-    return this.#bytesBefore + this.out.length;
+    return (this.#earlier?.length ?? 0) - this.#sentBytes + this.out.length;
   }
 
-  /** Moves a full `out` into blocks. Call it regularly while writing. */
+  /** Moves a full `out` into the block. Call it regularly while writing. */
   pack(): void {
     const { out } = this;
     if (out.length < PART_BYTES) return;
-    for (let at = 0; at < out.length;) {
-      at = this.#blocks.at(-1)?.add(out.bytes, at, out.length) ?? at;
-      if (at < out.length) this.#blocks.push(spareBlocks.pop() ?? new Block());
-    }
-    this.#bytesBefore += out.length;
+    (this.#earlier ??= new LongBlock()).append(out.bytes, 0, out.length);
     out.clear();
     out.reserve(2 * PART_BYTES);
   }
@@ -107,20 +60,15 @@ export class LongReply {
 
   /** Writes the next part; returns whether it was the last. */
   more(to: OutputBuffer): boolean {
-    const block = this.#blocks.at(0);
-    if (block === undefined) {
-      to.append(this.out.bytes, 0, this.out.length);
-      this.#empty();
-      return true;
+    const earlier = this.#earlier;
+    if (earlier !== undefined && this.#sentBytes < earlier.length) {
+      this.#sentBytes += earlier.copyPiece(this.#sentBytes, to, PART_BYTES);
+      earlier.freeBefore(this.#sentBytes);
+      return false;
     }
-    const { length } = to;
-    const hasMore = block.moveTo(to);
-    this.#bytesBefore -= to.length - length;
-    if (!hasMore) {
-      block.end();
-      this.#blocks.shift();
-    }
-    return false;
+    to.append(this.out.bytes, 0, this.out.length);
+    this.#empty();
+    return true;
   }
 
   /** Discards the rest and frees the memory. The reply is not reused. */
@@ -130,7 +78,9 @@ export class LongReply {
   }
 
   #empty(): void {
-    while (this.#blocks.length > 0) this.#blocks.pop()?.end();
+    this.#earlier?.release();
+    this.#earlier = undefined;
+    this.#sentBytes = 0;
     this.out.clear();
   }
 }

@@ -7,7 +7,7 @@ import type { Runtime } from '../../base/runtime/index.ts';
 import type { AtomicExecution } from './atomic-execution.ts';
 import type { Call } from './call.ts';
 import { failureOf } from './failure.ts';
-import { SavedRequest } from './saved-request.ts';
+import { saveRequest } from './saved-request.ts';
 import type { Work } from './work.ts';
 
 export interface LongWorkHost {
@@ -54,13 +54,13 @@ export function* runCommand(node: LongWorkHost, call: Call, work: Work, replySta
   // These stop by themselves, between their commands.
   const hasParts = command?.isOfScripting === true || command?.isExec === true;
   const effectsBefore = atomic.budget.effects;
-  const request = new SavedRequest();
-  request.save(call);
+  const restore = saveRequest(call);
   let failure: string | undefined;
   try {
     while (failure === undefined && work.next().done !== true) {
       if (hasParts) {
-        request.restore(call);
+        restore();
+        call.failed = false;
       } else {
         failure = atomic.stopReason(call, effectsBefore);
         if (failure !== undefined || !atomic.isPauseDue(call)) continue;
@@ -68,10 +68,8 @@ export function* runCommand(node: LongWorkHost, call: Call, work: Work, replySta
         node.engine.collections.giveAway();
       }
       out.leap();
-      const { failed } = call;
       yield;
-      request.restore(call);
-      call.failed = failed;
+      restore();
       if (!hasParts) failure = atomic.abortedWith;
     }
     if (failure !== undefined) work.return();
@@ -80,7 +78,7 @@ export function* runCommand(node: LongWorkHost, call: Call, work: Work, replySta
   }
   call.eventsSent = undefined;
   if (failure === undefined) return;
-  request.restore(call);
+  restore();
   out.length = replyStart;
   call.fail(failure);
 }

@@ -8,12 +8,13 @@ import type { Session } from '../connection/session.ts';
 import type { AtomicExecution } from './atomic-execution.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
-import { currentContext, enterContext, type Context, type ContextHost } from './context.ts';
+import { Context } from './context.ts';
 import { describeRequest, type SlowRequest } from './slow-request.ts';
 import type { Work } from './work.ts';
 import type { Replication } from '../replication/index.ts';
 
-export type SuspendedWorkHost = ContextHost & {
+export type SuspendedWorkHost = {
+  context: Context;
   readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
   readonly out: OutputBuffer;
   readonly admission: { complete(call: Call, command: Command, replyStart: number): void };
@@ -60,14 +61,16 @@ export class SuspendedWork {
   /** A proxy may name keys of several slots in one command. */
   readonly #hasOneSlot: boolean;
   readonly #blocked: Session['blocked'];
-  #context: Context;
+  readonly #context: Context;
+  #client: Client;
   #tookUs: number;
   #replyBytesSent = 0;
 
   /** @param replyStart where its reply begins in the node's output */
   constructor(node: SuspendedWorkHost, call: Call, work: Work, replyStart: number) {
     const { session, command } = call;
-    const { atomic, out } = node;
+    const { context, out } = node;
+    const { atomic } = context;
     invariant(command !== undefined, 'suspended work has no command');
     this.session = session;
     this.atomic = atomic;
@@ -86,7 +89,9 @@ export class SuspendedWork {
     this.#out.append(out.bytes, 0, replyStart);
     out.exchange(this.#out);
     this.#pause();
-    this.#context = enterContext(node, session, currentContext(node, session, atomic.another()));
+    this.#context = context;
+    this.#client = clientOf(session);
+    node.context = new Context(atomic.another(), context.nowMs, context.isOpen);
     session.block({ reason: 'steps' });
     this.#blocked = session.blocked;
     // Invalidations of what it has read must follow the reply.
@@ -128,7 +133,9 @@ export class SuspendedWork {
     const held =
       atomic.slot === undefined ? undefined : node.cluster?.replication.ofSlot(atomic.slot);
     if (held !== undefined) this.#context.block?.followSplit(held);
-    const outside = enterContext(node, session, this.#context);
+    const outside = node.context;
+    const restoreClient = enterClient(session, this.#client);
+    node.context = this.#context;
     node.out.exchange(this.#out);
     atomic.mayPause = mayPause;
     atomic.resume();
@@ -136,7 +143,9 @@ export class SuspendedWork {
     if (isDone) node.admission.complete(this.#call, this.#command, this.#replyStart);
     else this.#pause();
     node.out.exchange(this.#out);
-    this.#context = enterContext(node, session, outside);
+    node.context = outside;
+    this.#client = clientOf(session);
+    restoreClient();
     if (atomic.isRunning) this.#context.block?.encodeEarly();
     this.#tookUs += clock.monotonicUs() - startUs;
     session.holdsOutput(this.#out.length - this.#replyStart);
@@ -168,4 +177,21 @@ export class SuspendedWork {
     if (length > REPLY_PART_BYTES) giveBytes(bytes);
     return true;
   }
+}
+
+/** A client's namespace, permissions and guardrails. Its work keeps those that it began with. */
+type Client = ReturnType<typeof clientOf>;
+
+const clientOf = ({ namespace, user }: Session) => ({ namespace, user, rules: namespace?.rules });
+
+/** Returns the function that undoes it. */
+function enterClient(session: Session, own: Client): () => void {
+  const show = ({ namespace, user, rules }: Client): void => {
+    session.setNamespace(namespace);
+    session.setUser(user);
+    if (own.namespace !== undefined) own.namespace.rules = rules;
+  };
+  const outside = { ...clientOf(session), rules: own.namespace?.rules };
+  show(own);
+  return () => show(outside);
 }

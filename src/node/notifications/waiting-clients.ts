@@ -21,6 +21,7 @@ import { latin1, type Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import { ERRORS } from '../exec/errors.ts';
 import type { RequestArguments } from '../request/request.ts';
+import { saveRequest } from '../exec/saved-request.ts';
 import { WrongTypeError } from '../exec/wrong-type.ts';
 import type { Session } from '../connection/session.ts';
 import type { Turn } from '../connection/turn.ts';
@@ -273,8 +274,8 @@ export class WaitingClients {
   /** Returns whether the key's clients are all served. */
   #runSlice(call: Call, serving: Work, mayPause: () => boolean): boolean {
     const { clock } = this.#node.runtime;
-    const { session, domain, command, out, version, bytes, starts, ends, count, slot, failed } =
-      call;
+    const { session, domain, failed } = call;
+    const restore = saveRequest(call);
     this.isServing = true;
     try {
       while (serving.next().done !== true) {
@@ -286,9 +287,8 @@ export class WaitingClients {
       return true;
     } finally {
       this.isServing = false;
-      Object.assign(call, {
-        ...{ session, domain, command, out, version, bytes, starts, ends, count, slot, failed },
-      });
+      restore();
+      Object.assign(call, { session, domain, failed });
     }
   }
 

@@ -1,6 +1,6 @@
 /**
- * Megabytes of effects that belong in one frame. They are never copied as a whole: writing to fresh
- * memory takes one to three milliseconds for each megabyte.
+ * Megabytes of effects that belong in one frame, or of a reply. They are never copied as a whole:
+ * writing to fresh memory takes one to three milliseconds for each megabyte.
  *
  * A backlog and the frames being sent share a block. Its memory is freed when the last releases it.
  */
@@ -8,7 +8,14 @@ import { giveBytes, type OutputBuffer } from '../../base/runtime/index.ts';
 
 /** One step of copying, checksumming or sending. */
 export const PIECE_BYTES = 256 * 1024;
-const SEGMENT_BYTES = 8 * PIECE_BYTES;
+/** The unit in which memory is freed. */
+const SEGMENT_BYTES = 2 * PIECE_BYTES;
+
+type Segment = Uint8Array<ArrayBuffer>;
+
+/** Segments that are kept for the next block, which saves their page faults. */
+const SPARE_MAX = 2;
+const spare: Segment[] = [];
 
 export class LongBlock {
   length = 0;
@@ -16,9 +23,11 @@ export class LongBlock {
    * All but the last are full. They are resized in place, which V8 does not count: so many new arrays
    * would force a garbage collection. They stay private, since they would deoptimize shared code.
    */
-  readonly #segments: Array<Uint8Array<ArrayBuffer>> = [];
+  readonly #segments: Segment[] = [];
   #segmentBytes = SEGMENT_BYTES;
   #holders = 1;
+  /** The number of leading segments that are freed. */
+  #freed = 0;
 
   /** Takes over a full array. */
   static of(bytes: Uint8Array<ArrayBuffer>): LongBlock {
@@ -32,22 +41,21 @@ export class LongBlock {
     const segments = this.#segments;
     for (let from = start; from < end;) {
       const at = this.length % SEGMENT_BYTES;
-      if (at === 0)
-        segments.push(new Uint8Array(new ArrayBuffer(0, { maxByteLength: SEGMENT_BYTES })));
+      if (at === 0) segments.push(spare.pop() ?? newSegment());
       const last = segments[segments.length - 1];
       const count = Math.min(end - from, SEGMENT_BYTES - at);
-      last.buffer.resize(at + count);
+      if (at + count > last.length) last.buffer.resize(at + count);
       last.set(source.subarray(from, from + count), at);
       from += count;
       this.length += count;
     }
   }
 
-  /** Appends at most `PIECE_BYTES` to `out`, from an offset below `length`. Returns how many. */
-  copyPiece(offset: number, out: OutputBuffer): number {
+  /** Appends at most `bytesMax` to `out`, from an offset below `length`. Returns how many. */
+  copyPiece(offset: number, out: OutputBuffer, bytesMax = PIECE_BYTES): number {
     const at = offset % this.#segmentBytes;
     const segment = this.#segments[(offset - at) / this.#segmentBytes];
-    const count = Math.min(PIECE_BYTES, segment.length - at);
+    const count = Math.min(bytesMax, this.#segmentBytes - at, this.length - offset);
     out.reserve(count);
     out.bytes.set(segment.subarray(at, at + count), out.length);
     out.length += count;
@@ -62,9 +70,21 @@ export class LongBlock {
 
   release(): void {
     if (--this.#holders > 0) return;
-    for (const segment of this.#segments.splice(0)) {
-      if (segment.buffer.resizable) segment.buffer.resize(0);
-      else giveBytes(segment);
+    this.freeBefore(Infinity);
+    this.#segments.length = 0;
+  }
+
+  /** Frees the segments before this offset, which must not be read again. */
+  freeBefore(offset: number): void {
+    const end = Math.min(this.#segments.length, Math.floor(offset / this.#segmentBytes));
+    for (; this.#freed < end; this.#freed++) {
+      const segment = this.#segments[this.#freed];
+      if (!segment.buffer.resizable) giveBytes(segment);
+      else if (spare.length < SPARE_MAX) spare.push(segment);
+      else segment.buffer.resize(0);
     }
   }
 }
+
+const newSegment = (): Segment =>
+  new Uint8Array(new ArrayBuffer(0, { maxByteLength: SEGMENT_BYTES }));

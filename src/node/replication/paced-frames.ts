@@ -7,13 +7,14 @@
 import { isRecoverable, type Connection, type Runtime } from '../../base/runtime/index.ts';
 import { CORRUPT, FRAME_BYTES_MAX, FrameReader, type Frame } from './frames.ts';
 
-/** No further frame is started once full sync frames have taken this long. */
-const TURN_US = 500;
-/** The limit if the clock stands still, as in the simulator. */
-const FRAMES_A_TURN = 64;
-/** Stream frames are timed after this many bytes, and then get this long in the turn. */
+/** No further frame is started in a turn once frames have taken this long. */
+const TURN_US = 4000;
+/** The time of a full sync frame counts this many times. */
+const SYNC_WEIGHT = 8;
+/** The least that it counts as, for a clock that stands still, as in the simulator. */
+const SYNC_US_MIN = TURN_US / 64;
+/** Stream frames are timed after this many bytes. */
 const UNTIMED_BYTES = 64 * 1024;
-const STREAM_US = 4000;
 /** The time for a long frame in each turn. Most need no second one. */
 const FIRST_SLICE_US = 5000;
 const SLICE_US = 2000;
@@ -47,13 +48,9 @@ export class PacedFrames {
   readonly #connection: Connection;
   readonly #taker: FrameReceiver;
   readonly #reader: FrameReader;
-  /** Whether this turn has handled a full sync frame. */
-  #isCounting = false;
-  #copyingUs = 0;
-  #copyFrames = 0;
+  /** What frames have taken in this turn; undefined until one is timed. */
+  #spentUs: number | undefined;
   #untimedBytes = 0;
-  /** When stream frames must stop for this turn; undefined while they are not timed. */
-  #streamUntilUs: number | undefined;
   /** Whether the remaining frames wait for the next turn. */
   #isWaiting = false;
   #willResume = false;
@@ -74,7 +71,7 @@ export class PacedFrames {
       FRAME_BYTES_MAX,
       (frame) => this.#take(frame),
       () => this.#hasEnough(),
-      (frame) => this.takeInSteps(this.#takeLong(frame)),
+      (frame) => this.#timed(false, () => this.takeInSteps(this.#takeLong(frame))),
     );
   }
 
@@ -116,9 +113,14 @@ export class PacedFrames {
 
   /** Applies the rest of a long frame now. */
   finish(): void {
-    if (!this.#isInFrame()) return;
-    const message = this.#attempt(() => this.#continue(Infinity));
+    if (this.#isInFrame()) this.#advance(Infinity);
+  }
+
+  /** Continues the current frame outside the connection's callback. False if that has lost it. */
+  #advance(sliceUs: number): boolean {
+    const message = this.#attempt(() => this.#continue(sliceUs));
     if (message !== undefined) this.#taker.lose(message);
+    return message === undefined;
   }
 
   #continue(sliceUs: number): string | undefined {
@@ -152,36 +154,27 @@ export class PacedFrames {
   }
 
   #take(frame: Frame): string | undefined {
-    if (frame.name !== 'ITEMS') {
-      this.#untimedBytes += frame.length;
-      if (this.#untimedBytes > UNTIMED_BYTES && this.#streamUntilUs === undefined) {
-        this.#streamUntilUs = this.#runtime.clock.monotonicUs() + STREAM_US;
-        this.#runtime.timers.defer(this.#endStreamTurn);
-      }
+    const isSync = frame.name === 'ITEMS';
+    if (!isSync && (this.#untimedBytes += frame.length) <= UNTIMED_BYTES)
       return this.#taker.take(frame);
-    }
-    if (!this.#isCounting) {
-      this.#isCounting = true;
-      this.#copyingUs = this.#copyFrames = 0;
-      this.#runtime.timers.defer(this.#endTurn);
-    }
-    const { clock } = this.#runtime;
+    return this.#timed(isSync, () => this.#taker.take(frame));
+  }
+
+  #timed(isSync: boolean, take: () => string | undefined): string | undefined {
+    const { clock, timers } = this.#runtime;
+    if (this.#spentUs === undefined) timers.defer(this.#endTurn);
+    const spentUs = (this.#spentUs ??= 0);
     const beganAtUs = clock.monotonicUs();
-    const message = this.#taker.take(frame);
-    this.#copyingUs += clock.monotonicUs() - beganAtUs;
-    this.#copyFrames++;
+    const message = take();
+    const tookUs = clock.monotonicUs() - beganAtUs;
+    this.#spentUs = spentUs + (isSync ? Math.max(SYNC_US_MIN, tookUs * SYNC_WEIGHT) : tookUs);
     return message;
   }
 
   #hasEnough(): boolean {
     if (this.#isEnding) this.finish();
     if (this.#isInFrame() || !this.#taker.isOpen()) return true;
-    if (this.#isEnding) return false;
-    const untilUs = this.#streamUntilUs;
-    const isOver =
-      (this.#isCounting && (this.#copyingUs >= TURN_US || this.#copyFrames >= FRAMES_A_TURN)) ||
-      (untilUs !== undefined && this.#runtime.clock.monotonicUs() >= untilUs);
-    if (!isOver) return false;
+    if (this.#isEnding || (this.#spentUs ?? 0) < TURN_US) return false;
     this.#isWaiting = true;
     return true;
   }
@@ -200,18 +193,11 @@ export class PacedFrames {
   /** Call when the reason for a wait has ended, before another can begin. */
   wake(): void {
     if (!this.#isWorkWaiting || !this.#isInFrame()) return;
-    const message = this.#attempt(() => this.#continue(SLICE_US));
-    if (message !== undefined) this.#taker.lose(message);
-    else if (!this.#isInFrame()) this.#takeBuffered();
+    if (this.#advance(SLICE_US) && !this.#isInFrame()) this.#takeBuffered();
   }
 
   readonly #endTurn = (): void => {
-    this.#isCounting = false;
-    if (this.#isWaiting) this.#resumeSoon();
-  };
-
-  readonly #endStreamTurn = (): void => {
-    this.#streamUntilUs = undefined;
+    this.#spentUs = undefined;
     this.#untimedBytes = 0;
     if (this.#isWaiting) this.#resumeSoon();
   };
@@ -226,13 +212,9 @@ export class PacedFrames {
 
   readonly #resume = (): void => {
     this.#willResume = false;
-    if (this.#isInFrame()) {
-      const message = this.#attempt(() => this.#continue(SLICE_US));
-      if (message !== undefined) this.#taker.lose(message);
-      this.#resumeSoon();
-    } else {
-      this.#takeBuffered();
-    }
+    if (!this.#isInFrame()) return this.#takeBuffered();
+    this.#advance(SLICE_US);
+    this.#resumeSoon();
   };
 
   #takeBuffered(): void {

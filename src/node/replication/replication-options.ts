@@ -1,6 +1,7 @@
 /** The dependencies of `Replication`, and its rules. */
 import type { NodeId, ShardId } from '../../model/index.ts';
 import type { Runtime } from '../../base/runtime/index.ts';
+import type { AtomicEffects } from './atomic-effects.ts';
 import type { ApplierOptions } from './effect-applier.ts';
 import {
   FOLLOWER_RULES,
@@ -50,7 +51,17 @@ export interface ReplicationOptions extends ApplierOptions {
   readonly isHalfWritten?: SourceHost['isHalfWritten'];
   /** Absent: no work is ever suspended. */
   readonly readers?: ReplicaReaders;
+  /** Absent: no work is ever suspended. */
+  readonly host?: { readonly context: BlockContext };
   readonly rules?: Partial<ReplicationRules>;
+}
+
+/** Replication's part of the running request's state. */
+export interface BlockContext {
+  /** The effects of the running transaction or script. */
+  block?: AtomicEffects | undefined;
+  /** Reused for each block. */
+  spareBlock?: AtomicEffects | undefined;
 }
 
 /** A seam for tests, which inject bugs here. */

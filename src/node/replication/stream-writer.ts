@@ -14,7 +14,7 @@ import {
 } from './effects.ts';
 import type { HeldShard } from './held-shard.ts';
 import { LongBlock } from './long-block.ts';
-import type { ReplicationOptions, ReplicationRules } from './replication-options.ts';
+import type { BlockContext, ReplicationOptions, ReplicationRules } from './replication-options.ts';
 import type { SourceLink } from './source-link.ts';
 import { AtomicEffects, type BlockWriter } from './atomic-effects.ts';
 import { Batches } from './batches.ts';
@@ -33,9 +33,7 @@ export class StreamWriter implements BlockWriter {
   readonly #sources: ReadonlySet<SourceLink>;
   readonly batches: Batches;
   #isHurried = false;
-  /** Effects of the running transaction or script. */
-  #block: AtomicEffects | undefined;
-  #atomicEffects: AtomicEffects;
+  readonly #host: { readonly context: BlockContext };
   #author: Author | undefined;
 
   constructor(
@@ -47,23 +45,18 @@ export class StreamWriter implements BlockWriter {
     this.#rules = rules;
     this.#sources = sources;
     this.batches = new Batches(options, () => this.#send());
-    this.#atomicEffects = new AtomicEffects(options.spaces, this);
+    this.#host = options.host ?? { context: {} };
+  }
+
+  get #block(): AtomicEffects | undefined {
+    return this.#host.context.block;
   }
 
   /** Collects the following changes, to be written as one block at the end. */
   beginAtomic(): void {
     invariant(this.#block === undefined, 'transactions or scripts are nested');
-    this.#block = this.#atomicEffects;
-  }
-
-  /** Replaces the block that collects changes, while its work is suspended or resumed. */
-  exchangeBlock(block: AtomicEffects | undefined): AtomicEffects | undefined {
-    const previous = this.#block;
-    if (previous === this.#atomicEffects) {
-      this.#atomicEffects = new AtomicEffects(this.#options.spaces, this);
-    }
-    this.#block = block;
-    return previous;
+    const { context } = this.#host;
+    context.block = context.spareBlock ??= new AtomicEffects(this.#options.spaces, this);
   }
 
   /** Forgets the changes collected so far. */
@@ -78,7 +71,7 @@ export class StreamWriter implements BlockWriter {
 
   endAtomic(author?: Author): void {
     const block = this.#block;
-    this.#block = undefined;
+    this.#host.context.block = undefined;
     this.#author = author;
     block?.end();
     this.#author = undefined;

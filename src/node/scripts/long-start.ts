@@ -4,12 +4,10 @@
  */
 import type { LuaMachine, Sandbox } from '../../base/lua/index.ts';
 import type { RequestArguments } from '../request/request.ts';
+import { STEP_BYTES } from '../exec/work.ts';
 
 /** Shorter source compiles within a few milliseconds. */
 export const COMPILED_AT_ONCE_BYTES = 32 * 1024;
-
-/** A longer argument is copied in pieces. */
-const ARGUMENT_BYTES_AT_ONCE = 1024 * 1024;
 
 export interface Start {
   /** Pushes the function and returns what `next` returns, or returns 0. See `HostCalls.callThen`. */
@@ -75,7 +73,7 @@ export class LongStart {
       return this.#pushItems(request, first, at + 1, to, next);
     };
     for (; at < to && !lua.calls.isSuspensionDue; at++) {
-      if (ends[at] - starts[at] > ARGUMENT_BYTES_AT_ONCE) {
+      if (ends[at] - starts[at] > STEP_BYTES) {
         return lua.long.pushThen(argumentBytes.subarray(starts[at], ends[at]), afterPush);
       }
       lua.long.pushBytes(argumentBytes, starts[at], ends[at]);

@@ -10,7 +10,7 @@ import { ERRORS } from '../exec/errors.ts';
 import type { Databases } from '../exec/numbered-databases.ts';
 import { shownText, subcommandOf } from '../exec/refusal.ts';
 import type { AtomicExecution } from '../exec/atomic-execution.ts';
-import { SavedRequest } from '../exec/saved-request.ts';
+import { saveRequest } from '../exec/saved-request.ts';
 import type { NodeSettings } from '../settings.ts';
 import type { FoundFunction } from './function-libraries.ts';
 import type { LuaToReply } from './lua-to-reply.ts';
@@ -72,8 +72,9 @@ export class NodeHost implements ScriptHost {
   readonly #out = new OutputBuffer();
   #call: Call | undefined;
   #lua: LuaMachine | undefined;
-  /** The request that runs the script, and its client's database. */
-  readonly #outer = new SavedRequest();
+  /** Puts the request that runs the script back into the call. */
+  #restore: (() => void) | undefined;
+  /** Its client's database. */
   #domain: Domain | undefined;
   #database = 0;
   /** The rest of the command in which it was suspended. */
@@ -125,7 +126,7 @@ export class NodeHost implements ScriptHost {
     const { atomic } = this.#node;
     const { memory } = atomic;
     const { onFull } = script.heading;
-    this.#outer.save(call);
+    this.#restore = saveRequest(call);
     this.#domain = call.session.domain;
     this.#database = call.session.database;
     this.#call = call;
@@ -168,7 +169,8 @@ export class NodeHost implements ScriptHost {
   /** Continues a suspended script, after `pause`. */
   resume(call: Call, lua: LuaMachine, reply: LuaToReply): Outcome {
     this.#node.scripts.isRunning = true;
-    this.#outer.restore(call);
+    this.#restore?.();
+    call.failed = false;
     let outcome: Outcome = 'failed';
     try {
       const { abortedWith } = this.#node.atomic;
@@ -196,13 +198,11 @@ export class NodeHost implements ScriptHost {
     const { atomic, scripts, databases } = this.#node;
     const { session } = call;
     scripts.isRunning = false;
-    if (outcome === 'suspended') {
-      this.#outer.restore(call);
-      return;
-    }
-    const isErrorReply = outcome === 'returned' && call.failed;
-    this.#outer.release(call);
-    call.failed = isErrorReply;
+    this.#restore?.();
+    call.failed &&= outcome === 'returned';
+    if (outcome === 'suspended') return;
+    // A large request's memory must not stay referenced.
+    this.#restore = undefined;
     atomic.running = undefined;
     atomic.memory.allowsOom = false;
     if (atomic.isOutOfMemory) atomic.stopped(call, 'memory');

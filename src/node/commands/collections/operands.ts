@@ -70,7 +70,8 @@ export class Operands {
     const call = this.#call;
     const { first, end, allowsSorted = false, isWeighted = false } = this.#keys;
     const { collections, hash } = call.engine;
-    const firstOf = isWeighted || end - first <= SETS_SEARCHED ? undefined : firstMentions(call, hash);
+    const firstOf =
+      isWeighted || end - first <= SETS_SEARCHED ? undefined : firstMentions(call, hash);
     for (let key = first; key < end; key++) {
       if (key % STEP_ITEMS === 0) yield;
       const ref = call.read(key);

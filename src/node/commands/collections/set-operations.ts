@@ -12,7 +12,13 @@ import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import type { Rest, Work } from '../../exec/work.ts';
 import { replyInSteps } from '../../exec/reading.ts';
 import { countedKeys } from './counted-keys.ts';
-import { SETS_SEARCHED, withOperands, type OperandKeys, type Operands, type Source } from './operands.ts';
+import {
+  SETS_SEARCHED,
+  withOperands,
+  type OperandKeys,
+  type Operands,
+  type Source,
+} from './operands.ts';
 import { writeName } from './replies.ts';
 import { eachOf, ELEMENT_BYTES, PIECE_BYTES } from './walks.ts';
 import { storeWhole } from './storing.ts';
@@ -80,7 +86,8 @@ function* eachInAny(sets: Operands, space: Workspace, visit: Visit): Work {
   const seen = length > SETS_SEARCHED ? new HashIndex(sets.members, space) : undefined;
   for (let place = 0; place < length; place++) {
     const walked = sets.walked(place);
-    const has = (other: number): boolean => other !== place && sets.find(other, walked) !== undefined;
+    const has = (other: number): boolean =>
+      other !== place && sets.find(other, walked) !== undefined;
     const isSeen = (): boolean =>
       seen === undefined
         ? isInEarlier(sets, place, walked)
@@ -103,9 +110,11 @@ export function* eachOnlyInFirst(sets: Operands, space: Workspace, visit: Visit)
   const common = new HashIndex(sets.counts[0], space);
   for (let place = 1; place <= others; place++) {
     const walked = sets.walked(place);
-    const has = (other: number): boolean => other !== place && sets.find(other, walked) !== undefined;
+    const has = (other: number): boolean =>
+      other !== place && sets.find(other, walked) !== undefined;
     yield* eachOf(walked, () => {
-      if (sets.find(0, walked) !== undefined) common.findOrAdd(hashOfMember(space, walked), place, has);
+      if (sets.find(0, walked) !== undefined)
+        common.findOrAdd(hashOfMember(space, walked), place, has);
     });
     yield;
   }

@@ -111,7 +111,12 @@ function* combine({ operation, sets, options }: Combined, space: Workspace): Wor
 /** The weighted score of a source's current member. */
 type Weighted = (source: Source, place: number) => number;
 
-function* unite(members: ScoredMembers, sets: Operands, weighted: Weighted, options: Options): Work {
+function* unite(
+  members: ScoredMembers,
+  sets: Operands,
+  weighted: Weighted,
+  options: Options,
+): Work {
   const { length } = sets.counts;
   for (let place = 0; place < length; place++) {
     const source = sets.walked(place);
@@ -156,7 +161,9 @@ interface Combined {
 }
 
 function workingBytesOf({ operation, sets }: Combined): number {
-  const [first = 0, ...others] = sets.cursors.map(({ bytes, count }) => bytes + count * MEMBER_BYTES);
+  const [first = 0, ...others] = sets.cursors.map(
+    ({ bytes, count }) => bytes + count * MEMBER_BYTES,
+  );
   return others.reduce(COMBINE[operation], first) + indexBytesOf(operation, sets);
 }
 
