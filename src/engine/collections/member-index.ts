@@ -15,6 +15,10 @@ const PART_BYTES_MAX = 1024;
 const PART_BYTES_FEW = 256;
 const PART_BYTES_JOINED = 768;
 const SPARE_BYTES = 64;
+const PREFETCHED_MIN = 4;
+
+/** Scratch space for `removeAll`. */
+const leaves: number[] = [];
 
 export class MemberIndex {
   readonly tree: PartTree;
@@ -71,6 +75,23 @@ export class MemberIndex {
     parts.view.setInt32(parts.start + this.#at, this.#hash, true);
     parts.view.setInt32(parts.start + this.#at + MEMBER_PART_AT, part, true);
     if (parts.end - parts.start > PART_BYTES_MAX) this.#halve();
+  }
+
+  /**
+   * Removes the entries of `count` members of one part. Each is in another leaf, so the leaves are
+   * loaded together first: waiting for one cache miss after another took most of the time.
+   */
+  removeAll(hashes: ArrayLike<number>, count: number, part: number): void {
+    const parts = this.#parts;
+    if (count >= PREFETCHED_MIN && this.tree.depth > 1) {
+      for (let at = 0; at < count; at++) {
+        this.tree.seekHash(hashes[at]);
+        leaves[at] = this.tree.leaf;
+      }
+      for (let at = 0; at < count; at++) parts.prefetch(leaves[at], 1);
+      for (let at = 0; at < count; at++) parts.prefetch(leaves[at], PART_BYTES_JOINED);
+    }
+    for (let at = 0; at < count; at++) this.remove(hashes[at], part);
   }
 
   remove(hash: number, part: number): void {

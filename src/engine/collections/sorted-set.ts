@@ -170,9 +170,7 @@ export class SortedSet extends SortedLeaf {
         store.journal.cut(this.octets, this.nameStart, this.nameLength);
         if (isLarge) this.hashes[member] = this.foundHash();
       }
-      for (let member = 0; isLarge && member < removed; member++) {
-        this.index.remove(this.hashes[member], leaf);
-      }
+      if (isLarge) this.index.removeAll(this.hashes, removed, leaf);
       const used = this.leafBytes - (this.end - from);
       tree.counted(-removed);
       // An end part will soon be emptied or refilled, as in a queue: do not merge or reallocate.
