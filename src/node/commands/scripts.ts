@@ -15,7 +15,8 @@ const KEYS_START = 3;
 function evalScript(call: Call, node: NodeParts, mayWrite: boolean): Rest {
   const keysEnd = readKeysEnd(call);
   if (keysEnd === undefined) return;
-  return runScript(call, node, node.scripts.of(call, 1), keysEnd, mayWrite);
+  const slot = slotOf(call, node, keysEnd);
+  return node.scripts.evaluate(call, 1, { mayWrite, keysStart: KEYS_START, keysEnd, slot });
 }
 
 function evalSha(call: Call, node: NodeParts, mayWrite: boolean): Rest {
@@ -52,10 +53,15 @@ export function runScript(
   keysEnd: number,
   mayWrite: boolean,
 ): Rest {
-  // Admission has routed it by its keys. In a single-slot namespace, it need not declare them.
-  const hasSlot = node.cluster !== undefined && (keysEnd > KEYS_START || call.domain.slot >= 0);
-  const slot = hasSlot ? call.slot : undefined;
+  const slot = slotOf(call, node, keysEnd);
   return node.scripts.run(call, { script, mayWrite, keysStart: KEYS_START, keysEnd, slot });
+}
+
+/** Admission has routed it by its keys. In a single-slot namespace, it need not declare them. */
+function slotOf({ slot, domain }: Call, node: NodeParts, keysEnd: number): number | undefined {
+  return node.cluster !== undefined && (keysEnd > KEYS_START || domain.slot >= 0)
+    ? slot
+    : undefined;
 }
 
 function load(call: Call, node: NodeParts): Rest {

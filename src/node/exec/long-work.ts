@@ -37,11 +37,20 @@ export function* runRequest(
   if (rest !== undefined) yield* inSlices(atomic, call, rest);
 }
 
-function* inSlices(atomic: AtomicExecution, call: Call, work: Work): Work {
-  for (const _ of work) {
+/** Runs the work, and yields only when the slice is over. Undefined if it was aborted. */
+export function* inSlices<Result>(
+  atomic: AtomicExecution,
+  call: Call,
+  work: Work<Result>,
+  isAbortable = false,
+): Work<Result | undefined> {
+  while (!isAbortable || atomic.abortedWith === undefined) {
+    const next = work.next();
+    if (next.done === true) return next.value;
     atomic.budget.countStep();
     if (atomic.isPauseDue(call)) yield;
   }
+  return undefined;
 }
 
 /**

@@ -7,6 +7,7 @@ import type { Session } from '../connection/session.ts';
 import type { AtomicExecution } from './atomic-execution.ts';
 import type { Call } from './call.ts';
 import { abortedBy, ERRORS, replyTooLong } from './errors.ts';
+import { inSlices } from './long-work.ts';
 import { reserveForTransaction } from './reservations.ts';
 import { saveRequest } from './saved-request.ts';
 import type { Transaction, Transactions } from './transaction.ts';
@@ -63,7 +64,13 @@ function* runCommands(call: Call, node: TransactionHost, transaction: Transactio
   const { budget, memory } = atomic;
   const { out } = call;
   if (!memory.beginTransaction(call, transaction, STEP_BYTES)) {
-    if (!(yield* reserve(call, atomic, transaction))) return refusedForMemory(call);
+    const isReserved = yield* inSlices(
+      atomic,
+      call,
+      reserveForTransaction(call, transaction),
+      true,
+    );
+    if (isReserved === false) return refusedForMemory(call);
   }
   writeArrayHeader(out, transaction.count);
   const repliesStart = out.length;
@@ -76,8 +83,9 @@ function* runCommands(call: Call, node: TransactionHost, transaction: Transactio
     if (index > 0) {
       const limit = atomic.isTimeCheckDue() ? budget.exceeded() : undefined;
       if (atomic.isPauseDue(call)) yield;
-      overrun ??= atomic.abortedWith ?? (limit && budget.timeoutError('transaction', limit));
+      overrun ??= limit && budget.timeoutError('transaction', limit);
     }
+    overrun ??= atomic.abortedWith;
     const refusal =
       overrun ?? atomic.exceeded ?? (atomic.isOutOfMemory ? ERRORS.outOfMemory : undefined);
     if (refusal !== undefined && !budget.hasWritten) {
@@ -106,15 +114,4 @@ function* runCommands(call: Call, node: TransactionHost, transaction: Transactio
   }
   if (atomic.isOutOfMemory) atomic.stopped(call, 'memory');
   return outcome;
-}
-
-/** False if the memory is refused. */
-function* reserve(call: Call, atomic: AtomicExecution, transaction: Transaction): Work<boolean> {
-  const reserving = reserveForTransaction(call, transaction);
-  let next = reserving.next();
-  for (; next.done !== true && atomic.abortedWith === undefined; next = reserving.next()) {
-    atomic.budget.countStep();
-    if (atomic.isPauseDue(call)) yield;
-  }
-  return next.value !== false;
 }

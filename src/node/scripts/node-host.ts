@@ -64,6 +64,19 @@ export interface ScriptsHost {
 
 export type Outcome = 'returned' | 'failed' | 'refused' | 'suspended';
 
+/** Begins the atomic execution of a script outside a transaction. */
+export function beginScript(
+  atomic: AtomicExecution,
+  call: Call,
+  slot: number | undefined,
+  mayWrite: boolean,
+): void {
+  atomic.slot = slot;
+  if (mayWrite) atomic.memory.repay(call);
+  atomic.begin(true);
+  atomic.memory.beginScript(call);
+}
+
 /** The node's side of one Lua machine. */
 export class NodeHost implements ScriptHost {
   respVersion: 2 | 3 = 2;
@@ -136,12 +149,7 @@ export class NodeHost implements ScriptHost {
     this.#slot = slot;
     this.#wasRefused = this.#isReplying = false;
     this.respVersion = 2;
-    if (!atomic.isRunning) {
-      atomic.slot = slot;
-      if (this.#mayWrite) memory.repay(call);
-      atomic.begin(true);
-      memory.beginScript(call);
-    }
+    if (!atomic.isRunning) beginScript(atomic, call, slot, this.#mayWrite);
     memory.allowsOom = onFull === 'allow';
     atomic.running = 'sha' in script ? 'script' : 'function';
     lua.calls.isSuspensionDue = false;

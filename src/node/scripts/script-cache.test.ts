@@ -1,6 +1,6 @@
 /** Scripts are isolated between tenants. */
 import { createHash } from 'node:crypto';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { tenantOf } from '../cluster/test-support.ts';
 import { NodeWorld } from '../../../test/harness/simulated/node.ts';
 
@@ -44,4 +44,22 @@ test('a new tenant does not inherit the scripts of a deleted one with its name',
   clientsOf(world, ['shop'])[0]('SCRIPT', 'LOAD', SCRIPT);
   clientsOf(world, [], 5);
   expect(clientsOf(world, ['shop'], 9)[0]('EVALSHA', SHA, '0')).toMatch(/^-NOSCRIPT /);
+});
+
+test('a long script is hashed in slices, before its interpreter starts', () => {
+  const world = new NodeWorld({ tickUs: 1000 });
+  const [shop] = clientsOf(world, ['shop']);
+  const { suspensions, scripts } = world.cacheNode;
+  const add = suspensions.add.bind(suspensions);
+  const cached: number[] = [];
+  vi.spyOn(suspensions, 'add').mockImplementation((call, ...rest) => {
+    cached.push(scripts.countOf(call.session));
+    add(call, ...rest);
+  });
+  const [one, other] = ['1', '2'].map((end) => `return${' '.repeat(700_000)}${end}`);
+  const shaOf = (text: string): string => createHash('sha1').update(text).digest('hex');
+  expect(shop('SCRIPT', 'LOAD', one)).toContain(shaOf(one));
+  expect(shop('EVAL', other, '1', 'key')).toBe(':2\r\n');
+  expect(cached).toEqual([0, 1]);
+  expect(shop('EVALSHA', shaOf(other), '0')).toBe(':2\r\n');
 });

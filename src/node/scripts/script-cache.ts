@@ -1,7 +1,8 @@
 /** One tenant's scripts, by SHA1. No other tenant can see, flush or evict them. */
-import { hash } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import { haveSameBytes, viewOf, withView } from '../../base/runtime/index.ts';
 import { latin1 } from '../exec/call.ts';
+import { STEP_BYTES, type Work } from '../exec/work.ts';
 import { readHeading, type Heading } from './shebang.ts';
 
 export interface Script {
@@ -22,6 +23,21 @@ const CALLED_BYTES_MAX = 16 * 1024 * 1024;
 export const LOADED_BYTES_MAX = 16 * 1024 * 1024;
 /** Memory that a script takes besides its text. */
 const SCRIPT_BYTES = 512;
+
+export type Source = Pick<Script, 'sha' | 'body'>;
+
+/** Hashes and copies a script's text. */
+export function* readSource(text: Uint8Array): Work<Source> {
+  const hash = createHash('sha1');
+  const body = withView(new Uint8Array(text.length));
+  for (let at = 0; at < text.length; at += STEP_BYTES) {
+    const piece = text.subarray(at, at + STEP_BYTES);
+    hash.update(piece);
+    body.set(piece, at);
+    yield;
+  }
+  return { sha: hash.digest('hex'), body };
+}
 
 export class ScriptCache {
   readonly #scripts = new Map<string, Script>();
@@ -58,30 +74,29 @@ export class ScriptCache {
     return script;
   }
 
-  /** Finds or caches the script whose source is `bytes[start, end)`. */
-  of(bytes: Uint8Array, start: number, end: number): Script {
-    const length = end - start;
-    const recent = this.#byLength.get(length);
-    if (recent !== undefined && haveSameBytes(recent.body, 0, bytes, start, length)) return recent;
-    const script = this.#remember(bytes.subarray(start, end));
-    this.#byLength.set(length, script);
+  /** Finds a recently used script by its text in `bytes[start, end)`. */
+  findRecent(bytes: Uint8Array, start: number, end: number): Script | undefined {
+    const recent = this.#byLength.get(end - start);
+    return recent && haveSameBytes(recent.body, 0, bytes, start, end - start) ? recent : undefined;
+  }
+
+  /** Finds or caches the script. */
+  of(source: Source): Script {
+    const script = this.#scripts.get(source.sha) ?? this.#remember(source);
+    this.#byLength.set(source.body.length, script);
     return script;
   }
 
-  #remember(body: Uint8Array): Script {
-    const sha = hash('sha1', body);
-    const known = this.#scripts.get(sha);
-    if (known !== undefined) return known;
-    const own = withView(new Uint8Array(body));
-    const heading = readHeading(latin1(own, 0, Math.min(own.length, HEADING_BYTES_MAX)));
+  #remember({ sha, body }: Source): Script {
+    const heading = readHeading(latin1(body, 0, Math.min(body.length, HEADING_BYTES_MAX)));
     const script = {
       sha,
       shaBytes: new Uint8Array(Buffer.from(sha)),
-      body: own,
+      body,
       heading,
       isLoaded: false,
     };
-    this.#calledBytes += own.length;
+    this.#calledBytes += body.length;
     for (const oldest of this.#called) {
       if (this.#called.size < CALLED_MAX && this.#calledBytes <= CALLED_BYTES_MAX) break;
       this.forget(oldest);

@@ -10,6 +10,7 @@ import type { FunctionLibrary } from '../../model/index.ts';
 import { Sandbox, type LuaLibrary, type LuaMachine } from '../../base/lua/index.ts';
 import { writeBulkText } from '../../base/resp/index.ts';
 import type { Call } from '../exec/call.ts';
+import { inSlices } from '../exec/long-work.ts';
 import { ERRORS } from '../exec/errors.ts';
 import type { Session } from '../connection/session.ts';
 import type { FoundFunction } from './function-libraries.ts';
@@ -17,6 +18,7 @@ import { LibraryLoader, type LoadedLibrary } from './library-loader.ts';
 import { COMPILED_AT_ONCE_BYTES, LongStart, type Start } from './long-start.ts';
 import { LuaToReply, writeFailure } from './lua-to-reply.ts';
 import {
+  beginScript,
   NodeHost,
   ScriptEnded,
   TOO_MUCH_MEMORY,
@@ -26,10 +28,16 @@ import {
   type ScriptsHost,
 } from './node-host.ts';
 import { redisLibrary, systemLibrary } from './redis-library.ts';
-import { LOADED_BYTES_MAX, ScriptCache, type Script } from './script-cache.ts';
+import {
+  LOADED_BYTES_MAX,
+  readSource,
+  ScriptCache,
+  type Script,
+  type Source,
+} from './script-cache.ts';
 import { headingOfFlags } from './shebang.ts';
 import { SpareMemory } from './spare-memory.ts';
-import { andThen, isLongRequest, type Rest, type Work } from '../exec/work.ts';
+import { andThen, atOnce, isLongRequest, type Rest, type Work } from '../exec/work.ts';
 
 interface Machine {
   /** The tenant's number for scripts, and `functionsKey` of it for functions. */
@@ -86,11 +94,45 @@ export class Scripts {
     return this.#caches.get(tenantOf(session))?.find(bytes, start, end);
   }
 
-  /** Finds or caches the script in an argument. */
-  of({ session, bytes, starts, ends }: Call, index: number): Script {
+  /** Finds or caches the script in an argument, and runs it. */
+  evaluate(call: Call, index: number, of: Omit<ScriptCall, 'script'>): Rest {
+    const { mayWrite, keysStart, keysEnd, slot } = of;
+    return this.#withScript(call, index, of, (script) =>
+      this.run(call, { script, mayWrite, keysStart, keysEnd, slot }),
+    );
+  }
+
+  #withScript(
+    call: Call,
+    index: number,
+    { slot, mayWrite }: Pick<ScriptCall, 'slot' | 'mayWrite'>,
+    next: (script: Script) => Rest,
+  ): Rest {
+    const { session, bytes, starts, ends } = call;
+    const recent = this.#cacheOf(session).findRecent(bytes, starts[index], ends[index]);
+    if (recent !== undefined) return next(recent);
+    if (call.length(index) <= COMPILED_AT_ONCE_BYTES)
+      return next(this.#cached(session, atOnce(readSource(call.bytesOf(index)))));
+    const { atomic } = this.#node;
+    if (!atomic.isRunning) {
+      call.load(call.keep());
+      atomic.beginBudget();
+      beginScript(atomic, call, slot, mayWrite);
+    }
+    return this.#readInSteps(call, index, next);
+  }
+
+  *#readInSteps(call: Call, index: number, next: (script: Script) => Rest): Work {
+    const { atomic } = this.#node;
+    const source = yield* inSlices(atomic, call, readSource(call.bytesOf(index)), true);
+    if (source !== undefined) yield* andThen(next(this.#cached(call.session, source)));
+    else if (atomic.abortedWith !== undefined) call.fail(atomic.abortedWith);
+  }
+
+  #cached(session: Session, source: Source): Script {
     const cache = this.#cacheOf(session);
     const bytesBefore = cache.bytes;
-    const script = cache.of(bytes, starts[index], ends[index]);
+    const script = cache.of(source);
     if (cache.bytes > bytesBefore) this.#limitCaches();
     return script;
   }
@@ -126,7 +168,10 @@ export class Scripts {
 
   /** `SCRIPT LOAD`, with its reply. */
   load(call: Call, index: number): Rest {
-    const script = this.of(call, index);
+    return this.#withScript(call, index, NOT_CALLED, (script) => this.#load(call, script));
+  }
+
+  #load(call: Call, script: Script): Rest {
     const cache = this.#cacheOf(call.session);
     if (!cache.canKeep(script)) {
       call.fail(
