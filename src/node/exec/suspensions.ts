@@ -8,7 +8,7 @@
  *   its keys are served at the end, also under the lock if they are many.
  * - **Expiry and eviction** skip its domains: see `Domain.isLocked`. A write that would evict from
  *   them borrows from the headroom instead.
- * - **Its view is fixed**: see `context.ts`.
+ * - **Its view is fixed**: see `context.ts` and `suspended-work.ts`.
  * - **Messages and keyspace events** are sent at the end: see `held-messages.ts`. So are broadcast
  *   invalidations. Others need not wait: they carry no data, and the read that follows one is blocked.
  * - **Replication.** Its changes enter the stream as one block at the end. Other namespaces' writes
