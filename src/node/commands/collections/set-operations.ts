@@ -187,15 +187,13 @@ function sintercard(call: Call, node: NodeParts): Rest {
 
 /** Parses the options of an `INTERCARD` command; 0: no limit. Undefined after an error reply. */
 export function parseLimit(call: Call, from: number): number | undefined {
+  const wrong = "ERR LIMIT can't be negative";
   let limit = 0;
-  for (let at = from; at < call.count; at += 2) {
-    if (!call.is(at, 'limit') || at + 1 === call.count) return void call.fail(ERRORS.syntax);
-    const wrong = "ERR LIMIT can't be negative";
-    limit = call.integer(at + 1, wrong);
-    if (Number.isNaN(limit)) return undefined;
-    if (limit < 0) return void call.fail(wrong);
+  for (let at = from; at < call.count && !call.failed; at += 2) {
+    if (!call.is(at, 'limit') || at + 1 === call.count) call.fail(ERRORS.syntax);
+    else if ((limit = call.integer(at + 1, wrong)) < 0) call.fail(wrong);
   }
-  return limit;
+  return call.failed ? undefined : limit;
 }
 
 export function replyCommonCount(call: Call, node: NodeParts, sets: Operands, limit: number): Rest {
