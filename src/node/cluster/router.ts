@@ -130,6 +130,13 @@ export class Router {
     if (session.isToReplica && command.isWrite) {
       return refuse(call, command, CLUSTER_ERRORS.readOnly);
     }
+    // Elsewhere, the flush of a one-shard namespace would remove nothing. `EXEC` is routed as a whole.
+    const { slot } = call.domain;
+    const isOfSlot = command.isWrite && slot >= 0 && session.transaction === undefined;
+    if (isOfSlot && !this.#routing.isPrimaryOf(slot)) {
+      if (!session.origin.routesItself) return this.#isSlotHere(call, command, slot);
+      return refuse(call, command, this.#routing.redirection(slot, false));
+    }
     const isStaleRead = session.route.readonlyMode || session.isToReplica;
     if (this.#host.isOpen || (isStaleRead && !command.isWrite)) return true;
     this.#holdBack(call, command, undefined);
