@@ -26,8 +26,11 @@ export type Part =
 export type Entry = Operation<readonly Part[], readonly string[]>;
 type Sizes = Readonly<Record<string, number>>;
 
+const isRead = ({ kind }: Part): boolean =>
+  kind === 'length' || kind === 'cardinality' || kind === 'keys';
+
 /** The state after the request; undefined if it cannot have given these replies. */
-function apply(before: Sizes, parts: readonly Part[], replies: readonly string[]) {
+function apply(before: Sizes, parts: readonly Part[], replies: readonly string[] | undefined) {
   let sizes = { ...before };
   let otherKeys: number | undefined;
   for (const [at, part] of parts.entries()) {
@@ -40,10 +43,10 @@ function apply(before: Sizes, parts: readonly Part[], replies: readonly string[]
     else if (part.kind === 'flush') [expected, sizes] = ['OK', {}];
     else if (part.kind === 'keys') {
       const known = Object.values(sizes).filter((each) => each > 0).length;
-      otherKeys ??= Number(replies[at]) - known;
+      otherKeys ??= Number(replies?.[at]) - known;
       expected = otherKeys + known;
     }
-    if (replies[at] !== `${expected}`) return undefined;
+    if (replies !== undefined && replies[at] !== `${expected}`) return undefined;
   }
   return sizes;
 }
@@ -59,17 +62,40 @@ function afterEviction(sizes: Sizes, parts: readonly Part[]): Sizes[] {
 
 const modelOf = (evicts: boolean): Model<Sizes, readonly Part[], readonly string[]> => ({
   initial: {},
-  step: (sizes, parts, replies = []) =>
+  step: (sizes, parts, replies) =>
     (evicts ? afterEviction(sizes, parts) : [sizes])
       .map((state) => apply(state, parts, replies))
       .filter((state) => state !== undefined),
-  isReadOnly: () => false,
+  isReadOnly: (parts) => !evicts && parts.every(isRead),
   ignoresState: () => false,
   stateKey: (sizes) => JSON.stringify(Object.entries(sizes).sort(([a], [b]) => a.localeCompare(b))),
   describeInput: (parts) => JSON.stringify(parts),
   describeOutput: (_parts, replies) => replies.join(),
   describeState: (sizes) => JSON.stringify(sizes),
 });
+
+/** Whether its reply proves that it has changed a key. That of a flush never does. */
+const hasWritten = ({ input, returned }: Entry): boolean =>
+  input.some((part, at) => {
+    if (part.kind === 'trim') return returned?.output[at] !== '0';
+    return part.kind !== 'flush' && !isRead(part);
+  });
+
+/**
+ * What a namespace's history says after its primary has crashed, if writes wait for a replica. A
+ * request that changes nothing does not wait, and may have seen a write that was then lost. So its
+ * reply counts only if a later write was acknowledged before the crash.
+ */
+export function acrossCrash(history: readonly Entry[], crashMs: number): Entry[] {
+  const writes = history.filter((it) => hasWritten(it) && (it.returned?.at ?? Infinity) <= crashMs);
+  const confirmedMs = Math.max(...writes.map(({ calledAt }) => calledAt));
+  return history.flatMap((entry) => {
+    const { returned, ...unanswered } = entry;
+    const isConfirmed = returned !== undefined && returned.at < confirmedMs;
+    if (isConfirmed || entry.calledAt > crashMs || hasWritten(entry)) return [entry];
+    return entry.input.some(({ kind }) => kind === 'flush') ? [unanswered] : [];
+  });
+}
 
 /**
  * Describes the violation; undefined if there is none.

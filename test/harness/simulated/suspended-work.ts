@@ -1,11 +1,12 @@
 /** A simulated cluster with two tenants, in which scripts and transactions take time. */
 import assert from 'node:assert/strict';
+import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'vitest';
 import { CacheNode, type NodeOptions } from '../../../src/node/index.ts';
 import { digestShards, shardsBySlot } from '../../../src/node/replication/index.ts';
 import { SCRIPT_STEPS_A_MS, withScriptTime } from '../../../src/sim/kernel/script-time.ts';
 import { expectStarted, PROCESS_FACTS } from '../../../src/sim/worlds/cluster/parts.ts';
-import { createTenants } from '../../../src/sim/worlds/cluster/tenants.ts';
+import { createTenants, type Account } from '../../../src/sim/worlds/cluster/tenants.ts';
 import type { SimClient as Client } from './client.ts';
 import { ScriptedCluster } from './cluster.ts';
 
@@ -46,8 +47,15 @@ export class World {
   readonly cluster: ScriptedCluster;
   readonly primary: string;
 
-  /** @param clockReadUs if given, all commands of a transaction or script take time too */
-  constructor(change = (options: NodeOptions) => options, clockReadUs?: number) {
+  /**
+   * @param clockReadUs if given, all commands of a transaction or script take time too
+   * @param tenant applies to both tenants
+   */
+  constructor(
+    change = (options: NodeOptions) => options,
+    clockReadUs?: number,
+    tenant: Partial<Pick<Account, 'slot' | 'settings'>> = {},
+  ) {
     const cluster = new ScriptedCluster({
       metaPeers: ['m1'],
       runNode: (process, runtime, options) => {
@@ -63,7 +71,8 @@ export class World {
       },
     });
     const accounts = TENANTS.map(
-      (name, at) => ({ name, number: at + 1, promised: 'default', settings: {} }) as const,
+      (name, at) =>
+        ({ name, number: at + 1, promised: 'default', settings: {}, ...tenant }) as const,
     );
     cluster.atLeader((peer) => createTenants(peer, accounts));
     cluster.run(300);
@@ -131,6 +140,19 @@ export class World {
     }
     if (reader.replies.some((reply) => /^(1,other|other,1)$/.test(reply))) halves.add('client');
     return [...halves];
+  }
+
+  /** Waits until the shard has a replica that is at its primary's position. */
+  untilReplicated(): void {
+    const { cluster } = this;
+    const heldBy = (role: 'primary' | 'replica') =>
+      this.node(cluster.nodeOf(FIRST, role)).cluster?.replication.held(cluster.shardOf(FIRST).id);
+    cluster.until(() => {
+      if (cluster.shardOf(FIRST).replicas.length === 0) return false;
+      const [primary, replica] = [heldBy('primary'), heldBy('replica')];
+      const isWhole = replica?.isWhole === true && !replica.isHalfApplied;
+      return isWhole && isDeepStrictEqual(replica.position, primary?.position);
+    });
   }
 
   expectReplicated(): void {
