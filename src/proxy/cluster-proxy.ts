@@ -27,6 +27,7 @@ import { holdMsOf } from './held-shard.ts';
 import { HANDLING_RULES } from './handling.ts';
 import { APART, commonSlot, NO_KEYS, slotWithoutKeys } from './key-places.ts';
 import { KeySpaces, takesStale } from './key-spaces.ts';
+import { KeylessCommands } from './keyless-commands.ts';
 import type { Destination, UpstreamLink } from './link.ts';
 import type { NearCache } from './near-cache.ts';
 import { NearCaches } from './near-caches.ts';
@@ -62,7 +63,7 @@ export class ClusterProxy implements ProxyHook {
   readonly sentinel: Sentinel;
   readonly ports: FurtherPorts;
   readonly #scripts: Scripts;
-  readonly #config: Config;
+  readonly #keyless: KeylessCommands;
   readonly #nears: NearCaches;
   readonly #feeds: Feeds;
   readonly #probes: NodeProbes;
@@ -105,8 +106,12 @@ export class ClusterProxy implements ProxyHook {
     this.#proxies = new OtherProxies(node, this.#spaces);
     this.redirects = new Redirects(node, this.#proxies);
     this.#scripts = new Scripts(this.#fanOuts, this.#proxies);
-    this.#config = new Config(node, this.#fanOuts, this.#proxies);
     this.#nears = new NearCaches(node, this.#spaces);
+    this.#keyless = new KeylessCommands({
+      ...{ node, fanOuts: this.#fanOuts, proxies: this.#proxies },
+      ...{ scripts: this.#scripts, nears: this.#nears },
+      config: new Config(node, this.#fanOuts, this.#proxies),
+    });
     this.#transactions = new Transactions({
       ...{ node, spaces: this.#spaces, ownLinks: this.#ownLinks },
       ...{ waitQueues: this.#waitQueues, fanOuts: this.#fanOuts },
@@ -331,68 +336,12 @@ export class ClusterProxy implements ProxyHook {
       case 'watch':
         this.#transactions.watch(call, command);
         return;
-      case 'wait':
-        this.#fanOuts.wait(call, command);
-        return;
-      case 'scan':
-        this.#fanOuts.scan(call);
-        return;
-      case 'randomkey':
-        this.#fanOuts.randomKey(call);
-        return;
-      case 'channels':
-        this.#fanOuts.channels(call, command);
-        return;
-      case 'info':
-        this.#fanOuts.info(call, this.#proxies.siblings);
-        return;
-      case 'slowlog':
-        this.#fanOuts.slowLog(call, command);
-        return;
-      case 'config-get':
-        this.#config.get(call, command);
-        return;
-      case 'config-set':
-        this.#config.set(call, command);
-        return;
-      case 'config-resetstat':
-        this.#config.resetStatistics(call, command);
-        return;
-      case 'script-load':
-        this.#scripts.load(call, command);
-        return;
-      case 'script-exists':
-        this.#scripts.exists(call, command);
-        return;
-      case 'script-flush':
-        this.#scripts.flush(call, command);
-        return;
-      case 'clients':
-      case 'client-list':
-        this.#proxies.askAboutClients(call, command);
-        return;
-      case 'publish':
-        this.#proxies.publish(call, command);
-        return;
       case 'refused':
         call.fail(ERRORS.noCluster);
         return;
-      case 'fan-out':
-        if (command.isWrite) this.#writeAll(call, command);
-        else this.#fanOuts.askAll(call, command);
+      default:
+        this.#keyless.ask(call, command, handling);
     }
-  }
-
-  /** The near cache can fill again while the write is held. */
-  #writeAll(call: Call, command: Command): void {
-    const { session } = call;
-    this.#nears.wroteAll(call.nowMs, session);
-    this.#fanOuts.askAll(call, command, {
-      onSuccess: (done) => {
-        this.#nears.wroteAll(this.#node.nowMs, session);
-        done();
-      },
-    });
   }
 
   /** Sends the request to the slot's primary. */
