@@ -3,16 +3,14 @@
  * under every kind of fault, with an oracle for each client-facing guarantee.
  */
 import { nodeIdOfName, type NodeId } from '../../../model/index.ts';
-import { openMetaPeer, type MetaPeer } from '../../../meta/index.ts';
+import type { MetaPeer } from '../../../meta/index.ts';
 import { CacheNode, SHARD_ROLE, type NodeOptions } from '../../../node/index.ts';
 import { makeProxy } from '../../../proxy/index.ts';
-import type { RaftCore } from '../../../raft/core.ts';
-import type { Effects } from '../../../raft/effects.ts';
 import type { Runtime } from '../../../base/runtime/index.ts';
 import type { Draws } from '../../kernel/keyed-random.ts';
 import type { SimProcess } from '../../kernel/process.ts';
 import { OracleViolation, type Simulation } from '../../kernel/simulation.ts';
-import { leaderAmong, Supervisor } from '../../kernel/supervisor.ts';
+import { Supervisor } from '../../kernel/supervisor.ts';
 import type { BuildHooks, Subject, World } from '../../runner/world.ts';
 import { Administrator } from './administrator.ts';
 import { Cells } from './cells.ts';
@@ -22,6 +20,7 @@ import { Convergence } from './convergence.ts';
 import { HealthChecker } from './health-checker.ts';
 import { checkKey } from './key-history.ts';
 import { Ledger } from './ledger.ts';
+import { MetaPeers } from './meta-peers.ts';
 import { NodeSituations } from './node-situations.ts';
 import { OnlyPrimaries } from './only-primaries.ts';
 import { CLUSTER_ORACLES } from './oracles.ts';
@@ -29,7 +28,6 @@ import {
   cacheNodeOptions,
   metaAddresses,
   expectStarted,
-  metaPeerOptions,
   nodeAddress,
   nodeRuntime,
   PROCESS_FACTS,
@@ -74,14 +72,6 @@ const SETUP_US = 100_000;
 /** The interval between convergence checks. */
 const CONVERGENCE_POLL_US = 20_000;
 
-/** One incarnation of a meta peer. */
-interface Running {
-  /** Set once the peer has opened. */
-  peer: MetaPeer | undefined;
-  core: RaftCore | undefined;
-  wasLeading: boolean;
-}
-
 /** Options for worlds that embed this one. */
 export interface ClusterExtras {
   /** The tenant of each client, followed by any further tenants. */
@@ -100,7 +90,7 @@ export class ClusterSubject implements Subject {
   readonly #simulation: Simulation;
   readonly #scenario: ClusterScenario;
   readonly #bugs: ClusterBugs;
-  readonly #running = new Map<SimProcess, Running>();
+  readonly #peers: MetaPeers;
   /** The running nodes. */
   readonly nodes = new Map<SimProcess, CacheNode>();
   readonly #ids = new Map<SimProcess, NodeId>();
@@ -123,9 +113,6 @@ export class ClusterSubject implements Subject {
   readonly lostWrites = new Map<TrackedWrite, Account>();
   readonly #supervisor: Supervisor;
   #isReadingAll = false;
-  /** The leader with the highest revision. A paused leader may seem to lead after its successor. */
-  #lastLeader: MetaPeer | undefined;
-  #leaders = 0;
   #polledAtUs = -Infinity;
   #missing: string | undefined = 'convergence has not been checked yet';
 
@@ -158,6 +145,10 @@ export class ClusterSubject implements Subject {
       (id) => this.#byId.get(id),
       extras.onDecision,
     );
+    this.#peers = new MetaPeers({
+      ...{ simulation, scenario, bugs, supervisor: this.#supervisor },
+      ...{ chronicle: this.#chronicle, health: this.health },
+    });
     this.#administrator = new Administrator({
       simulation,
       addresses: metaAddresses(scenario),
@@ -172,7 +163,7 @@ export class ClusterSubject implements Subject {
     );
     for (const { name } of scenario.peers) {
       if (isMetaPeer(name)) {
-        const process = addPeer(name, (runtime) => this.#openPeer(process, runtime));
+        const process = addPeer(name, (runtime) => this.#peers.open(process, runtime));
       } else if (isNode(name)) {
         const process = addPeer(name, (runtime) => this.#startNode(process, runtime));
         this.#ids.set(process, nodeIdOfName(name));
@@ -226,7 +217,7 @@ export class ClusterSubject implements Subject {
   }
 
   leader(): SimProcess | undefined {
-    return leaderAmong(this.#running);
+    return this.#peers.leader();
   }
 
   processOf(node: NodeId): SimProcess | undefined {
@@ -289,8 +280,7 @@ export class ClusterSubject implements Subject {
   afterStep(process: SimProcess): void {
     const node = this.nodes.get(process);
     if (node === undefined) {
-      const running = this.#running.get(process);
-      if (running?.peer !== undefined) this.#observePeer(process, running, running.peer);
+      this.#peers.stepped(process);
       return;
     }
     // Checked first, because two primaries also cause lost writes, which would hide the cause.
@@ -304,7 +294,7 @@ export class ClusterSubject implements Subject {
   ended(process: SimProcess): void {
     this.#ledger.ended(process);
     this.health.disturb();
-    this.#running.delete(process);
+    this.#peers.forget(process);
     this.nodes.delete(process);
     this.#onlyPrimaries.forget(process);
     this.#situations.forget(process);
@@ -319,7 +309,7 @@ export class ClusterSubject implements Subject {
     this.health.check();
     this.#checkHistories();
     this.#workloads.finalChecks();
-    const peer = this.#lastLeader;
+    const peer = this.#peers.lastLeader;
     if (peer !== undefined) checkReceipts(peer, this.#ledger);
     const problem = peer && this.#convergence.difference(peer, this.#supervisor.core);
     if (problem !== undefined) throw new OracleViolation('equal-copies', problem);
@@ -336,8 +326,7 @@ export class ClusterSubject implements Subject {
       const leased = isOpen ? 'leased' : 'no lease';
       return `${leased} map ${routing.map.epoch} primary of ${own.map(({ id }) => id).join(' ')}`;
     }
-    const core = this.#running.get(process)?.core;
-    return core === undefined ? process.status : `${core.role} ${core.term}`;
+    return this.#peers.describe(process) ?? process.status;
   }
 
   #startedNodes(): SimProcess[] {
@@ -345,9 +334,7 @@ export class ClusterSubject implements Subject {
   }
 
   leadingPeer(): MetaPeer | undefined {
-    const leader = this.leader();
-    const peer = leader === undefined ? undefined : this.#running.get(leader)?.peer;
-    return peer?.isLeading === true ? peer : undefined;
+    return this.#peers.leadingPeer();
   }
 
   /** The observed effects on a tenant's key. */
@@ -379,23 +366,6 @@ export class ClusterSubject implements Subject {
       const fault = queue.fault((...missed) => checker.faultOfMiss(...missed));
       if (fault !== undefined) throw new OracleViolation('no-loss', fault);
     }
-  }
-
-  #observePeer(process: SimProcess, running: Running, peer: MetaPeer): void {
-    this.#chronicle.stepped(process, peer);
-    // The state of a new shard is unknown until its nodes have reported it.
-    if (peer.state.map.shards.length > this.#scenario.options.shards) this.health.disturb();
-    if (peer.isLeading && peer.state.revision >= (this.#lastLeader?.state.revision ?? 0)) {
-      this.#lastLeader = peer;
-    }
-    if (peer.isLeading && !running.wasLeading) {
-      this.#leaders += 1;
-      if (this.#leaders > 1) this.health.disturb();
-      this.#simulation.note(process, 'leads');
-      this.#simulation.sometimes(this.#leaders > 1, 'cluster: a second leader takes over');
-      this.#simulation.signal('leading', process);
-    }
-    running.wasLeading = peer.isLeading;
   }
 
   #observeNode(process: SimProcess, node: CacheNode, isOpen: boolean): void {
@@ -508,43 +478,6 @@ export class ClusterSubject implements Subject {
     isInScript = () => node.scripts.isRunning;
     this.nodes.set(process, node);
     node.start(expectStarted);
-  }
-
-  #openPeer(process: SimProcess, runtime: Runtime): void {
-    const running: Running = { peer: undefined, core: undefined, wasLeading: false };
-    this.#running.set(process, running);
-    openMetaPeer(
-      runtime,
-      {
-        ...metaPeerOptions(process.name, this.#scenario, this.#bugs),
-        observer: {
-          onStep: (core, _input, effects) => {
-            running.core = core;
-            this.#stepped(process, effects);
-          },
-        },
-        onFailure: (error) => this.#supervisor.gaveUp(process, error),
-      },
-      (opening) => {
-        if (opening.error !== undefined) {
-          this.#supervisor.gaveUp(process, opening.error);
-          return;
-        }
-        const { peer } = opening;
-        running.peer = peer;
-        peer.listen((error) => {
-          if (error !== undefined) this.#supervisor.gaveUp(process, error);
-        });
-      },
-    );
-  }
-
-  #stepped(process: SimProcess, { events }: Effects): void {
-    for (const event of events) {
-      if (event.kind !== 'role') continue;
-      this.#simulation.note(process, `${event.role} of term ${event.term}`);
-      if (event.role !== 'follower') this.#simulation.signal(event.role, process);
-    }
   }
 }
 
