@@ -60,6 +60,8 @@ const thrifty = simulates ? process.env : { MALLOC_ARENA_MAX: '1', ...process.en
  * objects two thirds of the time that it takes with helpers.
  */
 const servingFlags = serves ? ['--single-threaded-gc'] : [];
+// See `native-calls.ts`.
+if (serves) servingFlags.push('--expose-internals');
 // A request passes through many small functions, more than V8 inlines by default.
 if (servesClients) servingFlags.push('--max-inlined-bytecode-size-cumulative=2000');
 /**
@@ -83,7 +85,7 @@ function supported(flags) {
   if (!isNewerV8 || flags.length === 0) return flags;
   const { stdout } = spawnSync(process.execPath, ['--v8-options'], { encoding: 'utf8' });
   const known = new Set(stdout?.match(/(?<=^ +)--[\w-]+/gm));
-  return flags.filter((flag) => known.has(flag.split('=')[0]));
+  return flags.filter((flag) => flag === '--expose-internals' || known.has(flag.split('=')[0]));
 }
 
 /** Prevents a loop if the included Node lacks the binding too. */

@@ -50,7 +50,11 @@ const OUTPUT_LENGTH_MAX = 4000;
 
 /** `bin/cachectl.js` re-executes a node to set these, which it cannot do with an IPC channel. */
 const LEAN = {
-  flags: ['--single-threaded-gc', '--max-inlined-bytecode-size-cumulative=2000'],
+  flags: [
+    '--single-threaded-gc',
+    '--expose-internals',
+    '--max-inlined-bytecode-size-cumulative=2000',
+  ],
   environment: { MALLOC_ARENA_MAX: '1' },
 } as const;
 

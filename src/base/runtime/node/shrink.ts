@@ -4,6 +4,7 @@
  * milliseconds, so it happens once, and only when the process is idle.
  */
 import { setFlagsFromString } from 'node:v8';
+import { native, signature } from './native-calls.ts';
 
 /** By then the process has joined its cluster and warmed up. */
 const UPTIME_MS_MIN = 20_000;
@@ -36,16 +37,9 @@ export class Shrinking {
 
 /** By itself, glibc returns only the free memory at the top of its heap. */
 function trimNativeHeap(): void {
-  const { emitWarning } = process;
-  // The notice that `node:ffi` is experimental would break a JSON log.
-  process.emitWarning = () => {};
   try {
-    const signatures = { malloc_trim: { arguments: ['u64'], return: 'i32' } } as const;
-    using libc = process.getBuiltinModule('node:ffi').dlopen('libc.so.6', signatures);
-    libc.functions.malloc_trim(0n);
+    native().lib.getFunction('malloc_trim', signature('i32', 'u64'))(0n);
   } catch {
     // Without glibc or `node:ffi`, the memory stays available for reuse.
-  } finally {
-    process.emitWarning = emitWarning;
   }
 }

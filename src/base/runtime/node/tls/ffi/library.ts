@@ -4,36 +4,26 @@
  *
  * Addresses are declared as `u64`, since `node:ffi` checks each `pointer` for several other types.
  */
-import type * as Ffi from 'node:ffi';
+import { bindDirect, native, signature as call } from '../../native-calls.ts';
 
-function loadFfi(): typeof Ffi {
-  const emitWarning = process.emitWarning.bind(process);
-  // The warning that the module is experimental is not one that an operator could act on.
-  process.emitWarning = () => {};
-  try {
-    return process.getBuiltinModule('node:ffi');
-  } finally {
-    process.emitWarning = emitWarning;
-  }
-}
+export const { ffi, lib } = native();
 
-export const ffi = loadFfi();
+// The results of `read` and `write` are `ssize_t`, and far below 2^31.
+export const read = bindDirect('read', 'i32', 'i32', 'u64', 'u64');
+export const write = bindDirect('write', 'i32', 'i32', 'u64', 'u64');
+export const epollWait = bindDirect('epoll_wait', 'i32', 'i32', 'u64', 'i32', 'i32');
+export const bioPending = bindDirect('BIO_ctrl_pending', 'i32', 'u64');
+export const bioRead = bindDirect('BIO_read', 'i32', 'u64', 'u64', 'i32');
+export const bioWrite = bindDirect('BIO_write', 'i32', 'u64', 'u64', 'i32');
+export const sslRead = bindDirect('SSL_read', 'i32', 'u64', 'u64', 'i32');
+export const sslWrite = bindDirect('SSL_write', 'i32', 'u64', 'u64', 'i32');
 
-const call = <const Result extends Ffi.ReturnType, const Arguments extends Ffi.ArgumentType[]>(
-  result: Result,
-  ...args: Arguments
-) => ({ return: result, arguments: args });
-
-export const { lib, functions: c } = ffi.dlopen(null, {
+export const c = lib.getFunctions({
   __errno_location: call('u64'),
   calloc: call('u64', 'u64', 'u64'),
-  // Their results are `ssize_t`, and far below 2^31.
-  read: call('i32', 'i32', 'u64', 'u64'),
-  write: call('i32', 'i32', 'u64', 'u64'),
   shutdown: call('i32', 'i32', 'i32'),
   epoll_create1: call('i32', 'i32'),
   epoll_ctl: call('i32', 'i32', 'i32', 'i32', 'u64'),
-  epoll_wait: call('i32', 'i32', 'u64', 'i32', 'i32'),
 
   uv_handle_size: call('u64', 'i32'),
   uv_poll_init: call('i32', 'u64', 'u64', 'i32'),
@@ -42,14 +32,11 @@ export const { lib, functions: c } = ffi.dlopen(null, {
   uv_unref: call('void', 'u64'),
 
   BIO_ctrl: call('i64', 'u64', 'i32', 'i64', 'u64'),
-  BIO_ctrl_pending: call('i32', 'u64'),
   BIO_free: call('i32', 'u64'),
   BIO_new: call('u64', 'u64'),
   BIO_puts: call('i32', 'u64', 'string'),
-  BIO_read: call('i32', 'u64', 'u64', 'i32'),
   BIO_s_mem: call('u64'),
   BIO_up_ref: call('i32', 'u64'),
-  BIO_write: call('i32', 'u64', 'u64', 'i32'),
   ERR_clear_error: call('void'),
   ERR_peek_error: call('u64'),
   ERR_reason_error_string: call('u64', 'u64'),
@@ -78,7 +65,6 @@ export const { lib, functions: c } = ffi.dlopen(null, {
   SSL_get_peer_cert_chain: call('u64', 'u64'),
   SSL_get_verify_result: call('i64', 'u64'),
   SSL_new: call('u64', 'u64'),
-  SSL_read: call('i32', 'u64', 'u64', 'i32'),
   SSL_set_accept_state: call('void', 'u64'),
   SSL_set_alpn_protos: call('i32', 'u64', 'pointer', 'u32'),
   SSL_set_bio: call('void', 'u64', 'u64', 'u64'),
@@ -86,7 +72,6 @@ export const { lib, functions: c } = ffi.dlopen(null, {
   SSL_set_verify: call('void', 'u64', 'i32', 'u64'),
   SSL_shutdown: call('i32', 'u64'),
   SSL_want: call('i32', 'u64'),
-  SSL_write: call('i32', 'u64', 'u64', 'i32'),
   TLS_method: call('u64'),
   X509_CRL_free: call('void', 'u64'),
   X509_STORE_add_cert: call('i32', 'u64', 'u64'),

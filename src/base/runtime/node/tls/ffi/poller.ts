@@ -5,7 +5,7 @@
 import { getSystemErrorName } from 'node:util';
 import { SystemError } from '../../../ports.ts';
 import { asTurn } from '../../clock.ts';
-import { allocate, c, ffi, lastErrno, lib } from './library.ts';
+import { allocate, c, epollWait, ffi, lastErrno, lib } from './library.ts';
 
 export const READABLE = 0x1;
 export const WRITABLE = 0x4;
@@ -74,7 +74,7 @@ export function watch(
 }
 
 function serveReady(): void {
-  const count = c.epoll_wait(set, ready.at, EVENTS_MAX, 0);
+  const count = epollWait(set, ready.at, EVENTS_MAX, 0);
   for (let at = 0; at < count * EVENT_WORDS; at += EVENT_WORDS) {
     const events = readyWords[at];
     watchers[readyWords[at + DATA_WORD]]?.onReady(events & BROKEN ? READABLE | WRITABLE : events);

@@ -17,7 +17,21 @@ import type { Socket } from 'node:net';
 import { constants } from 'node:os';
 import { withView } from '../../../bytes.ts';
 import { invariant } from '../../../invariant.ts';
-import { allocate, c, ffi, lastErrno, NULL, takeSslError } from './library.ts';
+import {
+  allocate,
+  bioPending,
+  bioRead,
+  bioWrite,
+  c,
+  ffi,
+  lastErrno,
+  NULL,
+  read,
+  sslRead,
+  sslWrite,
+  takeSslError,
+  write,
+} from './library.ts';
 import { peerOf } from './peer.ts';
 import { failureOf, READABLE, watch, WRITABLE, type Watcher } from './poller.ts';
 
@@ -44,6 +58,16 @@ const { at: plaintextAt, buffer: plaintextBuffer } = allocate(PLAINTEXT_BYTES);
 export const plaintext = withView(new Uint8Array(plaintextBuffer));
 const incoming = c.BIO_new(c.BIO_s_mem());
 const outgoing = c.BIO_new(c.BIO_s_mem());
+
+/** Asking costs as much as encrypting a short reply, and most replies come from a few arrays. */
+const addresses = new WeakMap<Uint8Array, bigint>();
+
+/** An array does not move once its address was taken. If it is detached, its length is 0. */
+function addressOf(bytes: Uint8Array): bigint {
+  let at = addresses.get(bytes);
+  if (at === undefined) addresses.set(bytes, (at = ffi.getRawPointer(bytes)));
+  return at;
+}
 
 const nobody: Watcher = { onReady() {} };
 
@@ -107,7 +131,7 @@ export class SslSocket implements Watcher {
   /** Reads ciphertext for `shakeHands` or `decrypt`, and returns its length, which may be 0. */
   receive(): number {
     if (this.#fd < 0) return 0;
-    const count = c.read(this.#fd, wireAt, READ_SIZE);
+    const count = read(this.#fd, wireAt, READ_SIZE);
     if (count > 0) return count;
     if (count === 0) this.hasEnded = true;
     else this.#failed('read');
@@ -152,7 +176,7 @@ export class SslSocket implements Watcher {
   }
 
   #feed(count: number): boolean {
-    if (c.BIO_write(incoming, wireAt, count) === count) return true;
+    if (bioWrite(incoming, wireAt, count) === count) return true;
     this.error ??= takeSslError();
     return false;
   }
@@ -161,21 +185,21 @@ export class SslSocket implements Watcher {
     let length = 0;
     do {
       const at = length === 0 ? plaintextAt : plaintextAt + BigInt(length);
-      const result = c.SSL_read(this.#ssl, at, PLAINTEXT_BYTES - length);
+      const result = sslRead(this.#ssl, at, PLAINTEXT_BYTES - length);
       if (result <= 0) {
         this.#stopped(result);
         break;
       }
       length += result;
-    } while (c.BIO_ctrl_pending(incoming) > 0);
+    } while (bioPending(incoming) > 0);
     // Reading can cause an alert.
-    if (c.BIO_ctrl_pending(outgoing) > 0) this.#sendOutgoing();
+    if (bioPending(outgoing) > 0) this.#sendOutgoing();
     return length;
   }
 
   /** OpenSSL has stopped reading, because it needs more input, or for good. */
   #stopped(result: number): void {
-    const isEmpty = c.BIO_ctrl_pending(incoming) === 0;
+    const isEmpty = bioPending(incoming) === 0;
     if (isEmpty && c.SSL_want(this.#ssl) === SSL.wantsInput) return;
     if (c.SSL_get_error(this.#ssl, result) === SSL.closedCleanly) this.hasEnded = true;
     else this.#failedInSsl();
@@ -193,8 +217,8 @@ export class SslSocket implements Watcher {
     let from = start;
     while (from < end && this.#hasSsl && this.#unsent === undefined && this.error === undefined) {
       const count = Math.min(end - from, WRITTEN_BYTES_MAX);
-      const at = ffi.getRawPointer(bytes) + BigInt(from);
-      if (c.SSL_write(this.#ssl, at, count) !== count) this.#failedInSsl();
+      const at = addressOf(bytes) + BigInt(from);
+      if (sslWrite(this.#ssl, at, count) !== count) this.#failedInSsl();
       this.#sendOutgoing();
       from += count;
     }
@@ -215,7 +239,7 @@ export class SslSocket implements Watcher {
 
   #sendOutgoing(): void {
     for (let count = WIRE_BYTES; count === WIRE_BYTES;) {
-      count = c.BIO_read(outgoing, wireAt, WIRE_BYTES);
+      count = bioRead(outgoing, wireAt, WIRE_BYTES);
       if (count <= 0) return;
       const sent = this.#unsent === undefined ? this.#send(wireAt, count) : 0;
       if (sent < count) this.#keep(wire.subarray(sent, count));
@@ -243,7 +267,7 @@ export class SslSocket implements Watcher {
 
   #send(at: bigint, count: number): number {
     if (this.#fd < 0) return 0;
-    const sent = c.write(this.#fd, at, BigInt(count));
+    const sent = write(this.#fd, at, BigInt(count));
     if (sent >= 0) return sent;
     this.#failed('write');
     return 0;
