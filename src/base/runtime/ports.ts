@@ -499,11 +499,17 @@ export class OutputBuffer {
 
   /** Swaps the contents of two buffers without copying. Neither may be a borrowing one. */
   exchange(other: OutputBuffer): void {
-    const { bytes, length } = this;
-    this.#replace(other.bytes);
-    this.length = other.length;
-    other.#replace(bytes);
+    const { bytes, words, length } = this;
+    const capacity = this.#capacity;
+    const views = this.#views;
+    ({ bytes: this.bytes, words: this.words, length: this.length } = other);
+    this.#capacity = other.#capacity;
+    this.#views = other.#views;
+    other.bytes = bytes;
+    other.words = words;
     other.length = length;
+    other.#capacity = capacity;
+    other.#views = views;
   }
 
   #replace(bytes: Uint8Array<ArrayBuffer>): void {

@@ -31,11 +31,14 @@ it("delivers each client's output in order, even under backpressure", () => {
         if (isTaken) output.clear();
         else output.release();
       };
-      const sendAll = (client: (typeof clients)[number], isTaken: boolean) => {
+      /** All but the last encrypt. */
+      const connectionOf = (client: (typeof clients)[number]) => {
         const sendFrom = (bytes: Uint8Array, start: number, end: number) =>
           void client.sent.push(bytes.slice(start, end));
-        const isEncrypted = client === clients[0] && client.parked.bytes > 0;
-        if (isEncrypted && client.parked.sendInPlace({ sendFrom })) return;
+        return client === clients.at(-1) ? {} : { sendFrom };
+      };
+      const sendAll = (client: (typeof clients)[number], isTaken: boolean) => {
+        if (client.parked.bytes > 0 && client.parked.sendInPlace(connectionOf(client))) return;
         for (let part = client.parked.take(); part !== undefined; part = client.parked.take())
           send(client, part, isTaken);
       };
@@ -52,7 +55,7 @@ it("delivers each client's output in order, even under backpressure", () => {
           continue;
         }
         out.append(bytes);
-        if (client.parked.add(out)) continue;
+        if (client.parked.addReplies(out, connectionOf(client))) continue;
         sendAll(client, isTaken);
         send(client, outputs.fitted(out), isTaken);
       }
@@ -62,6 +65,21 @@ it("delivers each client's output in order, even under backpressure", () => {
       }
     }),
   );
+});
+
+it('encrypts a reply from the array that it was written to, however many came before', () => {
+  const parked = new ParkedOutput(new Outputs());
+  const out = new OutputBuffer(16 * 1024);
+  for (let reply = 0; reply < 100; reply++) {
+    out.append(new Uint8Array(500));
+    const written = out.bytes;
+    const sent: Uint8Array[] = [];
+    const connection = { sendFrom: (bytes: Uint8Array) => void sent.push(bytes) };
+    parked.addReplies(out, connection);
+    expect(out.bytes).not.toBe(written);
+    parked.sendInPlace(connection);
+    expect(sent.map((bytes) => bytes === written)).toEqual([true]);
+  }
 });
 
 it('shares one copy of a message among all recipients', () => {

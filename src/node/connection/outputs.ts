@@ -2,10 +2,11 @@
  * Output buffers shared by all clients. With thousands of clients, a buffer for each would take
  * more memory than the data of a small node.
  *
- * Replies that wait for the end of the turn are "parked" in one array, as a linked list of pieces
- * for each session. They are encrypted or copied out to be sent, so the network never reads memory that is being
- * written, and a slow client pins only about its output's length. A message for many clients is one
- * array for all of them.
+ * Replies that wait for the end of the turn are "parked". If the connection encrypts them, and so never
+ * keeps their array, that array is exchanged for an empty one: the reply is not copied. Otherwise they
+ * are packed in one array, as a linked list of pieces for each session. Those are encrypted or copied
+ * out to be sent, so the network never reads memory that is being written, and a slow client pins only
+ * about its output's length. A message for many clients is one array for all of them.
  */
 import {
   copyBytes,
@@ -27,6 +28,11 @@ const FITTED_BYTES_MAX = 16 * 1024;
 const SPARE_BYTES = 1024;
 const SPARE_BYTES_KEPT = 8 * 1024;
 const SPARE_MAX = 512;
+/** Shorter output is copied in less time than an exchange takes. */
+const EXCHANGED_BYTES_MIN = 256;
+/** The most arrays that are out for exchange, and their largest size. */
+const EXCHANGED_MAX = 32;
+const EXCHANGED_CAPACITY_MAX = 64 * 1024;
 
 /** Where a client's parked pieces are. */
 export interface Pieces {
@@ -46,6 +52,8 @@ export class Outputs {
   readonly #shared = new SharedOutput();
   readonly #spare: OutputBuffer[] = [];
   readonly #spareForwarded: ForwardedReplies[] = [];
+  readonly #exchangeable: OutputBuffer[] = [];
+  #exchanged = 0;
   readonly lent = new LentValues();
   /** Scratch space for encoding a pushed message. */
   readonly message = new OutputBuffer(FITTED_BYTES_MAX);
@@ -70,6 +78,23 @@ export class Outputs {
     pieces.last = at;
     pieces.bytes += length;
     return true;
+  }
+
+  /** Moves `output` to another buffer without a copy, if that pays. Return it with `recycleWhole`. */
+  parkWhole(output: OutputBuffer): OutputBuffer | undefined {
+    if (output.length < EXCHANGED_BYTES_MIN || output.length > FITTED_BYTES_MAX) return undefined;
+    if (output.bytes.length > EXCHANGED_CAPACITY_MAX || this.#exchanged === EXCHANGED_MAX)
+      return undefined;
+    this.#exchanged++;
+    const whole = this.#exchangeable.pop() ?? new OutputBuffer(FITTED_BYTES_MAX);
+    whole.exchange(output);
+    return whole;
+  }
+
+  recycleWhole(whole: OutputBuffer): void {
+    whole.clear();
+    this.#exchanged--;
+    this.#exchangeable.push(whole);
   }
 
   /** Takes a client's parked output, which must be sent at once. */

@@ -7,6 +7,8 @@ const BYTES_ENOUGH = 6 * 1024;
 
 export class ParkedOutput {
   readonly #outputs: Outputs;
+  /** Replies in the array that they were written to. They precede the pieces. */
+  #whole: OutputBuffer | undefined;
   readonly #pieces: Pieces = { first: 0, last: 0, bytes: 0 };
   /** Messages shared with other clients. They follow the pieces. */
   #shared: Array<Uint8Array<ArrayBuffer>> | undefined;
@@ -17,7 +19,7 @@ export class ParkedOutput {
   }
 
   get bytes(): number {
-    return this.#pieces.bytes + this.#sharedBytes;
+    return (this.#whole?.length ?? 0) + this.#pieces.bytes + this.#sharedBytes;
   }
 
   get isFull(): boolean {
@@ -29,6 +31,13 @@ export class ParkedOutput {
     return this.#shared === undefined && this.#outputs.park(this.#pieces, output);
   }
 
+  /** Like `add`, for a batch's replies. `output` may get another array. */
+  addReplies(output: OutputBuffer, connection: Pick<Connection, 'sendFrom'>): boolean {
+    if (connection.sendFrom === undefined || this.bytes > 0) return this.add(output);
+    this.#whole = this.#outputs.parkWhole(output);
+    return this.#whole !== undefined || this.add(output);
+  }
+
   /** Adds a message, which must not be modified afterwards. */
   addShared(message: Uint8Array<ArrayBuffer>): void {
     (this.#shared ??= []).push(message);
@@ -37,19 +46,43 @@ export class ParkedOutput {
 
   /** Moves all of it to the end of `output`. */
   moveTo(output: OutputBuffer): void {
+    const whole = this.#takeWhole();
+    if (whole !== undefined) {
+      output.append(whole.bytes, 0, whole.length);
+      this.#outputs.recycleWhole(whole);
+    }
     if (this.#pieces.bytes > 0) this.#outputs.unparkTo(this.#pieces, output);
     for (const message of this.#takeShared()) output.append(message);
   }
 
   /** Sends all of it without a copy, if that is possible. There must be some. */
   sendInPlace(connection: Pick<Connection, 'sendFrom'>): boolean {
-    return this.#shared === undefined && this.#outputs.sendInPlace(this.#pieces, connection);
+    if (this.#shared !== undefined) return false;
+    const whole = this.#whole;
+    if (whole === undefined) return this.#outputs.sendInPlace(this.#pieces, connection);
+    if (this.#pieces.bytes > 0 || connection.sendFrom === undefined) return false;
+    this.#whole = undefined;
+    connection.sendFrom(whole.bytes, 0, whole.length);
+    this.#outputs.recycleWhole(whole);
+    return true;
   }
 
   /** The next part, to be sent at once; undefined if there is none. */
   take(): OutputBuffer | undefined {
+    const whole = this.#takeWhole();
+    if (whole !== undefined) {
+      const fitted = this.#outputs.fitted(whole);
+      this.#outputs.recycleWhole(whole);
+      return fitted;
+    }
     if (this.#pieces.bytes > 0) return this.#outputs.unpark(this.#pieces);
     return this.#shared === undefined ? undefined : this.#outputs.shared(this.#takeShared());
+  }
+
+  #takeWhole(): OutputBuffer | undefined {
+    const whole = this.#whole;
+    this.#whole = undefined;
+    return whole;
   }
 
   #takeShared(): ReadonlyArray<Uint8Array<ArrayBuffer>> {

@@ -189,7 +189,7 @@ export abstract class SessionOutput {
     this.#open = undefined;
     const { out, turn } = this.#node;
     if (out.length === 0) return;
-    if (this.#parked.add(out)) turn.park(this);
+    if (this.#parked.addReplies(out, this.connection)) turn.park(this);
     else this.flush();
   }
 
