@@ -151,26 +151,32 @@ export function keepHeapSmall(isolatesTenants = false): void {
   }, TICK_MS).unref();
 }
 
-/** Watches the young generation while the process works. In an idle one it may not grow at all. */
+/** Watches the young generation closely while it may grow. In an idle process it may not. */
 class YoungSpace {
-  #timer: NodeJS.Timeout | undefined = setInterval(limitYoungSpace, YOUNG_TICK_MS).unref();
+  #timer: NodeJS.Timeout | undefined;
   #usedUs = 0;
+
+  constructor() {
+    this.#allowGrowth(true);
+  }
 
   tick(): void {
     const usedUs = processor.usedUs();
     const isIdle = usedUs - this.#usedUs < IDLE_US;
     this.#usedUs = usedUs;
-    if (!isIdle) this.#timer ??= setInterval(limitYoungSpace, YOUNG_TICK_MS).unref();
-    else if (this.#timer !== undefined) {
-      clearInterval(this.#timer);
-      this.#timer = undefined;
-      setFlagsFromString('--semi-space-growth-factor=1');
-    }
+    this.#allowGrowth(!isIdle && isYoungSpaceSmall());
+  }
+
+  #allowGrowth(mayGrow: boolean): void {
+    if (mayGrow === (this.#timer !== undefined)) return;
+    setFlagsFromString(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`);
+    clearInterval(this.#timer);
+    const watch = (): void => this.#allowGrowth(isYoungSpaceSmall());
+    this.#timer = mayGrow ? setInterval(watch, YOUNG_TICK_MS).unref() : undefined;
   }
 }
 
-function limitYoungSpace(): void {
+function isYoungSpaceSmall(): boolean {
   const young = getHeapSpaceStatistics().find(({ space_name }) => space_name === YOUNG_SPACE);
-  const mayGrow = (young?.space_size ?? 0) < YOUNG_BYTES_ENOUGH;
-  setFlagsFromString(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`);
+  return (young?.space_size ?? 0) < YOUNG_BYTES_ENOUGH;
 }

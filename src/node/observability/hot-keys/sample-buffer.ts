@@ -10,7 +10,7 @@ import type { Uses } from './key-counters.ts';
 import { KEY_BYTES_KEPT, type HotKeyTracker, type TrackedKey } from './tracker.ts';
 
 /** Clients wait while a batch is counted, so a longer one shows in their p99. */
-const NOTES_MAX = 32;
+const NOTES_MAX = 8;
 
 interface Note extends Uses {
   id: number;
