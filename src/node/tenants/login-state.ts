@@ -1,4 +1,4 @@
-/** How far a connection has been let in. `auth.ts` decides this. */
+/** How far a connection has been let in. `auth/auth.ts` decides this. */
 export class LoginState {
   /** Whether it authenticated with a secret, as opposed to not needing one. */
   hasGivenSecret = false;

@@ -1,4 +1,4 @@
-/** What `quota-waits.ts` remembers about one connection. */
+/** What `admission/quota-waits.ts` remembers about one connection. */
 export class QuotaState {
   /** Bytes that it has moved unchecked since its tenant ran out of bandwidth. */
   overdraftBytes = 0;
