@@ -1,5 +1,5 @@
 /** The engine's options and listeners. */
-import type { Random } from '../base/runtime/index.ts';
+import type { Pages, Random } from '../base/runtime/index.ts';
 import type { Domain } from './domain.ts';
 import type { IsOwn } from './domain-policies.ts';
 import type { MemoryClaim } from './memory-claim.ts';
@@ -47,6 +47,7 @@ export interface EngineOptions {
   /** All memory the engine may hold: records, index, policies. At least 1 MiB. */
   memoryBytes: number;
   random: Random;
+  pages?: Pages | undefined;
   onRemoval?: RemovalListener;
   onFieldsExpired?: FieldsListener;
   /** Optional, so that an engine without an observer pays nothing. */

@@ -83,7 +83,8 @@ export class Engine {
     this.#random = options.random;
     this.#records = options.records;
     this.hash = new KeyHash(options.random.uint32(), options.random.uint32());
-    this.#slabs = new Slabs(segmentBytesFor(options.memoryBytes), spaceFor(options.memoryBytes));
+    const { memoryBytes, pages } = options;
+    this.#slabs = new Slabs(segmentBytesFor(memoryBytes), spaceFor(memoryBytes), pages);
     this.tables = new TableMemory(this.#slabs);
     this.arena = new Arena(this.#slabs);
     this.prefetched = new PrefetchedKeys(this.arena, this.hash);

@@ -157,3 +157,24 @@ it('keeps an engine close to its memory limit as value sizes change', () => {
     expect(touchedBytes).toBeLessThanOrEqual(memoryBytes * 1.04);
   }
 });
+
+it('reports memory as filled only after its spans were written', () => {
+  const sizes = fc.array(fc.integer({ min: 1, max: 200_000 }), { minLength: 2, maxLength: 30 });
+  fc.assert(
+    fc.property(sizes, (all) => {
+      const reported = new Map<ArrayBuffer, number>();
+      const slabs = new Slabs(BLOCK, 256 * BLOCK, {
+        filled(buffer, bytes) {
+          expect(Buffer.from(buffer, 0, bytes).includes(0)).toBe(false);
+          reported.set(buffer, bytes);
+        },
+      });
+      for (const bytes of all) {
+        const span = slabs.take(bytes);
+        expect(reported.get(span.slab.buffer)).toBe(span.offset);
+        new Uint8Array(span.slab.buffer, span.offset, span.bytes).fill(1);
+      }
+    }),
+    { numRuns: 20 },
+  );
+});

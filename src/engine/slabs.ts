@@ -13,7 +13,7 @@
  * Invariants: a slab's spans are sorted by offset and do not overlap; nothing beyond `touchedBytes`
  * has been written.
  */
-import { invariant } from '../base/runtime/index.ts';
+import { invariant, type Pages } from '../base/runtime/index.ts';
 
 /**
  * Slab size in blocks, aiming for about 16 slabs per limit. Each reservation costs a V8 collection,
@@ -58,8 +58,10 @@ export class Slabs {
   onMoved: (owner: number) => void = () => {};
   readonly #unitBytes: number;
   readonly #slabs: Slab[] = [];
+  readonly #pages: Pages | undefined;
 
-  constructor(blockBytes: number, reservedBytes: number) {
+  constructor(blockBytes: number, reservedBytes: number, pages?: Pages) {
+    this.#pages = pages;
     this.blockBytes = blockBytes;
     this.#unitBytes = Math.max(PAGE_BYTES, blockBytes / UNITS_PER_BLOCK);
     this.reserve(reservedBytes);
@@ -92,12 +94,12 @@ export class Slabs {
       const from = slab.touchedBytes;
       const wanted = Math.min(slab.buffer.byteLength, from + missing);
       const to = Math.min(wanted, from + (pagesMax - pages) * PAGE_BYTES);
+      this.#touch(slab, to);
       const octets = new Uint8Array(slab.buffer);
       for (let at = from; at < to; at += PAGE_BYTES) {
         octets[at] = 0;
         pages++;
       }
-      slab.touchedBytes = to;
       missing -= to - from;
     }
     return pages;
@@ -177,6 +179,13 @@ export class Slabs {
     return false;
   }
 
+  /** Call before a slab is written up to `to`. */
+  #touch(slab: Slab, to: number): void {
+    if (to <= slab.touchedBytes) return;
+    this.#pages?.filled(slab.buffer, slab.touchedBytes);
+    slab.touchedBytes = to;
+  }
+
   #slabOf({ slab }: Span): Slab {
     const found = this.#slabs.find((each) => each === slab);
     invariant(found !== undefined, 'the span is in no slab');
@@ -196,7 +205,7 @@ export class Slabs {
         const span: Span = { slab, bytes, owner, offset };
         slab.spans.splice(at, 0, span);
         slab.bytesHeld += bytes;
-        slab.touchedBytes = Math.max(slab.touchedBytes, offset + bytes);
+        this.#touch(slab, offset + bytes);
         slab.idleSinceMs = NaN;
         return span;
       }

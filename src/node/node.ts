@@ -172,7 +172,7 @@ export class CacheNode implements NodeParts {
       ...(sizes === undefined ? {} : { records: sizes }),
       memoryBytes: this.settings.memoryBytes,
       random: runtime.random,
-
+      pages: runtime.pages,
       isOwn: (domain, octets, start, length) =>
         this.cluster?.replication.mayEvict(domain, octets, start, start + length) ?? true,
       onRemoval: (domain, octets, start, length, reason) => {

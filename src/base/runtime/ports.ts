@@ -356,7 +356,14 @@ export interface ClientRuntime {
   readonly warn?: (message: string) => void;
 }
 
+/** Hints to the operating system about large arrays. They never change an array's content. */
+export interface Pages {
+  /** The first `bytes` of the buffer are in use, and will be for long. */
+  readonly filled: (buffer: ArrayBuffer, bytes: number) => void;
+}
+
 export interface Runtime extends ClientRuntime {
+  readonly pages?: Pages | undefined;
   readonly network: Network;
   readonly disk: Disk;
   readonly crypto: Crypto;

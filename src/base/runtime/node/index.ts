@@ -13,6 +13,7 @@ import { clock, processor, timers } from './clock.ts';
 import { coalescing } from './coalescing.ts';
 import { crypto } from './crypto.ts';
 import { createDisk } from './disk.ts';
+import { pages } from './huge-pages.ts';
 import { createLog, type LogOptions } from './log.ts';
 import { listening, network } from './network.ts';
 import { random } from './random.ts';
@@ -49,6 +50,7 @@ export function createRuntime(options: NodeRuntimeOptions = {}): Runtime {
     disk: createDisk(options.dataDirectory ?? '.', options.fileMode),
     crypto,
     processor,
+    pages,
     log,
   };
 }

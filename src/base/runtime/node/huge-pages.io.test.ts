@@ -1,0 +1,34 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { builtinModules } from 'node:module';
+import { expect, it } from 'vitest';
+import { pages } from './huge-pages.ts';
+import { native } from './native-calls.ts';
+
+const MIB = 1024 ** 2;
+const hasHugePages =
+  builtinModules.includes('node:ffi') && existsSync('/sys/kernel/mm/transparent_hugepage/enabled');
+
+/** The parts of a buffer for which huge pages were requested, as offsets. */
+function advisedIn(buffer: ArrayBuffer): number[][] {
+  const base = Number(native().ffi.getRawPointer(buffer));
+  const mappings = readFileSync('/proc/self/smaps', 'utf8').split(/^(?=[\da-f]+-)/m);
+  return mappings
+    .filter((mapping) => /^VmFlags:.* hg\b/m.test(mapping))
+    .map((mapping) => mapping.split(/[- ]/, 2).map((hex) => Number.parseInt(hex, 16) - base))
+    .filter(([start, end]) => end > 0 && start < buffer.byteLength);
+}
+
+it.runIf(hasHugePages)(
+  'marks only whole huge pages of the filled part, and changes no byte',
+  () => {
+    const buffer = new ArrayBuffer(64 * MIB);
+    const written = Buffer.from(buffer, 0, 9 * MIB).fill(7);
+    pages.filled(buffer, written.length);
+    const [[start, end], ...others] = advisedIn(buffer);
+    expect(others).toEqual([]);
+    expect(start).toBeGreaterThanOrEqual(0);
+    expect(end).toBeLessThanOrEqual(written.length);
+    expect(end - start).toBeGreaterThanOrEqual(6 * MIB);
+    expect(written.equals(Buffer.alloc(written.length, 7))).toBe(true);
+  },
+);
