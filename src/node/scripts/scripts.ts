@@ -124,9 +124,17 @@ export class Scripts {
 
   *#readInSteps(call: Call, index: number, next: (script: Script) => Rest): Work {
     const { atomic } = this.#node;
-    const source = yield* inSlices(atomic, call, readSource(call.bytesOf(index)), true);
+    const source = yield* inSlices(atomic, call, this.#prepare(call, index), true);
     if (source !== undefined) yield* andThen(next(this.#cached(call.session, source)));
     else if (atomic.abortedWith !== undefined) call.fail(atomic.abortedWith);
+  }
+
+  /** Starting a machine takes as long as several slices, so it is a step of its own. */
+  *#prepare(call: Call, index: number): Work<Source | undefined> {
+    const source = yield* readSource(call.bytesOf(index));
+    if (this.#use(call, tenantOf(call.session), () => true) === undefined) return undefined;
+    yield;
+    return source;
   }
 
   #cached(session: Session, source: Source): Script {
