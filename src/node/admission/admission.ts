@@ -102,6 +102,7 @@ export class Admission {
     const { atomic } = this.#node;
     if (command.isRead) this.#limitReply(call, replyStart);
     else if (command.changesKeys) atomic.memory.commandEnded(atomic.isRunning);
+    if (command.isWrite) this.#node.cluster?.limits.awaitEarlierWrites(call, command);
     if (call.session.isTracking) this.#node.tracking.remember(call, command);
     if (call.failed) countFailure(call, command);
   }

@@ -102,6 +102,32 @@ export class TenantLimits {
     return refuse(call, command, isHeld ? sendBack(call.session.route, routing, slot) : refusal);
   }
 
+  /**
+   * Call after a write command. Even if it has changed nothing, its reply waits for the replicas: a
+   * `DEL` may have found no key because of a deletion that a failover would undo.
+   */
+  awaitEarlierWrites(call: Call, command: Command): void {
+    const tenant = call.session.namespace?.tenant;
+    if (tenant?.hasDurabilityRules !== true || tenant.record.ack === 'primary') return;
+    for (const slot of this.#slotsUsed(call, command)) {
+      const held = this.#host.durability.unackedAt(slot, tenant.record.ack);
+      if (held !== undefined) call.session.noteWrite(held);
+    }
+  }
+
+  /** At least one slot of each shard that the command has used. */
+  #slotsUsed(call: Call, command: Command): number[] {
+    if (call.domain.slot >= 0) return [call.domain.slot];
+    const { map, shardBySlot } = this.#host.routing;
+    if (command.isOnAllKeys) return map.shards.map(({ slotFirst }) => slotFirst);
+    const keys = command.keysOf(call);
+    if (keys.count === 0) return [];
+    // A proxy may have grouped the keys before their shard was split.
+    const isSplit = map.shards.at(shardBySlot[call.slot])?.split !== undefined;
+    if (!isSplit || !call.session.origin.routesItself) return [call.slot];
+    return Array.from({ length: keys.count }, (_, key) => call.slotOf(keys.at(key)));
+  }
+
   /** Quotas apply where the client is connected, because its bytes are counted there. */
   isWithinQuota(call: Call, command: Command, tenant: TenantState): boolean {
     if (call.session.origin.isShared) return true;

@@ -165,7 +165,7 @@ export abstract class SessionOutput {
     return this.#forwarded !== undefined;
   }
 
-  /** Records that a command of this client has written to a shard. */
+  /** Records that a command of this client has written to a shard, or relies on its writes. */
   noteWrite(held: HeldShard): void {
     const needsReplicas = this.namespace?.tenant.record.ack !== 'primary';
     this.noted.note(held, this.#node.cluster?.nowUs ?? 0, needsReplicas);

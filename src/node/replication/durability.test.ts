@@ -70,6 +70,60 @@ describe('a write by a tenant that requires a replica ack', () => {
   });
 });
 
+describe('a write command that changes nothing', () => {
+  const REQUESTS = [
+    [['DEL', 'key']],
+    [['SETNX', 'kept', 'other']],
+    [['SREM', 'key', 'member']],
+    [['FLUSHDB']],
+    [['EVAL', "return redis.call('DEL', KEYS[1])", '1', 'key']],
+    [['MULTI'], ['DEL', 'key'], ['EXEC']],
+  ];
+
+  function followed(options: NodeWorldOptions): NodeWorld {
+    const world = new NodeWorld(options);
+    world.follow([0], FIRST_EPOCH);
+    return world;
+  }
+
+  function ackAll(world: NodeWorld): void {
+    world.run(20);
+    for (const data of world.sent('DATA', 0)) world.ack(data);
+    world.run(20);
+  }
+
+  test.each(REQUESTS)("waits for another client's write: %j", (...requests) => {
+    const world = followed(SAFE);
+    world.request('SET', 'key', 'value');
+    ackAll(world);
+    if (requests[0][0] === 'SETNX') world.request('SET', 'kept', 'value');
+    else world.request('DEL', 'key');
+    world.run(20);
+    const other = world.connect('node');
+    expect(other.ask(['EXISTS', 'none'])).toBe(':0\r\n');
+    expect(other.ask(...requests)).toBe('');
+    ackAll(world);
+    expect(other.take()).toMatch(/(:0|\+OK)\r\n$/);
+  });
+
+  test('does not wait on an idle shard', () => {
+    expect(followed(SAFE).mainClient.ask(['DEL', 'key'])).toBe(':0\r\n');
+  });
+
+  test('does not wait with --ack primary', () => {
+    const { mainClient } = followed({ isReplicated: true });
+    expect(mainClient.ask(['SET', 'kept', 'value'], ['DEL', 'key'])).toBe('+OK\r\n:0\r\n');
+  });
+
+  test('is answered on a new primary once a replica has confirmed its position', () => {
+    const world = promoted(1);
+    expect(world.mainClient.ask(['DEL', 'key'])).toBe('');
+    world.follow([0], FIRST_EPOCH);
+    world.ack(['DATA', '0', '3', '0', '']);
+    expect(world.mainClient.take()).toBe(':0\r\n');
+  });
+});
+
 test("FLUSHALL is rejected like any write when replica lag exceeds the tenant's limit", () => {
   const world = withLagLimit();
   world.request('SET', 'key', 'value');

@@ -145,6 +145,13 @@ export class Durability {
     return replicasForAck(ack, this.copiesWanted);
   }
 
+  /** The slot's shard, if this node leads it and too few replicas have all its writes. */
+  unackedAt(slot: number, ack: Ack): HeldShard | undefined {
+    const held = this.#replication.ofSlot(slot);
+    if (held?.role !== 'primary') return undefined;
+    return held.isAckedBy(this.replicasNeeded(ack), held.backlog.end) ? undefined : held;
+  }
+
   areAcked(writes: Writes, ack: Ack): boolean {
     const count = this.#isWaived ? 0 : this.replicasNeeded(ack);
     for (const [held, offset] of writes) if (!held.isAckedBy(count, offset)) return false;

@@ -74,27 +74,19 @@ const modelOf = (evicts: boolean): Model<Sizes, readonly Part[], readonly string
   describeState: (sizes) => JSON.stringify(sizes),
 });
 
-/** Whether its reply proves that it has changed a key. That of a flush never does. */
-const hasWritten = ({ input, returned }: Entry): boolean =>
-  input.some((part, at) => {
-    if (part.kind === 'trim') return returned?.output[at] !== '0';
-    return part.kind !== 'flush' && !isRead(part);
-  });
+const isWrite = ({ input }: Entry): boolean => !input.every(isRead);
 
 /**
  * What a namespace's history says after its primary has crashed, if writes wait for a replica. A
- * request that changes nothing does not wait, and may have seen a write that was then lost. So its
- * reply counts only if a later write was acknowledged before the crash.
+ * read does not wait, and may have seen a write that was then lost. So its reply counts only if a
+ * later write was acknowledged before the crash.
  */
 export function acrossCrash(history: readonly Entry[], crashMs: number): Entry[] {
-  const writes = history.filter((it) => hasWritten(it) && (it.returned?.at ?? Infinity) <= crashMs);
+  const writes = history.filter((it) => isWrite(it) && (it.returned?.at ?? Infinity) <= crashMs);
   const confirmedMs = Math.max(...writes.map(({ calledAt }) => calledAt));
-  return history.flatMap((entry) => {
-    const { returned, ...unanswered } = entry;
-    const isConfirmed = returned !== undefined && returned.at < confirmedMs;
-    if (isConfirmed || entry.calledAt > crashMs || hasWritten(entry)) return [entry];
-    return entry.input.some(({ kind }) => kind === 'flush') ? [unanswered] : [];
-  });
+  return history.filter(
+    (it) => isWrite(it) || it.calledAt > crashMs || (it.returned?.at ?? Infinity) < confirmedMs,
+  );
 }
 
 /**
