@@ -77,6 +77,8 @@ const INTRODUCED_IN = Object.freeze({
   backgroundUse: 4,
   /** Most heartbeats carry only the figures that have changed: see `heartbeat-changes.ts`. */
   heartbeatChanges: 4,
+  /** Nodes refuse a proxy's command on all keys if the two disagree on the primaries. */
+  checkedFanOuts: 4,
 });
 
 /** The first version that has the feature. */

@@ -1,7 +1,8 @@
 /** Fans commands out to all nodes, and merges their replies into one. */
-import { lastPrimaryChange, type MapNode } from '../model/index.ts';
+import { hasFeature, lastPrimaryChange, type MapNode } from '../model/index.ts';
 import {
   Arguments,
+  CARRY_PRIMARIES,
   describeNode,
   parseScanOptions,
   type Call,
@@ -73,6 +74,8 @@ interface FanOut {
   readonly join: Join;
   /** Whether it writes. Then only the nodes that have certainly not executed it are asked again. */
   readonly changes: boolean;
+  /** Whether it must cover each shard once, so that the nodes must agree on the primaries. */
+  readonly isOfShards: boolean;
   readonly isWanted: () => boolean;
   readonly sinceUs: number;
   /** It is retried until this monotonic time, and once more afterwards. */
@@ -131,7 +134,9 @@ export class FanOuts {
     } = options;
     const nodes = (): MapNode[] => (isOfNodes ? this.#spaces.living : this.#primaries(session));
     const requestsFor: FanOut['requestsFor'] = (node, all) => [requestFor(node, all)];
-    this.#fanOut(call, { nodes, links, join, changes: command.isWrite, requestsFor }, options);
+    const isOfShards = command.isOnAllKeys && call.domain.slot < 0;
+    const changes = command.isWrite;
+    this.#fanOut(call, { nodes, links, join, changes, isOfShards, requestsFor }, options);
   }
 
   slowLog(call: Call, command: Command): void {
@@ -206,13 +211,19 @@ export class FanOuts {
     const requests = nodes.map((node) => requestsFor(node, nodes));
     const parts = requests.flat().length;
     const joined = new JoinedReply({ receiver, number, parts, join, changes, askAgain });
+    const isChecked =
+      fanOut.isOfShards && hasFeature(this.#cluster.featureVersion, 'checkedFanOuts');
+    const checks = isChecked ? [encoded([CARRY_PRIMARIES, String(lastPrimaryChange(map))])] : [];
     let part = 0;
     for (const [at, node] of nodes.entries()) {
       const replies = known?.get(node.bootId);
       for (const [index, bytes] of requests[at].entries()) {
         const reply = replies?.[index];
         if (reply === undefined) {
-          links.ask(node, (out) => out.append(bytes), joined, part, !changes);
+          const write = (out: OutputBuffer): void => {
+            for (const request of [...checks, bytes]) out.append(request);
+          };
+          links.ask(node, write, joined, part, !changes, checks.length + 1);
         } else {
           joined.giveReply(part, reply, 0, reply.length, true);
         }
@@ -317,7 +328,9 @@ export class FanOuts {
     const links = this.#spaces.nodeLinksOf(call.session);
     const { session } = call;
     const nodes = (): MapNode[] => this.#primaries(session);
-    this.#fanOut(call, { nodes, links, join, changes: false, requestsFor: () => requests });
+    const isOfShards = call.domain.slot < 0;
+    const requestsFor = (): Uint8Array[] => requests;
+    this.#fanOut(call, { nodes, links, join, changes: false, isOfShards, requestsFor });
   }
 
   scan(call: Call): void {

@@ -71,12 +71,14 @@ export class NodeLinks implements LinkOwner {
     return link;
   }
 
+  /** @param replies how many requests `write` writes; only the last one's reply is delivered */
   ask(
     node: MapNode,
     write: (out: OutputBuffer) => void,
     receiver: ReplyReceiver,
     number: number,
     isRead = true,
+    replies = 1,
   ): void {
     const link = this.#linkTo(node);
     write(link.out);
@@ -85,7 +87,7 @@ export class NodeLinks implements LinkOwner {
       number,
       NO_SHARD,
       isRead ? READS : CHANGES,
-      1,
+      replies,
       this.#host.runtime.clock.monotonicUs(),
     );
   }

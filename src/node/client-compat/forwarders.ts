@@ -124,6 +124,12 @@ export class Forwarders {
     return this.#handovers.isComing(shard.id, nowUs) ? shard.id : undefined;
   }
 
+  /** Whether a recent switchover has taken the slot from this node. */
+  hasHandedOver(slot: number): boolean {
+    const { nowUs, routing } = this.#host;
+    return this.#handovers.isRecent(asShardId(routing.shardBySlot[slot]), nowUs);
+  }
+
   mapChanged(before: ShardMap, map: ShardMap, nowUs: number): void {
     this.#handovers.mapChanged(before, map, nowUs);
   }

@@ -5,7 +5,7 @@
  * For a key that this node serves it costs the key's CRC16, two lookups in typed arrays and two
  * counters.
  */
-import type { ShardId } from '../../model/index.ts';
+import { lastPrimaryChange, type ShardId } from '../../model/index.ts';
 import { refuse } from '../exec/refuse.ts';
 import type { Forwarders } from '../client-compat/index.ts';
 import type { Call } from '../exec/call.ts';
@@ -20,6 +20,8 @@ import {
   type Routing,
   type ServingConditions,
 } from '../routing/routing.ts';
+
+const OTHER_PRIMARIES = 'TRYAGAIN the shard map of this node has other primaries';
 
 export interface RouterHost {
   /** The cluster's clock at the current batch. */
@@ -130,17 +132,42 @@ export class Router {
     if (session.isToReplica && command.isWrite) {
       return refuse(call, command, CLUSTER_ERRORS.readOnly);
     }
-    // Elsewhere, the flush of a one-shard namespace would remove nothing. `EXEC` is routed as a whole.
-    const { slot } = call.domain;
-    const isOfSlot = command.isWrite && slot >= 0 && session.transaction === undefined;
-    if (isOfSlot && !this.#routing.isPrimaryOf(slot)) {
-      if (!session.origin.routesItself) return this.#isSlotHere(call, command, slot);
-      return refuse(call, command, this.#routing.redirection(slot, false));
+    const { route, origin } = session;
+    if (this.#missesItsShard(call, command)) {
+      const { slot } = call.domain;
+      // `READONLY` would let this node serve it, but its client port shows no replica's keys.
+      const isRouted = !origin.routesItself && (command.isWrite || !route.readonlyMode);
+      if (isRouted) return this.#isSlotHere(call, command, slot);
+      return refuse(
+        call,
+        command,
+        this.#routing.redirection(slot, session.isSecure && !origin.isShared),
+      );
+    }
+    // The parts of a fan-out cover each shard once only if all nodes agree on the primaries.
+    const { primariesEpoch } = route;
+    if (primariesEpoch !== undefined && primariesEpoch !== lastPrimaryChange(this.#routing.map)) {
+      return refuse(call, command, OTHER_PRIMARIES);
     }
     const isStaleRead = session.route.readonlyMode || session.isToReplica;
     if (this.#host.isOpen || (isStaleRead && !command.isWrite)) return true;
     this.#holdBack(call, command, undefined);
     return false;
+  }
+
+  /** Whether a command on all keys of a one-shard namespace is meant for another node. */
+  #missesItsShard({ session, domain: { slot } }: Call, command: Command): boolean {
+    // `EXEC` is routed as a whole.
+    if (slot < 0 || session.transaction !== undefined || this.#routing.isPrimaryOf(slot))
+      return false;
+    if (command.isWrite) return true;
+    if (session.isToReplica || !command.categories.includes('@keyspace')) return false;
+    // Other clients may be asking every node, to add up the replies.
+    return (
+      session.origin.isShared ||
+      session.route.keyRequests > 0 ||
+      this.#forwarders.hasHandedOver(slot)
+    );
   }
 
   /**

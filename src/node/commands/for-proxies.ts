@@ -4,6 +4,7 @@ import {
   CARRY_DETACH,
   CARRY_INVALIDATE,
   CARRY_LISTENERS,
+  CARRY_PRIMARIES,
   CARRY_SENTINEL,
 } from '../routing/proxied.ts';
 import type { Call } from '../exec/call.ts';
@@ -30,6 +31,11 @@ function invalidate(call: Call, node: NodeParts): void {
 function listeners(call: Call, node: NodeParts): void {
   const kind = call.is(1, 'shard') ? 'shardChannel' : 'channel';
   writeInteger(call.out, node.pubSub.listeners(call.session, kind, call.copy(2)));
+}
+
+function primaries(call: Call): void {
+  call.session.route.primariesEpoch = Number(call.text(1));
+  call.ok();
 }
 
 function sentinelReport(call: Call, { proxyHook }: NodeParts): void {
@@ -87,6 +93,17 @@ export const PROXY_COMMANDS: readonly NodeCommand[] = [
       complexity: 'O(N) with N patterns',
     },
     listeners,
+  ),
+  forProxies(
+    {
+      name: CARRY_PRIMARIES,
+      arity: 2,
+      summary:
+        'For proxies: later commands on all keys fail unless a primary last changed in this epoch.',
+      syntax: 'epoch',
+      complexity: 'O(1)',
+    },
+    primaries,
   ),
   forProxies(
     {

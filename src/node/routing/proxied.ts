@@ -14,6 +14,7 @@ export const CARRY_AGAIN = 'carry.again';
 export const CARRY_DETACH = 'carry.detach';
 export const CARRY_INVALIDATE = 'carry.invalidate';
 export const CARRY_LISTENERS = 'carry.listeners';
+export const CARRY_PRIMARIES = 'carry.primaries';
 export const CARRY_SENTINEL = 'carry.sentinel';
 
 /** The shard is being handed over, or just was. */

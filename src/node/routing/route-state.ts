@@ -12,4 +12,6 @@ export class RouteState {
   sentForMapUs = -Infinity;
   /** On a proxy's connection: 1 for each slot whose refused requests it must resend first. */
   sentBack: Uint8Array | undefined;
+  /** On a proxy's connection: the `lastPrimaryChange` of the map by which it fans out. */
+  primariesEpoch: number | undefined;
 }
