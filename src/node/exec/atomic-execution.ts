@@ -19,13 +19,16 @@ import { Interruptions } from './interruptions.ts';
 import { MemoryCheck, type MemoryCheckHost } from './memory-check.ts';
 import { TimeBudget, type TimeBudgetHost } from './time-budget.ts';
 import type { QueuedRequest } from './transaction.ts';
-import type { Rest, Work } from './work.ts';
+import { STEP_BYTES, type Rest, type Work } from './work.ts';
 
 export type AtomicExecutionHost = MemoryCheckHost &
   TimeBudgetHost & {
     readonly runtime: Pick<Runtime, 'log'>;
     readonly admission: { complete(call: Call, command: Command, replyStart: number): void };
-    readonly suspensions: { allows(session: Session, slot: number | undefined): boolean };
+    readonly suspensions: {
+      allows(session: Session, slot: number | undefined): boolean;
+      wroteMuch(session: Session, slot: number | undefined): void;
+    };
     /** Undefined: the node is standalone. */
     readonly cluster:
       | {
@@ -162,7 +165,7 @@ export class AtomicExecution {
     this.isRunning = this.hasParts = false;
     this.memory.end();
     if (this.#wasSuspended || !this.messages.isEmpty) return this.#publish(call);
-    this.#node.cluster?.replication.writer.endAtomic(call.session);
+    this.#replicate(call.session);
     this.#runAfterwards();
   }
 
@@ -177,11 +180,16 @@ export class AtomicExecution {
       writer?.discardAtomic();
       this.messages.discard();
     }
-    writer?.endAtomic(session);
+    this.#replicate(session);
     this.isPublishing = true;
     yield* this.messages.send();
     this.isPublishing = false;
     this.#runAfterwards();
+  }
+
+  #replicate(session: Session): void {
+    const bytes = this.#node.cluster?.replication.writer.endAtomic(session) ?? 0;
+    if (bytes > STEP_BYTES) this.#node.suspensions.wroteMuch(session, this.slot);
   }
 
   #runAfterwards(): void {

@@ -28,7 +28,7 @@ export type SuspendedWorkHost = {
           isServing(slot: number): boolean;
         };
         readonly replication: Pick<Replication, 'ofSlot' | 'readEnded' | 'hasFollowerBehind'> & {
-          readonly writer: { pump(): void };
+          readonly writer: { pump(): void; hurry(): void };
         };
       }
     | undefined;

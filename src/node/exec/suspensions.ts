@@ -16,7 +16,8 @@
  *   replicas and the lease like any other.
  * - **A full sync** waits before it reads a namespace that has such changes. Afterwards that
  *   namespace's next long write waits in turn, so that it cannot starve the sync. It also waits for
- *   a follower that is behind: applying a result can take longer than computing it.
+ *   a follower that is behind, even after a large write that was not suspended: applying a result can
+ *   take longer than computing it.
  * - **On a replica** the stream waits before it changes the namespace: see `replication/long-frame.ts`.
  * - **A switchover, a move or a shutdown** goes ahead only once the work has ended.
  * - **A split** leaves it running if all its changes are in one slot. They go to that slot's new shard.
@@ -35,7 +36,7 @@ import type { NamespaceState } from '../tenants/tenants.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { SuspendedWork, type SuspendedWorkHost } from './suspended-work.ts';
-import { isLongRequest, type Work } from './work.ts';
+import { isLongRequest, STEP_BYTES, type Work } from './work.ts';
 
 /** Each holds a Lua machine and its replies. Further scripts and transactions wait. */
 const SUSPENDED_MAX = 16;
@@ -95,8 +96,8 @@ export class Suspensions {
   isUsed = false;
   readonly #node: SuspensionsHost;
   readonly #locks = new Map<Keyspace, Lock>();
-  /** Namespaces whose long writes wait for followers. */
-  readonly #followersTurns = new Set<Keyspace>();
+  /** Namespaces whose long writes wait for followers, each with its latest turn. */
+  readonly #followersTurns = new Map<Keyspace, { readonly untilUs: number }>();
   #deferred: Deferred[] = [];
   #isStopped = false;
   #whenStopped: (() => void) | undefined;
@@ -189,7 +190,10 @@ export class Suspensions {
     const { work, keyspace } = lock;
     lock.isReleased = true;
     this.#locks.delete(keyspace);
-    if (work?.atomic.budget.hasWritten === true) this.#giveFollowersTheirTurn(lock, work);
+    if (work?.atomic.budget.hasWritten === true) {
+      const limitUs = CATCH_UP_FACTOR * work.tookUs;
+      this.#giveFollowersTheirTurn(keyspace, work.atomic.slot, limitUs, lock.syncSinceUs);
+    }
     // Not at once: a map that has forced it to end decides whether the reply may be sent.
     if (work !== undefined) node.turn.afterReplies(() => this.#reply(lock, work));
     if (this.#locks.size === 0 && this.#whenStopped !== undefined) {
@@ -204,21 +208,35 @@ export class Suspensions {
     this.#resumeBlocked();
   }
 
-  #giveFollowersTheirTurn({ keyspace, syncSinceUs }: Lock, work: SuspendedWork): void {
+  /** Call when a request has given followers more than a step to apply. */
+  wroteMuch(session: Session, slot: number | undefined): void {
+    this.#giveFollowersTheirTurn(this.#node.databases.of(session), slot, Infinity);
+  }
+
+  #giveFollowersTheirTurn(
+    keyspace: Keyspace,
+    slot: number | undefined,
+    limitUs: number,
+    syncSinceUs?: number,
+  ): void {
     const { runtime, cluster } = this.#node;
     const { clock, timers } = runtime;
     const { min, max } = FOLLOWERS_TURN_MS;
-    const isBehind = (): boolean =>
-      cluster?.replication.hasFollowerBehind(work.atomic.slot) === true;
+    const isBehind = (): boolean => cluster?.replication.hasFollowerBehind(slot) === true;
     if (syncSinceUs === undefined && !isBehind()) return;
     const nowUs = clock.monotonicUs();
-    const untilUs = nowUs + Math.min(max * 1000, CATCH_UP_FACTOR * work.tookUs);
+    const earlierUs = this.#followersTurns.get(keyspace)?.untilUs ?? 0;
+    const untilUs = Math.max(earlierUs, nowUs + Math.min(max * 1000, limitUs));
+    const turn = { untilUs };
     const check = (): void => {
+      if (this.#followersTurns.get(keyspace) !== turn) return;
       if (clock.monotonicUs() < untilUs && isBehind()) return void timers.after(min, check);
       this.#followersTurns.delete(keyspace);
       this.#resumeBlocked();
     };
-    this.#followersTurns.add(keyspace);
+    this.#followersTurns.set(keyspace, turn);
+    this.isUsed = true;
+    cluster?.replication.writer.hurry();
     timers.after(Math.min(max, Math.max(min, (nowUs - (syncSinceUs ?? nowUs)) / 1000)), check);
   }
 
@@ -272,7 +290,8 @@ export class Suspensions {
   #hasNoPlace(call: Call, { isScript, isExec, isWrite, mayBeSlow }: Command): boolean {
     const { session } = call;
     const hasParts = isScript || isExec;
-    const mayWriteLong = isExec || (isWrite && (isScript || mayBeSlow || isLongRequest(call)));
+    const isLarge = isLongRequest(call) || call.ends[call.count - 1] - call.starts[0] > STEP_BYTES;
+    const mayWriteLong = isExec || (isWrite && (isScript || mayBeSlow || isLarge));
     if (mayWriteLong && this.#followersTurns.has(this.#node.databases.of(session))) return true;
     if (!hasParts) return false;
     const own = this.#locksOf(session).length;

@@ -94,6 +94,8 @@ export class HeldShard {
   leadsSinceUs = 0;
   /** When this node last lost the primary role without a complete handover (monotonic). */
   supersededAtUs = -Infinity;
+  /** Until when a move counts as waiting for its followers to catch up (monotonic). */
+  movesUntilUs = -Infinity;
   readonly followers = new Map<NodeId, Follower>();
   /** Followers whose release does not support collections. */
   readonly #stringsOnly = new Set<NodeId>();

@@ -238,7 +238,7 @@ export class Replication {
   /** Whether a follower does not keep up with the slot's shard; without a slot, with any. */
   hasFollowerBehind(slot: number | undefined): boolean {
     const held = slot === undefined ? undefined : this.ofSlot(slot);
-    return [...this.#sources].some((source) => source.isBehind(held));
+    return [...this.#sources].some((source) => source.isBehind(held, this.#pool.bytesMax / 2));
   }
 
   /** Call when the set of one-shard namespaces may have changed. */
@@ -553,6 +553,9 @@ export class Replication {
   /** Temporarily limits the rate of this shard's outgoing full syncs; undefined: no limit. */
   setThrottle(shard: ShardId, bytesPerSecond: number | undefined): void {
     const untilUs = this.#options.runtime.clock.monotonicUs() + THROTTLE_US;
+    const held = this.#held.get(shard);
+    // The leader repeats this for as long as a move waits for the shard. 0 pauses the move.
+    if (held !== undefined && bytesPerSecond !== 0) held.movesUntilUs = untilUs;
     if (bytesPerSecond === undefined) this.#throttles.delete(shard);
     else this.#throttles.set(shard, { bytesPerSecond, untilUs });
     for (const source of this.#sources) source.pump();

@@ -42,6 +42,8 @@ const TICK_MS = 50;
 const ANSWERING_US_MAX = 500_000;
 /** The lag from which a follower is behind. One that is being repaired must get close, to join. */
 const LAG_US_MAX = { replica: 500_000, repair: 50_000 } as const;
+/** The same in bytes, for one that is being repaired or that a move waits for. */
+const JOIN_BYTES_MAX = 128 * 1024;
 /** Otherwise: a follower that has stalled must find a sign of life when it resumes. */
 const RARE_TICK_MS = 1000;
 /** Once the follower's clock has advanced this much, a `TICK` echoes it with the next effects. */
@@ -129,21 +131,23 @@ export class SourceLink {
    * Whether the follower answers, but does not keep up with a shard's stream.
    *
    * @param only undefined: any shard
+   * @param lagBytesMax how much a replica may lack before it risks a full sync
    */
-  isBehind(only: HeldShard | undefined): boolean {
+  isBehind(only: HeldShard | undefined, lagBytesMax: number): boolean {
     const { node } = this;
     const nowUs = this.#host.runtime.clock.monotonicUs();
     if (node === undefined || nowUs - this.#heardAtUs > ANSWERING_US_MAX) return false;
     return [...this.#following.values()].some(({ held, state, cursor }) => {
-      if (state !== 'streaming' || (only !== undefined && held !== only)) return false;
+      if (only !== undefined && held !== only) return false;
+      // Its full sync would begin again if the backlog overflowed now.
+      if (state !== 'streaming') return true;
       const { isCaughtUp, ackedOffset } = held.follower(node);
       // It acknowledges nothing during a full sync.
-      const lagUs = held.marks.waitingUs(
-        isCaughtUp ? ackedOffset : cursor,
-        held.backlog.end,
-        nowUs,
-      );
-      return lagUs > LAG_US_MAX[isCaughtUp && held.replicas.includes(node) ? 'replica' : 'repair'];
+      const offset = isCaughtUp ? ackedOffset : cursor;
+      const { end } = held.backlog;
+      const mustJoin = !isCaughtUp || !held.replicas.includes(node) || nowUs < held.movesUntilUs;
+      if (end - offset > (mustJoin ? JOIN_BYTES_MAX : lagBytesMax)) return true;
+      return held.marks.waitingUs(offset, end, nowUs) > LAG_US_MAX[mustJoin ? 'repair' : 'replica'];
     });
   }
 

@@ -35,6 +35,7 @@ export class StreamWriter implements BlockWriter {
   #isHurried = false;
   readonly #host: { readonly context: BlockContext };
   #author: Author | undefined;
+  #blockBytes = 0;
 
   constructor(
     options: ReplicationOptions,
@@ -69,17 +70,21 @@ export class StreamWriter implements BlockWriter {
     return this.#block?.encodeSome() ?? true;
   }
 
-  endAtomic(author?: Author): void {
+  /** Returns the bytes that followers have to apply. */
+  endAtomic(author?: Author): number {
     const block = this.#block;
     this.#host.context.block = undefined;
     this.#author = author;
+    this.#blockBytes = 0;
     block?.end();
     this.#author = undefined;
+    return this.#blockBytes;
   }
 
   writeBlock(held: HeldShard, effects: OutputBuffer | LongBlock | undefined, writes: number): void {
     const { backlog } = held;
     held.writes += writes;
+    this.#blockBytes += effects?.length ?? 0;
     this.#noteGrowth(held);
     if (effects === undefined || !held.isWatched) backlog.skip(effects?.length ?? 1);
     else if (effects instanceof LongBlock) backlog.appendBlock(effects.retain());

@@ -273,11 +273,17 @@ export class MoveLoop implements ControllerLoop {
     return thaws;
   }
 
+  /** A throttle without a rate also tells the primary that a move waits for its followers. */
   #throttles({ state }: Fleet, first: ReadonlyMap<ShardId, Move>, nowUs: number): NodePush[] {
-    return [...first.values()].flatMap(({ phase, shard, isPaused, throttleBytes }): NodePush[] => {
-      const node = state.map.shards[shard].primary;
-      if (phase !== 'copying' || node === null) return [];
-      const bytesPerSecond = isPaused ? 0 : throttleBytes;
+    return [...first.values()].flatMap((move): NodePush[] => {
+      const { id, phase, shard, to, isPaused, throttleBytes } = move;
+      const { primary: node, replicas } = state.map.shards[shard];
+      const isLate = nowUs > (this.#memories.get(id)?.sinceUs ?? nowUs) + TOGETHER_US;
+      const awaitsReplica =
+        phase === 'pending' && !isPaused && isLate && to !== null && replicas.includes(to);
+      if ((phase !== 'copying' && !awaitsReplica) || node === null) return [];
+      const rate = awaitsReplica ? undefined : throttleBytes;
+      const bytesPerSecond = isPaused ? 0 : rate;
       const body = bytesPerSecond === undefined ? { shard } : { shard, bytesPerSecond };
       const push: NodePush = { node, topic: 'throttle', body };
       return this.#isDue(push, nowUs) ? [push] : [];

@@ -153,6 +153,23 @@ test.each<[string, Run]>([
   expect([1, 2, 3, 4, 5, 6].some((seed) => violationOf(run, seed) !== undefined)).toBe(true);
 });
 
+test.each(sampled([1, 3, 5, 2, 4, 6], 1))(
+  'long writes do not postpone a switchover (%i)',
+  (seed) => {
+    const world = worldOf({ policy: 'lru', ack: 'primary' }, seed);
+    const { cluster } = world;
+    const writers = writersOf(world, true);
+    const [requestMs, limitMs] = [1000, 5000];
+    let ms = 0;
+    new HistoryClients(cluster, seed).play(writers, () => {
+      if (++ms === requestMs) switchOver(world);
+      const hasMoved = cluster.shardOf(FIRST).primary !== nodeIdOfName(world.primary);
+      for (const writer of writers) writer.left = hasMoved ? 0 : 1;
+      assert(hasMoved || ms < requestMs + limitMs, 'the switchover is still waiting');
+    });
+  },
+);
+
 test('a flush does not end at the former primary', () => {
   const world = worldOf({ policy: 'lru', ack: 'primary' }, 1);
   const { cluster } = world;
