@@ -67,7 +67,7 @@ Lua scripts return the same results and errors as in Redis, with the differences
 - Requests for keys of its own namespace on that node wait until it ends. \`PING\` and \`INFO\` do not. Subscriptions wait only once it has published.
 - No key of the namespace expires or is evicted by another client while it runs, and it evicts no key that it has used. Its messages and keyspace events are sent when it ends, up to 16 MiB.
 - \`SCRIPT KILL\` and \`FUNCTION KILL\`, sent to the node, stop the tenant's scripts that have not written.
-- While a replica lags by more than 500 ms, or one that is being rebuilt by more than 50 ms, a long write delays the namespace's next script, transaction or long write, by at most eight times its own duration and at most 1 s.
+- While a replica is behind, a long write delays the namespace's next script, transaction or long write by at most eight times its own duration, and at most 1 s. One that has changed more than 128 KiB can take the whole second. A replica is behind if it lags by 500 ms or half of \`replication-backlog\`; while it is being rebuilt or a switchover or move waits, by 50 ms or 128 KiB.
 - On a replica, the namespace's next write from the primary waits until it ends, and so does all later replication from that node.
 - A node suspends two scripts or transactions of a tenant at a time, and 16 in all. Further ones wait.
 
@@ -112,8 +112,8 @@ All tenants of a node wait for the following work. The times are from the machin
 - A blocking command on a replica or after \`CLIENT REPLY SKIP\`, a change of subscriptions on a proxy, in a transaction or with replies turned off, \`PUBSUB\`, and rechecking a subscriber's permissions. Above 16,384 keys or channels, the node first sends a [busy notice](one-primary.md#commands-that-outlast-a-lease).
 - Matching one message against all of its tenant's patterns.
 - Copying one string or element, except in \`SET\`, \`RESTORE\` and \`BITOP\`: 1 to 3 ms for each megabyte, up to \`max-value-size\`.
-- Starting a tenant's Lua interpreter, and hashing a script: together up to 45 ms for a script of 6 MB.
-- A garbage collection's last phase, and the growth of a large table on the heap: about 50 ms with 500,000 subscribed channels, and 85 ms with as many patterns.
+- Starting a tenant's Lua interpreter: up to 15 ms.
+- A garbage collection's last phase, and the growth of a large table on the heap: about 50 ms with 500,000 subscribed channels, and over 100 ms with as many patterns.
 - The rest of suspended work when its node loses the shard, and the rest of a large change when a replica gets a new shard map.
 
 ## The test suites of clients
