@@ -83,7 +83,7 @@ function runDeferred(): void {
 }
 
 /**
- * For a poller that serves all ready sockets in one call: runs what `serve` has deferred right after
+ * For a call that serves all ready sockets: runs what `serve` has deferred right after
  * it, without an immediate. Callbacks that were deferred earlier still wait for the other sockets.
  */
 export function asTurn(serve: () => void): void {

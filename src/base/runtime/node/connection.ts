@@ -19,6 +19,8 @@ import {
   type OutputBuffer,
   type Secured,
 } from '../ports.ts';
+import { asTurn } from './clock.ts';
+import { loneReads } from './lone-reads.ts';
 import { coalescing, type CoalescedConnection } from './coalescing.ts';
 import {
   createWriteRequest,
@@ -142,7 +144,10 @@ export class HandleConnection implements Connection, CoalescedConnection, Direct
     ({ local: this.local, remote: this.remote } = addressesOf(socket, socketPath));
     openConnections.count++;
     handle.useUserBuffer(input);
-    handle.onread = () => this.#onRead(lastReadResult());
+    const onRead = (): void => this.#onRead(lastReadResult());
+    // A TLS handle may deliver one read in several calls.
+    handle.onread = () =>
+      this.secured === undefined && loneReads.isAlone() ? asTurn(onRead) : onRead();
     socket.on('error', (error) => {
       this.#error ??= toSystemError(error);
       // Node.js leaves a TLS socket open after a malformed record.

@@ -15,6 +15,7 @@ import { crypto } from './crypto.ts';
 import { createDisk } from './disk.ts';
 import { pages } from './huge-pages.ts';
 import { createLog, type LogOptions } from './log.ts';
+import { loneReads } from './lone-reads.ts';
 import { listening, network } from './network.ts';
 import { random } from './random.ts';
 
@@ -38,7 +39,10 @@ export interface NodeRuntimeOptions {
 }
 
 export function createRuntime(options: NodeRuntimeOptions = {}): Runtime {
-  if (options.restUsMax !== undefined) coalescing.restMsMax = options.restUsMax / 1000;
+  if (options.restUsMax !== undefined) {
+    coalescing.restMsMax = options.restUsMax / 1000;
+    loneReads.isOn = true;
+  }
   if (options.sharesPorts !== undefined) listening.isShared = options.sharesPorts;
   const log = createLog(options.log);
   const { network: given = network } = options;
