@@ -243,7 +243,7 @@ export class Transactions {
     const domain = this.#host.node.databases.find(session, database);
     // Its next commands must not reach the database that it has left.
     if (typeof domain === 'string') session.destroy();
-    else Object.assign(session, { domain, database });
+    else session.select(database, domain);
   }
 
   /**
