@@ -14,6 +14,7 @@ import {
 import { OutputBuffer, type Address } from '../../src/base/runtime/index.ts';
 
 const GREETING_MS = 3000;
+/** After a failed attempt. Like client libraries, it replaces a working connection without that pause. */
 const RECONNECT_MS = 200;
 
 export interface Access {
@@ -75,12 +76,13 @@ export class Connection {
   }
 
   #closed(): void {
+    const pauseMs = this.#isReady ? 0 : RECONNECT_MS;
     this.#isReady = false;
     for (const resolve of this.#waiting.splice(0))
       resolve(new ReplyError('NOREPLY timed out or closed'));
     setTimeout(() => {
       if (!this.#isClosed) this.#socket = this.#open();
-    }, RECONNECT_MS);
+    }, pauseMs);
   }
 
   #send(socket: Socket, request: readonly string[], timeoutMs: number): Promise<Reply> {

@@ -1,7 +1,6 @@
 import { join, resolve } from 'node:path';
 import { Args, Flags } from '@oclif/core';
 import { CachectlError } from '../model/errors.ts';
-import { few } from '../model/few.ts';
 import { parseAddress } from '../model/quantities.ts';
 import { invariant } from '../base/runtime/index.ts';
 import { timeoutFlags, timeoutOf } from '../cli/admin/admin-command.ts';
@@ -27,7 +26,6 @@ import {
 } from '../cli/setup/init-report.ts';
 import {
   asOneShard,
-  isSame,
   machineAt,
   newRolesOf,
   oneHost,
@@ -244,12 +242,6 @@ export default class Init extends DrainCommand {
     const obstacle = await changes.revoke(machine);
     if (obstacle !== undefined)
       this.warn(`${machine.host} is not locked out, and can join again: ${obstacle}`);
-    const open = directory.uncheckedNodes().filter((one) => !isSame(one, machine));
-    if (machine.meta !== undefined && open.length > 0) {
-      this.warn(
-        `the nodes on ${few(open.map(({ host }) => host))} have a client port that asks for no certificate, so the disk of its meta peer gives access to their data until you restart them, one at a time`,
-      );
-    }
     const { admin, peer } = directory.tokens.all();
     if (admin.current === (peer ?? admin).current) {
       const tokens = machine.meta === undefined ? 'join token works' : 'admin and join tokens work';

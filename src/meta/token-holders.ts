@@ -85,7 +85,7 @@ export class TokenHolders {
     const { state, runtime } = this.#host;
     if (state.changes.access === this.#accessChanges) return false;
     this.#accessChanges = state.changes.access;
-    runtime.network.revoke?.(state.revocations);
+    runtime.network.membership?.revoke(state.revocations);
     return true;
   }
 

@@ -65,7 +65,7 @@ const INTRODUCED_IN = Object.freeze({
   proxyNamespaces: 4,
   /** A shard restarts empty only once the other nodes cannot reach its copies either. */
   absenceReports: 4,
-  /** Member certificates can be revoked in the metadata: see `revocation.ts`. */
+  /** Member certificates can be revoked in the metadata, and `CARRY` proves one: see `revocation.ts`. */
   revocations: 4,
   /** A stopping node tells proxies that it has not executed their unanswered requests. */
   closingNotices: 4,

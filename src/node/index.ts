@@ -21,7 +21,6 @@ export {
   type ClusterOptions,
   type LeaseRules,
 } from './cluster/index.ts';
-export { CARRY } from './client-compat/forwarders.ts';
 export {
   CARRY_AGAIN,
   CARRY_DETACH,

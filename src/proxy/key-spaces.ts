@@ -1,7 +1,7 @@
 /** The key spaces of this proxy's clients. One that stays unused has its connections closed. */
 import { BACKGROUND_LIBRARY, hasFeature, isProxy, type MapNode } from '../model/index.ts';
 import type { Domain } from '../engine/index.ts';
-import { CARRY, type Command, type NodeParts, type Routing, type Session } from '../node/index.ts';
+import type { Command, NodeParts, Routing, Session } from '../node/index.ts';
 import type { RespVersion } from '../base/resp/index.ts';
 import { HoldCounts, holdMsOf, longHoldMsOf } from './held-shard.ts';
 import { contentOf, elementsOf } from './joined-reply.ts';
@@ -149,10 +149,9 @@ export class KeySpaces {
 
   destinationIn(node: MapNode, { domain, user }: KeySpaceView, version: RespVersion): Destination {
     const { tenants, routing, busyNodes } = this.#cluster();
-    const space = String(tenants.numberOf(domain));
-    const greeting = [CARRY, node.bootId, space, String(version), 'PROXY'];
     // The node applies the user's ACL too: to commands in scripts, and to the keys that it lists.
-    if (user !== undefined) greeting.push('USER', user);
+    const options = user === undefined ? ['PROXY'] : ['PROXY', 'USER', user];
+    const greeting = routing.endpoints.greetingTo(node, tenants.numberOf(domain), version, options);
     const sinceBusyUs = (): number => busyNodes.sinceBusyUs(node.id);
     return { way: routing.endpoints.wayTo(node), greeting: [greeting], sinceBusyUs };
   }

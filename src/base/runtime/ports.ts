@@ -120,11 +120,6 @@ export type Security = 'plain' | 'clients' | 'members' | 'everybody';
 export interface Secured {
   /** Whether its certificate makes it a member of this cluster. */
   readonly isMember: boolean;
-  /**
-   * It may be a removed machine, whose files hold the nodes' credentials: a machine has been revoked,
-   * and this peer was asked for a certificate and has presented no member's.
-   */
-  readonly isSuspect?: true;
   /** The user that its certificate names, if certificates log in. Never set for a member. */
   readonly login?: string;
 }
@@ -238,7 +233,7 @@ export interface TlsFacts {
   readonly caEndsMs?: number | undefined;
   /** Plaintext connections with members since the start. */
   readonly plainMembers: number;
-  /** Whether `Network.revoke` covers its own certificate. */
+  /** Whether `Membership.revoke` covers its own certificate. */
   readonly isRevoked?: boolean;
 }
 
@@ -248,11 +243,21 @@ export interface RevokedName {
   readonly notBeforeMs: number;
 }
 
+/** Keeps removed machines out, although their files hold the boot ids of other members. */
+export interface Membership {
+  /** Refuses exactly these from now on, in both directions, and closes their connections. Returns whether that is a change. */
+  revoke(revoked: readonly RevokedName[]): boolean;
+  /** Proves to the process with this boot id that this one is a member, also without a handshake. */
+  proofFor(bootId: string): string | undefined;
+  /** Whether a peer that has shown this process's boot id, and this proof, cannot be a removed machine. */
+  admits(peer: Secured | undefined, bootId: string, proof: string | undefined): boolean;
+}
+
 export interface Network {
   /** Undefined if the process has no certificates. */
   readonly tls?: TlsFacts | undefined;
-  /** With TLS: refuses exactly these from now on, in both directions, and closes their connections. */
-  revoke?(revoked: readonly RevokedName[]): void;
+  /** Undefined unless members use TLS. */
+  readonly membership?: Membership | undefined;
   /** @param security default: `plain` */
   listen(address: ListenAddress, handler: ListenHandler, security?: Security): void;
   /** @param security default: `plain` */

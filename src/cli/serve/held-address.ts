@@ -62,7 +62,7 @@ function holdAddress(runtime: Runtime, listen: ClientAddress, isSecure: boolean)
           get tls() {
             return network.tls;
           },
-          revoke: (revoked) => network.revoke?.(revoked),
+          membership: network.membership,
           listen: listenOnce,
           connect,
         };

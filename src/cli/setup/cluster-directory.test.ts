@@ -71,16 +71,6 @@ test('while the CA is replaced, a renewal gives a certificate that works, or cha
   expect((await revokeCertificate(certs, files.cert)).meaning).toContain('10.0.0.1');
 });
 
-test('nodes whose client ports ask for no certificate are found', async () => {
-  const directory = new ClusterDirectory(testDirectory(), TEMPLATES);
-  const edits = ['tls-auth-clients: yes', 'tls-auth-clients: no', 'listen: 0.0.0.0:7390'];
-  const machines = edits.map((_, at) => ({ host: `10.0.0.${at}`, meta: `m${at}`, node: `n${at}` }));
-  await directory.create(machines);
-  for (const [at, edit] of edits.entries())
-    appendFileSync(join(directory.folderOf(machines[at]), 'node.yaml'), `${edit}\n`);
-  expect(directory.uncheckedNodes()).toEqual(machines.slice(1));
-});
-
 test("new machines get the others' edits, and a removal changes only the lists of peers", async () => {
   const path = testDirectory();
   const directory = new ClusterDirectory(path, TEMPLATES);

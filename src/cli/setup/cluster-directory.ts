@@ -147,14 +147,6 @@ export class ClusterDirectory {
       .find((file) => resolve(INSTALLED, file) !== own);
   }
 
-  /** The machines whose node has a client port on which it cannot tell members from others. */
-  uncheckedNodes(): Machine[] {
-    return this.inventory().machines.filter((machine) => {
-      const { listen, 'tls-auth-clients': required } = this.settingsOf(machine, 'node') ?? {};
-      return listen !== undefined || required === 'no' || required === false;
-    });
-  }
-
   /** Writes the current tokens into the machines' folders, and returns those that have changed. */
   writeTokens(): Machine[] {
     const tokens = this.tokens.all();

@@ -1,6 +1,6 @@
 /** Authenticates connections, and assigns each to a tenant, namespace and user. */
 import { DEFAULT_NAMESPACE, DEFAULT_TENANT, isLoopback, isOwnBootId } from '../../model/index.ts';
-import { invariant, type Runtime } from '../../base/runtime/index.ts';
+import { invariant, type Membership, type Runtime } from '../../base/runtime/index.ts';
 import type { KnownUser } from '../access/index.ts';
 import type { Users } from './users.ts';
 import { refuse } from '../exec/refuse.ts';
@@ -38,6 +38,7 @@ export interface AuthHost {
   readonly secrets: Secrets;
   readonly users: Users;
   readonly timers: Runtime['timers'];
+  readonly membership: Membership | undefined;
   /** Whether the node has received the tenants. */
   hasTenants(): boolean;
   /** Whether it has received the access rules, if there are any: see `MetaLink.hasReported`. */
@@ -75,6 +76,15 @@ interface Who {
   readonly known: KnownUser | undefined;
 }
 
+/** What a node or proxy says about itself in `CARRY`. */
+interface Caller {
+  readonly origin: Origin;
+  /** The user whose requests follow, if this node must apply its ACL too. */
+  readonly user: string | undefined;
+  /** See `Membership.proofFor`. */
+  readonly proof: string | undefined;
+}
+
 export class Auth {
   readonly #host: AuthHost;
   readonly #early: EarlyLogins;
@@ -98,18 +108,13 @@ export class Auth {
    * Admits a forwarding connection from another node or a proxy. Returns false if it is refused.
    *
    * @param space the key space's number between nodes
-   * @param user the user whose requests follow, if this node must apply its ACL too
    */
-  admitNode(
-    session: Session,
-    bootId: string,
-    space: number,
-    { origin, user }: { readonly origin: Origin; readonly user: string | undefined },
-  ): boolean {
-    if (session.connection.secured?.isSuspect === true) return false;
+  admitNode(session: Session, bootId: string, space: number, caller: Caller): boolean {
+    const { origin, user, proof } = caller;
     const place = placeOfSpace(space);
     const namespace = this.#host.tenants.withNumber(place.namespace);
     if (!isOwnBootId(bootId, this.#host.bootId()) || namespace === undefined) return false;
+    if (!this.#isMember(session, proof)) return false;
     const known =
       user === undefined ? undefined : this.#host.users.find(namespace.tenant.record.name, user);
     if (user !== undefined && known === undefined) return false;
@@ -117,12 +122,27 @@ export class Auth {
     this.leave(session);
     this.#place(session, namespace, place.database);
     session.login.notReadyError = undefined;
+    session.login.memberProof = proof;
     session.setOrigin(origin);
     // Its clients are counted where they are connected.
     session.login.hasPlace = true;
     session.setAuthenticated(true);
     session.setUser(known);
     return true;
+  }
+
+  #isMember({ connection }: Session, proof: string | undefined): boolean {
+    return (
+      this.#host.membership?.admits(connection.secured, this.#host.bootId() ?? '', proof) ?? true
+    );
+  }
+
+  /** Closes the forwarding connections that may be those of a machine that was just removed. */
+  closeRemoved(): void {
+    for (const session of [...this.#host.node.sessions.values()]) {
+      const { origin, login } = session;
+      if (origin.isShared && !this.#isMember(session, login.memberProof)) session.destroy();
+    }
   }
 
   /** The entry namespace. While that does not exist, clients are refused: see `#whyNowhere`. */

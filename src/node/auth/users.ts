@@ -52,9 +52,15 @@ export class Users {
     return former !== undefined && former.endsAtMs > nowMs ? former : undefined;
   }
 
-  /** Applies a push from the leader, to open connections too. */
-  take({ users, formerSecrets, disconnects = [], isGuarded, revocations }: Push<'access'>): void {
-    this.#node.runtime.network.revoke?.(revocations ?? []);
+  /** Applies a push from the leader, to open connections too. Returns whether the revocations have changed. */
+  take({
+    users,
+    formerSecrets,
+    disconnects = [],
+    isGuarded,
+    revocations,
+  }: Push<'access'>): boolean {
+    const isChanged = this.#node.runtime.network.membership?.revoke(revocations ?? []) === true;
     this.disconnects = disconnects;
     this.isGuarded = isGuarded === true;
     const commands = this.#node.table.withContainers();
@@ -81,6 +87,7 @@ export class Users {
         this.#node.rightsChanged(session);
       }
     }
+    return isChanged;
   }
 
   #accessOf(record: User, commands: readonly Command[]): Access | undefined {

@@ -37,7 +37,6 @@ import type { TenantLimits } from '../admission/tenant-limits.ts';
 import type { Tenants } from '../tenants/tenants.ts';
 
 /** The command with which a node opens a forwarding connection. */
-export const CARRY = 'carry';
 
 /** The time that a client needs to refresh its slot map. */
 const MAP_AGAIN_US = 1_000_000;
@@ -335,12 +334,11 @@ export class Forwarders {
     const context = `${bootId} ${namespace} ${version} ${user ?? ''}`;
     let forwarder = this.#byContext.get(context);
     if (forwarder === undefined) {
-      const greeting = [CARRY, bootId, String(namespace), String(version)];
-      if (user !== undefined) greeting.push('USER', user);
+      const { endpoints } = this.#host.routing;
       forwarder = new Forwarder(
         this.#runtime,
-        this.#host.routing.endpoints.wayTo(node),
-        greeting,
+        endpoints.wayTo(node),
+        endpoints.greetingTo(node, namespace, version, user === undefined ? [] : ['USER', user]),
         () => this.#host.busyNodes.sinceBusyUs(node.id),
         () => {
           this.#byContext.delete(context);

@@ -4,6 +4,7 @@
  */
 import {
   FIRST_FEATURE_VERSION,
+  hasFeature,
   nodeIdOfName,
   roleOf,
   type HeartbeatAnswer,
@@ -127,7 +128,14 @@ export class Cluster implements MetaLinkHandler {
     this.busyNodes = new BusyNodes(node.runtime.clock);
     this.dataPath = new DataPath(this, node);
     this.#roles = new WitnessRoles(this, node);
-    this.routing = new Routing(this.self, options.routingRules, options.speaksTls);
+    const { membership } = this.#runtime.network;
+    const prove = (bootId: string): string | undefined =>
+      hasFeature(this.featureVersion, 'revocations') ? membership?.proofFor(bootId) : undefined;
+    this.routing = new Routing(
+      this.self,
+      options.routingRules,
+      options.speaksTls === true ? prove : undefined,
+    );
     this.tenants = new Tenants(node.engine, node.defaultDomain);
     this.guardrails = new Guardrails(this.tenants, node.engine, node.runtime.random);
     this.replication = new Replication(replicationOptionsOf(this, node, this.#runtime, sizes));
@@ -141,6 +149,7 @@ export class Cluster implements MetaLinkHandler {
       secrets: new Secrets(this.#runtime),
       users: this.users,
       timers: this.#runtime.timers,
+      membership,
       hasTenants: () => this.hasTenants,
       knowsGuard: () => this.link?.hasReported === true || this.outage.clusterId !== undefined,
       nowUs: () => this.nowUs,
@@ -500,7 +509,7 @@ export class Cluster implements MetaLinkHandler {
 
   onAccess(push: Push<'access'>): void {
     this.outage.note({ access: push });
-    this.users.take(push);
+    if (this.users.take(push)) this.auth.closeRemoved();
     this.auth.usersLearnt();
   }
 

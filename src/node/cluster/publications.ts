@@ -12,7 +12,6 @@ import { OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
 import { slotOfChannel } from '../slots.ts';
 import type { Publication } from '../connection/subscriptions.ts';
 import { Forwarder } from '../client-compat/forwarder.ts';
-import { CARRY } from '../client-compat/forwarders.ts';
 import type { DataPath } from '../observability/reports/data-path.ts';
 import type { Tenants } from '../tenants/index.ts';
 import type { BusyNodes } from '../routing/busy-nodes.ts';
@@ -137,11 +136,10 @@ export class Publications {
       const end = (): void => {
         this.#lines.delete(bootId);
       };
-      const greeting = [CARRY, bootId, '0', '2'];
       const forwarder = new Forwarder(
         this.#runtime,
         this.#routing.endpoints.wayTo(node),
-        greeting,
+        this.#routing.endpoints.greetingTo(node, 0, 2),
         () => this.#host.busyNodes.sinceBusyUs(node.id),
         end,
       );

@@ -9,7 +9,7 @@ import {
 } from '../../base/resp/index.ts';
 import { isSocketPath, type OutputBuffer } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
-import { CARRY } from '../client-compat/forwarders.ts';
+import { CARRY } from '../routing/endpoints.ts';
 import { CARRY_AGAIN, takeAgain } from '../routing/proxied.ts';
 import { isGlide } from '../client-compat/glide.ts';
 import { isIoredis } from '../client-compat/ioredis.ts';
@@ -398,14 +398,17 @@ function carry(call: Call, node: NodeParts): void {
   const { cluster } = node;
   const isOfProxy = call.count > 4 && call.is(4, 'proxy');
   const userAt = isOfProxy ? 5 : 4;
-  const hasUser = call.count === userAt + 2 && call.is(userAt, 'user');
-  if (call.count !== (hasUser ? userAt + 2 : userAt)) {
+  const hasUser = call.count >= userAt + 2 && call.is(userAt, 'user');
+  const proofAt = hasUser ? userAt + 2 : userAt;
+  const hasProof = call.count >= proofAt + 2 && call.is(proofAt, 'member');
+  if (call.count !== (hasProof ? proofAt + 2 : proofAt)) {
     call.fail(ERRORS.syntax);
     return;
   }
   const caller = {
     origin: isOfProxy ? ORIGINS.proxy : ORIGINS.node,
     user: hasUser ? Buffer.from(call.copy(userAt + 1)).toString() : undefined,
+    proof: hasProof ? Buffer.from(call.copy(proofAt + 1)).toString() : undefined,
   };
   const space = Number(call.text(2));
   if (cluster?.auth.admitNode(session, call.text(1), space, caller) !== true) {
@@ -428,7 +431,7 @@ export const CLUSTER_COMMANDS: readonly NodeCommand[] = [
     summary: "For nodes and proxies: forwards their clients' requests.",
     since: '7.2.0',
     complexity: 'O(1)',
-    syntax: 'boot-id namespace protocol [PROXY] [USER username]',
+    syntax: 'boot-id namespace protocol [PROXY] [USER username] [MEMBER proof]',
     proxy: 'local',
     run: carry,
   },

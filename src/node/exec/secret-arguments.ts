@@ -14,7 +14,7 @@ const SECRET_PARAMETERS: ReadonlySet<string> = new Set([
 /** By command: whether the argument at `index`, which is at least 1, is secret. */
 const RULES: Readonly<Record<string, (call: Call, index: number) => boolean>> = {
   auth: () => true,
-  carry: (_call, index) => index === 1,
+  carry: (call, index) => index === 1 || call.is(index - 1, 'member'),
   // ACL rules that contain a password or its hash.
   acl: (call, index) => call.is(1, 'setuser') && /^[<>#!]/.test(call.text(index)),
   hello: (call, index) => call.is(index - 1, 'auth') || call.is(index - 2, 'auth'),

@@ -11,7 +11,7 @@ const other = PUSHES.map.shape.nodes.element.parse({
 const at = (port: number) => ({ host: 'n1', port });
 
 test('a member with a certificate uses plaintext only once it knows that a node has no TLS port', () => {
-  const book = new EndpointBook(self, true);
+  const book = new EndpointBook(self, () => undefined);
   book.takeOwn({ id: self, port: 7600 });
   expect(book.wayTo(other)).toEqual([at(7400), 'members']);
   book.takePorts([{ id: other.id, port: 7401 }]);
@@ -26,7 +26,7 @@ test.each([
 ] as const)(
   'beside a node with isOnly %s, one that is not listed yet gets %s',
   (isOnly, security) => {
-    const book = new EndpointBook(self, true);
+    const book = new EndpointBook(self, () => undefined);
     const joined = { ...other, id: nodeIdOfName('n2') };
     book.takeNodes([other, joined]);
     book.takePorts([{ id: other.id, port: 7401, ...(isOnly && { isOnly }) }]);
@@ -35,5 +35,5 @@ test.each([
 );
 
 test('a member without a certificate uses plaintext at once', () => {
-  expect(new EndpointBook(self, false).wayTo(other)).toEqual([at(7400), 'plain']);
+  expect(new EndpointBook(self, undefined).wayTo(other)).toEqual([at(7400), 'plain']);
 });

@@ -10,6 +10,8 @@ import type { Address, Security } from '../../base/runtime/index.ts';
 import { replicaEndpointOf } from './replica-identity.ts';
 import type { TopologyNode } from './topology.ts';
 
+export const CARRY = 'carry';
+
 /** The addresses for either plaintext or TLS clients. */
 export interface Endpoints {
   readonly nodes: ReadonlyMap<NodeId, TopologyNode>;
@@ -19,10 +21,13 @@ export interface Endpoints {
   readonly unreached: ReadonlySet<NodeId>;
 }
 
+/** See `Membership.proofFor`. */
+export type Prove = (bootId: string) => string | undefined;
+
 export class EndpointBook {
   readonly #self: NodeId;
-  /** Whether this node presents a certificate to other nodes. */
-  readonly #speaksTls: boolean;
+  /** Undefined unless this node presents a certificate to other nodes. */
+  readonly #prove: Prove | undefined;
   #own: SecurePort | undefined;
   #nodes: readonly MapNode[] = [];
   #ports: ReadonlyMap<NodeId, SecurePort> = new Map();
@@ -31,9 +36,9 @@ export class EndpointBook {
   #plain: Endpoints = { nodes: new Map(), replicas: new Map(), unreached: new Set() };
   #secure: Endpoints = this.#plain;
 
-  constructor(self: NodeId, speaksTls: boolean) {
+  constructor(self: NodeId, prove: Prove | undefined) {
     this.#self = self;
-    this.#speaksTls = speaksTls;
+    this.#prove = prove;
   }
 
   takeNodes(nodes: readonly MapNode[]): void {
@@ -67,8 +72,20 @@ export class EndpointBook {
   wayTo({ id, host, port }: MapNode): readonly [Address, Security] {
     // The map can arrive first. Its port may be a TLS port, and the greeting holds a credential.
     const secure = this.#ports.get(id)?.port ?? (this.#expectsPlain() ? undefined : port);
-    const isSecure = this.#speaksTls && secure !== undefined;
+    const isSecure = this.#prove !== undefined && secure !== undefined;
     return isSecure ? [{ host, port: secure }, 'members'] : [{ host, port }, 'plain'];
+  }
+
+  /** The request that opens a connection for forwarding. */
+  greetingTo(
+    { bootId }: MapNode,
+    space: number,
+    version: number,
+    options: readonly string[] = [],
+  ): string[] {
+    const proof = this.#prove?.(bootId);
+    const greeting = [CARRY, bootId, String(space), String(version), ...options];
+    return proof === undefined ? greeting : [...greeting, 'MEMBER', proof];
   }
 
   /** Where all nodes serve only TLS, one that is not listed has just joined. */

@@ -15,7 +15,7 @@ import {
   type ShardMap,
 } from '../../model/index.ts';
 import { invariant } from '../../base/runtime/index.ts';
-import { EndpointBook } from './endpoints.ts';
+import { EndpointBook, type Prove } from './endpoints.ts';
 import type { RouteState } from './route-state.ts';
 
 /** A node's role for a shard. */
@@ -90,10 +90,10 @@ export class Routing {
   /** Operations served since the start, by shard. */
   operations = new Float64Array(1);
 
-  /** @param speaksTls whether this node presents a certificate to other nodes */
-  constructor(self: NodeId, rules: RoutingRules = ROUTING_RULES, speaksTls = false) {
+  /** @param prove given if this node presents a certificate to other nodes */
+  constructor(self: NodeId, rules: RoutingRules = ROUTING_RULES, prove?: Prove) {
     this.self = self;
-    this.endpoints = new EndpointBook(self, speaksTls);
+    this.endpoints = new EndpointBook(self, prove);
     this.#rules = rules;
   }
 

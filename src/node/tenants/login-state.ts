@@ -6,6 +6,8 @@ export class LoginState {
   hasPlace = true;
   /** Whether it has passed its namespace's rule on new connections, if there is one. */
   hasArrived = false;
+  /** What another node or a proxy has shown: see `Membership.proofFor`. */
+  memberProof: string | undefined;
   /** The error for all its commands, if authenticating would not help. */
   deniedError: string | undefined;
   /** The error for commands other than connection setup, while the node is starting. */

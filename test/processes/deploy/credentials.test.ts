@@ -1,10 +1,11 @@
 /** Tokens are rotated, and a machine is locked out, in a cluster from a directory of 0.2.0. */
 import { once } from 'node:events';
-import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { connect as connectPlainly, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { parseEnv } from 'node:util';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
 import { askIdentity } from '../../../src/meta/group/index.ts';
@@ -81,25 +82,35 @@ function accepts(token: string, host?: string, folder = folderOf(host ?? '')): P
   });
 }
 
-/** Whether the first node takes internal traffic with a boot id from the disk of the leaving meta peer. */
-async function carries(host?: string): Promise<boolean> {
+/** A node's three kinds of client port. */
+const PORTS = {
+  checked: { host: FIRST, port: 7400 },
+  unchecked: { host: SECOND, port: 7400 },
+  plain: { host: SECOND, port: 7390 },
+};
+
+/** A connection for internal traffic, if a boot id from the disk of the leaving meta peer opens one. */
+async function carrying(port: keyof typeof PORTS, host?: string): Promise<Socket | undefined> {
   const stored = readdirSync(join(home, LEAVING), { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map(({ parentPath, name }) => readFileSync(join(parentPath, name), 'latin1'));
   const ids = new Set(stored.join('').match(/(?<="bootId":")\w+/g));
   const read = (file: string) => readFileSync(join(prod, 'certs', file));
   const pair = host && { cert: read(`${host}.crt`), key: read(`${host}.key`) };
-  const socket = connect({ host: FIRST, port: 7400, ca: read('ca.crt'), ...pair });
-  try {
-    for (const id of ids) {
-      socket.write(`CARRY ${id} 0 2\r\n`);
-      if (String(await once(socket, 'data')) === '+OK\r\n') return true;
-    }
-    return false;
-  } finally {
-    socket.destroy();
+  const socket =
+    port === 'plain'
+      ? connectPlainly(PORTS.plain)
+      : connect({ ...PORTS[port], ca: read('ca.crt'), ...pair });
+  onTestFinished(() => void socket.destroy());
+  for (const id of ids) {
+    socket.write(`CARRY ${id} 0 2\r\n`);
+    if (String(await once(socket, 'data')) === '+OK\r\n') return socket.on('error', () => {});
   }
+  return undefined;
 }
+
+const carryingEverywhere = () =>
+  Promise.all([carrying('checked'), carrying('unchecked'), carrying('plain')]);
 
 describe('a cluster from the files of 0.2.0 @all', { timeout: 600_000 }, () => {
   beforeAll(async () => {
@@ -120,6 +131,8 @@ describe('a cluster from the files of 0.2.0 @all', { timeout: 600_000 }, () => {
       (name) => `CACHECTL_${name.toUpperCase()}_TOKEN=${secretOf(`${name}-token`)}\n`,
     );
     for (const host of HOSTS) writeFileSync(join(folderOf(host), 'meta.env'), lines.join(''));
+    const unchecked = `tls-auth-clients: 'no'\nlisten: ${SECOND}:${PORTS.plain.port}\n`;
+    appendFileSync(join(folderOf(SECOND), 'node.yaml'), unchecked);
     for (const role of ['meta', 'node', 'proxy'] as const)
       for (const host of MACHINES[role]) await start(role, host);
     await untilHealthy();
@@ -181,12 +194,16 @@ describe('a cluster from the files of 0.2.0 @all', { timeout: 600_000 }, () => {
     expect((await read()).out).toContain('hello');
     // Its old certificate is covered too.
     await init(['--renew']);
+    const opened = await carryingEverywhere();
+    expect(opened).not.toContain(undefined);
     expect(await init(['--remove', LEAVING])).toContain('Its certificate is revoked');
     const isListed = async () => (await run(['node', 'list'])).includes(LEAVING);
     await until('its proxy is gone', async () => !(await isListed()));
     await untilHealthy();
     expect((await read()).exit).not.toBe(0);
-    expect([await carries(), await carries(SECOND)]).toEqual([false, true]);
+    await until('its connections close', () => opened.every((socket) => socket?.closed));
+    expect(await carryingEverywhere()).toEqual([undefined, undefined, undefined]);
+    expect(await carrying('checked', SECOND)).toBeDefined();
 
     await (await start('meta', FIRST)).line(/ serves /);
     await untilHealthy();
@@ -201,5 +218,8 @@ describe('a cluster from the files of 0.2.0 @all', { timeout: 600_000 }, () => {
     await init(['--add', '--proxy-hosts', LEAVING]);
     await start('proxy', LEAVING);
     await until('the address is a member again', async () => (await read()).exit === 0);
+    // It reaches the node that asks for no certificate too.
+    const throughProxy = ['--address', `${LEAVING}:7600`, '--tls-ca', join(disk, 'ca.crt')];
+    for (const key of 'abcd') await run(['kv', 'set', key, 'one for each shard', ...throughProxy]);
   });
 });

@@ -17,7 +17,7 @@ import {
   type ListenHandler,
   type Network,
   type Secured,
-  type RevokedName,
+  type Membership,
   type Security,
   type SystemError,
   type Timer,
@@ -111,8 +111,8 @@ export class ImpairedNetwork implements Network {
     return this.#network.tls;
   }
 
-  revoke(revoked: readonly RevokedName[]): void {
-    this.#network.revoke?.(revoked);
+  get membership(): Membership | undefined {
+    return this.#network.membership;
   }
 
   /** Replaces all rules, for existing connections too. */

@@ -2,7 +2,7 @@
  * This process's TLS identity and trusted CAs, loaded from its certificate files at start-up and
  * reloaded periodically. New connections use the new files. Invalid files change nothing.
  */
-import { randomBytes, type X509Certificate } from 'node:crypto';
+import { createPrivateKey, randomBytes, type KeyObject, type X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import {
   CertificateError,
@@ -58,6 +58,12 @@ export class Credentials {
   /** This process's certificate, if it has one. */
   get own(): X509Certificate | undefined {
     return this.#found.chain?.[0];
+  }
+
+  /** Its certificates, its own first, and their key. */
+  get identity(): { chain: readonly X509Certificate[]; key: KeyObject } | undefined {
+    const { chain, key } = this.#found;
+    return chain && key !== undefined ? { chain, key: createPrivateKey(key) } : undefined;
   }
 
   /** The earliest expiry among its certificates and CAs; undefined if it has none. */

@@ -153,22 +153,6 @@ describe.each(STACKS)('with the %s stack', (stack) => {
       },
     );
 
-    it.each(['optional', 'no'] as const)(
-      'is suspect after a removal if it could have shown a member certificate: %s',
-      async (required) => {
-        const { network } = await secureNetwork({ clients: { required, logsIn: false } }, files);
-        const suspects: boolean[] = [];
-        const port = await echo(network, 'clients', ({ secured }) =>
-          suspects.push(secured?.isSuspect === true),
-        );
-        await saySecurely(port, {});
-        network.revoke([{ name: 'n9', notBeforeMs: 0 }]);
-        await saySecurely(port, {});
-        await say(network, port);
-        expect(suspects).toEqual([false, required === 'optional', false]);
-      },
-    );
-
     it('rejects a server whose certificate is from another CA', async () => {
       const { network: other } = await secureNetwork();
       const { network } = await secureNetwork({}, files);
@@ -204,6 +188,8 @@ describe.each(STACKS)('with the %s stack', (stack) => {
       expect(await say(plain, therePort)).toBe('-ERR this port speaks TLS\r\n');
       expect(await say(there, plainPort)).toBe('the server does not speak TLS at this port');
       expect(going.tls.plainMembers).toBe(2);
+      going.revoke([{ name: 'n9', notBeforeMs: 0 }]);
+      expect(await say(plain, goingPort)).toBe('-ERR this port speaks TLS\r\n');
     });
   });
 

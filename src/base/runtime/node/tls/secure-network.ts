@@ -17,6 +17,7 @@ import {
   type ConnectHandler,
   type Connection,
   type ListenHandler,
+  type Membership,
   type Network,
   type RevokedName,
   type Secured,
@@ -29,6 +30,7 @@ import { commonNameOf, isMember } from './certificate-files.ts';
 import { notOfMember, type Credentials } from './credentials.ts';
 import { rejectClient } from './first-bytes.ts';
 import { CERTIFICATE_REQUIRED, handshakeError, isInPlainText } from './handshake-error.ts';
+import { MemberProofs } from './member-proofs.ts';
 import { nodeStack } from './node-stack.ts';
 import { overTcp } from './over-tcp.ts';
 import type { Handshake, TlsStack } from './tls-stack.ts';
@@ -36,6 +38,7 @@ import type { Handshake, TlsStack } from './tls-stack.ts';
 /** How long to use plaintext for a member that did not speak TLS. */
 const PLAIN_MS = 10_000;
 const MEMBER: Secured = { isMember: true };
+const OTHER: Secured = { isMember: false };
 
 /** How the ports for clients treat client certificates. */
 export interface ClientCertificates {
@@ -56,11 +59,13 @@ export interface SecureNetworkOptions {
   readonly onRefused: (from: string, reason: string) => void;
 }
 
-export class SecureNetwork implements Network {
+export class SecureNetwork implements Network, Membership {
+  readonly membership: Membership = this;
   readonly #plain: Network;
   readonly #credentials: Credentials;
   readonly #options: SecureNetworkOptions;
   readonly #stack: TlsStack;
+  readonly #proofs: MemberProofs;
   /** By address: until when to connect to that member in plaintext. */
   readonly #plainUntilMs = new Map<string, number>();
   /** Open connections that have peer certificates, to recheck after a reload. */
@@ -73,6 +78,7 @@ export class SecureNetwork implements Network {
     this.#credentials = credentials;
     this.#options = options;
     this.#stack = options.stack ?? nodeStack(credentials);
+    this.#proofs = new MemberProofs(credentials);
     credentials.onRenewed((trustsSame) => (trustsSame ? undefined : this.#closeUntrusted()));
   }
 
@@ -84,12 +90,23 @@ export class SecureNetwork implements Network {
     return { certificateEndsMs, caEndsMs, plainMembers: this.#plainMembers, isRevoked, stack };
   }
 
-  revoke(revoked: readonly RevokedName[]): void {
-    if (isDeepStrictEqual(revoked, this.#revoked)) return;
+  revoke(revoked: readonly RevokedName[]): boolean {
+    if (isDeepStrictEqual(revoked, this.#revoked)) return false;
     this.#revoked = revoked;
     for (const handshake of this.#certified) {
       if (this.#revocationOf(handshake.chain[0]) !== undefined) handshake.destroy();
     }
+    return true;
+  }
+
+  proofFor(bootId: string): string | undefined {
+    return this.#proofs.make(bootId);
+  }
+
+  admits(peer: Secured | undefined, bootId: string, proof: string | undefined): boolean {
+    if (this.#revoked.length === 0 || peer?.isMember === true) return true;
+    const signer = proof === undefined ? undefined : this.#proofs.signerOf(proof, bootId);
+    return signer !== undefined && isMember(signer) && this.#revocationOf(signer) === undefined;
   }
 
   #revocationOf(certificate: X509Certificate): string | undefined {
@@ -198,22 +215,22 @@ export class SecureNetwork implements Network {
   #verifyClient({ chain, verifyError }: Handshake, security: Security): Secured | string {
     const certificate = chain.at(0);
     const clients = security === 'clients' ? this.#options.clients : undefined;
-    const isSuspect = this.#revoked.length > 0 && this.#requestsCertificate(security);
-    const other: Secured = { isMember: false, ...(isSuspect && { isSuspect }) };
     if (certificate === undefined) {
       if (clients?.required === 'yes') return CERTIFICATE_REQUIRED;
-      if (security !== 'members') return other;
+      if (security !== 'members') return OTHER;
       return 'only cluster members may connect to this port, and no certificate was presented';
     }
     if (verifyError !== undefined) return this.#credentials.refusalOf(certificate, verifyError);
     if (isMember(certificate)) return this.#revocationOf(certificate) ?? MEMBER;
     if (security === 'members') return notOfMember(certificate);
     const login = clients?.logsIn === true ? commonNameOf(certificate) : undefined;
-    return login === undefined ? other : { ...other, login };
+    return login === undefined ? OTHER : { ...OTHER, login };
   }
 
   #onPlain(socket: Socket, received: Uint8Array, handler: ListenHandler, security: Security): void {
-    if (security !== 'clients' && this.#options.allowsPlain) {
+    // On a port for members, a boot id is all that a removed machine would need.
+    const isOpen = security === 'members' ? this.#revoked.length === 0 : security === 'everybody';
+    if (isOpen && this.#options.allowsPlain) {
       this.#plainMembers++;
       const connection = connectionOver(socket, { received });
       if (connection !== undefined) handler.onConnection(connection);
