@@ -321,10 +321,8 @@ export class KeySpace implements LinkOwner {
   #linkTo(node: MapNode): UpstreamLink {
     const { bootId } = node;
     let link = this.#links.get(bootId);
-    const destination = this.#host.destinationOf(node);
-    if (link === undefined || link.isReplacedBy(destination)) {
-      this.#routes = this.#routes.map((route) => (route === link ? undefined : route));
-      link = new UpstreamLink(this.#host.runtime, destination, this);
+    if (link === undefined) {
+      link = new UpstreamLink(this.#host.runtime, this.#host.destinationOf(node), this);
       this.#links.set(bootId, link);
     }
     return link;

@@ -151,9 +151,14 @@ export class KeySpaces {
     const { tenants, routing, busyNodes } = this.#cluster();
     // The node applies the user's ACL too: to commands in scripts, and to the keys that it lists.
     const options = user === undefined ? ['PROXY'] : ['PROXY', 'USER', user];
-    const greeting = routing.endpoints.greetingTo(node, tenants.numberOf(domain), version, options);
+    const space = tenants.numberOf(domain);
+    const current = () => ({
+      way: routing.endpoints.wayTo(node),
+      carry: routing.endpoints.greetingTo(node, space, version, options),
+    });
+    const { way, carry } = current();
     const sinceBusyUs = (): number => busyNodes.sinceBusyUs(node.id);
-    return { way: routing.endpoints.wayTo(node), greeting: [greeting], sinceBusyUs };
+    return { way, greeting: [carry], current, sinceBusyUs };
   }
 
   get routing(): Routing {

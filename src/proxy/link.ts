@@ -8,6 +8,7 @@
  * - An exception while delivering a reply disconnects only that client.
  * - It connects on demand. If it is lost, unanswered requests are returned to its owner.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { CachectlError } from '../model/index.ts';
 import { CLOSING_NOTICE, isSentBack, latin1 } from '../node/index.ts';
 import { encodeRequest, ReplySkimmer, SKIMMED_ERROR } from '../base/resp/index.ts';
@@ -47,11 +48,21 @@ export interface Destination {
   /** The commands that identify the proxy and select the database. */
   readonly greeting: ReadonlyArray<readonly string[]>;
   /**
+   * The way and the first command as they are now. A node's TLS port is learned after its address,
+   * and the proof of membership changes with the certificate and the feature version.
+   */
+  readonly current?: () => Approach;
+  /**
    * How long ago the node was last inside a long script or transaction: no timeout runs during one.
    */
   readonly sinceBusyUs: () => number;
   /** Receives the node's pushes. */
   readonly onPush?: (push: Uint8Array) => void;
+}
+
+interface Approach {
+  readonly way: Destination['way'];
+  readonly carry: readonly string[];
 }
 
 /** The owner of a link. */
@@ -76,12 +87,11 @@ const ERROR_MARK = 0x2d;
 const PUSH_MARK = 0x3e;
 
 export class UpstreamLink implements ConnectionHandler {
-  /** `host:port` */
-  readonly name: string;
-  readonly #security: Security;
+  readonly #destination: Destination;
+  #approach: Approach;
   readonly #runtime: ProxyRuntime;
   readonly #owner: LinkOwner;
-  readonly #dialer: Dialer;
+  #dialer: Dialer;
   readonly #sent: SentRequests;
   readonly #onPush: ((push: Uint8Array) => void) | undefined;
   readonly #sinceBusyUs: () => number;
@@ -108,25 +118,32 @@ export class UpstreamLink implements ConnectionHandler {
 
   constructor(runtime: ProxyRuntime, destination: Destination, owner: LinkOwner) {
     const { way, greeting, onPush, sinceBusyUs } = destination;
-    const [address, security] = way;
-    this.name = `${address.host}:${address.port}`;
-    this.#security = security;
+    this.#destination = destination;
+    this.#approach = { way, carry: greeting[0] };
     this.#runtime = runtime;
     this.#owner = owner;
     this.#onPush = onPush;
     this.#sinceBusyUs = sinceBusyUs;
     this.#sent = new SentRequests(owner.inFlight);
+    this.#dialer = this.#newDialer();
+  }
+
+  #newDialer(): Dialer {
+    const runtime = this.#runtime;
+    const { way, carry } = this.#approach;
+    const [address, security] = way;
     const network: Pick<ProxyRuntime['network'], 'connect'> = {
       connect: (to, handler) => runtime.network.connect(to, handler, security),
     };
+    const greeting = this.#destination.greeting.with(0, carry);
     const purpose = { role: 'primary', tracks: false, greeting } as const;
-    this.#dialer = new Dialer(
-      { ...runtime, network },
-      address,
-      undefined,
-      purpose,
-      CONNECT_TIMEOUT_MS,
-    );
+    return new Dialer({ ...runtime, network }, address, undefined, purpose, CONNECT_TIMEOUT_MS);
+  }
+
+  /** `host:port` */
+  get name(): string {
+    const [{ host, port }] = this.#approach.way;
+    return `${host}:${port}`;
   }
 
   /** Whether its clients must wait, so that a slow node does not use up the shared limit. */
@@ -135,12 +152,6 @@ export class UpstreamLink implements ConnectionHandler {
     if (bytes < BYTES_FREE) return count >= REQUESTS_MAX;
     const { inFlight } = this.#owner;
     return count >= REQUESTS_MAX || inFlight.bytes >= inFlight.bytesMax;
-  }
-
-  /** Whether it is unused and outdated: a node's TLS port is learned after its address. */
-  isReplacedBy({ way: [{ host, port }, security] }: Destination): boolean {
-    const isSame = this.name === `${host}:${port}` && this.#security === security;
-    return !isSame && this.#connection === undefined && this.isIdle;
   }
 
   get isIdle(): boolean {
@@ -304,6 +315,11 @@ export class UpstreamLink implements ConnectionHandler {
   }
 
   #dial(): void {
+    const approach = this.#destination.current?.() ?? this.#approach;
+    if (!isDeepStrictEqual(approach, this.#approach)) {
+      this.#approach = approach;
+      this.#dialer = this.#newDialer();
+    }
     const isBegun = this.#dialer.dial({
       onReady: (connection, replies) => {
         const [clientId] = replies;

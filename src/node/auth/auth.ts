@@ -137,12 +137,11 @@ export class Auth {
     );
   }
 
-  /** Closes the forwarding connections that may be those of a machine that was just removed. */
-  closeRemoved(): void {
-    for (const session of [...this.#host.node.sessions.values()]) {
-      const { origin, login } = session;
-      if (origin.isShared && !this.#isMember(session, login.memberProof)) session.destroy();
-    }
+  /** The forwarding connections that may be those of a removed machine. */
+  unproven(): Session[] {
+    return [...this.#host.node.sessions.values()].filter(
+      (session) => session.origin.isShared && !this.#isMember(session, session.login.memberProof),
+    );
   }
 
   /** The entry namespace. While that does not exist, clients are refused: see `#whyNowhere`. */

@@ -36,8 +36,6 @@ import type { TenantState } from '../tenants/tenant-state.ts';
 import type { TenantLimits } from '../admission/tenant-limits.ts';
 import type { Tenants } from '../tenants/tenants.ts';
 
-/** The command with which a node opens a forwarding connection. */
-
 /** The time that a client needs to refresh its slot map. */
 const MAP_AGAIN_US = 1_000_000;
 

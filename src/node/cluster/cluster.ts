@@ -51,7 +51,7 @@ import type { MetaLinkHandler } from './meta-link-handler.ts';
 import type { ConfirmFences, ReportPositions } from './push-answers.ts';
 import { Durability, mustStay } from '../replication/durability.ts';
 import { GracefulShutdown } from './graceful-shutdown.ts';
-import { dismissProxies } from './dismiss-proxies.ts';
+import { closeUnproven, dismissProxies } from './dismiss-proxies.ts';
 import { Publications } from './publications.ts';
 import { PushedSettings } from './pushed-settings.ts';
 import { replicationOptionsOf } from './replication-options.ts';
@@ -509,7 +509,7 @@ export class Cluster implements MetaLinkHandler {
 
   onAccess(push: Push<'access'>): void {
     this.outage.note({ access: push });
-    if (this.users.take(push)) this.auth.closeRemoved();
+    if (this.users.take(push)) closeUnproven(this.auth.unproven(), this.featureVersion);
     this.auth.usersLearnt();
   }
 

@@ -1,4 +1,4 @@
-/** A stopping node's last word to the proxies. */
+/** Closes the connections of proxies so that they can resend their unanswered requests. */
 import { hasFeature } from '../../model/index.ts';
 import type { Session } from '../connection/session.ts';
 import { CLOSING_NOTICE } from '../routing/proxied.ts';
@@ -15,4 +15,13 @@ export function dismissProxies(sessions: Iterable<Session>, featureVersion: numb
     session.push((out) => out.append(Buffer.from(CLOSING_NOTICE)));
     session.close();
   }
+}
+
+/**
+ * Closes forwarding connections after a removal. Some are those of remaining members: they were opened
+ * before the upgrade was finalized, or with a certificate that has since expired.
+ */
+export function closeUnproven(sessions: readonly Session[], featureVersion: number): void {
+  dismissProxies(sessions, featureVersion);
+  for (const session of sessions) if (!session.isClosing) session.destroy();
 }

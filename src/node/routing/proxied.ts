@@ -27,8 +27,8 @@ const MOVED = /^MOVED \d+ \S+$/;
  * strict, because scripts can return similar errors.
  */
 export function isSentBack(error: string): boolean {
-  const { down, notServed } = CLUSTER_ERRORS;
-  return error === AGAIN || error === down || error === notServed || MOVED.test(error);
+  const { down, notServed, onlyTls } = CLUSTER_ERRORS;
+  return [AGAIN, down, notServed, onlyTls].includes(error) || MOVED.test(error);
 }
 
 /** Marks the slot's shard as returned on this connection, and gives the error for the proxy. */

@@ -5,6 +5,7 @@ import {
   OutputBuffer,
   type Connection,
   type Runtime,
+  type Membership,
   type Network,
 } from '../../../src/base/runtime/index.ts';
 import type { SimProcess } from '../../../src/sim/kernel/process.ts';
@@ -59,6 +60,8 @@ export interface NodeWorldOptions {
   readonly receivesDetails?: boolean;
   /** Whether the tenants are pushed before the first client connects. Default: true. */
   readonly knowsTenants?: boolean;
+  /** The simulated network has no certificates, and so none of its own. */
+  readonly membership?: Membership;
 }
 
 /** A frame that the follower received: its name and its arguments, decoded as Latin-1. */
@@ -239,6 +242,8 @@ export class NodeWorld extends SimWorld {
       ...(walkBuckets === undefined ? {} : { walkBuckets }),
     });
     const timed = withSlowClock(runtime, this.node, tickUs);
+    const { membership } = this.#options;
+    if (membership !== undefined) Object.assign(timed.network, { membership });
     this.runNode('node', timed, { ...options, rules }, { hasScriptTime: true, processFacts });
   }
 }
