@@ -470,7 +470,7 @@ export const PUSHES = {
   guardrails: z.strictObject({ records: z.array(guardrailsSchema) }),
   /** Not below feature version 2. */
   functions: functionsPushSchema,
-  /** All known TLS ports. Sent to nodes that have one themselves. */
+  /** The TLS ports, if any, of each member that has reported. Sent to members with a certificate. */
   'secure-ports': z.strictObject({ nodes: z.array(securePortSchema) }),
   /** In force until the next push, or for `ttlMs` if the tenant is idle. */
   quotas: z.strictObject({ ttlMs: count, shares: z.array(quotaShareSchema) }),

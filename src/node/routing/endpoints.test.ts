@@ -34,6 +34,21 @@ test.each([
   },
 );
 
+test('a proxy without a TLS port is reached in plaintext, although the nodes serve only TLS', () => {
+  const book = new EndpointBook(self, () => undefined);
+  const proxy = { ...other, id: nodeIdOfName('x2'), memoryBytes: 0 };
+  book.takeNodes([other, proxy]);
+  book.takePorts([{ id: other.id, port: 7400, isOnly: true }, { id: proxy.id }]);
+  expect(book.wayTo(proxy)).toEqual([at(7400), 'plain']);
+});
+
+test('a greeting omits a proof for which the node would close the connection', () => {
+  const greetingWith = (bytes: number) =>
+    new EndpointBook(self, () => 'p'.repeat(bytes)).greetingTo(other, 0, 2);
+  expect(greetingWith(16_384)).toContain('MEMBER');
+  expect(greetingWith(16_385)).toEqual(['carry', other.bootId, '0', '2']);
+});
+
 test('a member without a certificate uses plaintext at once', () => {
   expect(new EndpointBook(self, undefined).wayTo(other)).toEqual([at(7400), 'plain']);
 });

@@ -6,10 +6,12 @@
  * answering node, which forwards requests to it: see `client-compat/forwarders.ts`.
  */
 import { isProxy, type MapNode, type NodeId, type SecurePort } from '../../model/index.ts';
+import { UNAUTHENTICATED_ARGUMENT_BYTES_MAX } from '../../base/resp/index.ts';
 import type { Address, Security } from '../../base/runtime/index.ts';
 import { replicaEndpointOf } from './replica-identity.ts';
 import type { TopologyNode } from './topology.ts';
 
+/** The command with which a node or proxy opens a forwarding connection. */
 export const CARRY = 'carry';
 
 /** The addresses for either plaintext or TLS clients. */
@@ -71,7 +73,8 @@ export class EndpointBook {
   /** The address and security for forwarding requests to a node. */
   wayTo({ id, host, port }: MapNode): readonly [Address, Security] {
     // The map can arrive first. Its port may be a TLS port, and the greeting holds a credential.
-    const secure = this.#ports.get(id)?.port ?? (this.#expectsPlain() ? undefined : port);
+    const listed = this.#ports.get(id) ?? (this.#expectsPlain() ? undefined : { port });
+    const secure = listed?.port;
     const isSecure = this.#prove !== undefined && secure !== undefined;
     return isSecure ? [{ host, port: secure }, 'members'] : [{ host, port }, 'plain'];
   }
@@ -85,14 +88,16 @@ export class EndpointBook {
   ): string[] {
     const proof = this.#prove?.(bootId);
     const greeting = [CARRY, bootId, String(space), String(version), ...options];
-    return proof === undefined ? greeting : [...greeting, 'MEMBER', proof];
+    // A certificate with hundreds of hosts must still work where no proof is needed.
+    const fits = proof !== undefined && proof.length <= UNAUTHENTICATED_ARGUMENT_BYTES_MAX;
+    return fits ? [...greeting, 'MEMBER', proof] : greeting;
   }
 
-  /** Where all nodes serve only TLS, one that is not listed has just joined. */
+  /** A member that is not listed has just joined. Leaders up to 0.2.0 also omit those without TLS. */
   #expectsPlain(): boolean {
-    const listed = this.#nodes.flatMap((node) =>
-      isProxy(node) ? [] : (this.#ports.get(node.id) ?? []),
-    );
+    const listed = this.#nodes
+      .flatMap((node) => (isProxy(node) ? [] : (this.#ports.get(node.id) ?? [])))
+      .filter(({ port }) => port !== undefined);
     return (
       this.#knowsPorts && (listed.length === 0 || listed.some(({ isOnly }) => isOnly !== true))
     );

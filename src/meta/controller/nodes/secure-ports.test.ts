@@ -24,3 +24,14 @@ test('a new leader waits for a late node before it sends the list of TLS ports',
   }
   expect(pushed).toEqual([{ nodes: [early.secure, late.secure] }]);
 });
+
+test('a member without a TLS port is listed once it has reported', () => {
+  const id = nodeIdOfName('a');
+  const ports = new SecurePorts(0);
+  const pushed: unknown[] = [];
+  const session = { push: (_topic: string, body: unknown) => pushed.push(body) > 0 };
+  const details = { id, certificateEndsMs: 1 };
+  ports.take(details);
+  ports.notify([{ details, session }], { isAnyUnheard: () => false }, 2_000_000);
+  expect(pushed).toEqual([{ nodes: [{ id }] }]);
+});

@@ -32,11 +32,11 @@ export class SecurePorts {
     return this.#isSettled;
   }
 
-  take({ id, secure }: NodeDetailsCall): void {
+  /** A member without a TLS port is listed too, to tell it from one that has not reported yet. */
+  take({ id, secure = { id } }: NodeDetailsCall): void {
     const before = this.#ports.get(id);
     if (JSON.stringify(before) === JSON.stringify(secure)) return;
-    if (secure === undefined) this.#ports.delete(id);
-    else this.#ports.set(id, secure);
+    this.#ports.set(id, secure);
     this.#version++;
   }
 
