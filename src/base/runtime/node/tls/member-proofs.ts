@@ -13,9 +13,9 @@ const PROOFS_KEPT = 4096;
 
 const signedText = (bootId: string): Buffer => Buffer.from(`cachectl member proof for ${bootId}`);
 
-/** EdDSA keys take no separate digest. */
-const digestFor = (key: KeyObject): string | null =>
-  key.asymmetricKeyType?.startsWith('ed') === true ? null : 'sha256';
+/** Other keys, such as Ed25519 and RSA-PSS, determine their digest, and can refuse another. */
+const digestFor = ({ asymmetricKeyType: type }: KeyObject): string | null =>
+  type === 'rsa' || type === 'ec' ? 'sha256' : null;
 
 export class MemberProofs {
   readonly #credentials: Credentials;

@@ -188,8 +188,28 @@ describe.each(STACKS)('with the %s stack', (stack) => {
       expect(await say(plain, therePort)).toBe('-ERR this port speaks TLS\r\n');
       expect(await say(there, plainPort)).toBe('the server does not speak TLS at this port');
       expect(going.tls.plainMembers).toBe(2);
-      going.revoke([{ name: 'n9', notBeforeMs: 0 }]);
-      expect(await say(plain, goingPort)).toBe('-ERR this port speaks TLS\r\n');
+    });
+
+    it('ends on a port for members with a removal, also for open connections', async () => {
+      const { network } = await secureNetwork({ allowsPlain: true }, files);
+      const port = await echo(network, 'members');
+      const open = connectPlainly({ ...ANY, port }).on('error', () => {});
+      onTestFinished(() => void open.destroy());
+      open.write('hello');
+      await once(open, 'data');
+      network.revoke([{ name: 'n9', notBeforeMs: 0 }]);
+      await expect.poll(() => open.closed).toBe(true);
+      expect(await say(plain, port)).toBe('-ERR this port speaks TLS\r\n');
+    });
+
+    it('is not tried after a removal because a member has reset a handshake', async () => {
+      const { network } = await secureNetwork({ allowsPlain: true }, files);
+      const port = await echo(plain, 'plain', (connection) => connection.destroy());
+      await say(network, port);
+      expect(network.tls.plainMembers).toBe(1);
+      network.revoke([{ name: 'n9', notBeforeMs: 0 }]);
+      await say(network, port);
+      expect(network.tls.plainMembers).toBe(1);
     });
   });
 

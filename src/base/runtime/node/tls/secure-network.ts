@@ -70,6 +70,8 @@ export class SecureNetwork implements Network, Membership {
   readonly #plainUntilMs = new Map<string, number>();
   /** Open connections that have peer certificates, to recheck after a reload. */
   readonly #certified = new Set<Handshake>();
+  /** Open plaintext connections to a port for members. A removal closes them. */
+  readonly #uncertified = new Set<Connection>();
   #plainMembers = 0;
   #revoked: readonly RevokedName[] = [];
 
@@ -96,6 +98,8 @@ export class SecureNetwork implements Network, Membership {
     for (const handshake of this.#certified) {
       if (this.#revocationOf(handshake.chain[0]) !== undefined) handshake.destroy();
     }
+    for (const connection of this.#uncertified) connection.destroy();
+    this.#plainUntilMs.clear();
     return true;
   }
 
@@ -151,8 +155,10 @@ export class SecureNetwork implements Network, Membership {
     let attempt: ConnectAttempt | undefined;
     const shaking = this.#stack.connect(tcp, {
       onFailed: (error) => {
-        // Some plaintext servers just close the connection.
-        const isPlain = isInPlainText(error) || error.code === 'ECONNRESET';
+        // Some plaintext servers just close the connection. So does a member that is killed, and
+        // after a removal it would refuse plaintext when it is back.
+        const isReset = error.code === 'ECONNRESET' && this.#revoked.length === 0;
+        const isPlain = isInPlainText(error) || isReset;
         if (this.#options.allowsPlain && isPlain) {
           this.#plainUntilMs.set(name, Date.now() + PLAIN_MS);
           attempt = this.#connectPlainly(address, handler);
@@ -233,7 +239,10 @@ export class SecureNetwork implements Network, Membership {
     if (isOpen && this.#options.allowsPlain) {
       this.#plainMembers++;
       const connection = connectionOver(socket, { received });
-      if (connection !== undefined) handler.onConnection(connection);
+      if (connection === undefined) return;
+      if (security === 'members') this.#uncertified.add(connection);
+      socket.once('close', () => this.#uncertified.delete(connection));
+      handler.onConnection(connection);
       return;
     }
     this.#refused(socket.remoteAddress, 'it does not speak TLS');
