@@ -9,9 +9,14 @@ export class BackgroundUse {
   /** Allocated on first use, since few tenants have any. */
   #rates: readonly RecentRate[] | undefined;
 
-  /** To be called about every quarter of a second while the tenant is active. */
-  sample(nowUs: number): void {
-    const counts = [this.operations, this.bytes, this.cpuUs];
+  /**
+   * To be called about every quarter of a second while the tenant is active.
+   *
+   * @param bytesOwed these count when they are repaid. One batch can take seconds of a small quota, and
+   *   the node must keep its share meanwhile.
+   */
+  sample(nowUs: number, bytesOwed: number): void {
+    const counts = [this.operations, this.bytes - bytesOwed, this.cpuUs];
     if (this.#rates === undefined && counts.every((count) => count === 0)) return;
     this.#rates ??= counts.map(() => {
       const rate = new RecentRate();

@@ -445,7 +445,7 @@ export class TenantState {
     this.#demandRate.sample(this.#demand, nowUs);
     this.#bytesRate.sample(this.bytesMoved - this.background.bytes, nowUs);
     this.cpuQuota?.sample(nowUs);
-    this.background.sample(nowUs);
+    this.background.sample(nowUs, this.#bytesAllowed?.spareDebt(nowUs) ?? 0);
   }
 
   /** Reported as demand, so that the node keeps a share to repay it with. */

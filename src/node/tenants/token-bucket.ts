@@ -96,6 +96,12 @@ export class TokenBucket {
     this.#spare = Math.max(this.#spare - count, -this.#debtMax);
   }
 
+  /** The tokens that background work has used and not yet repaid. */
+  spareDebt(nowUs: number): number {
+    if (nowUs !== this.#filledAtUs) this.#fill(nowUs);
+    return Math.max(0, -this.#spare);
+  }
+
   /** The least time until background work is out of debt; 0 if it is. */
   spareWaitMs(nowUs: number): number {
     if (nowUs !== this.#filledAtUs) this.#fill(nowUs);

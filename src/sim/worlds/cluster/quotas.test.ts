@@ -13,6 +13,8 @@ const VALUE_BYTES = 1000;
 /** How often clients send a batch: under the quota, and in a flood. */
 const BATCH_MS = 100;
 const FLOOD_MS = 25;
+/** About as many as an import sends at once. */
+const BATCH_WRITES = 180;
 
 type Quotas = Omit<OperationInput<'tenant.create'>, 'name'>;
 
@@ -72,6 +74,30 @@ class QuotaWorld extends AdminWorld {
     return count([client], 'v') / seconds / QPS;
   }
 
+  /** Writes in pipelines, and repeats the refused writes, as an import does. Returns their rate. */
+  restore(members: readonly string[], writes: number): number {
+    const writers = members.map((member) => {
+      const [client] = this.pool(member, 1);
+      client.send(['CLIENT', 'SETINFO', 'LIB-NAME', BACKGROUND_LIBRARY]);
+      return { client, request: ['SET', this.#keyAt(member), 'v'.repeat(VALUE_BYTES)], open: 0 };
+    });
+    this.run(100);
+    let ms = 0;
+    for (let written = 0; written < writes; written += BATCH_WRITES) {
+      for (const writer of writers) writer.open = BATCH_WRITES / members.length;
+      while (writers.some(({ open }) => open > 0)) {
+        for (const { client, request, open } of writers) {
+          client.replies.length = 0;
+          client.send(...Array.from({ length: open }, () => request));
+        }
+        for (; writers.some(({ client, open }) => client.replies.length < open); ms += 10)
+          this.run(10);
+        for (const writer of writers) writer.open -= count([writer.client], 'OK');
+      }
+    }
+    return (1000 * writes) / ms;
+  }
+
   /** @param parts reads per second for each member, as a fraction of `QPS` */
   read(seconds: number, parts: Readonly<Record<string, number>>, stepMs: number): number[] {
     return Array.from({ length: (seconds * 1000) / stepMs }, () => {
@@ -106,6 +132,14 @@ const RATES: ReadonlyArray<readonly [string, Quotas]> = [
   ['operations', { maxQps: QPS }],
   ['bandwidth', { maxBandwidthBytes: QPS * (VALUE_BYTES + 30) }],
 ];
+
+test.each([1, 3])('an import at %i nodes gets most of a small bandwidth quota', (nodes) => {
+  const world = new QuotaWorld(0, { maxBandwidthBytes: 100 * (VALUE_BYTES + 30) });
+  world.restore(NODES.slice(0, nodes), 2 * BATCH_WRITES);
+  const perSecond = world.restore(NODES.slice(0, nodes), 6 * BATCH_WRITES);
+  expect(perSecond).toBeGreaterThan(70);
+  expect(perSecond).toBeLessThan(110);
+});
 
 const evenly = (members: readonly string[], part: number): Record<string, number> =>
   Object.fromEntries(members.map((member) => [member, part / members.length]));
