@@ -30,6 +30,8 @@ export interface Report {
   readonly above?: (room: number | undefined) => readonly string[];
   /** The names of the listed items, for `-o name`. */
   readonly names: readonly string[];
+  /** For machines: what `view` says and `data` has no place for. */
+  readonly warnings?: readonly string[];
 }
 
 /** One cell for each column. An empty one is shown as `-`. */
@@ -53,7 +55,7 @@ export function envelopeOf(report: Report, warnings: readonly string[]): Envelop
     apiVersion: 'cachectl/v1',
     kind: report.kind,
     data: report.data,
-    warnings,
+    warnings: [...warnings, ...(report.warnings ?? [])],
     error: null,
   };
 }

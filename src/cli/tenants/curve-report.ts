@@ -72,5 +72,6 @@ export function adviceReport(
         ? 'No tenant could release memory or would gain much from more.'
         : lines.join('\n'),
     names: [...new Set(advice.map(({ tenant }) => tenant))],
+    warnings: unknown.map((tenant) => `no advice yet for tenant '${tenant}': ${NO_ESTIMATE}`),
   };
 }
