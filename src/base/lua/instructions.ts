@@ -53,6 +53,7 @@ export const load = loadBy(0x28);
 export const loadLong = loadBy(0x29);
 export const loadDouble = loadBy(0x2b);
 export const loadByte = loadBy(0x2d);
+export const loadOf = (type: number, address: Code): Code => loadBy(0x28 + I32 - type)(address);
 export const store = (type: number, address: Code, value: Code): Code => [
   ...[...address, ...value],
   ...[0x36 + I32 - type, 0, 0],

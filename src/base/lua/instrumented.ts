@@ -1,5 +1,5 @@
 /**
- * Reads the WebAssembly build of Lua 5.1, and instruments it. That takes a tenth of a second, so the
+ * Reads the WebAssembly build of Lua 5.1, and instruments it. That takes a quarter of a second, so the
  * bundle has the result in place of this file: see `scripts/program.ts`.
  */
 import { hash } from 'node:crypto';

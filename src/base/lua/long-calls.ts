@@ -5,6 +5,7 @@
 import { copyBytes } from '../runtime/index.ts';
 import type { LuaExports } from './interpreter.ts';
 import type { LuaMachine } from './machine.ts';
+import type { HostSteps } from './suspension/host-calls.ts';
 
 /** The most that is copied without a chance to suspend. */
 export const PIECE_BYTES = 256 * 1024;
@@ -33,13 +34,6 @@ export class LongCalls {
     this.#enter((state) => this.#exports.lua_createtable(state, items, fields));
   }
 
-  /** Pushes an array of `count` nils, and calls `next`. See `HostCalls.callThen`. */
-  newTableThen(count: number, next: () => number): number {
-    const { calls } = this.#lua;
-    this.newTable(count, 0);
-    return calls.isSuspended ? calls.continueWith(next) : next();
-  }
-
   pushBytes(bytes: Uint8Array, start: number, end: number): void {
     const lua = this.#lua;
     const address = lua.scratchFor(end - start);
@@ -47,28 +41,21 @@ export class LongCalls {
     this.#enter((state) => this.#exports.lua_pushlstring(state, address, end - start), end - start);
   }
 
-  /** Pushes a long string, and calls `next`. See `HostCalls.callThen`. */
-  pushThen(bytes: Uint8Array, next: () => number): number {
+  /** Pushes a long string. */
+  *push(bytes: Uint8Array): HostSteps {
     const address = this.#lua.scratchFor(bytes.length);
-    return this.copyThen(bytes, address, () => {
-      this.#lua.pushPart(address, bytes.length);
-      return next();
-    });
+    yield* this.copy(bytes, address);
+    this.#lua.pushPart(address, bytes.length);
   }
 
-  /** Copies the bytes into the machine's memory, and calls `next`. See `HostCalls.callThen`. */
-  copyThen(bytes: Uint8Array, address: number, next: () => number, from = 0): number {
-    const lua = this.#lua;
-    const { calls } = lua;
-    for (let at = from; at < bytes.length;) {
+  /** Copies the bytes into the machine's memory. */
+  *copy(bytes: Uint8Array, address: number): HostSteps {
+    for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
       const length = Math.min(PIECE_BYTES, bytes.length - at);
-      copyBytes(bytes, at, lua.heap.bytes, address + at, length);
-      lua.charge(length * FRESH_PRICE);
-      at += length;
-      if (calls.isSuspensionDue && calls.canSuspend)
-        return calls.suspendThen(() => this.copyThen(bytes, address, next, at));
+      copyBytes(bytes, at, this.#lua.heap.bytes, address + at, length);
+      this.#lua.charge(length * FRESH_PRICE);
+      yield;
     }
-    return next();
   }
 
   /** Raises the error of setting a key that is nil or NaN. Its handler may take long. */

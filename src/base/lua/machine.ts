@@ -276,7 +276,7 @@ export class LuaMachine extends LuaStack {
   /** Like `load`, in a host function. See `HostCalls.callThen`. */
   loadThen(program: Uint8Array, name: string, next: (isLoaded: boolean) => number): number {
     const { address, compile } = this.#compiler(program, name);
-    return this.long.copyThen(program, address, () =>
+    return this.calls.stepsThen(this.long.copy(program, address), () =>
       this.calls.callThen(compile, (status) => next(this.#loaded(status))),
     );
   }

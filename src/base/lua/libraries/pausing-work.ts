@@ -42,17 +42,13 @@ export class PausingWork extends Continuations {
     const isGrowing = number > ENTRIES_AT_ONCE && ((number - 1) & (number - 2)) === 0;
     if (isGrowing) this.#lua.long.set(-2, number);
     else this.#lua.setItem(-2, number);
-    return !isGrowing || this.#goesOn();
+    return !isGrowing || !this.#lua.calls.isSuspended;
   }
 
   /** The same for a valid key and a value. */
   setPair(number: number): boolean {
     if (number > ENTRIES_AT_ONCE) this.#lua.long.set(-3);
     else this.#lua.setPair(-3);
-    return this.#goesOn();
-  }
-
-  #goesOn(): boolean {
     return !this.#lua.calls.isSuspended;
   }
 
@@ -86,7 +82,7 @@ export class PausingWork extends Continuations {
   }
 
   #returnLong(out: OutputBuffer): number {
-    return this.#lua.long.pushThen(out.view(), () => {
+    return this.#lua.calls.stepsThen(this.#lua.long.push(out.view()), () => {
       out.clear();
       return 1;
     });

@@ -7,6 +7,9 @@ import { CallStack, type Continuation } from './call-stack.ts';
 /** Leaves a host function whose error handler was suspended. The function would never continue. */
 const ABANDONED = new Error('a host function has raised an error');
 
+/** Yields where the program may be suspended, and after each call that may have suspended it. */
+export type HostSteps = Generator<undefined, void>;
+
 export class HostCalls extends CallStack {
   /** The `lua_State` of the running program or coroutine. */
   state = 0;
@@ -53,6 +56,15 @@ export class HostCalls extends CallStack {
   suspendThen(next: Continuation): number {
     this.suspend();
     return this.continueWith(next);
+  }
+
+  /** Runs the steps, and calls `next`. The host function must return what this returns. */
+  stepsThen(steps: HostSteps, next: () => number): number {
+    while (steps.next().done !== true) {
+      if (this.isSuspensionDue && this.canSuspend) this.suspend();
+      if (this.isSuspended) return this.continueWith(() => this.stepsThen(steps, next));
+    }
+    return next();
   }
 
   /** Makes a call that raises an error. The handler of `xpcall` runs within it, for any time. */

@@ -9,38 +9,15 @@
  * The technique is that of Pettyjohn et al., "Continuations from Generalized Stack Inspection"
  * (ICFP 2005). It needs nothing beyond WebAssembly 1.0.
  */
-import { invariant, OutputBuffer } from '../../runtime/index.ts';
+import { invariant } from '../../runtime/index.ts';
 import { functionsReaching } from '../call-graph.ts';
-import {
-  call,
-  END,
-  int,
-  isEqual,
-  load,
-  NO_RESULT,
-  sized,
-  store,
-  unsigned,
-  when,
-  zeroOf,
-  type Code,
-} from '../instructions.ts';
-import {
-  HEADER_BYTES,
-  OP,
-  readBodies,
-  Reader,
-  readImports,
-  readLocals,
-  readSections,
-  SECTION,
-  type Body,
-} from '../wasm-reader.ts';
-import { FunctionParser, type ModuleFacts, type Signature } from './function-tree.ts';
-import { FunctionWriter } from './function-writer.ts';
+import * as wasm from '../instructions.ts';
+import { OP, readBodies, Reader, readImports, readSections, SECTION } from '../wasm-reader.ts';
+import type { Signature } from './flat-function.ts';
+import { versionsOf } from './function-writer.ts';
 import { ADDRESS, RESUME_EXPORT } from './layout.ts';
 
-const FUNCTION_BYTES = 64 * 1024;
+const { END, NO_RESULT, int, isEqual, load, sized, store, unsigned, when, zeroOf } = wasm;
 
 /**
  * @param suspending the imports that may suspend the program, as may any indirect call. The first
@@ -48,67 +25,53 @@ const FUNCTION_BYTES = 64 * 1024;
  */
 export function suspendable(binary: Uint8Array, suspending: readonly string[]): Uint8Array {
   const sections = readSections(binary);
-  const contentOf = (id: number): Uint8Array => sections.get(id) ?? Uint8Array.of(0);
-  const types = readTypes(new Reader(contentOf(SECTION.type)));
-  const imports = readImports(contentOf(SECTION.import));
-  const declared = new Reader(contentOf(SECTION.function));
-  const typeIndexes = [
-    ...imports.functions.map(({ type }) => type),
-    ...declared.list(() => declared.number()),
-  ];
-  const bodies = readBodies(contentOf(SECTION.code), imports.functions.length);
-  const saveImport = imports.functions.findIndex(({ name }) => name === suspending[0]);
-  const module: ModuleFacts = {
-    types,
-    functions: typeIndexes.map((index) => types[index]),
-    globals: [...imports.globals, ...readGlobals(new Reader(contentOf(SECTION.global)))],
-    maySuspend: functionsReaching(binary, suspending),
-  };
+  const types = readTypes(new Reader(sections.get(SECTION.type) ?? Uint8Array.of(0)));
+  const imports = readImports(sections.get(SECTION.import)).functions;
+  const declared = new Reader(sections.get(SECTION.function) ?? Uint8Array.of(0));
+  const typeIndexes = imports
+    .map(({ type }) => type)
+    .concat(declared.list(() => declared.number()));
+  const functions = typeIndexes.map((index) => types[index]);
+  const module = { types, functions, maySuspend: functionsReaching(binary, suspending) };
+  const saveImport = imports.findIndex(({ name }) => name === suspending[0]);
   const ordinary: Uint8Array[] = [];
-  const resuming: Body[] = [];
-  const out = new OutputBuffer(FUNCTION_BYTES);
-  for (const body of bodies) {
-    if (!module.maySuspend[body.index]) {
-      ordinary.push(body.code);
+  const added: Uint8Array[] = [];
+  /** The export calls the resuming version of the saved frame's function, and stores its result. */
+  const cases: wasm.Code[] = [];
+  for (const { index, code } of readBodies(sections.get(SECTION.code), imports.length)) {
+    if (!module.maySuspend[index]) {
+      ordinary.push(code);
       continue;
     }
-    const writer = writerOf(body, module, saveImport, out);
-    const write = (isResuming: boolean): Uint8Array => {
-      out.length = 0;
-      writer.write(isResuming);
-      return out.bytes.slice(0, out.length);
-    };
-    ordinary.push(write(false));
-    resuming.push({ index: body.index, code: write(true) });
+    const [own, resuming] = versionsOf(code, index, module, saveImport);
+    const { params, result } = functions[index];
+    const called = wasm.call(typeIndexes.length, ...params.map(zeroOf));
+    const stored = result === NO_RESULT ? called : store(result, int(ADDRESS.result), called);
+    cases.push(when(isEqual(load(int(ADDRESS.function)), int(index)), stored, [OP.return]));
+    ordinary.push(own);
+    added.push(resuming);
+    typeIndexes.push(typeIndexes[index]);
   }
   const plainType = types.findIndex((it) => it.params.length === 0 && it.result === NO_RESULT);
   invariant(plainType >= 0, 'the module has no type without parameters and results');
-  const addedTypes = [...resuming.map(({ index }) => typeIndexes[index]), plainType];
-  const resumeIndex = typeIndexes.length + resuming.length;
-  const resumeExport = [...sized([...Buffer.from(RESUME_EXPORT)]), 0, ...unsigned(resumeIndex)];
-  const codes = [...ordinary, ...resuming.map(({ code }) => code), resumeCode(resuming, module)];
-  const changed = new Map<number, Uint8Array>([
-    [SECTION.function, extended(contentOf(SECTION.function), addedTypes.map(unsigned))],
-    [SECTION.export, extended(contentOf(SECTION.export), [resumeExport])],
-    [SECTION.code, Buffer.concat([bytesOf(codes.length), ...codes.flatMap(withSize)])],
-  ]);
-  return Buffer.concat([
-    binary.subarray(0, HEADER_BYTES),
-    ...[...sections].flatMap(([id, content]) => [
-      Uint8Array.of(id),
-      ...withSize(changed.get(id) ?? content),
-    ]),
-  ]);
+  const codes = [...ordinary, ...added, Uint8Array.from([0, ...cases.flat(), END])];
+  const resume = [...sized([...Buffer.from(RESUME_EXPORT)]), 0, ...unsigned(typeIndexes.length)];
+  const ownTypes = [...typeIndexes.slice(imports.length), plainType];
+  sections.set(SECTION.function, Uint8Array.from(wasm.list(ownTypes.map(unsigned))));
+  sections.set(SECTION.export, extended(sections.get(SECTION.export) ?? Uint8Array.of(0), resume));
+  sections.set(SECTION.code, Buffer.concat([bytesOf(codes.length), ...codes.flatMap(withSize)]));
+  const parts = [...sections].flatMap(([id, content]) => [Uint8Array.of(id), ...withSize(content)]);
+  return Buffer.concat([Uint8Array.from(wasm.PREAMBLE), ...parts]);
 }
 
 const bytesOf = (value: number): Uint8Array => Uint8Array.from(unsigned(value));
 const withSize = (content: Uint8Array): Uint8Array[] => [bytesOf(content.length), content];
 
-/** A section's list with further items. */
-function extended(content: Uint8Array, items: readonly Code[]): Uint8Array {
+/** A section's list with one more item. */
+function extended(content: Uint8Array, item: wasm.Code): Uint8Array {
   const reader = new Reader(content);
-  const count = bytesOf(reader.number() + items.length);
-  return Buffer.concat([count, content.subarray(reader.at), Uint8Array.from(items.flat())]);
+  const count = bytesOf(reader.number() + 1);
+  return Buffer.concat([count, content.subarray(reader.at), Uint8Array.from(item)]);
 }
 
 function readTypes(reader: Reader): Signature[] {
@@ -119,41 +82,4 @@ function readTypes(reader: Reader): Signature[] {
     invariant(results.length <= 1, 'the module has a function with several results');
     return { params, result: results.at(0) ?? NO_RESULT };
   });
-}
-
-function readGlobals(reader: Reader): number[] {
-  return reader.list(() => {
-    const type = reader.byte();
-    reader.byte();
-    for (let code = reader.byte(); code !== END; code = reader.byte()) reader.skipOperands(code);
-    return type;
-  });
-}
-
-function writerOf(
-  { index, code }: Body,
-  module: ModuleFacts,
-  saveImport: number,
-  out: OutputBuffer,
-): FunctionWriter {
-  const reader = new Reader(code);
-  const { params, result } = module.functions[index];
-  const locals = [...params, ...readLocals(reader)];
-  const body = new FunctionParser(reader, module, locals).sequence(0);
-  const paramCount = params.length;
-  return new FunctionWriter({ index, code, body, paramCount, locals, result, saveImport }, out);
-}
-
-/** Calls the resuming version of the saved frame's function, and stores its result. */
-function resumeCode(resuming: readonly Body[], { functions }: ModuleFacts): Uint8Array {
-  const cases = resuming.flatMap(({ index }, at) => {
-    const { params, result } = functions[index];
-    const called = call(functions.length + at, ...params.map(zeroOf));
-    return when(
-      isEqual(load(int(ADDRESS.function)), int(index)),
-      result === NO_RESULT ? called : store(result, int(ADDRESS.result), called),
-      [OP.return],
-    );
-  });
-  return Uint8Array.from([0, ...cases, END]);
 }
