@@ -45,6 +45,13 @@ const WORST_OF_MANY = [
   /woken|subscribe|^function/,
 ];
 
+const SUBSCRIBERS = 1000;
+const PUBLISHING_SCRIPT = [
+  'EVAL',
+  "for i = 1, 2000 do redis.call('PUBLISH', 'room', 'event ' .. i) end",
+  '0',
+];
+
 const { values: flags } = parseArgs({
   options: {
     rows: { type: 'string', default: 'commands,many,lua,script,share,memory,failovers' },
@@ -153,6 +160,24 @@ async function measureOneNode(): Promise<void> {
     let error = '';
     const [ms] = await cluster.stallsDuring(async () => (error = await client.send([LONG_SCRIPT])));
     noteStall('the same during a script of 5 s that has written', { ms, title: error }, 25);
+  }
+  if (rows.has('script')) {
+    const subscribers = await cluster.tenant('chat', ['--script-timeout', '10s'], 1 + SUBSCRIBERS);
+    const [publisher] = subscribers.splice(0, 1);
+    for (const subscriber of subscribers) await subscriber.ask(['SUBSCRIBE', 'room']);
+    for (const subscriber of subscribers) subscriber.ignoreInput();
+    let error = '';
+    const [ms] = await cluster.stallsDuring(async () => {
+      error = await publisher.send([PUBLISHING_SCRIPT]);
+      // The last messages follow the reply.
+      await sleep(500);
+    });
+    noteStall(
+      `the same for 2,000 messages to ${SUBSCRIBERS} subscribers`,
+      { ms, title: error },
+      25,
+    );
+    for (const subscriber of subscribers) subscriber[Symbol.dispose]();
   }
   if (rows.has('share')) {
     const label = "a `high` tenant's share beside a `low` one with endless scripts, %";

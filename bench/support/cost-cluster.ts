@@ -58,6 +58,11 @@ export class CostClient implements Disposable {
     await this.#receive(count);
   }
 
+  /** Discards all further replies and messages without parsing them. */
+  ignoreInput(): void {
+    this.#socket.removeAllListeners('data').resume();
+  }
+
   async #receive(count: number): Promise<Reply[]> {
     while (this.#replies.length < count) {
       if (this.#socket.closed) throw new Error('the node has closed the connection');

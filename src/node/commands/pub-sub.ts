@@ -107,8 +107,8 @@ function patternsOf(session: Session, node: NodeParts): number {
   if (audience === undefined) return 0;
   const isOfClient = (name: string): boolean =>
     [...audience.subscribers('pattern', name)].some(({ origin }) => !origin.isShared);
-  announceStall(node, audience.globs.size);
-  return [...audience.globs.keys()].filter(isOfClient).length;
+  announceStall(node, audience.entries.pattern.size);
+  return [...audience.entries.pattern.keys()].filter(isOfClient).length;
 }
 
 /** Node to node: delivers a message that was published on another node. */

@@ -34,7 +34,7 @@ export class Audience<Client extends Subscriber<Client>> {
     pattern: new Map(),
     shardChannel: new Map(),
   };
-  /** The patterns of `entries`, compiled. */
+  /** The patterns of `entries` that do not compile to their own text. */
   readonly globs = new Map<string, Glob>();
   /** The changes in steps that are in progress. */
   unsettled = 0;
@@ -75,7 +75,8 @@ export class Audience<Client extends Subscriber<Client>> {
     const alone = this.#alone.get(client) ?? new Set([client]);
     this.#alone.set(client, alone);
     this.entries[kind].set(name, alone);
-    if (kind === 'pattern') this.globs.set(name, compileGlob(Buffer.from(name, 'latin1')));
+    const glob = kind === 'pattern' ? compileGlob(Buffer.from(name, 'latin1')) : name;
+    if (glob !== name) this.globs.set(name, glob);
   }
 
   remove(client: Client, kind: ChannelKind, name: string): void {

@@ -30,8 +30,8 @@ export function deliveriesOf(
   if (subscribers.size > 0)
     deliveries.push(new Delivery(subscribers, word, [channel, message], key));
   if (kind === 'shardChannel') return deliveries;
-  for (const [pattern, glob] of audience.globs) {
-    if (!matchesGlob(glob, channel)) continue;
+  for (const pattern of audience.entries.pattern.keys()) {
+    if (!matchesGlob(audience.globs.get(pattern) ?? pattern, channel)) continue;
     const parts = [Buffer.from(pattern, 'latin1'), channel, message];
     deliveries.push(new Delivery(audience.subscribers('pattern', pattern), 'pmessage', parts, key));
   }

@@ -25,16 +25,17 @@ export interface GlobOptions {
 export type GlobMatcher = (bytes: Uint8Array, start?: number, end?: number) => boolean;
 
 /**
- * A compiled pattern: a string of parts. A part is a literal byte or one of the codes below, and `SET`
- * is followed by a bit for each byte. A _section_ is a run of parts without a star.
+ * A compiled pattern: a string of parts. A part is `*`, `?`, a literal byte, or `SET` followed by a bit
+ * for each byte. A _section_ is a run of parts without a star.
  *
  * It is one string because a node may keep a million, and the garbage collector visits every object.
+ * Most patterns compile to their own text, which then need not be kept twice.
  */
 export type Glob = string;
 
-const ANY_BYTE = 256;
-const ANY_TEXT = 257;
-const SET = 258;
+/** Added to a literal `*` or `?`. */
+const ESCAPED = 256;
+const SET = 512;
 const SET_CODES = 256 / 16;
 const CODES_A_CALL = 4096;
 
@@ -70,14 +71,14 @@ export function matchesGlob(glob: Glob, bytes: Uint8Array, start = 0, end = byte
 }
 
 const isInSection = (glob: Glob, part: number): boolean =>
-  part < glob.length && glob.charCodeAt(part) !== ANY_TEXT;
+  part < glob.length && glob.charCodeAt(part) !== STAR;
 
 const after = (glob: Glob, part: number): number =>
   part + (glob.charCodeAt(part) === SET ? 1 + SET_CODES : 1);
 
 function accepts(glob: Glob, part: number, byte: number): boolean {
   const code = glob.charCodeAt(part);
-  if (code !== SET) return code === byte || code === ANY_BYTE;
+  if (code !== SET) return (code & 0xff) === byte || code === QUESTION;
   return ((glob.charCodeAt(part + 1 + (byte >> 4)) >> (byte & 15)) & 1) === 1;
 }
 
@@ -153,10 +154,10 @@ export function compileGlob(pattern: Uint8Array, foldsCase = false): Glob {
   while (at < pattern.length) {
     const byte = pattern[at];
     if (byte === STAR) {
-      codes.push(ANY_TEXT);
+      codes.push(STAR);
       while (at < pattern.length && pattern[at] === STAR) at++;
     } else if (byte === QUESTION) {
-      codes.push(ANY_BYTE);
+      codes.push(QUESTION);
       at++;
     } else if (byte === OPEN) {
       const members = new Uint8Array(256);
@@ -165,6 +166,7 @@ export function compileGlob(pattern: Uint8Array, foldsCase = false): Glob {
     } else {
       if (byte === BACKSLASH && at + 1 < pattern.length) at++;
       if (foldsCase) addSet(codes, bothCases(pattern[at]));
+      else if (pattern[at] === STAR || pattern[at] === QUESTION) codes.push(ESCAPED + pattern[at]);
       else codes.push(pattern[at]);
       at++;
     }

@@ -57,23 +57,31 @@ interface Attempt {
   readonly marks?: Marks;
 }
 
-/** A request for one stream: new entries, or the consumer's pending entries after an id. */
+/** In place of a number of new entries: the consumer's pending entries after an id. */
+const HISTORY = -1;
+
+/**
+ * The streams of a request, with the number of new entries that each delivers, or `HISTORY`. An object
+ * for each of very many streams would lengthen garbage collections.
+ */
 interface Wanted {
-  readonly key: number;
-  readonly after: Uint8Array | undefined;
-  /** Whether the stream appears in the reply. */
-  readonly isThere: boolean;
-  /** The first rank and the number of the new entries to deliver. */
-  readonly first: number;
-  readonly entries: number;
+  readonly keys: number[];
+  readonly entries: number[];
+  /** The rank of the first stream's first new entry. */
+  firstRank: number | undefined;
 }
 
-/** Resolves the request for one stream. Returns undefined after an error reply. */
-function wantedAt(
+const idAfter = (call: Call, { first, end }: ReadOptions, key: number): Uint8Array | undefined =>
+  idIn(call, key - first + end);
+
+/** Resolves the request for one stream into what `Wanted` holds. Undefined after an error reply. */
+function entriesAt(
   call: Call,
-  { first, end, group, count }: ReadOptions,
+  options: ReadOptions,
   key: number,
-): Wanted | undefined {
+  wanted: Wanted,
+): number | undefined {
+  const { first, end, group, count } = options;
   const { stream } = call.engine.collections;
   const found = openGroup(call, key, group);
   const at = key - first + end;
@@ -81,14 +89,11 @@ function wantedAt(
     failNoGroup(call, key, group, IN_READING);
     return undefined;
   }
-  if (call.is(at, '>')) {
-    const before = stream.entriesBefore(found.lastId, true);
-    const entries = Math.min(count, stream.count - before, DELIVERED_MAX);
-    return { key, after: undefined, isThere: entries > 0, first: before, entries };
-  }
-  if (call.is(at, '$')) call.fail(NO_LAST);
-  const after = call.is(at, '$') ? undefined : idIn(call, at);
-  return after && { key, after, isThere: true, first: 0, entries: 0 };
+  if (call.is(at, '$')) return call.fail(NO_LAST);
+  if (!call.is(at, '>')) return idIn(call, at) && HISTORY;
+  const before = stream.entriesBefore(found.lastId, true);
+  if (key === first) wanted.firstRank = before;
+  return Math.min(count, stream.count - before, DELIVERED_MAX);
 }
 
 /** Replies with entries or an error. Returns false if there is nothing to reply with. */
@@ -99,20 +104,22 @@ function* read(
   { isWaiting = false, marks }: Attempt,
 ): Generator<undefined, boolean> {
   const { first, end, consumer } = options;
-  const wanted: Wanted[] = [];
+  const wanted: Wanted = { keys: [], entries: [], firstRank: undefined };
+  const { keys } = wanted;
   let [found, rows, bytesMax] = [0, 0, 0];
   for (let key = nextMarked(marks, first); key < end; key = nextMarked(marks, key + 1)) {
-    const each = wantedAt(call, options, key);
-    if (each === undefined) return true;
-    if (each.isThere) found++;
-    rows += each.entries + 1;
+    const entries = entriesAt(call, options, key, wanted);
+    if (entries === undefined) return true;
+    if (entries !== 0) found++;
+    rows += rowsOf(entries);
     bytesMax += call.engine.arena.recordBytes(call.find(key));
-    if (wanted.push(each) % STREAMS_TOGETHER === 0) yield;
+    wanted.entries.push(entries);
+    if (keys.push(key) % STREAMS_TOGETHER === 0) yield;
   }
   if (found === 0 && isWaiting) return false;
   const mayNotFit = bytesMax > node.clientMemory.replyBytesMax;
   if (mayNotFit && !(yield* fitsWanted(call, node, options, wanted))) return true;
-  if (wanted.length === 1) {
+  if (keys.length === 1) {
     if (!reserveRows(call, first, consumer, rows)) return true;
   } else {
     if (!(yield* reserveMemory(call, reservedFor(rowBytes(call, consumer, rows), rows))))
@@ -120,24 +127,33 @@ function* read(
     node.atomic.join();
   }
   if (found > 0) writeStreamsHeader(call.out, call.version, found);
-  for (const [done, each] of wanted.entries()) {
-    if (wanted.length > 1)
-      evictFor(call, reservedFor(rowBytes(call, consumer, each.entries + 1), each.entries + 1));
-    readOne(call, options, each);
-    if (each.isThere || done % STREAMS_TOGETHER === 0) yield;
+  for (const [done, entries] of wanted.entries.entries()) {
+    if (keys.length > 1)
+      evictFor(call, reservedFor(rowBytes(call, consumer, rowsOf(entries)), rowsOf(entries)));
+    readOne(call, options, keys[done], entries, done === 0 ? wanted.firstRank : undefined);
+    if (entries !== 0 || done % STREAMS_TOGETHER === 0) yield;
   }
   return found > 0;
 }
 
-function readOne(call: Call, options: ReadOptions, { key, after, isThere, first }: Wanted): void {
+/** The new pending entries, and the consumer. */
+const rowsOf = (entries: number): number => Math.max(0, entries) + 1;
+
+function readOne(
+  call: Call,
+  options: ReadOptions,
+  key: number,
+  entries: number,
+  rank?: number,
+): void {
   const edit = editGroup(call, key, options.group);
   invariant(edit !== undefined, 'a stream was evicted while it was being read');
   const consumer = consumerOf(call, key, edit, nameIn(call, options.consumer));
-  if (isThere)
+  const after = entries === HISTORY ? idAfter(call, options, key) : undefined;
+  if (entries !== 0)
     writeStreamName(call.out, call.version, call.bytes, call.starts[key], call.ends[key]);
   if (after !== undefined) replyHistory(call, edit, consumer, after, options.count);
-  else if (isThere)
-    deliverNew(call, edit, consumer, options, key === options.first ? first : undefined);
+  else if (entries !== 0) deliverNew(call, edit, consumer, options, rank);
   finishGroup(call, key, edit);
 }
 
@@ -224,19 +240,20 @@ function* fitsWanted(
   call: Call,
   node: NodeParts,
   options: ReadOptions,
-  wanted: readonly Wanted[],
+  { keys, entries }: Wanted,
 ): Generator<undefined, boolean> {
   let bytes = 0;
-  for (const each of wanted) {
+  for (const [at, key] of keys.entries()) {
     if (bytes > node.clientMemory.replyBytesMax) break;
-    if (!each.isThere) continue;
-    bytes += replyBytesOf(call, options, each);
+    if (entries[at] === 0) continue;
+    bytes += replyBytesOf(call, options, key, entries[at]);
     yield;
   }
   return fitsReply(call, node, bytes);
 }
 
-function replyBytesOf(call: Call, options: ReadOptions, { key, after, entries }: Wanted): number {
+function replyBytesOf(call: Call, options: ReadOptions, key: number, entries: number): number {
+  const after = entries === HISTORY ? idAfter(call, options, key) : undefined;
   const { stream } = call.engine.collections;
   const group = openGroup(call, key, options.group);
   let bytes = 0;
