@@ -2,20 +2,18 @@
  * A node process and a real `redis-server`, which are sent the same scripts. Redis has no script
  * timeout, so it is restarted after a script that does not finish.
  */
-import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as fc from 'fast-check';
-import { startNode, type Started } from '../harness/cachectl.ts';
+import { startCachectl, type Started } from '../harness/cachectl.ts';
 import { startRedisServer, type RedisServer } from '../harness/redis-server.ts';
 import { WireClient } from '../harness/wire-client.ts';
 import type { ScriptOfCalls } from './script-calls.ts';
 
 const SCRIPT_MS_MAX = 200;
-/** How long a node may stay unresponsive beyond the script timeout. */
+/** How long a node may stay unresponsive, in its CPU time. */
 const SILENT_MS_MAX = 50;
 /** Redis is restarted after this time. */
 const TIMEOUT_MS = 3000;
-const NS_PER_MS = 1e6;
 
 const ENDED = /^-ERR (the script (took longer|is nested|has used)|not enough memory)/;
 const BROKEN = 'the script crashed the Lua interpreter';
@@ -47,6 +45,8 @@ export class ScriptServers implements AsyncDisposable {
   readonly #other: WireClient;
   #server: RedisServer;
   #redis: WireClient;
+  /** The node's longest turn since the last comparison. */
+  #silentMs = 0;
 
   private constructor(
     node: Started,
@@ -56,15 +56,26 @@ export class ScriptServers implements AsyncDisposable {
     this.#node = node;
     [this.#ours, this.#other, this.#redis] = clients;
     this.#server = server;
+    node.process.stdout?.on('data', (lines: Buffer) => {
+      const turnsMs = Array.from(String(lines).matchAll(/a turn took (\d+)/g), ([, ms]) =>
+        Number(ms),
+      );
+      this.#silentMs = Math.max(this.#silentMs, ...turnsMs);
+    });
   }
 
   static async start(): Promise<ScriptServers> {
-    const node = await startNode('--log-level', 'error', '--script-timeout', `${SCRIPT_MS_MAX}ms`);
+    const flags = ['--log-level', 'error', '--script-timeout', `${SCRIPT_MS_MAX}ms`];
+    const node = startCachectl(['node', 'start', '--listen', '127.0.0.1:0', ...flags], {
+      NODE_OPTIONS: `--import ${new URL('turn-watch.ts', import.meta.url).href}`,
+    });
+    const [, nodePort] = await node.line(/ serves 127\.0\.0\.1:(\d+)/);
     const server = await startRedisServer();
-    const clients = [node, node, server].map(({ port }) => WireClient.to(port));
+    const clients = [nodePort, nodePort, server.port].map((port) => WireClient.to(Number(port)));
     const [ours, other, redis] = await Promise.all(clients);
-    // Loading the interpreter takes 40 ms, once per process.
+    // The long turns of start-up and of loading the interpreter do not count.
     await ours.ask('EVAL', 'return 1', '0');
+    node.process.kill('SIGUSR2');
     return new ScriptServers(node, [ours, other, redis], server);
   }
 
@@ -79,30 +90,19 @@ export class ScriptServers implements AsyncDisposable {
   async compare({ script, isEndless }: ScriptOfCalls): Promise<string | undefined> {
     const request = ['EVAL', script, '1', 'k'];
     await Promise.all([this.#ours, this.#redis].map((client) => client.ask('FLUSHALL')));
-    const beganMs = this.#busyMs();
-    const answers = [this.#ours.ask(...request), this.#other.ask('PING')];
-    const answered = Promise.all(answers).then((replies) => ({
-      replies: replies.map(String),
-      busyMs: this.#busyMs() - beganMs - SCRIPT_MS_MAX,
-    }));
-    const theirs = isEndless ? undefined : await this.#askRedis(request);
-    const {
-      replies: [ours, pong],
-      busyMs,
-    } = await answered;
+    const [ours, pong, theirs] = await Promise.all([
+      this.#ours.ask(...request).then(String),
+      this.#other.ask('PING').then(String),
+      isEndless ? undefined : this.#askRedis(request),
+    ]);
+    const silentMs = this.#silentMs;
+    this.#silentMs = 0;
     if (pong !== '+PONG\r\n') return `the node has ended: ${(await this.#node.ended()).stderr}`;
-    if (busyMs > SILENT_MS_MAX) return `the node was silent for ${busyMs} ms more than it may`;
+    if (silentMs > SILENT_MS_MAX) return `the node was silent for ${silentMs} ms`;
     if (ours.includes(BROKEN)) return `ours:  ${ours}`;
     if (theirs === undefined || ENDED.test(ours) || kindOf(ours) === kindOf(theirs))
       return undefined;
     return `redis: ${theirs}\nours:  ${ours}`;
-  }
-
-  /** CPU time of the node's event loop, which other processes do not inflate; 0 if unavailable. */
-  #busyMs(): number {
-    const { pid } = this.#node.process;
-    const path = `/proc/${pid}/task/${pid}/schedstat`;
-    return existsSync(path) ? Number(readFileSync(path, 'utf8').split(' ')[0]) / NS_PER_MS : 0;
   }
 
   /** Returns undefined if Redis hangs or has crashed. */

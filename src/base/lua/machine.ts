@@ -273,7 +273,7 @@ export class LuaMachine extends LuaStack {
     return this.#loaded(compile(this.calls.state));
   }
 
-  /** Like `load`, in a host function. See `HostCalls.callThen`. */
+  /** Like `load`, in a host function. See `CallStack.callThen`. */
   loadThen(program: Uint8Array, name: string, next: (isLoaded: boolean) => number): number {
     const { address, compile } = this.#compiler(program, name);
     return this.calls.stepsThen(this.long.copy(program, address), () =>
@@ -281,11 +281,23 @@ export class LuaMachine extends LuaStack {
     );
   }
 
+  /** Like `loadThen`, for the string in an argument. A copy of a long one would take milliseconds. */
+  loadStringThen(index: number, name: string, next: (isLoaded: boolean) => number): number {
+    const program = this.stringBytes(index);
+    if (program[0] === COMPILED) return this.loadThen(this.checkBytes(index), name, next);
+    const { byteOffset, length } = program;
+    const { compile } = this.#compiler(program.subarray(0, 0), name);
+    return this.calls.callThen(
+      (state) => compile(state, byteOffset, length),
+      (status) => next(this.#loaded(status)),
+    );
+  }
+
   /** The caller copies the program to `address`. */
   #compiler(
     program: Uint8Array,
     name: string,
-  ): { address: number; compile: (state: number) => number } {
+  ): { address: number; compile: (state: number, from?: number, bytes?: number) => number } {
     const space = program[0] === COMPILED ? ' ' : '';
     const [label] = name.split('\0', 1);
     // Anchor the name on the stack: the parser uses it, and the collector could free it.
@@ -297,7 +309,8 @@ export class LuaMachine extends LuaStack {
     memory.set(Buffer.from(`${label}\0`, 'latin1'), pointer + length);
     return {
       address: pointer + space.length,
-      compile: (state) => this.lua.luaL_loadbuffer(state, pointer, length, pointer + length),
+      compile: (state, from = pointer, bytes = length) =>
+        this.lua.luaL_loadbuffer(state, from, bytes, pointer + length),
     };
   }
 
@@ -339,7 +352,7 @@ export class LuaMachine extends LuaStack {
     return calls.isSuspended ? undefined : this.isFine(status);
   }
 
-  /** Like `start`, in a host function. See `HostCalls.callThen`. */
+  /** Like `start`, in a host function. See `CallStack.callThen`. */
   startThen(args: number, handler: number, next: (hasReturned: boolean) => number): number {
     const hasReturned = this.start(args, handler);
     if (hasReturned !== undefined) return next(hasReturned);
@@ -440,7 +453,7 @@ export class LuaMachine extends LuaStack {
     else this.calls.raise(convert);
   }
 
-  /** Pops a key and pushes `table[key]`, honoring metamethods. See `HostCalls.callThen`. */
+  /** Pops a key and pushes `table[key]`, honoring metamethods. See `CallStack.callThen`. */
   lookUpThen(index: number, next: () => number): number {
     return this.calls.callThen((state) => this.lua.lua_gettable(state, index), next);
   }

@@ -11,8 +11,7 @@ const nameOf = (bytes: Uint8Array): string =>
   Buffer.from(bytes.subarray(0, NAME_BYTES_MAX)).toString('latin1');
 
 export function chunkFunctions(lua: LuaMachine): Readonly<Record<string, LuaFunction>> {
-  const compile = (program: Uint8Array, name: string): number =>
-    lua.loadThen(program, name, (isLoaded) => (isLoaded ? 1 : problem()));
+  const loaded = (isLoaded: boolean): number => (isLoaded ? 1 : problem());
   /** Returns nil and the error on top of the stack. */
   const problem = (): number => {
     lua.pushNil();
@@ -23,12 +22,11 @@ export function chunkFunctions(lua: LuaMachine): Readonly<Record<string, LuaFunc
 
   return {
     loadstring: (count) => {
-      const program = lua.checkBytes(1);
-      const name = hasName(count) ? lua.checkBytes(2) : program;
-      return compile(program, nameOf(name));
+      lua.checkString(1);
+      return lua.loadStringThen(1, nameOf(lua.stringBytes(hasName(count) ? 2 : 1)), loaded);
     },
     load: (count) => {
-      const name = hasName(count) ? nameOf(lua.checkBytes(2)) : '=(load)';
+      const name = hasName(count) ? nameOf(lua.stringBytes(2)) : '=(load)';
       lua.checkType(1, LUA_TYPE.function);
       const program = new OutputBuffer(PIECES_BYTES);
       /** Takes the reader's result. Returns undefined if more is to be read. */
@@ -37,7 +35,7 @@ export function chunkFunctions(lua: LuaMachine): Readonly<Record<string, LuaFunc
         const type = lua.typeOf(-1);
         const piece = lua.bytes(-1);
         const isEnd = type === LUA_TYPE.nil || (type === LUA_TYPE.string && piece.length === 0);
-        if (isEnd) return compile(program.view(), name);
+        if (isEnd) return lua.loadThen(program.view(), name, loaded);
         if (type !== LUA_TYPE.string && type !== LUA_TYPE.number) {
           lua.pushText('reader function must return a string');
           return problem();
