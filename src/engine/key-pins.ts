@@ -1,58 +1,48 @@
 /** The keys that one request has used, by hash. A collision only spares another key from eviction. */
 
-const CELLS_INITIAL = 64;
-/** A larger table is dropped when it is cleared. */
+const CELLS_INITIAL = 16;
+/** A table is kept for the next request unless it is larger, or has this many cells for each key. */
 const CELLS_KEPT = 4096;
+const CELLS_A_KEY_MAX = 32;
 
 export class KeyPins {
   count = 0;
   /** The size, when they were pinned, of those that the policy could otherwise evict. */
   bytes = 0;
-  /** Linear probing over pairs of a hash and its generation, so that clearing takes no time. */
-  #cells = new Int32Array(2 * CELLS_INITIAL);
-  #generation = 1;
+  /** Linear probing. 0 is a free cell, so the hash 0 is kept as 1. */
+  #cells = new Int32Array(CELLS_INITIAL);
 
-  /** Returns whether it is new. */
-  add(hash: number, bytes: number): boolean {
+  add(hash: number, bytes: number): void {
     const cells = this.#cells;
-    const at = this.#cellOf(hash | 0);
-    if (cells[at + 1] === this.#generation) return false;
-    cells[at] = hash;
-    cells[at + 1] = this.#generation;
+    const at = this.#cellOf(hash);
+    if (cells[at] !== 0) return;
+    cells[at] = hash || 1;
     this.bytes += bytes;
-    if (++this.count * 4 > cells.length) this.#grow();
-    return true;
+    if (++this.count * 2 <= cells.length) return;
+    this.#cells = new Int32Array(2 * cells.length);
+    for (const each of cells) if (each !== 0) this.#cells[this.#cellOf(each)] = each;
   }
 
   has(hash: number): boolean {
-    return this.#cells[this.#cellOf(hash | 0) + 1] === this.#generation;
+    return this.#cells[this.#cellOf(hash)] !== 0;
   }
 
   clear(): void {
     if (this.count === 0) return;
+    const cells = this.#cells;
+    const isKept = cells.length <= Math.min(CELLS_KEPT, CELLS_A_KEY_MAX * this.count);
+    // For a few cells, a loop is faster than `fill`.
+    if (isKept) for (let at = 0; at < cells.length; at++) cells[at] = 0;
+    else this.#cells = new Int32Array(CELLS_INITIAL);
     this.count = this.bytes = 0;
-    if (++this.#generation < 2 ** 30 && this.#cells.length <= 2 * CELLS_KEPT) return;
-    this.#cells = new Int32Array(2 * CELLS_INITIAL);
-    this.#generation = 1;
   }
 
   /** The cell with this hash, or the free one where it belongs. */
   #cellOf(hash: number): number {
     const cells = this.#cells;
-    const mask = cells.length - 1;
-    let at = (hash << 1) & mask;
-    while (cells[at + 1] === this.#generation && cells[at] !== hash) at = (at + 2) & mask;
+    const wanted = hash | 0 || 1;
+    let at = wanted & (cells.length - 1);
+    while (cells[at] !== 0 && cells[at] !== wanted) at = (at + 1) & (cells.length - 1);
     return at;
-  }
-
-  #grow(): void {
-    const old = this.#cells;
-    const cells = (this.#cells = new Int32Array(2 * old.length));
-    for (let from = 0; from < old.length; from += 2) {
-      if (old[from + 1] !== this.#generation) continue;
-      const at = this.#cellOf(old[from]);
-      cells[at] = old[from];
-      cells[at + 1] = this.#generation;
-    }
   }
 }

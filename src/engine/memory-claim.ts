@@ -63,21 +63,15 @@ export class MemoryClaim {
     return account === this.#reservedIn && account.ownBytes + bytes <= this.#reservedUpTo;
   }
 
-  /** Shows the unused reservation to other requests, until `resume`. */
-  pause(node: { reservedBytes: number }): void {
+  /** Other requests count the unused reservation as used while this one is suspended. */
+  setSuspended(isSuspended: boolean, node: { reservedBytes: number }): void {
     const account = this.#reservedIn;
     if (account === undefined) return;
     const leftBytes = Math.min(this.#reservedBytes, this.#reservedUpTo - account.ownBytes);
-    this.#bytesHeld = Math.max(0, leftBytes);
-    account.top.reservedBytes += this.#bytesHeld;
-    node.reservedBytes += this.#bytesHeld;
-  }
-
-  resume(node: { reservedBytes: number }): void {
-    if (this.#reservedIn === undefined) return;
-    this.#reservedIn.top.reservedBytes -= this.#bytesHeld;
-    node.reservedBytes -= this.#bytesHeld;
-    this.#bytesHeld = 0;
+    const change = (isSuspended ? Math.max(0, leftBytes) : 0) - this.#bytesHeld;
+    this.#bytesHeld += change;
+    account.top.reservedBytes += change;
+    node.reservedBytes += change;
   }
 
   end(): void {

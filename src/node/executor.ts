@@ -1,5 +1,4 @@
 /** Executes requests: resolves and admits each, runs its handler, and accounts for it. */
-import type { Runtime } from '../base/runtime/index.ts';
 import type { Admission } from './admission/index.ts';
 import { wayOf, wayOfQueued, WAYS, type Way } from './exec/ways.ts';
 import type { Session } from './connection/index.ts';
@@ -12,6 +11,7 @@ import type { RequestArguments } from './request/request.ts';
 import { describeRequest, type SlowRequest } from './exec/slow-request.ts';
 import { transactionOf, type QueuedRequest } from './exec/transaction.ts';
 import type { Rest, Work } from './exec/work.ts';
+import type { WorkHost } from './exec/work-host.ts';
 import { WrongTypeError } from './exec/wrong-type.ts';
 import type { NodeParts } from './node-parts.ts';
 
@@ -23,10 +23,9 @@ const SLOWLOG_TIMES_ALL_US = 1000;
 const LARGE_REQUEST_BYTES = 32 * 1024;
 
 export type ExecutorHost = NodeParts &
+  WorkHost &
   CallHost & {
-    readonly runtime: Runtime;
     readonly admission: Admission;
-    readonly turn: { timed(fromUs: number, toUs: number): void };
   };
 
 type Handler = (call: Call) => Rest;
@@ -125,7 +124,7 @@ export class Executor {
     const isSampled = command.hasKeys && !command.isScript && --hotKeys.untilTick === 0;
     if (isSampled) hotKeys.begin();
     const replyStart = call.out.length;
-    if (command.changesKeys) atomic.memory.claim.command = call;
+    if (command.changesKeys) atomic.claim.command = call;
     const rest = isTimed
       ? this.#runTimed(call, command, run, isPart)
       : this.#attempt(call, run, isPart);
@@ -174,9 +173,9 @@ export class Executor {
       atomic.slot = slotOf(call);
       atomic.beginBudget();
       atomic.join();
-      atomic.memory.claim.isPinning = call.command?.mayGrow === true;
+      atomic.claim.isPinning = call.command?.mayGrow === true;
     }
-    const rest: Work = runRequest(node, call, work ?? undefined, replyStart);
+    const rest: Work = runRequest(node, call, work, replyStart);
     if (rest.next().done !== true) node.suspensions.add(call, rest, replyStart);
   }
 

@@ -19,7 +19,6 @@ import { Admission, Pause, reviewRights } from './admission/index.ts';
 import { Cluster, ShardSizes } from './cluster/index.ts';
 import {
   AtomicExecution,
-  Context,
   commandOf,
   CommandTable,
   Databases,
@@ -101,7 +100,7 @@ export class CacheNode implements NodeParts {
   readonly longReads = new LongReads(this);
   readonly workingMemory = new WorkingMemory(this);
   readonly transactions: Transactions;
-  context: Context = new Context(new AtomicExecution(this));
+  context: AtomicExecution = new AtomicExecution(this);
   readonly suspensions: Suspensions = new Suspensions(this);
   readonly watches = new Watches(this);
   readonly pubSub = new PubSub(this);
@@ -188,7 +187,7 @@ export class CacheNode implements NodeParts {
       },
       onFieldsExpired: (domain, ref) => this.#fieldsExpired(domain, ref),
     });
-    this.transactions = new Transactions(options.cluster !== undefined, this.settings);
+    this.transactions = new Transactions(options.cluster !== undefined);
     this.engine.collections.store.journal.isOn = options.cluster !== undefined;
     Object.assign(this.engine.collections.store.limits, options.collectionLimits);
     this.startedAtWallMs = this.nowMs;
@@ -336,7 +335,7 @@ export class CacheNode implements NodeParts {
   }
 
   get atomic(): AtomicExecution {
-    return this.context.atomic;
+    return this.context;
   }
 
   get nowMs(): number {

@@ -14,7 +14,7 @@
 export { LUA_TYPE, type LuaHeap } from './heap.ts';
 export * as wasm from './instructions.ts';
 export type { LuaMachine } from './machine.ts';
-export type { HostSteps } from './suspension/host-calls.ts';
+export type { HostSteps } from './suspension/call-stack.ts';
 export { STACK_SLOTS_MAX } from './stack.ts';
 export { NUMBER_BYTES_MAX, putInteger } from './numbers.ts';
 export { Sandbox, type LuaLibrary } from './sandbox.ts';

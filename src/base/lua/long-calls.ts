@@ -5,7 +5,7 @@
 import { copyBytes } from '../runtime/index.ts';
 import type { LuaExports } from './interpreter.ts';
 import type { LuaMachine } from './machine.ts';
-import type { HostSteps } from './suspension/host-calls.ts';
+import type { HostSteps } from './suspension/call-stack.ts';
 
 /** The most that is copied without a chance to suspend. */
 export const PIECE_BYTES = 256 * 1024;

@@ -2,14 +2,14 @@
 import { LUA_TYPE, LuaHeap, NO_SLOT, SLOT, SLOT_BYTES, STATE } from './heap.ts';
 import { LUA_DIGITS, NUMBER_BYTES_MAX, putNumber } from './numbers.ts';
 import type { LuaExports } from './interpreter.ts';
-import { HostCalls } from './suspension/host-calls.ts';
+import { CallStack } from './suspension/call-stack.ts';
 
 /** The stack limit of a host function. */
 export const STACK_SLOTS_MAX = 8000;
 
 export abstract class LuaStack {
   readonly heap = new LuaHeap();
-  readonly calls = new HostCalls(this.heap);
+  readonly calls = new CallStack(this.heap);
   protected abstract readonly lua: LuaExports;
 
   /** Charges host work on this many bytes to the running program. */

@@ -9,35 +9,22 @@ import { invariant } from '../../base/runtime/index.ts';
 import type { Leftovers } from './leftovers.ts';
 import type { Parts, PartWatcher } from './parts.ts';
 
-/** A tree of a deleted collection. */
-interface KeptTree {
-  readonly top: number;
-  readonly depth: number;
-  /** The number of snapshots that include it. */
-  readers: number;
-}
-
 export class Snapshot implements PartWatcher {
   /** Total size of the saved parts. */
   bytes = 0;
   /** The records of its collections that still exist. */
   readonly refs: Set<number>;
-  readonly trees: KeptTree[] = [];
-  readonly #earlier = new Map<number, Uint8Array>();
+  /** The trees of those that were deleted: the depth of each, by its top. */
+  readonly trees = new Map<number, number>();
+  /** The saved parts. */
+  readonly earlier = new Map<number, Uint8Array>();
 
   constructor(refs: Iterable<number>) {
     this.refs = new Set(refs);
   }
 
   seen(part: number): Uint8Array | undefined {
-    return this.#earlier.get(part);
-  }
-
-  keep(part: number, contents: () => Uint8Array): void {
-    if (this.#earlier.has(part)) return;
-    const bytes = contents();
-    this.#earlier.set(part, bytes);
-    this.bytes += bytes.length;
+    return this.earlier.get(part);
   }
 }
 
@@ -67,8 +54,8 @@ export class Snapshots {
     const at = this.#taken.indexOf(snapshot);
     invariant(at !== -1, 'the snapshot was already released');
     this.#taken.splice(at, 1);
-    for (const tree of snapshot.trees) {
-      if (--tree.readers === 0) this.#leftovers.add(tree.top, tree.depth);
+    for (const [top, depth] of snapshot.trees) {
+      if (!this.#taken.some(({ trees }) => trees.has(top))) this.#leftovers.add(top, depth);
     }
   }
 
@@ -88,8 +75,11 @@ export class Snapshots {
     this.#parts.watcher = {
       seen: (part) => {
         let copy: Uint8Array | undefined;
-        const contents = (): Uint8Array => (copy ??= this.#parts.copyOf(part));
-        for (const reader of readers) reader.keep(part, contents);
+        for (const reader of readers) {
+          if (reader.earlier.has(part)) continue;
+          reader.earlier.set(part, (copy ??= this.#parts.copyOf(part)));
+          reader.bytes += copy.length;
+        }
         return undefined;
       },
     };
@@ -104,8 +94,7 @@ export class Snapshots {
   keepTree(ref: number, top: number, depth: number): boolean {
     const readers = this.#taken.filter(({ refs }) => refs.has(ref));
     if (readers.length === 0 || top === 0) return false;
-    const tree: KeptTree = { top, depth, readers: readers.length };
-    for (const { trees } of readers) trees.push(tree);
+    for (const { trees } of readers) trees.set(top, depth);
     return true;
   }
 

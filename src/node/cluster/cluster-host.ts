@@ -3,7 +3,7 @@ import type { SavedShards } from '../../model/index.ts';
 import type { Domain, Engine } from '../../engine/index.ts';
 import type { Address, Connection, Runtime } from '../../base/runtime/index.ts';
 import type { Command } from '../exec/command.ts';
-import type { Context } from '../exec/context.ts';
+import type { AtomicExecution } from '../exec/atomic-execution.ts';
 import type { Interruptions } from '../exec/interruptions.ts';
 import type { BlockedClients } from '../connection/blocked-clients.ts';
 import type { Session } from '../connection/session.ts';
@@ -24,7 +24,7 @@ import type { AuthNode } from '../auth/auth.ts';
 
 /** What replication needs from the node. */
 export interface ReplicatingNode {
-  readonly context: Context;
+  readonly context: AtomicExecution;
   readonly engine: Engine;
   readonly turn: { afterReplies(callback: () => void): void; readonly isOverloaded: boolean };
   readonly suspensions: Pick<

@@ -18,7 +18,7 @@ export function* storeLongString(
   key: number,
   value: Uint8Array,
   deadlineMs: number,
-): Generator<undefined, boolean> {
+): Work<boolean> {
   const { engine, domain } = call;
   // It must not be killed halfway, and a full sync must wait for it.
   const ref = yield* setInSteps(engine, domain, call.bytesOf(key), value, {

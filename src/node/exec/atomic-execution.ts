@@ -1,55 +1,42 @@
 /**
  * The state of one request that takes effect as a whole: a transaction, a script or a long command.
  * Its changes are replicated as one block, and its messages are sent at its end. A request that is
- * suspended keeps this object, and the node gets another: see `suspended-work.ts`.
+ * suspended keeps this object, and the node gets another: see `suspended-work.ts`. The engine, the
+ * cluster and replication read it as `node.context`, so a slice swaps that one reference. So the
+ * request's view is fixed as of its start, and no change of time or lease cuts it in half.
  *
  * Once it has written, it runs to its end. Memory (`memory-check.ts`) and time (`time-budget.ts`)
  * can refuse it before that; later only a hard limit or a guardrail stops it, which is reported
  * (`interruptions.ts`).
  */
+import { MemoryClaim } from '../../engine/index.ts';
 import { DEFAULT_TENANT, type InterruptionCause } from '../../model/index.ts';
-import type { Runtime } from '../../base/runtime/index.ts';
+import type { AtomicEffects } from '../replication/atomic-effects.ts';
 import type { Call } from './call.ts';
-import type { Session } from '../connection/session.ts';
 import { isRefusal } from './errors.ts';
-import type { StreamWriter } from '../replication/stream-writer.ts';
 import type { Command } from './command.ts';
 import { HeldMessages } from './held-messages.ts';
 import { Interruptions } from './interruptions.ts';
-import { MemoryCheck, type MemoryCheckHost } from './memory-check.ts';
-import { TimeBudget, type TimeBudgetHost } from './time-budget.ts';
+import { MemoryCheck } from './memory-check.ts';
+import { TimeBudget } from './time-budget.ts';
 import type { QueuedRequest } from './transaction.ts';
 import { STEP_BYTES, type Rest, type Work } from './work.ts';
-
-export type AtomicExecutionHost = MemoryCheckHost &
-  TimeBudgetHost & {
-    readonly runtime: Pick<Runtime, 'log'>;
-    readonly admission: { complete(call: Call, command: Command, replyStart: number): void };
-    readonly suspensions: {
-      allows(session: Session, slot: number | undefined): boolean;
-      wroteMuch(session: Session, slot: number | undefined): void;
-    };
-    /** Undefined: the node is standalone. */
-    readonly cluster:
-      | {
-          readonly replication: {
-            readonly writer: Pick<
-              StreamWriter,
-              'beginAtomic' | 'discardAtomic' | 'prepareEnd' | 'endAtomic'
-            >;
-          };
-        }
-      | undefined;
-    /** Executes a queued request. Returns its rest if the slice is over. */
-    readonly executor: { perform(call: Call, request: QueuedRequest): Rest };
-  };
+import type { WorkHost } from './work-host.ts';
 
 /** Reading the clock costs a fifth of a quick command, so it follows only this many of them. */
 const QUICK_UNTIMED_MAX = 8;
 const QUICK_BYTES_MAX = 4096;
 
 export class AtomicExecution {
-  readonly #node: AtomicExecutionHost;
+  readonly #node: WorkHost;
+  /** The Unix time of the current batch. */
+  nowMs = 0;
+  /** Whether the node may act as a primary in the current batch. */
+  isOpen = false;
+  /** Its changes, for `replication/stream-writer.ts`. */
+  block: AtomicEffects | undefined;
+  spareBlock: AtomicEffects | undefined;
+  readonly claim = new MemoryClaim();
   /** Created for the first request, then reused. */
   call: Call | undefined;
   /** Whether such a request is running. */
@@ -68,6 +55,8 @@ export class AtomicExecution {
   abortedWith: string | undefined;
   /** Whether a guardrail refused its last command. */
   wasRefused = false;
+  /** Whether a guardrail has refused one of its writes, or made its script fail. */
+  isCutShort = false;
   /** Called last, while the namespace is still locked. */
   afterwards: (() => void) | undefined;
   readonly messages = new HeldMessages();
@@ -76,25 +65,23 @@ export class AtomicExecution {
   readonly interruptions: Interruptions;
   /** The error of a limit that one of its commands has exceeded, such as the reply limit. */
   exceeded: string | undefined;
-  #headroomFailures = 0;
   /** Quick commands since the last `isTimeCheckDue`; more if there was a slower one. */
   #untimed = 0;
   #isInterrupted = false;
-  /** Whether a guardrail has prevented some of its changes. */
-  #isCutShort = false;
   #wasSuspended = false;
   #isDiscarded = false;
 
-  constructor(node: AtomicExecutionHost, interruptions = new Interruptions()) {
+  constructor(node: WorkHost, interruptions = new Interruptions()) {
     this.#node = node;
     this.interruptions = interruptions;
-    this.memory = new MemoryCheck(node);
+    this.memory = new MemoryCheck(node, this.claim);
     this.budget = new TimeBudget(node);
   }
 
-  /** An idle instance, which replaces this one on the node. */
+  /** An idle instance, which replaces this one on the node for the rest of the batch. */
   another(): AtomicExecution {
-    return new AtomicExecution(this.#node, this.interruptions);
+    const { nowMs, isOpen } = this;
+    return Object.assign(new AtomicExecution(this.#node, this.interruptions), { nowMs, isOpen });
   }
 
   /** Whether to suspend now. Call it after a check of the budget, which reads the clock. */
@@ -123,12 +110,12 @@ export class AtomicExecution {
   pause(): void {
     this.#wasSuspended = true;
     this.budget.pause();
-    this.memory.claim.pause(this.#node.engine.allocator);
+    this.claim.setSuspended(true, this.#node.engine.allocator);
   }
 
   resume(): void {
     this.budget.resume();
-    this.memory.claim.resume(this.#node.engine.allocator);
+    this.claim.setSuspended(false, this.#node.engine.allocator);
   }
 
   /** Aborts suspended work whose keyspace is gone. It replicates and publishes nothing. */
@@ -149,8 +136,8 @@ export class AtomicExecution {
   begin(hasParts: boolean): void {
     this.isRunning = true;
     this.hasParts = hasParts;
-    this.#isCutShort = false;
-    this.#headroomFailures = this.memory.claim.headroomFailures;
+    this.isCutShort = false;
+    this.claim.headroomFailures = 0;
     this.#node.cluster?.replication.writer.beginAtomic();
   }
 
@@ -161,15 +148,17 @@ export class AtomicExecution {
 
   /** Replicates the changes and sends the messages. Returns what is left of that. */
   end(call: Call): Rest {
-    if (this.#isCutShort) this.stopped(call, 'guardrail');
+    if (this.isCutShort) this.stopped(call, 'guardrail');
     this.isRunning = this.hasParts = false;
     this.memory.end();
-    if (this.#wasSuspended || !this.messages.isEmpty) return this.#publish(call);
-    this.#replicate(call.session);
-    this.#runAfterwards();
+    const { afterwards } = this;
+    this.afterwards = undefined;
+    if (this.#wasSuspended || !this.messages.isEmpty) return this.#publish(call, afterwards);
+    this.#replicate(call);
+    afterwards?.();
   }
 
-  *#publish({ session }: Call): Work {
+  *#publish(call: Call, afterwards: (() => void) | undefined): Work {
     const writer = this.#node.cluster?.replication.writer;
     if (this.#wasSuspended) {
       // The last step may have used up the slice, by storing a large value.
@@ -180,23 +169,16 @@ export class AtomicExecution {
       writer?.discardAtomic();
       this.messages.discard();
     }
-    this.#replicate(session);
+    this.#replicate(call);
     this.isPublishing = true;
     yield* this.messages.send();
     this.isPublishing = false;
-    this.#runAfterwards();
+    afterwards?.();
   }
 
-  #replicate(session: Session): void {
+  #replicate({ session }: Call): void {
     const bytes = this.#node.cluster?.replication.writer.endAtomic(session) ?? 0;
     if (bytes > STEP_BYTES) this.#node.suspensions.wroteMuch(session, this.slot);
-  }
-
-  #runAfterwards(): void {
-    const { afterwards } = this;
-    if (afterwards === undefined) return;
-    this.afterwards = undefined;
-    afterwards();
   }
 
   /** Executes one of its commands. Returns the rest, which begins with a pause, if the slice is over. */
@@ -225,17 +207,12 @@ export class AtomicExecution {
 
   #checkRefusal(call: Call, command: Command, replyStart: number): void {
     this.wasRefused = call.failed && isRefusal(call.out.bytes, replyStart);
-    if (this.wasRefused && command.isWrite) this.cutShort();
-  }
-
-  /** Records that a guardrail has refused a write, or made a script fail. */
-  cutShort(): void {
-    this.#isCutShort = true;
+    this.isCutShort ||= this.wasRefused && command.isWrite;
   }
 
   /** Whether one of its writes has failed because the headroom is used up. */
   get isOutOfMemory(): boolean {
-    return this.memory.claim.headroomFailures !== this.#headroomFailures;
+    return this.claim.headroomFailures > 0;
   }
 
   /** Records that a limit stopped the transaction or script; reported once, if it has written. */

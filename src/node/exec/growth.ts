@@ -51,11 +51,11 @@ export function combinedSize(
 }
 
 /** For a script this counts its arguments, without its text. */
-export function growthOf(call: Call, command: Command, valueBytesMax: number): number {
+export function growthOf(call: Call, command: Command): number {
   if (!command.mayGrow) return 0;
   const { starts, ends, count } = call;
   const first = command.isOfScripting ? 2 : 0;
   const ownBytes = bytesOfArguments(ends[count - 1] - starts[first], count);
-  const extraBytes = command.extraBytesOf?.(call, valueBytesMax) ?? 0;
+  const extraBytes = command.extraBytesOf?.(call, call.valueBytesMax) ?? 0;
   return Math.ceil(ownBytes + Math.max(0, extraBytes));
 }

@@ -14,7 +14,6 @@ export { AtomicExecution } from './atomic-execution.ts';
 export type { Call } from './call.ts';
 export { commandOf, type Command } from './command.ts';
 export { CommandTable } from './command-table.ts';
-export { Context } from './context.ts';
 export { ERRORS } from './errors.ts';
 export { LongReads } from './long-reads.ts';
 export { Databases } from './numbered-databases.ts';

@@ -13,6 +13,7 @@ import { bytesOfArguments } from './growth.ts';
 import { heldBytesOf } from './held-items.ts';
 import { reserveMemory } from './reservations.ts';
 import { isLongRequest, STEP_BYTES, STEP_ITEMS, type Rest, type Work } from './work.ts';
+import type { WorkHost } from './work-host.ts';
 
 /** Where a request's items are. A command adds its options. */
 export interface Items {
@@ -23,10 +24,7 @@ export interface Items {
   readonly width: number;
 }
 
-interface ItemsHost {
-  readonly clientMemory: { readonly replyBytesMax: number };
-  readonly atomic: { exceeded: string | undefined; join(): void };
-}
+type ItemsHost = Pick<WorkHost, 'atomic' | 'clientMemory'>;
 
 /** `from` and `to` are argument indexes. */
 export interface ItemCommand<Node, Options extends Items> {

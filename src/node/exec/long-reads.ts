@@ -5,8 +5,9 @@
  * share. A few run round-robin and the rest queue. What they hold counts as unread output. A reply is
  * sent in parts as the client reads it; a read that waits for its client leaves the rotation.
  */
+import type { Snapshot } from '../../engine/index.ts';
 import { writeError } from '../../base/resp/index.ts';
-import { invariant, type Runtime } from '../../base/runtime/index.ts';
+import { invariant } from '../../base/runtime/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { TenantState } from '../tenants/tenant-state.ts';
 import type { Call } from './call.ts';
@@ -14,20 +15,8 @@ import type { Command } from './command.ts';
 import { failureOf } from './failure.ts';
 import type { Reading } from './reading.ts';
 import { describeRequest, type SlowRequest } from './slow-request.ts';
-
-export interface LongReadsHost {
-  readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'log'>;
-  readonly turn: {
-    readonly cpu: { inBackground(): void };
-    schedule(tenant: TenantState | undefined, task: () => void): void;
-  };
-  readonly clientMemory: { readonly isShortOfOutput: boolean };
-  readonly executor: {
-    took(command: Command, durationUs: number, request: () => SlowRequest): void;
-  };
-  beginBatch(): void;
-  countError(text: string): void;
-}
+import { atOnce } from './work.ts';
+import type { WorkHost } from './work-host.ts';
 
 interface LongRead {
   readonly session: Session;
@@ -35,85 +24,75 @@ interface LongRead {
   readonly request: SlowRequest;
   readonly reading: Reading;
   readonly lane: Lane;
-  hasBegunReply: boolean;
+  /** Until its reply is complete. */
+  snapshot?: Snapshot | undefined;
+  hasBegunReply?: true;
   tookUs: number;
-  /** The number of its last slice, among those of all reads. */
-  lastSlice: number;
 }
 
 interface Lane {
   readonly tenant: TenantState | undefined;
   /** In order of arrival. */
-  readonly reads: LongRead[];
-  isScheduled: boolean;
+  readonly reads: Set<LongRead>;
+  isScheduled?: boolean;
+  slices: number;
   /** When a part of a reply was last sent. */
   sentAtUs: number;
 }
 
+const SLICE_US = 500;
+/** The limit of a slice if the clock stands still, as in the simulator. */
+const SLICE_STEPS = 64;
 const ROTATION = 4;
 const PARTS_A_SLICE = 4;
-/** The pause while all reads of a tenant wait for memory. */
-const RETRY_MS = 1;
 /** While output memory is short, a reply is not built for this long after another made progress. */
 const PROGRESS_US = 250_000;
+const RETRY_MS = 1;
+const CHANGED =
+  'ERR the value changed too much while it was being read: request less data at a time';
 
 export class LongReads {
-  readonly #node: LongReadsHost;
+  readonly #node: WorkHost;
+  /** By tenant. */
   readonly #lanes = new WeakMap<object, Lane>();
   readonly #bySession = new Map<Session, LongRead>();
-  #slices = 0;
 
-  constructor(node: LongReadsHost) {
+  constructor(node: WorkHost) {
     this.#node = node;
   }
 
   /** Runs the first slice, and replies if that is enough. */
   start(call: Call, reading: Reading): void {
-    const { session, command, out } = call;
-    const lane = this.#laneOf(session.namespace?.tenant);
+    const { session, command, engine } = call;
+    const { reply, read } = reading;
     const { clock } = this.#node.runtime;
     const startUs = clock.monotonicUs();
-    try {
-      // Only the rotation may claim working memory, or it could wait for a read behind it.
-      const { space } = reading;
-      const mayRun = lane.reads.length < ROTATION ? space.isReady(true) : !space.isExpecting;
-      if (mayRun) reading.runSlice();
-    } catch (error) {
-      reading.end();
-      throw error;
-    }
-    const { reply, failure, read } = reading;
-    if (failure !== undefined) call.fail(failure);
-    else if (reading.isDone) reply.writeAll(out);
+    invariant(command !== undefined, 'a long read has no command');
+    this.#build(reading, command, startUs);
+    if (reply.failure !== undefined) call.fail(reply.failure);
+    else if (reading.isDone) atOnce(reply.writeAll(call.out));
     const isMuted = session.replyMode === 'off' || session.replyMode === 'skip-this';
     if (reading.isDone || (isMuted && read.isStreamed === true)) return reading.end(true);
-    invariant(command !== undefined, 'a long read has no command');
-    reading.takeSnapshot();
+    const lane = this.#laneOf(session.namespace?.tenant);
+    const [request, tookUs] = [describeRequest(call), clock.monotonicUs() - startUs];
+    const longRead: LongRead = { session, command, request, reading, lane, tookUs };
+    const refs = read.collections?.map(({ ref }) => ref) ?? [];
+    if (refs.length > 0) {
+      longRead.snapshot = engine.collections.store.snapshots.take(refs);
+      engine.collections.giveAway(read.collections);
+    }
     session.block({ reason: 'steps' });
     // Pushes about later changes must follow the reply, which has the earlier values.
     if (read.isEffectiveLast !== true) session.beginReply();
-    const request = describeRequest(call);
-    const tookUs = clock.monotonicUs() - startUs;
-    const longRead = {
-      session,
-      command,
-      request,
-      reading,
-      lane,
-      hasBegunReply: false,
-      tookUs,
-      lastSlice: ++this.#slices,
-    };
     this.#bySession.set(session, longRead);
-    this.#add(longRead);
-    session.holdsOutput(reading.bytes);
+    this.#schedule(lane, longRead);
+    session.holdsOutput(reply.bytes);
   }
 
   /** Call when the client's output has drained. */
   drained(session: Session): void {
     const read = this.#bySession.get(session);
-    if (read !== undefined && !session.isClogged && !read.lane.reads.includes(read))
-      this.#add(read);
+    if (read !== undefined && !session.isClogged) this.#schedule(read.lane, read);
   }
 
   /** Call when the client has disconnected. */
@@ -121,99 +100,103 @@ export class LongReads {
     const read = this.#bySession.get(session);
     if (read === undefined) return;
     this.#bySession.delete(session);
-    this.#leaveLane(read);
+    read.lane.reads.delete(read);
     read.reading.end();
+    this.#endSnapshot(read);
     session.holdsOutput(0);
   }
 
   #laneOf(tenant: TenantState | undefined): Lane {
-    let lane = this.#lanes.get(tenant ?? this);
-    if (lane === undefined) {
-      lane = { tenant, reads: [], isScheduled: false, sentAtUs: -Infinity };
-      this.#lanes.set(tenant ?? this, lane);
-    }
+    const first = { tenant, reads: new Set<LongRead>(), slices: 0, sentAtUs: -Infinity };
+    const lane = this.#lanes.get(tenant ?? this) ?? first;
+    this.#lanes.set(tenant ?? this, lane);
     return lane;
   }
 
-  #add(read: LongRead): void {
-    read.lane.reads.push(read);
-    this.#schedule(read.lane);
+  #endSnapshot(read: LongRead): void {
+    if (read.snapshot !== undefined)
+      this.#node.engine.collections.store.snapshots.end(read.snapshot);
+    read.snapshot = undefined;
   }
 
-  #leaveLane(read: LongRead): void {
-    const at = read.lane.reads.indexOf(read);
-    if (at !== -1) read.lane.reads.splice(at, 1);
-  }
-
-  #schedule(lane: Lane): void {
-    if (lane.isScheduled || lane.reads.length === 0) return;
+  #schedule(lane: Lane, added?: LongRead): void {
+    const { turn, runtime } = this.#node;
+    if (added !== undefined) lane.reads.add(added);
+    if (lane.isScheduled === true || lane.reads.size === 0) return;
     lane.isScheduled = true;
-    this.#node.turn.schedule(lane.tenant, () => {
+    turn.schedule(lane.tenant, () => {
       lane.isScheduled = false;
       const read = this.#nextOf(lane);
-      if (read === undefined) {
-        this.#node.runtime.timers.after(RETRY_MS, () => this.#schedule(lane));
-        return;
-      }
-      if (read.session.labels.isBackground) this.#node.turn.cpu.inBackground();
+      if (read === undefined)
+        return void runtime.timers.after(RETRY_MS, () => this.#schedule(lane));
+      if (read.session.labels.isBackground) turn.cpu.inBackground();
       this.#runSlice(read);
       this.#schedule(lane);
     });
   }
 
   /** Short of output memory, one reply is built at a time, and only once the others are stuck. */
-  #nextOf({ reads, sentAtUs }: Lane): LongRead | undefined {
+  #nextOf(lane: Lane): LongRead | undefined {
     const { clientMemory, runtime } = this.#node;
-    const sending = reads.filter(({ hasBegunReply }) => hasBegunReply);
-    const building = reads.filter(({ hasBegunReply }) => !hasBegunReply).slice(0, ROTATION);
-    const ready = building.filter(({ reading }) => reading.space.isReady(true));
-    if (!clientMemory.isShortOfOutput) return leastRecent([...sending, ...ready]);
-    const areStuck = runtime.clock.monotonicUs() - sentAtUs >= PROGRESS_US;
-    return leastRecent(sending) ?? (areStuck ? ready.at(0) : undefined);
+    const due = [...lane.reads].filter(({ hasBegunReply }) => hasBegunReply);
+    const building = [...lane.reads].filter(({ hasBegunReply }) => !hasBegunReply);
+    const areStuck = due.length === 0 && runtime.clock.monotonicUs() - lane.sentAtUs >= PROGRESS_US;
+    due.push(...building.slice(0, clientMemory.isShortOfOutput ? Number(areStuck) : ROTATION));
+    return due.at(lane.slices++ % due.length);
+  }
+
+  /** Builds the reply for one slice. */
+  #build(reading: Reading, command: Command, startUs: number, snapshot?: Snapshot): void {
+    const { engine, runtime, clientMemory } = this.#node;
+    const { snapshots } = engine.collections.store;
+    const { isStreamed = false } = reading.read;
+    if (snapshot !== undefined) snapshots.enter(snapshot);
+    try {
+      for (let steps = 1; !reading.step(isStreamed) && steps < SLICE_STEPS; steps++) {
+        if (runtime.clock.monotonicUs() - startUs >= SLICE_US) break;
+      }
+    } catch (error) {
+      reading.reply.failure = failureOf(error, command, runtime.log);
+    }
+    snapshots.leave();
+    const isOutdated = !isStreamed && (snapshot?.bytes ?? 0) > clientMemory.replyBytesMax;
+    if (isOutdated) reading.reply.failure ??= CHANGED;
+    reading.isDone ||= reading.reply.failure !== undefined;
   }
 
   #runSlice(read: LongRead): void {
-    const node = this.#node;
+    const { clock } = this.#node.runtime;
     const { session, reading, command } = read;
-    node.beginBatch();
-    read.lastSlice = ++this.#slices;
-    const startUs = node.runtime.clock.monotonicUs();
-    try {
-      if (!reading.isDone) reading.runSlice();
-    } catch (error) {
-      reading.failure = failureOf(error, command, node.runtime.log);
-    }
+    this.#node.beginBatch();
+    const startUs = clock.monotonicUs();
+    if (!reading.isDone) this.#build(reading, command, startUs, read.snapshot);
+    if (reading.isDone) this.#endSnapshot(read);
     const isReplying = reading.isDone || reading.read.isStreamed === true;
-    const isOver = reading.failure === undefined ? isReplying && this.#sendSome(read) : true;
-    read.tookUs += node.runtime.clock.monotonicUs() - startUs;
+    const isOver = reading.reply.failure !== undefined || (isReplying && this.#sendSome(read));
+    read.tookUs += clock.monotonicUs() - startUs;
     if (session.closed) return;
-    if (isOver) {
-      this.#end(read);
-      return;
-    }
-    if (read.hasBegunReply && session.isClogged) this.#leaveLane(read);
-    session.holdsOutput(reading.bytes);
+    if (isOver) return this.#end(read);
+    if (read.hasBegunReply && session.isClogged) read.lane.reads.delete(read);
+    session.holdsOutput(bytesOf(read));
   }
 
   /** Returns whether the whole reply is sent. */
   #sendSome(read: LongRead): boolean {
-    const { session, reading, lane, hasBegunReply } = read;
-    const { reply } = reading;
+    const { session, reading, lane } = read;
     let isEmpty = false;
-    if (!hasBegunReply && reading.read.isEffectiveLast === true) session.beginReply();
+    if (!read.hasBegunReply && reading.read.isEffectiveLast === true) session.beginReply();
     read.hasBegunReply = true;
     lane.sentAtUs = this.#node.runtime.clock.monotonicUs();
     session.respond((out) => {
-      if (!hasBegunReply) reply.begin(out);
       const partsMax = reading.isDone ? PARTS_A_SLICE : Infinity;
-      for (let parts = 0; parts < partsMax && !isEmpty; parts++) isEmpty = reply.more(out);
-      session.holdsOutput(reading.bytes, false);
+      for (let parts = 0; parts < partsMax && !isEmpty; parts++) isEmpty = reading.reply.more(out);
+      session.holdsOutput(bytesOf(read), false);
     });
     return isEmpty && reading.isDone;
   }
 
   #end({ session, command, request, reading, tookUs, hasBegunReply }: LongRead): void {
-    const { failure } = reading;
+    const { failure } = reading.reply;
     this.forget(session);
     this.#node.executor.took(command, tookUs, () => request);
     if (failure !== undefined) {
@@ -226,6 +209,6 @@ export class LongReads {
   }
 }
 
-function leastRecent(reads: readonly LongRead[]): LongRead | undefined {
-  return reads.toSorted((one, other) => one.lastSlice - other.lastSlice).at(0);
-}
+/** The memory that a read holds for its client. */
+const bytesOf = ({ reading, snapshot }: LongRead): number =>
+  reading.reply.bytes + (snapshot?.bytes ?? 0);

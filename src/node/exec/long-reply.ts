@@ -5,6 +5,7 @@
  */
 import { OutputBuffer } from '../../base/runtime/index.ts';
 import { LongBlock } from '../replication/long-block.ts';
+import type { Work } from './work.ts';
 
 /** The most sent at a time: copying the whole reply would block the event loop. */
 const PART_BYTES = 64 * 1024;
@@ -12,7 +13,7 @@ const PART_BYTES = 64 * 1024;
 export class LongReply {
   /** The buffer to append to. */
   readonly out = OutputBuffer.borrowing(0, 2 * PART_BYTES);
-  /** The header, such as the number of elements. It may be written at any time. */
+  /** The header, such as the number of elements. It may be written until the first part is sent. */
   readonly head = new OutputBuffer(32);
   /** An error that replaces the reply. */
   failure: string | undefined;
@@ -20,11 +21,7 @@ export class LongReply {
   #earlier: LongBlock | undefined;
   #sentBytes = 0;
 
-  constructor() {
-    this.out.reserve(2 * PART_BYTES);
-  }
-
-  /** Prepares it for reuse, once it has no writer left. */
+  /** Prepares it for a reply. An earlier one must have no writer left. */
   reset(): void {
     this.#empty();
     this.failure = undefined;
@@ -46,21 +43,18 @@ export class LongReply {
     out.reserve(2 * PART_BYTES);
   }
 
-  begin(to: OutputBuffer): void {
-    to.append(this.head.bytes, 0, this.head.length);
-  }
-
-  /** Writes a complete reply. */
-  writeAll(to: OutputBuffer): void {
+  /** Writes all the parts, and yields between them. */
+  *writeAll(to: OutputBuffer): Work {
     // Growing the buffer would copy the parts again.
     to.reserve(this.head.length + this.bytes);
-    this.begin(to);
-    while (!this.more(to));
+    while (!this.more(to)) yield;
   }
 
   /** Writes the next part; returns whether it was the last. */
   more(to: OutputBuffer): boolean {
     const earlier = this.#earlier;
+    to.append(this.head.bytes, 0, this.head.length);
+    this.head.length = 0;
     if (earlier !== undefined && this.#sentBytes < earlier.length) {
       this.#sentBytes += earlier.copyPiece(this.#sentBytes, to, PART_BYTES);
       earlier.freeBefore(this.#sentBytes);

@@ -2,32 +2,19 @@
  * Runs the generator that a handler has returned. It yields to its own caller only when the slice is
  * over, so most commands end within the first call of `next`.
  */
-import type { Engine } from '../../engine/index.ts';
-import type { Runtime } from '../../base/runtime/index.ts';
 import type { AtomicExecution } from './atomic-execution.ts';
 import type { Call } from './call.ts';
 import { failureOf } from './failure.ts';
 import { saveRequest } from './saved-request.ts';
-import type { Work } from './work.ts';
-
-export interface LongWorkHost {
-  readonly runtime: Pick<Runtime, 'log'>;
-  readonly engine: Pick<Engine, 'collections'>;
-  readonly atomic: AtomicExecution;
-  readonly changes: number;
-}
+import type { Rest, Work } from './work.ts';
+import type { WorkHost } from './work-host.ts';
 
 /**
  * Runs a whole request, and then publishes its changes and messages.
  *
  * @param work undefined if only the latter is left
  */
-export function* runRequest(
-  node: LongWorkHost,
-  call: Call,
-  work: Work | undefined,
-  replyStart: number,
-): Work {
+export function* runRequest(node: WorkHost, call: Call, work: Rest, replyStart: number): Work {
   const { atomic } = node;
   for (const _ of work === undefined ? [] : runCommand(node, call, work, replyStart)) {
     yield;
@@ -57,7 +44,7 @@ export function* inSlices<Result>(
  * Runs one command, alone or as a part of a transaction or script. An exception, an abort or a time
  * limit replaces its reply with an error.
  */
-export function* runCommand(node: LongWorkHost, call: Call, work: Work, replyStart: number): Work {
+export function* runCommand(node: WorkHost, call: Call, work: Work, replyStart: number): Work {
   const { atomic } = node;
   const { command, out } = call;
   // These stop by themselves, between their commands.

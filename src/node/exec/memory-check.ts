@@ -8,7 +8,7 @@
  *   the headroom. It is refused if it would begin with less than half of the headroom left. What it is
  *   expected to add is reserved: see `reservations.ts`.
  */
-import { MemoryClaim, type Domain, type Engine } from '../../engine/index.ts';
+import type { Domain, Engine, MemoryClaim } from '../../engine/index.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { ERRORS } from './errors.ts';
@@ -18,7 +18,6 @@ import type { Transaction } from './transaction.ts';
 export interface MemoryCheckHost {
   readonly engine: Engine;
   readonly rules: { checksMemoryOnce(): boolean; pinsKeys(): boolean; reservesMemory(): boolean };
-  readonly settings: { readonly valueBytesMax: number };
   /** Undefined: the node is standalone. */
   readonly cluster: { readonly routing: { isPrimaryOf(slot: number): boolean } } | undefined;
 }
@@ -31,15 +30,13 @@ export class MemoryCheck {
   #wasRefused = false;
   /** Set while a script with the flag `allow-oom` runs. */
   allowsOom = false;
-  readonly claim = new MemoryClaim();
+  readonly #claim: MemoryClaim;
   readonly #node: MemoryCheckHost;
 
-  constructor(node: MemoryCheckHost) {
+  constructor(node: MemoryCheckHost, claim: MemoryClaim) {
+    this.#claim = claim;
     this.#node = node;
   }
-
-  readonly growthOf = (call: Call, command: Command): number =>
-    growthOf(call, command, this.#node.settings.valueBytesMax);
 
   /** Whether a transaction or script is running whose first write is still to be admitted. */
   get isUndecided(): boolean {
@@ -60,7 +57,7 @@ export class MemoryCheck {
       call.fail(ERRORS.outOfMemory);
       return false;
     }
-    const { claim } = this;
+    const claim = this.#claim;
     claim.mayUseHeadroom = !isSingle || !command.deniesOom;
     claim.replacedBytes =
       claim.mayUseHeadroom && !call.domain.evictsAnyKey ? call.replacedBytes(command) : 0;
@@ -69,8 +66,8 @@ export class MemoryCheck {
 
   /** Call when a command that changes keys has ended. */
   commandEnded(isPart: boolean): void {
-    if (isPart) this.claim.command = undefined;
-    else this.claim.end();
+    if (isPart) this.#claim.command = undefined;
+    else this.#claim.end();
   }
 
   #isExempt(call: Call, { hasKeys, hasOneKey, spec }: Command): boolean {
@@ -84,7 +81,7 @@ export class MemoryCheck {
 
   #admitsPart(call: Call, command: Command): boolean {
     if (this.#state !== 'undecided') return this.#state === 'admitted';
-    const ownBytes = this.growthOf(call, command);
+    const ownBytes = growthOf(call, command);
     const bytes = Math.max(this.#expectedBytes, ownBytes);
     if (!this.#mayBegin(call.domain, command.deniesOom && !this.allowsOom, bytes)) return false;
     this.#admit(call.domain, bytes);
@@ -93,7 +90,7 @@ export class MemoryCheck {
 
   #admit({ account }: Domain, bytes: number): void {
     this.#state = 'admitted';
-    if (this.#node.rules.reservesMemory()) this.claim.reserve(account, bytes);
+    if (this.#node.rules.reservesMemory()) this.#claim.reserve(account, bytes);
   }
 
   /** Evicts what earlier requests have borrowed. Call it before a transaction or script looks at a key. */
@@ -119,14 +116,14 @@ export class MemoryCheck {
    */
   beginTransaction({ domain }: Call, transaction: Transaction, smallBytes: number): boolean {
     const { rules, engine } = this.#node;
-    if (rules.pinsKeys()) this.claim.begin(domain.account);
+    if (rules.pinsKeys()) this.#claim.begin(domain.account);
     if (!rules.checksMemoryOnce()) return true;
     const { deniesOom, growthBytes } = transaction;
     this.#state = deniesOom || growthBytes === 0 ? 'admitted' : 'undecided';
     this.#expectedBytes = expectedOf(domain, transaction);
     this.#wasRefused = false;
     if (!deniesOom) return true;
-    this.claim.mayUseHeadroom = true;
+    this.#claim.mayUseHeadroom = true;
     const mustEvict =
       growthBytes > smallBytes &&
       domain.evictsAnyKey &&
@@ -138,11 +135,11 @@ export class MemoryCheck {
 
   /** For a script outside a transaction. */
   beginScript(call: Call): void {
-    if (this.#node.rules.pinsKeys()) this.claim.begin(call.domain.account);
+    if (this.#node.rules.pinsKeys()) this.#claim.begin(call.domain.account);
     if (!this.#node.rules.checksMemoryOnce()) return;
     const { command } = call;
     this.#state = 'undecided';
-    this.#expectedBytes = command ? this.growthOf(call, command) : 0;
+    this.#expectedBytes = command ? growthOf(call, command) : 0;
   }
 
   /** Whether a script with a `#!lua` line that allows writes but not `allow-oom` may start. */
@@ -161,7 +158,7 @@ export class MemoryCheck {
 
   end(): void {
     this.#state = 'single';
-    this.claim.end();
+    this.#claim.end();
   }
 }
 

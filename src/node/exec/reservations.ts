@@ -54,11 +54,11 @@ export function* reserveForTransaction(call: Call, transaction: Transaction): Wo
     transaction.seek(index);
     const { command } = transaction;
     const keys = command.keysOf(call.load(transaction));
-    const uses = Array.from({ length: keys.count }, (_, key) => keys.at(key)).map((at, key) => ({
-      at,
+    const uses = Array.from({ length: keys.count }, (_, key) => ({
+      at: keys.at(key),
       use: useOf(command, keys.accessAt(key, call).flags),
     }));
-    const growth = growthOf(call, command, call.valueBytesMax);
+    const growth = growthOf(call, command);
     const replaced = uses.reduce((count, { use }) => count + Number(use === 'replace'), 0);
     let isNew = false;
     if (replaced === 0) bytes += growth;

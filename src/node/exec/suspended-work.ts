@@ -3,119 +3,70 @@
  * the context in which the work was suspended, and afterwards the node's own back.
  */
 import type { ShardId } from '../../model/index.ts';
-import { giveBytes, invariant, OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
+import { giveBytes, invariant, OutputBuffer } from '../../base/runtime/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { AtomicExecution } from './atomic-execution.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
-import { Context } from './context.ts';
 import { describeRequest, type SlowRequest } from './slow-request.ts';
 import type { Work } from './work.ts';
-import type { Replication } from '../replication/index.ts';
-
-export type SuspendedWorkHost = {
-  context: Context;
-  readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
-  readonly out: OutputBuffer;
-  readonly admission: { complete(call: Call, command: Command, replyStart: number): void };
-  readonly tracking: { commandDone(session: Session): void };
-  readonly cluster:
-    | {
-        readonly routing: {
-          readonly shardBySlot: Int16Array;
-
-          isReplicaOf(slot: number): boolean;
-          isServing(slot: number): boolean;
-        };
-        readonly replication: Pick<Replication, 'ofSlot' | 'readEnded' | 'hasFollowerBehind'> & {
-          readonly writer: { pump(): void; hurry(): void };
-        };
-      }
-    | undefined;
-  readonly executor: {
-    took(command: Command, durationUs: number, request: () => SlowRequest): void;
-  };
-  beginBatch(): void;
-};
+import type { WorkHost } from './work-host.ts';
 
 const OUTPUT_BYTES = 1024;
 const REPLY_PART_BYTES = 512 * 1024;
 
 export class SuspendedWork {
   readonly session: Session;
+  readonly command: Command;
   readonly atomic: AtomicExecution;
   /** Whether it reads a replica. */
   readonly isOnReplica: boolean;
+  /** Yields after each slice. */
+  readonly slices: Work;
+  /** Follows `slices`. Yields after each part, and returns false if the command has blocked on keys. */
+  readonly reply: Work<boolean>;
   /** Whether it has changes that are not in the replication stream, as of the end of the last slice. */
   hasWritten = false;
   /** Whether its client has disconnected. */
   isAbandoned = false;
-  readonly #node: SuspendedWorkHost;
-  readonly #call: Call;
-  readonly #command: Command;
-  readonly #request: SlowRequest;
-  readonly #work: Work;
+  /** The duration of its slices so far. */
+  tookUs: number;
+  readonly #node: WorkHost;
   /** Between slices, the node's output as the work left it. Offsets into it stay valid. */
   readonly #out = new OutputBuffer(OUTPUT_BYTES);
-  readonly #replyStart: number;
   /** A proxy may name keys of several slots in one command. */
   readonly #hasOneSlot: boolean;
-  readonly #blocked: Session['blocked'];
-  readonly #context: Context;
-  #client: Client;
-  #tookUs: number;
-  #replyBytesSent = 0;
 
   /** @param replyStart where its reply begins in the node's output */
-  constructor(node: SuspendedWorkHost, call: Call, work: Work, replyStart: number) {
+  constructor(node: WorkHost, call: Call, work: Work, replyStart: number) {
     const { session, command } = call;
-    const { context, out } = node;
-    const { atomic } = context;
+    const { context: atomic, out } = node;
+    const { slot } = atomic;
     invariant(command !== undefined, 'suspended work has no command');
     this.session = session;
+    this.command = command;
     this.atomic = atomic;
-    const { slot } = atomic;
+    this.tookUs = atomic.budget.sliceUs;
     this.isOnReplica =
       slot === undefined ? session.isToReplica : node.cluster?.routing.isReplicaOf(slot) === true;
     this.#hasOneSlot =
       !session.origin.routesItself || command.hasOneKey || atomic.hasParts || call.domain.slot >= 0;
     this.#node = node;
-    this.#call = call;
-    this.#command = command;
-    this.#work = work;
-    this.#request = describeRequest(call);
-    this.#tookUs = atomic.budget.sliceUs;
-    this.#replyStart = replyStart;
     this.#out.append(out.bytes, 0, replyStart);
     out.exchange(this.#out);
     this.#pause();
-    this.#context = context;
-    this.#client = clientOf(session);
-    node.context = new Context(atomic.another(), context.nowMs, context.isOpen);
+    node.context = atomic.another();
     session.block({ reason: 'steps' });
-    this.#blocked = session.blocked;
     // Invalidations of what it has read must follow the reply.
     session.beginReply();
+    this.slices = this.#run(call, work, replyStart, clientOf(session));
+    this.reply = this.#send(describeRequest(call), replyStart, session.blocked);
   }
 
   /** The slot of all its changes; undefined if they may be in several. */
   get onlySlot(): number | undefined {
-    const isSure = this.#hasOneSlot && this.#context.block?.hasRemovals !== true;
+    const isSure = this.#hasOneSlot && this.atomic.block?.hasRemovals !== true;
     return isSure ? this.atomic.slot : undefined;
-  }
-
-  /** The duration of its slices so far. */
-  get tookUs(): number {
-    return this.#tookUs;
-  }
-
-  get isTransaction(): boolean {
-    return this.#command.isExec;
-  }
-
-  /** False once its command has blocked on keys. */
-  get blocksClient(): boolean {
-    return this.session.blocked === this.#blocked;
   }
 
   uses(shard: ShardId): boolean {
@@ -123,33 +74,31 @@ export class SuspendedWork {
     return slot === undefined || this.#node.cluster?.routing.shardBySlot[slot] === shard;
   }
 
-  /** Returns whether the work has ended. */
-  runSlice(mayPause: boolean): boolean {
+  *#run(call: Call, work: Work, replyStart: number, client: Client): Work {
     const node = this.#node;
     const { atomic, session } = this;
-    const { clock } = node.runtime;
-    node.beginBatch();
-    const startUs = clock.monotonicUs();
-    const held =
-      atomic.slot === undefined ? undefined : node.cluster?.replication.ofSlot(atomic.slot);
-    if (held !== undefined) this.#context.block?.followSplit(held);
-    const outside = node.context;
-    const restoreClient = enterClient(session, this.#client);
-    node.context = this.#context;
-    node.out.exchange(this.#out);
-    atomic.mayPause = mayPause;
-    atomic.resume();
-    const isDone = this.#work.next().done === true;
-    if (isDone) node.admission.complete(this.#call, this.#command, this.#replyStart);
-    else this.#pause();
-    node.out.exchange(this.#out);
-    node.context = outside;
-    this.#client = clientOf(session);
-    restoreClient();
-    if (atomic.isRunning) this.#context.block?.encodeEarly();
-    this.#tookUs += clock.monotonicUs() - startUs;
-    session.holdsOutput(this.#out.length - this.#replyStart);
-    return isDone;
+    for (; ; yield) {
+      node.beginBatch();
+      const startUs = node.runtime.clock.monotonicUs();
+      const held =
+        atomic.slot === undefined ? undefined : node.cluster?.replication.ofSlot(atomic.slot);
+      if (held !== undefined) atomic.block?.followSplit(held);
+      const outside = node.context;
+      const leaveClient = enterClient(session, client);
+      node.context = atomic;
+      node.out.exchange(this.#out);
+      atomic.resume();
+      const isDone = work.next().done === true;
+      if (isDone) node.admission.complete(call, this.command, replyStart);
+      else this.#pause();
+      node.out.exchange(this.#out);
+      node.context = outside;
+      leaveClient();
+      if (atomic.isRunning) atomic.block?.encodeEarly();
+      this.tookUs += node.runtime.clock.monotonicUs() - startUs;
+      session.holdsOutput(this.#out.length - replyStart);
+      if (isDone) return;
+    }
   }
 
   #pause(): void {
@@ -157,25 +106,22 @@ export class SuspendedWork {
     this.atomic.pause();
   }
 
-  /**
-   * Sends the next part of the reply of work that has ended, and returns whether it was the last. Its
-   * client stays blocked.
-   */
-  replySome(): boolean {
+  *#send(request: SlowRequest, replyStart: number, blocked: Session['blocked']): Work<boolean> {
     const { session } = this;
     const { bytes, length } = this.#out;
-    const start = this.#replyStart + this.#replyBytesSent;
-    const end = Math.min(length, start + REPLY_PART_BYTES);
-    if (this.#replyBytesSent === 0)
-      this.#node.executor.took(this.#command, this.#tookUs, () => this.#request);
-    this.#replyBytesSent += end - start;
-    session.holdsOutput(length - end, false);
-    if (end > start) session.respond((out) => out.append(bytes, start, end));
-    if (end < length && !session.closed) return false;
+    this.#node.executor.took(this.command, this.tookUs, () => request);
+    for (let start = replyStart; ; start += REPLY_PART_BYTES) {
+      const end = Math.min(length, start + REPLY_PART_BYTES);
+      session.holdsOutput(length - end, false);
+      if (end > start) session.respond((out) => out.append(bytes, start, end));
+      if (end === length || session.closed) break;
+      yield;
+    }
     this.#node.tracking.commandDone(session);
     session.endReply();
     if (length > REPLY_PART_BYTES) giveBytes(bytes);
-    return true;
+    if (this.isAbandoned) this.#node.forget(session);
+    return session.blocked === blocked;
   }
 }
 
@@ -184,14 +130,18 @@ type Client = ReturnType<typeof clientOf>;
 
 const clientOf = ({ namespace, user }: Session) => ({ namespace, user, rules: namespace?.rules });
 
-/** Returns the function that undoes it. */
+/** Returns the function that undoes it, and keeps in `own` what the work has changed. */
 function enterClient(session: Session, own: Client): () => void {
+  const ruled = own.namespace;
   const show = ({ namespace, user, rules }: Client): void => {
     session.setNamespace(namespace);
     session.setUser(user);
-    if (own.namespace !== undefined) own.namespace.rules = rules;
+    if (ruled !== undefined) ruled.rules = rules;
   };
-  const outside = { ...clientOf(session), rules: own.namespace?.rules };
+  const outside = { ...clientOf(session), rules: ruled?.rules };
   show(own);
-  return () => show(outside);
+  return () => {
+    Object.assign(own, clientOf(session));
+    show(outside);
+  };
 }

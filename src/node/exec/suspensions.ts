@@ -8,7 +8,7 @@
  *   its keys are served at the end, also under the lock if they are many.
  * - **Expiry and eviction** skip its domains: see `Domain.isLocked`. A write that would evict from
  *   them borrows from the headroom instead.
- * - **Its view is fixed**: see `context.ts` and `suspended-work.ts`.
+ * - **Its view is fixed**: see `atomic-execution.ts` and `suspended-work.ts`.
  * - **Messages and keyspace events** are sent at the end: see `held-messages.ts`. So are broadcast
  *   invalidations. Others need not wait: they carry no data, and the read that follows one is blocked.
  * - **Replication.** Its changes enter the stream as one block at the end. Other namespaces' writes
@@ -35,8 +35,9 @@ import type { Session } from '../connection/session.ts';
 import type { NamespaceState } from '../tenants/tenants.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
-import { SuspendedWork, type SuspendedWorkHost } from './suspended-work.ts';
+import { SuspendedWork } from './suspended-work.ts';
 import { isLongRequest, STEP_BYTES, type Work } from './work.ts';
+import type { WorkHost } from './work-host.ts';
 
 /** Each holds a Lua machine and its replies. Further scripts and transactions wait. */
 const SUSPENDED_MAX = 16;
@@ -53,56 +54,33 @@ const DELETED = 'ERR the tenant or namespace of this connection was deleted';
 /** The databases of a namespace, by number. */
 type Keyspace = ReadonlyMap<number, Domain>;
 
-export type SuspensionsHost = SuspendedWorkHost & {
-  readonly proxyHook: unknown;
-  readonly tracking: { flushBroadcasts(): void };
-  readonly rules: { locksNamespace(command: Command): boolean };
-  readonly databases: { of(session: Pick<Session, 'namespace'>): Keyspace };
-  readonly turn: {
-    readonly cpu: { inBackground(): void };
-    schedule(tenant: NamespaceState['tenant'] | undefined, task: () => void): void;
-    afterReplies(callback: () => void): void;
-  };
-  readonly blocked: { of(reason: 'namespace'): Session[] };
-  readonly waiting: { readonly isServing: boolean; unlocked(): void };
-  serveWaiting(): void;
-  /** Releases all state of a disconnected client. */
-  forget(session: Session): void;
-};
-
 interface Lock {
-  readonly namespace: NamespaceState | undefined;
+  readonly tenant: NamespaceState['tenant'] | undefined;
   readonly keyspace: Keyspace;
   /** Undefined if it serves blocked clients. */
   readonly work: SuspendedWork | undefined;
-  /** Returns whether the lock can be released. */
-  readonly runSlice: (mayPause: boolean) => boolean;
+  /** Yields after each slice. The lock is released at its end. */
+  readonly slices: Work;
   /** Whether it excludes other requests. */
   readonly isExclusive: boolean;
   isReleased: boolean;
   /** Since when a full sync has waited for it. */
-  syncSinceUs: number | undefined;
-}
-
-interface Deferred {
-  readonly shard: ShardId;
-  /** The locks that used the shard when this arrived. */
-  readonly awaited: readonly Lock[];
-  readonly act: () => void;
+  syncSinceUs?: number;
+  /** The changes of its shard that wait for it. Each is called when it is released. */
+  deferred?: Array<() => void>;
 }
 
 export class Suspensions {
   /** Whether any namespace is locked, or leaves its turn to followers. */
   isUsed = false;
-  readonly #node: SuspensionsHost;
+  readonly #node: WorkHost;
   readonly #locks = new Map<Keyspace, Lock>();
   /** Namespaces whose long writes wait for followers, each with its latest turn. */
   readonly #followersTurns = new Map<Keyspace, { readonly untilUs: number }>();
-  #deferred: Deferred[] = [];
-  #isStopped = false;
+  /** Set once the node is stopping. */
   #whenStopped: (() => void) | undefined;
 
-  constructor(node: SuspensionsHost) {
+  constructor(node: WorkHost) {
     this.#node = node;
   }
 
@@ -113,7 +91,7 @@ export class Suspensions {
    */
   allows(session: Session, slot: number | undefined): boolean {
     const { cluster, proxyHook, databases } = this.#node;
-    if (proxyHook !== undefined || this.#isStopped) return false;
+    if (proxyHook !== undefined || this.#whenStopped !== undefined) return false;
     if (this.#locks.has(databases.of(session))) return false;
     if (cluster === undefined) return true;
     return (
@@ -123,24 +101,16 @@ export class Suspensions {
 
   /** Takes over the node's running request, which has just paused for the first time. */
   add(call: Call, rest: Work, replyStart: number): void {
-    const isExclusive = call.command === undefined || this.#node.rules.locksNamespace(call.command);
     const work = new SuspendedWork(this.#node, call, rest, replyStart);
-    this.#lock(call.session, {
-      work,
-      isExclusive,
-      runSlice: (mayPause) => work.runSlice(mayPause),
-    });
+    this.hold(work.session, work.slices, work);
   }
 
-  /** Keeps the client's namespace locked until `runSlice` returns true. It must be `allowed`. */
-  hold(session: Session, runSlice: Lock['runSlice']): void {
-    this.#lock(session, { work: undefined, isExclusive: true, runSlice });
-  }
-
-  #lock(session: Session, holder: Pick<Lock, 'work' | 'isExclusive' | 'runSlice'>): void {
-    const { namespace } = session;
+  /** Keeps the client's namespace locked until the slices end. It must be `allowed`. */
+  hold(session: Session, slices: Work, work?: SuspendedWork): void {
     const keyspace = this.#node.databases.of(session);
-    const lock = { ...holder, namespace, keyspace, isReleased: false, syncSinceUs: undefined };
+    const tenant = session.namespace?.tenant;
+    const isExclusive = work === undefined || this.#node.rules.locksNamespace(work.command);
+    const lock = { tenant, keyspace, work, slices, isExclusive, isReleased: false };
     this.#locks.set(keyspace, lock);
     this.isUsed = true;
     setLocked(keyspace, true);
@@ -149,39 +119,40 @@ export class Suspensions {
 
   #schedule(lock: Lock): void {
     const { turn, runtime } = this.#node;
-    turn.schedule(lock.namespace?.tenant, () => {
+    turn.schedule(lock.tenant, () => {
       if (lock.isReleased) return;
       if (lock.work?.session.labels.isBackground === true) turn.cpu.inBackground();
       const owedMs = Math.min(this.#owedMs(lock), RECHECK_MS);
       if (owedMs > 0) runtime.timers.after(owedMs, () => this.#schedule(lock));
-      else if (!this.#runSlice(lock, true)) this.#schedule(lock);
+      else if (!this.#runSlice(lock)) this.#schedule(lock);
     });
   }
 
   /** How long a script must leave the CPU to tenants of higher priority. */
   #owedMs(lock: Lock): number {
-    const tenant = lock.namespace?.tenant;
+    const { tenant } = lock;
     const atomic = lock.work?.atomic;
     if (tenant?.isOutranked !== true || atomic?.running === undefined) return 0;
     const isAwaited =
-      this.#isStopped ||
+      this.#whenStopped !== undefined ||
       this.#locks.size >= SUSPENDED_MAX ||
       lock.syncSinceUs !== undefined ||
-      this.#deferred.some(({ awaited }) => awaited.includes(lock));
+      lock.deferred !== undefined;
     if (isAwaited || atomic.abortedWith !== undefined) return 0;
     return Math.max(0, tenant.priorityDebt.waitMs(this.#node.runtime.clock.monotonicUs()));
   }
 
   /** Returns whether the lock was released. */
-  #runSlice(lock: Lock, mayPause: boolean): boolean {
+  #runSlice(lock: Lock): boolean {
     setLocked(lock.keyspace, false);
-    if (lock.runSlice(mayPause)) this.#release(lock);
+    if (lock.slices.next().done === true) this.#release(lock);
     else setLocked(lock.keyspace, true);
     return lock.isReleased;
   }
 
   #finish(lock: Lock): void {
-    while (!lock.isReleased) this.#runSlice(lock, false);
+    if (lock.work !== undefined) lock.work.atomic.mayPause = false;
+    while (!lock.isReleased) this.#runSlice(lock);
   }
 
   /** Clients continue in later turns, so that this is safe in the middle of a map change. */
@@ -204,7 +175,7 @@ export class Suspensions {
     if (keyspace.get(0)?.isLeaving !== true) node.serveWaiting();
     node.cluster?.replication.writer.pump();
     if (work?.isOnReplica === true) node.cluster?.replication.readEnded();
-    this.#actOnDeferred();
+    for (const act of lock.deferred ?? []) act();
     this.#resumeBlocked();
   }
 
@@ -248,14 +219,10 @@ export class Suspensions {
   }
 
   #reply(lock: Lock, work: SuspendedWork): void {
-    const { session } = work;
-    while (!work.replySome()) {
-      if (this.#isStopped) continue;
-      this.#node.turn.schedule(lock.namespace?.tenant, () => this.#reply(lock, work));
-      return;
-    }
-    if (work.isAbandoned) this.#node.forget(session);
-    if (work.blocksClient) this.#resumeLater(session, 'steps');
+    let part = work.reply.next();
+    while (part.done !== true && this.#whenStopped !== undefined) part = work.reply.next();
+    if (part.done !== true) this.#node.turn.schedule(lock.tenant, () => this.#reply(lock, work));
+    else if (part.value) this.#resumeLater(work.session, 'steps');
   }
 
   #resumeLater(client: Session, reason: 'namespace' | 'steps'): void {
@@ -278,12 +245,10 @@ export class Suspensions {
 
   /** Whether a command without keys would change what a suspended request of its tenant relies on. */
   #wouldDisturb(session: Session, { spec, fullName }: Command): boolean {
-    if (spec.group === 'pubsub') return this.#isPublishing(session);
+    // Channels belong to the tenant, so its subscribers get all of a request's messages or none.
+    if (spec.group === 'pubsub') return this.#workOf(session).some(isPublishing);
     // A transaction may still call a script by its hash.
-    return (
-      fullName === 'script|flush' &&
-      this.#locksOf(session).some((it) => it.work?.isTransaction === true)
-    );
+    return fullName === 'script|flush' && this.#workOf(session).some((it) => it.command.isExec);
   }
 
   /** Whether a request that may be suspended has to wait for other work. */
@@ -298,17 +263,13 @@ export class Suspensions {
     return own >= SUSPENDED_PER_TENANT_MAX || this.#locks.size >= SUSPENDED_MAX;
   }
 
-  /** Channels belong to the tenant, so its subscribers get all of a request's messages or none. */
-  #isPublishing(session: Session): boolean {
-    return this.#locksOf(session).some(
-      ({ work }) =>
-        work !== undefined && (work.atomic.isPublishing || work.atomic.messages.areCounted),
-    );
-  }
-
   /** The locks of the client's tenant. */
   #locksOf({ namespace }: Session): Lock[] {
-    return [...this.#locks.values()].filter((it) => it.namespace?.tenant === namespace?.tenant);
+    return [...this.#locks.values()].filter((it) => it.tenant === namespace?.tenant);
+  }
+
+  #workOf(session: Session): SuspendedWork[] {
+    return this.#locksOf(session).flatMap(({ work }) => work ?? []);
   }
 
   /** Whether the client's namespace is locked. */
@@ -325,9 +286,7 @@ export class Suspensions {
 
   /** `SCRIPT KILL` and `FUNCTION KILL`, for the tenant's suspended work that runs such code. */
   kill(call: Call, kind: 'script' | 'function'): void {
-    const running = this.#locksOf(call.session).flatMap(({ work }) =>
-      work?.atomic.running === kind ? [work] : [],
-    );
+    const running = this.#workOf(call.session).filter(({ atomic }) => atomic.running === kind);
     const killed = running.filter((work) => !work.hasWritten);
     for (const { atomic } of killed) {
       atomic.abortedWith = `ERR Script killed by user with ${kind.toUpperCase()} KILL...`;
@@ -371,17 +330,14 @@ export class Suspensions {
    */
   whenIdle(shard: ShardId, act: () => void): void {
     const awaited = this.#using(shard);
-    if (awaited.length === 0) act();
-    else this.#deferred.push({ shard, awaited, act });
-  }
-
-  #actOnDeferred(): void {
-    const due = this.#deferred.filter(({ awaited }) => awaited.every((it) => it.isReleased));
-    this.#deferred = this.#deferred.filter((deferred) => !due.includes(deferred));
-    for (const { shard, act } of due) {
+    let left = awaited.length;
+    const released = (): void => {
+      if (--left > 0) return;
       this.finishOn([shard]);
       act();
-    }
+    };
+    if (left === 0) act();
+    for (const lock of awaited) (lock.deferred ??= []).push(released);
   }
 
   /**
@@ -410,11 +366,13 @@ export class Suspensions {
 
   /** Suspends no more work, and calls back once none is left. */
   stop(done: () => void): void {
-    this.#isStopped = true;
-    if (this.#locks.size > 0) this.#whenStopped = done;
-    else done();
+    this.#whenStopped = done;
+    if (this.#locks.size === 0) done();
   }
 }
+
+const isPublishing = ({ atomic }: SuspendedWork): boolean =>
+  atomic.isPublishing || atomic.messages.areCounted;
 
 function setLocked(keyspace: Keyspace, isLocked: boolean): void {
   for (const domain of keyspace.values()) domain.isLocked = isLocked;

@@ -40,8 +40,8 @@ export class TimeBudget {
   /** The CPU time at the start, or a little more. */
   #startUsedUs = 0;
   #sliceStartUs = 0;
+  /** The node's count of changes at the start, less the other effects. */
   #changesAtStart = 0;
-  #otherEffects = 0;
   #frozenSteps = 0;
   #limits: ScriptLimits | undefined;
   /** The first limit that was exceeded. A write that it stopped may have changed nothing. */
@@ -58,7 +58,7 @@ export class TimeBudget {
     if (nowUs - this.#readAtUs > READ_AGAIN_US) this.#read(nowUs);
     this.#startUsedUs = this.#usedUs + (nowUs - this.#readAtUs);
     this.#changesAtStart = this.#node.changes;
-    this.#otherEffects = this.#frozenSteps = 0;
+    this.#frozenSteps = 0;
     this.#sliceStartUs = this.checkedAtUs = nowUs;
   }
 
@@ -97,7 +97,7 @@ export class TimeBudget {
 
   /** The number of its changes and other effects. */
   get effects(): number {
-    return this.#otherEffects + this.#node.changes - this.#changesAtStart;
+    return this.#node.changes - this.#changesAtStart;
   }
 
   get hasWritten(): boolean {
@@ -106,7 +106,7 @@ export class TimeBudget {
 
   /** Records an effect that counts as a write but changes no key, such as `PUBLISH`. */
   noteEffect(): void {
-    this.#otherEffects++;
+    this.#changesAtStart--;
   }
 
   /**

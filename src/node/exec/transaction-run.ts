@@ -4,7 +4,6 @@
  */
 import { writeArrayHeader } from '../../base/resp/index.ts';
 import type { Session } from '../connection/session.ts';
-import type { AtomicExecution } from './atomic-execution.ts';
 import type { Call } from './call.ts';
 import { abortedBy, ERRORS, replyTooLong } from './errors.ts';
 import { inSlices } from './long-work.ts';
@@ -12,11 +11,10 @@ import { reserveForTransaction } from './reservations.ts';
 import { saveRequest } from './saved-request.ts';
 import type { Transaction, Transactions } from './transaction.ts';
 import { STEP_BYTES, type Rest, type Work } from './work.ts';
+import type { WorkHost } from './work-host.ts';
 
-export interface TransactionHost {
-  readonly atomic: AtomicExecution;
+export interface TransactionHost extends Pick<WorkHost, 'atomic' | 'clientMemory'> {
   readonly transactions: Transactions;
-  readonly clientMemory: { readonly replyBytesMax: number };
   readonly clients: { endSlow(session: Session): void };
 }
 
@@ -64,13 +62,8 @@ function* runCommands(call: Call, node: TransactionHost, transaction: Transactio
   const { budget, memory } = atomic;
   const { out } = call;
   if (!memory.beginTransaction(call, transaction, STEP_BYTES)) {
-    const isReserved = yield* inSlices(
-      atomic,
-      call,
-      reserveForTransaction(call, transaction),
-      true,
-    );
-    if (isReserved === false) return refusedForMemory(call);
+    const reserving = reserveForTransaction(call, transaction);
+    if ((yield* inSlices(atomic, call, reserving, true)) === false) return refusedForMemory(call);
   }
   writeArrayHeader(out, transaction.count);
   const repliesStart = out.length;

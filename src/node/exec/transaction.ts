@@ -1,6 +1,6 @@
 /** The requests that a client has queued between `MULTI` and `EXEC`. */
 import { REPLIES, writeEncoded } from '../../base/resp/index.ts';
-import { copyBytes, invariant, OutputBuffer } from '../../base/runtime/index.ts';
+import { invariant, OutputBuffer } from '../../base/runtime/index.ts';
 import type { OpenTransaction, SessionState } from '../connection/session-state.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
@@ -17,17 +17,6 @@ export interface QueuedRequest extends RequestArguments {
   readonly hasWritesLeft?: boolean;
 }
 
-/** Estimates the memory that a command adds. */
-type GrowthOf = (call: Call, command: Command) => number;
-
-interface Queued {
-  command: Command;
-  slot: number;
-  /** The index of its first argument among those of the transaction. */
-  first: number;
-  count: number;
-}
-
 /** The memory overhead of a request, and of an argument. */
 const REQUEST_BYTES = 100;
 const ARGUMENT_BYTES = 8;
@@ -37,6 +26,8 @@ export const NO_SLOT = -1;
 
 /** All requests share one buffer. `seek` selects the one that the `QueuedRequest` fields show. */
 export class Transaction implements OpenTransaction, QueuedRequest {
+  /** The number of its requests. */
+  count = 0;
   isBroken = false;
   quotaRefusal: string | undefined;
   hasWritesLeft = false;
@@ -57,28 +48,29 @@ export class Transaction implements OpenTransaction, QueuedRequest {
   /** The memory that its commands are expected to add: in total, and the most for one of them. */
   growthBytes = 0;
   growthBytesMax = 0;
+  slot = NO_SLOT;
+  argumentCount = 0;
   starts = new Int32Array(ARGUMENTS_INITIAL);
   ends = new Int32Array(ARGUMENTS_INITIAL);
   readonly #out = new OutputBuffer(BUFFER_BYTES);
-  /** The first `#count` are queued. The rest are kept for reuse: emptying an array is slow. */
-  readonly #requests: Queued[] = [];
-  #count = 0;
-  /** Where each argument begins, and its length. */
+  /** By request. Those from `count` on are stale: emptying an array is slow. */
+  readonly #commands: Command[] = [];
+  readonly #slots: number[] = [];
+  /** The index of each request's first argument among those of the transaction, and the end. */
+  readonly #firsts = [0];
+  /** Where each argument begins and ends. */
   #places = new Int32Array(ARGUMENTS_INITIAL * 2);
-  #arguments = 0;
-  #at: Queued | undefined;
+  #command: Command | undefined;
   #lastWrite = -1;
   #hasKeylessScript = false;
   readonly #isInCluster: boolean;
-  readonly #growthOf: GrowthOf;
 
-  constructor(isInCluster: boolean, estimate: GrowthOf) {
+  constructor(isInCluster: boolean) {
     this.#isInCluster = isInCluster;
-    this.#growthOf = estimate;
   }
 
   get bytes(): number {
-    const own = this.#count * REQUEST_BYTES + this.#arguments * ARGUMENT_BYTES;
+    const own = this.count * REQUEST_BYTES + this.#firsts[this.count] * ARGUMENT_BYTES;
     return own + this.#out.bytes.length;
   }
 
@@ -88,29 +80,13 @@ export class Transaction implements OpenTransaction, QueuedRequest {
     return mayUseAny || this.commonSlot === NO_SLOT ? undefined : this.commonSlot;
   }
 
-  get count(): number {
-    return this.#count;
-  }
-
   get argumentBytes(): Uint8Array {
     return this.#out.bytes;
   }
 
-  get argumentCount(): number {
-    return this.#current().count;
-  }
-
   get command(): Command {
-    return this.#current().command;
-  }
-
-  get slot(): number {
-    return this.#current().slot;
-  }
-
-  #current(): Queued {
-    invariant(this.#at !== undefined, 'a queued request is read before seek');
-    return this.#at;
+    invariant(this.#command !== undefined, 'a queued request is read before seek');
+    return this.#command;
   }
 
   /** @param command undefined if the request was refused or is blocked */
@@ -130,32 +106,24 @@ export class Transaction implements OpenTransaction, QueuedRequest {
 
   #keep(call: Call, command: Command): void {
     const { bytes, starts, ends, count, slot } = call;
-    const first = this.#arguments;
-    this.#arguments += count;
-    if (this.#arguments * 2 > this.#places.length) {
-      const larger = new Int32Array(this.#arguments * 4);
+    const first = this.#firsts[this.count];
+    if ((first + count) * 2 > this.#places.length) {
+      const larger = new Int32Array((first + count) * 4);
       larger.set(this.#places);
       this.#places = larger;
     }
-    const from = starts[0];
-    const length = ends[count - 1] - from;
-    const out = this.#out;
-    out.reserve(length);
-    copyBytes(bytes, from, out.bytes, out.length, length);
+    const shift = this.#out.length - starts[0];
+    this.#out.append(bytes, starts[0], ends[count - 1]);
     for (let index = 0; index < count; index++) {
-      this.#places[(first + index) * 2] = out.length + starts[index] - from;
-      this.#places[(first + index) * 2 + 1] = ends[index] - starts[index];
+      this.#places[(first + index) * 2] = starts[index] + shift;
+      this.#places[(first + index) * 2 + 1] = ends[index] + shift;
     }
-    out.length += length;
-    if (command.isWrite) this.#lastWrite = this.#count;
-    if (this.#count === this.#requests.length) this.#requests.push({ command, slot, first, count });
-    const request = this.#requests[this.#count++];
-    request.command = command;
-    request.slot = slot;
-    request.first = first;
-    request.count = count;
+    if (command.isWrite) this.#lastWrite = this.count;
+    this.#commands[this.count] = command;
+    this.#slots[this.count] = slot;
+    this.#firsts[++this.count] = first + count;
     this.#note(command, slotOf(call, command));
-    const growthBytes = this.#growthOf(call, command);
+    const growthBytes = growthOf(call, command);
     this.growthBytes += growthBytes;
     this.growthBytesMax = Math.max(this.growthBytesMax, growthBytes);
     writeEncoded(call.out, REPLIES.queued);
@@ -179,18 +147,18 @@ export class Transaction implements OpenTransaction, QueuedRequest {
 
   /** Selects the request at this index. */
   seek(index: number): void {
-    const request = this.#requests[index];
-    const { first, count } = request;
-    this.#at = request;
+    const first = this.#firsts[index];
+    const count = (this.argumentCount = this.#firsts[index + 1] - first);
+    this.#command = this.#commands[index];
+    this.slot = this.#slots[index];
     this.hasWritesLeft = index <= this.#lastWrite;
     if (count > this.starts.length) {
       this.starts = new Int32Array(count * 2);
       this.ends = new Int32Array(count * 2);
     }
     for (let argument = 0; argument < count; argument++) {
-      const start = this.#places[(first + argument) * 2];
-      this.starts[argument] = start;
-      this.ends[argument] = start + this.#places[(first + argument) * 2 + 1];
+      this.starts[argument] = this.#places[(first + argument) * 2];
+      this.ends[argument] = this.#places[(first + argument) * 2 + 1];
     }
   }
 
@@ -204,8 +172,8 @@ export class Transaction implements OpenTransaction, QueuedRequest {
     this.commonSlot = NO_SLOT;
     this.#lastWrite = -1;
     this.unknownCommand = this.quotaRefusal = undefined;
-    this.typical = this.#at = undefined;
-    this.#out.length = this.#count = this.#arguments = 0;
+    this.typical = this.#command = undefined;
+    this.#out.length = this.count = 0;
   }
 }
 
@@ -220,16 +188,14 @@ const SPARE_BYTES_MAX = 16 * 1024;
 export class Transactions {
   readonly #spare: Transaction[] = [];
   readonly #isInCluster: boolean;
-  readonly #growthOf: GrowthOf;
 
-  constructor(isInCluster: boolean, settings: { readonly valueBytesMax: number }) {
+  constructor(isInCluster: boolean) {
     this.#isInCluster = isInCluster;
-    this.#growthOf = (call, command) => growthOf(call, command, settings.valueBytesMax);
   }
 
   /** Returns an empty transaction. */
   take(): Transaction {
-    return this.#spare.pop() ?? new Transaction(this.#isInCluster, this.#growthOf);
+    return this.#spare.pop() ?? new Transaction(this.#isInCluster);
   }
 
   recycle(transaction: Transaction): void {

@@ -168,9 +168,7 @@ describe('on a list of 3 MB', () => {
   });
 
   test('commands wait for reserved memory, and small ones overtake them', () => {
-    const holder = new Workspace(world.memory);
-    holder.expect(world.memory.bytesMax);
-    expect(holder.isReady(true)).toBe(true);
+    const holder = new Workspace(world.memory, world.memory.bytesMax);
     const clients = range(6, () => world.client('shop'));
     for (const [at, client] of clients.entries()) {
       client.replies.length = 0;
@@ -185,5 +183,26 @@ describe('on a list of 3 MB', () => {
     world.run(1000);
     expect(clients.map((it) => it.replies.join())).toEqual(range(5, () => '300'));
     expect(world.memory.bytesUsed).toBe(0);
+  });
+
+  test("a tenant's waiting commands do not all go before another tenant's", () => {
+    const [other, ...clients] = [world.client(), ...range(6, () => world.client('shop'))];
+    world.replies([other], ['RPUSH', '{a}list', ...elements]);
+    const holder = new Workspace(world.memory, world.memory.bytesMax);
+    const order: string[] = [];
+    const take = world.memory.takeOrBlock.bind(world.memory);
+    world.memory.takeOrBlock = (call, bytes) => {
+      const space = take(call, bytes);
+      if (space !== undefined) order.push(call.session.namespace?.tenant.record.name ?? '');
+      return space;
+    };
+    for (const client of [...clients, other]) {
+      client.send(['SORT_RO', '{a}list', 'ALPHA']);
+      world.run(5);
+    }
+    expect(order).toEqual([]);
+    holder.end();
+    world.run(1000);
+    expect(order).toEqual(['shop', 'default', ...range(5, () => 'shop')]);
   });
 });

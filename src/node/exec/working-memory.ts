@@ -4,16 +4,18 @@
  *
  * Each command has a `Workspace`, and reserves memory there before allocating it. Past the budget
  * the command is refused; it has changed nothing by then. So that large commands take turns instead
- * of failing each other, one that runs in steps first claims the most it may need, and waits in
- * order of arrival until that is free. A waiting command holds nothing, so there is no deadlock.
+ * of failing each other, one that runs in steps first claims the most it may need. Until that is
+ * free its client is blocked, and holds neither memory nor a lock, so there is no deadlock. Tenants
+ * are served in turn, and each one's commands in order of arrival.
  */
-import type { KeyHash } from '../../engine/index.ts';
+import type { Engine, KeyHash } from '../../engine/index.ts';
 import {
   giveBytes,
   POOLED_BYTES_MIN,
   takeAtLeast,
   type Runtime,
 } from '../../base/runtime/index.ts';
+import type { Session } from '../connection/session.ts';
 import type { Call } from './call.ts';
 
 const MB = 1024 * 1024;
@@ -23,17 +25,10 @@ const BASE_BYTES = 16 * MB;
 /** A command may always have this much, so that large commands do not delay or fail small ones. */
 const SMALL_BYTES = MB;
 
-/** How often a blocked command rechecks its claim. */
-const RETRY_MS = 1;
-
 export interface WorkingMemoryHost {
   readonly runtime: Pick<Runtime, 'timers'>;
   readonly atomic: { readonly isRunning: boolean };
-  readonly engine: {
-    readonly memoryBytes: number;
-    readonly hash: KeyHash;
-    readonly arena: { readonly bytesReserved: number };
-  };
+  readonly engine: Engine;
 }
 
 /** Thrown by `Workspace.reserve`. Its message is the error reply. */
@@ -47,9 +42,8 @@ export class WorkingMemory {
   /** The highest `bytesUsed` so far. */
   bytesPeak = 0;
   readonly #node: WorkingMemoryHost;
-  readonly #claims = new Map<Workspace, number>();
-  /** In order of arrival. */
-  readonly #waiting = new Set<Workspace>();
+  #claimedBytes = 0;
+  #waiting: Array<{ readonly session: Session; readonly bytes: number }> = [];
   /** That of the blocked command that is being resumed. */
   #granted: Workspace | undefined;
 
@@ -70,49 +64,46 @@ export class WorkingMemory {
   }
 
   /**
-   * The workspace of a command that is about to take the namespace lock. It does not wait under the lock:
-   * undefined if its client is blocked until the memory is free. A transaction or script gets what is free.
+   * The workspace of a command that may reserve this much; undefined if its client is blocked until
+   * that is free. A request that already holds its namespace does not wait, and gets what is free.
    */
-  takeOrBlock(call: Call, expectedBytes: number): Workspace | undefined {
+  takeOrBlock(call: Call, bytes: number): Workspace | undefined {
     const granted = this.#granted;
     this.#granted = undefined;
-    const space = granted ?? new Workspace(this);
-    if (granted === undefined) space.expect(expectedBytes);
-    if (space.isReady(!this.#node.atomic.isRunning)) return space;
+    if (granted !== undefined) return granted;
+    if (bytes <= SMALL_BYTES || this.#node.atomic.isRunning) return new Workspace(this);
+    if (this.#waiting.length === 0 && this.#isFree(bytes)) return new Workspace(this, bytes);
     const { session } = call;
-    session.block({ reason: 'memory', request: call.keep() });
-    const { blocked } = session;
-    const retry = (): void => {
-      const isWanted = session.blocked === blocked;
-      if (isWanted && !space.isReady(true)) {
-        this.#node.runtime.timers.after(RETRY_MS, retry);
-        return;
-      }
-      this.#granted = space;
-      if (isWanted) session.resume('memory');
-      this.#granted?.end();
-      this.#granted = undefined;
+    const onEnd = (): void => {
+      this.#waiting = this.#waiting.filter((other) => other.session !== session);
+      this.#node.runtime.timers.defer(this.#grantNext);
     };
-    retry();
+    session.block({ reason: 'memory', request: call.keep(), onEnd });
+    this.#waiting.push({ session, bytes });
     return undefined;
   }
 
-  /** Whether the claim is granted. Otherwise it is queued, and the caller must ask again. */
-  claim(space: Workspace, bytes: number): boolean {
-    const [first] = this.#waiting.add(space);
-    if (first !== space) return false;
-    const claimed = [...this.#claims.values()].reduce((sum, each) => sum + each, 0);
-    if (claimed > 0 && claimed + bytes > this.bytesMax) return false;
-    this.#waiting.delete(space);
-    this.#claims.set(space, bytes);
-    return true;
+  /** Adds a workspace's claim, or with negative bytes withdraws it. */
+  claim(bytes: number): void {
+    this.#claimedBytes += bytes;
+    if (bytes < 0 && this.#waiting.length > 0) this.#node.runtime.timers.defer(this.#grantNext);
   }
 
-  /** Drops the claim, whether granted or queued. */
-  withdraw(space: Workspace): void {
-    this.#waiting.delete(space);
-    this.#claims.delete(space);
+  #isFree(bytes: number): boolean {
+    return this.#claimedBytes === 0 || this.#claimedBytes + bytes <= this.bytesMax;
   }
+
+  readonly #grantNext = (): void => {
+    if (this.#waiting.length === 0 || !this.#isFree(this.#waiting[0].bytes)) return;
+    const [{ session, bytes }, ...others] = this.#waiting;
+    const rank = (other: Session): number =>
+      Number(other.namespace?.tenant === session.namespace?.tenant);
+    this.#waiting = others.toSorted((one, other) => rank(one.session) - rank(other.session));
+    this.#granted = new Workspace(this, bytes);
+    session.resume('memory');
+    this.#granted?.end();
+    this.#granted = undefined;
+  };
 
   /** The error reply if a command that holds `heldBytes` cannot have `bytes` more. */
   refusalOf(bytes: number, heldBytes = 0): string | undefined {
@@ -132,34 +123,12 @@ export class Workspace {
   #bytes = 0;
   /** The arrays from `allocate`, with the bytes reserved for each. */
   #arrays: Map<Uint8Array<ArrayBuffer>, number> | undefined;
-  #expectedBytes = 0;
-  #hasClaimed = false;
+  #claimedBytes: number;
 
-  constructor(memory: WorkingMemory) {
+  constructor(memory: WorkingMemory, claimedBytes = 0) {
     this.memory = memory;
-  }
-
-  /** Declares the most that the command may reserve. Call it before the first step. */
-  expect(bytes: number): void {
-    if (bytes > SMALL_BYTES) this.#expectedBytes = bytes;
-  }
-
-  get isExpecting(): boolean {
-    return this.#expectedBytes > 0;
-  }
-
-  /**
-   * Whether the command may begin or continue; false while others have claimed its memory.
-   *
-   * @param canWait otherwise it claims nothing, and gets what is free
-   */
-  isReady(canWait: boolean): boolean {
-    if (!canWait) this.#expectedBytes = 0;
-    if (this.#expectedBytes === 0) return true;
-    this.#hasClaimed = true;
-    if (!this.memory.claim(this, this.#expectedBytes)) return false;
-    this.#expectedBytes = 0;
-    return true;
+    this.#claimedBytes = claimedBytes;
+    memory.claim(claimedBytes);
   }
 
   /** Reserves memory that is about to be allocated, or throws a `WorkingMemoryError`. */
@@ -197,7 +166,7 @@ export class Workspace {
   end(): void {
     if (this.#arrays !== undefined) for (const array of this.#arrays.keys()) this.free(array);
     this.release(this.#bytes);
-    this.#expectedBytes = 0;
-    if (this.#hasClaimed) this.memory.withdraw(this);
+    this.memory.claim(-this.#claimedBytes);
+    this.#claimedBytes = 0;
   }
 }

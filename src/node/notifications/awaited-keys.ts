@@ -4,10 +4,9 @@
  * They are indexed in steps, under the namespace lock, once the command has found nothing. From then on
  * a key is marked when it changes, so that a wake-up looks only at the marked ones.
  */
-import type { Engine } from '../../engine/index.ts';
+import type { KeyHash } from '../../engine/index.ts';
 import { haveSameBytes } from '../../base/runtime/index.ts';
 import { firstMentions, HashIndex } from '../exec/hash-index.ts';
-import type { Call } from '../exec/call.ts';
 import { Arguments, type RequestArguments } from '../request/request.ts';
 import { STEP_ITEMS, type Work } from '../exec/work.ts';
 
@@ -31,8 +30,9 @@ export class AwaitedKeys {
   /** The number of distinct keys. */
   size = 0;
   readonly request: RequestArguments;
+  /** The caller clears them when the command has found nothing. */
   readonly marks: Uint8Array;
-  readonly #engine: Engine;
+  readonly #hash: KeyHash;
   readonly #arguments: Arguments;
   readonly #range: KeyRange;
   /** The first argument that names each key. */
@@ -40,10 +40,10 @@ export class AwaitedKeys {
   /** For each argument, another one that names the same key, or 0. */
   readonly #repeats: Int32Array;
 
-  constructor(call: Call, range: KeyRange, request: RequestArguments) {
+  constructor(hash: KeyHash, range: KeyRange, request: RequestArguments) {
     this.request = request;
     this.marks = new Uint8Array(range.end);
-    this.#engine = call.engine;
+    this.#hash = hash;
     this.#arguments = new Arguments().load(this.request);
     this.#range = range;
     this.#repeats = new Int32Array(range.end);
@@ -55,7 +55,7 @@ export class AwaitedKeys {
   }
 
   *index(): Work {
-    const firstOf = firstMentions(this.#arguments, this.#engine.hash, this.#index);
+    const firstOf = firstMentions(this.#arguments, this.#hash, this.#index);
     const repeats = this.#repeats;
     for (let key = this.#range.first; key < this.#range.end; key++) {
       const first = firstOf(key);
@@ -66,8 +66,7 @@ export class AwaitedKeys {
   }
 
   has(bytes: Uint8Array, start: number, end: number): boolean {
-    const hash = this.#engine.hash.of(bytes, start, end - start);
-    return this.#find(hash, bytes, start, end) !== 0;
+    return this.#find(this.#hash.of(bytes, start, end - start), bytes, start, end) !== 0;
   }
 
   /** The names of its keys, possibly with repetitions. */
@@ -99,10 +98,5 @@ export class AwaitedKeys {
       own.length(key) === end - start &&
       haveSameBytes(own.bytes, own.starts[key], bytes, start, end - start);
     return this.#index.find(hash, isSame) ?? 0;
-  }
-
-  /** Call when the command has found nothing. */
-  unmark(): void {
-    this.marks.fill(0);
   }
 }

@@ -15,7 +15,8 @@ const KINDS = [
 describe.each(KINDS)('%s of very many names @all', (subscribe, unsubscribe, publish, kind) => {
   const begin = () => {
     const world = new NodeWorld();
-    const { pubSub, sessions } = world.cacheNode;
+    const { pubSub, sessions, turn, runtime } = world.cacheNode;
+    const schedule = turn.schedule.bind(turn);
     const change = pubSub.changeInSteps.bind(pubSub);
     const client = world.connect('node');
     const [session] = sessions.values();
@@ -23,14 +24,18 @@ describe.each(KINDS)('%s of very many names @all', (subscribe, unsubscribe, publ
     /** Sends the request, and calls `act` when it has handled `EARLY` but not `LATE`. */
     const during = (request: readonly string[], act: () => void, stepsBefore = 4): void => {
       let [steps, isHeld] = [0, true];
+      const isStopped = (): boolean => isHeld && steps === stepsBefore;
+      // Virtual time advances only while no slice is due.
+      turn.schedule = (tenant, task) => {
+        if (isStopped()) runtime.timers.after(1, () => schedule(tenant, task));
+        else schedule(tenant, task);
+      };
       pubSub.changeInSteps = (...args) => {
         pubSub.changeInSteps = change;
         const read = change(...args) ?? expect.unreachable();
         return {
           ...read,
           *write(reply, space) {
-            const isStopped = (): boolean => isHeld && steps === stepsBefore;
-            space.isReady = () => !isStopped();
             for (const _ of read.write(reply, space)) {
               steps++;
               do yield;

@@ -13,7 +13,7 @@ import {
 import type { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { Call } from '../exec/call.ts';
-import { Arguments, type RequestArguments } from '../request/request.ts';
+import { Arguments } from '../request/request.ts';
 import {
   SUBSCRIPTION_BYTES,
   type Audience,
@@ -31,7 +31,6 @@ export class SubscriptionChange {
   readonly session: Session;
   readonly audience: Audience<Session>;
   readonly kind: ChannelKind;
-  readonly request: RequestArguments;
   /** The client's names of this kind afterwards. */
   readonly names = new Set<string>();
   /** The names that it adds or removes. */
@@ -39,21 +38,21 @@ export class SubscriptionChange {
   /** The change of the subscriptions' memory. */
   bytes = 0;
   readonly isBegun: boolean;
+  readonly #request: Arguments;
 
   constructor(call: Call, audience: Audience<Session>, kind: ChannelKind, isBegun: boolean) {
     this.session = call.session;
     this.audience = audience;
     this.kind = kind;
     this.isBegun = isBegun;
-    this.request = call.keep();
+    this.#request = new Arguments().load(call.keep());
   }
 
   /** @param out gets the confirmations */
   *prepare(out: OutputBuffer): Work {
     const { session, audience, kind, names, isBegun } = this;
     const before = session.subscriptions?.names[kind] ?? new Set();
-    const request = new Arguments().load(this.request);
-    const isAll = request.count === 1;
+    const isAll = this.#request.count === 1;
     for (const name of isAll ? [] : before) if (names.add(name).size % STEP_ITEMS === 0) yield;
     let count = countOf(session, kind);
     let [stepNames, stepBytes] = [0, 0];
@@ -63,7 +62,7 @@ export class SubscriptionChange {
       [stepNames, stepBytes] = [0, 0];
       return true;
     };
-    for (const name of isAll ? before : namesIn(request)) {
+    for (const name of isAll ? before : namesIn(this.#request)) {
       if (isBegun ? !names.has(name) : isAll || names.delete(name)) {
         const sign = isBegun ? 1 : -1;
         count += sign;

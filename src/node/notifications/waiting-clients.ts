@@ -133,7 +133,7 @@ export class WaitingClients {
     const count = wanted.end - wanted.first;
     // A replica does not report its changes here.
     if (count > ITEMS_AT_ONCE && cluster?.routing.isPrimaryOf(call.slot) === true) {
-      return this.#waitForMany(call, wanted, new AwaitedKeys(call, wanted, request));
+      return this.#waitForMany(call, wanted, new AwaitedKeys(call.engine.hash, wanted, request));
     }
     announceStall(this.#node, count);
     if (atomic.isRunning) atomic.afterwards = () => this.#block(call, wanted, request);
@@ -261,14 +261,18 @@ export class WaitingClients {
       }
       const serving = this.#serveKey(name);
       const mayPause = (): boolean => suspensions.allows(session, undefined);
-      if (this.#runSlice(call, serving, mayPause)) continue;
-      suspensions.hold(session, (mayStillPause) => {
-        this.#node.beginBatch();
-        return this.#runSlice(this.#node.executor.callOf(session), serving, () => mayStillPause);
-      });
+      if (!this.#runSlice(call, serving, mayPause))
+        suspensions.hold(session, this.#laterSlices(session, serving));
     }
     this.hasReady = false;
     this.#untilUs = undefined;
+  }
+
+  *#laterSlices(session: Session, serving: Work): Work {
+    for (; ; yield) {
+      this.#node.beginBatch();
+      if (this.#runSlice(this.#node.executor.callOf(session), serving, () => true)) return;
+    }
   }
 
   /** Returns whether the key's clients are all served. */
@@ -367,7 +371,7 @@ export class WaitingClients {
     call.nowMs = this.#node.nowMs;
     call.failed = false;
     if (admission.admit(call, command, WAYS.woken)) {
-      atomic.memory.claim.command = call;
+      atomic.claim.command = call;
       const hasReply = isTaken(call, waiting);
       if (atomic.isRunning) atOnce(andThen(atomic.end(call)));
       atomic.memory.commandEnded(false);
@@ -389,7 +393,7 @@ export class WaitingClients {
 function isTaken(call: Call, { take, awaited }: Waiting): boolean {
   try {
     if (take(call, awaited?.marks)) return true;
-    awaited?.unmark();
+    awaited?.marks.fill(0);
     return false;
   } catch (error) {
     if (!(error instanceof WrongTypeError)) throw error;

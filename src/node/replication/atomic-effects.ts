@@ -21,7 +21,7 @@ import { invariant, OutputBuffer } from '../../base/runtime/index.ts';
 import { ChangedKeys, type ChangedKey } from './changed-keys.ts';
 import { appendEdit, appendRecord, appendRecordHead, appendRemoval } from './effects.ts';
 import type { HeldShard } from './held-shard.ts';
-import { LongBlock } from './long-block.ts';
+import { LongBlock, PIECE_BYTES as STEP_BYTES } from './long-block.ts';
 import type { KeySpaces } from './shard-records.ts';
 import type { Ranges } from './string-patches.ts';
 
@@ -32,32 +32,13 @@ export interface BlockWriter {
   writeBlock(held: HeldShard, effects: OutputBuffer | LongBlock | undefined, writes: number): void;
 }
 
-interface ChangedShard {
-  readonly changed: ChangedKeys;
-  /** The changes that commands have made, as `HeldShard.writes` counts them. */
-  writes: number;
-  /** The encoded effects: those in `earlier`, then those in `effects`. */
-  earlier: LongBlock | undefined;
-  readonly effects: OutputBuffer;
-  /** How many of the keys are encoded with their final state. */
-  encoded: number;
-  /** How much of the next key's value is encoded, if that is a long string. */
-  valueBytes: number;
-  /** The edits noted since `encodeEarly` has last run. */
-  editBytes: number;
-  /** How many keys `encodeEarly` has last kept, and the size at which it stops. */
-  kept: number;
-  earlyBytesMax: number;
-}
-
 /** The limit for one transaction or script: a follower would reject a larger frame. */
 const BLOCK_BYTES_MAX = REPLICATED_VALUE_BYTES_MAX;
 /** A string with more written ranges is sent whole. */
 const RANGES_MAX = 65_536;
 /** The edits in one effect, unless a single one is longer. */
 const PIECE_BYTES = 8 * 1024;
-/** The limits of one step of encoding. */
-const STEP_BYTES = 256 * 1024;
+/** With `STEP_BYTES`, the limit of one step of encoding. */
 const STEP_KEYS = 1024;
 /** `encodeEarly` waits for this many keys or a step of edits, and skips larger changes. */
 const EARLY_KEYS = 512;
@@ -68,6 +49,44 @@ const EFFECTS_BYTES = 1024;
 const EFFECTS_BYTES_KEPT = 256 * 1024;
 const SHARDS_KEPT = 2;
 const NO_EDITS = new OutputBuffer(0);
+
+/** The changes of one shard, and how far they are encoded. */
+class ChangedShard extends ChangedKeys {
+  /** The changes that commands have made, as `HeldShard.writes` counts them. */
+  writes = 0;
+  /** The encoded effects: those in `earlier`, then those in `effects`. */
+  earlier: LongBlock | undefined;
+  readonly effects = new OutputBuffer(EFFECTS_BYTES, EFFECTS_BYTES_KEPT);
+  /** How many of the keys are encoded with their final state. */
+  encoded = 0;
+  /** How much of the next key's value is encoded, if that is a long string. */
+  valueBytes = 0;
+  /** The edits noted since `encodeEarly` has last run. */
+  editBytes = 0;
+  /** How many keys `encodeEarly` has last kept, and the size at which it stops. */
+  kept = 0;
+  earlyBytesMax = 0;
+
+  get bytes(): number {
+    return this.effects.length + (this.earlier?.length ?? 0);
+  }
+
+  /** Moves the latest effects to the earlier ones, and returns those. */
+  spill(): LongBlock {
+    (this.earlier ??= new LongBlock()).append(this.effects.bytes, 0, this.effects.length);
+    this.effects.length = 0;
+    return this.earlier;
+  }
+
+  override clear(): void {
+    super.clear();
+    this.effects.clear();
+    this.earlier?.release();
+    this.earlier = undefined;
+    this.writes = this.encoded = this.valueBytes = 0;
+    this.editBytes = this.kept = this.earlyBytesMax = 0;
+  }
+}
 
 export class AtomicEffects {
   /** Whether it has evictions or expiries, which may be in any slot of a shard. */
@@ -96,7 +115,7 @@ export class AtomicEffects {
   /** Whether it has a key of this domain in this shard. */
   hasChanged(held: HeldShard, domain: Domain): boolean {
     const at = this.#held.indexOf(held);
-    return at !== -1 && this.#shards[at].changed.hasDomain(domain);
+    return at !== -1 && this.#shards[at].hasDomain(domain);
   }
 
   countWrite(held: HeldShard): void {
@@ -118,9 +137,9 @@ export class AtomicEffects {
     ranges?: Ranges,
   ): void {
     const shard = this.#shardOf(held);
-    let key = shard.changed.find(domain, bytes, start, end - start);
+    let key = shard.find(domain, bytes, start, end - start);
     if (key === undefined) {
-      key = shard.changed.add(domain, bytes, start, end - start);
+      key = shard.add(domain, bytes, start, end - start);
       key.ranges = ranges && [];
     }
     const all = key.ranges;
@@ -145,7 +164,7 @@ export class AtomicEffects {
     const reader = this.#reader;
     reader.begin(edits.bytes, 0, edits.length);
     reader.next();
-    const source = shard.changed.find(domain, edits.bytes, reader.nameStart, reader.nameLength);
+    const source = shard.find(domain, edits.bytes, reader.nameStart, reader.nameLength);
     if (source !== undefined) while (!this.#write(shard, source, undefined));
     (key.edits ??= newEdits()).append(edits.bytes, 0, edits.length);
     this.#write(shard, key, undefined);
@@ -158,20 +177,19 @@ export class AtomicEffects {
   encodeEarly(): void {
     for (const [at, held] of this.#held.entries()) {
       const shard = this.#shards[at];
-      const { changed } = shard;
-      const dataBytes = Math.min(2 * changed.domainBytes, BLOCK_BYTES_MAX / 2);
+      const dataBytes = Math.min(2 * shard.domainBytes, BLOCK_BYTES_MAX / 2);
       shard.earlyBytesMax = Math.max(shard.earlyBytesMax, dataBytes);
       const isDue =
-        changed.count >= 2 * shard.kept + EARLY_KEYS ||
+        shard.count >= 2 * shard.kept + EARLY_KEYS ||
         shard.editBytes >= STEP_BYTES + shard.kept * EDITS_BYTES;
-      if (!isDue || lengthOf(shard) > shard.earlyBytesMax) continue;
+      if (!isDue || shard.bytes > shard.earlyBytesMax) continue;
       const kept: ChangedKey[] = [];
-      for (let index = 0; index < changed.count; index++) {
-        const key = changed.at(index);
-        if (this.#isSmall(changed, key)) while (!this.#write(shard, key, held));
+      for (let index = 0; index < shard.count; index++) {
+        const key = shard.at(index);
+        if (this.#isSmall(shard, key)) while (!this.#write(shard, key, held));
         else kept.push(key);
       }
-      changed.keepOnly(kept);
+      shard.keepOnly(kept);
       shard.kept = kept.length;
       shard.editBytes = 0;
     }
@@ -193,11 +211,10 @@ export class AtomicEffects {
     let keysLeft = STEP_KEYS;
     for (let at = 0; at < this.#held.length; at++) {
       const shard = this.#shards[at];
-      const { changed } = shard;
-      const end = lengthOf(shard) + STEP_BYTES;
-      while (shard.encoded < changed.count) {
-        if (keysLeft-- === 0 || lengthOf(shard) > end) return false;
-        if (this.#write(shard, changed.at(shard.encoded), this.#held[at])) shard.encoded++;
+      const end = shard.bytes + STEP_BYTES;
+      while (shard.encoded < shard.count) {
+        if (keysLeft-- === 0 || shard.bytes > end) return false;
+        if (this.#write(shard, shard.at(shard.encoded), this.#held[at])) shard.encoded++;
       }
     }
     return true;
@@ -209,7 +226,7 @@ export class AtomicEffects {
       while (!this.encodeSome());
       for (let at = 0; at < this.#held.length; at++) {
         const shard = this.#shards[at];
-        const all = shard.earlier === undefined ? shard.effects : spill(shard);
+        const all = shard.earlier === undefined ? shard.effects : shard.spill();
         const effects = all.length > BLOCK_BYTES_MAX ? undefined : all;
         this.#writer.writeBlock(this.#held[at], effects, shard.writes);
       }
@@ -220,32 +237,14 @@ export class AtomicEffects {
 
   clear(): void {
     this.hasRemovals = false;
-    while (this.#held.pop() !== undefined) {
-      const shard = this.#shards[this.#held.length];
-      shard.changed.clear();
-      shard.effects.clear();
-      shard.earlier?.release();
-      shard.earlier = undefined;
-      shard.writes = 0;
-      shard.encoded = shard.valueBytes = shard.editBytes = shard.kept = shard.earlyBytesMax = 0;
-    }
+    while (this.#held.pop() !== undefined) this.#shards[this.#held.length].clear();
     if (this.#shards.length > SHARDS_KEPT) this.#shards.length = SHARDS_KEPT;
   }
 
   #shardOf(held: HeldShard): ChangedShard {
     let at = this.#held.indexOf(held);
     if (at === -1) at = this.#held.push(held) - 1;
-    return (this.#shards[at] ??= {
-      changed: new ChangedKeys(this.#spaces.engine.hash),
-      effects: new OutputBuffer(EFFECTS_BYTES, EFFECTS_BYTES_KEPT),
-      writes: 0,
-      earlier: undefined,
-      encoded: 0,
-      valueBytes: 0,
-      editBytes: 0,
-      kept: 0,
-      earlyBytesMax: 0,
-    });
+    return (this.#shards[at] ??= new ChangedShard(this.#spaces.engine.hash));
   }
 
   /**
@@ -255,16 +254,16 @@ export class AtomicEffects {
    * @param held if given, the edits are reported
    */
   #write(shard: ChangedShard, key: ChangedKey, held: HeldShard | undefined): boolean {
-    if (lengthOf(shard) > BLOCK_BYTES_MAX) return true;
-    const { changed, effects } = shard;
-    if (effects.length > STEP_BYTES) spill(shard);
+    if (shard.bytes > BLOCK_BYTES_MAX) return true;
+    const { effects } = shard;
+    if (effects.length > STEP_BYTES) shard.spill();
     const { engine } = this.#spaces;
     const { domain, start, length } = key;
-    const ref = engine.findCopy(domain, changed.names, start, length);
+    const ref = engine.findCopy(domain, shard.names, start, length);
     const namespace = this.#spaces.numberOf(domain);
     invariant(ref !== 0 || shard.valueBytes === 0, 'a string was removed while it was encoded');
     if (ref === 0) {
-      appendRemoval(effects, namespace, changed.names.subarray(start, start + length));
+      appendRemoval(effects, namespace, shard.names.subarray(start, start + length));
     } else if (key.isCollection) {
       const piece = this.#nextPiece(key);
       const edits = piece ?? key.edits ?? NO_EDITS;
@@ -285,7 +284,7 @@ export class AtomicEffects {
     if (shard.valueBytes === 0) appendRecordHead(shard.effects, namespace, arena, ref);
     const [start, length] = [arena.valueStart(ref), arena.valueLength(ref)];
     const end = Math.min(length, shard.valueBytes + STEP_BYTES);
-    spill(shard).append(arena.octets(ref), start + shard.valueBytes, start + end);
+    shard.spill().append(arena.octets(ref), start + shard.valueBytes, start + end);
     shard.valueBytes = end === length ? 0 : end;
     return end === length;
   }
@@ -306,18 +305,6 @@ export class AtomicEffects {
   }
 }
 
-const lengthOf = ({ earlier, effects }: ChangedShard): number =>
-  effects.length + (earlier?.length ?? 0);
-
-/** Moves the latest effects to the earlier ones, and returns those. */
-function spill(shard: ChangedShard): LongBlock {
-  const { effects } = shard;
-  const earlier = (shard.earlier ??= new LongBlock());
-  earlier.append(effects.bytes, 0, effects.length);
-  effects.length = 0;
-  return earlier;
-}
-
 const newEdits = (): OutputBuffer => new OutputBuffer(EDITS_BYTES, PIECE_BYTES);
 
 /** Long edits are kept in several arrays, since growing one would copy all of it in one turn. */
@@ -330,11 +317,9 @@ function addEdits(key: ChangedKey, edits: OutputBuffer): void {
   const earlier = (key.earlier ??= []);
   if (own.length > 0) earlier.push(own.bytes.slice(0, own.length));
   own.length = 0;
-  if (edits.length <= PIECE_BYTES) {
-    own.append(edits.bytes, 0, edits.length);
-  } else if (edits.length <= STEP_BYTES) {
-    earlier.push(edits.bytes.slice(0, edits.length));
-  } else {
+  if (edits.length <= PIECE_BYTES) own.append(edits.bytes, 0, edits.length);
+  else if (edits.length <= STEP_BYTES) earlier.push(edits.bytes.slice(0, edits.length));
+  else {
     earlier.push(edits.view());
     edits.release();
   }

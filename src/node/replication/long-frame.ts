@@ -38,7 +38,7 @@ export function* applyInSteps(
   }
   // The members cannot change meanwhile: a new map first finishes the frame.
   const block = held.isWatched ? yield* copyOf(effects) : undefined;
-  yield* untilUnread(host, held, namespaces);
+  yield* awaitReaders(host, held, namespaces);
   held.isHalfApplied = true;
   try {
     for (let at = 0; at < length;) {
@@ -57,19 +57,16 @@ export function* applyInSteps(
   return true;
 }
 
-/** Waits until a short run of effects may be applied. */
-export function* awaitReaders(
-  host: FollowerHost,
-  held: HeldShard,
-  effects: Uint8Array,
-): Steps<void> {
+/** The numbers of the namespaces in a short run of effects. */
+export function namespacesIn(effects: Uint8Array): Set<number> {
   const namespaces = new Set<number>();
   for (let at = 0; at !== -1 && at < effects.length;) at = endOfStep(effects, at, namespaces);
-  yield* untilUnread(host, held, namespaces);
+  return namespaces;
 }
 
-function* untilUnread(host: FollowerHost, { id }: HeldShard, namespaces: Set<number>): Steps<void> {
-  const domains = new Set([...namespaces].map((namespace) => host.domainOf(namespace)));
+/** Waits until no suspended work reads the namespaces with these numbers in the shard. */
+export function* awaitReaders(host: FollowerHost, { id }: HeldShard, of: Set<number>): Steps<void> {
+  const domains = new Set([...of].map((namespace) => host.domainOf(namespace)));
   const isRead = (): boolean => host.readers?.readIn(id).some((it) => domains.has(it)) === true;
   while (host.rules.awaitsReaders() && isRead()) yield 'waiting';
 }

@@ -51,11 +51,11 @@ export class PacedFrames {
   /** What frames have taken in this turn; undefined until one is timed. */
   #spentUs: number | undefined;
   #untimedBytes = 0;
-  /** Whether the remaining frames wait for the next turn. */
-  #isWaiting = false;
-  #willResume = false;
+  /** Whether a frame, or the rest of one, waits for a later turn. */
+  #isBehind = false;
+  #willProceed = false;
   #isEnding = false;
-  /** The rest of a long frame. */
+  /** The rest of the current frame. */
   #work: FrameWork | undefined;
   #isWorkWaiting = false;
 
@@ -76,19 +76,25 @@ export class PacedFrames {
   }
 
   push(bytes: Uint8Array, start: number, end: number): void {
-    this.#after(this.#reader.push(bytes, start, end));
+    const message = this.#reader.push(bytes, start, end);
+    if (message !== undefined) this.#taker.lose(message);
+    else if (this.#isBehind) this.#pace();
   }
 
   /** Call at the end of input. Handles all buffered frames now, since they cannot be resent. */
   end(): void {
     this.#isEnding = true;
-    this.finish();
-    const message = this.#taker.isOpen() ? this.#takeRest() : undefined;
-    if (message !== undefined) this.#taker.lose(message);
+    this.#attempt(() => this.#reader.resume());
   }
 
-  *#takeLong(frame: Frame): FrameWork {
-    return (yield* frame.checksInSteps()) ? yield* this.#taker.takeLong(frame) : CORRUPT;
+  /** Applies the rest of a long frame now. */
+  finish(): void {
+    this.#attempt(() => this.#continue(Infinity));
+  }
+
+  /** Call when the reason for a wait has ended, before another can begin. */
+  wake(): void {
+    if (this.#isWorkWaiting && this.#work !== undefined) this.#proceed();
   }
 
   /**
@@ -97,34 +103,17 @@ export class PacedFrames {
    * @param isCopy whether the work has its own copy of the frame
    */
   takeInSteps(work: FrameWork, isCopy = false): string | undefined {
-    this.#work = work;
-    const message = this.#continue(FIRST_SLICE_US);
-    if (!this.#isInFrame()) return message;
+    const message = this.#continue(FIRST_SLICE_US, work);
+    if (this.#work === undefined) return message;
     // A frame that fits the transport's buffer is not long.
-    if (!isCopy && !this.#reader.giveAway()) return this.#continue(Infinity);
-    this.#isWaiting = true;
-    this.#resumeSoon();
-    return undefined;
+    return isCopy || this.#reader.giveAway() ? undefined : this.#continue(Infinity);
   }
 
-  #isInFrame(): boolean {
-    return this.#work !== undefined;
+  *#takeLong(frame: Frame): FrameWork {
+    return (yield* frame.checksInSteps()) ? yield* this.#taker.takeLong(frame) : CORRUPT;
   }
 
-  /** Applies the rest of a long frame now. */
-  finish(): void {
-    if (this.#isInFrame()) this.#advance(Infinity);
-  }
-
-  /** Continues the current frame outside the connection's callback. False if that has lost it. */
-  #advance(sliceUs: number): boolean {
-    const message = this.#attempt(() => this.#continue(sliceUs));
-    if (message !== undefined) this.#taker.lose(message);
-    return message === undefined;
-  }
-
-  #continue(sliceUs: number): string | undefined {
-    const work = this.#work;
+  #continue(sliceUs: number, work = this.#work): string | undefined {
     const { clock } = this.#runtime;
     const untilUs = clock.monotonicUs() + sliceUs;
     // The work itself may cause a call of `finish`.
@@ -139,17 +128,14 @@ export class PacedFrames {
     return undefined;
   }
 
-  #takeRest(): string | undefined {
-    return this.#attempt(() => this.#reader.resume());
-  }
-
-  #attempt(take: () => string | undefined): string | undefined {
+  /** Handles frames outside the connection's callback. */
+  #attempt(take: () => string | undefined): void {
     try {
-      return take();
+      const message = take();
+      if (message !== undefined) this.#taker.lose(message);
     } catch (error) {
       if (!isRecoverable(error)) throw error;
       this.#taker.fail(error);
-      return error.message;
     }
   }
 
@@ -173,54 +159,38 @@ export class PacedFrames {
 
   #hasEnough(): boolean {
     if (this.#isEnding) this.finish();
-    if (this.#isInFrame() || !this.#taker.isOpen()) return true;
-    if (this.#isEnding || (this.#spentUs ?? 0) < TURN_US) return false;
-    this.#isWaiting = true;
-    return true;
-  }
-
-  #after(message: string | undefined): void {
-    if (message !== undefined) this.#taker.lose(message);
-    else if (this.#isWaiting && !this.#readsAhead()) this.#connection.pause();
-  }
-
-  #readsAhead(): boolean {
-    return (
-      this.#isWorkWaiting && this.#isInFrame() && this.#reader.bytesBuffered < READ_AHEAD_BYTES
-    );
-  }
-
-  /** Call when the reason for a wait has ended, before another can begin. */
-  wake(): void {
-    if (!this.#isWorkWaiting || !this.#isInFrame()) return;
-    if (this.#advance(SLICE_US) && !this.#isInFrame()) this.#takeBuffered();
+    else this.#isBehind ||= this.#work !== undefined || (this.#spentUs ?? 0) >= TURN_US;
+    return (this.#isBehind && !this.#isEnding) || !this.#taker.isOpen();
   }
 
   readonly #endTurn = (): void => {
     this.#spentUs = undefined;
     this.#untimedBytes = 0;
-    if (this.#isWaiting) this.#resumeSoon();
+    if (this.#isBehind) this.#pace();
   };
 
-  #resumeSoon(): void {
-    if (this.#willResume) return;
+  /** Continues the current frame, and then with the buffered ones. */
+  #proceed(): void {
+    this.#isBehind = false;
+    this.#attempt(() => this.#continue(SLICE_US) ?? this.#reader.resume());
+    this.#pace();
+  }
+
+  /** Pauses the connection while frames are behind, and proceeds after the turn that they have used. */
+  #pace(): void {
     const { timers } = this.#runtime;
-    if (this.#isWorkWaiting && this.#isInFrame()) timers.after(WAIT_MS, this.#resume);
-    else timers.defer(this.#resume);
-    this.#willResume = true;
+    const isWaiting = this.#isWorkWaiting && this.#work !== undefined;
+    const mayRead = !this.#isBehind || (isWaiting && this.#reader.bytesBuffered < READ_AHEAD_BYTES);
+    if (mayRead) this.#connection.resume();
+    else this.#connection.pause();
+    if (!this.#isBehind || this.#willProceed || this.#spentUs !== undefined) return;
+    this.#willProceed = true;
+    if (isWaiting) timers.after(WAIT_MS, this.#proceedLater);
+    else timers.defer(this.#proceedLater);
   }
 
-  readonly #resume = (): void => {
-    this.#willResume = false;
-    if (!this.#isInFrame()) return this.#takeBuffered();
-    this.#advance(SLICE_US);
-    this.#resumeSoon();
+  readonly #proceedLater = (): void => {
+    this.#willProceed = false;
+    this.#proceed();
   };
-
-  #takeBuffered(): void {
-    if (!this.#taker.isOpen()) return;
-    this.#isWaiting = false;
-    this.#after(this.#takeRest());
-    if (!this.#isWaiting || this.#readsAhead()) this.#connection.resume();
-  }
 }

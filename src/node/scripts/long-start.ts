@@ -10,7 +10,7 @@ import { STEP_BYTES } from '../exec/work.ts';
 export const COMPILED_AT_ONCE_BYTES = 32 * 1024;
 
 export interface Start {
-  /** Pushes the function and returns what `next` returns, or returns 0. See `HostCalls.callThen`. */
+  /** Pushes the function and returns what `next` returns, or returns 0. See `CallStack.callThen`. */
   readonly load: (next: () => number) => number;
   /** Undefined if the code is only loaded. The keys are arguments `[keysStart, keysEnd)`. */
   readonly request: RequestArguments | undefined;

@@ -198,7 +198,7 @@ export class NodeHost implements ScriptHost {
       this.#isReplying = !reply.write(call, this.respVersion, this.#node.settings.scriptBytesMax);
       return this.#isReplying ? 'suspended' : 'returned';
     }
-    if (this.#wasRefused) this.#node.atomic.cutShort();
+    this.#node.atomic.isCutShort ||= this.#wasRefused;
     return 'failed';
   }
 

@@ -7,6 +7,7 @@
 import { Continuations, type OutputBuffer } from '../../runtime/index.ts';
 import { PIECE_BYTES } from '../long-calls.ts';
 import type { LuaMachine } from '../machine.ts';
+import type { HostSteps } from '../suspension/call-stack.ts';
 
 /** A larger table takes long to grow. */
 const ENTRIES_AT_ONCE = 1024;
@@ -54,22 +55,17 @@ export class PausingWork extends Continuations {
 
   /** Calls `next` when the work is done. The host function must return what this returns. */
   andThen(next: () => number): number {
-    return this.isSuspended ? this.#suspend(next) : next();
+    return this.isSuspended ? this.#lua.calls.stepsThen(this.#rest(), next) : next();
   }
 
-  #suspend(next: () => number): number {
+  *#rest(): HostSteps {
     this.#isUsed = true;
-    const { calls } = this.#lua;
-    if (!calls.isSuspended) calls.suspend();
-    return calls.continueWith(() => {
-      try {
-        this.resume();
-      } catch (error) {
-        this.#cleanUp();
-        throw error;
-      }
-      return this.andThen(next);
-    });
+    try {
+      for (; this.isSuspended; this.resume()) yield;
+    } catch (error) {
+      this.#cleanUp();
+      throw error;
+    }
   }
 
   /** Pushes the buffer's content as the host function's result, and empties the buffer. */

@@ -5,6 +5,9 @@
  * A host function is opaque: JavaScript cannot save its frame, so the program is not suspended
  * while one is on the stack. A request to suspend then takes effect when it returns. A host
  * function that runs Lua code for long does so through `enter`, and continues in a callback.
+ *
+ * It also keeps the `lua_State` of the running host function, and saves that function's
+ * continuation if the program is suspended.
  */
 import { invariant } from '../../runtime/index.ts';
 import type { LuaHeap } from '../heap.ts';
@@ -13,8 +16,14 @@ import { ADDRESS } from './layout.ts';
 /** Implements `longjmp`: a Lua error on its way to its handler. */
 export const LONG_JUMP = new Error('an error of Lua');
 
+/** Leaves a host function whose error handler was suspended. The function would never continue. */
+const ABANDONED = new Error('a host function has raised an error');
+
+/** Yields where the program may be suspended, and after each call that may have suspended it. */
+export type HostSteps = Generator<undefined, void>;
+
 /** Takes the result of the frame above, and returns its own. */
-export type Continuation = (result: number) => number;
+type Continuation = (result: number) => number;
 
 /** A protected call. It receives the errors of the frames above. */
 interface Catcher {
@@ -27,6 +36,8 @@ type Frame = Uint8Array | Continuation | Catcher;
 const FRAMES_MAX = 20_000;
 
 export class CallStack {
+  /** The `lua_State` of the running program or coroutine. */
+  state = 0;
   /** Set to suspend the program at the next opportunity. */
   isSuspensionDue = false;
   /** Host functions on the stack, including the host's outermost call. */
@@ -83,6 +94,65 @@ export class CallStack {
     } finally {
       this.opaqueFrames++;
     }
+  }
+
+  /** Runs a host function for the interpreter. */
+  run(call: Continuation, argument: number, state: number): number {
+    const outer = this.state;
+    let result = 0;
+    this.state = state;
+    this.opaqueFrames++;
+    try {
+      result = call(argument);
+    } catch (error) {
+      if (error !== ABANDONED) throw error;
+    } finally {
+      this.state = outer;
+      this.opaqueFrames--;
+    }
+    if (this.isSuspensionDue && !this.isSuspended && this.suspendIfDue()) this.#saveResult(result);
+    return result;
+  }
+
+  #saveResult(result: number): void {
+    this.saveHostFrame(() => result);
+  }
+
+  /**
+   * Calls into the interpreter, then `next` with the result: at once, or after a suspension. The
+   * host function must return what this returns.
+   */
+  callThen(call: (state: number) => number, next: Continuation): number {
+    const result = this.enter(call, this.state);
+    return this.isSuspended ? this.continueWith(next) : next(result);
+  }
+
+  /** Saves the rest of the running host function, which must return what this returns. */
+  continueWith(next: Continuation): number {
+    const { state } = this;
+    this.saveHostFrame((result) => this.run(next, result, state));
+    return 0;
+  }
+
+  /** Like `continueWith`, but suspends the program here. It requires `canSuspend`. */
+  suspendThen(next: Continuation): number {
+    this.suspend();
+    return this.continueWith(next);
+  }
+
+  /** Runs the steps, and calls `next`. The host function must return what this returns. */
+  stepsThen(steps: HostSteps, next: () => number): number {
+    while (steps.next().done !== true) {
+      if (this.isSuspensionDue && this.canSuspend) this.suspend();
+      if (this.isSuspended) return this.continueWith(() => this.stepsThen(steps, next));
+    }
+    return next();
+  }
+
+  /** Makes a call that raises an error. The handler of `xpcall` runs within it, for any time. */
+  raise(call: (state: number) => unknown): never {
+    this.enter(call, this.state);
+    throw this.isSuspended ? ABANDONED : new Error('a call that raises an error has returned');
   }
 
   /**

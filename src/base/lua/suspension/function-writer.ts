@@ -35,7 +35,7 @@ export function versionsOf(
   index: number,
   module: ModuleFacts,
   saveImport: number,
-): [ordinary: Uint8Array, resuming: Uint8Array] {
+): [ordinary: wasm.Code, resuming: wasm.Code] {
   const signature = module.functions[index];
   const { items, locals, carriers } = new FlatFunction(code, signature, module);
   const sites = items.filter(isLabel).flatMap(sitesIn);
@@ -60,7 +60,7 @@ export function versionsOf(
     return when(local(wanted), local(wanted), jump(OP.branchTable, depths));
   };
 
-  const write = (isResuming: boolean): Uint8Array => {
+  const write = (isResuming: boolean): wasm.Code => {
     const out: number[] = [];
     const put = (...codes: wasm.Code[]): void => codes.forEach((each) => out.push(...each));
 
@@ -102,7 +102,7 @@ export function versionsOf(
     put(store(I32, int(ADDRESS.frame), int(addressOf(wanted))));
     put(store(I32, int(ADDRESS.function), int(index)));
     put(wasm.drop(wasm.call(saveImport)), zeroOf(signature.result), [END]);
-    return Uint8Array.from(out);
+    return out;
   };
   return [write(false), write(true)];
 }

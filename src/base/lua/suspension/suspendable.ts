@@ -17,7 +17,7 @@ import type { Signature } from './flat-function.ts';
 import { versionsOf } from './function-writer.ts';
 import { ADDRESS, RESUME_EXPORT } from './layout.ts';
 
-const { END, NO_RESULT, int, isEqual, load, sized, store, unsigned, when, zeroOf } = wasm;
+const { END, NO_RESULT, int, isEqual, list, load, sized, store, unsigned, when, zeroOf } = wasm;
 
 /**
  * @param suspending the imports that may suspend the program, as may any indirect call. The first
@@ -34,44 +34,38 @@ export function suspendable(binary: Uint8Array, suspending: readonly string[]): 
   const functions = typeIndexes.map((index) => types[index]);
   const module = { types, functions, maySuspend: functionsReaching(binary, suspending) };
   const saveImport = imports.findIndex(({ name }) => name === suspending[0]);
-  const ordinary: Uint8Array[] = [];
-  const added: Uint8Array[] = [];
+  const bodies = readBodies(sections.get(SECTION.code), imports.length);
+  const codes = bodies.map(({ code }): wasm.Code => [...code]);
   /** The export calls the resuming version of the saved frame's function, and stores its result. */
   const cases: wasm.Code[] = [];
-  for (const { index, code } of readBodies(sections.get(SECTION.code), imports.length)) {
-    if (!module.maySuspend[index]) {
-      ordinary.push(code);
-      continue;
-    }
+  for (const { index, code } of bodies) {
+    if (!module.maySuspend[index]) continue;
     const [own, resuming] = versionsOf(code, index, module, saveImport);
     const { params, result } = functions[index];
     const called = wasm.call(typeIndexes.length, ...params.map(zeroOf));
     const stored = result === NO_RESULT ? called : store(result, int(ADDRESS.result), called);
     cases.push(when(isEqual(load(int(ADDRESS.function)), int(index)), stored, [OP.return]));
-    ordinary.push(own);
-    added.push(resuming);
+    codes[index - imports.length] = own;
+    codes.push(resuming);
     typeIndexes.push(typeIndexes[index]);
   }
   const plainType = types.findIndex((it) => it.params.length === 0 && it.result === NO_RESULT);
   invariant(plainType >= 0, 'the module has no type without parameters and results');
-  const codes = [...ordinary, ...added, Uint8Array.from([0, ...cases.flat(), END])];
+  codes.push([0, ...cases.flat(), END]);
   const resume = [...sized([...Buffer.from(RESUME_EXPORT)]), 0, ...unsigned(typeIndexes.length)];
-  const ownTypes = [...typeIndexes.slice(imports.length), plainType];
-  sections.set(SECTION.function, Uint8Array.from(wasm.list(ownTypes.map(unsigned))));
-  sections.set(SECTION.export, extended(sections.get(SECTION.export) ?? Uint8Array.of(0), resume));
-  sections.set(SECTION.code, Buffer.concat([bytesOf(codes.length), ...codes.flatMap(withSize)]));
-  const parts = [...sections].flatMap(([id, content]) => [Uint8Array.of(id), ...withSize(content)]);
-  return Buffer.concat([Uint8Array.from(wasm.PREAMBLE), ...parts]);
+  const written = new Map<number, wasm.Code>([...sections].map(([id, bytes]) => [id, [...bytes]]));
+  typeIndexes.push(plainType);
+  written.set(SECTION.function, list(typeIndexes.slice(imports.length).map(unsigned)));
+  written.set(SECTION.export, extended(sections.get(SECTION.export) ?? Uint8Array.of(0), resume));
+  written.set(SECTION.code, list(codes.map(sized)));
+  const parts = [...written].flatMap(([id, content]) => [[id], sized(content)]);
+  return Uint8Array.from(wasm.PREAMBLE.concat(...parts));
 }
 
-const bytesOf = (value: number): Uint8Array => Uint8Array.from(unsigned(value));
-const withSize = (content: Uint8Array): Uint8Array[] => [bytesOf(content.length), content];
-
 /** A section's list with one more item. */
-function extended(content: Uint8Array, item: wasm.Code): Uint8Array {
+function extended(content: Uint8Array, item: wasm.Code): wasm.Code {
   const reader = new Reader(content);
-  const count = bytesOf(reader.number() + 1);
-  return Buffer.concat([count, content.subarray(reader.at), Uint8Array.from(item)]);
+  return [...unsigned(reader.number() + 1), ...content.subarray(reader.at), ...item];
 }
 
 function readTypes(reader: Reader): Signature[] {

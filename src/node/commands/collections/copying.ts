@@ -37,11 +37,8 @@ export function* copyCollection(call: Call, node: NodeParts, source: Domain): Wo
   const isFollowed = node.cluster?.replication.ofSlot(call.slot)?.isWatched === true;
   const wouldStall = isFollowed && partBytes > BYTES_AT_ONCE && partBytes <= BY_CONTENTS_BYTES_MAX;
   const isByName = canReplicateByName(call, node, from) && !wouldStall;
-  collections.attach(
-    domain,
-    collections.copyRecord(domain, from, bytes, starts[2], call.length(2)),
-    copied,
-  );
+  const record = collections.copyRecord(domain, from, bytes, starts[2], call.length(2));
+  collections.attach(domain, record, copied);
   if (isByName) collections.store.journal.becomes(EDIT.same, bytes, starts[1], call.length(1));
   else yield* replicateContents(call, 2);
   call.changed(2, pinned(call, domain, 2));
@@ -51,7 +48,7 @@ export function* copyCollection(call: Call, node: NodeParts, source: Domain): Wo
 /** Moves the collection at key 1 of `source` to the call's database without copying it. Replies with 1. */
 export function* moveCollection(call: Call, node: NodeParts, source: Domain): Work {
   const { domain } = call;
-  if (rename(call, node, source, 1) === 0) return;
+  if (rename(call, node, source, 1) === undefined) return;
   call.domain = source;
   call.remove(1, pinned(call, source, 1));
   call.domain = domain;
@@ -64,7 +61,7 @@ export function* moveCollection(call: Call, node: NodeParts, source: Domain): Wo
 export function* renameCollection(call: Call, node: NodeParts, reply: Uint8Array): Work {
   const { engine, domain, bytes, starts } = call;
   const isByName = canReplicateByName(call, node, pinned(call, domain, 1));
-  if (rename(call, node, domain, 2) === 0) return;
+  if (rename(call, node, domain, 2) === undefined) return;
   if (isByName)
     engine.collections.store.journal.becomes(EDIT.take, bytes, starts[1], call.length(1));
   else yield* replicateContents(call, 2);
@@ -73,23 +70,14 @@ export function* renameCollection(call: Call, node: NodeParts, reply: Uint8Array
   writeEncoded(call.out, reply);
 }
 
-/** Returns the new record, and leaves an empty one at key 1 of `source`; 0 after an error reply. */
-function rename(call: Call, node: NodeParts, source: Domain, to: number): number {
+/** Returns the new record, and leaves an empty one at key 1 of `source`; undefined after an error reply. */
+function rename(call: Call, node: NodeParts, source: Domain, to: number): number | undefined {
   const { engine, domain, bytes, starts } = call;
-  if (!call.fitsLimits(to, 0) || !mayCreate(call, node)) return 0;
+  if (!call.fitsLimits(to, 0) || !mayCreate(call, node)) return undefined;
   pinned(call, source, 1);
-  if (engine.reserve(domain, call.length(to), RECORD_BYTES)) {
-    return engine.collections.rename(
-      domain,
-      pinned(call, source, 1),
-      bytes,
-      starts[to],
-      call.length(to),
-      source,
-    );
-  }
-  call.fail(ERRORS.outOfMemory);
-  return 0;
+  if (!engine.reserve(domain, call.length(to), RECORD_BYTES)) return call.fail(ERRORS.outOfMemory);
+  const from = pinned(call, source, 1);
+  return engine.collections.rename(domain, from, bytes, starts[to], call.length(to), source);
 }
 
 /** Only a large collection within a database is. */

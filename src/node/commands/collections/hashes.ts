@@ -13,7 +13,7 @@ import { itemsFrom, overItems, replyTotal } from '../../exec/items.ts';
 import type { Rest } from '../../exec/work.ts';
 import { bytesFrom, edit, editExisting, finish, leave, lengthsFrom, open } from './access.ts';
 import { writeName, writeValue } from './replies.ts';
-import { replyAll, type ReplyForm } from './walks.ts';
+import { replyRange, type ReplyForm } from './walks.ts';
 import { bytesOfValues, fitsReply } from './reply-sizes.ts';
 
 /** Returns the number of new fields. */
@@ -101,7 +101,7 @@ const VALUES: ReplyForm<FieldTable> = { head: writeArrayHeader, write: writeValu
 
 function replyFields(call: Call, node: NodeParts, form: ReplyForm<FieldTable>): Rest {
   const { hash } = call.engine.collections;
-  return replyAll(call, node, hash, open(call, 1, hash), form);
+  return replyRange(call, node, hash, undefined, open(call, 1, hash) ? hash.count : 0, 1, form);
 }
 
 function hlen(call: Call): void {

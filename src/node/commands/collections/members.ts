@@ -6,7 +6,7 @@ import { parseSmallInteger } from '../../small-integer.ts';
 import type { NodeParts } from '../../node-parts.ts';
 import type { Rest } from '../../exec/work.ts';
 import { writeName } from './replies.ts';
-import { replyAll, type ReplyForm } from './walks.ts';
+import { replyRange, type ReplyForm } from './walks.ts';
 
 const MINUS = 0x2d;
 const MEMBERS: ReplyForm<FieldTable> = { head: writeSetHeader, write: writeName };
@@ -20,7 +20,7 @@ export function replyMembers(call: Call, node: NodeParts, set: FieldTable, isThe
     else for (const number of numbers) writeBulkInteger(call.out, number);
     return;
   }
-  return replyAll(call, node, set, isThere, MEMBERS);
+  return replyRange(call, node, set, undefined, isThere ? set.count : 0, 1, MEMBERS);
 }
 
 /** Whether Redis would store the set as an `intset`. */

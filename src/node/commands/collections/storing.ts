@@ -53,7 +53,10 @@ function* store(call: Call, node: NodeParts, plan: Plan, space: Workspace): Work
   spareMaker = undefined;
   try {
     for (const _ of plan.make(maker, space)) {
-      if (!claim(call, node, plan, maker)) break;
+      const bytes = growthOf(call, plan, maker);
+      releaseSources(call, node.atomic, bytes);
+      if (!call.engine.allocator.claimBytes(call.domain, bytes))
+        return call.fail(ERRORS.outOfMemory);
       yield;
     }
     space.end();
@@ -74,24 +77,10 @@ function* store(call: Call, node: NodeParts, plan: Plan, space: Workspace): Work
 }
 
 /** The memory that the result adds, as far as it is known. */
-function growthOf(
-  call: Call,
-  { key, type }: Plan,
-  { bytes, elements, expectedBytes }: Maker,
-): number {
-  const ownBytes = Math.max(
-    expectedBytes,
-    bytes * SPARE_FACTOR + elements * (INDEX_BYTES[type] ?? 0),
-  );
+function growthOf(call: Call, { key, type }: Plan, maker: Maker): number {
+  const knownBytes = maker.bytes * SPARE_FACTOR + maker.elements * (INDEX_BYTES[type] ?? 0);
+  const ownBytes = Math.max(maker.expectedBytes, knownBytes);
   return Math.ceil(Math.max(0, ownBytes - sizeAt(call, key))) + call.length(key) + OVERHEAD_BYTES;
-}
-
-function claim(call: Call, { atomic }: NodeParts, plan: Plan, maker: Maker): boolean {
-  const bytes = growthOf(call, plan, maker);
-  releaseSources(call, atomic, bytes);
-  if (call.engine.allocator.claimBytes(call.domain, bytes)) return true;
-  maker.failure = ERRORS.outOfMemory;
-  return false;
 }
 
 /** Returns false after an error reply. */

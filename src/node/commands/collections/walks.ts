@@ -39,17 +39,16 @@ export function* eachFrom(
   }
 }
 
+/** The work for an element of average size, in bytes. */
+const averageOf = ({ bytes, tree }: Collection): number => bytes / tree.count + ELEMENT_BYTES;
+
 /** How many elements of average size fit between two yields. */
-export function elementsTogether({ bytes, tree }: Collection): number {
-  return Math.max(1, Math.floor(PIECE_BYTES / (bytes / tree.count + ELEMENT_BYTES)));
-}
+export const elementsTogether = (collection: Collection): number =>
+  Math.max(1, Math.floor(PIECE_BYTES / averageOf(collection)));
 
 /** Whether `count` elements can be written directly: that takes one step, and saves a copy. */
-function areFew(collection: Collection, count: number): boolean {
-  return (
-    count * (collection.bytes / collection.tree.count + ELEMENT_BYTES) <= STEP_BYTES || count === 1
-  );
-}
+const areFew = (collection: Collection, count: number): boolean =>
+  count * averageOf(collection) <= STEP_BYTES || count === 1;
 
 export interface ReplyForm<Of extends Collection> {
   /** Writes the header for `count` elements. */
@@ -60,74 +59,37 @@ export interface ReplyForm<Of extends Collection> {
 /**
  * Replies with `count` elements from rank `first`, in the direction `by`.
  *
- * @param count excludes hidden elements
+ * @param first undefined for all elements. `count` then excludes the hidden ones, which have ranks.
  */
 export function replyRange<Of extends Collection>(
   call: Call,
   node: NodeParts,
   collection: Of,
-  first: number,
+  first: number | undefined,
   count: number,
   by: 1 | -1,
-  form: ReplyForm<Of>,
+  { head, write }: ReplyForm<Of>,
 ): Rest {
   const { out, version } = call;
-  const { head, write } = form;
-  if (count > 0 && !areFew(collection, count)) {
-    return replyRangeInSteps(call, node, collection, { first, count, by }, form);
+  if (count > 0 && !areFew(collection, first === undefined ? collection.tree.count : count)) {
+    return replyInSteps(call, node, {
+      collections: [collection],
+      write(reply) {
+        head(reply.head, count, version);
+        const visit = (): void => write(reply.out, collection, version);
+        return first === undefined
+          ? eachOf(collection, visit)
+          : eachFrom(collection, first, count, by, visit);
+      },
+    });
   }
   head(out, count, version);
   if (count === 0) return;
-  if (by === -1) {
-    collection.walk(first, count, by, () => write(out, collection, version));
-    return;
-  }
-  collection.seek(first);
-  write(out, collection, version);
-  for (let left = count - 1; left > 0; left--) {
-    collection.next();
+  if (first === undefined) collection.begin();
+  else if (by === 1) collection.seek(first);
+  else return collection.walk(first, count, by, () => write(out, collection, version));
+  for (let done = 0; done < count; done++) {
+    if (done > 0 || first === undefined) collection.next();
     write(out, collection, version);
   }
-}
-
-function replyRangeInSteps<Of extends Collection>(
-  call: Call,
-  node: NodeParts,
-  collection: Of,
-  { first, count, by }: { readonly first: number; readonly count: number; readonly by: 1 | -1 },
-  { head, write }: ReplyForm<Of>,
-): Rest {
-  const { version } = call;
-  return replyInSteps(call, node, {
-    collections: [collection],
-    write(reply) {
-      head(reply.head, count, version);
-      return eachFrom(collection, first, count, by, () => write(reply.out, collection, version));
-    },
-  });
-}
-
-/** Replies with all elements, or with none unless `isThere`. */
-export function replyAll<Of extends Collection>(
-  call: Call,
-  node: NodeParts,
-  collection: Of,
-  isThere: boolean,
-  { head, write }: ReplyForm<Of>,
-): Rest {
-  const { out, version } = call;
-  const count = isThere ? collection.count : 0;
-  if (count === 0 || areFew(collection, collection.tree.count)) {
-    head(out, count, version);
-    if (count === 0) return;
-    for (collection.begin(); collection.next();) write(out, collection, version);
-    return;
-  }
-  return replyInSteps(call, node, {
-    collections: [collection],
-    write(reply) {
-      head(reply.head, count, version);
-      return eachOf(collection, () => write(reply.out, collection, version));
-    },
-  });
 }

@@ -25,7 +25,7 @@ import {
   type Work,
 } from '../../exec/work.ts';
 import type { LongReply } from '../../exec/long-reply.ts';
-import { Reading } from '../../exec/reading.ts';
+import { replyInSteps } from '../../exec/reading.ts';
 import { idIn, idText, parseId } from './ids.ts';
 import { BLOCK_TIMEOUT, parseRead, type ReadOptions } from './read-options.ts';
 import { writeEntry } from './replies.ts';
@@ -116,7 +116,7 @@ function* readAfter(
   if (!fitsReply(call, node, repeatedBytes)) return true;
   const isMuch = found.reduce((sum, { count: taken }) => sum + taken, 0) > STEP_ITEMS / 2;
   if (isMuch && !node.atomic.isRunning && !node.waiting.isServing)
-    replyFromSnapshot(call, node, found);
+    yield* andThen(replyFromSnapshot(call, node, found));
   else yield* replyWith(call, node, found);
   return true;
 }
@@ -145,7 +145,7 @@ function* replyWith(call: Call, node: NodeParts, found: readonly Found[]): Work 
   }
 }
 
-function replyFromSnapshot(call: Call, node: NodeParts, found: readonly Found[]): void {
+function replyFromSnapshot(call: Call, node: NodeParts, found: readonly Found[]): Rest {
   const { version } = call;
   // A request may name one key very often.
   const byRef = new Map<number, Stream>();
@@ -166,7 +166,7 @@ function replyFromSnapshot(call: Call, node: NodeParts, found: readonly Found[])
       yield;
     }
   };
-  node.longReads.start(call, new Reading(node, { collections: opened, write }));
+  return replyInSteps(call, node, { collections: opened, write });
 }
 
 /** Writes the header for `count` streams: an array in RESP2, a map in RESP3. */
