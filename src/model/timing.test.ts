@@ -30,7 +30,7 @@ test('at the defaults a dead primary is replaced after about a second', () => {
   expect([grantedMs(LEASE_TIMES), heldMs(LEASE_TIMES)]).toEqual([900, 1100]);
   expect(TIMING).toEqual({
     electionTimeoutMs: 300,
-    raftHeartbeatMs: 60,
+    raftHeartbeatMs: 85,
     leaseDueMs: 500,
     failoverMs: 2000,
     leaderlessMs: 3000,

@@ -53,8 +53,11 @@ export function timingOf(times: LeaseTimes) {
   const electionTimeoutMs = Math.floor((grantedMs(times) - heartbeatMs - RECONNECT_MS) / 2);
   return Object.freeze({
     electionTimeoutMs,
-    /** The meta leader's heartbeats to its followers: several may be lost. */
-    raftHeartbeatMs: electionTimeoutMs / 5,
+    /**
+     * The meta leader's heartbeats to its followers: two in a row may be lost. By default, every third
+     * is replaced by the round that confirms the nodes' heartbeats.
+     */
+    raftHeartbeatMs: Math.floor(electionTimeoutMs / 3.5),
     /** How long after a lease expires clients wait for a late new leader to renew it. */
     leaseDueMs: leaseMs / 2,
     /**

@@ -21,6 +21,7 @@ export {
   viewOf,
   withView,
 } from './bytes.ts';
+export { periodically } from './periodically.ts';
 export { probeMachine, type ProbeResult } from './probe.ts';
 export { Queue } from './queue.ts';
 export { SharedOutput } from './shared-output.ts';

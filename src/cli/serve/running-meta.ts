@@ -163,7 +163,7 @@ export async function runMeta(
       else peer.stop(() => reject(listenError(options.listen, error)));
     });
   });
-  keepHeapSmall();
+  keepHeapSmall('meta');
   const stop = () => new Promise<void>((resolve) => peer.stop(resolve));
   // The caller may not be awaiting it yet.
   failure.promise.catch(() => undefined);

@@ -36,7 +36,13 @@ import {
   type ShardId,
 } from '../../model/index.ts';
 import { RpcClient, TLS_REQUIRED, type RpcClientState, type RpcOutcome } from '../../rpc/index.ts';
-import { localLagUs, type Address, type Runtime, type Timer } from '../../base/runtime/index.ts';
+import {
+  localLagUs,
+  periodically,
+  type Address,
+  type Runtime,
+  type Timer,
+} from '../../base/runtime/index.ts';
 import { LeaderReports } from '../observability/reports/leader-reports.ts';
 import { Lease, type LeaseRules } from './lease.ts';
 import type { MetaLinkHandler } from './meta-link-handler.ts';
@@ -331,8 +337,8 @@ export class MetaLink {
   }
 
   #heartbeat(): void {
-    const { heartbeatMs = 0 } = this.#registration ?? {};
-    this.#heartbeatTimer = this.#runtime.timers.after(heartbeatMs, () => this.#heartbeat());
+    const { heartbeatMs } = this.#registration ?? LEASE_TIMES;
+    this.#heartbeatTimer = periodically(this.#runtime, heartbeatMs, () => this.#heartbeat());
     const nowUs = this.#runtime.clock.monotonicUs();
     this.lease.tick(nowUs);
     this.#beat();

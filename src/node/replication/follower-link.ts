@@ -8,6 +8,7 @@
 import type { NodeId, ShardId } from '../../model/index.ts';
 import {
   OutputBuffer,
+  periodically,
   type Address,
   type ConnectAttempt,
   type ConnectHandler,
@@ -58,8 +59,8 @@ const RETRY_MS_MIN = 20;
 const RETRY_MS_MAX = 1000;
 const CONNECT_MS_MAX = 1000;
 const SILENT_US_MAX = 2_000_000;
-/** Also how stale a replica may seem without writes, beyond the round trip. */
-const WATCH_MS = 150;
+/** Half a heartbeat interval. Also how stale a replica may seem without writes, beyond the round trip. */
+const WATCH_MS = 125;
 const REFUSED_US = 125_000;
 
 export class FollowerLink {
@@ -504,12 +505,11 @@ export class FollowerLink {
 
   /**
    * Periodically polls the source, retries refused requests and failed syncs, and times out a silent
-   * source. All links of a node do so at the same moments, and share one wake-up.
+   * source.
    */
   #scheduleWatch(): void {
     const { runtime } = this.#host;
-    const pastMs = Math.floor(runtime.clock.monotonicUs() / 1000) % WATCH_MS;
-    this.#watch = runtime.timers.after(WATCH_MS - pastMs, () => {
+    this.#watch = periodically(runtime, WATCH_MS, () => {
       const nowUs = runtime.clock.monotonicUs();
       const sinceBusyUs = this.#host.sinceBusyUs?.(this.node) ?? Infinity;
       const silentUs = Math.min(nowUs - this.#receivedAtUs, sinceBusyUs);

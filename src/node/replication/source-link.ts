@@ -9,6 +9,7 @@ import { asNodeId, type NodeId, type ShardId } from '../../model/index.ts';
 import type { Domain } from '../../engine/index.ts';
 import {
   invariant,
+  periodically,
   type Connection,
   type OutputBuffer,
   type SystemError,
@@ -38,7 +39,7 @@ import type { SourceHost } from './source-rules.ts';
 const ITEMS_BYTES = 48 * 1024;
 /** For a follower that does not poll, and for full syncs, which a tick continues after a wait. */
 const TICK_MS = 50;
-/** A follower acknowledges at least every 150 ms, also while it applies a long frame. */
+/** A follower acknowledges at least every 125 ms, also while it applies a long frame. */
 const ANSWERING_US_MAX = 500_000;
 /** The lag from which a follower is behind. One that is being repaired must get close, to join. */
 const LAG_US_MAX = { replica: 500_000, repair: 50_000 } as const;
@@ -477,7 +478,7 @@ export class SourceLink {
     const periodMs = this.#isPolled && !this.#isSyncing() ? RARE_TICK_MS : TICK_MS;
     this.#tick?.cancel();
     this.#isTickRare = periodMs === RARE_TICK_MS;
-    this.#tick = this.#host.runtime.timers.after(periodMs, () => {
+    this.#tick = periodically(this.#host.runtime, periodMs, () => {
       this.#silentMs += periodMs;
       if (this.#silentMs > SILENT_MS_MAX) {
         this.close('the follower timed out');

@@ -104,10 +104,11 @@ function shortenPauses(): void {
 /**
  * Call once all code is loaded. Also overrides the start-up settings of `bin/cachectl.js`.
  *
- * @param isolatesTenants whether one tenant's garbage must not stall the others. Only the collections
- *   that this module starts then compact the heap.
+ * @param role `tenants`: a cluster's node, where one tenant's garbage must not stall the others, so that
+ *   only the collections that this module starts compact the heap. `clients`: another node, or a proxy.
  */
-export function keepHeapSmall(isolatesTenants = false): void {
+export function keepHeapSmall(role: 'tenants' | 'clients' | 'meta'): void {
+  const isolatesTenants = role === 'tenants';
   // V8 discards nearly all compiled code the first time that a buffer is detached, as `giveBytes` does.
   // Recompiling under load takes 14 MB, which can break the memory bound, so it happens now.
   // The price: V8 then checks each typed array access, about 5% of a short command.
@@ -133,7 +134,7 @@ export function keepHeapSmall(isolatesTenants = false): void {
       heldMs: Math.min(active, active + idle - TICK_MS),
     };
   };
-  const shrinking = new Shrinking();
+  const shrinking = new Shrinking(role === 'meta');
   let isCollecting = false;
   setInterval(() => {
     young.tick();

@@ -13,14 +13,23 @@ const WORK_SHARE_MAX = 0.1;
 const EVACUATION_FLAG = '--compaction-max-evacuated-bytes-mb-for-reduce-memory';
 
 export class Shrinking {
+  readonly #flags: readonly string[];
   #state: 'waiting' | 'collecting' | 'done' = 'waiting';
+
+  /**
+   * @param dropsCode whether to discard all compiled code too. Most of it ran only at start-up, and the
+   *   rest is compiled again at its next call, which would delay a cache's clients.
+   */
+  constructor(dropsCode: boolean) {
+    this.#flags = dropsCode ? ['memory-saver-mode', 'stress-flush-code'] : ['memory-saver-mode'];
+  }
 
   /** @returns whether to start a collection now, which will be the one that shrinks the heap */
   begin({ nowMs, workShare }: { readonly nowMs: number; readonly workShare: number }): boolean {
     if (this.#state !== 'waiting' || nowMs < UPTIME_MS_MIN || workShare >= WORK_SHARE_MAX)
       return false;
     this.#state = 'collecting';
-    setFlagsFromString('--memory-saver-mode');
+    for (const flag of this.#flags) setFlagsFromString(`--${flag}`);
     setFlagsFromString(`${EVACUATION_FLAG}=12`);
     return true;
   }
@@ -29,7 +38,7 @@ export class Shrinking {
   end(): void {
     if (this.#state !== 'collecting') return;
     this.#state = 'done';
-    setFlagsFromString('--no-memory-saver-mode');
+    for (const flag of this.#flags) setFlagsFromString(`--no-${flag}`);
     setFlagsFromString(`${EVACUATION_FLAG}=1`);
     trimNativeHeap();
   }
