@@ -84,6 +84,13 @@ export class SystemError extends Error {
   }
 }
 
+/** Free memory: `bytes[start, end)`. */
+export interface InputSpace {
+  readonly bytes: Uint8Array;
+  readonly start: number;
+  readonly end: number;
+}
+
 /** A connection's callbacks. All come after `Connection.start`. */
 export interface ConnectionHandler {
   /**
@@ -91,6 +98,11 @@ export interface ConnectionHandler {
    * during this call.
    */
   onData(bytes: Uint8Array, start: number, end: number): void;
+  /**
+   * Where a transport that decrypts may put the input of the next `onData`, which must follow at once.
+   * That saves the handler a copy.
+   */
+  inputSpace?(): InputSpace | undefined;
   /**
    * `onData` has thrown a recoverable error, and the connection has been destroyed; `onClose`
    * follows. Without this method the exception is uncaught. The simulator never calls it: there any

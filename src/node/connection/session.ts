@@ -10,6 +10,7 @@ import {
   invariant,
   type Connection,
   type ConnectionHandler,
+  type InputSpace,
   type OutputBuffer,
   type SystemError,
 } from '../../base/runtime/index.ts';
@@ -156,6 +157,10 @@ export class Session extends SessionState implements ConnectionHandler {
   override endTransaction(): void {
     super.endTransaction();
     if (this.watched !== undefined) this.#node.watches.end(this);
+  }
+
+  inputSpace(): InputSpace | undefined {
+    return this.#isGathered || this.#isWaiting() ? undefined : this.#node.turn.inputSpace();
   }
 
   onData(bytes: Uint8Array, start: number, end: number): void {

@@ -12,26 +12,20 @@
  * While several tenants are active, turns are short and scheduled fairly: see `tenant-turns.ts`.
  */
 import { HEALTH_COMMAND } from '../../model/index.ts';
-import { PREFETCHED_MAX, type Domain, type Engine } from '../../engine/index.ts';
-import { RequestSkimmer, type RequestPrefetcher } from '../../base/resp/index.ts';
-import { copyBytes, Queue, withView, type Runtime } from '../../base/runtime/index.ts';
+import type { Domain, Engine } from '../../engine/index.ts';
+import { Queue, type InputSpace, type Runtime } from '../../base/runtime/index.ts';
 import { CpuMeter } from '../tenants/cpu-meter.ts';
 import { TenantState } from '../tenants/tenant-state.ts';
+import { GatheredInput, PIECE_BYTES_MAX } from './gathered-input.ts';
+import { LookAhead } from './look-ahead.ts';
 import type { Session } from './session.ts';
 import type { SessionOutput } from './session-output.ts';
 import { TenantTurns, type Owner } from './tenant-turns.ts';
 
-/** When this much input is gathered, it is executed early. */
-const GATHERED_BYTES_MAX = 64 * 1024;
 /** Parked messages are sent early once they total this much. */
 const PUSHED_BYTES_MAX = 16 * 1024 * 1024;
 /** Messages go to this many clients at once. Further ones get them in their tenant's turns. */
 const PUSHED_CLIENTS_MAX = 128;
-/** Longer input is not worth copying: it has enough requests to prefetch, or large ones. */
-const PIECE_BYTES_MAX = 4 * 1024;
-
-/** After a batch on one key, such as a queue, this many requests are not prefetched. */
-const UNPREFETCHED_MAX = 1024;
 
 /** The most that counts as a new connection's handshake. */
 const HANDSHAKE = { commands: 8, bytes: 512 } as const;
@@ -66,28 +60,15 @@ const NO_TENANT: Owner = { priority: 'normal', weight: 1, busyUs: 0, isShed: fal
 
 type Task = Pick<Session, 'takeTurn'>;
 
-export class Turn implements RequestPrefetcher {
+export class Turn {
   readonly cpu: CpuMeter;
-  readonly #engine: Engine;
   readonly #timers: Runtime['timers'];
   readonly #clock: Runtime['clock'];
-  readonly #skimmer = new RequestSkimmer();
-  readonly #bytes = withView(new Uint8Array(GATHERED_BYTES_MAX));
-  #filled = 0;
-  /** The sessions whose input is in `#bytes`, in order, and where each one's piece ends. */
-  readonly #sessions = new Queue<Session>();
-  readonly #ends = new Queue<number>();
-  /** The end of the piece being executed. */
-  #pieceEnd = 0;
+  readonly #input = new GatheredInput();
+  readonly #lookAhead: LookAhead;
   #isRunning = false;
   #isEnding = false;
   #willEnd = false;
-  /** Requests that were prefetched and not yet executed. */
-  #prefetched = 0;
-  /** Requests until prefetching is tried again. */
-  #unprefetched = 0;
-  /** The domain of the client whose requests are being prefetched. */
-  #domain: Domain;
   readonly #parked = new Queue<SessionOutput>();
   /** Clients that have only messages parked. */
   readonly #pushedTo = new Queue<SessionOutput>();
@@ -126,8 +107,7 @@ export class Turn implements RequestPrefetcher {
     { timers, clock, processor }: Pick<Runtime, 'timers' | 'clock' | 'processor'>,
   ) {
     this.cpu = new CpuMeter({ timers, clock, processor });
-    this.#engine = engine;
-    this.#domain = domain;
+    this.#lookAhead = new LookAhead(engine, domain, this.#input);
     this.#timers = timers;
     this.#clock = clock;
   }
@@ -153,6 +133,11 @@ export class Turn implements RequestPrefetcher {
     return sinceUs !== undefined && this.#clock.monotonicUs() - sinceUs >= OVERLOADED_US;
   }
 
+  /** Where the next input may be put, which `gather` then takes without a copy. */
+  inputSpace(): InputSpace | undefined {
+    return !this.#isRunning && this.#input.hasRoomFor(PIECE_BYTES_MAX) ? this.#input : undefined;
+  }
+
   /** Buffers a client's input until the end of the turn; false if the caller must handle it now. */
   gather(session: Session, bytes: Uint8Array, start: number, end: number): boolean {
     const length = end - start;
@@ -161,16 +146,15 @@ export class Turn implements RequestPrefetcher {
     const counts = session.route.keyRequests > 0 || !(isFirst || isIncidental(session, length));
     if (counts) this.#noteOwner(session);
     if (this.#isRunning) return false;
-    if (length > PIECE_BYTES_MAX) {
-      this.queueIfShared();
-      return false;
+    const input = this.#input;
+    if (bytes !== input.bytes) {
+      if (length > PIECE_BYTES_MAX) {
+        this.queueIfShared();
+        return false;
+      }
+      if (!input.hasRoomFor(length)) this.executeGathered();
     }
-    if (this.#filled + length > GATHERED_BYTES_MAX) this.executeGathered();
-    const from = this.#filled;
-    copyBytes(bytes, start, this.#bytes, from, length);
-    this.#filled = from + length;
-    this.#sessions.push(session);
-    this.#ends.push(from + length);
+    input.add(session, bytes, start, length);
     this.#endSoon();
     return true;
   }
@@ -194,29 +178,28 @@ export class Turn implements RequestPrefetcher {
 
   /** Executes the gathered input, if any. */
   executeGathered(): void {
-    if (this.#isRunning || this.#filled === 0) return;
-    const sessions = this.#sessions;
-    this.forget();
+    const input = this.#input;
+    if (this.#isRunning || input.start === 0) return;
+    const lookAhead = this.#lookAhead;
+    lookAhead.forget();
     this.#isRunning = true;
     let start = 0;
-    for (let session = sessions.take(); session !== undefined; session = sessions.take()) {
-      const end = this.#ends.take() ?? start;
-      this.#pieceEnd = end;
-      if (this.#needsPrefetch()) {
-        this.#domain = session.domain;
-        this.#prefetched = this.prefetcher(this.#bytes, start, end);
+    for (let session = input.take(); session !== undefined; session = input.take()) {
+      const end = input.pieceEnd;
+      if (lookAhead.isDue) {
+        lookAhead.domain = session.domain;
+        lookAhead.ahead = lookAhead.prefetcher(input.bytes, start, end);
       }
       const wasNew = session.commandCount === 0;
       const hadKeys = session.route.keyRequests > 0;
-      if (this.#sharedTurns === 0) session.takeGathered(this.#bytes, start, end);
+      if (this.#sharedTurns === 0) session.takeGathered(input.bytes, start, end);
       else this.#takeShared(session, start, end);
       const isLongFirst = wasNew && end - start > HANDSHAKE.bytes && session.blocked === undefined;
       if (isLongFirst || (!hadKeys && session.route.keyRequests > 0)) this.#noteOwner(session);
       start = end;
     }
     this.#isRunning = false;
-    this.forget();
-    this.#filled = 0;
+    lookAhead.forget();
   }
 
   /** Executes a piece, or queues its client for its tenant's turn. */
@@ -227,7 +210,7 @@ export class Turn implements RequestPrefetcher {
     const isServed = !this.isOver;
     const sinceUs = isServed ? this.#clock.monotonicUs() : 0;
     if (isServed) this.#sinceUs = sinceUs;
-    session.takeGathered(this.#bytes, start, end);
+    session.takeGathered(this.#input.bytes, start, end);
     if (!isServed) return;
     if (owner !== this.#servedLast) {
       this.#hasQuiet = true;
@@ -243,25 +226,21 @@ export class Turn implements RequestPrefetcher {
 
   /** Drops the prefetched keys outside of gathered input: their bytes may have been overwritten. */
   beginBatch(): void {
-    if (!this.#isRunning) this.forget();
+    if (!this.#isRunning) this.#lookAhead.forget();
   }
 
   /** Call before parsing a request. Prefetches its keys and those of the following ones, if not done yet. */
   lookAhead({ domain, reader }: Session): void {
-    if (!this.#needsPrefetch()) return;
-    this.#domain = domain;
-    this.#prefetched = reader.lookAhead(this);
-  }
-
-  #needsPrefetch(): boolean {
-    return this.#prefetched === 0 && this.#unprefetched === 0 && this.#engine.isLarge;
+    const lookAhead = this.#lookAhead;
+    if (!lookAhead.isDue) return;
+    lookAhead.domain = domain;
+    lookAhead.ahead = reader.lookAhead(lookAhead);
   }
 
   /** Call before executing a request. */
   requestCame(): void {
     if (this.#sharedTurns > 0 && ++this.#untimed === UNTIMED_MAX) this.#checkTime();
-    if (this.#prefetched > 0) this.#prefetched--;
-    else if (this.#unprefetched > 0) this.#unprefetched--;
+    this.#lookAhead.requestCame();
   }
 
   #checkTime(): void {
@@ -340,11 +319,6 @@ export class Turn implements RequestPrefetcher {
     this.isOver = this.isSkipped;
   }
 
-  forget(): void {
-    this.#prefetched = 0;
-    this.#engine.prefetched.forget();
-  }
-
   #endSoon(): void {
     if (this.#willEnd || this.#isEnding) return;
     this.#willEnd = true;
@@ -372,7 +346,8 @@ export class Turn implements RequestPrefetcher {
     const waiting = this.#unserved.length + this.#served.length + this.#tenantTurns.length;
     if (waiting === this.#scheduled) this.#behindSinceUs = undefined;
     else this.#behindSinceUs ??= this.#clock.monotonicUs();
-    if (waiting + this.#parked.length + this.#afterwards.length + this.#filled > 0) this.#endSoon();
+    if (waiting + this.#parked.length + this.#afterwards.length + this.#input.start > 0)
+      this.#endSoon();
   };
 
   /** Serves the queued tenants in fair order. */
@@ -435,55 +410,6 @@ export class Turn implements RequestPrefetcher {
       }
       clients.push(session);
     }
-  }
-
-  /**
-   * Prefetches the keys of the requests in `bytes[start, end)`, and of those gathered after them.
-   * Returns the number of requests seen.
-   *
-   * With a million keys of 100 bytes, four fifths of a GET's time went to cache misses in the
-   * lookup.
-   */
-  prefetcher(bytes: Uint8Array, start: number, end: number): number {
-    const { prefetched } = this.#engine;
-    prefetched.begin(bytes);
-    let seen = this.#skim(bytes, start, end, this.#domain, PREFETCHED_MAX);
-    if (bytes === this.#bytes) {
-      let from = this.#pieceEnd;
-      for (let at = 0; seen < PREFETCHED_MAX && !prefetched.isFull; at++) {
-        const session = this.#sessions.at(at);
-        if (session === undefined) break;
-        const to = this.#ends.at(at) ?? from;
-        seen += this.#skim(bytes, from, to, session.domain, PREFETCHED_MAX - seen);
-        from = to;
-      }
-    }
-    prefetched.lookUp();
-    if (prefetched.isOfOneKey) this.#unprefetched = UNPREFETCHED_MAX;
-    return seen;
-  }
-
-  #skim(
-    bytes: Uint8Array,
-    start: number,
-    end: number,
-    domain: Domain,
-    requestsMax: number,
-  ): number {
-    const skimmer = this.#skimmer;
-    const { prefetched } = this.#engine;
-    let requests = 0;
-    let position = skimmer.next(bytes, start, end);
-    while (position !== -1) {
-      requests++;
-      if (skimmer.keyStart !== -1) prefetched.add(domain, skimmer.keyStart, skimmer.keyLength);
-      for (let at = 0; at < 2 * skimmer.moreKeyCount; at += 2) {
-        prefetched.add(domain, skimmer.moreKeys[at], skimmer.moreKeys[at + 1]);
-      }
-      if (requests === requestsMax || prefetched.isFull) break;
-      position = skimmer.next(bytes, position, end);
-    }
-    return requests;
   }
 }
 

@@ -18,7 +18,7 @@ import {
 } from '../../connection.ts';
 import { WaitingOutput } from '../../waiting-output.ts';
 import { READABLE, WRITABLE, type Watcher } from './poller.ts';
-import { plaintext, type SslSocket } from './ssl-socket.ts';
+import { fits, OWN_SPACE, type SslSocket } from './ssl-socket.ts';
 
 /**
  * Reads of one socket in a turn, as in libuv. A replication link or a proxy's connection carries the
@@ -101,7 +101,7 @@ export class SslConnection implements Connection, CoalescedConnection, Watcher {
     const early = this.#early;
     if (this.#isPaused || this.#state !== 'open') return;
     this.#early = undefined;
-    if (early !== undefined) this.#deliver(early, early.length);
+    if (early !== undefined) this.#deliver(early, 0, early.length);
     if (this.#socket.hasEnded) this.#onEnded();
     else this.#read();
   }
@@ -117,17 +117,23 @@ export class SslConnection implements Connection, CoalescedConnection, Watcher {
     const socket = this.#socket;
     for (let left = READS_MAX; left > 0; left--) {
       const count = socket.receive();
-      const length = count > 0 && this.#state === 'open' ? socket.decrypt(count) : 0;
-      if (length > 0) this.#deliver(plaintext, length);
+      if (count > 0 && this.#state === 'open') this.#decrypt(count);
       if (socket.hasEnded) this.#onEnded();
       if (!socket.mayReceiveAfter(count)) return;
     }
   }
 
-  #deliver(bytes: Uint8Array, length: number): void {
+  #decrypt(count: number): void {
+    const offered = this.#handler.inputSpace?.();
+    const space = offered !== undefined && fits(count, offered) ? offered : OWN_SPACE;
+    const length = this.#socket.decrypt(count, space);
+    if (length > 0) this.#deliver(space.bytes, space.start, length);
+  }
+
+  #deliver(bytes: Uint8Array, start: number, length: number): void {
     coalescing.noteRead(this, length);
     try {
-      this.#handler.onData(bytes, 0, length);
+      this.#handler.onData(bytes, start, start + length);
     } catch (error) {
       if (this.#handler.onInputError === undefined || !isRecoverable(error)) throw error;
       this.destroy();

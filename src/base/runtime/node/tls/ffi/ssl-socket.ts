@@ -2,7 +2,7 @@
  * A socket's descriptor with its `SSL` object. This is the only file that touches either, and none of
  * its methods does after `destroy`.
  *
- *     socket ── read ──▶ `wire` ──▶ `incoming` ── SSL_read ──▶ `plaintext`
+ *     socket ── read ──▶ `wire` ──▶ `incoming` ── SSL_read ──▶ `plaintext`, or the handler's space
  *     caller's bytes ── SSL_write ──▶ `outgoing` ──▶ `wire` ── write ──▶ socket, or `#unsent`
  *
  * OpenSSL never gets the descriptor. It could otherwise stay in one call for as long as a peer sends
@@ -17,6 +17,7 @@ import type { Socket } from 'node:net';
 import { constants } from 'node:os';
 import { withView } from '../../../bytes.ts';
 import { invariant } from '../../../invariant.ts';
+import type { InputSpace } from '../../../ports.ts';
 import {
   allocate,
   bioPending,
@@ -54,8 +55,9 @@ const READ_SIZE = BigInt(READ_BYTES);
 const { at: wireAt, buffer: wireBuffer } = allocate(WIRE_BYTES);
 const wire = new Uint8Array(wireBuffer);
 const { at: plaintextAt, buffer: plaintextBuffer } = allocate(PLAINTEXT_BYTES);
-/** The result of `decrypt`. */
 export const plaintext = withView(new Uint8Array(plaintextBuffer));
+/** It fits every read. */
+export const OWN_SPACE: InputSpace = { bytes: plaintext, start: 0, end: PLAINTEXT_BYTES };
 const incoming = c.BIO_new(c.BIO_s_mem());
 const outgoing = c.BIO_new(c.BIO_s_mem());
 
@@ -68,6 +70,10 @@ function addressOf(bytes: Uint8Array): bigint {
   if (at === undefined) addresses.set(bytes, (at = ffi.getRawPointer(bytes)));
   return at;
 }
+
+/** Whether the space holds the plaintext of so many bytes, and of a record that they complete. */
+export const fits = (count: number, { start, end }: InputSpace): boolean =>
+  count + RECORD_BYTES_MAX <= end - start;
 
 const nobody: Watcher = { onReady() {} };
 
@@ -158,7 +164,7 @@ export class SslSocket implements Watcher {
     c.ERR_clear_error();
     if (count > 0 && !this.#feed(count)) return -1;
     const result = c.SSL_do_handshake(this.#ssl);
-    if (result === 1) return this.#decryptFed();
+    if (result === 1) return this.#decryptFed(plaintextAt, PLAINTEXT_BYTES);
     this.#stopped(result);
     this.#sendOutgoing();
     return -1;
@@ -170,9 +176,11 @@ export class SslSocket implements Watcher {
     return peerOf(this.#ssl);
   }
 
-  /** Decrypts the bytes just received into `plaintext`, and returns its length. */
-  decrypt(count: number): number {
-    return this.#hasSsl && this.#feed(count) ? this.#decryptFed() : 0;
+  /** Decrypts the bytes just received into a space that `fits` them, and returns their length. */
+  decrypt(count: number, { bytes, start, end }: InputSpace): number {
+    invariant(start >= 0 && end <= bytes.length, 'a read exceeds its array');
+    if (!this.#hasSsl || !this.#feed(count)) return 0;
+    return this.#decryptFed(addressOf(bytes) + BigInt(start), end - start);
   }
 
   #feed(count: number): boolean {
@@ -181,11 +189,11 @@ export class SslSocket implements Watcher {
     return false;
   }
 
-  #decryptFed(): number {
+  #decryptFed(target: bigint, room: number): number {
     let length = 0;
     do {
-      const at = length === 0 ? plaintextAt : plaintextAt + BigInt(length);
-      const result = sslRead(this.#ssl, at, PLAINTEXT_BYTES - length);
+      const at = length === 0 ? target : target + BigInt(length);
+      const result = sslRead(this.#ssl, at, room - length);
       if (result <= 0) {
         this.#stopped(result);
         break;
