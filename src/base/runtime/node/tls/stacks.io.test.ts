@@ -27,9 +27,15 @@ async function serve(network: Network, onConnection: (connection: Connection) =>
   return listener.address.port;
 }
 
+/** The middle part is offered for input. Only short reads fit it. */
+const SPACE = { bytes: new Uint8Array(22_000), start: 1000, end: 21_000 };
+let readsIntoSpace = 0;
+
 function echo(connection: Connection): void {
   connection.start({
+    inputSpace: () => SPACE,
     onData(bytes, start, end) {
+      if (bytes === SPACE.bytes) readsIntoSpace++;
       if (connection.sendFrom === undefined) send(connection, bytes.subarray(start, end));
       else connection.sendFrom(bytes, start, end);
       if (connection.bytesQueued > 0) connection.pause();
@@ -61,9 +67,13 @@ describe.each(STACKS)('the %s stack', (stack) => {
       process.getActiveResourcesInfo().filter((name) => name === 'TCPSocketWrap').length,
     ];
     const before = open();
+    readsIntoSpace = 0;
     const exchangeOf = (payload: Buffer) => ({ request: payload, reply: payload });
     await churn({ port, tls: { ca: readFileSync(files.ca) }, exchangeOf }, drawFrom(1), 200);
     await expect.poll(open, { timeout: 3 * HANDSHAKE_MS }).toEqual(before);
+    expect(readsIntoSpace > 0).toBe(stack === 'ffi');
+    const outside = [...SPACE.bytes.subarray(0, SPACE.start), ...SPACE.bytes.subarray(SPACE.end)];
+    expect(new Set(outside)).toEqual(new Set([0]));
   });
 
   it('reads a busy connection several times in a turn, but not after a pause', async () => {
