@@ -1,6 +1,8 @@
 /** What both TLS stacks must do below the level of `secure-network.io.test.ts`. */
+import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
+import { Socket } from 'node:net';
 import { connect, type ConnectionOptions } from 'node:tls';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { churn, drawFrom } from '../../../../../test/harness/tls-churn.ts';
@@ -46,6 +48,14 @@ function echo(connection: Connection): void {
   });
 }
 
+function sockets(): unknown[] {
+  const list: unknown = Reflect.get(process, '_getActiveHandles');
+  const handles: unknown =
+    typeof list === 'function' ? Reflect.apply(list, process, []) : undefined;
+  assert(Array.isArray(handles));
+  return handles.filter((handle) => handle instanceof Socket);
+}
+
 /** Sends `hello`, half-closes, and returns all that arrives. */
 async function greet(options: ConnectionOptions) {
   const socket = connect({ host, ...options });
@@ -62,15 +72,15 @@ describe.each(STACKS)('the %s stack', (stack) => {
   it('serves good clients exactly beside malformed ones, and keeps no socket', async () => {
     const { network, files } = await secureNetwork({}, undefined, stack);
     const port = await serve(network, echo);
-    const open = () => [
-      openConnections.count,
-      process.getActiveResourcesInfo().filter((name) => name === 'TCPSocketWrap').length,
-    ];
-    const before = open();
+    // Sockets of earlier tests may close meanwhile.
+    const before = new Set(sockets());
+    const connectionsBefore = openConnections.count;
     readsIntoSpace = 0;
     const exchangeOf = (payload: Buffer) => ({ request: payload, reply: payload });
     await churn({ port, tls: { ca: readFileSync(files.ca) }, exchangeOf }, drawFrom(1), 200);
-    await expect.poll(open, { timeout: 3 * HANDSHAKE_MS }).toEqual(before);
+    const left = () => sockets().filter((socket) => !before.has(socket)).length;
+    await expect.poll(left, { timeout: 3 * HANDSHAKE_MS }).toBe(0);
+    await expect.poll(() => openConnections.count).toBeLessThanOrEqual(connectionsBefore);
     expect(readsIntoSpace > 0).toBe(stack === 'ffi');
     const outside = [...SPACE.bytes.subarray(0, SPACE.start), ...SPACE.bytes.subarray(SPACE.end)];
     expect(new Set(outside)).toEqual(new Set([0]));
