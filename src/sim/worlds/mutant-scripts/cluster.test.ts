@@ -21,9 +21,12 @@ const primaryLosesLeader: ClusterScript = {
 const lastLeaseArrivesLate: ClusterScript = {
   *play(cluster) {
     const { primary } = cluster.roles;
+    // After a sudden delay, the node would give up the connection.
+    for (const ms of [150, 300, 450]) {
+      cluster.delay(META_PEERS, primary, ms);
+      yield cluster.heartbeats();
+    }
     cluster.partition(primary, cluster.nodes);
-    cluster.delay(META_PEERS, primary, 450);
-    yield cluster.heartbeats();
     cluster.cut(primary, META_PEERS);
     yield cluster.replaced(primary);
   },

@@ -2,7 +2,7 @@
  * Clients of two namespaces send long and short requests at once, while their tenant's memory is
  * full. Each namespace's history must be serializable, and the checker must catch each mutant.
  */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { EFFORT, runs } from '../../../../test/harness/effort.ts';
 import {
   drawAroundFlushes,
@@ -23,7 +23,7 @@ const ROUNDS = 12;
 const QUOTA_BYTES = 2 * 1024 ** 2;
 
 class HistoryWorld extends NodeWorld {
-  suspendedMs = 0;
+  suspended = 0;
 
   constructor(policy: EvictionPolicyName, rules: Partial<NodeRules>) {
     super({ tickUs: 300, rules });
@@ -52,9 +52,9 @@ class HistoryWorld extends NodeWorld {
     this.run(20);
     for (const { connection } of clients) expect(connection.replies.splice(0)).toEqual(['OK']);
     const recorder = new HistoryClients(this, seed);
-    recorder.play(clients, () => {
-      if (this.cacheNode.suspensions.isUsed) this.suspendedMs++;
-    });
+    using suspensions = vi.spyOn(this.cacheNode.suspensions, 'add');
+    recorder.play(clients);
+    this.suspended = suspensions.mock.calls.length;
     return recorder.history;
   }
 }
@@ -67,7 +67,7 @@ function violationOf(
 ) {
   const world = new HistoryWorld(policy, rules);
   const history = world.play(seed, draw);
-  expect(world.suspendedMs).toBeGreaterThan(0);
+  expect(world.suspended, 'suspended requests').toBeGreaterThan(0);
   expect(history.length).toBeGreaterThan(ROUNDS);
   return violationIn(history, policy !== 'noeviction');
 }
