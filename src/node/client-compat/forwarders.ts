@@ -38,6 +38,8 @@ import type { Tenants } from '../tenants/tenants.ts';
 
 /** The time that a client needs to refresh its slot map. */
 const MAP_AGAIN_US = 1_000_000;
+/** A node that stops is down in the map before its last replies have arrived. */
+const LAST_REPLIES_MS = 100;
 
 /** A request for a slot that another node serves. */
 interface Redirected {
@@ -81,7 +83,10 @@ export class Forwarders {
   readonly #host: ForwarderHost;
   readonly #scripts: KnownScripts;
   readonly #handovers: Handovers;
-  readonly #byContext = new Map<string, Forwarder>();
+  readonly #byContext = new Map<
+    string,
+    { readonly node: MapNode; readonly forwarder: Forwarder }
+  >();
   #isSendingAway = false;
 
   constructor(
@@ -129,6 +134,18 @@ export class Forwarders {
 
   mapChanged(before: ShardMap, map: ShardMap, nowUs: number): void {
     this.#handovers.mapChanged(before, map, nowUs);
+    for (const { node, forwarder } of this.#byContext.values()) {
+      if (!this.#isGone(node)) continue;
+      // Its clients would otherwise wait for the silence timeout, long after the failover.
+      this.#runtime.timers.after(LAST_REPLIES_MS, () => {
+        if (this.#isGone(node)) forwarder.end();
+      });
+    }
+  }
+
+  #isGone({ id, bootId }: MapNode): boolean {
+    const now = this.#host.routing.nodes.get(id);
+    return now?.bootId !== bootId || now.state === 'down';
   }
 
   /**
@@ -318,7 +335,7 @@ export class Forwarders {
   }
 
   close(): void {
-    for (const forwarder of [...this.#byContext.values()]) forwarder.end();
+    for (const { forwarder } of [...this.#byContext.values()]) forwarder.end();
   }
 
   /** @param user the ACL user, checked there too: a script's commands are not known here */
@@ -330,7 +347,7 @@ export class Forwarders {
   ): Forwarder {
     const { bootId } = node;
     const context = `${bootId} ${namespace} ${version} ${user ?? ''}`;
-    let forwarder = this.#byContext.get(context);
+    let forwarder = this.#byContext.get(context)?.forwarder;
     if (forwarder === undefined) {
       const { endpoints } = this.#host.routing;
       forwarder = new Forwarder(
@@ -342,7 +359,7 @@ export class Forwarders {
           this.#byContext.delete(context);
         },
       );
-      this.#byContext.set(context, forwarder);
+      this.#byContext.set(context, { node, forwarder });
     }
     return forwarder;
   }
