@@ -1,6 +1,12 @@
 /** The input of the clients that are ready in one turn, in order of arrival: one piece for each. */
 import type { Domain } from '../../engine/index.ts';
-import { copyBytes, Queue, withView, type InputSpace } from '../../base/runtime/index.ts';
+import {
+  copyBytes,
+  invariant,
+  Queue,
+  withView,
+  type InputSpace,
+} from '../../base/runtime/index.ts';
 import type { LaterInput } from './look-ahead.ts';
 import type { Session } from './session.ts';
 
@@ -30,6 +36,7 @@ export class GatheredInput implements InputSpace, LaterInput {
   /** Adds a piece. It is copied, unless the transport has put it here. */
   add(session: Session, bytes: Uint8Array, start: number, length: number): void {
     if (bytes !== this.bytes) copyBytes(bytes, start, this.bytes, this.start, length);
+    else invariant(start === this.start, 'input was put outside the space that was offered');
     this.start += length;
     this.#sessions.push(session);
     this.#ends.push(this.start);

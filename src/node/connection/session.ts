@@ -168,6 +168,8 @@ export class Session extends SessionState implements ConnectionHandler {
     this.#countInput(end - start);
     const { turn } = this.#node;
     if (this.#isGathered) turn.executeGathered();
+    // After an exception, the reader still holds the rest of that input.
+    if (this.isDestroyed) return;
     const isWaiting = this.#isWaiting();
     if (!isWaiting) this.timeRead(this.#node.requestTimes);
     if (!isWaiting && turn.gather(this, bytes, start, end)) this.#isGathered = true;
