@@ -61,7 +61,8 @@ const CONNECT_MS_MAX = 1000;
 const SILENT_US_MAX = 2_000_000;
 /** Half a heartbeat interval. Also how stale a replica may seem without writes, beyond the round trip. */
 const WATCH_MS = 125;
-const REFUSED_US = 125_000;
+/** Less than `WATCH_MS` by a round trip, so that a refused request is repeated with the next poll. */
+const REFUSED_US = 100_000;
 
 export class FollowerLink {
   readonly node: NodeId;

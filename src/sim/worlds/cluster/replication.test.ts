@@ -460,7 +460,7 @@ test('a replica under steady writes always qualifies for a lag limit of 75 ms', 
   expect(Math.max(...lagsUs.slice(30))).toBeLessThan(75_000);
 });
 
-test('a replica acknowledges within 150 ms, and immediately if a client is waiting', () => {
+test('a replica acknowledges within 125 ms, and immediately if a client is waiting', () => {
   const world = new ReplicationWorld(1, {});
   const { id, primary } = world.shardOf(Buffer.from('key:1'));
   const { replication, process } = world.node(primary) ?? {};
@@ -476,7 +476,7 @@ test('a replica acknowledges within 150 ms, and immediately if a client is waiti
   // About one acknowledgement every 50 ms.
   expect(offsets.size).toBeGreaterThanOrEqual(10);
   expect(offsets.size).toBeLessThanOrEqual(15);
-  world.run(150);
+  world.run(125);
   expect(isAcked()).toBe(true);
   world.write('key:1', 'second', 0);
   let isPublished = false;
