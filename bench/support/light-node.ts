@@ -5,6 +5,7 @@
 import {
   asRevision,
   EMPTY_SHARD_MAP,
+  heartbeatEarlyMs,
   HeartbeatSeries,
   nodeIdOfName,
   nodesDigest,
@@ -19,7 +20,7 @@ import {
   type ShardId,
 } from '../../src/model/index.ts';
 import { RpcClient } from '../../src/rpc/index.ts';
-import type { Address, Runtime } from '../../src/base/runtime/index.ts';
+import { periodically, type Address, type Runtime } from '../../src/base/runtime/index.ts';
 
 const HEARTBEAT_MS = 250;
 const CALL_MS = 900;
@@ -78,6 +79,10 @@ class NodeList {
     return next;
   }
 
+  get count(): number {
+    return this.#nodes.length;
+  }
+
   get digest(): string {
     return (this.#digest ??= nodesDigest({ nodes: this.#nodes, replicas: this.#replicas }));
   }
@@ -126,9 +131,7 @@ export class LightNode {
       },
     });
     this.#register();
-    // Stagger the nodes.
-    const [first] = runtime.random.bytes(1);
-    runtime.timers.after((HEARTBEAT_MS * first) / 256, () => this.#beat());
+    this.#beat();
   }
 
   get mapEpoch(): number {
@@ -159,7 +162,8 @@ export class LightNode {
 
   #beat(): void {
     if (this.#isClosed) return;
-    this.#runtime.timers.after(HEARTBEAT_MS, () => this.#beat());
+    const earlyMs = heartbeatEarlyMs(this.id, this.#nodes?.count ?? 0, HEARTBEAT_MS);
+    periodically(this.#runtime, HEARTBEAT_MS, () => this.#beat(), earlyMs);
     if (!this.#isRegistered) return;
     const sentAtUs = this.#runtime.clock.monotonicUs();
     const { method, body } = this.#series.next(this.#heartbeat());

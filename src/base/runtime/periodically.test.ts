@@ -24,3 +24,21 @@ test.each([125, 250, 1000])(
     }
   },
 );
+
+test.each([0, 1, 249])('a wall clock that stands still at %i ms keeps the period', (wallMs) => {
+  const pending: Array<() => void> = [];
+  let nowMs = 0;
+  const timers = {
+    after(ms: number, callback: () => void) {
+      nowMs += ms;
+      pending.push(callback);
+      return { cancel() {} };
+    },
+    defer() {},
+  };
+  const clock = { monotonicUs: () => nowMs * 1000, wallUs: () => wallMs * 1000 };
+  const calledAtMs: number[] = [];
+  periodically({ clock, timers }, 250, () => calledAtMs.push(nowMs));
+  for (const callback of pending) callback();
+  expect(calledAtMs).toEqual([250]);
+});

@@ -2,8 +2,8 @@
  * Schedules periodic work at moments that all processes share, as far as their wall clocks agree.
  *
  * After a sleep of some milliseconds, the CPU's caches are cold, and the same work takes several times
- * as long. So it is cheaper to handle timers and the peers' messages in one burst. Clocks that differ
- * or jump only lose that saving.
+ * as long. So it is cheaper to handle timers and the peers' messages in one burst. Clocks that differ,
+ * jump or stand still only lose that saving.
  */
 import type { Runtime, Timer } from './ports.ts';
 
@@ -11,12 +11,21 @@ import type { Runtime, Timer } from './ports.ts';
  * Calls once, at the next multiple of the period on the wall clock, and so within one period.
  *
  * @param periodMs shares its moments with the periods that it divides
+ * @param earlyMs how long before that multiple
  */
 export function periodically(
   { clock, timers }: Pick<Runtime, 'clock' | 'timers'>,
   periodMs: number,
   callback: () => void,
+  earlyMs = 0,
 ): Timer {
-  const pastMs = Math.floor(clock.wallUs() / 1000) % periodMs;
-  return timers.after(periodMs - pastMs, callback);
+  const wallMs = (): number => Math.floor(clock.wallUs() / 1000) + earlyMs;
+  const sinceMs = wallMs();
+  const pastMs = sinceMs % periodMs;
+  let timer = timers.after(periodMs - pastMs, () => {
+    // A clock that stands still just before the moment would otherwise make the work run nonstop.
+    if (wallMs() === sinceMs) timer = timers.after(pastMs, callback);
+    else callback();
+  });
+  return { cancel: () => timer.cancel() };
 }

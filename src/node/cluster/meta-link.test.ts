@@ -5,6 +5,7 @@ import {
   asRevision,
   CachectlError,
   LEASE_TIMES,
+  nodeIdOfName,
   type NodeId,
   type Push,
 } from '../../model/index.ts';
@@ -114,6 +115,25 @@ describe('the link to the meta leader', () => {
     world.leader.answerHeartbeat = () => ({ ok: true, body: { mapEpoch: 0 } });
     world.run(600);
     expect(world.isHeld).toBe(true);
+  });
+
+  test('sends heartbeats at the shared moment, unless the cluster is large', () => {
+    const world = new World();
+    world.run(500);
+    const phaseAmong = (count: number): number => {
+      const nodes = Array.from({ length: count }, (_, at) => ({
+        ...factsOf('a', 7400),
+        ...(at === 0 ? {} : { id: nodeIdOfName(`n${at}`) }),
+      }));
+      const { epoch, shards } = mapOf(count, [SELF]);
+      world.leader.push('map', { map: { epoch, shards: [...shards] }, nodes, replicas: 0 });
+      world.run(500);
+      const { length } = world.leader.heartbeats;
+      world.until(() => world.leader.heartbeats.length > length);
+      return Math.floor(world.node.clock.wallUs() / 1000) % LEASE_TIMES.heartbeatMs;
+    };
+    expect(phaseAmong(3)).toBeLessThan(20);
+    expect(phaseAmong(1000)).toBeGreaterThan(100);
   });
 
   test('ignores unknown settings from a newer leader, and reports them', () => {

@@ -16,6 +16,7 @@ import {
   CachectlError,
   grantedMs,
   hasFeature,
+  heartbeatEarlyMs,
   heartbeatAnswerSchema,
   HeartbeatSeries,
   LEASE_TIMES,
@@ -338,7 +339,10 @@ export class MetaLink {
 
   #heartbeat(): void {
     const { heartbeatMs } = this.#registration ?? LEASE_TIMES;
-    this.#heartbeatTimer = periodically(this.#runtime, heartbeatMs, () => this.#heartbeat());
+    const nodes = this.#pushes.mapTaken?.nodes.length ?? 0;
+    const earlyMs = heartbeatEarlyMs(this.#options.facts.id, nodes, heartbeatMs);
+    const again = (): void => this.#heartbeat();
+    this.#heartbeatTimer = periodically(this.#runtime, heartbeatMs, again, earlyMs);
     const nowUs = this.#runtime.clock.monotonicUs();
     this.lease.tick(nowUs);
     this.#beat();
