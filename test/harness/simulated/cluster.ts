@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { z } from 'zod';
 import {
+  TIMING,
   nodeIdOfName,
   revisionSchema,
   roleOf,
@@ -104,7 +105,9 @@ export class ScriptedCluster extends SimWorld {
         ...drawn.options,
         memoryBytes: options.memoryBytes ?? drawn.options.memoryBytes,
         ...{ shards: SHARDS, replicas: 1, lateNodes: [], backlogBytes: 1024 * 1024 },
-        ...{ electionTimeoutMs: 300, heartbeatIntervalMs: 60, snapshotEveryEntries: 10_000 },
+        electionTimeoutMs: TIMING.electionTimeoutMs,
+        heartbeatIntervalMs: TIMING.raftHeartbeatMs,
+        snapshotEveryEntries: 10_000,
       },
     };
     for (const name of names) this.addNode(name);
