@@ -47,6 +47,7 @@ const ROTATION = 4;
 const PARTS_A_SLICE = 4;
 /** While output memory is short, a reply is not built for this long after another made progress. */
 const PROGRESS_US = 250_000;
+/** The pause while all reads of a tenant wait for memory. */
 const RETRY_MS = 1;
 const CHANGED =
   'ERR the value changed too much while it was being read: request less data at a time';
@@ -68,7 +69,7 @@ export class LongReads {
     const { clock } = this.#node.runtime;
     const startUs = clock.monotonicUs();
     invariant(command !== undefined, 'a long read has no command');
-    this.#build(reading, command, startUs);
+    if (!reading.space.isWaiting) this.#build(reading, command, startUs);
     if (reply.failure !== undefined) call.fail(reply.failure);
     else if (reading.isDone) atOnce(reply.writeAll(call.out));
     const isMuted = session.replyMode === 'off' || session.replyMode === 'skip-this';
@@ -135,11 +136,16 @@ export class LongReads {
     });
   }
 
-  /** Short of output memory, one reply is built at a time, and only once the others are stuck. */
+  /**
+   * Short of output memory, one reply is built at a time, and only once the others are stuck. The
+   * oldest read that has claimed working memory does not queue, since other tenants may wait for it.
+   */
   #nextOf(lane: Lane): LongRead | undefined {
     const { clientMemory, runtime } = this.#node;
     const due = [...lane.reads].filter(({ hasBegunReply }) => hasBegunReply);
-    const building = [...lane.reads].filter(({ hasBegunReply }) => !hasBegunReply);
+    const ready = [...lane.reads].filter((it) => !it.hasBegunReply && !it.reading.space.isWaiting);
+    const holder = ready.find(({ reading }) => reading.space.claimBytes > 0);
+    const building = holder === undefined ? ready : [...new Set([holder, ...ready])];
     const areStuck = due.length === 0 && runtime.clock.monotonicUs() - lane.sentAtUs >= PROGRESS_US;
     due.push(...building.slice(0, clientMemory.isShortOfOutput ? Number(areStuck) : ROTATION));
     return due.at(lane.slices++ % due.length);

@@ -39,20 +39,22 @@ export interface ReadingHost extends Pick<WorkHost, 'atomic' | 'clientMemory'> {
 let spareReply: LongReply | undefined;
 
 export function replyInSteps(call: Call, node: ReadingHost, read: Read): Rest {
-  const space = node.workingMemory.takeOrBlock(call, read.workingBytes ?? 0);
+  const [memory, bytes] = [node.workingMemory, read.workingBytes ?? 0];
+  const isLocked = node.atomic.isRunning || read.needsLock === true;
+  // A long read waits on its snapshot: a retry could find the namespace locked whenever the memory is free.
+  const space = isLocked ? memory.takeOrBlock(call, bytes) : memory.take(call.session, bytes);
   if (space === undefined) return;
   const reading = new Reading(node, read, space);
-  const isLocked = node.atomic.isRunning || read.needsLock === true;
   return isLocked ? reading.underLock(call) : node.longReads.start(call, reading);
 }
 
 export class Reading {
   readonly read: Read;
+  readonly space: Workspace;
   readonly reply = spareReply ?? new LongReply();
   /** Whether the reply is complete, or has failed. */
   isDone = false;
   readonly #node: ReadingHost;
-  readonly #space: Workspace;
   readonly #work: Work;
 
   constructor(node: ReadingHost, read: Read, space: Workspace) {
@@ -60,7 +62,7 @@ export class Reading {
     spareReply = undefined;
     this.#node = node;
     this.read = read;
-    this.#space = space;
+    this.space = space;
     this.#work = read.write(this.reply, space);
   }
 
@@ -89,14 +91,14 @@ export class Reading {
         isWhole,
       );
     }
-    if (isWhole) this.#space.end();
+    if (isWhole) this.space.end();
     return (this.isDone = isWhole || reply.failure !== undefined);
   }
 
   /** Frees everything. @param isReusable whether the reply was short */
   end(isReusable = false): void {
     this.#work.return();
-    this.#space.end();
+    this.space.end();
     if (isReusable) spareReply = this.reply;
     else this.reply.end();
   }

@@ -5,6 +5,7 @@ import { compressedDumps } from '../../../test/harness/dumps.ts';
 import { runs } from '../../../test/harness/effort.ts';
 import type { Request, SimClient } from '../../../test/harness/simulated/client.ts';
 import { TenantWorld } from '../../../test/harness/simulated/tenants.ts';
+import { SCRIPT_STEPS_A_MS } from '../../sim/kernel/script-time.ts';
 import { Workspace } from './working-memory.ts';
 
 const KB = 1024;
@@ -26,6 +27,11 @@ class World extends TenantWorld {
   reply(...request: Request): string {
     this.shopClient.replies.length = this.shopClient.received.length = this.memory.bytesPeak = 0;
     return this.replies([this.shopClient], request)[0];
+  }
+
+  claim(bytes: number): Workspace {
+    const [session] = this.cacheNode.sessions.values();
+    return this.memory.take(session, bytes);
   }
 
   /** Reserves all but this much of the budget. */
@@ -168,7 +174,7 @@ describe('on a list of 3 MB', () => {
   });
 
   test('commands wait for reserved memory, and small ones overtake them', () => {
-    const holder = new Workspace(world.memory, world.memory.bytesMax);
+    const holder = world.claim(world.memory.bytesMax);
     const clients = range(6, () => world.client('shop'));
     for (const [at, client] of clients.entries()) {
       client.replies.length = 0;
@@ -184,25 +190,82 @@ describe('on a list of 3 MB', () => {
     expect(clients.map((it) => it.replies.join())).toEqual(range(5, () => '300'));
     expect(world.memory.bytesUsed).toBe(0);
   });
+});
+
+describe('with working memory for one SORT at a time', () => {
+  const sort: Request = ['SORT_RO', '{a}list', 'ALPHA', 'LIMIT', '299', '1'];
+  const begin = () => {
+    const world = new World();
+    const { turn, runtime } = world.cacheNode;
+    const other = world.client();
+    const elements = range(300, (at) => `${at}`.padEnd(10 * KB, '.'));
+    world.replies([other, world.shopClient], ['RPUSH', '{a}list', ...elements]);
+    world.claim(world.memory.bytesMax - 4 * MB);
+    // Slices otherwise take no virtual time.
+    const schedule = turn.schedule.bind(turn);
+    turn.schedule = (tenant, task) => void runtime.timers.after(1, () => schedule(tenant, task));
+    const send = (client: SimClient, ...requests: Request[]): SimClient => {
+      client.replies.length = 0;
+      client.send(...requests);
+      return client;
+    };
+    const awaitReply = ({ replies }: SimClient): void => {
+      for (let ms = 0; ms < 5000 && replies.length === 0; ms++) world.run(1);
+      expect(replies).toEqual([elements.toSorted()[299]]);
+    };
+    return { world, other, send, awaitReply };
+  };
+
+  test("its holder does not queue behind its tenant's other reads", () => {
+    const { world, other, send, awaitReply } = begin();
+    world.reply('SET', '{a}text', 'x'.repeat(4000));
+    const readers = range(12, () => world.client('shop'));
+    for (const client of readers) send(client, ['LCS', '{a}text', '{a}text', 'LEN']);
+    world.run(3);
+    send(world.shopClient, sort);
+    world.run(2);
+    awaitReply(send(other, sort));
+    expect(readers.filter(({ replies }) => replies.length > 0).length).toBeLessThanOrEqual(4);
+  });
+
+  test("a SORT gets its turn between its tenant's scripts and another tenant's SORTs @all", () => {
+    const { world, other, send, awaitReply } = begin();
+    const script = ['EVAL_RO', `for _ = 1, ${23 * SCRIPT_STEPS_A_MS} do end`, '1', '{a}'];
+    const [sorters, runners] = [[other, world.client()], range(2, () => world.client('shop'))];
+    for (const client of sorters) send(client, ...range(60, () => sort));
+    for (const client of runners) send(client, ...range(15, () => script));
+    world.run(5);
+    awaitReply(send(world.shopClient, sort));
+    for (const { replies } of runners) expect(replies.length).toBeLessThan(10);
+  });
 
   test("a tenant's waiting commands do not all go before another tenant's", () => {
-    const [other, ...clients] = [world.client(), ...range(6, () => world.client('shop'))];
-    world.replies([other], ['RPUSH', '{a}list', ...elements]);
-    const holder = new Workspace(world.memory, world.memory.bytesMax);
-    const order: string[] = [];
-    const take = world.memory.takeOrBlock.bind(world.memory);
-    world.memory.takeOrBlock = (call, bytes) => {
-      const space = take(call, bytes);
-      if (space !== undefined) order.push(call.session.namespace?.tenant.record.name ?? '');
-      return space;
-    };
+    const { world, other, send, awaitReply } = begin();
+    const clients = range(6, () => world.client('shop'));
+    const rest = world.claim(4 * MB);
     for (const client of [...clients, other]) {
-      client.send(['SORT_RO', '{a}list', 'ALPHA']);
+      send(client, sort);
       world.run(5);
     }
-    expect(order).toEqual([]);
-    holder.end();
-    world.run(1000);
-    expect(order).toEqual(['shop', 'default', ...range(5, () => 'shop')]);
+    rest.end();
+    awaitReply(other);
+    expect(clients.flatMap(({ replies }) => replies)).toHaveLength(1);
+  });
+
+  test('a read that waits is executed once, and a disconnect withdraws it', () => {
+    const { world, other, send, awaitReply } = begin();
+    const [leaver, monitor] = [world.client('shop'), world.client()];
+    const rest = world.claim(4 * MB);
+    send(leaver, sort);
+    world.run(5);
+    expect(monitor.ask(['MONITOR'])).toBe('+OK\r\n');
+    send(other, sort);
+    leaver.use((connection) => connection.reset());
+    world.run(20);
+    expect(other.replies).toEqual([]);
+    rest.end();
+    awaitReply(other);
+    expect(monitor.replies.filter((it) => it.includes('SORT_RO'))).toHaveLength(1);
+    expect([world.memory.claims.size, world.memory.bytesUsed]).toEqual([1, 0]);
   });
 });

@@ -5,8 +5,8 @@
  * Each command has a `Workspace`, and reserves memory there before allocating it. Past the budget
  * the command is refused; it has changed nothing by then. So that large commands take turns instead
  * of failing each other, one that runs in steps first claims the most it may need. Until that is
- * free its client is blocked, and holds neither memory nor a lock, so there is no deadlock. Tenants
- * are served in turn, and each one's commands in order of arrival.
+ * free it holds neither working memory nor a lock, so there is no deadlock. Tenants are served in
+ * turn, and each one's commands in order of arrival.
  */
 import type { Engine, KeyHash } from '../../engine/index.ts';
 import {
@@ -41,9 +41,10 @@ export class WorkingMemory {
   bytesUsed = 0;
   /** The highest `bytesUsed` so far. */
   bytesPeak = 0;
+  /** The workspaces whose claims are granted. */
+  readonly claims = new Set<Workspace>();
   readonly #node: WorkingMemoryHost;
-  #claimedBytes = 0;
-  #waiting: Array<{ readonly session: Session; readonly bytes: number }> = [];
+  #waiting: Array<{ readonly session: Session; readonly space: Workspace }> = [];
   /** That of the blocked command that is being resumed. */
   #granted: Workspace | undefined;
 
@@ -64,42 +65,49 @@ export class WorkingMemory {
   }
 
   /**
-   * The workspace of a command that may reserve this much; undefined if its client is blocked until
-   * that is free. A request that already holds its namespace does not wait, and gets what is free.
+   * The workspace of a command that may reserve this much. It waits until that is free, unless the
+   * request already holds its namespace: that gets what is free.
    */
-  takeOrBlock(call: Call, bytes: number): Workspace | undefined {
-    const granted = this.#granted;
-    this.#granted = undefined;
-    if (granted !== undefined) return granted;
+  take(session: Session, bytes: number): Workspace {
     if (bytes <= SMALL_BYTES || this.#node.atomic.isRunning) return new Workspace(this);
-    if (this.#waiting.length === 0 && this.#isFree(bytes)) return new Workspace(this, bytes);
-    const { session } = call;
-    const onEnd = (): void => {
-      this.#waiting = this.#waiting.filter((other) => other.session !== session);
-      this.#node.runtime.timers.defer(this.#grantNext);
-    };
-    session.block({ reason: 'memory', request: call.keep(), onEnd });
-    this.#waiting.push({ session, bytes });
+    const space = new Workspace(this, bytes);
+    if (this.#waiting.length === 0 && this.#isFree(bytes)) this.claims.add(space);
+    else this.#waiting.push({ session, space });
+    return space;
+  }
+
+  /** For a command that will need the namespace lock. Undefined if its client is blocked meanwhile. */
+  takeOrBlock(call: Call, bytes: number): Workspace | undefined {
+    const space = this.#granted ?? this.take(call.session, bytes);
+    this.#granted = undefined;
+    if (!space.isWaiting) return space;
+    const onEnd = (): void => (space.isWaiting ? space.end() : undefined);
+    call.session.block({ reason: 'memory', request: call.keep(), onEnd });
     return undefined;
   }
 
-  /** Adds a workspace's claim, or with negative bytes withdraws it. */
-  claim(bytes: number): void {
-    this.#claimedBytes += bytes;
-    if (bytes < 0 && this.#waiting.length > 0) this.#node.runtime.timers.defer(this.#grantNext);
+  /** Drops the workspace's claim, whether granted or not. */
+  withdraw(space: Workspace): void {
+    if (!this.claims.delete(space))
+      this.#waiting = this.#waiting.filter((it) => it.space !== space);
+    if (this.#waiting.length > 0) this.#node.runtime.timers.defer(this.#grantNext);
   }
 
   #isFree(bytes: number): boolean {
-    return this.#claimedBytes === 0 || this.#claimedBytes + bytes <= this.bytesMax;
+    const claimed = [...this.claims].reduce((sum, { claimBytes }) => sum + claimBytes, 0);
+    return claimed === 0 || claimed + bytes <= this.bytesMax;
   }
 
   readonly #grantNext = (): void => {
-    if (this.#waiting.length === 0 || !this.#isFree(this.#waiting[0].bytes)) return;
-    const [{ session, bytes }, ...others] = this.#waiting;
+    if (this.#waiting.length === 0 || !this.#isFree(this.#waiting[0].space.claimBytes)) return;
+    const [{ session, space }, ...others] = this.#waiting;
     const rank = (other: Session): number =>
       Number(other.namespace?.tenant === session.namespace?.tenant);
     this.#waiting = others.toSorted((one, other) => rank(one.session) - rank(other.session));
-    this.#granted = new Workspace(this, bytes);
+    this.claims.add(space);
+    this.#node.runtime.timers.defer(this.#grantNext);
+    if (session.blocked?.reason !== 'memory') return;
+    this.#granted = space;
     session.resume('memory');
     this.#granted?.end();
     this.#granted = undefined;
@@ -120,15 +128,19 @@ export class WorkingMemory {
 /** One command's part of the working memory. */
 export class Workspace {
   readonly memory: WorkingMemory;
+  /** What it has claimed, or waits for. */
+  claimBytes: number;
   #bytes = 0;
   /** The arrays from `allocate`, with the bytes reserved for each. */
   #arrays: Map<Uint8Array<ArrayBuffer>, number> | undefined;
-  #claimedBytes: number;
 
-  constructor(memory: WorkingMemory, claimedBytes = 0) {
+  constructor(memory: WorkingMemory, claimBytes = 0) {
     this.memory = memory;
-    this.#claimedBytes = claimedBytes;
-    memory.claim(claimedBytes);
+    this.claimBytes = claimBytes;
+  }
+
+  get isWaiting(): boolean {
+    return this.claimBytes > 0 && !this.memory.claims.has(this);
   }
 
   /** Reserves memory that is about to be allocated, or throws a `WorkingMemoryError`. */
@@ -166,7 +178,7 @@ export class Workspace {
   end(): void {
     if (this.#arrays !== undefined) for (const array of this.#arrays.keys()) this.free(array);
     this.release(this.#bytes);
-    this.memory.claim(-this.#claimedBytes);
-    this.#claimedBytes = 0;
+    if (this.claimBytes > 0) this.memory.withdraw(this);
+    this.claimBytes = 0;
   }
 }
