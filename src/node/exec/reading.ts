@@ -81,16 +81,12 @@ export class Reading {
   /** Returns whether it is done. */
   step(isStreamed: boolean): boolean {
     const { reply } = this;
-    const { replyBytesMax } = this.#node.clientMemory;
+    const { atomic, clientMemory } = this.#node;
+    const bytesMax = isStreamed ? Infinity : clientMemory.replyBytesMax;
     const isWhole = this.#work.next().done === true;
     reply.pack();
-    if (!isStreamed && reply.bytes > replyBytesMax) {
-      reply.failure ??= this.#node.atomic.exceeded = replyTooLong(
-        reply.bytes,
-        replyBytesMax,
-        isWhole,
-      );
-    }
+    if (reply.bytes > bytesMax)
+      reply.failure ??= atomic.exceeded = replyTooLong(reply.bytes, bytesMax, isWhole);
     if (isWhole) this.space.end();
     return (this.isDone = isWhole || reply.failure !== undefined);
   }

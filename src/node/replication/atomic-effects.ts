@@ -46,7 +46,6 @@ const EARLY_STRING_BYTES_MAX = 1024;
 const EARLY_EDITS_BYTES_MAX = 8 * STEP_BYTES;
 const EDITS_BYTES = 64;
 const EFFECTS_BYTES = 1024;
-const EFFECTS_BYTES_KEPT = 256 * 1024;
 const SHARDS_KEPT = 2;
 const NO_EDITS = new OutputBuffer(0);
 
@@ -56,7 +55,7 @@ class ChangedShard extends ChangedKeys {
   writes = 0;
   /** The encoded effects: those in `earlier`, then those in `effects`. */
   earlier: LongBlock | undefined;
-  readonly effects = new OutputBuffer(EFFECTS_BYTES, EFFECTS_BYTES_KEPT);
+  readonly effects = new OutputBuffer(EFFECTS_BYTES, STEP_BYTES);
   /** How many of the keys are encoded with their final state. */
   encoded = 0;
   /** How much of the next key's value is encoded, if that is a long string. */

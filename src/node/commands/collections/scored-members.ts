@@ -12,10 +12,8 @@ import { placesInOrder, type Compare } from '../../exec/sort-in-steps.ts';
 import { WorkingMemoryError, type Workspace } from '../../exec/working-memory.ts';
 import type { Work } from '../../exec/work.ts';
 import type { Maker } from './maker.ts';
+import { ELEMENT_BYTES, PIECE_BYTES } from './walks.ts';
 
-/** The work between two yields, in bytes. Each member also counts a fixed overhead. */
-const PIECE_BYTES = 32 * 1024;
-const OVERHEAD_BYTES = 128;
 const SCORE = withView(new Uint8Array(8));
 const NO_BYTES = withView(new Uint8Array(0));
 /** The native comparison takes longer to call than shorter names take to compare. */
@@ -146,7 +144,7 @@ export class ScoredMembers {
   *each(places: Int32Array, visit: (index: number) => void): Work {
     for (let at = 0, bytes = 0; at < places.length; at++) {
       visit(places[at]);
-      if ((bytes += this.lengthAt(places[at]) + OVERHEAD_BYTES) < PIECE_BYTES) continue;
+      if ((bytes += this.lengthAt(places[at]) + ELEMENT_BYTES) < PIECE_BYTES) continue;
       bytes = 0;
       yield;
     }

@@ -11,7 +11,7 @@ import { FirstMembers, type MemberOrder } from '../collections/first-members.ts'
 import type { Ranks } from '../collections/ranks.ts';
 import { writeName } from '../collections/replies.ts';
 import { putScored } from '../collections/scored-members.ts';
-import { eachFrom } from '../collections/walks.ts';
+import { eachFrom, PIECE_BYTES } from '../collections/walks.ts';
 import type { Rest, Work } from '../../exec/work.ts';
 import { replyInSteps } from '../../exec/reading.ts';
 import { storeWhole } from '../collections/storing.ts';
@@ -20,8 +20,7 @@ import { positionOf } from './geohash.ts';
 import { writeDistance, writePosition } from './notation.ts';
 import { readQuery, sourceOf, type Query, type QueryForm } from './queries.ts';
 
-/** Results between two pauses, by their size; each counts for some bytes more than its name. */
-const PIECE_BYTES = 32 * 1024;
+/** The work for a result, in bytes, besides its name. */
 const RESULT_BYTES = 512;
 /** A match is kept as its distance, with its rank in place of a name. */
 const RANK = withView(new Uint8Array(4));
