@@ -20,7 +20,12 @@ import {
   type ShardId,
 } from '../../src/model/index.ts';
 import { RpcClient } from '../../src/rpc/index.ts';
-import { periodically, type Address, type Runtime } from '../../src/base/runtime/index.ts';
+import {
+  periodically,
+  type Timers,
+  type Address,
+  type Runtime,
+} from '../../src/base/runtime/index.ts';
 
 const HEARTBEAT_MS = 250;
 const CALL_MS = 900;
@@ -163,7 +168,14 @@ export class LightNode {
   #beat(): void {
     if (this.#isClosed) return;
     const earlyMs = heartbeatEarlyMs(this.id, this.#nodes?.count ?? 0, HEARTBEAT_MS);
-    periodically(this.#runtime, HEARTBEAT_MS, () => this.#beat(), earlyMs);
+    // In bursts, like real nodes.
+    const { clock, timers: own } = this.#runtime;
+    const timers: Timers = {
+      sharesMoments: true,
+      after: (delayMs, callback) => own.after(delayMs, callback),
+      defer: (callback) => own.defer(callback),
+    };
+    periodically({ clock, timers }, HEARTBEAT_MS, () => this.#beat(), earlyMs);
     if (!this.#isRegistered) return;
     const sentAtUs = this.#runtime.clock.monotonicUs();
     const { method, body } = this.#series.next(this.#heartbeat());

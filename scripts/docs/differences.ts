@@ -113,7 +113,7 @@ All tenants of a node wait for the following work. The times are from the machin
 - Matching one message against all of its tenant's patterns.
 - Copying one string or element, except in \`SET\`, \`RESTORE\` and \`BITOP\`: 1 to 3 ms for each megabyte, up to \`max-value-size\`.
 - Starting a tenant's Lua interpreter: up to 15 ms.
-- A garbage collection's last phase, and the growth of a large table on the heap: about 50 ms with 500,000 subscribed channels, and over 100 ms with as many patterns.
+- A garbage collection's last phase, and the growth of a large table on the heap: 50 to 85 ms with 500,000 subscribed channels or patterns, and more if the patterns contain \`[\` or \`\\\`.
 - The rest of suspended work when its node loses the shard, and the rest of a large change when a replica gets a new shard map.
 
 ## The test suites of clients

@@ -4,6 +4,7 @@ import { periodically } from './periodically.ts';
 function delayAt(wallMs: number, periodMs: number): number {
   let delayMs = NaN;
   const timers = {
+    sharesMoments: true,
     after(ms: number) {
       delayMs = ms;
       return { cancel() {} };
@@ -29,6 +30,7 @@ test.each([0, 1, 249])('a wall clock that stands still at %i ms keeps the period
   const pending: Array<() => void> = [];
   let nowMs = 0;
   const timers = {
+    sharesMoments: true,
     after(ms: number, callback: () => void) {
       nowMs += ms;
       pending.push(callback);

@@ -8,7 +8,7 @@
 import type { Runtime, Timer } from './ports.ts';
 
 /**
- * Calls once, at the next multiple of the period on the wall clock, and so within one period.
+ * Calls once, within one period: with `Timers.sharesMoments`, at its next multiple on the wall clock.
  *
  * @param periodMs shares its moments with the periods that it divides
  * @param earlyMs how long before that multiple
@@ -19,6 +19,7 @@ export function periodically(
   callback: () => void,
   earlyMs = 0,
 ): Timer {
+  if (timers.sharesMoments !== true) return timers.after(periodMs, callback);
   const wallMs = (): number => Math.floor(clock.wallUs() / 1000) + earlyMs;
   const sinceMs = wallMs();
   const pastMs = sinceMs % periodMs;

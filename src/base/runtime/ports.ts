@@ -33,6 +33,11 @@ export interface Timer {
 
 export interface Timers {
   /**
+   * Whether periodic work follows the wall clock, which saves wake-ups: see `periodically`. In a
+   * simulation it does not, so a scenario's outcome is independent of how long its set-up took.
+   */
+  readonly sharesMoments?: boolean;
+  /**
    * Calls once, no sooner than `delayMs` from now. After a stall, pending network input is
    * delivered first, so that a timeout does not blame a peer whose messages were merely unread.
    */

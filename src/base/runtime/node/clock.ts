@@ -36,6 +36,7 @@ const LATE_MS = 20;
 const lag = new Lag();
 
 export const timers: Timers = {
+  sharesMoments: true,
   lagUs: () => lag.us(monotonicUs()),
   after(delayMs: number, callback: () => void): Timer {
     if (delayMs > TIMEOUT_MS_MAX) return afterLong(delayMs, callback);
