@@ -45,6 +45,7 @@ class World extends SimWorld {
     network: Partial<NetworkSettings> = {},
     { nodePpm, leaderPpm }: Clocks = { nodePpm: 0, leaderPpm: 0 },
     leaseRules: LeaseRules = LEASE_RULES,
+    sharesMoments = false,
   ) {
     super({ seed, network: { latency: LATENCY, ...network } });
     const runLeader = (runtime: Runtime) => void (this.#leader = new TestLeader(runtime, META));
@@ -55,6 +56,7 @@ class World extends SimWorld {
         leaseRules,
         onRefused: (error: CachectlError) => this.refusals.push(error),
       };
+      Object.assign(runtime.timers, { sharesMoments });
       this.#link = new MetaLink(runtime, options, this.#handler());
       this.#link.start();
     };
@@ -118,7 +120,7 @@ describe('the link to the meta leader', () => {
   });
 
   test('sends heartbeats at the shared moment, unless the cluster is large', () => {
-    const world = new World();
+    const world = new World(1, {}, undefined, LEASE_RULES, true);
     world.run(500);
     const phaseAmong = (count: number): number => {
       const nodes = Array.from({ length: count }, (_, at) => ({

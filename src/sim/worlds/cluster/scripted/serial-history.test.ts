@@ -119,7 +119,8 @@ function violationOf(run: Run, seed: number): string | undefined {
     })),
   );
   world.untilReplicated();
-  world.expectReplicated();
+  // A mutant may make the replica diverge too, but the history must show it.
+  if (run.rules === undefined) world.expectReplicated();
   const history = TENANTS.flatMap((name) => {
     const own = withStaleReads(recorder.history.filter(({ key }) => key === name));
     return run.event === 'crash' ? acrossCrash(own, eventMs) : own;
