@@ -5,7 +5,6 @@
 import {
   asRevision,
   EMPTY_SHARD_MAP,
-  heartbeatEarlyMs,
   HeartbeatSeries,
   nodeIdOfName,
   nodesDigest,
@@ -20,12 +19,7 @@ import {
   type ShardId,
 } from '../../src/model/index.ts';
 import { RpcClient } from '../../src/rpc/index.ts';
-import {
-  periodically,
-  type Timers,
-  type Address,
-  type Runtime,
-} from '../../src/base/runtime/index.ts';
+import type { Address, Runtime } from '../../src/base/runtime/index.ts';
 
 const HEARTBEAT_MS = 250;
 const CALL_MS = 900;
@@ -84,10 +78,6 @@ class NodeList {
     return next;
   }
 
-  get count(): number {
-    return this.#nodes.length;
-  }
-
   get digest(): string {
     return (this.#digest ??= nodesDigest({ nodes: this.#nodes, replicas: this.#replicas }));
   }
@@ -136,7 +126,9 @@ export class LightNode {
       },
     });
     this.#register();
-    this.#beat();
+    // Stagger the nodes.
+    const [first] = runtime.random.bytes(1);
+    runtime.timers.after((HEARTBEAT_MS * first) / 256, () => this.#beat());
   }
 
   get mapEpoch(): number {
@@ -167,15 +159,7 @@ export class LightNode {
 
   #beat(): void {
     if (this.#isClosed) return;
-    const earlyMs = heartbeatEarlyMs(this.id, this.#nodes?.count ?? 0, HEARTBEAT_MS);
-    // In bursts, like real nodes.
-    const { clock, timers: own } = this.#runtime;
-    const timers: Timers = {
-      sharesMoments: true,
-      after: (delayMs, callback) => own.after(delayMs, callback),
-      defer: (callback) => own.defer(callback),
-    };
-    periodically({ clock, timers }, HEARTBEAT_MS, () => this.#beat(), earlyMs);
+    this.#runtime.timers.after(HEARTBEAT_MS, () => this.#beat());
     if (!this.#isRegistered) return;
     const sentAtUs = this.#runtime.clock.monotonicUs();
     const { method, body } = this.#series.next(this.#heartbeat());

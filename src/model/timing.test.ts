@@ -1,15 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { nodeIdOfName } from './node-record.ts';
-import {
-  grantedMs,
-  heartbeatEarlyMs,
-  heldMs,
-  LEASE_TIMES,
-  timingOf,
-  TIMING,
-  type LeaseTimes,
-} from './timing.ts';
+import { grantedMs, heldMs, LEASE_TIMES, timingOf, TIMING, type LeaseTimes } from './timing.ts';
 
 /** Leases from the minimum to long ones, each with enough heartbeats. */
 const times: fc.Arbitrary<LeaseTimes> = fc.integer({ min: 500, max: 60_000 }).map((leaseMs) => ({
@@ -45,11 +36,4 @@ test('at the defaults a dead primary is replaced after about a second', () => {
     leaderlessMs: 3000,
     mapAgainMs: 250,
   });
-});
-
-test.each([3, 32, 33, 200, 1000])('%i nodes send their heartbeats in small bursts', (nodes) => {
-  const ids = Array.from({ length: nodes }, (_, at) => nodeIdOfName(`n${at}`));
-  const bursts = Map.groupBy(ids, (id) => heartbeatEarlyMs(id, nodes, LEASE_TIMES.heartbeatMs));
-  expect(bursts.size).toBe(Math.ceil(nodes / 32));
-  expect(Math.max(...Array.from(bursts.values(), ({ length }) => length))).toBeLessThan(64);
 });

@@ -4,7 +4,6 @@
  *
  * A timeout that only one file uses is defined in that file.
  */
-import type { NodeId } from './ids.ts';
 
 /** All in milliseconds. */
 export interface LeaseTimes {
@@ -40,18 +39,6 @@ export const heldMs = ({ leaseMs, marginMs }: LeaseTimes): number => leaseMs + m
 
 /** The extra wait for a silent process on a busy machine, where it is more often late than dead. */
 export const busyMs = ({ leaseMs }: LeaseTimes): number => 1.5 * leaseMs;
-
-/** About this many nodes send their heartbeats at one moment. */
-const BURST_NODES = 32;
-
-/**
- * How long before the shared moment a node sends its heartbeats. A large cluster sends them in several
- * bursts: one of a thousand would keep the leader from its timers, and count as overload.
- */
-export function heartbeatEarlyMs(id: NodeId, nodes: number, heartbeatMs: number): number {
-  const bursts = Math.max(1, Math.ceil(nodes / BURST_NODES));
-  return Math.floor((heartbeatMs * (Number.parseInt(id.slice(0, 6), 16) % bursts)) / bursts);
-}
 
 /** The time that nodes need to reconnect to a new meta leader. */
 const RECONNECT_MS = 50;

@@ -11,16 +11,14 @@ import type { Runtime, Timer } from './ports.ts';
  * Calls once, within one period: with `Timers.sharesMoments`, at its next multiple on the wall clock.
  *
  * @param periodMs shares its moments with the periods that it divides
- * @param earlyMs how long before that multiple
  */
 export function periodically(
   { clock, timers }: Pick<Runtime, 'clock' | 'timers'>,
   periodMs: number,
   callback: () => void,
-  earlyMs = 0,
 ): Timer {
   if (timers.sharesMoments !== true) return timers.after(periodMs, callback);
-  const wallMs = (): number => Math.floor(clock.wallUs() / 1000) + earlyMs;
+  const wallMs = (): number => Math.floor(clock.wallUs() / 1000);
   const sinceMs = wallMs();
   const pastMs = sinceMs % periodMs;
   let timer = timers.after(periodMs - pastMs, () => {

@@ -135,7 +135,10 @@ describe('the link to the meta leader', () => {
       return Math.floor(world.node.clock.wallUs() / 1000) % LEASE_TIMES.heartbeatMs;
     };
     expect(phaseAmong(3)).toBeLessThan(20);
-    expect(phaseAmong(1000)).toBeGreaterThan(100);
+    // Its own timer no longer follows the wall clock.
+    phaseAmong(1000);
+    world.node.clock.stepWall(-120_000);
+    expect(phaseAmong(1001)).toBeGreaterThan(100);
   });
 
   test('ignores unknown settings from a newer leader, and reports them', () => {

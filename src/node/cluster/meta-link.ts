@@ -16,7 +16,6 @@ import {
   CachectlError,
   grantedMs,
   hasFeature,
-  heartbeatEarlyMs,
   heartbeatAnswerSchema,
   HeartbeatSeries,
   LEASE_TIMES,
@@ -80,6 +79,8 @@ const SWITCH_TIMEOUT_MS = 10_000;
 const CHANGES_MS = 5;
 /** The limit on heartbeats in flight. Replies to more would arrive too late to be useful. */
 const HEARTBEATS_MAX = 4;
+/** More heartbeats at one moment would keep the leader from its timers, and count as overload. */
+const BURST_NODES_MAX = 32;
 /** Errors of a leader that answers and does not know the node. */
 const UNKNOWN_CODES: ReadonlySet<string> = new Set([
   'ERR_CACHECTL_NOT_FOUND',
@@ -339,10 +340,11 @@ export class MetaLink {
 
   #heartbeat(): void {
     const { heartbeatMs } = this.#registration ?? LEASE_TIMES;
-    const nodes = this.#pushes.mapTaken?.nodes.length ?? 0;
-    const earlyMs = heartbeatEarlyMs(this.#options.facts.id, nodes, heartbeatMs);
+    const isSmall = (this.#pushes.mapTaken?.nodes.length ?? Infinity) <= BURST_NODES_MAX;
     const again = (): void => this.#heartbeat();
-    this.#heartbeatTimer = periodically(this.#runtime, heartbeatMs, again, earlyMs);
+    this.#heartbeatTimer = isSmall
+      ? periodically(this.#runtime, heartbeatMs, again)
+      : this.#runtime.timers.after(heartbeatMs, again);
     const nowUs = this.#runtime.clock.monotonicUs();
     this.lease.tick(nowUs);
     this.#beat();
