@@ -135,7 +135,7 @@ describe('the link to the meta leader', () => {
       return Math.floor(world.node.clock.wallUs() / 1000) % LEASE_TIMES.heartbeatMs;
     };
     expect(phaseAmong(3)).toBeLessThan(20);
-    // Its own timer no longer follows the wall clock.
+    // In a large cluster, a step of the wall clock does not move the heartbeats.
     phaseAmong(1000);
     world.node.clock.stepWall(-120_000);
     expect(phaseAmong(1001)).toBeGreaterThan(100);
