@@ -69,6 +69,7 @@ function play(): Array<readonly [string, Span]> {
   world.killNodes(Math.floor(options.nodes * DYING));
   until('A tenth of the nodes die, and their shards fail over', areLed);
   until('All nodes get the new map', haveOneMap);
+  world.until('one peer leads', () => world.leading !== undefined);
   world.killLeader();
   until('The meta leader dies, and another is elected', () => world.leading !== undefined);
   phases.push(['After the election', world.pass(REST_MS)]);

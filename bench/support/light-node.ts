@@ -41,45 +41,45 @@ function known<Topic extends PushTopic>(_topic: Topic, body: unknown): Push<Topi
   return body as Push<Topic>;
 }
 
+type BesideNodes = Pick<Push<'map'>, 'replicas' | 'witnesses'>;
+
 /** The nodes of a map, shared by all stubs that received the same list. */
 class NodeList {
   static #last: NodeList | undefined;
   readonly #text: string;
   readonly #nodes: readonly MapNode[];
-  readonly #replicas: number | undefined;
+  readonly #beside: BesideNodes;
   readonly #next = new Map<string, NodeList>();
   #digest: string | undefined;
 
-  private constructor(nodes: readonly MapNode[], replicas: number | undefined, text: string) {
+  private constructor(nodes: readonly MapNode[], beside: BesideNodes, text: string) {
     this.#nodes = nodes;
-    this.#replicas = replicas;
+    this.#beside = beside;
     this.#text = text;
   }
 
-  static of({ nodes, replicas }: Push<'map'>): NodeList {
-    const text = JSON.stringify([nodes, replicas]);
+  static of({ nodes, replicas, witnesses }: Push<'map'>): NodeList {
+    const text = JSON.stringify([nodes, replicas, witnesses?.version]);
     const last = NodeList.#last;
     if (last !== undefined && last.#text === text) return last;
-    return (NodeList.#last = new NodeList(nodes, replicas, text));
+    return (NodeList.#last = new NodeList(nodes, { replicas, witnesses }, text));
   }
 
-  with({ nodes, removedNodes, replicas }: Push<'map-changes'>): NodeList {
-    const isSame = nodes.length + removedNodes.length === 0 && replicas === this.#replicas;
-    if (isSame) return this;
-    const what = JSON.stringify([nodes, removedNodes, replicas]);
+  with({ nodes, removedNodes, replicas, witnesses }: Push<'map-changes'>): NodeList {
+    const what = JSON.stringify([nodes, removedNodes, replicas, witnesses?.version]);
     let next = this.#next.get(what);
     if (next === undefined) {
       const byId = new Map(this.#nodes.map((node) => [node.id, node]));
       for (const id of removedNodes) byId.delete(id);
       for (const node of nodes) byId.set(node.id, node);
-      next = new NodeList([...byId.values()], replicas, '');
+      next = new NodeList([...byId.values()], { replicas, witnesses }, '');
       this.#next.set(what, next);
     }
     return next;
   }
 
   get digest(): string {
-    return (this.#digest ??= nodesDigest({ nodes: this.#nodes, replicas: this.#replicas }));
+    return (this.#digest ??= nodesDigest({ nodes: this.#nodes, ...this.#beside }));
   }
 }
 

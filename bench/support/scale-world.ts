@@ -127,8 +127,10 @@ export class ScaleWorld {
     });
   }
 
+  /** Undefined during an election, and until a deposed leader has noticed it. */
   get #leader(): SimProcess | undefined {
-    return [...this.#peers].find(([, peer]) => peer?.isLeading)?.[0];
+    const leaders = [...this.#peers].filter(([, peer]) => peer?.isLeading);
+    return leaders.length === 1 ? leaders[0][0] : undefined;
   }
 
   get leading(): MetaPeer | undefined {

@@ -59,6 +59,7 @@ import {
   parsed,
   unknownNode,
   FunctionChanges,
+  feedAll,
   firstToHear,
   EncodedMaps,
   MachineProbes,
@@ -229,17 +230,8 @@ export class Controller {
     this.#seen = { revision, epoch: map.epoch };
     this.#takeNodes();
     this.#commits.stateChanged();
-    this.#feed(firstToHear(this.#host.state.map));
+    feedAll(this.#feeds, firstToHear(map), this.#host.state, this.#nowUs());
     this.#due();
-  }
-
-  /** Pushes pending updates to all nodes, starting with `first`. */
-  #feed(first: Iterable<NodeId> = []): void {
-    const { state } = this.#host;
-    const nowUs = this.#nowUs();
-    for (const node of first) this.#feeds.get(node)?.feed(state, nowUs);
-    // A no-op for nodes that are already up to date.
-    for (const feed of this.#feeds.values()) feed.feed(state, nowUs);
   }
 
   /** Handles an RPC from a node; `method` is one of `NODE_METHODS`. */
@@ -518,7 +510,7 @@ export class Controller {
     this.#leases.tick(this.#nowUs(), localLagUs(this.#host.runtime.timers));
     this.#probes.tick(this.#nowUs());
     if (this.#leases.takeHandOver(this.#nowUs())) this.#host.handOver();
-    this.#feed();
+    feedAll(this.#feeds, [], this.#host.state, this.#nowUs());
     this.#securePorts.notify(this.#feeds.values(), this.#leases, this.#nowUs());
     this.#hasChanges = false;
     this.#loops.stepAll();

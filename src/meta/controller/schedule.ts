@@ -13,11 +13,18 @@ const RETRY_MS = 200;
 const SAMPLE_US = 1_000_000;
 /** The time between two calls of `stepDue`. Only an earlier deadline needs a timer. */
 const PULSE_US = TIMING.raftHeartbeatMs * 1000;
+/**
+ * The least interval between two steps of all loops, per node. A step reads every node, and each
+ * node's report asks for one, which in a large failover would leave no time for heartbeats.
+ */
+const PER_NODE_US = 50;
+/** Shorter waits are skipped, as in `confirmations.ts`. */
+const WAIT_US_MIN = 2000;
 
 interface ScheduleHost {
   readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
   readonly state: ClusterState;
-  readonly commits: Commits;
+  readonly commits: Pick<Commits, 'commit'>;
   /** Takes a new snapshot. */
   fleet(): Fleet;
   push(push: NodePush): void;
@@ -37,6 +44,7 @@ export class LoopSchedule {
   readonly #slots: readonly Slot[];
   #sampleAtUs = 0;
   #usageChangedAtUs = -Infinity;
+  #steppedAtUs = -Infinity;
   #isDue = false;
   #isStopped = false;
 
@@ -56,14 +64,20 @@ export class LoopSchedule {
     this.#usageChangedAtUs = nowUs;
   }
 
-  /** Schedules a step of all loops. Calls within one event loop turn are coalesced. */
+  /** Schedules a step of all loops. Calls until then are coalesced. */
   stepAll(): void {
     if (this.#isDue || this.#isStopped) return;
     this.#isDue = true;
-    this.#host.runtime.timers.defer(() => {
+    const { clock, timers } = this.#host.runtime;
+    const step = (): void => {
       this.#isDue = false;
+      this.#steppedAtUs = clock.monotonicUs();
       this.#stepEach(this.#slots, true);
-    });
+    };
+    const intervalUs = PER_NODE_US * this.#host.state.nodes.size;
+    const waitUs = this.#steppedAtUs + intervalUs - clock.monotonicUs();
+    if (waitUs >= WAIT_US_MIN) timers.after(waitUs / 1000, step);
+    else timers.defer(step);
   }
 
   /** Steps the loops whose time has come. To be called with each Raft heartbeat at rest. */

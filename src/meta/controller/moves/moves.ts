@@ -461,9 +461,8 @@ function leftAt(
 
 /** Removes the learners of shards without an open move, which aborted moves leave behind. */
 function strayLearners(shards: readonly Shard[], first: ReadonlyMap<ShardId, Move>): ShardChange[] {
-  return shards.flatMap(({ id, learners }): ShardChange[] =>
-    learners.length === 0 || first.has(id) ? [] : [{ id, learners: [] }],
-  );
+  const strays = shards.filter(({ id, learners }) => learners.length > 0 && !first.has(id));
+  return strays.map(({ id }) => ({ id, learners: [] }));
 }
 
 function eventsOf(fleet: Fleet, move: Move, step: Step): NewEvent[] {

@@ -10,7 +10,7 @@
 export { CapacityLoop } from './capacities.ts';
 export { DeathLoop } from './deaths.ts';
 export type { AdmissionView } from './admission.ts';
-export { firstToHear, EncodedMaps, NodeFeed } from './node-feed.ts';
+export { feedAll, firstToHear, EncodedMaps, NodeFeed } from './node-feed.ts';
 export { MachineProbes } from './machine-probes.ts';
 export { NODE_METHODS, parsed, unknownNode, type Answer } from './node-calls.ts';
 export { recordOutcome, StopLoop } from './stops.ts';

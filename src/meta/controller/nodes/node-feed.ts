@@ -42,6 +42,11 @@ const REPEATS_MIN = 4;
  */
 const NODES_EVERY_US = 250_000;
 const PER_NODE_US = 5000;
+/**
+ * The changes of the map that one turn sends. After a large failover they take 100 KB for each of a
+ * thousand nodes, and writing them all would delay Raft's heartbeats until the leader is replaced.
+ */
+const TURN_BYTES = 4 * 1024 * 1024;
 
 /** A map as it was sent to nodes. Unchanged records keep their object identity. */
 interface MapVersion {
@@ -97,6 +102,25 @@ export class EncodedMaps {
       this.#changes.set(before, encoded);
     }
     return encoded;
+  }
+}
+
+/**
+ * Pushes pending updates to all nodes, starting with `first`. If that is too much for one turn, the
+ * others get them in a later one, and at the latest before the reply to their next heartbeat.
+ */
+export function feedAll(
+  feeds: ReadonlyMap<NodeId, NodeFeed>,
+  first: Iterable<NodeId>,
+  state: ClusterState,
+  nowUs: number,
+): void {
+  let bytes = 0;
+  for (const nodes of [first, feeds.keys()]) {
+    for (const node of nodes) {
+      bytes += feeds.get(node)?.feed(state, nowUs) ?? 0;
+      if (bytes >= TURN_BYTES) return;
+    }
   }
 }
 
@@ -224,17 +248,18 @@ export class NodeFeed {
     return this.#map.mark !== EncodedMaps.markOf(state);
   }
 
-  /** Sends what the node does not have. */
-  feed(state: ClusterState, nowUs: number): void {
+  /** Sends what the node does not have. Returns the size of the map's changes among that. */
+  feed(state: ClusterState, nowUs: number): number {
     const known = this.#known;
-    if (known === undefined) return;
-    this.#feedMap(state, known, nowUs);
+    if (known === undefined) return 0;
+    const changeBytes = this.#feedMap(state, known, nowUs);
     // Before the tenants, without which a node serves nothing.
     this.#functions.feed(this.session, state, known.functionsDigest);
     this.#feedTenants(state, known, nowUs);
     this.#feedConfig(state, known, nowUs);
     this.#feedAccess(state);
     this.#feedGuardrails(state);
+    return changeBytes;
   }
 
   /** Never repeated: pushes within a session are delivered reliably and in order. */
@@ -263,14 +288,14 @@ export class NodeFeed {
     this.session.push('guardrails', { records: [...guardrails.values()] });
   }
 
-  #feedMap(state: ClusterState, { mapEpoch }: HeartbeatCall, nowUs: number): void {
+  #feedMap(state: ClusterState, { mapEpoch }: HeartbeatCall, nowUs: number): number {
     const { epoch } = state.map;
     const sinceUs = nowUs - this.#map.atUs;
     const mark = EncodedMaps.markOf(state);
     if (this.#mapSent === undefined && this.#hasMap(state, mapEpoch)) {
       this.#mapSent = this.#maps.versionOf(state);
       this.#map = { mark, epoch, atUs: nowUs };
-      return;
+      return 0;
     }
     // Compare with the epoch last sent: the node cannot have confirmed a newer one.
     const isRepeat = mapEpoch < this.#map.epoch && sinceUs >= REPEAT_AFTER_US;
@@ -281,21 +306,19 @@ export class NodeFeed {
       (mark !== this.#map.mark && sinceUs >= NODES_EVERY_US + PER_NODE_US * state.nodes.size);
     if (!isDue) {
       this.#count('map', mapEpoch < epoch, false);
-      return;
+      return 0;
     }
     const before = this.#mapSent;
     const takesChanges = this.details?.takesMapChanges === true || this.#nodesDigest !== undefined;
     const isPart =
       takesChanges && !isRepeat && before?.map.shards.length === state.map.shards.length;
-    if (isPart) this.session.pushEncoded(this.#maps.changes(state, before));
-    else {
-      const whole = this.#maps.whole(state);
-      if (!this.#maps.wholeMaps.begin(this.session, whole.length, nowUs)) return;
-      this.session.pushEncoded(whole);
-    }
+    const push = isPart ? this.#maps.changes(state, before) : this.#maps.whole(state);
+    if (!isPart && !this.#maps.wholeMaps.begin(this.session, push.length, nowUs)) return 0;
+    this.session.pushEncoded(push);
     this.#count('map', mapEpoch < epoch, isRepeat);
     this.#mapSent = this.#maps.versionOf(state);
     this.#map = { mark, epoch, atUs: nowUs };
+    return isPart ? push.length : 0;
   }
 
   /** Whether the node already had the current map when the session began. */
