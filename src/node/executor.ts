@@ -129,7 +129,7 @@ export class Executor {
       ? this.#runTimed(call, command, run, isPart)
       : this.#attempt(call, run, isPart);
     // Counted afterwards, because the command may have reset the counters.
-    command.calls++;
+    if (!isTimed || !awaitsMemory(call)) command.calls++;
     if (isSampled) hotKeys.end(call, command);
     if (rest === undefined && node.atomic === atomic) {
       node.admission.complete(call, command, replyStart);
@@ -189,7 +189,7 @@ export class Executor {
     const durationUs = endUs - startUs;
     turn.timed(startUs, endUs);
     endTrace?.(call, durationUs);
-    if (monitors.isUsed) monitors.executed(call, command);
+    if (monitors.isUsed && !awaitsMemory(call)) monitors.executed(call, command);
     // A command that takes several turns is recorded when it ends, with its total time.
     if (call.session.blocked === undefined)
       this.took(command, durationUs, () => describeRequest(call));
@@ -210,6 +210,9 @@ export class Executor {
     }
   }
 }
+
+/** Whether the command has not begun, and is executed again when working memory is free. */
+const awaitsMemory = ({ session }: Call): boolean => session.blocked?.reason === 'memory';
 
 /** The slot of a command's keys; undefined if it may use any. */
 function slotOf({ command, slot, domain }: Call): number | undefined {

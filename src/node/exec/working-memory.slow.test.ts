@@ -252,6 +252,27 @@ describe('with working memory for one SORT at a time', () => {
     expect(clients.flatMap(({ replies }) => replies)).toHaveLength(1);
   });
 
+  test.each([
+    ['SORT {a}list ALPHA STORE {a}to', 'sort'],
+    ['SORT_RO {a}list ALPHA GET {a}*', 'sort_ro'],
+    ['SUNIONSTORE {a}to {a}0 {a}1 {a}2 {a}3 {a}4', 'sunionstore'],
+    ['ZUNIONSTORE {a}to 5 {a}0 {a}1 {a}2 {a}3 {a}4', 'zunionstore'],
+  ])('%s is reported once if it waits', (request, name) => {
+    const { world, other, send } = begin();
+    const monitor = world.client();
+    for (const set of range(5, (at) => at))
+      world.replies([other], ['SADD', `{a}${set}`, ...range(10_000, (at) => `${set} ${at}`)]);
+    const rest = world.claim(4 * MB);
+    expect(monitor.ask(['MONITOR'])).toBe('+OK\r\n');
+    send(other, request.split(' '));
+    world.run(20);
+    expect(other.replies).toEqual([]);
+    rest.end();
+    for (let ms = 0; ms < 5000 && other.replies.length === 0; ms++) world.run(1);
+    expect(monitor.replies.filter((it) => it.includes(name.toUpperCase()))).toHaveLength(1);
+    expect(other.ask(['INFO', 'commandstats'])).toContain(`cmdstat_${name}:calls=1,`);
+  });
+
   test('a read that waits is executed once, and a disconnect withdraws it', () => {
     const { world, other, send, awaitReply } = begin();
     const [leaver, monitor] = [world.client('shop'), world.client()];
