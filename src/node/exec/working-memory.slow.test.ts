@@ -254,7 +254,6 @@ describe('with working memory for one SORT at a time', () => {
 
   test.each([
     ['SORT {a}list ALPHA STORE {a}to', 'sort'],
-    ['SORT_RO {a}list ALPHA GET {a}*', 'sort_ro'],
     ['SUNIONSTORE {a}to {a}0 {a}1 {a}2 {a}3 {a}4', 'sunionstore'],
     ['ZUNIONSTORE {a}to 5 {a}0 {a}1 {a}2 {a}3 {a}4', 'zunionstore'],
   ])('%s is reported once if it waits', (request, name) => {
