@@ -25,3 +25,8 @@ test('too few processes are refused with the number that is needed', async () =>
   await expect(order('60gb', '3')).rejects.toMatchObject({ hint: 'Use --processes 4 or more.' });
   await expect(order('60gb', '8')).resolves.toMatchObject({ processes: 8 });
 });
+
+test('more memory than the most processes can hold is refused with the limit', async () => {
+  await expect(order('1550gb')).resolves.toMatchObject({ processes: 100 });
+  await expect(order('1551gb')).rejects.toMatchObject({ hint: 'Use at most 1550gb.' });
+});

@@ -1,5 +1,6 @@
 /** The hosts and memory of `cachectl init`, from flags or prompts. */
 import { Flags } from '@oclif/core';
+import { MEMORY_BYTES_MAX } from '../../engine/index.ts';
 import { CachectlError } from '../../model/errors.ts';
 import { canPrompt, promptContext } from '../input/confirm.ts';
 import { badValue, count, type Kind } from '../input/kinds.ts';
@@ -75,9 +76,12 @@ export async function readMachineOrder(
     memory.parse(lastNode?.memory ?? '') ??
     (await ask('--memory', 'Memory for data on each node, such as 4gb:', memory));
   const least = processesFor(bytes);
-  const processes =
-    ordered ??
-    (least > (lastNode?.processes ?? 1) ? Math.min(least, PROCESSES_MAX) : lastNode?.processes);
+  if (least > PROCESSES_MAX) {
+    const message = `--memory is '${memory.format(bytes)}', which needs more than ${PROCESSES_MAX} processes`;
+    const hint = `Use at most ${memory.format(PROCESSES_MAX * MEMORY_BYTES_MAX)}.`;
+    throw new CachectlError('ERR_CACHECTL_VALUE', message, { hint });
+  }
+  const processes = ordered ?? (least > (lastNode?.processes ?? 1) ? least : lastNode?.processes);
   checkMemoryShare(bytes, processes ?? 1);
   return {
     hosts: {
