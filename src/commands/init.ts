@@ -19,6 +19,7 @@ import {
 import {
   machineReport,
   nextSteps,
+  oneShardWarnings,
   removalSteps,
   RENEWED,
   startSteps,
@@ -157,10 +158,7 @@ export default class Init extends DrainCommand {
       this.warn(weakness);
     }
     if (flags['one-shard'] && !flags.add) {
-      this.warn(
-        'unlike Redis, the tenant app evicts keys when memory is full. For queues, locks or ' +
-          'sessions, set policy: noeviction in cluster.yaml',
-      );
+      for (const warning of oneShardWarnings(order)) this.warn(warning);
     }
     await this.print(machineReport(machines, directory));
     const context = readContexts().current === name ? '' : ` --context ${name}`;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { weaknessesOf } from './init-report.ts';
+import { oneShardWarnings, weaknessesOf } from './init-report.ts';
 
 const machines = [1, 2, 3, 4].map((at) => {
   return { host: `10.0.0.${at}`, meta: `m${at}`, node: `n${at}`, zone: 'a' };
@@ -19,4 +19,9 @@ test('warns of three machines, too few shards, and a zone with most meta peers',
   expect(weaknessesOf(machines, 15)).toEqual([expect.stringContaining('use at least 16')]);
   const zoned = machines.map((machine, at) => ({ ...machine, zone: 'aabc'[at] }));
   expect(weaknessesOf(zoned)).toEqual([expect.stringContaining('losing the zone a')]);
+});
+
+test('warns that a one-shard tenant gets the memory of one process only', () => {
+  expect(oneShardWarnings({})).toEqual([expect.stringContaining('evicts keys')]);
+  expect(oneShardWarnings({ processes: 4 })[1]).toContain('at most 1/4 of --memory');
 });

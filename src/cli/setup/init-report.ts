@@ -5,7 +5,13 @@ import { isLoopback } from '../../model/loopback.ts';
 import { formatAddress } from '../../model/quantities.ts';
 import type { Report } from '../output/output.ts';
 import type { ClusterDirectory } from './cluster-directory.ts';
-import { nodeProcessesOf, rolesOf, SHARDS_PER_PROCESS_MIN, type Machine } from './inventory.ts';
+import {
+  nodeProcessesOf,
+  rolesOf,
+  SHARDS_PER_PROCESS_MIN,
+  type Machine,
+  type MachineOrder,
+} from './inventory.ts';
 import { addressOf, metaAddresses, PORTS } from './machine-files.ts';
 
 export function machineReport(machines: readonly Machine[], directory: ClusterDirectory): Report {
@@ -58,6 +64,15 @@ export function weaknessesOf(machines: readonly Machine[], shards = Infinity): s
       ? [`only some nodes have a zone: set \`zone\` in node.yaml of ${hostsOf(zoneless)}`]
       : []),
   ];
+}
+
+/** How the tenant of `--one-shard` differs from the single Redis that it replaces. */
+export function oneShardWarnings({ processes = 1 }: Pick<MachineOrder, 'processes'>): string[] {
+  const evicts =
+    'unlike Redis, the tenant app evicts keys when memory is full. For queues, locks or ' +
+    'sessions, set policy: noeviction in cluster.yaml';
+  const isDivided = `the tenant app can use at most 1/${processes} of --memory: a one-shard tenant must fit in one of a node's ${processes} processes`;
+  return processes === 1 ? [evicts] : [evicts, isDivided];
 }
 
 /** A zone without which the meta peers have no quorum, if the machines are in several. */
