@@ -1,11 +1,17 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EFFORT } from '../../../test/harness/effort.ts';
-import { Engine } from '../../engine/index.ts';
-import { giveBytes, POOLED_BYTES_MIN, takeAtLeast, withView } from '../../base/runtime/index.ts';
+import { Engine, Journal, TYPE } from '../../engine/index.ts';
+import {
+  giveBytes,
+  OutputBuffer,
+  POOLED_BYTES_MIN,
+  takeAtLeast,
+  withView,
+} from '../../base/runtime/index.ts';
 import { BacklogPool } from './backlog.ts';
 import { EffectApplier } from './effect-applier.ts';
-import { bytesOfDel, bytesOfSet, writeDel, writeSet } from './effects.ts';
+import { bytesOfDel, bytesOfEdit, bytesOfSet, writeDel, writeEdit, writeSet } from './effects.ts';
 import { HeldShard } from './held-shard.ts';
 import { Resync } from './resync.ts';
 import { mapOf } from '../cluster/test-support.ts';
@@ -65,9 +71,21 @@ function encode(effects: readonly Effect[]): Buffer {
   return Buffer.concat(parts);
 }
 
+/** Adds a member to the set at this key, which the first one creates. */
+function encodeAddition(name: Buffer, member: number): Buffer {
+  const journal = new Journal(new OutputBuffer());
+  journal.isOn = true;
+  if (member === 0) journal.begin(TYPE.set, 0);
+  const text = Buffer.from(`${member}`.padEnd(200));
+  journal.put(text, 0, text.length, text, 0, 0);
+  const bytes = Buffer.alloc(bytesOfEdit(name.length, journal.out.length));
+  writeEdit(bytes, 0, NAMESPACE, name, 0, name.length, journal.out, 0);
+  return bytes;
+}
+
 function setUp() {
   const random = { uint32: () => 1, bytes: (length: number) => new Uint8Array(length) };
-  const engine = new Engine({ memoryBytes: 1024 * 1024, random });
+  const engine = new Engine({ memoryBytes: 1024 * 1024, random, isOwn: () => false });
   engine.nowMs = NOW_MS;
   const domain = engine.addDomain(0, 'lru');
   const lookedUp = new Set<number>();
@@ -124,6 +142,37 @@ test('a replica applies the effects correctly, whichever rows of a frame are ski
     expect(contents()).toEqual(expected);
   });
   fc.assert(property, { numRuns: 100 * EFFORT });
+});
+
+test('a full replica loses no edit of a collection that the cleaner moves to make room for it', () => {
+  const { applier, held, spaces } = setUp();
+  const { engine } = spaces;
+  const [domain] = spaces.all();
+  const apply = (effects: Buffer): void => {
+    applier.begin();
+    applier.apply(held, withView(new Uint8Array(effects)), 0, effects.length);
+  };
+  const setString = (key: number, value: string | undefined): void =>
+    apply(encode([{ namespace: NAMESPACE, key, value, endsInMs: undefined }]));
+  const name = Buffer.from('set');
+  let [members, strings] = [0, 0];
+  while (members < 20) apply(encodeAddition(name, members++));
+  while (strings < 2000 && engine.allocator.isFreeFor(domain, 8192))
+    setString(strings++, 'x'.repeat(1000));
+  const first = engine.find(domain, name, 0, name.length);
+  // The set takes the place of evicted strings, which leave holes in all segments.
+  for (const remainder of [0, 1, 2]) {
+    for (let key = remainder; key < strings; key += 4) {
+      setString(key, undefined);
+      for (let left = 3; left > 0; left--) apply(encodeAddition(name, members++));
+    }
+  }
+
+  const ref = engine.find(domain, name, 0, name.length);
+  expect([0, first]).not.toContain(ref);
+  engine.collections.set.open(ref);
+  expect(engine.collections.set.count).toBe(members);
+  expect(held.isLacking).toBe(false);
 });
 
 test('a resync ignores stale bytes in its pooled buffer', () => {

@@ -261,15 +261,21 @@ export class EffectApplier {
     // During a full sync the collection is still to come, with this change in it.
     if (!isNew && !(isCurrent && arena.isCollection(found))) return !held.isWhole;
     const spareBytes = Math.min(valueLength, SHORT_ONES_BYTES_MAX) + valueLength * SPARE_SHARE;
-    const ref = engine.reserveParts(domain, Math.ceil(valueLength + spareBytes) + CHANGE_BYTES)
+    const { freed } = arena;
+    const hasRoom = engine.reserveParts(domain, Math.ceil(valueLength + spareBytes) + CHANGE_BYTES);
+    // Freeing memory may have moved it.
+    const old =
+      arena.freed === freed ? found : engine.findCopy(domain, effects, keyStart, keyLength);
+    const end = valueStart + valueLength;
+    const ref = hasRoom
       ? collections.apply(
           domain,
           effects,
           keyStart,
           keyLength,
           valueStart,
-          valueStart + valueLength,
-          isCurrent ? found : 0,
+          end,
+          isCurrent ? old : 0,
         )
       : 0;
     if (ref === 0) {
