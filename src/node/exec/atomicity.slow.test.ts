@@ -11,13 +11,7 @@ import { startRedisServer } from '../../../test/harness/redis-server.ts';
 import type { SimClient } from '../../../test/harness/simulated/client.ts';
 import { NodeWorld } from '../../../test/harness/simulated/node.ts';
 import { WireClient } from '../../../test/harness/wire-client.ts';
-import {
-  COST_WAYS,
-  costCases,
-  loadRequests,
-  resetRequests,
-} from '../../../test/conformance/costs.ts';
-import type { CostCase, Words } from '../../../test/conformance/costs.ts';
+import type { Words } from '../../../test/conformance/costs.ts';
 import {
   describeKeys,
   describeReply,
@@ -27,6 +21,7 @@ import {
 } from '../../../test/conformance/outcomes.ts';
 import { sample } from '../../../test/conformance/sample.ts';
 import { TAG } from '../../../test/conformance/tag.ts';
+import { outcomeOf, trialsOf, type Trial } from '../../../test/conformance/trials.ts';
 
 const SIZES = { small: 8, large: 4800 };
 const QUOTA_BYTES = 3 * 1024 ** 2;
@@ -39,42 +34,6 @@ const version = /v=(\d+)\.(\d+)/.exec(String(spawnSync('redis-server', ['--versi
 const hasRedis8 = Number(version?.[1]) * 100 + Number(version?.[2]) >= 808;
 if (!hasRedis8)
   process.stderr.write('Redis 8.8 is not installed: results are not compared with it\n');
-
-interface Trial {
-  readonly title: string;
-  readonly each: CostCase;
-  readonly requests: readonly Words[];
-  /** Its keys, and the last of those that a long request adds. */
-  readonly keys: readonly string[];
-  /** Replaces all data with the values of its keys. */
-  readonly setUp: readonly Words[];
-}
-
-function trialsOf(size: number): Trial[] {
-  return [...costCases(size, size)].flatMap(([type, cases]) => {
-    const load = [...loadRequests(type, size)];
-    // The replies of `OBJECT` depend on the policy.
-    return cases
-      .filter(({ title }) => !title.startsWith('object'))
-      .flatMap((each) => {
-        const words = each.words();
-        const last = words.findLast((word) => typeof word === 'string' && word.startsWith(TAG));
-        const keys = [...new Set([...each.keys, String(last)])];
-        const setUp = [...load, ...resetRequests(each)];
-        return Object.entries(COST_WAYS).flatMap(([way, requestsOf]) => {
-          const requests = requestsOf(words, each.keys);
-          const title = `${each.title}, ${way}`;
-          return requests.length === 0 ? [] : [{ title, each, requests, keys, setUp }];
-        });
-      });
-  });
-}
-
-async function outcomeOf(ask: Ask, { each, requests, keys, setUp }: Trial): Promise<Outcome> {
-  await ask(setUp);
-  const reply = describeReply(each, await ask(requests));
-  return { reply, keys: await describeKeys(ask, each, keys) };
-}
 
 class TenantsWorld extends NodeWorld {
   readonly writer: SimClient;

@@ -309,7 +309,8 @@ export class EffectApplier {
       engine.reserve(domain, keyLength, CHANGE_BYTES);
     // Freeing memory may have moved it.
     const from = engine.findCopy(domain, effects, nameStart, nameLength);
-    if (hasRoom && isThere(from)) {
+    const isPossible = hasRoom && isThere(from);
+    if (isPossible) {
       const ref = isSame
         ? collections.copy(domain, from, effects, keyStart, keyLength)
         : collections.rename(domain, from, effects, keyStart, keyLength);
@@ -320,7 +321,7 @@ export class EffectApplier {
       if (left !== 0) engine.remove(domain, left);
     }
     this.#onApplied(domain, effects, keyStart, valueStart);
-    return (hasRoom && isThere(from)) || !held.isWhole;
+    return isPossible || !held.isWhole;
   }
 
   /** @returns false if memory is full */
