@@ -68,8 +68,8 @@ test('each entry goes to the longest-blocked consumer, and to all XREAD clients'
   expect(String(await readers[2].reply)).toContain('2-0');
 });
 
-test('a lagging consumer gets its backlog in limited batches', async () => {
-  await using node = await startCacheNode();
+test('a lagging consumer gets a backlog that fits no reply in batches', async () => {
+  await using node = await startCacheNode({ outputBytesMax: 100_000 });
   await using client = await WireClient.to(node.port);
   await client.ask(...MAKE_GROUP);
   const count = 20_000;
@@ -81,7 +81,8 @@ test('a lagging consumer gets its backlog in limited batches', async () => {
   const last = await read('late', '>', 'COUNT', '1');
   const seen = new Set<string>();
   for (let ids = await read('one', '>'); ids.length > 0; ids = await read('one', '>')) {
-    expect(ids.length).toBeLessThanOrEqual(1000);
+    // The last entries fit into one reply.
+    if (seen.size + ids.length < count - 1) expect(ids).toHaveLength(1000);
     for (const id of ids) seen.add(id);
   }
   expect(seen.size).toBe(count - 1);

@@ -26,3 +26,15 @@ export function entryBytes(stream: Stream): number {
   while (stream.nextField()) bytes += stream.nameLength + stream.valueLength;
   return bytes;
 }
+
+/** The most that an entry's id and array headers take. */
+export const ENTRY_FRAMING_BYTES = 64;
+
+const bulkBytes = (length: number): number => `$${length}\r\n\r\n`.length + length;
+
+/** The most that `writeEntry` writes for the current entry. */
+export function writtenBytes(stream: Stream): number {
+  let bytes = ENTRY_FRAMING_BYTES;
+  while (stream.nextField()) bytes += bulkBytes(stream.nameLength) + bulkBytes(stream.valueLength);
+  return bytes;
+}

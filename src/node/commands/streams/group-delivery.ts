@@ -1,0 +1,209 @@
+/** Writes a stream's entries to the reply of `XREADGROUP` in steps, and records them as pending. */
+import {
+  ID_BYTES,
+  increment,
+  newId,
+  ownedFrom,
+  type Consumer,
+  type Group,
+  type GroupEdit,
+  type Pending,
+} from '../../../engine/index.ts';
+import { writeArrayHeader, writeNullArray } from '../../../base/resp/index.ts';
+import { invariant, type OutputBuffer } from '../../../base/runtime/index.ts';
+import type { Call } from '../../exec/call.ts';
+import { evictFor } from '../../exec/reservations.ts';
+import { STEP_ITEMS, type Work } from '../../exec/work.ts';
+import { reservedFor } from '../collections/access.ts';
+import { consumerOf, editGroup, finishGroup, nameIn, openGroup, rowBytes } from './group-access.ts';
+import { idBuffer, idIn, writeId } from './ids.ts';
+import { advanceGroup } from './read-counters.ts';
+import type { ReadOptions } from './read-options.ts';
+import { writeStreamName } from './reading.ts';
+import { ENTRY_FRAMING_BYTES, writeEntry, writtenBytes } from './replies.ts';
+
+/** In place of a number of new entries: the consumer's pending entries after an id. */
+export const HISTORY = -1;
+
+/**
+ * The streams of a request, with the number of new entries that each delivers, or `HISTORY`. An object
+ * for each of very many streams would lengthen garbage collections.
+ */
+export interface Wanted {
+  readonly keys: number[];
+  readonly entries: number[];
+  /** The rank of the first stream's first new entry. */
+  firstRank: number | undefined;
+}
+
+const idAfter = (call: Call, { first, end }: ReadOptions, key: number): Uint8Array | undefined =>
+  idIn(call, key - first + end);
+
+interface Share {
+  readonly entries: number;
+  /** That of the first new entry, if it is known. */
+  readonly rank: number | undefined;
+  /** Whether its memory is reserved, but not yet free. */
+  readonly mayEvict: boolean;
+}
+
+export function* readOne(call: Call, options: ReadOptions, key: number, share: Share): Work {
+  const { entries, rank, mayEvict } = share;
+  const { out } = call;
+  if (entries !== 0)
+    writeStreamName(out, call.version, call.bytes, call.starts[key], call.ends[key]);
+  const start = out.length;
+  const after = entries === HISTORY ? idAfter(call, options, key) : undefined;
+  const count = after === undefined ? entries : options.count;
+  let given = 0;
+  for (; ; yield) {
+    const most = Math.min(STEP_ITEMS, count - given);
+    if (mayEvict) evictFor(call, bytesOfRows(call, options, after === undefined ? most + 1 : 1));
+    const some = readSome(call, options, key, most, after ?? (given === 0 ? rank : undefined));
+    given += some;
+    if (some < most || given === count) break;
+  }
+  if (entries !== 0) insertArrayHeader(out, start, given);
+}
+
+export const bytesOfRows = (call: Call, { consumer }: ReadOptions, rows: number): number =>
+  reservedFor(rowBytes(call, consumer, rows), rows);
+
+/** Makes the elements from `start` on an array. */
+function insertArrayHeader(out: OutputBuffer, start: number, count: number): void {
+  const end = out.length;
+  writeArrayHeader(out, count);
+  const header = out.bytes.slice(end, out.length);
+  out.bytes.copyWithin(start + header.length, start, end);
+  out.bytes.set(header, start);
+}
+
+/**
+ * Writes at most `count` entries of one stream, and returns how many.
+ *
+ * @param from the id that the history follows, which is advanced; or the first new entry's rank, if known
+ */
+function readSome(
+  call: Call,
+  options: ReadOptions,
+  key: number,
+  count: number,
+  from: Uint8Array | number | undefined,
+): number {
+  const edit = editGroup(call, key, options.group);
+  invariant(edit !== undefined, 'a stream was evicted while it was being read');
+  const consumer = consumerOf(call, key, edit, nameIn(call, options.consumer));
+  let given = 0;
+  if (from instanceof Uint8Array) given = replyHistory(call, edit, consumer, from, count);
+  else if (count > 0) given = deliverNew(call, edit, consumer, options, count, from);
+  finishGroup(call, key, edit);
+  return given;
+}
+
+function deliverNew(
+  call: Call,
+  edit: GroupEdit,
+  consumer: Consumer,
+  { isAcknowledged }: ReadOptions,
+  count: number,
+  rank: number | undefined,
+): number {
+  const { stream } = call.engine.collections;
+  const { group } = edit;
+  const first = rank ?? stream.entriesBefore(group.lastId, true);
+  // A request may name a stream twice.
+  const given = Math.min(count, stream.count - first);
+  if (given === 0) return 0;
+  const ids = idBuffer(given);
+  stream.seek(first);
+  for (let index = 0; index < given; index++) {
+    if (index > 0) stream.next();
+    stream.copyId(ids, index * ID_BYTES);
+    writeEntry(call.out, stream);
+  }
+  advanceGroup(stream, group, ids, given);
+  if (isAcknowledged) return given;
+  edit.giveNew(consumer, ids, given, call.nowMs);
+  consumer.activeMs = call.nowMs;
+  return given;
+}
+
+/** Writes the consumer's next pending entries. A deleted entry has only its id. */
+function replyHistory(
+  call: Call,
+  edit: GroupEdit,
+  consumer: Consumer,
+  after: Uint8Array,
+  countMax: number,
+): number {
+  const { out, version } = call;
+  const { stream } = call.engine.collections;
+  const count = Math.min(countMax, consumer.pending);
+  const found = nextPending(call, edit.group, consumer.name, after, count);
+  for (const pending of found) {
+    const { id } = pending;
+    const before = stream.entriesBefore(id);
+    if (stream.isFound) {
+      stream.seek(before);
+      writeEntry(out, stream);
+      edit.giveAgain(pending, call.nowMs);
+    } else {
+      writeArrayHeader(out, 2);
+      writeId(out, id);
+      writeNullArray(out, version);
+    }
+  }
+  return found.length;
+}
+
+/** The consumer's pending entries after an id, which it advances to the last of them. */
+function nextPending(
+  { engine }: Call,
+  group: Group,
+  name: Uint8Array,
+  after: Uint8Array,
+  countMax: number,
+): Pending[] {
+  const found: Pending[] = [];
+  const first = newId();
+  first.set(after);
+  if (!increment(first) || countMax === 0) return found;
+  for (const each of ownedFrom(engine.collections.stream, group, name, first)) {
+    after.set(each.id);
+    if (found.push(each) === countMax) break;
+  }
+  return found;
+}
+
+/** The size of the reply. It stops counting above `bytesMax`. */
+export function* replyBytesOf(
+  call: Call,
+  options: ReadOptions,
+  { keys, entries }: Wanted,
+  bytesMax: number,
+): Work<number> {
+  let bytes = 0;
+  for (const [at, key] of keys.entries()) {
+    const after = entries[at] === HISTORY ? idAfter(call, options, key) : undefined;
+    const count = after === undefined ? entries[at] : options.count;
+    for (let done = 0; done < count && bytes <= bytesMax; done += STEP_ITEMS) {
+      const most = Math.min(STEP_ITEMS, count - done);
+      const { stream } = call.engine.collections;
+      const group = openGroup(call, key, options.group);
+      invariant(group !== undefined, 'a stream was evicted while it was being read');
+      const add = (): void => void (bytes += writtenBytes(stream));
+      if (after === undefined)
+        stream.walk(stream.entriesBefore(group.lastId, true) + done, most, 1, add);
+      const pending =
+        after && nextPending(call, group, nameIn(call, options.consumer), after, most);
+      for (const { id } of pending ?? []) {
+        const before = stream.entriesBefore(id);
+        if (stream.isFound) stream.walk(before, 1, 1, add);
+        else bytes += ENTRY_FRAMING_BYTES;
+      }
+      yield;
+      if (pending !== undefined && pending.length < most) break;
+    }
+  }
+  return bytes;
+}
