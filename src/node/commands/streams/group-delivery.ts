@@ -52,6 +52,8 @@ export function* readOne(call: Call, options: ReadOptions, key: number, share: S
   const { out } = call;
   if (entries !== 0)
     writeStreamName(out, call.version, call.bytes, call.starts[key], call.ends[key]);
+  const isCounted = rank !== undefined && entries !== 0;
+  if (isCounted) writeArrayHeader(out, entries);
   const start = out.length;
   const after = entries === HISTORY ? idAfter(call, options, key) : undefined;
   const count = after === undefined ? entries : options.count;
@@ -63,7 +65,7 @@ export function* readOne(call: Call, options: ReadOptions, key: number, share: S
     given += some;
     if (some < most || given === count) break;
   }
-  if (entries !== 0) insertArrayHeader(out, start, given);
+  if (entries !== 0 && !isCounted) insertArrayHeader(out, start, given);
 }
 
 export const bytesOfRows = (call: Call, { consumer }: ReadOptions, rows: number): number =>

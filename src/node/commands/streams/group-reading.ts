@@ -94,6 +94,8 @@ function* read(call: Call, node: NodeParts, options: ReadOptions, attempt: Attem
   if (isOneStep && !reserveRows(call, first, consumer, rows)) return true;
   if (!isOneStep && !(yield* reserveMemory(call, bytesOfRows(call, options, rows)))) return true;
   if (!isOneStep) node.atomic.join();
+  // Growing the buffer would copy the entries again.
+  call.out.reserve(replyBytes);
   if (found > 0) writeStreamsHeader(call.out, call.version, found);
   for (const [done, entries] of wanted.entries.entries()) {
     const rank = done === 0 ? wanted.firstRank : undefined;
