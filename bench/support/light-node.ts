@@ -78,6 +78,10 @@ class NodeList {
     return next;
   }
 
+  get size(): number {
+    return this.#nodes.length;
+  }
+
   get digest(): string {
     return (this.#digest ??= nodesDigest({ nodes: this.#nodes, ...this.#beside }));
   }
@@ -162,10 +166,10 @@ export class LightNode {
     this.#runtime.timers.after(HEARTBEAT_MS, () => this.#beat());
     if (!this.#isRegistered) return;
     const sentAtUs = this.#runtime.clock.monotonicUs();
-    const { method, body } = this.#series.next(this.#heartbeat());
+    const { method, body } = this.#series.next(this.#heartbeat(), this.#nodes?.size);
     this.#client.call(method, body, CALL_MS, (outcome) => {
       if (this.#isClosed) return;
-      if (!outcome.ok) this.#series.restart();
+      if (!outcome.ok) this.#series.failed(outcome.error);
       else if (method === 'node.heartbeat') this.#series.accepted();
       if (outcome.ok) {
         this.#leasedUntilUs = Math.max(this.#leasedUntilUs, sentAtUs + CALL_MS * 1000);

@@ -55,7 +55,7 @@ const step = fc.record({
 
 const overWire = (body: unknown): unknown => JSON.parse(JSON.stringify(body));
 
-test('a leader gets exactly the heartbeat that the node has made, or refuses it', () => {
+test.each([3, 1000])('with %i nodes, a leader gets the exact heartbeat or refuses it', (nodes) => {
   const forms = { short: 0, refused: 0 };
   const property = fc.property(fc.array(step, { minLength: 20, maxLength: 40 }), (steps) => {
     const series = new HeartbeatSeries();
@@ -65,7 +65,7 @@ test('a leader gets exactly the heartbeat that the node has made, or refuses it'
     for (const [at, { node, shards, fate }] of steps.entries()) {
       const changed = made.shards.map((shard, index) => ({ ...shard, ...shards.at(index) }));
       made = heartbeatCallSchema.parse(overWire({ ...made, shards: changed, ...node }));
-      const { method, body } = series.next(made);
+      const { method, body } = series.next(made, nodes);
       if (fate === 'finds a new leader') known = undefined;
       isGap ||= fate !== 'arrives';
       if (fate === 'is lost') continue;
@@ -86,6 +86,16 @@ test('a leader gets exactly the heartbeat that the node has made, or refuses it'
   });
   fc.assert(property, { numRuns: 50 });
   expect(Math.min(forms.short, forms.refused)).toBeGreaterThan(20);
+});
+
+test('in a large cluster, a late leader gets one full heartbeat, and another if it refuses', () => {
+  const series = new HeartbeatSeries();
+  const next = () => series.next(FIRST, 1000).method;
+  expect([next(), next()]).toEqual(['node.heartbeat', 'node.heartbeat-changes']);
+  series.failed({ code: 'ERR_CACHECTL_TIMEOUT' });
+  expect(next()).toBe('node.heartbeat-changes');
+  series.failed({ code: 'ERR_CACHECTL_VALUE' });
+  expect([next(), next()]).toEqual(['node.heartbeat', 'node.heartbeat-changes']);
 });
 
 test('the short form is used only after a leader has accepted a full heartbeat', () => {

@@ -23,6 +23,12 @@ const FIELDS = Object.keys(heartbeatCallSchema.shape).filter(
   (field) => field !== 'shards' && field !== 'number',
 );
 
+/**
+ * With more nodes, a node does not wait for the leader to accept a full heartbeat. Otherwise a leader
+ * that is late gets only full ones, which keep it from catching up.
+ */
+const CAUTIOUS_NODES_MAX = 32;
+
 type Fields = Readonly<Record<string, unknown>>;
 
 interface HeartbeatChanges {
@@ -38,6 +44,7 @@ interface HeartbeatChanges {
 export class HeartbeatSeries {
   #number = 0;
   #isAccepted = false;
+  #isEager = false;
   #shards: readonly Fields[] = [];
   /** The other fields of the previous heartbeat. Objects are kept as JSON, since they may mutate. */
   #values: readonly unknown[] = [];
@@ -52,8 +59,17 @@ export class HeartbeatSeries {
     this.#isAccepted = false;
   }
 
-  /** The call to make for this heartbeat. */
-  next(call: HeartbeatCall): { readonly method: string; readonly body: unknown } {
+  /** A heartbeat has failed. One that has timed out has usually still arrived. */
+  failed({ code }: { readonly code: string }): void {
+    if (!this.#isEager || code !== 'ERR_CACHECTL_TIMEOUT') this.restart();
+  }
+
+  /**
+   * The call to make for this heartbeat.
+   *
+   * @param nodes the size of the cluster
+   */
+  next(call: HeartbeatCall, nodes = 0): { readonly method: string; readonly body: unknown } {
     const fields: Fields = call;
     const values = FIELDS.map((field) => comparable(fields[field]));
     const changes: HeartbeatChanges = { number: ++this.#number };
@@ -63,6 +79,8 @@ export class HeartbeatSeries {
       this.#addShards(changes, call.shards);
     this.#values = values;
     this.#shards = call.shards;
+    this.#isEager = nodes > CAUTIOUS_NODES_MAX;
+    this.#isAccepted ||= this.#isEager;
     if (!isShort) return { method: 'node.heartbeat', body: { ...call, number: changes.number } };
     return { method: 'node.heartbeat-changes', body: changes };
   }

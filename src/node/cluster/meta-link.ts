@@ -422,11 +422,11 @@ export class MetaLink {
     const isNumbered =
       !isOlder && hasFeature(this.#pushes.mapTaken?.featureVersion ?? 0, 'heartbeatChanges');
     const { method, body } = isNumbered
-      ? this.#series.next(call)
+      ? this.#series.next(call, this.#pushes.mapTaken?.nodes.length)
       : { method: 'node.heartbeat', body: call };
     this.#client.call(method, body, this.#leaseMs, (outcome) => {
       this.#heartbeatsInFlight--;
-      if (!outcome.ok) this.#series.restart();
+      if (!outcome.ok) this.#series.failed(outcome.error);
       if (!isOlder && !outcome.ok && outcome.error.code === 'ERR_CACHECTL_VALUE') {
         if (method === 'node.heartbeat') this.#isOlderIn = this.#connections;
         this.#beat();
