@@ -6,7 +6,7 @@
  *
  * A stall is the node's CPU time while another tenant's `PING` waits. The commands come from the
  * command table (`test/conformance/costs.ts`). By default it runs the worst of each kind; `--match .`
- * runs all, which takes half an hour. The row `many` has very many keys or channels, and a replica.
+ * runs all, which takes an hour. The row `many` has very many keys or channels, and a replica.
  * The row `libraries` times `FUNCTION LOAD`. Each round has new clusters. Linux only.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
