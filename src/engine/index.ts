@@ -38,6 +38,7 @@ export {
   ID_BYTES,
   increment,
   isOfOther,
+  sourceOf,
   IS_LARGE,
   IS_OF_INTEGERS,
   IS_PARTIAL,
@@ -80,6 +81,8 @@ export { lastFieldMs, nextFieldMs } from './timed-root.ts';
 export { overwriteCopy } from './overwrite-copy.ts';
 export { canRenameInPlace, grownByRename, renameInPlace } from './rename.ts';
 export { KeyHash } from './hash.ts';
+export { HashIndex, INDEXED_BYTES } from './hash-index.ts';
+export { KeySet } from './key-set.ts';
 export { GatheredRecords } from './key-search.ts';
 export { OtherTables } from './other-tables.ts';
 export { TURN_BYTES, type HousekeepingState } from './housekeeping.ts';

@@ -163,13 +163,13 @@ export class Executor {
   #finish(call: Call, work: Rest, replyStart: number): void {
     const node = this.#node;
     const { atomic } = node;
-    if (work === undefined && atomic.messages.isEmpty) {
+    if (work === undefined && atomic.endsAtOnce) {
       atomic.end(call);
       return;
     }
     if (!atomic.hasParts) {
       // The generator reads the arguments in later turns.
-      if (work !== undefined) call.load(call.keep());
+      call.load(call.keep());
       atomic.slot = slotOf(call);
       atomic.beginBudget();
       atomic.join();

@@ -32,6 +32,7 @@ export {
   elementsIn,
   frontierAfter,
   isOfOther,
+  sourceOf,
   Journal,
   JournalReader,
 } from './journal.ts';

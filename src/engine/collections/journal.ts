@@ -4,7 +4,8 @@
  *     BEGIN  0 | type | flags                      replace the value with an empty collection
  *     PUT    1 | length | length | name | value    insert or replace an element
  *     CUT    2 | length | name                     remove an element
- *     WHOLE  3                                     a transfer in several pieces is complete
+ *     WHOLE  3                                     a transfer in several pieces is complete; as a
+ *                                                  command's only entry, it asks for such a transfer
  *     TAKE   7 | length | key                      renamed from that key; the only entry
  *     SAME  16 | length | key                      copied from that key
  *     TIME  15 | length | 8 | name | deadline      set a field's expiry time; 0 clears it
@@ -168,6 +169,15 @@ export function replacesWhole({ bytes, length }: OutputBuffer): boolean {
 /** Whether an entry renames or copies another collection. */
 export function isOfOther(kind: number): boolean {
   return kind === EDIT.take || kind === EDIT.same;
+}
+
+/** The key that the journal's collection is renamed or copied from, if it is. */
+export function sourceOf({ bytes, length }: OutputBuffer): Uint8Array | undefined {
+  if (length === 0 || !isOfOther(bytes[0])) return undefined;
+  const reader = new JournalReader();
+  reader.begin(bytes, 0, length);
+  reader.next();
+  return bytes.subarray(reader.nameStart, reader.position);
 }
 
 /** Iterates over a journal without allocating. */

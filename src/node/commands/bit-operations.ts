@@ -1,16 +1,15 @@
 /** `BITOP`: bitwise operations on strings. */
-import { writeInteger } from '../../base/resp/index.ts';
 import { copyBytes } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
 import { combinedSize } from '../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { Workspace } from '../exec/working-memory.ts';
-import { firstMentions } from '../exec/hash-index.ts';
-import { BYTES_AT_ONCE, type Rest, type Work } from '../exec/work.ts';
+import { firstMentions } from '../request/first-mentions.ts';
+import type { Rest, Work } from '../exec/work.ts';
 import { releaseSources } from '../exec/reservations.ts';
 import { bitKernels, BLOCK_BYTES } from './bit-kernels.ts';
-import { storeLongString } from './long-strings.ts';
+import { storeString } from './long-strings.ts';
 
 const OPERATIONS: ReadonlySet<string> = new Set(['and', 'or', 'xor', 'not', 'one']);
 /** Operations that compare the first source with the union of the others. */
@@ -73,10 +72,7 @@ function conclude(operation: string, length: number): number {
   return FIRST;
 }
 
-/**
- * Writes `total` bytes of `result`. Shorter values count as zero-padded.
- 
- */
+/** Writes `total` bytes of `result`. Shorter values count as zero-padded. */
 function* combine(
   call: Call,
   operation: string,
@@ -142,29 +138,14 @@ function* combineAndStore(call: Call, node: NodeParts, operation: string): Work 
     const result = space.allocate(length);
     yield* combine(call, operation, sources, result, length);
     if (call.domain.evictsAnyKey) releaseSources(call, node.atomic, length);
-    if (length <= BYTES_AT_ONCE) storeResult(call, result, length);
-    else if (
-      call.fitsLimits(2, length) &&
-      (yield* storeLongString(call, node, 2, result.subarray(0, length), 0))
-    )
-      writeInteger(call.out, length);
+    const reply = (): void => call.replyInteger(length);
+    if (length > 0) return yield* storeString(call, node, 2, result.subarray(0, length), 0, reply);
+    const old = call.find(2);
+    if (old !== 0) call.remove(2, old);
+    reply();
   } finally {
     space.end();
   }
-}
-
-function storeResult(call: Call, result: Uint8Array, length: number): void {
-  if (length === 0) {
-    const old = call.find(2);
-    if (old !== 0) call.remove(2, old);
-  } else {
-    if (!call.fitsLimits(2, length)) return;
-    if (!call.store(2, result, 0, length, 0)) {
-      call.fail(ERRORS.outOfMemory);
-      return;
-    }
-  }
-  writeInteger(call.out, length);
 }
 
 export const BIT_OPERATION_COMMANDS: readonly NodeCommand[] = [

@@ -12,7 +12,7 @@ import { writeBulk } from '../../base/resp/index.ts';
 import { OutputBuffer, withView } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
 import { Workspace } from '../exec/working-memory.ts';
-import { atOnce, BYTES_AT_ONCE, type Rest, type Work } from '../exec/work.ts';
+import { atOnce, type Rest, type Work } from '../exec/work.ts';
 import {
   BAD_CHECKSUM,
   restoreCollection,
@@ -20,7 +20,7 @@ import {
   whyNotRestored,
 } from './collections/restoring.ts';
 import { longestValueOf, PAYLOAD } from './dump-limits.ts';
-import { storeLongString } from './long-strings.ts';
+import { storeString } from './long-strings.ts';
 import { restoreStream, workingBytesOf } from './streams/dumps.ts';
 import { ERRORS } from '../exec/errors.ts';
 import { INT64_MAX, parseInt64, parseInteger } from '../request/numbers.ts';
@@ -141,7 +141,8 @@ function* restoreOther(call: Call, node: NodeParts, deadlineMs: number): Work {
   try {
     space.reserve(workingBytesFor(size));
     if (size.kind === 'stream') yield* restoreStream(call, node, size, deadlineMs);
-    else yield* storeString(call, node, yield* readOther(payload, call.valueBytesMax), deadlineMs);
+    else
+      yield* restoreString(call, node, yield* readOther(payload, call.valueBytesMax), deadlineMs);
   } finally {
     space.end();
   }
@@ -171,7 +172,7 @@ function problemOf(
   return workingMemory.refusalOf(workingBytesFor(size));
 }
 
-function* storeString(call: Call, node: NodeParts, restored: Restored, deadlineMs: number): Work {
+function* restoreString(call: Call, node: NodeParts, restored: Restored, deadlineMs: number): Work {
   const problem = whyNotRestored(restored);
   if (problem !== undefined) {
     call.fail(problem);
@@ -179,12 +180,8 @@ function* storeString(call: Call, node: NodeParts, restored: Restored, deadlineM
     const old = call.find(1);
     if (old !== 0) call.remove(1, old);
     call.ok();
-  } else if (restored.kind === 'string' && call.fitsLimits(1, restored.bytes.length)) {
-    const { bytes } = restored;
-    if (bytes.length > BYTES_AT_ONCE) {
-      if (yield* storeLongString(call, node, 1, bytes, deadlineMs)) call.ok();
-    } else if (call.store(1, bytes, 0, bytes.length, deadlineMs)) call.ok();
-    else call.fail(ERRORS.outOfMemory);
+  } else if (restored.kind === 'string') {
+    yield* storeString(call, node, 1, restored.bytes, deadlineMs);
   }
 }
 

@@ -1,32 +1,29 @@
-/** Stores a string of many megabytes in steps. */
+/** Stores a string that may have many megabytes. */
 import { setInSteps } from '../../engine/index.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
 import type { NodeParts } from '../node-parts.ts';
-import type { Work } from '../exec/work.ts';
+import { BYTES_AT_ONCE, type Work } from '../exec/work.ts';
 
-/** Stores an argument at key 1, and replies. */
-export function* setLongString(call: Call, node: NodeParts, at: number, deadlineMs: number): Work {
-  if (!call.fitsLimits(1, call.length(at))) return;
-  if (yield* storeLongString(call, node, 1, call.bytesOf(at), deadlineMs)) call.ok();
-}
-
-/** Stores a value that is within the limits, under the namespace lock. False after an error reply. */
-export function* storeLongString(
+/** Stores the value at the key in an argument, and replies: with `OK`, unless `reply` is given. */
+export function* storeString(
   call: Call,
-  node: NodeParts,
+  { atomic }: NodeParts,
   key: number,
   value: Uint8Array,
   deadlineMs: number,
-): Work<boolean> {
+  reply = (): void => call.ok(),
+): Work {
+  if (!call.fitsLimits(key, value.length)) return;
   const { engine, domain } = call;
+  const name = call.bytesOf(key);
   // It must not be killed halfway, and a full sync must wait for it.
-  const ref = yield* setInSteps(engine, domain, call.bytesOf(key), value, {
-    deadlineMs,
-    isCopy: false,
-    onBegin: () => node.atomic.budget.noteEffect(),
-  });
-  if (ref === 0) call.fail(ERRORS.outOfMemory);
-  else call.changed(key, ref);
-  return ref !== 0;
+  const options = { deadlineMs, isCopy: false, onBegin: () => atomic.budget.noteEffect() };
+  const ref =
+    value.length > BYTES_AT_ONCE
+      ? yield* setInSteps(engine, domain, name, value, options)
+      : engine.set(domain, name, 0, name.length, value, 0, value.length, deadlineMs);
+  if (ref === 0) return call.fail(ERRORS.outOfMemory);
+  call.changed(key, ref);
+  reply();
 }

@@ -9,14 +9,14 @@ import {
 } from '../../base/resp/index.ts';
 import { LENT_BYTES_MIN } from '../connection/lent-values.ts';
 import type { Call } from '../exec/call.ts';
-import { BYTES_AT_ONCE, type Rest } from '../exec/work.ts';
+import { BYTES_AT_ONCE, type Rest, type Work } from '../exec/work.ts';
 import { accessOfSet } from './options/key-options.ts';
 import type { Arguments } from '../request/request.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { deadlineFrom, type DeadlineUnit } from './options/deadline.ts';
 import { holds } from './options/value-conditions.ts';
 import { isUnit, parseValueOptions, type ValueOptions } from './options/value-options.ts';
-import { setLongString } from './long-strings.ts';
+import { storeString } from './long-strings.ts';
 import { fitsReply } from './collections/reply-sizes.ts';
 
 const group = 'string';
@@ -71,8 +71,13 @@ function set(call: Call, node: NodeParts): Rest {
 
 /** Stores an argument at key 1, and replies. */
 function setArgument(call: Call, node: NodeParts, at: number, deadlineMs: number): Rest {
-  if (call.length(at) > BYTES_AT_ONCE) return setLongString(call, node, at, deadlineMs);
+  if (call.length(at) > BYTES_AT_ONCE) return setLong(call, node, at, deadlineMs);
   if (call.storeArgument(1, at, deadlineMs)) call.ok();
+}
+
+/** The arguments stay valid only once the work has begun. */
+function* setLong(call: Call, node: NodeParts, at: number, deadlineMs: number): Work {
+  yield* storeString(call, node, 1, call.bytesOf(at), deadlineMs);
 }
 
 function setWith(call: Call, node: NodeParts, options: ValueOptions, deadlineMs: number): Rest {

@@ -146,6 +146,11 @@ export class AtomicExecution {
     if (!this.isRunning) this.begin(false);
   }
 
+  /** Whether `end` will leave nothing to do. */
+  get endsAtOnce(): boolean {
+    return this.messages.isEmpty && this.block?.hasDeferred !== true && !this.#isDiscarded;
+  }
+
   /** Replicates the changes and sends the messages. Returns what is left of that. */
   end(call: Call): Rest {
     if (this.isCutShort) this.stopped(call, 'guardrail');
@@ -153,20 +158,23 @@ export class AtomicExecution {
     this.memory.end();
     const { afterwards } = this;
     this.afterwards = undefined;
-    if (this.#wasSuspended || !this.messages.isEmpty) return this.#publish(call, afterwards);
+    if (!this.endsAtOnce) return this.#publish(call, afterwards);
     this.#replicate(call);
     afterwards?.();
   }
 
   *#publish(call: Call, afterwards: (() => void) | undefined): Work {
-    const writer = this.#node.cluster?.replication.writer;
-    if (this.#wasSuspended) {
-      // The last step may have used up the slice, by storing a large value.
-      do yield;
-      while (!this.#isDiscarded && writer?.prepareEnd() === false);
+    const { block } = this;
+    if (block?.hasDeferred === true) {
+      // A full sync must wait, also if the command made its changes before its budget began.
+      this.budget.noteEffect();
+      for (const _ of block.encodeDeferred()) {
+        yield;
+        if (this.#isDiscarded) break;
+      }
     }
     if (this.#isDiscarded) {
-      writer?.discardAtomic();
+      block?.clear();
       this.messages.discard();
     }
     this.#replicate(call);

@@ -5,7 +5,6 @@
  * share. A few run round-robin and the rest queue. What they hold counts as unread output. A reply is
  * sent in parts as the client reads it; a read that waits for its client leaves the rotation.
  */
-import type { Snapshot } from '../../engine/index.ts';
 import { writeError } from '../../base/resp/index.ts';
 import { invariant } from '../../base/runtime/index.ts';
 import type { Session } from '../connection/session.ts';
@@ -15,19 +14,16 @@ import type { Command } from './command.ts';
 import { failureOf } from './failure.ts';
 import type { Reading } from './reading.ts';
 import { describeRequest, type SlowRequest } from './slow-request.ts';
-import { atOnce } from './work.ts';
+import { atOnce, type Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
 interface LongRead {
   readonly session: Session;
-  readonly command: Command;
-  readonly request: SlowRequest;
   readonly reading: Reading;
   readonly lane: Lane;
-  /** Until its reply is complete. */
-  snapshot?: Snapshot | undefined;
+  /** Yields after each slice but the last. */
+  slices?: Work;
   hasBegunReply?: true;
-  tookUs: number;
 }
 
 interface Lane {
@@ -37,7 +33,7 @@ interface Lane {
   isScheduled?: boolean;
   slices: number;
   /** When a part of a reply was last sent. */
-  sentAtUs: number;
+  sentAtUs?: number;
 }
 
 const SLICE_US = 500;
@@ -49,8 +45,6 @@ const PARTS_A_SLICE = 4;
 const PROGRESS_US = 250_000;
 /** The pause while all reads of a tenant wait for memory. */
 const RETRY_MS = 1;
-const CHANGED =
-  'ERR the value changed too much while it was being read: request less data at a time';
 
 export class LongReads {
   readonly #node: WorkHost;
@@ -64,27 +58,27 @@ export class LongReads {
 
   /** Runs the first slice, and replies if that is enough. */
   start(call: Call, reading: Reading): void {
-    const { session, command, engine } = call;
+    const { session, command } = call;
     const { reply, read } = reading;
-    const { clock } = this.#node.runtime;
-    const startUs = clock.monotonicUs();
+    const { collections } = call.engine;
     invariant(command !== undefined, 'a long read has no command');
-    if (!reading.space.isWaiting) this.#build(reading, command, startUs);
+    const tookUs = reading.space.isWaiting ? 0 : this.#build(reading, command);
     if (reply.failure !== undefined) call.fail(reply.failure);
     else if (reading.isDone) atOnce(reply.writeAll(call.out));
     const isMuted = session.replyMode === 'off' || session.replyMode === 'skip-this';
     if (reading.isDone || (isMuted && read.isStreamed === true)) return reading.end(true);
-    const lane = this.#laneOf(session.namespace?.tenant);
-    const [request, tookUs] = [describeRequest(call), clock.monotonicUs() - startUs];
-    const longRead: LongRead = { session, command, request, reading, lane, tookUs };
-    const refs = read.collections?.map(({ ref }) => ref) ?? [];
-    if (refs.length > 0) {
-      longRead.snapshot = engine.collections.store.snapshots.take(refs);
-      engine.collections.giveAway(read.collections);
+    if (read.collections?.length) {
+      reading.snapshot = collections.store.snapshots.take(read.collections.map(({ ref }) => ref));
+      collections.giveAway(read.collections);
     }
+    const tenant = session.namespace?.tenant;
+    const lane = this.#lanes.get(tenant ?? this) ?? { tenant, reads: new Set(), slices: 0 };
+    const longRead: LongRead = { session, reading, lane };
+    longRead.slices = this.#run(longRead, command, describeRequest(call), tookUs);
     session.block({ reason: 'steps' });
     // Pushes about later changes must follow the reply, which has the earlier values.
     if (read.isEffectiveLast !== true) session.beginReply();
+    this.#lanes.set(tenant ?? this, lane);
     this.#bySession.set(session, longRead);
     this.#schedule(lane, longRead);
     session.holdsOutput(reply.bytes);
@@ -103,21 +97,7 @@ export class LongReads {
     this.#bySession.delete(session);
     read.lane.reads.delete(read);
     read.reading.end();
-    this.#endSnapshot(read);
     session.holdsOutput(0);
-  }
-
-  #laneOf(tenant: TenantState | undefined): Lane {
-    const first = { tenant, reads: new Set<LongRead>(), slices: 0, sentAtUs: -Infinity };
-    const lane = this.#lanes.get(tenant ?? this) ?? first;
-    this.#lanes.set(tenant ?? this, lane);
-    return lane;
-  }
-
-  #endSnapshot(read: LongRead): void {
-    if (read.snapshot !== undefined)
-      this.#node.engine.collections.store.snapshots.end(read.snapshot);
-    read.snapshot = undefined;
   }
 
   #schedule(lane: Lane, added?: LongRead): void {
@@ -131,7 +111,7 @@ export class LongReads {
       if (read === undefined)
         return void runtime.timers.after(RETRY_MS, () => this.#schedule(lane));
       if (read.session.labels.isBackground) turn.cpu.inBackground();
-      this.#runSlice(read);
+      read.slices?.next();
       this.#schedule(lane);
     });
   }
@@ -146,44 +126,54 @@ export class LongReads {
     const ready = [...lane.reads].filter((it) => !it.hasBegunReply && !it.reading.space.isWaiting);
     const holder = ready.find(({ reading }) => reading.space.claimBytes > 0);
     const building = holder === undefined ? ready : [...new Set([holder, ...ready])];
-    const areStuck = due.length === 0 && runtime.clock.monotonicUs() - lane.sentAtUs >= PROGRESS_US;
+    const areStuck =
+      due.length === 0 && runtime.clock.monotonicUs() - (lane.sentAtUs ?? -Infinity) >= PROGRESS_US;
     due.push(...building.slice(0, clientMemory.isShortOfOutput ? Number(areStuck) : ROTATION));
     return due.at(lane.slices++ % due.length);
   }
 
-  /** Builds the reply for one slice. */
-  #build(reading: Reading, command: Command, startUs: number, snapshot?: Snapshot): void {
-    const { engine, runtime, clientMemory } = this.#node;
+  /** Builds the reply for one slice, and returns how long that took. */
+  #build(reading: Reading, command: Command): number {
+    const { engine, runtime } = this.#node;
     const { snapshots } = engine.collections.store;
-    const { isStreamed = false } = reading.read;
-    if (snapshot !== undefined) snapshots.enter(snapshot);
+    const startUs = runtime.clock.monotonicUs();
+    if (reading.snapshot !== undefined) snapshots.enter(reading.snapshot);
     try {
-      for (let steps = 1; !reading.step(isStreamed) && steps < SLICE_STEPS; steps++) {
+      for (let steps = 1; !reading.step(reading.read.isStreamed) && steps < SLICE_STEPS; steps++) {
         if (runtime.clock.monotonicUs() - startUs >= SLICE_US) break;
       }
     } catch (error) {
       reading.reply.failure = failureOf(error, command, runtime.log);
+      reading.stop();
     }
     snapshots.leave();
-    const isOutdated = !isStreamed && (snapshot?.bytes ?? 0) > clientMemory.replyBytesMax;
-    if (isOutdated) reading.reply.failure ??= CHANGED;
-    reading.isDone ||= reading.reply.failure !== undefined;
+    return runtime.clock.monotonicUs() - startUs;
   }
 
-  #runSlice(read: LongRead): void {
-    const { clock } = this.#node.runtime;
-    const { session, reading, command } = read;
-    this.#node.beginBatch();
-    const startUs = clock.monotonicUs();
-    if (!reading.isDone) this.#build(reading, command, startUs, read.snapshot);
-    if (reading.isDone) this.#endSnapshot(read);
-    const isReplying = reading.isDone || reading.read.isStreamed === true;
-    const isOver = reading.reply.failure !== undefined || (isReplying && this.#sendSome(read));
-    read.tookUs += clock.monotonicUs() - startUs;
-    if (session.closed) return;
-    if (isOver) return this.#end(read);
-    if (read.hasBegunReply && session.isClogged) read.lane.reads.delete(read);
-    session.holdsOutput(bytesOf(read));
+  *#run(read: LongRead, command: Command, request: SlowRequest, firstUs: number): Work {
+    const { session, reading, lane } = read;
+    const { reply } = reading;
+    let tookUs = firstUs;
+    for (; ; yield) {
+      this.#node.beginBatch();
+      if (!reading.isDone) tookUs += this.#build(reading, command);
+      const isReplying = reading.isDone || reading.read.isStreamed === true;
+      const isOver = reply.failure !== undefined || (isReplying && this.#sendSome(read));
+      if (session.closed) return;
+      if (isOver) break;
+      if (read.hasBegunReply && session.isClogged) lane.reads.delete(read);
+      session.holdsOutput(reading.bytes);
+    }
+    const { failure } = reply;
+    this.forget(session);
+    this.#node.executor.took(command, tookUs, () => request);
+    if (failure !== undefined) {
+      this.#node.countError(failure);
+      if (read.hasBegunReply) session.destroy();
+      else session.respond((out) => writeError(out, failure));
+    }
+    session.endReply();
+    session.resume('steps');
   }
 
   /** Returns whether the whole reply is sent. */
@@ -196,25 +186,8 @@ export class LongReads {
     session.respond((out) => {
       const partsMax = reading.isDone ? PARTS_A_SLICE : Infinity;
       for (let parts = 0; parts < partsMax && !isEmpty; parts++) isEmpty = reading.reply.more(out);
-      session.holdsOutput(bytesOf(read), false);
+      session.holdsOutput(reading.bytes, false);
     });
     return isEmpty && reading.isDone;
   }
-
-  #end({ session, command, request, reading, tookUs, hasBegunReply }: LongRead): void {
-    const { failure } = reading.reply;
-    this.forget(session);
-    this.#node.executor.took(command, tookUs, () => request);
-    if (failure !== undefined) {
-      this.#node.countError(failure);
-      if (hasBegunReply) session.destroy();
-      else session.respond((out) => writeError(out, failure));
-    }
-    session.endReply();
-    session.resume('steps');
-  }
 }
-
-/** The memory that a read holds for its client. */
-const bytesOf = ({ reading, snapshot }: LongRead): number =>
-  reading.reply.bytes + (snapshot?.bytes ?? 0);

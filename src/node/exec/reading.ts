@@ -3,7 +3,7 @@
  * usually finishes there. Otherwise it continues on a snapshot, while its keys may change
  * (`long-reads.ts`), or under the namespace lock if the request holds or needs that.
  */
-import type { Collection } from '../../engine/index.ts';
+import type { Collection, Snapshot } from '../../engine/index.ts';
 import type { Call } from './call.ts';
 import { replyTooLong } from './errors.ts';
 import { LongReply } from './long-reply.ts';
@@ -30,10 +30,13 @@ export interface Read {
   readonly write: (reply: LongReply, space: Workspace) => Work;
 }
 
-export interface ReadingHost extends Pick<WorkHost, 'atomic' | 'clientMemory'> {
+export interface ReadingHost extends Pick<WorkHost, 'atomic' | 'clientMemory' | 'engine'> {
   readonly workingMemory: WorkingMemory;
   readonly longReads: { start(call: Call, reading: Reading): void };
 }
+
+const CHANGED =
+  'ERR the value changed too much while it was being read: request less data at a time';
 
 /** Reused from the last read that took one turn: allocating costs more than a small command. */
 let spareReply: LongReply | undefined;
@@ -54,11 +57,12 @@ export class Reading {
   readonly reply = spareReply ?? new LongReply();
   /** Whether the reply is complete, or has failed. */
   isDone = false;
+  /** What it reads after its first slice, until it is done. */
+  snapshot: Snapshot | undefined;
   readonly #node: ReadingHost;
   readonly #work: Work;
 
   constructor(node: ReadingHost, read: Read, space: Workspace) {
-    this.reply.reset();
     spareReply = undefined;
     this.#node = node;
     this.read = read;
@@ -66,11 +70,16 @@ export class Reading {
     this.#work = read.write(this.reply, space);
   }
 
+  /** The memory that it holds for its client. */
+  get bytes(): number {
+    return this.reply.bytes + (this.snapshot?.bytes ?? 0);
+  }
+
   *underLock(call: Call): Work {
     const { reply } = this;
     let steps = 0;
     try {
-      for (; !this.step(false); steps++) yield;
+      for (; !this.step(); steps++) yield;
       if (reply.failure === undefined) yield* reply.writeAll(call.out);
       else call.fail(reply.failure);
     } finally {
@@ -79,23 +88,32 @@ export class Reading {
   }
 
   /** Returns whether it is done. */
-  step(isStreamed: boolean): boolean {
-    const { reply } = this;
+  step(isStreamed = false): boolean {
+    const { reply, snapshot } = this;
     const { atomic, clientMemory } = this.#node;
     const bytesMax = isStreamed ? Infinity : clientMemory.replyBytesMax;
-    const isWhole = this.#work.next().done === true;
+    this.isDone = this.#work.next().done === true;
     reply.pack();
     if (reply.bytes > bytesMax)
-      reply.failure ??= atomic.exceeded = replyTooLong(reply.bytes, bytesMax, isWhole);
-    if (isWhole) this.space.end();
-    return (this.isDone = isWhole || reply.failure !== undefined);
+      reply.failure ??= atomic.exceeded = replyTooLong(reply.bytes, bytesMax, this.isDone);
+    if ((snapshot?.bytes ?? 0) > bytesMax) reply.failure ??= CHANGED;
+    if (this.isDone || reply.failure !== undefined) this.stop();
+    return this.isDone;
   }
 
-  /** Frees everything. @param isReusable whether the reply was short */
-  end(isReusable = false): void {
+  /** Frees all but the reply. */
+  stop(): void {
+    this.isDone = true;
     this.#work.return();
     this.space.end();
-    if (isReusable) spareReply = this.reply;
+    if (this.snapshot) this.#node.engine.collections.store.snapshots.end(this.snapshot);
+    this.snapshot = undefined;
+  }
+
+  /** @param isReusable whether the reply was short */
+  end(isReusable = false): void {
+    this.stop();
+    if (isReusable && this.reply.failure === undefined) (spareReply = this.reply).clear();
     else this.reply.end();
   }
 }

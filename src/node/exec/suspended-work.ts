@@ -94,7 +94,6 @@ export class SuspendedWork {
       node.out.exchange(this.#out);
       node.context = outside;
       leaveClient();
-      if (atomic.isRunning) atomic.block?.encodeEarly();
       this.tookUs += node.runtime.clock.monotonicUs() - startUs;
       session.holdsOutput(this.#out.length - replyStart);
       if (isDone) return;

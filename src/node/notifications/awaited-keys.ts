@@ -4,9 +4,9 @@
  * They are indexed in steps, under the namespace lock, once the command has found nothing. From then on
  * a key is marked when it changes, so that a wake-up looks only at the marked ones.
  */
-import type { KeyHash } from '../../engine/index.ts';
+import { HashIndex, type KeyHash } from '../../engine/index.ts';
 import { haveSameBytes } from '../../base/runtime/index.ts';
-import { firstMentions, HashIndex } from '../exec/hash-index.ts';
+import { firstMentions } from '../request/first-mentions.ts';
 import { Arguments, type RequestArguments } from '../request/request.ts';
 import { STEP_ITEMS, type Work } from '../exec/work.ts';
 

@@ -1,10 +1,8 @@
 /** `WATCH`: a client's transaction is aborted if a key that it watches has changed. */
 import { ledSince, type ShardMap } from '../../model/index.ts';
-import { lastFieldMs, type Domain, type Engine } from '../../engine/index.ts';
-import { haveSameBytes, OutputBuffer } from '../../base/runtime/index.ts';
+import { KeySet, lastFieldMs, type Domain, type Engine } from '../../engine/index.ts';
 import { latin1 } from '../exec/call.ts';
 import type { Watch, Watched, Watcher } from '../connection/watched.ts';
-import { HashIndex } from '../exec/hash-index.ts';
 
 /** The memory overhead of a watched key. */
 const WATCH_BYTES = 200;
@@ -90,12 +88,12 @@ export class Watches {
     if (!further.epochs.has(slot)) further.epochs.set(slot, this.epochOf(slot));
     let table = this.#tables.get(domain)?.get(watched);
     if (table === undefined) {
-      table = new KeySet();
+      table = new KeySet(engine.hash);
       const tables = this.#tables.get(domain) ?? new Map<Watched, KeySet>();
       this.#tables.set(domain, tables.set(watched, table));
       further.domains.add(domain);
     }
-    const isNew = table.add(this.#hashOf(bytes, start, end), bytes, start, end);
+    const isNew = table.add(bytes.subarray(start, end));
     if (isNew) watched.bytes += FURTHER_WATCH_BYTES + end - start;
   }
 
@@ -107,7 +105,7 @@ export class Watches {
     }
     if (this.#tables.size === 0) return;
     for (const [watched, table] of this.#tables.get(domain) ?? []) {
-      watched.hasChanged ||= table.has(hash, bytes, start, end);
+      watched.hasChanged ||= table.has(bytes.subarray(start, end));
     }
   }
 
@@ -175,35 +173,6 @@ export class Watches {
 
   #hashOf(bytes: Uint8Array, start: number, end: number): number {
     return this.#node.engine.hash.of(bytes, start, end - start);
-  }
-}
-
-/** A set of keys without a heap object for each. */
-class KeySet {
-  readonly #index = new HashIndex(Infinity);
-  readonly #keys = new OutputBuffer();
-  /** Where each key begins, and the last one ends. */
-  readonly #bounds = [0];
-
-  has(hash: number, bytes: Uint8Array, start: number, end: number): boolean {
-    return this.#index.find(hash, this.#matcher(bytes, start, end)) !== undefined;
-  }
-
-  /** Returns whether it is new. */
-  add(hash: number, bytes: Uint8Array, start: number, end: number): boolean {
-    const matches = this.#matcher(bytes, start, end);
-    if (this.#index.findOrAdd(hash, this.#bounds.length - 1, matches) !== undefined) return false;
-    this.#keys.leap();
-    this.#keys.append(bytes, start, end);
-    this.#bounds.push(this.#keys.length);
-    return true;
-  }
-
-  #matcher(bytes: Uint8Array, start: number, end: number): (at: number) => boolean {
-    const bounds = this.#bounds;
-    return (at) =>
-      bounds[at + 1] - bounds[at] === end - start &&
-      haveSameBytes(this.#keys.bytes, bounds[at], bytes, start, end - start);
   }
 }
 

@@ -4,7 +4,7 @@
  *
  * A backlog and the frames being sent share a block. Its memory is freed when the last releases it.
  */
-import { giveBytes, type OutputBuffer } from '../../base/runtime/index.ts';
+import { giveBytes, OutputBuffer } from '../../base/runtime/index.ts';
 
 /** One step of copying, checksumming or sending. */
 export const PIECE_BYTES = 256 * 1024;
@@ -83,6 +83,42 @@ export class LongBlock {
       else if (spare.length < SPARE_MAX) spare.push(segment);
       else segment.buffer.resize(0);
     }
+  }
+}
+
+/** Builds a `LongBlock` from a small buffer, or needs none if all fits that. */
+export class LongBuffer {
+  /** The buffer to append to. New arrays would trigger a long GC every 20 MB, so it borrows them. */
+  readonly out: OutputBuffer;
+  /** What was moved out of `out`. */
+  protected earlier: LongBlock | undefined;
+  readonly #partBytes: number;
+
+  constructor(partBytes: number) {
+    this.out = OutputBuffer.borrowing(0, 2 * partBytes);
+    this.#partBytes = partBytes;
+  }
+
+  get length(): number {
+    return this.out.length + (this.earlier?.length ?? 0);
+  }
+
+  /** Call it regularly while writing. */
+  pack(): void {
+    if (this.out.length >= this.#partBytes) this.spill();
+  }
+
+  /** Moves `out` into the block, and returns that. */
+  spill(): LongBlock {
+    (this.earlier ??= new LongBlock()).append(this.out.bytes, 0, this.out.length);
+    this.out.clear();
+    return this.earlier;
+  }
+
+  clear(): void {
+    this.earlier?.release();
+    this.earlier = undefined;
+    this.out.clear();
   }
 }
 

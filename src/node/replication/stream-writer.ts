@@ -13,10 +13,11 @@ import {
   writeSet,
 } from './effects.ts';
 import type { HeldShard } from './held-shard.ts';
-import { LongBlock } from './long-block.ts';
 import type { BlockContext, ReplicationOptions, ReplicationRules } from './replication-options.ts';
 import type { SourceLink } from './source-link.ts';
-import { AtomicEffects, type BlockWriter } from './atomic-effects.ts';
+import { AtomicEffects } from './atomic-effects.ts';
+import type { BlockHost, ShardBlock } from './shard-block.ts';
+import type { KeySpaces } from './shard-records.ts';
 import { Batches } from './batches.ts';
 import type { Ranges } from './string-patches.ts';
 
@@ -25,7 +26,7 @@ interface Author {
   noteWrite(held: HeldShard): void;
 }
 
-export class StreamWriter implements BlockWriter {
+export class StreamWriter implements BlockHost {
   /** The cluster's feature version, which determines the effects that all followers understand. */
   featureVersion = FIRST_FEATURE_VERSION;
   readonly #options: ReplicationOptions;
@@ -34,8 +35,6 @@ export class StreamWriter implements BlockWriter {
   readonly batches: Batches;
   #isHurried = false;
   readonly #host: { readonly context: BlockContext };
-  #author: Author | undefined;
-  #blockBytes = 0;
 
   constructor(
     options: ReplicationOptions,
@@ -49,48 +48,48 @@ export class StreamWriter implements BlockWriter {
     this.#host = options.host ?? { context: {} };
   }
 
+  get spaces(): KeySpaces {
+    return this.#options.spaces;
+  }
+
   get #block(): AtomicEffects | undefined {
     return this.#host.context.block;
   }
 
-  /** Collects the following changes, to be written as one block at the end. */
+  /** Collects the following changes in the context's `block`, to be written as one block at the end. */
   beginAtomic(): void {
     invariant(this.#block === undefined, 'transactions or scripts are nested');
     const { context } = this.#host;
-    context.block = context.spareBlock ??= new AtomicEffects(this.#options.spaces, this);
-  }
-
-  /** Forgets the changes collected so far. */
-  discardAtomic(): void {
-    this.#block?.clear();
-  }
-
-  /** Does some of the work of `endAtomic`; returns whether little is left. No change may follow. */
-  prepareEnd(): boolean {
-    return this.#block?.encodeSome() ?? true;
+    context.block = context.spareBlock ??= new AtomicEffects();
   }
 
   /** Returns the bytes that followers have to apply. */
   endAtomic(author?: Author): number {
-    const block = this.#block;
+    const effects = this.#block;
+    let bytes = 0;
     this.#host.context.block = undefined;
-    this.#author = author;
-    this.#blockBytes = 0;
-    block?.end();
-    this.#author = undefined;
-    return this.#blockBytes;
+    try {
+      for (const block of effects?.blocks ?? []) {
+        bytes += block.length;
+        this.#writeBlock(block);
+        author?.noteWrite(block.held);
+      }
+    } finally {
+      effects?.clear();
+    }
+    return bytes;
   }
 
-  writeBlock(held: HeldShard, effects: OutputBuffer | LongBlock | undefined, writes: number): void {
+  #writeBlock(block: ShardBlock): void {
+    const { held, out, length, isTooLong } = block;
     const { backlog } = held;
-    held.writes += writes;
-    this.#blockBytes += effects?.length ?? 0;
+    held.writes += block.writes;
     this.#noteGrowth(held);
-    if (effects === undefined || !held.isWatched) backlog.skip(effects?.length ?? 1);
-    else if (effects instanceof LongBlock) backlog.appendBlock(effects.retain());
-    else backlog.appendFrom(effects.bytes, 0, effects.length);
-    this.#pumpSoon(effects?.length);
-    this.#author?.noteWrite(held);
+    // After one that is too long, followers need a full sync.
+    if (isTooLong || !held.isWatched) backlog.skip(isTooLong ? 1 : length);
+    else if (length > out.length) backlog.appendBlock(block.spill().retain());
+    else backlog.appendFrom(out.bytes, 0, length);
+    this.#pumpSoon(isTooLong ? undefined : length);
   }
 
   /** Appends a command's change of a key. `ref` is its record, or 0 if it was deleted. */
@@ -108,9 +107,10 @@ export class StreamWriter implements BlockWriter {
     const edits = isCollection ? engine.collections.store.journal.out : undefined;
     const ranges =
       written && hasFeature(this.featureVersion, 'stringPatches') ? written : undefined;
-    if (this.#block !== undefined) {
-      this.#block.note(held, domain, bytes, start, end, edits, ranges);
-      this.#block.countWrite(held);
+    const block = this.#block?.blockOf(this, held);
+    if (block !== undefined) {
+      block.note(domain, bytes.subarray(start, end), ref, edits ?? ranges);
+      block.writes++;
       return;
     }
     held.writes++;
@@ -124,9 +124,10 @@ export class StreamWriter implements BlockWriter {
     if (!this.#rules.streamsRemoval(held)) return;
     // An eviction must not overtake the earlier changes of a transaction or script. One in another
     // keyspace must not wait for its end, because that keyspace's own writes do not.
-    if (this.#block?.hasChanged(held, domain) === true) {
+    const block = this.#block?.find(held, domain);
+    if (this.#block !== undefined && block !== undefined) {
       this.#block.hasRemovals = true;
-      this.#block.note(held, domain, bytes, start, start + length, undefined);
+      block.note(domain, bytes.subarray(start, start + length), 0);
       return;
     }
     const effectBytes = bytesOfDel(length);

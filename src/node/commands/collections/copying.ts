@@ -15,7 +15,6 @@ const RECORD_BYTES = 256;
 const BY_NAME_BYTES = 64 * 1024;
 /** A follower copies by name at once, so it is sent the elements, unless they are too many. */
 const BY_CONTENTS_BYTES_MAX = 64 * 1024 * 1024;
-const DESCRIBED_BYTES = 8 * 1024;
 
 /** The record of the key in an argument. It may move, but is not evicted. */
 const pinned = ({ engine, bytes, starts, ends }: Call, domain: Domain, index: number): number =>
@@ -40,31 +39,31 @@ export function* copyCollection(call: Call, node: NodeParts, source: Domain): Wo
   const record = collections.copyRecord(domain, from, bytes, starts[2], call.length(2));
   collections.attach(domain, record, copied);
   if (isByName) collections.store.journal.becomes(EDIT.same, bytes, starts[1], call.length(1));
-  else yield* replicateContents(call, 2);
+  else collections.store.journal.whole();
   call.changed(2, pinned(call, domain, 2));
   call.replyInteger(1);
 }
 
 /** Moves the collection at key 1 of `source` to the call's database without copying it. Replies with 1. */
-export function* moveCollection(call: Call, node: NodeParts, source: Domain): Work {
-  const { domain } = call;
+export function moveCollection(call: Call, node: NodeParts, source: Domain): void {
+  const { engine, domain } = call;
   if (rename(call, node, source, 1) === undefined) return;
   call.domain = source;
   call.remove(1, pinned(call, source, 1));
   call.domain = domain;
-  yield* replicateContents(call, 1);
+  engine.collections.store.journal.whole();
   call.changed(1, pinned(call, domain, 1));
   call.replyInteger(1);
 }
 
 /** Renames the collection at key 1 to key 2 without copying it, and replies. */
-export function* renameCollection(call: Call, node: NodeParts, reply: Uint8Array): Work {
+export function renameCollection(call: Call, node: NodeParts, reply: Uint8Array): void {
   const { engine, domain, bytes, starts } = call;
+  const { journal } = engine.collections.store;
   const isByName = canReplicateByName(call, node, pinned(call, domain, 1));
   if (rename(call, node, domain, 2) === undefined) return;
-  if (isByName)
-    engine.collections.store.journal.becomes(EDIT.take, bytes, starts[1], call.length(1));
-  else yield* replicateContents(call, 2);
+  if (isByName) journal.becomes(EDIT.take, bytes, starts[1], call.length(1));
+  else journal.whole();
   call.changed(2, pinned(call, domain, 2));
   call.remove(1, pinned(call, domain, 1));
   writeEncoded(call.out, reply);
@@ -74,6 +73,7 @@ export function* renameCollection(call: Call, node: NodeParts, reply: Uint8Array
 function rename(call: Call, node: NodeParts, source: Domain, to: number): number | undefined {
   const { engine, domain, bytes, starts } = call;
   if (!call.fitsLimits(to, 0) || !mayCreate(call, node)) return undefined;
+  node.atomic.join();
   pinned(call, source, 1);
   if (!engine.reserve(domain, call.length(to), RECORD_BYTES)) return call.fail(ERRORS.outOfMemory);
   const from = pinned(call, source, 1);
@@ -84,25 +84,7 @@ function rename(call: Call, node: NodeParts, source: Domain, to: number): number
 function canReplicateByName({ engine, domain, slot }: Call, node: NodeParts, ref: number): boolean {
   const { arena } = engine;
   if (arena.partBytes(ref) <= BY_NAME_BYTES || arena.domain(ref) !== domain.number) return false;
-  // A follower in a full sync may not have the source yet, and only learns the end state of a block.
+  // A follower in a full sync may not have the source yet.
   const held = node.cluster?.replication.ofSlot(slot);
   return [...(held?.followers.values() ?? [])].every(({ isCaughtUp }) => isCaughtUp);
-}
-
-/** Replicates the collection at a key, except for its last elements, which stay in the journal. */
-function* replicateContents(call: Call, key: number): Work {
-  const { engine, domain } = call;
-  const { collections } = engine;
-  const { journal } = collections.store;
-  if (!journal.isOn) return;
-  const first = pinned(call, domain, key);
-  if (engine.arena.partBytes(first) <= DESCRIBED_BYTES) return collections.describe(first, journal);
-  journal.begin(collections.typeOf(first), collections.flagsOf(first));
-  for (let cursor = 0; ;) {
-    const ref = pinned(call, domain, key);
-    cursor = collections.describeSome(ref, cursor, journal, DESCRIBED_BYTES);
-    if (cursor === 0) return;
-    call.replicateOnly(key, ref);
-    yield;
-  }
 }

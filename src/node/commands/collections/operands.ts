@@ -4,7 +4,7 @@
  */
 import { FieldTable, TYPE, type SortedSet } from '../../../engine/index.ts';
 import type { Call } from '../../exec/call.ts';
-import { firstMentions } from '../../exec/hash-index.ts';
+import { firstMentions } from '../../request/first-mentions.ts';
 import {
   andThen,
   atOnce,

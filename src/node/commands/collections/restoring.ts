@@ -1,5 +1,11 @@
 /** Restores a dumped hash, set, sorted set or list: directly if small, otherwise in steps. */
-import { ElementRun, KeyHash, TYPE, type CollectionType } from '../../../engine/index.ts';
+import {
+  ElementRun,
+  KeyHash,
+  TYPE,
+  type CollectionType,
+  HashIndex,
+} from '../../../engine/index.ts';
 import {
   CollectionDump,
   Parts,
@@ -11,7 +17,6 @@ import {
 import { OutputBuffer, withView } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
-import { HashIndex } from '../../exec/hash-index.ts';
 import { parseInteger } from '../../request/numbers.ts';
 import type { RequestArguments } from '../../request/request.ts';
 import type { Workspace } from '../../exec/working-memory.ts';

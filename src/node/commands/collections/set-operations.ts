@@ -1,9 +1,8 @@
 /** Set intersection, union and difference. */
-import { TYPE } from '../../../engine/index.ts';
+import { HashIndex, INDEXED_BYTES, TYPE } from '../../../engine/index.ts';
 import { writeInteger, writeSetHeader, type RespVersion } from '../../../base/resp/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
-import { HashIndex, hashOfMember, INDEXED_BYTES } from '../../exec/hash-index.ts';
 import type { LongReply } from '../../exec/long-reply.ts';
 import { placesInOrder } from '../../exec/sort-in-steps.ts';
 import type { Workspace } from '../../exec/working-memory.ts';
@@ -29,6 +28,10 @@ type Operation = 'inter' | 'union' | 'diff';
 type Visit = (source: Source) => boolean;
 /** Gets a source's cursor at a candidate member. */
 type OnFound = (source: Source, place: number, isFirst: boolean) => void;
+
+/** The hash of a source's current member. */
+export const hashOfMember = ({ memory }: Workspace, source: Source): number =>
+  memory.hash.of(source.octets, source.nameStart, source.nameLength);
 
 /** Visits each member of the result once. */
 function combine(operation: Operation, sets: Operands, space: Workspace, visit: Visit): Work {

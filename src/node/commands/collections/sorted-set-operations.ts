@@ -1,9 +1,8 @@
 /** Union, intersection and difference of sorted sets and plain sets, with scores. */
-import { TYPE } from '../../../engine/index.ts';
+import { HashIndex, TYPE } from '../../../engine/index.ts';
 import { writeArrayHeader, writeDouble, type RespVersion } from '../../../base/resp/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
-import { HashIndex, hashOfMember } from '../../exec/hash-index.ts';
 import type { LongReply } from '../../exec/long-reply.ts';
 import type { Workspace } from '../../exec/working-memory.ts';
 import { COMBINE, combinedSize, numberAt } from '../../exec/growth.ts';
@@ -16,6 +15,7 @@ import { MEMBER_BYTES, ScoredMembers } from './scored-members.ts';
 import {
   eachInAll,
   eachOnlyInFirst,
+  hashOfMember,
   indexBytesOf,
   isInEarlier,
   parseLimit,

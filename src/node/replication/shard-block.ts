@@ -1,0 +1,139 @@
+/**
+ * The effects of one request in one shard: see `atomic-effects.ts`.
+ *
+ * A change is usually encoded when it is made, like any other. In a large block its key may be
+ * _deferred_ instead: further changes of it are ignored, and its final state is encoded at the end, in
+ * steps. A key is deferred once the effects so far are larger than what its whole value would add. So a
+ * block is at most about twice the size of its keys, however often they change.
+ */
+import { REPLICATED_VALUE_BYTES_MAX } from '../../model/index.ts';
+import { EDIT, Journal, KeySet, sourceOf, type Domain } from '../../engine/index.ts';
+import { OutputBuffer } from '../../base/runtime/index.ts';
+import { appendEdit, appendRecord, appendRecordHead, appendRemoval } from './effects.ts';
+import type { HeldShard } from './held-shard.ts';
+import { LongBuffer, PIECE_BYTES } from './long-block.ts';
+import type { KeySpaces } from './shard-records.ts';
+import { bytesOfPatch, type Ranges } from './string-patches.ts';
+
+/** A collection's edits, or the written ranges of a long string. Undefined: a whole string. */
+export type Change = OutputBuffer | Ranges | undefined;
+
+export interface BlockHost {
+  readonly spaces: KeySpaces;
+  /** Called with the edits of the collection in a record, before they enter the stream. */
+  edited(held: HeldShard, domain: Domain, ref: number, edits: OutputBuffer): void;
+}
+
+/** The elements in one effect of a deferred collection. */
+const DESCRIBED_BYTES = 8 * 1024;
+const KEYS_A_STEP = 128;
+/** What it costs to keep a deferred key, as bytes of effects. */
+const DEFERRED_BYTES = 128;
+
+export class ShardBlock extends LongBuffer {
+  held: HeldShard;
+  /** The changes that commands have made, as `HeldShard.writes` counts them. */
+  writes = 0;
+  readonly domains: Domain[] = [];
+  deferred: Map<Domain, KeySet> | undefined;
+  /** The bytes of effects that have already paid for a deferred key. */
+  #spentBytes = 0;
+  readonly #host: BlockHost;
+
+  constructor(host: BlockHost, held: HeldShard) {
+    super(PIECE_BYTES);
+    this.#host = host;
+    this.held = held;
+  }
+
+  /** Whether a follower would reject it as a frame. It then stops growing. */
+  get isTooLong(): boolean {
+    return this.length > REPLICATED_VALUE_BYTES_MAX;
+  }
+
+  /** @param ref the key's record; 0 if it was deleted */
+  note(domain: Domain, key: Uint8Array, ref: number, change?: Change): void {
+    if (!this.domains.includes(domain)) this.domains.push(domain);
+    let keys = this.deferred?.get(domain);
+    if (keys?.has(key) === true) return;
+    if (ref === 0 || !this.#defers(ref, change, keys))
+      return this.#encode(domain, key, ref, change);
+    (keys ??= new KeySet(this.#host.spaces.engine.hash)).add(key);
+    (this.deferred ??= new Map()).set(domain, keys);
+  }
+
+  /** @param keys the deferred keys of the record's domain */
+  #defers(ref: number, change: Change, keys: KeySet | undefined): boolean {
+    const { arena } = this.#host.spaces.engine;
+    const isEdit = change instanceof OutputBuffer;
+    if (isEdit && change.length > 0 && change.bytes[0] === EDIT.whole) return true;
+    // A follower can rename or copy only what it has.
+    const source = isEdit && keys !== undefined ? sourceOf(change) : undefined;
+    if (source !== undefined && keys?.has(source) === true) return true;
+    const bytes = isEdit ? change.length : change ? bytesOfPatch(change) : arena.valueLength(ref);
+    const addedBytes = Math.max(0, arena.recordBytes(ref) - bytes) + DEFERRED_BYTES;
+    if (this.length + bytes <= PIECE_BYTES + this.#spentBytes + addedBytes) return false;
+    this.#spentBytes += addedBytes;
+    return true;
+  }
+
+  #encode(domain: Domain, key: Uint8Array, ref: number, change?: Change): void {
+    const { spaces } = this.#host;
+    const [{ arena }, namespace] = [spaces.engine, spaces.numberOf(domain)];
+    if (this.isTooLong) return;
+    if (change instanceof OutputBuffer) {
+      this.#host.edited(this.held, domain, ref, change);
+      appendEdit(this.out, namespace, arena, ref, change);
+    } else if (ref === 0) appendRemoval(this.out, namespace, key);
+    else appendRecord(this.out, namespace, arena, ref, change);
+    this.pack();
+  }
+
+  /** Encodes the final states of the deferred keys. No key may change from the first step on. */
+  *encodeDeferred(): Generator<undefined, void> {
+    const journal = Object.assign(new Journal(), { isOn: true });
+    let [count, stepEnd] = [0, this.length + PIECE_BYTES];
+    for (const [domain, keys] of this.deferred ?? []) {
+      for (const key of keys) {
+        yield* this.#encodeWhole(domain, key, journal);
+        if (++count % KEYS_A_STEP !== 0 && this.length < stepEnd) continue;
+        stepEnd = this.length + PIECE_BYTES;
+        yield;
+      }
+    }
+  }
+
+  /** Yields between the pieces of a large value. Its record may move meanwhile. */
+  *#encodeWhole(domain: Domain, key: Uint8Array, journal: Journal): Generator<undefined, void> {
+    const { engine } = this.#host.spaces;
+    const { arena, collections } = engine;
+    let ref = engine.findCopy(domain, key, 0, key.length);
+    // A hash whose fields have all expired would arrive empty.
+    if (this.isTooLong || ref === 0 || arena.isExpired(ref, engine.nowMs))
+      return this.#encode(domain, key, 0);
+    if (arena.isCollection(ref)) journal.begin(collections.typeOf(ref), collections.flagsOf(ref));
+    else appendRecordHead(this.out, this.#host.spaces.numberOf(domain), arena, ref);
+    for (let cursor = 0; !this.isTooLong; ref = engine.findCopy(domain, key, 0, key.length)) {
+      if (arena.isCollection(ref)) {
+        cursor = collections.describeSome(ref, cursor, journal, DESCRIBED_BYTES);
+        this.#encode(domain, key, ref, journal.out);
+        journal.out.clear();
+      } else {
+        const [start, length] = [arena.valueStart(ref), arena.valueLength(ref)];
+        const end = Math.min(length, cursor + PIECE_BYTES);
+        this.out.append(arena.octets(ref), start + cursor, start + end);
+        this.pack();
+        cursor = end === length ? 0 : end;
+      }
+      if (cursor === 0) return;
+      yield;
+    }
+  }
+
+  override clear(): void {
+    super.clear();
+    this.deferred = undefined;
+    this.writes = this.#spentBytes = 0;
+    while (this.domains.pop() !== undefined);
+  }
+}
