@@ -3,12 +3,11 @@ import { writeArrayHeader, writeBulk, writeInteger } from '../../base/resp/index
 import { announceStall } from '../exec/stalls.ts';
 import type { Call } from '../exec/call.ts';
 import { globMatcher } from '../request/glob.ts';
-import { writeChange } from '../notifications/subscription-change.ts';
 import type { Session } from '../connection/session.ts';
 import type { ChannelKind } from '../connection/subscriptions.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { replyInSteps } from '../exec/reading.ts';
-import { atOnce, type Rest } from '../exec/work.ts';
+import type { Rest } from '../exec/work.ts';
 import { container, subcommandsWith } from './container.ts';
 
 const group = 'pubsub';
@@ -25,49 +24,10 @@ function isShort(call: Call, node: NodeParts, index: number, kind: ChannelKind):
   return false;
 }
 
-function subscribe(call: Call, node: NodeParts, kind: ChannelKind): Rest {
-  for (let index = 1; index < call.count; index++) if (!isShort(call, node, index, kind)) return;
-  const change = node.pubSub.changeInSteps(call, kind, true);
-  if (change !== undefined) return replyInSteps(call, node, change);
-  // Earlier messages of the same transaction go to the earlier subscriptions.
-  atOnce(node.atomic.messages.send());
-  for (let index = 1; index < call.count; index++) {
-    const name = call.text(index);
-    node.pubSub.subscribe(call.session, kind, name);
-    confirmChange(call, node, kind, true, name);
-  }
-}
-
-function unsubscribe(call: Call, node: NodeParts, kind: ChannelKind): Rest {
-  const { session } = call;
-  const change = node.pubSub.changeInSteps(call, kind, false);
-  if (change !== undefined) return replyInSteps(call, node, change);
-  atOnce(node.atomic.messages.send());
-  const names =
-    call.count > 1
-      ? Array.from({ length: call.count - 1 }, (_, index) => call.text(index + 1))
-      : [...(session.subscriptions?.names[kind] ?? [])];
-  for (const name of names) {
-    node.pubSub.unsubscribe(session, kind, name);
-    confirmChange(call, node, kind, false, name);
-  }
-  if (names.length === 0) confirmChange(call, node, kind, false, undefined);
-}
-
-/** Confirms a subscription change, even to a client that has turned replies off. */
-function confirmChange(
-  { session, out }: Call,
-  node: NodeParts,
-  kind: ChannelKind,
-  isBegun: boolean,
-  name: string | undefined,
-): void {
-  if (session.replyMode === 'off' || session.replyMode === 'skip-this') {
-    session.push((pushes) => writeChange(pushes, session, kind, isBegun, name));
-    return;
-  }
-  if (!node.atomic.isRunning) session.writePushes();
-  writeChange(out, session, kind, isBegun, name);
+function change(call: Call, node: NodeParts, kind: ChannelKind, isBegun: boolean): Rest {
+  for (let at = 1; isBegun && at < call.count; at++) if (!isShort(call, node, at, kind)) return;
+  const read = node.pubSub.change(call, kind, isBegun);
+  return read && replyInSteps(call, node, read);
 }
 
 function publish(call: Call, node: NodeParts, kind: ChannelKind): void {
@@ -199,7 +159,7 @@ export const PUB_SUB_COMMANDS: readonly NodeCommand[] = [
     syntax: 'channel [channel ...]',
     proxy: 'subscribe',
     channels: 'subscribes',
-    run: (call, node) => subscribe(call, node, 'channel'),
+    run: (call, node) => change(call, node, 'channel', true),
   },
   {
     ...common,
@@ -209,7 +169,7 @@ export const PUB_SUB_COMMANDS: readonly NodeCommand[] = [
     since: '2.0.0',
     syntax: '[channel [channel ...]]',
     proxy: 'local',
-    run: (call, node) => unsubscribe(call, node, 'channel'),
+    run: (call, node) => change(call, node, 'channel', false),
   },
   {
     ...common,
@@ -220,7 +180,7 @@ export const PUB_SUB_COMMANDS: readonly NodeCommand[] = [
     syntax: 'pattern [pattern ...]',
     proxy: 'subscribe',
     channels: 'patterns',
-    run: (call, node) => subscribe(call, node, 'pattern'),
+    run: (call, node) => change(call, node, 'pattern', true),
   },
   {
     ...common,
@@ -230,7 +190,7 @@ export const PUB_SUB_COMMANDS: readonly NodeCommand[] = [
     since: '2.0.0',
     syntax: '[pattern [pattern ...]]',
     proxy: 'local',
-    run: (call, node) => unsubscribe(call, node, 'pattern'),
+    run: (call, node) => change(call, node, 'pattern', false),
   },
   {
     ...common,
@@ -242,7 +202,7 @@ export const PUB_SUB_COMMANDS: readonly NodeCommand[] = [
     syntax: 'shardchannel [shardchannel ...]',
     proxy: 'local',
     channels: 'subscribes',
-    run: (call, node) => subscribe(call, node, 'shardChannel'),
+    run: (call, node) => change(call, node, 'shardChannel', true),
   },
   {
     ...common,
@@ -253,7 +213,7 @@ export const PUB_SUB_COMMANDS: readonly NodeCommand[] = [
     since: '7.0.0',
     syntax: '[shardchannel [shardchannel ...]]',
     proxy: 'local',
-    run: (call, node) => unsubscribe(call, node, 'shardChannel'),
+    run: (call, node) => change(call, node, 'shardChannel', false),
   },
   {
     name: 'publish',

@@ -7,7 +7,7 @@
  * - Very many subscriptions change in steps, but take effect at once: see `subscription-change.ts`.
  */
 import { slotOfChannel } from '../slots.ts';
-import type { Runtime } from '../../base/runtime/index.ts';
+import { OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
 import { announceStall, type LongStallHost } from '../exec/stalls.ts';
 import {
@@ -21,10 +21,11 @@ import {
 import type { HeldMessages } from '../exec/held-messages.ts';
 import type { LongReply } from '../exec/long-reply.ts';
 import type { Read } from '../exec/reading.ts';
-import { ITEMS_AT_ONCE, type Work } from '../exec/work.ts';
+import { Arguments } from '../request/request.ts';
+import { atOnce, ITEMS_AT_ONCE, type Work } from '../exec/work.ts';
 import { deliveriesOf, receiversOf } from './deliveries.ts';
 import type { Session } from '../connection/session.ts';
-import { SubscriptionChange, writeChange } from './subscription-change.ts';
+import { prepare, writeChange, type SubscriptionChange } from './subscription-change.ts';
 
 /** A message for more clients is delivered in steps, of this many each. */
 const CLIENTS_A_STEP = 256;
@@ -80,17 +81,8 @@ export class PubSub {
     return sum;
   }
 
-  subscribe(session: Session, kind: ChannelKind, name: string): void {
-    this.cancelChange(session);
-    const subscriptions = this.#subscriptionsOf(session);
-    if (subscriptions.names[kind].has(name)) return;
-    subscriptions.names[kind].add(name);
-    subscriptions.bytes += SUBSCRIPTION_BYTES + name.length;
-    subscriptions.audience.add(session, kind, name);
-  }
-
-  unsubscribe(session: Session, kind: ChannelKind, name: string): void {
-    this.cancelChange(session);
+  #unsubscribe(session: Session, kind: ChannelKind, name: string): void {
+    this.#cancelChange(session);
     const { subscriptions } = session;
     if (subscriptions?.names[kind].delete(name) !== true) return;
     subscriptions.bytes -= SUBSCRIPTION_BYTES + name.length;
@@ -98,33 +90,57 @@ export class PubSub {
     this.#endIfEmpty(session, subscriptions);
   }
 
-  /** Returns the read that subscribes or unsubscribes, if the command has very many names. */
-  changeInSteps(call: Call, kind: ChannelKind, isBegun: boolean): Read | undefined {
+  /** Subscribes or unsubscribes, and confirms that. With very many names it returns a read that does. */
+  change(call: Call, kind: ChannelKind, isBegun: boolean): Read | undefined {
     const { session } = call;
     const { cluster, proxyHook, atomic } = this.#node;
-    const count = call.count > 1 ? call.count - 1 : (session.subscriptions?.names[kind].size ?? 0);
-    if (count <= ITEMS_AT_ONCE || cluster === undefined || proxyHook !== undefined)
-      return undefined;
+    // Earlier messages of the same transaction go to the earlier subscriptions.
+    if (atomic.isRunning) atOnce(atomic.messages.send());
+    else session.writePushes();
+    const own = session.subscriptions?.names[kind];
+    const count = call.count > 1 ? call.count - 1 : (own?.size ?? 0);
     // `CLIENT REPLY` would mute confirmations that are sent in parts.
-    if (atomic.isRunning || session.replyMode !== 'on') {
-      announceStall(this.#node, count);
-      return undefined;
+    const mayYield =
+      cluster !== undefined &&
+      proxyHook === undefined &&
+      !atomic.isRunning &&
+      session.replyMode === 'on';
+    const isLong = mayYield && count > ITEMS_AT_ONCE;
+    const names = isLong || own === undefined ? new Set<string>() : own;
+    const audience = this.#audienceIn(tenantOf(session));
+    const change = { session, audience, kind, isBegun, names, changed: [], bytes: 0 };
+    if (isLong) {
+      const request = new Arguments().load(call.keep());
+      const slot = kind === 'shardChannel' && isBegun ? call.slot : undefined;
+      return {
+        isEffectiveLast: true,
+        write: (reply) => this.#change(change, request, slot, reply),
+      };
     }
-    session.writePushes();
-    const change = new SubscriptionChange(call, this.#audienceIn(tenantOf(session)), kind, isBegun);
-    const slot = kind === 'shardChannel' && isBegun ? call.slot : undefined;
-    const write = (reply: LongReply): Work => this.#change(change, slot, reply);
-    return { isEffectiveLast: true, write };
+    announceStall(this.#node, count);
+    // A client that has turned replies off gets its confirmations too.
+    const isMuted = session.replyMode === 'off' || session.replyMode === 'skip-this';
+    const out = isMuted ? new OutputBuffer(0) : call.out;
+    audience.unsettled++;
+    atOnce(prepare(change, call, out));
+    this.#apply(change);
+    if (isMuted) session.push((pushes) => pushes.append(out.bytes, 0, out.length));
+    return undefined;
   }
 
   /** @param slot that of new shard channels */
-  *#change(change: SubscriptionChange, slot: number | undefined, reply: LongReply): Work {
+  *#change(
+    change: SubscriptionChange,
+    request: Arguments,
+    slot: number | undefined,
+    reply: LongReply,
+  ): Work {
     const { session, audience } = change;
     const { user } = session;
     audience.unsettled++;
     this.#changes.set(session, change);
     try {
-      for (const _ of change.prepare(reply.out)) {
+      for (const _ of prepare(change, request, reply.out)) {
         yield;
         if (this.#changes.get(session) !== change) break;
       }
@@ -135,7 +151,7 @@ export class PubSub {
       // Its names were admitted under the permissions that it had at the start.
       if (session.user !== user) this.#node.rightsChanged(session);
     } finally {
-      if (this.#changes.get(session) === change) this.cancelChange(session);
+      if (this.#changes.get(session) === change) this.#cancelChange(session);
     }
   }
 
@@ -145,33 +161,27 @@ export class PubSub {
     subscriptions.names[kind] = names;
     subscriptions.bytes += bytes;
     this.#endIfEmpty(session, subscriptions);
-    if (!isBegun) this.#cleanUp(session, audience, kind, changed.values(), changed.length);
+    if (!isBegun) this.#cleanUp(session, audience, kind, changed);
     this.#settle(audience);
   }
 
   /** Drops the client's change in steps, if it has one. */
-  cancelChange(session: Session): void {
+  #cancelChange(session: Session): void {
     const change = this.#changes.size === 0 ? undefined : this.#changes.get(session);
     if (change === undefined) return;
     const { audience, kind, changed } = change;
     this.#changes.delete(session);
-
-    this.#cleanUp(session, audience, kind, changed.values(), changed.length);
+    this.#cleanUp(session, audience, kind, changed);
     this.#settle(audience);
   }
 
   /** Removes all subscriptions of a client that has disconnected or was reset. */
   leave(session: Session): void {
-    this.cancelChange(session);
+    this.#cancelChange(session);
     if (session.subscriptions === undefined) return;
     const { audience, names } = session.subscriptions;
     session.setSubscriptions(undefined);
-    for (const kind of CHANNEL_KINDS) {
-      const { size } = names[kind];
-      if (size > ITEMS_AT_ONCE && this.#node.cluster !== undefined)
-        this.#cleanUp(session, audience, kind, names[kind].values(), size);
-      else for (const name of names[kind]) audience.remove(session, kind, name);
-    }
+    for (const kind of CHANNEL_KINDS) this.#cleanUp(session, audience, kind, names[kind]);
     this.#dropIfUnused(audience);
   }
 
@@ -200,17 +210,22 @@ export class PubSub {
     if (audience.isUnused) this.#audiences.delete(audience.tenant);
   }
 
-  /** Removes the client's entries for these names from the index, in steps, unless they count. */
+  /** Removes the client's entries for these names from the index, unless they count. Very many take steps. */
   #cleanUp(
     session: Session,
     audience: Audience<Session>,
     kind: ChannelKind,
-    names: Leftovers['names'],
-    count: number,
+    names: ReadonlySet<string> | readonly string[],
   ): void {
+    const count = 'size' in names ? names.size : names.length;
+    if (count <= ITEMS_AT_ONCE || this.#node.cluster === undefined) {
+      for (const name of names)
+        if (!audience.has(session, kind, name)) audience.remove(session, kind, name);
+      return;
+    }
     audience.unsettled++;
     this.#leftoverNames += count;
-    const isFirst = this.#leftovers.push({ session, audience, kind, names }) === 1;
+    const isFirst = this.#leftovers.push({ session, audience, kind, names: names.values() }) === 1;
     if (isFirst) this.#node.runtime.timers.defer(this.#cleanSome);
   }
 
@@ -243,7 +258,7 @@ export class PubSub {
         const slot = slotOfChannel(Buffer.from(name, 'latin1'));
         for (const session of [...audience.subscribers('shardChannel', name)]) {
           if (isServed(slot, session)) continue;
-          this.unsubscribe(session, 'shardChannel', name);
+          this.#unsubscribe(session, 'shardChannel', name);
           session.push((out) => writeChange(out, session, 'shardChannel', false, name));
         }
       }

@@ -17,7 +17,7 @@ describe.each(KINDS)('%s of very many names @all', (subscribe, unsubscribe, publ
     const world = new NodeWorld();
     const { pubSub, sessions, turn, runtime } = world.cacheNode;
     const schedule = turn.schedule.bind(turn);
-    const change = pubSub.changeInSteps.bind(pubSub);
+    const change = pubSub.change.bind(pubSub);
     const client = world.connect('node');
     const [session] = sessions.values();
     const receivers = (name: string): string => world.mainClient.ask([publish, name, 'm']).trim();
@@ -30,8 +30,8 @@ describe.each(KINDS)('%s of very many names @all', (subscribe, unsubscribe, publ
         if (isStopped()) runtime.timers.after(1, () => schedule(tenant, task));
         else schedule(tenant, task);
       };
-      pubSub.changeInSteps = (...args) => {
-        pubSub.changeInSteps = change;
+      pubSub.change = (...args) => {
+        pubSub.change = change;
         const read = change(...args) ?? expect.unreachable();
         return {
           ...read,

@@ -1,7 +1,7 @@
 /**
- * Prepares a subscribe or unsubscribe command with very many names in steps, without any effect: it
- * builds the client's next set of names and the confirmations, and adds new names to the index. It
- * then takes effect at one moment, by replacing the set.
+ * Prepares a subscribe or unsubscribe command: it builds the client's next set of names and the
+ * confirmations, and adds new names to the index. With very many names it works in steps, on a new set,
+ * and so has no effect until that set replaces the client's own.
  */
 import {
   writeBulk,
@@ -12,8 +12,7 @@ import {
 } from '../../base/resp/index.ts';
 import type { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Session } from '../connection/session.ts';
-import type { Call } from '../exec/call.ts';
-import { Arguments } from '../request/request.ts';
+import type { Arguments } from '../request/request.ts';
 import {
   SUBSCRIPTION_BYTES,
   type Audience,
@@ -27,57 +26,45 @@ const WORDS: Readonly<Record<ChannelKind, readonly [begun: string, ended: string
   shardChannel: ['ssubscribe', 'sunsubscribe'],
 };
 
-export class SubscriptionChange {
+export interface SubscriptionChange {
   readonly session: Session;
   readonly audience: Audience<Session>;
   readonly kind: ChannelKind;
-  /** The client's names of this kind afterwards. */
-  readonly names = new Set<string>();
-  /** The names that it adds or removes. */
-  readonly changed: string[] = [];
-  /** The change of the subscriptions' memory. */
-  bytes = 0;
   readonly isBegun: boolean;
-  readonly #request: Arguments;
+  /** The client's names of this kind afterwards: its own set, or one that is empty at first. */
+  readonly names: Set<string>;
+  /** The names that it adds or removes. */
+  readonly changed: string[];
+  /** The change of the subscriptions' memory. */
+  bytes: number;
+}
 
-  constructor(call: Call, audience: Audience<Session>, kind: ChannelKind, isBegun: boolean) {
-    this.session = call.session;
-    this.audience = audience;
-    this.kind = kind;
-    this.isBegun = isBegun;
-    this.#request = new Arguments().load(call.keep());
-  }
+/** @param out gets the confirmations */
+export function* prepare(change: SubscriptionChange, request: Arguments, out: OutputBuffer): Work {
+  const { session, audience, kind, names, changed, isBegun } = change;
+  const before = session.subscriptions?.names[kind] ?? names;
+  const [isAll, sign] = [request.count === 1, isBegun ? 1 : -1];
+  const countBefore = countOf(session, kind);
+  if (isAll && before.size === 0) writeChange(out, session, kind, isBegun, undefined);
+  if (!isAll && before !== names) yield* eachName(before, (name) => names.add(name));
+  yield* eachName(isAll ? before : namesIn(request), (name) => {
+    if (isBegun ? names.size < names.add(name).size : names.delete(name) || isAll) {
+      change.bytes += sign * (SUBSCRIPTION_BYTES + name.length);
+      changed.push(name);
+    }
+    writeChange(out, session, kind, isBegun, name, countBefore + sign * changed.length);
+  });
+  // Not in the loop above: tables of equal size grow at the same name, which takes long for each.
+  if (isBegun) yield* eachName(changed, (name) => audience.add(session, kind, name));
+}
 
-  /** @param out gets the confirmations */
-  *prepare(out: OutputBuffer): Work {
-    const { session, audience, kind, names, isBegun } = this;
-    const before = session.subscriptions?.names[kind] ?? new Set();
-    const isAll = this.#request.count === 1;
-    for (const name of isAll ? [] : before) if (names.add(name).size % STEP_ITEMS === 0) yield;
-    let count = countOf(session, kind);
-    let [stepNames, stepBytes] = [0, 0];
-    const isStepOver = ({ length }: string): boolean => {
-      stepBytes += length;
-      if (++stepNames < STEP_ITEMS && stepBytes < STEP_BYTES) return false;
-      [stepNames, stepBytes] = [0, 0];
-      return true;
-    };
-    for (const name of isAll ? before : namesIn(this.#request)) {
-      if (isBegun ? !names.has(name) : isAll || names.delete(name)) {
-        const sign = isBegun ? 1 : -1;
-        count += sign;
-        this.bytes += sign * (SUBSCRIPTION_BYTES + name.length);
-        this.changed.push(name);
-        if (isBegun) names.add(name);
-      }
-      writeChange(out, session, kind, isBegun, name, count);
-      if (isStepOver(name)) yield;
-    }
-    // Not in the loop above: tables of equal size grow at the same name, which takes long for each.
-    for (const name of isBegun ? this.changed : []) {
-      audience.add(session, kind, name);
-      if (isStepOver(name)) yield;
-    }
+function* eachName(names: Iterable<string>, visit: (name: string) => unknown): Work {
+  let bytes = 0;
+  for (const name of names) {
+    visit(name);
+    if ((bytes += Math.max(name.length, STEP_BYTES / STEP_ITEMS)) < STEP_BYTES) continue;
+    bytes = 0;
+    yield;
   }
 }
 

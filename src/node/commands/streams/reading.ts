@@ -15,7 +15,7 @@ import type { Arguments, RequestArguments } from '../../request/request.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { nextMarked, type Marks } from '../../notifications/index.ts';
 import { open } from '../collections/access.ts';
-import { eachFrom } from '../collections/walks.ts';
+import { elementsTogether } from '../collections/walks.ts';
 import {
   andThen,
   atOnce,
@@ -24,7 +24,6 @@ import {
   type Rest,
   type Work,
 } from '../../exec/work.ts';
-import type { LongReply } from '../../exec/long-reply.ts';
 import { replyInSteps } from '../../exec/reading.ts';
 import { idIn, idText, parseId } from './ids.ts';
 import { BLOCK_TIMEOUT, parseRead, type ReadOptions } from './read-options.ts';
@@ -32,7 +31,6 @@ import { writeEntry } from './replies.ts';
 import { fitsReply } from '../collections/reply-sizes.ts';
 
 const STREAMS_TOGETHER = 64;
-const ENTRIES_TOGETHER = 32;
 const NEW_ONES =
   'ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> ' +
   '<consumer> option.';
@@ -121,27 +119,42 @@ function* readAfter(
   return true;
 }
 
+/** @param opened returns the stream, and is called again after each yield */
+function* writeFound<Each extends Found>(
+  out: OutputBuffer,
+  version: RespVersion,
+  found: readonly Each[],
+  nameOf: (each: Each) => Uint8Array,
+  opened: (each: Each) => Stream,
+): Work {
+  writeStreamsHeader(out, version, found.length);
+  for (const each of found) {
+    writeStreamName(out, version, nameOf(each));
+    writeArrayHeader(out, each.count);
+    for (let done = 0; done < each.count; yield) {
+      const stream = opened(each);
+      const together = Math.min(elementsTogether(stream), each.count - done);
+      stream.walk(each.first + done, together, 1, () => writeEntry(out, stream));
+      done += together;
+    }
+  }
+}
+
 function* replyWith(call: Call, node: NodeParts, found: readonly Found[]): Work {
   const { out, version } = call;
   const replyStart = out.length;
-
-  writeStreamsHeader(out, version, found.length);
-  for (const { key, first, count } of found) {
-    writeStreamName(out, version, call.bytes, call.starts[key], call.ends[key]);
-    writeArrayHeader(out, count);
-    for (let done = 0; done < count; done += ENTRIES_TOGETHER) {
-      const { stream } = call.engine.collections;
-      const together = Math.min(ENTRIES_TOGETHER, count - done);
-      stream.open(call.find(key));
-      stream.walk(first + done, together, 1, () => writeEntry(out, stream));
-      const bytes = out.length - replyStart;
-      if (bytes > node.clientMemory.replyBytesMax) {
-        out.length = replyStart;
-        fitsReply(call, node, bytes);
-        return;
-      }
-      yield;
+  const opened = ({ key }: Found): Stream => {
+    const { stream } = call.engine.collections;
+    stream.open(call.find(key));
+    return stream;
+  };
+  for (const _ of writeFound(out, version, found, ({ key }) => call.bytesOf(key), opened)) {
+    const bytes = out.length - replyStart;
+    if (bytes > node.clientMemory.replyBytesMax) {
+      out.length = replyStart;
+      return void fitsReply(call, node, bytes);
     }
+    yield;
   }
 }
 
@@ -149,24 +162,24 @@ function replyFromSnapshot(call: Call, node: NodeParts, found: readonly Found[])
   const { version } = call;
   // A request may name one key very often.
   const byRef = new Map<number, Stream>();
-  const streams = found.map(({ key, ...range }) => {
-    const ref = call.find(key);
+  const streams = found.map((each) => {
+    const ref = call.find(each.key);
     const stream = byRef.get(ref) ?? call.engine.collections.anotherStream();
     stream.open(ref);
     byRef.set(ref, stream);
-    return { ...range, stream, name: call.copy(key) };
+    return { ...each, stream, name: call.copy(each.key) };
   });
-  const opened = [...byRef.values()];
-  const write = function* ({ out }: LongReply): Work {
-    writeStreamsHeader(out, version, streams.length);
-    for (const { stream, name, first, count } of streams) {
-      writeStreamName(out, version, name);
-      writeArrayHeader(out, count);
-      yield* eachFrom(stream, first, count, 1, () => writeEntry(out, stream));
-      yield;
-    }
-  };
-  return replyInSteps(call, node, { collections: opened, write });
+  return replyInSteps(call, node, {
+    collections: [...byRef.values()],
+    write: ({ out }) =>
+      writeFound(
+        out,
+        version,
+        streams,
+        ({ name }) => name,
+        ({ stream }) => stream,
+      ),
+  });
 }
 
 /** Writes the header for `count` streams: an array in RESP2, a map in RESP3. */
