@@ -22,13 +22,11 @@ import type { HeldMessages } from '../exec/held-messages.ts';
 import type { LongReply } from '../exec/long-reply.ts';
 import type { Read } from '../exec/reading.ts';
 import { Arguments } from '../request/request.ts';
-import { atOnce, ITEMS_AT_ONCE, type Work } from '../exec/work.ts';
+import { atOnce, ITEMS_AT_ONCE, STEP_ITEMS, type Work } from '../exec/work.ts';
 import { deliveriesOf, receiversOf } from './deliveries.ts';
 import type { Session } from '../connection/session.ts';
 import { prepare, writeChange, type SubscriptionChange } from './subscription-change.ts';
 
-/** A message for more clients is delivered in steps, of this many each. */
-const CLIENTS_A_STEP = 256;
 const CLEANED_A_STEP = 1024;
 /** Steps grow with the backlog, so that clients cannot leave faster than they are cleaned up. */
 const CLEANUP_STEPS_MAX = 512;
@@ -292,7 +290,7 @@ export class PubSub {
     for (const delivery of deliveriesOf(this.#audiences.get(tenant), kind, channel, message, key)) {
       for (const session of delivery.sessions) {
         delivery.sendTo(session);
-        if (++clients % CLIENTS_A_STEP === 0) yield;
+        if (++clients % STEP_ITEMS === 0) yield;
       }
     }
     yield;
@@ -310,7 +308,7 @@ export class PubSub {
     const deliveries = deliveriesOf(this.#audiences.get(tenant), kind, channel, message);
     const count = receiversOf(deliveries);
     if (!atomic.isRunning) {
-      if (count <= CLIENTS_A_STEP || !suspensions.allows(session, undefined)) {
+      if (count <= STEP_ITEMS || !suspensions.allows(session, undefined)) {
         cluster?.publications.spread({ tenant, kind, channel, message });
         for (const each of deliveries) for (const client of each.sessions) each.sendTo(client);
         return count;

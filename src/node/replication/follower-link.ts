@@ -30,7 +30,8 @@ import { CopyRetries } from './copy-retries.ts';
 import type { FollowerHost } from './follower-host.ts';
 import type { HeldShard } from './held-shard.ts';
 import type { LinkFacts } from './link-facts.ts';
-import { applyInSteps, AT_ONCE_BYTES, awaitReaders, namespacesIn } from './long-frame.ts';
+import { PIECE_BYTES } from './long-block.ts';
+import { applyInSteps, awaitReaders, namespacesIn } from './long-frame.ts';
 import { PacedFrames, type FrameWork, type Steps } from './paced-frames.ts';
 import { RowReader } from './rows.ts';
 import { NOTHING as NOWHERE } from './stream-history.ts';
@@ -443,7 +444,7 @@ export class FollowerLink {
       const { held } = followed;
       if (!this.#takes(held, epoch)) continue;
       if (offset !== held.backlog.end) return "effects do not continue from this node's offset";
-      const isLong = end - start > AT_ONCE_BYTES;
+      const isLong = end - start > PIECE_BYTES;
       if (!isLong && this.#host.readers?.isUsed === true) {
         yield* awaitReaders(this.#host, held, namespacesIn(effects.subarray(start, end)));
         this.#host.begin();

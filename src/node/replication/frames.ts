@@ -58,7 +58,6 @@ import type { OutputBuffer } from '../../base/runtime/index.ts';
 import { parseSmallInteger } from '../small-integer.ts';
 import { checksumOf, RunningChecksum } from './checksum.ts';
 import { PIECE_BYTES } from './long-block.ts';
-import { AT_ONCE_BYTES } from './long-frame.ts';
 import type { StreamPosition } from './stream-history.ts';
 
 export const REPLICATION_VERSION = 8;
@@ -210,7 +209,7 @@ export class Frame {
   asLongData(): Frame | undefined {
     if (this.count !== 3) return undefined;
     const { argumentBytes, starts, ends, argumentCount } = this.#request;
-    if (ends[2] - starts[2] <= AT_ONCE_BYTES) return undefined;
+    if (ends[2] - starts[2] <= PIECE_BYTES) return undefined;
     const frame = new Frame({ argumentBytes, starts, ends, argumentCount });
     frame.#readName();
     return frame.name === 'DATA' ? frame : undefined;

@@ -6,7 +6,7 @@
  */
 import { giveBytes, OutputBuffer } from '../../base/runtime/index.ts';
 
-/** One step of copying, checksumming or sending. */
+/** One step of copying, checksumming or sending. Fewer effects are applied at once. */
 export const PIECE_BYTES = 256 * 1024;
 /** The unit in which memory is freed. */
 const SEGMENT_BYTES = 2 * PIECE_BYTES;

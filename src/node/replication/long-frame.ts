@@ -16,8 +16,6 @@ import type { HeldShard } from './held-shard.ts';
 import type { Steps } from './paced-frames.ts';
 import { LongBlock, PIECE_BYTES } from './long-block.ts';
 
-/** A shorter run is applied at once, which takes a few milliseconds. */
-export const AT_ONCE_BYTES = 128 * 1024;
 const STEP_BYTES = 8 * 1024;
 
 const reader = new EffectReader();

@@ -1,10 +1,7 @@
 /** Finds the elements of a list that equal an argument, for `LPOS`, `LINSERT` and `LREM`. */
 import { haveSameBytes } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
-import { andThen, type Rest, type Work } from '../../exec/work.ts';
-
-/** Comparisons between two yields. */
-const TOGETHER = 1024;
+import { andThen, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 
 export interface ListSearch {
   /** The argument with the element. */
@@ -22,9 +19,7 @@ export interface ListSearch {
  */
 export function searchList(call: Call, search: ListSearch, then: (ranks: number[]) => Rest): Rest {
   const ranks: number[] = [];
-  return compare(call, search, ranks, 0, TOGETHER)
-    ? then(ranks)
-    : searchRest(call, search, ranks, then);
+  return compare(call, search, ranks, 0) ? then(ranks) : searchRest(call, search, ranks, then);
 }
 
 function* searchRest(
@@ -37,22 +32,21 @@ function* searchRest(
   do {
     yield;
     call.engine.collections.list.open(call.find(1));
-  } while (!compare(call, search, ranks, (done += TOGETHER), TOGETHER));
+  } while (!compare(call, search, ranks, (done += STEP_ITEMS)));
   yield* andThen(then(ranks));
 }
 
-/** Compares up to `count` elements after the first `done`. Returns whether the search is over. */
+/** Compares a step of elements after the first `done`. Returns whether the search is over. */
 function compare(
   call: Call,
   { element, by, countMax, comparisonsMax = Infinity }: ListSearch,
   ranks: number[],
   done: number,
-  count: number,
 ): boolean {
   const { list } = call.engine.collections;
   const [start, length] = [call.starts[element], call.length(element)];
   const total = Math.min(list.count, comparisonsMax);
-  const end = Math.min(total, done + count);
+  const end = Math.min(total, done + STEP_ITEMS);
   let rank = by === 1 ? done : list.count - 1 - done;
   list.seek(rank);
   for (let left = end - done; ; rank += by) {

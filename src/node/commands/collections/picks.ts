@@ -3,7 +3,7 @@ import type { Collection, FieldTable } from '../../../engine/index.ts';
 import { writeArrayHeader, writeDouble, writeSetHeader } from '../../../base/resp/index.ts';
 import type { OutputBuffer, Random } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
-import { ITEMS_AT_ONCE, STEP_BYTES, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
+import { STEP_BYTES, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 import { replyInSteps } from '../../exec/reading.ts';
 import { removedTogether, removeInPlace } from './removals.ts';
 import { INT64_MAX, parseInt64 } from '../../request/numbers.ts';
@@ -115,7 +115,7 @@ function replyPicks<Of extends Collection>(
     return call.fail(atomic.exceeded);
   }
   // Many repeated picks are streamed to the client, so their total size does not matter.
-  const isStreamed = count < 0 && !atomic.isRunning && picked > ITEMS_AT_ONCE / 4;
+  const isStreamed = count < 0 && !atomic.isRunning && picked > STEP_ITEMS;
   const expectedBytes = (picked * collection.bytes) / collection.tree.count;
   if (count < 0 && !isStreamed && !fitsReply(call, node, expectedBytes)) return;
   return replyInSteps(call, node, {

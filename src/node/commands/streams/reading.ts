@@ -112,7 +112,7 @@ function* readAfter(
   }
   if (found.length === 0) return false;
   if (!fitsReply(call, node, repeatedBytes)) return true;
-  const isMuch = found.reduce((sum, { count: taken }) => sum + taken, 0) > STEP_ITEMS / 2;
+  const isMuch = found.reduce((sum, { count: taken }) => sum + taken, 0) > STEP_ITEMS;
   if (isMuch && !node.atomic.isRunning && !node.waiting.isServing)
     yield* andThen(replyFromSnapshot(call, node, found));
   else yield* replyWith(call, node, found);
