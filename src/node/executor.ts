@@ -13,6 +13,8 @@ import { transactionOf, type QueuedRequest } from './exec/transaction.ts';
 import type { Rest, Work } from './exec/work.ts';
 import type { WorkHost } from './exec/work-host.ts';
 import { WrongTypeError } from './exec/wrong-type.ts';
+import { sharesShard } from './cluster/key-slots.ts';
+import type { Routing } from './routing/routing.ts';
 import type { NodeParts } from './node-parts.ts';
 
 /** One call in 64 is timed for `INFO commandstats`: reading the clock takes 50 to 100 ns. */
@@ -170,7 +172,7 @@ export class Executor {
     if (!atomic.hasParts) {
       // The generator reads the arguments in later turns.
       call.load(call.keep());
-      atomic.slot = slotOf(call);
+      atomic.slot = slotOf(call, node.cluster?.routing);
       atomic.beginBudget();
       atomic.join();
       atomic.claim.isPinning = call.command?.mayGrow === true;
@@ -215,7 +217,14 @@ export class Executor {
 const awaitsMemory = ({ session }: Call): boolean => session.blocked?.reason === 'memory';
 
 /** The slot of a command's keys; undefined if it may use any. */
-function slotOf({ command, slot, domain }: Call): number | undefined {
-  if (command?.hasKeys === true) return slot;
+function slotOf(call: Call, routing: Routing | undefined): number | undefined {
+  const { command, slot, domain } = call;
+  if (command?.hasKeys === true) {
+    const mayBeInParts =
+      call.maySpanSlots &&
+      routing?.isPrimaryOf(slot) === true &&
+      routing.map.shards[routing.shardBySlot[slot]].split !== undefined;
+    return mayBeInParts && !sharesShard(call, command, routing.shardBySlot) ? undefined : slot;
+  }
   return command?.isOnAllKeys === true && domain.slot >= 0 ? domain.slot : undefined;
 }

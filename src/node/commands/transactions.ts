@@ -69,8 +69,10 @@ function mayBegin(call: Call, node: NodeParts, transaction: Transaction): boolea
     call.failCrossSlot(CLUSTER_ERRORS.crossSlot, 'exec');
     return false;
   }
-  if (isAcrossSlots && !isInOneShard(transaction, routing.shardBySlot)) {
-    if (!router.arePartsHere(call, typical, slotsOf(transaction), 'exec')) return false;
+  if (isAcrossSlots) {
+    const [slots, { shardBySlot }] = [slotsOf(transaction), routing];
+    const isInOneShard = slots.every((slot) => shardBySlot[slot] === shardBySlot[commonSlot]);
+    if (!isInOneShard && !router.arePartsHere(call, typical, slots, 'exec')) return false;
   }
   if (!router.isTransactionHere(call, typical, commonSlot)) return false;
   const tenant = call.session.namespace?.tenant;
@@ -80,19 +82,12 @@ function mayBegin(call: Call, node: NodeParts, transaction: Transaction): boolea
 }
 
 function slotsOf(transaction: Transaction): number[] {
-  return Array.from({ length: transaction.count }, (_, index) => {
-    transaction.seek(index);
-    return transaction.slot;
-  });
-}
-
-function isInOneShard(transaction: Transaction, shardBySlot: Int16Array): boolean {
-  const shard = shardBySlot[transaction.commonSlot];
+  const slots = [...(transaction.furtherSlots ?? [])];
   for (let index = 0; index < transaction.count; index++) {
     transaction.seek(index);
-    if (shardBySlot[transaction.slot] !== shard) return false;
+    slots.push(transaction.slot);
   }
-  return true;
+  return slots;
 }
 
 const watch = overItems({

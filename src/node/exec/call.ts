@@ -145,6 +145,11 @@ export class Call extends Arguments {
     return ref === 0 || engine.arena.isCollection(ref) ? 0 : engine.arena.recordBytes(ref);
   }
 
+  /** A proxy may name keys of several slots in one command. After a split, those are in several shards. */
+  get maySpanSlots(): boolean {
+    return this.command?.hasOneKey === false && this.session.origin.routesItself;
+  }
+
   /** The cluster slot of the key in this argument. */
   slotOf(index: number): number {
     return slotIn(this.domain, this.bytes, this.starts[index], this.ends[index]);
@@ -307,11 +312,15 @@ export class Call extends Arguments {
       this.bytes,
       this.starts[index],
       this.ends[index],
-      this.slot,
+      this.#slotOfChange(index),
       ref,
       this.session,
       ranges,
     );
+  }
+
+  #slotOfChange(index: number): number {
+    return this.maySpanSlots ? this.slotOf(index) : this.slot;
   }
 
   /** Like `changed`, for a string of `lengthBefore` bytes of which only `ranges` were written. */
@@ -327,7 +336,8 @@ export class Call extends Arguments {
 
   /** Replicates a change of the key in this argument without notifying clients. */
   replicateOnly(index: number, ref: number): void {
-    const { domain, bytes, starts, ends, slot, session, engine } = this;
+    const { domain, bytes, starts, ends, session, engine } = this;
+    const slot = this.#slotOfChange(index);
     this.#node.changes++;
     this.#node.cluster?.changed(domain, bytes, starts[index], ends[index], slot, ref, session);
     engine.collections.store.journal.out.clear();

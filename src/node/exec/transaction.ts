@@ -35,6 +35,8 @@ export class Transaction implements OpenTransaction, QueuedRequest {
   /** The slot of all keys so far. */
   commonSlot = NO_SLOT;
   isAcrossSlots = false;
+  /** The slots of a proxy's commands, besides those of their first keys. */
+  furtherSlots: Set<number> | undefined;
   hasOperations = false;
   /** A representative command for routing: a write if there is one, else one with keys. */
   typical: Command | undefined;
@@ -123,6 +125,8 @@ export class Transaction implements OpenTransaction, QueuedRequest {
     this.#slots[this.count] = slot;
     this.#firsts[++this.count] = first + count;
     this.#note(command, slotOf(call, command));
+    if (!command.hasOneKey && call.session.origin.routesItself)
+      this.#noteFurtherSlots(call, command);
     const growthBytes = growthOf(call, command);
     this.growthBytes += growthBytes;
     this.growthBytesMax = Math.max(this.growthBytesMax, growthBytes);
@@ -142,6 +146,16 @@ export class Transaction implements OpenTransaction, QueuedRequest {
     }
     if (this.typical?.isWrite !== true && (slot !== NO_SLOT || command.isWrite)) {
       this.typical = command;
+    }
+  }
+
+  #noteFurtherSlots(call: Call, command: Command): void {
+    const keys = command.keysOf(call);
+    for (let key = 1; key < keys.count; key++) {
+      const slot = call.slotOf(keys.at(key));
+      if (slot === call.slot) continue;
+      (this.furtherSlots ??= new Set()).add(slot);
+      this.isAcrossSlots = true;
     }
   }
 
@@ -172,7 +186,7 @@ export class Transaction implements OpenTransaction, QueuedRequest {
     this.commonSlot = NO_SLOT;
     this.#lastWrite = -1;
     this.unknownCommand = this.quotaRefusal = undefined;
-    this.typical = this.#command = undefined;
+    this.typical = this.#command = this.furtherSlots = undefined;
     this.#out.length = this.count = 0;
   }
 }

@@ -23,5 +23,6 @@ export type { HeldShard } from './held-shard.ts';
 export { digestShards, evictableBytesOf, shardsBySlot, type ShardDigest } from './shard-records.ts';
 export { Replication } from './replication.ts';
 export type { ReplicationOptions, ReplicationRules } from './replication-options.ts';
+export { DESCRIBED_BYTES } from './shard-block.ts';
 export type { Ranges } from './string-patches.ts';
 export type { StreamPosition } from './stream-history.ts';

@@ -1,5 +1,5 @@
 /**
- * Blocks in which keys are deferred. A transaction first appends to a list that is too large to be
+ * Blocks in which keys are deferred. A transaction first overwrites fields of a hash that is too large to be
  * deferred itself. The excess of that over `PIECE_BYTES` decides how soon the other keys are.
  */
 import assert from 'node:assert/strict';
@@ -22,9 +22,10 @@ import { PIECE_BYTES } from './long-block.ts';
 
 const FILLER = `${TAG}:filler`;
 const ELEMENT = 'x'.repeat(1000);
+/** Writes about this much, and always the same fields. */
 const fill = (bytes: number): Request => [
-  ...['RPUSH', FILLER, 'x'.repeat(bytes % ELEMENT.length)],
-  ...Array.from({ length: bytes / ELEMENT.length }, () => ELEMENT),
+  ...['HSET', FILLER, 'rest', 'x'.repeat(bytes % ELEMENT.length)],
+  ...Array.from({ length: bytes / ELEMENT.length }, (_, at) => [`${at}`, ELEMENT]).flat(),
 ];
 
 function begin() {
@@ -42,7 +43,7 @@ function begin() {
   };
   /** Runs them in a transaction, checks the replica, and returns the bytes that they added to the stream. */
   const transact = (excess: number, requests: readonly Request[], title = ''): number => {
-    ask([['DEL', FILLER], fill(2 * PIECE_BYTES)]);
+    ask([['DEL', FILLER], fill(3 * PIECE_BYTES)]);
     const before = heldBy('primary').backlog.end;
     ask([['MULTI'], fill(PIECE_BYTES + excess), ...requests, ['EXEC']]);
     const isDiscarded = client.replies.at(-1)?.includes('EXECABORT') === true;
@@ -50,7 +51,8 @@ function begin() {
     world.expectReplicated();
     return isDiscarded ? NaN : heldBy('primary').backlog.end - before - PIECE_BYTES - excess;
   };
-  return { ask, transact, client };
+  const replica = () => world.node(world.cluster.nodeOf(FIRST, 'replica'));
+  return { ask, transact, client, replica };
 }
 
 const SEQUENCES = { collectionSequences, dataSequences, geoAndCountSequences, streamSequences };
@@ -141,11 +143,40 @@ test('a small change of a large collection is not replicated as the whole collec
 });
 
 test('a deferred collection is copied and renamed with all its elements', () => {
-  const members = Array.from({ length: 200 }, (_, at) => `${at}${VALUE}`);
+  const { ask, transact } = begin();
+  const members = Array.from({ length: 150 }, (_, at) => `${at}${VALUE}`);
+  ask([['SADD', KEY, ...members]]);
   const requests = [
-    ['SADD', KEY, ...members],
+    ['SADD', KEY, 'new'],
     ['COPY', KEY, OTHER],
     ['RENAME', KEY, `${TAG}:c`],
   ];
-  expect(begin().transact(0, requests)).toBeGreaterThan(2 * members.length * VALUE.length);
+  expect(transact(PIECE_BYTES / 2, requests)).toBeGreaterThan(2 * members.length * VALUE.length);
+});
+
+test('effects that add data do not pay for sending another key whole', () => {
+  const { ask, transact } = begin();
+  const values = Array.from({ length: 200 }, () => VALUE);
+  ask([['RPUSH', KEY, ...values]]);
+  const requests = [...Array.from({ length: 4 }, () => ['RPUSH', OTHER, ...values]), ['LPOP', KEY]];
+  expect(transact(0, requests)).toBeLessThan(4.5 * values.length * VALUE.length);
+});
+
+test.each([
+  ['SET', KEY, 'y'.repeat(2 * PIECE_BYTES)],
+  ['RENAME', OTHER, KEY],
+])('a replica frees the value that %s replaces before it applies later changes', (...request) => {
+  const { ask, transact, replica } = begin();
+  const push = (key: string): Request[] =>
+    Array.from({ length: 30 }, () => ['RPUSH', key, ...Array.from({ length: 200 }, () => VALUE)]);
+  ask([...push(KEY), ['RPUSH', OTHER, ...Array.from({ length: 30 }, () => VALUE)]]);
+  const { engine } = replica();
+  const reserveParts = engine.reserveParts.bind(engine);
+  const used: number[] = [];
+  engine.reserveParts = (domain, bytes) => {
+    used.push(domain.bytes);
+    return reserveParts(domain, bytes);
+  };
+  transact(0, [request, ...push(`${TAG}:c`)]);
+  expect(Math.max(...used)).toBeLessThan(1.7 * 30 * 200 * VALUE.length);
 });

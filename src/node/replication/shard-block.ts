@@ -2,9 +2,9 @@
  * The effects of one request in one shard: see `atomic-effects.ts`.
  *
  * A change is usually encoded when it is made, like any other. In a large block its key may be
- * _deferred_ instead: further changes of it are ignored, and its final state is encoded at the end, in
- * steps. A key is deferred once the effects so far are larger than what its whole value would add. So a
- * block is at most about twice the size of its keys, however often they change.
+ * _deferred_ instead: it is deleted, further changes of it are ignored, and its final state is encoded
+ * at the end, in steps. That happens once the effects exceed the growth of the data by more than the
+ * key's whole value. So a block is at most about twice the size of its keys, however often they change.
  */
 import { REPLICATED_VALUE_BYTES_MAX } from '../../model/index.ts';
 import { EDIT, Journal, KeySet, sourceOf, type Domain } from '../../engine/index.ts';
@@ -25,7 +25,7 @@ export interface BlockHost {
 }
 
 /** The elements in one effect of a deferred collection. */
-const DESCRIBED_BYTES = 8 * 1024;
+export const DESCRIBED_BYTES = 8 * 1024;
 const KEYS_A_STEP = 128;
 /** What it costs to keep a deferred key, as bytes of effects. */
 const DEFERRED_BYTES = 128;
@@ -36,8 +36,14 @@ export class ShardBlock extends LongBuffer {
   writes = 0;
   readonly domains: Domain[] = [];
   deferred: Map<Domain, KeySet> | undefined;
+  /** Whether a follower would reject it as a frame. It is then empty. */
+  isTooLong = false;
+  /** The size of the deferred keys, until they are encoded. */
+  #keyBytes = 0;
   /** The bytes of effects that have already paid for a deferred key. */
   #spentBytes = 0;
+  /** The size of its domains after the first change of each. */
+  #dataBytesAtStart = 0;
   readonly #host: BlockHost;
 
   constructor(host: BlockHost, held: HeldShard) {
@@ -46,20 +52,21 @@ export class ShardBlock extends LongBuffer {
     this.held = held;
   }
 
-  /** Whether a follower would reject it as a frame. It then stops growing. */
-  get isTooLong(): boolean {
-    return this.length > REPLICATED_VALUE_BYTES_MAX;
-  }
-
   /** @param ref the key's record; 0 if it was deleted */
   note(domain: Domain, key: Uint8Array, ref: number, change?: Change): void {
-    if (!this.domains.includes(domain)) this.domains.push(domain);
+    if (!this.domains.includes(domain)) {
+      this.domains.push(domain);
+      this.#dataBytesAtStart += domain.bytes;
+    }
     let keys = this.deferred?.get(domain);
-    if (keys?.has(key) === true) return;
+    if (this.isTooLong || keys?.has(key) === true) return;
     if (ref === 0 || !this.#defers(ref, change, keys))
       return this.#encode(domain, key, ref, change);
     (keys ??= new KeySet(this.#host.spaces.engine.hash)).add(key);
     (this.deferred ??= new Map()).set(domain, keys);
+    this.#keyBytes += key.length;
+    // The following effects may need the memory of its old value.
+    this.#encode(domain, key, 0);
   }
 
   /** @param keys the deferred keys of the record's domain */
@@ -71,16 +78,22 @@ export class ShardBlock extends LongBuffer {
     const source = isEdit && keys !== undefined ? sourceOf(change) : undefined;
     if (source !== undefined && keys?.has(source) === true) return true;
     const bytes = isEdit ? change.length : change ? bytesOfPatch(change) : arena.valueLength(ref);
+    if (this.length + bytes <= PIECE_BYTES) return false;
     const addedBytes = Math.max(0, arena.recordBytes(ref) - bytes) + DEFERRED_BYTES;
-    if (this.length + bytes <= PIECE_BYTES + this.#spentBytes + addedBytes) return false;
-    this.#spentBytes += addedBytes;
+    const spentBytes = this.#spentBytes + addedBytes;
+    const dataBytes = this.domains.reduce((sum, domain) => sum + domain.bytes, 0);
+    const grownBytes = Math.max(0, dataBytes - this.#dataBytesAtStart);
+    const isPaid = this.length + bytes > PIECE_BYTES + grownBytes + spentBytes;
+    // Copying a long value takes steps.
+    if (!isPaid && bytes < PIECE_BYTES + addedBytes) return false;
+    if (this.length + bytes + spentBytes > REPLICATED_VALUE_BYTES_MAX) return false;
+    this.#spentBytes = spentBytes;
     return true;
   }
 
   #encode(domain: Domain, key: Uint8Array, ref: number, change?: Change): void {
     const { spaces } = this.#host;
     const [{ arena }, namespace] = [spaces.engine, spaces.numberOf(domain)];
-    if (this.isTooLong) return;
     if (change instanceof OutputBuffer) {
       this.#host.edited(this.held, domain, ref, change);
       appendEdit(this.out, namespace, arena, ref, change);
@@ -92,9 +105,11 @@ export class ShardBlock extends LongBuffer {
   /** Encodes the final states of the deferred keys. No key may change from the first step on. */
   *encodeDeferred(): Generator<undefined, void> {
     const journal = Object.assign(new Journal(), { isOn: true });
+    this.#keyBytes = 0;
     let [count, stepEnd] = [0, this.length + PIECE_BYTES];
     for (const [domain, keys] of this.deferred ?? []) {
       for (const key of keys) {
+        if (this.isTooLong) return;
         yield* this.#encodeWhole(domain, key, journal);
         if (++count % KEYS_A_STEP !== 0 && this.length < stepEnd) continue;
         stepEnd = this.length + PIECE_BYTES;
@@ -109,8 +124,7 @@ export class ShardBlock extends LongBuffer {
     const { arena, collections } = engine;
     let ref = engine.findCopy(domain, key, 0, key.length);
     // A hash whose fields have all expired would arrive empty.
-    if (this.isTooLong || ref === 0 || arena.isExpired(ref, engine.nowMs))
-      return this.#encode(domain, key, 0);
+    if (ref === 0 || arena.isExpired(ref, engine.nowMs)) return;
     if (arena.isCollection(ref)) journal.begin(collections.typeOf(ref), collections.flagsOf(ref));
     else appendRecordHead(this.out, this.#host.spaces.numberOf(domain), arena, ref);
     for (let cursor = 0; !this.isTooLong; ref = engine.findCopy(domain, key, 0, key.length)) {
@@ -130,10 +144,18 @@ export class ShardBlock extends LongBuffer {
     }
   }
 
+  override pack(): void {
+    if (this.length + this.#keyBytes <= REPLICATED_VALUE_BYTES_MAX) return super.pack();
+    super.clear();
+    this.deferred = undefined;
+    this.isTooLong = true;
+  }
+
   override clear(): void {
     super.clear();
     this.deferred = undefined;
-    this.writes = this.#spentBytes = 0;
+    this.isTooLong = false;
+    this.writes = this.#spentBytes = this.#keyBytes = this.#dataBytesAtStart = 0;
     while (this.domains.pop() !== undefined);
   }
 }

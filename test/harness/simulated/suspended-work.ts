@@ -65,7 +65,7 @@ export class World {
         isInScript = () =>
           clockReadUs === undefined
             ? node.scripts.isRunning
-            : node.atomic.isRunning || isApplying(node);
+            : node.atomic.isRunning || node.atomic.block?.hasDeferred === true || isApplying(node);
         node.start(expectStarted);
         return node;
       },

@@ -6,6 +6,7 @@ import { sizeAt } from '../../exec/growth.ts';
 import { evictFor, reserveMemory } from '../../exec/reservations.ts';
 import { BYTES_AT_ONCE, type Work } from '../../exec/work.ts';
 import type { NodeParts } from '../../node-parts.ts';
+import { DESCRIBED_BYTES } from '../../replication/index.ts';
 import { writeEncoded } from '../../../base/resp/index.ts';
 import { mayCreate } from './access.ts';
 
@@ -39,19 +40,19 @@ export function* copyCollection(call: Call, node: NodeParts, source: Domain): Wo
   const record = collections.copyRecord(domain, from, bytes, starts[2], call.length(2));
   collections.attach(domain, record, copied);
   if (isByName) collections.store.journal.becomes(EDIT.same, bytes, starts[1], call.length(1));
-  else collections.store.journal.whole();
+  else replicateContents(call, 2);
   call.changed(2, pinned(call, domain, 2));
   call.replyInteger(1);
 }
 
 /** Moves the collection at key 1 of `source` to the call's database without copying it. Replies with 1. */
 export function moveCollection(call: Call, node: NodeParts, source: Domain): void {
-  const { engine, domain } = call;
+  const { domain } = call;
   if (rename(call, node, source, 1) === undefined) return;
   call.domain = source;
   call.remove(1, pinned(call, source, 1));
   call.domain = domain;
-  engine.collections.store.journal.whole();
+  replicateContents(call, 1);
   call.changed(1, pinned(call, domain, 1));
   call.replyInteger(1);
 }
@@ -63,7 +64,7 @@ export function renameCollection(call: Call, node: NodeParts, reply: Uint8Array)
   const isByName = canReplicateByName(call, node, pinned(call, domain, 1));
   if (rename(call, node, domain, 2) === undefined) return;
   if (isByName) journal.becomes(EDIT.take, bytes, starts[1], call.length(1));
-  else journal.whole();
+  else replicateContents(call, 2);
   call.changed(2, pinned(call, domain, 2));
   call.remove(1, pinned(call, domain, 1));
   writeEncoded(call.out, reply);
@@ -80,11 +81,25 @@ function rename(call: Call, node: NodeParts, source: Domain, to: number): number
   return engine.collections.rename(domain, from, bytes, starts[to], call.length(to), source);
 }
 
-/** Only a large collection within a database is. */
-function canReplicateByName({ engine, domain, slot }: Call, node: NodeParts, ref: number): boolean {
-  const { arena } = engine;
-  if (arena.partBytes(ref) <= BY_NAME_BYTES || arena.domain(ref) !== domain.number) return false;
+/** Only a large collection within a database and a shard is. */
+function canReplicateByName(call: Call, { cluster }: NodeParts, ref: number): boolean {
+  const { arena } = call.engine;
+  if (arena.partBytes(ref) <= BY_NAME_BYTES || arena.domain(ref) !== call.domain.number)
+    return false;
+  const [held, other] = [1, 2].map((key) => cluster?.replication.ofSlot(call.slotOf(key)));
   // A follower in a full sync may not have the source yet.
-  const held = node.cluster?.replication.ofSlot(slot);
-  return [...(held?.followers.values() ?? [])].every(({ isCaughtUp }) => isCaughtUp);
+  return (
+    held === other && [...(held?.followers.values() ?? [])].every(({ isCaughtUp }) => isCaughtUp)
+  );
+}
+
+/** Fills the journal with the collection at a key. A large one is left to the request's block. */
+function replicateContents(call: Call, key: number): void {
+  const { arena, collections } = call.engine;
+  const { journal } = collections.store;
+  if (!journal.isOn) return;
+  const ref = pinned(call, call.domain, key);
+  journal.out.clear();
+  if (arena.partBytes(ref) <= DESCRIBED_BYTES) collections.describe(ref, journal);
+  else journal.whole();
 }

@@ -111,6 +111,35 @@ describe('@all', () => {
     },
   );
 
+  const LOWER = KEYS.find((key) => slotOfText(key) < 2000) ?? '';
+  const LONG = 'x'.repeat(200_000);
+  const WRITES: Request[] = [
+    ['MSET', LOWER, LONG, UPPER, LONG],
+    ['DEL', LOWER, UPPER],
+    ['UNLINK', LOWER, UPPER],
+  ];
+
+  test.each(WRITES)("a late proxy's %s is replicated in the stream of each key", (...request) => {
+    for (const requests of [[request], [['MULTI'], request, ['EXEC']]]) {
+      const { cluster, proxy } = filled();
+      cluster.cutOff('x1', META_PEERS);
+      split(cluster, { shard: 0 });
+      const endsOn = (role: 'primary' | 'replica'): number[] =>
+        [LOWER, UPPER].map((key) => {
+          const { replication } =
+            cluster.nodes.get(cluster.nodeOf(key, role))?.cluster ?? assert.fail();
+          return replication.held(cluster.shardOf(key).id)?.backlog.end ?? NaN;
+        });
+      const before = endsOn('primary');
+      const reply = ask(cluster, proxy, ...requests).at(-1) ?? '';
+      const isApplied = !/CROSSSLOT|EXECABORT/.test(reply);
+      cluster.run(500);
+      expect(isApplied || requests.length > 1, reply).toBe(true);
+      expect(endsOn('primary').map((end, at) => end > before[at])).toEqual([isApplied, isApplied]);
+      expect(endsOn('replica')).toEqual(endsOn('primary'));
+    }
+  });
+
   test('requests that a node returns to a proxy stay in order across a split', () => {
     for (let seed = 1; seed <= 3; seed++) {
       const cluster = new ScriptedCluster({ seed });
