@@ -96,7 +96,7 @@ Every stop after a write is [reported](durability.md#data-loss-events).
 
 **Other differences.**
 
-- A tenant's scripts can use \`script-memory\` (64 MB), or four times that after a write.
+- A tenant's scripts can use \`script-memory\` (64 MB), or four times that after a write. One \`redis.call\` is limited by \`max-request-size\` and \`max-input\`, like a client's request.
 - Each tenant has its own script cache of 16 MiB. Above 128 MiB for all tenants, the largest cache is dropped, and its clients get \`NOSCRIPT\`.
 - \`AUTH\` and \`HELLO\` are refused in a transaction, which belongs to one tenant and one protocol version.
 - In a cluster, a script can flush a database only in a one-shard tenant.

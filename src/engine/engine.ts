@@ -430,6 +430,8 @@ export class Engine {
       domain.reset();
     } else if (domain.items > 0) {
       this.#removal.takeRecords(domain, new KeyIndex(this.arena, this.hash, this.tables));
+      // A script can flush a few keys thousands of times.
+      this.#removal.reclaim();
     } else {
       domain.reset();
     }

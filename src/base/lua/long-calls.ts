@@ -53,9 +53,14 @@ export class LongCalls {
     for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
       const length = Math.min(PIECE_BYTES, bytes.length - at);
       copyBytes(bytes, at, this.#lua.heap.bytes, address + at, length);
-      this.#lua.charge(length * FRESH_PRICE);
+      this.chargeCopy(length);
       yield;
     }
+  }
+
+  /** Charges for a copy to fresh memory. */
+  chargeCopy(bytes: number): void {
+    this.#lua.charge(Math.min(bytes, 64 * PIECE_BYTES) * FRESH_PRICE);
   }
 
   /** Raises the error of setting a key that is nil or NaN. Its handler may take long. */

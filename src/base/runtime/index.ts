@@ -25,4 +25,10 @@ export { periodically } from './periodically.ts';
 export { probeMachine, type ProbeResult } from './probe.ts';
 export { Queue } from './queue.ts';
 export { SharedOutput } from './shared-output.ts';
-export { giveBytes, POOLED_BYTES_MIN, takeAtLeast, takeBytes } from './spare-bytes.ts';
+export {
+  giveBytes,
+  POOLED_BYTES_MAX,
+  POOLED_BYTES_MIN,
+  takeAtLeast,
+  takeBytes,
+} from './spare-bytes.ts';

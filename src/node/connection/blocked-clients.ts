@@ -55,6 +55,8 @@ export interface Block {
   readonly reason: BlockReason;
   /** Executed again when the client is resumed. Absent: the caller of `block` writes the reply. */
   readonly request?: RequestArguments;
+  /** The memory that the wait takes besides its request. */
+  readonly bytes?: number;
   /** Default: no timeout. */
   readonly timeoutMs?: number;
   /** Default: `Session.expire`. */
@@ -83,6 +85,16 @@ export interface Blocked {
   readonly deadlineMs: number;
   readonly retry: Retry;
   readonly timer: Timer | undefined;
+}
+
+/** An argument's start and end. */
+const ARGUMENT_BYTES = 8;
+
+/** What counts as the client's input: a request that has had no effect yet, and its wait. */
+export function bytesOfBlock({ reason, request, bytes = 0 }: Block): number {
+  if (request === undefined || reason === 'reply') return 0;
+  const { starts, ends, argumentCount } = request;
+  return bytes + ends[argumentCount - 1] - starts[0] + argumentCount * ARGUMENT_BYTES;
 }
 
 interface Client {

@@ -1,5 +1,5 @@
 /**
- * Limits the total memory of client buffers: incomplete requests and unread replies. Above a limit,
+ * Limits the total memory of client buffers: incomplete or waiting requests, and unread replies. Above a limit,
  * the tenant that uses the most loses its largest client first.
  */
 import type { NodeSettings } from '../settings.ts';
@@ -29,6 +29,11 @@ export class ClientMemory {
   get replyBytesMax(): number {
     const { outputBytesMax, unreadBytesMax } = this.#node.settings;
     return Math.min(outputBytesMax, unreadBytesMax);
+  }
+
+  /** The same for a reply that is added to the unread ones now. */
+  get replyBytesLeft(): number {
+    return Math.min(this.replyBytesMax, this.#node.settings.unreadBytesMax - this.unreadBytes);
   }
 
   get isShortOfOutput(): boolean {

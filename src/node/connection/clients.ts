@@ -125,9 +125,14 @@ export class Clients {
       client: session.id,
       bytes: session.inputBytesHeld,
     });
-    this.#out.append(INPUT_FULL_REPLY);
-    session.connection.send(this.#out);
+    session.sendParked();
+    // The error must not be taken for the reply to a request that has had an effect.
+    if (!session.owesReplies) {
+      this.#out.append(INPUT_FULL_REPLY);
+      session.connection.send(this.#out);
+    }
     session.releaseInput();
+    session.dropBlocked();
     session.close();
   }
 

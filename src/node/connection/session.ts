@@ -7,7 +7,9 @@
  */
 import { INCOMPLETE, OVERSIZED, REQUEST, writeError } from '../../base/resp/index.ts';
 import {
+  giveBytes,
   invariant,
+  POOLED_BYTES_MAX,
   type Connection,
   type ConnectionHandler,
   type InputSpace,
@@ -16,7 +18,13 @@ import {
 } from '../../base/runtime/index.ts';
 import type { RequestArguments } from '../request/request.ts';
 import { tooSmallSettingOf } from '../settings.ts';
-import type { Block, Blocked, BlockReason, Retry } from './blocked-clients.ts';
+import {
+  bytesOfBlock,
+  type Block,
+  type Blocked,
+  type BlockReason,
+  type Retry,
+} from './blocked-clients.ts';
 import type { SessionHost } from './session-host.ts';
 import { SessionState } from './session-state.ts';
 import { mayReadAhead } from './stuck-output.ts';
@@ -113,7 +121,7 @@ export class Session extends SessionState implements ConnectionHandler {
     return this.#isDetached;
   }
 
-  /** Bytes of an unfinished command. */
+  /** Bytes of an unfinished or waiting command, and of the client's other state. */
   get inputBytesHeld(): number {
     return this.#inputBytesHeld;
   }
@@ -150,7 +158,10 @@ export class Session extends SessionState implements ConnectionHandler {
 
   /** Applies `CLIENT REPLY OFF` and `SKIP` to the reply that begins at this offset. */
   muteReply(replyStart: number): void {
-    if (this.passReply()) this.#node.out.length = replyStart;
+    if (!this.passReply()) return;
+    this.#node.out.length = replyStart;
+    // The confirmations of a subscription precede later replies.
+    this.writePushes();
   }
 
   /** Discards the queued commands and the watched keys. */
@@ -297,6 +308,16 @@ export class Session extends SessionState implements ConnectionHandler {
     this.#inputBytesHeld = 0;
   }
 
+  /** Frees the waiting request of a client that is closing. A garbage collection may be far off. */
+  dropBlocked(): void {
+    const block = this.#blocked?.block;
+    if (block?.request === undefined || block.reason === 'reply') return;
+    const { buffer, byteLength } = block.request.argumentBytes;
+    this.#unblock();
+    if (byteLength > POOLED_BYTES_MAX && buffer instanceof ArrayBuffer)
+      this.#node.turn.afterReplies(() => giveBytes(new Uint8Array(buffer)));
+  }
+
   /** Reads no further requests until the block ends. Replaces any current block. */
   block(block: Block): void {
     const retry = this.#blocked?.retry ??
@@ -311,6 +332,8 @@ export class Session extends SessionState implements ConnectionHandler {
     this.#unblock();
     this.#blocked = this.#node.blocked.add(this, block, retry);
     this.isLateReplyMuted = wasMuted || this.replyMode === 'off' || this.replyMode === 'skip-this';
+    // A batch counts it at its end.
+    if (!this.isWriting() && !this.closed && bytesOfBlock(block) > 0) this.#countHeld();
   }
 
   /** Reruns the blocked request, if kept, and continues. Ignored if the reason differs. */
@@ -407,6 +430,12 @@ export class Session extends SessionState implements ConnectionHandler {
     return this.#blocked?.block.request !== undefined;
   }
 
+  /** Whether a request has been executed, or is being executed, whose reply is not sent yet. */
+  get owesReplies(): boolean {
+    const reason = this.#blocked?.reason;
+    return this.hasKept() || this.isWriting() || reason === 'steps' || reason === 'reply';
+  }
+
   /** Whether it is waiting for the node, rather than the node for its input. */
   get isWaiting(): boolean {
     return this.#isWaiting();
@@ -429,12 +458,16 @@ export class Session extends SessionState implements ConnectionHandler {
 
   /** Releases the current input chunk, and accounts for the memory that the session holds. */
   #finishInput(): void {
-    const { reader } = this;
-    reader.finish();
-    const { transaction, watched, subscriptions } = this;
+    this.reader.finish();
+    this.#countHeld();
+  }
+
+  #countHeld(): void {
+    const { reader, transaction, watched, subscriptions } = this;
+    const blockedBytes = this.#blocked === undefined ? 0 : bytesOfBlock(this.#blocked.block);
     const keptBytes =
       (transaction?.bytes ?? 0) + (watched?.bytes ?? 0) + (subscriptions?.bytes ?? 0);
-    const heldBytes = reader.bytesAllocated + keptBytes + this.labels.bytes;
+    const heldBytes = reader.bytesAllocated + keptBytes + blockedBytes + this.labels.bytes;
     if (heldBytes === this.#inputBytesHeld) return;
     const { clientMemory } = this.#node;
     clientMemory.inputBytes += heldBytes - this.#inputBytesHeld;

@@ -1,5 +1,5 @@
 /** A client's subscriptions, and their index; see `notifications/pub-sub.ts`. */
-import { compileGlob, type Glob } from '../request/glob.ts';
+import { compiledBytesOf, compileGlob, type Glob } from '../request/glob.ts';
 
 /** A cluster-wide channel, a pattern of such channels, or a shard channel. */
 export type ChannelKind = 'channel' | 'pattern' | 'shardChannel';
@@ -7,7 +7,11 @@ export type ChannelKind = 'channel' | 'pattern' | 'shardChannel';
 export const CHANNEL_KINDS = ['channel', 'pattern', 'shardChannel'] as const;
 
 /** The memory overhead of a subscription. */
-export const SUBSCRIPTION_BYTES = 300;
+const SUBSCRIPTION_BYTES = 300;
+
+/** The approximate memory of a subscription. */
+export const bytesOfSubscription = (kind: ChannelKind, name: string): number =>
+  SUBSCRIPTION_BYTES + name.length + (kind === 'pattern' ? compiledBytesOf(name) : 0);
 
 /** The subscriptions of one client. Names are Latin-1. */
 export interface Subscriptions<Client extends Subscriber<Client>> {

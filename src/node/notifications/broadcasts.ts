@@ -4,13 +4,16 @@
  * that changes very many keys sends them between its slices, since one list would take long to build.
  */
 import type { Session } from '../connection/session.ts';
-import { ITEMS_AT_ONCE } from '../exec/work.ts';
+import { BYTES_AT_ONCE, ITEMS_AT_ONCE } from '../exec/work.ts';
 import type { TrackingMode } from './tracking-mode.ts';
 
 export type SendKeys = (session: Session, keys: readonly Uint8Array[]) => void;
 
 /** By Latin-1 key, the only client that has changed it; undefined if there were several. */
-type Changed = Map<string, Session | undefined>;
+class Changed extends Map<string, Session | undefined> {
+  /** The total size of the keys. */
+  bytes = 0;
+}
 
 export class Broadcasts {
   readonly #send: SendKeys;
@@ -25,9 +28,11 @@ export class Broadcasts {
   }
 
   note(namespace: Session['namespace'], key: string, writer: Session | undefined): void {
-    const changed: Changed = this.#changed.get(namespace) ?? new Map();
+    const changed = this.#changed.get(namespace) ?? new Changed();
     this.#changed.set(namespace, changed);
-    changed.set(key, changed.has(key) && changed.get(key) !== writer ? undefined : writer);
+    const isKnown = changed.has(key);
+    if (!isKnown) changed.bytes += key.length;
+    changed.set(key, isKnown && changed.get(key) !== writer ? undefined : writer);
   }
 
   /** @param isLocked whether a suspended request holds the namespace */
@@ -36,7 +41,8 @@ export class Broadcasts {
     isLocked: (namespace: Session['namespace']) => boolean,
   ): void {
     for (const [namespace, changed] of [...this.#changed]) {
-      if (changed.size <= ITEMS_AT_ONCE && isLocked(namespace)) continue;
+      const isSmall = changed.size <= ITEMS_AT_ONCE && changed.bytes <= BYTES_AT_ONCE;
+      if (isSmall && isLocked(namespace)) continue;
       this.#changed.delete(namespace);
       const byPrefix = new Map<string, Buffer[]>();
       for (const [session, { broadcast, prefixes, noLoop }] of modes) {

@@ -14,7 +14,7 @@ import {
   type Publication,
   Audience,
   CHANNEL_KINDS,
-  SUBSCRIPTION_BYTES,
+  bytesOfSubscription,
   type ChannelKind,
   type Subscriptions,
 } from '../connection/subscriptions.ts';
@@ -22,11 +22,12 @@ import type { HeldMessages } from '../exec/held-messages.ts';
 import type { LongReply } from '../exec/long-reply.ts';
 import type { Read } from '../exec/reading.ts';
 import { Arguments } from '../request/request.ts';
-import { atOnce, ITEMS_AT_ONCE, STEP_ITEMS, type Work } from '../exec/work.ts';
+import { atOnce, ITEMS_AT_ONCE, STEP_BYTES, STEP_ITEMS, type Work } from '../exec/work.ts';
 import { deliveriesOf, receiversOf } from './deliveries.ts';
 import type { Session } from '../connection/session.ts';
 import { prepare, writeChange, type SubscriptionChange } from './subscription-change.ts';
 
+const TOO_MANY = 'ERR the subscriptions need more memory than max-input allows';
 const CLEANED_A_STEP = 1024;
 /** Steps grow with the backlog, so that clients cannot leave faster than they are cleaned up. */
 const CLEANUP_STEPS_MAX = 512;
@@ -41,6 +42,7 @@ interface Leftovers {
 
 export interface PubSubHost extends LongStallHost {
   readonly runtime: Pick<Runtime, 'timers'>;
+  readonly settings: LongStallHost['settings'] & { readonly inputBytesMax: number };
   readonly atomic: { readonly isRunning: boolean; readonly messages: HeldMessages; join(): void };
   readonly suspensions: { allows(session: Session, slot: undefined): boolean };
   /** Disconnects a client that may not keep its subscriptions. */
@@ -83,7 +85,7 @@ export class PubSub {
     this.#cancelChange(session);
     const { subscriptions } = session;
     if (subscriptions?.names[kind].delete(name) !== true) return;
-    subscriptions.bytes -= SUBSCRIPTION_BYTES + name.length;
+    subscriptions.bytes -= bytesOfSubscription(kind, name);
     subscriptions.audience.remove(session, kind, name);
     this.#endIfEmpty(session, subscriptions);
   }
@@ -92,9 +94,11 @@ export class PubSub {
   change(call: Call, kind: ChannelKind, isBegun: boolean): Read | undefined {
     const { session } = call;
     const { cluster, proxyHook, atomic } = this.#node;
+    // A client that has turned replies off gets its confirmations too, as pushes.
+    const isMuted = session.replyMode === 'off' || session.replyMode === 'skip-this';
     // Earlier messages of the same transaction go to the earlier subscriptions.
     if (atomic.isRunning) atOnce(atomic.messages.send());
-    else session.writePushes();
+    else if (!isMuted) session.writePushes();
     const own = session.subscriptions?.names[kind];
     const count = call.count > 1 ? call.count - 1 : (own?.size ?? 0);
     // `CLIENT REPLY` would mute confirmations that are sent in parts.
@@ -103,7 +107,8 @@ export class PubSub {
       proxyHook === undefined &&
       !atomic.isRunning &&
       session.replyMode === 'on';
-    const isLong = mayYield && count > ITEMS_AT_ONCE;
+    const isLarge = call.ends[call.count - 1] - call.starts[0] > STEP_BYTES;
+    const isLong = mayYield && (count > ITEMS_AT_ONCE || isLarge);
     const names = isLong || own === undefined ? new Set<string>() : own;
     const audience = this.#audienceIn(tenantOf(session));
     const change = { session, audience, kind, isBegun, names, changed: [], bytes: 0 };
@@ -116,8 +121,6 @@ export class PubSub {
       };
     }
     announceStall(this.#node, count);
-    // A client that has turned replies off gets its confirmations too.
-    const isMuted = session.replyMode === 'off' || session.replyMode === 'skip-this';
     const out = isMuted ? new OutputBuffer(0) : call.out;
     audience.unsettled++;
     atOnce(prepare(change, call, out));
@@ -139,6 +142,7 @@ export class PubSub {
     this.#changes.set(session, change);
     try {
       for (const _ of prepare(change, request, reply.out)) {
+        if (change.bytes > this.#node.settings.inputBytesMax) reply.failure = TOO_MANY;
         yield;
         if (this.#changes.get(session) !== change) break;
       }

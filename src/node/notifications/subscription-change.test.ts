@@ -114,3 +114,33 @@ describe.each(KINDS)('%s of very many names @all', (subscribe, unsubscribe, publ
     expect(isEmpty()).toBe(true);
   });
 });
+
+describe.each(KINDS)('%s with muted replies', (subscribe, unsubscribe, publish) => {
+  test.each([subscribe, unsubscribe])('%s keeps the earlier pushes of its pipeline', (name) => {
+    const client = new NodeWorld().connect('node');
+    client.ask(['HELLO', '3'], ['CLIENT', 'TRACKING', 'ON'], ['GET', EARLY], [subscribe, EARLY]);
+    client.replies.length = 0;
+    client.ask(
+      ['CLIENT', 'REPLY', 'OFF'],
+      ['SET', EARLY, '1'],
+      [publish, EARLY, 'm'],
+      [name, LATE],
+      [name, LATE],
+      ['CLIENT', 'REPLY', 'ON'],
+    );
+    const kinds = client.replies.map((reply) =>
+      reply.split(',')[0].replace(/^.?message/, 'message'),
+    );
+    expect(kinds).toEqual(['invalidate', 'message', name, name, 'OK']);
+  });
+});
+
+test('very many patterns are refused before they are compiled if they exceed max-input', () => {
+  const world = new NodeWorld();
+  const { settings, pubSub } = world.cacheNode;
+  Object.assign(settings, { inputBytesMax: 4 * 1024 ** 2 });
+  const patterns = NAMES.slice(0, 600).map((name) => name + '[a]'.repeat(300));
+  expect(world.mainClient.ask(['PSUBSCRIBE', ...patterns])).toContain('max-input');
+  expect(pubSub.count('pattern')).toBe(0);
+  expect(world.mainClient.ask(['PSUBSCRIBE', ...patterns.slice(0, 200)])).toContain(':200\r\n');
+});

@@ -14,7 +14,7 @@ import type { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { Arguments } from '../request/request.ts';
 import {
-  SUBSCRIPTION_BYTES,
+  bytesOfSubscription,
   type Audience,
   type ChannelKind,
 } from '../connection/subscriptions.ts';
@@ -25,6 +25,9 @@ const WORDS: Readonly<Record<ChannelKind, readonly [begun: string, ended: string
   pattern: ['psubscribe', 'punsubscribe'],
   shardChannel: ['ssubscribe', 'sunsubscribe'],
 };
+
+/** Compiling a byte of a pattern costs as much as copying this many. */
+const NAME_PRICE = 8;
 
 export interface SubscriptionChange {
   readonly session: Session;
@@ -49,7 +52,7 @@ export function* prepare(change: SubscriptionChange, request: Arguments, out: Ou
   if (!isAll && before !== names) yield* eachName(before, (name) => names.add(name));
   yield* eachName(isAll ? before : namesIn(request), (name) => {
     if (isBegun ? names.size < names.add(name).size : names.delete(name) || isAll) {
-      change.bytes += sign * (SUBSCRIPTION_BYTES + name.length);
+      change.bytes += sign * bytesOfSubscription(kind, name);
       changed.push(name);
     }
     writeChange(out, session, kind, isBegun, name, countBefore + sign * changed.length);
@@ -62,7 +65,8 @@ function* eachName(names: Iterable<string>, visit: (name: string) => unknown): W
   let bytes = 0;
   for (const name of names) {
     visit(name);
-    if ((bytes += Math.max(name.length, STEP_BYTES / STEP_ITEMS)) < STEP_BYTES) continue;
+    if ((bytes += Math.max(NAME_PRICE * name.length, STEP_BYTES / STEP_ITEMS)) < STEP_BYTES)
+      continue;
     bytes = 0;
     yield;
   }

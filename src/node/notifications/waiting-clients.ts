@@ -8,7 +8,7 @@
  *
  * If a key's shard moves to another node, its blocked clients are redirected there.
  *
- * In a cluster, a client with very many keys has them in `awaited-keys.ts`. It joins a key's queue,
+ * A client with very many or long keys has them in `awaited-keys.ts`. It joins a key's queue,
  * at the place of its arrival, only when that key changes, and leaves it after its next attempt.
  * After very many changes at once, a stream reader loses its place, and its request runs again.
  */
@@ -29,7 +29,14 @@ import { AwaitedKeys, type Marks } from './awaited-keys.ts';
 import { countBlockingKeys } from './blocking-keys.ts';
 import type { AtomicExecution } from '../exec/atomic-execution.ts';
 import type { Suspensions } from '../exec/suspensions.ts';
-import { andThen, atOnce, ITEMS_AT_ONCE, type Rest, type Work } from '../exec/work.ts';
+import {
+  andThen,
+  atOnce,
+  isLongRequest,
+  ITEMS_AT_ONCE,
+  type Rest,
+  type Work,
+} from '../exec/work.ts';
 
 const UNBLOCKED = 'UNBLOCKED client unblocked via CLIENT UNBLOCK';
 /** Serving yields after this many attempts, and continues under the lock after this long. */
@@ -37,6 +44,9 @@ const ATTEMPTS_A_STEP = 8;
 const SLICE_US = 2000;
 /** A client with very many keys joins at most this many queues before it is next considered. */
 const JOINS_MAX = 256;
+/** The memory overhead of a key in a queue, and in `AwaitedKeys`. */
+const QUEUED_KEY_BYTES = 400;
+const AWAITED_KEY_BYTES = 32;
 
 /** What a blocked command waits for, and how it completes. */
 export interface Wanted {
@@ -132,7 +142,7 @@ export class WaitingClients {
     const request = wanted.request ?? call.keep();
     const count = wanted.end - wanted.first;
     // A replica does not report its changes here.
-    if (count > ITEMS_AT_ONCE && cluster?.routing.isPrimaryOf(call.slot) === true) {
+    if (count > 1 && isLongRequest(call) && cluster?.routing.isPrimaryOf(call.slot) !== false) {
       return this.#waitForMany(call, wanted, new AwaitedKeys(call.engine.hash, wanted, request));
     }
     announceStall(this.#node, count);
@@ -165,6 +175,7 @@ export class WaitingClients {
     session.block({
       reason: 'key',
       request,
+      bytes: awaited ? awaited.length * AWAITED_KEY_BYTES : bytesOfQueues(names),
       timeoutMs: timeoutMs === 0 ? Infinity : timeoutMs,
       onTimeout: () => session.answer('key', giveUp),
       onUnblock: (isError) =>
@@ -193,9 +204,19 @@ export class WaitingClients {
       waiting.domain = domain;
       waiting.names = waiting.names.map((name) => name.replace(/^\d+/, `${domain.id}`));
       this.#add(waiting);
-      for (const name of waiting.names) this.#ready.add(name);
-      this.hasReady = true;
+      this.#allChanged(waiting);
     }
+  }
+
+  #allChanged(waiting: Waiting): void {
+    if (waiting.awaited !== undefined) {
+      waiting.awaited.marks.fill(1);
+      waiting.changes = Math.max(waiting.changes, JOINS_MAX + 1);
+      // This is no key's name.
+      this.#join(waiting, `${waiting.domain.id}`);
+    }
+    for (const name of waiting.names) this.#ready.add(name);
+    this.hasReady = true;
   }
 
   /**
@@ -240,9 +261,7 @@ export class WaitingClients {
   /** Marks the keys of a flushed domain as ready for clients that deletions wake. */
   flushed(domain: Domain): void {
     for (const waiting of this.#bySession.values()) {
-      if (waiting.domain !== domain || waiting.wakesOnRemoval !== true) continue;
-      for (const name of waiting.names) this.#ready.add(name);
-      this.hasReady = true;
+      if (waiting.domain === domain && waiting.wakesOnRemoval === true) this.#allChanged(waiting);
     }
   }
 
@@ -402,6 +421,9 @@ function isTaken(call: Call, { take, awaited }: Waiting): boolean {
     return true;
   }
 }
+
+const bytesOfQueues = (names: readonly string[]): number =>
+  names.reduce((sum, { length }) => sum + QUEUED_KEY_BYTES + length, 0);
 
 function nameOf(domain: Domain, bytes: Uint8Array, start: number, end: number): string {
   return `${domain.id}:${latin1(bytes, start, end)}`;

@@ -37,7 +37,6 @@ export type Glob = string;
 const ESCAPED = 256;
 const SET = 512;
 const SET_CODES = 256 / 16;
-const CODES_A_CALL = 4096;
 
 export function globMatcher(pattern: Uint8Array, options: GlobOptions = {}): GlobMatcher {
   const isStar = pattern.length === 1 && pattern[0] === STAR;
@@ -148,91 +147,90 @@ function findAtOnce(
   return -1;
 }
 
+/** Holds the codes of most patterns while they are compiled. */
+const scratch = Buffer.alloc(16 * 1024);
+
 export function compileGlob(pattern: Uint8Array, foldsCase = false): Glob {
-  const codes: number[] = [];
-  let at = 0;
+  const sets = foldsCase
+    ? pattern.length
+    : pattern.reduce((sum, byte) => sum + Number(byte === OPEN), 0);
+  const bytesMax = 2 * (pattern.length + sets * SET_CODES);
+  const codes = bytesMax <= scratch.length ? scratch : Buffer.allocUnsafeSlow(bytesMax);
+  let [at, end] = [0, 0];
   while (at < pattern.length) {
     const byte = pattern[at];
     if (byte === STAR) {
-      codes.push(STAR);
+      end = codes.writeUInt16LE(STAR, end);
       while (at < pattern.length && pattern[at] === STAR) at++;
     } else if (byte === QUESTION) {
-      codes.push(QUESTION);
+      end = codes.writeUInt16LE(QUESTION, end);
       at++;
     } else if (byte === OPEN) {
-      const members = new Uint8Array(256);
-      at = readSet(pattern, at + 1, members, foldsCase);
-      addSet(codes, members);
+      at = readSet(pattern, at + 1, foldsCase);
+      end = writeSet(codes, end);
     } else {
       if (byte === BACKSLASH && at + 1 < pattern.length) at++;
-      if (foldsCase) addSet(codes, bothCases(pattern[at]));
-      else if (pattern[at] === STAR || pattern[at] === QUESTION) codes.push(ESCAPED + pattern[at]);
-      else codes.push(pattern[at]);
-      at++;
+      const literal = pattern[at++];
+      const isSpecial = literal === STAR || literal === QUESTION;
+      if (foldsCase) add(literal, true);
+      end = foldsCase
+        ? writeSet(codes, end)
+        : codes.writeUInt16LE(isSpecial ? ESCAPED + literal : literal, end);
     }
   }
-  let glob = '';
-  for (let from = 0; from < codes.length; from += CODES_A_CALL) {
-    glob += String.fromCharCode(...codes.slice(from, from + CODES_A_CALL));
-  }
-  return glob;
+  return codes.toString('utf16le', 0, end);
 }
 
-function addSet(codes: number[], members: Uint8Array): void {
-  codes.push(SET);
-  for (let from = 0; from < 256; from += 16) {
-    let bits = 0;
-    for (let bit = 0; bit < 16; bit++) bits |= members[from + bit] << bit;
-    codes.push(bits);
-  }
+/** An upper bound on the memory of a compiled pattern besides its own text, which is Latin-1. */
+export function compiledBytesOf(pattern: string): number {
+  if (!/[[\\]|\*\*/.test(pattern)) return 0;
+  let codes = pattern.length;
+  for (let at = 0; at < pattern.length; at++)
+    if (pattern.charCodeAt(at) === OPEN) codes += SET_CODES;
+  return 2 * codes;
 }
 
-/** Reads a set whose `[` is before `from`; returns the position after it. */
-function readSet(
-  pattern: Uint8Array,
-  from: number,
-  members: Uint8Array,
-  foldsCase: boolean,
-): number {
+/** The set that is being compiled: a bit for each byte. */
+const members = new Uint16Array(SET_CODES);
+
+function add(byte: number, foldsCase: boolean): void {
+  members[byte >> 4] |= 1 << (byte & 15);
+  const isLetter = (byte | 0x20) >= 0x61 && (byte | 0x20) <= 0x7a;
+  if (foldsCase && isLetter) members[(byte ^ 0x20) >> 4] |= 1 << (byte & 15);
+}
+
+/** Moves `members` to the codes, and returns their new end. */
+function writeSet(codes: Buffer, start: number): number {
+  let end = codes.writeUInt16LE(SET, start);
+  for (let at = 0; at < SET_CODES; at++) {
+    end = codes.writeUInt16LE(members[at], end);
+    members[at] = 0;
+  }
+  return end;
+}
+
+/** Reads a set whose `[` is before `from` into `members`; returns the position after it. */
+function readSet(pattern: Uint8Array, from: number, foldsCase: boolean): number {
   const { length } = pattern;
   const isNegated = from < length && pattern[from] === CARET;
   let at = isNegated ? from + 1 : from;
   while (at < length && pattern[at] !== CLOSE) {
     if (pattern[at] === BACKSLASH && at + 1 < length) {
-      members[pattern[at + 1]] = 1;
+      add(pattern[at + 1], foldsCase);
       at += 2;
     } else if (at + 2 < length && pattern[at + 1] === DASH) {
-      addRange(members, pattern[at], pattern[at + 2]);
+      const [one, other] = [signed(pattern[at]), signed(pattern[at + 2])];
+      const last = Math.max(one, other);
+      for (let value = Math.min(one, other); value <= last; value++) add(value & 0xff, foldsCase);
       at += 3;
     } else {
-      members[pattern[at++]] = 1;
+      add(pattern[at++], foldsCase);
     }
   }
-  if (foldsCase) foldCase(members);
-  if (isNegated) for (let byte = 0; byte < 256; byte++) members[byte] ^= 1;
+  if (isNegated) for (let code = 0; code < SET_CODES; code++) members[code] ^= 0xffff;
   return at + 1;
-}
-
-function addRange(members: Uint8Array, one: number, other: number): void {
-  const first = Math.min(signed(one), signed(other));
-  const last = Math.max(signed(one), signed(other));
-  for (let value = first; value <= last; value++) members[value & 0xff] = 1;
 }
 
 function signed(byte: number): number {
   return (byte << 24) >> 24;
-}
-
-function bothCases(byte: number): Uint8Array {
-  const members = new Uint8Array(256);
-  members[byte] = 1;
-  foldCase(members);
-  return members;
-}
-
-function foldCase(members: Uint8Array): void {
-  for (let lower = 0x61; lower <= 0x7a; lower++) {
-    const upper = lower ^ 0x20;
-    members[lower] = members[upper] = members[lower] | members[upper];
-  }
 }

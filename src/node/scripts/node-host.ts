@@ -47,7 +47,10 @@ export class ScriptEnded extends Error {}
 
 export interface ScriptsHost {
   readonly runtime: Pick<Runtime, 'clock' | 'log' | 'processor' | 'timers'>;
-  readonly settings: Pick<NodeSettings, 'scriptBytesMax' | 'scriptMsMax'>;
+  readonly settings: Pick<
+    NodeSettings,
+    'scriptBytesMax' | 'scriptMsMax' | 'requestBytesMax' | 'inputBytesMax'
+  >;
   readonly table: Pick<CommandTable, 'byName' | 'find'>;
   readonly scripts: { isRunning: boolean };
   readonly atomic: AtomicExecution;
@@ -114,6 +117,11 @@ export class NodeHost implements ScriptHost {
     const { settings, atomic } = this.#node;
     const factor = this.#isTimed && atomic.budget.hasWritten ? MEMORY_AFTER_WRITE : 1;
     return Math.min(MACHINE_BYTES_MAX, settings.scriptBytesMax * factor);
+  }
+
+  get requestBytesMax(): number {
+    const { requestBytesMax, inputBytesMax } = this.#node.settings;
+    return Math.min(requestBytesMax, inputBytesMax);
   }
 
   /** Starts a script's time budget. In a transaction it shares the transaction's. */

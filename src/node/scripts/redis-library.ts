@@ -4,11 +4,14 @@ import { LUA_TYPE, type LuaLibrary, type LuaMachine } from '../../base/lua/index
 import { REDIS_VERSION } from '../version.ts';
 import { ReplyToLua } from './reply-to-lua.ts';
 import type { ScriptRequest } from './script-request.ts';
+import { BYTES_AT_ONCE } from '../exec/work.ts';
 
 /** What the libraries need from the node. */
 export interface ScriptHost {
   /** The next request. Fill it in before calling `command`. */
   readonly request: ScriptRequest;
+  /** The largest request that a client could send. */
+  readonly requestBytesMax: number;
   /**
    * Executes `request`. The reply is valid until the next call. Undefined: the command was suspended,
    * and the script must be too. Once it is resumed, `lateReply` has the reply.
@@ -67,7 +70,26 @@ export function redisLibrary(lua: LuaMachine, host: ScriptHost): LuaLibrary {
   const run = (count: number, next: (isError: boolean) => number): number => {
     if (count === 0)
       return next(refuse('ERR Please specify at least one argument for this redis lib call'));
-    if (!request.take(lua, count)) return next(refuse(NOT_TEXT));
+    const bytes = request.measure(lua, count);
+    if (!(bytes <= BYTES_AT_ONCE)) return withLongRequest(count, bytes, next);
+    request.take(lua, count);
+    return execute(next);
+  };
+  const problemOf = (bytes: number): string | undefined => {
+    if (Number.isNaN(bytes)) return NOT_TEXT;
+    if (bytes <= Math.max(BYTES_AT_ONCE, host.requestBytesMax)) return undefined;
+    return `ERR request of ${bytes} bytes exceeds the limit of ${host.requestBytesMax} bytes (max-request-size, max-input)`;
+  };
+  const withLongRequest = (
+    count: number,
+    bytes: number,
+    next: (isError: boolean) => number,
+  ): number => {
+    const problem = problemOf(bytes);
+    if (problem !== undefined) return next(refuse(problem));
+    return lua.calls.stepsThen(request.takeInSteps(lua, count, bytes), () => execute(next));
+  };
+  const execute = (next: (isError: boolean) => number): number => {
     const bytes = host.command();
     return bytes === undefined ? awaitReply(next) : reply.push(bytes, next);
   };
@@ -149,11 +171,15 @@ export function redisLibrary(lua: LuaMachine, host: ScriptHost): LuaLibrary {
     },
     acl_check_cmd: (count) => {
       if (count === 0) raise('ERR Please specify at least one argument for this redis lib call');
-      if (!request.take(lua, count)) raise(NOT_TEXT);
-      const mayRun = host.mayRun();
-      if (mayRun === undefined) raise('ERR Invalid command passed to redis.acl_check_cmd()');
-      lua.pushBoolean(mayRun === true);
-      return 1;
+      const bytes = request.measure(lua, count);
+      const problem = problemOf(bytes);
+      if (problem !== undefined) raise(problem);
+      return lua.calls.stepsThen(request.takeInSteps(lua, count, bytes), () => {
+        const mayRun = host.mayRun();
+        if (mayRun === undefined) raise('ERR Invalid command passed to redis.acl_check_cmd()');
+        lua.pushBoolean(mayRun === true);
+        return 1;
+      });
     },
     set_repl: (count) => {
       if (count !== 1) raise('ERR redis.set_repl() requires one argument.');

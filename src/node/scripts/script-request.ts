@@ -1,5 +1,11 @@
 /** A command built by a script. One instance is reused for all calls. */
-import { LUA_TYPE, NUMBER_BYTES_MAX, putInteger, type LuaMachine } from '../../base/lua/index.ts';
+import {
+  LUA_TYPE,
+  NUMBER_BYTES_MAX,
+  putInteger,
+  type HostSteps,
+  type LuaMachine,
+} from '../../base/lua/index.ts';
 import { doubleText } from '../../base/resp/index.ts';
 import { invariant, OutputBuffer } from '../../base/runtime/index.ts';
 import type { Command } from '../exec/command.ts';
@@ -29,33 +35,58 @@ export class ScriptRequest implements QueuedRequest {
     this.#command = command;
   }
 
-  /** Copies the arguments from the Lua stack. False if one is neither a string nor a number. */
-  take(lua: LuaMachine, count: number): boolean {
+  /** An upper bound on the size of the arguments on the Lua stack. NaN if one is not text. */
+  measure(lua: LuaMachine, count: number): number {
+    const { heap } = lua;
+    let bytes = 0;
+    for (let index = 1; index <= count; index++) {
+      const slot = lua.slotOf(index);
+      const type = heap.typeAt(slot);
+      if (type === LUA_TYPE.string) bytes += heap.lengthOf(heap.objectAt(slot));
+      else bytes += type === LUA_TYPE.number ? NUMBER_BYTES_MAX : NaN;
+    }
+    return bytes;
+  }
+
+  /** Copies the arguments from the Lua stack, after `measure`. */
+  take(lua: LuaMachine, count: number): void {
+    this.#begin(count);
+    for (let index = 0; index < count; index++) this.#add(lua, index);
+  }
+
+  /** The same for megabytes. A script can pass one long string thousands of times. */
+  *takeInSteps(lua: LuaMachine, count: number, bytes: number): HostSteps {
+    this.#begin(count);
+    this.#out.reserve(bytes);
+    for (let index = 0; index < count; index++) {
+      this.#add(lua, index);
+      lua.long.chargeCopy(this.ends[index] - this.starts[index]);
+      yield;
+    }
+  }
+
+  #begin(count: number): void {
     if (count > this.starts.length) {
       this.starts = new Int32Array(count * 2);
       this.ends = new Int32Array(count * 2);
     }
-    const { heap } = lua;
-    const { starts, ends } = this;
-    const out = this.#out;
-    out.length = 0;
+    this.#out.length = 0;
     this.argumentCount = count;
-    for (let index = 0; index < count; index++) {
-      const slot = lua.slotOf(index + 1);
-      const type = heap.typeAt(slot);
-      starts[index] = out.length;
-      if (type === LUA_TYPE.string) {
-        const string = heap.objectAt(slot);
-        const start = heap.startOf(string);
-        out.append(heap.bytes, start, start + heap.lengthOf(string));
-      } else if (type === LUA_TYPE.number) {
-        this.#addNumber(heap.numberAt(slot));
-      } else {
-        return false;
-      }
-      ends[index] = out.length;
+  }
+
+  #add(lua: LuaMachine, index: number): void {
+    const { heap } = lua;
+    const out = this.#out;
+    const slot = lua.slotOf(index + 1);
+    this.starts[index] = out.length;
+    if (heap.typeAt(slot) === LUA_TYPE.string) {
+      const string = heap.objectAt(slot);
+      const start = heap.startOf(string);
+      out.append(heap.bytes, start, start + heap.lengthOf(string));
+    } else {
+      this.#addNumber(heap.numberAt(slot));
     }
-    return true;
+    this.ends[index] = out.length;
   }
 
   /** Formats -0 as 0. */

@@ -85,7 +85,8 @@ function* read(call: Call, node: NodeParts, options: ReadOptions, attempt: Attem
   const mayNotFit = exceedsBatch || bytesMax > replyBytesMax;
   const replyBytes = mayNotFit ? yield* replyBytesOf(call, options, wanted, replyBytesMax) : 0;
   const fitsAll = (): boolean =>
-    replyBytes <= replyBytesMax &&
+    // A client that is disconnected for its reply loses the entries.
+    replyBytes + call.out.length <= node.clientMemory.replyBytesLeft &&
     call.engine.hasMemoryFor(call.domain, bytesOfRows(call, options, rows));
   if (exceedsBatch && !fitsAll())
     return yield* read(call, node, { ...options, count: batch }, attempt);
