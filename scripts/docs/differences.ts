@@ -52,6 +52,7 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - Before \`AUTH\`, a request can have 10 arguments of 16 KiB each, as in Redis.
 - Elements with equal weights in \`SORT BY … ALPHA\`, or equal distances in a geospatial search, can be in a different order than in Redis.
 - A client can track at most 1,024 prefixes.
+- A pattern of \`KEYS\`, \`SCAN\` and similar commands is limited to 2 MiB. Each \`[\` counts as 17 bytes, and so does every byte where case is ignored.
 - A command whose reply would exceed \`max-output\` or \`max-unread\` returns an error and changes nothing.
 - A command that needs more [working memory](production.md#memory) than the node has returns \`-OOM\` and changes nothing.
 - \`MONITOR\` truncates arguments at 16 KiB.
@@ -96,7 +97,7 @@ Every stop after a write is [reported](durability.md#data-loss-events).
 
 **Other differences.**
 
-- A tenant's scripts can use \`script-memory\` (64 MB), or four times that after a write. One \`redis.call\` is limited by \`max-request-size\` and \`max-input\`, like a client's request.
+- A tenant's scripts can use \`script-memory\` (64 MB), or four times that after a write. The arguments of one \`redis.call\` are limited to that much too, or to \`max-input\` if it is larger.
 - Each tenant has its own script cache of 16 MiB. Above 128 MiB for all tenants, the largest cache is dropped, and its clients get \`NOSCRIPT\`.
 - \`AUTH\` and \`HELLO\` are refused in a transaction, which belongs to one tenant and one protocol version.
 - In a cluster, a script can flush a database only in a one-shard tenant.

@@ -14,7 +14,7 @@ import { payloadOf } from './memory-report.ts';
 import { placeBytesOf, valueLengthOf } from './record-sizes.ts';
 import { leaveKeyGap } from './rename.ts';
 import type { Allocator } from './allocator.ts';
-import { awaitsPrimary } from './string-records.ts';
+import { isReplicatedInParts } from './string-records.ts';
 import { inherit } from './successor.ts';
 import { timedFields } from './timed-root.ts';
 
@@ -35,6 +35,7 @@ export class RecordKeeper {
   readonly #arena: Arena;
   readonly #budget: MemoryBudget;
   readonly #onRemoval: RemovalListener | undefined;
+  readonly #isFollowed: EngineOptions['isFollowed'];
   readonly #records: RecordObserver | undefined;
 
   constructor(host: KeeperHost, budget: MemoryBudget, options: EngineOptions) {
@@ -42,6 +43,7 @@ export class RecordKeeper {
     this.#arena = host.arena;
     this.#budget = budget;
     this.#onRemoval = options.onRemoval;
+    this.#isFollowed = options.isFollowed;
     this.#records = options.records;
   }
 
@@ -120,7 +122,7 @@ export class RecordKeeper {
   }
 
   expire(domain: Domain, ref: number, isToWrite = false): void {
-    if (!isToWrite && awaitsPrimary(this.#arena, ref)) return;
+    if (!isToWrite && this.#awaitsPrimary(domain, ref)) return;
     if (domain.isRemainder) {
       this.remove(domain, ref);
       return;
@@ -133,6 +135,19 @@ export class RecordKeeper {
       domain.expiredFields += timedFields(arena, ref);
       this.removeAndNotify(domain, ref, 'emptied');
     }
+  }
+
+  /** Just after a switchover, the former primary has not marked its records as copies yet. */
+  #awaitsPrimary(domain: Domain, ref: number): boolean {
+    const arena = this.#arena;
+    if (!isReplicatedInParts(arena, ref)) return false;
+    if (arena.isCopy(ref) || domain.isRemainder) return arena.isCopy(ref);
+    if (
+      this.#isFollowed?.(domain, arena.octets(ref), arena.keyStart(ref), arena.keyLength(ref)) ===
+      true
+    )
+      domain.policy.disown?.(ref);
+    return arena.isCopy(ref);
   }
 
   removeAndNotify(domain: Domain, ref: number, reason: RemovalReason): void {

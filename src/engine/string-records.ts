@@ -31,7 +31,5 @@ export function fitsInPlace(arena: Arena, ref: number, valueLength: number): boo
  * Whether an expired replica record is kept, hidden, until its primary deletes it. The primary may
  * have just extended the TTL, and its later patches need the rest of the value.
  */
-export function awaitsPrimary(arena: Arena, ref: number): boolean {
-  if (!arena.isCopy(ref)) return false;
-  return arena.isCollection(ref) || arena.valueLength(ref) >= PATCHED_BYTES_MIN;
-}
+export const isReplicatedInParts = (arena: Arena, ref: number): boolean =>
+  arena.isCollection(ref) || arena.valueLength(ref) >= PATCHED_BYTES_MIN;

@@ -269,7 +269,7 @@ export const nodeSettings = {
   'max-input': limit(
     LIVE_SETTINGS['max-input'],
     NODE_SETTINGS.inputBytesMax,
-    "Maximum total size of all clients' input buffers. Above it, clients with large buffers are disconnected.",
+    "Maximum total size of all clients' incomplete and waiting requests. Above it, clients with large ones are disconnected.",
   ),
   'max-clients': limit(
     LIVE_SETTINGS['max-clients'],

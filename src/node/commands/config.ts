@@ -3,7 +3,7 @@ import { writeBulkText, writeMapHeader } from '../../base/resp/index.ts';
 import { isOperator } from '../admission/rights.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
-import { globMatcher } from '../request/glob.ts';
+import { matcherOf } from './options/pattern.ts';
 import type { NodeSettings } from '../settings.ts';
 import { PARAMETERS, redisPolicyName, type Parameter } from '../parameters.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
@@ -24,7 +24,7 @@ function get(call: Call, node: NodeParts): void {
   for (let i = 2; i < call.count; i++) {
     const pattern = call.text(i);
     const isPattern = /[*?[]/.test(pattern);
-    const matches = globMatcher(call.copy(i), { ignoreCase: true });
+    const matches = matcherOf(call.copy(i), { ignoreCase: true });
     for (const { name } of PARAMETERS) {
       if (tenant !== undefined && !FOR_TENANTS.has(name)) continue;
       if (isPattern ? matches(Buffer.from(name)) : name === pattern.toLowerCase()) {

@@ -18,7 +18,7 @@ import {
 } from '../../base/resp/index.ts';
 import type { OutputBuffer } from '../../base/runtime/index.ts';
 import { latin1, type Call } from '../exec/call.ts';
-import { globMatcher } from '../request/glob.ts';
+import { matcherOf } from './options/pattern.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import {
   adding,
@@ -160,7 +160,7 @@ function list(call: Call, node: NodeParts): void {
       pattern = call.copy(index);
     }
   }
-  const matches = pattern && globMatcher(pattern, { ignoreCase: true });
+  const matches = pattern && matcherOf(pattern, { ignoreCase: true });
   const libraries = node.functions
     .librariesOf(tenantOf(call.session))
     .filter(({ name }) => matches?.(Buffer.from(name)) ?? true);

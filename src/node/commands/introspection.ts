@@ -14,7 +14,7 @@ import type { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
 import type { Command, KeyPositions } from '../exec/command.ts';
 import { categoriesOf, flagsOf, shownKeyRange } from '../exec/command-description.ts';
-import { globMatcher } from '../request/glob.ts';
+import { matcherOf } from './options/pattern.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { parseSyntax, type SyntaxArgument } from './algorithms/syntax.ts';
 import { container, subcommandsWith } from './container.ts';
@@ -237,7 +237,7 @@ function filtered(call: Call, commands: readonly Command[]): string[] | undefine
     return names((command) => categoriesOf(command.spec).includes(category));
   }
   if (call.is(3, 'pattern')) {
-    const matches = globMatcher(call.copy(4), { ignoreCase: true });
+    const matches = matcherOf(call.copy(4), { ignoreCase: true });
     return names((command) => matches(Buffer.from(command.fullName)));
   }
   call.fail('ERR syntax error');

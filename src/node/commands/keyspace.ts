@@ -3,7 +3,8 @@ import { SLOT_COUNT } from '../../model/index.ts';
 import { writeArrayHeader, writeBulk, writeBulkText } from '../../base/resp/index.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
-import { globMatcher, type GlobMatcher } from '../request/glob.ts';
+import type { GlobMatcher } from '../request/glob.ts';
+import { matcherOf } from './options/pattern.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { slotIn } from '../slots.ts';
 import { STEP_BYTES, STEP_ITEMS, type Rest, type Work } from '../exec/work.ts';
@@ -87,7 +88,7 @@ export function replyKeysIn(
 }
 
 function keys(call: Call, node: NodeParts): Rest {
-  const matches = globMatcher(call.copy(1));
+  const matches = matcherOf(call.copy(1));
   const isShown = shownOnly(call, node);
   const accepts: KeyFilter =
     isShown === undefined
@@ -146,7 +147,7 @@ export function parseScanOptions(call: Call, { takesSlot = false } = {}): ScanOp
         return undefined;
       }
     } else if (hasValue && call.is(i, 'match')) {
-      options.matches = globMatcher(call.copy(i + 1));
+      options.matches = matcherOf(call.copy(i + 1));
     } else if (hasValue && call.is(i, 'type')) {
       options.type = call.word(i + 1);
     } else if (hasValue && takesSlot && call.is(i, 'epoch') && call.session.origin.routesItself) {

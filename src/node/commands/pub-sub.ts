@@ -2,7 +2,7 @@
 import { writeArrayHeader, writeBulk, writeInteger } from '../../base/resp/index.ts';
 import { announceStall } from '../exec/stalls.ts';
 import type { Call } from '../exec/call.ts';
-import { globMatcher } from '../request/glob.ts';
+import { matcherOf } from './options/pattern.ts';
 import type { Session } from '../connection/session.ts';
 import type { ChannelKind } from '../connection/subscriptions.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
@@ -41,7 +41,7 @@ function channels(call: Call, node: NodeParts, kind: ChannelKind): void {
     call.failSubcommand();
     return;
   }
-  const matches = call.count === 3 ? globMatcher(call.copy(2), { isOfChannels: true }) : () => true;
+  const matches = call.count === 3 ? matcherOf(call.copy(2), { isOfChannels: true }) : () => true;
   const audience = node.pubSub.audienceOf(call.session);
   announceStall(node, audience?.entries[kind].size ?? 0);
   const names = (audience?.names(kind) ?? [])

@@ -66,6 +66,48 @@ test.each(Object.entries(WAITS))(
   },
 );
 
+test('small waiting requests are limited too, and cost no other client its connection', () => {
+  const { world, node, ask } = begin();
+  const bystander = world.connect('node', ['CLIENT', 'PAUSE', '60000', 'WRITE']);
+  world.run(10);
+  for (let count = 0; count < 100; count++)
+    world.connect('node', ['SET', 'key', 'x'.repeat(50_000)]);
+  world.run(50);
+  expect(node.clientMemory.inputBytes).toBeLessThanOrEqual(4 * MIB);
+  bystander.replies.length = 0;
+  expect(ask(bystander, ['EXISTS', 'key'])).toBe('0');
+});
+
+test.each([0, 7000])(
+  'a served client gets its element when input is short, with %i watches',
+  (count) => {
+    const { world, ask } = begin();
+    const worker = world.connect('node');
+    ask(worker, ['WATCH', 'key', ...names(count)]);
+    worker.send(['BLPOP', 'jobs', ...names(count > 0 ? 1 : 4000), '0']);
+    for (const name of 'abc') world.connect('node', ['BLPOP', ...names(1900, name), '0']);
+    world.run(50);
+    ask(undefined, ['RPUSH', 'jobs', 'job'], ['WATCH', ...names(3000)]);
+    world.run(50);
+    expect(worker.replies[0]).toBe('jobs,job');
+  },
+);
+
+test.each([
+  ['KEYS'],
+  ['SCAN', '0', 'MATCH'],
+  ['SSCAN', 'set', '0', 'MATCH'],
+  ['CONFIG', 'GET'],
+  ['PUBSUB', 'CHANNELS'],
+  ['COMMAND', 'LIST', 'FILTERBY', 'PATTERN'],
+  ['FUNCTION', 'LIST', 'LIBRARYNAME'],
+])('the pattern of %s is limited in its compiled form', (...words) => {
+  const { ask } = begin();
+  ask(undefined, ['SADD', 'set', 'a']);
+  expect(ask(undefined, [...words, '[]'.repeat(300_000)])).toMatch(/^ERR the pattern is too long/);
+  expect(ask(undefined, [...words, '[a]'.repeat(22_000)])).not.toMatch(/^ERR/);
+});
+
 test('a request stops counting when its wait ends', () => {
   const { world, node, ask } = begin();
   const client = world.connect('node', ['BLPOP', ...names(18_000), '0']);
@@ -130,13 +172,13 @@ test.each([
   "redis.call('RPUSH', 'list', 7, unpack(t))",
   "redis.acl_check_cmd('RPUSH', 'list', unpack(t)) and 7",
 ])('the arguments of %s are limited like a request', (call) => {
-  const { ask } = begin({ inputBytesMax: 8 * MIB });
-  expect(ask(undefined, repeating(9, call))).toContain('exceeds the limit of 8388608 bytes');
+  const { ask } = begin({ scriptBytesMax: 16 * MIB });
+  expect(ask(undefined, repeating(68, call))).toContain('exceeds the limit of 67108864 bytes');
   expect(ask(undefined, repeating(6, call))).toBe('7');
 });
 
 test('long arguments of a script arrive whole', () => {
-  const { ask } = begin({ inputBytesMax: 8 * MIB });
+  const { ask } = begin();
   ask(undefined, repeating(6, "redis.call('RPUSH', 'list', 0.5, unpack(t))"));
   expect(
     ask(undefined, ['LRANGE', 'list', '0', '-1']) === `0.5${`,${'x'.repeat(1e6)}`.repeat(6)}`,

@@ -133,7 +133,9 @@ export class Clients {
     }
     session.releaseInput();
     session.dropBlocked();
-    session.close();
+    // It may have taken an element.
+    if (session.blocked?.reason === 'reply') session.closeAfterReply();
+    else session.close();
   }
 
   /** Closes the connection of a client whose input has caused an exception. */

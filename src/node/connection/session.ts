@@ -333,7 +333,7 @@ export class Session extends SessionState implements ConnectionHandler {
     this.#blocked = this.#node.blocked.add(this, block, retry);
     this.isLateReplyMuted = wasMuted || this.replyMode === 'off' || this.replyMode === 'skip-this';
     // A batch counts it at its end.
-    if (!this.isWriting() && !this.closed && bytesOfBlock(block) > 0) this.#countHeld();
+    if (!this.isWriting() && !this.closed && !this.#isClosing) this.#countHeld();
   }
 
   /** Reruns the blocked request, if kept, and continues. Ignored if the reason differs. */
@@ -432,8 +432,9 @@ export class Session extends SessionState implements ConnectionHandler {
 
   /** Whether a request has been executed, or is being executed, whose reply is not sent yet. */
   get owesReplies(): boolean {
-    const reason = this.#blocked?.reason;
-    return this.hasKept() || this.isWriting() || reason === 'steps' || reason === 'reply';
+    const block = this.#blocked?.block;
+    const isUnexecuted = block === undefined || bytesOfBlock(block) > 0;
+    return this.hasKept() || this.isWriting() || !isUnexecuted;
   }
 
   /** Whether it is waiting for the node, rather than the node for its input. */
@@ -469,10 +470,11 @@ export class Session extends SessionState implements ConnectionHandler {
       (transaction?.bytes ?? 0) + (watched?.bytes ?? 0) + (subscriptions?.bytes ?? 0);
     const heldBytes = reader.bytesAllocated + keptBytes + blockedBytes + this.labels.bytes;
     if (heldBytes === this.#inputBytesHeld) return;
+    const hasGrown = heldBytes > this.#inputBytesHeld;
     const { clientMemory } = this.#node;
     clientMemory.inputBytes += heldBytes - this.#inputBytesHeld;
     this.#inputBytesHeld = heldBytes;
-    if (heldBytes > INPUT_BYTES_FREE) clientMemory.checkInput();
+    if (hasGrown && (heldBytes > INPUT_BYTES_FREE || blockedBytes > 0)) clientMemory.checkInput();
   }
 
   /** An exception ends this connection, and nothing else. */

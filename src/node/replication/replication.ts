@@ -485,6 +485,11 @@ export class Replication {
     return held?.role === 'primary' && !held.isFrozen;
   }
 
+  /** Whether this node follows the key's primary. */
+  isFollowed(domain: Domain, octets: Uint8Array, start: number, end: number): boolean {
+    return (this.#bySlot[slotIn(domain, octets, start, end)]?.role ?? 'primary') !== 'primary';
+  }
+
   /** Ends the loading of a primary's saved records, and keeps or removes them. */
   endLoad(held: HeldShard, isKept: boolean): void {
     invariant(held.role === 'primary', 'saved records were loaded into a replica');

@@ -150,11 +150,16 @@ function findAtOnce(
 /** Holds the codes of most patterns while they are compiled. */
 const scratch = Buffer.alloc(16 * 1024);
 
-export function compileGlob(pattern: Uint8Array, foldsCase = false): Glob {
+/** An upper bound on the size of a compiled pattern. */
+export function compiledBytesMax(pattern: Uint8Array, foldsCase = false): number {
   const sets = foldsCase
     ? pattern.length
     : pattern.reduce((sum, byte) => sum + Number(byte === OPEN), 0);
-  const bytesMax = 2 * (pattern.length + sets * SET_CODES);
+  return 2 * (pattern.length + sets * SET_CODES);
+}
+
+export function compileGlob(pattern: Uint8Array, foldsCase = false): Glob {
+  const bytesMax = compiledBytesMax(pattern, foldsCase);
   const codes = bytesMax <= scratch.length ? scratch : Buffer.allocUnsafeSlow(bytesMax);
   let [at, end] = [0, 0];
   while (at < pattern.length) {

@@ -47,10 +47,7 @@ export class ScriptEnded extends Error {}
 
 export interface ScriptsHost {
   readonly runtime: Pick<Runtime, 'clock' | 'log' | 'processor' | 'timers'>;
-  readonly settings: Pick<
-    NodeSettings,
-    'scriptBytesMax' | 'scriptMsMax' | 'requestBytesMax' | 'inputBytesMax'
-  >;
+  readonly settings: Pick<NodeSettings, 'scriptBytesMax' | 'scriptMsMax' | 'inputBytesMax'>;
   readonly table: Pick<CommandTable, 'byName' | 'find'>;
   readonly scripts: { isRunning: boolean };
   readonly atomic: AtomicExecution;
@@ -120,8 +117,8 @@ export class NodeHost implements ScriptHost {
   }
 
   get requestBytesMax(): number {
-    const { requestBytesMax, inputBytesMax } = this.#node.settings;
-    return Math.min(requestBytesMax, inputBytesMax);
+    const { scriptBytesMax, inputBytesMax } = this.#node.settings;
+    return Math.max(inputBytesMax, MEMORY_AFTER_WRITE * scriptBytesMax);
   }
 
   /** Starts a script's time budget. In a transaction it shares the transaction's. */

@@ -10,7 +10,7 @@ import { BYTES_AT_ONCE } from '../exec/work.ts';
 export interface ScriptHost {
   /** The next request. Fill it in before calling `command`. */
   readonly request: ScriptRequest;
-  /** The largest request that a client could send. */
+  /** The limit of one command's arguments. */
   readonly requestBytesMax: number;
   /**
    * Executes `request`. The reply is valid until the next call. Undefined: the command was suspended,
@@ -78,7 +78,7 @@ export function redisLibrary(lua: LuaMachine, host: ScriptHost): LuaLibrary {
   const problemOf = (bytes: number): string | undefined => {
     if (Number.isNaN(bytes)) return NOT_TEXT;
     if (bytes <= Math.max(BYTES_AT_ONCE, host.requestBytesMax)) return undefined;
-    return `ERR request of ${bytes} bytes exceeds the limit of ${host.requestBytesMax} bytes (max-request-size, max-input)`;
+    return `ERR request of ${bytes} bytes exceeds the limit of ${host.requestBytesMax} bytes (max-input, script-memory)`;
   };
   const withLongRequest = (
     count: number,

@@ -10,7 +10,8 @@ import { writeArrayHeader, writeBulkText, writeDouble } from '../../../base/resp
 import { OutputBuffer } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
-import { globMatcher, type GlobMatcher } from '../../request/glob.ts';
+import type { GlobMatcher } from '../../request/glob.ts';
+import { matcherOf } from '../options/pattern.ts';
 import type { NodeCommand } from '../../node-parts.ts';
 import { parseCursor } from '../keyspace.ts';
 import { open } from './access.ts';
@@ -52,7 +53,7 @@ function parseOptions(call: Call): ScanOptions | undefined {
       if (Number.isNaN(options.count)) return undefined;
       if (options.count >= 1) continue;
     } else if (i + 1 < call.count && call.is(i, 'match')) {
-      options.matches = globMatcher(call.copy(i + 1));
+      options.matches = matcherOf(call.copy(i + 1));
       continue;
     }
     call.fail(ERRORS.syntax);
