@@ -148,12 +148,9 @@ export class Allocator {
   #exceedsWithPins(domain: Domain, bytes: number): boolean {
     const { account } = domain;
     const pinnedBytes = Math.max(0, this.claim.pinnedBytes - this.claim.replacedBytes);
-    const exceeds = (limitBytes: number, reservedBytes: number): boolean =>
-      bytes + pinnedBytes + reservedBytes >
-      limitBytes + headroomBytesOf(limitBytes) * HEADROOM_TO_BEGIN;
     return (
-      exceeds(account.bytesLimit, account.top.reservedBytes) ||
-      exceeds(this.#parts.budget.ownBytesMax, this.reservedBytes)
+      exceedsHeadroom(bytes + pinnedBytes + account.top.reservedBytes, account.bytesLimit) ||
+      exceedsHeadroom(bytes + pinnedBytes + this.reservedBytes, this.#parts.budget.ownBytesMax)
     );
   }
 
@@ -354,3 +351,6 @@ export class Allocator {
     return victim;
   }
 }
+
+const exceedsHeadroom = (bytes: number, limitBytes: number): boolean =>
+  bytes > limitBytes && bytes > limitBytes + headroomBytesOf(limitBytes) * HEADROOM_TO_BEGIN;

@@ -185,7 +185,7 @@ export class Executor {
     const { runtime, traces, turn, monitors } = this.#node;
     const { clock } = runtime;
     const endTrace = traces.isExpecting ? traces.begin(call, command) : undefined;
-    const startUs = clock.monotonicUs();
+    const startUs = (call.beganAtUs = clock.monotonicUs());
     const rest = this.#attempt(call, run, isPart);
     const endUs = clock.monotonicUs();
     const durationUs = endUs - startUs;

@@ -125,8 +125,8 @@ export class AtomicExecution {
   }
 
   /** The limits of a transaction or a script count from here. */
-  beginBudget(): void {
-    this.budget.begin();
+  beginBudget(nowUs?: number): void {
+    this.budget.begin(nowUs);
     this.exceeded = undefined;
     this.#untimed = 0;
     this.#isInterrupted = false;

@@ -91,6 +91,8 @@ export class Call extends Arguments {
   slot = 0;
   /** Unix milliseconds, the same for a whole batch. */
   nowMs = 0;
+  /** The monotonic time at which the command began. Valid only for one that `mayBeSlow`. */
+  beganAtUs = 0;
   /** Set by `fail`. */
   failed = false;
   /** The keyspace event of the current change, if it differs from the command's default. */

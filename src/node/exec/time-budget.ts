@@ -51,10 +51,9 @@ export class TimeBudget {
     this.#node = node;
   }
 
-  begin(): void {
+  begin(nowUs = this.#node.runtime.clock.monotonicUs()): void {
     this.#limits = this.#node.scriptLimits;
     this.#exceeded = undefined;
-    const nowUs = this.#node.runtime.clock.monotonicUs();
     if (nowUs - this.#readAtUs > READ_AGAIN_US) this.#read(nowUs);
     this.#startUsedUs = this.#usedUs + (nowUs - this.#readAtUs);
     this.#changesAtStart = this.#node.changes;
