@@ -122,9 +122,9 @@ export class NodeHost implements ScriptHost {
   }
 
   /** Starts a script's time budget. In a transaction it shares the transaction's. */
-  begin(): void {
+  begin(nowUs?: number): void {
     const { atomic } = this.#node;
-    if (!atomic.isRunning) atomic.beginBudget();
+    if (!atomic.isRunning) atomic.beginBudget(nowUs);
     this.#isTimed = true;
     this.#frozenChecks = 0;
   }

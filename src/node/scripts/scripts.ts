@@ -371,8 +371,10 @@ export class Scripts {
     const replyStart = call.out.length;
     let machine: Machine | undefined;
     try {
+      // Starting a machine does not count as the script's time.
+      const isTimed = this.#machineInUse?.key === key && call.command?.isScript === true;
       machine = this.#machineOf(key);
-      machine.host.begin();
+      machine.host.begin(isTimed ? call.beganAtUs : undefined);
       machine.sandbox.begin();
       const result = work(machine);
       this.#dropIfWorn(machine);
