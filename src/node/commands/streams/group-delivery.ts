@@ -47,9 +47,16 @@ interface Share {
   readonly mayEvict: boolean;
 }
 
-export function* readOne(call: Call, options: ReadOptions, key: number, share: Share): Work {
+/** Returns whether the stream is in the reply. */
+export function* readOne(
+  call: Call,
+  options: ReadOptions,
+  key: number,
+  share: Share,
+): Work<boolean> {
   const { entries, rank, mayEvict } = share;
   const { out } = call;
+  const nameStart = out.length;
   if (entries !== 0)
     writeStreamName(out, call.version, call.bytes, call.starts[key], call.ends[key]);
   const isCounted = rank !== undefined && entries !== 0;
@@ -65,19 +72,31 @@ export function* readOne(call: Call, options: ReadOptions, key: number, share: S
     given += some;
     if (some < most || given === count) break;
   }
-  if (entries !== 0 && !isCounted) insertArrayHeader(out, start, given);
+  if (given === 0 && entries !== HISTORY) {
+    // If the request names the stream twice, the first has taken the entries.
+    out.length = nameStart;
+    return false;
+  }
+  if (!isCounted) replaceHeader(out, start, start, () => writeArrayHeader(out, given));
+  return true;
 }
 
 export const bytesOfRows = (call: Call, { consumer }: ReadOptions, rows: number): number =>
   reservedFor(rowBytes(call, consumer, rows), rows);
 
-/** Makes the elements from `start` on an array. */
-function insertArrayHeader(out: OutputBuffer, start: number, count: number): void {
-  const end = out.length;
-  writeArrayHeader(out, count);
-  const header = out.bytes.slice(end, out.length);
-  out.bytes.copyWithin(start + header.length, start, end);
+/** Replaces the bytes in `[start, end)` with those that `write` appends. */
+export function replaceHeader(
+  out: OutputBuffer,
+  start: number,
+  end: number,
+  write: () => void,
+): void {
+  const { length } = out;
+  write();
+  const header = out.bytes.slice(length, out.length);
+  out.bytes.copyWithin(start + header.length, end, length);
   out.bytes.set(header, start);
+  out.length -= end - start;
 }
 
 /**

@@ -51,3 +51,22 @@ test('XREADGROUP returns a batch if the pending entries of all would not fit int
   expect(reply(['SET', 'ballast', 'x'.repeat(820_000)])).toBe('OK');
   expect(idsOf('XREADGROUP GROUP group c STREAMS {a}all >')).toEqual(IDS.slice(0, 1000));
 });
+
+test.each([2, 12, 2000])(
+  'a stream that is named %i times is left out once it has no entries',
+  (times) => {
+    const { reply } = setUp();
+    const repeated = (word: string): string[] => Array.from({ length: times }, () => word);
+    const read = ['XREADGROUP', 'GROUP', 'group', 'c', 'COUNT', '2', 'STREAMS'];
+    const request = [...read, ...repeated('{a}k'), '{a}k', ...repeated('>'), '0'];
+    reply(
+      ['XGROUP', 'CREATE', '{a}k', 'group', '0', 'MKSTREAM'],
+      ['XADD', '{a}k', '1-1', 'f', 'v'],
+    );
+    expect(reply(request)).toBe('{a}k,1-1,f,v,{a}k,1-1,f,v');
+    reply(...IDS.slice(1, 4).map((id) => ['XADD', '{a}k', id, 'f', 'v']));
+    expect(reply(['MULTI'], ['PING'], request, ['PING'], ['EXEC'])).toBe(
+      'PONG,{a}k,2-1,f,v,3-1,f,v,{a}k,4-1,f,v,{a}k,1-1,f,v,2-1,f,v,PONG',
+    );
+  },
+);

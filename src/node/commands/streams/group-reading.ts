@@ -9,7 +9,14 @@ import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { nextMarked, type Marks } from '../../notifications/index.ts';
 import { fitsReply } from '../collections/reply-sizes.ts';
 import { failNoGroup, openGroup, reserveRows } from './group-access.ts';
-import { bytesOfRows, HISTORY, readOne, replyBytesOf, type Wanted } from './group-delivery.ts';
+import {
+  bytesOfRows,
+  HISTORY,
+  readOne,
+  replaceHeader,
+  replyBytesOf,
+  type Wanted,
+} from './group-delivery.ts';
 import { idIn } from './ids.ts';
 import { BLOCK_TIMEOUT, parseRead, type ReadOptions } from './read-options.ts';
 import { writeStreamsHeader } from './reading.ts';
@@ -95,14 +102,21 @@ function* read(call: Call, node: NodeParts, options: ReadOptions, attempt: Attem
   if (isOneStep && !reserveRows(call, first, consumer, rows)) return true;
   if (!isOneStep && !(yield* reserveMemory(call, bytesOfRows(call, options, rows)))) return true;
   if (!isOneStep) node.atomic.join();
+  const { out, version } = call;
   // Growing the buffer would copy the entries again.
-  call.out.reserve(replyBytes);
-  if (found > 0) writeStreamsHeader(call.out, call.version, found);
+  out.reserve(replyBytes);
+  const headerStart = out.length;
+  if (found > 0) writeStreamsHeader(out, version, found);
+  const headerEnd = out.length;
+  let written = 0;
   for (const [done, entries] of wanted.entries.entries()) {
     const rank = done === 0 ? wanted.firstRank : undefined;
-    yield* readOne(call, options, keys[done], { entries, rank, mayEvict: !isOneStep });
+    if (yield* readOne(call, options, keys[done], { entries, rank, mayEvict: !isOneStep }))
+      written++;
     if (entries !== 0 || done % STREAMS_TOGETHER === 0) yield;
   }
+  if (written < found)
+    replaceHeader(out, headerStart, headerEnd, () => writeStreamsHeader(out, version, written));
   return found > 0;
 }
 
