@@ -83,6 +83,15 @@ const REPLIES_AGAIN = /^-ERR Prefix '[^]*' overlaps with another provided prefix
 /** If nothing is claimed, Redis 7.0 does not create the consumer. */
 const CLAIMS_NOTHING = /^xclaim \*0\r\n|^xautoclaim \*3\r\n\$\d+\r\n[\d-]+\r\n\*0\r\n/;
 
+/** Redis 7.0 stores such a key until it notices the expiry. Redis 8.8 stores nothing. */
+export function setsExpiredKey([name, ...rest]: readonly string[]): boolean {
+  const isPast = (unit: string, time: number): boolean =>
+    /^[ep]xat$/i.test(unit) &&
+    time > 0 &&
+    time * (/^e/i.test(unit) ? 1000 : 1) <= Date.now() - 60_000;
+  return /^set$/i.test(name) && rest.some((unit, at) => isPast(unit, Number(rest[at + 1])));
+}
+
 /** A proxy refuses cross-slot requests, and atomic requests that span several nodes. */
 const OF_SEVERAL_NODES =
   /^-(ERR (BY|GET) option of SORT denied|CROSSSLOT Keys in request|CROSSSLOT .* hash tag|ERR .* in a transaction through a proxy|EXECABORT .* in a transaction with keys)/;
@@ -95,7 +104,10 @@ export function compareReplies(
   const name = word(request[0]);
   if (redis.equals(ours)) {
     const text = redis.toString('latin1');
-    const statesPart = REPLIES_AGAIN.test(text) || CLAIMS_NOTHING.test(`${name} ${text}`);
+    const statesPart =
+      REPLIES_AGAIN.test(text) ||
+      CLAIMS_NOTHING.test(`${name} ${text}`) ||
+      (!isError(redis) && setsExpiredKey(request.map(word)));
     return statesPart ? { kind: 'states-part' } : ALIKE;
   }
   const fullName = `${name}|${request.length > 1 ? word(request[1]) : ''}`;

@@ -1,6 +1,7 @@
 /** Pub/Sub with several clients: each receives the same messages as from redis-server. */
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { setsExpiredKey } from './compare.ts';
 import { Pair } from './pair.ts';
 import { SHARED } from './property.ts';
 import { requests, type Token } from './requests.ts';
@@ -114,7 +115,7 @@ describe.skipIf(redisServerIsMissing())('compared with redis-server', () => {
       // Redis sends no event if BITFIELD creates or extends a key and all fields overflow.
       SHARED.filter(({ flags, name }) => flags.includes('write') && !/move|bitfield/.test(name)),
       (group) => groups.has(group),
-    );
+    ).filter((tokens) => !setsExpiredKey(tokens.filter((token) => typeof token === 'string')));
     const changes = fc.array(change, { minLength: 1, maxLength: 40, size: 'max' });
     const classes = fc.constantFrom('KEA', 'Eg', 'K$', 'A', 'KE$');
     await fc.assert(

@@ -146,6 +146,8 @@ function storePairs(
   }
   for (let at = from; at < to; at += 2) {
     const ref = keepsTtl === true ? call.find(at) : 0;
+    // Unlike `SET`, Redis' `MSETEX` sends this event first.
+    if (deadlineMs !== 0) call.emitEvent(at, 'expire');
     if (!call.storeArgument(at, at + 1, ref === 0 ? deadlineMs : arena.deadline(ref))) break;
   }
   return 0;
@@ -242,7 +244,6 @@ export const STRING_BATCH_COMMANDS: readonly NodeCommand[] = [
       'numkeys key value [key value ...] [NX | XX] [EX seconds | PX milliseconds | ' +
       'EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]',
     mayBeSlow: true,
-    setsExpiry: (call) => isUnit(parseValueOptions(call, 2 + call.integer(1) * 2, 'msetex')?.ttl),
     run: storing(parseExpiring, REPLIES.one),
   },
 ];

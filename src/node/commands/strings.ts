@@ -92,6 +92,13 @@ function setWith(call: Call, node: NodeParts, options: ValueOptions, deadlineMs:
     if (!options.repliesOld) call.null();
     return;
   }
+  if (deadlineMs !== 0 && deadlineMs <= call.nowMs && call.isWithinLimits(1, call.length(2))) {
+    if (old === 0) call.missed(1);
+    else call.remove(1, old);
+    call.domain.expired++;
+    if (!options.repliesOld) call.ok();
+    return;
+  }
   const keepsTtl = options.ttl === 'keepttl' && old !== 0;
   const deadline = keepsTtl ? call.engine.arena.deadline(old) : deadlineMs;
   // On failure, the error replaces the old value in the reply.
