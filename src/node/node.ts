@@ -199,7 +199,7 @@ export class CacheNode implements NodeParts {
     this.defaultDomain = this.engine.addDomain(DEFAULT_DOMAIN, this.settings.policy);
     this.databases = new Databases(this);
     this.turn = new Turn(this.engine, this.defaultDomain, runtime);
-    this.fills = new FillCoordinator(runtime, this.turn);
+    this.fills = new FillCoordinator(runtime, this.turn, this.engine.hash, this.sessions);
     this.waiting = new WaitingClients(this);
     if (options.cluster !== undefined && sizes !== undefined) {
       sizes.watch(this.engine.arena);

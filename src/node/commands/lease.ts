@@ -7,7 +7,7 @@ import {
   writeBulkText,
   writeEncoded,
 } from '../../base/resp/index.ts';
-import type { Call } from '../exec/call.ts';
+import { latin1, type Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
 import type { FillState } from '../notifications/fill-leases.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
@@ -74,8 +74,13 @@ function get(call: Call, node: NodeParts): void {
   } else if (known === undefined) {
     const token = fills.newToken();
     // A shared connection closing does not mean that the loading client is gone.
-    const holder = call.session.origin.isShared ? undefined : call.session;
-    leases.grant(name, token, epoch, nowMs + options.for, holder);
+    const holder = call.session.origin.isShared ? undefined : call.session.id;
+    leases.grant(
+      name,
+      token,
+      { tenant: tenantOf(call), epoch, untilMs: nowMs + options.for },
+      holder,
+    );
     if (ref === 0) answer(call, 'miss-won', 0, options.for, token);
     else answer(call, 'stale', ref, ttlMs, token);
   } else if (ref !== 0) {
@@ -87,7 +92,7 @@ function get(call: Call, node: NodeParts): void {
     node.atomic.isRunning ||
     !fills.block(call, name, options.wait)
   ) {
-    if (call.version === 3) leases.wait(name, call.session);
+    if (call.version === 3) leases.wait(name, call.session.id);
     answer(call, 'miss-wait', 0, known.leftMs, undefined);
   }
 }
@@ -99,13 +104,13 @@ function answer(
   ref: number,
   milliseconds: number,
   token: string | undefined,
-  note?: Uint8Array,
+  note = '',
 ): void {
   writeArrayHeader(call.out, 4);
   writeBulkText(call.out, state);
   if (ref !== 0) replyValue(call, ref);
-  else if (note === undefined) call.null();
-  else writeBulk(call.out, note);
+  else if (note === '') call.null();
+  else writeBulk(call.out, Buffer.from(note, 'latin1'));
   replyTime(call, milliseconds);
   if (token === undefined) call.null();
   else writeBulkText(call.out, token);
@@ -160,8 +165,13 @@ function negate(call: Call, node: NodeParts, durationMs: number): void {
   const { fills } = node;
   const ref = call.find(1);
   if (ref !== 0) call.remove(1, ref);
-  const note = call.length(3) === 0 ? undefined : call.copy(3);
-  fills.leases.negate(fills.nameOf(call, 1), epochOf(call, node), fills.nowMs + durationMs, note);
+  const note = latin1(call.bytes, call.starts[3], call.ends[3]);
+  const terms = {
+    tenant: tenantOf(call),
+    epoch: epochOf(call, node),
+    untilMs: fills.nowMs + durationMs,
+  };
+  fills.leases.negate(fills.nameOf(call, 1), terms, note);
 }
 
 function drop(call: Call, node: NodeParts): void {
@@ -186,6 +196,8 @@ function isHolder(call: Call, node: NodeParts): boolean {
     fills.nowMs,
   );
 }
+
+const tenantOf = ({ session }: Call): number => session.namespace?.tenant.record.number ?? 0;
 
 /** The epoch at which the key's shard got its primary. */
 function epochOf(call: Call, node: NodeParts): number {

@@ -2,7 +2,7 @@
  * Connects fill leases to sessions: qualifies keys by their domain, and notifies waiters. A RESP3
  * client gets a push. One that asked with `WAIT` stays blocked until then, or until its timeout.
  */
-import type { Domain } from '../../engine/index.ts';
+import type { Domain, KeyHash } from '../../engine/index.ts';
 import { writeBulk, writeBulkText, writePushHeader } from '../../base/resp/index.ts';
 import type { OutputBuffer, Runtime } from '../../base/runtime/index.ts';
 import { latin1, type Call } from '../exec/call.ts';
@@ -14,12 +14,14 @@ import type { Turn } from '../connection/turn.ts';
 const ABANDONED_MS = 400;
 
 export class FillCoordinator {
-  readonly leases: FillLeases<Session>;
+  readonly leases: FillLeases;
   readonly #runtime: Runtime;
 
-  constructor(runtime: Runtime, turn: Turn) {
+  constructor(runtime: Runtime, turn: Turn, hash: KeyHash, sessions: ReadonlyMap<number, Session>) {
     this.#runtime = runtime;
-    this.leases = new FillLeases((session, key) => {
+    this.leases = new FillLeases(hash, (client, key) => {
+      const session = sessions.get(client);
+      if (session === undefined) return;
       // Never within a command: a resumed request would reuse the same `Call`.
       turn.afterReplies(() => {
         if (session.closed) return;
@@ -45,12 +47,10 @@ export class FillCoordinator {
   /** The client has disconnected. */
   forget(session: Session): void {
     if (!this.leases.isUsed) return;
-    const keys = this.leases.abandon(session, this.nowMs + ABANDONED_MS);
-    if (keys.length === 0) return;
+    const { id } = session;
+    if (!this.leases.abandon(id, this.nowMs + ABANDONED_MS)) return;
     // A timer may fire up to a millisecond early.
-    this.#runtime.timers.after(ABANDONED_MS + 2, () => {
-      for (const key of keys) this.leases.wake(key);
-    });
+    this.#runtime.timers.after(ABANDONED_MS + 2, () => this.leases.release(id));
   }
 
   /** Revokes the lease of a key that was changed, or deleted while missing. */
@@ -71,7 +71,7 @@ export class FillCoordinator {
   block(call: Call, name: string, waitMs: number): boolean {
     const { session } = call;
     if (session.retry?.overdue === 'fill-lease') return false;
-    this.leases.wait(name, session);
+    this.leases.wait(name, session.id);
     session.block({ reason: 'fill-lease', request: call.keep(), timeoutMs: waitMs });
     return true;
   }

@@ -1,7 +1,14 @@
+import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { KeyHash } from '../../engine/index.ts';
 import { FillLeases } from './fill-leases.ts';
 import { NodeWorld } from '../../../test/harness/simulated/node.ts';
+import { TenantWorld } from '../../../test/harness/simulated/tenants.ts';
+
+/** Many keys collide. */
+const HASH = { of: (bytes: Uint8Array) => bytes[0] % 2 };
+const termsOf = (tenant: number) => ({ tenant, epoch: 0, untilMs: 100 });
 
 const KEYS = ['1:a', '1:b', '2:a'];
 
@@ -23,7 +30,7 @@ describe('fill leases', () => {
     fc.assert(
       fc.property(steps, (list) => {
         const reported: string[] = [];
-        const leases = new FillLeases<string>((client, name) => reported.push(`${client} ${name}`));
+        const leases = new FillLeases(HASH, (client, name) => reported.push(`${client} ${name}`));
         /** The key of each token, and whether the token has been invalidated. */
         const tokens: Array<{ key: string; untilMs: number; isOver: boolean }> = [];
         const waiting = new Set<string>();
@@ -44,7 +51,7 @@ describe('fill leases', () => {
             leases.end(step.key);
             end((name) => name === step.key);
           } else if (step.kind === 'negate') {
-            leases.negate(step.key, epoch, nowMs + 50);
+            leases.negate(step.key, { tenant: 0, epoch, untilMs: nowMs + 50 });
             end((name) => name === step.key);
             expect(leases.stateOf(step.key, epoch, nowMs)?.isNegative).toBe(true);
           } else if (step.kind === 'get') {
@@ -54,10 +61,10 @@ describe('fill leases', () => {
             );
             expect(state !== undefined && !state.isNegative).toBe(isOut);
             if (state === undefined) {
-              leases.grant(step.key, `${tokens.length}`, epoch, nowMs + 50);
+              leases.grant(step.key, `${tokens.length}`, { tenant: 0, epoch, untilMs: nowMs + 50 });
               tokens.push({ key: step.key, untilMs: nowMs + 50, isOver: false });
             } else {
-              leases.wait(step.key, 'client');
+              leases.wait(step.key, 7);
               waiting.add(step.key);
             }
           } else {
@@ -69,25 +76,87 @@ describe('fill leases', () => {
         }
         // Every waiter is notified once the key's state is removed.
         for (const name of KEYS) leases.end(name);
-        expect(new Set(reported)).toEqual(new Set([...waiting].map((name) => `client ${name}`)));
+        expect(new Set(reported)).toEqual(new Set([...waiting].map((name) => `7 ${name}`)));
         expect(leases.isUsed).toBe(false);
       }),
     );
   });
 
   test('are evicted oldest first when over their limits', () => {
-    const limits = { keysMax: 3, bytesMax: 100, waitersMax: 1 };
+    const limits = { keys: 3, bytes: 1280 };
     const reported: string[] = [];
-    const leases = new FillLeases<string>((_client, name) => reported.push(name), limits);
-    for (const name of ['a', 'b', 'c', 'd']) leases.grant(name, 't', 0, 100);
+    const leases = new FillLeases(HASH, (_client, name) => reported.push(name), limits);
+    for (const name of ['a', 'b', 'c', 'd']) leases.grant(name, 't', termsOf(0));
     expect([leases.keys, leases.isHeldBy('a', 't', 0, 0), leases.isHeldBy('d', 't', 0, 0)]).toEqual(
       [3, false, true],
     );
-    leases.wait('c', 'one');
-    leases.wait('c', 'two');
-    leases.grant('x'.repeat(99), 't', 0, 100);
+    leases.wait('c', 1);
+    leases.grant('x'.repeat(800), 't', termsOf(0));
     expect(leases.keys).toBe(2);
     expect(reported).toEqual(['c']);
+  });
+
+  test('of a tenant below its share survive any use by the others', () => {
+    const use = fc.record({
+      kind: fc.constantFrom('grant', 'negate', 'wait', 'release', 'end'),
+      tenant: fc.constantFrom(1, 2),
+      key: fc.nat(12),
+      client: fc.integer({ min: 1, max: 4 }),
+      size: fc.nat(5000),
+    });
+    const property = fc.property(fc.array(use, { maxLength: 80, size: 'max' }), (uses) => {
+      const notified: number[] = [];
+      const limits = { keys: 6, bytes: 4096 };
+      const leases = new FillLeases(HASH, (client) => notified.push(client), limits);
+      const notes = new Map<string, string>();
+      leases.grant('own', 't', termsOf(0));
+      for (const { kind, tenant, key, client, size } of uses) {
+        const name = `${tenant}:${key}`.padEnd(key * 31, '\xff');
+        const note = Array.from({ length: size }, (_, at) =>
+          String.fromCharCode((at + key) % 251),
+        ).join('');
+        if (kind === 'grant' || kind === 'negate') notes.set(name, kind === 'grant' ? '' : note);
+        if (kind === 'grant') leases.grant(name, 't', termsOf(tenant), client);
+        else if (kind === 'negate') leases.negate(name, termsOf(tenant), note);
+        else if (kind === 'wait') leases.wait(name, client);
+        else if (kind === 'release') leases.release(client);
+        else leases.end(name);
+        const kept = [...notes].filter(([each]) => leases.stateOf(each, 0, 0) !== undefined);
+        for (const [each, text] of kept) assert.equal(leases.stateOf(each, 0, 0)?.note, text);
+        assert.equal(leases.keys, kept.length + 1);
+        assert(leases.keys <= limits.keys && kept.flat().join('').length <= limits.bytes);
+      }
+      leases.wait('own', 9);
+      expect(leases.isHeldBy('own', 't', 0, 0)).toBe(true);
+      leases.endAll('');
+      expect(notified).toContain(9);
+      // All memory is free again.
+      leases.grant('x'.repeat(3800), 't', termsOf(0));
+      expect(leases.keys).toBe(1);
+    });
+    fc.assert(property);
+  });
+
+  test('keep the newest 65,536 tokens, also after all have ended @all', () => {
+    const leases = new FillLeases(new KeyHash(1, 2), () => {});
+    const keyOf = (at: number): string => `1:${at}`.padEnd(256, 'x');
+    for (const count of [70_000, 3000]) {
+      for (let at = 0; at < count; at++) leases.grant(keyOf(at), `${at}`, termsOf(0), 1);
+      for (let at = 0; at < count; at++)
+        assert.equal(leases.isHeldBy(keyOf(at), `${at}`, 0, 0), at >= count - 65_536);
+      leases.endAll('1:');
+      expect([leases.keys, leases.abandon(1, 0)]).toEqual([0, false]);
+    }
+  });
+
+  test("are not evicted by another tenant's long keys", () => {
+    const world = new TenantWorld();
+    const [own, other] = [world.client('shop'), world.client()];
+    const token = /\$16\r\n(\w+)/.exec(own.ask(['LEASE.GET', 'k']))?.[1] ?? '';
+    for (let key = 0; key < 600; key++) other.send(['LEASE.GET', `${key}`.padEnd(60_000, 'x')]);
+    world.until(() => other.replies.filter((reply) => reply.startsWith('miss-won')).length === 600);
+    expect(world.cacheNode.fills.leases.keys).toBeLessThan(600);
+    expect(own.ask(['LEASE.SET', 'k', token, 'value'])).toBe(':1\r\n');
   });
 
   test('can be taken over soon after a disconnect, and stay valid until then', () => {
