@@ -17,16 +17,34 @@ import type { Tenants } from '../tenants/index.ts';
 import type { BusyNodes } from '../routing/busy-nodes.ts';
 import type { Routing } from '../routing/routing.ts';
 
-/** Limits on the messages in flight to one node. */
-const BYTES_MAX = 64 * 1024 * 1024;
-const MESSAGES_MAX = 50_000;
+interface Load {
+  messages: number;
+  bytes: number;
+}
+
+const MIB = 1024 ** 2;
+/**
+ * Limits on the messages in flight to one node. With one limit for all nodes, a slow node would cost
+ * the others their messages.
+ */
+const LIMIT: Readonly<Load> = { messages: 50_000, bytes: 64 * MIB };
+/** A tenant with little in flight may exceed `LIMIT`, so that another's flood does not drop its messages. */
+const LITTLE: Readonly<Load> = { messages: 1000, bytes: MIB };
+const LIMIT_WITH_RESERVE: Readonly<Load> = { messages: 58_000, bytes: 72 * MIB };
 /** The backoff after a failure to reach a node. */
 const RETRY_US = 1_000_000;
 
-interface Line {
+interface Line extends Load {
   readonly forwarder: Forwarder;
-  messages: number;
-  bytes: number;
+  readonly byTenant: Map<number, Load>;
+}
+
+const fits = ({ messages, bytes }: Load, length: number, limit: Load): boolean =>
+  messages < limit.messages && bytes + length <= limit.bytes;
+
+function count(load: Load, messages: 1 | -1, length: number): void {
+  load.messages += messages;
+  load.bytes += messages * length;
 }
 
 interface PublishingHost {
@@ -106,18 +124,20 @@ export class Publications {
     }
     const line = this.#lineTo(node);
     const { length } = request;
-    if (line.messages >= MESSAGES_MAX || line.bytes + length > BYTES_MAX) {
+    const own = line.byTenant.get(tenant) ?? { messages: 0, bytes: 0 };
+    if (!fits(line, length, fits(own, length, LITTLE) ? LIMIT_WITH_RESERVE : LIMIT)) {
       this.#lose(tenant);
       return;
     }
-    line.messages++;
-    line.bytes += length;
+    line.byTenant.set(tenant, own);
+    count(line, 1, length);
+    count(own, 1, length);
     line.forwarder.forward(
       1,
       (out) => out.append(request.bytes, 0, length),
       (carried) => {
-        line.messages--;
-        line.bytes -= length;
+        count(line, -1, length);
+        count(own, -1, length);
         if (carried === 'unsent') this.#leaveAlone(node);
         if (typeof carried === 'string') this.#lose(tenant);
         else dataPath.answered('pubsub', node.id);
@@ -143,7 +163,7 @@ export class Publications {
         () => this.#host.busyNodes.sinceBusyUs(node.id),
         end,
       );
-      line = { forwarder, messages: 0, bytes: 0 };
+      line = { forwarder, byTenant: new Map(), messages: 0, bytes: 0 };
       this.#lines.set(bootId, line);
     }
     return line;
