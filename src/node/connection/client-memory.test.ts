@@ -1,6 +1,6 @@
 /** What a request holds counts against a limit, also while it waits, and also if a script makes it. */
 import { describe, expect, test } from 'vitest';
-import { CLOSED, type Request } from '../../../test/harness/simulated/client.ts';
+import { CLOSED, type Request, type SimClient } from '../../../test/harness/simulated/client.ts';
 import { nodeOptions, SimWorld } from '../../../test/harness/simulated/world.ts';
 import type { NodeSettings } from '../settings.ts';
 
@@ -24,6 +24,10 @@ function begin(settings: Partial<NodeSettings> = {}) {
 
 const names = (count: number, suffix = ''): string[] =>
   Array.from({ length: count }, (_, at) => `${at}${suffix}`);
+const closedFor = (cause: string): string[] => [
+  `ERR ${cause} exceed max-input; closing the connection`,
+  CLOSED,
+];
 const LARGE = 'x'.repeat(900_000);
 
 /** What makes requests wait, and one that holds a little less than a quarter of the limit. */
@@ -58,13 +62,36 @@ test.each(Object.entries(WAITS))(
     const clients = [...first, ...Array.from({ length: 4 }, send)];
     const closed = clients.filter(({ replies }) => replies.includes(CLOSED));
     expect(closed.length).toBeGreaterThanOrEqual(3);
-    for (const { replies } of closed)
-      expect(replies).toEqual([expect.stringContaining('input'), CLOSED]);
+    // The largest can be one that is still arriving.
+    const endings = ['waiting requests', 'incomplete commands'].map(closedFor);
+    for (const { replies } of closed) expect(endings).toContainEqual(replies);
     for (const client of clients) client.use((connection) => connection.close());
     world.run(20);
     if (cause[0] === 'PING') expect(node.clientMemory.inputBytes).toBeLessThan(MIB / 8);
   },
 );
+
+test.each<[string, (client: SimClient) => void]>([
+  [
+    'incomplete commands',
+    (client) => client.sendRaw(`*2\r\n$4\r\nECHO\r\n$9000000\r\n${LARGE.repeat(5)}`),
+  ],
+  [
+    'commands queued in transactions',
+    ({ send }) => send(['MULTI'], ...names(90).map((key) => ['SET', key, 'x'.repeat(50_000)])),
+  ],
+  ['waiting requests', ({ send }) => send(['BLPOP', ...names(100_000), '0'])],
+  [
+    'watched keys',
+    ({ send }) => send(...names(90, 'x'.repeat(50_000)).map((key) => ['WATCH', key])),
+  ],
+])('the error names %s as the cause', (cause, fill) => {
+  const { world } = begin();
+  const client = world.connect('node');
+  fill(client);
+  world.until(() => client.replies.includes(CLOSED));
+  expect(client.replies.slice(-2)).toEqual(closedFor(cause));
+});
 
 test('small waiting requests are limited too, and cost no other client its connection', () => {
   const { world, node, ask } = begin();
@@ -78,18 +105,24 @@ test('small waiting requests are limited too, and cost no other client its conne
   expect(ask(bystander, ['EXISTS', 'key'])).toBe('0');
 });
 
-test.each([0, 7000])(
-  'a served client gets its element when input is short, with %i watches',
-  (count) => {
-    const { world, ask } = begin();
+/** The worker holds the most: by its wait, which ends when it is served, or by its watches. */
+test.each([
+  { keys: 4000, watches: 0, replies: ['jobs,job'] },
+  { keys: 1, watches: 8350, replies: ['jobs,job', CLOSED] },
+])(
+  'a served client gets its element when input is short, with $watches watches',
+  ({ keys, watches, replies }) => {
+    const { world, node, ask } = begin();
     const worker = world.connect('node');
-    ask(worker, ['WATCH', 'key', ...names(count)]);
-    worker.send(['BLPOP', 'jobs', ...names(count > 0 ? 1 : 4000), '0']);
+    ask(worker, ['WATCH', 'key', ...names(watches)]);
+    worker.send(['BLPOP', 'jobs', ...names(keys), '0']);
     for (const name of 'abc') world.connect('node', ['BLPOP', ...names(1900, name), '0']);
     world.run(50);
-    ask(undefined, ['RPUSH', 'jobs', 'job'], ['WATCH', ...names(3000)]);
+    expect(4 * MIB - node.clientMemory.inputBytes).toBeLessThan(90_000);
+    // The watches exceed the limit when their batch ends: after the push, and before the reply.
+    ask(undefined, ['WATCH', ...names(500)], ['RPUSH', 'jobs', 'job']);
     world.run(50);
-    expect(worker.replies[0]).toBe('jobs,job');
+    expect(worker.replies).toEqual(replies);
   },
 );
 
@@ -158,7 +191,7 @@ test('a pattern counts with its compiled form', () => {
   client.replies.length = 0;
   client.send(['PSUBSCRIBE', ...names(600, '[a]'.repeat(300))]);
   world.run(50);
-  expect(client.replies.slice(-2)).toEqual([expect.stringContaining('input'), CLOSED]);
+  expect(client.replies.slice(-2)).toEqual(closedFor('subscriptions'));
 });
 
 /** Passes a string of a million bytes this many times. */

@@ -10,10 +10,11 @@ import {
 } from '../../base/runtime/index.ts';
 import type { NodeStats } from '../stats/stats.ts';
 import type { NodeSettings } from '../settings.ts';
+import { bytesOfBlock } from './blocked-clients.ts';
 import type { SessionHost } from './session-host.ts';
 import { Session } from './session.ts';
 import { TransientSet } from './transient-set.ts';
-import { INPUT_FULL_REPLY, MAX_CLIENTS_REPLY, TurnedAway } from './turned-away.ts';
+import { MAX_CLIENTS_REPLY, TurnedAway } from './turned-away.ts';
 
 export interface ClientsHost extends SessionHost {
   readonly runtime: Pick<Runtime, 'log'>;
@@ -128,7 +129,10 @@ export class Clients {
     session.sendParked();
     // The error must not be taken for the reply to a request that has had an effect.
     if (!session.owesReplies) {
-      this.#out.append(INPUT_FULL_REPLY);
+      writeError(
+        this.#out,
+        `ERR ${largestInputOf(session)} exceed max-input; closing the connection`,
+      );
       session.connection.send(this.#out);
     }
     session.releaseInput();
@@ -154,4 +158,22 @@ export class Clients {
     session.push((out) => writeError(out, text));
     session.close();
   }
+}
+
+/** Names the largest part of a client's input. */
+function largestInputOf(session: Session): string {
+  const { reader, blocked, transaction, watched, subscriptions } = session;
+  // The input behind a waiting request waits too.
+  const bufferedBytes =
+    reader.bytesAllocated + (blocked === undefined ? 0 : bytesOfBlock(blocked.block));
+  const parts = [
+    [
+      session.isWaiting || session.isClogged ? 'waiting requests' : 'incomplete commands',
+      bufferedBytes,
+    ],
+    ['commands queued in transactions', transaction?.bytes ?? 0],
+    ['watched keys', watched?.bytes ?? 0],
+    ['subscriptions', subscriptions?.bytes ?? 0],
+  ] as const;
+  return parts.reduce((largest, part) => (part[1] > largest[1] ? part : largest))[0];
 }

@@ -5,9 +5,6 @@
 import type { Connection, OutputBuffer } from '../../base/runtime/index.ts';
 
 export const MAX_CLIENTS_REPLY = Buffer.from('-ERR max number of clients reached\r\n');
-export const INPUT_FULL_REPLY = Buffer.from(
-  '-ERR incomplete commands exceed max-input; closing the connection\r\n',
-);
 
 const LEAVING_MAX = 8;
 
