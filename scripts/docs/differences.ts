@@ -99,7 +99,7 @@ Every stop after a write is [reported](durability.md#data-loss-events).
 
 - A tenant's scripts can use \`script-memory\` (64 MB), or four times that after a write. The arguments of one \`redis.call\` are limited to that much too, or to \`max-input\` if it is larger.
 - Each tenant has its own script cache of 16 MiB. Above 128 MiB for all tenants, the largest cache is dropped, and its clients get \`NOSCRIPT\`.
-- \`AUTH\` and \`HELLO\` are refused in a transaction, which belongs to one tenant and one protocol version.
+- \`AUTH\` and \`HELLO\` are refused in a transaction, which belongs to one tenant and one protocol version. \`SSUBSCRIBE\` is allowed there.
 - In a cluster, a script can flush a database only in a one-shard tenant.
 - \`server\` is another name for \`redis\`, as in Valkey. Valkey's constants, such as \`server.VALKEY_VERSION\`, are not defined.
 - Read-only scripts and functions can call \`PFCOUNT\`, which Redis refuses.

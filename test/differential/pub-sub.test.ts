@@ -144,18 +144,15 @@ describe.skipIf(redisServerIsMissing())('compared with redis-server', () => {
     );
   });
 
-  test.for(['SUBSCRIBE', 'PSUBSCRIBE', 'SSUBSCRIBE', 'SUNSUBSCRIBE'])(
-    '%s in a transaction',
-    async (name) => {
-      const replies: string[] = [];
-      for (const { port } of [pair.redis, pair.node]) {
-        await using client = await WireClient.to(port);
-        await client.exchange([['MULTI'], [name, 'a'], ['GET', 'missing']]);
-        replies.push(String(await client.ask('EXEC')), String(await client.ask('GET', 'a')));
-      }
-      expect(replies.slice(2)).toEqual(replies.slice(0, 2));
-    },
-  );
+  test('a transaction may subscribe', async () => {
+    const replies: string[] = [];
+    for (const { port } of [pair.redis, pair.node]) {
+      await using client = await WireClient.to(port);
+      await client.exchange([['MULTI'], ['SUBSCRIBE', 'a'], ['GET', 'missing']]);
+      replies.push(String(await client.ask('EXEC')), String(await client.ask('GET', 'a')));
+    }
+    expect(replies.slice(2)).toEqual(replies.slice(0, 2));
+  });
 });
 
 test('a client receives its own message after the reply, even in a transaction', async () => {

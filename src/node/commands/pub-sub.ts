@@ -30,12 +30,6 @@ function change(call: Call, node: NodeParts, kind: ChannelKind, isBegun: boolean
   return read && replyInSteps(call, node, read);
 }
 
-/** Redis allows only the older kinds of subscription in a transaction. */
-function ssubscribe(call: Call, node: NodeParts): Rest {
-  if (!node.atomic.isRunning) return change(call, node, 'shardChannel', true);
-  call.fail("ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client");
-}
-
 function publish(call: Call, node: NodeParts, kind: ChannelKind): void {
   if (!isShort(call, node, 1, kind)) return;
   const { session } = call;
@@ -208,7 +202,7 @@ export const PUB_SUB_COMMANDS: readonly NodeCommand[] = [
     syntax: 'shardchannel [shardchannel ...]',
     proxy: 'local',
     channels: 'subscribes',
-    run: ssubscribe,
+    run: (call, node) => change(call, node, 'shardChannel', true),
   },
   {
     ...common,
