@@ -65,7 +65,7 @@ Lua scripts return the same results and errors as in Redis, with the differences
 
 **Other clients.** Redis answers \`BUSY\` to all clients during a slow script. cachectl suspends a long script, transaction or command every 2 ms, and serves other namespaces in between. It stays atomic:
 
-- Requests for keys of its own namespace on that node wait until it ends. \`PING\` and \`INFO\` do not. Subscriptions wait only once it has published.
+- Requests for keys of its own namespace on that node wait until it ends. \`PING\` and \`INFO\` do not. Subscriptions wait only once it has published. \`CONFIG SET\` and \`CLIENT PAUSE\` wait too.
 - No key of the namespace expires or is evicted by another client while it runs, and it evicts no key that it has used. Its messages and keyspace events are sent when it ends, up to 16 MiB.
 - \`SCRIPT KILL\` and \`FUNCTION KILL\`, sent to the node, stop the tenant's scripts that have not written.
 - While a replica is behind, a long write delays the namespace's next script, transaction or long write by at most eight times its own duration, and at most 1 s. One that has changed more than 128 KiB can take the whole second. A replica is behind if it lags by 500 ms or half of \`replication-backlog\`; while it is being rebuilt or a switchover or move waits, by 50 ms or 128 KiB.
@@ -86,7 +86,8 @@ A standalone node has one namespace. Only [some work](#work-that-is-not-suspende
 **Full memory.** As in Redis, the decision is made before the first write. A transaction with a command that needs memory is refused whole, and a script is refused at its first write, or immediately if it has a \`#!lua\` line without \`allow-oom\` or \`no-writes\`. Admitted writes can use [limited headroom](durability.md#eviction). Unlike in Redis:
 
 - A command, transaction or script is also refused whole if its estimated size cannot fit: beside its own keys if the policy evicts any key, otherwise in half of the headroom.
-- A script whose own keys exhaust the memory and the headroom is stopped with \`OOM\`, and its writes so far remain.
+- A script whose own keys exhaust the memory and the headroom is stopped with \`OOM\`, and its writes so far remain. Its own keys include those that \`KEYS\`, \`SCAN\` or \`RANDOMKEY\` has returned to it. The same can happen to a transaction with a script, or whose estimate is too low by half of the headroom.
+- Once half of the headroom is used, a script that names or has called a command that needs memory is refused at its first write, even if that is a removal. Other scripts still run, unless they are in a transaction.
 - Commands that need no memory can be queued after \`MULTI\`, as in Redis 8.8. Redis 7.0 refuses them.
 - A proxy queues every command, and \`EXEC\` then fails with \`EXECABORT\`.
 - A write to an existing string that needs no more memory, such as \`INCR\`, succeeds on a full node.

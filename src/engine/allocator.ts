@@ -214,11 +214,13 @@ export class Allocator {
     return false;
   }
 
-  /** Whether a series of writes that is expected to add `bytes` can be sure to finish. */
-  canFinish(domain: Domain, bytes: number): boolean {
-    return (
-      this.canHold(domain, bytes) || bytes <= this.#headroomLeftBytes(domain, HEADROOM_TO_BEGIN)
-    );
+  /**
+   * Whether a series of writes that is expected to add `bytes` can be sure to finish.
+   *
+   * @param share of the headroom that it may take
+   */
+  canFinish(domain: Domain, bytes: number, share = HEADROOM_TO_BEGIN): boolean {
+    return this.canHold(domain, bytes) || bytes <= this.#headroomLeftBytes(domain, share);
   }
 
   /** Whether `bytes` more of records could be stored, by evicting if need be. */

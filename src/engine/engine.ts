@@ -268,6 +268,12 @@ export class Engine {
     return ref;
   }
 
+  /** Call for a key whose name a command replies with: a transaction or script may go on to use it. */
+  listed(domain: Domain, ref: number): void {
+    const { allocator, arena } = this;
+    if (allocator.claim.isPinning) allocator.pin(domain, this.hash.ofRecord(arena, ref), ref);
+  }
+
   /** Marks a record as used now. */
   touch(domain: Domain, ref: number): void {
     domain.policy.accessed(ref, this.hash.ofRecord(this.arena, ref));

@@ -186,16 +186,28 @@ export class Executor {
     const { clock } = runtime;
     const endTrace = traces.isExpecting ? traces.begin(call, command) : undefined;
     const startUs = (call.beganAtUs = clock.monotonicUs());
+    const { atomic } = this.#node;
     const rest = this.#attempt(call, run, isPart);
     const endUs = clock.monotonicUs();
     const durationUs = endUs - startUs;
     turn.timed(startUs, endUs);
     endTrace?.(call, durationUs);
-    if (monitors.isUsed && !awaitsMemory(call)) monitors.executed(call, command);
+    const isExecLater = command.isExec && this.#node.atomic !== atomic;
+    if (monitors.isUsed && !awaitsMemory(call) && !isExecLater) monitors.executed(call, command);
     // A command that takes several turns is recorded when it ends, with its total time.
-    if (call.session.blocked === undefined)
+    if (rest !== undefined) return this.#timeRest(rest, command, describeRequest(call), durationUs);
+    if (isPart || call.session.blocked === undefined)
       this.took(command, durationUs, () => describeRequest(call));
-    return rest;
+  }
+
+  *#timeRest(rest: Work, command: Command, request: SlowRequest, firstUs: number): Work {
+    const { clock } = this.#node.runtime;
+    for (let tookUs = firstUs; ; yield) {
+      const startUs = clock.monotonicUs();
+      const isDone = rest.next().done === true;
+      tookUs += clock.monotonicUs() - startUs;
+      if (isDone) return this.took(command, tookUs, () => request);
+    }
   }
 
   /** Records a command's duration in the histograms, latency monitor and slow log. */

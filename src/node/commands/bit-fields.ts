@@ -2,7 +2,8 @@
 import { writeArrayHeader, writeBigInteger, writeNull } from '../../base/resp/index.ts';
 import { untilNul, type Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
-import { parseInt64 } from '../request/numbers.ts';
+import { extensionTo } from '../exec/growth.ts';
+import { parseInt64, parseInteger } from '../request/numbers.ts';
 import { accessOfBitfield } from './options/key-options.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { bitOffset } from './bits.ts';
@@ -181,6 +182,19 @@ function bitfieldReadOnly(call: Call, node: NodeParts): void {
   replyFields(call, call.string(call.read(1)), operations);
 }
 
+/** About the length that the request's writes need, if it is valid. */
+function lengthWritten(call: Call): number {
+  let bits = 0;
+  for (let at = 2; at + 3 < call.count; at++) {
+    if (!call.is(at, 'set') && !call.is(at, 'incrby')) continue;
+    const after = (index: number, skipped: number): number =>
+      parseInteger(call.bytes, call.starts[index] + skipped, call.ends[index]);
+    const offset = after(at + 2, 0) || after(at + 2, 1) * after(at + 1, 1);
+    if (offset > bits) bits = offset;
+  }
+  return bits / 8;
+}
+
 const first = { first: 1, last: 1, step: 1 };
 
 export const BIT_FIELD_COMMANDS: readonly NodeCommand[] = [
@@ -200,6 +214,7 @@ export const BIT_FIELD_COMMANDS: readonly NodeCommand[] = [
       '[GET encoding offset | [OVERFLOW <WRAP | SAT | FAIL>] ' +
       '<SET encoding offset value | INCRBY encoding offset increment> ...]]',
     event: 'setbit',
+    extraBytesOf: (call, sizes) => extensionTo(call, sizes, lengthWritten(call)),
     run: bitfield,
   },
   {

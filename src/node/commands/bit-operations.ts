@@ -164,7 +164,7 @@ export const BIT_OPERATION_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(N) with N the length of the longest value',
     syntax: '<AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE> destkey key [key ...]',
     mayBeSlow: true,
-    extraBytesOf: (call) => combinedSize(call, 'max', 3),
+    extraBytesOf: (call, sizes) => combinedSize(call, sizes, 'max', 3),
     run: bitop,
   },
 ];

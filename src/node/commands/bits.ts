@@ -225,7 +225,7 @@ export const BIT_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(1), or O(N) amortized with N the bytes by which the value grows',
     syntax: 'key offset value',
     event: 'setbit',
-    extraBytesOf: (call, bytesMax) => extensionTo(call, numberAt(call, 2) / 8, bytesMax),
+    extraBytesOf: (call, sizes) => extensionTo(call, sizes, numberAt(call, 2) / 8),
     run: setbit,
   },
   {

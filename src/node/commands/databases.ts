@@ -2,7 +2,6 @@
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
 import { INT32_MAX, INT32_MIN, parseInteger } from '../request/numbers.ts';
-import { sizeAt } from '../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import type { Rest } from '../exec/work.ts';
 import { moveCollection } from './collections/copying.ts';
@@ -112,9 +111,9 @@ export const DATABASE_COMMANDS: readonly NodeCommand[] = [
     event: 'move_to',
     writesOtherDatabase: true,
     // A collection is not copied.
-    extraBytesOf: (call) => {
+    extraBytesOf: (call, sizes) => {
       const ref = call.find(1);
-      return ref === 0 || call.engine.arena.isCollection(ref) ? 0 : sizeAt(call, 1);
+      return ref !== 0 && call.engine.arena.isCollection(ref) ? 0 : sizes.most(call, 1);
     },
     run: move,
   },

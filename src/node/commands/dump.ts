@@ -3,6 +3,8 @@ import {
   collectionIn,
   dumpString,
   hasChecksum,
+  isStringDump,
+  measureDump,
   measureInSteps,
   readOther,
   type DumpSize,
@@ -12,7 +14,7 @@ import { writeBulk } from '../../base/resp/index.ts';
 import { OutputBuffer, withView } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
 import { Workspace } from '../exec/working-memory.ts';
-import { atOnce, type Rest, type Work } from '../exec/work.ts';
+import { atOnce, BYTES_AT_ONCE, type Rest, type Work } from '../exec/work.ts';
 import {
   BAD_CHECKSUM,
   restoreCollection,
@@ -187,6 +189,16 @@ function* restoreString(call: Call, node: NodeParts, restored: Restored, deadlin
 
 /** A dump is compressed and has no index. */
 const DUMP_EXPANSION = 3;
+/** No valid compressed string expands more. */
+const DUMP_EXPANSION_MAX = 100;
+
+/** Measuring a long collection would stall the node. */
+function restoredBytesOf(call: Call): number {
+  const [start, length] = [call.starts[PAYLOAD], call.length(PAYLOAD)];
+  const isMeasured = length <= BYTES_AT_ONCE || isStringDump(call.bytes[start]);
+  const bytes = isMeasured ? measureDump(call.bytes, start, start + length).bytes : 0;
+  return Math.min(Math.max(bytes, length * DUMP_EXPANSION), length * DUMP_EXPANSION_MAX);
+}
 
 const first = { first: 1, last: 1, step: 1 };
 
@@ -209,7 +221,7 @@ function restoring(name: string, flags: NodeCommand['flags'], since: string): No
     syntax: 'key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]',
     mayBeSlow: true,
     event: 'restore',
-    extraBytesOf: (call) => call.length(3) * (DUMP_EXPANSION - 1),
+    extraBytesOf: (call) => restoredBytesOf(call) - call.length(PAYLOAD),
     run: restore,
   };
 }

@@ -11,7 +11,6 @@ import { copyBytes, giveBytes, takeAtLeast } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
 import { INT32_MAX, INT32_MIN } from '../request/numbers.ts';
-import { sizeAt } from '../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import type { Rest, Work } from '../exec/work.ts';
 import { releaseSources } from '../exec/reservations.ts';
@@ -163,6 +162,7 @@ function randomkey(call: Call, node: NodeParts): Rest {
     const start = arena.keyStart(ref);
     const end = start + arena.keyLength(ref);
     if (isShown?.(arena.octets(ref), start, end) === false) continue;
+    call.engine.listed(call.domain, ref);
     writeBulk(call.out, arena.octets(ref), start, end);
     return;
   }
@@ -318,7 +318,7 @@ export const KEY_COMMANDS: readonly NodeCommand[] = [
     syntax: 'source destination [DB destination-db] [REPLACE]',
     event: 'copy_to',
     writesOtherDatabase: true,
-    extraBytesOf: (call) => sizeAt(call, 1),
+    extraBytesOf: (call, sizes) => sizes.most(call, 1),
     run: copy,
   },
   {

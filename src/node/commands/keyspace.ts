@@ -56,6 +56,7 @@ export function* eachKey(
     bytes += end - start;
     if (count >= countMax || !accepts(octets, start, end)) return;
     count++;
+    if (visit !== undefined) engine.listed(domain, ref);
     visit?.(octets, start, end);
   };
   do {
@@ -209,6 +210,7 @@ export function replyKeys(call: Call, cursor: string, found: readonly number[]):
   writeBulkText(call.out, cursor);
   writeArrayHeader(call.out, found.length);
   for (const ref of found) {
+    call.engine.listed(call.domain, ref);
     const start = arena.keyStart(ref);
     writeBulk(call.out, arena.octets(ref), start, start + arena.keyLength(ref));
   }

@@ -121,7 +121,7 @@ export const STRING_RANGE_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(N) amortized, with N the number of bytes written',
     syntax: 'key offset value',
     event: 'setrange',
-    extraBytesOf: (call, bytesMax) => extensionTo(call, numberAt(call, 2), bytesMax),
+    extraBytesOf: (call, sizes) => extensionTo(call, sizes, numberAt(call, 2)),
     run: setrange,
   },
 ];

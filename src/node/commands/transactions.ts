@@ -42,8 +42,15 @@ function exec(call: Call, node: NodeParts): Rest {
     if (!session.isBlocked) session.endTransaction();
     return;
   }
+  const { watched } = session;
+  const mayEvict = transaction.growthBytes > 0 && call.domain.policyName !== 'noeviction';
+  const isDelayed = watched !== undefined || call.domain.isOverdrawn;
   if (transaction.growthBytes > 0) node.atomic.memory.repay(call);
   const hasChanged = node.watches.haveChanged(session);
+  // The transaction relies on their values, also if it reads them only after it has caused evictions.
+  const pinning = watched !== undefined && mayEvict ? node.watches.pinning(watched) : undefined;
+  // That work does not count as the transaction's time.
+  if (isDelayed) call.beganAtUs = node.runtime.clock.monotonicUs();
   session.endTransaction();
   if (transaction.isBroken) {
     const { unknownCommand } = transaction;
@@ -52,7 +59,7 @@ function exec(call: Call, node: NodeParts): Rest {
   } else if (hasChanged) {
     writeNullArray(call.out, call.version);
   } else {
-    return runTransaction(call, node, transaction);
+    return runTransaction(call, node, transaction, pinning);
   }
   node.transactions.recycle(transaction);
 }

@@ -23,6 +23,7 @@ import type { TenantState } from '../tenants/tenant-state.ts';
 import { ERRORS } from './errors.ts';
 import { parseInt64, parseInteger } from '../request/numbers.ts';
 import { Arguments, type RequestArguments } from '../request/request.ts';
+import { discarded } from './scan-size.ts';
 import { WrongTypeError } from './wrong-type.ts';
 import type { LentValues } from '../connection/lent-values.ts';
 import type { Session } from '../connection/session.ts';
@@ -374,6 +375,7 @@ export class Call extends Arguments {
   /** The same for a text that a script has chosen, which says nothing about the node's health. */
   failAsScript(text: string): void {
     this.failed = true;
+    if (this.out === discarded) return;
     if (this.out === this.#node.out) this.lent.drop();
     this.#node.countError(text);
     this.session.namespace?.tenant.service?.failed(text);

@@ -6,6 +6,7 @@
  * A typical command on keys needs only the required fields, `keys`, `isStateless` and `run`.
  */
 import type { Call } from './call.ts';
+import type { Sizes } from './growth.ts';
 import type { CommandGroup } from '../request/groups.ts';
 import type { DeclaredHandling } from './proxy-handling.ts';
 import type { Arguments } from '../request/request.ts';
@@ -99,7 +100,7 @@ export interface CommandFields<Node> extends KeySpec {
   /** Whether the request sets a TTL as well as a value, which adds an `expire` notification. */
   readonly setsExpiry?: (call: Call) => boolean;
   /** Estimates the bytes that it stores beyond its arguments; see `growth.ts`. Default: 0. */
-  readonly extraBytesOf?: (call: Call, valueBytesMax: number) => number;
+  readonly extraBytesOf?: (call: Call, sizes: Sizes) => number;
   /** Whether it counts towards quotas. Default: whether it reads, writes or publishes. */
   readonly isOperation?: boolean;
   /**

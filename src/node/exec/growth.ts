@@ -2,6 +2,7 @@
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { parseInteger } from '../request/numbers.ts';
+import { elementCountOf } from './scan-size.ts';
 
 /** A record's header, or an element's lengths and index entry. */
 const ARGUMENT_BYTES = 32;
@@ -18,15 +19,42 @@ export function sizeAt(call: Call, index: number): number {
   return ref === 0 ? 0 : call.engine.arena.recordBytes(ref);
 }
 
+/** Bounds on the bytes of the value at the key in an argument, when the command will run. */
+export interface Sizes {
+  least(call: Call, index: number): number;
+  most(call: Call, index: number): number;
+}
+
+/** More than any node can hold. */
+const UNKNOWN_BYTES = 2 ** 40;
+/** The size up to which a part of a collection counts as all of it. */
+const WHOLE_BYTES_MAX = 16 * 1024;
+
+const PRESENT_SIZES: Sizes = { least: sizeAt, most: sizeAt };
+/** For a command that is only queued. */
+export const UNKNOWN_SIZES: Sizes = { least: () => 0, most: () => UNKNOWN_BYTES };
+
 /** 0 if the argument is not a positive integer: the command reports that itself. */
 export function numberAt({ bytes, starts, ends }: Call, index: number): number {
   return Math.max(0, parseInteger(bytes, starts[index], ends[index])) || 0;
 }
 
 /** The bytes that extend the string at argument 1 to `length`; 0 if the command will refuse it. */
-export function extensionTo(call: Call, length: number, valueBytesMax: number): number {
-  const bytes = length - sizeAt(call, 1);
-  return bytes > valueBytesMax ? 0 : bytes;
+export function extensionTo(call: Call, sizes: Sizes, length: number): number {
+  return length > call.valueBytesMax ? 0 : length - sizes.least(call, 1);
+}
+
+/**
+ * The size of a result that has some elements of the collection in an argument.
+ *
+ * @param count how many of its present elements those are
+ */
+export function shareOf(call: Call, sizes: Sizes, index: number, count: () => number): number {
+  const bytes = sizes.most(call, index);
+  if (bytes <= WHOLE_BYTES_MAX || bytes === UNKNOWN_BYTES) return bytes;
+  const presentBytes = Math.min(bytes, sizeAt(call, index));
+  const share = Math.min(1, count() / Math.max(1, elementCountOf(call, index)));
+  return bytes - presentBytes * (1 - share);
 }
 
 /** Bounds the size of an operation's result, from those of two operands. */
@@ -40,22 +68,30 @@ export const COMBINE = {
 /** Combines the sizes of the distinct values at the keys in arguments `[first, end)`. */
 export function combinedSize(
   call: Call,
+  sizes: Sizes,
   how: keyof typeof COMBINE,
   first: number,
   end = call.count,
 ): number {
-  const refs = new Set<number>();
-  for (let index = first; index < Math.min(end, call.count); index++) refs.add(call.find(index));
-  const all = [...refs].map((ref) => (ref === 0 ? 0 : call.engine.arena.recordBytes(ref)));
-  return all.length === 0 ? 0 : all.reduce(COMBINE[how]);
+  if (sizes === UNKNOWN_SIZES) return UNKNOWN_BYTES;
+  const byHash = new Map<number, number>();
+  for (let index = first; index < Math.min(end, call.count); index++) {
+    const bytes = sizes.most(call, index);
+    const hash = bytes && call.engine.hash.of(call.bytes, call.starts[index], call.length(index));
+    byHash.set(hash, bytes);
+  }
+  return byHash.size === 0 ? 0 : [...byHash.values()].reduce(COMBINE[how]);
 }
 
-/** For a script this counts its arguments, without its text. */
-export function growthOf(call: Call, command: Command): number {
-  if (!command.mayGrow) return 0;
-  const { starts, ends, count } = call;
+/** What its arguments add. For a script that is without its text. */
+export function ownGrowthOf({ starts, ends, count }: Call, command: Command): number {
   const first = command.isOfScripting ? 2 : 0;
-  const ownBytes = bytesOfArguments(ends[count - 1] - starts[first], count);
-  const extraBytes = command.extraBytesOf?.(call, call.valueBytesMax) ?? 0;
-  return Math.ceil(ownBytes + Math.max(0, extraBytes));
+  return command.mayGrow ? Math.ceil(bytesOfArguments(ends[count - 1] - starts[first], count)) : 0;
 }
+
+export function extraGrowthOf(call: Call, { extraBytesOf }: Command, sizes: Sizes): number {
+  return extraBytesOf === undefined ? 0 : Math.ceil(Math.max(0, extraBytesOf(call, sizes)));
+}
+
+export const growthOf = (call: Call, command: Command, sizes = PRESENT_SIZES): number =>
+  ownGrowthOf(call, command) + extraGrowthOf(call, command, sizes);

@@ -6,16 +6,30 @@
  *   more memory.
  * - A transaction or script is checked once, before its first write. All its writes may then use
  *   the headroom. It is refused if it would begin with less than half of the headroom left. What it is
- *   expected to add is reserved: see `reservations.ts`.
+ *   expected to add is reserved: see `transaction-needs.ts`.
+ * - One that is not known to have a `denyoom` command may begin within all of the headroom, like a
+ *   single command. So a full cache can still be drained, and its locks released.
  */
 import type { Domain, Engine, MemoryClaim } from '../../engine/index.ts';
-import type { Call } from './call.ts';
+import { latin1, type Call } from './call.ts';
 import type { Command } from './command.ts';
 import { ERRORS } from './errors.ts';
 import { growthOf } from './growth.ts';
 import type { Transaction } from './transaction.ts';
 
+export interface CheckedScript {
+  /** Undefined for a function. */
+  readonly body?: Uint8Array;
+  /** Whether it has ever called a `denyoom` command, or its text names one. */
+  mayAdd?: boolean;
+}
+
+const QUOTED_WORDS = /["'[]([a-z-]+)(?=["'\]])/gi;
+const SEARCHED_BYTES_MAX = 256 * 1024;
+const NO_BODY = new Uint8Array(0);
+
 export interface MemoryCheckHost {
+  readonly table: { find(bytes: Uint8Array, start: number, end: number): Command | undefined };
   readonly engine: Engine;
   readonly rules: { checksMemoryOnce(): boolean; pinsKeys(): boolean; reservesMemory(): boolean };
   /** Undefined: the node is standalone. */
@@ -30,6 +44,10 @@ export class MemoryCheck {
   #wasRefused = false;
   /** Set while a script with the flag `allow-oom` runs. */
   allowsOom = false;
+  /** Set while a script runs. */
+  script: CheckedScript | undefined;
+  /** Whether it is in a transaction that has scripts, which may add data after the first write. */
+  #hasScripts = false;
   readonly #claim: MemoryClaim;
   readonly #node: MemoryCheckHost;
 
@@ -80,12 +98,29 @@ export class MemoryCheck {
   }
 
   #admitsPart(call: Call, command: Command): boolean {
+    const { script } = this;
+    if (script !== undefined && command.deniesOom) script.mayAdd = true;
     if (this.#state !== 'undecided') return this.#state === 'admitted';
-    const ownBytes = growthOf(call, command);
-    const bytes = Math.max(this.#expectedBytes, ownBytes);
-    if (!this.#mayBegin(call.domain, command.deniesOom && !this.allowsOom, bytes)) return false;
-    this.#admit(call.domain, bytes);
+    const { domain } = call;
+    const bytes = Math.max(this.#expectedBytes, growthOf(call, command));
+    if (this.#mayBegin(domain, command.deniesOom && !this.allowsOom, bytes)) {
+      this.#admit(domain, bytes);
+      return true;
+    }
+    if (this.#hasScripts || (script !== undefined && this.#mayAdd(script))) return false;
+    const isRemoval = script !== undefined && !command.mayGrow;
+    if (!isRemoval && !this.#node.engine.allocator.canFinish(domain, bytes, 1)) return false;
+    this.#state = 'admitted';
     return true;
+  }
+
+  #mayAdd(script: CheckedScript): boolean {
+    const { body = NO_BODY } = script;
+    const isAdding = ({ index, 1: { length } }: RegExpExecArray): boolean =>
+      this.#node.table.find(body, index + 1, index + 1 + length)?.deniesOom === true;
+    return (script.mayAdd ??=
+      body.length > SEARCHED_BYTES_MAX ||
+      [...latin1(body, 0, body.length).matchAll(QUOTED_WORDS)].some(isAdding));
   }
 
   #admit({ account }: Domain, bytes: number): void {
@@ -112,24 +147,26 @@ export class MemoryCheck {
   /**
    * To be called after `admitsTransaction`.
    *
-   * @returns false if it has to evict more than `smallBytes`, and so needs `reserveForTransaction`
+   * @returns false if more than `smallBytes` may be missing, so that it needs `reserveForTransaction`
    */
   beginTransaction({ domain }: Call, transaction: Transaction, smallBytes: number): boolean {
     const { rules, engine } = this.#node;
     if (rules.pinsKeys()) this.#claim.begin(domain.account);
     if (!rules.checksMemoryOnce()) return true;
-    const { deniesOom, growthBytes } = transaction;
+    const { deniesOom, growthBytes, extraBytesMax } = transaction;
+    this.#hasScripts = transaction.hasScripts;
     this.#state = deniesOom || growthBytes === 0 ? 'admitted' : 'undecided';
     this.#expectedBytes = expectedOf(domain, transaction);
     this.#wasRefused = false;
     if (!deniesOom) return true;
     this.#claim.mayUseHeadroom = true;
-    const mustEvict =
-      growthBytes > smallBytes &&
-      domain.evictsAnyKey &&
-      !engine.allocator.isFreeFor(domain, growthBytes);
-    if (mustEvict && rules.pinsKeys()) return false;
-    this.#admit(domain, growthBytes);
+    const bytesMax = growthBytes + extraBytesMax;
+    const isTight =
+      bytesMax > smallBytes &&
+      (domain.evictsAnyKey || extraBytesMax > 0) &&
+      !engine.allocator.isFreeFor(domain, bytesMax);
+    if (isTight && rules.pinsKeys()) return false;
+    this.#admit(domain, isTight ? growthBytes : bytesMax);
     return true;
   }
 
@@ -158,6 +195,7 @@ export class MemoryCheck {
 
   end(): void {
     this.#state = 'single';
+    this.#hasScripts = false;
     this.#claim.end();
   }
 }

@@ -87,3 +87,21 @@ test('a suspended transaction keeps its subscribers and scripts, and a stop runs
   await spinning;
   expect(node.defaultDomain.items).toBe(String(await reply) === ':1\r\n' ? 1 : 0);
 });
+
+test('a suspended transaction keeps its settings, and is logged like any other', async () => {
+  await using running = await startCacheNode({ scriptMsMax: 60_000, slowlogUs: 0 });
+  await using writer = await WireClient.to(running.port);
+  await using admin = await WireClient.to(running.port);
+  await using monitor = await WireClient.to(running.port);
+  await monitor.ask('MONITOR');
+  const [spin] = script('for _ = 1, 1e7 do end return 1');
+  const replies = writer.exchange(multi(spin, spin, ['SETRANGE', 'long', '2000000', 'x']));
+  await expect.poll(() => running.node.suspensions.isUsed, { interval: 1 }).toBe(true);
+  await admin.ask('CONFIG', 'SET', 'proto-max-bulk-len', '1mb');
+  expect(String((await replies).at(-1))).toBe('*3\r\n:1\r\n:1\r\n:2000001\r\n');
+  const logged = String(await admin.ask('SLOWLOG', 'GET')).match(/EVAL|SETRANGE/g);
+  expect(logged).toEqual(['SETRANGE', 'EVAL', 'EVAL']);
+  const lines = await monitor.exchange(times(5, () => ['PING']));
+  const names = lines.map((line) => /"(\w+)"/.exec(String(line))?.[1]);
+  expect(names).toEqual(['MULTI', 'EVAL', 'EVAL', 'SETRANGE', 'EXEC']);
+});

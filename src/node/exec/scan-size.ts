@@ -24,7 +24,8 @@ export type Scans<Call> =
   /** As many as this function finds. It may reply with an error, which is discarded. */
   | ((call: Call) => number);
 
-const discarded = new OutputBuffer(256);
+/** The output of a parser that only measures. Its errors are not counted. */
+export const discarded = new OutputBuffer(256);
 
 /** 0 for a request that will fail: its own error says more than a guardrail's. */
 export function scanSize<Call extends Measured>(
@@ -39,7 +40,7 @@ export function scanSize<Call extends Measured>(
       return sizeOfSources(call, keys);
     case 'cursor':
       return keys.count > 0
-        ? Math.min(sizeOf(call, 1), countOption(call, 3))
+        ? Math.min(elementCountOf(call, 1), countOption(call, 3))
         : Math.min(call.domain.items, countOption(call, 2));
     default:
       return silently(call, scans);
@@ -47,7 +48,10 @@ export function scanSize<Call extends Measured>(
 }
 
 /** The command's own parser measures the request, and may reply with an error while it does. */
-function silently<Call extends Measured>(call: Call, measure: (call: Call) => number): number {
+export function silently<Call extends Measured>(
+  call: Call,
+  measure: (call: Call) => number,
+): number {
   const { out } = call;
   call.out = discarded;
   try {
@@ -63,7 +67,7 @@ function silently<Call extends Measured>(call: Call, measure: (call: Call) => nu
 function sizeOfSources(call: Measured, keys: RequestKeys): number {
   let size = 0;
   for (let key = 0; key < keys.count; key++) {
-    if (keys.accessAt(key, call).reads) size += sizeOf(call, keys.at(key));
+    if (keys.accessAt(key, call).reads) size += elementCountOf(call, keys.at(key));
   }
   return size;
 }
@@ -80,7 +84,7 @@ function countOption(call: Measured, at: number): number {
 }
 
 /** The number of elements of the key in this argument; 0 if it is not a collection. */
-function sizeOf(call: Measured, index: number): number {
+export function elementCountOf(call: Measured, index: number): number {
   const { engine } = call;
   const ref = call.find(index);
   if (ref === 0 || !engine.arena.isCollection(ref)) return 0;

@@ -91,6 +91,8 @@ export class SuspendedWork {
       const isDone = work.next().done === true;
       if (isDone) node.admission.complete(call, this.command, replyStart);
       else this.#pause();
+      if (isDone && this.command.isExec && node.monitors.isUsed)
+        node.monitors.executed(call, this.command);
       node.out.exchange(this.#out);
       node.context = outside;
       leaveClient();

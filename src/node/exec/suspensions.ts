@@ -33,6 +33,7 @@ import type { ShardId } from '../../model/index.ts';
 import type { Domain } from '../../engine/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { NamespaceState } from '../tenants/tenants.ts';
+import type { AtomicExecution } from './atomic-execution.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { SuspendedWork } from './suspended-work.ts';
@@ -247,6 +248,7 @@ export class Suspensions {
   #wouldDisturb(session: Session, { spec, fullName }: Command): boolean {
     // Channels belong to the tenant, so its subscribers get all of a request's messages or none.
     if (spec.group === 'pubsub') return this.#workOf(session).some(isPublishing);
+    if (fullName === 'config|set' || fullName === 'client|pause') return this.locks(session);
     // A transaction may still call a script by its hash.
     return fullName === 'script|flush' && this.#workOf(session).some((it) => it.command.isExec);
   }
@@ -266,6 +268,14 @@ export class Suspensions {
   /** The locks of the client's tenant. */
   #locksOf({ namespace }: Session): Lock[] {
     return [...this.#locks.values()].filter((it) => it.tenant === namespace?.tenant);
+  }
+
+  /** The contexts of the tenant's suspended transactions. */
+  transactionsOf(tenant: number): AtomicExecution[] {
+    const locks = [...this.#locks.values()].filter(
+      (it) => (it.tenant?.record.number ?? 0) === tenant,
+    );
+    return locks.flatMap(({ work }) => (work?.command.isExec === true ? work.atomic : []));
   }
 
   #workOf(session: Session): SuspendedWork[] {

@@ -7,26 +7,33 @@ import type { Session } from '../connection/session.ts';
 import type { Call } from './call.ts';
 import { abortedBy, ERRORS, replyTooLong } from './errors.ts';
 import { inSlices } from './long-work.ts';
-import { reserveForTransaction } from './reservations.ts';
 import { saveRequest } from './saved-request.ts';
+import { reserveForTransaction } from './transaction-needs.ts';
 import type { Transaction, Transactions } from './transaction.ts';
 import { andThen, STEP_BYTES, type Rest, type Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
-export interface TransactionHost extends Pick<WorkHost, 'atomic' | 'clientMemory'> {
+export interface TransactionHost extends Pick<WorkHost, 'atomic' | 'clientMemory' | 'databases'> {
   readonly transactions: Transactions;
   readonly clients: { endSlow(session: Session): void };
 }
 
-export function runTransaction(call: Call, node: TransactionHost, transaction: Transaction): Rest {
+/** @param pinning pins the watched keys */
+export function runTransaction(
+  call: Call,
+  node: TransactionHost,
+  transaction: Transaction,
+  pinning?: Work,
+): Rest {
   const { atomic } = node;
   const run = new TransactionRun(call, node, transaction);
   if (!atomic.memory.admitsTransaction(call, transaction)) return run.refuseForMemory();
   atomic.slot = transaction.onlySlot;
   atomic.beginBudget(call.beganAtUs);
   atomic.begin(true);
-  if (!atomic.memory.beginTransaction(call, transaction, STEP_BYTES)) return run.reserveFirst();
-  return run.start();
+  const isReserved = atomic.memory.beginTransaction(call, transaction, STEP_BYTES);
+  const isPinned = pinning === undefined || pinning.next().done === true;
+  return isReserved && isPinned ? run.start() : run.prepare(pinning, isReserved);
 }
 
 /** A short transaction needs no generator, which would add 5% to its cost. */
@@ -60,10 +67,12 @@ class TransactionRun {
     this.#end();
   }
 
-  *reserveFirst(): Work {
-    const reserving = reserveForTransaction(this.#call, this.#transaction);
-    const isReserved = yield* inSlices(this.#node.atomic, this.#call, reserving, true);
-    yield* andThen(isReserved === false ? this.refuseForMemory() : this.start());
+  *prepare(pinning: Work | undefined, isReserved: boolean): Work {
+    const [call, { atomic, databases }] = [this.#call, this.#node];
+    if (pinning !== undefined) yield* inSlices(atomic, call, pinning, true);
+    const reserving = reserveForTransaction(call, this.#transaction, databases);
+    const fits = isReserved || (yield* inSlices(atomic, call, reserving, true)) !== false;
+    yield* andThen(fits ? this.start() : this.refuseForMemory());
   }
 
   start(): Rest {

@@ -6,7 +6,7 @@ import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { ERRORS } from './errors.ts';
 import type { RequestArguments } from '../request/request.ts';
-import { growthOf } from './growth.ts';
+import { extraGrowthOf, ownGrowthOf, UNKNOWN_SIZES } from './growth.ts';
 
 /** A request within a transaction or script. */
 export interface QueuedRequest extends RequestArguments {
@@ -47,9 +47,12 @@ export class Transaction implements OpenTransaction, QueuedRequest {
   isOnKeys = true;
   /** Whether any of its commands is refused when memory is full. */
   deniesOom = false;
-  /** The memory that its commands are expected to add: in total, and the most for one of them. */
+  /** The memory that its commands' arguments are expected to add: in total, and the most for one of them. */
   growthBytes = 0;
   growthBytesMax = 0;
+  /** The most that they can add beyond that, whatever the data. */
+  extraBytesMax = 0;
+  hasScripts = false;
   slot = NO_SLOT;
   argumentCount = 0;
   starts = new Int32Array(ARGUMENTS_INITIAL);
@@ -127,7 +130,8 @@ export class Transaction implements OpenTransaction, QueuedRequest {
     this.#note(command, slotOf(call, command));
     if (!command.hasOneKey && call.session.origin.routesItself)
       this.#noteFurtherSlots(call, command);
-    const growthBytes = growthOf(call, command);
+    const growthBytes = ownGrowthOf(call, command);
+    this.extraBytesMax += extraGrowthOf(call, command, UNKNOWN_SIZES);
     this.growthBytes += growthBytes;
     this.growthBytesMax = Math.max(this.growthBytesMax, growthBytes);
     writeEncoded(call.out, REPLIES.queued);
@@ -136,6 +140,7 @@ export class Transaction implements OpenTransaction, QueuedRequest {
   #note(command: Command, slot: number): void {
     this.hasOperations ||= command.isOperation;
     this.writesOrPublishes ||= command.writesOrPublishes;
+    this.hasScripts ||= command.isScript;
     this.deniesOom ||= command.deniesOom;
     this.#hasKeylessScript ||= command.isScript && slot === NO_SLOT;
     this.isStateless &&= command.isStateless;
@@ -179,8 +184,8 @@ export class Transaction implements OpenTransaction, QueuedRequest {
   /** Resets it, but keeps its buffers. */
   clear(): void {
     this.isBroken = this.isAcrossSlots = this.writesOrPublishes = this.deniesOom = false;
-    this.hasOperations = this.#hasKeylessScript = false;
-    this.growthBytes = this.growthBytesMax = 0;
+    this.hasOperations = this.hasScripts = this.#hasKeylessScript = false;
+    this.growthBytes = this.growthBytesMax = this.extraBytesMax = 0;
     this.isStateless = true;
     this.isOnKeys = true;
     this.commonSlot = NO_SLOT;

@@ -32,6 +32,7 @@ interface OwnHost {
   readonly rules: { locksNamespace(command: Command): boolean };
   readonly admission: { complete(call: Call, command: Command, replyStart: number): void };
   readonly tracking: { commandDone(session: Session): void; flushBroadcasts(): void };
+  readonly monitors: { readonly isUsed: boolean; executed(call: Call, command: Command): void };
   readonly waiting: { readonly isServing: boolean; unlocked(): void };
   readonly executor: {
     /** Executes a queued request. Returns its rest if the slice is over. */

@@ -2,6 +2,7 @@
 import { ledSince, type ShardMap } from '../../model/index.ts';
 import { KeySet, lastFieldMs, type Domain, type Engine } from '../../engine/index.ts';
 import { latin1 } from '../exec/call.ts';
+import { STEP_ITEMS, type Work } from '../exec/work.ts';
 import type { Watch, Watched, Watcher } from '../connection/watched.ts';
 
 /** The memory overhead of a watched key. */
@@ -11,7 +12,7 @@ const FURTHER_WATCH_BYTES = 64;
 const SINGLE_WATCHES_MAX = 1024;
 
 export interface WatchesHost {
-  readonly engine: Pick<Engine, 'find' | 'hash' | 'arena' | 'nowMs'>;
+  readonly engine: Pick<Engine, 'find' | 'pin' | 'hash' | 'arena' | 'nowMs'>;
   readonly observers: { update(): void };
   /** Undefined: the node is standalone. */
   readonly cluster:
@@ -141,6 +142,29 @@ export class Watches {
     if (further === undefined) return watched.hasChanged;
     for (const [slot, epoch] of further.epochs) if (this.epochOf(slot) !== epoch) return true;
     return watched.hasChanged || further.expiresAtMs <= engine.nowMs;
+  }
+
+  /** Returns the work that keeps its keys from eviction. That can run after `end`. */
+  pinning(watched: Watched): Work {
+    const tables = [...(watched.further?.domains ?? [])].map(
+      (domain) => [domain, this.#tables.get(domain)?.get(watched) ?? []] as const,
+    );
+    return this.#pin(watched, tables);
+  }
+
+  *#pin(watched: Watched, tables: ReadonlyArray<readonly [Domain, Iterable<Uint8Array>]>): Work {
+    const { engine } = this.#node;
+    let count = 0;
+    for (const { domain, key } of watched.watches.values()) {
+      engine.pin(domain, key, 0, key.length);
+      if (++count % STEP_ITEMS === 0) yield;
+    }
+    for (const [domain, keys] of tables) {
+      for (const key of keys) {
+        engine.pin(domain, key, 0, key.length);
+        if (++count % STEP_ITEMS === 0) yield;
+      }
+    }
   }
 
   /** Removes all watches of the client. */

@@ -30,6 +30,8 @@ export interface FoundFunction extends LibraryFunction {
   readonly library: FunctionLibrary;
   readonly heading: Heading;
   readonly lowerName: string;
+  /** See `CheckedScript`. */
+  mayAdd?: boolean;
 }
 
 export interface LibraryChange {
@@ -44,6 +46,8 @@ export interface LibraryChange {
 export interface FunctionLibrariesHost {
   readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
   readonly scripts: { forgetLibrary(tenant: number, library: FunctionLibrary): void };
+  readonly atomic: object;
+  readonly suspensions: { transactionsOf(tenant: number): readonly object[] };
   readonly proxyHook: object | undefined;
   readonly cluster:
     | {
@@ -107,6 +111,9 @@ export class FunctionLibraries {
   /** The libraries that were last changed through another node, oldest first. */
   readonly #echoes = new Set<string>();
 
+  /** By context: the functions of a suspended transaction, if they have changed since it began. */
+  readonly #earlier = new WeakMap<object, ReadonlyMap<string, FoundFunction>>();
+
   constructor(node: FunctionLibrariesHost) {
     this.#node = node;
   }
@@ -126,6 +133,8 @@ export class FunctionLibraries {
 
   /** The function that an argument names, ignoring case. */
   named(tenant: number, request: Arguments, index: number): FoundFunction | undefined {
+    const earlier = this.#earlier.get(this.#node.atomic);
+    if (earlier !== undefined) return earlier.get(request.word(index));
     const { called } = this.#of(tenant);
     const { bytes, starts, ends } = request;
     let hash = 0;
@@ -154,6 +163,11 @@ export class FunctionLibraries {
   #apply(tenant: number, delta: LibraryDelta): void {
     const own = this.#tenants.get(tenant) ?? new TenantLibraries();
     const { byName, functions } = own;
+    // A change through another node cannot wait for the namespace lock.
+    for (const context of this.#node.suspensions.transactionsOf(tenant)) {
+      if (context !== this.#node.atomic && !this.#earlier.has(context))
+        this.#earlier.set(context, new Map(functions));
+    }
     own.bytes = own.bytesAfter(delta);
     own.called.clear();
     for (const name of [...delta.removed, ...delta.libraries.map((library) => library.name)]) {

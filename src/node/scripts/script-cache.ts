@@ -13,6 +13,8 @@ export interface Script {
   readonly heading: Heading;
   /** Pinned by `SCRIPT LOAD`. Other scripts are evicted oldest first. */
   isLoaded: boolean;
+  /** See `CheckedScript`. */
+  mayAdd?: boolean;
 }
 
 export const SHA_LENGTH = 40;

@@ -250,7 +250,7 @@ function storing(operation: Operation, summary: string): NodeCommand {
     complexity: COST,
     syntax: 'destination key [key ...]',
     mayBeSlow: true,
-    extraBytesOf: (call) => combinedSize(call, operation, 2),
+    extraBytesOf: (call, sizes) => combinedSize(call, sizes, operation, 2),
     run: (call, node) => store(call, node, operation),
   };
 }

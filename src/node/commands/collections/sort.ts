@@ -13,7 +13,8 @@ import type { LongReply } from '../../exec/long-reply.ts';
 import type { Workspace } from '../../exec/working-memory.ts';
 import { WrongTypeError } from '../../exec/wrong-type.ts';
 import { destinationOfSort } from '../options/key-options.ts';
-import { sizeAt } from '../../exec/growth.ts';
+import { numberAt, shareOf, UNKNOWN_SIZES, type Sizes } from '../../exec/growth.ts';
+import { openToMeasure } from '../../exec/scan-size.ts';
 import { latin1, type Arguments } from '../../request/request.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import type { Rest, Work } from '../../exec/work.ts';
@@ -359,6 +360,39 @@ function sort(call: Call, node: NodeParts, mayStore: boolean): Rest {
   });
 }
 
+const SAMPLES = 16;
+
+/** An estimate of the size of the stored result. */
+function storedBytesOf(call: Call, sizes: Sizes): number {
+  if (destinationOfSort(call) === 0) return 0;
+  const gets: number[] = [];
+  let limit = Infinity;
+  for (let at = 2; at + 1 < call.count; at++) {
+    if (call.is(at, 'get')) gets.push(++at);
+    else if (call.is(at, 'by') || call.is(at, 'store')) at++;
+    else if (call.is(at, 'limit') && at + 2 < call.count)
+      limit = numberAt(call, (at += 2)) || Infinity;
+  }
+  const ownBytes = shareOf(call, sizes, 1, () => limit);
+  if (gets.length === 0 || sizes === UNKNOWN_SIZES) return ownBytes;
+  return ownBytes + gets.reduce((sum, at) => sum + bytesOfValues(call, call.copy(at), limit), 0);
+}
+
+/** The size of the values that a `GET` pattern names, judged by a few of them. */
+function bytesOfValues(call: Call, pattern: Buffer, limit: number): number {
+  const { list, set, sortedSet } = call.engine.collections;
+  const collection = [list, set, sortedSet].find((each) => openToMeasure(call, 1, each));
+  if (collection === undefined) return 0;
+  const samples = Math.min(SAMPLES, collection.count);
+  let bytes = 0;
+  for (let sample = 0; sample < samples; sample++) {
+    collection.seek(Math.floor((sample * collection.count) / samples));
+    const element = copyOf(collection.octets, collection.nameStart, collection.nameLength);
+    bytes += lookUp(call, pattern, element)?.length ?? 0;
+  }
+  return (bytes / samples) * Math.min(limit, collection.count);
+}
+
 const COST = 'O(N*log(N)) with N elements';
 const OPTIONS =
   '[BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA]';
@@ -385,8 +419,7 @@ export const SORT_COMMANDS: readonly NodeCommand[] = [
     syntax: `key ${OPTIONS} [STORE destination]`,
     mayBeSlow: true,
     needsAllKeys: hasKeyPattern,
-    extraBytesOf: (call) =>
-      call.hasOption('store') && !call.hasOption('limit') ? sizeAt(call, 1) : 0,
+    extraBytesOf: storedBytesOf,
     run: (call, node) => sort(call, node, true),
   },
   {

@@ -290,7 +290,7 @@ function storing(operation: Operation, since: string, summary: string): NodeComm
     complexity: COST,
     syntax: `destination ${SYNTAX[operation]}`,
     mayBeSlow: true,
-    extraBytesOf: (call) => combinedSize(call, operation, 3, 3 + numberAt(call, 2)),
+    extraBytesOf: (call, sizes) => combinedSize(call, sizes, operation, 3, 3 + numberAt(call, 2)),
     run: (call, node) => store(call, node, operation),
   };
 }

@@ -11,8 +11,8 @@ import type { Call } from '../../exec/call.ts';
 import { STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 import { removeInPlace } from './removals.ts';
 import { ERRORS } from '../../exec/errors.ts';
-import { openToMeasure } from '../../exec/scan-size.ts';
-import { sizeAt } from '../../exec/growth.ts';
+import { openToMeasure, silently } from '../../exec/scan-size.ts';
+import { shareOf } from '../../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { editExisting, finish, leave, open, removeWhole } from './access.ts';
 import { NO_RANKS, ranksBetween, ranksOfMembers, ranksOfScores, type Ranks } from './ranks.ts';
@@ -158,12 +158,8 @@ function sizeOfRange(
   return lengthOf(ranksOf(set), options.offset, options.limit);
 }
 
-/** A range is taken to be small unless it names the whole set. */
-function rangeBytes(call: Call): number {
-  const isToEnd = ['-1', '+inf', '-inf', '+', '-'].some((bound) => call.is(4, bound));
-  const isFromStart = ['0', '+inf', '-inf', '+', '-'].some((bound) => call.is(3, bound));
-  return isFromStart && isToEnd && !call.hasOption('limit') ? sizeAt(call, 2) : 0;
-}
+const sizeOfStored = (call: Call): number =>
+  sizeOfRange(call, 2, { by: undefined, isReverse: undefined });
 
 function zrangestore(call: Call, node: NodeParts): Rest {
   const options = parseOptions(call, 5, { by: undefined, isReverse: undefined }, true);
@@ -338,8 +334,8 @@ export const SORTED_SET_RANGE_COMMANDS: readonly NodeCommand[] = [
     complexity: COST,
     syntax: `dst src min max [BYSCORE | BYLEX] [REV] ${LIMIT}`,
     mayBeSlow: true,
-    scans: (call) => sizeOfRange(call, 2, { by: undefined, isReverse: undefined }),
-    extraBytesOf: rangeBytes,
+    scans: sizeOfStored,
+    extraBytesOf: (call, sizes) => shareOf(call, sizes, 2, () => silently(call, sizeOfStored)),
     run: zrangestore,
   },
   counting('zcount', '2.0.0', 'Returns how many members have scores in a range.', 'score'),

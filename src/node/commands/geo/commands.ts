@@ -10,7 +10,7 @@ import { parseScore } from '../collections/scores.ts';
 import { geohashOf, metersBetween, positionOf, scoreOf, type Position } from './geohash.ts';
 import { positionIn, unitMetersIn, writeDistance, writePosition } from './notation.ts';
 import { destinationOfRadius, type QueryForm } from './queries.ts';
-import { runSearch, sizeOfSearch } from './searches.ts';
+import { runSearch, sizeOfSearch, storedBytesOf } from './searches.ts';
 
 const ADD_OPTIONS = ['nx', 'xx', 'ch'];
 
@@ -136,6 +136,8 @@ function radiusCommands(name: string, center: 'position' | 'member'): NodeComman
       ...{ name, arity },
       flags: ['write', 'denyoom', 'movablekeys'],
       destinationOf: (request: Arguments) => destinationOfRadius(request, storing),
+      extraBytesOf: (call, sizes) =>
+        destinationOfRadius(call, storing) === 0 ? 0 : storedBytesOf(call, sizes, storing),
       summary: `Returns or stores the members within a distance of a ${center}; an older form of GEOSEARCH.`,
       syntax: `${syntax} [STORE destination | STOREDIST destination]`,
     },
@@ -206,6 +208,7 @@ export const GEO_COMMANDS: readonly NodeCommand[] = [
       { first: 2, last: 2, step: 1, access: 'RO access' },
     ],
     since: '6.2.0',
+    extraBytesOf: (call, sizes) => storedBytesOf(call, sizes, { center: 'option', mayStore: true }),
     summary: 'Stores the members within a circle or a box, with their positions or distances.',
     syntax: `destination source ${AREA} ${ORDER} [STOREDIST]`,
   },

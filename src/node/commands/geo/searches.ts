@@ -3,7 +3,8 @@ import { TYPE, type SortedSet } from '../../../engine/index.ts';
 import { writeArrayHeader, type RespVersion } from '../../../base/resp/index.ts';
 import { viewOf, withView, type OutputBuffer } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
-import { openToMeasure } from '../../exec/scan-size.ts';
+import { shareOf, type Sizes } from '../../exec/growth.ts';
+import { openToMeasure, silently } from '../../exec/scan-size.ts';
 import type { Workspace } from '../../exec/working-memory.ts';
 import type { NodeParts } from '../../node-parts.ts';
 import { open } from '../collections/access.ts';
@@ -164,9 +165,15 @@ export function runSearch(call: Call, node: NodeParts, form: QueryForm): Rest {
 }
 
 /** For `max-scan`: how many members the search may have to check. */
-export function sizeOfSearch(call: Call, form: QueryForm): number {
+export function sizeOfSearch(call: Call, form: QueryForm, isLimited = false): number {
   const { sortedSet: set } = call.engine.collections;
   const query = openToMeasure(call, sourceOf(form), set) ? readQuery(call, form, set) : undefined;
   if (query === undefined) return 0;
-  return sizeOf(candidatesOf(set, query));
+  return Math.min(sizeOf(candidatesOf(set, query)), isLimited ? query.count : Infinity);
+}
+
+/** An upper bound on the size of a stored result. */
+export function storedBytesOf(call: Call, sizes: Sizes, form: QueryForm): number {
+  const count = (): number => silently(call, () => sizeOfSearch(call, form, true));
+  return shareOf(call, sizes, sourceOf(form), count);
 }

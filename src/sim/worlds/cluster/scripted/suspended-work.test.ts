@@ -301,6 +301,30 @@ test('FUNCTION KILL stops a suspended function, and SCRIPT KILL does not @all', 
   expect(world.ask(own, ['MGET', FIRST, SECOND])).toBe('1,1');
 });
 
+test('a suspended transaction keeps its functions when another node replaces them @all', () => {
+  const world = new World();
+  const elsewhere = world.connect('slow', world.primary === 'n1' ? 'n2' : 'n1');
+  const load = (version: number) =>
+    world.ask(elsewhere, [
+      ...['FUNCTION', 'LOAD', 'REPLACE'],
+      `#!lua name=l\nredis.register_function('f', function() return ${version} end)`,
+    ]);
+  const call = ['FCALL', 'f', '1', FIRST];
+  load(1);
+  const runner = world.begin([
+    ['MULTI'],
+    ['INCR', FIRST],
+    call,
+    evalOf(spin(2000)),
+    call,
+    ['EXEC'],
+    call,
+  ]);
+  expect([load(2), world.node().suspensions.isUsed]).toEqual(['l', true]);
+  world.untilEnd();
+  expect(runner.replies.slice(-2)).toEqual([expect.stringMatching(/^1,1,.*,1$/), '2']);
+});
+
 test('a slow library is suspended while it is checked, and while its first call loads it', () => {
   const world = new World();
   const [own, other] = TENANTS.map((tenant) => world.connect(tenant));

@@ -1,0 +1,149 @@
+/** With little memory left, a transaction is refused whole or applied whole, and its keys stay. */
+import { expect, test } from 'vitest';
+import { startCacheNode } from '../../../test/harness/cache-node.ts';
+import { WireClient, type Request } from '../../../test/harness/wire-client.ts';
+import { COMMANDS } from '../commands/index.ts';
+
+const MIB = 1024 ** 2;
+const MEMORY_BYTES = 8 * MIB;
+const FILLER = 'f'.repeat(10_000);
+
+const times = <Item>(length: number, item: (at: number) => Item): Item[] =>
+  Array.from({ length }, (_, at) => item(at));
+const words = (request: string): string[] => request.split(' ');
+const members = times(1500, (at) => `${at}`.padStart(200, '0'));
+
+/** Each has about 300 KB. */
+const SOURCES: Request[] = [
+  words('SETRANGE string 300000 x'),
+  ['RPUSH', 'list', ...members],
+  ['SADD', 'set', ...members],
+  ['GEOADD', 'zset', ...members.flatMap((member, at) => [`${at / 1000}`, '1', member])],
+  words('RPUSH ids 1'),
+];
+
+async function startFull(policy: 'noeviction' | 'lru' | 'volatile-lru', setUp = SOURCES) {
+  const running = await startCacheNode({ memoryBytes: MEMORY_BYTES, policy });
+  const client = await WireClient.to(running.port);
+  const { defaultDomain } = running.node;
+  const ask = async (...request: Request) => String(await client.ask(...request));
+  await client.exchange(setUp);
+  let count = 0;
+  while (defaultDomain.evicted === 0) {
+    const sets = times(10, () => ['SET', `f${count++}`, FILLER, 'EX', '999']);
+    if ((await client.exchange(sets)).some((reply) => reply.includes('-OOM'))) break;
+  }
+  if (policy === 'noeviction') await ask('DEL', ...times(10, (at) => `f${at}`));
+  return {
+    ask,
+    exec: async (requests: Request[]) =>
+      String((await client.exchange([['MULTI'], ...requests, ['EXEC']])).at(-1)),
+    async [Symbol.asyncDispose]() {
+      await client[Symbol.asyncDispose]();
+      await running[Symbol.asyncDispose]();
+    },
+  };
+}
+
+/** Each stores about 300 KB at the key `#`. */
+const AMPLIFIERS = `
+  SETBIT # 2400000 1|SETRANGE # 300000 x|BITFIELD # SET u8 2400000 1|BITFIELD # INCRBY u8 #300000 1
+  BITOP NOT # string|COPY list #|COPY string # DB 1|SUNIONSTORE # set|SINTERSTORE # set|SDIFFSTORE # set
+  ZUNIONSTORE # 1 zset|ZINTERSTORE # 1 zset|ZDIFFSTORE # 1 zset|ZRANGESTORE # zset 1 1400
+  SORT list STORE #|SORT list LIMIT 0 1400 STORE #|SORT ids GET value* STORE #
+  GEOSEARCHSTORE # zset FROMLONLAT 1 1 BYRADIUS 999 km|GEORADIUS zset 1 1 999 km STORE #
+  GEORADIUSBYMEMBER zset ${members[0]} 999 km STORE #`
+  .trim()
+  .split(/\||\n +/);
+const repeated = (request: string): string[][] =>
+  times(12, (at) => words(request).map((word) => (word === '#' ? `new${at}` : word)));
+
+test('every command that stores a result at a destination has a request here', () => {
+  const named = new Set(AMPLIFIERS.map((request) => words(request)[0].toLowerCase()));
+  const storing = COMMANDS.filter(
+    ({ flags, keys = [], destinationOf, counted }) =>
+      flags.includes('denyoom') &&
+      (destinationOf !== undefined ||
+        counted !== undefined ||
+        keys.some(({ access }) => access.startsWith('RO'))),
+  );
+  // The result of `PFMERGE` has at most 12 KB.
+  expect(storing.map(({ name }) => name).filter((name) => !named.has(name))).toEqual(['pfmerge']);
+});
+
+test('a transaction whose results cannot fit is refused whole', async () => {
+  await using full = await startFull('noeviction', [
+    ...SOURCES,
+    words('SETRANGE value1 300000 x'),
+    ...['SELECT 2', 'SETRANGE other 300000 x', 'SELECT 0'].map(words),
+  ]);
+  const transactions = [
+    ...AMPLIFIERS.map(repeated),
+    [words('SETRANGE made 300000 x'), ...repeated('COPY made #')],
+    [words('ZUNIONSTORE made 1 zset'), ...repeated('ZUNIONSTORE # 1 made')],
+    [words('RENAME list moved'), ...repeated('COPY moved #')],
+    [words('LMOVE list short LEFT LEFT'), ...repeated('COPY list #')],
+    [words('SELECT 2'), ...repeated('COPY other #'), words('SELECT 0')],
+    repeated('RENAME string #').flatMap((rename) => [rename, words('SETRANGE string 300000 x')]),
+  ];
+  for (const requests of transactions) {
+    const reply = await full.exec([words('SET first 1'), ...requests]);
+    expect.soft(reply, requests[0].join(' ')).toMatch(/^-EXECABORT .*OOM/);
+    expect(await full.ask('EXISTS', 'first')).toBe(':0\r\n');
+  }
+});
+
+test('a transaction with small results of large keys is not refused', async () => {
+  await using full = await startFull('noeviction');
+  const small = `ZRANGESTORE # zset 0 9|SORT list LIMIT 0 10 STORE #|SORT list BY nosort LIMIT 0 1
+    GEOSEARCHSTORE # zset FROMLONLAT 1 1 BYRADIUS 999 km COUNT 10|GEORADIUS zset 1 1 1 m STORE #
+    SETBIT bits 2400000 1|BITFIELD bits SET u8 2400000 1|SETRANGE string 300000 y`;
+  for (const request of small.split(/\||\n +/)) {
+    expect.soft(await full.exec(repeated(request)), request).not.toContain('OOM');
+    await full.ask('DEL', 'bits', ...times(12, (at) => `new${at}`));
+  }
+});
+
+const WRITE_MUCH = "for i = 1, 200 do redis.call('SET', 'new' .. i, ARGV[1], 'EX', 999) end";
+
+test.each(['lru', 'volatile-lru'] as const)('%s evicts no watched key in EXEC', async (policy) => {
+  for (const count of [20, 2000]) {
+    const keys = times(count, (at) => `watched${at}`);
+    await using full = await startFull(policy, []);
+    await full.exec(keys.map((key) => ['SET', key, '1', 'EX', '99']));
+    await full.ask('WATCH', ...keys);
+    const overwrite = ['EVAL', WRITE_MUCH.replace('200', '1600'), '0', FILLER];
+    expect(await full.exec([overwrite, ['EXISTS', ...keys]])).toContain(`:${count}\r\n`);
+  }
+});
+
+test.each([
+  "redis.call('KEYS', 'f1*')",
+  "redis.call('SCAN', 0, 'COUNT', 100)[2]",
+  "{} for i = 1, 100 do keys[i] = redis.call('RANDOMKEY') end",
+])('a script keeps the keys that it has listed with %s', async (listing) => {
+  await using full = await startFull('lru', []);
+  const script = `local keys = ${listing} ${WRITE_MUCH} return redis.call('EXISTS', unpack(keys)) - #keys`;
+  expect(await full.ask('EVAL', script, '0', FILLER)).toBe(':0\r\n');
+});
+
+test('most of the headroom is used: requests that only remove run, and others stay whole', async () => {
+  await using full = await startFull('noeviction', [
+    words('SET lock me'),
+    words('RPUSH queue a b c'),
+  ]);
+  const take = "local job = redis.call('LPOP', 'queue') redis.call('SET', 'active', job)";
+  const takeWith = ['EVAL', take.replace("'SET'", 'ARGV[1]'), '0', 'SET'];
+  await full.ask(...takeWith);
+  const write = (round: number) =>
+    `redis.call('DEL', 'none') ${WRITE_MUCH.replace('200', '30').replace('new', `new${round}:`)}`;
+  let round = 0;
+  while (round < 99 && (await full.ask('EVAL', write(round), '0', FILLER)) === '$-1\r\n') round++;
+  expect(await full.ask('EVAL', take, '0')).toMatch(/^-OOM/);
+  expect(await full.ask(...takeWith)).toMatch(/^-OOM/);
+  const unlock = "if redis.call('GET', 'lock') == 'me' then return redis.call('DEL', 'lock') end";
+  expect(await full.ask('EVAL', unlock, '0')).toBe(':1\r\n');
+  expect(await full.exec(['LPOP queue', 'EXPIRE queue 99'].map(words))).toBe(
+    '*2\r\n$1\r\nb\r\n:1\r\n',
+  );
+});
