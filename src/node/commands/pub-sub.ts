@@ -72,20 +72,16 @@ function patternsOf(session: Session, node: NodeParts): number {
 }
 
 /** Node to node: delivers a message that was published on another node. */
-function deliver(call: Call, node: NodeParts): void {
+function deliver(call: Call, node: NodeParts): Rest {
   const { session } = call;
   if (session.origin.kind !== 'node') {
     call.fail('NOPERM only nodes of this cluster may run this command');
     return;
   }
   const kind = call.is(2, 'shard') ? 'shardChannel' : 'channel';
-  const receivers = node.pubSub.deliver(
-    Number(call.text(1)),
-    kind,
-    call.bytesOf(3),
-    call.bytesOf(4),
-  );
-  writeInteger(call.out, receivers);
+  const [tenant, channel, message] = [Number(call.text(1)), call.bytesOf(3), call.bytesOf(4)];
+  const read = node.pubSub.receive(call, { tenant, kind, channel, message });
+  return read && replyInSteps(call, node, read);
 }
 
 const flags = ['pubsub', 'noscript', 'loading', 'stale'] as const;

@@ -24,10 +24,10 @@ export class HeldMessages {
   }
 
   add(bytes: number, send: () => Work): void {
-    this.#sends.push(send);
-    this.#bytes += bytes + OVERHEAD_BYTES;
     // The request cannot be suspended.
     if (this.#bytes > 2 * BYTES_MAX) atOnce(this.send());
+    this.#sends.push(send);
+    this.#bytes += bytes + OVERHEAD_BYTES;
   }
 
   *send(): Work {

@@ -7,6 +7,7 @@
  * - Very many subscriptions change in steps, but take effect at once: see `subscription-change.ts`.
  */
 import { slotOfChannel } from '../slots.ts';
+import { writeInteger } from '../../base/resp/index.ts';
 import { OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
 import { announceStall, type LongStallHost } from '../exec/stalls.ts';
@@ -23,7 +24,7 @@ import type { LongReply } from '../exec/long-reply.ts';
 import type { Read } from '../exec/reading.ts';
 import { Arguments } from '../request/request.ts';
 import { atOnce, ITEMS_AT_ONCE, STEP_BYTES, STEP_ITEMS, type Work } from '../exec/work.ts';
-import { deliveriesOf, receiversOf } from './deliveries.ts';
+import { areLarge, deliveriesOf, receiversOf, sendAtOnce, sendInSteps } from './deliveries.ts';
 import type { Session } from '../connection/session.ts';
 import { prepare, writeChange, type SubscriptionChange } from './subscription-change.ts';
 
@@ -271,7 +272,6 @@ export class PubSub {
    * Delivers a message to the subscribers on this node.
    *
    * @param key the key that the message reveals: only users who may see it get the message
-   * @returns the number of deliveries: a client may match by name and by patterns
    */
   deliver(
     tenant: number,
@@ -279,28 +279,40 @@ export class PubSub {
     channel: Uint8Array,
     message: Uint8Array,
     key?: Uint8Array,
-  ): number {
-    let delivered = 0;
-    for (const delivery of deliveriesOf(this.#audiences.get(tenant), kind, channel, message, key)) {
-      for (const session of delivery.sessions) if (delivery.sendTo(session)) delivered++;
+  ): void {
+    sendAtOnce(deliveriesOf(this.#audiences.get(tenant), kind, channel, message, key));
+  }
+
+  /**
+   * Delivers a message from another node, and replies with the number of deliveries. For a large one
+   * it returns a read that does, which delays only that node's later messages.
+   */
+  receive(call: Call, { tenant, kind, channel, message }: Publication): Read | undefined {
+    const audience = this.#audiences.get(tenant);
+    const deliveries = deliveriesOf(audience, kind, channel, message);
+    const count = receiversOf(deliveries);
+    if (!areLarge(deliveries)) {
+      sendAtOnce(deliveries);
+      call.replyInteger(count);
+      return undefined;
     }
-    return delivered;
+    const kept = deliveriesOf(audience, kind, channel.slice(), message.slice());
+    return {
+      *write({ out }) {
+        yield* sendInSteps(kept);
+        writeInteger(out, count);
+      },
+    };
   }
 
   *#deliverInSteps(publication: Publication, key?: Uint8Array): Work {
     const { tenant, kind, channel, message } = publication;
     if (key === undefined) this.#node.cluster?.publications.spread(publication);
-    let clients = 0;
-    for (const delivery of deliveriesOf(this.#audiences.get(tenant), kind, channel, message, key)) {
-      for (const session of delivery.sessions) {
-        delivery.sendTo(session);
-        if (++clients % STEP_ITEMS === 0) yield;
-      }
-    }
+    yield* sendInSteps(deliveriesOf(this.#audiences.get(tenant), kind, channel, message, key));
     yield;
   }
 
-  /** What `deliver` would return for a message of this client. */
+  /** How many deliveries a message of this client has: a client may match by name and by patterns. */
   listeners(session: Session, kind: ChannelKind, channel: Uint8Array): number {
     return receiversOf(deliveriesOf(this.audienceOf(session), kind, channel, channel));
   }
@@ -312,16 +324,17 @@ export class PubSub {
     const deliveries = deliveriesOf(this.#audiences.get(tenant), kind, channel, message);
     const count = receiversOf(deliveries);
     if (!atomic.isRunning) {
-      if (count <= STEP_ITEMS || !suspensions.allows(session, undefined)) {
+      const isShort = count <= STEP_ITEMS && !areLarge(deliveries);
+      if (isShort || !suspensions.allows(session, undefined)) {
         cluster?.publications.spread({ tenant, kind, channel, message });
-        for (const each of deliveries) for (const client of each.sessions) each.sendTo(client);
+        sendAtOnce(deliveries);
         return count;
       }
       atomic.join();
     }
     const held = { tenant, kind, channel: channel.slice(), message: message.slice() };
-    atomic.messages.areCounted = true;
     atomic.messages.add(channel.length + message.length, () => this.#deliverInSteps(held));
+    atomic.messages.areCounted = true;
     return count;
   }
 
