@@ -12,7 +12,7 @@ import { ERRORS } from '../exec/errors.ts';
 import type { TrackingMode } from '../notifications/tracking-mode.ts';
 import type { NodeParts } from '../node-parts.ts';
 
-/** Each write is compared with all prefixes, and each new prefix with all others. */
+/** Each write is compared with all prefixes. */
 const PREFIXES_MAX = 1024;
 
 export function tracking(call: Call, node: NodeParts): void {
@@ -52,6 +52,7 @@ function parseMode(call: Call, node: NodeParts): TrackingMode | undefined {
     redirect: 0,
     isBroken: false,
     caching: undefined,
+    isRemembered: false,
   };
   for (let i = 3; i < call.count; i++) {
     if (call.is(i, 'bcast')) mode.broadcast = true;
@@ -123,29 +124,37 @@ function protocolProblem(version: number, { redirect }: TrackingMode): string | 
         'subscriber: send HELLO 3 first';
 }
 
+/** Names the first given prefix that overlaps another. */
 function overlap(given: readonly string[], existing: readonly string[]): string | undefined {
-  for (const [index, prefix] of given.entries()) {
-    const known = existing.find((other) => overlaps(prefix, other));
-    const other = known ?? given.slice(index + 1).find((later) => overlaps(prefix, later));
-    if (other === undefined) continue;
-    const which = known === undefined ? 'another provided' : 'an existing';
-    return (
-      `ERR Prefix '${untilNul(prefix)}' overlaps with ${which} prefix '${untilNul(other)}'. ` +
-      'Prefixes for a single client must not overlap.'
-    );
+  const all = [...given, ...existing];
+  let [index, stem] = [given.length, -1];
+  // In this order, a prefix is directly followed by those that begin with it.
+  for (const at of [...all.keys()].toSorted((one, other) => byCodeUnit(all[one], all[other]))) {
+    if (stem !== -1 && overlaps(all[stem], all[at])) index = Math.min(index, stem, at);
+    else stem = at;
   }
-  return undefined;
+  if (index === given.length) return undefined;
+  const prefix = given[index];
+  const known = existing.find((other) => overlaps(prefix, other));
+  const other = known ?? given.slice(index + 1).find((later) => overlaps(prefix, later)) ?? '';
+  const which = known === undefined ? 'another provided' : 'an existing';
+  return (
+    `ERR Prefix '${untilNul(prefix)}' overlaps with ${which} prefix '${untilNul(other)}'. ` +
+    'Prefixes for a single client must not overlap.'
+  );
 }
 
+/** Comparing slices is many times faster than `startsWith`. */
 function overlaps(one: string, other: string): boolean {
-  return one.startsWith(other) || other.startsWith(one);
+  return one.slice(0, other.length) === other.slice(0, one.length);
 }
 
 /** Prefixes accumulate. No prefix means the empty prefix, which matches every key. */
 function prefixesOf(wanted: TrackingMode, current: TrackingMode | undefined): readonly string[] {
   if (!wanted.broadcast) return [];
   const added = wanted.prefixes.length === 0 ? [''] : wanted.prefixes;
-  return [...new Set([...(current?.prefixes ?? []), ...added])].toSorted(byCodeUnit);
+  const all = [...(current?.prefixes ?? []), ...added].toSorted(byCodeUnit);
+  return all.filter((prefix, at) => prefix !== all[at + 1]);
 }
 
 function byCodeUnit(one: string, other: string): number {

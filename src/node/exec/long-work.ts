@@ -6,7 +6,7 @@ import type { AtomicExecution } from './atomic-execution.ts';
 import type { Call } from './call.ts';
 import { failureOf } from './failure.ts';
 import { saveRequest } from './saved-request.ts';
-import type { Rest, Work } from './work.ts';
+import { isLongRequest, type Rest, type Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
 /**
@@ -44,11 +44,14 @@ export function* inSlices<Result>(
  * Runs one command, alone or as a part of a transaction or script. An exception, an abort or a time
  * limit replaces its reply with an error.
  */
-export function* runCommand(node: WorkHost, call: Call, work: Work, replyStart: number): Work {
+export function* runCommand(node: WorkHost, call: Call, own: Work, replyStart: number): Work {
   const { atomic } = node;
   const { command, out } = call;
   // These stop by themselves, between their commands.
   const hasParts = command?.isOfScripting === true || command?.isExec === true;
+  const isTracked = call.session.isTracking && command?.isTracked === true && !hasParts;
+  const work =
+    isTracked && isLongRequest(call) ? node.tracking.rememberAfter(call, command, own) : own;
   const effectsBefore = atomic.budget.effects;
   const restore = saveRequest(call);
   let failure: string | undefined;

@@ -12,7 +12,7 @@ import type { SlowRequest } from './slow-request.ts';
 import type { Suspensions } from './suspensions.ts';
 import type { TimeBudgetHost } from './time-budget.ts';
 import type { QueuedRequest } from './transaction.ts';
-import type { Rest } from './work.ts';
+import type { Rest, Work } from './work.ts';
 
 export type WorkHost = MemoryCheckHost & TimeBudgetHost & OwnHost;
 
@@ -31,7 +31,11 @@ interface OwnHost {
   readonly cluster: { readonly routing: Routing; readonly replication: Replication } | undefined;
   readonly rules: { locksNamespace(command: Command): boolean };
   readonly admission: { complete(call: Call, command: Command, replyStart: number): void };
-  readonly tracking: { commandDone(session: Session): void; flushBroadcasts(): void };
+  readonly tracking: {
+    rememberAfter(call: Call, command: Command, work: Work): Work;
+    commandDone(session: Session): void;
+    flushBroadcasts(): void;
+  };
   readonly monitors: { readonly isUsed: boolean; executed(call: Call, command: Command): void };
   readonly waiting: { readonly isServing: boolean; unlocked(): void };
   readonly executor: {

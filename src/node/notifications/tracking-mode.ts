@@ -11,4 +11,6 @@ export interface TrackingMode {
   isBroken: boolean;
   /** The `CLIENT CACHING` setting for the next command that is not `CLIENT`, if any. */
   caching: boolean | undefined;
+  /** Whether the keys of its current command were recorded in steps. */
+  isRemembered: boolean;
 }

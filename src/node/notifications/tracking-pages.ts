@@ -8,7 +8,7 @@ import { TrackingPage } from './tracking-page.ts';
 
 /** Limits the directory: a page whose keys' hashes do not spread is not split further. */
 const PLACES_PER_PAGE_MAX = 16;
-/** Chunks allocated in advance. A command must not allocate them, as that may move records. */
+/** Chunks allocated in advance. Allocating one may move records. */
 const CHUNKS_READY = 8;
 
 export class TrackingPages {

@@ -17,8 +17,10 @@ import {
 import { OtherTables, type Domain, type Engine } from '../../engine/index.ts';
 import { OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
 import { Broadcasts } from './broadcasts.ts';
+import type { AtomicExecution } from '../exec/atomic-execution.ts';
 import { latin1, type Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
+import { STEP_BYTES, STEP_ITEMS, type Work } from '../exec/work.ts';
 import type { Session } from '../connection/session.ts';
 import type { ProxyHook } from '../proxy-hook.ts';
 import type { NodeSettings } from '../settings.ts';
@@ -37,7 +39,7 @@ export interface TrackingHost {
   readonly sessions: ReadonlyMap<number, Session>;
   readonly proxyHook: Pick<ProxyHook, 'redirects'> | undefined;
   readonly observers: { update(): void };
-  readonly atomic: { readonly isRunning: boolean };
+  readonly atomic: Pick<AtomicExecution, 'isRunning' | 'hasParts' | 'messages'>;
   readonly databases: { namespaceOf(domain: Domain): Session['namespace'] };
   readonly turn: { afterReplies(callback: () => void): void };
   readonly suspensions: { locks(session: Pick<Session, 'namespace'>): boolean };
@@ -51,7 +53,7 @@ export class Tracking {
   readonly #readers = new Map<Session, Reader<Session>>();
   readonly #table: TrackingTable<Session>;
   #broadcasters = 0;
-  readonly #broadcasts = new Broadcasts((session, keys) => this.send(session, keys));
+  readonly #broadcasts = new Broadcasts(this.#modes, (session, keys) => this.send(session, keys));
   #willFlush = false;
   #isTidying = false;
 
@@ -141,14 +143,37 @@ export class Tracking {
 
   /** Records the keys that a tracking client's command has read. */
   remember(call: Call, command: Command): void {
+    const mode = this.#modes.get(call.session);
+    if (mode?.isRemembered === true) mode.isRemembered = false;
+    else for (let key = 0; key !== -1;) key = this.#rememberSome(call, command, key);
+  }
+
+  /** Runs the work of a long command, and then does that of `remember` in steps. */
+  *rememberAfter(call: Call, command: Command, work: Work): Work {
+    const { session } = call;
+    yield* work;
+    // A command that has just blocked must not be suspended.
+    if (session.blocked !== undefined && session.blocked.reason !== 'steps') return;
+    for (let key = 0; (key = this.#rememberSome(call, command, key)) !== -1;) yield;
+    const mode = this.#modes.get(session);
+    if (mode !== undefined) mode.isRemembered = true;
+  }
+
+  /** Records one step's keys. Returns the next key, or -1 after the last. */
+  #rememberSome(call: Call, command: Command, from: number): number {
     const { session, domain, bytes, starts, ends } = call;
     const reader = this.#readers.get(session);
-    if (reader === undefined || !command.isTracked || !this.remembers(session)) return;
+    if (reader === undefined || !command.isTracked || !this.remembers(session)) return -1;
     const keys = command.keysOf(call);
-    for (let key = 0; key < keys.count; key++) {
+    for (let key = from, size = 0; key < keys.count; key++) {
+      if (key - from === STEP_ITEMS || size >= STEP_BYTES) return key;
+      // The memory of a transaction or script is settled.
+      if (key > 0 && !this.#node.atomic.hasParts) this.#table.makeReady();
       const index = keys.at(key);
       this.#table.add(domain, bytes, starts[index], ends[index], reader);
+      size += ends[index] - starts[index];
     }
+    return -1;
   }
 
   /** Whether the client's current reads are tracked. */
@@ -188,6 +213,7 @@ export class Tracking {
     this.invalidateReaders(domain, bytes, start, end, writer);
     if (this.#broadcasters === 0) return;
     this.broadcast(this.#node.databases.namespaceOf(domain), bytes, start, end, writer);
+    if (writer === undefined && !this.#node.atomic.isRunning) this.flushBroadcasts();
   }
 
   /** The part of `invalidate` for the default mode. A proxy learns of the two parts separately. */
@@ -215,7 +241,9 @@ export class Tracking {
     if (!this.#willFlush) this.#node.turn.afterReplies(this.#endTurn);
     this.#willFlush = true;
     this.#broadcasts.note(namespace, latin1(bytes, start, end), writer);
-    if (writer === undefined && !this.#node.atomic.isRunning) this.flushBroadcasts();
+    const { atomic } = this.#node;
+    if (atomic.isRunning && writer !== undefined && writer.namespace === namespace)
+      this.#broadcasts.holdIfLarge(namespace, this.#broadcasters, atomic.messages);
   }
 
   readonly #endTurn = (): void => {
@@ -225,7 +253,7 @@ export class Tracking {
 
   /** To be called when a namespace is unlocked, before another request can lock it. */
   flushBroadcasts(): void {
-    if (this.#broadcasts.areWaiting) this.#broadcasts.flush(this.#modes, this.#isLocked);
+    if (this.#broadcasts.areWaiting) this.#broadcasts.flush(this.#isLocked);
   }
 
   readonly #isLocked = (namespace: Session['namespace']): boolean =>
