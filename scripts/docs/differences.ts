@@ -51,6 +51,7 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - A node stops executing a client's commands at \`output-pause\` (1 MB) of unread replies. If the client sends a whole pipeline before it reads, as redis-py does, the node buffers requests up to an eighth of \`max-input\`, then replies up to \`max-unread\`, and then disconnects it.
 - Before \`AUTH\`, a request can have 10 arguments of 16 KiB each, as in Redis.
 - Elements with equal weights in \`SORT BY … ALPHA\`, or equal distances in a geospatial search, can be in a different order than in Redis.
+- A page of \`SCAN\`, \`HSCAN\`, \`SSCAN\` or \`ZSCAN\` ends after about 4 MiB, whatever its \`COUNT\`.
 - A client can track at most 1,024 prefixes.
 - A pattern of \`KEYS\`, \`SCAN\` and similar commands is limited to 2 MiB. Each \`[\` counts as 17 bytes, and so does every byte where case is ignored.
 - A command whose reply would exceed \`max-output\` or \`max-unread\` returns an error and changes nothing.
@@ -112,8 +113,10 @@ All tenants of a node wait for the following work. The times are from the machin
 
 - Checking the keys of one request, and queueing it after \`MULTI\`: about 20 ms each for a million.
 - A blocking command on a replica or after \`CLIENT REPLY SKIP\`, a change of subscriptions on a proxy, in a transaction or with replies turned off, \`PUBSUB\`, and rechecking a subscriber's permissions. Above 16,384 keys or channels, the node first sends a [busy notice](one-primary.md#commands-that-outlast-a-lease).
-- Matching one message against all of its tenant's patterns.
-- Copying one string or element, except in \`SET\`, \`RESTORE\` and \`BITOP\`: 1 to 3 ms for each megabyte, up to \`max-value-size\`.
+- Matching one message against all of its tenant's patterns, and one long name against a long pattern with \`?\` or \`[\`.
+- Sending a message that is published at a proxy, or while its namespace is locked, and a proxy's keyspace events and broadcast invalidations: up to 2 ms for each client.
+- Recording the keys of a tracking client's command that blocks: about 2 ms for a thousand.
+- Copying, checking or hashing one string, element or name, except in \`SET\`, \`RESTORE\` and \`BITOP\`: 1 to 4 ms for each megabyte, up to \`max-value-size\`.
 - Starting a tenant's Lua interpreter: up to 15 ms.
 - A garbage collection's last phase, and the growth of a large table on the heap: 50 to 85 ms with 500,000 subscribed channels or patterns, and more if the patterns contain \`[\` or \`\\\`.
 - The rest of suspended work when its node loses the shard, and the rest of a large change when a replica gets a new shard map.

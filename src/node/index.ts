@@ -37,6 +37,7 @@ export { parseScanOptions } from './commands/keyspace.ts';
 export { Arguments, latin1 } from './request/request.ts';
 export { COLLECTION_PARAMETERS, PARAMETERS, parseMemory } from './parameters.ts';
 export type { Call, Command } from './exec/index.ts';
+export { andThen, atOnce } from './exec/work.ts';
 export { globMatcher } from './request/glob.ts';
 export { slotIn } from './slots.ts';
 export { describeNode } from './introspection/info.ts';

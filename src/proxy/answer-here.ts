@@ -1,12 +1,12 @@
 /** For commands whose reply merges the proxy's own with those of other processes. */
-import type { Call, Command } from '../node/index.ts';
+import { andThen, atOnce, type Call, type Command } from '../node/index.ts';
 
 /** Executes the command at this proxy, and returns the reply without sending it. */
 export function answerHere(call: Call, command: Command): Uint8Array {
   const { out } = call;
   const before = out.length;
   call.command = command;
-  command.run?.(call);
+  atOnce(andThen(command.run?.(call)));
   const reply = out.bytes.slice(before, out.length);
   out.length = before;
   return reply;

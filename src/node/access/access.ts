@@ -67,7 +67,7 @@ class CompiledSet {
   allows(call: Arguments, command: RuledCommand): boolean {
     if (this.#commands.has(command)) return true;
     const first = this.#firstArguments.get(command);
-    return first !== undefined && call.count > 1 && first.has(call.word(1));
+    return first !== undefined && call.count > 1 && first.has(call.word(1, Infinity));
   }
 
   allowsEach(commands: readonly RuledCommand[]): boolean {

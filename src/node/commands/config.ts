@@ -3,6 +3,7 @@ import { writeBulkText, writeMapHeader } from '../../base/resp/index.ts';
 import { isOperator } from '../admission/rights.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
+import { atOnce, isLongRequest, STEP_BYTES, type Rest, type Work } from '../exec/work.ts';
 import { matcherOf } from './options/pattern.ts';
 import type { NodeSettings } from '../settings.ts';
 import { PARAMETERS, redisPolicyName, type Parameter } from '../parameters.ts';
@@ -17,20 +18,26 @@ const FOR_TENANTS: ReadonlySet<string> = new Set([
   ...['cluster-enabled', 'save', 'appendonly'],
 ]);
 
-function get(call: Call, node: NodeParts): void {
+function get(call: Call, node: NodeParts): Rest {
+  const work = getInSteps(call, node);
+  const isLarge = call.ends[call.count - 1] - call.starts[0] > STEP_BYTES;
+  return isLarge || isLongRequest(call) ? work : atOnce(work);
+}
+
+function* getInSteps(call: Call, node: NodeParts): Work {
   const tenant = isOperator(call.session) ? undefined : call.session.namespace?.tenant.record;
   /** Lower-case name to displayed name. An exact name is echoed in the client's spelling. */
   const shown = new Map<string, string>();
   for (let i = 2; i < call.count; i++) {
-    const pattern = call.text(i);
-    const isPattern = /[*?[]/.test(pattern);
-    const matches = matcherOf(call.copy(i), { ignoreCase: true });
+    const pattern = call.copy(i);
+    const isPattern = ['*', '?', '['].some((wildcard) => pattern.includes(wildcard));
+    const matches = isPattern ? matcherOf(pattern, { ignoreCase: true }) : undefined;
     for (const { name } of PARAMETERS) {
-      if (tenant !== undefined && !FOR_TENANTS.has(name)) continue;
-      if (isPattern ? matches(Buffer.from(name)) : name === pattern.toLowerCase()) {
-        if (!shown.has(name)) shown.set(name, isPattern ? name : pattern);
-      }
+      if (shown.has(name) || (tenant !== undefined && !FOR_TENANTS.has(name))) continue;
+      if (matches?.(Buffer.from(name)) ?? call.is(i, name))
+        shown.set(name, isPattern ? name : call.text(i));
     }
+    yield;
   }
   writeMapHeader(call.out, shown.size, call.version);
   for (const parameter of PARAMETERS) {

@@ -172,7 +172,7 @@ export const INVALID_CLIENT_NAME =
 
 /** Printable characters without spaces, so that `CLIENT LIST` can be parsed. */
 export function isClientName(name: string): boolean {
-  return /^[!-~]*$/.test(name);
+  return !/[^!-~]/.test(name);
 }
 
 /** Restores the connection's initial state. */

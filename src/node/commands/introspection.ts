@@ -14,6 +14,7 @@ import type { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
 import type { Command, KeyPositions } from '../exec/command.ts';
 import { categoriesOf, flagsOf, shownKeyRange } from '../exec/command-description.ts';
+import { atOnce, isLongRequest, STEP_ITEMS, type Rest, type Work } from '../exec/work.ts';
 import { matcherOf } from './options/pattern.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { parseSyntax, type SyntaxArgument } from './algorithms/syntax.ts';
@@ -44,15 +45,15 @@ function info(call: Call, node: NodeParts): void {
   }
   writeArrayHeader(call.out, call.count - 2);
   for (let i = 2; i < call.count; i++) {
-    const command = named(node, call.text(i));
+    const command = named(node, call.word(i));
     if (command === undefined) writeNull(call.out, call.version);
     else writeCommand(call, command);
   }
 }
 
-/** A command by its name, or a subcommand as `container|name`. */
+/** A command by its lower-case name, or a subcommand as `container|name`. */
 function named(node: NodeParts, name: string): Command | undefined {
-  const [outer, ...rest] = name.toLowerCase().split('|');
+  const [outer, ...rest] = name.split('|');
   const command = node.table.byName(outer);
   return rest.length === 0 ? command : command?.subcommands.get(rest.join('|'));
 }
@@ -154,7 +155,7 @@ function docs(call: Call, node: NodeParts): void {
     call.count === 2
       ? node.table.commands
       : Array.from({ length: call.count - 2 }, (_, index) =>
-          named(node, call.text(index + 2)),
+          named(node, call.word(index + 2)),
         ).filter((command) => command !== undefined);
   writeMapHeader(call.out, commands.length, call.version);
   for (const command of commands) writeDocs(call, command);
@@ -246,7 +247,7 @@ function filtered(call: Call, commands: readonly Command[]): string[] | undefine
 
 /** Looks up the command that starts at argument 2. Returns undefined after an error reply. */
 function inner(call: Call, node: NodeParts): Command | undefined {
-  const outer = node.table.byName(call.text(2));
+  const outer = node.table.byName(call.word(2));
   const command =
     outer !== undefined && outer.subcommands.size > 0 && call.count > 3
       ? outer.subcommands.get(call.word(3))
@@ -260,38 +261,28 @@ function inner(call: Call, node: NodeParts): Command | undefined {
   return undefined;
 }
 
-/** The keys of the request that starts at argument 2; undefined after an error reply. */
-function innerKeys(
-  call: Call,
-  node: NodeParts,
-): Array<{ index: number; access: readonly string[] }> | undefined {
+/** Replies with the keys of the request that starts at argument 2. */
+function replyKeys(call: Call, node: NodeParts, hasFlags: boolean): Rest {
   const command = inner(call, node);
-  if (command === undefined) return undefined;
+  if (command === undefined) return;
+  const work = writeKeys(call, command, hasFlags);
+  return isLongRequest(call) ? work : atOnce(work);
+}
+
+function* writeKeys(call: Call, command: Command, hasFlags: boolean): Work {
   const request = call.from(2);
   const keys = command.keysOf(request);
-  return Array.from({ length: keys.areChannels ? 0 : keys.count }, (_, key) => ({
-    index: keys.at(key) + 2,
-    access: keys.accessAt(key, request).flags,
-  }));
-}
-
-function getKeys(call: Call, node: NodeParts): void {
-  const keys = innerKeys(call, node);
-  if (keys === undefined) return;
-  writeArrayHeader(call.out, keys.length);
-  for (const { index } of keys) {
-    writeBulk(call.out, call.bytes, call.starts[index], call.ends[index]);
-  }
-}
-
-function getKeysAndFlags(call: Call, node: NodeParts): void {
-  const keys = innerKeys(call, node);
-  if (keys === undefined) return;
-  writeArrayHeader(call.out, keys.length);
-  for (const { index, access } of keys) {
-    writeArrayHeader(call.out, 2);
-    writeBulk(call.out, call.bytes, call.starts[index], call.ends[index]);
-    writeWords(call, access);
+  const count = keys.areChannels ? 0 : keys.count;
+  writeArrayHeader(call.out, count);
+  for (let key = 0; key < count; key++) {
+    const index = keys.at(key);
+    if (hasFlags) writeArrayHeader(call.out, 2);
+    writeBulk(call.out, request.bytes, request.starts[index], request.ends[index]);
+    if (hasFlags) writeWords(call, keys.accessAt(key, request).flags);
+    if ((key + 1) % STEP_ITEMS !== 0) continue;
+    yield;
+    // Another request may have overwritten them.
+    keys.find(request);
   }
 }
 
@@ -347,7 +338,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     summary: 'Returns the keys in a command.',
     syntax: 'command [arg [arg ...]]',
     since: '2.8.13',
-    run: getKeys,
+    run: (call, node) => replyKeys(call, node, false),
   }),
   sub({
     name: 'getkeysandflags',
@@ -355,7 +346,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     summary: 'Returns the keys in a command, and what it does with them.',
     syntax: 'command [arg [arg ...]]',
     since: '7.0.0',
-    run: getKeysAndFlags,
+    run: (call, node) => replyKeys(call, node, true),
   }),
 ];
 

@@ -3,11 +3,11 @@ import { SLOT_COUNT } from '../../model/index.ts';
 import { writeArrayHeader, writeBulk, writeBulkText } from '../../base/resp/index.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
-import type { GlobMatcher } from '../request/glob.ts';
+import { globWork, type GlobMatcher } from '../request/glob.ts';
 import { matcherOf } from './options/pattern.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { slotIn } from '../slots.ts';
-import { STEP_BYTES, STEP_ITEMS, type Rest, type Work } from '../exec/work.ts';
+import { BYTES_AT_ONCE, STEP_BYTES, STEP_ITEMS, type Rest, type Work } from '../exec/work.ts';
 import { replyInSteps } from '../exec/reading.ts';
 import { typeNameOf } from './collections/types.ts';
 
@@ -16,6 +16,7 @@ const group = 'generic';
 /** The most buckets that one `SCAN` visits, whatever its COUNT. */
 const SCAN_BUCKETS_MAX = 10_000;
 const SCAN_COUNT_DEFAULT = 10;
+const CURSOR_DIGITS_MAX = 20;
 
 export type KeyFilter = (octets: Uint8Array, start: number, end: number) => boolean;
 
@@ -59,11 +60,13 @@ export function* eachKey(
     if (visit !== undefined) engine.listed(domain, ref);
     visit?.(octets, start, end);
   };
+  let workBefore = globWork();
   do {
     cursor = engine.scan(domain, cursor, found);
-    if (++buckets < STEP_ITEMS && bytes < STEP_BYTES) continue;
+    if (++buckets < STEP_ITEMS && bytes + globWork() - workBefore < STEP_BYTES) continue;
     buckets = bytes = 0;
     yield;
+    workBefore = globWork();
   } while (cursor !== 0 && count < countMax);
   return count;
 }
@@ -114,6 +117,7 @@ function scan(call: Call, node: NodeParts): void {
 export function parseCursor(text: string): number | undefined {
   if (text === '') return 0;
   if (!/^[+-]?\d+$/.test(text)) return undefined;
+  if (text.replace(/^[+-]?0*/, '').length > CURSOR_DIGITS_MAX) return undefined;
   const value = BigInt(text.replace('+', ''));
   if (value > 0xffff_ffff_ffff_ffffn || value < -0xffff_ffff_ffff_ffffn) return undefined;
   return Number(BigInt.asUintN(32, value));
@@ -138,6 +142,7 @@ export function parseScanOptions(call: Call, { takesSlot = false } = {}): ScanOp
     type: undefined,
     slot: undefined,
   };
+  let patternAt = 0;
   for (let i = 2; i < call.count; i += 2) {
     const hasValue = i + 1 < call.count;
     if (hasValue && call.is(i, 'count')) {
@@ -148,7 +153,7 @@ export function parseScanOptions(call: Call, { takesSlot = false } = {}): ScanOp
         return undefined;
       }
     } else if (hasValue && call.is(i, 'match')) {
-      options.matches = matcherOf(call.copy(i + 1));
+      patternAt = i + 1;
     } else if (hasValue && call.is(i, 'type')) {
       options.type = call.word(i + 1);
     } else if (hasValue && takesSlot && call.is(i, 'epoch') && call.session.origin.routesItself) {
@@ -165,6 +170,7 @@ export function parseScanOptions(call: Call, { takesSlot = false } = {}): ScanOp
       return undefined;
     }
   }
+  if (patternAt > 0) options.matches = matcherOf(call.copy(patternAt));
   return options;
 }
 
@@ -188,18 +194,21 @@ export function replyScan(
   let cursor = from;
   let buckets = 0;
   let seen = 0;
+  // A page also ends by the bytes that it has read and compared.
+  let workMax = globWork() + BYTES_AT_ONCE;
   do {
     cursor = call.engine.scan(call.domain, cursor, (ref) => {
       seen++;
       const start = arena.keyStart(ref);
       const end = start + arena.keyLength(ref);
+      workMax -= end - start;
       if (options.type !== undefined && typeNameOf(call.engine, ref) !== options.type) return;
       if (accepts?.(arena.octets(ref), start, end) === false) return;
       if (options.matches?.(arena.octets(ref), start, end) === false) return;
       found.push(ref);
     });
     buckets++;
-  } while (cursor !== 0 && buckets < bucketsMax && seen < options.count);
+  } while (cursor !== 0 && buckets < bucketsMax && seen < options.count && globWork() < workMax);
   replyKeys(call, cursorAt(cursor), found);
 }
 

@@ -9,17 +9,28 @@ import {
 } from '../../base/resp/index.ts';
 import type { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
+import { atOnce, isLongRequest, STEP_ITEMS, type Rest, type Work } from '../exec/work.ts';
 import { followersOf } from '../routing/topology.ts';
-import { describeNode, masterFor } from '../introspection/info.ts';
+import { describeNode, isSectionName, masterFor } from '../introspection/info.ts';
 import { parseInteger } from '../request/numbers.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { container, subcommandsWith } from './container.ts';
 
 const group = 'server';
 
-function info(call: Call, node: NodeParts): void {
-  const asked = Array.from({ length: call.count - 1 }, (_, index) => call.word(index + 1));
-  writeVerbatim(call.out, 'txt', describeNode(node, call.session, asked), call.version);
+function info(call: Call, node: NodeParts): Rest {
+  const work = infoInSteps(call, node);
+  return isLongRequest(call) ? work : atOnce(work);
+}
+
+function* infoInSteps(call: Call, node: NodeParts): Work {
+  const asked = new Set<string>();
+  for (let i = 1; i < call.count; i++) {
+    const word = call.word(i);
+    if (i === 1 || isSectionName(word)) asked.add(word);
+    if (i % STEP_ITEMS === 0) yield;
+  }
+  writeVerbatim(call.out, 'txt', describeNode(node, call.session, [...asked]), call.version);
 }
 
 function time(call: Call, node: NodeParts): void {

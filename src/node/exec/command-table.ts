@@ -1,4 +1,5 @@
 /** Looks up commands by name, without converting the request's bytes to a string. */
+import { WORD_BYTES_MAX } from '../request/request.ts';
 import { invariant, viewOf } from '../../base/runtime/index.ts';
 import type { Command } from './command.ts';
 
@@ -73,6 +74,7 @@ export class CommandTable {
   }
 
   #search(bytes: Uint8Array, start: number, end: number): Command | undefined {
+    if (end - start > WORD_BYTES_MAX) return undefined;
     let slot = hashName(bytes, start, end) & this.#mask;
     for (;;) {
       const command = this.#slots[slot];

@@ -32,7 +32,7 @@ export function subcommandOf(call: Arguments, container: Command): Command | und
 
 /** The name is kept for the error of `EXEC`, which is all that many client libraries show. */
 function refuseUnknown(call: Call): void {
-  const name = shownText(call.text(0));
+  const name = shownText(call.head(0, NAME_SHOWN_MAX));
   const { transaction } = call.session;
   if (transaction !== undefined) transaction.unknownCommand ??= name;
   call.fail(unknownCommand(call, name));
@@ -51,7 +51,7 @@ function unknownCommand(call: Call, name: string): string {
 }
 
 function unknownSubcommand(call: Call, container: Command): string {
-  const name = shownText(call.text(1));
+  const name = shownText(call.head(1, NAME_SHOWN_MAX));
   return `ERR unknown subcommand '${name}'. Try ${container.spec.name.toUpperCase()} HELP.`;
 }
 

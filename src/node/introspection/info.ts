@@ -69,7 +69,7 @@ const SECTIONS: readonly Section[] = [
 
 /** The requested sections, or the default ones if none is named. */
 export function describeNode(node: NodeParts, session: Session, asked: readonly string[]): string {
-  const all = asked.some((name) => name === 'all' || name === 'everything');
+  const all = asked.some(meansAll);
   const defaults = asked.length === 0 || asked.includes('default');
   return SECTIONS.filter(
     (section) => all || (defaults && section.isDefault) || asked.includes(section.name),
@@ -82,6 +82,12 @@ export function describeNode(node: NodeParts, session: Session, asked: readonly 
     })
     .join('\r\n');
 }
+
+const meansAll = (word: string): boolean => word === 'all' || word === 'everything';
+
+/** Whether the word selects any section. */
+export const isSectionName = (word: string): boolean =>
+  meansAll(word) || word === 'default' || SECTIONS.some(({ name }) => name === word);
 
 function clusterEnabled(node: NodeParts, session: Session, asked: readonly string[]): Field[] {
   const isRequired = node.cluster === undefined && mayRequireClusterEnabled(session, asked);

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { globMatcher } from './glob.ts';
+import { globMatcher, globWork } from './glob.ts';
 
 function matches(pattern: string, text: string, ignoreCase = false): boolean {
   return globMatcher(Buffer.from(pattern, 'latin1'), { ignoreCase })(Buffer.from(text, 'latin1'));
@@ -43,9 +43,20 @@ describe('a glob pattern', () => {
       fc.property(nearlyA(80), nearlyA(80), nearlyA(400), (one, other, text) => {
         const expected = new RegExp(`^.*${one}.*${other}..*$`).test(text);
         expect(matches(`*${one}*${other}?*`, text)).toBe(expected);
+        expect(matches(`*${other}*`, `${text}c`)).toBe(text.includes(other));
       }),
       { numRuns: 1000 },
     );
+  });
+
+  it('counts its work, which for a long literal is linear', () => {
+    const workOf = (pattern: string): number => {
+      const before = globWork();
+      expect(matches(pattern, 'a'.repeat(50_000))).toBe(false);
+      return globWork() - before;
+    };
+    expect(workOf(`*${'a'.repeat(2000)}b*`)).toBeLessThan(500_000);
+    expect(workOf(`*${'a'.repeat(2000)}?b*`)).toBeGreaterThan(3_000_000);
   });
 
   it('matches a subrange of a buffer', () => {

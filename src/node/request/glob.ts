@@ -38,6 +38,11 @@ const ESCAPED = 256;
 const SET = 512;
 const SET_CODES = 256 / 16;
 
+const searched = { count: 0 };
+
+/** The comparisons of all searches so far. A loop over many names uses the growth to bound its work. */
+export const globWork = (): number => searched.count;
+
 export function globMatcher(pattern: Uint8Array, options: GlobOptions = {}): GlobMatcher {
   const isStar = pattern.length === 1 && pattern[0] === STAR;
   if (isStar && options.isOfChannels !== true) return () => true;
@@ -47,7 +52,7 @@ export function globMatcher(pattern: Uint8Array, options: GlobOptions = {}): Glo
 
 /**
  * Even the worst pattern takes a small fraction of pattern length times text length: when the naive
- * search for a section gets slow, a bit-parallel one takes over.
+ * search for a section gets slow, a linear or bit-parallel one takes over.
  */
 export function matchesGlob(glob: Glob, bytes: Uint8Array, start = 0, end = bytes.length): boolean {
   // The empty string matches no part, not even a star.
@@ -90,7 +95,7 @@ function matched(glob: Glob, first: number, length: number, bytes: Uint8Array, a
   return count;
 }
 
-/** Above this many comparisons per byte of text, the bit-parallel search is faster. */
+/** Above this many comparisons per byte of text, the other searches are faster. */
 const COMPARISONS_A_BYTE = 8;
 
 /** The first match in `bytes[from, limit)` of the `length` parts from `first` on, or -1. */
@@ -102,12 +107,43 @@ function find(
   from: number,
   limit: number,
 ): number {
-  let comparisons = (limit - from) * COMPARISONS_A_BYTE;
+  const searchedMax = searched.count + (limit - from) * COMPARISONS_A_BYTE;
   for (let at = from; at + length <= limit; at++) {
     const count = matched(glob, first, length, bytes, at);
     if (count === length) return at;
-    comparisons -= count;
-    if (comparisons < 0) return findAtOnce(glob, first, length, bytes, at + 1, limit);
+    if (count === 0 || (searched.count += count) <= searchedMax) continue;
+    const isLiteral = !WILDCARD.test(glob.slice(first, first + length));
+    return (isLiteral ? findLiteral : findAtOnce)(glob, first, length, bytes, at + 1, limit);
+  }
+  return -1;
+}
+
+const WILDCARD = new RegExp(`[${String.fromCharCode(QUESTION, SET)}]`);
+
+/**
+ * Like `find`, in linear time, for a section of literal bytes.
+ * Reference: Knuth, Morris and Pratt, "Fast pattern matching in strings".
+ */
+function findLiteral(
+  glob: Glob,
+  first: number,
+  length: number,
+  bytes: Uint8Array,
+  from: number,
+  limit: number,
+): number {
+  /** By the length of a partial match: that of the next shorter one. */
+  const shorter = new Int32Array(length + 1);
+  const extend = (count: number, byte: number): number => {
+    let left = count;
+    while (left > 0 && !accepts(glob, first + left, byte)) left = shorter[left];
+    return accepts(glob, first + left, byte) ? left + 1 : 0;
+  };
+  for (let at = 1; at < length; at++)
+    shorter[at + 1] = extend(shorter[at], glob.charCodeAt(first + at) & 0xff);
+  for (let at = from, count = 0; at < limit; at++) {
+    count = extend(count, bytes[at]);
+    if (count === length) return at + 1 - length;
   }
   return -1;
 }
@@ -125,6 +161,7 @@ function findAtOnce(
   limit: number,
 ): number {
   const words = Math.ceil(length / 32);
+  searched.count += 256 * length + (limit - from) * words;
   /** By byte: which parts accept it. */
   const accepting = new Int32Array(256 * words);
   for (let index = 0, part = first; index < length; index++, part = after(glob, part)) {

@@ -7,6 +7,9 @@ const TEXT_LOOP_MAX = 12;
 const decodedBytes = withView(new Uint8Array(256));
 const decoded = Buffer.from(decodedBytes.buffer);
 
+/** No command, option or parameter has a longer name. */
+export const WORD_BYTES_MAX = 256;
+
 /** Where the arguments of a request are; `RequestParser` is one. */
 export interface RequestArguments {
   readonly argumentBytes: Uint8Array;
@@ -76,9 +79,15 @@ export class Arguments {
     return untilNul(this.text(index));
   }
 
-  /** The argument as text, in lower case. */
-  word(index: number): string {
-    return this.text(index).toLowerCase();
+  /** The argument as text, in lower case. It is cut where it can no longer be a known name. */
+  word(index: number, bytesMax = WORD_BYTES_MAX): string {
+    return this.head(index, bytesMax).toLowerCase();
+  }
+
+  /** Like `text`, for the start of the argument. */
+  head(index: number, bytesMax: number): string {
+    const start = this.starts[index];
+    return latin1(this.bytes, start, Math.min(this.ends[index], start + bytesMax));
   }
 
   /** Whether two arguments are the same. */

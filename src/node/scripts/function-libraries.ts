@@ -134,7 +134,7 @@ export class FunctionLibraries {
   /** The function that an argument names, ignoring case. */
   named(tenant: number, request: Arguments, index: number): FoundFunction | undefined {
     const earlier = this.#earlier.get(this.#node.atomic);
-    if (earlier !== undefined) return earlier.get(request.word(index));
+    if (earlier !== undefined) return earlier.get(request.word(index, Infinity));
     const { called } = this.#of(tenant);
     const { bytes, starts, ends } = request;
     let hash = 0;
@@ -143,7 +143,7 @@ export class FunctionLibraries {
     }
     const known = called.get(hash);
     if (known !== undefined && request.is(index, known.lowerName)) return known;
-    const found = this.find(tenant, request.word(index));
+    const found = this.find(tenant, request.word(index, Infinity));
     if (found !== undefined) called.set(hash, found);
     return found;
   }

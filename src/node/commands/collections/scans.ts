@@ -10,7 +10,8 @@ import { writeArrayHeader, writeBulkText, writeDouble } from '../../../base/resp
 import { OutputBuffer } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
-import type { GlobMatcher } from '../../request/glob.ts';
+import { BYTES_AT_ONCE } from '../../exec/work.ts';
+import { globWork, type GlobMatcher } from '../../request/glob.ts';
 import { matcherOf } from '../options/pattern.ts';
 import type { NodeCommand } from '../../node-parts.ts';
 import { parseCursor } from '../keyspace.ts';
@@ -23,6 +24,8 @@ import { ofSortedSet } from './sorted-sets.ts';
 const COUNT_DEFAULT = 10;
 /** The most elements that one call visits, whatever its COUNT. */
 const COUNT_MAX = 10_000;
+/** The elements between two checks of a page's size. */
+const CHECKED_TOGETHER = 16;
 const POSITIONS = 2 ** 32;
 /** Keeps cursors below 10^14, so that they survive `tostring` in Lua. */
 const PROCESS_TAGS = 23_000;
@@ -39,6 +42,7 @@ interface ScanOptions {
 /** Undefined after an error reply. */
 function parseOptions(call: Call): ScanOptions | undefined {
   const options: ScanOptions = { count: COUNT_DEFAULT, matches: undefined, hasValues: true };
+  let patternAt = 0;
   for (let i = 3; i < call.count; i += 2) {
     if (call.is(i, 'novalues')) {
       if (call.commandName !== 'hscan') {
@@ -53,12 +57,13 @@ function parseOptions(call: Call): ScanOptions | undefined {
       if (Number.isNaN(options.count)) return undefined;
       if (options.count >= 1) continue;
     } else if (i + 1 < call.count && call.is(i, 'match')) {
-      options.matches = matcherOf(call.copy(i + 1));
+      patternAt = i + 1;
       continue;
     }
     call.fail(ERRORS.syntax);
     return undefined;
   }
+  if (patternAt > 0) options.matches = matcherOf(call.copy(patternAt));
   return options;
 }
 
@@ -89,13 +94,24 @@ function scanElements<Of extends Collection>(
   const { matches, hasValues } = options;
   let count = 0;
   const tag = 1 + ((call.engine.hash.of(TAGGED, 0, TAGGED.length) >>> 0) % PROCESS_TAGS);
-  const from = Math.floor(Number(text) / POSITIONS) === tag ? cursor : 0;
-  const next = collection.scan(from, Math.min(options.count, COUNT_MAX), () => {
+  let next = Math.floor(Number(text) / POSITIONS) === tag ? cursor : 0;
+  let left = Math.min(options.count, COUNT_MAX);
+  // A page also ends by the bytes that it has read, compared and written.
+  let workMax = globWork() + BYTES_AT_ONCE;
+  const visit = (): void => {
     const { octets, nameStart, nameLength } = collection;
+    left--;
+    if (matches !== undefined) workMax -= nameLength;
     if (matches?.(octets, nameStart, nameStart + nameLength) === false) return;
     (hasValues ? write : writeName)(found, collection);
     count += hasValues ? parts : 1;
-  });
+  };
+  do {
+    // Expired fields count too, though they are not visited.
+    const leftAfter = Math.max(0, left - CHECKED_TOGETHER);
+    next = collection.scan(next, left - leftAfter, visit);
+    left = Math.min(left, leftAfter);
+  } while (next !== 0 && left > 0 && globWork() + found.length < workMax);
   reply(call, next && tag * POSITIONS + next, count);
 }
 

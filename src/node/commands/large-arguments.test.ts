@@ -1,0 +1,56 @@
+/** Commands whose arguments or elements are far larger than usual. */
+import { expect, test, vi } from 'vitest';
+import { NodeWorld } from '../../../test/harness/simulated/node.ts';
+import { Arguments, requestOf } from '../request/request.ts';
+
+const NAMES = Array.from({ length: 150 }, (_, at) => `{t}${at}`.padEnd(40_000, 'a'));
+const MANY = Array.from({ length: 6000 }, (_, at) => `x${at}`);
+
+test.each([
+  ['SCAN', ['MSET'], (name: string) => [name, '1']],
+  ['HSCAN c', ['HSET', 'c'], (name: string) => [name, '1']],
+  ['SSCAN c', ['SADD', 'c'], (name: string) => [name]],
+  ['ZSCAN c', ['ZADD', 'c'], (name: string) => ['1', name]],
+])('%s ends a page by its size, and skips nothing', (scan, write, item) => {
+  const world = new NodeWorld();
+  const { replies } = world.mainClient;
+  const ask = world.mainClient.asker(200);
+  ask(...write, ...NAMES.flatMap(item));
+  const pages: string[][] = [];
+  let cursor = '0';
+  do {
+    ask(...scan.split(' '), cursor, 'COUNT', '1000');
+    const [next, ...items] = replies.at(-1)?.split(',') ?? [];
+    pages.push(items.filter((it) => it.length > 1).map((it) => it.slice(0, 6)));
+    cursor = next;
+  } while (cursor !== '0' && pages.length < 5);
+  expect(pages).toHaveLength(2);
+  expect(pages.flat().toSorted()).toEqual(NAMES.map((it) => it.slice(0, 6)).toSorted());
+});
+
+test('a small set is one page, and only the last MATCH is compiled', () => {
+  const { mainClient } = new NodeWorld();
+  const members = MANY.slice(0, 20);
+  const tooLong = '['.repeat(200_000);
+  mainClient.ask(['SADD', 's', ...members]);
+  mainClient.asker(100)('SSCAN', 's', '0', 'MATCH', tooLong, 'MATCH', 'x*', 'COUNT', '1');
+  expect(mainClient.replies.at(-1)).toBe(['0', ...members].join());
+});
+
+test.each([
+  [['CONFIG', 'GET', ...MANY, 'DataBases'], /^DataBases,\d+$/],
+  [['INFO', ...MANY, 'Cluster'], /^# Cluster\r\n[^#]*$/],
+  [['COMMAND', 'GETKEYS', 'DEL', ...MANY], /^x0,x1,.*,x5999$/],
+  [['COMMAND', 'GETKEYSANDFLAGS', 'DEL', ...MANY], /^x0,RM,delete,.*,x5999,RM,delete$/],
+])('request %# with very many words is suspended', (request, reply) => {
+  const world = new NodeWorld({ tickUs: 300 });
+  const suspended = vi.spyOn(world.cacheNode.suspensions, 'add');
+  world.mainClient.asker(5000)(...request);
+  expect(suspended).toHaveBeenCalledOnce();
+  expect(world.mainClient.replies[0]).toMatch(reply);
+});
+
+test('a word that is longer than any name is not decoded whole', () => {
+  const request = new Arguments().load(requestOf(['A'.repeat(10_000)]));
+  expect(request.word(0)).toBe('a'.repeat(256));
+});
