@@ -57,9 +57,10 @@ export class Broadcasts {
   /** Leaves the running request's keys to its messages, if sending them to this many clients takes long. */
   holdIfLarge(namespace: Session['namespace'], clients: number, messages: HeldMessages): void {
     const changed = this.#changed.get(namespace);
-    if (changed === undefined) return;
+    // One copy of a list is little work, since `flush` does not let it grow far beyond `isFull`.
+    if (changed === undefined || changed.bytes * (clients - 1) <= BYTES_AT_ONCE) return;
     if (changed.isFull) this.#changed.delete(namespace);
-    else if (changed.isHeld || changed.bytes * clients <= BYTES_AT_ONCE) return;
+    else if (changed.isHeld) return;
     changed.isHeld = true;
     messages.add(changed.bytes, () => this.#sendAll(namespace, changed));
   }
