@@ -1,6 +1,7 @@
 /** Commands that span several turns: chunked replies, interleaving and latency statistics. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startCacheNode, type RunningNode } from '../../harness/cache-node.ts';
+import { until } from '../../harness/until.ts';
 import { elementsOf, WireClient } from '../../harness/wire-client.ts';
 
 const KEYS = 60_000;
@@ -72,6 +73,10 @@ describe('KEYS with a chunked reply', () => {
       await leaving[Symbol.asyncDispose]();
     }
     expect(elementsOf(await other.ask('KEYS', '*')).length).toBe(KEYS);
+    // Their requests may still be waiting for the lock.
+    await until('they are gone', async () =>
+      /connected_clients:2\r/.test(String(await other.ask('INFO'))),
+    );
   });
 
   it('has one entry in the slow log, once it is done, and counts in all statistics', async () => {
