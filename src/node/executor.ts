@@ -74,7 +74,11 @@ export class Executor {
     if (session.transaction !== undefined && command?.isAtOnce !== true) {
       transactionOf(session)?.add(call, command);
     } else if (command !== undefined) {
+      const writer = command.isRead ? undefined : node.cluster?.replication.writer;
+      const addedBefore = writer?.bytesAdded ?? 0;
       this.#run(call, command, false);
+      if (writer !== undefined && writer.bytesAdded > addedBefore)
+        node.suspensions.wrote(session, writer.bytesAdded - addedBefore);
       session.timed?.replied(command);
     }
     const isUnchecked = command === undefined ? call.failed : !command.isWork;

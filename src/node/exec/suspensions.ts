@@ -17,7 +17,7 @@
  * - **A full sync** waits before it reads a namespace that has such changes. Afterwards that
  *   namespace's next long write waits in turn, so that it cannot starve the sync. It also waits for
  *   a follower that is behind, even after a large write that was not suspended: applying a result can
- *   take longer than computing it.
+ *   take longer than computing it. If the namespace writes megabytes a second, all its writes wait.
  * - **On a replica** the stream waits before it changes the namespace: see `replication/long-frame.ts`.
  * - **A switchover, a move or a shutdown** goes ahead only once the work has ended.
  * - **A split** leaves it running if all its changes are in one slot. They go to that slot's new shard.
@@ -37,7 +37,7 @@ import type { AtomicExecution } from './atomic-execution.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { SuspendedWork } from './suspended-work.ts';
-import { isLongRequest, STEP_BYTES, type Work } from './work.ts';
+import { BYTES_AT_ONCE, isLongRequest, STEP_BYTES, type Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
 /** Each holds a Lua machine and its replies. Further scripts and transactions wait. */
@@ -46,7 +46,7 @@ const SUSPENDED_PER_TENANT_MAX = 2;
 /** How often a waiting script rechecks whether it still has to wait. */
 const RECHECK_MS = 20;
 
-/** The limits of the followers' turn. A full sync gets as long as it has waited. */
+/** The limits of the followers' time to catch up, and of a full sync's time after that. */
 const FOLLOWERS_TURN_MS = { min: 10, max: 1000 } as const;
 /** A follower that is behind gets up to this multiple of the time that the write took. */
 const CATCH_UP_FACTOR = 8;
@@ -77,7 +77,9 @@ export class Suspensions {
   readonly #node: WorkHost;
   readonly #locks = new Map<Keyspace, Lock>();
   /** Namespaces whose long writes wait for followers, each with its latest turn. */
-  readonly #followersTurns = new Map<Keyspace, { readonly untilUs: number }>();
+  readonly #followersTurns = new Map<Keyspace, { readonly untilUs: number; holdsAll: boolean }>();
+  /** The clients that were last blocked by such a turn. */
+  readonly #heldBack = new WeakSet<Session>();
   /** Set once the node is stopping. */
   #whenStopped: (() => void) | undefined;
 
@@ -185,6 +187,26 @@ export class Suspensions {
     this.#giveFollowersTheirTurn(this.#node.databases.of(session), slot, Infinity);
   }
 
+  /**
+   * Call with the size of each request's effects. A short request can have a large effect, and many
+   * small effects add up. So every write of a namespace that fills the backlog quickly may have to wait.
+   */
+  wrote({ namespace }: Session, bytes: number): void {
+    const { cluster } = this.#node;
+    if (namespace === undefined || cluster === undefined) return;
+    const { streamed, databases } = namespace;
+    if (cluster.nowUs - streamed.sinceUs > FOLLOWERS_TURN_MS.max * 1000) streamed.bytes = 0;
+    if (streamed.bytes === 0) streamed.sinceUs = cluster.nowUs;
+    streamed.bytes += bytes;
+    if (streamed.bytes <= BYTES_AT_ONCE) return;
+    streamed.bytes = 0;
+    // All shards share the backlog. A replica that is merely late is not at risk.
+    if (!cluster.replication.hasFollowerBehind(undefined, false)) return;
+    this.#giveFollowersTheirTurn(databases, undefined, Infinity);
+    const turn = this.#followersTurns.get(databases);
+    if (turn !== undefined) turn.holdsAll = true;
+  }
+
   #giveFollowersTheirTurn(
     keyspace: Keyspace,
     slot: number | undefined,
@@ -197,19 +219,25 @@ export class Suspensions {
     const isBehind = (): boolean => cluster?.replication.hasFollowerBehind(slot) === true;
     if (syncSinceUs === undefined && !isBehind()) return;
     const nowUs = clock.monotonicUs();
-    const earlierUs = this.#followersTurns.get(keyspace)?.untilUs ?? 0;
-    const untilUs = Math.max(earlierUs, nowUs + Math.min(max * 1000, limitUs));
-    const turn = { untilUs };
-    const check = (): void => {
+    const earlier = this.#followersTurns.get(keyspace);
+    const untilUs = Math.max(earlier?.untilUs ?? 0, nowUs + Math.min(max * 1000, limitUs));
+    const turn = { untilUs, holdsAll: earlier?.holdsAll === true };
+    const check = (hasSynced: boolean): void => {
       if (this.#followersTurns.get(keyspace) !== turn) return;
-      if (clock.monotonicUs() < untilUs && isBehind()) return void timers.after(min, check);
+      const atUs = clock.monotonicUs();
+      if (atUs < untilUs && isBehind()) return void timers.after(min, () => check(hasSynced));
+      if (!hasSynced && cluster?.replication.isSendingFullSync === true) {
+        // It takes steps only once the whole stream is sent, and now gets as long as it has waited.
+        const waitedMs = (atUs - (syncSinceUs ?? nowUs)) / 1000;
+        return void timers.after(Math.min(max, waitedMs), () => check(true));
+      }
       this.#followersTurns.delete(keyspace);
       this.#resumeBlocked();
     };
     this.#followersTurns.set(keyspace, turn);
     this.isUsed = true;
     cluster?.replication.writer.hurry();
-    timers.after(Math.min(max, Math.max(min, (nowUs - (syncSinceUs ?? nowUs)) / 1000)), check);
+    timers.after(min, () => check(false));
   }
 
   #resumeBlocked(): void {
@@ -228,6 +256,8 @@ export class Suspensions {
 
   #resumeLater(client: Session, reason: 'namespace' | 'steps'): void {
     this.#node.turn.schedule(client.namespace?.tenant, () => {
+      // It keeps its place, or the next request of a pipeline would overtake it after every turn.
+      if (reason === 'namespace' && this.#heldBack.has(client) && this.#turnOf(client)) return;
       // The clients of a deleted namespace are being disconnected.
       if (!client.domain.isLeaving) client.resume(reason);
     });
@@ -237,11 +267,26 @@ export class Suspensions {
   blocks(call: Call, command: Command): boolean {
     const { session } = call;
     if (this.#node.waiting.isServing) return false;
+    const isHeldBack = command.usesKeyspace && this.#waitsForFollowers(call, command);
     const mustWait = command.usesKeyspace
-      ? this.locks(session) || this.#hasNoPlace(call, command)
+      ? isHeldBack || this.locks(session) || this.#hasNoPlace(session, command)
       : this.#wouldDisturb(session, command);
-    if (mustWait) session.block({ reason: 'namespace', request: call.keep() });
-    return mustWait;
+    if (!mustWait) return false;
+    if (isHeldBack) this.#heldBack.add(session);
+    else this.#heldBack.delete(session);
+    session.block({ reason: 'namespace', request: call.keep() });
+    return true;
+  }
+
+  #turnOf(session: Session): { readonly holdsAll: boolean } | undefined {
+    return this.#followersTurns.get(this.#node.databases.of(session));
+  }
+
+  #waitsForFollowers(call: Call, { isScript, isExec, isWrite, mayBeSlow }: Command): boolean {
+    const turn = this.#turnOf(call.session);
+    if (turn === undefined) return false;
+    const isLarge = isLongRequest(call) || call.ends[call.count - 1] - call.starts[0] > STEP_BYTES;
+    return isExec || (isWrite && (turn.holdsAll || isScript || mayBeSlow || isLarge));
   }
 
   /** Whether a command without keys would change what a suspended request of its tenant relies on. */
@@ -254,13 +299,8 @@ export class Suspensions {
   }
 
   /** Whether a request that may be suspended has to wait for other work. */
-  #hasNoPlace(call: Call, { isScript, isExec, isWrite, mayBeSlow }: Command): boolean {
-    const { session } = call;
-    const hasParts = isScript || isExec;
-    const isLarge = isLongRequest(call) || call.ends[call.count - 1] - call.starts[0] > STEP_BYTES;
-    const mayWriteLong = isExec || (isWrite && (isScript || mayBeSlow || isLarge));
-    if (mayWriteLong && this.#followersTurns.has(this.#node.databases.of(session))) return true;
-    if (!hasParts) return false;
+  #hasNoPlace(session: Session, { isScript, isExec }: Command): boolean {
+    if (!isScript && !isExec) return false;
     const own = this.#locksOf(session).length;
     return own >= SUSPENDED_PER_TENANT_MAX || this.#locks.size >= SUSPENDED_MAX;
   }

@@ -28,7 +28,9 @@ interface OwnHost {
   readonly databases: Databases;
   readonly proxyHook: unknown;
   /** Undefined: the node is standalone. */
-  readonly cluster: { readonly routing: Routing; readonly replication: Replication } | undefined;
+  readonly cluster:
+    | { readonly routing: Routing; readonly replication: Replication; readonly nowUs: number }
+    | undefined;
   readonly rules: { locksNamespace(command: Command): boolean };
   readonly admission: { complete(call: Call, command: Command, replyStart: number): void };
   readonly tracking: {

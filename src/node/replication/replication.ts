@@ -236,9 +236,13 @@ export class Replication {
   }
 
   /** Whether a follower does not keep up with the slot's shard; without a slot, with any. */
-  hasFollowerBehind(slot: number | undefined): boolean {
+  hasFollowerBehind(slot: number | undefined, isTimed = true): boolean {
     const held = slot === undefined ? undefined : this.ofSlot(slot);
-    return [...this.#sources].some((source) => source.isBehind(held, this.#pool.bytesMax / 2));
+    return [...this.#sources].some((it) => it.isBehind(held, this.#pool.bytesMax / 2, isTimed));
+  }
+
+  get isSendingFullSync(): boolean {
+    return [...this.#sources].some(({ isWalking }) => isWalking);
   }
 
   /** Call when the set of one-shard namespaces may have changed. */

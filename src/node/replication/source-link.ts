@@ -133,23 +133,32 @@ export class SourceLink {
    *
    * @param only undefined: any shard
    * @param lagBytesMax how much a replica may lack before it risks a full sync
+   * @param isTimed whether the age of what it lacks counts too
    */
-  isBehind(only: HeldShard | undefined, lagBytesMax: number): boolean {
+  isBehind(only: HeldShard | undefined, lagBytesMax: number, isTimed: boolean): boolean {
     const { node } = this;
     const nowUs = this.#host.runtime.clock.monotonicUs();
     if (node === undefined || nowUs - this.#heardAtUs > ANSWERING_US_MAX) return false;
     return [...this.#following.values()].some(({ held, state, cursor }) => {
-      if (only !== undefined && held !== only) return false;
-      // Its full sync would begin again if the backlog overflowed now.
-      if (state !== 'streaming') return true;
+      if ((only !== undefined && held !== only) || state !== 'streaming') return false;
       const { isCaughtUp, ackedOffset } = held.follower(node);
-      // It acknowledges nothing during a full sync.
+      // It acknowledges nothing during a full sync, and the cursor is past a frame that has begun.
+      const isSending = this.#output.isInLongFrame || this.#connection.bytesQueued > lagBytesMax;
+      if (!isCaughtUp && isSending) return true;
       const offset = isCaughtUp ? ackedOffset : cursor;
       const { end } = held.backlog;
       const mustJoin = !isCaughtUp || !held.replicas.includes(node) || nowUs < held.movesUntilUs;
       if (end - offset > (mustJoin ? JOIN_BYTES_MAX : lagBytesMax)) return true;
-      return held.marks.waitingUs(offset, end, nowUs) > LAG_US_MAX[mustJoin ? 'repair' : 'replica'];
+      const lagUs = isTimed ? held.marks.waitingUs(offset, end, nowUs) : 0;
+      return lagUs > LAG_US_MAX[mustJoin ? 'repair' : 'replica'];
     });
+  }
+
+  /** Whether a full sync has records left to send, and is not paused. */
+  get isWalking(): boolean {
+    return [...this.#following.values()].some(
+      ({ held, walk }) => walk !== 'none' && this.#host.throttleOf(held.id) !== 0,
+    );
   }
 
   /** Sends pending data at the end of this event loop turn. */

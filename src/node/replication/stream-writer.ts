@@ -29,6 +29,8 @@ interface Author {
 export class StreamWriter implements BlockHost {
   /** The cluster's feature version, which determines the effects that all followers understand. */
   featureVersion = FIRST_FEATURE_VERSION;
+  /** The size of all effects so far that were to be sent. */
+  bytesAdded = 0;
   readonly #options: ReplicationOptions;
   readonly #rules: ReplicationRules;
   readonly #sources: ReadonlySet<SourceLink>;
@@ -218,7 +220,9 @@ export class StreamWriter implements BlockHost {
 
   /** @param bytes undefined: unknown */
   #pumpSoon(bytes: number | undefined): void {
-    if (this.#sources.size > 0) this.batches.added(bytes);
+    if (this.#sources.size === 0) return;
+    this.bytesAdded += bytes ?? 0;
+    this.batches.added(bytes);
   }
 
   /** Sends pending effects, and continues full syncs. */
