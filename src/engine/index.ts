@@ -23,6 +23,7 @@ export {
   replacesWhole,
   compareIds,
   consumersOf,
+  countGroups,
   copyId,
   decrement,
   distance,

@@ -42,6 +42,7 @@ export { CollectionStore } from './store.ts';
 export {
   compareIds,
   consumersOf,
+  countGroups,
   copyId,
   decrement,
   distance,

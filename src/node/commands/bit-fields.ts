@@ -3,6 +3,7 @@ import { writeArrayHeader, writeBigInteger, writeNull } from '../../base/resp/in
 import { untilNul, type Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
 import { extensionTo } from '../exec/growth.ts';
+import { atOnce, isLongRequest, STEP_ITEMS, type Rest, type Work } from '../exec/work.ts';
 import { parseInt64, parseInteger } from '../request/numbers.ts';
 import { accessOfBitfield } from './options/key-options.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
@@ -24,10 +25,11 @@ const INVALID_TYPE =
   'ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.';
 
 /** Returns undefined after an error reply. */
-function parseOperations(call: Call, node: NodeParts): Operation[] | undefined {
+function* parseOperations(call: Call, node: NodeParts): Work<Operation[] | undefined> {
   const operations: Operation[] = [];
   let overflow: Overflow = 'wrap';
-  for (let at = 2; at < call.count;) {
+  for (let at = 2, parsed = 1; at < call.count; parsed++) {
+    if (parsed % STEP_ITEMS === 0) yield;
     const left = call.count - at - 1;
     if (call.is(at, 'overflow') && left >= 1) {
       const found = (['wrap', 'sat', 'fail'] as const).find((name) => call.is(at + 1, name));
@@ -127,9 +129,9 @@ function valueAfter(old: bigint, operation: Operation): bigint | undefined {
   return fitted(isSigned ? operand : BigInt.asUintN(64, operand), operation);
 }
 
-function replyFields(call: Call, ref: number, operations: readonly Operation[]): boolean {
-  let isChanged = false;
-  writeArrayHeader(call.out, operations.length);
+/** Returns the ranges of bytes that it has changed. */
+function replyFields(call: Call, ref: number, operations: readonly Operation[]): number[] {
+  const ranges: number[] = [];
   for (const operation of operations) {
     const old = readField(call, ref, operation);
     const value = operation.kind === 'get' ? old : valueAfter(old, operation);
@@ -140,46 +142,43 @@ function replyFields(call: Call, ref: number, operations: readonly Operation[]):
     writeBigInteger(call.out, operation.kind === 'incrby' ? value : old);
     if (value === old) continue;
     writeField(call, ref, operation, value);
-    isChanged = true;
-  }
-  return isChanged;
-}
-
-function bitfield(call: Call, node: NodeParts): void {
-  const operations = parseOperations(call, node);
-  if (operations === undefined) return;
-  const writes = operations.filter(({ kind }) => kind !== 'get');
-  if (writes.length === 0) {
-    replyFields(call, call.string(call.read(1)), operations);
-    return;
-  }
-  const lastBit = Math.max(...writes.map(({ offset, width }) => offset + width - 1));
-  const bytes = Math.floor(lastBit / 8) + 1;
-  if (!call.reserve(1, Math.max(bytes, valueLength(call)))) return;
-  const lengthBefore = valueLength(call);
-  const ref = call.resize(1, Math.max(bytes, lengthBefore));
-  const isChanged = replyFields(call, ref, operations);
-  if (!isChanged && lengthBefore >= bytes) return;
-  const ranges: number[] = [];
-  for (const { offset, width } of writes) {
+    const { offset, width } = operation;
     ranges.push(Math.floor(offset / 8), Math.ceil((offset + width) / 8));
   }
-  call.patched(1, ref, lengthBefore, ranges);
+  return ranges;
+}
+
+function* runOperations(call: Call, node: NodeParts, stepCount: number): Work {
+  const operations = yield* parseOperations(call, node);
+  if (operations === undefined) return;
+  let bytes = 0;
+  for (const { kind, offset, width } of operations) {
+    if (kind !== 'get') bytes = Math.max(bytes, Math.ceil((offset + width) / 8));
+  }
+  if (bytes > 0 && call.command?.isRead === true)
+    return call.fail('ERR BITFIELD_RO only supports the GET subcommand');
+  if (bytes > 0 && !call.reserve(1, Math.max(bytes, valueLength(call)))) return;
+  let length = bytes === 0 ? 0 : valueLength(call);
+  let ref = bytes === 0 ? call.string(call.read(1)) : call.resize(1, Math.max(bytes, length));
+  writeArrayHeader(call.out, operations.length);
+  if (operations.length > stepCount) call.eventsSent = new Set();
+  for (let from = 0; ; from += stepCount) {
+    const ranges = replyFields(call, ref, operations.slice(from, from + stepCount));
+    if (ranges.length > 0 || length < bytes) call.patched(1, ref, length, ranges);
+    if (from + stepCount >= operations.length) return;
+    yield;
+    [ref, length] = [call.find(1), Math.max(bytes, length)];
+  }
+}
+
+function bitfield(call: Call, node: NodeParts): Rest {
+  if (isLongRequest(call)) return runOperations(call, node, STEP_ITEMS);
+  atOnce(runOperations(call, node, call.count));
 }
 
 function valueLength(call: Call): number {
   const ref = call.string(call.find(1));
   return ref === 0 ? 0 : call.engine.arena.valueLength(ref);
-}
-
-function bitfieldReadOnly(call: Call, node: NodeParts): void {
-  const operations = parseOperations(call, node);
-  if (operations === undefined) return;
-  if (operations.some(({ kind }) => kind !== 'get')) {
-    call.fail('ERR BITFIELD_RO only supports the GET subcommand');
-    return;
-  }
-  replyFields(call, call.string(call.read(1)), operations);
 }
 
 /** About the length that the request's writes need, if it is valid. */
@@ -228,6 +227,6 @@ export const BIT_FIELD_COMMANDS: readonly NodeCommand[] = [
     since: '6.0.0',
     complexity: 'O(1) for each integer',
     syntax: 'key [GET encoding offset [GET encoding offset ...]]',
-    run: bitfieldReadOnly,
+    run: bitfield,
   },
 ];

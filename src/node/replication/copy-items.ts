@@ -42,7 +42,7 @@ export class CopyItems {
   readonly #spaces: KeySpaces;
   readonly #pieceBytes: number;
   readonly #items = new Map<ShardId, OutputBuffer>();
-  readonly #partial: Partial[] = [];
+  #partial: Partial[] = [];
   /** Collections renamed or copied during the walk. The next step adds their current state. */
   #moved: Moved[] = [];
   readonly #journal = new Journal();
@@ -72,8 +72,7 @@ export class CopyItems {
   drop(shard: ShardId): void {
     this.#items.delete(shard);
     this.#moved = this.#moved.filter((moved) => moved.shard !== shard);
-    const others = this.#partial.filter((partial) => partial.shard !== shard);
-    this.#partial.splice(0, Infinity, ...others);
+    this.#partial = this.#partial.filter((partial) => partial.shard !== shard);
   }
 
   /** Adds a record's current state, or announces a large collection. Skips expired records. */

@@ -60,14 +60,16 @@ export function findGroup({ rows }: Stream, name: Uint8Array): Group | undefined
   return rows.isFound ? groupOf(rows, name) : undefined;
 }
 
-/** In the order of their names. */
-export function groupsOf({ rows }: Stream): Group[] {
-  const groups: Group[] = [];
-  rows.draft.begin(ROW.group);
-  for (rows.seekDraft(); rows.beginsAsDraft(NUMBER_AT); rows.seekNext()) {
-    groups.push(groupOf(rows, copyOf(rows, NUMBER_AT, GROUP_VALUE_BYTES)));
-  }
-  return groups;
+export function countGroups({ rows }: Stream): number {
+  rows.draft.begin(ROW.consumer);
+  return rows.seekDraft();
+}
+
+/** In the order of their names. The stream must not change during the iteration. */
+export function groupsOf(stream: Stream): Generator<Group> {
+  const { rows } = stream;
+  const read = (): Group => groupOf(rows, copyOf(rows, NUMBER_AT, GROUP_VALUE_BYTES));
+  return readRows(rows, 0, countGroups(stream), read);
 }
 
 /** The result references `name` without copying it. */
@@ -81,14 +83,23 @@ export function findConsumer(
   return rows.isFound ? consumerOf(rows, name) : undefined;
 }
 
-/** In the order of their names. */
-export function consumersOf({ rows }: Stream, { number }: Group): Consumer[] {
-  const consumers: Consumer[] = [];
-  draftOf(rows, ROW.consumer, number);
-  for (rows.seekDraft(); rows.beginsAsDraft(NAME_AT); rows.seekNext()) {
-    consumers.push(consumerOf(rows, copyOf(rows, NAME_AT, CONSUMER_VALUE_BYTES)));
-  }
-  return consumers;
+/** Like `groupsOf`. */
+export function consumersOf({ rows }: Stream, { number, consumers }: Group): Generator<Consumer> {
+  const first = rankOfGroup(rows, ROW.consumer, number);
+  const read = (): Consumer => consumerOf(rows, copyOf(rows, NAME_AT, CONSUMER_VALUE_BYTES));
+  return readRows(rows, first, first + consumers, read);
+}
+
+/** Reads a few hundred rows ahead, so the caller may move the cursor. */
+function* readRows<Row>(
+  rows: SortedRows,
+  first: number,
+  end: number,
+  read: () => Row,
+): Generator<Row> {
+  const ahead: Row[] = [];
+  const walk = walkRows(rows, first, end, () => ahead.push(read()) > 0);
+  for (let isDone = false; !isDone; yield* ahead.splice(0)) isDone = walk.next().done === true;
 }
 
 export function findPending(

@@ -21,6 +21,7 @@ export {
 export { GroupEdit } from './group-edit.ts';
 export {
   consumersOf,
+  countGroups,
   findConsumer,
   findGroup,
   findPending,

@@ -166,7 +166,7 @@ class Pair {
       [...pending].toSorted(([one], [other]) => (one < other ? -1 : 1)),
     );
     strictEqual(group.pending, pending.size);
-    const consumers = consumersOf(stream, group);
+    const consumers = [...consumersOf(stream, group)];
     strictEqual(group.consumers, consumers.length);
     strictEqual(stream.rows.count, 1 + consumers.length + 2 * pending.size);
     for (const consumer of consumers) {

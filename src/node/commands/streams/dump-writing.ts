@@ -1,6 +1,7 @@
 /** Writes a stream for `DUMP`, in steps and without copying it. See `base/rdb/stream-format.ts`. */
 import {
   consumersOf,
+  countGroups,
   distance,
   groupsOf,
   ID_BYTES,
@@ -36,9 +37,8 @@ export function* writeStreamDump(writer: DumpWriter, stream: Stream): Work {
   writer.length(count);
   for (const id of [stream.lastId, firstIdOf(stream), stream.deletedIdMax]) writeId(writer, id);
   writer.length(stream.added);
-  const groups = groupsOf(stream);
-  writer.length(groups.length);
-  for (const group of groups) yield* writeGroup(writer, stream, group);
+  writer.length(countGroups(stream));
+  for (const group of groupsOf(stream)) yield* writeGroup(writer, stream, group);
 }
 
 function* writeGroup(writer: DumpWriter, stream: Stream, group: Group): Work {
@@ -53,9 +53,8 @@ function* writeGroup(writer: DumpWriter, stream: Stream, group: Group): Work {
     return true;
   });
   yield;
-  const consumers = consumersOf(stream, group);
-  writer.length(consumers.length);
-  for (const consumer of consumers) {
+  writer.length(group.consumers);
+  for (const consumer of consumersOf(stream, group)) {
     writeBytes(writer, consumer.name);
     writer.time(consumer.seenMs);
     writer.length(consumer.pending);

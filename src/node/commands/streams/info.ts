@@ -1,6 +1,7 @@
 /** `XINFO`: describes a stream, its groups and their consumers. */
 import {
   consumersOf,
+  countGroups,
   findGroup,
   groupsOf,
   newId,
@@ -28,7 +29,7 @@ import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { open } from '../collections/access.ts';
 import { eachFrom } from '../collections/walks.ts';
 import { container, subcommandsWith } from '../container.ts';
-import { atOnce, type Rest, type Work } from '../../exec/work.ts';
+import type { Rest, Work } from '../../exec/work.ts';
 import { replyInSteps } from '../../exec/reading.ts';
 import { writeId } from './ids.ts';
 import { firstIdOf, lagOf } from './read-counters.ts';
@@ -36,7 +37,7 @@ import { writeEntry } from './replies.ts';
 
 const KEY = 2;
 const COUNT_DEFAULT = 10;
-/** Pending entries read or written between two yields. */
+/** Groups, consumers or pending entries read or written between two yields. */
 const TOGETHER = 64;
 
 /** Where a reply is written, and how. */
@@ -70,25 +71,33 @@ function openStream(call: Call): boolean {
 
 const known = (count: number): number | undefined => (count === UNKNOWN ? undefined : count);
 
-function groups(call: Call): void {
+function groups(call: Call, node: NodeParts): Rest {
   if (!openStream(call)) return;
   const { stream } = call.engine.collections;
-  const found = groupsOf(stream);
-  writeArrayHeader(call.out, found.length);
-  for (const group of found) {
-    const fields = writeFields(call, {
+  const { version } = call;
+  return replyInSteps(call, node, {
+    collections: [stream],
+    write: ({ out }) => writeGroups({ out, version }, stream),
+  });
+}
+
+function* writeGroups(target: Target, stream: Stream): Work {
+  writeArrayHeader(target.out, countGroups(stream));
+  let written = 0;
+  for (const group of groupsOf(stream)) {
+    if (++written % TOGETHER === 0) yield;
+    yield* writeFields(target, {
       name: group.name,
       consumers: group.consumers,
       pending: group.pending,
-      'last-delivered-id': () => writeId(call.out, group.lastId),
+      'last-delivered-id': () => writeId(target.out, group.lastId),
       'entries-read': known(group.entriesRead),
       lag: lagOf(stream, group),
     });
-    atOnce(fields);
   }
 }
 
-function consumers(call: Call): void {
+function consumers(call: Call, node: NodeParts): Rest {
   if (!openStream(call)) return;
   const { stream } = call.engine.collections;
   const group = findGroup(stream, call.copy(3));
@@ -97,16 +106,24 @@ function consumers(call: Call): void {
     call.fail(`NOGROUP No such consumer group ${names}`);
     return;
   }
-  const found = consumersOf(stream, group);
-  writeArrayHeader(call.out, found.length);
-  for (const { name, pending, seenMs, activeMs } of found) {
-    const fields = writeFields(call, {
+  const { version, nowMs } = call;
+  return replyInSteps(call, node, {
+    collections: [stream],
+    write: ({ out }) => writeConsumers({ out, version }, stream, group, nowMs),
+  });
+}
+
+function* writeConsumers(target: Target, stream: Stream, group: Group, nowMs: number): Work {
+  writeArrayHeader(target.out, group.consumers);
+  let written = 0;
+  for (const { name, pending, seenMs, activeMs } of consumersOf(stream, group)) {
+    if (++written % TOGETHER === 0) yield;
+    yield* writeFields(target, {
       name,
       pending,
-      idle: Math.max(0, call.nowMs - seenMs),
-      inactive: activeMs === UNKNOWN ? UNKNOWN : Math.max(0, call.nowMs - activeMs),
+      idle: Math.max(0, nowMs - seenMs),
+      inactive: activeMs === UNKNOWN ? UNKNOWN : Math.max(0, nowMs - activeMs),
     });
-    atOnce(fields);
   }
 }
 
@@ -161,7 +178,7 @@ function inShort({ out, version }: Target, stream: Stream): Fields {
     writeEntry(out, stream);
   };
   return {
-    groups: groupsOf(stream).length,
+    groups: countGroups(stream),
     'first-entry': entry(0),
     'last-entry': entry(stream.count - 1),
   };
@@ -176,9 +193,8 @@ function inFull(target: Target, stream: Stream, countMax: number): Fields {
       yield* eachFrom(stream, 0, count, 1, () => writeEntry(out, stream));
     },
     *groups() {
-      const found = groupsOf(stream);
-      writeArrayHeader(out, found.length);
-      for (const group of found) yield* writeGroup(target, stream, group, countMax);
+      writeArrayHeader(out, countGroups(stream));
+      for (const group of groupsOf(stream)) yield* writeGroup(target, stream, group, countMax);
     },
   };
 }
@@ -205,9 +221,8 @@ function* writeGroup(target: Target, stream: Stream, group: Group, countMax: num
       }
     },
     *consumers() {
-      const found = consumersOf(stream, group);
-      writeArrayHeader(out, found.length);
-      for (const consumer of found) {
+      writeArrayHeader(out, group.consumers);
+      for (const consumer of consumersOf(stream, group)) {
         yield* writeConsumer(target, stream, group, consumer, countMax);
       }
     },
@@ -290,6 +305,7 @@ export const STREAM_INFO_COMMANDS: readonly NodeCommand[] = [
         summary: 'Returns the groups of a stream.',
         since: '5.0.0',
         syntax: 'key',
+        mayBeSlow: true,
         run: groups,
       }),
       SUBCOMMAND({
@@ -299,6 +315,7 @@ export const STREAM_INFO_COMMANDS: readonly NodeCommand[] = [
         summary: 'Returns the consumers of a group.',
         since: '5.0.0',
         syntax: 'key group',
+        mayBeSlow: true,
         run: consumers,
       }),
     ],

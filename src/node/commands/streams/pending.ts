@@ -22,7 +22,7 @@ import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { itemsFrom, overItems, replyTotal } from '../../exec/items.ts';
-import { isLongRequest, type Rest, type Work } from '../../exec/work.ts';
+import { isLongRequest, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 import { replyInSteps } from '../../exec/reading.ts';
 import type { LongReply } from '../../exec/long-reply.ts';
 import { ofStream } from './entries.ts';
@@ -93,32 +93,41 @@ function xpending(call: Call, node: NodeParts): Rest {
   if (listed === undefined && call.count !== 3) return;
   const group = openGroup(call, 1, 2);
   if (group === undefined) failNoGroup(call, 1, 2);
-  else if (listed === undefined) replySummary(call, group);
+  else if (listed === undefined) return replySummary(call, node, group);
   else return replyListed(call, node, group, listed);
 }
 
-function replySummary(call: Call, group: Group): void {
+function replySummary(call: Call, node: NodeParts, group: Group): Rest {
   const { out, version } = call;
   const { stream } = call.engine.collections;
-  writeArrayHeader(out, 4);
-  writeInteger(out, group.pending);
-  if (group.pending === 0) {
-    writeNull(out, version);
-    writeNull(out, version);
-    writeNullArray(out, version);
-    return;
+  if (group.pending > 0) {
+    const write = (reply: LongReply): Work => writeSummary(reply, stream, group);
+    return replyInSteps(call, node, { collections: [stream], write });
   }
+  writeArrayHeader(out, 4);
+  writeInteger(out, 0);
+  writeNull(out, version);
+  writeNull(out, version);
+  writeNullArray(out, version);
+}
+
+function* writeSummary({ head, out }: LongReply, stream: Stream, group: Group): Work {
+  writeArrayHeader(head, 4);
+  writeInteger(head, group.pending);
   for (const isLast of [false, true]) {
     const start = seekPendingEnd(stream, group, isLast);
-    writeId(out, stream.rows.octets, start);
+    writeId(head, stream.rows.octets, start);
   }
-  const consumers = consumersOf(stream, group).filter(({ pending }) => pending > 0);
-  writeArrayHeader(out, consumers.length);
-  for (const { name, pending } of consumers) {
+  let [seen, owners] = [0, 0];
+  for (const { name, pending } of consumersOf(stream, group)) {
+    if (++seen % STEP_ITEMS === 0) yield;
+    if (pending === 0) continue;
+    owners++;
     writeArrayHeader(out, 2);
     writeBulk(out, name);
     writeBulkText(out, `${pending}`);
   }
+  writeArrayHeader(head, owners);
 }
 
 function replyListed(call: Call, node: NodeParts, group: Group, listed: Listed): Rest {
