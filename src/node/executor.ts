@@ -78,7 +78,7 @@ export class Executor {
       const addedBefore = writer?.bytesAdded ?? 0;
       this.#run(call, command, false);
       if (writer !== undefined && writer.bytesAdded > addedBefore)
-        node.suspensions.wrote(session, writer.bytesAdded - addedBefore);
+        node.suspensions.followers.wrote(session, writer.bytesAdded - addedBefore);
       session.timed?.replied(command);
     }
     const isUnchecked = command === undefined ? call.failed : !command.isWork;

@@ -186,9 +186,9 @@ export class AtomicExecution {
 
   #replicate({ session }: Call): void {
     const bytes = this.#node.cluster?.replication.writer.endAtomic(session) ?? 0;
-    if (bytes > STEP_BYTES) this.#node.suspensions.wroteMuch(session, this.slot);
+    if (bytes > STEP_BYTES) this.#node.suspensions.followers.wroteMuch(session, this.slot);
     // The executor counts what ends in its first slice.
-    if (this.#wasSuspended && bytes > 0) this.#node.suspensions.wrote(session, bytes);
+    if (this.#wasSuspended && bytes > 0) this.#node.suspensions.followers.wrote(session, bytes);
   }
 
   /** Executes one of its commands. Returns the rest, which begins with a pause, if the slice is over. */

@@ -14,10 +14,8 @@
  * - **Replication.** Its changes enter the stream as one block at the end. Other namespaces' writes
  *   to the shard go first, which is safe because they share no key. The reply then waits for
  *   replicas and the lease like any other.
- * - **A full sync** waits before it reads a namespace that has such changes. Afterwards that
- *   namespace's next long write waits in turn, so that it cannot starve the sync. It also waits for
- *   a follower that is behind, even after a large write that was not suspended: applying a result can
- *   take longer than computing it. If the namespace writes megabytes a second, all its writes wait.
+ * - **A full sync** waits before it reads a namespace that has such changes. Afterwards it gets
+ *   its turn: see `followers-turns.ts`.
  * - **On a replica** the stream waits before it changes the namespace: see `replication/long-frame.ts`.
  * - **A switchover, a move or a shutdown** goes ahead only once the work has ended.
  * - **A split** leaves it running if all its changes are in one slot. They go to that slot's new shard.
@@ -36,8 +34,9 @@ import type { NamespaceState } from '../tenants/tenants.ts';
 import type { AtomicExecution } from './atomic-execution.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
+import { FollowersTurns, type Keyspace } from './followers-turns.ts';
 import { SuspendedWork } from './suspended-work.ts';
-import { BYTES_AT_ONCE, isLongRequest, STEP_BYTES, type Work } from './work.ts';
+import type { Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
 /** Each holds a Lua machine and its replies. Further scripts and transactions wait. */
@@ -46,14 +45,9 @@ const SUSPENDED_PER_TENANT_MAX = 2;
 /** How often a waiting script rechecks whether it still has to wait. */
 const RECHECK_MS = 20;
 
-/** The limits of the followers' time to catch up, and of a full sync's time after that. */
-const FOLLOWERS_TURN_MS = { min: 10, max: 1000 } as const;
 /** A follower that is behind gets up to this multiple of the time that the write took. */
 const CATCH_UP_FACTOR = 8;
 const DELETED = 'ERR the tenant or namespace of this connection was deleted';
-
-/** The databases of a namespace, by number. */
-type Keyspace = ReadonlyMap<number, Domain>;
 
 interface Lock {
   readonly tenant: NamespaceState['tenant'] | undefined;
@@ -74,17 +68,17 @@ interface Lock {
 export class Suspensions {
   /** Whether any namespace is locked, or leaves its turn to followers. */
   isUsed = false;
+  readonly followers: FollowersTurns;
   readonly #node: WorkHost;
   readonly #locks = new Map<Keyspace, Lock>();
-  /** Namespaces whose long writes wait for followers, each with its latest turn. */
-  readonly #followersTurns = new Map<Keyspace, { readonly untilUs: number; holdsAll: boolean }>();
-  /** The clients that were last blocked by such a turn. */
+  /** The clients that were last blocked by a turn of the followers. */
   readonly #heldBack = new WeakSet<Session>();
   /** Set once the node is stopping. */
   #whenStopped: (() => void) | undefined;
 
   constructor(node: WorkHost) {
     this.#node = node;
+    this.followers = new FollowersTurns(node, () => this.#resumeBlocked());
   }
 
   /**
@@ -166,7 +160,7 @@ export class Suspensions {
     this.#locks.delete(keyspace);
     if (work?.atomic.budget.hasWritten === true) {
       const limitUs = CATCH_UP_FACTOR * work.tookUs;
-      this.#giveFollowersTheirTurn(keyspace, work.atomic.slot, limitUs, lock.syncSinceUs);
+      this.followers.give(keyspace, work.atomic.slot, limitUs, lock.syncSinceUs);
     }
     // Not at once: a map that has forced it to end decides whether the reply may be sent.
     if (work !== undefined) node.turn.afterReplies(() => this.#reply(lock, work));
@@ -182,66 +176,8 @@ export class Suspensions {
     this.#resumeBlocked();
   }
 
-  /** Call when a request has given followers more than a step to apply. */
-  wroteMuch(session: Session, slot: number | undefined): void {
-    this.#giveFollowersTheirTurn(this.#node.databases.of(session), slot, Infinity);
-  }
-
-  /**
-   * Call with the size of each request's effects. A short request can have a large effect, and many
-   * small effects add up. So every write of a namespace that fills the backlog quickly may have to wait.
-   */
-  wrote({ namespace }: Session, bytes: number): void {
-    const { cluster } = this.#node;
-    if (namespace === undefined || cluster === undefined) return;
-    const { streamed, databases } = namespace;
-    if (cluster.nowUs - streamed.sinceUs > FOLLOWERS_TURN_MS.max * 1000) streamed.bytes = 0;
-    if (streamed.bytes === 0) streamed.sinceUs = cluster.nowUs;
-    streamed.bytes += bytes;
-    if (streamed.bytes <= BYTES_AT_ONCE) return;
-    streamed.bytes = 0;
-    // All shards share the backlog. A replica that is merely late is not at risk.
-    if (!cluster.replication.hasFollowerBehind(undefined, false)) return;
-    this.#giveFollowersTheirTurn(databases, undefined, Infinity);
-    const turn = this.#followersTurns.get(databases);
-    if (turn !== undefined) turn.holdsAll = true;
-  }
-
-  #giveFollowersTheirTurn(
-    keyspace: Keyspace,
-    slot: number | undefined,
-    limitUs: number,
-    syncSinceUs?: number,
-  ): void {
-    const { runtime, cluster } = this.#node;
-    const { clock, timers } = runtime;
-    const { min, max } = FOLLOWERS_TURN_MS;
-    const isBehind = (): boolean => cluster?.replication.hasFollowerBehind(slot) === true;
-    if (syncSinceUs === undefined && !isBehind()) return;
-    const nowUs = clock.monotonicUs();
-    const earlier = this.#followersTurns.get(keyspace);
-    const untilUs = Math.max(earlier?.untilUs ?? 0, nowUs + Math.min(max * 1000, limitUs));
-    const turn = { untilUs, holdsAll: earlier?.holdsAll === true };
-    const check = (hasSynced: boolean): void => {
-      if (this.#followersTurns.get(keyspace) !== turn) return;
-      const atUs = clock.monotonicUs();
-      if (atUs < untilUs && isBehind()) return void timers.after(min, () => check(hasSynced));
-      if (!hasSynced && cluster?.replication.isSendingFullSync === true) {
-        // It takes steps only once the whole stream is sent, and now gets as long as it has waited.
-        const waitedMs = (atUs - (syncSinceUs ?? nowUs)) / 1000;
-        return void timers.after(Math.min(max, waitedMs), () => check(true));
-      }
-      this.#followersTurns.delete(keyspace);
-      this.#resumeBlocked();
-    };
-    this.#followersTurns.set(keyspace, turn);
-    this.isUsed = true;
-    cluster?.replication.writer.hurry();
-    timers.after(min, () => check(false));
-  }
-
   #resumeBlocked(): void {
-    this.isUsed = this.#locks.size + this.#followersTurns.size > 0;
+    this.isUsed = this.#locks.size + this.followers.size > 0;
     for (const client of this.#node.blocked.of('namespace')) {
       if (!this.locks(client)) this.#resumeLater(client, 'namespace');
     }
@@ -257,7 +193,7 @@ export class Suspensions {
   #resumeLater(client: Session, reason: 'namespace' | 'steps'): void {
     this.#node.turn.schedule(client.namespace?.tenant, () => {
       // It keeps its place, or the next request of a pipeline would overtake it after every turn.
-      if (reason === 'namespace' && this.#heldBack.has(client) && this.#turnOf(client)) return;
+      if (reason === 'namespace' && this.#heldBack.has(client) && this.followers.of(client)) return;
       // The clients of a deleted namespace are being disconnected.
       if (!client.domain.isLeaving) client.resume(reason);
     });
@@ -267,7 +203,7 @@ export class Suspensions {
   blocks(call: Call, command: Command): boolean {
     const { session } = call;
     if (this.#node.waiting.isServing) return false;
-    const isHeldBack = command.usesKeyspace && this.#waitsForFollowers(call, command);
+    const isHeldBack = command.usesKeyspace && this.followers.holdsBack(call, command);
     const mustWait = command.usesKeyspace
       ? isHeldBack || this.locks(session) || this.#hasNoPlace(session, command)
       : this.#wouldDisturb(session, command);
@@ -276,17 +212,6 @@ export class Suspensions {
     else this.#heldBack.delete(session);
     session.block({ reason: 'namespace', request: call.keep() });
     return true;
-  }
-
-  #turnOf(session: Session): { readonly holdsAll: boolean } | undefined {
-    return this.#followersTurns.get(this.#node.databases.of(session));
-  }
-
-  #waitsForFollowers(call: Call, { isScript, isExec, isWrite, mayBeSlow }: Command): boolean {
-    const turn = this.#turnOf(call.session);
-    if (turn === undefined) return false;
-    const isLarge = isLongRequest(call) || call.ends[call.count - 1] - call.starts[0] > STEP_BYTES;
-    return isExec || (isWrite && (turn.holdsAll || isScript || mayBeSlow || isLarge));
   }
 
   /** Whether a command without keys would change what a suspended request of its tenant relies on. */

@@ -31,7 +31,7 @@ export class NamespaceState {
   readonly databases = new Map<number, Domain>();
   /** Guardrails; undefined: there are none for it. */
   rules: NamespaceRules | undefined;
-  /** What its recent requests have given followers to apply: see `Suspensions.wrote`. */
+  /** What its recent requests have given followers to apply: see `FollowersTurns.wrote`. */
   readonly streamed = { bytes: 0, sinceUs: 0 };
   /** The memory account of its databases, created on first use. */
   #account: DomainAccount | undefined;
