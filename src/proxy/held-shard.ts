@@ -66,6 +66,8 @@ export class HeldShard {
   /** Requests that were sent and returned, in order. They precede the others. */
   readonly #sentBack: Request[] = [];
   readonly #others: Request[] = [];
+  /** The size of its requests. */
+  bytes = 0;
   /** The time of the next retry, unless a new map arrives first. */
   againAtUs = 0;
   /** The same for reads alone, which a primary that lacks replicas still serves. */
@@ -85,6 +87,7 @@ export class HeldShard {
   add(request: Request, wasSent: boolean): void {
     this.#counts.requests++;
     this.#counts.bytes += request.bytes.length;
+    this.bytes += request.bytes.length;
     (wasSent ? this.#sentBack : this.#others).push(request);
   }
 
@@ -161,5 +164,6 @@ export class HeldShard {
   #leave({ bytes }: Request): void {
     this.#counts.requests--;
     this.#counts.bytes -= bytes.length;
+    this.bytes -= bytes.length;
   }
 }

@@ -161,6 +161,12 @@ export class KeySpace implements LinkOwner {
     }
   }
 
+  /** The size of its unanswered and held requests. */
+  get bytes(): number {
+    const queues = [...this.#links.values(), ...this.#held.values()];
+    return queues.reduce((sum, { bytes }) => sum + bytes, 0);
+  }
+
   get isHolding(): boolean {
     return this.#held.size > 0;
   }

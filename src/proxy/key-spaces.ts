@@ -98,12 +98,12 @@ export class KeySpaces {
    * Reserves the place of a reply. If the request has to wait, its client is not read until it is
    * answered. So a pipeline does not run ahead, and each client adds only one request to the queues.
    *
-   * @returns undefined if the client is disconnected instead, because even those exceed `max-input`
+   * @returns undefined if the client is disconnected instead, because its tenant has too many waiting
    */
   expectReply(session: Session, mustWait: boolean, bytes: number): number | undefined {
-    const { inFlight, node } = this.#host;
-    const isSpent = mustWait && inFlight.bytes + this.counts.bytes >= 2 * inFlight.bytesMax;
-    if (!isSpent || bytes <= REQUEST_BYTES_FREE) return session.expectReply(mustWait, bytes);
+    const { node } = this.#host;
+    const isRefused = mustWait && bytes > REQUEST_BYTES_FREE && this.#isSpentFor(session);
+    if (!isRefused) return session.expectReply(mustWait, bytes);
     const number = session.expectReply(true);
     this.counts.failed++;
     node.runtime.log.write('warn', 'client disconnected: queued requests exceed max-input', {
@@ -111,6 +111,24 @@ export class KeySpaces {
     });
     node.runtime.timers.defer(() => session.loseReply(number));
     return undefined;
+  }
+
+  /**
+   * Beyond twice `max-input`, a third part is a reserve for the tenants that hold less than what is
+   * left of it. So those that hold the most cannot use it up.
+   */
+  #isSpentFor({ namespace }: Session): boolean {
+    const { bytes, bytesMax } = this.#host.inFlight;
+    const leftBytes = 3 * bytesMax - bytes - this.counts.bytes;
+    if (leftBytes > bytesMax) return false;
+    const { tenants } = this.#cluster();
+    let ownBytes = 0;
+    for (const { domain, spaces } of [...this.#databases.values()].flat()) {
+      const isOwn =
+        tenants.hasDomain(domain.id) && tenants.namespaceOf(domain)?.tenant === namespace?.tenant;
+      if (isOwn) for (const space of spaces) ownBytes += space?.bytes ?? 0;
+    }
+    return ownBytes >= leftBytes;
   }
 
   /** A request is late or lost. Alerts and objectives count that as the error which no client gets. */

@@ -154,6 +154,14 @@ export class UpstreamLink implements ConnectionHandler {
     return count >= REQUESTS_MAX || inFlight.bytes >= inFlight.bytesMax;
   }
 
+  get bytes(): number {
+    return this.#sent.bytes;
+  }
+
+  get bytesBehind(): number {
+    return this.#sent.bytesBehind;
+  }
+
   get isIdle(): boolean {
     return this.#sent.count === 0;
   }

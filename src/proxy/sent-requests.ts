@@ -12,6 +12,8 @@ const REQUESTS_INITIAL = 64;
 const BYTES_INITIAL = 4 * 1024;
 /** The buffer size that is kept while idle. */
 const BYTES_KEPT = 1024 * 1024;
+/** The most that is allocated ahead for a long queue. */
+const LEAP_BYTES_MAX = 1024 ** 3;
 /** A shared view of the bytes that a connection is to send. */
 const view = new SharedOutput();
 
@@ -61,6 +63,11 @@ export class SentRequests {
     return this.out.length - this.#start;
   }
 
+  /** The size of all requests but the first. */
+  get bytesBehind(): number {
+    return this.count === 0 ? 0 : this.out.length - this.#startOf(this.#first + 1);
+  }
+
   /** Registers the bytes written since the last request as a new one. */
   add(
     receiver: ReplyReceiver,
@@ -87,6 +94,10 @@ export class SentRequests {
   /** Sends what has been written. */
   sendTo(connection: Connection): void {
     const { out } = this;
+    const { bytesMax } = this.#inFlight;
+    // The connection keeps each outgrown array until it is sent. Unwritten pages cost nothing.
+    if (this.count > 1 && this.bytes > bytesMax / 8)
+      out.reserve(Math.min(3 * bytesMax, LEAP_BYTES_MAX) - out.length);
     connection.send(view.show(out.bytes.subarray(this.#sentLength, out.length)));
     this.#isBeingRead = connection.bytesQueued > 0;
     this.#countSent();

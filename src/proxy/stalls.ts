@@ -32,6 +32,9 @@ const STALL_US = 40_000;
 /** The same if it delays no other client. A detached connection has no silence timeout. */
 const STALL_ALONE_US = 1_000_000;
 
+/** Detaching copies the requests behind the slow one, so a long queue first waits as long as that takes. */
+const MOVED_BYTES_A_US = 128;
+
 export interface StallsHost {
   /** A new connection to the same node. */
   newLink(bootId: string): UpstreamLink | undefined;
@@ -107,7 +110,9 @@ export class Stalls {
     }
     const stalledUs = nowUs - progress.sinceUs;
     if (stalledUs < Math.max(STALL_US, progress.askedAfterUs * 2)) return false;
-    if (stalledUs < STALL_ALONE_US && !harmsOthers(link)) return false;
+    const isWorthIt = (): boolean =>
+      stalledUs * MOVED_BYTES_A_US >= link.bytesBehind && harmsOthers(link);
+    if (stalledUs < STALL_ALONE_US && !isWorthIt()) return false;
     progress.askedAfterUs = stalledUs;
     return true;
   }
