@@ -13,9 +13,15 @@ interface Blocked {
   readonly awaited?: AwaitedKeys | undefined;
 }
 
-/** Exact, except that very long lists that differ count their shared keys once each. */
-export function countBlockingKeys(clients: readonly Blocked[]): number {
-  let count = 0;
+/**
+ * Exact, except that with very many keys, one that is shared may be counted more than once.
+ *
+ * @param queues the number of distinct `names` of all blocked clients
+ */
+export function countBlockingKeys(clients: readonly Blocked[], queues: number): number {
+  const queued = clients.reduce((sum, it) => sum + (it.awaited ? 0 : it.names.length), 0);
+  const isMany = queued > COMPARED_MAX;
+  let count = isMany ? Math.min(queued, queues) : 0;
   let compared = 0;
   for (const [{ id }, same] of Map.groupBy(clients, ({ domain }) => domain)) {
     const names = new Set<string>();
@@ -31,7 +37,7 @@ export function countBlockingKeys(clients: readonly Blocked[]): number {
       count += list.size;
       if (lists.length < LISTS_MAX) lists.push(list);
     }
-    for (const client of same) {
+    for (const client of isMany ? [] : same) {
       if (client.awaited === undefined) for (const name of client.names) names.add(name);
     }
     if (lists.length === 0) count += names.size;

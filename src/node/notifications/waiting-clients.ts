@@ -34,12 +34,14 @@ import {
   atOnce,
   isLongRequest,
   ITEMS_AT_ONCE,
+  STEP_BYTES,
+  STEP_ITEMS,
   type Rest,
   type Work,
 } from '../exec/work.ts';
 
 const UNBLOCKED = 'UNBLOCKED client unblocked via CLIENT UNBLOCK';
-/** Serving yields after this many attempts, and continues under the lock after this long. */
+/** Serving yields after this many attempts or a step's bytes, and continues under the lock after this long. */
 const ATTEMPTS_A_STEP = 8;
 const SLICE_US = 2000;
 /** A client with very many keys joins at most this many queues before it is next considered. */
@@ -92,7 +94,7 @@ export interface WaitingClientsHost extends LongStallHost {
     admit(call: Call, command: Command, way: Way): boolean;
     complete(call: Call, command: Command, replyStart: number): void;
   };
-  readonly turn: Pick<Turn, 'afterReplies'>;
+  readonly turn: Pick<Turn, 'afterReplies' | 'schedule'>;
   readonly suspensions: Pick<Suspensions, 'isUsed' | 'locks' | 'allows' | 'hold'>;
   /** Undefined: the node is standalone. */
   readonly cluster:
@@ -104,13 +106,14 @@ export class WaitingClients {
   /** Whether a key with blocked clients has changed. */
   hasReady = false;
   readonly #node: WaitingClientsHost;
-  /** By key, oldest first. */
+  /** By key, oldest first. Clients may stay for a few turns after their wait: see `forget`. */
   readonly #byKey = new Map<string, Set<Waiting>>();
   readonly #bySession = new Map<Session, Waiting>();
   /** The clients with very many keys. */
   readonly #awaiting = new Set<Waiting>();
   #arrivals = 0;
-  #attempts = 0;
+  /** The work of the current step of serving, in bytes. */
+  #stepBytes = 0;
   /** When the current slice of serving ends, once it is timed. */
   #untilUs: number | undefined;
   readonly #ready = new Set<string>();
@@ -133,7 +136,11 @@ export class WaitingClients {
   get keyCounts(): { readonly all: number; readonly wokenByRemoval: number } {
     const clients = [...this.#bySession.values()];
     const woken = clients.filter(({ wakesOnRemoval }) => wakesOnRemoval === true);
-    return { all: countBlockingKeys(clients), wokenByRemoval: countBlockingKeys(woken) };
+    const { size } = this.#byKey;
+    return {
+      all: countBlockingKeys(clients, size),
+      wokenByRemoval: countBlockingKeys(woken, size),
+    };
   }
 
   /** Blocks the client, after the rest if that is returned. Its request is answered later. */
@@ -188,6 +195,10 @@ export class WaitingClients {
     this.#bySession.set(waiting.session, waiting);
     if (waiting.awaited !== undefined) this.#awaiting.add(waiting);
     if (waiting.wakesOnRemoval === true) this.#removalWaiters++;
+    this.#joinQueues(waiting);
+  }
+
+  #joinQueues(waiting: Waiting): void {
     for (const name of waiting.names) {
       const others = this.#byKey.get(name);
       if (others === undefined) this.#byKey.set(name, new Set([waiting]));
@@ -200,10 +211,10 @@ export class WaitingClients {
     for (const waiting of [...this.#bySession.values()]) {
       const { domain } = waiting.session;
       if (domain === waiting.domain) continue;
-      this.#forget(waiting);
+      this.#leaveQueues(waiting);
       waiting.domain = domain;
       waiting.names = waiting.names.map((name) => name.replace(/^\d+/, `${domain.id}`));
-      this.#add(waiting);
+      this.#joinQueues(waiting);
       this.#allChanged(waiting);
     }
   }
@@ -271,7 +282,7 @@ export class WaitingClients {
     // Serving one client may make another key ready.
     for (const name of this.#ready) {
       this.#ready.delete(name);
-      const session = this.#byKey.get(name)?.values().next().value?.session;
+      const session = this.#queueOf(name).next().value?.session;
       if (session === undefined) continue;
       const { suspensions } = this.#node;
       if (suspensions.isUsed && suspensions.locks(session)) {
@@ -315,9 +326,18 @@ export class WaitingClients {
     }
   }
 
+  /** The clients that still wait for the key, oldest first. */
+  *#queueOf(name: string): Generator<Waiting, undefined> {
+    const queue = this.#byKey.get(name);
+    for (const waiting of queue ?? []) {
+      if (this.#bySession.get(waiting.session) === waiting) yield waiting;
+      else queue?.delete(waiting);
+    }
+  }
+
   *#serveKey(name: string): Work {
     const emptied = new Set<Collection['type']>();
-    for (const waiting of this.#byKey.get(name) ?? []) {
+    for (const waiting of this.#queueOf(name)) {
       const { from, awaited, session } = waiting;
       if (from === undefined && waiting.changes > ITEMS_AT_ONCE) {
         this.#retry(waiting);
@@ -330,7 +350,9 @@ export class WaitingClients {
         if (from !== undefined) emptied.add(from.type);
         if (awaited !== undefined) this.#leaveQueues(waiting);
       }
-      if (++this.#attempts % ATTEMPTS_A_STEP === 0) yield;
+      if ((this.#stepBytes += STEP_BYTES / ATTEMPTS_A_STEP) < STEP_BYTES) continue;
+      this.#stepBytes = 0;
+      yield;
     }
   }
 
@@ -360,7 +382,10 @@ export class WaitingClients {
     this.#bySession.delete(waiting.session);
     if (waiting.wakesOnRemoval === true) this.#removalWaiters--;
     this.#awaiting.delete(waiting);
-    this.#leaveQueues(waiting);
+    // Many clients can disconnect in one turn.
+    if (waiting.names.length <= STEP_ITEMS / ATTEMPTS_A_STEP) this.#leaveQueues(waiting);
+    else
+      this.#node.turn.schedule(waiting.session.namespace?.tenant, () => this.#leaveQueues(waiting));
   }
 
   #leaveQueues(waiting: Waiting): void {
@@ -379,7 +404,7 @@ export class WaitingClients {
   #serveOne(call: Call, waiting: Waiting): boolean {
     const { session, request, command } = waiting;
     const { admission, turn, atomic } = this.#node;
-    const reply = new OutputBuffer(64);
+    const reply = OutputBuffer.borrowing(64);
     call.session = session;
     call.domain = waiting.domain;
     call.command = command;
@@ -400,10 +425,12 @@ export class WaitingClients {
       // Admission has blocked it for another reason.
       return true;
     }
+    this.#stepBytes += reply.length;
     session.block({ reason: 'reply', request });
-    turn.afterReplies(() =>
-      session.answer('reply', (out) => out.append(reply.bytes, 0, reply.length)),
-    );
+    turn.afterReplies(() => {
+      session.answer('reply', (out) => out.append(reply.bytes, 0, reply.length));
+      if (reply.length > STEP_BYTES) reply.giveBack();
+    });
     return true;
   }
 }
