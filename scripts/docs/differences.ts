@@ -49,6 +49,8 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - \`HSCAN\`, \`SSCAN\` and \`ZSCAN\` restart after a failover, so they can repeat elements but skip none. Their cursors exceed 32 bits.
 - \`COMMAND INFO\` and \`COMMAND DOCS\` accept 2,000 names.
 - A node stops executing a client's commands at \`output-pause\` (1 MB) of unread replies. If the client sends a whole pipeline before it reads, as redis-py does, the node buffers requests up to an eighth of \`max-input\`, then replies up to \`max-unread\`, and then disconnects it.
+- Requests that are pipelined behind a blocked command such as \`BLPOP\` are buffered without back-pressure, so that a disconnect is seen. They count against \`max-input\`.
+- With more than 32,768 awaited keys, \`total_blocking_keys\` and \`total_blocking_keys_on_nokey\` in \`INFO\` can count a key more than once.
 - Before \`AUTH\`, a request can have 10 arguments of 16 KiB each, as in Redis.
 - Elements with equal weights in \`SORT BY … ALPHA\`, or equal distances in a geospatial search, can be in a different order than in Redis.
 - A page of \`SCAN\`, \`HSCAN\`, \`SSCAN\` or \`ZSCAN\` ends after about 4 MiB, whatever its \`COUNT\`.

@@ -35,7 +35,14 @@ import { NodeProbes } from './node-probes.ts';
 import { OtherProxies, PUBLISHING } from './other-proxies.ts';
 import { logRequestError } from './request-errors.ts';
 import { OwnLinks } from './own-links.ts';
-import { CHANGES, READS, receiverFor, writeRequest, type ReplyReceiver } from './request.ts';
+import {
+  CHANGES,
+  READS,
+  receiverFor,
+  sizeOf,
+  writeRequest,
+  type ReplyReceiver,
+} from './request.ts';
 import { firstClientId, Redirects } from './redirects.ts';
 import type { Script } from './script-texts.ts';
 import { Scripts } from './scripts.ts';
@@ -527,5 +534,3 @@ export class ClusterProxy implements ProxyHook {
     this.#ownLinks.close();
   }
 }
-
-const sizeOf = ({ starts, ends, count }: Call): number => ends[count - 1] - starts[0];

@@ -334,7 +334,7 @@ export class OwnLinks implements LinkOwner {
     const onRead = (): void => {
       readAtUs = this.#nowUs();
       this.#readAtUs.set(link, readAtUs);
-      if (session.hasEnded) leaveIfBlocked();
+      if (session.hasEnded || session.isClosing) leaveIfBlocked();
     };
     link.out.append(MARKER);
     link.add({ ...DISCARD_REPLY, giveReply: onRead }, 0, 0, CHANGES, 1, this.#nowUs());

@@ -144,6 +144,8 @@ export interface Arguments {
   readonly count: number;
 }
 
+export const sizeOf = ({ starts, ends, count }: Arguments): number => ends[count - 1] - starts[0];
+
 /** RESP-encoded arguments are at least five bytes apart, which identifies that encoding. */
 const GAP_BYTES_MIN = 5;
 const LINE_END = Buffer.from('\r\n');

@@ -44,6 +44,7 @@ import {
   give,
   READS,
   receiverFor,
+  sizeOf,
   whenWhole,
   type ReplyReceiver,
 } from './request.ts';
@@ -57,6 +58,8 @@ import {
 import type { WaitQueues } from './wait-queues.ts';
 
 const ARRAY_MARK = 0x2a;
+/** A blocking request is kept for a retry, as the name of its queue, and by its link. */
+const BLOCKED_COPIES = 3;
 
 export interface TransactionsHost {
   readonly node: NodeParts;
@@ -308,6 +311,10 @@ export class Transactions {
     }
     const { node, ownLinks, waitQueues } = this.#host;
     const number = session.expectReply(true);
+    if (command.spec.timeout?.indexIn(call) !== undefined) {
+      session.proxy.blockedBytes = BLOCKED_COPIES * sizeOf(call);
+      session.connection.resume();
+    }
     const isTracked = session.isTracking && node.tracking.remembers(session);
     const onReply = isTracked
       ? invalidateOnReply(node, session, trackedKeys(call, command))

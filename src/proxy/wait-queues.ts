@@ -89,7 +89,7 @@ export class WaitQueues {
     const sinceUs = this.#nowUs();
     const waiter = { long, timeout, queue, sinceUs, untilUs: sinceUs + timeout.ms * 1000 };
     this.#bySession.set(session, waiter);
-    if (queue.sent.size < queue.window || session.hasEnded) {
+    if (queue.sent.size < queue.window || session.hasEnded || session.isClosing) {
       this.#send(waiter);
       return;
     }

@@ -130,16 +130,29 @@ export class RequestReader {
    * Returns false if its bytes belong to the transport.
    */
   giveAway(): boolean {
-    const given = this.#carry;
-    if (this.request.argumentBytes !== given) return false;
-    const needed = this.bytesCarried;
-    this.#isSparse = false;
-    this.#carry = needed === 0 ? NO_BYTES : takeBytes(needed, needed);
-    this.#carry.set(given.subarray(this.#carryStart, this.#carryEnd));
-    this.#carryStart = 0;
-    this.#carryEnd = needed;
+    if (this.request.argumentBytes !== this.#carry) return false;
+    this.#moveToFitting();
     this.request.giveAway();
     return true;
+  }
+
+  /** After `finish`: frees the carry's spare capacity, unless that takes long. */
+  fit(): void {
+    const carry = this.#carry;
+    const needed = this.bytesCarried;
+    if (needed === carry.length || needed > COPIED_BYTES_MAX) return;
+    this.#moveToFitting();
+    giveBytes(carry);
+  }
+
+  #moveToFitting(): void {
+    const carried = this.#carry.subarray(this.#carryStart, this.#carryEnd);
+    const needed = carried.length;
+    this.#isSparse = false;
+    this.#carry = needed === 0 ? NO_BYTES : takeBytes(needed, needed);
+    this.#carry.set(carried);
+    this.#carryStart = 0;
+    this.#carryEnd = needed;
   }
 
   /** Releases the chunk, after copying its unparsed bytes to the carry. */
@@ -248,6 +261,9 @@ export class RequestReader {
       const length = Math.max(least, Math.min(bytesExpected, GUESSED_BYTES_MAX));
       return takeBytes(length, length);
     }
+    // The chunk that completes a long request was not parsed yet. Little more follows until it is.
+    const isPast = this.bytesCarried < bytesNeeded && needed > bytesNeeded + TAIL_BYTES;
+    if (bytesNeeded > LONG_BYTES && isPast) return takeBytes(needed, needed);
     const isKnown = bytesNeeded >= needed * 1.25 && bytesNeeded <= needed * 4;
     if (bytesNeeded > LONG_BYTES && isKnown) {
       const tail = bytesNeeded < TAILED_BYTES_MAX ? TAIL_BYTES : 0;

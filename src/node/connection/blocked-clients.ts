@@ -56,7 +56,7 @@ export interface Block {
   /** Executed again when the client is resumed. Absent: the caller of `block` writes the reply. */
   readonly request?: RequestArguments;
   /** The memory that the wait takes besides its request. */
-  readonly bytes?: number;
+  readonly bytes?: number | undefined;
   /** Default: no timeout. */
   readonly timeoutMs?: number;
   /** Default: `Session.expire`. */
@@ -90,9 +90,16 @@ export interface Blocked {
 /** An argument's start and end. */
 const ARGUMENT_BYTES = 8;
 
+interface Waiter {
+  readonly blocked: Blocked | undefined;
+  readonly proxy: { readonly blockedBytes: number };
+}
+
 /** What counts as the client's input: a request that has had no effect yet, and its wait. */
-export function bytesOfBlock({ reason, request, bytes = 0 }: Block): number {
-  if (request === undefined || reason === 'reply') return 0;
+export function bytesOfWait({ blocked, proxy }: Waiter): number {
+  if (blocked === undefined) return proxy.blockedBytes;
+  const { reason, request, bytes = 0 } = blocked.block;
+  if (request === undefined || reason === 'reply') return bytes;
   const { starts, ends, argumentCount } = request;
   return bytes + ends[argumentCount - 1] - starts[0] + argumentCount * ARGUMENT_BYTES;
 }

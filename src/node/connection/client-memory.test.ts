@@ -105,6 +105,40 @@ test('small waiting requests are limited too, and cost no other client its conne
   expect(ask(bystander, ['EXISTS', 'key'])).toBe('0');
 });
 
+test.each([
+  [3, 1_060_000],
+  [24, 66_000],
+])('%i clients whose waiting requests of %i bytes fit get back-pressure', (count, bytes) => {
+  const { world, ask } = begin();
+  ask(undefined, ['CLIENT', 'PAUSE', '500', 'WRITE']);
+  const write = ['SET', 'key', 'x'.repeat(bytes)];
+  const clients = Array.from({ length: count }, () => world.connect('node'));
+  for (let round = 0; round < 3; round++) {
+    for (const client of clients) client.send(write);
+    world.run(50);
+  }
+  world.run(1500);
+  expect(clients.flatMap(({ replies }) => replies)).toEqual(Array(3 * count).fill('OK'));
+});
+
+test('a client that has left is passed over until its many keys are released', () => {
+  const { world, node, ask } = begin();
+  const [first, second] = [0, 1].map(() => world.connect('node', ['BLPOP', ...names(100), '0']));
+  world.run(20);
+  ask(undefined, ['RPUSH', '1', 'a'], ['RPUSH', '2', 'b'], ['RPUSH', '3', 'c']);
+  world.run(20);
+  expect([...first.replies, ...second.replies].toSorted()).toEqual(['1,a', '2,b']);
+  expect(ask(undefined, ['LLEN', '3'])).toBe('1');
+  expect(node.waiting.keyCounts.all).toBe(0);
+});
+
+test('INFO counts the keys of very many blocked clients', () => {
+  const { world, node } = begin({ inputBytesMax: 64 * MIB });
+  for (const name of 'abcabcabc') world.connect('node', ['BLPOP', ...names(4000, name), '0']);
+  world.run(100);
+  expect(node.waiting.keyCounts).toEqual({ all: 12_000, wokenByRemoval: 0 });
+});
+
 /** The worker holds the most: by its wait, which ends when it is served, or by its watches. */
 test.each([
   { keys: 4000, watches: 0, replies: ['jobs,job'] },

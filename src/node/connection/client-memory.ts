@@ -14,6 +14,9 @@ export interface ClientMemoryHost {
   };
 }
 
+/** Small clients free this much of `max-input` extra, or each chunk of a large request would scan all. */
+const MARGIN = 1 / 128;
+
 export class ClientMemory {
   /** Bytes of unfinished commands. */
   inputBytes = 0;
@@ -42,10 +45,13 @@ export class ClientMemory {
 
   /** To be called when unfinished commands have grown. */
   checkInput(): void {
-    while (this.inputBytes > this.#node.settings.inputBytesMax) {
-      const greediest = this.#greediest((session) => session.inputBytesHeld);
-      if (greediest === undefined) return;
-      this.#node.clients.endGreedy(greediest);
+    const { inputBytesMax } = this.#node.settings;
+    if (this.inputBytes <= inputBytesMax) return;
+    for (const session of this.#greediestFirst((it) => it.inputBytesHeld)) {
+      const marginBytes = inputBytesMax * MARGIN;
+      const isSmall = session.inputBytesHeld < marginBytes / 8;
+      if (this.inputBytes <= inputBytesMax - (isSmall ? marginBytes : 0)) return;
+      this.#node.clients.endGreedy(session);
     }
   }
 
@@ -54,25 +60,30 @@ export class ClientMemory {
     const { unreadBytesMax } = this.#node.settings;
     if (this.unreadBytes <= unreadBytesMax) return;
     for (const session of this.#node.sessions.values()) session.countUnread();
-    while (this.unreadBytes > unreadBytesMax) {
-      const greediest = this.#greediest((session) => session.unreadBytes);
-      if (greediest === undefined) return;
-      this.#node.clients.endSlow(greediest);
+    if (this.unreadBytes <= unreadBytesMax) return;
+    for (const session of this.#greediestFirst((it) => it.unreadBytes)) {
+      this.#node.clients.endSlow(session);
+      if (this.unreadBytes <= unreadBytesMax) return;
     }
   }
 
-  #greediest(bytesOf: (session: Session) => number): Session | undefined {
-    const tenants = new Map<unknown, { bytes: number; largest: Session }>();
-    let most: { bytes: number; largest: Session } | undefined;
-    for (const session of this.#node.sessions.values()) {
-      const bytes = bytesOf(session);
-      if (bytes === 0) continue;
-      const tenant = tenants.get(session.namespace?.tenant) ?? { bytes: 0, largest: session };
-      tenants.set(session.namespace?.tenant, tenant);
-      tenant.bytes += bytes;
-      if (bytes > bytesOf(tenant.largest)) tenant.largest = session;
-      if (tenant.bytes > (most?.bytes ?? 0)) most = tenant;
+  /** The order in which clients are disconnected. It scans them once, however many are taken. */
+  *#greediestFirst(bytesOf: (session: Session) => number): Generator<Session> {
+    const holders = [...this.#node.sessions.values()].filter((session) => bytesOf(session) > 0);
+    const groups = Map.groupBy(holders, ({ namespace }) => namespace?.tenant);
+    const tenants = [...groups.values()].map((sessions) => ({
+      bytes: sessions.reduce((sum, session) => sum + bytesOf(session), 0),
+      sessions: sessions.toSorted((one, other) => bytesOf(other) - bytesOf(one)).values(),
+    }));
+    while (tenants.length > 0) {
+      const most = tenants.reduce((one, other) => (other.bytes > one.bytes ? other : one));
+      const session = most.sessions.next().value;
+      if (session === undefined) {
+        tenants.splice(tenants.indexOf(most), 1);
+      } else if (bytesOf(session) > 0) {
+        most.bytes -= bytesOf(session);
+        yield session;
+      }
     }
-    return most?.largest;
   }
 }

@@ -10,7 +10,7 @@ import {
 } from '../../base/runtime/index.ts';
 import type { NodeStats } from '../stats/stats.ts';
 import type { NodeSettings } from '../settings.ts';
-import { bytesOfBlock } from './blocked-clients.ts';
+import { bytesOfWait } from './blocked-clients.ts';
 import type { SessionHost } from './session-host.ts';
 import { Session } from './session.ts';
 import { TransientSet } from './transient-set.ts';
@@ -139,6 +139,8 @@ export class Clients {
     session.dropBlocked();
     // It may have taken an element.
     if (session.blocked?.reason === 'reply') session.closeAfterReply();
+    // A long read keeps its request until the connection is gone.
+    else if ((session.blocked?.block.bytes ?? 0) > 0) session.destroy();
     else session.close();
   }
 
@@ -162,10 +164,9 @@ export class Clients {
 
 /** Names the largest part of a client's input. */
 function largestInputOf(session: Session): string {
-  const { reader, blocked, transaction, watched, subscriptions } = session;
+  const { reader, transaction, watched, subscriptions } = session;
   // The input behind a waiting request waits too.
-  const bufferedBytes =
-    reader.bytesAllocated + (blocked === undefined ? 0 : bytesOfBlock(blocked.block));
+  const bufferedBytes = reader.bytesAllocated + bytesOfWait(session);
   const parts = [
     [
       session.isWaiting || session.isClogged ? 'waiting requests' : 'incomplete commands',

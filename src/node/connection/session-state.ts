@@ -140,6 +140,13 @@ export abstract class SessionState extends SessionOutput {
     return this.#subscriptions;
   }
 
+  /** The memory of its transaction, watches, subscriptions and labels. */
+  get stateBytes(): number {
+    const { transaction, watched, subscriptions, labels } = this;
+    const keptBytes = (transaction?.bytes ?? 0) + (watched?.bytes ?? 0);
+    return keptBytes + (subscriptions?.bytes ?? 0) + labels.bytes;
+  }
+
   get authenticated(): boolean {
     return this.#authenticated;
   }

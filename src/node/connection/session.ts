@@ -19,7 +19,7 @@ import {
 import type { RequestArguments } from '../request/request.ts';
 import { tooSmallSettingOf } from '../settings.ts';
 import {
-  bytesOfBlock,
+  bytesOfWait,
   type Block,
   type Blocked,
   type BlockReason,
@@ -27,13 +27,10 @@ import {
 } from './blocked-clients.ts';
 import type { SessionHost } from './session-host.ts';
 import { SessionState } from './session-state.ts';
-import { mayReadAhead } from './stuck-output.ts';
+import { hasReadEnough, isShortOfInput, mayReadAhead } from './stuck-output.ts';
 
 /** Replies are sent once this much has accumulated, and at the end of the turn. */
 const SEND_BYTES = 256 * 1024;
-
-/** How far a blocked client's input is read ahead. Reading detects a disconnect. */
-const READ_AHEAD_BYTES_MAX = 64 * 1024;
 
 /** Less input than this does not trigger a check of the total. */
 const INPUT_BYTES_FREE = 64 * 1024;
@@ -230,9 +227,14 @@ export class Session extends SessionState implements ConnectionHandler {
       return;
     }
     const isAhead = this.#isWaiting() || this.#awaitsDrain;
-    if (!isAhead || this.reader.bytesCarried <= READ_AHEAD_BYTES_MAX) return;
+    if (!isAhead || !hasReadEnough(this) || this.#awaitsElement()) return;
     const hasRoom = !this.#isWaiting() || mayReadAhead(this.reader, this.#node);
     if (!this.stuckOutput.isStuck || !hasRoom) this.connection.pause();
+  }
+
+  /** Such a client is always read: if its disconnect went unseen, it would take an element. */
+  #awaitsElement(): boolean {
+    return this.#blocked?.reason === 'key' || this.proxy.blockedBytes > 0;
   }
 
   /** Lets a stuck client finish sending. Call it periodically. */
@@ -251,6 +253,7 @@ export class Session extends SessionState implements ConnectionHandler {
   }
 
   #proceed(): void {
+    if (this.#awaitsElement()) this.connection.resume();
     if (this.#blocked !== undefined) this.#node.longReads.drained(this);
     else if (!this.#isWaiting()) this.#continue();
   }
@@ -332,6 +335,7 @@ export class Session extends SessionState implements ConnectionHandler {
     this.#unblock();
     this.#blocked = this.#node.blocked.add(this, block, retry);
     this.isLateReplyMuted = wasMuted || this.replyMode === 'off' || this.replyMode === 'skip-this';
+    if (block.reason === 'key') this.connection.resume();
     // A batch counts it at its end.
     if (!this.isWriting() && !this.closed && !this.#isClosing) this.#countHeld();
   }
@@ -404,6 +408,7 @@ export class Session extends SessionState implements ConnectionHandler {
   }
 
   protected override repliesSent(): void {
+    this.proxy.blockedBytes = 0;
     if (this.hasLostReply) this.close();
     else if (this.#blocked !== undefined) this.resume('order');
     else if (this.#isClosing) this.#hangUp();
@@ -433,7 +438,7 @@ export class Session extends SessionState implements ConnectionHandler {
   /** Whether a request has been executed, or is being executed, whose reply is not sent yet. */
   get owesReplies(): boolean {
     const block = this.#blocked?.block;
-    const isUnexecuted = block === undefined || bytesOfBlock(block) > 0;
+    const isUnexecuted = block === undefined || (this.isBlocked && block.reason !== 'reply');
     return this.hasKept() || this.isWriting() || !isUnexecuted;
   }
 
@@ -448,7 +453,8 @@ export class Session extends SessionState implements ConnectionHandler {
     this.#stopWaitingForKey();
     if (this.isWriting()) return;
     this.sendParked();
-    this.#hangUp();
+    if (this.#awaitsElement()) this.leave();
+    else this.#hangUp();
   }
 
   #hangUp(): void {
@@ -460,15 +466,13 @@ export class Session extends SessionState implements ConnectionHandler {
   /** Releases the current input chunk, and accounts for the memory that the session holds. */
   #finishInput(): void {
     this.reader.finish();
+    if (this.isBlocked && !this.#awaitsElement() && isShortOfInput(this.#node)) this.reader.fit();
     this.#countHeld();
   }
 
   #countHeld(): void {
-    const { reader, transaction, watched, subscriptions } = this;
-    const blockedBytes = this.#blocked === undefined ? 0 : bytesOfBlock(this.#blocked.block);
-    const keptBytes =
-      (transaction?.bytes ?? 0) + (watched?.bytes ?? 0) + (subscriptions?.bytes ?? 0);
-    const heldBytes = reader.bytesAllocated + keptBytes + blockedBytes + this.labels.bytes;
+    const blockedBytes = bytesOfWait(this);
+    const heldBytes = this.reader.bytesAllocated + this.stateBytes + blockedBytes;
     if (heldBytes === this.#inputBytesHeld) return;
     const hasGrown = heldBytes > this.#inputBytesHeld;
     const { clientMemory } = this.#node;
@@ -533,6 +537,7 @@ export class Session extends SessionState implements ConnectionHandler {
     }
     this.endWriting();
     if (!this.#isClosing) return;
+    this.#stopWaitingForKey();
     this.sendParked();
     if (!this.#isWaiting()) this.#hangUp();
   }

@@ -7,6 +7,11 @@
  * and `max-unread`.
  */
 import type { NodeSettings } from '../settings.ts';
+import { bytesOfWait } from './blocked-clients.ts';
+import type { Session } from './session.ts';
+
+/** How far a client is read ahead, including its waiting request. Reading detects a disconnect. */
+const READ_AHEAD_BYTES_MAX = 64 * 1024;
 
 /** Longer than the usual pauses of a client that does read, which should get back-pressure. */
 const STUCK_MS = 200;
@@ -35,6 +40,12 @@ export class StuckOutput {
   }
 }
 
+/** Whether a waiting client that is not stuck gets back-pressure. */
+export function hasReadEnough(session: Session): boolean {
+  const { bytesCarried } = session.reader;
+  return bytesCarried > 0 && bytesCarried + bytesOfWait(session) > READ_AHEAD_BYTES_MAX;
+}
+
 interface ReadAheadHost {
   readonly settings: Pick<NodeSettings, 'inputBytesMax'>;
   readonly clientMemory: { readonly inputBytes: number };
@@ -43,7 +54,11 @@ interface ReadAheadHost {
 /** Input buffers grow by doubling, so these fractions keep read-ahead within `max-input`. */
 export function mayReadAhead(
   { bytesCarried }: { readonly bytesCarried: number },
-  { settings: { inputBytesMax }, clientMemory }: ReadAheadHost,
+  node: ReadAheadHost,
 ): boolean {
-  return bytesCarried < inputBytesMax / 8 && clientMemory.inputBytes < inputBytesMax / 2;
+  return bytesCarried < node.settings.inputBytesMax / 8 && !isShortOfInput(node);
+}
+
+export function isShortOfInput({ settings, clientMemory }: ReadAheadHost): boolean {
+  return clientMemory.inputBytes >= settings.inputBytesMax / 2;
 }

@@ -6,7 +6,7 @@
  * sent in parts as the client reads it; a read that waits for its client leaves the rotation.
  */
 import { writeError } from '../../base/resp/index.ts';
-import { invariant } from '../../base/runtime/index.ts';
+import { invariant, type Connection } from '../../base/runtime/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { TenantState } from '../tenants/tenant-state.ts';
 import type { Call } from './call.ts';
@@ -32,8 +32,9 @@ interface Lane {
   readonly reads: Set<LongRead>;
   isScheduled?: boolean;
   slices: number;
-  /** When a part of a reply was last sent. */
+  /** When a part of a reply was last sent, and on which connection. */
   sentAtUs?: number;
+  sentOn?: Connection;
 }
 
 const SLICE_US = 500;
@@ -75,7 +76,7 @@ export class LongReads {
     const lane = this.#lanes.get(tenant ?? this) ?? { tenant, reads: new Set(), slices: 0 };
     const longRead: LongRead = { session, reading, lane };
     longRead.slices = this.#run(longRead, command, describeRequest(call), tookUs);
-    session.block({ reason: 'steps' });
+    session.block({ reason: 'steps', bytes: read.keptBytes });
     // Pushes about later changes must follow the reply, which has the earlier values.
     if (read.isEffectiveLast !== true) session.beginReply();
     this.#lanes.set(tenant ?? this, lane);
@@ -117,8 +118,9 @@ export class LongReads {
   }
 
   /**
-   * Short of output memory, one reply is built at a time, and only once the others are stuck. The
-   * oldest read that has claimed working memory does not queue, since other tenants may wait for it.
+   * Short of output memory, one reply is built at a time, and only once the tenant's others are
+   * read or stuck. The oldest read that has claimed working memory does not queue, since other tenants
+   * may wait for it.
    */
   #nextOf(lane: Lane): LongRead | undefined {
     const { clientMemory, runtime } = this.#node;
@@ -126,9 +128,11 @@ export class LongReads {
     const ready = [...lane.reads].filter((it) => !it.hasBegunReply && !it.reading.space.isWaiting);
     const holder = ready.find(({ reading }) => reading.space.claimBytes > 0);
     const building = holder === undefined ? ready : [...new Set([holder, ...ready])];
-    const areStuck =
-      due.length === 0 && runtime.clock.monotonicUs() - (lane.sentAtUs ?? -Infinity) >= PROGRESS_US;
-    due.push(...building.slice(0, clientMemory.isShortOfOutput ? Number(areStuck) : ROTATION));
+    const isBeingRead =
+      (lane.sentOn?.bytesQueued ?? 0) > 0 &&
+      runtime.clock.monotonicUs() - (lane.sentAtUs ?? 0) < PROGRESS_US;
+    const mayBuild = due.length === 0 && !isBeingRead;
+    due.push(...building.slice(0, clientMemory.isShortOfOutput ? Number(mayBuild) : ROTATION));
     return due.at(lane.slices++ % due.length);
   }
 
@@ -183,6 +187,7 @@ export class LongReads {
     if (!read.hasBegunReply && reading.read.isEffectiveLast === true) session.beginReply();
     read.hasBegunReply = true;
     lane.sentAtUs = this.#node.runtime.clock.monotonicUs();
+    lane.sentOn = session.connection;
     session.respond((out) => {
       const partsMax = reading.isDone ? PARTS_A_SLICE : Infinity;
       for (let parts = 0; parts < partsMax && !isEmpty; parts++) isEmpty = reading.reply.more(out);

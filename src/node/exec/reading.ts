@@ -18,6 +18,8 @@ export interface Read {
   readonly needsLock?: boolean;
   /** The most working memory that `write` may reserve. */
   readonly workingBytes?: number;
+  /** The size of what it keeps of its request, if that can be much. It counts as input. */
+  readonly keptBytes?: number;
   /** Whether the reply is sent as it is built, and so has no limit. It cannot fail then. */
   readonly isStreamed?: boolean;
   /** Whether it takes effect in its last step, so that earlier messages precede its reply. */

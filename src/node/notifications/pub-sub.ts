@@ -118,6 +118,7 @@ export class PubSub {
       const slot = kind === 'shardChannel' && isBegun ? call.slot : undefined;
       return {
         isEffectiveLast: true,
+        keptBytes: request.ends[request.count - 1] - request.starts[0],
         write: (reply) => this.#change(change, request, slot, reply),
       };
     }

@@ -171,6 +171,7 @@ function replyFromSnapshot(call: Call, node: NodeParts, found: readonly Found[])
   });
   return replyInSteps(call, node, {
     collections: [...byRef.values()],
+    keptBytes: streams.reduce((sum, { name }) => sum + name.length, 0),
     write: ({ out }) =>
       writeFound(
         out,

@@ -1,0 +1,42 @@
+/** A blocked client that has left takes no element, whatever it has sent and however it has waited. */
+import { describe, expect, test } from 'vitest';
+import {
+  evalOf,
+  FIRST,
+  SECOND,
+  spin,
+  World,
+  type Request,
+} from '../../../../../test/harness/simulated/suspended-work.ts';
+
+const POP = ['BLPOP', FIRST, '0'];
+const LARGE = ['SET', SECOND, 'x'.repeat(400_000)];
+
+/** What another client sends first, and the pipeline of those that leave. */
+const CASES: Record<string, readonly [first: Request, ...pipeline: Request[]]> = {
+  'a long pipeline': [['PING'], POP, LARGE],
+  'a long pipeline that has waited for a lock': [evalOf(spin(200)), ['GET', SECOND], POP, LARGE],
+  'a pause': [['CLIENT', 'PAUSE', '200', 'WRITE'], POP],
+};
+
+describe.each(['node', 'proxy'])('at a %s', (kind) => {
+  test.each(Object.entries(CASES))('with %s', (_, [first, ...pipeline]) => {
+    const world = new World();
+    const { cluster } = world;
+    const host = kind === 'node' ? world.primary : 'x1';
+    // More than a proxy sends to the node.
+    const leavers = Array.from({ length: 10 }, () => world.connect('slow', host));
+    const other = first[0] === 'CLIENT' ? cluster.connect(world.primary) : world.connect('slow');
+    other.send(first);
+    cluster.run(20);
+    for (const leaver of leavers) leaver.send(...pipeline);
+    cluster.run(50);
+    for (const leaver of leavers) leaver.use((connection) => connection.close());
+    cluster.run(500);
+    expect(other.replies.join()).not.toMatch(/ERR|NO/);
+    const producer = world.connect('slow');
+    world.ask(producer, ['RPUSH', FIRST, 'job']);
+    cluster.run(50);
+    expect(world.ask(producer, ['LLEN', FIRST])).toBe('1');
+  });
+});
