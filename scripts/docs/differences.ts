@@ -49,7 +49,7 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - \`HSCAN\`, \`SSCAN\` and \`ZSCAN\` restart after a failover, so they can repeat elements but skip none. Their cursors exceed 32 bits.
 - \`COMMAND INFO\` and \`COMMAND DOCS\` accept 2,000 names.
 - A node stops executing a client's commands at \`output-pause\` (1 MB) of unread replies. If the client sends a whole pipeline before it reads, as redis-py does, the node buffers requests up to an eighth of \`max-input\`, then replies up to \`max-unread\`, and then disconnects it.
-- Requests that are pipelined behind a blocked command such as \`BLPOP\` are buffered without back-pressure, so that a disconnect is seen. They count against \`max-input\`.
+- Requests that are pipelined behind a blocked command such as \`BLPOP\` are buffered up to an eighth of \`max-input\`, so that a disconnect is seen. A client that leaves behind a longer pipeline, or while half of \`max-input\` is used, can still take an element.
 - With more than 32,768 awaited keys, \`total_blocking_keys\` and \`total_blocking_keys_on_nokey\` in \`INFO\` can count a key more than once.
 - Before \`AUTH\`, a request can have 10 arguments of 16 KiB each, as in Redis.
 - Elements with equal weights in \`SORT BY … ALPHA\`, or equal distances in a geospatial search, can be in a different order than in Redis.
@@ -72,7 +72,7 @@ Lua scripts return the same results and errors as in Redis, with the differences
 - No key of the namespace expires or is evicted by another client while it runs, and it evicts no key that it has used. Its messages and keyspace events are sent when it ends, up to 16 MiB.
 - \`SCRIPT KILL\` and \`FUNCTION KILL\`, sent to the node, stop the tenant's scripts that have not written.
 - While a replica is behind, a long write delays the namespace's next script, transaction or long write by at most eight times its own duration, and at most 1 s. One that has changed more than 128 KiB can take the whole second. A replica is behind if it lags by 500 ms or half of \`replication-backlog\`; while it is being rebuilt or a switchover or move waits, by 50 ms or 128 KiB. A full sync then gets as much time as it has waited, at most another second.
-- After each 4 MiB that a namespace changes within a second, all its writes wait in the same way if a replica is behind in bytes. So a loop of \`COPY\` cannot outrun a replica. It still can if the replica needs more than a second for one request, or if \`replication-backlog\` has no room for 8 MiB, or for the large changes that several namespaces make at once.
+- After each 4 MiB that a namespace changes within a second, all its writes wait in the same way, for up to 2 s, if a copy of any of the node's shards is being rebuilt or moved, and lags by a sixteenth of \`replication-backlog\`. So a loop of \`COPY\` cannot outrun a repair. It still can if the replica needs more than a second for one request, or if \`replication-backlog\` has no room for 8 MiB, or for the large changes that several namespaces make at once.
 - On a replica, the namespace's next write from the primary waits until it ends, and so does all later replication from that node.
 - A node suspends two scripts or transactions of a tenant at a time, and 16 in all. Further ones wait.
 
@@ -90,8 +90,8 @@ A standalone node has one namespace. Only [some work](#work-that-is-not-suspende
 **Full memory.** As in Redis, the decision is made before the first write. A transaction with a command that needs memory is refused whole, and a script is refused at its first write, or immediately if it has a \`#!lua\` line without \`allow-oom\` or \`no-writes\`. Admitted writes can use [limited headroom](durability.md#eviction). Unlike in Redis:
 
 - A command, transaction or script is also refused whole if its estimated size cannot fit: beside its own keys if the policy evicts any key, otherwise in half of the headroom.
-- A script whose own keys exhaust the memory and the headroom is stopped with \`OOM\`, and its writes so far remain. Its own keys include those that \`KEYS\`, \`SCAN\` or \`RANDOMKEY\` has returned to it. The same can happen to a transaction with a script, or whose estimate is too low by half of the headroom.
-- Once half of the headroom is used, a script that names or has called a command that needs memory is refused at its first write, even if that is a removal. Other scripts still run, unless they are in a transaction.
+- A script whose own keys exhaust the memory and the headroom is stopped with \`OOM\`, and its writes so far remain. Its own keys include those that \`KEYS\`, \`SCAN\` or \`RANDOMKEY\` has returned to it, up to half of the memory that can be evicted. The same can happen to a transaction with a script, or whose estimate is too low by half of the headroom.
+- Once half of the headroom is used, a script or function is refused at its first write, even if that is a removal. A script outside a transaction still runs if each of its calls names, as a literal, a command that needs no memory.
 - Commands that need no memory can be queued after \`MULTI\`, as in Redis 8.8. Redis 7.0 refuses them.
 - A proxy queues every command, and \`EXEC\` then fails with \`EXECABORT\`.
 - A write to an existing string that needs no more memory, such as \`INCR\`, succeeds on a full node.
@@ -117,7 +117,7 @@ All tenants of a node wait for the following work. The times are from the machin
 - Checking the keys of one request, and queueing it after \`MULTI\`: about 20 ms each for a million.
 - A blocking command on a replica or after \`CLIENT REPLY SKIP\`, a change of subscriptions on a proxy, in a transaction or with replies turned off, \`PUBSUB\`, and rechecking a subscriber's permissions. Above 16,384 keys or channels, the node first sends a [busy notice](one-primary.md#commands-that-outlast-a-lease).
 - Matching one message against all of its tenant's patterns, and one long name against a long pattern with \`?\` or \`[\`.
-- Sending a message that is published at a proxy, or while its namespace is locked, and a proxy's keyspace events and broadcast invalidations: up to 2 ms for each client.
+- Sending a message that is published at a proxy, at another node, or while its namespace is locked, and a proxy's keyspace events and broadcast invalidations: up to 2 ms for each client.
 - Recording the keys of a tracking client's command that blocks: about 2 ms for a thousand.
 - Copying, checking or hashing one string, element or name, except in \`SET\`, \`RESTORE\` and \`BITOP\`: 1 to 4 ms for each megabyte, up to \`max-value-size\`.
 - Starting a tenant's Lua interpreter: up to 15 ms.

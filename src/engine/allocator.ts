@@ -137,6 +137,13 @@ export class Allocator {
     this.claim.pins.add(hash, isEvictable ? arena.recordBytes(ref) : 0);
   }
 
+  /** Whether as much memory as is pinned could still be had, besides the reservation. */
+  canPinMore(domain: Domain): boolean {
+    const { pins, reservedBytes } = this.claim;
+    const missing = 2 * pins.bytes + reservedBytes - domain.evictableBytes;
+    return missing < 0 || this.isFreeFor(domain, missing);
+  }
+
   #pinCommandKeys(): void {
     const { claim } = this;
     const { command } = claim;

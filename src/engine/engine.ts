@@ -271,7 +271,8 @@ export class Engine {
   /** Call for a key whose name a command replies with: a transaction or script may go on to use it. */
   listed(domain: Domain, ref: number): void {
     const { allocator, arena } = this;
-    if (allocator.claim.isPinning) allocator.pin(domain, this.hash.ofRecord(arena, ref), ref);
+    if (allocator.claim.isPinning && allocator.canPinMore(domain))
+      allocator.pin(domain, this.hash.ofRecord(arena, ref), ref);
   }
 
   /** Marks a record as used now. */

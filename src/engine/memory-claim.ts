@@ -59,6 +59,10 @@ export class MemoryClaim {
     this.#reservedBytes = bytes;
   }
 
+  get reservedBytes(): number {
+    return this.#reservedIn === undefined ? 0 : this.#reservedBytes;
+  }
+
   covers(account: DomainAccount, bytes: number): boolean {
     return account === this.#reservedIn && account.ownBytes + bytes <= this.#reservedUpTo;
   }

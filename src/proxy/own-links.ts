@@ -29,7 +29,7 @@ import type { InFlight } from './sent-requests.ts';
 /** Idle connections that are kept even with fewer clients. */
 const SPARE_MIN = 64;
 /** A request that stayed at a node this long is assumed to have blocked there. */
-const BLOCKED_MS = 100;
+export const BLOCKED_MS = 100;
 /** A node replies to a command that it does not block within this time of its reply to `MARKER`. */
 const REPLY_MS = 2;
 /** Has no effect, and needs no rights. Its reply shows that the node has read what follows it. */
@@ -321,7 +321,10 @@ export class OwnLinks implements LinkOwner {
     let readAtUs: number | undefined;
     this.#readAtUs.delete(link);
     const leave = (): void => {
-      if (this.#once.get(session) === link && !link.isReceiving) session.leave();
+      // The client's next request may have the same connection.
+      const isCurrent =
+        session.proxy.whenEnded === leaveIfBlocked && this.#once.get(session) === link;
+      if (isCurrent && !link.isReceiving) session.leave();
     };
     const leaveIfBlocked = (): void => {
       if (readAtUs === undefined) return;

@@ -12,8 +12,6 @@ const REQUESTS_INITIAL = 64;
 const BYTES_INITIAL = 4 * 1024;
 /** The buffer size that is kept while idle. */
 const BYTES_KEPT = 1024 * 1024;
-/** The most that is allocated ahead for a long queue. */
-const LEAP_BYTES_MAX = 1024 ** 3;
 /** A shared view of the bytes that a connection is to send. */
 const view = new SharedOutput();
 
@@ -94,10 +92,6 @@ export class SentRequests {
   /** Sends what has been written. */
   sendTo(connection: Connection): void {
     const { out } = this;
-    const { bytesMax } = this.#inFlight;
-    // The connection keeps each outgrown array until it is sent. Unwritten pages cost nothing.
-    if (this.count > 1 && this.bytes > bytesMax / 8)
-      out.reserve(Math.min(3 * bytesMax, LEAP_BYTES_MAX) - out.length);
     connection.send(view.show(out.bytes.subarray(this.#sentLength, out.length)));
     this.#isBeingRead = connection.bytesQueued > 0;
     this.#countSent();

@@ -37,7 +37,7 @@ import type { KeySpaces } from './key-spaces.ts';
 import { nameLatestIds } from './latest-ids.ts';
 import type { NearCaches } from './near-caches.ts';
 import type { OtherProxies } from './other-proxies.ts';
-import type { LongRequest, OwnLinks } from './own-links.ts';
+import { BLOCKED_MS, type LongRequest, type OwnLinks } from './own-links.ts';
 import {
   bytesOf,
   CHANGES,
@@ -313,7 +313,12 @@ export class Transactions {
     const number = session.expectReply(true);
     if (command.spec.timeout?.indexIn(call) !== undefined) {
       session.proxy.blockedBytes = BLOCKED_COPIES * sizeOf(call);
-      session.connection.resume();
+      session.proxy.blockedTimer?.cancel();
+      // A pipeline whose commands find their elements keeps its back-pressure.
+      session.proxy.blockedTimer = node.runtime.timers.after(BLOCKED_MS, () => {
+        session.proxy.isBlocked = true;
+        session.readAhead();
+      });
     }
     const isTracked = session.isTracking && node.tracking.remembers(session);
     const onReply = isTracked

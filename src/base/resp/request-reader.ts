@@ -161,7 +161,7 @@ export class RequestReader {
       this.#carryPrefetcher.forget();
       this.#carryPrefetcher = undefined;
     }
-    if (this.#position < this.#end) this.#append(this.#end - this.#position);
+    if (this.#position < this.#end) this.#append(this.#end - this.#position, true);
     this.#piece = NO_BYTES;
     this.#position = 0;
     this.#end = 0;
@@ -223,14 +223,14 @@ export class RequestReader {
   }
 
   /** Copies `count` bytes of the piece to the carry's end. */
-  #append(count: number): number {
+  #append(count: number, isRest = false): number {
     const needed = this.bytesCarried + count;
     if (this.#carryEnd + count > this.#carry.length) {
       if (needed * 2 <= this.#carry.length) {
         this.#isSparse = false;
         this.#carry.copyWithin(0, this.#carryStart, this.#carryEnd);
       } else {
-        const larger = this.#takeCarry(needed);
+        const larger = this.#takeCarry(needed, isRest);
         larger.set(this.#carry.subarray(this.#carryStart, this.#carryEnd));
         giveBytes(this.#carry);
         this.#carry = larger;
@@ -249,7 +249,7 @@ export class RequestReader {
    * Allocates a carry buffer. Once a quarter of a large request has arrived it gets its full size,
    * which avoids both waste and repeated copying. Otherwise the size is twice `needed`, or four times if much more will follow.
    */
-  #takeCarry(needed: number): Uint8Array<ArrayBuffer> {
+  #takeCarry(needed: number, isRest = false): Uint8Array<ArrayBuffer> {
     const { bytesNeeded, bytesExpected } = this.request;
     const isFarFromEnd = bytesExpected >= needed * 1.25 && bytesExpected > TAILED_BYTES_MAX;
     this.#isSparse = isFarFromEnd && needed >= COPIED_BYTES_MAX;
@@ -263,7 +263,7 @@ export class RequestReader {
     }
     // The chunk that completes a long request was not parsed yet. Little more follows until it is.
     const isPast = this.bytesCarried < bytesNeeded && needed > bytesNeeded + TAIL_BYTES;
-    if (bytesNeeded > LONG_BYTES && isPast) return takeBytes(needed, needed);
+    if (isRest && bytesNeeded > LONG_BYTES && isPast) return takeBytes(needed, needed);
     const isKnown = bytesNeeded >= needed * 1.25 && bytesNeeded <= needed * 4;
     if (bytesNeeded > LONG_BYTES && isKnown) {
       const tail = bytesNeeded < TAILED_BYTES_MAX ? TAIL_BYTES : 0;

@@ -71,8 +71,8 @@ function patternsOf(session: Session, node: NodeParts): number {
   return [...audience.entries.pattern.keys()].filter(isOfClient).length;
 }
 
-/** Node to node: delivers a message that was published on another node. */
-function deliver(call: Call, node: NodeParts): Rest {
+/** Node to node: delivers a message from another node at once, so that no local one overtakes it. */
+function deliver(call: Call, node: NodeParts): void {
   const { session } = call;
   if (session.origin.kind !== 'node') {
     call.fail('NOPERM only nodes of this cluster may run this command');
@@ -80,8 +80,7 @@ function deliver(call: Call, node: NodeParts): Rest {
   }
   const kind = call.is(2, 'shard') ? 'shardChannel' : 'channel';
   const [tenant, channel, message] = [Number(call.text(1)), call.bytesOf(3), call.bytesOf(4)];
-  const read = node.pubSub.receive(call, { tenant, kind, channel, message });
-  return read && replyInSteps(call, node, read);
+  writeInteger(call.out, node.pubSub.deliver(tenant, kind, channel, message));
 }
 
 const flags = ['pubsub', 'noscript', 'loading', 'stale'] as const;

@@ -227,14 +227,15 @@ export class Session extends SessionState implements ConnectionHandler {
       return;
     }
     const isAhead = this.#isWaiting() || this.#awaitsDrain;
-    if (!isAhead || !hasReadEnough(this) || this.#awaitsElement()) return;
+    if (!isAhead || !hasReadEnough(this, this.#node) || this.#watchesForClose()) return;
     const hasRoom = !this.#isWaiting() || mayReadAhead(this.reader, this.#node);
     if (!this.stuckOutput.isStuck || !hasRoom) this.connection.pause();
   }
 
-  /** Such a client is always read: if its disconnect went unseen, it would take an element. */
-  #awaitsElement(): boolean {
-    return this.#blocked?.reason === 'key' || this.proxy.blockedBytes > 0;
+  /** A blocked client is read far ahead: if its disconnect went unseen, it would take an element. */
+  #watchesForClose(): boolean {
+    const isBlocked = this.#blocked?.reason === 'key' || this.proxy.isBlocked;
+    return isBlocked && mayReadAhead(this.reader, this.#node);
   }
 
   /** Lets a stuck client finish sending. Call it periodically. */
@@ -253,7 +254,7 @@ export class Session extends SessionState implements ConnectionHandler {
   }
 
   #proceed(): void {
-    if (this.#awaitsElement()) this.connection.resume();
+    if (this.#watchesForClose()) this.connection.resume();
     if (this.#blocked !== undefined) this.#node.longReads.drained(this);
     else if (!this.#isWaiting()) this.#continue();
   }
@@ -335,7 +336,7 @@ export class Session extends SessionState implements ConnectionHandler {
     this.#unblock();
     this.#blocked = this.#node.blocked.add(this, block, retry);
     this.isLateReplyMuted = wasMuted || this.replyMode === 'off' || this.replyMode === 'skip-this';
-    if (block.reason === 'key') this.connection.resume();
+    if (this.#watchesForClose()) this.connection.resume();
     // A batch counts it at its end.
     if (!this.isWriting() && !this.closed && !this.#isClosing) this.#countHeld();
   }
@@ -408,7 +409,7 @@ export class Session extends SessionState implements ConnectionHandler {
   }
 
   protected override repliesSent(): void {
-    this.proxy.blockedBytes = 0;
+    this.proxy.endWait();
     if (this.hasLostReply) this.close();
     else if (this.#blocked !== undefined) this.resume('order');
     else if (this.#isClosing) this.#hangUp();
@@ -453,7 +454,7 @@ export class Session extends SessionState implements ConnectionHandler {
     this.#stopWaitingForKey();
     if (this.isWriting()) return;
     this.sendParked();
-    if (this.#awaitsElement()) this.leave();
+    if (this.proxy.blockedBytes > 0) this.leave();
     else this.#hangUp();
   }
 
@@ -466,7 +467,7 @@ export class Session extends SessionState implements ConnectionHandler {
   /** Releases the current input chunk, and accounts for the memory that the session holds. */
   #finishInput(): void {
     this.reader.finish();
-    if (this.isBlocked && !this.#awaitsElement() && isShortOfInput(this.#node)) this.reader.fit();
+    if (this.isBlocked && isShortOfInput(this.#node)) this.reader.fit();
     this.#countHeld();
   }
 

@@ -10,7 +10,7 @@ import type { NodeSettings } from '../settings.ts';
 import { bytesOfWait } from './blocked-clients.ts';
 import type { Session } from './session.ts';
 
-/** How far a client is read ahead, including its waiting request. Reading detects a disconnect. */
+/** How far a client is read ahead; short of input memory, including its waiting request. Reading detects a disconnect. */
 const READ_AHEAD_BYTES_MAX = 64 * 1024;
 
 /** Longer than the usual pauses of a client that does read, which should get back-pressure. */
@@ -41,9 +41,10 @@ export class StuckOutput {
 }
 
 /** Whether a waiting client that is not stuck gets back-pressure. */
-export function hasReadEnough(session: Session): boolean {
+export function hasReadEnough(session: Session, node: ReadAheadHost): boolean {
   const { bytesCarried } = session.reader;
-  return bytesCarried > 0 && bytesCarried + bytesOfWait(session) > READ_AHEAD_BYTES_MAX;
+  const waitingBytes = bytesCarried > 0 && isShortOfInput(node) ? bytesOfWait(session) : 0;
+  return bytesCarried + waitingBytes > READ_AHEAD_BYTES_MAX;
 }
 
 interface ReadAheadHost {

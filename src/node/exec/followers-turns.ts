@@ -1,7 +1,7 @@
 /**
  * Keeps a namespace from starving its followers. After a long write, its next one waits for a full sync
  * that was delayed, and for a follower that is behind: applying a result can take longer than computing
- * it. If the namespace writes megabytes a second, all its writes wait.
+ * it. If the namespace writes megabytes a second and outruns a repair, all its writes wait.
  */
 import type { Domain } from '../../engine/index.ts';
 import type { Session } from '../connection/session.ts';
@@ -49,8 +49,8 @@ export class FollowersTurns {
     streamed.bytes += bytes;
     if (streamed.bytes <= BYTES_AT_ONCE) return;
     streamed.bytes = 0;
-    // All shards share the backlog. A replica that is merely late is not at risk.
-    if (!cluster.replication.hasFollowerBehind(undefined, false)) return;
+    // All shards share the backlog. A replica that is merely slow delays no short write.
+    if (!cluster.replication.hasFollowerBehind(undefined, true)) return;
     this.give(databases, undefined, Infinity);
     const turn = this.#turns.get(databases);
     if (turn !== undefined) turn.holdsAll = true;

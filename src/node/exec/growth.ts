@@ -21,18 +21,24 @@ export function sizeAt(call: Call, index: number): number {
 
 /** Bounds on the bytes of the value at the key in an argument, when the command will run. */
 export interface Sizes {
+  /** Whether `most` says nothing. */
+  readonly areUnbounded?: true;
   least(call: Call, index: number): number;
   most(call: Call, index: number): number;
 }
 
 /** More than any node can hold. */
 const UNKNOWN_BYTES = 2 ** 40;
-/** The size up to which a part of a collection counts as all of it. */
-const WHOLE_BYTES_MAX = 16 * 1024;
 
 const PRESENT_SIZES: Sizes = { least: sizeAt, most: sizeAt };
 /** For a command that is only queued. */
-export const UNKNOWN_SIZES: Sizes = { least: () => 0, most: () => UNKNOWN_BYTES };
+export const UNKNOWN_SIZES: Sizes = {
+  areUnbounded: true,
+  least: () => 0,
+  most: () => UNKNOWN_BYTES,
+};
+/** The same if no command before it can make a value smaller. */
+export const UNSHRUNK_SIZES: Sizes = { ...UNKNOWN_SIZES, least: sizeAt };
 
 /** 0 if the argument is not a positive integer: the command reports that itself. */
 export function numberAt({ bytes, starts, ends }: Call, index: number): number {
@@ -51,7 +57,7 @@ export function extensionTo(call: Call, sizes: Sizes, length: number): number {
  */
 export function shareOf(call: Call, sizes: Sizes, index: number, count: () => number): number {
   const bytes = sizes.most(call, index);
-  if (bytes <= WHOLE_BYTES_MAX || bytes === UNKNOWN_BYTES) return bytes;
+  if (bytes === 0 || sizes.areUnbounded === true) return bytes;
   const presentBytes = Math.min(bytes, sizeAt(call, index));
   const share = Math.min(1, count() / Math.max(1, elementCountOf(call, index)));
   return bytes - presentBytes * (1 - share);
@@ -73,7 +79,7 @@ export function combinedSize(
   first: number,
   end = call.count,
 ): number {
-  if (sizes === UNKNOWN_SIZES) return UNKNOWN_BYTES;
+  if (sizes.areUnbounded === true) return UNKNOWN_BYTES;
   const byHash = new Map<number, number>();
   for (let index = first; index < Math.min(end, call.count); index++) {
     const bytes = sizes.most(call, index);

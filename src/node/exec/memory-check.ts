@@ -7,7 +7,7 @@
  * - A transaction or script is checked once, before its first write. All its writes may then use
  *   the headroom. It is refused if it would begin with less than half of the headroom left. What it is
  *   expected to add is reserved: see `transaction-needs.ts`.
- * - One that is not known to have a `denyoom` command may begin within all of the headroom, like a
+ * - One that is known to have no `denyoom` command may begin within all of the headroom, like a
  *   single command. So a full cache can still be drained, and its locks released.
  */
 import type { Domain, Engine, MemoryClaim } from '../../engine/index.ts';
@@ -20,16 +20,16 @@ import type { Transaction } from './transaction.ts';
 export interface CheckedScript {
   /** Undefined for a function. */
   readonly body?: Uint8Array;
-  /** Whether it has ever called a `denyoom` command, or its text names one. */
+  /** Whether its text names a `denyoom` command, or may compute a command's name; set on demand. */
   mayAdd?: boolean;
 }
 
-const QUOTED_WORDS = /["'[]([a-z-]+)(?=["'\]])/gi;
 const SEARCHED_BYTES_MAX = 256 * 1024;
-const NO_BODY = new Uint8Array(0);
+/** Each `call` or `pcall`, with its command if that is a literal. */
+const CALLS = /call\b(?:\s*\(\s*["']([a-z-]+)["']\s*[,)])?/gi;
 
 export interface MemoryCheckHost {
-  readonly table: { find(bytes: Uint8Array, start: number, end: number): Command | undefined };
+  readonly table: { byName(name: string): Command | undefined };
   readonly engine: Engine;
   readonly rules: { checksMemoryOnce(): boolean; pinsKeys(): boolean; reservesMemory(): boolean };
   /** Undefined: the node is standalone. */
@@ -99,7 +99,6 @@ export class MemoryCheck {
 
   #admitsPart(call: Call, command: Command): boolean {
     const { script } = this;
-    if (script !== undefined && command.deniesOom) script.mayAdd = true;
     if (this.#state !== 'undecided') return this.#state === 'admitted';
     const { domain } = call;
     const bytes = Math.max(this.#expectedBytes, growthOf(call, command));
@@ -107,7 +106,8 @@ export class MemoryCheck {
       this.#admit(domain, bytes);
       return true;
     }
-    if (this.#hasScripts || (script !== undefined && this.#mayAdd(script))) return false;
+    if (command.deniesOom || this.#hasScripts || (script !== undefined && this.#mayAdd(script)))
+      return false;
     const isRemoval = script !== undefined && !command.mayGrow;
     if (!isRemoval && !this.#node.engine.allocator.canFinish(domain, bytes, 1)) return false;
     this.#state = 'admitted';
@@ -115,12 +115,11 @@ export class MemoryCheck {
   }
 
   #mayAdd(script: CheckedScript): boolean {
-    const { body = NO_BODY } = script;
-    const isAdding = ({ index, 1: { length } }: RegExpExecArray): boolean =>
-      this.#node.table.find(body, index + 1, index + 1 + length)?.deniesOom === true;
-    return (script.mayAdd ??=
-      body.length > SEARCHED_BYTES_MAX ||
-      [...latin1(body, 0, body.length).matchAll(QUOTED_WORDS)].some(isAdding));
+    const { body } = script;
+    if (body === undefined || body.length > SEARCHED_BYTES_MAX) return true;
+    const isAdding = ([, name]: RegExpExecArray): boolean =>
+      name === undefined || this.#node.table.byName(name)?.deniesOom !== false;
+    return (script.mayAdd ??= [...latin1(body, 0, body.length).matchAll(CALLS)].some(isAdding));
   }
 
   #admit({ account }: Domain, bytes: number): void {

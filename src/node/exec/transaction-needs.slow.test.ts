@@ -83,6 +83,7 @@ test('a transaction whose results cannot fit is refused whole', async () => {
     [words('ZUNIONSTORE made 1 zset'), ...repeated('ZUNIONSTORE # 1 made')],
     [words('RENAME list moved'), ...repeated('COPY moved #')],
     [words('LMOVE list short LEFT LEFT'), ...repeated('COPY list #')],
+    [words('MOVE list 3'), words('SELECT 3'), ...repeated('COPY list #'), words('SELECT 0')],
     [words('SELECT 2'), ...repeated('COPY other #'), words('SELECT 0')],
     repeated('RENAME string #').flatMap((rename) => [rename, words('SETRANGE string 300000 x')]),
   ];
@@ -101,6 +102,21 @@ test('a transaction with small results of large keys is not refused', async () =
   for (const request of small.split(/\||\n +/)) {
     expect.soft(await full.exec(repeated(request)), request).not.toContain('OOM');
     await full.ask('DEL', 'bits', ...times(12, (at) => `new${at}`));
+  }
+});
+
+test('the estimate does not multiply small data', async () => {
+  await using full = await startFull('noeviction', [
+    ...['SADD a 1', 'SADD b 2', 'SETRANGE value0 300000 x'].map(words),
+    ['ZADD', 'top', ...members.slice(0, 50).flatMap((member) => ['1', member])],
+    ['RPUSH', 'ids', ...times(1000, String)],
+  ]);
+  for (const requests of [
+    times(40, (at) => words(`SUNIONSTORE ${'ab'[at % 2]} a b`)),
+    times(200, (at) => words(`ZRANGESTORE new${at} top 0 0`)),
+    [words('SORT ids GET value* STORE sorted')],
+  ]) {
+    expect.soft(await full.exec(requests), requests[0].join(' ')).not.toContain('OOM');
   }
 });
 
@@ -127,6 +143,13 @@ test.each([
   expect(await full.ask('EVAL', script, '0', FILLER)).toBe(':0\r\n');
 });
 
+test('a script that has listed all keys can still evict', async () => {
+  await using full = await startFull('lru', []);
+  expect(await full.ask('EVAL', `redis.call('KEYS', '*') ${WRITE_MUCH}`, '0', FILLER)).toBe(
+    '$-1\r\n',
+  );
+});
+
 test('most of the headroom is used: requests that only remove run, and others stay whole', async () => {
   await using full = await startFull('noeviction', [
     words('SET lock me'),
@@ -134,7 +157,6 @@ test('most of the headroom is used: requests that only remove run, and others st
   ]);
   const take = "local job = redis.call('LPOP', 'queue') redis.call('SET', 'active', job)";
   const takeWith = ['EVAL', take.replace("'SET'", 'ARGV[1]'), '0', 'SET'];
-  await full.ask(...takeWith);
   const write = (round: number) =>
     `redis.call('DEL', 'none') ${WRITE_MUCH.replace('200', '30').replace('new', `new${round}:`)}`;
   let round = 0;
@@ -144,6 +166,6 @@ test('most of the headroom is used: requests that only remove run, and others st
   const unlock = "if redis.call('GET', 'lock') == 'me' then return redis.call('DEL', 'lock') end";
   expect(await full.ask('EVAL', unlock, '0')).toBe(':1\r\n');
   expect(await full.exec(['LPOP queue', 'EXPIRE queue 99'].map(words))).toBe(
-    '*2\r\n$1\r\nb\r\n:1\r\n',
+    '*2\r\n$1\r\na\r\n:1\r\n',
   );
 });

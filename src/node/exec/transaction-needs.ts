@@ -2,7 +2,7 @@
 import type { Domain } from '../../engine/index.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
-import { growthOf, numberAt, sizeAt, type Sizes } from './growth.ts';
+import { extraGrowthOf, numberAt, ownGrowthOf, sizeAt, type Sizes } from './growth.ts';
 import { heldBytesOf } from './held-items.ts';
 import type { Databases } from './numbered-databases.ts';
 import { reserve } from './reservations.ts';
@@ -27,6 +27,8 @@ const idOf = ({ engine, domain, bytes, starts, ends }: Call, at: number): number
   engine.hash.of(bytes, starts[at], ends[at] - starts[at]) ^ domain.id;
 
 class KeySizes implements Sizes {
+  /** The size of all its keys before it, and of the new data so far. No result of them is larger. */
+  sourceBytes = 0;
   readonly #known = new Map<number, KeySize>();
 
   least(call: Call, index: number): number {
@@ -43,9 +45,12 @@ class KeySizes implements Sizes {
     const { pins } = engine.allocator.claim;
     const [id, pinsBefore, hasRoom] = [idOf(call, at), pins.count, this.#known.size < SIZES_MAX];
     const ref = engine.pin(call.domain, call.bytes, call.starts[at], call.length(at));
+    const known = this.#known.get(id);
+    if (known !== undefined) return known;
     const isOriginal = hasRoom || pins.count > pinsBefore;
     const bytesMax = ref === 0 ? 0 : engine.arena.recordBytes(ref);
-    const size = this.#known.get(id) ?? { bytes: isOriginal ? bytesMax : 0, bytesMax, isOriginal };
+    this.sourceBytes += bytesMax;
+    const size = { bytes: isOriginal ? bytesMax : 0, bytesMax, isOriginal };
     if (hasRoom) this.#known.set(id, size);
     return size;
   }
@@ -59,41 +64,51 @@ export function* reserveForTransaction(
 ): Work<boolean> {
   const reload = (): void => void call.load(transaction);
   const sizes = new KeySizes();
+  const domainAt = (index: number): Domain => {
+    const domain = databases.find(call.session, numberAt(call, index));
+    return typeof domain === 'string' ? call.domain : domain;
+  };
   let [bytes, peakBytes, certainBytes, keysSeen] = [0, 0, 0, 0];
   for (let index = 0; index < transaction.count; index++) {
     transaction.seek(index);
     const { command } = transaction;
-    const keys = command.keysOf(call.load(transaction));
-    if (command.fullName === 'select') call.domain = selected(call, databases);
-    const uses = Array.from({ length: keys.count }, (_, key) => ({
-      at: keys.at(key),
-      use: useOf(call, command, keys.accessAt(key, call).flags),
-    }));
-    const growth = growthOf(call, command, sizes);
+    call.load(transaction);
+    if (command.fullName === 'select') call.domain = domainAt(1);
+    const { domain } = call;
+    const uses: Array<{ use: Use; size: KeySize }> = [];
+    for (const { at, use, databaseAt } of keyUsesOf(call, command)) {
+      if (databaseAt !== 0) call.domain = domainAt(databaseAt);
+      uses.push({ use, size: sizes.use(call, at) });
+      call.domain = domain;
+      if (++keysSeen % STEP_ITEMS !== 0) continue;
+      yield;
+      reload();
+    }
+    const isNew = uses.at(-1)?.size.isOriginal === true && uses.at(-1)?.size.bytesMax === 0;
+    // `SORT` can store the values of other keys.
+    const isDerived = command.fullName !== 'sort' && uses.some(({ use }) => use === 'read');
+    const extraBytes = extraGrowthOf(call, command, sizes);
+    const growth =
+      ownGrowthOf(call, command) + Math.min(extraBytes, isDerived ? sizes.sourceBytes : Infinity);
+    if (!isDerived) sizes.sourceBytes += growth;
     const replaced = uses.reduce((count, { use }) => count + Number(use === 'replace'), 0);
-    let [isNew, movedBytes] = [false, 0];
+    let movedBytes = 0;
     if (replaced === 0) bytes += growth;
-    for (const { at, use } of uses) {
-      const size = sizes.use(call, at);
-      isNew = size.isOriginal && size.bytesMax === 0;
+    for (const { use, size } of uses) {
       if (use === 'edit') {
         const heldBytes = size.isOriginal ? yield* heldBytesOf(call, command, reload) : 0;
         size.bytes += growth - heldBytes;
         size.bytesMax += growth - heldBytes;
         bytes -= heldBytes;
-      } else if (use === 'move') {
-        movedBytes = size.bytesMax;
-        Object.assign(size, { bytes: 0, isOriginal: false });
       } else if (use !== 'read') {
         // A write with a condition may keep the larger value.
         const after = use === 'replace' ? Math.max(size.bytes, growth / replaced) : 0;
-        const bytesMax = use === 'replace' ? Math.max(size.bytesMax, after, movedBytes) : 0;
-        bytes += after - size.bytes;
-        Object.assign(size, { bytes: after, bytesMax, isOriginal: false });
+        if (use === 'move') movedBytes = size.bytesMax;
+        else bytes += after - size.bytes;
+        if (use === 'replace') size.bytesMax = Math.max(size.bytesMax, after, movedBytes);
+        if (use === 'remove') size.bytesMax = 0;
+        [size.bytes, size.isOriginal] = [after, false];
       }
-      if (++keysSeen % STEP_ITEMS !== 0) continue;
-      yield;
-      reload();
     }
     peakBytes = Math.max(peakBytes, bytes);
     if (isNew && command.deniesOom) certainBytes += call.ends[call.count - 1] - call.starts[1];
@@ -103,15 +118,28 @@ export function* reserveForTransaction(
   return yield* reserve(call, peakBytes, Math.min(peakBytes, certainBytes));
 }
 
-function selected(call: Call, databases: Pick<Databases, 'find'>): Domain {
-  const domain = databases.find(call.session, numberAt(call, 1));
-  return typeof domain === 'string' ? call.domain : domain;
+/** `move`: its data may go to another key. */
+type Use = 'read' | 'edit' | 'replace' | 'move' | 'remove';
+
+/** Each key's argument, and that of its database, or 0 for the current one. */
+function keyUsesOf(
+  call: Call,
+  command: Command,
+): Array<{ at: number; use: Use; databaseAt: number }> {
+  const keys = command.keysOf(call);
+  const uses = Array.from({ length: keys.count }, (_, key) => ({
+    at: keys.at(key),
+    use: useOf(command, keys.accessAt(key, call).flags),
+    databaseAt: 0,
+  }));
+  if (command.fullName === 'move') uses.push({ at: 1, use: 'replace', databaseAt: 2 });
+  for (let at = 3; command.fullName === 'copy' && at + 1 < call.count; at++)
+    if (call.is(at, 'db')) uses[1].databaseAt = ++at;
+  return uses;
 }
 
-/** `move`: its data may go to another key. A key in another database is not followed. */
-function useOf(call: Call, command: Command, flags: readonly string[]) {
+function useOf(command: Command, flags: readonly string[]): Use {
   if (flags.includes('RO') || !command.isWrite) return 'read';
-  if (command.fullName === 'copy' && call.hasOption('db')) return 'read';
   if (command.fullName === 'del' || command.fullName === 'unlink') return 'remove';
   if (command.replacesValues || flags.includes('OW')) return 'replace';
   return command.hasOneKey && !command.writesOtherDatabase ? 'edit' : 'move';

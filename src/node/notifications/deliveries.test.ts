@@ -26,7 +26,8 @@ test.each([
   world.send([...request, MESSAGE], [...request, 'next']);
   world.run(1000);
   expect(world.mainClient.replies).toEqual(['40', '40']);
-  expect(blocked).toHaveBeenCalledWith({ reason: 'steps' });
+  // Steps would need the namespace lock, or a local message could overtake it.
+  expect(blocked.mock.calls).toEqual(request[0] === 'DELIVER' ? [] : [[{ reason: 'steps' }]]);
   expect(new Set(shared.map(({ mock }) => mock.calls[0][0])).size).toBe(1);
   expect(clients.map(({ replies }) => replies.map((it) => it.replace(MESSAGE, 'long')))).toEqual(
     PATTERNS.map((pattern) => [`pmessage,${pattern},news,long`, `pmessage,${pattern},news,next`]),

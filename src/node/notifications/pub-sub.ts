@@ -7,7 +7,6 @@
  * - Very many subscriptions change in steps, but take effect at once: see `subscription-change.ts`.
  */
 import { slotOfChannel } from '../slots.ts';
-import { writeInteger } from '../../base/resp/index.ts';
 import { OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
 import { announceStall, type LongStallHost } from '../exec/stalls.ts';
@@ -273,6 +272,7 @@ export class PubSub {
    * Delivers a message to the subscribers on this node.
    *
    * @param key the key that the message reveals: only users who may see it get the message
+   * @returns the number of deliveries: a client may match by name and by patterns
    */
   deliver(
     tenant: number,
@@ -280,30 +280,11 @@ export class PubSub {
     channel: Uint8Array,
     message: Uint8Array,
     key?: Uint8Array,
-  ): void {
-    sendAtOnce(deliveriesOf(this.#audiences.get(tenant), kind, channel, message, key));
-  }
-
-  /**
-   * Delivers a message from another node, and replies with the number of deliveries. For a large one
-   * it returns a read that does, which delays only that node's later messages.
-   */
-  receive(call: Call, { tenant, kind, channel, message }: Publication): Read | undefined {
-    const audience = this.#audiences.get(tenant);
-    const deliveries = deliveriesOf(audience, kind, channel, message);
+  ): number {
+    const deliveries = deliveriesOf(this.#audiences.get(tenant), kind, channel, message, key);
     const count = receiversOf(deliveries);
-    if (!areLarge(deliveries)) {
-      sendAtOnce(deliveries);
-      call.replyInteger(count);
-      return undefined;
-    }
-    const kept = deliveriesOf(audience, kind, channel.slice(), message.slice());
-    return {
-      *write({ out }) {
-        yield* sendInSteps(kept);
-        writeInteger(out, count);
-      },
-    };
+    sendAtOnce(deliveries);
+    return count;
   }
 
   *#deliverInSteps(publication: Publication, key?: Uint8Array): Work {
@@ -313,7 +294,7 @@ export class PubSub {
     yield;
   }
 
-  /** How many deliveries a message of this client has: a client may match by name and by patterns. */
+  /** What `deliver` would return for a message of this client. */
   listeners(session: Session, kind: ChannelKind, channel: Uint8Array): number {
     return receiversOf(deliveriesOf(this.audienceOf(session), kind, channel, channel));
   }

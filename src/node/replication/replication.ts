@@ -236,9 +236,9 @@ export class Replication {
   }
 
   /** Whether a follower does not keep up with the slot's shard; without a slot, with any. */
-  hasFollowerBehind(slot: number | undefined, isTimed = true): boolean {
+  hasFollowerBehind(slot: number | undefined, isOfRepair = false): boolean {
     const held = slot === undefined ? undefined : this.ofSlot(slot);
-    return [...this.#sources].some((it) => it.isBehind(held, this.#pool.bytesMax / 2, isTimed));
+    return [...this.#sources].some((it) => it.isBehind(held, this.#pool.bytesMax / 2, isOfRepair));
   }
 
   get isSendingFullSync(): boolean {

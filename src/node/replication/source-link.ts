@@ -133,9 +133,9 @@ export class SourceLink {
    *
    * @param only undefined: any shard
    * @param lagBytesMax how much a replica may lack before it risks a full sync
-   * @param isTimed whether the age of what it lacks counts too
+   * @param isOfRepair whether only a repair counts, which an overflow of the backlog would undo
    */
-  isBehind(only: HeldShard | undefined, lagBytesMax: number, isTimed: boolean): boolean {
+  isBehind(only: HeldShard | undefined, lagBytesMax: number, isOfRepair: boolean): boolean {
     const { node } = this;
     const nowUs = this.#host.runtime.clock.monotonicUs();
     if (node === undefined || nowUs - this.#heardAtUs > ANSWERING_US_MAX) return false;
@@ -148,9 +148,9 @@ export class SourceLink {
       const offset = isCaughtUp ? ackedOffset : cursor;
       const { end } = held.backlog;
       const mustJoin = !isCaughtUp || !held.replicas.includes(node) || nowUs < held.movesUntilUs;
+      if (isOfRepair) return mustJoin && end - offset > lagBytesMax / 8;
       if (end - offset > (mustJoin ? JOIN_BYTES_MAX : lagBytesMax)) return true;
-      const lagUs = isTimed ? held.marks.waitingUs(offset, end, nowUs) : 0;
-      return lagUs > LAG_US_MAX[mustJoin ? 'repair' : 'replica'];
+      return held.marks.waitingUs(offset, end, nowUs) > LAG_US_MAX[mustJoin ? 'repair' : 'replica'];
     });
   }
 

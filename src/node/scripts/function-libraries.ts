@@ -30,8 +30,6 @@ export interface FoundFunction extends LibraryFunction {
   readonly library: FunctionLibrary;
   readonly heading: Heading;
   readonly lowerName: string;
-  /** See `CheckedScript`. */
-  mayAdd?: boolean;
 }
 
 export interface LibraryChange {

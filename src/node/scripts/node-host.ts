@@ -20,7 +20,7 @@ import { ScriptRequest } from './script-request.ts';
 import type { Rest, Work } from '../exec/work.ts';
 
 /** A script, a function, or the code of a library. */
-export type Program = Script | Pick<FoundFunction, 'name' | 'heading' | 'mayAdd'>;
+export type Program = Script | Pick<FoundFunction, 'name' | 'heading'>;
 
 /** How a script is called. */
 export interface ScriptCall<Code = Script | FoundFunction> {
@@ -156,7 +156,7 @@ export class NodeHost implements ScriptHost {
     this.respVersion = 2;
     if (!atomic.isRunning) beginScript(atomic, call, slot, this.#mayWrite);
     memory.allowsOom = onFull === 'allow';
-    memory.script = script;
+    memory.script = 'sha' in script ? script : {};
     atomic.running = 'sha' in script ? 'script' : 'function';
     lua.calls.isSuspensionDue = false;
     this.#node.scripts.isRunning = true;

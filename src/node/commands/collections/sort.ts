@@ -13,7 +13,7 @@ import type { LongReply } from '../../exec/long-reply.ts';
 import type { Workspace } from '../../exec/working-memory.ts';
 import { WrongTypeError } from '../../exec/wrong-type.ts';
 import { destinationOfSort } from '../options/key-options.ts';
-import { numberAt, shareOf, UNKNOWN_SIZES, type Sizes } from '../../exec/growth.ts';
+import { numberAt, shareOf, type Sizes } from '../../exec/growth.ts';
 import { openToMeasure } from '../../exec/scan-size.ts';
 import { latin1, type Arguments } from '../../request/request.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
@@ -371,26 +371,26 @@ function storedBytesOf(call: Call, sizes: Sizes): number {
     if (call.is(at, 'get')) gets.push(++at);
     else if (call.is(at, 'by') || call.is(at, 'store')) at++;
     else if (call.is(at, 'limit') && at + 2 < call.count)
-      limit = numberAt(call, (at += 2)) || Infinity;
+      limit = call.is((at += 2), '0') ? 0 : numberAt(call, at) || Infinity;
   }
-  const ownBytes = shareOf(call, sizes, 1, () => limit);
-  if (gets.length === 0 || sizes === UNKNOWN_SIZES) return ownBytes;
+  const ownBytes = shareOf(call, sizes, 1, () => (gets.length === 0 ? limit : 0));
+  if (gets.length === 0 || sizes.areUnbounded === true) return ownBytes;
   return ownBytes + gets.reduce((sum, at) => sum + bytesOfValues(call, call.copy(at), limit), 0);
 }
 
-/** The size of the values that a `GET` pattern names, judged by a few of them. */
+/** The size of the values that a `GET` pattern names, judged by the median of a few. */
 function bytesOfValues(call: Call, pattern: Buffer, limit: number): number {
   const { list, set, sortedSet } = call.engine.collections;
   const collection = [list, set, sortedSet].find((each) => openToMeasure(call, 1, each));
   if (collection === undefined) return 0;
   const samples = Math.min(SAMPLES, collection.count);
-  let bytes = 0;
-  for (let sample = 0; sample < samples; sample++) {
+  const lengths = Array.from({ length: samples }, (_, sample) => {
     collection.seek(Math.floor((sample * collection.count) / samples));
     const element = copyOf(collection.octets, collection.nameStart, collection.nameLength);
-    bytes += lookUp(call, pattern, element)?.length ?? 0;
-  }
-  return (bytes / samples) * Math.min(limit, collection.count);
+    return lookUp(call, pattern, element)?.length ?? 0;
+  });
+  const median = lengths.toSorted((one, other) => one - other)[(samples - 1) >>> 1];
+  return (median + 1) * Math.min(limit, collection.count);
 }
 
 const COST = 'O(N*log(N)) with N elements';

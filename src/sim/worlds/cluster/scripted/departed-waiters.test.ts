@@ -40,3 +40,15 @@ describe.each(['node', 'proxy'])('at a %s', (kind) => {
     expect(world.ask(producer, ['LLEN', FIRST])).toBe('1');
   });
 });
+
+test.each(['node', 'proxy'])('at a %s, a pipeline beyond max-input gets back-pressure', (kind) => {
+  const world = new World();
+  const host = kind === 'node' ? world.primary : 'x1';
+  world.node(host).settings.inputBytesMax = 2 * 1024 ** 2;
+  const client = world.connect('slow', host);
+  const job = 'x'.repeat(30_000);
+  const pairs = Array.from({ length: 100 }, () => [['RPUSH', FIRST, job], POP]).flat();
+  client.send(['BLPOP', FIRST, '0.3'], ...pairs);
+  world.cluster.until(() => client.replies.length > pairs.length);
+  expect(client.replies.filter((reply) => reply.endsWith(job))).toHaveLength(100);
+});
