@@ -328,8 +328,9 @@ export class OwnLinks implements LinkOwner {
     };
     const leaveIfBlocked = (): void => {
       if (readAtUs === undefined) return;
-      // A read consumes nothing, and may run in steps.
-      const leftMs = (isRead ? BLOCKED_MS : REPLY_MS) - (this.#nowUs() - readAtUs) / 1000;
+      // A read consumes nothing, and may run in steps. A client with a pipeline probably still reads.
+      const isPatient = isRead || session.reader.bytesCarried > 0;
+      const leftMs = (isPatient ? BLOCKED_MS : REPLY_MS) - (this.#nowUs() - readAtUs) / 1000;
       if (leftMs > 0) timers.after(leftMs, leave);
       else leave();
     };
