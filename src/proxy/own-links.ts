@@ -32,6 +32,7 @@ const SPARE_MIN = 64;
 export const BLOCKED_MS = 100;
 /** A node replies to a command that it does not block within this time of its reply to `MARKER`. */
 const REPLY_MS = 2;
+const LONG_PIPELINE_BYTES = 64 * 1024;
 /** Has no effect, and needs no rights. Its reply shows that the node has read what follows it. */
 const MARKER = encoded([CARRY_AGAIN, '0']);
 /** The reply to a blocking command that was cancelled. */
@@ -328,8 +329,8 @@ export class OwnLinks implements LinkOwner {
     };
     const leaveIfBlocked = (): void => {
       if (readAtUs === undefined) return;
-      // A read consumes nothing, and may run in steps. A client with a pipeline probably still reads.
-      const isPatient = isRead || session.reader.bytesCarried > 0;
+      // A read consumes nothing, and may run in steps. A client with a long pipeline probably still reads.
+      const isPatient = isRead || session.reader.bytesCarried > LONG_PIPELINE_BYTES;
       const leftMs = (isPatient ? BLOCKED_MS : REPLY_MS) - (this.#nowUs() - readAtUs) / 1000;
       if (leftMs > 0) timers.after(leftMs, leave);
       else leave();

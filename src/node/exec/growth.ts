@@ -3,6 +3,7 @@ import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { parseInteger } from '../request/numbers.ts';
 import { elementCountOf } from './scan-size.ts';
+import { ITEMS_AT_ONCE } from './work.ts';
 
 /** A record's header, or an element's lengths and index entry. */
 const ARGUMENT_BYTES = 32;
@@ -53,14 +54,14 @@ export function extensionTo(call: Call, sizes: Sizes, length: number): number {
 /**
  * The size of a result that has some elements of the collection in an argument.
  *
- * @param count how many of its present elements those are
+ * @param count how many of its present elements those are; Infinity: all, whatever it has then
  */
 export function shareOf(call: Call, sizes: Sizes, index: number, count: () => number): number {
   const bytes = sizes.most(call, index);
   if (bytes === 0 || sizes.areUnbounded === true) return bytes;
-  const presentBytes = Math.min(bytes, sizeAt(call, index));
-  const share = Math.min(1, count() / Math.max(1, elementCountOf(call, index)));
-  return bytes - presentBytes * (1 - share);
+  const [part, all] = [count(), elementCountOf(call, index)];
+  // A range of a key that the transaction has made is taken to be small.
+  return part === Infinity ? bytes : all === 0 ? 0 : bytes * Math.min(1, part / all);
 }
 
 /** Bounds the size of an operation's result, from those of two operands. */
@@ -81,12 +82,15 @@ export function combinedSize(
 ): number {
   if (sizes.areUnbounded === true) return UNKNOWN_BYTES;
   const byHash = new Map<number, number>();
-  for (let index = first; index < Math.min(end, call.count); index++) {
+  // Of very many keys, the first stand for the others.
+  const count = Math.min(end, call.count) - first;
+  const scale = how === 'union' ? Math.max(1, count / ITEMS_AT_ONCE) : 1;
+  for (let index = first; index < first + Math.min(count, ITEMS_AT_ONCE); index++) {
     const bytes = sizes.most(call, index);
     const hash = bytes && call.engine.hash.of(call.bytes, call.starts[index], call.length(index));
     byHash.set(hash, bytes);
   }
-  return byHash.size === 0 ? 0 : [...byHash.values()].reduce(COMBINE[how]);
+  return byHash.size === 0 ? 0 : scale * [...byHash.values()].reduce(COMBINE[how]);
 }
 
 /** What its arguments add. For a script that is without its text. */

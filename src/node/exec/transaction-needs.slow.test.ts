@@ -81,6 +81,7 @@ test('a transaction whose results cannot fit is refused whole', async () => {
     ...AMPLIFIERS.map(repeated),
     [words('SETRANGE made 300000 x'), ...repeated('COPY made #')],
     [words('ZUNIONSTORE made 1 zset'), ...repeated('ZUNIONSTORE # 1 made')],
+    [words('RENAME zset moved'), ...repeated('ZRANGESTORE # moved 0 -1')],
     [words('RENAME list moved'), ...repeated('COPY moved #')],
     [words('LMOVE list short LEFT LEFT'), ...repeated('COPY list #')],
     [words('MOVE list 3'), words('SELECT 3'), ...repeated('COPY list #'), words('SELECT 0')],
@@ -115,6 +116,7 @@ test('the estimate does not multiply small data', async () => {
     times(40, (at) => words(`SUNIONSTORE ${'ab'[at % 2]} a b`)),
     times(200, (at) => words(`ZRANGESTORE new${at} top 0 0`)),
     [words('SORT ids GET value* STORE sorted')],
+    [words('RENAME top moved'), ...times(200, (at) => words(`ZRANGESTORE page${at} moved 0 0`))],
   ]) {
     expect.soft(await full.exec(requests), requests[0].join(' ')).not.toContain('OOM');
   }

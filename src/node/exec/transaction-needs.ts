@@ -63,6 +63,10 @@ export function* reserveForTransaction(
   databases: Pick<Databases, 'find'>,
 ): Work<boolean> {
   const reload = (): void => void call.load(transaction);
+  function* pause(): Work {
+    yield;
+    reload();
+  }
   const sizes = new KeySizes();
   const domainAt = (index: number): Domain => {
     const domain = databases.find(call.session, numberAt(call, index));
@@ -75,32 +79,33 @@ export function* reserveForTransaction(
     call.load(transaction);
     if (command.fullName === 'select') call.domain = domainAt(1);
     const { domain } = call;
-    const uses: Array<{ use: Use; size: KeySize }> = [];
+    const writes: Array<{ use: Use; size: KeySize }> = [];
+    let [isNew, hasSources] = [false, false];
     for (const { at, use, databaseAt } of keyUsesOf(call, command)) {
       if (databaseAt !== 0) call.domain = domainAt(databaseAt);
-      uses.push({ use, size: sizes.use(call, at) });
+      const size = sizes.use(call, at);
       call.domain = domain;
-      if (++keysSeen % STEP_ITEMS !== 0) continue;
-      yield;
-      reload();
+      isNew = size.isOriginal && size.bytesMax === 0;
+      if (use === 'read') hasSources = true;
+      else writes.push({ use, size });
+      if (++keysSeen % STEP_ITEMS === 0) yield* pause();
     }
-    const isNew = uses.at(-1)?.size.isOriginal === true && uses.at(-1)?.size.bytesMax === 0;
     // `SORT` can store the values of other keys.
-    const isDerived = command.fullName !== 'sort' && uses.some(({ use }) => use === 'read');
+    const isDerived = command.fullName !== 'sort' && hasSources;
     const extraBytes = extraGrowthOf(call, command, sizes);
     const growth =
       ownGrowthOf(call, command) + Math.min(extraBytes, isDerived ? sizes.sourceBytes : Infinity);
     if (!isDerived) sizes.sourceBytes += growth;
-    const replaced = uses.reduce((count, { use }) => count + Number(use === 'replace'), 0);
+    const replaced = writes.reduce((count, { use }) => count + Number(use === 'replace'), 0);
     let movedBytes = 0;
     if (replaced === 0) bytes += growth;
-    for (const { use, size } of uses) {
+    for (const { use, size } of writes) {
       if (use === 'edit') {
         const heldBytes = size.isOriginal ? yield* heldBytesOf(call, command, reload) : 0;
         size.bytes += growth - heldBytes;
         size.bytesMax += growth - heldBytes;
         bytes -= heldBytes;
-      } else if (use !== 'read') {
+      } else {
         // A write with a condition may keep the larger value.
         const after = use === 'replace' ? Math.max(size.bytes, growth / replaced) : 0;
         if (use === 'move') movedBytes = size.bytesMax;
@@ -109,10 +114,11 @@ export function* reserveForTransaction(
         if (use === 'remove') size.bytesMax = 0;
         [size.bytes, size.isOriginal] = [after, false];
       }
+      if (++keysSeen % STEP_ITEMS === 0) yield* pause();
     }
     peakBytes = Math.max(peakBytes, bytes);
     if (isNew && command.deniesOom) certainBytes += call.ends[call.count - 1] - call.starts[1];
-    if (index % STEP_ITEMS === 0 && uses.length === 0) yield;
+    if (index % STEP_ITEMS === STEP_ITEMS - 1) yield;
   }
   call.domain = call.session.domain;
   return yield* reserve(call, peakBytes, Math.min(peakBytes, certainBytes));
@@ -122,20 +128,20 @@ export function* reserveForTransaction(
 type Use = 'read' | 'edit' | 'replace' | 'move' | 'remove';
 
 /** Each key's argument, and that of its database, or 0 for the current one. */
-function keyUsesOf(
+function* keyUsesOf(
   call: Call,
   command: Command,
-): Array<{ at: number; use: Use; databaseAt: number }> {
-  const keys = command.keysOf(call);
-  const uses = Array.from({ length: keys.count }, (_, key) => ({
-    at: keys.at(key),
-    use: useOf(command, keys.accessAt(key, call).flags),
-    databaseAt: 0,
-  }));
-  if (command.fullName === 'move') uses.push({ at: 1, use: 'replace', databaseAt: 2 });
+): Generator<{ at: number; use: Use; databaseAt: number }> {
+  let databaseAt = 0;
   for (let at = 3; command.fullName === 'copy' && at + 1 < call.count; at++)
-    if (call.is(at, 'db')) uses[1].databaseAt = ++at;
-  return uses;
+    if (call.is(at, 'db')) databaseAt = ++at;
+  for (let key = 0, { count } = command.keysOf(call); key < count; key++) {
+    // Another request may have overwritten them during a pause.
+    const keys = command.keysOf(call);
+    const use = useOf(command, keys.accessAt(key, call).flags);
+    yield { at: keys.at(key), use, databaseAt: key === 1 ? databaseAt : 0 };
+  }
+  if (command.fullName === 'move') yield { at: 1, use: 'replace', databaseAt: 2 };
 }
 
 function useOf(command: Command, flags: readonly string[]): Use {

@@ -161,6 +161,13 @@ function sizeOfRange(
 const sizeOfStored = (call: Call): number =>
   sizeOfRange(call, 2, { by: undefined, isReverse: undefined });
 
+function namesAll(call: Call): boolean {
+  const range = `${call.word(3)} ${call.word(4)}`;
+  return (
+    ['0 -1', '-inf +inf', '+inf -inf', '- +', '+ -'].includes(range) && !call.hasOption('limit')
+  );
+}
+
 function zrangestore(call: Call, node: NodeParts): Rest {
   const options = parseOptions(call, 5, { by: undefined, isReverse: undefined }, true);
   if (options === undefined) return;
@@ -335,7 +342,8 @@ export const SORTED_SET_RANGE_COMMANDS: readonly NodeCommand[] = [
     syntax: `dst src min max [BYSCORE | BYLEX] [REV] ${LIMIT}`,
     mayBeSlow: true,
     scans: sizeOfStored,
-    extraBytesOf: (call, sizes) => shareOf(call, sizes, 2, () => silently(call, sizeOfStored)),
+    extraBytesOf: (call, sizes) =>
+      shareOf(call, sizes, 2, () => (namesAll(call) ? Infinity : silently(call, sizeOfStored))),
     run: zrangestore,
   },
   counting('zcount', '2.0.0', 'Returns how many members have scores in a range.', 'score'),
