@@ -94,6 +94,12 @@ export class TimeBudget {
     this.#changesAtStart += this.#node.changes;
   }
 
+  /** The time so far does not count toward its limits. */
+  restartTime(): void {
+    this.#read(this.#node.runtime.clock.monotonicUs());
+    this.#startUsedUs = this.#usedUs;
+  }
+
   /** The number of its changes and other effects. */
   get effects(): number {
     return this.#node.changes - this.#changesAtStart;

@@ -72,6 +72,7 @@ class TransactionRun {
     if (pinning !== undefined) yield* inSlices(atomic, call, pinning, true);
     const reserving = reserveForTransaction(call, this.#transaction, databases);
     const fits = isReserved || (yield* inSlices(atomic, call, reserving, true)) !== false;
+    atomic.budget.restartTime();
     yield* andThen(fits ? this.start() : this.refuseForMemory());
   }
 
