@@ -11,7 +11,9 @@ test('no key is evicted while its tenant is within quota, and each is counted on
   await using cluster = await ClusterProcesses.start({ nodes: 2, replicas: 1, metaPeers: 1 });
   const maxMemoryBytes = 4 * 1024 ** 2;
   await cluster.ask('tenant.update', { name: 'default', maxMemoryBytes });
-  const client = new Cluster(cluster.nodes.map(({ port }) => ({ host: '127.0.0.1', port })));
+  const seeds = cluster.nodes.map(({ port }) => ({ host: '127.0.0.1', port }));
+  // The default of 16 attempts lasts about 1.2 s, which is also how long a failover takes.
+  const client = new Cluster(seeds, { maxRedirections: 64 });
   // The client retries when a node is down, and failures show up in the replies.
   client.on('error', () => {});
   try {
