@@ -52,7 +52,9 @@ export class SuspendedWork {
     this.#hasOneSlot =
       !session.origin.routesItself || command.hasOneKey || atomic.hasParts || call.domain.slot >= 0;
     this.#node = node;
-    this.#out.append(out.bytes, 0, replyStart);
+    // A proxy takes the reply before a blocking command, if it comes alone, to mean that it has blocked.
+    const sentStart = command.isBlocking && session.origin.kind === 'proxy' ? 0 : replyStart;
+    this.#out.append(out.bytes, 0, sentStart);
     out.exchange(this.#out);
     this.#pause();
     node.context = atomic.another();
@@ -60,7 +62,7 @@ export class SuspendedWork {
     // Invalidations of what it has read must follow the reply.
     session.beginReply();
     this.slices = this.#run(call, work, replyStart, clientOf(session));
-    this.reply = this.#send(describeRequest(call), replyStart, session.blocked);
+    this.reply = this.#send(describeRequest(call), sentStart, session.blocked);
   }
 
   /** The slot of all its changes; undefined if they may be in several. */

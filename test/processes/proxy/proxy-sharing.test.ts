@@ -115,6 +115,15 @@ describe('a blocking command', () => {
     expect(await text(socket)).toBe(':1\r\n*2\r\n$5\r\nready\r\n$3\r\njob\r\n');
   });
 
+  test('gives a half-closed client the elements that take many steps to pop', async () => {
+    await using client = await open();
+    const members = Array.from({ length: 60_000 }, (_, at) => ['1', `${at}`]).flat();
+    await client.exchange([['ZADD', 'many', ...members]]);
+    const socket = connect({ host: '127.0.0.1', port: proxied.port, allowHalfOpen: true });
+    socket.end('BZMPOP 0 1 many MIN COUNT 59999\r\n');
+    expect((await text(socket)).match(/\*2\r\n/g)).toHaveLength(60_000);
+  });
+
   test('counts in INFO', async () => {
     await using worker = await open();
     await using client = await open();
