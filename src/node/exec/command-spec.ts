@@ -101,6 +101,8 @@ export interface CommandFields<Node> extends KeySpec {
   readonly setsExpiry?: (call: Call) => boolean;
   /** Estimates the bytes that it stores beyond its arguments; see `growth.ts`. Default: 0. */
   readonly extraBytesOf?: (call: Call, sizes: Sizes) => number;
+  /** Whether it stores a collection made from other keys, and supports `Call.measured`. */
+  readonly storesResult?: boolean;
   /** Whether it counts towards quotas. Default: whether it reads, writes or publishes. */
   readonly isOperation?: boolean;
   /**

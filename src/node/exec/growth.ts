@@ -20,25 +20,36 @@ export function sizeAt(call: Call, index: number): number {
   return ref === 0 ? 0 : call.engine.arena.recordBytes(ref);
 }
 
-/** Bounds on the bytes of the value at the key in an argument, when the command will run. */
+/** What is known of the value at the key in an argument, when the command will run. */
 export interface Sizes {
   /** Whether `most` says nothing. */
   readonly areUnbounded?: true;
+  /** Bounds on its bytes. */
   least(call: Call, index: number): number;
   most(call: Call, index: number): number;
+  /** About how many elements it has. */
+  count(call: Call, index: number): number;
+  /** Whether it has replaced the present value, so that no result of it can be measured. */
+  isNew(call: Call, index: number): boolean;
 }
 
 /** More than any node can hold. */
-const UNKNOWN_BYTES = 2 ** 40;
+export const UNKNOWN_BYTES = 2 ** 40;
 
-const PRESENT_SIZES: Sizes = { least: sizeAt, most: sizeAt };
+const PRESENT_SIZES: Sizes = {
+  least: sizeAt,
+  most: sizeAt,
+  count: elementCountOf,
+  isNew: () => false,
+};
 /** For a command that is only queued. */
 export const UNKNOWN_SIZES: Sizes = {
+  ...PRESENT_SIZES,
   areUnbounded: true,
   least: () => 0,
   most: () => UNKNOWN_BYTES,
 };
-/** The same if no command before it can make a value smaller. */
+/** For one of a running transaction, if no command before it can make a value smaller. */
 export const UNSHRUNK_SIZES: Sizes = { ...UNKNOWN_SIZES, least: sizeAt };
 
 /** 0 if the argument is not a positive integer: the command reports that itself. */
@@ -51,17 +62,26 @@ export function extensionTo(call: Call, sizes: Sizes, length: number): number {
   return length > call.valueBytesMax ? 0 : length - sizes.least(call, 1);
 }
 
+/** The most that the elements of the collection in an argument take in a collection of any type. */
+export const elementBytesOf = (call: Call, sizes: Sizes, index: number): number =>
+  bytesOfArguments(sizes.most(call, index), sizes.count(call, index));
+
 /**
- * The size of a result that has some elements of the collection in an argument.
- *
- * @param count how many of its present elements those are; Infinity: all, whatever it has then
+ * The size of a result that has at most `limit` elements of the collection in an argument. Any of them
+ * may be large, but a bound is not enough if the result cannot be measured.
  */
-export function shareOf(call: Call, sizes: Sizes, index: number, count: () => number): number {
-  const bytes = sizes.most(call, index);
-  if (bytes === 0 || sizes.areUnbounded === true) return bytes;
-  const [part, all] = [count(), elementCountOf(call, index)];
-  // A range of a key that the transaction has made is taken to be small.
-  return part === Infinity ? bytes : all === 0 ? 0 : bytes * Math.min(1, part / all);
+export function shareOf(call: Call, sizes: Sizes, index: number, limit: number): number {
+  const share = sizes.isNew(call, index) ? limit / Math.max(1, sizes.count(call, index)) : 1;
+  return elementBytesOf(call, sizes, index) * Math.min(1, share);
+}
+
+/** The number at this distance behind an option, such as the count of `LIMIT`; Infinity if there is none. */
+export function limitOf(call: Call, from: number, option: string, distance: number): number {
+  for (let at = call.count - 1 - distance; at >= from; at--) {
+    if (!call.is(at, option)) continue;
+    return call.is(at + distance, '0') ? 0 : numberAt(call, at + distance) || Infinity;
+  }
+  return Infinity;
 }
 
 /** Bounds the size of an operation's result, from those of two operands. */
@@ -79,6 +99,7 @@ export function combinedSize(
   how: keyof typeof COMBINE,
   first: number,
   end = call.count,
+  bytesOf = (index: number): number => sizes.most(call, index),
 ): number {
   if (sizes.areUnbounded === true) return UNKNOWN_BYTES;
   const byHash = new Map<number, number>();
@@ -86,7 +107,7 @@ export function combinedSize(
   const count = Math.min(end, call.count) - first;
   const scale = how === 'union' ? Math.max(1, count / ITEMS_AT_ONCE) : 1;
   for (let index = first; index < first + Math.min(count, ITEMS_AT_ONCE); index++) {
-    const bytes = sizes.most(call, index);
+    const bytes = bytesOf(index);
     const hash = bytes && call.engine.hash.of(call.bytes, call.starts[index], call.length(index));
     byHash.set(hash, bytes);
   }
@@ -103,5 +124,7 @@ export function extraGrowthOf(call: Call, { extraBytesOf }: Command, sizes: Size
   return extraBytesOf === undefined ? 0 : Math.ceil(Math.max(0, extraBytesOf(call, sizes)));
 }
 
-export const growthOf = (call: Call, command: Command, sizes = PRESENT_SIZES): number =>
-  ownGrowthOf(call, command) + extraGrowthOf(call, command, sizes);
+/** A command that stores a result reserves that by itself. */
+export const growthOf = (call: Call, command: Command): number =>
+  ownGrowthOf(call, command) +
+  (command.spec.storesResult === true ? 0 : extraGrowthOf(call, command, PRESENT_SIZES));

@@ -9,6 +9,8 @@ import { saveRequest } from './saved-request.ts';
 import { isLongRequest, type Rest, type Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
+export type CommandHost = Pick<WorkHost, 'atomic' | 'engine' | 'runtime' | 'tracking'>;
+
 /**
  * Runs a whole request, and then publishes its changes and messages.
  *
@@ -44,7 +46,7 @@ export function* inSlices<Result>(
  * Runs one command, alone or as a part of a transaction or script. An exception, an abort or a time
  * limit replaces its reply with an error.
  */
-export function* runCommand(node: WorkHost, call: Call, own: Work, replyStart: number): Work {
+export function* runCommand(node: CommandHost, call: Call, own: Work, replyStart: number): Work {
   const { atomic } = node;
   const { command, out } = call;
   // These stop by themselves, between their commands.

@@ -35,6 +35,7 @@ async function startFull(policy: 'noeviction' | 'lru' | 'volatile-lru', setUp = 
   }
   if (policy === 'noeviction') await ask('DEL', ...times(10, (at) => `f${at}`));
   return {
+    port: running.port,
     ask,
     exec: async (requests: Request[]) =>
       String((await client.exchange([['MULTI'], ...requests, ['EXEC']])).at(-1)),
@@ -120,6 +121,61 @@ test('the estimate does not multiply small data', async () => {
   ]) {
     expect.soft(await full.exec(requests), requests[0].join(' ')).not.toContain('OOM');
   }
+});
+
+/** The first member of each key is much larger than the others. */
+const LARGE = '!'.repeat(100_000);
+const SKEWED: Request[] = [
+  ['GEOADD', 'zset', '0', '0', LARGE, ...times(1500, (at) => ['1', '1', `${at}`]).flat()],
+  ['RPUSH', 'list', LARGE, ...times(1500, String)],
+  ['SADD', 'integers', ...times(500, String)],
+  ['SADD', 'set', ...members],
+  ['SADD', 'others', members[0], ...members.map((member) => `${member}!`)],
+  ['RPUSH', 'ids', ...times(100, String)],
+  ['SET', 'value7', LARGE],
+  words('PFADD sparse a b c'),
+  ['PFADD', 'dense', ...times(5000, String)],
+  words('SETRANGE string 100000 x'),
+];
+
+test.each([
+  ['ZRANGESTORE # zset 0 0', 'refused'],
+  ['ZRANGESTORE # zset 1 1', 'applied'],
+  ['ZADD zset 9 #|ZRANGESTORE #: zset -inf +inf BYSCORE REV LIMIT 0 1', 'applied'],
+  ['SORT list ALPHA LIMIT 0 1 STORE #', 'refused'],
+  ['SORT list ALPHA LIMIT 1 1 STORE #', 'applied'],
+  ['SORT ids GET value* STORE #', 'refused'],
+  ['SORT list STORE #', 'applied'],
+  ['GEOSEARCHSTORE # zset FROMLONLAT 0 0 BYRADIUS 1 km', 'refused'],
+  ['GEORADIUS zset 1 1 999 km COUNT 1 STORE #', 'applied'],
+  ['ZUNIONSTORE # 1 integers|ZINTERSTORE #: 1 integers|ZDIFFSTORE #:: 1 integers', 'refused'],
+  ['SUNIONSTORE made integers|ZUNIONSTORE # 1 made|ZUNIONSTORE #: 1 made', 'refused'],
+  ['SINTERSTORE # set others|ZINTERSTORE #: 2 set others|SDIFFSTORE #:: set set', 'applied'],
+  ['ZUNIONSTORE made 1 zset|ZRANGESTORE # made 0 -2', 'refused'],
+  ['PFMERGE # sparse', 'applied'],
+  ['PFMERGE all dense', 'applied'],
+  ['PFMERGE # dense', 'refused'],
+  ['BITOP NOT made string|RENAME made string', 'applied'],
+])('100 times %s is %s whole', async (pattern, outcome) => {
+  await using full = await startFull('noeviction', SKEWED);
+  const requests = times(100, (at) => pattern.replaceAll('#', `new${at}`).split('|').map(words));
+  const sizeBefore = await full.ask('DBSIZE');
+  const reply = await full.exec([words('SET first 1'), ...requests.flat()]);
+  if (outcome === 'applied') return expect(reply).not.toContain('OOM');
+  expect(reply).toMatch(/^-EXECABORT .*OOM/);
+  expect(await full.ask('DBSIZE')).toBe(sizeBefore);
+});
+
+test('a key that is deleted after a command on it was queued counts as new', async () => {
+  const keys = times(12, (at) => `bits${at}`);
+  const grow = keys.map((key) => ['SETBIT', key, '2400000', '1']);
+  await using full = await startFull('noeviction', grow);
+  await using other = await WireClient.to(full.port);
+  await other.exchange([['MULTI'], ...grow]);
+  await full.ask('DEL', ...keys);
+  for (let at = 0; (await full.ask('SET', `more${at}`, FILLER)) === '+OK\r\n';) at++;
+  await full.ask('DEL', 'more0', 'more1');
+  expect(String(await other.ask('EXEC'))).toMatch(/^-EXECABORT .*OOM/);
 });
 
 const WRITE_MUCH = "for i = 1, 200 do redis.call('SET', 'new' .. i, ARGV[1], 'EX', 999) end";

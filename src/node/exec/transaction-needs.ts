@@ -1,67 +1,71 @@
-/** Estimates the memory that a transaction needs, by following the sizes of its keys through it. */
-import type { Domain } from '../../engine/index.ts';
+/**
+ * Estimates the memory that a transaction needs, by following the sizes of its keys through it.
+ *
+ * A stored result, such as that of `SINTERSTORE`, is first bounded by its sources. If such bounds add
+ * up to much, each result is measured instead: its command runs on the present data, and stores nothing.
+ */
+import { headroomBytesOf, type Domain } from '../../engine/index.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
-import { extraGrowthOf, numberAt, ownGrowthOf, sizeAt, type Sizes } from './growth.ts';
+import { extraGrowthOf, numberAt, ownGrowthOf, UNKNOWN_SIZES, UNSHRUNK_SIZES } from './growth.ts';
 import { heldBytesOf } from './held-items.ts';
+import { isMostlyNew, KeySizes, type KeySize } from './key-sizes.ts';
+import { runCommand, type CommandHost } from './long-work.ts';
 import type { Databases } from './numbered-databases.ts';
 import { reserve } from './reservations.ts';
+import { discarded } from './scan-size.ts';
 import type { Transaction } from './transaction.ts';
-import { STEP_ITEMS, type Work } from './work.ts';
+import { andThen, STEP_ITEMS, type Work } from './work.ts';
 
-/** What is known of a key after the commands so far. */
-interface KeySize {
-  /** The memory that its removal is certain to give back to the estimate. */
+type NeedsHost = CommandHost & { readonly databases: Pick<Databases, 'find'> };
+
+interface Needs {
+  /** The most that it has added at any point. */
   bytes: number;
-  /** The most that a copy of it can take. */
-  bytesMax: number;
-  /** Whether it still has the elements that it had before the transaction. */
-  isOriginal: boolean;
+  certainBytes: number;
+  /** Whether a result was bounded that could be measured. */
+  isLoose: boolean;
 }
 
-/** Further keys get no credit when they are used again. */
-const SIZES_MAX = 65_536;
-
-/** A collision only makes the estimate less exact. */
-const idOf = ({ engine, domain, bytes, starts, ends }: Call, at: number): number =>
-  engine.hash.of(bytes, starts[at], ends[at] - starts[at]) ^ domain.id;
-
-class KeySizes implements Sizes {
-  /** The size of all its keys before it, and of the new data so far. No result of them is larger. */
-  sourceBytes = 0;
-  readonly #known = new Map<number, KeySize>();
-
-  least(call: Call, index: number): number {
-    return this.#known.get(idOf(call, index))?.bytes ?? sizeAt(call, index);
+/** Lowers `extraBytesMax` by the strings that are long enough already. Leaves another request in `call`. */
+export function creditPresentSizes(call: Call, transaction: Transaction): void {
+  let [bytes, sizes] = [0, UNSHRUNK_SIZES];
+  for (let index = 0; index < transaction.count; index++) {
+    transaction.seek(index);
+    const { command } = transaction;
+    call.load(transaction);
+    bytes += extraGrowthOf(call, command, sizes);
+    const isEdit = command.deniesOom && command.hasOneKey && !command.replacesValues;
+    if (!command.isRead && !isEdit) sizes = UNKNOWN_SIZES;
   }
-
-  most(call: Call, index: number): number {
-    return this.#known.get(idOf(call, index))?.bytesMax ?? sizeAt(call, index);
-  }
-
-  /** Pins the key in an argument, and returns its entry. */
-  use(call: Call, at: number): KeySize {
-    const { engine } = call;
-    const { pins } = engine.allocator.claim;
-    const [id, pinsBefore, hasRoom] = [idOf(call, at), pins.count, this.#known.size < SIZES_MAX];
-    const ref = engine.pin(call.domain, call.bytes, call.starts[at], call.length(at));
-    const known = this.#known.get(id);
-    if (known !== undefined) return known;
-    const isOriginal = hasRoom || pins.count > pinsBefore;
-    const bytesMax = ref === 0 ? 0 : engine.arena.recordBytes(ref);
-    this.sourceBytes += bytesMax;
-    const size = { bytes: isOriginal ? bytesMax : 0, bytesMax, isOriginal };
-    if (hasRoom) this.#known.set(id, size);
-    return size;
-  }
+  transaction.extraBytesMax = bytes;
 }
 
 /** Pins the keys of all its commands, and reserves their peak. Leaves another request in `call`. */
 export function* reserveForTransaction(
   call: Call,
+  node: NeedsHost,
   transaction: Transaction,
-  databases: Pick<Databases, 'find'>,
 ): Work<boolean> {
+  const { engine, domain } = call;
+  const settle = ({ bytes, certainBytes }: Needs) =>
+    reserve(call, bytes, Math.min(bytes, certainBytes));
+  const needs = yield* needsOf(call, node, transaction, false);
+  if (!needs.isLoose) return yield* settle(needs);
+  // Other requests cannot have what is reserved in vain.
+  const isHarmless =
+    needs.bytes <= headroomBytesOf(Math.min(domain.account.bytesLimit, engine.memoryBytes)) ||
+    engine.allocator.isFreeFor(domain, 2 * needs.bytes);
+  if (isHarmless && (yield* settle(needs))) return true;
+  return yield* settle(yield* needsOf(call, node, transaction, true));
+}
+
+function* needsOf(
+  call: Call,
+  node: NeedsHost,
+  transaction: Transaction,
+  measures: boolean,
+): Work<Needs> {
   const reload = (): void => void call.load(transaction);
   function* pause(): Work {
     yield;
@@ -69,59 +73,117 @@ export function* reserveForTransaction(
   }
   const sizes = new KeySizes();
   const domainAt = (index: number): Domain => {
-    const domain = databases.find(call.session, numberAt(call, index));
+    const domain = node.databases.find(call.session, numberAt(call, index));
     return typeof domain === 'string' ? call.domain : domain;
   };
-  let [bytes, peakBytes, certainBytes, keysSeen] = [0, 0, 0, 0];
-  for (let index = 0; index < transaction.count; index++) {
+  const needs = { bytes: 0, certainBytes: 0, isLoose: false };
+  let [bytes, keysSeen] = [0, 0];
+  for (let index = 0; index < transaction.count && node.atomic.abortedWith === undefined; index++) {
     transaction.seek(index);
     const { command } = transaction;
-    call.load(transaction);
-    if (command.fullName === 'select') call.domain = domainAt(1);
+    const { fullName, spec } = command;
+    reload();
+    if (fullName === 'select') call.domain = domainAt(1);
     const { domain } = call;
+    const sources: KeySize[] = [];
     const writes: Array<{ use: Use; size: KeySize }> = [];
-    let [isNew, hasSources] = [false, false];
+    let isNew = false;
     for (const { at, use, databaseAt } of keyUsesOf(call, command)) {
       if (databaseAt !== 0) call.domain = domainAt(databaseAt);
       const size = sizes.use(call, at);
       call.domain = domain;
       isNew = size.isOriginal && size.bytesMax === 0;
-      if (use === 'read') hasSources = true;
+      if (use === 'read') sources.push(size);
       else writes.push({ use, size });
       if (++keysSeen % STEP_ITEMS === 0) yield* pause();
     }
     // `SORT` can store the values of other keys.
-    const isDerived = command.fullName !== 'sort' && hasSources;
-    const extraBytes = extraGrowthOf(call, command, sizes);
-    const growth =
-      ownGrowthOf(call, command) + Math.min(extraBytes, isDerived ? sizes.sourceBytes : Infinity);
+    const isDerived = fullName !== 'sort' && sources.length > 0;
+    const extraBytes = Math.min(
+      extraGrowthOf(call, command, sizes),
+      isDerived ? sizes.sourceBytes : Infinity,
+    );
+    let result = { bytes: extraBytes, count: countIn(extraBytes, sources) };
+    const scale =
+      spec.storesResult === true && writes.length > 0 ? scaleOf(command, sources) : undefined;
+    if (scale !== undefined && measures) {
+      result = yield* measure(call, node, transaction);
+      result.bytes *= scale;
+    }
+    needs.isLoose ||= scale !== undefined;
+    const growth = ownGrowthOf(call, command) + result.bytes;
     if (!isDerived) sizes.sourceBytes += growth;
     const replaced = writes.reduce((count, { use }) => count + Number(use === 'replace'), 0);
-    let movedBytes = 0;
+    let moved: KeySize | undefined;
     if (replaced === 0) bytes += growth;
     for (const { use, size } of writes) {
+      const before = size.bytes;
       if (use === 'edit') {
         const heldBytes = size.isOriginal ? yield* heldBytesOf(call, command, reload) : 0;
         size.bytes += growth - heldBytes;
         size.bytesMax += growth - heldBytes;
+        if (command.deniesOom) size.count += Math.ceil((call.count - 2) / 2);
+        size.isEdited = true;
         bytes -= heldBytes;
-      } else {
+      } else if (use === 'replace') {
+        const movedBytes = fullName === 'rename' ? (moved?.bytes ?? 0) : 0;
         // A write with a condition may keep the larger value.
-        const after = use === 'replace' ? Math.max(size.bytes, growth / replaced) : 0;
-        if (use === 'move') movedBytes = size.bytesMax;
-        else bytes += after - size.bytes;
-        if (use === 'replace') size.bytesMax = Math.max(size.bytesMax, after, movedBytes);
-        if (use === 'remove') size.bytesMax = 0;
-        [size.bytes, size.isOriginal] = [after, false];
+        size.bytes = Math.max(before, growth / replaced, movedBytes);
+        size.bytesMax = Math.max(size.bytesMax, size.bytes, moved?.bytesMax ?? 0);
+        size.count = Math.max(size.count, result.count, moved?.count ?? 0);
+        bytes += size.bytes - before - movedBytes;
+      } else {
+        if (use === 'move') moved = { ...size };
+        else [bytes, size.bytesMax, size.count] = [bytes - before, 0, 0];
+        size.bytes = 0;
       }
+      size.isOriginal &&= use === 'edit';
       if (++keysSeen % STEP_ITEMS === 0) yield* pause();
     }
-    peakBytes = Math.max(peakBytes, bytes);
-    if (isNew && command.deniesOom) certainBytes += call.ends[call.count - 1] - call.starts[1];
+    needs.bytes = Math.max(needs.bytes, bytes);
+    if (isNew && command.deniesOom)
+      needs.certainBytes += call.ends[call.count - 1] - call.starts[1];
     if (index % STEP_ITEMS === STEP_ITEMS - 1) yield;
   }
   call.domain = call.session.domain;
-  return yield* reserve(call, peakBytes, Math.min(peakBytes, certainBytes));
+  return needs;
+}
+
+/** The elements of a result of this size, if they are like those of its sources. */
+function countIn(bytes: number, sources: readonly KeySize[]): number {
+  const count = sources.reduce((sum, it) => sum + it.count, 0);
+  return count && count * Math.min(1, bytes / sources.reduce((sum, it) => sum + it.bytesMax, 1));
+}
+
+/** The factor for a result that is measured on the present data; undefined if that says too little. */
+function scaleOf({ fullName }: Command, sources: readonly KeySize[]): number | undefined {
+  // A difference grows with each removal from a later source.
+  const isUnlike = (size: KeySize): boolean =>
+    isMostlyNew(size) || (size.isEdited && fullName.includes('diff'));
+  if (sources.some(isUnlike)) return undefined;
+  return sources.reduce((most, it) => Math.max(most, it.bytesMax / (it.presentBytes || 1)), 1);
+}
+
+/** Computes the result of the selected command. One that fails has none. */
+function* measure(
+  call: Call,
+  node: NeedsHost,
+  request: Transaction,
+): Work<{ bytes: number; count: number }> {
+  const { command, out, slot, domain } = call;
+  const { hits, misses } = domain;
+  const measured = { bytes: 0, count: 0 };
+  function* work(): Work {
+    yield* andThen(request.command.run?.(call));
+  }
+  Object.assign(call, { command: request.command, out: discarded, slot: request.slot, measured });
+  yield* runCommand(node, call, work(), 0);
+  Object.assign(call, { command, out, slot, measured: undefined, failed: false });
+  Object.assign(domain, { hits, misses });
+  discarded.clear();
+  yield;
+  call.load(request);
+  return measured;
 }
 
 /** `move`: its data may go to another key. */
@@ -148,5 +210,6 @@ function useOf(command: Command, flags: readonly string[]): Use {
   if (flags.includes('RO') || !command.isWrite) return 'read';
   if (command.fullName === 'del' || command.fullName === 'unlink') return 'remove';
   if (command.replacesValues || flags.includes('OW')) return 'replace';
-  return command.hasOneKey && !command.writesOtherDatabase ? 'edit' : 'move';
+  const isInPlace = command.hasOneKey || command.fullName === 'pfmerge';
+  return isInPlace && !command.writesOtherDatabase ? 'edit' : 'move';
 }

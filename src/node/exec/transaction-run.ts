@@ -6,14 +6,14 @@ import { writeArrayHeader } from '../../base/resp/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { Call } from './call.ts';
 import { abortedBy, ERRORS, replyTooLong } from './errors.ts';
-import { inSlices } from './long-work.ts';
+import { inSlices, type CommandHost } from './long-work.ts';
 import { saveRequest } from './saved-request.ts';
-import { reserveForTransaction } from './transaction-needs.ts';
+import { creditPresentSizes, reserveForTransaction } from './transaction-needs.ts';
 import type { Transaction, Transactions } from './transaction.ts';
-import { andThen, STEP_BYTES, type Rest, type Work } from './work.ts';
+import { andThen, STEP_BYTES, STEP_ITEMS, type Rest, type Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
-export interface TransactionHost extends Pick<WorkHost, 'atomic' | 'clientMemory' | 'databases'> {
+export interface TransactionHost extends Pick<WorkHost, 'clientMemory' | 'databases'>, CommandHost {
   readonly transactions: Transactions;
   readonly clients: { endSlow(session: Session): void };
 }
@@ -31,6 +31,8 @@ export function runTransaction(
   atomic.slot = transaction.onlySlot;
   atomic.beginBudget(call.beganAtUs);
   atomic.begin(true);
+  if (transaction.extraBytesMax > STEP_BYTES && transaction.count <= STEP_ITEMS)
+    creditPresentSizes(call, transaction);
   const isReserved = atomic.memory.beginTransaction(call, transaction, STEP_BYTES);
   const isPinned = pinning === undefined || pinning.next().done === true;
   return isReserved && isPinned ? run.start() : run.prepare(pinning, isReserved);
@@ -68,10 +70,10 @@ class TransactionRun {
   }
 
   *prepare(pinning: Work | undefined, isReserved: boolean): Work {
-    const [call, { atomic, databases }] = [this.#call, this.#node];
+    const [call, { atomic }] = [this.#call, this.#node];
     if (pinning !== undefined) yield* inSlices(atomic, call, pinning, true);
-    const reserving = reserveForTransaction(call, this.#transaction, databases);
-    const fits = isReserved || (yield* inSlices(atomic, call, reserving, true)) !== false;
+    const reserving = reserveForTransaction(call, this.#node, this.#transaction);
+    const fits = isReserved || (yield* inSlices(atomic, call, reserving)) === true;
     atomic.budget.restartTime();
     yield* andThen(fits ? this.start() : this.refuseForMemory());
   }

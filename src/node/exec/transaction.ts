@@ -6,7 +6,7 @@ import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { ERRORS } from './errors.ts';
 import type { RequestArguments } from '../request/request.ts';
-import { extraGrowthOf, ownGrowthOf, UNKNOWN_SIZES, UNSHRUNK_SIZES } from './growth.ts';
+import { extraGrowthOf, ownGrowthOf, UNKNOWN_SIZES } from './growth.ts';
 
 /** A request within a transaction or script. */
 export interface QueuedRequest extends RequestArguments {
@@ -68,8 +68,6 @@ export class Transaction implements OpenTransaction, QueuedRequest {
   #command: Command | undefined;
   #lastWrite = -1;
   #hasKeylessScript = false;
-  /** Whether a command so far may make a value smaller, or select another database. */
-  #mayShrink = false;
   readonly #isInCluster: boolean;
 
   constructor(isInCluster: boolean) {
@@ -133,13 +131,7 @@ export class Transaction implements OpenTransaction, QueuedRequest {
     if (!command.hasOneKey && call.session.origin.routesItself)
       this.#noteFurtherSlots(call, command);
     const growthBytes = ownGrowthOf(call, command);
-    this.extraBytesMax += extraGrowthOf(
-      call,
-      command,
-      this.#mayShrink ? UNKNOWN_SIZES : UNSHRUNK_SIZES,
-    );
-    const isEdit = command.deniesOom && command.hasOneKey && !command.replacesValues;
-    this.#mayShrink ||= !command.isRead && !isEdit;
+    this.extraBytesMax += extraGrowthOf(call, command, UNKNOWN_SIZES);
     this.growthBytes += growthBytes;
     this.growthBytesMax = Math.max(this.growthBytesMax, growthBytes);
     writeEncoded(call.out, REPLIES.queued);
@@ -192,7 +184,7 @@ export class Transaction implements OpenTransaction, QueuedRequest {
   /** Resets it, but keeps its buffers. */
   clear(): void {
     this.isBroken = this.isAcrossSlots = this.writesOrPublishes = this.deniesOom = false;
-    this.hasOperations = this.hasScripts = this.#mayShrink = this.#hasKeylessScript = false;
+    this.hasOperations = this.hasScripts = this.#hasKeylessScript = false;
     this.growthBytes = this.growthBytesMax = this.extraBytesMax = 0;
     this.isStateless = true;
     this.isOnKeys = true;

@@ -250,6 +250,7 @@ function storing(operation: Operation, summary: string): NodeCommand {
     complexity: COST,
     syntax: 'destination key [key ...]',
     mayBeSlow: true,
+    storesResult: true,
     extraBytesOf: (call, sizes) => combinedSize(call, sizes, operation, 2),
     run: (call, node) => store(call, node, operation),
   };

@@ -13,8 +13,7 @@ import type { LongReply } from '../../exec/long-reply.ts';
 import type { Workspace } from '../../exec/working-memory.ts';
 import { WrongTypeError } from '../../exec/wrong-type.ts';
 import { destinationOfSort } from '../options/key-options.ts';
-import { numberAt, shareOf, type Sizes } from '../../exec/growth.ts';
-import { openToMeasure } from '../../exec/scan-size.ts';
+import { limitOf, shareOf, UNKNOWN_BYTES, type Sizes } from '../../exec/growth.ts';
 import { latin1, type Arguments } from '../../request/request.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import type { Rest, Work } from '../../exec/work.ts';
@@ -360,37 +359,10 @@ function sort(call: Call, node: NodeParts, mayStore: boolean): Rest {
   });
 }
 
-const SAMPLES = 16;
-
-/** An estimate of the size of the stored result. */
 function storedBytesOf(call: Call, sizes: Sizes): number {
   if (destinationOfSort(call) === 0) return 0;
-  const gets: number[] = [];
-  let limit = Infinity;
-  for (let at = 2; at + 1 < call.count; at++) {
-    if (call.is(at, 'get')) gets.push(++at);
-    else if (call.is(at, 'by') || call.is(at, 'store')) at++;
-    else if (call.is(at, 'limit') && at + 2 < call.count)
-      limit = call.is((at += 2), '0') ? 0 : numberAt(call, at) || Infinity;
-  }
-  const ownBytes = shareOf(call, sizes, 1, () => (gets.length === 0 ? limit : 0));
-  if (gets.length === 0 || sizes.areUnbounded === true) return ownBytes;
-  return ownBytes + gets.reduce((sum, at) => sum + bytesOfValues(call, call.copy(at), limit), 0);
-}
-
-/** The size of the values that a `GET` pattern names, judged by the median of a few. */
-function bytesOfValues(call: Call, pattern: Buffer, limit: number): number {
-  const { list, set, sortedSet } = call.engine.collections;
-  const collection = [list, set, sortedSet].find((each) => openToMeasure(call, 1, each));
-  if (collection === undefined) return 0;
-  const samples = Math.min(SAMPLES, collection.count);
-  const lengths = Array.from({ length: samples }, (_, sample) => {
-    collection.seek(Math.floor((sample * collection.count) / samples));
-    const element = copyOf(collection.octets, collection.nameStart, collection.nameLength);
-    return lookUp(call, pattern, element)?.length ?? 0;
-  });
-  const median = lengths.toSorted((one, other) => one - other)[(samples - 1) >>> 1];
-  return (median + 1) * Math.min(limit, collection.count);
+  if (call.hasOption('get') && !sizes.isNew(call, 1)) return UNKNOWN_BYTES;
+  return shareOf(call, sizes, 1, limitOf(call, 2, 'limit', 2));
 }
 
 const COST = 'O(N*log(N)) with N elements';
@@ -419,6 +391,7 @@ export const SORT_COMMANDS: readonly NodeCommand[] = [
     syntax: `key ${OPTIONS} [STORE destination]`,
     mayBeSlow: true,
     needsAllKeys: hasKeyPattern,
+    storesResult: true,
     extraBytesOf: storedBytesOf,
     run: (call, node) => sort(call, node, true),
   },

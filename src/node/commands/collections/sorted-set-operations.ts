@@ -5,7 +5,7 @@ import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import type { LongReply } from '../../exec/long-reply.ts';
 import type { Workspace } from '../../exec/working-memory.ts';
-import { COMBINE, combinedSize, numberAt } from '../../exec/growth.ts';
+import { COMBINE, combinedSize, elementBytesOf, numberAt } from '../../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import type { Rest, Work } from '../../exec/work.ts';
 import { replyInSteps } from '../../exec/reading.ts';
@@ -290,7 +290,11 @@ function storing(operation: Operation, since: string, summary: string): NodeComm
     complexity: COST,
     syntax: `destination ${SYNTAX[operation]}`,
     mayBeSlow: true,
-    extraBytesOf: (call, sizes) => combinedSize(call, sizes, operation, 3, 3 + numberAt(call, 2)),
+    storesResult: true,
+    extraBytesOf: (call, sizes) =>
+      combinedSize(call, sizes, operation, 3, 3 + numberAt(call, 2), (at) =>
+        elementBytesOf(call, sizes, at),
+      ),
     run: (call, node) => store(call, node, operation),
   };
 }

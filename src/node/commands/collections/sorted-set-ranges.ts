@@ -11,8 +11,9 @@ import type { Call } from '../../exec/call.ts';
 import { STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 import { removeInPlace } from './removals.ts';
 import { ERRORS } from '../../exec/errors.ts';
-import { openToMeasure, silently } from '../../exec/scan-size.ts';
-import { shareOf } from '../../exec/growth.ts';
+import { openToMeasure } from '../../exec/scan-size.ts';
+import { limitOf, shareOf } from '../../exec/growth.ts';
+import { parseInteger } from '../../request/numbers.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { editExisting, finish, leave, open, removeWhole } from './access.ts';
 import { NO_RANKS, ranksBetween, ranksOfMembers, ranksOfScores, type Ranks } from './ranks.ts';
@@ -161,11 +162,14 @@ function sizeOfRange(
 const sizeOfStored = (call: Call): number =>
   sizeOfRange(call, 2, { by: undefined, isReverse: undefined });
 
-function namesAll(call: Call): boolean {
-  const range = `${call.word(3)} ${call.word(4)}`;
-  return (
-    ['0 -1', '-inf +inf', '+inf -inf', '- +', '+ -'].includes(range) && !call.hasOption('limit')
+/** The most members that `ZRANGESTORE` stores, whatever its source has. */
+function storedMax(call: Call): number {
+  if (call.hasOption('byscore') || call.hasOption('bylex')) return limitOf(call, 5, 'limit', 2);
+  const [start, stop] = [3, 4].map((at) =>
+    parseInteger(call.bytes, call.starts[at], call.ends[at]),
   );
+  if (start >= 0 && stop < 0) return Infinity;
+  return Math.max(0, start < 0 && stop >= 0 ? -start : stop - start + 1) || 0;
 }
 
 function zrangestore(call: Call, node: NodeParts): Rest {
@@ -342,8 +346,8 @@ export const SORTED_SET_RANGE_COMMANDS: readonly NodeCommand[] = [
     syntax: `dst src min max [BYSCORE | BYLEX] [REV] ${LIMIT}`,
     mayBeSlow: true,
     scans: sizeOfStored,
-    extraBytesOf: (call, sizes) =>
-      shareOf(call, sizes, 2, () => (namesAll(call) ? Infinity : silently(call, sizeOfStored))),
+    storesResult: true,
+    extraBytesOf: (call, sizes) => shareOf(call, sizes, 2, storedMax(call)),
     run: zrangestore,
   },
   counting('zcount', '2.0.0', 'Returns how many members have scores in a range.', 'score'),

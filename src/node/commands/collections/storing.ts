@@ -45,7 +45,26 @@ let spareMaker: Maker | undefined;
 export function storeWhole(call: Call, node: NodeParts, plan: Plan): Rest {
   if (!mayCreate(call, node)) return;
   const space = node.workingMemory.takeOrBlock(call, plan.workingBytes ?? 0);
-  return space && store(call, node, plan, space);
+  if (space === undefined) return;
+  return call.measured ? measure(plan, space, call.measured) : store(call, node, plan, space);
+}
+
+function* measure(plan: Plan, space: Workspace, size: NonNullable<Call['measured']>): Work {
+  const maker = new Maker();
+  const add = (): void => {
+    size.bytes += bytesOf(plan, maker);
+    size.count += maker.elements;
+    maker.reset();
+  };
+  try {
+    for (const _ of plan.make(maker, space)) {
+      add();
+      yield;
+    }
+  } finally {
+    space.end();
+    add();
+  }
 }
 
 function* store(call: Call, node: NodeParts, plan: Plan, space: Workspace): Work {
@@ -76,10 +95,13 @@ function* store(call: Call, node: NodeParts, plan: Plan, space: Workspace): Work
   }
 }
 
+const bytesOf = ({ type }: Plan, { bytes, elements }: Maker): number =>
+  bytes * SPARE_FACTOR + elements * (INDEX_BYTES[type] ?? 0);
+
 /** The memory that the result adds, as far as it is known. */
-function growthOf(call: Call, { key, type }: Plan, maker: Maker): number {
-  const knownBytes = maker.bytes * SPARE_FACTOR + maker.elements * (INDEX_BYTES[type] ?? 0);
-  const ownBytes = Math.max(maker.expectedBytes, knownBytes);
+function growthOf(call: Call, plan: Plan, maker: Maker): number {
+  const { key } = plan;
+  const ownBytes = Math.max(maker.expectedBytes, bytesOf(plan, maker));
   return Math.ceil(Math.max(0, ownBytes - sizeAt(call, key))) + call.length(key) + OVERHEAD_BYTES;
 }
 

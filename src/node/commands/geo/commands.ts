@@ -136,6 +136,7 @@ function radiusCommands(name: string, center: 'position' | 'member'): NodeComman
       ...{ name, arity },
       flags: ['write', 'denyoom', 'movablekeys'],
       destinationOf: (request: Arguments) => destinationOfRadius(request, storing),
+      storesResult: true,
       extraBytesOf: (call, sizes) =>
         destinationOfRadius(call, storing) === 0 ? 0 : storedBytesOf(call, sizes, storing),
       summary: `Returns or stores the members within a distance of a ${center}; an older form of GEOSEARCH.`,
@@ -208,6 +209,7 @@ export const GEO_COMMANDS: readonly NodeCommand[] = [
       { first: 2, last: 2, step: 1, access: 'RO access' },
     ],
     since: '6.2.0',
+    storesResult: true,
     extraBytesOf: (call, sizes) => storedBytesOf(call, sizes, { center: 'option', mayStore: true }),
     summary: 'Stores the members within a circle or a box, with their positions or distances.',
     syntax: `destination source ${AREA} ${ORDER} [STOREDIST]`,

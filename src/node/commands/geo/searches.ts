@@ -3,8 +3,8 @@ import { TYPE, type SortedSet } from '../../../engine/index.ts';
 import { writeArrayHeader, type RespVersion } from '../../../base/resp/index.ts';
 import { viewOf, withView, type OutputBuffer } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
-import { shareOf, type Sizes } from '../../exec/growth.ts';
-import { openToMeasure, silently } from '../../exec/scan-size.ts';
+import { limitOf, shareOf, type Sizes } from '../../exec/growth.ts';
+import { openToMeasure } from '../../exec/scan-size.ts';
 import type { Workspace } from '../../exec/working-memory.ts';
 import type { NodeParts } from '../../node-parts.ts';
 import { open } from '../collections/access.ts';
@@ -165,15 +165,11 @@ export function runSearch(call: Call, node: NodeParts, form: QueryForm): Rest {
 }
 
 /** For `max-scan`: how many members the search may have to check. */
-export function sizeOfSearch(call: Call, form: QueryForm, isLimited = false): number {
+export function sizeOfSearch(call: Call, form: QueryForm): number {
   const { sortedSet: set } = call.engine.collections;
   const query = openToMeasure(call, sourceOf(form), set) ? readQuery(call, form, set) : undefined;
-  if (query === undefined) return 0;
-  return Math.min(sizeOf(candidatesOf(set, query)), isLimited ? query.count : Infinity);
+  return query === undefined ? 0 : sizeOf(candidatesOf(set, query));
 }
 
-/** An upper bound on the size of a stored result. */
-export function storedBytesOf(call: Call, sizes: Sizes, form: QueryForm): number {
-  const count = (): number => silently(call, () => sizeOfSearch(call, form, true));
-  return shareOf(call, sizes, sourceOf(form), count);
-}
+export const storedBytesOf = (call: Call, sizes: Sizes, form: QueryForm): number =>
+  shareOf(call, sizes, sourceOf(form), limitOf(call, sourceOf(form) + 3, 'count', 1));

@@ -7,7 +7,8 @@ import { ERRORS } from '../../exec/errors.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { atOnce, type Rest, type Work } from '../../exec/work.ts';
 import { itemsFrom, overItems } from '../../exec/items.ts';
-import { Draft } from './draft.ts';
+import { combinedSize, type Sizes } from '../../exec/growth.ts';
+import { Draft, SPARSE_BYTES_MAX } from './draft.ts';
 import {
   CACHE_AT,
   cacheCount,
@@ -224,6 +225,12 @@ function pfmerge(call: Call): Rest {
 }
 
 const DENSE_ESTIMATE_BYTES = 12 * 1024;
+
+/** A union of sparse values is no longer than they are together. */
+function mergedBytesOf(call: Call, sizes: Sizes): number {
+  const bytes = combinedSize(call, sizes, 'union', 1);
+  return (bytes <= SPARSE_BYTES_MAX ? bytes : DENSE_ESTIMATE_BYTES) - sizes.least(call, 1);
+}
 const common = { group: 'hyperloglog', since: '2.8.9', isStateless: true } as const;
 const first = { first: 1, last: 1, step: 1 };
 
@@ -273,7 +280,7 @@ export const HYPERLOGLOG_COMMANDS: readonly NodeCommand[] = [
     syntax: 'destination [source [source ...]]',
     mayBeSlow: true,
     event: 'pfadd',
-    extraBytesOf: () => DENSE_ESTIMATE_BYTES,
+    extraBytesOf: mergedBytesOf,
     run: pfmerge,
   },
 ];

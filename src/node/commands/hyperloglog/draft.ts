@@ -22,7 +22,7 @@ import { putPacked } from './kernels.ts';
 import { REGISTERS } from './registers.ts';
 
 /** Redis' `hll-sparse-max-bytes`: a value that would grow beyond it becomes dense. */
-const SPARSE_BYTES_MAX = 3000;
+export const SPARSE_BYTES_MAX = 3000;
 const SPARSE_RANK_MAX = 32;
 const SHORT_RUN_MAX = 64;
 const VALUE_RUN_MAX = 4;
