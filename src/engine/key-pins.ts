@@ -9,6 +9,8 @@ export class KeyPins {
   count = 0;
   /** The size, when they were pinned, of those that the policy could otherwise evict. */
   bytes = 0;
+  /** Where no other key was last found to evict, and that domain's size then. */
+  inVain: { readonly domain: unknown; readonly bytes: number } | undefined;
   /** Linear probing. 0 is a free cell, so the hash 0 is kept as 1. */
   #cells = new Int32Array(CELLS_INITIAL);
 
@@ -35,6 +37,7 @@ export class KeyPins {
     if (isKept) for (let at = 0; at < cells.length; at++) cells[at] = 0;
     else this.#cells = new Int32Array(CELLS_INITIAL);
     this.count = this.bytes = 0;
+    this.inVain = undefined;
   }
 
   /** The cell with this hash, or the free one where it belongs. */

@@ -7,7 +7,14 @@ import type { MemoryClaim } from './memory-claim.ts';
 
 /** The least used of this many records is chosen, as in Redis. */
 const SAMPLES = 5;
+/** A search ends after this many buckets if it has a sample, and at the latest after that many. */
+const BUCKETS_SAMPLED = 64;
 const BUCKETS_MAX = 4096;
+/**
+ * After a search in vain, the next waits until the domain has grown by this much. The searches
+ * still cover its whole index before the headroom is used up.
+ */
+const RETRY_BYTES = 16 * 1024;
 
 export class UnpinnedVictims {
   readonly #arena: Arena;
@@ -37,6 +44,8 @@ export class UnpinnedVictims {
   }
 
   #sample(domain: Domain, pins: KeyPins): number {
+    const { inVain } = pins;
+    if (inVain?.domain === domain && domain.bytes < inVain.bytes + RETRY_BYTES) return 0;
     const arena = this.#arena;
     const { policy, evictsAnyKey } = domain;
     let [best, useLeast, samples] = [0, Infinity, 0];
@@ -49,9 +58,10 @@ export class UnpinnedVictims {
     };
     for (let buckets = 0, passes = 0; buckets < BUCKETS_MAX && passes < 2; buckets++) {
       this.#cursor = domain.index.scan(this.#cursor, visit);
-      if (samples >= SAMPLES) break;
+      if (samples >= (buckets < BUCKETS_SAMPLED ? SAMPLES : 1)) break;
       if (this.#cursor === 0) passes++;
     }
+    if (best === 0) pins.inVain = { domain, bytes: domain.bytes };
     return best;
   }
 }

@@ -51,6 +51,8 @@ export interface NodeParts {
   readonly rules: NodeRules;
   /** Call `settingsChanged` after a change. */
   readonly settings: NodeSettings;
+  /** Those that the running request began with. */
+  readonly requestSettings: NodeSettings;
   readonly nodeId: NodeId;
   readonly address: Address;
   /** Undefined if there is no TLS port. */

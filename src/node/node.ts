@@ -344,6 +344,10 @@ export class CacheNode implements NodeParts {
     return this.context.nowMs;
   }
 
+  get requestSettings(): NodeSettings {
+    return this.context.settings ?? this.settings;
+  }
+
   get scriptLimits(): ScriptLimits | undefined {
     return this.atomic.call?.session.namespace?.tenant.record;
   }
@@ -461,6 +465,7 @@ export class CacheNode implements NodeParts {
     this.#rounds = (this.#rounds + rounds) % OUTPUT_ROUNDS;
     if (this.#rounds < rounds && out.bytes.length > 16 * OUTPUT_BYTES) out.release();
     this.pause.tick();
+    if (this.observers.isUsed) this.observers.update();
     const isAnyClientDue = this.#idleClients.tick();
     this.fills.leases.sweep(this.fills.nowMs);
     if (this.waiting.isUsed) this.waiting.tick();

@@ -2,7 +2,6 @@
 import { copyBytes } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
-import { combinedSize } from '../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { Workspace } from '../exec/working-memory.ts';
 import { firstMentions } from '../request/first-mentions.ts';
@@ -164,7 +163,7 @@ export const BIT_OPERATION_COMMANDS: readonly NodeCommand[] = [
     complexity: 'O(N) with N the length of the longest value',
     syntax: '<AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE> destkey key [key ...]',
     mayBeSlow: true,
-    extraBytesOf: (call, sizes) => combinedSize(call, sizes, 'max', 3),
+    extraBytesOf: (_call, sizes) => sizes.combined('max'),
     run: bitop,
   },
 ];

@@ -24,7 +24,7 @@ export function bitOffset(call: Call, node: NodeParts, index = 2, width = 0): nu
   const isCounted = width > 0 && bytes[starts[index]] === HASH && ends[index] > starts[index];
   const given = parseInteger(bytes, starts[index] + (isCounted ? 1 : 0), ends[index]);
   const offset = isCounted ? given * width : given;
-  if (offset >= 0 && Math.floor(offset / 8) < node.settings.valueBytesMax) return offset;
+  if (offset >= 0 && Math.floor(offset / 8) < node.requestSettings.valueBytesMax) return offset;
   const isOurLimit = offset >= 0 && offset < OFFSET_MAX;
   call.fail(isOurLimit ? `${text} (proto-max-bulk-len)` : text);
   return NaN;

@@ -74,6 +74,7 @@ function set(call: Call, node: NodeParts): void {
     seen.add(name);
   }
   Object.assign(node.settings, changed);
+  node.atomic.settings &&= changed;
   node.settingsChanged();
   call.ok();
 }

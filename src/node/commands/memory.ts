@@ -108,9 +108,11 @@ function diagnosis(report: MemoryReport, call: Call): string {
 
 const PURGE_TURNS_MAX = 256;
 
-/** Runs up to about a second's worth of housekeeping now. */
+/** Runs up to about a second's worth of housekeeping now, unless it is in a transaction or script. */
 function purge(call: Call, node: NodeParts): Rest {
   const { engine } = call;
+  // What it changes in other namespaces must not become a part of a transaction or script.
+  if (node.atomic.isRunning) return call.ok();
   return replyInSteps(call, node, {
     *write({ out }) {
       for (

@@ -17,7 +17,7 @@ const PATTERN_BYTES_MAX = 1024;
 
 /** Whether the name is within its size limit. Replies with an error if not. */
 function isShort(call: Call, node: NodeParts, index: number, kind: ChannelKind): boolean {
-  const bytesMax = kind === 'pattern' ? PATTERN_BYTES_MAX : node.settings.keyBytesMax;
+  const bytesMax = kind === 'pattern' ? PATTERN_BYTES_MAX : node.requestSettings.keyBytesMax;
   if (call.length(index) <= bytesMax) return true;
   const what = kind === 'pattern' ? 'pattern' : 'channel name';
   call.fail(`ERR ${what} of ${call.length(index)} bytes exceeds the limit of ${bytesMax} bytes`);

@@ -12,6 +12,7 @@
 import { MemoryClaim } from '../../engine/index.ts';
 import { DEFAULT_TENANT, type InterruptionCause } from '../../model/index.ts';
 import type { AtomicEffects } from '../replication/atomic-effects.ts';
+import type { NodeSettings } from '../settings.ts';
 import type { Call } from './call.ts';
 import { isRefusal } from './errors.ts';
 import type { Command } from './command.ts';
@@ -33,6 +34,8 @@ export class AtomicExecution {
   nowMs = 0;
   /** Whether the node may act as a primary in the current batch. */
   isOpen = false;
+  /** The node's settings when it was first suspended. */
+  settings: NodeSettings | undefined;
   /** Its changes, for `replication/stream-writer.ts`. */
   block: AtomicEffects | undefined;
   spareBlock: AtomicEffects | undefined;

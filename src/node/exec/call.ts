@@ -50,7 +50,7 @@ export interface CallHost {
   /** The reply buffer of the current batch. */
   readonly out: OutputBuffer;
   readonly outputs: { readonly lent: LentValues };
-  readonly settings: Pick<NodeSettings, 'keyBytesMax' | 'valueBytesMax'>;
+  readonly requestSettings: Pick<NodeSettings, 'keyBytesMax' | 'valueBytesMax'>;
   readonly fills: {
     changed(domain: Domain, bytes: Uint8Array, start: number, end: number): void;
   };
@@ -219,7 +219,7 @@ export class Call extends Arguments {
     deadlineMs: number,
     replyStart = this.out.length,
   ): boolean {
-    const { keyBytesMax, valueBytesMax } = this.#node.settings;
+    const { keyBytesMax, valueBytesMax } = this.#node.requestSettings;
     const start = this.starts[value];
     const end = this.ends[value];
     if (this.length(key) > keyBytesMax || end - start > valueBytesMax) {
@@ -235,13 +235,13 @@ export class Call extends Arguments {
 
   /** Like `fitsLimits`, without a reply. */
   isWithinLimits(index: number, valueLength: number): boolean {
-    const { keyBytesMax, valueBytesMax } = this.#node.settings;
+    const { keyBytesMax, valueBytesMax } = this.#node.requestSettings;
     return this.length(index) <= keyBytesMax && valueLength <= valueBytesMax;
   }
 
   /** Checks the size limits for this key and a value of this length, or replies with an error. */
   fitsLimits(index: number, valueLength: number): boolean {
-    const { keyBytesMax, valueBytesMax } = this.#node.settings;
+    const { keyBytesMax, valueBytesMax } = this.#node.requestSettings;
     if (this.length(index) > keyBytesMax) {
       const length = this.length(index);
       this.fail(
@@ -413,7 +413,7 @@ export class Call extends Arguments {
   }
 
   get valueBytesMax(): number {
-    return this.#node.settings.valueBytesMax;
+    return this.#node.requestSettings.valueBytesMax;
   }
 
   /** The name used in error replies. */

@@ -3,7 +3,6 @@ import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { parseInteger } from '../request/numbers.ts';
 import { elementCountOf } from './scan-size.ts';
-import { ITEMS_AT_ONCE } from './work.ts';
 
 /** A record's header, or an element's lengths and index entry. */
 const ARGUMENT_BYTES = 32;
@@ -22,8 +21,6 @@ export function sizeAt(call: Call, index: number): number {
 
 /** What is known of the value at the key in an argument, when the command will run. */
 export interface Sizes {
-  /** Whether `most` says nothing. */
-  readonly areUnbounded?: true;
   /** Bounds on its bytes. */
   least(call: Call, index: number): number;
   most(call: Call, index: number): number;
@@ -31,6 +28,12 @@ export interface Sizes {
   count(call: Call, index: number): number;
   /** Whether it has replaced the present value, so that no result of it can be measured. */
   isNew(call: Call, index: number): boolean;
+  /**
+   * Bounds the result of an operation on all the keys that the command only reads.
+   *
+   * @param isRetyped whether their elements go into a collection of another type
+   */
+  combined(how: keyof typeof COMBINE, isRetyped?: boolean): number;
 }
 
 /** More than any node can hold. */
@@ -41,13 +44,15 @@ const PRESENT_SIZES: Sizes = {
   most: sizeAt,
   count: elementCountOf,
   isNew: () => false,
+  // Such a command reserves its result by itself.
+  combined: () => 0,
 };
 /** For a command that is only queued. */
 export const UNKNOWN_SIZES: Sizes = {
   ...PRESENT_SIZES,
-  areUnbounded: true,
   least: () => 0,
   most: () => UNKNOWN_BYTES,
+  combined: () => UNKNOWN_BYTES,
 };
 /** For one of a running transaction, if no command before it can make a value smaller. */
 export const UNSHRUNK_SIZES: Sizes = { ...UNKNOWN_SIZES, least: sizeAt };
@@ -62,17 +67,13 @@ export function extensionTo(call: Call, sizes: Sizes, length: number): number {
   return length > call.valueBytesMax ? 0 : length - sizes.least(call, 1);
 }
 
-/** The most that the elements of the collection in an argument take in a collection of any type. */
-export const elementBytesOf = (call: Call, sizes: Sizes, index: number): number =>
-  bytesOfArguments(sizes.most(call, index), sizes.count(call, index));
-
 /**
  * The size of a result that has at most `limit` elements of the collection in an argument. Any of them
  * may be large, but a bound is not enough if the result cannot be measured.
  */
 export function shareOf(call: Call, sizes: Sizes, index: number, limit: number): number {
   const share = sizes.isNew(call, index) ? limit / Math.max(1, sizes.count(call, index)) : 1;
-  return elementBytesOf(call, sizes, index) * Math.min(1, share);
+  return bytesOfArguments(sizes.most(call, index), sizes.count(call, index)) * Math.min(1, share);
 }
 
 /** The number at this distance behind an option, such as the count of `LIMIT`; Infinity if there is none. */
@@ -91,28 +92,6 @@ export const COMBINE = {
   diff: (one: number) => one,
   max: (one: number, other: number) => Math.max(one, other),
 };
-
-/** Combines the sizes of the distinct values at the keys in arguments `[first, end)`. */
-export function combinedSize(
-  call: Call,
-  sizes: Sizes,
-  how: keyof typeof COMBINE,
-  first: number,
-  end = call.count,
-  bytesOf = (index: number): number => sizes.most(call, index),
-): number {
-  if (sizes.areUnbounded === true) return UNKNOWN_BYTES;
-  const byHash = new Map<number, number>();
-  // Of very many keys, the first stand for the others.
-  const count = Math.min(end, call.count) - first;
-  const scale = how === 'union' ? Math.max(1, count / ITEMS_AT_ONCE) : 1;
-  for (let index = first; index < first + Math.min(count, ITEMS_AT_ONCE); index++) {
-    const bytes = bytesOf(index);
-    const hash = bytes && call.engine.hash.of(call.bytes, call.starts[index], call.length(index));
-    byHash.set(hash, bytes);
-  }
-  return byHash.size === 0 ? 0 : scale * [...byHash.values()].reduce(COMBINE[how]);
-}
 
 /** What its arguments add. For a script that is without its text. */
 export function ownGrowthOf({ starts, ends, count }: Call, command: Command): number {

@@ -1,6 +1,6 @@
 /** What is known of a transaction's keys after each of its commands: see `transaction-needs.ts`. */
 import type { Call } from './call.ts';
-import { bytesOfArguments, sizeAt, type Sizes } from './growth.ts';
+import { bytesOfArguments, COMBINE, sizeAt, type Sizes } from './growth.ts';
 import { elementCountOf } from './scan-size.ts';
 
 export interface KeySize {
@@ -14,6 +14,8 @@ export interface KeySize {
   /** False once it may have been replaced or removed. */
   isOriginal: boolean;
   isEdited: boolean;
+  /** The sources that it was last added to. */
+  sourceOf: Sources | undefined;
 }
 
 /** Further keys get no credit when they are used again. */
@@ -24,12 +26,53 @@ const idOf = ({ engine, domain, bytes, starts, ends }: Call, at: number): number
   engine.hash.of(bytes, starts[at], ends[at] - starts[at]) ^ domain.id;
 
 /** Whether most of it may be the transaction's work. */
-export const isMostlyNew = ({ isOriginal, bytesMax, presentBytes }: KeySize): boolean =>
+const isMostlyNew = ({ isOriginal, bytesMax, presentBytes }: KeySize): boolean =>
   !isOriginal || bytesMax > 2 * presentBytes;
+
+type Combined = Record<keyof typeof COMBINE, number>;
+
+function combine(all: Combined | undefined, bytes: number): Combined {
+  if (all === undefined) return { union: bytes, inter: bytes, diff: bytes, max: bytes };
+  all.union = COMBINE.union(all.union, bytes);
+  all.inter = COMBINE.inter(all.inter, bytes);
+  all.max = COMBINE.max(all.max, bytes);
+  return all;
+}
+
+/** The keys that one command only reads, summed up. */
+export class Sources {
+  /** Undefined if there are none. */
+  bytes: Combined | undefined;
+  retypedBytes: Combined | undefined;
+  hasNew = false;
+  hasEdited = false;
+  /** The most that one of them has grown in the transaction, as a factor. */
+  growth = 1;
+  #count = 0;
+
+  add(size: KeySize): void {
+    if (size.sourceOf === this) return;
+    size.sourceOf = this;
+    const { bytesMax, count } = size;
+    this.bytes = combine(this.bytes, bytesMax);
+    this.retypedBytes = combine(this.retypedBytes, bytesOfArguments(bytesMax, count));
+    this.hasNew ||= isMostlyNew(size);
+    this.hasEdited ||= size.isEdited;
+    this.growth = Math.max(this.growth, bytesMax / (size.presentBytes || 1));
+    this.#count += count;
+  }
+
+  /** The elements of a result of this size, if they are like theirs. */
+  countIn(bytes: number): number {
+    return this.#count * Math.min(1, bytes / Math.max(1, this.bytes?.union ?? 0));
+  }
+}
 
 export class KeySizes implements Sizes {
   /** The size of all its keys before it, and of the new data so far. No result of them is larger. */
   sourceBytes = 0;
+  /** Those of the current command. */
+  sources = new Sources();
   readonly #known = new Map<number, KeySize>();
 
   least(call: Call, index: number): number {
@@ -49,6 +92,10 @@ export class KeySizes implements Sizes {
     return size !== undefined && isMostlyNew(size);
   }
 
+  combined(how: keyof typeof COMBINE, isRetyped = false): number {
+    return (isRetyped ? this.sources.retypedBytes : this.sources.bytes)?.[how] ?? 0;
+  }
+
   /** Pins the key in an argument, and returns its entry. */
   use(call: Call, at: number): KeySize {
     const { engine } = call;
@@ -62,7 +109,15 @@ export class KeySizes implements Sizes {
     const count = ref !== 0 && engine.arena.isCollection(ref) ? elementCountOf(call, at) : 0;
     this.sourceBytes += bytesOfArguments(bytesMax, count);
     const bytes = isOriginal ? bytesMax : 0;
-    const size = { presentBytes: bytesMax, bytes, bytesMax, count, isOriginal, isEdited: false };
+    const size = {
+      presentBytes: bytesMax,
+      bytes,
+      bytesMax,
+      count,
+      isOriginal,
+      isEdited: false,
+      sourceOf: undefined,
+    };
     if (hasRoom) this.#known.set(id, size);
     return size;
   }

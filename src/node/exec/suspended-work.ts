@@ -5,6 +5,7 @@
 import type { ShardId } from '../../model/index.ts';
 import { giveBytes, invariant, OutputBuffer } from '../../base/runtime/index.ts';
 import type { Session } from '../connection/session.ts';
+import type { RequestArguments } from '../request/request.ts';
 import type { AtomicExecution } from './atomic-execution.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
@@ -57,11 +58,14 @@ export class SuspendedWork {
     this.#out.append(out.bytes, 0, sentStart);
     out.exchange(this.#out);
     this.#pause();
+    atomic.settings = { ...node.settings };
     node.context = atomic.another();
     session.block({ reason: 'steps' });
     // Invalidations of what it has read must follow the reply.
     session.beginReply();
-    this.slices = this.#run(call, work, replyStart, clientOf(session));
+    // The connection's buffer is reused. A single command has its own copy already.
+    const request = atomic.hasParts ? call.keep() : call.view();
+    this.slices = this.#run(call, request, work, replyStart, clientOf(session));
     this.reply = this.#send(describeRequest(call), sentStart, session.blocked);
   }
 
@@ -76,7 +80,13 @@ export class SuspendedWork {
     return slot === undefined || this.#node.cluster?.routing.shardBySlot[slot] === shard;
   }
 
-  *#run(call: Call, work: Work, replyStart: number, client: Client): Work {
+  *#run(
+    call: Call,
+    request: RequestArguments,
+    work: Work,
+    replyStart: number,
+    client: Client,
+  ): Work {
     const node = this.#node;
     const { atomic, session } = this;
     for (; ; yield) {
@@ -91,7 +101,7 @@ export class SuspendedWork {
       node.out.exchange(this.#out);
       atomic.resume();
       const isDone = work.next().done === true;
-      if (isDone) node.admission.complete(call, this.command, replyStart);
+      if (isDone) node.admission.complete(call.load(request), this.command, replyStart);
       else this.#pause();
       if (isDone && this.command.isExec && node.monitors.isUsed)
         node.monitors.executed(call, this.command);

@@ -81,6 +81,9 @@ test('a transaction whose results cannot fit is refused whole', async () => {
   const transactions = [
     ...AMPLIFIERS.map(repeated),
     [words('SETRANGE made 300000 x'), ...repeated('COPY made #')],
+    ...['SUNIONSTORE # ? set', 'BITOP OR # ? string'].map((request) =>
+      repeated(request.replace('?', times(5000, String).join(' '))),
+    ),
     [words('ZUNIONSTORE made 1 zset'), ...repeated('ZUNIONSTORE # 1 made')],
     [words('RENAME zset moved'), ...repeated('ZRANGESTORE # moved 0 -1')],
     [words('RENAME list moved'), ...repeated('COPY moved #')],
@@ -206,6 +209,21 @@ test('a script that has listed all keys can still evict', async () => {
   expect(await full.ask('EVAL', `redis.call('KEYS', '*') ${WRITE_MUCH}`, '0', FILLER)).toBe(
     '$-1\r\n',
   );
+});
+
+test('a script whose keys fill the memory does not search for a victim at each write', async () => {
+  await using running = await startCacheNode({ memoryBytes: MEMORY_BYTES, policy: 'lru' });
+  await using client = await WireClient.to(running.port);
+  const { index } = running.node.defaultDomain;
+  const scan = index.scan.bind(index);
+  let buckets = 0;
+  index.scan = (...given) => {
+    buckets++;
+    return scan(...given);
+  };
+  const write = "for i = 1, 1e6 do redis.call('SET', 'new' .. i, 'v') end";
+  expect(String(await client.ask('EVAL', write, '0'))).toMatch(/^-OOM/);
+  expect(buckets).toBeLessThan(10 * running.node.defaultDomain.items);
 });
 
 test('most of the headroom is used: requests that only remove run, and others stay whole', async () => {

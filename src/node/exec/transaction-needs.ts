@@ -5,14 +5,16 @@
  * up to much, each result is measured instead: its command runs on the present data, and stores nothing.
  */
 import { headroomBytesOf, type Domain } from '../../engine/index.ts';
+import type { KeyAccess } from '../request/request-keys.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { extraGrowthOf, numberAt, ownGrowthOf, UNKNOWN_SIZES, UNSHRUNK_SIZES } from './growth.ts';
 import { heldBytesOf } from './held-items.ts';
-import { isMostlyNew, KeySizes, type KeySize } from './key-sizes.ts';
+import { KeySizes, Sources, type KeySize } from './key-sizes.ts';
 import { runCommand, type CommandHost } from './long-work.ts';
 import type { Databases } from './numbered-databases.ts';
 import { reserve } from './reservations.ts';
+import { saveRequest } from './saved-request.ts';
 import { discarded } from './scan-size.ts';
 import type { Transaction } from './transaction.ts';
 import { andThen, STEP_ITEMS, type Work } from './work.ts';
@@ -27,8 +29,9 @@ interface Needs {
   isLoose: boolean;
 }
 
-/** Lowers `extraBytesMax` by the strings that are long enough already. Leaves another request in `call`. */
+/** Lowers `extraBytesMax` by the strings that are long enough already. */
 export function creditPresentSizes(call: Call, transaction: Transaction): void {
+  const restore = saveRequest(call);
   let [bytes, sizes] = [0, UNSHRUNK_SIZES];
   for (let index = 0; index < transaction.count; index++) {
     transaction.seek(index);
@@ -39,6 +42,7 @@ export function creditPresentSizes(call: Call, transaction: Transaction): void {
     if (!command.isRead && !isEdit) sizes = UNKNOWN_SIZES;
   }
   transaction.extraBytesMax = bytes;
+  restore();
 }
 
 /** Pins the keys of all its commands, and reserves their peak. Leaves another request in `call`. */
@@ -85,7 +89,7 @@ function* needsOf(
     reload();
     if (fullName === 'select') call.domain = domainAt(1);
     const { domain } = call;
-    const sources: KeySize[] = [];
+    const sources = (sizes.sources = new Sources());
     const writes: Array<{ use: Use; size: KeySize }> = [];
     let isNew = false;
     for (const { at, use, databaseAt } of keyUsesOf(call, command)) {
@@ -93,24 +97,25 @@ function* needsOf(
       const size = sizes.use(call, at);
       call.domain = domain;
       isNew = size.isOriginal && size.bytesMax === 0;
-      if (use === 'read') sources.push(size);
+      if (use === 'read') sources.add(size);
       else writes.push({ use, size });
       if (++keysSeen % STEP_ITEMS === 0) yield* pause();
     }
     // `SORT` can store the values of other keys.
-    const isDerived = fullName !== 'sort' && sources.length > 0;
+    const isDerived = fullName !== 'sort' && sources.bytes !== undefined;
     const extraBytes = Math.min(
       extraGrowthOf(call, command, sizes),
       isDerived ? sizes.sourceBytes : Infinity,
     );
-    let result = { bytes: extraBytes, count: countIn(extraBytes, sources) };
-    const scale =
-      spec.storesResult === true && writes.length > 0 ? scaleOf(command, sources) : undefined;
-    if (scale !== undefined && measures) {
+    let result = { bytes: extraBytes, count: sources.countIn(extraBytes) };
+    // A difference grows with each removal from a later source.
+    const isUnlike = sources.hasNew || (sources.hasEdited && fullName.includes('diff'));
+    const isMeasurable = spec.storesResult === true && writes.length > 0 && !isUnlike;
+    if (isMeasurable && measures) {
       result = yield* measure(call, node, transaction);
-      result.bytes *= scale;
+      result.bytes *= sources.growth;
     }
-    needs.isLoose ||= scale !== undefined;
+    needs.isLoose ||= isMeasurable;
     const growth = ownGrowthOf(call, command) + result.bytes;
     if (!isDerived) sizes.sourceBytes += growth;
     const replaced = writes.reduce((count, { use }) => count + Number(use === 'replace'), 0);
@@ -149,21 +154,6 @@ function* needsOf(
   return needs;
 }
 
-/** The elements of a result of this size, if they are like those of its sources. */
-function countIn(bytes: number, sources: readonly KeySize[]): number {
-  const count = sources.reduce((sum, it) => sum + it.count, 0);
-  return count && count * Math.min(1, bytes / sources.reduce((sum, it) => sum + it.bytesMax, 1));
-}
-
-/** The factor for a result that is measured on the present data; undefined if that says too little. */
-function scaleOf({ fullName }: Command, sources: readonly KeySize[]): number | undefined {
-  // A difference grows with each removal from a later source.
-  const isUnlike = (size: KeySize): boolean =>
-    isMostlyNew(size) || (size.isEdited && fullName.includes('diff'));
-  if (sources.some(isUnlike)) return undefined;
-  return sources.reduce((most, it) => Math.max(most, it.bytesMax / (it.presentBytes || 1)), 1);
-}
-
 /** Computes the result of the selected command. One that fails has none. */
 function* measure(
   call: Call,
@@ -197,11 +187,16 @@ function* keyUsesOf(
   let databaseAt = 0;
   for (let at = 3; command.fullName === 'copy' && at + 1 < call.count; at++)
     if (call.is(at, 'db')) databaseAt = ++at;
-  for (let key = 0, { count } = command.keysOf(call); key < count; key++) {
-    // Another request may have overwritten them during a pause.
-    const keys = command.keysOf(call);
-    const use = useOf(command, keys.accessAt(key, call).flags);
-    yield { at: keys.at(key), use, databaseAt: key === 1 ? databaseAt : 0 };
+  // They are copied, because another request may overwrite them during a pause.
+  const keys = command.keysOf(call);
+  const [places, accesses] = [new Int32Array(keys.count), new Array<KeyAccess>(keys.count)];
+  for (let key = 0; key < keys.count; key++) {
+    places[key] = keys.at(key);
+    accesses[key] = keys.accessAt(key, call);
+  }
+  for (let key = 0; key < places.length; key++) {
+    const use = useOf(command, accesses[key].flags);
+    yield { at: places[key], use, databaseAt: key === 1 ? databaseAt : 0 };
   }
   if (command.fullName === 'move') yield { at: 1, use: 'replace', databaseAt: 2 };
 }

@@ -3,6 +3,7 @@ import type { OutputBuffer, Runtime } from '../../base/runtime/index.ts';
 import type { BlockedClients, ClientMemory, Session, Turn } from '../connection/index.ts';
 import type { Replication } from '../replication/index.ts';
 import type { Routing } from '../routing/routing.ts';
+import type { NodeSettings } from '../settings.ts';
 import type { AtomicExecution } from './atomic-execution.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
@@ -21,6 +22,7 @@ interface OwnHost {
   readonly atomic: AtomicExecution;
   readonly suspensions: Suspensions;
   readonly runtime: Runtime;
+  readonly settings: NodeSettings;
   readonly out: OutputBuffer;
   readonly turn: Turn;
   readonly blocked: BlockedClients<Session>;

@@ -10,6 +10,7 @@ import type { Tracking } from './tracking.ts';
 import type { Watches } from './watches.ts';
 
 export interface KeyObserversHost extends KeyspaceEventsHost {
+  readonly suspensions: { readonly isUsed: boolean };
   readonly watches: Pick<Watches, 'isUsed' | 'changed'>;
   readonly tracking: Pick<Tracking, 'isUsed' | 'invalidate'>;
 }
@@ -27,8 +28,9 @@ export class KeyObservers {
 
   /** Recomputes `isUsed`. Call it when an observer is added or removed. */
   update(): void {
-    const { watches, tracking } = this.#node;
-    this.#hasEvents = this.#events.isUsed;
+    const { watches, tracking, suspensions } = this.#node;
+    // Suspended work keeps the settings that it began with.
+    this.#hasEvents = this.#events.isUsed || (this.#hasEvents && suspensions.isUsed);
     this.isUsed = watches.isUsed || tracking.isUsed || this.#hasEvents;
   }
 

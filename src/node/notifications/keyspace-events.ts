@@ -33,7 +33,7 @@ const CLASSES: ReadonlyMap<string, string> = new Map(
 
 export interface KeyspaceEventsHost {
   readonly engine: Pick<Engine, 'arena'>;
-  readonly settings: Pick<NodeSettings, 'keyspaceEvents'>;
+  readonly requestSettings: Pick<NodeSettings, 'keyspaceEvents'>;
   readonly databases: Pick<Databases, 'numberOf' | 'namespaceOf'>;
   readonly pubSub: Pick<PubSub, 'notify'>;
   /** Undefined: the node is standalone. */
@@ -48,7 +48,7 @@ export class KeyspaceEvents {
   }
 
   get isUsed(): boolean {
-    return /[KE]/.test(this.#node.settings.keyspaceEvents);
+    return /[KE]/.test(this.#node.requestSettings.keyspaceEvents);
   }
 
   /** Publishes the events for a command's change of a key; `ref` is 0 if it was deleted. */
@@ -82,19 +82,19 @@ export class KeyspaceEvents {
   }
 
   #publish(domain: Domain, key: Uint8Array, kind: string, event: string): void {
-    const { databases, pubSub, settings } = this.#node;
-    const classes = settings.keyspaceEvents;
+    const { databases, pubSub, requestSettings } = this.#node;
+    const classes = requestSettings.keyspaceEvents;
     if (!classes.includes('A') && !classes.includes(kind)) return;
     const database = databases.numberOf(domain);
-    const tenant = databases.namespaceOf(domain)?.tenant.record.number ?? 0;
+    const namespace = databases.namespaceOf(domain);
     const name = Buffer.from(event);
     if (classes.includes('K')) {
       const channel = Buffer.concat([Buffer.from(`__keyspace@${database}__:`), key]);
-      pubSub.notify(tenant, channel, name, key);
+      pubSub.notify(namespace, channel, name, key);
     }
     if (classes.includes('E')) {
       const channel = Buffer.from(`__keyevent@${database}__:${event}`);
-      pubSub.notify(tenant, channel, key, key);
+      pubSub.notify(namespace, channel, key, key);
     }
   }
 }

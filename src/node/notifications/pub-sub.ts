@@ -43,7 +43,12 @@ interface Leftovers {
 export interface PubSubHost extends LongStallHost {
   readonly runtime: Pick<Runtime, 'timers'>;
   readonly settings: LongStallHost['settings'] & { readonly inputBytesMax: number };
-  readonly atomic: { readonly isRunning: boolean; readonly messages: HeldMessages; join(): void };
+  readonly atomic: {
+    readonly isRunning: boolean;
+    readonly call: Call | undefined;
+    readonly messages: HeldMessages;
+    join(): void;
+  };
   readonly suspensions: { allows(session: Session, slot: undefined): boolean };
   /** Disconnects a client that may not keep its subscriptions. */
   rightsChanged(session: Session): void;
@@ -321,9 +326,16 @@ export class PubSub {
   }
 
   /** Delivers a keyspace event about `key` to the subscribers on this node. */
-  notify(tenant: number, channel: Uint8Array, message: Uint8Array, key: Uint8Array): void {
+  notify(
+    namespace: Session['namespace'],
+    channel: Uint8Array,
+    message: Uint8Array,
+    key: Uint8Array,
+  ): void {
     const { atomic } = this.#node;
-    if (!atomic.isRunning) {
+    const tenant = tenantOf({ namespace });
+    // A request may evict from another namespace, whose later events do not wait for its end.
+    if (!atomic.isRunning || atomic.call?.session.namespace !== namespace) {
       this.deliver(tenant, 'channel', channel, message, key);
       return;
     }
@@ -344,6 +356,6 @@ export class PubSub {
   }
 }
 
-function tenantOf({ namespace }: Session): number {
+function tenantOf({ namespace }: Pick<Session, 'namespace'>): number {
   return namespace?.tenant.record.number ?? 0;
 }

@@ -165,7 +165,7 @@ function* putDump(maker: Maker, restoring: Restoring): Work {
   const { argumentBytes, starts, ends } = request;
 
   const payload = withView(argumentBytes.subarray(starts[PAYLOAD], ends[PAYLOAD]));
-  const dump = new CollectionDump(payload, node.settings.valueBytesMax);
+  const dump = new CollectionDump(payload, node.requestSettings.valueBytesMax);
   let problem = yield* dump.measure();
   if (problem === undefined && dump.form !== undefined) {
     if (dump.bytes > CHECKED_BYTES_MIN) {

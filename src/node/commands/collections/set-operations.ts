@@ -6,7 +6,6 @@ import { ERRORS } from '../../exec/errors.ts';
 import type { LongReply } from '../../exec/long-reply.ts';
 import { placesInOrder } from '../../exec/sort-in-steps.ts';
 import type { Workspace } from '../../exec/working-memory.ts';
-import { combinedSize } from '../../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import type { Rest, Work } from '../../exec/work.ts';
 import { replyInSteps } from '../../exec/reading.ts';
@@ -251,7 +250,7 @@ function storing(operation: Operation, summary: string): NodeCommand {
     syntax: 'destination key [key ...]',
     mayBeSlow: true,
     storesResult: true,
-    extraBytesOf: (call, sizes) => combinedSize(call, sizes, operation, 2),
+    extraBytesOf: (_call, sizes) => sizes.combined(operation),
     run: (call, node) => store(call, node, operation),
   };
 }

@@ -5,7 +5,7 @@ import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import type { LongReply } from '../../exec/long-reply.ts';
 import type { Workspace } from '../../exec/working-memory.ts';
-import { COMBINE, combinedSize, elementBytesOf, numberAt } from '../../exec/growth.ts';
+import { COMBINE } from '../../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import type { Rest, Work } from '../../exec/work.ts';
 import { replyInSteps } from '../../exec/reading.ts';
@@ -291,10 +291,7 @@ function storing(operation: Operation, since: string, summary: string): NodeComm
     syntax: `destination ${SYNTAX[operation]}`,
     mayBeSlow: true,
     storesResult: true,
-    extraBytesOf: (call, sizes) =>
-      combinedSize(call, sizes, operation, 3, 3 + numberAt(call, 2), (at) =>
-        elementBytesOf(call, sizes, at),
-      ),
+    extraBytesOf: (_call, sizes) => sizes.combined(operation, true),
     run: (call, node) => store(call, node, operation),
   };
 }

@@ -7,7 +7,7 @@ import { ERRORS } from '../../exec/errors.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { atOnce, type Rest, type Work } from '../../exec/work.ts';
 import { itemsFrom, overItems } from '../../exec/items.ts';
-import { combinedSize, type Sizes } from '../../exec/growth.ts';
+import type { Sizes } from '../../exec/growth.ts';
 import { Draft, SPARSE_BYTES_MAX } from './draft.ts';
 import {
   CACHE_AT,
@@ -228,7 +228,7 @@ const DENSE_ESTIMATE_BYTES = 12 * 1024;
 
 /** A union of sparse values is no longer than they are together. */
 function mergedBytesOf(call: Call, sizes: Sizes): number {
-  const bytes = combinedSize(call, sizes, 'union', 1);
+  const bytes = sizes.most(call, 1) + sizes.combined('union');
   return (bytes <= SPARSE_BYTES_MAX ? bytes : DENSE_ESTIMATE_BYTES) - sizes.least(call, 1);
 }
 const common = { group: 'hyperloglog', since: '2.8.9', isStateless: true } as const;
