@@ -104,11 +104,16 @@ export class Allocator {
     if (claim.covers(domain.account, bytes)) return true;
     this.#pinCommandKeys();
     const fits = claim.mayUseHeadroom ? this.canFinish(domain, bytes) : this.canHold(domain, bytes);
-    if (!fits) return false;
+    if (!fits && !(claim.isSettled && this.#fitsAllHeadroom(domain, bytes))) return false;
     claim.reserve(domain.account, bytes);
     // Tables may grow meanwhile, and take memory that was counted for the records.
     claim.mayUseHeadroom = true;
     return true;
+  }
+
+  #fitsAllHeadroom(domain: Domain, bytes: number): boolean {
+    if (domain.evictsAnyKey) return !this.#exceedsWithPins(domain, bytes, 1);
+    return bytes <= this.#headroomLeftBytes(domain, 1);
   }
 
   /** Whether `bytes` more fit without any eviction. */
@@ -152,12 +157,16 @@ export class Allocator {
   }
 
   /** Whether `bytes` more would not fit even if all but the pinned keys were evicted. */
-  #exceedsWithPins(domain: Domain, bytes: number): boolean {
+  #exceedsWithPins(domain: Domain, bytes: number, share = HEADROOM_TO_BEGIN): boolean {
     const { account } = domain;
     const pinnedBytes = Math.max(0, this.claim.pinnedBytes - this.claim.replacedBytes);
     return (
-      exceedsHeadroom(bytes + pinnedBytes + account.top.reservedBytes, account.bytesLimit) ||
-      exceedsHeadroom(bytes + pinnedBytes + this.reservedBytes, this.#parts.budget.ownBytesMax)
+      exceedsHeadroom(bytes + pinnedBytes + account.top.reservedBytes, account.bytesLimit, share) ||
+      exceedsHeadroom(
+        bytes + pinnedBytes + this.reservedBytes,
+        this.#parts.budget.ownBytesMax,
+        share,
+      )
     );
   }
 
@@ -361,5 +370,5 @@ export class Allocator {
   }
 }
 
-const exceedsHeadroom = (bytes: number, limitBytes: number): boolean =>
-  bytes > limitBytes && bytes > limitBytes + headroomBytesOf(limitBytes) * HEADROOM_TO_BEGIN;
+const exceedsHeadroom = (bytes: number, limitBytes: number, share: number): boolean =>
+  bytes > limitBytes && bytes > limitBytes + headroomBytesOf(limitBytes) * share;

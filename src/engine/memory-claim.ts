@@ -11,6 +11,8 @@ import { KeyPins } from './key-pins.ts';
 export class MemoryClaim {
   /** Whether writes may use the headroom: see `headroom.ts`. */
   mayUseHeadroom = false;
+  /** Whether a transaction's memory is reserved, so that a command may take all the headroom on top. */
+  isSettled = false;
   /** Size of a record that the current write frees after it has allocated the replacement. */
   replacedBytes = 0;
   /** Writes that failed although they were allowed to use the headroom. */
@@ -79,7 +81,7 @@ export class MemoryClaim {
   }
 
   end(): void {
-    this.mayUseHeadroom = this.isPinning = this.hasSpared = false;
+    this.mayUseHeadroom = this.isSettled = this.isPinning = this.hasSpared = false;
     this.command = this.account = this.#reservedIn = undefined;
     this.pins.clear();
   }

@@ -6,6 +6,7 @@
  * its next requests are neither read nor executed, unless it is stuck: see `stuck-output.ts`.
  */
 import { INCOMPLETE, OVERSIZED, REQUEST, writeError } from '../../base/resp/index.ts';
+import { CARRY_AGAIN } from '../routing/proxied.ts';
 import {
   giveBytes,
   invariant,
@@ -560,7 +561,8 @@ export class Session extends SessionState implements ConnectionHandler {
     const node = this.#node;
     this.#awaitsDrain = this.isClogged;
     while (!this.#awaitsDrain && !this.#isWaiting() && !this.#isClosing && !this.#isDetached) {
-      if (node.turn.isOver && reader.hasMore) {
+      // A proxy takes a reply to this marker that comes alone to mean that the next request has blocked.
+      if (node.turn.isOver && reader.hasMore && this.lastCommand !== CARRY_AGAIN) {
         this.#hasYielded = true;
         node.turn.deferToNext(this, this.#commandCount > this.#countBefore);
         return;

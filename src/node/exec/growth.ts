@@ -26,14 +26,14 @@ export interface Sizes {
   most(call: Call, index: number): number;
   /** About how many elements it has. */
   count(call: Call, index: number): number;
-  /** Whether it has replaced the present value, so that no result of it can be measured. */
-  isNew(call: Call, index: number): boolean;
+  /** Whether the command's result is also measured, so that a guess is wanted in place of a bound. */
+  readonly isGuessing?: boolean;
   /**
    * Bounds the result of an operation on all the keys that the command only reads.
    *
-   * @param isRetyped whether their elements go into a collection of another type
+   * @param isSorted whether it is a sorted set, which takes more for the members of a plain set
    */
-  combined(how: keyof typeof COMBINE, isRetyped?: boolean): number;
+  combined(how: keyof typeof COMBINE, isSorted?: boolean): number;
 }
 
 /** More than any node can hold. */
@@ -43,7 +43,6 @@ const PRESENT_SIZES: Sizes = {
   least: sizeAt,
   most: sizeAt,
   count: elementCountOf,
-  isNew: () => false,
   // Such a command reserves its result by itself.
   combined: () => 0,
 };
@@ -68,21 +67,27 @@ export function extensionTo(call: Call, sizes: Sizes, length: number): number {
 }
 
 /**
- * The size of a result that has at most `limit` elements of the collection in an argument. Any of them
- * may be large, but a bound is not enough if the result cannot be measured.
+ * The size of a result that has some elements of the collection in an argument. Any of them may be large.
+ *
+ * @param count the most that those are; Infinity: all; 0: unknown
  */
-export function shareOf(call: Call, sizes: Sizes, index: number, limit: number): number {
-  const share = sizes.isNew(call, index) ? limit / Math.max(1, sizes.count(call, index)) : 1;
-  return bytesOfArguments(sizes.most(call, index), sizes.count(call, index)) * Math.min(1, share);
+export function shareOf(call: Call, sizes: Sizes, index: number, count: number): number {
+  const share = sizes.isGuessing === true ? count / Math.max(1, sizes.count(call, index)) : 1;
+  return sizes.most(call, index) * Math.min(1, share);
 }
 
-/** The number at this distance behind an option, such as the count of `LIMIT`; Infinity if there is none. */
-export function limitOf(call: Call, from: number, option: string, distance: number): number {
+/** The number at this distance behind an option, such as the count of `LIMIT`; undefined if there is none. */
+export function limitOf(
+  call: Call,
+  from: number,
+  option: string,
+  distance: number,
+): number | undefined {
   for (let at = call.count - 1 - distance; at >= from; at--) {
     if (!call.is(at, option)) continue;
-    return call.is(at + distance, '0') ? 0 : numberAt(call, at + distance) || Infinity;
+    return call.is(at + distance, '0') ? 0 : numberAt(call, at + distance) || undefined;
   }
-  return Infinity;
+  return undefined;
 }
 
 /** Bounds the size of an operation's result, from those of two operands. */

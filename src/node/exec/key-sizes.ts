@@ -1,4 +1,5 @@
 /** What is known of a transaction's keys after each of its commands: see `transaction-needs.ts`. */
+import { KeyPins, TYPE } from '../../engine/index.ts';
 import type { Call } from './call.ts';
 import { bytesOfArguments, COMBINE, sizeAt, type Sizes } from './growth.ts';
 import { elementCountOf } from './scan-size.ts';
@@ -14,6 +15,7 @@ export interface KeySize {
   /** False once it may have been replaced or removed. */
   isOriginal: boolean;
   isEdited: boolean;
+  isPlainSet: boolean;
   /** The sources that it was last added to. */
   sourceOf: Sources | undefined;
 }
@@ -25,9 +27,8 @@ const SIZES_MAX = 65_536;
 const idOf = ({ engine, domain, bytes, starts, ends }: Call, at: number): number =>
   engine.hash.of(bytes, starts[at], ends[at] - starts[at]) ^ domain.id;
 
-/** Whether most of it may be the transaction's work. */
-const isMostlyNew = ({ isOriginal, bytesMax, presentBytes }: KeySize): boolean =>
-  !isOriginal || bytesMax > 2 * presentBytes;
+const sortedBytesOf = ({ isPlainSet, bytesMax, count }: KeySize): number =>
+  isPlainSet ? bytesOfArguments(bytesMax, count) : bytesMax;
 
 type Combined = Record<keyof typeof COMBINE, number>;
 
@@ -43,22 +44,25 @@ function combine(all: Combined | undefined, bytes: number): Combined {
 export class Sources {
   /** Undefined if there are none. */
   bytes: Combined | undefined;
-  retypedBytes: Combined | undefined;
-  hasNew = false;
-  hasEdited = false;
-  /** The most that one of them has grown in the transaction, as a factor. */
-  growth = 1;
+  /** The same as sorted sets. */
+  sortedBytes: Combined | undefined;
+  /** How much of `sortedBytes.union` may be the transaction's work, and how much is there before it. */
+  addedBytes = 0;
+  presentBytes = 0;
+  hasChanged = false;
   #count = 0;
 
   add(size: KeySize): void {
     if (size.sourceOf === this) return;
     size.sourceOf = this;
-    const { bytesMax, count } = size;
+    const { bytesMax, count, isOriginal, presentBytes } = size;
+    const sortedBytes = sortedBytesOf(size);
+    const keptBytes = isOriginal ? presentBytes : 0;
     this.bytes = combine(this.bytes, bytesMax);
-    this.retypedBytes = combine(this.retypedBytes, bytesOfArguments(bytesMax, count));
-    this.hasNew ||= isMostlyNew(size);
-    this.hasEdited ||= size.isEdited;
-    this.growth = Math.max(this.growth, bytesMax / (size.presentBytes || 1));
+    this.sortedBytes = combine(this.sortedBytes, sortedBytes);
+    if (bytesMax > keptBytes) this.addedBytes += sortedBytes * (1 - keptBytes / bytesMax);
+    this.presentBytes += keptBytes;
+    this.hasChanged ||= size.isEdited || !isOriginal;
     this.#count += count;
   }
 
@@ -73,6 +77,9 @@ export class KeySizes implements Sizes {
   sourceBytes = 0;
   /** Those of the current command. */
   sources = new Sources();
+  isGuessing = false;
+  /** The keys for which `#known` had no room. */
+  readonly #seen = new KeyPins();
   readonly #known = new Map<number, KeySize>();
 
   least(call: Call, index: number): number {
@@ -87,37 +94,33 @@ export class KeySizes implements Sizes {
     return this.#known.get(idOf(call, index))?.count ?? elementCountOf(call, index);
   }
 
-  isNew(call: Call, index: number): boolean {
-    const size = this.#known.get(idOf(call, index));
-    return size !== undefined && isMostlyNew(size);
-  }
-
-  combined(how: keyof typeof COMBINE, isRetyped = false): number {
-    return (isRetyped ? this.sources.retypedBytes : this.sources.bytes)?.[how] ?? 0;
+  combined(how: keyof typeof COMBINE, isSorted = false): number {
+    return (isSorted ? this.sources.sortedBytes : this.sources.bytes)?.[how] ?? 0;
   }
 
   /** Pins the key in an argument, and returns its entry. */
   use(call: Call, at: number): KeySize {
     const { engine } = call;
-    const { pins } = engine.allocator.claim;
-    const [id, pinsBefore, hasRoom] = [idOf(call, at), pins.count, this.#known.size < SIZES_MAX];
-    const ref = engine.pin(call.domain, call.bytes, call.starts[at], call.length(at));
+    const [id, seen, hasRoom] = [idOf(call, at), this.#seen.count, this.#known.size < SIZES_MAX];
     const known = this.#known.get(id);
+    // A key whose id collides must be pinned too.
+    const ref = engine.pin(call.domain, call.bytes, call.starts[at], call.length(at));
     if (known !== undefined) return known;
-    const isOriginal = hasRoom || pins.count > pinsBefore;
+    if (!hasRoom) this.#seen.add(id, 0);
+    const isOriginal = hasRoom || this.#seen.count > seen;
     const bytesMax = ref === 0 ? 0 : engine.arena.recordBytes(ref);
-    const count = ref !== 0 && engine.arena.isCollection(ref) ? elementCountOf(call, at) : 0;
-    this.sourceBytes += bytesOfArguments(bytesMax, count);
-    const bytes = isOriginal ? bytesMax : 0;
-    const size = {
+    const isCollection = ref !== 0 && engine.arena.isCollection(ref);
+    const size: KeySize = {
       presentBytes: bytesMax,
-      bytes,
+      bytes: isOriginal ? bytesMax : 0,
       bytesMax,
-      count,
+      count: isCollection ? elementCountOf(call, at) : 0,
       isOriginal,
       isEdited: false,
+      isPlainSet: isCollection && engine.collections.isOfType(ref, TYPE.set),
       sourceOf: undefined,
     };
+    this.sourceBytes += sortedBytesOf(size);
     if (hasRoom) this.#known.set(id, size);
     return size;
   }

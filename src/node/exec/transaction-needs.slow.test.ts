@@ -135,6 +135,7 @@ const SKEWED: Request[] = [
   ['SADD', 'set', ...members],
   ['SADD', 'others', members[0], ...members.map((member) => `${member}!`)],
   ['RPUSH', 'ids', ...times(100, String)],
+  ['SADD', 'large', LARGE],
   ['SET', 'value7', LARGE],
   words('PFADD sparse a b c'),
   ['PFADD', 'dense', ...times(5000, String)],
@@ -148,25 +149,53 @@ test.each([
   ['SORT list ALPHA LIMIT 0 1 STORE #', 'refused'],
   ['SORT list ALPHA LIMIT 1 1 STORE #', 'applied'],
   ['SORT ids GET value* STORE #', 'refused'],
-  ['SORT list STORE #', 'applied'],
+  ['SORT integers BY value* STORE new', 'applied'],
   ['GEOSEARCHSTORE # zset FROMLONLAT 0 0 BYRADIUS 1 km', 'refused'],
   ['GEORADIUS zset 1 1 999 km COUNT 1 STORE #', 'applied'],
   ['ZUNIONSTORE # 1 integers|ZINTERSTORE #: 1 integers|ZDIFFSTORE #:: 1 integers', 'refused'],
   ['SUNIONSTORE made integers|ZUNIONSTORE # 1 made|ZUNIONSTORE #: 1 made', 'refused'],
   ['SINTERSTORE # set others|ZINTERSTORE #: 2 set others|SDIFFSTORE #:: set set', 'applied'],
   ['ZUNIONSTORE made 1 zset|ZRANGESTORE # made 0 -2', 'refused'],
+  ['LMOVE ids done LEFT LEFT|SORT ids GET value* STORE #', 'refused'],
+  ['SORT integers STORE ids|SORT ids GET value* STORE #', 'refused'],
+  ['LREM list 1 LARGE|SORT list STORE #|SORT list STORE #:', 'refused'],
+  ['SADD set LARGE|SINTERSTORE # set large', 'refused'],
+  ['ZMPOP 1 zset MAX|ZRANGESTORE # zset -2 -1 BYSCORE', 'applied'],
+  ['RENAME zset live|ZRANGESTORE # live -2 -1 BYSCORE|RENAME live zset', 'applied'],
+  ['ZADD new 1 #|ZUNIONSTORE zset 2 zset new|DEL new', 'applied'],
   ['PFMERGE # sparse', 'applied'],
   ['PFMERGE all dense', 'applied'],
   ['PFMERGE # dense', 'refused'],
   ['BITOP NOT made string|RENAME made string', 'applied'],
 ])('100 times %s is %s whole', async (pattern, outcome) => {
   await using full = await startFull('noeviction', SKEWED);
-  const requests = times(100, (at) => pattern.replaceAll('#', `new${at}`).split('|').map(words));
+  const requests = times(100, (at) =>
+    pattern
+      .replaceAll('#', `new${at}`)
+      .replace('LARGE', at === 0 ? LARGE : 'x')
+      .split('|')
+      .map(words),
+  );
   const sizeBefore = await full.ask('DBSIZE');
   const reply = await full.exec([words('SET first 1'), ...requests.flat()]);
   if (outcome === 'applied') return expect(reply).not.toContain('OOM');
   expect(reply).toMatch(/^-EXECABORT .*OOM/);
   expect(await full.ask('DBSIZE')).toBe(sizeBefore);
+});
+
+test('a result just below the limit of refusal is stored', async () => {
+  await using full = await startFull('noeviction', [
+    ['ZADD', 'zset', ...times(30_000, (at) => ['1', `${at}`.padStart(12)]).flat()],
+  ]);
+  let [fitting, refused] = [0, 30_000];
+  while (refused - fitting > 1) {
+    const count = (fitting + refused) >>> 1;
+    const reply = await full.exec([words('SET first 1'), words(`ZRANGESTORE new zset 0 ${count}`)]);
+    if (reply.startsWith('-EXECABORT')) refused = count;
+    else expect(reply).toBe(`*2\r\n+OK\r\n:${(fitting = count) + 1}\r\n`);
+    await full.ask('DEL', 'new');
+  }
+  expect(refused).toBeLessThan(30_000);
 });
 
 test('a key that is deleted after a command on it was queued counts as new', async () => {

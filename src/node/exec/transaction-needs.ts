@@ -8,7 +8,14 @@ import { headroomBytesOf, type Domain } from '../../engine/index.ts';
 import type { KeyAccess } from '../request/request-keys.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
-import { extraGrowthOf, numberAt, ownGrowthOf, UNKNOWN_SIZES, UNSHRUNK_SIZES } from './growth.ts';
+import {
+  extraGrowthOf,
+  numberAt,
+  ownGrowthOf,
+  UNKNOWN_BYTES,
+  UNKNOWN_SIZES,
+  UNSHRUNK_SIZES,
+} from './growth.ts';
 import { heldBytesOf } from './held-items.ts';
 import { KeySizes, Sources, type KeySize } from './key-sizes.ts';
 import { runCommand, type CommandHost } from './long-work.ts';
@@ -25,7 +32,7 @@ interface Needs {
   /** The most that it has added at any point. */
   bytes: number;
   certainBytes: number;
-  /** Whether a result was bounded that could be measured. */
+  /** Whether it stores a result. */
   isLoose: boolean;
 }
 
@@ -103,20 +110,15 @@ function* needsOf(
     }
     // `SORT` can store the values of other keys.
     const isDerived = fullName !== 'sort' && sources.bytes !== undefined;
-    const extraBytes = Math.min(
+    let extraBytes = Math.min(
       extraGrowthOf(call, command, sizes),
       isDerived ? sizes.sourceBytes : Infinity,
     );
-    let result = { bytes: extraBytes, count: sources.countIn(extraBytes) };
-    // A difference grows with each removal from a later source.
-    const isUnlike = sources.hasNew || (sources.hasEdited && fullName.includes('diff'));
-    const isMeasurable = spec.storesResult === true && writes.length > 0 && !isUnlike;
-    if (isMeasurable && measures) {
-      result = yield* measure(call, node, transaction);
-      result.bytes *= sources.growth;
+    if (spec.storesResult === true && writes.length > 0) {
+      if (measures) extraBytes = yield* resultBytesOf(call, node, transaction, sizes, extraBytes);
+      needs.isLoose = true;
     }
-    needs.isLoose ||= isMeasurable;
-    const growth = ownGrowthOf(call, command) + result.bytes;
+    const growth = ownGrowthOf(call, command) + extraBytes;
     if (!isDerived) sizes.sourceBytes += growth;
     const replaced = writes.reduce((count, { use }) => count + Number(use === 'replace'), 0);
     let moved: KeySize | undefined;
@@ -128,21 +130,23 @@ function* needsOf(
         size.bytes += growth - heldBytes;
         size.bytesMax += growth - heldBytes;
         if (command.deniesOom) size.count += Math.ceil((call.count - 2) / 2);
-        size.isEdited = true;
         bytes -= heldBytes;
       } else if (use === 'replace') {
         const movedBytes = fullName === 'rename' ? (moved?.bytes ?? 0) : 0;
         // A write with a condition may keep the larger value.
         size.bytes = Math.max(before, growth / replaced, movedBytes);
         size.bytesMax = Math.max(size.bytesMax, size.bytes, moved?.bytesMax ?? 0);
-        size.count = Math.max(size.count, result.count, moved?.count ?? 0);
+        size.count = Math.max(size.count, sources.countIn(extraBytes), moved?.count ?? 0);
         bytes += size.bytes - before - movedBytes;
       } else {
         if (use === 'move') moved = { ...size };
         else [bytes, size.bytesMax, size.count] = [bytes - before, 0, 0];
         size.bytes = 0;
       }
-      size.isOriginal &&= use === 'edit';
+      // Such as `LMOVE`, unlike `RENAME`, leaves the other elements.
+      size.isOriginal &&= use === 'edit' || (use === 'move' && spec.group !== 'generic');
+      size.isEdited = true;
+      size.isPlainSet ||= spec.group === 'set' || moved?.isPlainSet === true;
       if (++keysSeen % STEP_ITEMS === 0) yield* pause();
     }
     needs.bytes = Math.max(needs.bytes, bytes);
@@ -154,26 +158,48 @@ function* needsOf(
   return needs;
 }
 
-/** Computes the result of the selected command. One that fails has none. */
-function* measure(
+/** The size of the selected command's result, from its size on the present data. */
+function* resultBytesOf(
   call: Call,
   node: NeedsHost,
   request: Transaction,
-): Work<{ bytes: number; count: number }> {
+  sizes: KeySizes,
+  bytesMax: number,
+): Work<number> {
+  const { command } = request;
+  const { addedBytes, presentBytes, hasChanged } = sizes.sources;
+  // A difference grows with each removal from a later source.
+  if (hasChanged && command.fullName.includes('diff')) return bytesMax;
+  const bytes = yield* measure(call, node, request);
+  // Earlier commands may remove the cause of a failure.
+  if (bytes === undefined) return bytesMax === UNKNOWN_BYTES ? sizes.combined('union') : bytesMax;
+  if (/union|inter|diff/.test(command.fullName)) return Math.min(bytesMax, bytes + addedBytes);
+  // A range is taken to grow like its source, unless that is mostly new.
+  if (addedBytes <= presentBytes)
+    return Math.min(bytesMax, bytes * (1 + addedBytes / (presentBytes || 1)));
+  sizes.isGuessing = true;
+  const guessedBytes = extraGrowthOf(call, command, sizes);
+  sizes.isGuessing = false;
+  return Math.min(bytesMax, Math.max(bytes, guessedBytes));
+}
+
+/** Computes the result of the selected command, and returns its size; undefined if it fails. */
+function* measure(call: Call, node: NeedsHost, request: Transaction): Work<number | undefined> {
   const { command, out, slot, domain } = call;
   const { hits, misses } = domain;
-  const measured = { bytes: 0, count: 0 };
+  const measured = { bytes: 0 };
   function* work(): Work {
     yield* andThen(request.command.run?.(call));
   }
   Object.assign(call, { command: request.command, out: discarded, slot: request.slot, measured });
   yield* runCommand(node, call, work(), 0);
+  const bytes = call.failed ? undefined : measured.bytes;
   Object.assign(call, { command, out, slot, measured: undefined, failed: false });
   Object.assign(domain, { hits, misses });
   discarded.clear();
   yield;
   call.load(request);
-  return measured;
+  return bytes;
 }
 
 /** `move`: its data may go to another key. */

@@ -10,7 +10,7 @@ import { inSlices, type CommandHost } from './long-work.ts';
 import { saveRequest } from './saved-request.ts';
 import { creditPresentSizes, reserveForTransaction } from './transaction-needs.ts';
 import type { Transaction, Transactions } from './transaction.ts';
-import { andThen, STEP_BYTES, STEP_ITEMS, type Rest, type Work } from './work.ts';
+import { andThen, STEP_BYTES, type Rest, type Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
 export interface TransactionHost extends Pick<WorkHost, 'clientMemory' | 'databases'>, CommandHost {
@@ -31,7 +31,7 @@ export function runTransaction(
   atomic.slot = transaction.onlySlot;
   atomic.beginBudget(call.beganAtUs);
   atomic.begin(true);
-  if (transaction.extraBytesMax > STEP_BYTES && transaction.count <= STEP_ITEMS)
+  if (transaction.extraBytesMax > STEP_BYTES && transaction.bytes <= STEP_BYTES)
     creditPresentSizes(call, transaction);
   const isReserved = atomic.memory.beginTransaction(call, transaction, STEP_BYTES);
   const isPinned = pinning === undefined || pinning.next().done === true;
@@ -75,6 +75,7 @@ class TransactionRun {
     const reserving = reserveForTransaction(call, this.#node, this.#transaction);
     const fits = isReserved || (yield* inSlices(atomic, call, reserving)) === true;
     atomic.budget.restartTime();
+    atomic.claim.isSettled = !isReserved;
     yield* andThen(fits ? this.start() : this.refuseForMemory());
   }
 

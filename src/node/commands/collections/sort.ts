@@ -361,8 +361,8 @@ function sort(call: Call, node: NodeParts, mayStore: boolean): Rest {
 
 function storedBytesOf(call: Call, sizes: Sizes): number {
   if (destinationOfSort(call) === 0) return 0;
-  if (call.hasOption('get') && !sizes.isNew(call, 1)) return UNKNOWN_BYTES;
-  return shareOf(call, sizes, 1, limitOf(call, 2, 'limit', 2));
+  if (call.hasOption('get') && sizes.isGuessing !== true) return UNKNOWN_BYTES;
+  return shareOf(call, sizes, 1, limitOf(call, 2, 'limit', 2) ?? Infinity);
 }
 
 const COST = 'O(N*log(N)) with N elements';

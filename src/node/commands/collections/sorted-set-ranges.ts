@@ -162,9 +162,14 @@ function sizeOfRange(
 const sizeOfStored = (call: Call): number =>
   sizeOfRange(call, 2, { by: undefined, isReverse: undefined });
 
-/** The most members that `ZRANGESTORE` stores, whatever its source has. */
+/** The most members that `ZRANGESTORE` stores, whatever its source has; see `shareOf`. */
 function storedMax(call: Call): number {
-  if (call.hasOption('byscore') || call.hasOption('bylex')) return limitOf(call, 5, 'limit', 2);
+  if (call.hasOption('byscore') || call.hasOption('bylex')) {
+    const namesAll = [3, 4].every((at) =>
+      ['-inf', '+inf', '-', '+'].some((end) => call.is(at, end)),
+    );
+    return limitOf(call, 5, 'limit', 2) ?? (namesAll ? Infinity : 0);
+  }
   const [start, stop] = [3, 4].map((at) =>
     parseInteger(call.bytes, call.starts[at], call.ends[at]),
   );

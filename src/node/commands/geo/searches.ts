@@ -172,4 +172,4 @@ export function sizeOfSearch(call: Call, form: QueryForm): number {
 }
 
 export const storedBytesOf = (call: Call, sizes: Sizes, form: QueryForm): number =>
-  shareOf(call, sizes, sourceOf(form), limitOf(call, sourceOf(form) + 3, 'count', 1));
+  shareOf(call, sizes, sourceOf(form), limitOf(call, sourceOf(form) + 3, 'count', 1) ?? 0);
