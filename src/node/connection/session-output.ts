@@ -12,6 +12,7 @@
  * - A batch leaves `node.out` empty: its output is parked, kept or sent before the next begins.
  * - While replies are kept, none of the client's requests run, and pushes are appended to them.
  */
+import { REPLIES, writeEncoded } from '../../base/resp/index.ts';
 import { invariant, OutputBuffer, type Connection } from '../../base/runtime/index.ts';
 import type { ForwardedReplies } from './forwarded-replies.ts';
 import type { Durability } from '../replication/durability.ts';
@@ -96,6 +97,8 @@ export abstract class SessionOutput {
   #heldBytes = 0;
   /** Whether the connection may still be delaying replies with lent values. */
   #hasLent = false;
+  /** See `holdMarker`. */
+  #owesMarker = false;
 
   constructor(node: OutputHost, connection: Connection) {
     this.#node = node;
@@ -176,7 +179,18 @@ export abstract class SessionOutput {
     const { out } = this.#node;
     invariant(out.length === 0, 'the previous batch left output behind');
     if (this.#parked.bytes > 0) this.#parked.moveTo(out);
+    if (this.#owesMarker) writeEncoded(out, REPLIES.ok);
+    this.#owesMarker = false;
     this.#open = out;
+  }
+
+  /**
+   * Leaves the batch's only reply, that to a proxy's marker, to the next batch. If it came alone, the
+   * proxy would take the request behind it to have blocked: see `proxy/own-links.ts`.
+   */
+  protected holdMarker(): void {
+    this.#owesMarker = this.isWriting() && this.#node.out.length === REPLIES.ok.length;
+    if (this.#owesMarker) this.#node.out.clear();
   }
 
   /** Ends a batch, and leaves `node.out` empty. */

@@ -537,6 +537,8 @@ export class Session extends SessionState implements ConnectionHandler {
       this.moved(this.#bytesUncharged);
       this.#bytesUncharged = 0;
     }
+    if (this.#lastCommand === CARRY_AGAIN && this.reader.hasMore && !this.#blocked)
+      this.holdMarker();
     this.endWriting();
     if (!this.#isClosing) return;
     this.#stopWaitingForKey();
@@ -561,8 +563,7 @@ export class Session extends SessionState implements ConnectionHandler {
     const node = this.#node;
     this.#awaitsDrain = this.isClogged;
     while (!this.#awaitsDrain && !this.#isWaiting() && !this.#isClosing && !this.#isDetached) {
-      // A proxy takes a reply to this marker that comes alone to mean that the next request has blocked.
-      if (node.turn.isOver && reader.hasMore && this.lastCommand !== CARRY_AGAIN) {
+      if (node.turn.isOver && reader.hasMore) {
         this.#hasYielded = true;
         node.turn.deferToNext(this, this.#commandCount > this.#countBefore);
         return;

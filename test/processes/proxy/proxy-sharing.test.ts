@@ -11,7 +11,7 @@ import {
   type ProxiedCluster,
 } from '../../harness/proxied-cluster.ts';
 import { until } from '../../harness/until.ts';
-import { WireClient, type Request } from '../../harness/wire-client.ts';
+import { encodeAll, WireClient, type Request } from '../../harness/wire-client.ts';
 
 /** They are spread over all three nodes. */
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'];
@@ -122,6 +122,15 @@ describe('a blocking command', () => {
     const socket = connect({ host: '127.0.0.1', port: proxied.port, allowHalfOpen: true });
     socket.end('BZMPOP 0 1 many MIN COUNT 59999\r\n');
     expect((await text(socket)).match(/\*2\r\n/g)).toHaveLength(60_000);
+  });
+
+  test('gives a half-closed client its element if the request reaches the node in parts', async () => {
+    await using client = await open();
+    const keys = range(50_000).map((at) => `{wide}${at}`);
+    await client.ask('RPUSH', '{wide}49999', 'job');
+    const socket = connect({ host: '127.0.0.1', port: proxied.port, allowHalfOpen: true });
+    socket.end(encodeAll([['BLPOP', ...keys, '0']]));
+    expect(await text(socket)).toMatch(/job\r\n$/);
   });
 
   test('counts in INFO', async () => {
