@@ -9,7 +9,7 @@ export class KeyPins {
   count = 0;
   /** The size, when they were pinned, of those that the policy could otherwise evict. */
   bytes = 0;
-  /** Where no other key was last found to evict, and that domain's size then. */
+  /** Where no other key was last found to evict, and its namespace's size then. */
   inVain: { readonly domain: unknown; readonly bytes: number } | undefined;
   /** Linear probing. 0 is a free cell, so the hash 0 is kept as 1. */
   #cells = new Int32Array(CELLS_INITIAL);

@@ -11,7 +11,7 @@ const SAMPLES = 5;
 const BUCKETS_SAMPLED = 64;
 const BUCKETS_MAX = 4096;
 /**
- * After a search in vain, the next waits until the domain has grown by this much. The searches
+ * After a search in vain, the next waits until the namespace has grown by this much. The searches
  * still cover its whole index before the headroom is used up.
  */
 const RETRY_BYTES = 16 * 1024;
@@ -45,7 +45,7 @@ export class UnpinnedVictims {
 
   #sample(domain: Domain, pins: KeyPins): number {
     const { inVain } = pins;
-    if (inVain?.domain === domain && domain.bytes < inVain.bytes + RETRY_BYTES) return 0;
+    if (inVain?.domain === domain && domain.account.ownBytes < inVain.bytes + RETRY_BYTES) return 0;
     const arena = this.#arena;
     const { policy, evictsAnyKey } = domain;
     let [best, useLeast, samples] = [0, Infinity, 0];
@@ -61,7 +61,7 @@ export class UnpinnedVictims {
       if (samples >= (buckets < BUCKETS_SAMPLED ? SAMPLES : 1)) break;
       if (this.#cursor === 0) passes++;
     }
-    if (best === 0) pins.inVain = { domain, bytes: domain.bytes };
+    pins.inVain = best === 0 ? { domain, bytes: domain.account.ownBytes } : undefined;
     return best;
   }
 }

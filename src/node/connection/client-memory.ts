@@ -7,6 +7,7 @@ import type { Session } from './session.ts';
 
 export interface ClientMemoryHost {
   readonly settings: Pick<NodeSettings, 'inputBytesMax' | 'outputBytesMax' | 'unreadBytesMax'>;
+  readonly requestSettings: ClientMemoryHost['settings'];
   readonly sessions: ReadonlyMap<number, Session>;
   readonly clients: {
     endGreedy(session: Session): void;
@@ -30,7 +31,7 @@ export class ClientMemory {
 
   /** A longer reply would get its client disconnected. */
   get replyBytesMax(): number {
-    const { outputBytesMax, unreadBytesMax } = this.#node.settings;
+    const { outputBytesMax, unreadBytesMax } = this.#node.requestSettings;
     return Math.min(outputBytesMax, unreadBytesMax);
   }
 

@@ -64,7 +64,7 @@ export class SuspendedWork {
     // Invalidations of what it has read must follow the reply.
     session.beginReply();
     // The connection's buffer is reused. A single command has its own copy already.
-    const request = atomic.hasParts ? call.keep() : call.view();
+    const request = command.isExec || command.isOfScripting ? call.keep() : call.view();
     this.slices = this.#run(call, request, work, replyStart, clientOf(session));
     this.reply = this.#send(describeRequest(call), sentStart, session.blocked);
   }
@@ -73,6 +73,11 @@ export class SuspendedWork {
   get onlySlot(): number | undefined {
     const isSure = this.#hasOneSlot && this.atomic.block?.hasRemovals !== true;
     return isSure ? this.atomic.slot : undefined;
+  }
+
+  get mayWrite(): boolean {
+    const { command, atomic } = this;
+    return this.hasWritten || ((command.isWrite || command.isExec) && !atomic.isPublishing);
   }
 
   uses(shard: ShardId): boolean {

@@ -14,7 +14,7 @@
  * - **Replication.** Its changes enter the stream as one block at the end. Other namespaces' writes
  *   to the shard go first, which is safe because they share no key. The reply then waits for
  *   replicas and the lease like any other.
- * - **A full sync** waits before it reads a namespace that has such changes. Afterwards it gets
+ * - **A full sync** waits before it reads a namespace that may get such changes. Afterwards it gets
  *   its turn: see `followers-turns.ts`.
  * - **On a replica** the stream waits before it changes the namespace: see `replication/long-frame.ts`.
  * - **A switchover, a move or a shutdown** goes ahead only once the work has ended.
@@ -158,7 +158,7 @@ export class Suspensions {
     const { work, keyspace } = lock;
     lock.isReleased = true;
     this.#locks.delete(keyspace);
-    if (work?.atomic.budget.hasWritten === true) {
+    if (work !== undefined && (work.atomic.budget.hasWritten || lock.syncSinceUs !== undefined)) {
       const limitUs = CATCH_UP_FACTOR * work.tookUs;
       this.followers.give(keyspace, work.atomic.slot, limitUs, lock.syncSinceUs);
     }
@@ -237,6 +237,7 @@ export class Suspensions {
 
   /** The contexts of the tenant's suspended transactions. */
   transactionsOf(tenant: number): AtomicExecution[] {
+    if (!this.isUsed) return [];
     const locks = [...this.#locks.values()].filter(
       (it) => (it.tenant?.record.number ?? 0) === tenant,
     );
@@ -271,11 +272,14 @@ export class Suspensions {
     else call.fail('UNKILLABLE the script has written, so only script-hard-timeout can stop it');
   }
 
-  /** Whether the domain's records in the shard may have changes that are not in its stream yet. */
+  /**
+   * Whether the domain's records in the shard may have or get changes that are not in its stream yet. Work
+   * that has not written counts too: by its fixed clock it may still renew a key that a sync would skip.
+   */
   isHalfWritten(shard: ShardId, domain: Domain): boolean {
     if (!domain.isLocked) return false;
     const lock = this.#using(shard).find(({ keyspace }) => [...keyspace.values()].includes(domain));
-    if (lock?.work?.hasWritten !== true) return false;
+    if (lock?.work?.mayWrite !== true) return false;
     lock.syncSinceUs ??= this.#node.runtime.clock.monotonicUs();
     return true;
   }

@@ -21,7 +21,7 @@ const FROZEN_STEPS_MAX = 64;
 
 export interface TimeBudgetHost {
   readonly runtime: Pick<Runtime, 'clock' | 'processor'>;
-  readonly settings: Pick<NodeSettings, 'scriptMsMax' | 'scriptHardMsMax'>;
+  readonly requestSettings: Pick<NodeSettings, 'scriptMsMax' | 'scriptHardMsMax'>;
   /** The timeouts of the tenant whose request is executing. */
   readonly scriptLimits: ScriptLimits | undefined;
   /** Counts changes of keys. */
@@ -72,11 +72,11 @@ export class TimeBudget {
 
   /** Updates `isSliceOver` after a step, and tells the meta leader if the node is busy for long. */
   countStep(): void {
-    const { runtime, cluster, settings } = this.#node;
+    const { runtime, cluster, requestSettings } = this.#node;
     const nowUs = runtime.clock.monotonicUs();
     if (nowUs === this.#sliceStartUs) this.#frozenSteps++;
     this.checkedAtUs = nowUs;
-    cluster?.atomicContinues(nowUs, settings.scriptHardMsMax);
+    cluster?.atomicContinues(nowUs, requestSettings.scriptHardMsMax);
   }
 
   /** Until `resume`, the starting points are relative to the counters. */
@@ -120,7 +120,7 @@ export class TimeBudget {
    * @param isWriting whether a write command is in progress
    */
   exceeded(isWriting = false): string | undefined {
-    const { settings } = this.#node;
+    const settings = this.#node.requestSettings;
     const ownHardMs = this.#limits?.scriptHardTimeoutMs;
     const scriptHardMsMax = ownHardMs ?? settings.scriptHardMsMax;
     const scriptMsMax =

@@ -255,6 +255,20 @@ test('a script whose keys fill the memory does not search for a victim at each w
   expect(buckets).toBeLessThan(10 * running.node.defaultDomain.items);
 });
 
+test('a script evicts a few large keys among the many that it has read', async () => {
+  await using running = await startCacheNode({
+    memoryBytes: 2 * MEMORY_BYTES,
+    policy: 'lru',
+    scriptMsMax: 60_000,
+  });
+  await using client = await WireClient.to(running.port);
+  const each = (count: number, call: string) => `for i = 1, ${count} do redis.call(${call}) end`;
+  const run = async (...lines: string[]) => String(await client.ask('EVAL', lines.join(' '), '0'));
+  await run(each(80_000, "'SET', i, 1"), each(16, "'SET', 'large' .. i, string.rep('x', 5e5)"));
+  const write = each(7000, "'SET', i, string.rep('x', 1000)");
+  expect(await run(each(80_000, "'EXISTS', i"), "redis.call('SELECT', 1)", write)).toBe('$-1\r\n');
+});
+
 test('most of the headroom is used: requests that only remove run, and others stay whole', async () => {
   await using full = await startFull('noeviction', [
     words('SET lock me'),

@@ -33,6 +33,8 @@ const CLASSES: ReadonlyMap<string, string> = new Map(
 
 export interface KeyspaceEventsHost {
   readonly engine: Pick<Engine, 'arena'>;
+  readonly atomic: { readonly isRunning: boolean; readonly call: Call | undefined };
+  readonly settings: Pick<NodeSettings, 'keyspaceEvents'>;
   readonly requestSettings: Pick<NodeSettings, 'keyspaceEvents'>;
   readonly databases: Pick<Databases, 'numberOf' | 'namespaceOf'>;
   readonly pubSub: Pick<PubSub, 'notify'>;
@@ -48,7 +50,7 @@ export class KeyspaceEvents {
   }
 
   get isUsed(): boolean {
-    return /[KE]/.test(this.#node.requestSettings.keyspaceEvents);
+    return /[KE]/.test(this.#node.settings.keyspaceEvents);
   }
 
   /** Publishes the events for a command's change of a key; `ref` is 0 if it was deleted. */
@@ -82,19 +84,22 @@ export class KeyspaceEvents {
   }
 
   #publish(domain: Domain, key: Uint8Array, kind: string, event: string): void {
-    const { databases, pubSub, requestSettings } = this.#node;
-    const classes = requestSettings.keyspaceEvents;
+    const { databases, pubSub, requestSettings, settings, atomic } = this.#node;
+    const namespace = databases.namespaceOf(domain);
+    // A request may evict from another namespace, whose later events do not wait for its end.
+    const isOfRequest = atomic.isRunning && atomic.call?.session.namespace === namespace;
+    const classes = (isOfRequest ? requestSettings : settings).keyspaceEvents;
     if (!classes.includes('A') && !classes.includes(kind)) return;
     const database = databases.numberOf(domain);
-    const namespace = databases.namespaceOf(domain);
+    const tenant = namespace?.tenant.record.number ?? 0;
     const name = Buffer.from(event);
     if (classes.includes('K')) {
       const channel = Buffer.concat([Buffer.from(`__keyspace@${database}__:`), key]);
-      pubSub.notify(namespace, channel, name, key);
+      pubSub.notify(tenant, channel, name, key, isOfRequest);
     }
     if (classes.includes('E')) {
       const channel = Buffer.from(`__keyevent@${database}__:${event}`);
-      pubSub.notify(namespace, channel, key, key);
+      pubSub.notify(tenant, channel, key, key, isOfRequest);
     }
   }
 }

@@ -45,7 +45,6 @@ export interface PubSubHost extends LongStallHost {
   readonly settings: LongStallHost['settings'] & { readonly inputBytesMax: number };
   readonly atomic: {
     readonly isRunning: boolean;
-    readonly call: Call | undefined;
     readonly messages: HeldMessages;
     join(): void;
   };
@@ -325,17 +324,16 @@ export class PubSub {
     return count;
   }
 
-  /** Delivers a keyspace event about `key` to the subscribers on this node. */
+  /** Delivers a keyspace event about `key` to the subscribers on this node: now, or when the request ends. */
   notify(
-    namespace: Session['namespace'],
+    tenant: number,
     channel: Uint8Array,
     message: Uint8Array,
     key: Uint8Array,
+    isHeld: boolean,
   ): void {
     const { atomic } = this.#node;
-    const tenant = tenantOf({ namespace });
-    // A request may evict from another namespace, whose later events do not wait for its end.
-    if (!atomic.isRunning || atomic.call?.session.namespace !== namespace) {
+    if (!isHeld) {
       this.deliver(tenant, 'channel', channel, message, key);
       return;
     }
@@ -356,6 +354,6 @@ export class PubSub {
   }
 }
 
-function tenantOf({ namespace }: Pick<Session, 'namespace'>): number {
+function tenantOf({ namespace }: Session): number {
   return namespace?.tenant.record.number ?? 0;
 }

@@ -47,9 +47,10 @@ export class ScriptEnded extends Error {}
 
 export interface ScriptsHost {
   readonly runtime: Pick<Runtime, 'clock' | 'log' | 'processor' | 'timers'>;
-  readonly settings: Pick<NodeSettings, 'scriptBytesMax' | 'scriptMsMax' | 'inputBytesMax'>;
+  readonly requestSettings: Pick<NodeSettings, 'scriptBytesMax' | 'scriptMsMax' | 'inputBytesMax'>;
   readonly table: Pick<CommandTable, 'byName' | 'find'>;
   readonly scripts: { isRunning: boolean };
+  readonly suspensions: { transactionsOf(tenant: number): readonly object[] };
   readonly atomic: AtomicExecution;
 
   readonly databases: Pick<Databases, 'of'>;
@@ -111,13 +112,13 @@ export class NodeHost implements ScriptHost {
   }
 
   get memoryBytesMax(): number {
-    const { settings, atomic } = this.#node;
+    const { requestSettings, atomic } = this.#node;
     const factor = this.#isTimed && atomic.budget.hasWritten ? MEMORY_AFTER_WRITE : 1;
-    return Math.min(MACHINE_BYTES_MAX, settings.scriptBytesMax * factor);
+    return Math.min(MACHINE_BYTES_MAX, requestSettings.scriptBytesMax * factor);
   }
 
   get requestBytesMax(): number {
-    const { scriptBytesMax, inputBytesMax } = this.#node.settings;
+    const { scriptBytesMax, inputBytesMax } = this.#node.requestSettings;
     return Math.max(inputBytesMax, MEMORY_AFTER_WRITE * scriptBytesMax);
   }
 
@@ -201,7 +202,11 @@ export class NodeHost implements ScriptHost {
     if (hasReturned === undefined) return 'suspended';
     if (hasReturned) {
       call.failed = false;
-      this.#isReplying = !reply.write(call, this.respVersion, this.#node.settings.scriptBytesMax);
+      this.#isReplying = !reply.write(
+        call,
+        this.respVersion,
+        this.#node.requestSettings.scriptBytesMax,
+      );
       return this.#isReplying ? 'suspended' : 'returned';
     }
     this.#node.atomic.isCutShort ||= this.#wasRefused;
@@ -250,7 +255,7 @@ export class NodeHost implements ScriptHost {
       if (budget.isSliceOver) this.#suspendSoon();
       return;
     }
-    const shown = limit ?? `${this.#node.settings.scriptMsMax} ms (script-timeout)`;
+    const shown = limit ?? `${this.#node.requestSettings.scriptMsMax} ms (script-timeout)`;
     throw new ScriptEnded(budget.timeoutError('script', shown));
   }
 

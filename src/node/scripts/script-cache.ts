@@ -64,6 +64,11 @@ export class ScriptCache {
     return this.#calledBytes + this.#loadedBytes + this.count * SCRIPT_BYTES;
   }
 
+  /** Its scripts, by SHA1. */
+  copy(): ReadonlyMap<string, Script> {
+    return new Map(this.#scripts);
+  }
+
   /** Finds a script by its SHA1, ignoring case. */
   find(bytes: Uint8Array, start: number, end: number): Script | undefined {
     if (end - start !== SHA_LENGTH) return undefined;

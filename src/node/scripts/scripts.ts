@@ -31,10 +31,11 @@ import { redisLibrary, systemLibrary } from './redis-library.ts';
 import {
   LOADED_BYTES_MAX,
   readSource,
-  ScriptCache,
   type Script,
+  type ScriptCache,
   type Source,
 } from './script-cache.ts';
+import { ScriptCaches } from './script-caches.ts';
 import { headingOfFlags } from './shebang.ts';
 import { SpareMemory } from './spare-memory.ts';
 import { andThen, atOnce, isLongRequest, type Rest, type Work } from '../exec/work.ts';
@@ -58,8 +59,6 @@ interface Machine {
   isBusy: boolean;
 }
 
-/** The limit for all tenants' caches. Above it the largest is dropped, and its clients resend. */
-const CACHES_BYTES_MAX = 128 * 1024 * 1024;
 const MACHINES_MAX = 16;
 /** A larger machine is discarded after use, since its memory never shrinks. */
 const MACHINE_BYTES_KEPT = 32 * 1024 * 1024;
@@ -73,8 +72,7 @@ export class Scripts {
   /** Whether a script is executing. */
   isRunning = false;
   readonly #node: ScriptsHost;
-  /** By tenant number, which unlike the name is never reused. */
-  readonly #caches = new Map<number, ScriptCache>();
+  readonly #caches: ScriptCaches;
   /** By key, least recently used first. */
   readonly #machines = new Map<number, Machine>();
   #machineInUse: Machine | undefined;
@@ -82,16 +80,23 @@ export class Scripts {
 
   constructor(node: ScriptsHost) {
     this.#node = node;
+    this.#caches = new ScriptCaches(node, {
+      forgot: (tenant, script) => this.#forgetFunction(tenant, script),
+      flushed: (tenant) => {
+        this.#machineInUse = undefined;
+        this.#machines.delete(tenant);
+      },
+    });
   }
 
   /** How many scripts the client's tenant has. */
   countOf(session: Session): number {
-    return this.#caches.get(tenantOf(session))?.count ?? 0;
+    return this.#caches.countOf(tenantOf(session));
   }
 
   /** Finds a cached script by its SHA1. */
   find(session: Session, bytes: Uint8Array, start: number, end: number): Script | undefined {
-    return this.#caches.get(tenantOf(session))?.find(bytes, start, end);
+    return this.#caches.find(tenantOf(session), bytes, start, end);
   }
 
   /** Finds or caches the script in an argument, and runs it. */
@@ -138,32 +143,11 @@ export class Scripts {
   }
 
   #cached(session: Session, source: Source): Script {
-    const cache = this.#cacheOf(session);
-    const bytesBefore = cache.bytes;
-    const script = cache.of(source);
-    if (cache.bytes > bytesBefore) this.#limitCaches();
-    return script;
+    return this.#caches.add(tenantOf(session), source);
   }
 
   #cacheOf(session: Session): ScriptCache {
-    const tenant = tenantOf(session);
-    let cache = this.#caches.get(tenant);
-    if (cache === undefined) {
-      cache = new ScriptCache((script) => this.#forgetFunction(tenant, script));
-      this.#caches.set(tenant, cache);
-    }
-    return cache;
-  }
-
-  #limitCaches(): void {
-    let [bytes, largest, largestBytes] = [0, 0, 0];
-    for (const [tenant, cache] of this.#caches) {
-      bytes += cache.bytes;
-      if (cache.bytes > largestBytes) [largest, largestBytes] = [tenant, cache.bytes];
-    }
-    if (bytes <= CACHES_BYTES_MAX) return;
-    this.#node.runtime.log.write('warn', 'script caches exceed 128 MiB: the largest is dropped');
-    this.#flush(largest);
+    return this.#caches.of(tenantOf(session));
   }
 
   #forgetFunction(tenant: number, script: Script): void {
@@ -199,18 +183,12 @@ export class Scripts {
 
   /** `SCRIPT FLUSH`: forgets the scripts of the client's tenant. */
   flushFor(session: Session): void {
-    this.#flush(tenantOf(session));
-  }
-
-  #flush(tenant: number): void {
-    this.#machineInUse = undefined;
-    this.#caches.delete(tenant);
-    this.#machines.delete(tenant);
+    this.#caches.flush(tenantOf(session));
   }
 
   /** Releases everything at shutdown. */
   flush(): void {
-    for (const tenant of [...this.#caches.keys()]) this.#flush(tenant);
+    this.#caches.clear();
     this.#machines.clear();
     this.#machineInUse = undefined;
     this.#spare.forget();

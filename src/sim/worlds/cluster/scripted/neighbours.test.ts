@@ -1,5 +1,6 @@
 /** Suspended work takes over nothing of other tenants, and nothing that they do changes it. */
 import assert from 'node:assert/strict';
+import { hash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import {
   evalOf,
@@ -95,4 +96,44 @@ test("MONITOR shows a suspended request's own name, whatever others send meanwhi
   world.ask(other, ['ECHO', 'x'.repeat(1000)]);
   world.untilEnd();
   expect(monitor.replies.at(-1)).toMatch(/ "EXEC"$/);
+});
+
+test.each([
+  ['a key', ['PEXPIRE', FIRST, '400'], "'PERSIST', KEYS[1]"],
+  [
+    'a field',
+    ['HPEXPIRE', FIRST, '400', 'FIELDS', '1', 'f'],
+    "'HPERSIST', KEYS[1], 'FIELDS', 1, 'f'",
+  ],
+])('a full sync copies %s that suspended work renews after its expiry', (_, expire, renew) => {
+  const world = new World((options) =>
+    withMemory({ ...options, settings: { ...options.settings, scriptMsMax: 10_000 } }),
+  );
+  const { cluster } = world;
+  const client = world.connect('slow');
+  world.ask(client, ['HSET', FIRST, 'f', 'value', 'kept', '1']);
+  const replica = cluster.process(cluster.nodeOf(FIRST, 'replica'));
+  world.ask(client, expire);
+  world.begin([evalOf(`${spin(5000)} return redis.call(${renew})`)], client);
+  cluster.run(500);
+  replica.kill();
+  replica.start();
+  world.untilEnd();
+  expect(client.replies).toEqual(['1']);
+  world.untilReplicated();
+  const reader = world.connect('slow', cluster.nodeOf(FIRST, 'replica'));
+  expect(world.ask(reader, ['READONLY'], ['HGET', FIRST, 'f'])).toBe('value');
+});
+
+test('a suspended transaction keeps a script that another client evicts', () => {
+  const world = new World();
+  const other = world.connect('slow');
+  world.ask(other, evalOf('return 0'), SPIN, ...times(498, (at) => evalOf(`return ${at + 1}`)));
+  const call = ['EVALSHA', hash('sha1', 'return 0'), '1', FIRST];
+  const client = world.begin([['MULTI'], SPIN, call, ['EXEC']]);
+  world.ask(other, ['SCRIPT', 'LOAD', 'return -1']);
+  expect(world.node().suspensions.isUsed).toBe(true);
+  world.untilEnd();
+  expect(client.replies.at(-1)).toBe('other,0');
+  expect(world.ask(other, call)).toMatch(/^NOSCRIPT/);
 });
