@@ -189,8 +189,10 @@ export abstract class SessionOutput {
    * proxy would take the request behind it to have blocked: see `proxy/own-links.ts`.
    */
   protected holdMarker(): void {
-    this.#owesMarker = this.isWriting() && this.#node.out.length === REPLIES.ok.length;
-    if (this.#owesMarker) this.#node.out.clear();
+    const { out } = this.#node;
+    if (this.origin.kind !== 'proxy' || !this.isWriting() || this.#forwarded !== undefined) return;
+    this.#owesMarker = Buffer.compare(out.view(), REPLIES.ok) === 0;
+    if (this.#owesMarker) out.clear();
   }
 
   /** Ends a batch, and leaves `node.out` empty. */

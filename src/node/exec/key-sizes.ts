@@ -46,7 +46,7 @@ export class Sources {
   bytes: Combined | undefined;
   /** The same as sorted sets. */
   sortedBytes: Combined | undefined;
-  /** How much of `sortedBytes.union` may be the transaction's work, and how much is there before it. */
+  /** How much of `sortedBytes.union` may be the transaction's work, and their size before it. */
   addedBytes = 0;
   presentBytes = 0;
   hasChanged = false;
@@ -61,7 +61,7 @@ export class Sources {
     this.bytes = combine(this.bytes, bytesMax);
     this.sortedBytes = combine(this.sortedBytes, sortedBytes);
     if (bytesMax > keptBytes) this.addedBytes += sortedBytes * (1 - keptBytes / bytesMax);
-    this.presentBytes += keptBytes;
+    this.presentBytes += presentBytes;
     this.hasChanged ||= size.isEdited || !isOriginal;
     this.#count += count;
   }

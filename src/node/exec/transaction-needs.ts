@@ -5,17 +5,9 @@
  * up to much, each result is measured instead: its command runs on the present data, and stores nothing.
  */
 import { headroomBytesOf, type Domain } from '../../engine/index.ts';
-import type { KeyAccess } from '../request/request-keys.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
-import {
-  extraGrowthOf,
-  numberAt,
-  ownGrowthOf,
-  UNKNOWN_BYTES,
-  UNKNOWN_SIZES,
-  UNSHRUNK_SIZES,
-} from './growth.ts';
+import { extraGrowthOf, numberAt, ownGrowthOf, UNKNOWN_SIZES, UNSHRUNK_SIZES } from './growth.ts';
 import { heldBytesOf } from './held-items.ts';
 import { KeySizes, Sources, type KeySize } from './key-sizes.ts';
 import { runCommand, type CommandHost } from './long-work.ts';
@@ -105,11 +97,12 @@ function* needsOf(
       call.domain = domain;
       isNew = size.isOriginal && size.bytesMax === 0;
       if (use === 'read') sources.add(size);
+      else if (use === 'remove') bytes -= removed(size);
       else writes.push({ use, size });
       if (++keysSeen % STEP_ITEMS === 0) yield* pause();
     }
-    // `SORT` can store the values of other keys.
-    const isDerived = fullName !== 'sort' && sources.bytes !== undefined;
+    // `SORT` can store the values of other keys, and `PFMERGE` a longer encoding.
+    const isDerived = fullName !== 'sort' && fullName !== 'pfmerge' && sources.bytes !== undefined;
     let extraBytes = Math.min(
       extraGrowthOf(call, command, sizes),
       isDerived ? sizes.sourceBytes : Infinity,
@@ -139,14 +132,17 @@ function* needsOf(
         size.count = Math.max(size.count, sources.countIn(extraBytes), moved?.count ?? 0);
         bytes += size.bytes - before - movedBytes;
       } else {
-        if (use === 'move') moved = { ...size };
-        else [bytes, size.bytesMax, size.count] = [bytes - before, 0, 0];
+        size.bytesMax += growth;
+        moved = { ...size };
         size.bytes = 0;
       }
       // Such as `LMOVE`, unlike `RENAME`, leaves the other elements.
       size.isOriginal &&= use === 'edit' || (use === 'move' && spec.group !== 'generic');
       size.isEdited = true;
-      size.isPlainSet ||= spec.group === 'set' || moved?.isPlainSet === true;
+      size.isPlainSet ||=
+        spec.group === 'set' ||
+        moved?.isPlainSet === true ||
+        (fullName === 'copy' && sizes.combined('union', true) > sizes.combined('union'));
       if (++keysSeen % STEP_ITEMS === 0) yield* pause();
     }
     needs.bytes = Math.max(needs.bytes, bytes);
@@ -156,6 +152,14 @@ function* needsOf(
   }
   call.domain = call.session.domain;
   return needs;
+}
+
+/** Notes the key's removal, and returns the memory that this gives back. */
+function removed(size: KeySize): number {
+  const { bytes } = size;
+  size.bytes = size.bytesMax = size.count = 0;
+  size.isOriginal = false;
+  return bytes;
 }
 
 /** The size of the selected command's result, from its size on the present data. */
@@ -171,16 +175,16 @@ function* resultBytesOf(
   // A difference grows with each removal from a later source.
   if (hasChanged && command.fullName.includes('diff')) return bytesMax;
   const bytes = yield* measure(call, node, request);
-  // Earlier commands may remove the cause of a failure.
-  if (bytes === undefined) return bytesMax === UNKNOWN_BYTES ? sizes.combined('union') : bytesMax;
-  if (/union|inter|diff/.test(command.fullName)) return Math.min(bytesMax, bytes + addedBytes);
-  // A range is taken to grow like its source, unless that is mostly new.
-  if (addedBytes <= presentBytes)
-    return Math.min(bytesMax, bytes * (1 + addedBytes / (presentBytes || 1)));
+  if (/union|inter|diff/.test(command.fullName))
+    return Math.min(bytesMax, (bytes ?? Infinity) + addedBytes);
+  // A range is taken to grow like its source. If that is mostly new, its stated length says more.
+  const grownBytes = ((bytes ?? 0) * sizes.combined('union')) / (presentBytes || 1);
+  if (bytes !== undefined && addedBytes <= presentBytes / 2)
+    return Math.min(bytesMax, Math.max(bytes, grownBytes));
   sizes.isGuessing = true;
   const guessedBytes = extraGrowthOf(call, command, sizes);
   sizes.isGuessing = false;
-  return Math.min(bytesMax, Math.max(bytes, guessedBytes));
+  return Math.min(bytesMax, Math.max(bytes ?? 0, guessedBytes || grownBytes));
 }
 
 /** Computes the result of the selected command, and returns its size; undefined if it fails. */
@@ -213,16 +217,12 @@ function* keyUsesOf(
   let databaseAt = 0;
   for (let at = 3; command.fullName === 'copy' && at + 1 < call.count; at++)
     if (call.is(at, 'db')) databaseAt = ++at;
-  // They are copied, because another request may overwrite them during a pause.
   const keys = command.keysOf(call);
-  const [places, accesses] = [new Int32Array(keys.count), new Array<KeyAccess>(keys.count)];
-  for (let key = 0; key < keys.count; key++) {
-    places[key] = keys.at(key);
-    accesses[key] = keys.accessAt(key, call);
-  }
-  for (let key = 0; key < places.length; key++) {
-    const use = useOf(command, accesses[key].flags);
-    yield { at: places[key], use, databaseAt: key === 1 ? databaseAt : 0 };
+  const restore = keys.save();
+  // Another request may overwrite them during a pause.
+  for (let key = 0; key < keys.count; key++, restore()) {
+    const use = useOf(command, keys.accessAt(key, call).flags);
+    yield { at: keys.at(key), use, databaseAt: key === 1 ? databaseAt : 0 };
   }
   if (command.fullName === 'move') yield { at: 1, use: 'replace', databaseAt: 2 };
 }

@@ -112,6 +112,22 @@ export class RequestKeys {
     return this;
   }
 
+  /** Returns the function that makes these the current keys again. */
+  save(): () => void {
+    const [count, first, firstCount, second] = [
+      this.count,
+      this.#first,
+      this.#firstCount,
+      this.#second,
+    ];
+    return () => {
+      this.count = count;
+      this.#first = first;
+      this.#firstCount = firstCount;
+      this.#second = second;
+    };
+  }
+
   /** The argument that is this key. */
   at(key: number): number {
     const inSecond = key - this.#firstCount;

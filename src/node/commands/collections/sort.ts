@@ -165,6 +165,8 @@ interface Sorting {
   readonly order: 'storage' | 'number' | 'text';
   /** The pattern that gives the weights; undefined if the elements are their own. */
   readonly by: Buffer | undefined;
+  /** Whether only the result's size is wanted. Earlier commands may still repair an invalid weight. */
+  readonly isMeasured: boolean;
   /** The range of the result. */
   readonly from: number;
   readonly end: number;
@@ -181,6 +183,7 @@ function sortingOf(call: Call, node: NodeParts, options: Options): Sorting {
     keys: { engine, domain },
     options,
     collection,
+    isMeasured: call.measured !== undefined,
     from,
     end: end > from ? end : from,
   };
@@ -215,7 +218,11 @@ const byPrefix: MemberOrder = (members, one, other) => {
 };
 
 /** Adds the current element. Returns the bytes that were read, or NaN if its weight is invalid. */
-function weigh({ keys, by, order }: Sorting, collection: Collection, first: FirstMembers): number {
+function weigh(
+  { keys, by, order, isMeasured }: Sorting,
+  collection: Collection,
+  first: FirstMembers,
+): number {
   const { octets, nameStart, nameLength } = collection;
   let weight: Buffer | undefined;
   if (by !== undefined) weight = lookUp(keys, by, copyOf(octets, nameStart, nameLength)) ?? EMPTY;
@@ -225,8 +232,8 @@ function weigh({ keys, by, order }: Sorting, collection: Collection, first: Firs
     const number = weight
       ? numberIn(weight, 0, weight.length)
       : numberIn(octets, nameStart, nameLength);
-    if (Number.isNaN(number)) return NaN;
-    first.members.add(collection, number);
+    if (Number.isNaN(number) && !isMeasured) return NaN;
+    first.members.add(collection, Number.isNaN(number) ? 0 : number);
   }
   first.added();
   return nameLength + (weight?.length ?? 0);

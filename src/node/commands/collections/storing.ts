@@ -46,19 +46,13 @@ export function storeWhole(call: Call, node: NodeParts, plan: Plan): Rest {
   if (!mayCreate(call, node)) return;
   const space = node.workingMemory.takeOrBlock(call, plan.workingBytes ?? 0);
   if (space === undefined) return;
-  return call.measured ? measure(call, plan, space, call.measured) : store(call, node, plan, space);
+  return call.measured ? measure(plan, space, call.measured) : store(call, node, plan, space);
 }
 
-function* measure(
-  call: Call,
-  plan: Plan,
-  space: Workspace,
-  size: NonNullable<Call['measured']>,
-): Work {
+function* measure(plan: Plan, space: Workspace, size: NonNullable<Call['measured']>): Work {
   const maker = new Maker();
   const add = (): void => {
     size.bytes += bytesOf(plan, maker);
-    if (maker.failure !== undefined) call.fail(maker.failure);
     maker.reset();
   };
   try {

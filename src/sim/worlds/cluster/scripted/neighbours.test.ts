@@ -137,3 +137,11 @@ test('a suspended transaction keeps a script that another client evicts', () => 
   expect(client.replies.at(-1)).toBe('other,0');
   expect(world.ask(other, call)).toMatch(/^NOSCRIPT/);
 });
+
+test.each(['node', 'proxy'])("a %s answers a proxy's marker from a client at once", (kind) => {
+  const world = new World();
+  const client = world.connect('slow', kind === 'node' ? world.primary : 'x1');
+  client.take();
+  client.sendRaw('CARRY.AGAIN 0\r\nPI');
+  expect(client.take()).toBe('+OK\r\n');
+});
