@@ -95,7 +95,8 @@ export class KeySizes implements Sizes {
   }
 
   combined(how: keyof typeof COMBINE, isSorted = false): number {
-    return (isSorted ? this.sources.sortedBytes : this.sources.bytes)?.[how] ?? 0;
+    const all = isSorted ? this.sources.sortedBytes : this.sources.bytes;
+    return Math.min(this.sourceBytes, all?.[how] ?? 0);
   }
 
   /** Pins the key in an argument, and returns its entry. */

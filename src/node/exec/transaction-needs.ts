@@ -101,18 +101,14 @@ function* needsOf(
       else writes.push({ use, size });
       if (++keysSeen % STEP_ITEMS === 0) yield* pause();
     }
-    // `SORT` can store the values of other keys, and `PFMERGE` a longer encoding.
-    const isDerived = fullName !== 'sort' && fullName !== 'pfmerge' && sources.bytes !== undefined;
-    let extraBytes = Math.min(
-      extraGrowthOf(call, command, sizes),
-      isDerived ? sizes.sourceBytes : Infinity,
-    );
+    let extraBytes = extraGrowthOf(call, command, sizes);
     if (spec.storesResult === true && writes.length > 0) {
       if (measures) extraBytes = yield* resultBytesOf(call, node, transaction, sizes, extraBytes);
       needs.isLoose = true;
     }
     const growth = ownGrowthOf(call, command) + extraBytes;
-    if (!isDerived) sizes.sourceBytes += growth;
+    // `SORT` can store the values of other keys.
+    if (fullName === 'sort' || sources.bytes === undefined) sizes.sourceBytes += growth;
     const replaced = writes.reduce((count, { use }) => count + Number(use === 'replace'), 0);
     let moved: KeySize | undefined;
     if (replaced === 0) bytes += growth;
