@@ -53,6 +53,7 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - With more than 32,768 awaited keys, \`total_blocking_keys\` and \`total_blocking_keys_on_nokey\` in \`INFO\` can count a key more than once.
 - Before \`AUTH\`, a request can have 10 arguments of 16 KiB each, as in Redis.
 - Elements with equal weights in \`SORT BY … ALPHA\`, or equal distances in a geospatial search, can be in a different order than in Redis.
+- \`INFO\` does not wait for a long request, so its counts can include a part of it.
 - A page of \`SCAN\`, \`HSCAN\`, \`SSCAN\` or \`ZSCAN\` ends after about 4 MiB, whatever its \`COUNT\`.
 - A client can track at most 1,024 prefixes.
 - A pattern of \`KEYS\`, \`SCAN\` and similar commands is limited to 2 MiB. Each \`[\` counts as 17 bytes, and so does every byte where case is ignored.
@@ -71,7 +72,7 @@ Lua scripts return the same results and errors as in Redis, with the differences
 - Requests for keys of its own namespace on that node wait until it ends. \`PING\` and \`INFO\` do not. Subscriptions wait only once it has published. \`CONFIG SET\` and \`CLIENT PAUSE\` wait too.
 - No key of the namespace expires or is evicted by another client while it runs, and it evicts no key that it has used. Its messages and keyspace events are sent when it ends, up to 16 MiB.
 - \`SCRIPT KILL\` and \`FUNCTION KILL\`, sent to the node, stop the tenant's scripts that have not written.
-- While a replica is behind, a long write delays the namespace's next script, transaction or long write by at most eight times its own duration, and at most 1 s. One that has changed more than 128 KiB can take the whole second. A replica is behind if it lags by 500 ms or half of \`replication-backlog\`; while it is being rebuilt or a switchover or move waits, by 50 ms or 128 KiB. A full sync then gets as much time as it has waited, at most another second.
+- While a replica is behind, a long write delays the namespace's next script, transaction or long write by at most eight times its own duration, and at most 1 s. One that has changed more than 128 KiB can take the whole second. A replica is behind if it lags by 500 ms or half of \`replication-backlog\`; while it is being rebuilt or a switchover or move waits, by 50 ms or 128 KiB. A full sync waits for any long request that may write, and then gets as much time as it has waited, at most another second. Scripts that only read avoid that with \`EVAL_RO\` or the flag \`no-writes\`.
 - After each 4 MiB that a namespace changes within a second, all its writes wait in the same way, for up to 2 s, if a copy of any of the node's shards is being rebuilt or moved, and lags by a sixteenth of \`replication-backlog\`. So a loop of \`COPY\` cannot outrun a repair. It still can if the replica needs more than a second for one request, or if \`replication-backlog\` has no room for 8 MiB, or for the large changes that several namespaces make at once.
 - On a replica, the namespace's next write from the primary waits until it ends, and so does all later replication from that node.
 - A node suspends two scripts or transactions of a tenant at a time, and 16 in all. Further ones wait.

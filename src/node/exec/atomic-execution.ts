@@ -46,6 +46,8 @@ export class AtomicExecution {
   isRunning = false;
   /** Whether it is a transaction or script, whose commands cannot block. */
   hasParts = false;
+  /** False for a transaction or script that is known to only read. */
+  mayWrite = true;
   /** Whether its changes are replicated, and only messages are left to send. */
   isPublishing = false;
   /** The kind of Lua code that it is in, also while it is suspended. */
@@ -136,8 +138,9 @@ export class AtomicExecution {
   }
 
   /** Makes everything that runs until `end` atomic. The executor ends what a handler has begun. */
-  begin(hasParts: boolean): void {
+  begin(hasParts: boolean, mayWrite = true): void {
     this.isRunning = true;
+    this.mayWrite = mayWrite;
     this.hasParts = hasParts;
     this.isCutShort = false;
     this.claim.headroomFailures = 0;

@@ -77,7 +77,8 @@ export class SuspendedWork {
 
   get mayWrite(): boolean {
     const { command, atomic } = this;
-    return this.hasWritten || ((command.isWrite || command.isExec) && !atomic.isPublishing);
+    const isWrite = (command.isWrite || command.isExec) && atomic.mayWrite;
+    return this.hasWritten || (isWrite && !atomic.isPublishing);
   }
 
   uses(shard: ShardId): boolean {

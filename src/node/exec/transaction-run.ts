@@ -30,7 +30,7 @@ export function runTransaction(
   if (!atomic.memory.admitsTransaction(call, transaction)) return run.refuseForMemory();
   atomic.slot = transaction.onlySlot;
   atomic.beginBudget(call.beganAtUs);
-  atomic.begin(true);
+  atomic.begin(true, transaction.writesOrPublishes);
   if (transaction.extraBytesMax > STEP_BYTES && transaction.bytes <= STEP_BYTES)
     creditPresentSizes(call, transaction);
   const isReserved = atomic.memory.beginTransaction(call, transaction, STEP_BYTES);

@@ -74,7 +74,7 @@ export function beginScript(
 ): void {
   atomic.slot = slot;
   if (mayWrite) atomic.memory.repay(call);
-  atomic.begin(true);
+  atomic.begin(true, mayWrite);
   atomic.memory.beginScript(call);
 }
 
