@@ -153,6 +153,7 @@ export class Executor {
       const failure = failureOf(error, call.command, this.#node.runtime.log);
       out.length = replyStart;
       call.fail(failure);
+      if (call.command?.isExec === true) session.endTransaction();
       // The client would otherwise stay blocked forever.
       if (!isPart && session.blocked !== undefined && !(error instanceof WrongTypeError))
         session.destroy();

@@ -27,6 +27,7 @@ import type { RequestArguments } from '../request/request.ts';
 import type { Session } from '../connection/session.ts';
 import { transactionOf, type Transaction } from '../exec/transaction.ts';
 import { Forwarder, type Forwarded } from './forwarder.ts';
+import { ForwardingOrder, type Forward } from './forwarding-order.ts';
 import { Handovers } from './handovers.ts';
 import { isIoredis } from './ioredis.ts';
 import { isStackExchange } from './stack-exchange.ts';
@@ -87,6 +88,7 @@ export class Forwarders {
     string,
     { readonly node: MapNode; readonly forwarder: Forwarder }
   >();
+  readonly #orders = new WeakMap<Session, ForwardingOrder>();
   #isSendingAway = false;
 
   constructor(
@@ -292,27 +294,29 @@ export class Forwarders {
     requests: number,
     write: (out: OutputBuffer) => void,
   ): void {
-    const forwarder = this.#forwarderTo(
-      successor,
-      this.#host.tenants.numberOf(session.domain),
-      version,
-      session.user?.access === undefined ? undefined : session.user.record.name,
-    );
+    const namespace = this.#host.tenants.numberOf(session.domain);
+    const user = session.user?.access === undefined ? undefined : session.user.record.name;
+    const order = this.#orders.get(session) ?? new ForwardingOrder();
+    this.#orders.set(session, order);
+    const context = `${namespace} ${version} ${user ?? ''}`;
+    const send: Forward['send'] = (bytes, done) =>
+      this.#forwarderTo(successor, namespace, version, user).forward(requests, bytes, done);
     const { dataPath } = this.#host;
     dataPath.awaits('forwarding', successor.id, session.namespace?.tenant);
     const note = (outcome: Forwarded): void => {
       if (outcome instanceof Uint8Array) dataPath.answered('forwarding', successor.id);
     };
     if (session.replyMode !== 'on') {
-      forwarder.forward(requests, write, note);
+      order.add({ context, send, write, done: note });
       return;
     }
-    session.awaitReply((done) => {
-      forwarder.forward(requests, write, (outcome) => {
+    session.awaitReply((reply) => {
+      const done = (outcome: Forwarded): void => {
         note(outcome);
-        if (outcome === 'unsent') done(errorOf(redirection));
-        else done(outcome === 'unknown' ? undefined : outcome);
-      });
+        if (outcome === 'unsent') reply(errorOf(redirection));
+        else reply(outcome === 'unknown' ? undefined : outcome);
+      };
+      order.add({ context, send, write, done });
     });
   }
 

@@ -3,6 +3,8 @@ import { haveSameBytes } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import { slotForClients, slotOfChannel } from '../slots.ts';
+import { transactionOf } from '../exec/transaction.ts';
+import { Arguments } from '../request/request.ts';
 import { refuse } from '../exec/refuse.ts';
 
 const FEW_KEYS = 64;
@@ -59,9 +61,27 @@ function taggedLength(key: Uint8Array): number {
  * address. That differs from the real slot if the namespace keeps all keys in one slot.
  */
 export function redirectionFor(call: Call, command: Command, text: string): string {
-  const { first } = command.keysOf(call);
-  if (call.domain.slot < 0 || first === 0) return text;
-  const slot = slotForClients(call.bytes, call.starts[first], call.ends[first]);
+  return call.domain.slot < 0 ? text : (naming(call, command, text) ?? text);
+}
+
+/** The same for the client's transaction, by its first key. */
+export function redirectionOfTransaction({ domain, session }: Call, text: string): string {
+  const transaction = transactionOf(session);
+  if (domain.slot < 0 || transaction === undefined) return text;
+  const request = new Arguments();
+  for (let index = 0; index < transaction.count; index++) {
+    transaction.seek(index);
+    const named = naming(request.load(transaction), transaction.command, text);
+    if (named !== undefined) return named;
+  }
+  return text;
+}
+
+/** Undefined if the request has no key. */
+function naming(request: Arguments, command: Command, text: string): string | undefined {
+  const { first } = command.keysOf(request);
+  if (first === 0) return undefined;
+  const slot = slotForClients(request.bytes, request.starts[first], request.ends[first]);
   return text.replace(/^MOVED \d+/, `MOVED ${slot}`);
 }
 

@@ -12,7 +12,15 @@ import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import type { DataPath } from '../observability/reports/data-path.ts';
 import type { ShardWaiters } from './shard-waiters.ts';
-import { redirect, redirectionFor, sharesShard, sharesSlot, slotAt, slotsOf } from './key-slots.ts';
+import {
+  redirect,
+  redirectionFor,
+  redirectionOfTransaction,
+  sharesShard,
+  sharesSlot,
+  slotAt,
+  slotsOf,
+} from './key-slots.ts';
 import { sendBack } from '../routing/proxied.ts';
 import {
   CLUSTER_ERRORS,
@@ -205,7 +213,9 @@ export class Router {
         this.#holdBack(call, command, verdict.shard);
         return false;
       case 'refuse': {
-        const redirection = redirectionFor(call, command, verdict.text);
+        const redirection = isWhole
+          ? redirectionOfTransaction(call, verdict.text)
+          : redirectionFor(call, command, verdict.text);
         if (this.#forwarders.takeOver(call, command, { slot, redirection, isWhole })) return false;
         const coming = this.#forwarders.comingShard(call, slot);
         const isKept = coming !== undefined && this.#waiters.add(call, command, coming, !isOpen);

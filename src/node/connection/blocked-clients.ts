@@ -51,6 +51,16 @@ export type BlockReason =
   | 'sleep'
   | 'shutdown';
 
+/** Waits of the node's own making, after which a half-closed client's other requests still run. */
+export const BRIEF_REASONS = new Set<BlockReason>([
+  'steps',
+  'namespace',
+  'cpu',
+  'memory',
+  'shard',
+  'quota',
+]);
+
 export interface Block {
   readonly reason: BlockReason;
   /** Executed again when the client is resumed. Absent: the caller of `block` writes the reply. */

@@ -20,6 +20,7 @@ import {
 import type { RequestArguments } from '../request/request.ts';
 import { tooSmallSettingOf } from '../settings.ts';
 import {
+  BRIEF_REASONS,
   bytesOfWait,
   type Block,
   type Blocked,
@@ -267,12 +268,7 @@ export class Session extends SessionState implements ConnectionHandler {
     else this.proxy.whenEnded?.();
     if (this.closed) return;
     const reason = this.#blocked?.reason;
-    const willContinue =
-      this.#hasYielded ||
-      reason === 'steps' ||
-      reason === 'namespace' ||
-      reason === 'cpu' ||
-      reason === 'memory';
+    const willContinue = this.#hasYielded || (reason !== undefined && BRIEF_REASONS.has(reason));
     this.#hasEnded = willContinue || this.hasKept() || (this.#awaitsDrain && reason === undefined);
     if (this.#hasEnded) return;
     // A half-closed client still gets its pending replies, and nothing more.

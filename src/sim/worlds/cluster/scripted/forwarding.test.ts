@@ -1,8 +1,45 @@
 /** Clients whose requests a former primary forwards. */
 import assert from 'node:assert/strict';
 import { expect, test } from 'vitest';
+import { slotOfText } from '../parts.ts';
 import { CLOSED } from '../../../../../test/harness/simulated/client.ts';
 import { ScriptedCluster } from '../../../../../test/harness/simulated/cluster.ts';
+import { FIRST, World } from '../../../../../test/harness/simulated/suspended-work.ts';
+
+/** A client of a one-shard tenant, at the node that has just handed its shard over. */
+function handedOver() {
+  const world = new World(undefined, undefined, { slot: slotOfText(FIRST) });
+  const { cluster, primary } = world;
+  const client = world.connect('slow');
+  cluster.run(2000);
+  assert(cluster.call('shard.failover', { shard: cluster.shardOf(FIRST).id })?.ok);
+  cluster.until(() => cluster.nodeOf(FIRST) !== primary);
+  cluster.run(100);
+  return { world, client };
+}
+
+test.each(['ON', 'OFF'])(
+  'forwarded requests keep their order across HELLO, with replies %s',
+  (mode) => {
+    const { world, client } = handedOver();
+    const pushes = Array.from({ length: 8 }, (_, at) => [
+      ['HELLO', `${2 + (at % 2)}`],
+      ['RPUSH', 'list', `${at}`],
+    ]);
+    client.send(['CLIENT', 'REPLY', mode], ...pushes.flat());
+    world.cluster.run(200);
+    const reader = world.connect('slow', world.cluster.nodeOf(FIRST));
+    expect(world.ask(reader, ['LRANGE', 'list', '0', '-1'])).toBe('0,1,2,3,4,5,6,7');
+  },
+);
+
+test("a redirected transaction names its key's slot, and ends", () => {
+  const { world, client } = handedOver();
+  world.cluster.run(60_000);
+  world.ask(client, ['MULTI'], ['ECHO', 'x'.repeat(1000)], ['EVAL', 'return 1', '1', 'key']);
+  expect(world.ask(client, ['EXEC'])).toMatch(new RegExp(`^MOVED ${slotOfText('key')} `));
+  expect(world.ask(client, ['PING'])).toBe('PONG');
+});
 
 test('a forwarded request does not wait for a node that has been replaced', () => {
   const cluster = new ScriptedCluster();
