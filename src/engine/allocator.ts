@@ -164,7 +164,7 @@ export class Allocator {
       exceedsHeadroom(bytes + pinnedBytes + account.top.reservedBytes, account.bytesLimit, share) ||
       exceedsHeadroom(
         bytes + pinnedBytes + this.reservedBytes,
-        this.#parts.budget.ownBytesMax,
+        this.#parts.budget.ownBytesMaxSoon,
         share,
       )
     );

@@ -78,6 +78,18 @@ describe('replica records', () => {
     };
   }
 
+  test('make room for a script as soon as the node leads their shard', () => {
+    const halves = new TwoHalves('lru', 16 * 1024 * 1024);
+    const { claim } = halves.engine.allocator;
+    for (let i = 1; halves.set(`key:${i}`, 1000);) i += 2;
+    halves.ownsOdd = true;
+    claim.begin(halves.domain.account);
+    claim.mayUseHeadroom = true;
+    const keys = Array.from({ length: 5000 }, (_, at) => `new:${2 * at}`);
+    for (const key of keys) halves.set(key, 1000);
+    expect(keys.filter((key) => halves.ref(key) === 0)).toEqual([]);
+  });
+
   test('are evicted like any other once adopted', () => {
     const halves = new TwoHalves('lru');
     for (let i = 1; i < 200; i += 2) halves.set(`key:${i}`, 1000);

@@ -129,6 +129,13 @@ export class MemoryBudget {
     return Math.min(liveBytesMax * this.ownShare, liveBytesMax - this.#copyBytes());
   }
 
+  /** The same once the copy flags have caught up. */
+  get ownBytesMaxSoon(): number {
+    const { liveBytesMax } = this;
+    const copyBytes = this.#records?.copyBytes ?? this.#arena.bytesOfCopies;
+    return Math.min(liveBytesMax * this.ownShare, liveBytesMax - copyBytes);
+  }
+
   /**
    * Bytes that this node cannot evict. After a primary change, the copy flags take seconds to catch
    * up: a shard handed over counts at once, and one taken over counts until it is unmarked.

@@ -50,10 +50,13 @@ export class UnpinnedVictims {
     const { policy, evictsAnyKey } = domain;
     let [best, useLeast, samples] = [0, Infinity, 0];
     const visit = (ref: number): void => {
-      if (arena.isCopy(ref) || !(evictsAnyKey || arena.hasDeadline(ref))) return;
+      if (!evictsAnyKey && !arena.hasDeadline(ref)) return;
       if (this.#isPinned(ref, pins) || !this.#mayEvict(domain, ref)) return;
       samples++;
-      const use = policy.frequency(ref) ?? -policy.idleSeconds(ref);
+      // Just after a promotion, the node's own records are still marked as copies.
+      const use = arena.isCopy(ref)
+        ? -Infinity
+        : (policy.frequency(ref) ?? -policy.idleSeconds(ref));
       if (use < useLeast) [best, useLeast] = [ref, use];
     };
     for (let buckets = 0, passes = 0; buckets < BUCKETS_MAX && passes < 2; buckets++) {

@@ -180,7 +180,7 @@ export class Cluster implements MetaLinkHandler {
       forwarders: this.#forwarders,
       waiters: this.#gates.waiters,
       staleMs: (shard, role) =>
-        this.replication.held(shard)?.isHalfApplied === true
+        this.isLoading || this.replication.held(shard)?.isHalfApplied === true
           ? Infinity
           : this.#coverage.staleMs(shard, role, this.nowUs),
     });
@@ -323,8 +323,13 @@ export class Cluster implements MetaLinkHandler {
     return Math.max(0, ((this.link?.lease.untilUs ?? 0) - this.clockUs()) / 1000);
   }
 
+  /** Whether saved data is being loaded, of which clients must not see a part. */
+  get isLoading(): boolean {
+    return this.#node.warmRestart?.isBlocking === true;
+  }
+
   #isOpenAt(nowUs: number): boolean {
-    const isReady = this.hasTenants && this.#node.warmRestart?.isBlocking !== true;
+    const isReady = this.hasTenants && !this.isLoading;
     return isReady && this.link?.lease.isHeld(nowUs) === true;
   }
 

@@ -36,6 +36,7 @@ export interface RouterHost {
   readonly nowUs: number;
   /** Whether the node may act as a primary in the current batch. */
   readonly isOpen: boolean;
+  readonly isLoading: boolean;
   readonly routing: Routing;
   readonly dataPath: Pick<DataPath, 'refused'>;
   readonly options: { readonly replicaLagMsMax: number };
@@ -158,7 +159,8 @@ export class Router {
       return refuse(call, command, OTHER_PRIMARIES);
     }
     const isStaleRead = session.route.readonlyMode || session.isToReplica;
-    if (this.#host.isOpen || (isStaleRead && !command.isWrite)) return true;
+    if (this.#host.isOpen || (isStaleRead && !command.isWrite && !this.#host.isLoading))
+      return true;
     this.#holdBack(call, command, undefined);
     return false;
   }

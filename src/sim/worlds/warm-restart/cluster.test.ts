@@ -140,6 +140,24 @@ function startFromOldFile(run: Run): void {
   run.startAll();
 }
 
+test('a client that accepts stale reads also waits for the load', () => {
+  const run = new Run({});
+  const { cluster } = run;
+  const key = Array.from({ length: 99 }, (_, at) => `k${at}`).find(
+    (it) => cluster.nodeOf(it) === 'n1',
+  );
+  assert(key !== undefined);
+  run.ask('n1', ['SET', key, 'saved']);
+  run.stopCluster();
+  for (const name of ['n2', 'n3', 'n1']) run.start(name);
+  run.machine('n1').diskUs = 5_000_000;
+  cluster.until(() => cluster.nodes.get('n1')?.cluster?.isLoading === true);
+  cluster.run(500);
+  const [, value, count] = run.ask('n1', ['READONLY'], ['GET', key], ['DBSIZE']);
+  expect(value).toMatch(/^(saved|CLUSTERDOWN)/);
+  expect(count).not.toBe('0');
+});
+
 function writeDuringLoad(run: Run): void {
   run.stopCluster();
   for (const name of ['n2', 'n3', 'n1']) run.start(name);
