@@ -48,7 +48,7 @@ export function scanSize<Call extends Measured>(
 }
 
 /** The command's own parser measures the request, and may reply with an error while it does. */
-export function silently<Call extends Measured>(
+function silently<Call extends Measured>(
   call: Call,
   measure: (call: Call) => number,
 ): number {
