@@ -306,14 +306,17 @@ export class Forwarders {
     const note = (outcome: Forwarded): void => {
       if (outcome instanceof Uint8Array) dataPath.answered('forwarding', successor.id);
     };
-    if (session.replyMode !== 'on') {
+    const isMuted = session.replyMode !== 'on';
+    // One that has to wait is awaited even so, which limits how many do.
+    if (isMuted && order.maySend(context)) {
       order.add({ context, send, write, done: note });
       return;
     }
     session.awaitReply((reply) => {
       const done = (outcome: Forwarded): void => {
         note(outcome);
-        if (outcome === 'unsent') reply(errorOf(redirection));
+        if (isMuted) reply(new Uint8Array(0));
+        else if (outcome === 'unsent') reply(errorOf(redirection));
         else reply(outcome === 'unknown' ? undefined : outcome);
       };
       order.add({ context, send, write, done });

@@ -48,10 +48,7 @@ export function scanSize<Call extends Measured>(
 }
 
 /** The command's own parser measures the request, and may reply with an error while it does. */
-function silently<Call extends Measured>(
-  call: Call,
-  measure: (call: Call) => number,
-): number {
+function silently<Call extends Measured>(call: Call, measure: (call: Call) => number): number {
   const { out } = call;
   call.out = discarded;
   try {

@@ -33,6 +33,20 @@ test.each(['ON', 'OFF'])(
   },
 );
 
+test('a client without replies is not read far ahead of its forwarded requests', () => {
+  const { world, client } = handedOver();
+  const pairs = Array.from({ length: 2000 }, (_, at) => [
+    ['HELLO', `${2 + (at % 2)}`],
+    ['INCR', 'n'],
+  ]);
+  const { stats } = world.node();
+  const before = stats.commands;
+  client.send(['CLIENT', 'REPLY', 'OFF'], ...pairs.flat());
+  world.cluster.run(20);
+  expect(stats.commands - before).toBeLessThan(1100);
+  expect(client.replies).toEqual([]);
+});
+
 test("a redirected transaction names its key's slot, and ends", () => {
   const { world, client } = handedOver();
   world.cluster.run(60_000);
