@@ -226,7 +226,7 @@ function pfmerge(call: Call): Rest {
 
 const DENSE_ESTIMATE_BYTES = 12 * 1024;
 
-/** A union of sparse values is no longer than they are together. */
+/** A union of sparse values takes at most as many bytes as they do together. */
 function mergedBytesOf(call: Call, sizes: Sizes): number {
   const bytes = sizes.most(call, 1) + sizes.combined('union');
   return (bytes <= SPARSE_BYTES_MAX ? bytes : DENSE_ESTIMATE_BYTES) - sizes.least(call, 1);

@@ -33,6 +33,26 @@ test.each(['ON', 'OFF'])(
   },
 );
 
+test('forwarded requests keep their order across SELECT', () => {
+  const { world, client } = handedOver();
+  // The connection for database 0 is open, and that for database 1 is not.
+  world.ask(client, ['GET', 'a'], ['GET', 'a']);
+  const requests = [
+    ['SELECT', '1'],
+    ['SET', 'a', '1'],
+    ['SELECT', '0'],
+    ['SET', 'a', '0'],
+  ];
+  const monitor = world.cluster.connect(world.cluster.nodeOf(FIRST));
+  world.ask(monitor, ['MONITOR']);
+  world.ask(client, ...requests);
+  world.cluster.run(50);
+  expect(monitor.replies.flatMap((line) => /"SET" "a" "(.)"/.exec(line)?.[1] ?? [])).toEqual([
+    '1',
+    '0',
+  ]);
+});
+
 test('a client without replies is not read far ahead of its forwarded requests', () => {
   const { world, client } = handedOver();
   const pairs = Array.from({ length: 2000 }, (_, at) => [
