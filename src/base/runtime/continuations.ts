@@ -1,9 +1,8 @@
 /**
- * The rest of suspended work, such as a transaction or script, as a stack of callbacks.
+ * The rest of a suspended recursion, such as that of `cjson.encode`, as a stack of callbacks.
  *
  * A function that wants to suspend calls `add` with what it has left to do, and returns. Each of its
- * callers then finds `isSuspended` set, and does the same. For `SORT` in a script in `EXEC`, that is
- * the sort, the script and the transaction.
+ * callers then finds `isSuspended` set, and does the same.
  */
 export class Continuations {
   isSuspended = false;

@@ -101,7 +101,7 @@ export class Call extends Arguments {
   /** Set while one command changes its key in several steps, so that each event is sent once. */
   eventsSent: Set<string> | undefined;
   /** Set while a command only computes its result, to add the size here: see `transaction-needs.ts`. */
-  measured: { bytes: number } | undefined;
+  measured: { bytes: number; elementBytesMax: number } | undefined;
   #lastError: string | undefined;
   #lastErrorReply: Uint8Array = NO_REPLY;
 

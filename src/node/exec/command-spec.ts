@@ -103,6 +103,8 @@ export interface CommandFields<Node> extends KeySpec {
   readonly extraBytesOf?: (call: Call, sizes: Sizes) => number;
   /** Whether it stores a collection made from other keys, and supports `Call.measured`. */
   readonly storesResult?: boolean;
+  /** Set if that is a range of one key: the most elements that it has, whatever the data, or Infinity. */
+  readonly rangeLengthOf?: (call: Call) => number;
   /** Whether it counts towards quotas. Default: whether it reads, writes or publishes. */
   readonly isOperation?: boolean;
   /**

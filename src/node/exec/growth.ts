@@ -2,7 +2,6 @@
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { parseInteger } from '../request/numbers.ts';
-import { elementCountOf } from './scan-size.ts';
 
 /** A record's header, or an element's lengths and index entry. */
 const ARGUMENT_BYTES = 32;
@@ -24,10 +23,6 @@ export interface Sizes {
   /** Bounds on its bytes. */
   least(call: Call, index: number): number;
   most(call: Call, index: number): number;
-  /** About how many elements it has. */
-  count(call: Call, index: number): number;
-  /** Whether the command's result is also measured, so that a guess is wanted in place of a bound. */
-  readonly isGuessing?: boolean;
   /**
    * Bounds the result of an operation on all the keys that the command only reads.
    *
@@ -42,7 +37,6 @@ export const UNKNOWN_BYTES = 2 ** 40;
 const PRESENT_SIZES: Sizes = {
   least: sizeAt,
   most: sizeAt,
-  count: elementCountOf,
   // Such a command reserves its result by itself.
   combined: () => 0,
 };
@@ -66,28 +60,13 @@ export function extensionTo(call: Call, sizes: Sizes, length: number): number {
   return length > call.valueBytesMax ? 0 : length - sizes.least(call, 1);
 }
 
-/**
- * The size of a result that has some elements of the collection in an argument. Any of them may be large.
- *
- * @param count the most that those are; Infinity: all; 0: unknown
- */
-export function shareOf(call: Call, sizes: Sizes, index: number, count: number): number {
-  const share = sizes.isGuessing === true ? count / Math.max(1, sizes.count(call, index)) : 1;
-  return sizes.most(call, index) * Math.min(1, share);
-}
-
-/** The number at this distance behind an option, such as the count of `LIMIT`; undefined if there is none. */
-export function limitOf(
-  call: Call,
-  from: number,
-  option: string,
-  distance: number,
-): number | undefined {
+/** The number at this distance behind an option, such as the count of `LIMIT`; Infinity if there is none. */
+export function limitOf(call: Call, from: number, option: string, distance: number): number {
   for (let at = call.count - 1 - distance; at >= from; at--) {
     if (!call.is(at, option)) continue;
-    return call.is(at + distance, '0') ? 0 : numberAt(call, at + distance) || undefined;
+    return call.is(at + distance, '0') ? 0 : numberAt(call, at + distance) || Infinity;
   }
-  return undefined;
+  return Infinity;
 }
 
 /** Bounds the size of an operation's result, from those of two operands. */

@@ -1,12 +1,35 @@
 /** What is known of a transaction's keys after each of its commands: see `transaction-needs.ts`. */
-import { KeyPins, TYPE } from '../../engine/index.ts';
+import { KeyPins, TYPE, type Domain } from '../../engine/index.ts';
 import type { Call } from './call.ts';
 import { bytesOfArguments, COMBINE, sizeAt, type Sizes } from './growth.ts';
 import { elementCountOf } from './scan-size.ts';
 
+/** A key as it is before the transaction. Its name is in the transaction's buffer. */
+interface Origin {
+  readonly domain: Domain;
+  readonly start: number;
+  readonly end: number;
+  readonly bytes: number;
+}
+
+/** Bounds on some elements: all of them, and the largest. */
+export interface Elements {
+  readonly bytes: number;
+  readonly elementBytesMax: number;
+}
+
+export const NO_ELEMENTS: Elements = { bytes: 0, elementBytesMax: 0 };
+
+export const joined = (one: Elements, other: Elements): Elements => ({
+  bytes: one.bytes + other.bytes,
+  elementBytesMax: Math.max(one.elementBytesMax, other.elementBytesMax),
+});
+
 export interface KeySize {
-  /** Its size before the transaction. */
-  readonly presentBytes: number;
+  /** The key that its other elements come from: itself, unless it was renamed or copied. */
+  origin: Origin;
+  /** The elements that are not in `origin`, or not in the same place. */
+  changed: Elements;
   /** The memory that its removal is certain to give back to the estimate. */
   bytes: number;
   /** The most that a copy of it can take, and about how many elements that has. */
@@ -46,22 +69,27 @@ export class Sources {
   bytes: Combined | undefined;
   /** The same as sorted sets. */
   sortedBytes: Combined | undefined;
-  /** How much of `sortedBytes.union` may be the transaction's work, and their size before it. */
-  addedBytes = 0;
-  presentBytes = 0;
+  /** How much of `sortedBytes.union` may be the transaction's work, and its largest element. */
+  added = NO_ELEMENTS;
   hasChanged = false;
+  /** The first of them, and the argument that names it. */
+  first: { readonly size: KeySize; readonly at: number } | undefined;
   #count = 0;
 
-  add(size: KeySize): void {
+  add(size: KeySize, at: number): void {
+    this.first ??= { size, at };
     if (size.sourceOf === this) return;
     size.sourceOf = this;
-    const { bytesMax, count, isOriginal, presentBytes } = size;
+    const { bytesMax, count, isOriginal, origin, changed } = size;
     const sortedBytes = sortedBytesOf(size);
-    const keptBytes = isOriginal ? presentBytes : 0;
+    const keptBytes = isOriginal ? origin.bytes : 0;
     this.bytes = combine(this.bytes, bytesMax);
     this.sortedBytes = combine(this.sortedBytes, sortedBytes);
-    if (bytesMax > keptBytes) this.addedBytes += sortedBytes * (1 - keptBytes / bytesMax);
-    this.presentBytes += presentBytes;
+    if (bytesMax > keptBytes) {
+      const bytes = sortedBytes * (1 - keptBytes / bytesMax);
+      const elementBytesMax = Math.max(changed.elementBytesMax, isOriginal ? 0 : origin.bytes);
+      this.added = joined(this.added, { bytes, elementBytesMax });
+    }
     this.hasChanged ||= size.isEdited || !isOriginal;
     this.#count += count;
   }
@@ -77,7 +105,6 @@ export class KeySizes implements Sizes {
   sourceBytes = 0;
   /** Those of the current command. */
   sources = new Sources();
-  isGuessing = false;
   /** The keys for which `#known` had no room. */
   readonly #seen = new KeyPins();
   readonly #known = new Map<number, KeySize>();
@@ -88,10 +115,6 @@ export class KeySizes implements Sizes {
 
   most(call: Call, index: number): number {
     return this.#known.get(idOf(call, index))?.bytesMax ?? sizeAt(call, index);
-  }
-
-  count(call: Call, index: number): number {
-    return this.#known.get(idOf(call, index))?.count ?? elementCountOf(call, index);
   }
 
   combined(how: keyof typeof COMBINE, isSorted = false): number {
@@ -112,7 +135,8 @@ export class KeySizes implements Sizes {
     const bytesMax = ref === 0 ? 0 : engine.arena.recordBytes(ref);
     const isCollection = ref !== 0 && engine.arena.isCollection(ref);
     const size: KeySize = {
-      presentBytes: bytesMax,
+      origin: { domain: call.domain, start: call.starts[at], end: call.ends[at], bytes: bytesMax },
+      changed: NO_ELEMENTS,
       bytes: isOriginal ? bytesMax : 0,
       bytesMax,
       count: isCollection ? elementCountOf(call, at) : 0,

@@ -1,6 +1,7 @@
 /** With little memory left, a transaction is refused whole or applied whole, and its keys stay. */
 import { expect, test } from 'vitest';
 import { startCacheNode } from '../../../test/harness/cache-node.ts';
+import { IS_CAMPAIGN } from '../../../test/harness/effort.ts';
 import { WireClient, type Request } from '../../../test/harness/wire-client.ts';
 import { COMMANDS } from '../commands/index.ts';
 
@@ -187,6 +188,61 @@ test.each([
   expect(reply).toMatch(/^-EXECABORT .*OOM/);
   expect(await full.ask('DBSIZE')).toBe(sizeBefore);
 });
+
+/** Each takes the large element from the key `<` to the key `>`. `@` is another database. */
+const ANY_TYPE = `RENAME < >|RENAMENX < >|COPY < >|SET > 1;RENAME < >|SET > 1;COPY < > REPLACE
+  COPY < > DB @;SELECT @|MOVE < @;SELECT @;RENAME < >|COPY < > DB @;SWAPDB @ 15;SELECT 15
+  SELECT -1;RENAME < >|SELECT none;RENAME < >|SWAPDB 1 none;RENAME < >`;
+const TRANSFERS = {
+  zset: `ZUNIONSTORE > 1 <|ZINTERSTORE > 1 <|ZDIFFSTORE > 2 < none|ZRANGESTORE > < 0 0
+    GEOSEARCHSTORE > < FROMLONLAT 0 0 BYRADIUS 1 km|GEOADD > 0 0 LARGE
+    COPY < >;ZADD > 1e18 LARGE;GEOADD > 0 0 LARGE|GEOADD far 0 0 LARGE;RENAME far >;COPY > far`,
+  list: `LMOVE < > LEFT LEFT|BLMOVE < > LEFT LEFT 1|LMOVE < < LEFT RIGHT;RPOPLPUSH < >
+    SORT < ALPHA LIMIT 0 1 STORE >|RPUSH > 1 2;LSET > 0 LARGE|RPUSH > 1;LINSERT > BEFORE 1 LARGE`,
+  large: 'SUNIONSTORE > <|SINTERSTORE > < <|SDIFFSTORE > < none|SMOVE < > LARGE|SADD > 1 LARGE',
+};
+/** Each stores the large element of the key `<`. */
+const STORES = {
+  zset: `ZRANGESTORE # < 0 0|ZRANGESTORE # < 0 3.4e15 BYSCORE|ZUNIONSTORE # 1 <
+    ZRANGESTORE # < 0 +inf BYSCORE LIMIT 0 1|GEORADIUS < 0 0 1 km COUNT 1 STORE #`,
+  list: 'SORT < BY nosort STORE #',
+  large: 'SUNIONSTORE # <|SDIFFSTORE # < none|ZINTERSTORE # 1 <',
+};
+const optionsIn = (...tables: string[]): string[] => tables.flatMap((it) => it.split(/\||\n +/));
+
+test.each(['zset', 'list', 'large'] as const)(
+  'a large element of %s is counted wherever the transaction takes it',
+  async (key) => {
+    await using full = await startFull('noeviction', [
+      ...SKEWED,
+      ['GEOADD', 'far', '9', '9', LARGE, ...members.flatMap((member) => ['1', '1', member])],
+    ]);
+    const transfers = optionsIn(ANY_TYPE, TRANSFERS[key]);
+    const stores = optionsIn(STORES[key], 'COPY < #|SORT < ALPHA LIMIT 0 1 STORE #');
+    const pairs = transfers.flatMap((one) => transfers.map((next) => [one, next]));
+    const chains = [
+      ...transfers.map((one) => [one]),
+      ...pairs.filter((_, at) => IS_CAMPAIGN || at % 7 === 0),
+    ];
+    // Those that name a third key or database work only once.
+    const isValid = ([one, next = '']: string[]) =>
+      !(one.includes('@') && /far|15/.test(next)) && !(one === next && next.includes('far'));
+    for (const [at, chain] of chains.filter(isValid).entries()) {
+      const names = [key, 'one', 'two'];
+      const filled = (text: string, step: number) =>
+        text
+          .replaceAll('<', names[step])
+          .replaceAll('>', names[step + 1])
+          .replaceAll('@', `${step + 1}`);
+      const earlier = chain.map(filled).join(';');
+      for (const store of chain.length === 1 ? stores : [stores[at % stores.length]]) {
+        const requests = earlier.replaceAll('LARGE', LARGE).split(';').map(words);
+        const reply = await full.exec([...requests, ...repeated(filled(store, chain.length))]);
+        expect(reply, `${earlier};${store}`).toMatch(/^-EXECABORT .*OOM/);
+      }
+    }
+  },
+);
 
 test('a result just below the limit of refusal is stored', async () => {
   await using full = await startFull('noeviction', [

@@ -2,23 +2,36 @@
  * Estimates the memory that a transaction needs, by following the sizes of its keys through it.
  *
  * A stored result, such as that of `SINTERSTORE`, is first bounded by its sources. If such bounds add
- * up to much, each result is measured instead: its command runs on the present data, and stores nothing.
+ * up to much, each result is measured instead: see `result-sizes.ts`.
  */
-import { headroomBytesOf, type Domain } from '../../engine/index.ts';
+import { headroomBytesOf } from '../../engine/index.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
-import { extraGrowthOf, numberAt, ownGrowthOf, UNKNOWN_SIZES, UNSHRUNK_SIZES } from './growth.ts';
+import {
+  bytesOfArguments,
+  extraGrowthOf,
+  ownGrowthOf,
+  UNKNOWN_SIZES,
+  UNSHRUNK_SIZES,
+} from './growth.ts';
 import { heldBytesOf } from './held-items.ts';
-import { KeySizes, Sources, type KeySize } from './key-sizes.ts';
-import { runCommand, type CommandHost } from './long-work.ts';
-import type { Databases } from './numbered-databases.ts';
+import {
+  joined,
+  KeySizes,
+  NO_ELEMENTS,
+  Sources,
+  type Elements,
+  type KeySize,
+} from './key-sizes.ts';
+import type { CommandHost } from './long-work.ts';
+import { QueuedDatabases, type QueuedDatabasesHost } from './queued-databases.ts';
 import { reserve } from './reservations.ts';
+import { resultOf } from './result-sizes.ts';
 import { saveRequest } from './saved-request.ts';
-import { discarded } from './scan-size.ts';
 import type { Transaction } from './transaction.ts';
-import { andThen, STEP_ITEMS, type Work } from './work.ts';
+import { STEP_ITEMS, type Work } from './work.ts';
 
-type NeedsHost = CommandHost & { readonly databases: Pick<Databases, 'find'> };
+type NeedsHost = CommandHost & QueuedDatabasesHost;
 
 interface Needs {
   /** The most that it has added at any point. */
@@ -75,10 +88,7 @@ function* needsOf(
     reload();
   }
   const sizes = new KeySizes();
-  const domainAt = (index: number): Domain => {
-    const domain = node.databases.find(call.session, numberAt(call, index));
-    return typeof domain === 'string' ? call.domain : domain;
-  };
+  const databases = new QueuedDatabases(call, node);
   const needs = { bytes: 0, certainBytes: 0, isLoose: false };
   let [bytes, keysSeen] = [0, 0];
   for (let index = 0; index < transaction.count && node.atomic.abortedWith === undefined; index++) {
@@ -86,24 +96,30 @@ function* needsOf(
     const { command } = transaction;
     const { fullName, spec } = command;
     reload();
-    if (fullName === 'select') call.domain = domainAt(1);
+    if (fullName === 'select') call.domain = databases.at(1) ?? call.domain;
+    if (fullName === 'swapdb') databases.swap();
     const { domain } = call;
     const sources = (sizes.sources = new Sources());
     const writes: Array<{ use: Use; size: KeySize }> = [];
     let isNew = false;
     for (const { at, use, databaseAt } of keyUsesOf(call, command)) {
-      if (databaseAt !== 0) call.domain = domainAt(databaseAt);
+      if (databaseAt !== 0) call.domain = databases.at(databaseAt) ?? domain;
       const size = sizes.use(call, at);
       call.domain = domain;
       isNew = size.isOriginal && size.bytesMax === 0;
-      if (use === 'read') sources.add(size);
+      if (use === 'read') sources.add(size, at);
       else if (use === 'remove') bytes -= removed(size);
       else writes.push({ use, size });
       if (++keysSeen % STEP_ITEMS === 0) yield* pause();
     }
     let extraBytes = extraGrowthOf(call, command, sizes);
+    let elementBytesMax = Infinity;
     if (spec.storesResult === true && writes.length > 0) {
-      if (measures) extraBytes = yield* resultBytesOf(call, node, transaction, sizes, extraBytes);
+      const result = measures
+        ? yield* resultOf(call, node, transaction, sources, extraBytes)
+        : undefined;
+      extraBytes = Math.min(extraBytes, result?.bytes ?? Infinity);
+      elementBytesMax = result?.elementBytesMax ?? Infinity;
       needs.isLoose = true;
     }
     const growth = ownGrowthOf(call, command) + extraBytes;
@@ -118,22 +134,42 @@ function* needsOf(
         const heldBytes = size.isOriginal ? yield* heldBytesOf(call, command, reload) : 0;
         size.bytes += growth - heldBytes;
         size.bytesMax += growth - heldBytes;
-        if (command.deniesOom) size.count += Math.ceil((call.count - 2) / 2);
+        if (command.deniesOom) {
+          size.count += Math.ceil((call.count - 2) / 2);
+          size.changed = joined(size.changed, elementsIn(call));
+        }
         bytes -= heldBytes;
       } else if (use === 'replace') {
         const movedBytes = fullName === 'rename' ? (moved?.bytes ?? 0) : 0;
+        const source = fullName === 'copy' ? sources.first?.size : moved;
+        const takesOver =
+          source !== undefined &&
+          source.bytesMax > 0 &&
+          (size.bytesMax === 0 || fullName === 'rename' || call.hasOption('replace'));
         // A write with a condition may keep the larger value.
         size.bytes = Math.max(before, growth / replaced, movedBytes);
         size.bytesMax = Math.max(size.bytesMax, size.bytes, moved?.bytesMax ?? 0);
         size.count = Math.max(size.count, sources.countIn(extraBytes), moved?.count ?? 0);
         bytes += size.bytes - before - movedBytes;
+        if (takesOver) {
+          Object.assign(size, { origin: source.origin, changed: source.changed });
+        } else {
+          size.changed =
+            spec.storesResult === true ? { bytes: growth, elementBytesMax } : allOf(size);
+        }
       } else {
+        if (use === 'receive') {
+          // Any element of a list may be the one that is moved.
+          const gained = moved && spec.group === 'list' ? allOf(moved) : elementsIn(call);
+          size.bytesMax = Math.min(sizes.sourceBytes, size.bytesMax + gained.bytes);
+          size.changed = joined(size.changed, gained);
+        }
         size.bytesMax += growth;
         moved = { ...size };
         size.bytes = 0;
       }
       // Such as `LMOVE`, unlike `RENAME`, leaves the other elements.
-      size.isOriginal &&= use === 'edit' || (use === 'move' && spec.group !== 'generic');
+      size.isOriginal &&= use === 'edit' || (use !== 'replace' && spec.group !== 'generic');
       size.isEdited = true;
       size.isPlainSet ||=
         spec.group === 'set' ||
@@ -155,55 +191,22 @@ function removed(size: KeySize): number {
   const { bytes } = size;
   size.bytes = size.bytesMax = size.count = 0;
   size.isOriginal = false;
+  size.changed = NO_ELEMENTS;
   return bytes;
 }
 
-/** The size of the selected command's result, from its size on the present data. */
-function* resultBytesOf(
-  call: Call,
-  node: NeedsHost,
-  request: Transaction,
-  sizes: KeySizes,
-  bytesMax: number,
-): Work<number> {
-  const { command } = request;
-  const { addedBytes, presentBytes, hasChanged } = sizes.sources;
-  // A difference grows with each removal from a later source.
-  if (hasChanged && command.fullName.includes('diff')) return bytesMax;
-  const bytes = yield* measure(call, node, request);
-  if (/union|inter|diff/.test(command.fullName))
-    return Math.min(bytesMax, (bytes ?? Infinity) + addedBytes);
-  // A range is taken to grow like its source. If that is mostly new, its stated length says more.
-  const grownBytes = ((bytes ?? 0) * sizes.combined('union')) / (presentBytes || 1);
-  if (bytes !== undefined && addedBytes <= presentBytes / 2)
-    return Math.min(bytesMax, Math.max(bytes, grownBytes));
-  sizes.isGuessing = true;
-  const guessedBytes = extraGrowthOf(call, command, sizes);
-  sizes.isGuessing = false;
-  return Math.min(bytesMax, Math.max(bytes ?? 0, guessedBytes || grownBytes));
+const allOf = ({ bytesMax }: KeySize): Elements => ({ bytes: bytesMax, elementBytesMax: bytesMax });
+
+/** The elements that a write names after its key. */
+function elementsIn({ starts, ends, count }: Call): Elements {
+  let lengthMax = 0;
+  for (let at = 2; at < count; at++) lengthMax = Math.max(lengthMax, ends[at] - starts[at]);
+  const bytes = bytesOfArguments(ends[count - 1] - ends[1], (count - 2) / 4);
+  return { bytes, elementBytesMax: bytesOfArguments(lengthMax, 1) };
 }
 
-/** Computes the result of the selected command, and returns its size; undefined if it fails. */
-function* measure(call: Call, node: NeedsHost, request: Transaction): Work<number | undefined> {
-  const { command, out, slot, domain } = call;
-  const { hits, misses } = domain;
-  const measured = { bytes: 0 };
-  function* work(): Work {
-    yield* andThen(request.command.run?.(call));
-  }
-  Object.assign(call, { command: request.command, out: discarded, slot: request.slot, measured });
-  yield* runCommand(node, call, work(), 0);
-  const bytes = call.failed ? undefined : measured.bytes;
-  Object.assign(call, { command, out, slot, measured: undefined, failed: false });
-  Object.assign(domain, { hits, misses });
-  discarded.clear();
-  yield;
-  call.load(request);
-  return bytes;
-}
-
-/** `move`: its data may go to another key. */
-type Use = 'read' | 'edit' | 'replace' | 'move' | 'remove';
+/** `move`: its data may go to another key. `receive`: it gets an element of such a key. */
+type Use = 'read' | 'edit' | 'replace' | 'move' | 'receive' | 'remove';
 
 /** Each key's argument, and that of its database, or 0 for the current one. */
 function* keyUsesOf(
@@ -226,7 +229,9 @@ function* keyUsesOf(
 function useOf(command: Command, flags: readonly string[]): Use {
   if (flags.includes('RO') || !command.isWrite) return 'read';
   if (command.fullName === 'del' || command.fullName === 'unlink') return 'remove';
-  if (command.replacesValues || flags.includes('OW')) return 'replace';
+  if (command.replacesValues || command.spec.storesResult === true || flags.includes('OW'))
+    return 'replace';
   const isInPlace = command.hasOneKey || command.fullName === 'pfmerge';
-  return isInPlace && !command.writesOtherDatabase ? 'edit' : 'move';
+  if (isInPlace && !command.writesOtherDatabase) return 'edit';
+  return flags.includes('insert') ? 'receive' : 'move';
 }

@@ -13,7 +13,8 @@ import type { Transaction, Transactions } from './transaction.ts';
 import { andThen, STEP_BYTES, type Rest, type Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
-export interface TransactionHost extends Pick<WorkHost, 'clientMemory' | 'databases'>, CommandHost {
+export interface TransactionHost
+  extends Pick<WorkHost, 'clientMemory' | 'cluster' | 'databases'>, CommandHost {
   readonly transactions: Transactions;
   readonly clients: { endSlow(session: Session): void };
 }

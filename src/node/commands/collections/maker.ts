@@ -10,6 +10,8 @@ const NO_BYTES = new Uint8Array(0);
 
 export class Maker {
   elements = 0;
+  /** The length of the longest name. */
+  nameLengthMax = 0;
   /** The least memory that the collection will need, if that is known in advance. */
   expectedBytes = 0;
   /** An error that replaces the result. */
@@ -30,7 +32,7 @@ export class Maker {
   /** Frees its memory, and prepares it for reuse. */
   reset(): void {
     this.#ends = [];
-    this.elements = this.expectedBytes = 0;
+    this.elements = this.nameLengthMax = this.expectedBytes = 0;
     this.failure = undefined;
     this.journal.out.clear();
   }
@@ -50,6 +52,7 @@ export class Maker {
     }
     this.journal.put(name, start, length, value, valueStart, valueLength);
     this.elements++;
+    this.nameLengthMax = Math.max(this.nameLengthMax, length);
   }
 
   *pieces(): Generator<Uint8Array> {

@@ -13,7 +13,7 @@ import type { LongReply } from '../../exec/long-reply.ts';
 import type { Workspace } from '../../exec/working-memory.ts';
 import { WrongTypeError } from '../../exec/wrong-type.ts';
 import { destinationOfSort } from '../options/key-options.ts';
-import { limitOf, shareOf, UNKNOWN_BYTES, type Sizes } from '../../exec/growth.ts';
+import { limitOf, UNKNOWN_BYTES, type Sizes } from '../../exec/growth.ts';
 import { latin1, type Arguments } from '../../request/request.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import type { Rest, Work } from '../../exec/work.ts';
@@ -368,8 +368,7 @@ function sort(call: Call, node: NodeParts, mayStore: boolean): Rest {
 
 function storedBytesOf(call: Call, sizes: Sizes): number {
   if (destinationOfSort(call) === 0) return 0;
-  if (call.hasOption('get') && sizes.isGuessing !== true) return UNKNOWN_BYTES;
-  return shareOf(call, sizes, 1, limitOf(call, 2, 'limit', 2) ?? Infinity);
+  return call.hasOption('get') ? UNKNOWN_BYTES : sizes.most(call, 1);
 }
 
 const COST = 'O(N*log(N)) with N elements';
@@ -399,6 +398,7 @@ export const SORT_COMMANDS: readonly NodeCommand[] = [
     mayBeSlow: true,
     needsAllKeys: hasKeyPattern,
     storesResult: true,
+    rangeLengthOf: (call) => limitOf(call, 2, 'limit', 2),
     extraBytesOf: storedBytesOf,
     run: (call, node) => sort(call, node, true),
   },

@@ -12,7 +12,7 @@ import { STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 import { removeInPlace } from './removals.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import { openToMeasure } from '../../exec/scan-size.ts';
-import { limitOf, shareOf } from '../../exec/growth.ts';
+import { limitOf } from '../../exec/growth.ts';
 import { parseInteger } from '../../request/numbers.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { editExisting, finish, leave, open, removeWhole } from './access.ts';
@@ -162,14 +162,9 @@ function sizeOfRange(
 const sizeOfStored = (call: Call): number =>
   sizeOfRange(call, 2, { by: undefined, isReverse: undefined });
 
-/** The most members that `ZRANGESTORE` stores, whatever its source has; see `shareOf`. */
+/** The most members that `ZRANGESTORE` stores, whatever its source has. */
 function storedMax(call: Call): number {
-  if (call.hasOption('byscore') || call.hasOption('bylex')) {
-    const namesAll = [3, 4].every((at) =>
-      ['-inf', '+inf', '-', '+'].some((end) => call.is(at, end)),
-    );
-    return limitOf(call, 5, 'limit', 2) ?? (namesAll ? Infinity : 0);
-  }
+  if (call.hasOption('byscore') || call.hasOption('bylex')) return limitOf(call, 5, 'limit', 2);
   const [start, stop] = [3, 4].map((at) =>
     parseInteger(call.bytes, call.starts[at], call.ends[at]),
   );
@@ -352,7 +347,8 @@ export const SORTED_SET_RANGE_COMMANDS: readonly NodeCommand[] = [
     mayBeSlow: true,
     scans: sizeOfStored,
     storesResult: true,
-    extraBytesOf: (call, sizes) => shareOf(call, sizes, 2, storedMax(call)),
+    rangeLengthOf: storedMax,
+    extraBytesOf: (call, sizes) => sizes.most(call, 2),
     run: zrangestore,
   },
   counting('zcount', '2.0.0', 'Returns how many members have scores in a range.', 'score'),

@@ -5,7 +5,7 @@
 import { TYPE, type CollectionType } from '../../../engine/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
-import { sizeAt } from '../../exec/growth.ts';
+import { bytesOfArguments, sizeAt } from '../../exec/growth.ts';
 import { evictFor, releaseSources, reserveMemory } from '../../exec/reservations.ts';
 import type { Rest, Work } from '../../exec/work.ts';
 import type { Workspace } from '../../exec/working-memory.ts';
@@ -53,6 +53,7 @@ function* measure(plan: Plan, space: Workspace, size: NonNullable<Call['measured
   const maker = new Maker();
   const add = (): void => {
     size.bytes += bytesOf(plan, maker);
+    size.elementBytesMax = Math.max(size.elementBytesMax, bytesOfArguments(maker.nameLengthMax, 1));
     maker.reset();
   };
   try {

@@ -10,7 +10,7 @@ import { parseScore } from '../collections/scores.ts';
 import { geohashOf, metersBetween, positionOf, scoreOf, type Position } from './geohash.ts';
 import { positionIn, unitMetersIn, writeDistance, writePosition } from './notation.ts';
 import { destinationOfRadius, type QueryForm } from './queries.ts';
-import { runSearch, sizeOfSearch, storedBytesOf } from './searches.ts';
+import { runSearch, sizeOfSearch, storedMax } from './searches.ts';
 
 const ADD_OPTIONS = ['nx', 'xx', 'ch'];
 
@@ -137,8 +137,9 @@ function radiusCommands(name: string, center: 'position' | 'member'): NodeComman
       flags: ['write', 'denyoom', 'movablekeys'],
       destinationOf: (request: Arguments) => destinationOfRadius(request, storing),
       storesResult: true,
+      rangeLengthOf: (call) => storedMax(call, storing),
       extraBytesOf: (call, sizes) =>
-        destinationOfRadius(call, storing) === 0 ? 0 : storedBytesOf(call, sizes, storing),
+        destinationOfRadius(call, storing) === 0 ? 0 : sizes.most(call, 1),
       summary: `Returns or stores the members within a distance of a ${center}; an older form of GEOSEARCH.`,
       syntax: `${syntax} [STORE destination | STOREDIST destination]`,
     },
@@ -210,7 +211,8 @@ export const GEO_COMMANDS: readonly NodeCommand[] = [
     ],
     since: '6.2.0',
     storesResult: true,
-    extraBytesOf: (call, sizes) => storedBytesOf(call, sizes, { center: 'option', mayStore: true }),
+    rangeLengthOf: (call) => storedMax(call, { center: 'option', mayStore: true }),
+    extraBytesOf: (call, sizes) => sizes.most(call, 2),
     summary: 'Stores the members within a circle or a box, with their positions or distances.',
     syntax: `destination source ${AREA} ${ORDER} [STOREDIST]`,
   },

@@ -3,7 +3,7 @@ import { TYPE, type SortedSet } from '../../../engine/index.ts';
 import { writeArrayHeader, type RespVersion } from '../../../base/resp/index.ts';
 import { viewOf, withView, type OutputBuffer } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
-import { limitOf, shareOf, type Sizes } from '../../exec/growth.ts';
+import { limitOf } from '../../exec/growth.ts';
 import { openToMeasure } from '../../exec/scan-size.ts';
 import type { Workspace } from '../../exec/working-memory.ts';
 import type { NodeParts } from '../../node-parts.ts';
@@ -171,5 +171,5 @@ export function sizeOfSearch(call: Call, form: QueryForm): number {
   return query === undefined ? 0 : sizeOf(candidatesOf(set, query));
 }
 
-export const storedBytesOf = (call: Call, sizes: Sizes, form: QueryForm): number =>
-  shareOf(call, sizes, sourceOf(form), limitOf(call, sourceOf(form) + 3, 'count', 1) ?? 0);
+export const storedMax = (call: Call, form: QueryForm): number =>
+  limitOf(call, sourceOf(form) + 3, 'count', 1);
