@@ -42,7 +42,6 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 
 - Keys are limited to 64 KiB, and values to 64 MiB by default. \`proto-max-bulk-len\` raises the latter to at most 512 MiB, or 256 MiB in a cluster.
 - \`XREADGROUP\` returns at most 1,000 entries per stream, and about 10,000 in total, if it has blocked, or if all would not fit into a reply or into memory.
-- \`XAUTOCLAIM\` returns after 100 ms regardless of \`COUNT\`, and \`XCLAIM\` accepts 10,000 IDs.
 - \`SWAPDB\` fails the transactions of all clients that watch a key in either database.
 - HyperLogLogs have the same bytes as in Redis, with \`hll-sparse-max-bytes\` fixed at 3000. \`PFCOUNT\` does not count as a change for \`WATCH\` and tracking.
 - Distances stored by \`STOREDIST\` can differ from those of Redis in their last digits. Scores and Lua numbers are printed with the fewest digits that parse to the same number; Redis occasionally prints one more.

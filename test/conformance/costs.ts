@@ -11,7 +11,13 @@ export type Words = ReadonlyArray<string | Uint8Array>;
 export interface CostCase {
   /** The command's name, and what makes the request expensive. */
   readonly title: string;
-  readonly shape: 'large value' | 'limited' | 'large count' | 'many arguments' | 'compressed';
+  readonly shape:
+    | 'large value'
+    | 'limited'
+    | 'large count'
+    | 'many arguments'
+    | 'many pending'
+    | 'compressed';
   /** The type of its keys. */
   readonly type: string;
   readonly isWrite: boolean;
@@ -24,6 +30,7 @@ const LOADED_TOGETHER = 1000;
 const SCRIPT_ARGUMENTS_MAX = 7000;
 const COMPRESSED_VALUE_BYTES = 1000;
 const REPEATED = /\[([a-z][a-z ]*) \.\.\.\]/g;
+const BUSY = 'busy';
 const TYPES_OF_ANY_KEY = ['string', 'hash', 'set', 'sorted-set', 'list', 'stream'];
 
 const range = <Item>(length: number, itemOf: (at: number) => Item): Item[] =>
@@ -51,6 +58,15 @@ export function* loadRequests(type: string, size: number): Generator<Words> {
     for (let at = 1; at <= size; at++) yield ['XADD', key, `1-${at}`, 'a', '1'];
     yield ['XGROUP', 'CREATE', key, 'group', '0'];
     yield ['XREADGROUP', 'GROUP', 'group', 'consumer', 'COUNT', '1', 'STREAMS', key, '>'];
+    // In this group all entries are pending, for two consumers in turn.
+    yield ['XGROUP', 'CREATE', key, BUSY, '$'];
+    for (let from = 1; from <= size; from += LOADED_TOGETHER) {
+      const ids = range(Math.min(LOADED_TOGETHER, size - from + 1), (at) => `1-${from + at}`);
+      for (const turn of [0, 1]) {
+        const own = ids.filter((_, at) => at % 2 === turn);
+        yield ['XCLAIM', key, BUSY, `worker${turn}`, '0', ...own, 'FORCE', 'JUSTID'];
+      }
+    }
   }
   if (!(type in ADDITIONS)) return;
   const [name, argumentsOf] = ADDITIONS[type];
@@ -100,6 +116,25 @@ function repeating({ command, words }: Example, count: number): (() => Words) | 
   ];
 }
 
+/** A request that works on many pending entries of a stream. */
+function pendingRequestOf(
+  name: string,
+  key: string,
+  size: number,
+  items: number,
+): (() => Words) | undefined {
+  const ids = (): string[] => range(Math.min(size, 3 * items), (at) => `1-${at + 1}`);
+  const requests: Record<string, () => Words> = {
+    xack: () => ['XACK', key, BUSY, ...ids()],
+    xclaim: () => ['XCLAIM', key, BUSY, 'other', '0', ...ids()],
+    xautoclaim: () => ['XAUTOCLAIM', key, BUSY, 'other', '0', '0', 'COUNT', `${size}`],
+    xreadgroup: () => ['XREADGROUP', 'GROUP', BUSY, 'worker0', 'STREAMS', key, '0'],
+    'xgroup|delconsumer': () => ['XGROUP', 'DELCONSUMER', key, BUSY, 'worker0'],
+    'xgroup|destroy': () => ['XGROUP', 'DESTROY', key, BUSY],
+  };
+  return requests[name];
+}
+
 function casesOf(example: Example, size: number, items: number): CostCase[] {
   const { command, words, keys } = example;
   const { syntax, group } = command.spec;
@@ -130,6 +165,8 @@ function casesOf(example: Example, size: number, items: number): CostCase[] {
     const ranks = [`${size / 4}`, `${size / 2}`];
     cases.push(caseOf('large count', ownType, () => [...words.slice(0, 2), ...ranks]));
   }
+  const pending = pendingRequestOf(command.fullName, words[keys[0]], size, items);
+  if (pending !== undefined) cases.push(caseOf('many pending', ownType, pending));
   const many = repeating(example, items);
   if (many !== undefined) cases.push(caseOf('many arguments', ownType, many));
   if (syntax.includes('serialized-value')) {

@@ -241,7 +241,7 @@ test('pending entries are listed and dumped in steps, and the dump restores them
 
 test.each([
   ['SORT k BY w* LIMIT 0 1', /^\*1\r\n\$1\r\n0\r\n$/],
-  ['XAUTOCLAIM x g d 0 0 COUNT 2000 JUSTID', /^\*3\r\n\$\d+\r\n1-[1-9]/],
+  ['XAUTOCLAIM x g d 0 0 COUNT 2000 JUSTID', /^\*3\r\n\$3\r\n0-0\r\n\*\d{3,4}\r\n/],
 ])('%s does not put the lease at risk', (request, reply) => {
   const world = new NodeWorld({ tickUs: 3000 });
   world.cacheNode.defaultDomain.slot = 0;

@@ -152,27 +152,34 @@ export class GroupEdit {
     if (consumer !== undefined) consumer.pending -= count;
   }
 
+  /** Removes the first `count` of a consumer's pending entries. */
+  releaseOwned(consumer: Consumer, count: number): void {
+    if (count === 0) return;
+    const { group } = this;
+    const { rows } = this.#stream;
+    const ids = new Uint8Array(count * ID_BYTES);
+    const idStart = draftOwned(rows, group, consumer.name).out.length;
+    rows.seekDraft();
+    for (let at = 0; at < ids.length; at += ID_BYTES, rows.seekNext()) {
+      copyId(rows.octets, rows.nameStart + idStart, ids, at);
+    }
+    this.#cutPending(ids, 0, count);
+    draftOwned(rows, group, consumer.name);
+    rows.remove(rows.seekDraft(), count);
+    consumer.pending -= count;
+    group.pending -= count;
+  }
+
   /** Removes a consumer with its pending entries, and returns their count. */
   removeConsumer(consumer: Consumer): number {
     const { group } = this;
     const { rows } = this.#stream;
     const { pending, name } = consumer;
-    const ids = new Uint8Array(pending * ID_BYTES);
-    const idStart = draftOwned(rows, group, name).out.length;
-    rows.seekDraft();
-    for (let at = 0; at < ids.length; at += ID_BYTES, rows.seekNext()) {
-      copyId(rows.octets, rows.nameStart + idStart, ids, at);
-    }
-    if (pending > 0) {
-      this.#cutPending(ids, 0, pending);
-      draftOwned(rows, group, name);
-      rows.remove(rows.seekDraft(), pending);
-    }
+    this.releaseOwned(consumer, pending);
     draftOf(rows, ROW.consumer, group.number).bytes(name);
     this.#cutDraft();
     if (consumer === this.#first) this.#first = undefined;
     else this.#others?.delete(keyOf(name));
-    group.pending -= pending;
     group.consumers--;
     return pending;
   }

@@ -59,6 +59,25 @@ function parseExpiry(call: Call, unit: DeadlineUnit): Expiry | undefined {
   return items && { first: items.first, width: 1, deadlineMs, condition };
 }
 
+/** False after an error reply. A time in the past removes the fields, which needs no room. */
+export const reserveDeadlines = (call: Call, count: number, deadlineMs: number): boolean =>
+  deadlineMs <= call.nowMs || reserveElements(call, 1, count * DEADLINE_BYTES);
+
+/** The memory that this expiry time adds to the fields in the arguments `[from, to)`. */
+export function deadlineBytesOf(
+  call: Call,
+  from: number,
+  to: number,
+  { deadlineMs }: { readonly deadlineMs: number },
+): number {
+  const { hash } = call.engine.collections;
+  if (deadlineMs <= call.nowMs || !openToWrite(call, 1, hash)) return 0;
+  let count = 0;
+  for (let at = from; at < to; at++)
+    if (hash.find(call.bytes, call.starts[at], call.length(at)) && hash.deadlineMs === 0) count++;
+  return count * 2 * DEADLINE_BYTES;
+}
+
 function hexpire(
   call: Call,
   _node: NodeParts,
@@ -67,7 +86,7 @@ function hexpire(
   { deadlineMs, condition }: Expiry,
 ): number {
   const { hash } = call.engine.collections;
-  if (!reserveElements(call, 1, (to - from) * DEADLINE_BYTES)) return 0;
+  if (!reserveDeadlines(call, to - from, deadlineMs)) return 0;
   const isThere = editExisting(call, 1, hash);
   let changed = 0;
   for (let i = from; i < to; i++) {
@@ -171,7 +190,7 @@ function expiring(name: string, unit: DeadlineUnit, time: string, summary: strin
     syntax: `key ${time} [NX | XX | GT | LT] FIELDS numfields field [field ...]`,
     run: overItems({
       parse: (call) => parseExpiry(call, unit),
-      bytesOf: (_call, from, to) => (to - from) * 2 * DEADLINE_BYTES,
+      bytesOf: deadlineBytesOf,
       run: hexpire,
       reply: 'array',
     }),

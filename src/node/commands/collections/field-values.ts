@@ -16,9 +16,8 @@ import {
   leave,
   lengthsFrom,
   openToWrite,
-  reserveElements,
 } from './access.ts';
-import { giveTime } from './field-deadlines.ts';
+import { deadlineBytesOf, giveTime, reserveDeadlines } from './field-deadlines.ts';
 import { fieldDeadline, fieldItems } from './field-options.ts';
 import { ofHash } from './hashes.ts';
 import { writeValue } from './replies.ts';
@@ -92,7 +91,7 @@ function hgetex(
   const { unit, isPersisting, deadlineMs } = options;
   const { hash } = call.engine.collections;
   if (openToWrite(call, 1, hash) && !fitsValues(call, node, hash, from, to)) return 0;
-  if (unit !== undefined && !reserveElements(call, 1, (to - from) * DEADLINE_BYTES)) return 0;
+  if (!reserveDeadlines(call, to - from, deadlineMs)) return 0;
   const isThere = editExisting(call, 1, hash);
   let changed = 0;
   for (let i = from; i < to; i++) {
@@ -253,7 +252,7 @@ export const FIELD_VALUE_COMMANDS: readonly NodeCommand[] = [
       'FIELDS numfields field [field ...]',
     run: overItems({
       parse: parseGetOptions,
-      bytesOf: (_call, from, to, { unit }) => (unit ? (to - from) * 2 * DEADLINE_BYTES : 0),
+      bytesOf: deadlineBytesOf,
       replyBytesOf,
       run: hgetex,
       reply: 'array',

@@ -66,7 +66,8 @@ function pfadd(call: Call, _node: NodeParts, from: number, to: number): number {
     call.fail(NOT_ONE);
     return 0;
   }
-  if (isDense(call, ref) && call.count <= PATCHED_ELEMENTS_MAX) return addInPlace(call, ref);
+  if (isDense(call, ref) && call.count <= PATCHED_ELEMENTS_MAX)
+    return addInPlace(call, ref, from, to);
   loadDraft(call, ref);
   const seen = call.count > FEW_ELEMENTS ? registers.fill(0) : undefined;
   let isChanged = ref === 0;
@@ -82,11 +83,11 @@ function pfadd(call: Call, _node: NodeParts, from: number, to: number): number {
   return (isChanged || draft.isCorrupt) && storeDraft(call, ref) ? 1 : 0;
 }
 
-function addInPlace(call: Call, ref: number): number {
+function addInPlace(call: Call, ref: number, from: number, to: number): number {
   const { arena } = call.engine;
   const [octets, start] = [arena.octets(ref), arena.valueStart(ref)];
   let ranges: number[] | undefined;
-  for (let element = 2; element < call.count; element++) {
+  for (let element = from; element < to; element++) {
     const observation = observe(call, element);
     const index = indexIn(observation);
     if (!raiseDense(octets, start, index, observation % RANKS)) continue;

@@ -1,48 +1,28 @@
 /** `XCLAIM` and `XAUTOCLAIM`: transfer idle pending entries to another consumer. */
-import {
-  compareIds,
-  findPending,
-  newId,
-  pendingFrom,
-  type Consumer,
-  type Group,
-  type GroupEdit,
-  type Pending,
-} from '../../../engine/index.ts';
+import { findPending, newId, pendingFrom, type Pending } from '../../../engine/index.ts';
 import { writeArrayHeader } from '../../../base/resp/index.ts';
+import { OutputBuffer } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
+import { atOnce, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
+import { claimAll, CLAIMED_TOGETHER, type Walk } from './claiming.ts';
 import { ofStream } from './entries.ts';
-import {
-  consumerOf,
-  editGroup,
-  failNoGroup,
-  finishGroup,
-  hasFewIds,
-  reserveRows,
-  openGroup,
-} from './group-access.ts';
+import { failNoGroup, openGroup } from './group-access.ts';
+import { replaceHeader } from './group-delivery.ts';
 import { boundIn, idIn, parseId, writeId } from './ids.ts';
-import { entryBytes, writeEntry } from './replies.ts';
-import { fitsReply } from '../collections/reply-sizes.ts';
 
 /** `XAUTOCLAIM` examines at most this many times COUNT entries. */
 const ATTEMPTS_FACTOR = 10;
 /** Redis's limit, above which its array of ids would overflow. */
 const COUNT_MAX = 2 ** 59 - 1;
 
-/** In a cluster `XAUTOCLAIM` returns its cursor after this much CPU time, whatever its COUNT. */
-const AUTO_MS_MAX = 100;
-const ATTEMPTS_UNTIMED = 256;
-/** Claiming this many entries takes about as long as a node in a cluster may be busy. */
-const CLAIMED_MAX = 10_000;
+const FIRST_ID = 5;
 const NO_COUNT = 'ERR COUNT must be > 0';
 const idleText = (name: string): string => `ERR Invalid min-idle-time argument for ${name}`;
 const optionText = (name: string): string => `ERR Invalid ${name} option argument for XCLAIM`;
 
 interface ClaimOptions {
-  readonly ids: readonly Uint8Array[];
   /** Defaults to now. */
   deliveredMs: number | undefined;
   /** The delivery count; by default it is incremented. */
@@ -53,20 +33,13 @@ interface ClaimOptions {
   lastId: Uint8Array | undefined;
 }
 
-/** Parses the ids from argument 5 on, then the options. Undefined after an error reply. */
-function parseClaim(call: Call): ClaimOptions | undefined {
-  const ids: Uint8Array[] = [];
-  let at = 5;
-  for (; at < call.count; at++) {
-    const id = newId();
-    if (!parseId(call, at, id)) break;
-    ids.push(id);
-  }
+/** Parses the options from an argument on. Undefined after an error reply. */
+function parseClaim(call: Call, first: number): ClaimOptions | undefined {
   const options: ClaimOptions = {
-    ...{ ids, deliveredMs: undefined, times: undefined },
+    ...{ deliveredMs: undefined, times: undefined },
     ...{ isForced: false, isOnlyIds: false, lastId: undefined },
   };
-  for (; at < call.count; at++) {
+  for (let at = first; at < call.count; at++) {
     const hasValue = at + 1 < call.count;
     if (call.is(at, 'force')) options.isForced = true;
     else if (call.is(at, 'justid')) options.isOnlyIds = true;
@@ -99,71 +72,40 @@ function find({ engine }: Call, id: Uint8Array): boolean {
   return stream.isFound;
 }
 
-/** Writes the current entry, or only its id. */
-function replyClaimed(call: Call, id: Uint8Array, isOnlyId: boolean): void {
-  if (isOnlyId) writeId(call.out, id);
-  else writeEntry(call.out, call.engine.collections.stream);
-}
-
-/** An id can be named many times, and its entry is returned as often. */
-function fitsEntries(call: Call, node: NodeParts, ids: readonly Uint8Array[]): boolean {
-  const { stream } = call.engine.collections;
-  if (stream.bytes * ids.length <= node.clientMemory.replyBytesMax) return true;
-  let bytes = 0;
-  for (const id of ids) if (find(call, id)) bytes += entryBytes(stream);
-  return fitsReply(call, node, bytes);
-}
-
-function xclaim(call: Call, node: NodeParts): void {
-  if (openGroup(call, 1, 2) === undefined) {
-    failNoGroup(call, 1, 2);
-    return;
-  }
+function xclaim(call: Call, node: NodeParts): Rest {
+  if (openGroup(call, 1, 2) === undefined) return failNoGroup(call, 1, 2);
   const idleMs = idleIn(call, 'XCLAIM');
-  const options = Number.isNaN(idleMs) ? undefined : parseClaim(call);
-  if (options === undefined) return;
-  if (!hasFewIds(call, node, options.ids.length, CLAIMED_MAX)) return;
-  if (!options.isOnlyIds && !fitsEntries(call, node, options.ids)) return;
-  if (!reserveRows(call, 1, 3, options.ids.length)) return;
-  const edit = editGroup(call, 1, 2);
-  if (edit === undefined) {
-    failNoGroup(call, 1, 2);
-    return;
-  }
-  const { group } = edit;
-  const { lastId } = options;
-  if (lastId !== undefined && compareIds(lastId, 0, group.lastId, 0) > 0) group.lastId.set(lastId);
-  const consumer = consumerOf(call, 1, edit, call.copy(3));
-  const claimed = options.ids.filter((id) => claim(call, edit, consumer, id, idleMs, options));
-  writeArrayHeader(call.out, claimed.length);
-  for (const id of claimed) {
-    find(call, id);
-    replyClaimed(call, id, options.isOnlyIds);
-  }
-  finishGroup(call, 1, edit);
+  if (Number.isNaN(idleMs)) return;
+  const work = claimNamed(call, node, idleMs);
+  return call.count - FIRST_ID > CLAIMED_TOGETHER ? work : atOnce(work);
 }
 
-function claim(
-  call: Call,
-  edit: GroupEdit,
-  consumer: Consumer,
-  id: Uint8Array,
-  idleMs: number,
-  { deliveredMs = call.nowMs, times, isForced, isOnlyIds }: ClaimOptions,
-): boolean {
-  const pending = findPending(call.engine.collections.stream, edit.group, id);
-  if (!find(call, id)) {
-    if (pending !== undefined) edit.release(id, 1);
-    return false;
-  }
-  if (pending === undefined && !isForced) return false;
-  if (pending !== undefined && isTooYoung(call, pending, idleMs)) return false;
-  const isSane = deliveredMs >= 0 && deliveredMs <= call.nowMs;
-  const before = pending?.times ?? 1;
-  const given = times !== undefined && times >= 0 ? times : before + (isOnlyIds ? 0 : 1);
-  edit.give(consumer, id, isSane ? deliveredMs : call.nowMs, given);
-  consumer.activeMs = call.nowMs;
-  return true;
+function* claimNamed(call: Call, node: NodeParts, idleMs: number): Work {
+  const id = newId();
+  let end = FIRST_ID;
+  for (; end < call.count && parseId(call, end, id); end++) if (end % STEP_ITEMS === 0) yield;
+  const options = parseClaim(call, end);
+  if (options === undefined) return;
+  const walk = (): Walk => {
+    let at = FIRST_ID;
+    return (group, visit) => {
+      for (const last = Math.min(end, at + CLAIMED_TOGETHER); at < last; at++) {
+        parseId(call, at, id);
+        const pending = findPending(call.engine.collections.stream, group, id);
+        const isThere = find(call, id);
+        const isTaken = pending
+          ? !isThere || !isTooYoung(call, pending, idleMs)
+          : isThere && options.isForced;
+        if (isTaken) visit(id, pending, isThere);
+      }
+      return at < end;
+    };
+  };
+  const { out } = call;
+  const [start, countMax] = [out.length, end - FIRST_ID];
+  // An id can be named many times, and its entry is returned as often.
+  const count = yield* claimAll(call, node, { ...options, walk, countMax, repeatsMax: countMax });
+  if (count !== undefined) replaceHeader(out, start, start, () => writeArrayHeader(out, count));
 }
 
 function isTooYoung({ nowMs }: Call, { deliveredMs }: Pending, idleMs: number): boolean {
@@ -193,104 +135,70 @@ function parseAuto(call: Call): AutoOptions | undefined {
   return options;
 }
 
-/** Whether the entries that `claimFrom` could claim fit in a reply. Replies an error if not. */
-function fitsClaimable(
-  call: Call,
-  node: NodeParts,
-  group: Group,
-  first: Uint8Array,
-  idleMs: number,
-  { count }: AutoOptions,
-): boolean {
-  const { stream } = call.engine.collections;
-  const { replyBytesMax } = node.clientMemory;
-  if (stream.bytes <= replyBytesMax) return true;
-  let [bytes, attempts, taken] = [0, 0, 0];
-  for (const pending of pendingFrom(stream, group, first)) {
-    if (attempts++ === count * ATTEMPTS_FACTOR || taken === count || bytes > replyBytesMax) break;
-    const isThere = find(call, pending.id);
-    if (isThere && isTooYoung(call, pending, idleMs)) continue;
-    taken++;
-    if (isThere) bytes += entryBytes(stream);
-  }
-  return fitsReply(call, node, bytes);
-}
-
-function xautoclaim(call: Call, node: NodeParts): void {
+function xautoclaim(call: Call, node: NodeParts): Rest {
   const idleMs = idleIn(call, 'XAUTOCLAIM');
   const first = Number.isNaN(idleMs) ? undefined : boundIn(call, 5, 'start');
   const options = first && parseAuto(call);
   if (first === undefined || options === undefined) return;
-  const found = openGroup(call, 1, 2);
-  if (found !== undefined) {
-    if (!options.isOnlyIds && !fitsClaimable(call, node, found, first, idleMs, options)) return;
-    if (!reserveRows(call, 1, 3, Math.min(options.count, found.pending))) return;
-  }
-  const edit = found && editGroup(call, 1, 2);
-  if (edit === undefined) {
-    failNoGroup(call, 1, 2);
-    return;
-  }
-  const consumer = consumerOf(call, 1, edit, call.copy(3));
-  const { budget, isRunning } = node.atomic;
-  const isTimed = node.cluster !== undefined && !isRunning;
-  if (isTimed) budget.begin();
-  const isLate = (): boolean => isTimed && budget.hasTaken(AUTO_MS_MAX);
-  const limits = { ...options, isLate };
-  const { claimed, removed, next } = claimFrom(call, edit, consumer, first, idleMs, limits);
-  writeArrayHeader(call.out, 3);
-  writeId(call.out, next);
-  writeArrayHeader(call.out, claimed.length);
-  for (const id of claimed) {
-    find(call, id);
-    replyClaimed(call, id, options.isOnlyIds);
-  }
-  writeArrayHeader(call.out, removed.length);
-  for (const id of removed) writeId(call.out, id);
-  finishGroup(call, 1, edit);
+  const group = openGroup(call, 1, 2);
+  if (group === undefined) return failNoGroup(call, 1, 2);
+  const work = claimFrom(call, node, first, idleMs, options, group.pending);
+  return group.pending > CLAIMED_TOGETHER ? work : atOnce(work);
 }
 
-interface AutoClaimed {
-  readonly claimed: Uint8Array[];
-  /** Pending ids whose entries have been deleted from the stream. */
-  readonly removed: Uint8Array[];
-  /** The next cursor; 0-0 when the scan is complete. */
-  readonly next: Uint8Array;
-}
-
-function claimFrom(
+function* claimFrom(
   call: Call,
-  edit: GroupEdit,
-  consumer: Consumer,
+  node: NodeParts,
   first: Uint8Array,
   idleMs: number,
-  { count, isOnlyIds, isLate }: AutoOptions & { readonly isLate: () => boolean },
-): AutoClaimed {
-  const claimed: Uint8Array[] = [];
-  const removed: Uint8Array[] = [];
-  let attempts = 0;
-  for (const pending of pendingFrom(call.engine.collections.stream, edit.group, first)) {
-    const { id, times } = pending;
-    const isDone =
-      attempts++ === count * ATTEMPTS_FACTOR || claimed.length + removed.length === count;
-    if (isDone || (attempts > ATTEMPTS_UNTIMED && isLate())) {
-      return { claimed, removed, next: id };
-    }
-    if (!find(call, id)) {
-      edit.release(id, 1);
-      removed.push(id);
-    } else if (!isTooYoung(call, pending, idleMs)) {
-      edit.give(consumer, id, call.nowMs, times + (isOnlyIds ? 0 : 1));
-      consumer.activeMs = call.nowMs;
-      claimed.push(id);
-    }
-  }
-  return { claimed, removed, next: newId() };
+  { count, isOnlyIds }: AutoOptions,
+  pendingCount: number,
+): Work {
+  /** The cursor; 0-0 when the scan is complete. */
+  let next = first;
+  const walk = (): Walk => {
+    let [attempts, taken] = [0, 0];
+    next = first;
+    return (group, visit) => {
+      const last = attempts + CLAIMED_TOGETHER;
+      for (const pending of pendingFrom(call.engine.collections.stream, group, next)) {
+        next = pending.id;
+        if (attempts === count * ATTEMPTS_FACTOR || taken === count) return false;
+        if (attempts === last) return true;
+        attempts++;
+        const isThere = find(call, next);
+        if (isThere && isTooYoung(call, pending, idleMs)) continue;
+        taken++;
+        visit(next, pending, isThere);
+      }
+      next = newId();
+      return false;
+    };
+  };
+  const { out } = call;
+  const [start, countMax] = [out.length, Math.min(count, pendingCount)];
+  let dropped: OutputBuffer | undefined;
+  let droppedCount = 0;
+  const onDropped = (id: Uint8Array): void => {
+    writeId((dropped ??= new OutputBuffer(256)), id);
+    droppedCount++;
+  };
+  const claim = { walk, countMax, repeatsMax: 1, isOnlyIds, onDropped };
+  const claimed = yield* claimAll(call, node, claim);
+  if (claimed === undefined) return;
+  replaceHeader(out, start, start, () => {
+    writeArrayHeader(out, 3);
+    writeId(out, next);
+    writeArrayHeader(out, claimed);
+  });
+  writeArrayHeader(out, droppedCount);
+  if (dropped !== undefined) out.append(dropped.bytes, 0, dropped.length);
 }
 
 const common = {
   flags: ['write', 'fast'],
   tips: ['nondeterministic_output'],
+  mayBeSlow: true,
   complexity: 'O(log(N)) with N pending entries, for each entry examined',
 } as const;
 

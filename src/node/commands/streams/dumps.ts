@@ -21,10 +21,11 @@ import { longestIn, PAYLOAD, sizeCheckOf } from '../dump-limits.ts';
 import type { Work } from '../../exec/work.ts';
 import { evictFor, reserveMemory } from '../../exec/reservations.ts';
 import { BLOCK_BYTES } from './access.ts';
+import { pendingBytes } from './group-access.ts';
 import { entriesUpTo, firstIdOf } from './read-counters.ts';
 
-/** Memory for a pending entry or a consumer, excluding its name. */
-const ROW_BYTES = 64;
+/** The usual size of an entry's id and field count in a block. */
+const ENTRY_BYTES = 6;
 /** Rows added between two yields. */
 const ROWS_TOGETHER = 256;
 /** The fields and values of one entry. */
@@ -75,7 +76,8 @@ function* validate(
     if (refusal !== undefined) return refusal;
     lastId = entries.at(-1)?.id ?? lastId;
     count += entries.length;
-    for (const { content } of entries) for (const { length } of content) bytes += length;
+    for (const { content } of entries) for (const { length } of content) bytes += length + 1;
+    bytes += entries.length * ENTRY_BYTES;
     yield;
   }
   return count === state.count && reader.position === stateAt ? [state, bytes] : malformed();
@@ -177,8 +179,8 @@ function* editRows<Row>(
 function bytesOf({ groups }: StreamState): number {
   let bytes = BLOCK_BYTES;
   for (const { pending, consumers } of groups) {
-    for (const { consumer } of pending) bytes += consumer.length + ROW_BYTES;
-    for (const { name } of consumers) bytes += name.length + ROW_BYTES;
+    for (const { consumer } of pending) bytes += pendingBytes(consumer.length);
+    for (const { name } of consumers) bytes += pendingBytes(name.length);
   }
   return bytes;
 }

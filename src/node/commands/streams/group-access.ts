@@ -3,10 +3,12 @@ import { findGroup, GroupEdit, type Consumer, type Group } from '../../../engine
 import { copyBytes } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { editExisting, reserveElements, open } from '../collections/access.ts';
-import type { NodeParts } from '../../node-parts.ts';
 
 /** Memory for a pending entry or a consumer, excluding its name. */
-const ROW_BYTES = 64;
+const ROW_BYTES = 68;
+
+/** The size of a pending entry, whose two rows each have the consumer's name. A consumer takes less. */
+export const pendingBytes = (nameLength: number): number => ROW_BYTES + 2 * nameLength;
 
 /** A copy of an argument. For a short name it costs less than a `Buffer` or a view. */
 export function nameIn(call: Call, index: number): Uint8Array {
@@ -23,7 +25,7 @@ export function openGroup(call: Call, key: number, group: number): Group | undef
 
 /** The size of a consumer and `rows` pending entries. */
 export function rowBytes(call: Call, consumer: number, rows: number): number {
-  return (rows + 1) * (ROW_BYTES + call.length(consumer));
+  return (rows + 1) * pendingBytes(call.length(consumer));
 }
 
 /** Reserves memory for a consumer and `rows` pending entries. False after an error reply. */
@@ -61,14 +63,4 @@ export function consumerOf(call: Call, key: number, edit: GroupEdit, name: Uint8
 export function failNoGroup(call: Call, key: number, group: number, more = ''): void {
   const names = `'${call.quoted(key)}' or consumer group '${call.quoted(group)}'`;
   call.fail(`NOGROUP No such key ${names}${more}`);
-}
-
-/**
- * In a cluster, rejects more ids than can be processed well within the lease. Returns false after
- * an error reply. Transactions and scripts have their own time limits.
- */
-export function hasFewIds(call: Call, node: NodeParts, count: number, countMax: number): boolean {
-  if (count <= countMax || node.cluster === undefined || node.atomic.isRunning) return true;
-  call.fail(`ERR ${count} ids exceed the limit of ${countMax} for one command in a cluster`);
-  return false;
 }

@@ -1,17 +1,28 @@
 /** `XGROUP`: manages consumer groups and their consumers. */
-import { findGroup, GroupEdit, newId, UNKNOWN, type Stream } from '../../../engine/index.ts';
+import {
+  findConsumer,
+  findGroup,
+  GroupEdit,
+  newId,
+  UNKNOWN,
+  type Stream,
+} from '../../../engine/index.ts';
 import { writeInteger } from '../../../base/resp/index.ts';
+import { invariant } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import type { Proxied } from '../../exec/command-spec.ts';
+import type { Rest, Work } from '../../exec/work.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { create, editExisting, reserveElements, openToWrite } from '../collections/access.ts';
 import { container, subcommandsWith } from '../container.ts';
-import { editGroup, finishGroup, reserveRows } from './group-access.ts';
+import { editGroup, finishGroup, nameIn, reserveRows } from './group-access.ts';
 import { boundIn, idIn } from './ids.ts';
 
 const KEY = 2;
 const NAME = 3;
 const GROUP_BYTES = 256;
+/** The pending entries that one step removes. Between those of other consumers, each takes a search. */
+const RELEASED_TOGETHER = 256;
 /** Arguments of `XGROUP CREATE`, the name included. */
 const COUNT_MAX = 8;
 
@@ -162,14 +173,33 @@ function createConsumer(call: Call): void {
   });
 }
 
-function removeConsumer(call: Call): void {
+function deleteConsumer(call: Call): Rest {
+  const { stream } = call.engine.collections;
+  const group = openToWrite(call, KEY, stream) ? findGroup(stream, nameIn(call, NAME)) : undefined;
+  const count = (group && findConsumer(stream, group, nameIn(call, 4))?.pending) ?? 0;
+  return count > RELEASED_TOGETHER ? removeInSteps(call, count) : removeConsumer(call, 0);
+}
+
+/** @param released the pending entries that it had, besides those that are left */
+function removeConsumer(call: Call, released: number): void {
   withConsumer(call, (edit) => {
     const consumer = edit.consumer(call.copy(4));
     if (consumer === undefined) return 0;
     const pending = edit.removeConsumer(consumer);
     call.emitEvent(KEY, 'xgroup-delconsumer');
-    return pending;
+    return released + pending;
   });
+}
+
+function* removeInSteps(call: Call, count: number): Work {
+  for (let left = count; left > 0; left -= RELEASED_TOGETHER, yield) {
+    const edit = editGroup(call, KEY, NAME);
+    const consumer = edit?.consumer(nameIn(call, 4));
+    invariant(edit !== undefined && consumer !== undefined, 'a locked stream has changed');
+    edit.releaseOwned(consumer, Math.min(left, RELEASED_TOGETHER));
+    finishGroup(call, KEY, edit);
+  }
+  removeConsumer(call, count);
 }
 
 const SUBCOMMAND = subcommandsWith({
@@ -237,7 +267,8 @@ export const GROUP_COMMANDS: readonly NodeCommand[] = [
         summary: 'Removes a consumer; returns its number of pending entries.',
         since: '5.0.0',
         syntax: 'key group consumer',
-        run: removeConsumer,
+        mayBeSlow: true,
+        run: deleteConsumer,
       }),
     ],
   ),
