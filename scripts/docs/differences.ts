@@ -119,6 +119,7 @@ All tenants of a node wait for the following work. The times are from the machin
 - A blocking command on a replica or after \`CLIENT REPLY SKIP\`, a change of subscriptions on a proxy, in a transaction or with replies turned off, \`PUBSUB\`, and rechecking a subscriber's permissions. Above 16,384 keys or channels, the node first sends a [busy notice](one-primary.md#commands-that-outlast-a-lease).
 - Matching one message against all of its tenant's patterns, and one long name against a long pattern with \`?\` or \`[\`.
 - Sending a message that is published at a proxy, at another node, or while its namespace is locked, and a proxy's keyspace events and broadcast invalidations: up to 2 ms for each client.
+- At a proxy, splitting a request by shard and merging its replies: about 80 ms for 100,000 keys, and 3 ms for each megabyte.
 - Recording the keys of a tracking client's command that blocks: about 2 ms for a thousand.
 - Copying, checking or hashing one string, element or name, except in \`SET\`, \`RESTORE\` and \`BITOP\`: 1 to 4 ms for each megabyte, up to \`max-value-size\`.
 - Starting a tenant's Lua interpreter: up to 15 ms.

@@ -13,6 +13,8 @@ export const isNotServed = (reply: Uint8Array): boolean => NOT_SERVED.test(begin
 
 /** The smallest buffer that is worth borrowing. */
 const JOINED_BYTES_MIN = 4096;
+/** Shorter replies are merged even for a client that has left: the proxy may act on their success. */
+const DROPPED_BYTES_MIN = 1024;
 const ERROR_MARK = 0x2d;
 const INTEGER_MARK = 0x3a;
 const ARRAY_MARK = 0x2a;
@@ -41,6 +43,8 @@ export class JoinedReply implements ReplyReceiver {
   readonly #replies: Uint8Array[] = [];
   #left: number;
   #isLost = false;
+  /** The size of the parts so far. */
+  #bytes = 0;
 
   constructor(options: JoinOptions) {
     this.#options = options;
@@ -52,24 +56,42 @@ export class JoinedReply implements ReplyReceiver {
   }
 
   giveReply(part: number, bytes: Uint8Array, start: number, end: number, isWhole: boolean): void {
+    if (this.#isLost) return isWhole ? this.#options.onPart?.(part) : undefined;
     invariant(!(this.#replies[part] instanceof Uint8Array), 'a part has two replies');
     const begun = this.#begun[part];
     if (!isWhole || begun !== undefined) {
       const whole = (this.#begun[part] ??= new OutputBuffer((end - start) * 2));
       whole.append(bytes, start, end);
-      if (!isWhole) return;
-      this.#replies[part] = whole.view();
+      if (isWhole) this.#replies[part] = whole.view();
     } else {
       this.#replies[part] = newBytes(end - start);
       copyBytes(bytes, start, this.#replies[part], 0, end - start);
     }
-    this.#options.onPart?.(part);
-    if (--this.#left === 0 && !this.#isLost) this.#finish();
+    this.#bytes += end - start;
+    if (isWhole) this.#options.onPart?.(part);
+    const isComplete = isWhole && --this.#left === 0;
+    this.#count(isComplete ? 0 : this.#bytes);
+    if (isComplete) this.#finish();
+    else if (this.clients[0]?.closed === true) this.dropParts();
   }
 
   loseReply(): void {
-    this.#isLost = true;
+    this.#abandon();
     giveUp(this.#options);
+  }
+
+  dropParts(): void {
+    if (this.#bytes >= DROPPED_BYTES_MIN) this.#abandon();
+  }
+
+  #abandon(): void {
+    this.#isLost = true;
+    this.#begun.length = this.#replies.length = 0;
+    this.#count(0);
+  }
+
+  #count(bytes: number): void {
+    this.clients[0]?.holdsParts?.(this, bytes);
   }
 
   #finish(): void {

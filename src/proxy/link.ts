@@ -68,6 +68,8 @@ interface Approach {
 /** The owner of a link. */
 export interface LinkOwner {
   readonly inFlight: InFlight;
+  /** Whether each of its links serves one client at a time, so that there may be thousands. */
+  readonly isDedicated?: boolean;
   /** The link has output to `flush`. */
   onWritten(link: UpstreamLink): void;
   /** The node returned a request unexecuted, with the error `refusal`. */
@@ -124,7 +126,7 @@ export class UpstreamLink implements ConnectionHandler {
     this.#owner = owner;
     this.#onPush = onPush;
     this.#sinceBusyUs = sinceBusyUs;
-    this.#sent = new SentRequests(owner.inFlight);
+    this.#sent = new SentRequests(owner.inFlight, owner.isDedicated);
     this.#dialer = this.#newDialer();
   }
 

@@ -132,6 +132,7 @@ class OwnReply implements ReplyReceiver {
 }
 
 export class OwnLinks implements LinkOwner {
+  readonly isDedicated = true;
   readonly #host: OwnLinksHost;
   readonly #bySession = new Map<Session, OwnLink>();
   /** Idle connections, by greeting. */

@@ -20,6 +20,8 @@ export interface ReplyReceiver {
   readonly hasEnded?: boolean;
   /** For a client: whether one of its requests was given up. */
   readonly hasLostReply?: boolean;
+  /** For a client: counts the bytes that are kept for one of its replies. */
+  holdsParts?(holder: { dropParts(): void }, bytes: number): void;
   /** Scripts that the request calls by digest. Whichever node gets it is sent them first. */
   readonly scripts?: readonly Script[];
 }

@@ -10,7 +10,7 @@ import { CHANGES, READS, type Effect, type ReplyReceiver, type Request } from '.
 
 const REQUESTS_INITIAL = 64;
 const BYTES_INITIAL = 4 * 1024;
-/** The buffer size that is kept while idle. */
+/** The buffer size that is kept while idle, by a connection that clients share. */
 const BYTES_KEPT = 1024 * 1024;
 /** A shared view of the bytes that a connection is to send. */
 const view = new SharedOutput();
@@ -24,7 +24,7 @@ export interface InFlight {
 
 export class SentRequests {
   /** Requests are appended here and then added. Unanswered ones begin at `#start`. */
-  readonly out = new OutputBuffer(BYTES_INITIAL, BYTES_KEPT);
+  readonly out: OutputBuffer;
   #start = 0;
   /** The end of the sent bytes in `out`. */
   #sentLength = 0;
@@ -49,7 +49,8 @@ export class SentRequests {
   #answeredBytes = 0;
   readonly #inFlight: InFlight;
 
-  constructor(inFlight: InFlight) {
+  constructor(inFlight: InFlight, isDedicated = false) {
+    this.out = new OutputBuffer(BYTES_INITIAL, isDedicated ? 4 * BYTES_INITIAL : BYTES_KEPT);
     this.#inFlight = inFlight;
   }
 

@@ -286,7 +286,7 @@ export const nodeSettings = {
       LIVE_SETTINGS['max-unread'],
       undefined,
       "Maximum total size of all clients' output buffers. Above it, the client with the " +
-        'largest is disconnected. Default: the same as --memory.',
+        'largest is disconnected. Default: the same as --memory; 256mb at a proxy.',
     ),
     group: 'LIMIT',
   },

@@ -23,7 +23,7 @@ import { OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
 import { WAYS } from '../exec/ways.ts';
 import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
-import type { RequestArguments } from '../request/request.ts';
+import { latin1, type RequestArguments } from '../request/request.ts';
 import type { Session } from '../connection/session.ts';
 import { transactionOf, type Transaction } from '../exec/transaction.ts';
 import { Forwarder, type Forwarded } from './forwarder.ts';
@@ -303,19 +303,14 @@ export class Forwarders {
       this.#forwarderTo(successor, namespace, version, user).forward(requests, bytes, done);
     const { dataPath } = this.#host;
     dataPath.awaits('forwarding', successor.id, session.namespace?.tenant);
-    const note = (outcome: Forwarded): void => {
-      if (outcome instanceof Uint8Array) dataPath.answered('forwarding', successor.id);
-    };
     const isMuted = session.replyMode !== 'on';
-    // One that has to wait is awaited even so, which limits how many do.
-    if (isMuted && order.maySend(context)) {
-      order.add({ context, send, write, done: note });
-      return;
-    }
+    // A request without a reply is awaited too, so that none of its client's later ones overtakes it.
     session.awaitReply((reply) => {
       const done = (outcome: Forwarded): void => {
-        note(outcome);
-        if (isMuted) reply(new Uint8Array(0));
+        const isAnswered = outcome instanceof Uint8Array;
+        if (isAnswered) dataPath.answered('forwarding', successor.id);
+        // Only a disconnect can tell such a client that its request was lost.
+        if (isMuted) reply(isAnswered && !isRedirection(outcome) ? NO_REPLY : undefined);
         else if (outcome === 'unsent') reply(errorOf(redirection));
         else reply(outcome === 'unknown' ? undefined : outcome);
       };
@@ -371,6 +366,11 @@ export class Forwarders {
     return forwarder;
   }
 }
+
+const NO_REPLY = new Uint8Array(0);
+
+const isRedirection = (reply: Uint8Array): boolean =>
+  /^-(MOVED|CLUSTERDOWN|TRYAGAIN|LOADING) /.test(latin1(reply, 0, Math.min(reply.length, 16)));
 
 function errorOf(text: string): Uint8Array {
   const out = new OutputBuffer(256);

@@ -21,16 +21,12 @@ export class ForwardingOrder {
   readonly #waiting: Forward[] = [];
 
   add(forward: Forward): void {
-    if (this.maySend(forward.context)) return this.#send(forward);
+    const isInTurn = this.#unanswered === 0 || forward.context === this.#context;
+    if (isInTurn && this.#waiting.length === 0) return this.#send(forward);
     // The request's arguments are valid only now.
     const copy = new OutputBuffer(256);
     forward.write(copy);
     this.#waiting.push({ ...forward, write: (out) => out.append(copy.view()) });
-  }
-
-  /** Whether a request would be sent at once. */
-  maySend(context: string): boolean {
-    return this.#waiting.length === 0 && (this.#unanswered === 0 || context === this.#context);
   }
 
   #send({ context, send, write, done }: Forward): void {

@@ -12,6 +12,11 @@ export interface BufferPool {
   recycle(output: OutputBuffer): void;
 }
 
+/** The most forwarded requests in one batch. */
+export const FORWARDED_MAX = 512;
+/** Replies are charged as they arrive. So under a bandwidth quota, batches grow until theirs have this size. */
+export const PACED = { first: 8, growth: 4, replyBytes: 1024 * 1024 } as const;
+
 /** The forwarded replies that one client waits for. */
 export class ForwardedReplies {
   /** The bytes that can be sent to the client. */
@@ -36,6 +41,7 @@ export class ForwardedReplies {
   #next = 0;
   /** How much of the local output is already in `ready`. */
   #ownBytes = 0;
+  #replyBytes = 0;
 
   constructor(pool: BufferPool) {
     this.#pool = pool;
@@ -72,6 +78,7 @@ export class ForwardedReplies {
     isWhole: boolean,
   ): void {
     if (this.isCut && number >= this.count) return;
+    this.#replyBytes += end - start;
     if (number !== this.#next) {
       invariant(number > this.#next && number < this.count, 'a reply is duplicate or unexpected');
       this.#keep(number, bytes, start, end, isWhole);
@@ -96,9 +103,21 @@ export class ForwardedReplies {
     if (this.#ownBytes < end) this.ready.append(own.bytes, this.#ownBytes, end);
   }
 
+  /** The limit of the next batch under a bandwidth quota, once all replies to this one have arrived. */
+  pacedAfter(countMax: number): number {
+    const fitting = Math.ceil((PACED.replyBytes * (this.count || 1)) / (this.#replyBytes || 1));
+    return Math.min(FORWARDED_MAX, fitting, countMax * (this.count < countMax ? 1 : PACED.growth));
+  }
+
+  /** Frees the early replies of a client that has left. Requests in flight may still refer to it. */
+  abandon(): void {
+    this.#early.length = 0;
+  }
+
   /** Resets it, but keeps its buffers. */
   clear(): void {
     this.count = this.#next = this.#ownBytes = this.earlyBytes = this.requestBytes = 0;
+    this.#replyBytes = 0;
     this.isLast = this.isCut = false;
   }
 

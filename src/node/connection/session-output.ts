@@ -14,7 +14,7 @@
  */
 import { REPLIES, writeEncoded } from '../../base/resp/index.ts';
 import { invariant, OutputBuffer, type Connection } from '../../base/runtime/index.ts';
-import type { ForwardedReplies } from './forwarded-replies.ts';
+import { FORWARDED_MAX, PACED, type ForwardedReplies } from './forwarded-replies.ts';
 import type { Durability } from '../replication/durability.ts';
 import type { NamespaceState } from '../tenants/tenants.ts';
 import type { NodeStats } from '../stats/stats.ts';
@@ -24,6 +24,7 @@ import type { LentValues } from './lent-values.ts';
 import type { Origin } from '../access/origin.ts';
 import type { Outputs } from './outputs.ts';
 import { ParkedOutput } from './parked-output.ts';
+import { ReplyParts, type PartsHolder } from './reply-parts.ts';
 import { StuckOutput } from './stuck-output.ts';
 import type { HeldShard } from '../replication/index.ts';
 import type { RequestTimes, TimedRead } from './request-times.ts';
@@ -32,8 +33,6 @@ import type { RequestTimes, TimedRead } from './request-times.ts';
 const PUSHES_BYTES = 256;
 /** Forwarded replies are sent once this much has arrived, even if more are pending. */
 const READY_BYTES = 64 * 1024;
-/** The most forwarded requests in one batch. */
-const FORWARDED_MAX = 512;
 const FORWARDED_REQUEST_BYTES_MAX = 1024 * 1024;
 
 export interface OutputHost {
@@ -88,6 +87,9 @@ export abstract class SessionOutput {
   readonly #parked: ParkedOutput;
   /** Pending replies from other nodes; undefined if there are none. */
   #forwarded: ForwardedReplies | undefined;
+  /** The most of them in one batch, if its tenant has a bandwidth quota. */
+  #pacedCount: number = PACED.first;
+  #parts: ReplyParts | undefined;
   readonly noted = new SessionWrites();
   /** Messages that wait for the end of a reply which is sent in parts. */
   #betweenParts: OutputBuffer | undefined;
@@ -131,6 +133,8 @@ export abstract class SessionOutput {
 
   protected markClosed(): void {
     this.#closed = true;
+    this.#parts?.drop();
+    this.#forwarded?.abandon();
   }
 
   /** Input has arrived, whose latency may be measured. */
@@ -160,7 +164,9 @@ export abstract class SessionOutput {
     const forwarded = this.#forwarded;
     if (forwarded === undefined) return false;
     const { isLast, count, requestBytes } = forwarded;
-    return isLast || count >= FORWARDED_MAX || requestBytes >= FORWARDED_REQUEST_BYTES_MAX;
+    const isPaced = this.namespace?.tenant.record.maxBandwidthBytes !== undefined;
+    const countMax = isPaced ? this.#pacedCount : FORWARDED_MAX;
+    return isLast || count >= countMax || requestBytes >= FORWARDED_REQUEST_BYTES_MAX;
   }
 
   /** Whether an earlier request of this batch was forwarded. */
@@ -269,6 +275,13 @@ export abstract class SessionOutput {
       this.#sendReady(forwarded);
   }
 
+  /** Counts what is kept for one of its replies as unread output. */
+  holdsParts(holder: PartsHolder, bytes: number): void {
+    const parts = (this.#parts ??= new ReplyParts());
+    parts.set(holder, bytes);
+    if (bytes > 0 && parts.bytes > READY_BYTES) this.unreadGrew();
+  }
+
   /** Gives up a reply. The client gets the earlier ones, and is then disconnected. */
   loseReply(number: number): void {
     const forwarded = this.#forwarded;
@@ -286,6 +299,7 @@ export abstract class SessionOutput {
   #settle(forwarded: ForwardedReplies, kept: OutputBuffer): void {
     const { outputs } = this.#node;
     forwarded.finish(kept);
+    this.#pacedCount = forwarded.pacedAfter(this.#pacedCount);
     this.#open = forwarded.ready;
     kept.clear();
     forwarded.ready = kept;
@@ -539,7 +553,7 @@ export abstract class SessionOutput {
   countUnread(): void {
     const isGone = this.#closed || this.isDestroyed;
     const { ready, earlyBytes = 0 } = this.#forwarded ?? {};
-    const forwarded = (ready?.length ?? 0) + earlyBytes;
+    const forwarded = (ready?.length ?? 0) + earlyBytes + (this.#parts?.bytes ?? 0);
     const kept = (this.#betweenParts?.length ?? 0) + (this.#keptOutput()?.length ?? 0);
     const bytes = isGone ? 0 : this.connection.bytesQueued + kept + forwarded + this.#heldBytes;
     this.#node.clientMemory.unreadBytes += bytes - this.#unreadBytes;

@@ -1,6 +1,7 @@
 /** Limits on the buffers of connections that several clients or tenants share. */
 import { expect, test } from 'vitest';
 import { CLOSED } from '../../../../../test/harness/simulated/client.ts';
+import { ScriptedCluster } from '../../../../../test/harness/simulated/cluster.ts';
 import {
   FIRST,
   SECOND,
@@ -88,6 +89,43 @@ test('blocked commands count as input at a proxy, and an evicted one takes no el
   expect(left.map(({ replies }) => replies)).toEqual(left.map(() => [`${FIRST},job`]));
   expect(world.ask(producer, ['LLEN', FIRST])).toBe(`${clients.length - left.length}`);
   expect(proxy.clientMemory.inputBytes).toBeLessThan(MIB / 8);
+});
+
+test('the parts of replies count as unread at a proxy, until they are merged or dropped', () => {
+  const cluster = new ScriptedCluster({ metaPeers: ['m1'] });
+  const far =
+    names(50, 1)
+      .map((name) => name.slice(3))
+      .find((key) => cluster.nodeOf(key) !== cluster.nodeOf('a')) ?? '';
+  const { settings, clientMemory } = cluster.nodes.get('x1') ?? expect.unreachable();
+  settings.unreadBytesMax = MIB;
+  const [greedy, modest] = [cluster.connect('x1'), cluster.connect('x1')];
+  modest.ask(['SET', 'a', 'x'.repeat(100_000)], ['SET', far, 'y']);
+  modest.replies.length = 0;
+  const heal = cluster.cutOff('x1', [cluster.nodeOf(far)]);
+  modest.send(['MGET', 'a', far]);
+  greedy.send(...Array.from({ length: 20 }, () => ['MGET', 'a', far]));
+  cluster.run(200);
+  expect(greedy.replies).toEqual([CLOSED]);
+  expect(clientMemory.unreadBytes).toBe(100_015);
+  heal();
+  cluster.until(() => modest.replies.length > 0);
+  cluster.run(50);
+  expect([modest.replies[0].length, clientMemory.unreadBytes]).toEqual([100_002, 0]);
+});
+
+test('a pipeline of large reads at a proxy is held to the bandwidth quota', () => {
+  const world = new World();
+  const { cluster } = world;
+  world.ask(world.connect('slow'), ['SET', FIRST, 'x'.repeat(200_000)]);
+  expect(cluster.call('tenant.update', { name: 'slow', maxBandwidthBytes: MIB })?.ok).toBe(true);
+  cluster.run(1000);
+  const client = world.connect('slow', 'x1');
+  client.send(...Array.from({ length: 100 }, () => ['GET', FIRST]));
+  cluster.run(1000);
+  const values = client.replies.filter((reply) => reply.startsWith('x'));
+  expect(values.length).toBeGreaterThan(0);
+  expect(values.length).toBeLessThan(25);
 });
 
 test('the request that a long read keeps counts as input', () => {

@@ -53,18 +53,52 @@ test('forwarded requests keep their order across SELECT', () => {
   ]);
 });
 
-test('a client without replies is not read far ahead of its forwarded requests', () => {
+test.each([1, 2])(
+  'a client without replies is not read far ahead, with %i protocols',
+  (protocols) => {
+    const { world, client } = handedOver();
+    const pairs = Array.from({ length: 2000 }, (_, at) => [
+      ['HELLO', `${2 + (at % protocols)}`],
+      ['INCR', 'n'],
+    ]);
+    const { stats } = world.node();
+    const before = stats.commands;
+    world.cluster.process(world.cluster.nodeOf(FIRST)).starve();
+    client.send(['CLIENT', 'REPLY', 'OFF'], ...pairs.flat());
+    world.cluster.run(20);
+    expect(stats.commands - before).toBeLessThan(1100);
+    expect(client.replies).toEqual([]);
+  },
+);
+
+test('the reply to CLIENT REPLY ON follows the forwarded requests before it', () => {
   const { world, client } = handedOver();
-  const pairs = Array.from({ length: 2000 }, (_, at) => [
-    ['HELLO', `${2 + (at % 2)}`],
-    ['INCR', 'n'],
-  ]);
-  const { stats } = world.node();
-  const before = stats.commands;
-  client.send(['CLIENT', 'REPLY', 'OFF'], ...pairs.flat());
-  world.cluster.run(20);
-  expect(stats.commands - before).toBeLessThan(1100);
+  const { cluster, primary } = world;
+  const heal = cluster.cutOff(primary, [cluster.nodeOf(FIRST)]);
+  client.send(['CLIENT', 'REPLY', 'OFF'], ['INCR', 'n'], ['CLIENT', 'REPLY', 'ON']);
+  cluster.run(100);
   expect(client.replies).toEqual([]);
+  heal();
+  cluster.until(() => client.replies.length > 0);
+  expect(client.replies).toEqual(['OK']);
+});
+
+test('a client without replies is disconnected if the other node redirects its write', () => {
+  const { world, client } = handedOver();
+  const { cluster, primary } = world;
+  const successor = cluster.nodeOf(FIRST);
+  cluster.run(2000);
+  client.send(['CLIENT', 'REPLY', 'OFF']);
+  assert(cluster.call('shard.failover', { shard: cluster.shardOf(FIRST).id, to: primary })?.ok);
+  let sent = 0;
+  for (; sent < 1000 && client.replies.length === 0; sent++) {
+    client.send(['INCR', 'n']);
+    cluster.run(0.5);
+  }
+  cluster.run(200);
+  expect(cluster.nodeOf(FIRST)).not.toBe(successor);
+  const count = Number(world.ask(world.connect('slow'), ['GET', 'n']));
+  expect(client.replies).toEqual(count === sent ? [] : [CLOSED]);
 });
 
 test("a redirected transaction names its key's slot, and ends", () => {
