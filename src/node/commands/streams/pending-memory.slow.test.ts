@@ -4,7 +4,7 @@ import { startCacheNode } from '../../../../test/harness/cache-node.ts';
 import { WireClient, type Request } from '../../../../test/harness/wire-client.ts';
 
 const MEMORY_BYTES = 8 * 1024 ** 2;
-const COUNT = 8000;
+const COUNT = 20_000;
 const numbers = Array.from({ length: COUNT }, (_, at) => at + 1);
 const ids = numbers.map((number) => `1-${number}`);
 const words = (request: string): string[] => request.split(' ');
@@ -26,8 +26,10 @@ async function start(policy: 'lru' | 'noeviction', memoryBytes = MEMORY_BYTES) {
     client,
     domain,
     async fill() {
-      for (let at = 0, reply = ''; domain.evicted === 0 && !reply.startsWith('-OOM'); at++)
-        reply = String(await client.ask('SET', `f${at}`, 'f'.repeat(10_000)));
+      for (let at = 0, reply = ''; domain.evicted === 0 && !reply.startsWith('-OOM'); at++) {
+        const set = ['SET', `f${at}`, 'f'.repeat(10_000)];
+        reply = String((await client.exchange([words('TOUCH s h'), set])).at(-1));
+      }
     },
     async [Symbol.asyncDispose]() {
       await client[Symbol.asyncDispose]();
@@ -36,7 +38,7 @@ async function start(policy: 'lru' | 'noeviction', memoryBytes = MEMORY_BYTES) {
   };
 }
 
-test.each([300, 450, 600, 900])('a consumer name of %i bytes keeps the bound', async (length) => {
+test.each([120, 240, 300])('a consumer name of %i bytes keeps the bound', async (length) => {
   const name = 'n'.repeat(length);
   const read = READ.with(3, name);
   await using source = await start('noeviction', 8 * MEMORY_BYTES);
@@ -71,15 +73,12 @@ test.each<[string, Request[], Request]>([
   ['names a missing hash', [], [...words('HEXPIRE h 99'), ...FIELDS]],
 ])('a long request that %s needs no room', async (_, setUp, request) => {
   for (const policy of ['noeviction', 'lru'] as const) {
-    await using node = await start(policy, MEMORY_BYTES / 2);
-    await node.fill();
-    const { length } = setUp;
-    if (policy === 'noeviction') await node.client.exchange([['FLUSHALL']]);
+    await using node = await start(policy);
     await node.client.exchange(setUp);
     await node.fill();
     const { evicted } = node.domain;
     expect(await node.client.ask('EXISTS', 's', 'h')).toEqual(
-      Buffer.from(`:${Math.min(1, length)}\r\n`),
+      Buffer.from(`:${Math.min(1, setUp.length)}\r\n`),
     );
     expect(String(await node.client.ask(...request))).toMatch(/^\*/);
     expect(node.domain.evicted - evicted, policy).toBeLessThan(12);

@@ -83,22 +83,14 @@ test('the reply to CLIENT REPLY ON follows the forwarded requests before it', ()
   expect(client.replies).toEqual(['OK']);
 });
 
-test('a client without replies is disconnected if the other node redirects its write', () => {
+test('a client without replies is disconnected if a forwarded write may be lost', () => {
   const { world, client } = handedOver();
-  const { cluster, primary } = world;
-  const successor = cluster.nodeOf(FIRST);
+  const { cluster } = world;
   cluster.run(2000);
-  client.send(['CLIENT', 'REPLY', 'OFF']);
-  assert(cluster.call('shard.failover', { shard: cluster.shardOf(FIRST).id, to: primary })?.ok);
-  let sent = 0;
-  for (; sent < 1000 && client.replies.length === 0; sent++) {
-    client.send(['INCR', 'n']);
-    cluster.run(0.5);
-  }
-  cluster.run(200);
-  expect(cluster.nodeOf(FIRST)).not.toBe(successor);
-  const count = Number(world.ask(world.connect('slow'), ['GET', 'n']));
-  expect(client.replies).toEqual(count === sent ? [] : [CLOSED]);
+  cluster.process(cluster.nodeOf(FIRST)).starve();
+  client.send(['CLIENT', 'REPLY', 'OFF'], ['INCR', 'n'], ['INCR', 'n']);
+  cluster.run(10_000);
+  expect(client.replies).toEqual([CLOSED]);
 });
 
 test("a redirected transaction names its key's slot, and ends", () => {
