@@ -200,17 +200,23 @@ export class GroupEdit {
     this.#cutPending(ids, first, middle);
   }
 
-  /** Removes the group with all that belongs to it. */
-  destroy(): void {
+  /**
+   * Removes the group with all that belongs to it, and returns true. If that is more than `rowsMax` rows,
+   * it removes only so many, and the group is unusable until a further call has removed the rest.
+   */
+  destroy(rowsMax = Infinity): boolean {
     const { rows } = this.#stream;
     const { number, name } = this.group;
+    let left = rowsMax;
     for (const kind of [ROW.owned, ROW.pending, ROW.consumer]) {
       const end = rankOfGroup(rows, kind, number + 1);
-      const first = rankOfGroup(rows, kind, number);
-      if (end > first) rows.remove(first, end - first);
+      const count = Math.min(left, end - rankOfGroup(rows, kind, number));
+      if (count > 0) rows.remove(end - count, count);
+      if ((left -= count) === 0) return false;
     }
     rows.draft.begin(ROW.group).bytes(name);
     this.#cutDraft();
+    return true;
   }
 
   save(): void {

@@ -11,7 +11,7 @@ import { writeInteger } from '../../../base/resp/index.ts';
 import { invariant } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import type { Proxied } from '../../exec/command-spec.ts';
-import type { Rest, Work } from '../../exec/work.ts';
+import { atOnce, type Rest, type Work } from '../../exec/work.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { create, editExisting, reserveElements, openToWrite } from '../collections/access.ts';
 import { container, subcommandsWith } from '../container.ts';
@@ -23,6 +23,9 @@ const NAME = 3;
 const GROUP_BYTES = 256;
 /** The pending entries that one step removes. Between those of other consumers, each takes a search. */
 const RELEASED_TOGETHER = 256;
+/** The same for the rows of a whole group, which are adjacent. */
+const DESTROYED_TOGETHER = 8192;
+const CHANGED = 'a locked stream has changed';
 /** Arguments of `XGROUP CREATE`, the name included. */
 const COUNT_MAX = 8;
 
@@ -133,19 +136,28 @@ function setGroupId(call: Call): void {
   call.ok();
 }
 
-function destroyGroup(call: Call, { waiting }: NodeParts): void {
+function destroyGroup(call: Call, node: NodeParts): Rest {
   const { stream } = call.engine.collections;
   if (!openExisting(call, stream)) return;
-  const edit = editGroup(call, KEY, NAME);
-  if (edit !== undefined) {
-    edit.destroy();
-    call.replicateOnly(KEY, stream.close());
-    call.emitEvent(KEY, 'xgroup-destroy');
-    // Wake the clients that are blocked on this group.
-    const { domain, bytes, starts, ends } = call;
-    if (waiting.isUsed) waiting.changed(domain, bytes, starts[KEY], ends[KEY], call.find(KEY));
+  const group = findGroup(stream, nameIn(call, NAME));
+  if (group === undefined) return writeInteger(call.out, 0);
+  const work = removeGroup(call, node);
+  return 2 * group.pending + group.consumers < DESTROYED_TOGETHER ? atOnce(work) : work;
+}
+
+function* removeGroup(call: Call, { waiting }: NodeParts): Work {
+  for (; ; yield) {
+    const edit = editGroup(call, KEY, NAME);
+    invariant(edit !== undefined, CHANGED);
+    const isGone = edit.destroy(DESTROYED_TOGETHER);
+    call.replicateOnly(KEY, call.engine.collections.stream.close());
+    if (isGone) break;
   }
-  writeInteger(call.out, edit === undefined ? 0 : 1);
+  call.emitEvent(KEY, 'xgroup-destroy');
+  // Wake the clients that are blocked on this group.
+  const { domain, bytes, starts, ends } = call;
+  if (waiting.isUsed) waiting.changed(domain, bytes, starts[KEY], ends[KEY], call.find(KEY));
+  writeInteger(call.out, 1);
 }
 
 /** Runs `change` in an edit of an existing group, and replies with its result. */
@@ -195,7 +207,7 @@ function* removeInSteps(call: Call, count: number): Work {
   for (let left = count; left > 0; left -= RELEASED_TOGETHER, yield) {
     const edit = editGroup(call, KEY, NAME);
     const consumer = edit?.consumer(nameIn(call, 4));
-    invariant(edit !== undefined && consumer !== undefined, 'a locked stream has changed');
+    invariant(edit !== undefined && consumer !== undefined, CHANGED);
     edit.releaseOwned(consumer, Math.min(left, RELEASED_TOGETHER));
     finishGroup(call, KEY, edit);
   }
@@ -248,6 +260,7 @@ export const GROUP_COMMANDS: readonly NodeCommand[] = [
         summary: 'Removes a consumer group and its pending entries.',
         since: '5.0.0',
         syntax: 'key group',
+        mayBeSlow: true,
         run: destroyGroup,
       }),
       SUBCOMMAND({
