@@ -91,7 +91,7 @@ A standalone node has one namespace. Only [some work](#work-that-is-not-suspende
 
 - A command, transaction or script is also refused whole if its estimated size cannot fit: beside its own keys if the policy evicts any key, otherwise in half of the headroom.
 - If memory is short for the results that a transaction may store, such as those of \`SINTERSTORE\`, it first computes them to learn their sizes. That doubles their CPU time, and counts as a use of their sources. \`SORT … GET … STORE\` in a transaction always does so.
-- A script whose own keys exhaust the memory and the headroom is stopped with \`OOM\`, and its writes so far remain. Its own keys include those that \`KEYS\`, \`SCAN\` or \`RANDOMKEY\` has returned to it, up to half of the memory that can be evicted. The same can happen to a transaction with a script. One without a script is at risk only if its estimate is too low by half of the headroom. That needs earlier commands that move a stored range onto much larger elements, or that change what \`SORT … GET … STORE\` finds. A score range of a key that it has computed counts as all of that key.
+- A script whose own keys exhaust the memory and the headroom is stopped with \`OOM\`, and its writes so far remain. Its own keys include those that \`KEYS\`, \`SCAN\` or \`RANDOMKEY\` has returned to it, up to half of the memory that can be evicted. The same can happen to a transaction with a script. One without a script is at risk only if its estimate is too low by half of the headroom. That needs earlier commands that move a stored range onto much larger elements, or that change what \`SORT … GET … STORE\` finds. Closed score ranges and areas of a key that it has computed count together as one copy of that key, however small or overlapping they are.
 - Once half of the headroom is used, a script or function is refused at its first write, even if that is a removal. A script outside a transaction still runs if each of its calls names, as a literal, a command that needs no memory.
 - Commands that need no memory can be queued after \`MULTI\`, as in Redis 8.8. Redis 7.0 refuses them.
 - A proxy queues every command, and \`EXEC\` then fails with \`EXECABORT\`.
@@ -122,6 +122,8 @@ All tenants of a node wait for the following work. The times are from the machin
 - At a proxy, splitting a request by shard and merging its replies: about 80 ms for 100,000 keys, and 3 ms for each megabyte.
 - Recording the keys of a tracking client's command that blocks: about 2 ms for a thousand.
 - Copying, checking or hashing one string, element or name, except in \`SET\`, \`RESTORE\` and \`BITOP\`: 1 to 4 ms for each megabyte, up to \`max-value-size\`.
+- Elements that are far larger than the others, because steps are sized by counts and averages: the same time for up to 512 of them, or 4,096 that a request names, as in \`MGET\` and \`HMGET\`. A stream entry is one element, and a consumer's name counts for each of its pending entries.
+- Parsing options, such as the \`WEIGHTS\` of \`ZUNION\` or the patterns of \`SORT\`: 1 to 2 ms for a thousand.
 - Starting a tenant's Lua interpreter: up to 15 ms.
 - A garbage collection's last phase, and the growth of a large table on the heap: 50 to 85 ms with 500,000 subscribed channels or patterns, and more if the patterns contain \`[\` or \`\\\`.
 - The rest of suspended work when its node loses the shard, and the rest of a large change when a replica gets a new shard map.

@@ -44,5 +44,6 @@ export {
   readStreamState,
   skipStreamNodes,
   streamNodesOf,
+  streamStateOf,
 } from './stream-format.ts';
 export { dumpGroups } from './stream-groups.ts';

@@ -130,6 +130,17 @@ export function skipStreamNodes(reader: RdbReader): boolean {
 
 /** Reads the metadata and groups after the entries; undefined if damaged. */
 export function readStreamState(reader: RdbReader, code: number): StreamState | undefined {
+  const steps = streamStateOf(reader, code);
+  for (let next = steps.next(); ; next = steps.next()) if (next.done === true) return next.value;
+}
+
+type Steps<Result> = Generator<undefined, Result>;
+
+/** The consumers or pending entries between two yields. */
+const ROWS_TOGETHER = 256;
+
+/** The same in steps. */
+export function* streamStateOf(reader: RdbReader, code: number): Steps<StreamState | undefined> {
   const count = reader.length();
   const lastId = readId(reader);
   const isCounting = code !== CODES.oldest;
@@ -137,7 +148,7 @@ export function readStreamState(reader: RdbReader, code: number): StreamState | 
   if (isCounting && !reader.skipLengths(2)) return undefined;
   const deletedIdMax = isCounting ? readId(reader) : newId();
   const added = isCounting ? reader.length() : count;
-  const groups = readGroups(reader, code);
+  const groups = yield* readGroups(reader, code);
   if (code >= CODES.producers && !skipProducers(reader)) return undefined;
   const isSound = added >= count;
   if (!isSound || lastId === undefined || deletedIdMax === undefined || groups === undefined) {
@@ -266,18 +277,19 @@ function unpack(
   return at === parts.count;
 }
 
-function readGroups(reader: RdbReader, code: number): DumpedGroup[] | undefined {
+function* readGroups(reader: RdbReader, code: number): Steps<DumpedGroup[] | undefined> {
   const groups: DumpedGroup[] = [];
   const count = reader.length();
   while (groups.length < count) {
-    const group = readGroup(reader, code);
+    const group = yield* readGroup(reader, code);
     if (group === undefined) return undefined;
     groups.push(group);
+    yield;
   }
   return Number.isNaN(count) ? undefined : groups;
 }
 
-function readGroup(reader: RdbReader, code: number): DumpedGroup | undefined {
+function* readGroup(reader: RdbReader, code: number): Steps<DumpedGroup | undefined> {
   const name = reader.string();
   const lastId = readId(reader);
   const entriesRead = code === CODES.oldest ? undefined : reader.length();
@@ -288,19 +300,10 @@ function readGroup(reader: RdbReader, code: number): DumpedGroup | undefined {
     const times = reader.length();
     if (id === undefined || Number.isNaN(left + deliveredMs + times)) return undefined;
     delivered.set(id.toString('latin1'), { id: copyOf(id), deliveredMs, times });
+    if (left % ROWS_TOGETHER === 0) yield;
   }
   const consumers: Consumer[] = [];
   const pending: Pending[] = [];
-  const readOwned = (consumer: Buffer): boolean => {
-    for (let left = reader.length(); left !== 0; left--) {
-      const key = reader.take(ID_BYTES)?.toString('latin1') ?? '';
-      const found = delivered.get(key);
-      if (found === undefined || Number.isNaN(left)) return false;
-      delivered.delete(key);
-      pending.push({ id: found.id, deliveredMs: found.deliveredMs, times: found.times, consumer });
-    }
-    return true;
-  };
   const count = reader.length();
   while (consumers.length < count) {
     const consumer = reader.string();
@@ -308,10 +311,12 @@ function readGroup(reader: RdbReader, code: number): DumpedGroup | undefined {
     const activeMs = code >= CODES.active ? reader.time() : seenMs;
     if (consumer === undefined || Number.isNaN(seenMs + activeMs)) return undefined;
     consumers.push({ name: consumer, seenMs, activeMs });
-    if (!readOwned(consumer)) return undefined;
+    if (!(yield* readOwned(reader, delivered, consumer, pending))) return undefined;
+    if (consumers.length % ROWS_TOGETHER === 0) yield;
   }
   const ownedCount = pending.length;
-  if (code >= CODES.released && !readOwned(NO_CONSUMER)) return undefined;
+  if (code >= CODES.released && !(yield* readOwned(reader, delivered, NO_CONSUMER, pending)))
+    return undefined;
   if (pending.length > ownedCount && !consumers.some((consumer) => consumer.name.length === 0)) {
     consumers.push({ name: NO_CONSUMER, seenMs: 0, activeMs: -1 });
   }
@@ -321,6 +326,24 @@ function readGroup(reader: RdbReader, code: number): DumpedGroup | undefined {
   // It is signed, and -1 stands for unknown.
   const read = entriesRead !== undefined && entriesRead > 2 ** 63 ? -1 : entriesRead;
   return { name, lastId, entriesRead: read, consumers, pending };
+}
+
+/** Moves the consumer's entries from `delivered` to `pending`; false if one is not there. */
+function* readOwned(
+  reader: RdbReader,
+  delivered: Map<string, Omit<Pending, 'consumer'>>,
+  consumer: Buffer,
+  pending: Pending[],
+): Steps<boolean> {
+  for (let left = reader.length(); left !== 0; left--) {
+    const key = reader.take(ID_BYTES)?.toString('latin1') ?? '';
+    const found = delivered.get(key);
+    if (found === undefined || Number.isNaN(left)) return false;
+    delivered.delete(key);
+    const { id, deliveredMs, times } = found;
+    if (pending.push({ id, deliveredMs, times, consumer }) % ROWS_TOGETHER === 0) yield;
+  }
+  return true;
 }
 
 function copyOf(bytes: Uint8Array): Buffer {

@@ -33,6 +33,8 @@ const KEPT_SHARE_LAST = 0.9;
 /** Reinserting one member costs as much as removing this many. */
 const REMOVED_FOR_ONE_KEPT = 4;
 const REMOVED_SINGLY_MAX = 1024;
+/** The kept members are copied, and a removal reserves no memory. */
+const KEPT_BYTES_MAX = 128 * 1024;
 const DESCRIBED_TOGETHER = 64;
 
 /** Scratch buffer for journaling a score. */
@@ -153,7 +155,7 @@ export class SortedSet extends SortedLeaf {
   removeRange(rank: number, count: number): void {
     this.assertEditing();
     const { tree, store } = this;
-    if (count > REMOVED_SINGLY_MAX && (this.count - count) * REMOVED_FOR_ONE_KEPT < count) {
+    if (this.keepsLittle(rank, count)) {
       this.#keepOthers(rank, count);
       return;
     }
@@ -180,6 +182,17 @@ export class SortedSet extends SortedLeaf {
       if (used === 0 || (!isAtEnd && used < PART_BYTES_FEW)) tree.shrunk(PART_BYTES_JOINED);
       left -= removed;
     }
+  }
+
+  /** Whether so little is outside this range that it is removed at once, whatever its size. */
+  keepsLittle(rank: number, count: number): boolean {
+    const kept = this.count - count;
+    if (count <= REMOVED_SINGLY_MAX || kept * REMOVED_FOR_ONE_KEPT >= count) return false;
+    let bytes = 0;
+    const add = (): void => void (bytes += this.nameLength);
+    this.walk(0, rank, 1, add);
+    this.walk(rank + count, kept - rank, 1, add);
+    return bytes <= KEPT_BYTES_MAX;
   }
 
   /** Removes a range that is most of the set, by rebuilding the set from the rest. */

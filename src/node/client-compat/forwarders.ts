@@ -182,7 +182,8 @@ export class Forwarders {
     if (transaction !== undefined)
       return isWhole && this.#takeTransaction(call, transaction, successor, redirection);
     if (!command.isStateless) return false;
-    const mayRedirect = primary === undefined && session.isAlone;
+    // A client without replies would not hear a redirection.
+    const mayRedirect = primary === undefined && session.isAlone && session.replyMode === 'on';
     if (mayRedirect && !this.#isUnreached(session, slot) && this.#mayLearn(session, slot)) {
       if (!session.route.sendsPipelines || !isIoredis(session)) return false;
       if (this.#host.nowUs >= session.route.sentForMapUs + MAP_AGAIN_US) {

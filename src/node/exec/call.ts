@@ -129,10 +129,10 @@ export class Call extends Arguments {
     return eventsSent !== undefined && eventsSent.size === eventsSent.add(event).size;
   }
 
-  /** Keeps the command's keys from eviction. A long request pins them as it looks them up. */
+  /** Keeps the command's keys from eviction. A request with very many pins them as it looks them up. */
   pinKeys(): void {
     const { command, engine, domain, bytes, starts } = this;
-    if (command === undefined || this.count > ITEMS_AT_ONCE) return;
+    if (command === undefined || (this.count > ITEMS_AT_ONCE && !command.hasOneKey)) return;
     const keys = command.keysOf(this);
     for (let key = 0; key < keys.count; key++) {
       const index = keys.at(key);
@@ -386,7 +386,7 @@ export class Call extends Arguments {
 
   /** A flood of refusals repeats one text, and encoding it each time would mean more collections. */
   #encode(text: string): Uint8Array {
-    const line = text.replace(/[\r\n]+$/, '').replaceAll(/[\r\n]/g, ' ');
+    const line = text.replace(/(?<![\r\n])[\r\n]+$/, '').replaceAll(/[\r\n]/g, ' ');
     const reply = Buffer.from(`-${line}\r\n`, 'latin1');
     if (text.length > ERROR_KEPT_MAX) return reply;
     this.#lastError = text;

@@ -101,10 +101,15 @@ export interface CommandFields<Node> extends KeySpec {
   readonly setsExpiry?: (call: Call) => boolean;
   /** Estimates the bytes that it stores beyond its arguments; see `growth.ts`. Default: 0. */
   readonly extraBytesOf?: (call: Call, sizes: Sizes) => number;
+  /** Whether it reserves those bytes by itself, so that only a transaction's estimate needs them. */
+  readonly reservesExtra?: boolean;
   /** Whether it stores a collection made from other keys, and supports `Call.measured`. */
   readonly storesResult?: boolean;
-  /** Set if that is a range of one key: the most elements that it has, whatever the data, or Infinity. */
-  readonly rangeLengthOf?: (call: Call) => number;
+  /**
+   * Set if that is a range of one key: the most elements that it has, whatever the data. Infinity: it may be
+   * about all of them. Undefined: it is selected by their values.
+   */
+  readonly rangeLengthOf?: (call: Call) => number | undefined;
   /** Whether it counts towards quotas. Default: whether it reads, writes or publishes. */
   readonly isOperation?: boolean;
   /**

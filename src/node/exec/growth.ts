@@ -60,13 +60,18 @@ export function extensionTo(call: Call, sizes: Sizes, length: number): number {
   return length > call.valueBytesMax ? 0 : length - sizes.least(call, 1);
 }
 
-/** The number at this distance behind an option, such as the count of `LIMIT`; Infinity if there is none. */
-export function limitOf(call: Call, from: number, option: string, distance: number): number {
+/** The number at this distance behind an option, such as the count of `LIMIT`; undefined if there is none. */
+export function limitOf(
+  call: Call,
+  from: number,
+  option: string,
+  distance: number,
+): number | undefined {
   for (let at = call.count - 1 - distance; at >= from; at--) {
     if (!call.is(at, option)) continue;
-    return call.is(at + distance, '0') ? 0 : numberAt(call, at + distance) || Infinity;
+    return call.is(at + distance, '0') ? 0 : numberAt(call, at + distance) || undefined;
   }
-  return Infinity;
+  return undefined;
 }
 
 /** Bounds the size of an operation's result, from those of two operands. */
@@ -90,4 +95,6 @@ export function extraGrowthOf(call: Call, { extraBytesOf }: Command, sizes: Size
 /** A command that stores a result reserves that by itself. */
 export const growthOf = (call: Call, command: Command): number =>
   ownGrowthOf(call, command) +
-  (command.spec.storesResult === true ? 0 : extraGrowthOf(call, command, PRESENT_SIZES));
+  (command.spec.storesResult === true || command.spec.reservesExtra === true
+    ? 0
+    : extraGrowthOf(call, command, PRESENT_SIZES));

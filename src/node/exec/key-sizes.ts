@@ -1,35 +1,11 @@
 /** What is known of a transaction's keys after each of its commands: see `transaction-needs.ts`. */
-import { KeyPins, TYPE, type Domain } from '../../engine/index.ts';
+import { KeyPins, TYPE } from '../../engine/index.ts';
 import type { Call } from './call.ts';
 import { bytesOfArguments, COMBINE, sizeAt, type Sizes } from './growth.ts';
+import { NO_ELEMENTS, type Content } from './key-contents.ts';
 import { elementCountOf } from './scan-size.ts';
 
-/** A key as it is before the transaction. Its name is in the transaction's buffer. */
-interface Origin {
-  readonly domain: Domain;
-  readonly start: number;
-  readonly end: number;
-  readonly bytes: number;
-}
-
-/** Bounds on some elements: all of them, and the largest. */
-export interface Elements {
-  readonly bytes: number;
-  readonly elementBytesMax: number;
-}
-
-export const NO_ELEMENTS: Elements = { bytes: 0, elementBytesMax: 0 };
-
-export const joined = (one: Elements, other: Elements): Elements => ({
-  bytes: one.bytes + other.bytes,
-  elementBytesMax: Math.max(one.elementBytesMax, other.elementBytesMax),
-});
-
-export interface KeySize {
-  /** The key that its other elements come from: itself, unless it was renamed or copied. */
-  origin: Origin;
-  /** The elements that are not in `origin`, or not in the same place. */
-  changed: Elements;
+export interface KeySize extends Content {
   /** The memory that its removal is certain to give back to the estimate. */
   bytes: number;
   /** The most that a copy of it can take, and about how many elements that has. */
@@ -69,9 +45,10 @@ export class Sources {
   bytes: Combined | undefined;
   /** The same as sorted sets. */
   sortedBytes: Combined | undefined;
-  /** How much of `sortedBytes.union` may be the transaction's work, and its largest element. */
-  added = NO_ELEMENTS;
-  hasChanged = false;
+  /** How much of `sortedBytes.union` may be the transaction's work. */
+  addedBytes = 0;
+  /** Those that the transaction has written. */
+  readonly written: KeySize[] = [];
   /** The first of them, and the argument that names it. */
   first: { readonly size: KeySize; readonly at: number } | undefined;
   #count = 0;
@@ -80,17 +57,13 @@ export class Sources {
     this.first ??= { size, at };
     if (size.sourceOf === this) return;
     size.sourceOf = this;
-    const { bytesMax, count, isOriginal, origin, changed } = size;
+    const { bytesMax, count, isOriginal, origin } = size;
     const sortedBytes = sortedBytesOf(size);
     const keptBytes = isOriginal ? origin.bytes : 0;
     this.bytes = combine(this.bytes, bytesMax);
     this.sortedBytes = combine(this.sortedBytes, sortedBytes);
-    if (bytesMax > keptBytes) {
-      const bytes = sortedBytes * (1 - keptBytes / bytesMax);
-      const elementBytesMax = Math.max(changed.elementBytesMax, isOriginal ? 0 : origin.bytes);
-      this.added = joined(this.added, { bytes, elementBytesMax });
-    }
-    this.hasChanged ||= size.isEdited || !isOriginal;
+    if (bytesMax > keptBytes) this.addedBytes += sortedBytes * (1 - keptBytes / bytesMax);
+    if (size.isEdited || !isOriginal) this.written.push(size);
     this.#count += count;
   }
 
@@ -137,6 +110,8 @@ export class KeySizes implements Sizes {
     const size: KeySize = {
       origin: { domain: call.domain, start: call.starts[at], end: call.ends[at], bytes: bytesMax },
       changed: NO_ELEMENTS,
+      mayBeMissing: ref === 0,
+      isCountedWhole: false,
       bytes: isOriginal ? bytesMax : 0,
       bytesMax,
       count: isCollection ? elementCountOf(call, at) : 0,

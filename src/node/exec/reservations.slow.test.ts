@@ -56,6 +56,17 @@ test('a script cannot exceed the memory with keys that it has created', async ()
   expect(await replyOf('lru', [rpush('a', 4000)], copies)).toContain('OOM');
 });
 
+test('removing most members of a sorted set does not copy the large ones that stay', async () => {
+  await using running = await startCacheNode({ memoryBytes: MEMORY_BYTES });
+  await using client = await WireClient.to(running.port);
+  const large = times(100, (at) => ['ZADD', 'z', '1', `${at}`.padEnd(100_000)]);
+  await client.exchange([...large, ['ZADD', 'z', ...times(2000, (at) => ['0', `${at}`]).flat()]]);
+  const { arena } = running.node.engine;
+  const before = arena.bytesReserved;
+  expect(String(await client.ask('ZREMRANGEBYSCORE', 'z', '0', '0'))).toBe(':2000\r\n');
+  expect(arena.bytesReserved).toBeLessThan(before + 2 * 1024 ** 2);
+});
+
 test('the source of a copy does not count as evictable', async () => {
   const setUp = [rpush('a', 11_000), ['EXPIRE', 'a', '1000']];
   expect(await replyOf('volatile-lru', setUp, [['COPY', 'a', 'b']])).toMatch(/^-OOM/);

@@ -4,48 +4,79 @@
  */
 import type { Call } from './call.ts';
 import { UNKNOWN_BYTES } from './growth.ts';
-import { joined, NO_ELEMENTS, type Elements, type Sources } from './key-sizes.ts';
+import { elementsOf, joined, NO_ELEMENTS, type Elements } from './key-contents.ts';
+import type { KeySize, Sources } from './key-sizes.ts';
 import { runCommand, type CommandHost } from './long-work.ts';
 import { discarded } from './scan-size.ts';
 import type { Transaction } from './transaction.ts';
-import { andThen, type Work } from './work.ts';
+import { andThen, STEP_ITEMS, type Work } from './work.ts';
 
 /** The values of `SORT … GET` are taken to grow like its source, up to this factor. */
 const GROWTH_MAX = 1.5;
 
-/** For the transaction's selected command. Undefined if measuring says nothing about it. */
+export interface Measuring {
+  readonly call: Call;
+  readonly node: CommandHost;
+  /** Its selected command is measured. */
+  readonly request: Transaction;
+  readonly pause: () => Work;
+}
+
 export function* resultOf(
-  call: Call,
-  node: CommandHost,
-  request: Transaction,
-  { first, added, hasChanged }: Sources,
+  measuring: Measuring,
+  sources: Sources,
   bytesMax: number,
-): Work<Elements | undefined> {
+): Work<Elements> {
+  const { call, request, pause } = measuring;
   const { spec, fullName } = request.command;
-  if (spec.rangeLengthOf === undefined || first === undefined) {
-    // A difference grows with each removal from a later source.
-    if (hasChanged && fullName.includes('diff')) return undefined;
-    const measured = yield* measure(call, node, request);
-    return measured && joined(measured, added);
+  const { first, written, addedBytes } = sources;
+  if (first === undefined) return NO_ELEMENTS;
+  if (spec.rangeLengthOf !== undefined)
+    return yield* rangeOf(measuring, first, spec.rangeLengthOf(call), bytesMax);
+  // A difference grows with each removal from a later source.
+  if (written.length > 0 && fullName.includes('diff'))
+    return { ...(yield* elementsOf(call, first.size, pause)), bytes: bytesMax };
+  const measured = yield* measure(measuring);
+  let result = measured ?? { bytes: bytesMax, elementBytesMax: bytesMax };
+  for (const [index, size] of written.entries()) {
+    const others = size.isOriginal ? size.changed : yield* elementsOf(call, size, pause);
+    result = joined(result, { ...others, bytes: 0 });
+    if (index % STEP_ITEMS === STEP_ITEMS - 1) yield* pause();
   }
-  const { origin, changed } = first.size;
-  const { domain } = call;
-  const changedBytes = Math.min(
-    changed.bytes,
-    spec.rangeLengthOf(call) * changed.elementBytesMax || 0,
-  );
-  request.starts[first.at] = origin.start;
-  request.ends[first.at] = origin.end;
-  call.domain = origin.domain;
-  const { bytes, elementBytesMax } = (yield* measure(call, node, request)) ?? NO_ELEMENTS;
-  call.domain = domain;
+  return { ...result, bytes: result.bytes + addedBytes };
+}
+
+/** A range is measured on its source's origin. Any of the changed elements may be in it too. */
+function* rangeOf(
+  measuring: Measuring,
+  { size, at }: { readonly size: KeySize; readonly at: number },
+  lengthMax: number | undefined,
+  bytesMax: number,
+): Work<Elements> {
+  const { call, request, pause } = measuring;
+  const { origin, changed } = size;
+  const { starts, ends } = request;
+  const own = [starts[at], ends[at], call.domain] as const;
+  [starts[at], ends[at], call.domain] = [origin.start, origin.end, origin.domain];
+  const measured = yield* measure(measuring);
+  [starts[at], ends[at], call.domain] = own;
+  // Such as a search from a member that the transaction adds.
+  const isUnknown = measured === undefined && size.isEdited;
+  const others = isUnknown ? yield* elementsOf(call, size, pause) : changed;
+  let othersBytes = Math.min(others.bytes, (lengthMax ?? Infinity) * others.elementBytesMax || 0);
+  if (lengthMax === undefined && (isUnknown || !size.isOriginal)) {
+    // Several such ranges of one key are taken to be its parts.
+    if (size.isCountedWhole) othersBytes = 0;
+    size.isCountedWhole = true;
+  }
+  const { bytes, elementBytesMax } = measured ?? NO_ELEMENTS;
   const growth = bytesMax < UNKNOWN_BYTES ? 1 : 1 + changed.bytes / (origin.bytes || 1);
-  const measured = { bytes: bytes * Math.min(GROWTH_MAX, growth), elementBytesMax };
-  return joined(measured, { ...changed, bytes: changedBytes });
+  const grown = { bytes: bytes * Math.min(GROWTH_MAX, growth), elementBytesMax };
+  return joined(grown, { ...others, bytes: othersBytes });
 }
 
 /** Undefined if the command fails. */
-function* measure(call: Call, node: CommandHost, request: Transaction): Work<Elements | undefined> {
+function* measure({ call, node, request }: Measuring): Work<Elements | undefined> {
   const { command, out, slot, domain } = call;
   const { hits, misses } = domain;
   const measured = { ...NO_ELEMENTS };

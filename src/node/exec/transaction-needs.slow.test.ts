@@ -192,6 +192,7 @@ test.each([
 /** Each takes the large element from the key `<` to the key `>`. `@` is another database. */
 const ANY_TYPE = `RENAME < >|RENAMENX < >|COPY < >|SET > 1;RENAME < >|SET > 1;COPY < > REPLACE
   COPY < > DB @;SELECT @|MOVE < @;SELECT @;RENAME < >|COPY < > DB @;SWAPDB @ 15;SELECT 15
+  SET # 1;COPY < >;DEL #;RENAME # >|RPUSH # 1;COPY < >;LPOP #;COPY # > REPLACE
   SELECT -1;RENAME < >|SELECT none;RENAME < >|SWAPDB 1 none;RENAME < >`;
 const TRANSFERS = {
   zset: `ZUNIONSTORE > 1 <|ZINTERSTORE > 1 <|ZDIFFSTORE > 2 < none|ZRANGESTORE > < 0 0
@@ -203,7 +204,7 @@ const TRANSFERS = {
 };
 /** Each stores the large element of the key `<`. */
 const STORES = {
-  zset: `ZRANGESTORE # < 0 0|ZRANGESTORE # < 0 3.4e15 BYSCORE|ZUNIONSTORE # 1 <
+  zset: `ZRANGESTORE # < 0 0|ZRANGESTORE # < -inf 3.4e15 BYSCORE|ZUNIONSTORE # 1 <
     ZRANGESTORE # < 0 +inf BYSCORE LIMIT 0 1|GEORADIUS < 0 0 1 km COUNT 1 STORE #`,
   list: 'SORT < BY nosort STORE #',
   large: 'SUNIONSTORE # <|SDIFFSTORE # < none|ZINTERSTORE # 1 <',
@@ -243,6 +244,27 @@ test.each(['zset', 'list', 'large'] as const)(
     }
   },
 );
+
+test.each([
+  ['', 'LMOVE list p# LEFT RIGHT|SORT p# ALPHA LIMIT 0 10 STORE n#|COPY p# c#'],
+  ['', 'LMOVE list list LEFT RIGHT|SORT list BY nosort LIMIT 0 3 STORE n#'],
+  ['ZUNIONSTORE zset 1 zset WEIGHTS 0.5', 'ZRANGESTORE n# zset # # BYSCORE'],
+  ['ZADD small 1 b|ZDIFFSTORE zset 2 zset small', 'ZRANGESTORE n# zset #0 #2'],
+  ['RENAME zset old|ZUNIONSTORE made 1 old', 'ZRANGESTORE n# made #0 #2'],
+  ['ZUNIONSTORE made 1 zset|RENAME made zset', 'ZRANGESTORE n# zset #0 #2'],
+])('after "%s", 80 times %s is applied', async (first, pattern) => {
+  await using full = await startFull('noeviction');
+  const requests = [first, ...times(80, (at) => pattern.replaceAll('#', `${at + 1}`))].join('|');
+  expect(await full.exec(requests.split('|').filter(Boolean).map(words))).not.toMatch(/OOM|ERR/);
+});
+
+test('a search from a member that the transaction adds is counted', async () => {
+  await using full = await startFull('noeviction');
+  const search = 'GEOSEARCHSTORE # zset FROMMEMBER me BYRADIUS 999 km COUNT 1500';
+  expect(await full.exec([words('GEOADD zset 1 1 me'), ...repeated(search)])).toMatch(
+    /^-EXECABORT/,
+  );
+});
 
 test('a result just below the limit of refusal is stored', async () => {
   await using full = await startFull('noeviction', [

@@ -7,22 +7,10 @@
 import { headroomBytesOf } from '../../engine/index.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
-import {
-  bytesOfArguments,
-  extraGrowthOf,
-  ownGrowthOf,
-  UNKNOWN_SIZES,
-  UNSHRUNK_SIZES,
-} from './growth.ts';
+import { extraGrowthOf, ownGrowthOf, UNKNOWN_SIZES, UNSHRUNK_SIZES } from './growth.ts';
 import { heldBytesOf } from './held-items.ts';
-import {
-  joined,
-  KeySizes,
-  NO_ELEMENTS,
-  Sources,
-  type Elements,
-  type KeySize,
-} from './key-sizes.ts';
+import { elementsIn, elementsOf, joined, NO_ELEMENTS, type Elements } from './key-contents.ts';
+import { KeySizes, Sources, type KeySize } from './key-sizes.ts';
 import type { CommandHost } from './long-work.ts';
 import { QueuedDatabases, type QueuedDatabasesHost } from './queued-databases.ts';
 import { reserve } from './reservations.ts';
@@ -37,7 +25,7 @@ interface Needs {
   /** The most that it has added at any point. */
   bytes: number;
   certainBytes: number;
-  /** Whether it stores a result. */
+  /** Whether measuring can lower it. */
   isLoose: boolean;
 }
 
@@ -87,6 +75,7 @@ function* needsOf(
     yield;
     reload();
   }
+  const walkPause = measures ? pause : undefined;
   const sizes = new KeySizes();
   const databases = new QueuedDatabases(call, node);
   const needs = { bytes: 0, certainBytes: 0, isLoose: false };
@@ -113,13 +102,11 @@ function* needsOf(
       if (++keysSeen % STEP_ITEMS === 0) yield* pause();
     }
     let extraBytes = extraGrowthOf(call, command, sizes);
-    let elementBytesMax = Infinity;
+    let result: Elements | undefined;
     if (spec.storesResult === true && writes.length > 0) {
-      const result = measures
-        ? yield* resultOf(call, node, transaction, sources, extraBytes)
-        : undefined;
+      const measuring = { call, node, request: transaction, pause };
+      if (measures) result = yield* resultOf(measuring, sources, extraBytes);
       extraBytes = Math.min(extraBytes, result?.bytes ?? Infinity);
-      elementBytesMax = result?.elementBytesMax ?? Infinity;
       needs.isLoose = true;
     }
     const growth = ownGrowthOf(call, command) + extraBytes;
@@ -137,36 +124,43 @@ function* needsOf(
         if (command.deniesOom) {
           size.count += Math.ceil((call.count - 2) / 2);
           size.changed = joined(size.changed, elementsIn(call));
+        } else {
+          size.mayBeMissing = true;
         }
         bytes -= heldBytes;
       } else if (use === 'replace') {
         const movedBytes = fullName === 'rename' ? (moved?.bytes ?? 0) : 0;
         const source = fullName === 'copy' ? sources.first?.size : moved;
-        const takesOver =
-          source !== undefined &&
-          source.bytesMax > 0 &&
-          (size.bytesMax === 0 || fullName === 'rename' || call.hasOption('replace'));
+        if (source !== undefined) {
+          const isForced = fullName === 'rename' || call.hasOption('replace');
+          yield* takeOver(call, size, source, isForced, walkPause);
+        } else {
+          const bytesMax = growth / replaced;
+          size.changed = { bytes: bytesMax, elementBytesMax: result?.elementBytesMax ?? bytesMax };
+          size.mayBeMissing = true;
+        }
+        size.isCountedWhole = false;
         // A write with a condition may keep the larger value.
         size.bytes = Math.max(before, growth / replaced, movedBytes);
         size.bytesMax = Math.max(size.bytesMax, size.bytes, moved?.bytesMax ?? 0);
         size.count = Math.max(size.count, sources.countIn(extraBytes), moved?.count ?? 0);
         bytes += size.bytes - before - movedBytes;
-        if (takesOver) {
-          Object.assign(size, { origin: source.origin, changed: source.changed });
-        } else {
-          size.changed =
-            spec.storesResult === true ? { bytes: growth, elementBytesMax } : allOf(size);
-        }
       } else {
         if (use === 'receive') {
-          // Any element of a list may be the one that is moved.
-          const gained = moved && spec.group === 'list' ? allOf(moved) : elementsIn(call);
+          let gained = elementsIn(call);
+          if (moved !== undefined && spec.group === 'list') {
+            // Any element of a list may be the one that is moved.
+            const { elementBytesMax } = yield* elementsOf(call, moved, walkPause);
+            gained = { bytes: elementBytesMax, elementBytesMax };
+            needs.isLoose = true;
+          }
           size.bytesMax = Math.min(sizes.sourceBytes, size.bytesMax + gained.bytes);
           size.changed = joined(size.changed, gained);
         }
         size.bytesMax += growth;
         moved = { ...size };
         size.bytes = 0;
+        size.mayBeMissing ||= use === 'move';
       }
       // Such as `LMOVE`, unlike `RENAME`, leaves the other elements.
       size.isOriginal &&= use === 'edit' || (use !== 'replace' && spec.group !== 'generic');
@@ -192,17 +186,25 @@ function removed(size: KeySize): number {
   size.bytes = size.bytesMax = size.count = 0;
   size.isOriginal = false;
   size.changed = NO_ELEMENTS;
+  size.mayBeMissing = true;
   return bytes;
 }
 
-const allOf = ({ bytesMax }: KeySize): Elements => ({ bytes: bytesMax, elementBytesMax: bytesMax });
-
-/** The elements that a write names after its key. */
-function elementsIn({ starts, ends, count }: Call): Elements {
-  let lengthMax = 0;
-  for (let at = 2; at < count; at++) lengthMax = Math.max(lengthMax, ends[at] - starts[at]);
-  const bytes = bytesOfArguments(ends[count - 1] - ends[1], (count - 2) / 4);
-  return { bytes, elementBytesMax: bytesOfArguments(lengthMax, 1) };
+/** Notes the elements that a key has after the source is renamed, copied or moved to it. */
+function* takeOver(
+  call: Call,
+  size: KeySize,
+  source: KeySize,
+  isForced: boolean,
+  pause?: () => Work,
+): Work {
+  if (size.bytesMax === 0 || (isForced && !source.mayBeMissing)) {
+    const { origin, changed, mayBeMissing } = source;
+    Object.assign(size, { origin, changed, mayBeMissing });
+  } else {
+    // The command may fail, and leave the key as it is.
+    size.changed = joined(size.changed, yield* elementsOf(call, source, pause));
+  }
 }
 
 /** `move`: its data may go to another key. `receive`: it gets an element of such a key. */

@@ -35,8 +35,8 @@ export const EXTENDED_MAX: Extended = {
 const INFINITY: Extended = { mantissa: 0n, exponent: 0, infinity: 1 };
 const NEGATIVE_INFINITY: Extended = { mantissa: 0n, exponent: 0, infinity: -1 };
 
-const DECIMAL = /^([+-]?)(\d*)\.?(\d*)(?:e([+-]?\d+))?$/i;
-const HEXADECIMAL = /^([+-]?)0x([\da-f]*)\.?([\da-f]*)(?:p([+-]?\d+))?$/i;
+const DECIMAL = /^([+-]?)(\d*)(?:\.(\d*))?(?:e([+-]?\d+))?$/i;
+const HEXADECIMAL = /^([+-]?)0x([\da-f]*)(?:\.([\da-f]*))?(?:p([+-]?\d+))?$/i;
 const INFINITE = /^([+-]?)inf(?:inity)?$/i;
 
 /** Parses all of `text` like C's `strtold`. Undefined if invalid, out of range or NaN. */
@@ -47,7 +47,7 @@ export function parseExtended(text: string): Extended | undefined {
   const hexadecimal = HEXADECIMAL.exec(text);
   const match = hexadecimal ?? DECIMAL.exec(text);
   if (match === null) return undefined;
-  const [, sign, whole, fraction, power = '0'] = match;
+  const [, sign, whole, fraction = '', power = '0'] = match;
   const digits = whole + fraction;
   if (digits === '') return undefined;
   const magnitude = BigInt(hexadecimal === null ? digits : `0x${digits}`);

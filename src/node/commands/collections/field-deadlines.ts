@@ -75,7 +75,7 @@ export function deadlineBytesOf(
   let count = 0;
   for (let at = from; at < to; at++)
     if (hash.find(call.bytes, call.starts[at], call.length(at)) && hash.deadlineMs === 0) count++;
-  return count * 2 * DEADLINE_BYTES;
+  return count * DEADLINE_BYTES;
 }
 
 function hexpire(

@@ -6,7 +6,7 @@ import { ERRORS } from '../../exec/errors.ts';
 import { openToMeasure } from '../../exec/scan-size.ts';
 import type { Handler, NodeCommand, NodeParts } from '../../node-parts.ts';
 import { itemsFrom, overItems, replyTotal } from '../../exec/items.ts';
-import type { Rest } from '../../exec/work.ts';
+import { atOnce, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 import {
   bytesFrom,
   edit,
@@ -302,7 +302,8 @@ function lpos(call: Call): Rest {
   const passed = Math.abs(rank) - 1;
   const countMax = passed + (count === undefined ? 1 : count || Infinity);
   const by = rank < 0 ? -1 : 1;
-  const reply = (found: number[]): void => replyPlaces(call, found.slice(passed), count);
+  const reply = (found: number[]): Rest =>
+    replyPlaces(call, passed > 0 ? found.slice(passed) : found, count);
   if (!open(call, 1, call.engine.collections.list)) return reply([]);
   return searchList(
     call,
@@ -311,14 +312,20 @@ function lpos(call: Call): Rest {
   );
 }
 
-function replyPlaces(call: Call, places: readonly number[], count: number | undefined): void {
+function replyPlaces(call: Call, places: readonly number[], count: number | undefined): Rest {
   if (count !== undefined) {
     writeArrayHeader(call.out, places.length);
-    for (const place of places) writeInteger(call.out, place);
-  } else if (places.length > 0) {
-    writeInteger(call.out, places[0]);
-  } else {
-    call.null();
+    const work = writePlaces(call, places);
+    return places.length > STEP_ITEMS ? work : atOnce(work);
+  }
+  if (places.length > 0) writeInteger(call.out, places[0]);
+  else call.null();
+}
+
+function* writePlaces({ out }: Call, places: readonly number[]): Work {
+  for (let at = 0; at < places.length; at++) {
+    if (at > 0 && at % STEP_ITEMS === 0) yield;
+    writeInteger(out, places[at]);
   }
 }
 

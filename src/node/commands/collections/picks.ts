@@ -34,14 +34,15 @@ function randomBelow(random: Random, below: number): number {
 /** How many hidden (expired) elements to draw before falling back to a linear walk. */
 const DRAWS_MAX = 64;
 
-/** Moves the cursor to a uniformly random element. */
-function draw(random: Random, collection: Collection): void {
+/** Moves the cursor to a uniformly random element. Returns whether that took a walk. */
+function draw(random: Random, collection: Collection): boolean {
   for (let draws = 0; draws < DRAWS_MAX; draws++) {
     collection.seek(randomBelow(random, collection.tree.count));
-    if (!collection.isHidden) return;
+    if (!collection.isHidden) return false;
   }
   let left = randomBelow(random, collection.count);
   for (collection.begin(); collection.next() && left > 0;) left--;
+  return true;
 }
 
 /** Visits `count` distinct random elements. */
@@ -138,7 +139,7 @@ function* pickRepeated(
 ): Work {
   let bytes = 0;
   for (let done = 1; done <= count; done++) {
-    draw(random, collection);
+    if (draw(random, collection)) bytes += STEP_BYTES;
     visit();
     bytes += collection.elementBytes;
     if (done % STEP_ITEMS !== 0 && bytes < STEP_BYTES) continue;

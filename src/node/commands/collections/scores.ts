@@ -3,8 +3,9 @@ import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import { latin1, type Arguments } from '../../request/request.ts';
 
-const DECIMAL = /^[+-]?(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?$/i;
-const HEXADECIMAL = /^([+-]?)0x([\da-f]*)\.?([\da-f]*)(?:p([+-]?\d+))?$/i;
+// Digits must match in only one way, or a long invalid number takes quadratic time.
+const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
+const HEXADECIMAL = /^([+-]?)0x([\da-f]*)(?:\.([\da-f]*))?(?:p([+-]?\d+))?$/i;
 const INFINITE = /^([+-]?)inf(?:inity)?$/i;
 const BITS_A_DIGIT = 4;
 
@@ -15,7 +16,7 @@ export function parseDouble(text: string): number {
   if (DECIMAL.test(text)) return Number(text);
   const hexadecimal = HEXADECIMAL.exec(text);
   if (hexadecimal === null) return NaN;
-  const [, sign, whole, fraction, power = '0'] = hexadecimal;
+  const [, sign, whole, fraction = '', power = '0'] = hexadecimal;
   if (whole + fraction === '') return NaN;
   const magnitude = Number(BigInt(`0x${whole}${fraction}`));
   const value = magnitude * 2 ** (Number(power) - fraction.length * BITS_A_DIGIT);

@@ -9,7 +9,6 @@ import {
   edit,
   editExisting,
   finish,
-  reserveElements,
   mayEdit,
   leave,
   lengthsFrom,
@@ -74,7 +73,6 @@ function smembers(call: Call, node: NodeParts): Rest {
 /** The destination's type is checked only if the source exists. */
 function smove(call: Call, node: NodeParts): void {
   const { set } = call.engine.collections;
-  if (!reserveElements(call, 2, call.length(3))) return;
   if (!openToWrite(call, 1, set)) {
     writeEncoded(call.out, REPLIES.zero);
     return;

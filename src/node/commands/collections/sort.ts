@@ -11,6 +11,7 @@ import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import type { LongReply } from '../../exec/long-reply.ts';
 import type { Workspace } from '../../exec/working-memory.ts';
+import { announceStall } from '../../exec/stalls.ts';
 import { WrongTypeError } from '../../exec/wrong-type.ts';
 import { destinationOfSort } from '../options/key-options.ts';
 import { limitOf, UNKNOWN_BYTES, type Sizes } from '../../exec/growth.ts';
@@ -236,7 +237,7 @@ function weigh(
     first.members.add(collection, Number.isNaN(number) ? 0 : number);
   }
   first.added();
-  return nameLength + (weight?.length ?? 0);
+  return nameLength + (weight?.length ?? 0) + (by?.length ?? 0);
 }
 
 /** The number of elements that are kept. */
@@ -312,7 +313,7 @@ function* eachResult(
     for (const pattern of options.gets) {
       const result = lookUp(keys, pattern, element);
       visit(result, 0, result?.length ?? 0);
-      if (pace.isDue(result?.length)) yield;
+      if (pace.isDue(pattern.length + (result?.length ?? 0))) yield;
     }
   }
   return true;
@@ -342,6 +343,7 @@ function* writeResults(
 }
 
 function sort(call: Call, node: NodeParts, mayStore: boolean): Rest {
+  announceStall(node, call.count);
   const options = parseOptions(call, node, mayStore);
   if (options === undefined) return;
   const { by, gets, storeAt } = options;
@@ -398,7 +400,7 @@ export const SORT_COMMANDS: readonly NodeCommand[] = [
     mayBeSlow: true,
     needsAllKeys: hasKeyPattern,
     storesResult: true,
-    rangeLengthOf: (call) => limitOf(call, 2, 'limit', 2),
+    rangeLengthOf: (call) => limitOf(call, 2, 'limit', 2) ?? Infinity,
     extraBytesOf: storedBytesOf,
     run: (call, node) => sort(call, node, true),
   },

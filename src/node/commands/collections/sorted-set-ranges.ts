@@ -163,8 +163,11 @@ const sizeOfStored = (call: Call): number =>
   sizeOfRange(call, 2, { by: undefined, isReverse: undefined });
 
 /** The most members that `ZRANGESTORE` stores, whatever its source has. */
-function storedMax(call: Call): number {
-  if (call.hasOption('byscore') || call.hasOption('bylex')) return limitOf(call, 5, 'limit', 2);
+function storedMax(call: Call): number | undefined {
+  if (call.hasOption('byscore') || call.hasOption('bylex')) {
+    const isOpen = [3, 4].some((at) => ['-inf', '+inf', '-', '+'].some((end) => call.is(at, end)));
+    return limitOf(call, 5, 'limit', 2) ?? (isOpen ? Infinity : undefined);
+  }
   const [start, stop] = [3, 4].map((at) =>
     parseInteger(call.bytes, call.starts[at], call.ends[at]),
   );
@@ -220,15 +223,14 @@ function remove(call: Call, node: NodeParts, by: By, event: string): Rest {
   writeInteger(call.out, count);
   if (kept === 0) {
     removeWhole(call, 1, set, event);
-  } else if (count > 0 && kept > STEP_ITEMS) {
-    const removeSome = (some: number): void => set.removeRange(first, some);
-    return removeInPlace(call, node, set, { key: 1, count, event, remove: removeSome });
-  } else if (count > 0) {
-    // The engine drops a large range whole, and keeps the few others.
+  } else if (count === 0) {
+    leave(call, set);
+  } else if (kept <= STEP_ITEMS && set.keepsLittle(first, count)) {
     set.removeRange(first, count);
     finish(call, 1, set, event);
   } else {
-    leave(call, set);
+    const removeSome = (some: number): void => set.removeRange(first, some);
+    return removeInPlace(call, node, set, { key: 1, count, event, remove: removeSome });
   }
 }
 

@@ -171,5 +171,5 @@ export function sizeOfSearch(call: Call, form: QueryForm): number {
   return query === undefined ? 0 : sizeOf(candidatesOf(set, query));
 }
 
-export const storedMax = (call: Call, form: QueryForm): number =>
+export const storedMax = (call: Call, form: QueryForm): number | undefined =>
   limitOf(call, sourceOf(form) + 3, 'count', 1);

@@ -59,11 +59,13 @@ const GONE = 'a stream was evicted while its entries were being claimed';
 /** The group must exist. Returns the number of entries written; undefined after an error reply. */
 export function* claimAll(call: Call, node: NodeParts, claim: Claim): Work<number | undefined> {
   const { lastId, countMax } = claim;
-  if (!(yield* settle(call, node, claim))) return undefined;
+  const isSmall = countMax <= CLAIMED_TOGETHER;
+  if (!fitsBounds(call, node, claim) && !(yield* settle(call, node, claim))) return undefined;
+  if (isSmall && !reserveRows(call, 1, 3, countMax)) return undefined;
   const walk = claim.walk();
   let count = 0;
   for (; ; yield) {
-    if (countMax > CLAIMED_TOGETHER) evictFor(call, bytesOf(call, CLAIMED_TOGETHER));
+    if (!isSmall) evictFor(call, bytesOf(call, CLAIMED_TOGETHER));
     const edit = editGroup(call, 1, 2);
     invariant(edit !== undefined, GONE);
     const { group } = edit;
@@ -99,19 +101,28 @@ function give(
 
 const bytesOf = (call: Call, rows: number): number => reservedFor(rowBytes(call, 3, rows), rows);
 
-/** Checks the reply's size, and reserves memory. It looks at the entries only if their bounds do not fit. */
-function* settle(call: Call, node: NodeParts, claim: Claim): Work<boolean> {
-  const { countMax, repeatsMax, isOnlyIds } = claim;
-  const { engine, domain } = call;
-  const isSmall = countMax <= CLAIMED_TOGETHER;
+/** Whether the largest possible reply fits, and the most memory that a long claim can need is reserved. */
+function fitsBounds(
+  call: Call,
+  node: NodeParts,
+  { countMax, repeatsMax, isOnlyIds }: Claim,
+): boolean {
   const entriesBytes = isOnlyIds ? 0 : sizeAt(call, 1) * repeatsMax;
-  const fitsBounds =
-    entriesBytes + countMax * ENTRY_FRAMING_BYTES <= node.clientMemory.replyBytesMax &&
-    (isSmall || engine.allocator.claimBytes(domain, bytesOf(call, countMax)));
+  if (entriesBytes + countMax * ENTRY_FRAMING_BYTES > node.clientMemory.replyBytesMax) return false;
+  return (
+    countMax <= CLAIMED_TOGETHER ||
+    call.engine.allocator.claimBytes(call.domain, bytesOf(call, countMax))
+  );
+}
+
+/** Looks at the entries, to check the reply's size and to reserve memory. False after an error reply. */
+function* settle(call: Call, node: NodeParts, claim: Claim): Work<boolean> {
+  const { isOnlyIds } = claim;
+  const { engine } = call;
   let [replyBytes, addedBytes] = [0, 0];
   const ownBytes = pendingBytes(call.length(3));
   const walk = claim.walk();
-  for (let hasMore = !fitsBounds; hasMore; yield) {
+  for (let hasMore = true; hasMore; yield) {
     const group = openGroup(call, 1, 2);
     invariant(group !== undefined, GONE);
     hasMore = walk(group, (_id, pending, isThere) => {
@@ -122,6 +133,5 @@ function* settle(call: Call, node: NodeParts, claim: Claim): Work<boolean> {
     });
   }
   if (!fitsReply(call, node, replyBytes)) return false;
-  if (isSmall) return reserveRows(call, 1, 3, countMax);
   return yield* reserveMemory(call, reservedFor(addedBytes + ownBytes, 1));
 }

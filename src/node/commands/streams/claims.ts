@@ -4,11 +4,12 @@ import { writeArrayHeader } from '../../../base/resp/index.ts';
 import { OutputBuffer } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
+import { limitOf } from '../../exec/growth.ts';
 import { atOnce, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { claimAll, CLAIMED_TOGETHER, type Walk } from './claiming.ts';
 import { ofStream } from './entries.ts';
-import { failNoGroup, openGroup } from './group-access.ts';
+import { failNoGroup, openGroup, pendingBytes, rowBytes } from './group-access.ts';
 import { replaceHeader } from './group-delivery.ts';
 import { boundIn, idIn, parseId, writeId } from './ids.ts';
 
@@ -17,6 +18,7 @@ const ATTEMPTS_FACTOR = 10;
 /** Redis's limit, above which its array of ids would overflow. */
 const COUNT_MAX = 2 ** 59 - 1;
 
+const COUNT_DEFAULT = 100;
 const FIRST_ID = 5;
 const NO_COUNT = 'ERR COUNT must be > 0';
 const idleText = (name: string): string => `ERR Invalid min-idle-time argument for ${name}`;
@@ -119,7 +121,7 @@ interface AutoOptions {
 
 /** Undefined after an error reply. */
 function parseAuto(call: Call): AutoOptions | undefined {
-  const options = { count: 100, isOnlyIds: false };
+  const options = { count: COUNT_DEFAULT, isOnlyIds: false };
   for (let at = 6; at < call.count; at++) {
     if (call.is(at, 'count') && at + 1 < call.count) {
       options.count = call.integer(++at, NO_COUNT);
@@ -143,7 +145,8 @@ function xautoclaim(call: Call, node: NodeParts): Rest {
   const group = openGroup(call, 1, 2);
   if (group === undefined) return failNoGroup(call, 1, 2);
   const work = claimFrom(call, node, first, idleMs, options, group.pending);
-  return group.pending > CLAIMED_TOGETHER ? work : atOnce(work);
+  const attemptsMax = Math.min(group.pending, options.count * ATTEMPTS_FACTOR);
+  return attemptsMax > CLAIMED_TOGETHER ? work : atOnce(work);
 }
 
 function* claimFrom(
@@ -199,6 +202,7 @@ const common = {
   flags: ['write', 'fast'],
   tips: ['nondeterministic_output'],
   mayBeSlow: true,
+  reservesExtra: true,
   complexity: 'O(log(N)) with N pending entries, for each entry examined',
 } as const;
 
@@ -213,6 +217,7 @@ export const CLAIM_COMMANDS: readonly NodeCommand[] = [
     syntax:
       'key group consumer min-idle-time id [id ...] [IDLE ms] [TIME unix-time-milliseconds] ' +
       '[RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]',
+    extraBytesOf: (call) => rowBytes(call, 3, call.count - FIRST_ID),
     run: xclaim,
   }),
   ofStream({
@@ -223,6 +228,10 @@ export const CLAIM_COMMANDS: readonly NodeCommand[] = [
     summary: 'Like XCLAIM, for pending entries from an id onward, in batches.',
     since: '6.2.0',
     syntax: 'key group consumer min-idle-time start [COUNT count] [JUSTID]',
+    extraBytesOf: (call, sizes) => {
+      const rowsMax = sizes.most(call, 1) / pendingBytes(0);
+      return Math.min(rowsMax, limitOf(call, 6, 'count', 1) ?? COUNT_DEFAULT) * 2 * call.length(3);
+    },
     run: xautoclaim,
   }),
 ];

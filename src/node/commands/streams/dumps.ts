@@ -7,8 +7,8 @@ import {
   areAscending,
   FOOTER_BYTES,
   RdbReader,
-  readStreamState,
   streamNodesOf,
+  streamStateOf,
   type DumpedEntry,
   type DumpedGroup,
   type DumpSize,
@@ -58,7 +58,7 @@ function* validate(
   const malformed = (): string => (reader.isTooLong ? ERRORS.valueTooLong : BAD_FORMAT);
   const { position } = reader;
   reader.seek(stateAt);
-  const state = readStreamState(reader, call.bytes[call.starts[PAYLOAD]]);
+  const state = yield* streamStateOf(reader, call.bytes[call.starts[PAYLOAD]]);
   if (state === undefined || !reader.isAtEnd) return malformed();
   reader.seek(position);
   const check = sizeCheckOf(call);
@@ -144,7 +144,10 @@ function* fill(stream: Stream, reader: RdbReader, dumped: StreamState): Work {
   stream.deletedIdMax.set(dumped.deletedIdMax);
   stream.added = dumped.added;
   stream.noteNumbers();
-  for (const group of dumped.groups) yield* restoreGroup(stream, group);
+  for (const group of dumped.groups) {
+    yield* restoreGroup(stream, group);
+    yield;
+  }
 }
 
 function* restoreGroup(stream: Stream, dumped: DumpedGroup): Work {

@@ -13,7 +13,8 @@ import { writeArrayHeader, writeNullArray } from '../../../base/resp/index.ts';
 import { invariant, type OutputBuffer } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { evictFor } from '../../exec/reservations.ts';
-import { STEP_ITEMS, type Work } from '../../exec/work.ts';
+import { openToMeasure } from '../../exec/scan-size.ts';
+import { STEP_BYTES, STEP_ITEMS, type Work } from '../../exec/work.ts';
 import { reservedFor } from '../collections/access.ts';
 import { consumerOf, editGroup, finishGroup, nameIn, openGroup, rowBytes } from './group-access.ts';
 import { idBuffer, idIn, writeId } from './ids.ts';
@@ -64,9 +65,10 @@ export function* readOne(
   const start = out.length;
   const after = entries === HISTORY ? idAfter(call, options, key) : undefined;
   const count = after === undefined ? entries : options.count;
+  const together = entriesTogether(call, options, key);
   let given = 0;
   for (; ; yield) {
-    const most = Math.min(STEP_ITEMS, count - given);
+    const most = Math.min(together, count - given);
     if (mayEvict) evictFor(call, bytesOfRows(call, options, after === undefined ? most + 1 : 1));
     const some = readSome(call, options, key, most, after ?? (given === 0 ? rank : undefined));
     given += some;
@@ -79,6 +81,17 @@ export function* readOne(
   }
   if (!isCounted) replaceHeader(out, start, start, () => writeArrayHeader(out, given));
   return true;
+}
+
+/** One step delivers at least this many entries. */
+export const FEW_ENTRIES = 16;
+
+/** How many entries of average size, with their pending rows, one step delivers. */
+export function entriesTogether(call: Call, { consumer, count }: ReadOptions, key: number): number {
+  const { stream } = call.engine.collections;
+  if (count <= FEW_ENTRIES || !openToMeasure(call, key, stream)) return FEW_ENTRIES;
+  const bytes = stream.bytes / (stream.count || 1) + 2 * call.length(consumer);
+  return Math.max(FEW_ENTRIES, Math.min(STEP_ITEMS, Math.floor(STEP_BYTES / bytes)));
 }
 
 export const bytesOfRows = (call: Call, { consumer }: ReadOptions, rows: number): number =>

@@ -11,6 +11,8 @@ import { fitsReply } from '../collections/reply-sizes.ts';
 import { failNoGroup, openGroup, reserveRows } from './group-access.ts';
 import {
   bytesOfRows,
+  entriesTogether,
+  FEW_ENTRIES,
   HISTORY,
   readOne,
   replaceHeader,
@@ -101,7 +103,7 @@ function* read(call: Call, node: NodeParts, options: ReadOptions, attempt: Attem
   const isOneStep = keys.length === 1 && rows <= STEP_ITEMS;
   if (isOneStep && !reserveRows(call, first, consumer, rows)) return true;
   if (!isOneStep && !(yield* reserveMemory(call, bytesOfRows(call, options, rows)))) return true;
-  if (!isOneStep) node.atomic.join();
+  if (!isOneStep || rows > rowsOf(FEW_ENTRIES)) node.atomic.join();
   const { out, version } = call;
   // Growing the buffer would copy the entries again.
   out.reserve(replyBytes);
@@ -141,7 +143,9 @@ function xreadgroup(call: Call, node: NodeParts): Rest {
   if (options === undefined) return;
   const { blockMs, first, end } = options;
   const work = readOrWait(call, node, options, blockMs !== undefined && !node.atomic.isRunning);
-  return end - first > 1 || options.count > STEP_ITEMS ? work : atOnce(work);
+  return end - first > 1 || options.count > entriesTogether(call, options, first)
+    ? work
+    : atOnce(work);
 }
 
 function* readOrWait(call: Call, node: NodeParts, options: ReadOptions, mayBlock: boolean): Work {

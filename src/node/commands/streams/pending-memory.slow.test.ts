@@ -56,6 +56,40 @@ test.each([120, 240, 300])('a consumer name of %i bytes keeps the bound', async 
   }
 });
 
+test('a long claim does not evict its own stream', async () => {
+  await using node = await start('lru');
+  await node.client.exchange(STREAM);
+  await node.fill();
+  await node.client.ask('TOUCH', ...numbers.slice(0, 1000).map((at) => `f${at}`));
+  const claim = ['XCLAIM', 's', 'g', 'n'.repeat(400), '0', ...ids.slice(0, 5000), 'FORCE'];
+  expect(String(await node.client.ask(...claim))).toMatch(/^\*5000\r/);
+});
+
+test.each<[string, Request[], Request]>([
+  ['XCLAIM', STREAM, [...words('XCLAIM s g other 0'), ...ids, 'FORCE', 'JUSTID']],
+  [
+    'XAUTOCLAIM',
+    [...STREAM, READ],
+    ['XAUTOCLAIM', 's', 'g', 'n'.repeat(60), ...words(`0 0 COUNT ${COUNT}`)],
+  ],
+  ['HEXPIRE', [HASH], [...words('HEXPIRE h 99'), ...FIELDS]],
+])('a transaction with a long %s is refused or applied whole', async (_, setUp, request) => {
+  await using node = await start('noeviction');
+  await node.client.exchange(setUp);
+  await node.fill();
+  for (let freed = 0, reply = '-EXECABORT'; reply.startsWith('-EXECABORT'); freed += 20) {
+    await node.client.ask('DEL', ...numbers.slice(freed, freed + 20).map((at) => `f${at}`));
+    const replies = await node.client.exchange([
+      ['MULTI'],
+      words('SET first 1'),
+      request,
+      ['EXEC'],
+    ]);
+    reply = String(replies.at(-1));
+    expect(reply).not.toContain('\n-OOM');
+  }
+});
+
 const AUTO = words(`XAUTOCLAIM s g other 0 0 COUNT ${COUNT}`);
 
 test.each<[string, Request[], Request]>([

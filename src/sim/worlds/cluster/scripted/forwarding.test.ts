@@ -83,6 +83,18 @@ test('the reply to CLIENT REPLY ON follows the forwarded requests before it', ()
   expect(client.replies).toEqual(['OK']);
 });
 
+test('single requests of a client without replies are forwarded', () => {
+  const { world, client } = handedOver();
+  world.cluster.run(8000);
+  client.send(['CLIENT', 'REPLY', 'OFF']);
+  for (let count = 0; count < 5; count++) {
+    world.cluster.run(20);
+    client.send(['INCR', 'n']);
+  }
+  world.cluster.run(100);
+  expect(world.ask(world.connect('slow', world.cluster.nodeOf(FIRST)), ['GET', 'n'])).toBe('5');
+});
+
 test('a client without replies is disconnected if a forwarded write may be lost', () => {
   const { world, client } = handedOver();
   const { cluster } = world;
