@@ -126,6 +126,7 @@ All tenants of a node wait for the following work. The times are from the machin
 - Parsing options, such as the \`WEIGHTS\` of \`ZUNION\` or the patterns of \`SORT\`: 1 to 2 ms for a thousand.
 - Starting a tenant's Lua interpreter: up to 15 ms.
 - A garbage collection's last phase, and the growth of a large table on the heap: 50 to 85 ms with 500,000 subscribed channels or patterns, and more if the patterns contain \`[\` or \`\\\`.
+- The same in \`RESTORE\` of a stream: up to 300 ms with 500,000 pending entries.
 - The rest of suspended work when its node loses the shard, and the rest of a large change when a replica gets a new shard map.
 
 ## The test suites of clients

@@ -18,7 +18,7 @@ const READ = words('XREADGROUP GROUP g first STREAMS s >');
 const HASH = each("'HSET', 'h', n, 'v'");
 const FIELDS = ['FIELDS', `${COUNT}`, ...numbers.map(String)];
 
-async function start(policy: 'lru' | 'noeviction', memoryBytes = MEMORY_BYTES) {
+async function start(policy: 'lru' | 'volatile-lru' | 'noeviction', memoryBytes = MEMORY_BYTES) {
   const running = await startCacheNode({ memoryBytes, policy, scriptMsMax: 60_000 });
   const client = await WireClient.to(running.port);
   const domain = running.node.defaultDomain;
@@ -57,12 +57,23 @@ test.each([120, 240, 300])('a consumer name of %i bytes keeps the bound', async 
 });
 
 test('a long claim does not evict its own stream', async () => {
-  await using node = await start('lru');
-  await node.client.exchange(STREAM);
+  await using node = await start('volatile-lru');
+  // It is large enough to pay for the claim, and the only possible victim.
+  await node.client.exchange([...STREAM, ['XADD', 's', '2-1', 'f', 'v'.repeat(2_000_000)]]);
   await node.fill();
-  await node.client.ask('TOUCH', ...numbers.slice(0, 1000).map((at) => `f${at}`));
-  const claim = ['XCLAIM', 's', 'g', 'n'.repeat(400), '0', ...ids.slice(0, 5000), 'FORCE'];
-  expect(String(await node.client.ask(...claim))).toMatch(/^\*5000\r/);
+  await node.client.ask(...words('EXPIRE s 999'));
+  const claim = [
+    'XCLAIM',
+    's',
+    'g',
+    'n'.repeat(100),
+    '0',
+    ...ids.slice(0, 4200),
+    'FORCE',
+    'JUSTID',
+  ];
+  expect(String(await node.client.ask(...claim))).toMatch(/^-OOM/);
+  expect(String(await node.client.ask('EXISTS', 's'))).toBe(':1\r\n');
 });
 
 test.each<[string, Request[], Request]>([
