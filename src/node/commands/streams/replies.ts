@@ -20,13 +20,6 @@ export function writeEntry(out: OutputBuffer, stream: Stream): void {
   }
 }
 
-/** The total length of the current entry's fields and values. */
-export function entryBytes(stream: Stream): number {
-  let bytes = 0;
-  while (stream.nextField()) bytes += stream.nameLength + stream.valueLength;
-  return bytes;
-}
-
 /** The most that an entry's id and array headers take. */
 export const ENTRY_FRAMING_BYTES = 64;
 
