@@ -61,7 +61,7 @@ function* rangeOf(
   const measured = yield* measure(measuring);
   [starts[at], ends[at], call.domain] = own;
   // Such as a search from a member that the transaction adds.
-  const isUnknown = measured === undefined && size.isEdited;
+  const isUnknown = measured === undefined && changed.bytes > 0;
   const others = isUnknown ? yield* elementsOf(call, size, pause) : changed;
   let othersBytes = Math.min(others.bytes, (lengthMax ?? Infinity) * others.elementBytesMax || 0);
   if (lengthMax === undefined && (isUnknown || !size.isOriginal)) {
