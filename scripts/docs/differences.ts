@@ -122,11 +122,11 @@ All tenants of a node wait for the following work. The times are from the machin
 - At a proxy, splitting a request by shard and merging its replies: about 80 ms for 100,000 keys, and 3 ms for each megabyte.
 - Recording the keys of a tracking client's command that blocks: about 2 ms for a thousand.
 - Copying, checking or hashing one string, element or name, except in \`SET\`, \`RESTORE\` and \`BITOP\`: 1 to 4 ms for each megabyte, up to \`max-value-size\`.
-- Elements that are far larger than the others, because steps are sized by counts and averages: the same time for up to 512 of them, or 4,096 that a request names, as in \`MGET\` and \`HMGET\`. A stream entry is one element, and a consumer's name counts for each of its pending entries.
+- Elements that are far larger than the others, because steps are sized by counts and averages: 1 to 4 ms for each megabyte of up to 512 elements, or of the 4,096 that a request names, as in \`MGET\` and \`HMGET\`. A stream entry is one element, and a consumer's name counts for each of its pending entries.
 - Parsing options, such as the \`WEIGHTS\` of \`ZUNION\` or the patterns of \`SORT\`: 1 to 2 ms for a thousand.
 - Starting a tenant's Lua interpreter: up to 15 ms.
 - A garbage collection's last phase, and the growth of a large table on the heap: 50 to 85 ms with 500,000 subscribed channels or patterns, and more if the patterns contain \`[\` or \`\\\`.
-- The same in \`RESTORE\` of a stream: up to 300 ms with 500,000 pending entries.
+- Parts of \`RESTORE\` of a stream with 500,000 pending entries: up to 300 ms.
 - The rest of suspended work when its node loses the shard, and the rest of a large change when a replica gets a new shard map.
 
 ## The test suites of clients
