@@ -13,12 +13,14 @@ export class KeyPins {
   inVain: { readonly domain: unknown; readonly bytes: number } | undefined;
   /** Linear probing. 0 is a free cell, so the hash 0 is kept as 1. */
   #cells = new Int32Array(CELLS_INITIAL);
+  #lastCell = 0;
 
   add(hash: number, bytes: number): void {
     const cells = this.#cells;
     const at = this.#cellOf(hash);
     if (cells[at] !== 0) return;
     cells[at] = hash || 1;
+    this.#lastCell = at;
     this.bytes += bytes;
     if (++this.count * 2 <= cells.length) return;
     this.#cells = new Int32Array(2 * cells.length);
@@ -33,9 +35,10 @@ export class KeyPins {
     if (this.count === 0) return;
     const cells = this.#cells;
     const isKept = cells.length <= Math.min(CELLS_KEPT, CELLS_A_KEY_MAX * this.count);
+    if (!isKept) this.#cells = new Int32Array(CELLS_INITIAL);
+    else if (this.count === 1) cells[this.#lastCell] = 0;
     // For a few cells, a loop is faster than `fill`.
-    if (isKept) for (let at = 0; at < cells.length; at++) cells[at] = 0;
-    else this.#cells = new Int32Array(CELLS_INITIAL);
+    else for (let at = 0; at < cells.length; at++) cells[at] = 0;
     this.count = this.bytes = 0;
     this.inVain = undefined;
   }

@@ -15,8 +15,18 @@ const KEYS_START = 3;
 function evalScript(call: Call, node: NodeParts, mayWrite: boolean): Rest {
   const keysEnd = readKeysEnd(call);
   if (keysEnd === undefined) return;
+  const recent = node.scripts.findRecent(call, 1);
+  return recent === undefined
+    ? evalNew(call, node, keysEnd, mayWrite)
+    : runScript(call, node, recent, keysEnd, mayWrite);
+}
+
+/** Separate, so that a known script allocates no closure. */
+function evalNew(call: Call, node: NodeParts, keysEnd: number, mayWrite: boolean): Rest {
   const slot = slotOf(call, node, keysEnd);
-  return node.scripts.evaluate(call, 1, { mayWrite, keysStart: KEYS_START, keysEnd, slot });
+  return node.scripts.withScript(call, 1, { slot, mayWrite }, (script) =>
+    node.scripts.run(call, { script, mayWrite, keysStart: KEYS_START, keysEnd, slot }),
+  );
 }
 
 function evalSha(call: Call, node: NodeParts, mayWrite: boolean): Rest {

@@ -5,7 +5,7 @@
 import type { AtomicExecution } from './atomic-execution.ts';
 import type { Call } from './call.ts';
 import { failureOf } from './failure.ts';
-import { saveRequest } from './saved-request.ts';
+import { restoreRequest, saveRequest } from './saved-request.ts';
 import { isLongRequest, type Rest, type Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
@@ -55,12 +55,12 @@ export function* runCommand(node: CommandHost, call: Call, own: Work, replyStart
   const work =
     isTracked && isLongRequest(call) ? node.tracking.rememberAfter(call, command, own) : own;
   const effectsBefore = atomic.budget.effects;
-  const restore = saveRequest(call);
+  const request = saveRequest(call);
   let failure: string | undefined;
   try {
     while (failure === undefined && work.next().done !== true) {
       if (hasParts) {
-        restore();
+        restoreRequest(call, request);
         call.failed = false;
       } else {
         failure = atomic.stopReason(call, effectsBefore);
@@ -70,7 +70,7 @@ export function* runCommand(node: CommandHost, call: Call, own: Work, replyStart
       }
       out.leap();
       yield;
-      restore();
+      restoreRequest(call, request);
       if (!hasParts) failure = atomic.abortedWith;
     }
     if (failure !== undefined) work.return();
@@ -79,7 +79,7 @@ export function* runCommand(node: CommandHost, call: Call, own: Work, replyStart
   }
   call.eventsSent = undefined;
   if (failure === undefined) return;
-  restore();
+  restoreRequest(call, request);
   out.length = replyStart;
   call.fail(failure);
 }

@@ -15,7 +15,7 @@ import type { CommandHost } from './long-work.ts';
 import { QueuedDatabases, type QueuedDatabasesHost } from './queued-databases.ts';
 import { reserve } from './reservations.ts';
 import { resultOf } from './result-sizes.ts';
-import { saveRequest } from './saved-request.ts';
+import { restoreRequest, saveRequest } from './saved-request.ts';
 import type { Transaction } from './transaction.ts';
 import { STEP_ITEMS, type Work } from './work.ts';
 
@@ -31,7 +31,7 @@ interface Needs {
 
 /** Lowers `extraBytesMax` by the strings that are long enough already. */
 export function creditPresentSizes(call: Call, transaction: Transaction): void {
-  const restore = saveRequest(call);
+  const request = saveRequest(call);
   let [bytes, sizes] = [0, UNSHRUNK_SIZES];
   for (let index = 0; index < transaction.count; index++) {
     transaction.seek(index);
@@ -42,7 +42,7 @@ export function creditPresentSizes(call: Call, transaction: Transaction): void {
     if (!command.isRead && !isEdit) sizes = UNKNOWN_SIZES;
   }
   transaction.extraBytesMax = bytes;
-  restore();
+  restoreRequest(call, request);
 }
 
 /** Pins the keys of all its commands, and reserves their peak. Leaves another request in `call`. */

@@ -7,7 +7,7 @@ import type { Session } from '../connection/session.ts';
 import type { Call } from './call.ts';
 import { abortedBy, ERRORS, replyTooLong } from './errors.ts';
 import { inSlices, type CommandHost } from './long-work.ts';
-import { saveRequest } from './saved-request.ts';
+import { restoreRequest, saveRequest, type SavedRequest } from './saved-request.ts';
 import { creditPresentSizes, reserveForTransaction } from './transaction-needs.ts';
 import type { Transaction, Transactions } from './transaction.ts';
 import { andThen, STEP_BYTES, type Rest, type Work } from './work.ts';
@@ -46,7 +46,7 @@ class TransactionRun {
   readonly #transaction: Transaction;
   readonly #replyStart: number;
   /** The slow log shows the `EXEC` request. */
-  readonly #restore: () => void;
+  readonly #request: SavedRequest;
   #repliesStart = 0;
   /** The error of all remaining commands. */
   #overrun: string | undefined;
@@ -61,7 +61,7 @@ class TransactionRun {
     this.#node = node;
     this.#transaction = transaction;
     this.#replyStart = call.out.length;
-    this.#restore = saveRequest(call);
+    this.#request = saveRequest(call);
   }
 
   refuseForMemory(): void {
@@ -86,7 +86,7 @@ class TransactionRun {
     this.#repliesStart = out.length;
     const rest = this.#runFrom(0);
     if (rest === undefined) return;
-    this.#restore();
+    restoreRequest(this.#call, this.#request);
     return toEnd(rest);
   }
 
@@ -160,7 +160,7 @@ class TransactionRun {
 
   #end(): void {
     const call = this.#call;
-    this.#restore();
+    restoreRequest(this.#call, this.#request);
     call.failed = false;
     this.#node.transactions.recycle(this.#transaction);
     if (this.#refusal === undefined && !this.#isTooLong) return;

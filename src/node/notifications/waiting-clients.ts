@@ -21,7 +21,7 @@ import { latin1, type Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import { ERRORS } from '../exec/errors.ts';
 import type { RequestArguments } from '../request/request.ts';
-import { saveRequest } from '../exec/saved-request.ts';
+import { restoreRequest, saveRequest } from '../exec/saved-request.ts';
 import { WrongTypeError } from '../exec/wrong-type.ts';
 import type { Session } from '../connection/session.ts';
 import type { Turn } from '../connection/turn.ts';
@@ -309,7 +309,7 @@ export class WaitingClients {
   #runSlice(call: Call, serving: Work, mayPause: () => boolean): boolean {
     const { clock } = this.#node.runtime;
     const { session, domain, failed } = call;
-    const restore = saveRequest(call);
+    const request = saveRequest(call);
     this.isServing = true;
     try {
       while (serving.next().done !== true) {
@@ -321,7 +321,7 @@ export class WaitingClients {
       return true;
     } finally {
       this.isServing = false;
-      restore();
+      restoreRequest(call, request);
       Object.assign(call, { session, domain, failed });
     }
   }

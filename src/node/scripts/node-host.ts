@@ -10,7 +10,7 @@ import { ERRORS } from '../exec/errors.ts';
 import type { Databases } from '../exec/numbered-databases.ts';
 import { shownText, subcommandOf } from '../exec/refusal.ts';
 import type { AtomicExecution } from '../exec/atomic-execution.ts';
-import { saveRequest } from '../exec/saved-request.ts';
+import { restoreRequest, saveRequest, type SavedRequest } from '../exec/saved-request.ts';
 import type { NodeSettings } from '../settings.ts';
 import type { FoundFunction } from './function-libraries.ts';
 import type { LuaToReply } from './lua-to-reply.ts';
@@ -86,8 +86,8 @@ export class NodeHost implements ScriptHost {
   readonly #out = new OutputBuffer();
   #call: Call | undefined;
   #lua: LuaMachine | undefined;
-  /** Puts the request that runs the script back into the call. */
-  #restore: (() => void) | undefined;
+  /** The request that runs the script. */
+  #outer: SavedRequest | undefined;
   /** Its client's database. */
   #domain: Domain | undefined;
   #database = 0;
@@ -145,7 +145,7 @@ export class NodeHost implements ScriptHost {
     const { atomic } = this.#node;
     const { memory } = atomic;
     const { onFull } = script.heading;
-    this.#restore = saveRequest(call);
+    this.#outer = saveRequest(call);
     this.#domain = call.session.domain;
     this.#database = call.session.database;
     this.#call = call;
@@ -184,7 +184,7 @@ export class NodeHost implements ScriptHost {
   /** Continues a suspended script, after `pause`. */
   resume(call: Call, lua: LuaMachine, reply: LuaToReply): Outcome {
     this.#node.scripts.isRunning = true;
-    this.#restore?.();
+    if (this.#outer !== undefined) restoreRequest(call, this.#outer);
     call.failed = false;
     let outcome: Outcome = 'failed';
     try {
@@ -217,11 +217,11 @@ export class NodeHost implements ScriptHost {
     const { atomic, scripts, databases } = this.#node;
     const { session } = call;
     scripts.isRunning = false;
-    this.#restore?.();
+    if (this.#outer !== undefined) restoreRequest(call, this.#outer);
     call.failed &&= outcome === 'returned';
     if (outcome === 'suspended') return;
     // A large request's memory must not stay referenced.
-    this.#restore = undefined;
+    this.#outer = undefined;
     atomic.running = undefined;
     atomic.memory.allowsOom = false;
     atomic.memory.script = undefined;

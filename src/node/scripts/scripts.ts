@@ -99,25 +99,22 @@ export class Scripts {
     return this.#caches.find(tenantOf(session), bytes, start, end);
   }
 
-  /** Finds or caches the script in an argument, and runs it. */
-  evaluate(call: Call, index: number, of: Omit<ScriptCall, 'script'>): Rest {
-    const { mayWrite, keysStart, keysEnd, slot } = of;
-    return this.#withScript(call, index, of, (script) =>
-      this.run(call, { script, mayWrite, keysStart, keysEnd, slot }),
-    );
+  /** Finds a recently used script by its text in an argument. */
+  findRecent({ session, bytes, starts, ends }: Call, index: number): Script | undefined {
+    return this.#cacheOf(session).findRecent(bytes, starts[index], ends[index]);
   }
 
-  #withScript(
+  /** Finds or caches the script in an argument, and passes it on. */
+  withScript(
     call: Call,
     index: number,
     { slot, mayWrite }: Pick<ScriptCall, 'slot' | 'mayWrite'>,
     next: (script: Script) => Rest,
   ): Rest {
-    const { session, bytes, starts, ends } = call;
-    const recent = this.#cacheOf(session).findRecent(bytes, starts[index], ends[index]);
+    const recent = this.findRecent(call, index);
     if (recent !== undefined) return next(recent);
     if (call.length(index) <= COMPILED_AT_ONCE_BYTES)
-      return next(this.#cached(session, atOnce(readSource(call.bytesOf(index)))));
+      return next(this.#cached(call.session, atOnce(readSource(call.bytesOf(index)))));
     const { atomic } = this.#node;
     if (!atomic.isRunning) {
       call.load(call.keep());
@@ -160,7 +157,7 @@ export class Scripts {
 
   /** `SCRIPT LOAD`, with its reply. */
   load(call: Call, index: number): Rest {
-    return this.#withScript(call, index, NOT_CALLED, (script) => this.#load(call, script));
+    return this.withScript(call, index, NOT_CALLED, (script) => this.#load(call, script));
   }
 
   #load(call: Call, script: Script): Rest {
