@@ -130,3 +130,20 @@ test('pipelined large values are those of their moment, and arrive before a bloc
   socket.destroy();
   expect(running.node.engine.arena.loans.areOut).toBe(false);
 });
+
+test('lent values keep their place in a reply that takes steps @all', async () => {
+  await using running = await startCacheNode({});
+  await using client = await WireClient.to(running.port);
+  const values = { lent: valueOf('lent', SIZES[1]), copied: valueOf('copied', 60_000) };
+  await client.exchange(Object.entries(values).map((pair) => ['SET', ...pair]));
+  const names = Array.from({ length: 600 }, (_, at) => (at % 3 === 0 ? 'lent' : 'copied'));
+  const [before, reply, after] = await client.exchange([
+    ['GET', 'lent'],
+    ['MGET', ...names],
+    ['GET', 'lent'],
+  ]);
+  ok([before, after].every((each) => each.equals(bulkOf(values.lent))));
+  const received = elementsOf(reply);
+  ok(names.every((name, at) => received[at].equals(bulkOf(values[name]))));
+  expect(running.node.engine.arena.loans.areOut).toBe(false);
+});

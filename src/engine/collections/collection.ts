@@ -235,6 +235,24 @@ export abstract class Collection {
     return rank;
   }
 
+  /**
+   * How many of `count` elements from this rank take about `bytes`; at least one. It adds up whole
+   * leaves, and leaves the cursor anywhere.
+   */
+  countWithin(rank: number, count: number, by: 1 | -1, bytes: number): number {
+    if (count <= 1 || this.bytes <= bytes) return count;
+    const { tree } = this;
+    const { parts } = this.store;
+    const before = tree.seekRank(rank);
+    let found = by === 1 ? tree.leafCount - before : before + 1;
+    for (let left = bytes; found < count; found += tree.leafCount) {
+      parts.select(tree.leaf);
+      left -= parts.end - parts.start;
+      if (left <= 0 || !tree.step(by)) return found;
+    }
+    return count;
+  }
+
   /** Visits up to `count` elements, forwards or backwards from this rank. */
   walk(rank: number, count: number, by: 1 | -1, visit: () => void): void {
     if (by === 1) {

@@ -5,6 +5,9 @@ import type { Call } from '../exec/call.ts';
 import { itemsFrom, overItems, type Items } from '../exec/items.ts';
 import { sizeAt } from '../exec/growth.ts';
 import { ERRORS } from '../exec/errors.ts';
+import { BYTES_AT_ONCE } from '../exec/work.ts';
+import { LENT_BYTES_MIN } from '../connection/lent-values.ts';
+import { FRAMING_BYTES_MAX } from './collections/reply-sizes.ts';
 import { deadlineFrom } from './options/deadline.ts';
 import { INT32_MAX } from '../request/numbers.ts';
 import type { Handler, NodeCommand, NodeParts } from '../node-parts.ts';
@@ -26,15 +29,13 @@ function mget(call: Call, node: NodeParts, from: number, to: number): number {
     !engine.isLarge ||
     engine.prefetched.areNext(bytes, starts[from], starts[from + 1])
   ) {
-    replyValues(call, node, from, to, false);
-    return 0;
+    return replyValues(call, node, from, to, false);
   }
   try {
-    replyValues(call, node, from, to, true);
+    return replyValues(call, node, from, to, true);
   } finally {
     engine.prefetched.forget();
   }
-  return 0;
 }
 
 /** Prefetches one batch of keys, starting at argument `from`. */
@@ -50,13 +51,14 @@ function prefetch(
   prefetched.lookUp();
 }
 
+/** Returns how many keys are left for further steps. */
 function replyValues(
   call: Call,
   node: NodeParts,
   from: number,
   to: number,
   isTogether: boolean,
-): void {
+): number {
   const { out } = call;
   const start = out.length;
   let isShort = true;
@@ -67,18 +69,35 @@ function replyValues(
     else replyStoredValue(call, ref);
     if (!isShort || out.length - start + call.lent.bytes < LONG_REPLY_BYTES) continue;
     isShort = false;
-    if (!canBeSent(call, node, from, to, start)) return;
+    const { bytes, copiedBytes } = sizeOfValues(call, from, to);
+    if (!canBeSent(call, node, bytes, start)) return 0;
+    if (copiedBytes <= BYTES_AT_ONCE) continue;
+    call.lent.copyInto(out);
+    out.reserve(bytes + (to - from) * FRAMING_BYTES_MAX);
+    return to - i - 1;
   }
+  return 0;
+}
+
+function sizeOfValues(
+  call: Call,
+  from: number,
+  to: number,
+): { bytes: number; copiedBytes: number } {
+  const lentFrom = call.session.mayBorrow(call) ? LENT_BYTES_MIN : Infinity;
+  let [bytes, copiedBytes] = [0, 0];
+  for (let i = from; i < to; i++) {
+    const ref = call.find(i);
+    const length = ref === 0 ? 0 : call.engine.arena.valueLength(ref);
+    bytes += length;
+    if (length < lentFrom) copiedBytes += length;
+  }
+  return { bytes, copiedBytes };
 }
 
 /** Whether the values fit the client's output limit. If not, replaces the reply with an error. */
-function canBeSent(call: Call, node: NodeParts, from: number, to: number, start: number): boolean {
+function canBeSent(call: Call, node: NodeParts, bytes: number, start: number): boolean {
   const { replyBytesMax } = node.clientMemory;
-  let bytes = 0;
-  for (let i = from; i < to; i++) {
-    const ref = call.find(i);
-    if (ref !== 0) bytes += call.engine.arena.valueLength(ref);
-  }
   if (bytes <= replyBytesMax) return true;
   call.out.length = start;
   call.fail(

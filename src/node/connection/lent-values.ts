@@ -5,7 +5,7 @@
  * They stay here only until their request has been executed. The session then sends them, or copies
  * them if its replies have to wait.
  */
-import type { Insertion, LentBytes, OutputBuffer } from '../../base/runtime/index.ts';
+import { OutputBuffer, type Insertion, type LentBytes } from '../../base/runtime/index.ts';
 
 /** A reply with lent values needs a write of its own, which costs about as much as copying this. */
 export const LENT_BYTES_MIN = 64 * 1024;
@@ -32,6 +32,14 @@ export class LentValues {
   /** Call when their reply is discarded. */
   drop(): void {
     if (this.bytes > 0) for (const { value } of this.take()) value.release();
+  }
+
+  /** Replaces the values by copies, for a request that continues in a later turn. */
+  copyInto(out: OutputBuffer): void {
+    if (this.bytes === 0) return;
+    const whole = new OutputBuffer(0);
+    this.moveTo(out, whole);
+    out.append(whole.bytes, 0, whole.length);
   }
 
   /** Moves the content of `out`, with copies of the values, to the end of `target`. */

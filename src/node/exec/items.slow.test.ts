@@ -190,3 +190,36 @@ test.each([
     expect(outcomeOf(count)).toEqual(outcomeOf(PART));
   }
 });
+
+test.each([
+  ['MSET', 'MGET'],
+  ['HSET k', 'HMGET k'],
+])('after %s, %s of a few large values takes steps', (write, read) => {
+  const world = new World();
+  const names = itemsOf((at) => [`{k}${at % 7}`], 300);
+  const valueOf = (each: string): string => (each.endsWith('0') ? '' : each.repeat(12_000));
+  for (const each of new Set(names)) world.ask(...write.split(' '), each, valueOf(each));
+  const reply = world.ask(...read.split(' '), ...names);
+  expect(world.suspensions).toBe(1);
+  expect(reply === names.map(valueOf).join()).toBe(true);
+});
+
+test.each([
+  ['LPOP k 20', 'RPUSH', 0],
+  ['RPOP k 20', 'LPUSH', 0],
+  ['ZPOPMIN k 20', 'ZADD', -1],
+  ['ZPOPMAX k 20', 'ZADD', 1],
+  ['ZREMRANGEBYRANK k 0 19', 'ZADD', -1],
+])('%s takes steps if those elements are far larger than the others', (form, add, score) => {
+  const world = new World();
+  const scoreOf = (value: number): string[] => (add === 'ZADD' ? [`${value}`] : []);
+  for (let at = 0; at < 20; at++) world.ask(add, 'k', ...scoreOf(score), `${at}`.padEnd(100_000));
+  const small: Item = (at) => [...scoreOf(0), `${at}`];
+  for (let from = 0; from < 20_000; from += 2000)
+    world.ask(add, 'k', ...itemsOf(small, 2000, from));
+  world.suspensions = 0;
+  world.ask(...form.split(' '));
+  expect(world.suspensions).toBe(1);
+  expect(world.ask(add === 'ZADD' ? 'ZCARD' : 'LLEN', 'k')).toBe('20000');
+  expect(Number(world.ask('MEMORY', 'USAGE', 'k'))).toBeLessThan(1_000_000);
+});

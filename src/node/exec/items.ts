@@ -38,7 +38,10 @@ export interface ItemCommand<Node, Options extends Items> {
   readonly replyBytesOf?: (call: Call, from: number, to: number) => number;
   /** Returns a count. The sum of the counts goes to `reply`. */
   readonly run: (call: Call, node: Node, from: number, to: number, options: Options) => number;
-  /** `array`: `run` writes one element for each item. */
+  /**
+   * `array`: `run` writes one element for each item. A read may stop early if its reply is large, and
+   * returns how many arguments it has left.
+   */
   readonly reply: 'array' | ((call: Call, total: number, options: Options) => void);
 }
 
@@ -71,6 +74,7 @@ export function overItems<Node extends ItemsHost, Options extends Items>(
     const total = run(call, node, first, end, options);
     if (call.failed) cut(call.out, replyStart, errorStart);
     else if (reply !== 'array') reply(call, total, options);
+    else if (total > 0) return runFrom(call, node, form, options, end - total, replyStart);
   };
 }
 
@@ -83,17 +87,17 @@ function* runInSteps<Node extends ItemsHost, Options extends Items>(
   form: ItemCommand<Node, Options>,
   options: Options,
 ): Work {
-  const { check, bytesOf = newElementBytes, replyBytesOf, run, reply } = form;
+  const { check, bytesOf = newElementBytes, replyBytesOf, reply } = form;
   const { first, end = call.count, width } = options;
   const { out, domain, command } = call;
   const replyStart = out.length;
   const hasOneKey = command?.hasOneKey === true;
-  let [bytes, replyBytes, total] = [0, 0, 0];
-  for (const [from, to] of stepsOf(call, options)) {
+  let [bytes, replyBytes] = [0, 0];
+  for (let from = first, to = first; from < end; from = to, yield) {
+    to = endOfStep(call, options, from);
     if (check?.(call, from, to, options) === false) return;
     bytes += bytesOf(call, from, to, options);
     replyBytes += replyBytesOf?.(call, from, to) ?? 0;
-    yield;
   }
   if (!fitsReply(call, node, replyStart, replyBytes)) return;
   // Items may replace the elements of a collection that exists.
@@ -105,29 +109,39 @@ function* runInSteps<Node extends ItemsHost, Options extends Items>(
   if (!(yield* reserveMemory(call, bytes, certainBytes * CERTAIN_SHARE))) return;
   if (reply === 'array') writeArrayHeader(out, (end - first) / width);
   if (hasOneKey) call.eventsSent = new Set();
-  for (const [from, to] of stepsOf(call, options)) {
-    const errorStart = out.length;
+  yield* runFrom(call, node, form, options, first, replyStart);
+}
+
+function* runFrom<Node extends ItemsHost, Options extends Items>(
+  call: Call,
+  node: Node,
+  { run, reply }: ItemCommand<Node, Options>,
+  options: Options,
+  start: number,
+  replyStart: number,
+): Work {
+  const { first, end = call.count } = options;
+  const { out, domain, command } = call;
+  let total = 0;
+  for (let from = start; from < end; yield) {
+    const [to, errorStart] = [endOfStep(call, options, from), out.length];
     const { hits, misses } = domain;
-    total += run(call, node, from, to, options);
-    if (hasOneKey && from > first) Object.assign(domain, { hits, misses });
+    const count = run(call, node, from, to, options);
+    if (command?.hasOneKey === true && from > first) Object.assign(domain, { hits, misses });
     if (call.failed) return cut(out, replyStart, errorStart);
     if (command?.isRead === true && !fitsReply(call, node, replyStart, out.length - replyStart))
       return;
-    yield;
+    total += count;
+    from = reply === 'array' ? to - count : to;
   }
   if (reply !== 'array') reply(call, total, options);
 }
 
-function* stepsOf(
-  { starts, count }: Call,
-  { first, end = count, width }: Items,
-): Generator<[from: number, to: number]> {
-  for (let from = first, to = first; from < end; from = to) {
-    const last = Math.min(end, from + STEP_ITEMS * width);
-    do to += width;
-    while (to < last && starts[to] - starts[from] < STEP_BYTES);
-    yield [from, to];
-  }
+function endOfStep({ starts, count }: Call, { end = count, width }: Items, from: number): number {
+  const last = Math.min(end, from + STEP_ITEMS * width);
+  let to = from + width;
+  while (to < last && starts[to] - starts[from] < STEP_BYTES) to += width;
+  return to;
 }
 
 function newElementBytes(call: Call, from: number, to: number): number {

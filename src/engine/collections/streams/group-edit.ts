@@ -10,6 +10,7 @@ import {
   draftOwned,
   findConsumer,
   findPending,
+  holdsName,
   isOwnedBy,
   NAME_AT,
   ownerOf,
@@ -242,9 +243,7 @@ export class GroupEdit {
 }
 
 function isSameName(one: Uint8Array, other: Uint8Array): boolean {
-  if (one.length !== other.length) return false;
-  for (let at = 0; at < one.length; at++) if (one[at] !== other[at]) return false;
-  return true;
+  return one.length === other.length && holdsName(one, 0, other);
 }
 
 function keyOf(name: Uint8Array): string {

@@ -3,6 +3,7 @@ import { copyBytes, viewOf } from '../../../base/runtime/index.ts';
 import { copyId, ID_BYTES, idAt, increment } from './entry-ids.ts';
 import type { RowDraft } from './row-draft.ts';
 import {
+  COMPARED_IN_LOOP_MAX,
   CONSUMER_VALUE_BYTES,
   GROUP_VALUE_BYTES,
   PENDING_NAME_BYTES,
@@ -292,10 +293,13 @@ export function isOwnedBy(
   { octets, nameStart, nameLength }: SortedRows,
   name: Uint8Array,
 ): boolean {
-  if (nameLength !== OWNER_AT + name.length) return false;
-  for (let at = 0; at < name.length; at++) {
-    if (octets[nameStart + OWNER_AT + at] !== name[at]) return false;
-  }
+  return nameLength === OWNER_AT + name.length && holdsName(octets, nameStart + OWNER_AT, name);
+}
+
+export function holdsName(bytes: Uint8Array, start: number, name: Uint8Array): boolean {
+  if (name.length > COMPARED_IN_LOOP_MAX)
+    return Buffer.compare(bytes.subarray(start, start + name.length), name) === 0;
+  for (let at = 0; at < name.length; at++) if (bytes[start + at] !== name[at]) return false;
   return true;
 }
 

@@ -21,6 +21,8 @@ export const ROW = { group: 1, consumer: 2, pending: 3, owned: 4 } as const;
 export const GROUP_VALUE_BYTES = 36;
 export const CONSUMER_VALUE_BYTES = 20;
 export const PENDING_NAME_BYTES = 21;
+/** For longer names, a native comparison is faster. */
+export const COMPARED_IN_LOOP_MAX = 256;
 
 export class SortedRows extends List {
   /** Whether the last search found the exact name. */
@@ -152,6 +154,10 @@ export class SortedRows extends List {
     const { bytes, length: soughtLength } = this.draft.out;
     const length = nameBytes(octets[start], rowLength);
     const common = Math.min(length, soughtLength);
+    if (common > COMPARED_IN_LOOP_MAX) {
+      const name = octets.subarray(start, start + length);
+      return Buffer.compare(name, bytes.subarray(0, soughtLength));
+    }
     const row = viewOf(octets);
     const sought = viewOf(bytes);
     let at = 0;

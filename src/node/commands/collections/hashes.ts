@@ -10,11 +10,11 @@ import type { FieldTable } from '../../../engine/index.ts';
 import type { Call } from '../../exec/call.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { itemsFrom, overItems, replyTotal } from '../../exec/items.ts';
-import type { Rest } from '../../exec/work.ts';
+import { BYTES_AT_ONCE, type Rest } from '../../exec/work.ts';
 import { bytesFrom, edit, editExisting, finish, leave, lengthsFrom, open } from './access.ts';
 import { writeName, writeValue } from './replies.ts';
 import { replyRange, type ReplyForm } from './walks.ts';
-import { bytesOfValues, fitsReply } from './reply-sizes.ts';
+import { bytesOfValues, fitsReply, FRAMING_BYTES_MAX } from './reply-sizes.ts';
 
 /** Returns the number of new fields. */
 function setFields(call: Call, node: NodeParts, from: number, to: number): number {
@@ -78,7 +78,8 @@ function hmget(call: Call, node: NodeParts, from: number, to: number): number {
       if (!fitsReply(call, node, length - start + restBytes)) return 0;
       out.length = length;
       // Reserve once: growing by doubling would use three times the memory.
-      out.reserve(restBytes);
+      out.reserve(restBytes + (to - i) * FRAMING_BYTES_MAX);
+      if (restBytes > BYTES_AT_ONCE) return to - i;
     }
     if (isThere && hash.find(call.bytes, call.starts[i], call.length(i))) {
       writeValue(call.out, hash);

@@ -83,8 +83,10 @@ export function popElements(
   const { list } = call.engine.collections;
   const event = popEvent(end);
   // The usual case allocates nothing.
-  if (count > 1)
-    return removeInPlace(call, node, list, { key, count, event, remove: popper(call, list, end) });
+  if (count > 1) {
+    const [from, remove] = [end === 'left' ? 0 : 'last', popper(call, list, end)] as const;
+    return removeInPlace(call, node, list, { key, count, event, from, remove });
+  }
   popSome(call, list, end, count);
   finish(call, key, list, event);
 }

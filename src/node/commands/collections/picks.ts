@@ -15,7 +15,7 @@ import { ofHash } from './hashes.ts';
 import { writeName, writeValue } from './replies.ts';
 import { ofSet } from './sets.ts';
 import { ofSortedSet } from './sorted-sets.ts';
-import { eachOf, elementsTogether } from './walks.ts';
+import { eachOf, ELEMENT_BYTES, PIECE_BYTES } from './walks.ts';
 import { fitsReply, mayPop } from './reply-sizes.ts';
 
 /** To pick one element in three or more, a full walk is faster than seeking each. */
@@ -54,15 +54,15 @@ function* pickDistinct(
 ): Work {
   const { count: all } = collection;
   if (count * WALK_SHARE >= all || all < collection.tree.count) {
-    let [wanted, left] = [count, all];
+    let [wanted, unseen] = [count, all];
     if (wanted === 0) return;
     return yield* eachOf(collection, () => {
-      if (randomBelow(random, left--) >= wanted) return true;
+      if (randomBelow(random, unseen--) >= wanted) return true;
       visit();
       return --wanted > 0;
     });
   }
-  const together = elementsTogether(collection);
+  let left = PIECE_BYTES;
   // Floyd's sampling algorithm: every subset of `count` ranks is equally likely.
   const ranks = count * BITS_A_RANK < all ? new Set<number>() : new RankBits(all);
   for (let last = all - count; last < all; last++) {
@@ -71,7 +71,10 @@ function* pickDistinct(
     ranks.add(rank);
     collection.seek(rank);
     visit();
-    if ((all - last) % together === 0) yield;
+    left -= collection.elementBytes + ELEMENT_BYTES;
+    if (left > 0) continue;
+    left = PIECE_BYTES;
+    yield;
   }
 }
 

@@ -11,6 +11,8 @@ export interface Removal {
   readonly key: number;
   readonly count: number;
   readonly event: string;
+  /** For adjacent elements: the rank of the first, or `last` if they are taken from the end. */
+  readonly from?: number | 'last';
   /** Removes the next `count` elements. Other commands may have used the cursor since the last. */
   readonly remove: (count: number, done: number) => void;
   /** For a removal of all elements: replies with the next `count`, which stay until the end. */
@@ -28,15 +30,14 @@ export function removeInPlace(
   removal: Removal,
 ): Rest {
   const { key, count, event, remove } = removal;
-  const together = removedTogether(collection);
-  if (count <= together) {
+  if (nextStep(collection, removal, count, 0) === count) {
     remove(count, 0);
     return finish(call, key, collection, event);
   }
   const roomBytes = node.rules.bytesToRemove(collection.bytes);
   collection.close();
   if (roomBytes > 0) call.engine.reserveParts(call.domain, roomBytes);
-  return removeAll(call, collection, removal, together);
+  return removeAll(call, collection, removal);
 }
 
 /** How many elements of average size one step removes. */
@@ -44,15 +45,28 @@ export function removedTogether({ bytes, tree }: Collection): number {
   return Math.min(STEP_ITEMS, Math.ceil((STEP_BYTES * tree.count) / bytes));
 }
 
-function* removeAll(call: Call, collection: Collection, removal: Removal, together: number): Work {
+/**
+ * How many of the remaining elements the next step takes.
+ *
+ * @param kept how many have been read, and are still there
+ */
+function nextStep(collection: Collection, { from }: Removal, left: number, kept: number): number {
+  if (from === undefined) return Math.min(left, removedTogether(collection));
+  const most = Math.min(left, STEP_ITEMS);
+  return from === 'last'
+    ? collection.countWithin(collection.count - 1 - kept, most, -1, STEP_BYTES)
+    : collection.countWithin(from + kept, most, 1, STEP_BYTES);
+}
+
+function* removeAll(call: Call, collection: Collection, removal: Removal): Work {
   const { key, count, event, remove } = removal;
   const read = count === collection.count ? removal.read : undefined;
   call.eventsSent = new Set();
-  for (let done = 0; done < count; done += together) {
+  for (let done = 0, some = 0; done < count; done += some) {
     if (done > 0) yield;
     const isThere = editExisting(call, key, collection);
     invariant(isThere, 'a key of a locked namespace was removed');
-    const some = Math.min(together, count - done);
+    some = nextStep(collection, removal, count - done, read === undefined ? 0 : done);
     (read ?? remove)(some, done);
     if (read === undefined) finish(call, key, collection, event);
     else if (done + some === count) removeWhole(call, key, collection, event);

@@ -8,7 +8,7 @@ import { replyTooLong } from '../../exec/errors.ts';
 import type { NodeParts } from '../../node-parts.ts';
 
 /** The most RESP overhead per element, including a score. */
-const FRAMING_BYTES_MAX = 48;
+export const FRAMING_BYTES_MAX = 48;
 /** The least RESP overhead per element. */
 const FRAMING_BYTES_MIN = 6;
 

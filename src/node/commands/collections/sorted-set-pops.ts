@@ -56,7 +56,8 @@ export function popMembers(call: Call, node: NodeParts, set: SortedSet, wanted: 
     read(some, 0);
     set.removeRange(end === 'min' ? 0 : set.count - some, some);
   };
-  return removeInPlace(call, node, set, { key, count: popped, event, remove, read });
+  const from = end === 'min' ? 0 : 'last';
+  return removeInPlace(call, node, set, { key, count: popped, event, from, remove, read });
 }
 
 /** Returns the writer of a `ZMPOP` reply's header, which includes the key. */

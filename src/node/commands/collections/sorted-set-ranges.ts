@@ -230,7 +230,13 @@ function remove(call: Call, node: NodeParts, by: By, event: string): Rest {
     finish(call, 1, set, event);
   } else {
     const removeSome = (some: number): void => set.removeRange(first, some);
-    return removeInPlace(call, node, set, { key: 1, count, event, remove: removeSome });
+    return removeInPlace(call, node, set, {
+      key: 1,
+      count,
+      event,
+      from: first,
+      remove: removeSome,
+    });
   }
 }
 

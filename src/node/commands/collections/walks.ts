@@ -32,23 +32,31 @@ export function* eachFrom(
   by: 1 | -1,
   visit: () => void,
 ): Work {
-  const together = elementsTogether(collection);
-  for (let done = 0; done < count; done += together) {
+  for (let done = 0; done < count;) {
     if (done > 0) yield;
-    collection.walk(first + done * by, Math.min(together, count - done), by, visit);
+    done += walkPiece(collection, first + done * by, count - done, by, visit);
   }
 }
 
-/** The work for an element of average size, in bytes. */
-const averageOf = ({ bytes, tree }: Collection): number => bytes / tree.count + ELEMENT_BYTES;
+/** Visits as many of `count` elements as fit between two yields, and returns their number. */
+export function walkPiece(
+  collection: Collection,
+  rank: number,
+  count: number,
+  by: 1 | -1,
+  visit: () => void,
+): number {
+  const most = Math.min(count, PIECE_BYTES / ELEMENT_BYTES);
+  const some = collection.countWithin(rank, most, by, PIECE_BYTES);
+  collection.walk(rank, some, by, visit);
+  return some;
+}
 
-/** How many elements of average size fit between two yields. */
-export const elementsTogether = (collection: Collection): number =>
-  Math.max(1, Math.floor(PIECE_BYTES / averageOf(collection)));
-
-/** Whether `count` elements can be written directly: that takes one step, and saves a copy. */
-const areFew = (collection: Collection, count: number): boolean =>
-  count * averageOf(collection) <= STEP_BYTES || count === 1;
+/** Whether the elements can be written directly: that takes one step, and saves a copy. */
+function areFew(collection: Collection, first: number, count: number, by: 1 | -1): boolean {
+  const bytes = STEP_BYTES - count * ELEMENT_BYTES;
+  return bytes > 0 && collection.countWithin(first, count, by, bytes) === count;
+}
 
 export interface ReplyForm<Of extends Collection> {
   /** Writes the header for `count` elements. */
@@ -71,7 +79,8 @@ export function replyRange<Of extends Collection>(
   { head, write }: ReplyForm<Of>,
 ): Rest {
   const { out, version } = call;
-  if (count > 0 && !areFew(collection, first === undefined ? collection.tree.count : count)) {
+  const ranks = first === undefined ? collection.tree.count : count;
+  if (count > 0 && !areFew(collection, first ?? 0, ranks, first === undefined ? 1 : by)) {
     return replyInSteps(call, node, {
       collections: [collection],
       write(reply) {

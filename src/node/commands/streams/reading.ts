@@ -15,7 +15,7 @@ import type { Arguments, RequestArguments } from '../../request/request.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { nextMarked, type Marks } from '../../notifications/index.ts';
 import { open } from '../collections/access.ts';
-import { elementsTogether } from '../collections/walks.ts';
+import { walkPiece } from '../collections/walks.ts';
 import {
   andThen,
   atOnce,
@@ -133,9 +133,8 @@ function* writeFound<Each extends Found>(
     writeArrayHeader(out, each.count);
     for (let done = 0; done < each.count; yield) {
       const stream = opened(each);
-      const together = Math.min(elementsTogether(stream), each.count - done);
-      stream.walk(each.first + done, together, 1, () => writeEntry(out, stream));
-      done += together;
+      const write = (): void => writeEntry(out, stream);
+      done += walkPiece(stream, each.first + done, each.count - done, 1, write);
     }
   }
 }
