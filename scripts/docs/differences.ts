@@ -58,7 +58,7 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - A pattern of \`KEYS\`, \`SCAN\` and similar commands is limited to 2 MiB. Each \`[\` counts as 17 bytes, and so does every byte where case is ignored.
 - A command whose reply would exceed \`max-output\` or \`max-unread\` returns an error and changes nothing.
 - A command that needs more [working memory](production.md#memory) than the node has returns \`-OOM\` and changes nothing.
-- \`MONITOR\` truncates arguments at 16 KiB.
+- \`MONITOR\` truncates arguments at 16 KiB, and a line at 4 MiB. \`SLOWLOG\` truncates a client's name at 1 KiB. \`CLIENT LIST ID\` refuses to repeat more than 4 MiB.
 - \`RESTORE\` validates \`IDLETIME\` and \`FREQ\` but ignores them. It rejects unsupported types. Valkey 9.1 rejects dumps of hashes with field TTLs.
 - A long reply reflects the data when the command started, and other clients are served while it is written. While several tenants overload a node, such replies get about 5% of its time.
 

@@ -10,6 +10,7 @@ export * from './ports.ts';
 export { boottimeUs } from './boottime.ts';
 export { Continuations } from './continuations.ts';
 export { ContinuousClock, withContinuousClock } from './continuous-clock.ts';
+export { excerpt } from './excerpt.ts';
 export { invariant, InvariantError, isRecoverable, markFatal } from './invariant.ts';
 export { adaptiveTimeouts, Lag, LAG_WINDOW_MS, localLagUs } from './lag.ts';
 export {

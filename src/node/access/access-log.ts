@@ -1,5 +1,5 @@
 /** One tenant's `ACL LOG`: recent denials, with a count of their repetitions. */
-import type { Address } from '../../base/runtime/index.ts';
+import { excerpt, type Address } from '../../base/runtime/index.ts';
 
 const ENTRIES_MAX = 128;
 const OBJECT_LENGTH_MAX = 256;
@@ -33,10 +33,11 @@ export class AccessLog {
   #nextId = 0;
 
   add({ connection, id }: Client, refused: Refused, nowMs: number): void {
-    const object = refused.object.slice(0, OBJECT_LENGTH_MAX);
+    const object = excerpt(refused.object, OBJECT_LENGTH_MAX);
+    const user = excerpt(refused.user, OBJECT_LENGTH_MAX);
     const known = this.entries.find(
       (entry) =>
-        entry.user === refused.user &&
+        entry.user === user &&
         entry.reason === refused.reason &&
         entry.context === refused.context &&
         entry.object === object &&
@@ -53,7 +54,7 @@ export class AccessLog {
     this.entries.unshift({
       ...refused,
       object,
-      user: refused.user.slice(0, OBJECT_LENGTH_MAX),
+      user,
       id: this.#nextId++,
       client,
       ...times,

@@ -1,5 +1,6 @@
 /** `CLIENT`: connection names, lists, kills, reply modes, tracking and pauses. */
 import { writeBulkText, writeInteger, writeVerbatim } from '../../base/resp/index.ts';
+import type { Session } from '../connection/session.ts';
 import type { Call } from '../exec/call.ts';
 import {
   clientsOf,
@@ -10,8 +11,10 @@ import {
   parseClientFilter,
 } from '../introspection/client-list.ts';
 import { ERRORS } from '../exec/errors.ts';
+import { BYTES_AT_ONCE } from '../exec/work.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { caching, getRedirect, tracking, trackingInfo } from './client-tracking.ts';
+import { fitsReply } from './collections/reply-sizes.ts';
 import { container, subcommandsWith } from './container.ts';
 import { INVALID_CLIENT_NAME, isClientName } from './handshake.ts';
 
@@ -54,8 +57,18 @@ function info(call: Call, node: NodeParts): void {
 function list(call: Call, node: NodeParts): void {
   const sessions = listedClients(call, node)?.filter((other) => isVisible(other, call.session));
   if (sessions === undefined) return;
-  const lines = sessions.map((session) => `${describeClient(session, call, node)}\n`);
-  writeVerbatim(call.out, 'txt', lines.join(''), call.version);
+  const described = new Map<Session, string>();
+  let [bytes, repeatedBytes] = [0, 0];
+  for (const session of sessions) {
+    const known = described.get(session);
+    const line = known ?? `${describeClient(session, call, node)}\n`;
+    if (known === undefined) described.set(session, line);
+    else repeatedBytes += line.length;
+    if (repeatedBytes > BYTES_AT_ONCE) return call.fail('ERR too many repeated client IDs');
+    if (!fitsReply(call, node, (bytes += line.length))) return;
+  }
+  const text = sessions.map((session) => described.get(session)).join('');
+  writeVerbatim(call.out, 'txt', text, call.version);
 }
 
 function kill(call: Call, node: NodeParts): void {

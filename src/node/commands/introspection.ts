@@ -44,11 +44,24 @@ function info(call: Call, node: NodeParts): void {
     return;
   }
   writeArrayHeader(call.out, call.count - 2);
+  const write = copyingRepeats(call, writeCommand);
   for (let i = 2; i < call.count; i++) {
     const command = named(node, call.word(i));
     if (command === undefined) writeNull(call.out, call.version);
-    else writeCommand(call, command);
+    else write(command);
   }
+}
+
+/** Describes each command once, and copies that if it is named again. */
+function copyingRepeats(call: Call, write: typeof writeCommand): (command: Command) => void {
+  const { out } = call;
+  const written = new Map<Command, Uint8Array>();
+  return (command) => {
+    const [known, start] = [written.get(command), out.length];
+    if (known !== undefined) return out.append(known);
+    write(call, command);
+    written.set(command, out.bytes.slice(start, out.length));
+  };
 }
 
 /** A command by its lower-case name, or a subcommand as `container|name`. */
@@ -158,7 +171,8 @@ function docs(call: Call, node: NodeParts): void {
           named(node, call.word(index + 2)),
         ).filter((command) => command !== undefined);
   writeMapHeader(call.out, commands.length, call.version);
-  for (const command of commands) writeDocs(call, command);
+  const write = copyingRepeats(call, writeDocs);
+  for (const command of commands) write(command);
 }
 
 function writeDocs(call: Call, command: Command): void {

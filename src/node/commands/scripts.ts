@@ -1,7 +1,8 @@
 /** `EVAL`, `EVALSHA` and `SCRIPT`. */
-import { writeArrayHeader, writeInteger } from '../../base/resp/index.ts';
+import { writeInteger } from '../../base/resp/index.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
+import { itemsFrom, overItems } from '../exec/items.ts';
 import { parseInteger } from '../request/numbers.ts';
 import { SHA_LENGTH, type FoundFunction, type Script } from '../scripts/index.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
@@ -78,12 +79,10 @@ function load(call: Call, node: NodeParts): Rest {
   return node.scripts.load(call, 2);
 }
 
-function exists(call: Call, node: NodeParts): void {
-  writeArrayHeader(call.out, call.count - 2);
-  for (let index = 2; index < call.count; index++) {
-    const script = find(call, node, index);
-    writeInteger(call.out, script === undefined ? 0 : 1);
-  }
+function exists(call: Call, node: NodeParts, from: number, to: number): number {
+  for (let index = from; index < to; index++)
+    writeInteger(call.out, find(call, node, index) === undefined ? 0 : 1);
+  return 0;
 }
 
 function flush(call: Call, node: NodeParts): void {
@@ -145,7 +144,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     since: '2.6.0',
     syntax: 'sha1 [sha1 ...]',
     proxy: 'script-exists',
-    run: exists,
+    run: overItems({ parse: itemsFrom(2), run: exists, reply: 'array' }),
   }),
   spec({
     name: 'flush',

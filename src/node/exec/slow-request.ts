@@ -1,5 +1,6 @@
 /** Copies a slow request for the log, with arguments truncated and secrets redacted. */
 import { DEFAULT_TENANT, formatAddress } from '../../model/index.ts';
+import { excerpt } from '../../base/runtime/index.ts';
 import type { Call } from './call.ts';
 import { isSecretArgument, REDACTED } from './secret-arguments.ts';
 
@@ -19,6 +20,7 @@ export interface SlowRequest {
 const ARGUMENTS_MAX = 32;
 const ARGUMENT_BYTES_MAX = 128;
 const KEY_BYTES_MAX = 64;
+const NAME_LENGTH_MAX = 1024;
 
 export function describeRequest(call: Call): SlowRequest {
   const { command, session } = call;
@@ -29,7 +31,7 @@ export function describeRequest(call: Call): SlowRequest {
     atSeconds: Math.floor(call.nowMs / 1000),
     arguments: shorten(call),
     address: formatAddress(session.connection.remote),
-    clientName: session.labels.name,
+    clientName: excerpt(session.labels.name, NAME_LENGTH_MAX),
     command: command?.fullName ?? '',
     tenant: session.namespace?.tenant.record.name ?? DEFAULT_TENANT,
     key:

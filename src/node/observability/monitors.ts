@@ -5,24 +5,24 @@
  * disconnected, like any other client.
  */
 import { formatAddress } from '../../model/index.ts';
-import type { Runtime } from '../../base/runtime/index.ts';
-import { latin1, type Call } from '../exec/call.ts';
+import { OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
+import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import { isSecretArgument, REDACTED } from '../exec/secret-arguments.ts';
 import type { Session } from '../connection/session.ts';
 
 /** Longer arguments are truncated: formatting them would stall other clients. */
 const ARGUMENT_BYTES_MAX = 16 * 1024;
+/** So is the list of arguments, once the line has this size. */
+const LINE_BYTES_MAX = 4 * 1024 * 1024;
 
-const ESCAPES: Readonly<Record<string, string>> = {
-  '\\': '\\\\',
-  '"': '\\"',
-  '\n': '\\n',
-  '\r': '\\r',
-  '\t': '\\t',
-  '\b': '\\b',
-  '\x07': '\\a',
-};
+/** What each byte is shown as. */
+const SHOWN = Array.from({ length: 256 }, (_, byte) => {
+  const character = String.fromCharCode(byte);
+  const short = '\\"\n\r\t\b\x07'.indexOf(character);
+  if (short >= 0) return `\\${'\\"nrtba'[short]}`;
+  return byte >= 0x20 && byte < 0x7f ? character : `\\x${byte.toString(16).padStart(2, '0')}`;
+});
 
 export interface MonitorsHost {
   readonly runtime: Pick<Runtime, 'clock'>;
@@ -76,22 +76,29 @@ export class Monitors {
     const seconds = (runtime.clock.wallUs() / 1_000_000).toFixed(6);
     const { session } = call;
     const from = scripts.isRunning ? 'lua' : formatAddress(session.connection.remote);
-    const message = Array.from({ length: call.count }, (_, index) => quote(call, index)).join(' ');
-    const line = Buffer.from(`+${seconds} [${session.database} ${from}] ${message}\r\n`, 'latin1');
-    for (const monitor of this.#sessions) monitor.push((out) => out.append(line));
+    const line = new OutputBuffer(256);
+    addText(line, `+${seconds} [${session.database} ${from}]`);
+    let index = 0;
+    for (; index < call.count && line.length < LINE_BYTES_MAX; index++)
+      addQuoted(line, call, index);
+    if (index < call.count) addText(line, ` "... (${call.count - index} more arguments)"`);
+    addText(line, '\r\n');
+    for (const monitor of this.#sessions)
+      monitor.push((out) => out.append(line.bytes, 0, line.length));
   }
 }
 
-function quote(call: Call, index: number): string {
-  if (isSecretArgument(call, index)) return `"${REDACTED}"`;
+function addQuoted(line: OutputBuffer, call: Call, index: number): void {
+  if (isSecretArgument(call, index)) return addText(line, ` "${REDACTED}"`);
   const start = call.starts[index];
-  const more = call.length(index) - ARGUMENT_BYTES_MAX;
-  const end = more > 0 ? start + ARGUMENT_BYTES_MAX : call.ends[index];
-  const shown = latin1(call.bytes, start, end).replace(/[^ !#-[\]-~]/g, escapeByte);
-  return more > 0 ? `"${shown}... (${more} more bytes)"` : `"${shown}"`;
+  const end = Math.min(call.ends[index], start + ARGUMENT_BYTES_MAX);
+  const more = call.ends[index] - end;
+  addText(line, ' "');
+  for (let at = start; at < end; at++) addText(line, SHOWN[call.bytes[at]]);
+  addText(line, more > 0 ? `... (${more} more bytes)"` : '"');
 }
 
-function escapeByte(character: string): string {
-  const hex = character.charCodeAt(0).toString(16).padStart(2, '0');
-  return ESCAPES[character] ?? `\\x${hex}`;
+function addText(line: OutputBuffer, text: string): void {
+  line.reserve(text.length);
+  for (let at = 0; at < text.length; at++) line.bytes[line.length++] = text.charCodeAt(at);
 }

@@ -30,6 +30,8 @@ export interface ScriptHost {
 const WRONG_ARGUMENTS = 'ERR wrong number or type of arguments';
 const NOT_TEXT = 'ERR Lua redis lib command arguments must be strings or integers';
 const HASHED_BYTES = 64 * 1024;
+/** Logging a byte costs as much as copying this many, and a line costs as much as this many bytes. */
+const [LOGGED_PRICE, LOGGED_LINE_BYTES] = [256, 512];
 /** The longest line that is logged. */
 const LOGGED_BYTES_MAX = 16 * 1024;
 const LOG_LEVEL_MAX = 3;
@@ -150,11 +152,15 @@ export function redisLibrary(lua: LuaMachine, host: ScriptHost): LuaLibrary {
       const level = Math.trunc(lua.number(1));
       if (!(level >= 0 && level <= LOG_LEVEL_MAX)) raise('ERR Invalid log level.');
       const words: string[] = [];
-      for (let index = 2; index <= count; index++) {
+      for (let index = 2, left = LOGGED_BYTES_MAX; index <= count && left > 0; index++) {
         if (!isText(index)) continue;
-        words.push(Buffer.from(lua.bytes(index).subarray(0, LOGGED_BYTES_MAX)).toString('latin1'));
+        const word = Buffer.from(lua.bytes(index).subarray(0, left)).toString('latin1');
+        left -= word.length + 1;
+        words.push(word);
       }
-      host.log(level, words.join(' ').slice(0, LOGGED_BYTES_MAX));
+      const line = words.join(' ');
+      lua.charge((LOGGED_LINE_BYTES + line.length) * LOGGED_PRICE);
+      host.log(level, line);
       return 0;
     },
     setresp: (count) => {

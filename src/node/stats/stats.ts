@@ -1,7 +1,10 @@
 /** A node's counters since it started, or since `CONFIG RESETSTAT`. */
+import { excerpt } from '../../base/runtime/index.ts';
 import { CrossSlots } from './cross-slots.ts';
 
 const ERROR_CODES_MAX = 128;
+/** A script can choose the code. */
+const ERROR_CODE_LENGTH_MAX = 256;
 
 export class NodeStats {
   connections = 0;
@@ -68,9 +71,10 @@ export class NodeStats {
   countError(text: string): void {
     this.errors++;
     const end = text.indexOf(' ');
-    const code = end === -1 ? text : text.slice(0, end);
+    const code = text.slice(0, Math.min(end === -1 ? text.length : end, ERROR_CODE_LENGTH_MAX));
     const count = this.errorsByCode.get(code);
-    if (count === undefined && this.errorsByCode.size >= ERROR_CODES_MAX) return;
-    this.errorsByCode.set(code, (count ?? 0) + 1);
+    if (count !== undefined) this.errorsByCode.set(code, count + 1);
+    else if (this.errorsByCode.size < ERROR_CODES_MAX)
+      this.errorsByCode.set(excerpt(code, ERROR_CODE_LENGTH_MAX), 1);
   }
 }

@@ -1,5 +1,8 @@
 /** `bit`: 32-bit operations, compatible with Lua BitOp. */
 import type { LuaFunction, LuaMachine } from '../machine.ts';
+import type { HostSteps } from '../suspension/call-stack.ts';
+
+type Join = (one: number, other: number) => number;
 
 const HEX_DIGITS = 8;
 
@@ -19,13 +22,18 @@ export function bitLibrary(lua: LuaMachine): Readonly<Record<string, LuaFunction
     lua.pushNumber(value | 0);
     return 1;
   };
+  /** An argument can be a long string, which takes a millisecond to convert. */
+  function* foldInSteps(join: Join, count: number): HostSteps {
+    let result = bits(1);
+    for (let index = count; index > 1; index--, yield) result = join(result, bits(index));
+    give(result);
+  }
   const fold =
-    (join: (one: number, other: number) => number): LuaFunction =>
-    (count) => {
-      let result = bits(1);
-      for (let index = count; index > 1; index--) result = join(result, bits(index));
-      return give(result);
-    };
+    (join: Join): LuaFunction =>
+    (count) =>
+      count === 2
+        ? give(join(bits(1), bits(2)))
+        : lua.calls.stepsThen(foldInSteps(join, count), () => 1);
   const shift =
     (by: (value: number, places: number) => number): LuaFunction =>
     () =>

@@ -93,7 +93,7 @@ export class JsonReader {
     this.#areInvalidNumbersRead = settings.areInvalidNumbersRead;
     this.#start = this.#at = start;
     this.#work.begin();
-    this.#finishValue(this.#next(), 0);
+    this.#finishValue(this.#next(true), 0);
     return this.#work.andThen(this.#end);
   }
 
@@ -144,7 +144,7 @@ export class JsonReader {
     if (token !== 'T_STRING') this.#refuse('object key string', token);
     token = this.#next();
     if (token !== 'T_COLON') this.#refuse('colon', token);
-    this.#finishValue(this.#next(), depth);
+    this.#finishValue(this.#next(true), depth);
   }
 
   /**
@@ -173,7 +173,7 @@ export class JsonReader {
     const isEmpty = this.#takesEnd(ARRAY_END);
     if (isEmpty || batch === 0) collectItems(this.#lua, 0);
     if (isEmpty) return;
-    this.#finishValue(this.#next(), depth);
+    this.#finishValue(this.#next(true), depth);
     this.#pushItems(depth, batch, 1);
   }
 
@@ -190,7 +190,7 @@ export class JsonReader {
       if (!isLast && token !== 'T_COMMA') this.#refuse('comma or array end', token);
       if (count === batch || (isLast && count < batch)) collectItems(lua, count);
       if (isLast) return;
-      this.#finishValue(this.#next(), depth);
+      this.#finishValue(this.#next(true), depth);
     }
   }
 
@@ -218,15 +218,19 @@ export class JsonReader {
     return at;
   }
 
-  /** Reads a token. If it is a string, a number, a boolean or null, it is pushed. */
-  #next(): Token {
+  /**
+   * Reads a token. If it is a string, a number, a boolean or null, it is pushed.
+   *
+   * @param isValue whether a value is expected; the work may then pause within a string
+   */
+  #next(isValue = false): Token {
     const at = this.#afterSpace();
     const first = this.#heap.bytes[at];
     this.#tokenAt = at;
     this.#at = at + 1;
     switch (first) {
       case 0x22:
-        return this.#string(at + 1);
+        return this.#string(at + 1, isValue);
       case 0x2c:
         return 'T_COMMA';
       case 0x3a:
@@ -297,18 +301,16 @@ export class JsonReader {
     return Buffer.from(bytes.buffer, start, end - start).toString('latin1');
   }
 
-  #string(start: number): Token {
+  #string(start: number, mayPause: boolean): Token {
     const end = this.#plainEnd(start);
     if (this.#heap.bytes[end] === QUOTE) {
       this.#at = end + 1;
       this.#lua.pushPart(start, end - start);
       return 'T_STRING';
     }
-    try {
-      return this.#escapedString(start, end);
-    } finally {
-      this.#unescaped.clear();
-    }
+    this.#at = start;
+    this.#unescaped.length = 0;
+    return this.#escapedString(end, mayPause);
   }
 
   #plainEnd(start: number): number {
@@ -322,23 +324,32 @@ export class JsonReader {
     }
   }
 
-  #escapedString(start: number, plainEnd: number): Token {
+  /** @param plainEnd where the text without escapes ends that begins at the next byte */
+  #escapedString(plainEnd: number, mayPause: boolean): Token {
     const { bytes } = this.#heap;
     const out = this.#unescaped;
-    this.#at = start;
     for (let end = plainEnd; ; end = this.#plainEnd(this.#at)) {
       out.append(bytes, this.#at, end);
       if (bytes[end] === QUOTE) {
         this.#at = end + 1;
         this.#lua.pushBytes(out.bytes, 0, out.length);
+        out.clear();
         return 'T_STRING';
       }
       const problem = bytes[end] === 0 ? 'unexpected end of string' : this.#unescape(end);
-      if (problem === undefined) continue;
-      this.#tokenAt = end;
-      return problem;
+      if (problem !== undefined) {
+        this.#tokenAt = end;
+        out.clear();
+        return problem;
+      }
+      if (!mayPause || !this.#work.mustPause()) continue;
+      this.#work.add(this.#finishString);
+      return 'T_STRING';
     }
   }
+
+  readonly #finishString = (): void =>
+    this.#finishValue(this.#escapedString(this.#plainEnd(this.#at), true), 0);
 
   /** Appends the value of the escape at this address, or returns the error. */
   #unescape(at: number): Token | undefined {

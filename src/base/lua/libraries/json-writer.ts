@@ -62,7 +62,7 @@ export class JsonWriter {
     const heap = this.#heap;
     const type = heap.typeAt(slot);
     this.#lua.charge();
-    if (type === LUA_TYPE.string) this.#writeString(heap.objectAt(slot));
+    if (type === LUA_TYPE.string) this.#writeString(heap.objectAt(slot), true);
     else if (type === LUA_TYPE.number) this.#writeNumber(settings, heap.numberAt(slot));
     else if (type === LUA_TYPE.table) this.#writeTable(settings, slot, depth + 1, slots);
     else if (type === LUA_TYPE.boolean)
@@ -104,13 +104,20 @@ export class JsonWriter {
     else out.length = putNumber(this.#reserve(NUMBER_BYTES_MAX), out.length, value, precision);
   }
 
-  #writeString(string: number): void {
-    const heap = this.#heap;
-    let from = heap.startOf(string);
-    const end = from + heap.lengthOf(string);
+  /** @param mayPause false for a key, whose value follows at once */
+  #writeString(string: number, mayPause: boolean): void {
+    const start = this.#heap.startOf(string);
     this.#writeByte(QUOTE);
-    for (; end - from > PIECE_BYTES; from += PIECE_BYTES)
-      this.#writePiece(from, from + PIECE_BYTES);
+    this.#finishString(start, start + this.#heap.lengthOf(string), mayPause);
+  }
+
+  #finishString(start: number, end: number, mayPause: boolean): void {
+    let from = start;
+    while (end - from > PIECE_BYTES) {
+      this.#writePiece(from, (from += PIECE_BYTES));
+      if (mayPause && this.#work.mustPause())
+        return this.#work.add(this.#finishString.bind(this, from, end, true));
+    }
     this.#writePiece(from, end);
     this.#writeByte(QUOTE);
   }
@@ -191,7 +198,7 @@ export class JsonWriter {
       const key = heap.keyOf(value);
       const type = position < items ? LUA_TYPE.number : heap.typeAt(key);
       if (type === LUA_TYPE.string) {
-        this.#writeString(heap.objectAt(key));
+        this.#writeString(heap.objectAt(key), false);
       } else if (type === LUA_TYPE.number) {
         this.#writeByte(QUOTE);
         this.#writeNumber(settings, position < items ? position + 1 : heap.numberAt(key));

@@ -2,6 +2,7 @@
 import { OutputBuffer } from '../../runtime/index.ts';
 import type { LuaFunction, LuaMachine } from '../machine.ts';
 import { toLong, toUnsignedLong } from '../numbers.ts';
+import type { HostSteps } from '../suspension/call-stack.ts';
 
 interface Item {
   readonly option: string;
@@ -26,6 +27,8 @@ const SIZES: Readonly<Record<string, number>> = {
 };
 const INTEGERS = 'bBhHlLTiI';
 const ALIGN_MAX = 8;
+/** An option costs as much as copying this many bytes. */
+const OPTION_PRICE = 4096;
 const PACKED_BYTES = 256;
 const INT_MAX = 2 ** 31 - 1;
 
@@ -52,7 +55,7 @@ class Format {
   /** @param position where the item would begin */
   next(position: number): Item | undefined {
     while (this.#at < this.#text.length) {
-      this.#lua.charge();
+      this.#lua.charge(OPTION_PRICE);
       const option = this.#text[this.#at++];
       if (option === ' ') continue;
       if (option === '<' || option === '>') this.#isLittle = option === '<';
@@ -142,12 +145,12 @@ class Structs {
     this.#lua = lua;
   }
 
-  pack(): number {
+  *pack(): HostSteps {
     const lua = this.#lua;
     const format = new Format(lua);
     const out = new OutputBuffer(PACKED_BYTES);
     let argument = 2;
-    for (let item = format.next(0); item !== undefined; item = format.next(out.length)) {
+    for (let item = format.next(0); item !== undefined; yield, item = format.next(out.length)) {
       out.append(new Uint8Array(item.padding));
       const { option, size } = item;
       if (option === 'x') out.append(new Uint8Array(1));
@@ -165,10 +168,9 @@ class Structs {
       }
     }
     lua.pushBytes(out.bytes, 0, out.length);
-    return 1;
   }
 
-  unpack(): number {
+  *unpack(): HostSteps {
     const lua = this.#lua;
     const format = new Format(lua);
     const data = new StringArgument(lua, 2);
@@ -178,14 +180,13 @@ class Structs {
     let at = from - 1;
     if (!format.isEmpty) this.#checkData(data.bytes, at, 0);
     lua.top = 3;
-    for (let item = format.next(at); item !== undefined; item = format.next(at)) {
+    for (let item = format.next(at); item !== undefined; yield, item = format.next(at)) {
       at += item.padding;
       this.#checkData(data.bytes, at, item.size);
       if (!lua.checkStack(2)) lua.failHere('stack overflow (too many results)');
       at += this.#read(data.bytes, at, item);
     }
     lua.pushNumber(at + 1);
-    return lua.top - 3;
   }
 
   #checkData(bytes: Uint8Array, at: number, size: number): void {
@@ -230,27 +231,26 @@ class Structs {
     return length;
   }
 
-  size(): number {
+  *size(): HostSteps {
     const lua = this.#lua;
     const format = new Format(lua, true);
     let bytes = 0;
-    for (let item = format.next(0); item !== undefined; item = format.next(bytes)) {
+    for (let item = format.next(0); item !== undefined; yield, item = format.next(bytes)) {
       const { option, size, padding } = item;
       if (option === 's') lua.badArgument(1, "option 's' has no fixed size");
       if (option === 'c' && size === 0) lua.badArgument(1, "option 'c0' has no fixed size");
       bytes += padding + size;
     }
     lua.pushNumber(bytes);
-    return 1;
   }
 }
 
 export function structLibrary(lua: LuaMachine): Readonly<Record<string, LuaFunction>> {
   const structs = new Structs(lua);
   return {
-    pack: () => structs.pack(),
-    unpack: () => structs.unpack(),
-    size: () => structs.size(),
+    pack: () => lua.calls.stepsThen(structs.pack(), () => 1),
+    unpack: () => lua.calls.stepsThen(structs.unpack(), () => lua.top - 3),
+    size: () => lua.calls.stepsThen(structs.size(), () => 1),
   };
 }
 

@@ -107,6 +107,12 @@ const CODECS = {
   'cjson, with errors after a suspension': `local t = nested() local text = cjson.encode(t) t[#t + 1] = spin
     return select(2, pcall(cjson.encode, t)) .. select(2, pcall(cjson.decode, text .. "]"))
       .. select(2, pcall(cjson.decode, text:sub(1, -9))) .. cjson.encode(cjson.decode("[[1],2]"))`,
+  struct: `local format = string.rep('>i2Bc2', 2000) local values = {}
+    for i = 1, 6000 do values[i] = i % 3 == 0 and 'ab' or i % 200 end
+    local packed = struct.pack(format, unpack(values))
+    return packed .. table.concat({struct.unpack(format, packed)}) .. struct.size(format:rep(20))`,
+  'bit.bxor': `local t = {} for i = 1, 300 do t[i] = string.rep('0', 3000) .. i end
+    return bit.bxor(unpack(t))`,
   'cmsgpack.pack': 'return cmsgpack.pack(nested(), {[list(30000)] = list(30000)}, 1)',
   'cmsgpack.unpack': `local packed = cmsgpack.pack(nested(), list(30000), 1)
     return cjson.encode({cmsgpack.unpack(packed)}) .. cjson.encode({cmsgpack.unpack_limit(packed, 2)})`,
@@ -123,6 +129,20 @@ test.each(Object.entries(CODECS))(
     expect(suspended.suspensions).toBeGreaterThan(plain.checks * 0.7);
   },
 );
+
+test.each([
+  'cjson.encode({text, {k = text}, 1})',
+  'cjson.encode(text)',
+  'cjson.decode(json)',
+  `cjson.encode(cjson.decode('[' .. json .. ',{"k":' .. json .. '},1]'))`,
+  `select(2, pcall(cjson.decode, json:sub(1, -2))) .. cjson.decode([["\\t"]])`,
+])('%s is suspended within a string that has escapes @all', (call) => {
+  const prelude = `local text, json = string.rep('a"', 1e6), '"' .. string.rep('a\\\\n', 2e5) .. '"'`;
+  const [plain, suspended] = [false, true].map((it) => run(`${prelude} return ${call}`, it));
+  expect(plain.result).toMatch(/^true /);
+  expect(suspended.result === plain.result).toBe(true);
+  expect(suspended.suspensions).toBeGreaterThan(run(prelude, true).suspensions + 9);
+});
 
 test('recursion is limited although suspended frames leave the native stack', () => {
   const program = 'return string.find(string.rep("a", 1e5), string.rep("a?", 1e5) .. "b")';

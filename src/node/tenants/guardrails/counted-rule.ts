@@ -6,6 +6,7 @@ import {
   type GuardrailName,
   type GuardrailRule,
 } from '../../../model/index.ts';
+import { excerpt } from '../../../base/runtime/index.ts';
 import { keyText } from '../../key-text.ts';
 import type { GuardedClient } from './guarded.ts';
 
@@ -60,7 +61,7 @@ function patternOf(key: string): string {
 }
 
 function exampleOf({ nowMs, client, command, key, found }: Violation): GuardrailExample {
-  const name = client.labels.name.slice(0, NAME_MAX);
+  const name = excerpt(client.labels.name, NAME_MAX);
   return {
     atMs: nowMs,
     client: formatAddress(client.connection.remote),
