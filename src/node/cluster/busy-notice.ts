@@ -9,9 +9,10 @@ const OVERDUE_US = 1.2 * LEASE_TIMES.heartbeatMs * 1000;
 
 export class BusyNotice {
   #dueAtUs = Infinity;
+  #repeatAtUs = Infinity;
 
   heartbeatSent(nowUs: number): void {
-    this.#dueAtUs = nowUs + OVERDUE_US;
+    this.#dueAtUs = this.#repeatAtUs = nowUs + OVERDUE_US;
   }
 
   /**
@@ -29,6 +30,13 @@ export class BusyNotice {
   takeIfDue(nowUs: number): boolean {
     if (nowUs < this.#dueAtUs) return false;
     this.#dueAtUs = Infinity;
+    return true;
+  }
+
+  /** The same again and again, for work that has no time limit. */
+  takeRepeated(nowUs: number): boolean {
+    if (nowUs < this.#repeatAtUs) return false;
+    this.#repeatAtUs = nowUs + OVERDUE_US;
     return true;
   }
 }

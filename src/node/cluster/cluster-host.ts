@@ -30,6 +30,7 @@ export interface ReplicatingNode {
   readonly suspensions: Pick<
     Suspensions,
     | 'isUsed'
+    | 'isUsing'
     | 'isHalfWritten'
     | 'readIn'
     | 'finishReads'

@@ -7,6 +7,7 @@ import {
   hasFeature,
   nodeIdOfName,
   roleOf,
+  TIMING,
   type HeartbeatAnswer,
   type NodeFacts,
   type NodeId,
@@ -50,7 +51,7 @@ import { MetaLink } from './meta-link.ts';
 import type { MetaLinkHandler } from './meta-link-handler.ts';
 import type { ConfirmFences, ReportPositions } from './push-answers.ts';
 import { Durability, mustStay } from '../replication/durability.ts';
-import { GracefulShutdown } from './graceful-shutdown.ts';
+import { GracefulShutdown, isHeldUp } from './graceful-shutdown.ts';
 import { closeUnproven, dismissProxies } from './dismiss-proxies.ts';
 import { Publications } from './publications.ts';
 import { PushedSettings } from './pushed-settings.ts';
@@ -180,9 +181,7 @@ export class Cluster implements MetaLinkHandler {
       forwarders: this.#forwarders,
       waiters: this.#gates.waiters,
       staleMs: (shard, role) =>
-        this.isLoading || this.replication.held(shard)?.isHalfApplied === true
-          ? Infinity
-          : this.#coverage.staleMs(shard, role, this.nowUs),
+        this.isLoading ? Infinity : this.#coverage.staleMs(shard, role, this.nowUs),
     });
   }
 
@@ -259,6 +258,7 @@ export class Cluster implements MetaLinkHandler {
       isOpen: this.isOpenNow() && this.hasLeader(),
       mustStay: () =>
         !isResuming(this.routing) && mustStay(this, this.#sizes, this.link?.lease.untilUs),
+      isHeldUp: () => isHeldUp(this.replication, this.#node.suspensions),
       giveCopiesAway: () => {
         this.#isEmptying = true;
         this.link?.factsChanged();
@@ -346,6 +346,12 @@ export class Cluster implements MetaLinkHandler {
    */
   atomicContinues(nowUs: number, limitMs: number): void {
     if (this.#busyNotice.takeIfDue(nowUs)) this.link?.reports.reportBusy(limitMs);
+  }
+
+  /** A replicated frame still blocks the node. */
+  frameContinues(): void {
+    if (this.#busyNotice.takeRepeated(this.#node.runtime.clock.monotonicUs()))
+      this.link?.reports.reportBusy(TIMING.leaderlessMs);
   }
 
   /** Checks the lease again before the session's replies are sent. If false, they are held. */
@@ -444,7 +450,7 @@ export class Cluster implements MetaLinkHandler {
 
   onMap(push: Push<'map'>): void {
     this.#node.housekeeping.wake();
-    this.replication.finishFrames();
+    this.replication.finishFramesFor(push.map);
     finishLostWork(this.#node.suspensions, this.routing.map, push.map, this.self);
     this.outage.note({ map: push });
     const { map, nodes, replicas, witnesses } = push;

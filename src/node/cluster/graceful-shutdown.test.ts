@@ -11,6 +11,7 @@ let asked: ShardId[];
 let redirectedAtMs: number | undefined;
 let endedAtMs: number | undefined;
 let mustStay: boolean;
+let isHeldUp: boolean;
 let givesAwayAtMs: number | undefined;
 /** Delivers the next map, with these primaries. */
 let learn: (...primaries: readonly NodeId[]) => void;
@@ -20,7 +21,7 @@ beforeEach(() => {
   asked = [];
   redirectedAtMs = undefined;
   endedAtMs = undefined;
-  mustStay = false;
+  mustStay = isHeldUp = false;
   givesAwayAtMs = undefined;
   const routing = { self, map: mapOf(1, [self, self, self], [self, other]) };
   const gracefulShutdown = new GracefulShutdown({
@@ -40,6 +41,7 @@ beforeEach(() => {
     },
     isOpen: true,
     mustStay: () => mustStay,
+    isHeldUp: () => isHeldUp,
     giveCopiesAway: () => (givesAwayAtMs = queue.nowUs / 1000),
   });
   gracefulShutdown.whenOver(() => (endedAtMs = queue.nowUs / 1000));
@@ -58,6 +60,12 @@ test('a node waits for a slow leader while shards keep moving, then times out', 
   learn(other, other, self);
   queue.runUntil(9_000_000);
   expect(endedAtMs).toBe(7000);
+});
+
+test('long work extends the wait for a handover, but not without limit', () => {
+  isHeldUp = true;
+  queue.runUntil(60_000_000);
+  expect(endedAtMs).toBe(33_000);
 });
 
 test('clients are redirected once all shards have moved, and the node lingers briefly', () => {

@@ -5,12 +5,14 @@
  * that clients move away, and finally sends away those that use only pipelines.
  *
  * If all nodes stop together, soon none can take a shard over. So it waits only briefly after each
- * handover, and only for the shards that it had at the start.
+ * handover, and only for the shards that it had at the start. Time in which a long request or its
+ * replication holds a shard up does not count, or acknowledged writes would be lost.
  */
 import type { ShardId } from '../../model/index.ts';
 import type { Timer, Timers } from '../../base/runtime/index.ts';
 import type { LastClients } from '../client-compat/last-clients.ts';
 import type { MetaLink } from './meta-link.ts';
+import type { Replication } from '../replication/index.ts';
 import type { Routing } from '../routing/routing.ts';
 
 /** How long to wait for the next handover. All of them take less, except on a busy machine. */
@@ -24,6 +26,8 @@ const SEND_AWAY_MS = 4000;
 const TICK_MS = 100;
 /** The number of polls before it stops waiting for copies. */
 const COPY_TICKS = COPY_MS / TICK_MS;
+/** The same for long requests and their replication, in all. */
+const HELD_UP_TICKS = 30_000 / TICK_MS;
 
 export interface ShutdownHost {
   readonly timers: Timers;
@@ -34,8 +38,22 @@ export interface ShutdownHost {
   readonly isOpen: boolean;
   /** Whether other nodes must, and can, copy its data first. */
   mustStay(): boolean;
+  isHeldUp(): boolean;
   /** Asks the leader to move all copies off this node. */
   giveCopiesAway(): void;
+}
+
+/** Whether a shard that a replica could take over has suspended work, or that replica is far behind. */
+export function isHeldUp(
+  replication: Pick<Replication, 'shards' | 'isReplicaCatchingUp'>,
+  suspensions: { isUsing(shard: ShardId): boolean },
+): boolean {
+  return [...replication.shards].some(
+    (held) =>
+      held.role === 'primary' &&
+      held.goodReplicas > 0 &&
+      (suspensions.isUsing(held.id) || replication.isReplicaCatchingUp(held)),
+  );
 }
 
 export class GracefulShutdown {
@@ -44,6 +62,7 @@ export class GracefulShutdown {
   readonly #waiting: Array<() => void> = [];
   #phase: 'switching' | 'copying' | 'staying' | 'over' = 'switching';
   #timer: Timer | undefined;
+  #heldUpTicks = 0;
 
   /** Starts the handovers. */
   constructor(host: ShutdownHost) {
@@ -87,12 +106,18 @@ export class GracefulShutdown {
   }
 
   /** A new time limit for the next shard to leave. */
-  #awaitNext(): Timer {
+  #awaitNext(checks = HAND_OVER_MS / TICK_MS): Timer {
     this.#timer?.cancel();
-    return this.#host.timers.after(HAND_OVER_MS, () => {
-      if (this.#host.mustStay()) this.#switched(0);
+    return this.#host.timers.after(TICK_MS, () => {
+      if (this.#isHeldUp()) this.#timer = this.#awaitNext();
+      else if (checks > 1) this.#timer = this.#awaitNext(checks - 1);
+      else if (this.#host.mustStay()) this.#switched(0);
       else this.#part();
     });
+  }
+
+  #isHeldUp(): boolean {
+    return this.#host.isHeldUp() && this.#heldUpTicks++ < HELD_UP_TICKS;
   }
 
   /** @param stayMs how long to keep redirecting clients */
@@ -126,7 +151,7 @@ export class GracefulShutdown {
 
   #partOnceLeft(checks: number): void {
     const { timers, clients } = this.#host;
-    if (checks === 0 || clients.haveLeft()) this.#part();
+    if ((checks <= 0 || clients.haveLeft()) && !this.#isHeldUp()) this.#part();
     else this.#timer = timers.after(TICK_MS, () => this.#partOnceLeft(checks - 1));
   }
 

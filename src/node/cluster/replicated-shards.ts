@@ -78,15 +78,16 @@ export class ReplicatedShards {
 
   /** Fences these shards: rejects replication from primaries of earlier epochs. */
   seal({ shards, epoch, upTo }: Push<'seal'>, answer: ReportPositions): void {
-    const positions = this.replication.seal(shards, epoch);
     if (upTo === undefined) {
+      const positions = this.replication.seal(shards, epoch);
       answer(positions.map(({ shard, ...at }) => this.#positionOf(shard, at)));
       return;
     }
+    this.replication.fence(shards, epoch);
     for (const [index, shard] of shards.entries()) {
       // The target of a handover, like its source, must know the shard's exact size.
       if (!this.#isCounted(shard)) continue;
-      this.replication.whenAt(shard, { epoch, offset: upTo[index] }, (position) =>
+      this.replication.arrivals.whenAt(shard, { epoch, offset: upTo[index] }, (position) =>
         answer([this.#positionOf(shard, position)]),
       );
     }

@@ -22,6 +22,7 @@ interface ReplicatingCluster {
   readonly busyNodes: BusyNodes;
   readonly outage: { answer(call: string): string | undefined };
   isOpenNow(): boolean;
+  frameContinues(): void;
   promise: NonNullable<ReplicationOptions['promise']>;
 }
 
@@ -60,6 +61,7 @@ export function replicationOptionsOf(
     nowUs: () => cluster.nowUs,
     hasLease: () => cluster.isOpenNow(),
     sinceBusyUs: (id) => cluster.busyNodes.sinceBusyUs(id),
+    stalls: () => cluster.frameContinues(),
     promise: (...request) => cluster.promise(...request),
     standIn: (call) => cluster.outage.answer(call),
     onBatch: () => node.beginBatch(),

@@ -28,7 +28,9 @@ import {
   type Routing,
   type ServingConditions,
 } from '../routing/routing.ts';
+import type { Replication } from '../replication/index.ts';
 
+const FRAME_POLL_MS = 5;
 const OTHER_PRIMARIES = 'TRYAGAIN the shard map of this node has other primaries';
 
 export interface RouterHost {
@@ -38,6 +40,7 @@ export interface RouterHost {
   readonly isOpen: boolean;
   readonly isLoading: boolean;
   readonly routing: Routing;
+  readonly replication: Pick<Replication, 'ofSlot' | 'shards'>;
   readonly dataPath: Pick<DataPath, 'refused'>;
   readonly options: { readonly replicaLagMsMax: number };
   leaseDueMs(nowUs: number): number;
@@ -158,11 +161,22 @@ export class Router {
     if (primariesEpoch !== undefined && primariesEpoch !== lastPrimaryChange(this.#routing.map)) {
       return refuse(call, command, OTHER_PRIMARIES);
     }
+    if (session.isToReplica && this.#awaitsFrame(call)) return false;
     const isStaleRead = session.route.readonlyMode || session.isToReplica;
     if (this.#host.isOpen || (isStaleRead && !command.isWrite && !this.#host.isLoading))
       return true;
     this.#holdBack(call, command, undefined);
     return false;
+  }
+
+  /** Blocks the client while a replica has only a part of a change of its namespace. */
+  #awaitsFrame(call: Call): boolean {
+    const { session } = call;
+    const { shards } = this.#host.replication;
+    if (![...shards].some((held) => held.isHalfApplied(session.namespace?.databases))) return false;
+    const onTimeout = (): void => session.resume('shard');
+    session.block({ reason: 'shard', request: call.keep(), timeoutMs: FRAME_POLL_MS, onTimeout });
+    return true;
   }
 
   /** Whether a command on all keys of a one-shard namespace is meant for another node. */
@@ -199,10 +213,12 @@ export class Router {
     const { readonlyMode: takesStale, lagMsMax } = session.route;
     const { isWrite, isOfChannels } = command;
     const access = { isWrite, takesStale, isToReplica, isOfChannels, isSecure };
+    const held = this.#host.replication.ofSlot(slot);
+    const isHalfApplied = held?.isHalfApplied(session.namespace?.databases) === true;
     const verdict = this.#routing.decide(slot, access, {
       isLeased: isOpen,
       isLeaseDue: this.#host.leaseDueMs(nowUs) > 0,
-      staleMs: this.#staleMs,
+      staleMs: isHalfApplied ? () => Infinity : this.#staleMs,
       staleMsMax: Math.min(options.replicaLagMsMax, tenantLagMs ?? lagMsMax),
     });
     if (routesItself && verdict.kind !== 'serve') {

@@ -299,6 +299,10 @@ export class Suspensions {
     return this.#using(shard).filter(({ work }) => work?.isOnReplica === true);
   }
 
+  isUsing(shard: ShardId): boolean {
+    return this.#using(shard).length > 0;
+  }
+
   #using(shard: ShardId): Lock[] {
     return [...this.#locks.values()].filter(({ work }) => work?.uses(shard) ?? true);
   }

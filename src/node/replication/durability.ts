@@ -14,7 +14,7 @@ import {
   type ShardId,
   type Tenant,
 } from '../../model/index.ts';
-import type { Runtime } from '../../base/runtime/index.ts';
+import type { Runtime, Timer } from '../../base/runtime/index.ts';
 import type { HeldShard } from './held-shard.ts';
 import type { Replication } from './replication.ts';
 import type { Routing } from '../routing/routing.ts';
@@ -89,6 +89,8 @@ function isNeeded({ routing, tenants, durability }: EndingNode, others: number):
 
 /** After this long without an ack, the outcome is unknown and the client is disconnected. */
 const ACK_TIMEOUT_MS = 5000;
+/** How often that time is granted again to a replica that is catching up, as after a large write. */
+const ACK_EXTENSIONS = 5;
 
 export class Durability {
   /** The configured copies of each shard, including the primary. */
@@ -164,7 +166,7 @@ export class Durability {
       if (this.#pending.delete(once)) done(isAcked);
     };
     this.#pending.add(once);
-    this.#awaitCount(writes, this.replicasNeeded(ack), ACK_TIMEOUT_MS, once);
+    this.#awaitCount(writes, this.replicasNeeded(ack), ACK_TIMEOUT_MS, once, ACK_EXTENSIONS);
   }
 
   /**
@@ -196,6 +198,7 @@ export class Durability {
     count: number,
     timeoutMs: number,
     done: (isAcked: boolean) => void,
+    extensions = 0,
   ): void {
     let left = writes.size;
     let isOver = false;
@@ -205,13 +208,26 @@ export class Durability {
       timer?.cancel();
       done(isAcked);
     };
-    const timer = timeoutMs === 0 ? undefined : this.#timers.after(timeoutMs, () => end(false));
+    const timeOut = (extensionsLeft: number): Timer =>
+      this.#timers.after(timeoutMs, () => {
+        if (extensionsLeft > 0 && this.#areComing(writes, count))
+          timer = timeOut(extensionsLeft - 1);
+        else end(false);
+      });
+    let timer = timeoutMs === 0 ? undefined : timeOut(extensions);
     for (const [held, offset] of writes) {
       this.#replication.whenAcked(held, offset, count, (isAcked) => {
         left--;
         if (!isAcked || left === 0) end(isAcked);
       });
     }
+  }
+
+  #areComing(writes: Writes, count: number): boolean {
+    return [...writes].every(
+      ([held, offset]) =>
+        held.isAckedBy(count, offset) || this.#replication.isReplicaCatchingUp(held),
+    );
   }
 
   #replicasWith(writes: Writes): number {

@@ -79,6 +79,8 @@ export class FollowerLink {
   #attempt: ConnectAttempt | undefined;
   #connection: Connection | undefined;
   #frames: PacedFrames | undefined;
+  /** The shard whose effects are being applied, or wait for that, over several turns. */
+  #applying: ShardId | undefined;
   #isWelcome = false;
   #failures = 0;
   #receivedAtUs = 0;
@@ -138,6 +140,19 @@ export class FollowerLink {
     this.#frames?.finish();
   }
 
+  /** The same if it may hold effects of one of these shards. */
+  finishFrameOf(shards: readonly ShardId[]): void {
+    if (shards.some((shard) => this.#shards.has(shard))) this.finishFrame();
+  }
+
+  /**
+   * The same if it is within the effects of a shard that is about to change. Its later rows need not
+   * be applied first: they are checked like frames that have yet to arrive.
+   */
+  finishFrameIf(changes: (shard: ShardId) => boolean): void {
+    if (this.#applying !== undefined && changes(this.#applying)) this.finishFrame();
+  }
+
   /** Continues with the frames that wait for suspended work. */
   wake(): void {
     this.#frames?.wake();
@@ -193,6 +208,7 @@ export class FollowerLink {
       take: (frame) => this.#take(frame),
       takeLong: (frame) => this.#takeLong(frame.bytes(1), frame.bytes(2)),
       endWait: () => this.#host.readers?.finishReads(this.#shards.keys()),
+      stalls: () => this.#host.stalls?.(),
       lose,
       fail,
     });
@@ -247,9 +263,9 @@ export class FollowerLink {
 
   /** @param isFullSync requests a full sync, whatever data this node has */
   #ask(followed: Followed, isFullSync = false): void {
-    this.finishFrame();
-    if (!this.#isWelcome) return;
     const { held } = followed;
+    this.finishFrameIf((shard) => shard === held.id);
+    if (!this.#isWelcome) return;
     const { epoch, offset } = isFullSync ? NOWHERE : held.position;
     // The source resets its sync number too, and ignores acknowledgements with another.
     followed.copying = undefined;
@@ -445,6 +461,7 @@ export class FollowerLink {
       if (!this.#takes(held, epoch)) continue;
       if (offset !== held.backlog.end) return "effects do not continue from this node's offset";
       const isLong = end - start > PIECE_BYTES;
+      this.#applying = held.id;
       if (!isLong && this.#host.readers?.isUsed === true) {
         yield* awaitReaders(this.#host, held, namespacesIn(effects.subarray(start, end)));
         this.#host.begin();
@@ -452,6 +469,7 @@ export class FollowerLink {
       const isApplied = isLong
         ? yield* this.#applyInSteps(held, effects.subarray(start, end))
         : this.#applyAtOnce(held, effects, start, end);
+      this.#applying = undefined;
       if (!isApplied) return 'malformed effects';
       this.#finishCopy(followed);
       if (rows.isLast) this.#hasAll(held);

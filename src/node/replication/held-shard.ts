@@ -13,6 +13,7 @@ import {
   type ShardId,
   type ShardRole,
 } from '../../model/index.ts';
+import type { Domain } from '../../engine/index.ts';
 import { invariant } from '../../base/runtime/index.ts';
 import { Backlog, type BacklogPool } from './backlog.ts';
 import {
@@ -53,8 +54,11 @@ export interface Follower {
 }
 
 export class HeldShard {
-  /** Whether this follower has applied only a part of a frame: see `long-frame.ts`. */
-  isHalfApplied = false;
+  /**
+   * Set while this follower has applied only a part of a frame: the domains that it changes, and
+   * undefined for one that is not known yet. See `long-frame.ts`.
+   */
+  halfApplied: ReadonlySet<Domain | undefined> | undefined;
   readonly id: ShardId;
   readonly slotFirst: number;
   readonly slotLast: number;
@@ -226,6 +230,14 @@ export class HeldShard {
   /** Whether the shard could continue from the local data, complete or partly resynced. */
   get hasCopy(): boolean {
     return (this.isWhole || this.isBeingRenewed) && this.reached.epoch >= this.emptyAt;
+  }
+
+  /** Whether a part of a frame may show in one of these databases; without them, in any. */
+  isHalfApplied(databases?: ReadonlyMap<number, Domain>): boolean {
+    const { halfApplied } = this;
+    if (halfApplied === undefined) return false;
+    if (databases === undefined || halfApplied.has(undefined)) return true;
+    return [...databases.values()].some((domain) => halfApplied.has(domain));
   }
 
   /** Whether a full sync is replacing existing data. */

@@ -3,13 +3,15 @@
  * The run may be one transaction, so the shard must never be seen half changed:
  *
  * - Nothing is applied until the whole frame has arrived, and all its effects are known to be valid.
- * - It serves no replica reads meanwhile: see `HeldShard.isHalfApplied`.
+ * - It serves no replica reads of the run's namespaces meanwhile: see `HeldShard.halfApplied`.
  * - Its position advances only at the end.
- * - Whatever reads that position or changes the shard's role first applies the rest at once.
+ * - A failover's seal, a lost connection or a map that changes the shard first applies the rest at
+ *   once. The node sends busy notices meanwhile.
  *
  * A run of any length first waits for suspended work that reads one of its namespaces in the shard.
  * Later frames wait behind it.
  */
+import type { Domain } from '../../engine/index.ts';
 import { EffectReader } from './effects.ts';
 import type { FollowerHost } from './follower-host.ts';
 import type { HeldShard } from './held-shard.ts';
@@ -34,10 +36,10 @@ export function* applyInSteps(
     at = end;
     yield;
   }
-  // The members cannot change meanwhile: a new map first finishes the frame.
+  // The members cannot change meanwhile: such a map first finishes the frame.
   const block = held.isWatched ? yield* copyOf(effects) : undefined;
   yield* awaitReaders(host, held, namespaces);
-  held.isHalfApplied = true;
+  held.halfApplied = domainsOf(host, namespaces);
   try {
     for (let at = 0; at < length;) {
       yield;
@@ -48,7 +50,7 @@ export function* applyInSteps(
       at = end;
     }
   } finally {
-    held.isHalfApplied = false;
+    held.halfApplied = undefined;
   }
   if (block === undefined) held.backlog.skip(length);
   else held.backlog.appendBlock(block);
@@ -64,10 +66,13 @@ export function namespacesIn(effects: Uint8Array): Set<number> {
 
 /** Waits until no suspended work reads the namespaces with these numbers in the shard. */
 export function* awaitReaders(host: FollowerHost, { id }: HeldShard, of: Set<number>): Steps<void> {
-  const domains = new Set([...of].map((namespace) => host.domainOf(namespace)));
+  const domains = domainsOf(host, of);
   const isRead = (): boolean => host.readers?.readIn(id).some((it) => domains.has(it)) === true;
   while (host.rules.awaitsReaders() && isRead()) yield 'waiting';
 }
+
+const domainsOf = (host: FollowerHost, namespaces: Set<number>): Set<Domain | undefined> =>
+  new Set([...namespaces].map((namespace) => host.domainOf(namespace)));
 
 function* copyOf(effects: Uint8Array): Generator<undefined, LongBlock> {
   const block = new LongBlock();

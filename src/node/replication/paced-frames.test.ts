@@ -49,6 +49,7 @@ async function taken(name: string, isCutOff = false, padding = ''): Promise<read
       },
       takeLong: () => fail('no frame is long'),
       endWait() {},
+      stalls() {},
       lose: (message) => reject(new Error(message)),
       fail: reject,
     });

@@ -37,6 +37,8 @@ export interface FrameReceiver {
   takeLong(frame: Frame): FrameWork;
   /** Ends whatever the current frame is waiting for, now. */
   endWait(): void;
+  /** Called between the steps of a frame that must end without a pause. */
+  stalls(): void;
   /** Called when the connection must be closed. */
   lose(message: string): void;
   /** Called when parsing or handling a frame throws outside the connection's own callback. */
@@ -121,8 +123,10 @@ export class PacedFrames {
     for (let next = work?.next(); next !== undefined; next = work?.next()) {
       if (next.done === true) return next.value;
       this.#isWorkWaiting = next.value === 'waiting';
-      if (this.#isWorkWaiting && sliceUs === Infinity) this.#taker.endWait();
-      else if (this.#isWorkWaiting || clock.monotonicUs() >= untilUs) break;
+      if (sliceUs !== Infinity) {
+        if (this.#isWorkWaiting || clock.monotonicUs() >= untilUs) break;
+      } else if (this.#isWorkWaiting) this.#taker.endWait();
+      else this.#taker.stalls();
     }
     this.#work = work;
     return undefined;

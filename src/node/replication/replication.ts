@@ -7,6 +7,7 @@
  * - A synced follower has, at each offset, exactly its primary's data there, less expired keys.
  * - No frame from a replaced primary changes a follower's data.
  */
+import { isDeepStrictEqual } from 'node:util';
 import {
   THROTTLE_AGAIN_MS,
   asEpoch,
@@ -31,6 +32,7 @@ import {
 } from '../../base/runtime/index.ts';
 import { slotIn } from '../slots.ts';
 import { AckWaits } from './ack-waits.ts';
+import { Arrivals } from './arrivals.ts';
 import { BacklogPool } from './backlog.ts';
 import { PIECE_BYTES } from './copy-items.ts';
 import { DeposedReports } from './deposed-reports.ts';
@@ -56,12 +58,8 @@ import { StreamWriter } from './stream-writer.ts';
 /** How to reach the nodes that the map names. */
 export type NodeAddresses = ReadonlyMap<NodeId, Address>;
 
+const BEHIND_BYTES = 256 * 1024;
 const THROTTLE_US = 5 * THROTTLE_AGAIN_MS * 1000;
-
-interface Expected {
-  readonly at: StreamPosition;
-  readonly done: (position: StreamPosition) => void;
-}
 
 export class Replication {
   /** Called when a shard's stale records are gone, so that it can be served. */
@@ -82,8 +80,7 @@ export class Replication {
   /** A throttle expires unless it is renewed, which happens for as long as its move lasts. */
   readonly #throttles = new Map<ShardId, { bytesPerSecond: number; untilUs: number }>();
   readonly #waits = new AckWaits();
-  /** Pending `whenAt` calls. */
-  readonly #expected = new Map<ShardId, Expected>();
+  readonly arrivals = new Arrivals(this.#held);
   readonly #data: ShardData;
   readonly #sourceHost: SourceHost;
   readonly #followerHost: FollowerHost;
@@ -153,9 +150,10 @@ export class Replication {
       finishSync: (held, done) => data.finishSync(held, done),
       freeShare: () => freeShareOf(spaces),
       sinceBusyUs: options.sinceBusyUs,
+      stalls: options.stalls,
       onReached: () => this.onProgress?.(),
       onWhole: () => this.onProgress?.(),
-      onApplied: () => this.#reportArrived(),
+      onApplied: () => this.arrivals.report(),
     };
     this.#reach = new Reach({
       nodeId,
@@ -193,9 +191,12 @@ export class Replication {
     this.#limitsLag = limitsLag;
   }
 
-  /** Applies the rest of any long frame now: see `long-frame.ts`. */
-  finishFrames(): void {
-    for (const link of this.#links.values()) link.finishFrame();
+  /** Applies the rest of each long frame whose shard the map changes: see `long-frame.ts`. */
+  finishFramesFor({ shards }: ShardMap): void {
+    const before = this.#shards;
+    const changes = (id: ShardId): boolean =>
+      shards.length !== before.length || !isDeepStrictEqual(shards[id], before[id]);
+    for (const link of this.#links.values()) link.finishFrameIf(changes);
   }
 
   /** Call when suspended work on a replica has ended: the stream goes before the next such work. */
@@ -204,7 +205,7 @@ export class Replication {
   }
 
   stop(done: () => void): void {
-    this.finishFrames();
+    for (const link of this.#links.values()) link.finishFrame();
     this.#data.stop();
     this.#reach.close();
     for (const link of this.#links.values()) link.close();
@@ -241,6 +242,17 @@ export class Replication {
     return [...this.#sources].some((it) => it.isBehind(held, this.#pool.bytesMax / 2, isOfRepair));
   }
 
+  /** Whether a replica of this primary shard is answering, and has much to catch up on. */
+  isReplicaCatchingUp(held: HeldShard): boolean {
+    const isReplica = (node: NodeId | undefined): boolean =>
+      node !== undefined &&
+      held.replicas.includes(node) &&
+      held.followers.get(node)?.isCaughtUp === true;
+    return [...this.#sources].some(
+      (it) => isReplica(it.node) && it.isBehind(held, BEHIND_BYTES, false),
+    );
+  }
+
   get isSendingFullSync(): boolean {
     return [...this.#sources].some(({ isWalking }) => isWalking);
   }
@@ -274,7 +286,7 @@ export class Replication {
   applyMap(map: ShardMap, addresses: NodeAddresses): void {
     const { nodeId } = this.#options;
     const wanted = new Set<NodeId>();
-    this.finishFrames();
+    this.finishFramesFor(map);
     this.#applySlots(map);
     for (const shard of map.shards) {
       const role = roleOf(shard, nodeId);
@@ -522,6 +534,10 @@ export class Replication {
       done(true);
       return;
     }
+    if (held.role !== 'primary' && held.parts.length === 0) {
+      this.#options.runtime.timers.defer(() => done(false));
+      return;
+    }
     this.#waits.add(held, offset, count, done);
     this.writer.hurry();
   }
@@ -532,30 +548,17 @@ export class Replication {
    * empty, since the node may hold its parent.
    */
   seal(shards: readonly ShardId[], epoch: Epoch): Array<StreamPosition & { shard: ShardId }> {
-    this.finishFrames();
+    for (const link of this.#links.values()) link.finishFrameOf(shards);
+    this.fence(shards, epoch);
     const known = shards.filter((id) => id < this.#shards.length || this.#shards.length === 0);
-    return known.map((shard) => {
-      const held = this.#held.get(shard);
-      if (held === undefined) return { shard, ...NOTHING };
-      if (epoch > held.epochMin) held.epochMin = asEpoch(epoch);
-      return { shard, ...held.reached };
-    });
+    return known.map((shard) => ({ shard, ...(this.#held.get(shard)?.reached ?? NOTHING) }));
   }
 
-  /** Calls `done` once this node has the stream up to `at`. Replaces the shard's earlier call. */
-  whenAt(shard: ShardId, at: StreamPosition, done: (position: StreamPosition) => void): void {
-    this.#expected.set(shard, { at, done });
-    this.#reportArrived();
-  }
-
-  #reportArrived(): void {
-    for (const [shard, { at, done }] of this.#expected) {
+  /** Only the fence, for a handover, which waits for the position. */
+  fence(shards: readonly ShardId[], epoch: Epoch): void {
+    for (const shard of shards) {
       const held = this.#held.get(shard);
-      if (held === undefined || held.isLacking) continue;
-      const { position } = held;
-      if (position.epoch !== at.epoch || position.offset < at.offset) continue;
-      this.#expected.delete(shard);
-      done(position);
+      if (held !== undefined && epoch > held.epochMin) held.epochMin = asEpoch(epoch);
     }
   }
 

@@ -41,7 +41,7 @@ export const withMemory = (options: NodeOptions): NodeOptions => ({
 });
 
 export const isApplying = ({ cluster }: CacheNode): boolean =>
-  [...(cluster?.replication.shards ?? [])].some(({ isHalfApplied }) => isHalfApplied);
+  [...(cluster?.replication.shards ?? [])].some((held) => held.isHalfApplied());
 
 export class World {
   readonly cluster: ScriptedCluster;
@@ -125,7 +125,7 @@ export class World {
       numberOf: tenants.numberOf.bind(tenants),
     };
     // Within a long frame a replica serves no reads, and reports no position until it has the rest.
-    const isHalf = held.role !== 'primary' && !held.isHalfApplied && has(FIRST) !== has(SECOND);
+    const isHalf = held.role !== 'primary' && !held.isHalfApplied() && has(FIRST) !== has(SECOND);
     return { isHalf, digest: () => digestShards(spaces, shardsBySlot([held])) };
   }
 
@@ -150,7 +150,7 @@ export class World {
     cluster.until(() => {
       if (cluster.shardOf(FIRST).replicas.length === 0) return false;
       const [primary, replica] = [heldBy('primary'), heldBy('replica')];
-      const isWhole = replica?.isWhole === true && !replica.isHalfApplied;
+      const isWhole = replica?.isWhole === true && !replica.isHalfApplied();
       return isWhole && isDeepStrictEqual(replica.position, primary?.position);
     });
   }

@@ -354,11 +354,11 @@ describe('replicas', () => {
     world.write('key:1', 'a value', 0);
     const position = { ...held.position };
     const reported: number[] = [];
-    replica.whenAt(id, position, ({ offset }) => reported.push(offset));
+    replica.arrivals.whenAt(id, position, ({ offset }) => reported.push(offset));
     expect(reported).toEqual([]);
     world.run(100);
     expect(reported).toEqual([position.offset]);
-    replica.whenAt(id, position, ({ offset }) => reported.push(offset));
+    replica.arrivals.whenAt(id, position, ({ offset }) => reported.push(offset));
     expect(reported).toHaveLength(2);
   });
 
