@@ -73,6 +73,7 @@ Lua scripts return the same results and errors as in Redis, with the differences
 - \`SCRIPT KILL\` and \`FUNCTION KILL\`, sent to the node, stop the tenant's scripts that have not written.
 - While a replica is behind, a long write delays the namespace's next script, transaction or long write by at most eight times its own duration, and at most 1 s. One that has changed more than 128 KiB can take the whole second. A replica is behind if it lags by 500 ms or half of \`replication-backlog\`; while it is being rebuilt or a switchover or move waits, by 50 ms or 128 KiB. A full sync waits for any long request that may write, and then gets as much time as it has waited, at most another second. Scripts that only read avoid that with \`EVAL_RO\` or the flag \`no-writes\`.
 - After each 4 MiB that a namespace changes within a second, all its writes wait in the same way, for up to 2 s, if a copy of any of the node's shards is being rebuilt or moved, and lags by a sixteenth of \`replication-backlog\`. So a loop of \`COPY\` cannot outrun a repair. It still can if the replica needs more than a second for one request, or if \`replication-backlog\` has no room for 8 MiB, or for the large changes that several namespaces make at once.
+- A replica applies a large change before any later one from the same node, whatever its tenant. Writes that wait for that replica wait for this too, for up to 30 s. The replica redirects reads of the changed namespace meanwhile.
 - On a replica, the namespace's next write from the primary waits until it ends, and so does all later replication from that node.
 - A node suspends two scripts or transactions of a tenant at a time, and 16 in all. Further ones wait.
 
@@ -119,15 +120,15 @@ All tenants of a node wait for the following work. The times are from the machin
 - A blocking command on a replica or after \`CLIENT REPLY SKIP\`, a change of subscriptions on a proxy, in a transaction or with replies turned off, \`PUBSUB\`, and rechecking a subscriber's permissions. Above 16,384 keys or channels, the node first sends a [busy notice](one-primary.md#commands-that-outlast-a-lease).
 - Matching one message against all of its tenant's patterns, and one long name against a long pattern with \`?\` or \`[\`.
 - Sending a message that is published at a proxy, at another node, or while its namespace is locked, and a proxy's keyspace events and broadcast invalidations: up to 2 ms for each client.
-- At a proxy, splitting a request by shard and merging its replies: about 80 ms for 100,000 keys, and 3 ms for each megabyte.
+- At a proxy, splitting a request by shard and merging its replies, or those of \`SCRIPT EXISTS\`: about 80 ms for 100,000 keys, and 3 ms for each megabyte.
 - Recording the keys of a tracking client's command that blocks: about 2 ms for a thousand.
 - Copying, checking or hashing one string, element or name, except in \`SET\`, \`RESTORE\` and \`BITOP\`: 1 to 4 ms for each megabyte, up to \`max-value-size\`.
-- Elements that are far larger than the others, because steps are sized by counts and averages: 1 to 4 ms for each megabyte of up to 512 elements, or of the 4,096 that a request names, as in \`MGET\` and \`HMGET\`. A stream entry is one element, and a consumer's name counts for each of its pending entries.
+- Large elements that a write names, as in \`HGETDEL\`, or that \`SPOP\` draws among small ones: 1 to 4 ms for each megabyte of up to 4,096 elements. A stream entry is one element, and a consumer's name counts for each of its pending entries.
 - Parsing options, such as the \`WEIGHTS\` of \`ZUNION\` or the patterns of \`SORT\`: 1 to 2 ms for a thousand.
 - Starting a tenant's Lua interpreter: up to 15 ms.
 - A garbage collection's last phase, and the growth of a large table on the heap: 50 to 85 ms with 500,000 subscribed channels or patterns, and more if the patterns contain \`[\` or \`\\\`.
 - Parts of \`RESTORE\` of a stream with 500,000 pending entries: up to 300 ms.
-- The rest of suspended work when its node loses the shard, and the rest of a large change when a replica gets a new shard map.
+- The rest of suspended work when its node loses the shard, and the rest of a large change on a replica that loses its primary, or whose shard changes in the map. Both send busy notices.
 
 ## The test suites of clients
 

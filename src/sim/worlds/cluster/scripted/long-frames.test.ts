@@ -88,7 +88,7 @@ describe('while a replica applies a long frame @all', () => {
   });
 
   test('writes that wait for it are acknowledged', () => {
-    const { world, cluster, writer, other } = applying(2, 'replica');
+    const { world, cluster, writer, other } = applying(3, 'replica');
     other.send(['SET', SECOND, 'later']);
     expect(cluster.until(() => other.replies.length > 0)).toBeGreaterThan(5000);
     expect([writer.replies, other.replies]).toEqual([['OK'], ['OK']]);
