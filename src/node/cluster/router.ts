@@ -74,6 +74,8 @@ export class Router {
     // Where all keys are in one slot, a script may use them without naming them.
     const { slot } = call.domain;
     if (command.isScript && slot >= 0) return this.#isSlotHere(call, command, slot);
+    const mayReadAll = command.isOnAllKeys || command.isScript || command.isExec;
+    if (mayReadAll && call.session.isToReplica && this.#awaitsFrame(call)) return false;
     return !command.isOnAllKeys || this.#servesAllKeys(call, command);
   }
 
@@ -161,7 +163,6 @@ export class Router {
     if (primariesEpoch !== undefined && primariesEpoch !== lastPrimaryChange(this.#routing.map)) {
       return refuse(call, command, OTHER_PRIMARIES);
     }
-    if (session.isToReplica && this.#awaitsFrame(call)) return false;
     const isStaleRead = session.route.readonlyMode || session.isToReplica;
     if (this.#host.isOpen || (isStaleRead && !command.isWrite && !this.#host.isLoading))
       return true;

@@ -13,6 +13,7 @@ import { nodeIdOfName } from '../../../../model/index.ts';
 import type { NodeOptions } from '../../../../node/index.ts';
 
 const REPLICA_PORT = 6390;
+const COUNT = "return redis.call('DBSIZE')";
 const VALUES = 700;
 
 const roomy = (options: NodeOptions): NodeOptions => ({
@@ -101,11 +102,18 @@ describe('while a replica applies a long frame @all', () => {
     const read = [['READONLY'], ['GET', FIRST]];
     expect(world.ask(own, ...read)).toMatch(/^MOVED/);
     expect(world.ask(foreign, ...read)).toBe('own');
-    const counter = new SimClient(cluster, 'counter', { host: replica, port: REPLICA_PORT });
-    cluster.until(() => counter.isConnected);
-    world.ask(counter, ['AUTH', 'slow', 'any']);
+    const forms = [[['DBSIZE']], [['MULTI'], ['DBSIZE'], ['EXEC']], [['EVAL_RO', COUNT, '0']]];
+    const counters = forms.map((requests, at) => {
+      const client = new SimClient(cluster, `counter${at}`, { host: replica, port: REPLICA_PORT });
+      cluster.until(() => client.isConnected);
+      client.send(['AUTH', 'slow', 'any'], ...requests);
+      return client;
+    });
+    cluster.run(20);
     expect(isApplying(world.node(replica))).toBe(true);
-    expect(world.ask(counter, ['DBSIZE'])).toBe(`${VALUES + 2}`);
+    world.untilReplicated();
+    cluster.run(100);
+    expect(counters.map(({ replies }) => replies.at(-1))).toEqual(forms.map(() => `${VALUES + 2}`));
   });
 });
 
