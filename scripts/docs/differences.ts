@@ -123,6 +123,7 @@ All tenants of a node wait for the following work. The times are from the machin
 - At a proxy, splitting a request by shard and merging its replies, or those of \`SCRIPT EXISTS\`: about 80 ms for 100,000 keys, and 3 ms for each megabyte.
 - Recording the keys of a tracking client's command that blocks: about 2 ms for a thousand.
 - Copying, checking or hashing one string, element or name, except in \`SET\`, \`RESTORE\` and \`BITOP\`: 1 to 4 ms for each megabyte, up to \`max-value-size\`.
+- The values below 64 KiB in an \`MGET\` that consists mostly of larger ones: 1 to 4 ms for each megabyte.
 - Large elements that a write names, as in \`HGETDEL\`, or that \`SPOP\` draws among small ones: 1 to 4 ms for each megabyte of up to 4,096 elements. A stream entry is one element, and a consumer's name counts for each of its pending entries.
 - Parsing options, such as the \`WEIGHTS\` of \`ZUNION\` or the patterns of \`SORT\`: 1 to 2 ms for a thousand.
 - Starting a tenant's Lua interpreter: up to 15 ms.

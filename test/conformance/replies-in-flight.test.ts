@@ -136,7 +136,7 @@ test('lent values keep their place in a reply that takes steps @all', async () =
   await using client = await WireClient.to(running.port);
   const values = { lent: valueOf('lent', SIZES[1]), copied: valueOf('copied', 60_000) };
   await client.exchange(Object.entries(values).map((pair) => ['SET', ...pair]));
-  const names = Array.from({ length: 600 }, (_, at) => (at % 3 === 0 ? 'lent' : 'copied'));
+  const names = Array.from({ length: 600 }, (_, at) => (at % 9 === 0 ? 'lent' : 'copied'));
   const [before, reply, after] = await client.exchange([
     ['GET', 'lent'],
     ['MGET', ...names],

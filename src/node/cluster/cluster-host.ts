@@ -30,7 +30,7 @@ export interface ReplicatingNode {
   readonly suspensions: Pick<
     Suspensions,
     | 'isUsed'
-    | 'isUsing'
+    | 'mayChange'
     | 'isHalfWritten'
     | 'readIn'
     | 'finishReads'

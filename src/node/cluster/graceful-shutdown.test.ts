@@ -68,6 +68,14 @@ test('long work extends the wait for a handover, but not without limit', () => {
   expect(endedAtMs).toBe(33_000);
 });
 
+test('brief hold-ups that recur do not extend it further', () => {
+  for (let atMs = 0; atMs < 60_000; atMs += 100) {
+    isHeldUp = atMs % 1500 === 0;
+    queue.runUntil((atMs + 100) * 1000);
+  }
+  expect(endedAtMs).toBe(31_600);
+});
+
 test('clients are redirected once all shards have moved, and the node lingers briefly', () => {
   queue.runUntil(1_000_000);
   learn(other, other, self);

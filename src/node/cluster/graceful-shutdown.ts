@@ -26,7 +26,7 @@ const SEND_AWAY_MS = 4000;
 const TICK_MS = 100;
 /** The number of polls before it stops waiting for copies. */
 const COPY_TICKS = COPY_MS / TICK_MS;
-/** The same for long requests and their replication, in all. */
+/** The same for long requests and their replication, from when they first hold it up. */
 const HELD_UP_TICKS = 30_000 / TICK_MS;
 
 export interface ShutdownHost {
@@ -43,16 +43,16 @@ export interface ShutdownHost {
   giveCopiesAway(): void;
 }
 
-/** Whether a shard that a replica could take over has suspended work, or that replica is far behind. */
+/** Whether a shard that a replica could take over has a suspended write, or that replica is far behind. */
 export function isHeldUp(
   replication: Pick<Replication, 'shards' | 'isReplicaCatchingUp'>,
-  suspensions: { isUsing(shard: ShardId): boolean },
+  suspensions: { mayChange(shard: ShardId): boolean },
 ): boolean {
   return [...replication.shards].some(
     (held) =>
       held.role === 'primary' &&
       held.goodReplicas > 0 &&
-      (suspensions.isUsing(held.id) || replication.isReplicaCatchingUp(held)),
+      (suspensions.mayChange(held.id) || replication.isReplicaCatchingUp(held)),
   );
 }
 
@@ -62,7 +62,7 @@ export class GracefulShutdown {
   readonly #waiting: Array<() => void> = [];
   #phase: 'switching' | 'copying' | 'staying' | 'over' = 'switching';
   #timer: Timer | undefined;
-  #heldUpTicks = 0;
+  #ticksSinceHeldUp = 0;
 
   /** Starts the handovers. */
   constructor(host: ShutdownHost) {
@@ -117,7 +117,9 @@ export class GracefulShutdown {
   }
 
   #isHeldUp(): boolean {
-    return this.#host.isHeldUp() && this.#heldUpTicks++ < HELD_UP_TICKS;
+    const isNow = this.#host.isHeldUp();
+    if (isNow || this.#ticksSinceHeldUp > 0) this.#ticksSinceHeldUp++;
+    return isNow && this.#ticksSinceHeldUp <= HELD_UP_TICKS;
   }
 
   /** @param stayMs how long to keep redirecting clients */

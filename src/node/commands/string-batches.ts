@@ -71,7 +71,9 @@ function replyValues(
     isShort = false;
     const { bytes, copiedBytes } = sizeOfValues(call, from, to);
     if (!canBeSent(call, node, bytes, start)) return 0;
-    if (copiedBytes <= BYTES_AT_ONCE) continue;
+    // Steps copy every value, so they pay only if most would be copied anyway.
+    const isWorthIt = copiedBytes > Math.max(BYTES_AT_ONCE, bytes - copiedBytes);
+    if (!isWorthIt || call.lent.bytes > BYTES_AT_ONCE) continue;
     call.lent.copyInto(out);
     out.reserve(bytes + (to - from) * FRAMING_BYTES_MAX);
     return to - i - 1;

@@ -299,8 +299,8 @@ export class Suspensions {
     return this.#using(shard).filter(({ work }) => work?.isOnReplica === true);
   }
 
-  isUsing(shard: ShardId): boolean {
-    return this.#using(shard).length > 0;
+  mayChange(shard: ShardId): boolean {
+    return this.#using(shard).some(({ work }) => work?.mayWrite ?? true);
   }
 
   #using(shard: ShardId): Lock[] {
