@@ -18,7 +18,7 @@ const SPARE_BYTES = 64;
 const PREFETCHED_MIN = 4;
 
 /** Scratch space for `removeAll`. */
-const leaves: number[] = [];
+const [leaves, positions, paths]: number[][] = [[], [], []];
 
 export class MemberIndex {
   readonly tree: PartTree;
@@ -34,10 +34,14 @@ export class MemberIndex {
 
   /** Starts a search for this hash; `next` returns the candidate parts. */
   seek(hash: number): void {
-    const { tree } = this;
+    const position = this.tree.seekHash(hash);
+    this.#seekIn(this.tree.leaf, hash, position);
+  }
+
+  /** Selects the leaf. */
+  #seekIn(leaf: number, hash: number, position: number): void {
     const parts = this.#parts;
-    const position = tree.seekHash(hash);
-    parts.select(tree.leaf);
+    parts.select(leaf);
     const { view, start, end } = parts;
     const key = hash >>> 0;
     let at = start + ((((end - start) * position) / POSITIONS) & -MEMBER_ENTRY_BYTES);
@@ -82,16 +86,36 @@ export class MemberIndex {
    * loaded together first: waiting for one cache miss after another took most of the time.
    */
   removeAll(hashes: ArrayLike<number>, count: number, part: number): void {
+    const isWorthIt = count >= PREFETCHED_MIN && this.tree.depth > 1;
+    let at = isWorthIt ? this.#removeTogether(hashes, count, part) : 0;
+    for (; at < count; at++) this.remove(hashes[at], part);
+  }
+
+  /** Stops at a hash collision, or where leaves may be merged. Returns how many it removed. */
+  #removeTogether(hashes: ArrayLike<number>, count: number, part: number): number {
+    const { tree } = this;
     const parts = this.#parts;
-    if (count >= PREFETCHED_MIN && this.tree.depth > 1) {
-      for (let at = 0; at < count; at++) {
-        this.tree.seekHash(hashes[at]);
-        leaves[at] = this.tree.leaf;
-      }
-      for (let at = 0; at < count; at++) parts.prefetch(leaves[at], 1);
-      for (let at = 0; at < count; at++) parts.prefetch(leaves[at], PART_BYTES_JOINED);
+    const pathLength = 2 * tree.depth;
+    for (let at = 0; at < count; at++) {
+      positions[at] = tree.seekHash(hashes[at]);
+      leaves[at] = tree.leaf;
+      tree.savePath(paths, at * pathLength);
     }
-    for (let at = 0; at < count; at++) this.remove(hashes[at], part);
+    for (let at = 0; at < count; at++) parts.prefetch(leaves[at], 1);
+    for (let at = 0; at < count; at++) parts.prefetch(leaves[at], PART_BYTES_JOINED);
+    for (let at = 0; at < count; at++) {
+      this.#seekIn(leaves[at], hashes[at], positions[at]);
+      const { view, start, end } = parts;
+      const entry = start + this.#at;
+      if (end - start - MEMBER_ENTRY_BYTES < PART_BYTES_FEW || entry === end) return at;
+      const isFound =
+        view.getInt32(entry, true) === hashes[at] &&
+        view.getInt32(entry + MEMBER_PART_AT, true) === part;
+      if (!isFound) return at;
+      parts.splice(leaves[at], this.#at, MEMBER_ENTRY_BYTES, 0, SPARE_BYTES);
+      tree.countedAlong(paths, at * pathLength, -1);
+    }
+    return count;
   }
 
   remove(hash: number, part: number): void {

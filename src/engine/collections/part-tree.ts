@@ -173,6 +173,21 @@ export class PartTree {
     return left;
   }
 
+  /** Saves the path to the current leaf, two numbers for each level. It stays valid until `insertAfter` or `shrunk`. */
+  savePath(paths: number[], start: number): void {
+    for (let level = 1, at = start; level <= this.depth; level++) {
+      paths[at++] = this.#nodes[level];
+      paths[at++] = this.#at[level];
+    }
+  }
+
+  /** Like `counted`, along a saved path. */
+  countedAlong(paths: readonly number[], start: number, elements: number): void {
+    this.count += elements;
+    for (let at = start; at < start + 2 * this.depth; at += 2)
+      this.#count(paths[at], paths[at + 1], elements);
+  }
+
   /** Records a node's entry in the path, and returns its child. */
   #descend(level: number, node: number, entry: number, view: DataView, start: number): number {
     const at = start + (entry << ENTRY_SHIFT);
