@@ -102,7 +102,6 @@ export class MemberIndex {
       tree.savePath(paths, at * pathLength);
     }
     for (let at = 0; at < count; at++) parts.prefetch(leaves[at], 1);
-    for (let at = 0; at < count; at++) parts.prefetch(leaves[at], PART_BYTES_JOINED);
     for (let at = 0; at < count; at++) {
       this.#seekIn(leaves[at], hashes[at], positions[at]);
       const { view, start, end } = parts;
