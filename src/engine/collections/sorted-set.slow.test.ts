@@ -5,6 +5,7 @@ import { EFFORT } from '../../../test/harness/effort.ts';
 import type { Domain } from '../domain.ts';
 import { Engine } from '../engine.ts';
 import { sequence } from '../test-support.ts';
+import { MEMBER_ENTRY_BYTES } from './member-index.ts';
 import type { SortedSet } from './sorted-set.ts';
 
 const KEY = Buffer.from('key');
@@ -193,4 +194,22 @@ describe('a sorted set in the engine', () => {
       expect(pair.engine.arena.bytesLive).toBe(0);
     }
   });
+});
+
+it('removes ranges from a set whose index has several levels', () => {
+  const pair = new Pair(128);
+  for (let at = 0; at < 30_000; at++) pair.change(`member ${at}`, at % 977);
+  const { engine, domain } = pair;
+  const { sortedSet: set, store } = engine.collections;
+  const { tree } = set['index'];
+  expect(tree.depth).toBeGreaterThan(1);
+  for (let round = 0; pair.model.size > 6000; round++) {
+    pair.removeRange((round * 7919) % 3000, 3000);
+    set.open(engine.find(domain, KEY, 0, KEY.length));
+    expect(tree.count).toBe(pair.model.size);
+    tree.seekRank(0);
+    do strictEqual(tree.leafCount * MEMBER_ENTRY_BYTES, store.parts.used(tree.leaf));
+    while (tree.step(1));
+    for (const name of pair.model.keys()) ok(set.find(Buffer.from(name), 0, name.length));
+  }
 });
