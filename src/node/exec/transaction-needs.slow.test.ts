@@ -267,10 +267,12 @@ test('a search from a member that the transaction adds is counted', async () => 
 });
 
 test('a result just below the limit of refusal is stored', async () => {
+  // The free memory and half of the headroom hold about 30,000, and a source that fits is never refused.
+  const length = 45_000;
   await using full = await startFull('noeviction', [
-    ['ZADD', 'zset', ...times(30_000, (at) => ['1', `${at}`.padStart(12)]).flat()],
+    ['ZADD', 'zset', ...times(length, (at) => ['1', `${at}`.padStart(12)]).flat()],
   ]);
-  let [fitting, refused] = [0, 30_000];
+  let [fitting, refused] = [0, length];
   while (refused - fitting > 1) {
     const count = (fitting + refused) >>> 1;
     const reply = await full.exec([words('SET first 1'), words(`ZRANGESTORE new zset 0 ${count}`)]);
@@ -278,7 +280,7 @@ test('a result just below the limit of refusal is stored', async () => {
     else expect(reply).toBe(`*2\r\n+OK\r\n:${(fitting = count) + 1}\r\n`);
     await full.ask('DEL', 'new');
   }
-  expect(refused).toBeLessThan(30_000);
+  expect(refused).toBeLessThan(length);
 });
 
 test('a key that is deleted after a command on it was queued counts as new', async () => {
