@@ -118,7 +118,7 @@ async function runCommands(
       }
     }
   }
-  return longest;
+  return longest.map((it) => (it.title === '' ? { ms: NaN, title: 'no command matches' } : it));
 }
 
 /** The figures of each round, by the row's label. `title` names the case that gave a figure. */
@@ -250,7 +250,7 @@ for (let round = 0; round < Number(flags.rounds); round++) {
 console.log('\n| | measured | target | worst case |\n| --- | --: | --: | --- |');
 for (const [label, figures] of table) {
   const values = figures.map(({ value }) => value);
-  const { target, title } = figures[values.indexOf(Math.max(...values))];
+  const { target, title } = figures[values.indexOf(Math.max(...values))] ?? figures[0];
   console.log(`| ${label} | ${spreadText(values, 0)} | ${target} | ${title} |`);
 }
 console.log(`\nIt took ${process.uptime().toFixed(0)} s.`);
