@@ -58,7 +58,7 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - A pattern of \`KEYS\`, \`SCAN\` and similar commands is limited to 2 MiB. Each \`[\` counts as 17 bytes, and so does every byte where case is ignored.
 - A command whose reply would exceed \`max-output\` or \`max-unread\` returns an error and changes nothing.
 - A command that needs more [working memory](production.md#memory) than the node has returns \`-OOM\` and changes nothing.
-- \`MONITOR\` truncates arguments at 16 KiB, and a line at 4 MiB. \`SLOWLOG\` truncates a client's name at 1 KiB. \`CLIENT LIST ID\` refuses to repeat more than 4 MiB.
+- \`MONITOR\` truncates arguments at 16 KiB, and a line at 4 MiB. \`SLOWLOG\` truncates a client's name at 1 KiB, and \`INFO errorstats\` an error's code at 256 characters. \`CLIENT LIST ID\` refuses to repeat more than 4 MiB.
 - \`RESTORE\` validates \`IDLETIME\` and \`FREQ\` but ignores them. It rejects unsupported types. Valkey 9.1 rejects dumps of hashes with field TTLs.
 - A long reply reflects the data when the command started, and other clients are served while it is written. While several tenants overload a node, such replies get about 5% of its time.
 
@@ -125,6 +125,7 @@ All tenants of a node wait for the following work. The times are from the machin
 - Copying, checking or hashing one string, element or name, except in \`SET\`, \`RESTORE\` and \`BITOP\`: 1 to 4 ms for each megabyte, up to \`max-value-size\`.
 - The values below 64 KiB in an \`MGET\` that consists mostly of larger ones: 1 to 4 ms for each megabyte.
 - Large elements that a write names, as in \`HGETDEL\`, or that \`SPOP\` draws among small ones: 1 to 4 ms for each megabyte of up to 4,096 elements. A stream entry is one element, and a consumer's name counts for each of its pending entries.
+- Looking up the IDs of \`CLIENT LIST\`: up to 300 ms for a million.
 - Parsing options, such as the \`WEIGHTS\` of \`ZUNION\` or the patterns of \`SORT\`: 1 to 2 ms for a thousand.
 - Starting a tenant's Lua interpreter: up to 15 ms.
 - A garbage collection's last phase, and the growth of a large table on the heap: 50 to 85 ms with 500,000 subscribed channels or patterns, and more if the patterns contain \`[\` or \`\\\`.
