@@ -534,10 +534,6 @@ export class Replication {
       done(true);
       return;
     }
-    if (held.role !== 'primary' && held.parts.length === 0) {
-      this.#options.runtime.timers.defer(() => done(false));
-      return;
-    }
     this.#waits.add(held, offset, count, done);
     this.writer.hurry();
   }
