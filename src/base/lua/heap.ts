@@ -116,6 +116,44 @@ export class LuaHeap {
     return this.words[(table + TABLE.itemCount) >> 2];
   }
 
+  /** The number of entries. */
+  entryCountOf(table: number): number {
+    const items = this.itemCountOf(table);
+    const nodes = this.positionsOf(table) - items;
+    return (
+      countUsed(this.words, this.valueAt(table, 0), items, SLOT_BYTES) +
+      countUsed(this.words, this.#nodeAt(table, 0), nodes, NODE_BYTES)
+    );
+  }
+
+  /** The largest key in the array part that has a value, or 0. */
+  lastItemOf(table: number): number {
+    const items = this.itemCountOf(table);
+    return (
+      items -
+      countAlike(
+        this.words,
+        this.valueAt(table, 0) + (items - 1) * SLOT_BYTES,
+        items,
+        -SLOT_BYTES,
+        true,
+      )
+    );
+  }
+
+  /** The number of values before the first nil. */
+  sequenceLengthOf(table: number): number {
+    let count = countAlike(
+      this.words,
+      this.valueAt(table, 0),
+      this.itemCountOf(table),
+      SLOT_BYTES,
+      false,
+    );
+    while (this.typeAt(this.itemOf(table, count + 1)) !== LUA_TYPE.nil) count++;
+    return count;
+  }
+
   /** The slot of the value at a position, which is nil where the position is unused. */
   valueAt(table: number, position: number): number {
     const { words } = this;
@@ -229,4 +267,28 @@ export class LuaHeap {
   setCode(closure: number, code: number): void {
     this.words[(closure + CLOSURE.code) >> 2] = code;
   }
+}
+
+// A scan of a table cannot be suspended. These loops are small, so that V8 optimizes them at once.
+
+/** How many of `count` slots, `stride` bytes apart, are not nil. */
+function countUsed(words: Int32Array, slot: number, count: number, stride: number): number {
+  let used = 0;
+  for (let at = slot + SLOT.type; count > 0; count--, at += stride)
+    if (words[at >> 2] !== 0) used++;
+  return used;
+}
+
+/** How many slots in a row are nil, or are not. */
+function countAlike(
+  words: Int32Array,
+  slot: number,
+  most: number,
+  stride: number,
+  isNil: boolean,
+): number {
+  let count = 0;
+  for (let at = slot + SLOT.type; count < most && (words[at >> 2] === 0) === isNil; at += stride)
+    count++;
+  return count;
 }

@@ -6,7 +6,7 @@ import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { invariant } from '../runtime/index.ts';
-import { INVOKE_IMPORT, MEMORY_IMPORT, STEPS_BETWEEN, TICK_IMPORT } from './binary.ts';
+import { COPY_IMPORT, INVOKE_IMPORT, MEMORY_IMPORT, STEPS_BETWEEN, TICK_IMPORT } from './binary.ts';
 import { functionsReaching } from './call-graph.ts';
 import { FAST_PATHS } from './fast-paths.ts';
 import { metered } from './metered.ts';
@@ -30,5 +30,5 @@ export function instrumentedLua(): Uint8Array {
     FAST_PATHS,
     mayRunLong,
   );
-  return suspendable(counting, [TICK_IMPORT, INVOKE_IMPORT]);
+  return suspendable(counting, [TICK_IMPORT, INVOKE_IMPORT, COPY_IMPORT]);
 }

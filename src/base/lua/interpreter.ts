@@ -5,7 +5,7 @@
  * Lua raises errors with `longjmp`, which is implemented as an exception. Any other exception
  * unwinds the whole interpreter and leaves it unusable.
  */
-import { INVOKE_IMPORT, TICK_IMPORT, MEMORY_IMPORT } from './binary.ts';
+import { COPY_IMPORT, INVOKE_IMPORT, TICK_IMPORT, MEMORY_IMPORT } from './binary.ts';
 import { READ_NUMBER_IMPORT, WRITE_NUMBER_IMPORT } from './fast-paths.ts';
 import type { LuaHeap } from './heap.ts';
 import { instrumentedLua } from './instrumented.ts';
@@ -106,8 +106,8 @@ export interface InterpreterHost {
   readonly spareMemory?: WasmMemory | undefined;
   /** Called periodically while Lua runs. Throwing aborts it. */
   onProgress(): void;
-  /** This many bytes were copied in one step. */
-  onCopy(bytes: number): void;
+  /** Implements `memcpy`. It may suspend the program. */
+  readonly copy: (to: number, from: number, bytes: number) => void;
 }
 
 /** @param heap is attached to the memory, and reattached whenever that grows */
@@ -159,10 +159,7 @@ export function startInterpreter(
     exit: () => {
       throw new RangeError('the machine has run out of memory');
     },
-    emscripten_memcpy_js: (to, from, bytes) => {
-      host.onCopy(bytes);
-      heap.bytes.copyWithin(to, from, from + bytes);
-    },
+    [COPY_IMPORT]: host.copy,
     emscripten_resize_heap: grow,
     [READ_NUMBER_IMPORT]: (text, result) => {
       const end = decimal.read(heap.bytes, text);

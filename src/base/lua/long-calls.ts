@@ -45,7 +45,20 @@ export class LongCalls {
   *push(bytes: Uint8Array): HostSteps {
     const address = this.#lua.scratchFor(bytes.length);
     yield* this.copy(bytes, address);
-    this.#lua.pushPart(address, bytes.length);
+    this.#enter((state) => this.#exports.lua_pushlstring(state, address, bytes.length));
+    yield;
+  }
+
+  /** The interpreter's `memcpy`, by which a table grows and a string is made. */
+  copyWithin(to: number, from: number, length: number): void {
+    const { calls, heap } = this.#lua;
+    if (length > PIECE_BYTES) {
+      const steps = this.copy(heap.bytes.subarray(from, from + length), to);
+      calls.run(() => calls.stepsThen(steps, () => 0), 0, calls.state);
+    } else {
+      this.#lua.charge(length);
+      heap.bytes.copyWithin(to, from, from + length);
+    }
   }
 
   /** Copies the bytes into the machine's memory. */

@@ -62,9 +62,10 @@ export class LuaMachine extends LuaStack {
     this.#limits = limits;
     const { spareMemory, onProgress } = limits;
     const memoryBytesMax = (): number => limits.memoryBytesMax;
-    const onCopy = (bytes: number): void => this.charge(bytes);
+    const copy = (to: number, from: number, bytes: number): void =>
+      this.long.copyWithin(to, from, bytes);
     const { heap, calls } = this;
-    this.lua = startInterpreter({ memoryBytesMax, spareMemory, onProgress, onCopy }, heap, calls);
+    this.lua = startInterpreter({ memoryBytesMax, spareMemory, onProgress, copy }, heap, calls);
     this.#callables = new Callables(this.lua, (call, state) =>
       calls.run(call, this.topOf(state), state),
     );

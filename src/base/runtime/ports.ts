@@ -465,7 +465,9 @@ export class OutputBuffer {
    * megabytes in one turn. Pages that are never written cost nothing.
    */
   leap(): void {
-    if (this.length > LEAP_FROM_BYTES && this.#capacity < LEAP_BYTES) this.#grow(LEAP_BYTES);
+    // Not in the turn in which it has doubled.
+    const lengthMin = Math.max(LEAP_FROM_BYTES, (this.#capacity * 5) / 8);
+    if (this.length > lengthMin && this.#capacity < LEAP_BYTES) this.#grow(LEAP_BYTES);
   }
 
   #grow(count: number): void {

@@ -20,8 +20,6 @@ import type { Call } from '../exec/call.ts';
 
 /** Free Lua stack slots that Redis needs for each level of nesting. */
 const SLOTS_A_LEVEL = 6;
-/** About the most that is written between two pauses. */
-const SLICE_BYTES = 1024 * 1024;
 const TOO_DEEP = 'ERR reached lua stack limit';
 const [PLUS, CR, LF, SPACE] = [0x2b, 0x0d, 0x0a, 0x20];
 const OPEN_PARENTHESIS = 0x28;
@@ -104,7 +102,6 @@ export class LuaToReply {
         [table, length, written] = around;
       }
       if (this.#mustPause()) {
-        growAhead(call.out);
         this.#rest.add(this.#writeItems.bind(this, call, slots, table, length, written, outer));
         return;
       }
@@ -163,9 +160,7 @@ export class LuaToReply {
         return 0;
       }
     }
-    // An array ends before its first nil.
-    let count = 0;
-    while (heap.typeAt(heap.itemOf(table, count + 1)) !== LUA_TYPE.nil) count++;
+    const count = heap.sequenceLengthOf(table);
     writeArrayHeader(call.out, count);
     return count;
   }
@@ -204,12 +199,8 @@ export class LuaToReply {
   #writeEntries(call: Call, table: number, isMap: boolean, slots: number): void {
     const heap = this.#heap;
     const positions = heap.positionsOf(table);
-    let count = 0;
     this.#lua.chargePositions(positions);
-    for (let position = 0; position < positions; position++) {
-      if (heap.typeAt(heap.valueAt(table, position)) !== LUA_TYPE.nil) count++;
-    }
-    (isMap ? writeMapHeader : writeSetHeader)(call.out, count, call.version);
+    (isMap ? writeMapHeader : writeSetHeader)(call.out, heap.entryCountOf(table), call.version);
     this.#writeEntriesFrom(call, table, isMap, slots, 0);
   }
 
@@ -219,7 +210,6 @@ export class LuaToReply {
     const positions = heap.positionsOf(table);
     for (let position = from; position < positions; position++) {
       if (this.#mustPause()) {
-        growAhead(call.out);
         rest.add(this.#writeEntriesFrom.bind(this, call, table, isMap, slots, position));
         return;
       }
@@ -242,12 +232,6 @@ export class LuaToReply {
     const format = this.#lua.textAt(this.#heap.fieldOf(table, this.#format)).slice(0, 3).padEnd(3);
     writeEncoded(out, Buffer.from(`=${text.length + 4}\r\n${format}:${text}\r\n`, 'latin1'));
   }
-}
-
-/** Grows a large buffer by more than its usual doubling, which would copy half of the reply at once. */
-function growAhead(out: OutputBuffer): void {
-  if (out.length > SLICE_BYTES && out.bytes.length - out.length < SLICE_BYTES)
-    out.reserve(5 * out.length);
 }
 
 /** @param text the error with its code, with or without the leading dash of RESP */

@@ -41,7 +41,7 @@ export class JsonWriter {
     this.#lua = lua;
     this.#heap = lua.heap;
     this.#shared = shared;
-    this.#work = new PausingWork(lua, () => this.#out.clear());
+    this.#work = new PausingWork(lua, this.#out);
   }
 
   /** Returns the first argument as JSON, as a host function. */
@@ -216,19 +216,21 @@ export class JsonWriter {
   #arrayLength(settings: JsonSettings, table: number): number {
     const heap = this.#heap;
     const positions = heap.positionsOf(table);
-    let largest = 0;
-    let items = 0;
+    let largest = heap.lastItemOf(table);
     this.#lua.chargePositions(positions);
-    for (let position = 0; position < positions; position++) {
+    for (let position = heap.itemCountOf(table); position < positions; position++) {
       if (heap.typeAt(heap.valueAt(table, position)) === LUA_TYPE.nil) continue;
       const key = heap.numberKeyAt(table, position);
       if (key < 1 || Math.floor(key) !== key) return 0;
       // As in C, a key that overflows an int becomes INT_MIN.
       if (key > largest) largest = key > INT_MAX ? -INT_MAX - 1 : key;
-      items++;
     }
     const { isSparseConverted, sparseRatio, sparseSafe } = settings;
-    if (sparseRatio === 0 || largest <= items * sparseRatio || largest <= sparseSafe)
+    if (
+      sparseRatio === 0 ||
+      largest <= sparseSafe ||
+      largest <= heap.entryCountOf(table) * sparseRatio
+    )
       return largest;
     return isSparseConverted ? 0 : this.#refuse(LUA_TYPE.table, 'excessively sparse array');
   }

@@ -27,7 +27,7 @@ export class PackWriter {
     this.#lua = lua;
     this.#heap = lua.heap;
     this.#shared = shared;
-    this.#work = new PausingWork(lua, () => this.#out.clear());
+    this.#work = new PausingWork(lua, this.#out);
   }
 
   /** Returns one string with all the arguments, as a host function. */
@@ -131,15 +131,18 @@ export class PackWriter {
     const heap = this.#heap;
     const table = this.#shared.contentsOf(heap.objectAt(slot));
     const positions = heap.positionsOf(table);
-    let entries = 0;
-    let largest = 0;
+    const entries = heap.entryCountOf(table);
+    let largest = heap.lastItemOf(table);
     this.#lua.chargePositions(positions);
-    for (let position = 0; position < positions; position++) {
+    for (
+      let position = heap.itemCountOf(table);
+      position < positions && largest <= entries;
+      position++
+    ) {
       if (heap.typeAt(heap.valueAt(table, position)) === LUA_TYPE.nil) continue;
       const key = heap.numberKeyAt(table, position);
       const isIndex = key >= 1 && key <= INT_MAX && Number.isInteger(key);
       largest = Math.max(largest, isIndex ? key : Infinity);
-      entries++;
     }
     const isArray = largest === entries;
     if (entries <= 15) this.#code((isArray ? 0x90 : 0x80) | entries);

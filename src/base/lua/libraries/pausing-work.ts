@@ -14,14 +14,14 @@ const ENTRIES_AT_ONCE = 1024;
 
 export class PausingWork extends Continuations {
   readonly #lua: LuaMachine;
-  readonly #cleanUp: () => void;
+  readonly #out: OutputBuffer | undefined;
   #isUsed = false;
 
-  /** @param cleanUp called if an error ends the work after a suspension */
-  constructor(lua: LuaMachine, cleanUp: () => void = () => {}) {
+  /** @param out the buffer that the work writes to */
+  constructor(lua: LuaMachine, out?: OutputBuffer) {
     super();
     this.#lua = lua;
-    this.#cleanUp = cleanUp;
+    this.#out = out;
   }
 
   /** Drops the rest of an earlier call that has failed. */
@@ -61,9 +61,12 @@ export class PausingWork extends Continuations {
   *#rest(): HostSteps {
     this.#isUsed = true;
     try {
-      for (; this.isSuspended; this.resume()) yield;
+      for (; this.isSuspended; this.resume()) {
+        this.#out?.leap();
+        yield;
+      }
     } catch (error) {
-      this.#cleanUp();
+      this.#out?.clear();
       throw error;
     }
   }

@@ -144,6 +144,21 @@ test.each([
   expect(suspended.suspensions).toBeGreaterThan(run(prelude, true).suspensions + 9);
 });
 
+test.each([
+  'text .. text',
+  'text:sub(2)',
+  'table.concat({text, "x"}):sub(-9)',
+  'cmsgpack.pack(text)',
+])('%s is suspended within the copy of a long string', (call) => {
+  const prelude = `collectgarbage('stop') local text = 'abcdefg'
+      for i = 1, 20 do text = text .. text end`;
+  const [plain, suspended] = [false, true].map((it) => run(`${prelude} return ${call}`, it));
+  expect(plain.result).toMatch(/^true /);
+  expect(suspended.result === plain.result).toBe(true);
+  const copies = call.startsWith('cmsgpack') ? 2 : 1;
+  expect(suspended.suspensions).toBeGreaterThan(run(prelude, true).suspensions + 8 * copies);
+});
+
 test('recursion is limited although suspended frames leave the native stack', () => {
   const program = 'return string.find(string.rep("a", 1e5), string.rep("a?", 1e5) .. "b")';
   expect(() => run(program, true)).toThrow(RangeError);
