@@ -1,25 +1,28 @@
 /** The shards that a client has written to, with the stream offsets of its writes. Cluster only. */
-import type { HeldShard } from '../replication/index.ts';
+import type { HeldShard, PrimaryTerm } from '../replication/index.ts';
 
 export class SessionWrites {
   /** May lag behind `#last`. */
-  readonly #ends = new Map<HeldShard, number>();
+  readonly #ends = new Map<PrimaryTerm, number>();
   /** A fast path: most clients keep writing to one shard. */
-  #last: HeldShard | undefined;
+  #last: PrimaryTerm | undefined;
   #lastEnd = 0;
+  /** What its last `WAIT` was about. */
+  #awaited: ReadonlyMap<PrimaryTerm, number> | undefined;
   /** Shards that unsent replies depend on. */
   readonly usedShards: HeldShard[] = [];
   /** When the first of them was used. */
   firstUsedUs = 0;
   /** Offsets that replicas must acknowledge before the replies are sent. */
-  #unacked = new Map<HeldShard, number>();
+  #unacked = new Map<PrimaryTerm, number>();
 
   /** Records a write that the client has just made to this shard. */
   note(held: HeldShard, nowUs: number, needsReplicas: boolean): void {
-    if (needsReplicas) this.#unacked.set(held, held.backlog.end);
-    if (held !== this.#last) {
+    const { term } = held;
+    if (needsReplicas) this.#unacked.set(term, held.backlog.end);
+    if (term !== this.#last) {
       this.#keepLast();
-      this.#last = held;
+      this.#last = term;
     }
     this.#lastEnd = held.backlog.end;
     this.noteUse(held, nowUs);
@@ -49,15 +52,27 @@ export class SessionWrites {
     return this.#unacked.size > 0;
   }
 
-  takeUnacked(): ReadonlyMap<HeldShard, number> {
+  takeUnacked(): ReadonlyMap<PrimaryTerm, number> {
     const unacked = this.#unacked;
     this.#unacked = new Map();
     return unacked;
   }
 
-  get ends(): ReadonlyMap<HeldShard, number> {
+  /**
+   * The writes that `WAIT` counts. Those of a term that has ended can reach no further replica. They
+   * count until the client has been told about them, and writes again.
+   */
+  takeForWait(): ReadonlyMap<PrimaryTerm, number> {
+    const ends = this.#ends;
+    if (this.#last === undefined) return this.#awaited ?? ends;
     this.#keepLast();
-    return this.#ends;
+    this.#last = undefined;
+    this.#awaited = new Map(ends);
+    ends.clear();
+    for (const [term, offset] of this.#awaited) {
+      for (const part of term.current) ends.set(part, Math.max(offset, ends.get(part) ?? 0));
+    }
+    return this.#awaited;
   }
 
   #keepLast(): void {

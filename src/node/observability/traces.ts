@@ -99,7 +99,7 @@ export class Traces {
         sink.record(traced);
         return;
       }
-      cluster.durability.wait(new Map([[held, end]]), 1, REPLICATED_MS_MAX, (replicas) => {
+      cluster.durability.wait(new Map([[held.term, end]]), 1, REPLICATED_MS_MAX, (replicas) => {
         const replicatedUs = clock.monotonicUs() - beganUs;
         sink.record(replicas === 0 ? traced : { ...traced, replicatedUs });
       });

@@ -39,9 +39,9 @@ test('after a switchover, a write is acknowledged if and only if enough replicas
       const ackWaits = new AckWaits();
       const reported: boolean[] = [];
       for (const [index, wait] of asked.entries()) {
-        ackWaits.add(held, wait.offset, wait.count, (isAcked) => (reported[index] = isAcked));
+        ackWaits.add(held.term, wait.offset, wait.count, (isAcked) => (reported[index] = isAcked));
       }
-      ackWaits.end(held, successor)?.();
+      ackWaits.end(held.stepDown(successor), successor !== undefined)?.();
       const right = asked.map((wait) => {
         if (successor === undefined) return false;
         const others = applied.filter(
@@ -60,11 +60,13 @@ test('each waiter is resolved exactly once, by replica acks or when the waits en
       const held = shardWith([0, 0, 0]);
       const ackWaits = new AckWaits();
       // There are no waiters yet.
-      ackWaits.acked(held);
-      expect(ackWaits.end(held, undefined)).toBeUndefined();
+      ackWaits.acked(held.term);
+      expect(ackWaits.end(held.term, false)).toBeUndefined();
       const reported = asked.map((): boolean[] => []);
       for (const [index, wait] of asked.entries()) {
-        ackWaits.add(held, wait.offset, wait.count, (isAcked) => reported[index].push(isAcked));
+        ackWaits.add(held.term, wait.offset, wait.count, (isAcked) =>
+          reported[index].push(isAcked),
+        );
       }
       const reached = [0, 0, 0];
       for (const step of steps) {
@@ -72,10 +74,11 @@ test('each waiter is resolved exactly once, by replica acks or when the waits en
           reached[index] = Math.max(reached[index], at);
           held.acked(REPLICAS[index], reached[index]);
         }
-        ackWaits.acked(held);
+        ackWaits.acked(held.term);
       }
-      ackWaits.end(held, undefined)?.();
-      expect(ackWaits.end(held, undefined)).toBeUndefined();
+      const term = held.stepDown(undefined);
+      ackWaits.end(term, false)?.();
+      expect(ackWaits.end(term, false)).toBeUndefined();
       const having = (at: number) => reached.filter((each) => each >= at).length;
       expect(reported).toEqual(asked.map((wait) => [having(wait.offset) >= wait.count]));
     }),
@@ -89,9 +92,9 @@ test('a client is unblocked when enough replicas have its write, and not before'
       const ackWaits = new AckWaits();
       const reported = asked.map(() => false);
       for (const [index, wait] of asked.entries()) {
-        ackWaits.add(held, wait.offset, wait.count, (isAcked) => (reported[index] = isAcked));
+        ackWaits.add(held.term, wait.offset, wait.count, (isAcked) => (reported[index] = isAcked));
       }
-      ackWaits.acked(held);
+      ackWaits.acked(held.term);
       const having = (at: number) => applied.filter((reached) => reached >= at).length;
       expect(reported).toEqual(asked.map((wait) => having(wait.offset) >= wait.count));
     }),

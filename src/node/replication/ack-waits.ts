@@ -1,6 +1,5 @@
-/** Callbacks that wait for replicas to acknowledge a write, by shard. */
-import type { NodeId } from '../../model/index.ts';
-import type { HeldShard } from './held-shard.ts';
+/** Callbacks that wait for replicas to acknowledge a write, by term. */
+import type { PrimaryTerm } from './primary-term.ts';
 
 interface Wait {
   readonly offset: number;
@@ -10,27 +9,27 @@ interface Wait {
 }
 
 export class AckWaits {
-  readonly #waits = new Map<HeldShard, Wait[]>();
+  readonly #waits = new Map<PrimaryTerm, Wait[]>();
 
   /** Waits until `count` replicas have applied the stream up to `offset`, or until `end`. */
-  add(held: HeldShard, offset: number, count: number, done: (isAcked: boolean) => void): void {
-    if (held.parts.length > 0) {
-      this.#addToParts(held.parts, { offset, count, done });
+  add(term: PrimaryTerm, offset: number, count: number, done: (isAcked: boolean) => void): void {
+    if (term.parts.length > 0) {
+      this.#addToParts(term.parts, { offset, count, done });
       return;
     }
-    const waits = this.#waits.get(held);
-    if (waits === undefined) this.#waits.set(held, [{ offset, count, done }]);
+    const waits = this.#waits.get(term);
+    if (waits === undefined) this.#waits.set(term, [{ offset, count, done }]);
     else waits.push({ offset, count, done });
   }
 
   /** Passes the waits of a shard that has just been split on to its parts. */
-  split(whole: HeldShard): void {
+  split(whole: PrimaryTerm): void {
     const waits = this.#waits.get(whole) ?? [];
     this.#waits.delete(whole);
     for (const wait of waits) this.#addToParts(whole.parts, wait);
   }
 
-  #addToParts(parts: readonly HeldShard[], { offset, count, done }: Wait): void {
+  #addToParts(parts: readonly PrimaryTerm[], { offset, count, done }: Wait): void {
     const behind = parts.filter((part) => !part.isAckedBy(count, offset));
     // A wait that is satisfied already ends with the next call of `acked`.
     const awaited = behind.length > 0 ? behind : parts;
@@ -44,33 +43,30 @@ export class AckWaits {
   }
 
   /** Completes the waits that a follower's new offset satisfies. */
-  acked(held: HeldShard): void {
-    const waits = this.#waits.get(held);
+  acked(term: PrimaryTerm): void {
+    const waits = this.#waits.get(term);
     if (waits === undefined) return;
     const due: Wait[] = [];
     const rest: Wait[] = [];
-    for (const wait of waits) (held.isAckedBy(wait.count, wait.offset) ? due : rest).push(wait);
-    if (rest.length === 0) this.#waits.delete(held);
-    else if (due.length > 0) this.#waits.set(held, rest);
+    for (const wait of waits) (term.isAckedBy(wait.count, wait.offset) ? due : rest).push(wait);
+    if (rest.length === 0) this.#waits.delete(term);
+    else if (due.length > 0) this.#waits.set(term, rest);
     for (const { done } of due) done(true);
   }
 
   /**
-   * Removes all waits of a shard.
+   * Removes all waits of a term that has ended.
    *
-   * @param successor the node that took over with every write; undefined if there is none
+   * @param isHandedOver whether another node took over with every write
    * @returns a function that reports to each waiter whether enough nodes have its write
    */
-  end(held: HeldShard, successor: NodeId | undefined): (() => void) | undefined {
-    const waits = this.#waits.get(held);
+  end(term: PrimaryTerm, isHandedOver: boolean): (() => void) | undefined {
+    const waits = this.#waits.get(term);
     if (waits === undefined) return undefined;
-    this.#waits.delete(held);
-    const reports = waits.map(({ count, offset, done }) => {
-      const isAcked = successor !== undefined && held.replicasAt(offset, successor) >= count;
-      return () => done(isAcked);
-    });
+    this.#waits.delete(term);
     return () => {
-      for (const report of reports) report();
+      for (const { count, offset, done } of waits)
+        done(isHandedOver && term.isAckedBy(count, offset));
     };
   }
 }

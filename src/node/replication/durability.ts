@@ -16,11 +16,12 @@ import {
 } from '../../model/index.ts';
 import type { Runtime, Timer } from '../../base/runtime/index.ts';
 import type { HeldShard } from './held-shard.ts';
+import type { PrimaryTerm } from './primary-term.ts';
 import type { Replication } from './replication.ts';
 import type { Routing } from '../routing/routing.ts';
 
-/** For each shard that was written to, its stream offset after the write. */
-export type Writes = ReadonlyMap<HeldShard, number>;
+/** For each term in which a shard was written to, its stream offset after the write. */
+export type Writes = ReadonlyMap<PrimaryTerm, number>;
 
 /** Redis' error when `min-replicas-to-write` is not met. */
 const NO_REPLICAS = 'NOREPLICAS Not enough good replicas to write.';
@@ -151,12 +152,12 @@ export class Durability {
   unackedAt(slot: number, ack: Ack): HeldShard | undefined {
     const held = this.#replication.ofSlot(slot);
     if (held?.role !== 'primary') return undefined;
-    return held.isAckedBy(this.replicasNeeded(ack), held.backlog.end) ? undefined : held;
+    return held.term.isAckedBy(this.replicasNeeded(ack), held.backlog.end) ? undefined : held;
   }
 
   areAcked(writes: Writes, ack: Ack): boolean {
     const count = this.#isWaived ? 0 : this.replicasNeeded(ack);
-    for (const [held, offset] of writes) if (!held.isAckedBy(count, offset)) return false;
+    for (const [term, offset] of writes) if (!term.isAckedBy(count, offset)) return false;
     return true;
   }
 
@@ -181,7 +182,7 @@ export class Durability {
   /** The stream end of every primary shard, for a proxy, whose clients share one connection. */
   endsOfAll(): Writes {
     const led = [...this.#replication.shards].filter(({ role }) => role === 'primary');
-    return new Map(led.map((held) => [held, held.backlog.end]));
+    return new Map(led.map((held) => [held.term, held.backlog.end]));
   }
 
   /** `WAIT`: calls `done` with the number of replicas that have the writes; 0 ms: no timeout. */
@@ -215,8 +216,8 @@ export class Durability {
         else end(false);
       });
     let timer = timeoutMs === 0 ? undefined : timeOut(extensions);
-    for (const [held, offset] of writes) {
-      this.#replication.whenAcked(held, offset, count, (isAcked) => {
+    for (const [term, offset] of writes) {
+      this.#replication.whenAcked(term, offset, count, (isAcked) => {
         left--;
         if (!isAcked || left === 0) end(isAcked);
       });
@@ -225,14 +226,15 @@ export class Durability {
 
   #areComing(writes: Writes, count: number): boolean {
     return [...writes].every(
-      ([held, offset]) =>
-        held.isAckedBy(count, offset) || this.#replication.isReplicaCatchingUp(held),
+      ([term, offset]) =>
+        term.isAckedBy(count, offset) ||
+        term.current.some(({ held }) => this.#replication.isReplicaCatchingUp(held)),
     );
   }
 
   #replicasWith(writes: Writes): number {
     let fewest = Infinity;
-    for (const [held, offset] of writes) fewest = Math.min(fewest, held.replicasAt(offset));
+    for (const [term, offset] of writes) fewest = Math.min(fewest, term.replicasAt(offset));
     return Number.isFinite(fewest) ? fewest : this.#mostReplicas();
   }
 

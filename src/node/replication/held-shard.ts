@@ -16,6 +16,7 @@ import {
 import type { Domain } from '../../engine/index.ts';
 import { invariant } from '../../base/runtime/index.ts';
 import { Backlog, type BacklogPool } from './backlog.ts';
+import { PrimaryTerm } from './primary-term.ts';
 import {
   clearing,
   completed,
@@ -82,9 +83,8 @@ export class HeldShard {
   readonly backlog: Backlog;
   /** What has replaced it in a split. Clients that wrote before the split still refer to it. */
   parts: readonly HeldShard[] = [];
-  /** Of a part: the offset of the split, and how many replicas had it when this node stepped down. */
-  #splitOffset = 0;
-  #replicasAtSplit: number | undefined;
+  /** Its current term as the primary, or the next. */
+  term: PrimaryTerm = new PrimaryTerm(this);
   #copy: ShardCopy;
   readonly marks = new TimeMarks();
   /** Writes that have entered the stream since this node became the primary, and its offset then. */
@@ -134,7 +134,6 @@ export class HeldShard {
     if (hasSameId) part.epochMin = this.epochMin;
     part.history = new StreamHistory(this.history.parts);
     part.#copy = this.#copy;
-    part.#splitOffset = backlog.end;
     part.marks.copyFrom(this.marks);
     part.writes = this.writes;
     part.#writesFrom = this.#writesFrom;
@@ -275,10 +274,13 @@ export class HeldShard {
       if (!isCaughtUp) this.followers.delete(node);
   }
 
-  /** Call before a primary forgets its followers. */
-  stepDown(): void {
+  /** Call before a primary forgets its followers. Returns the term that has ended. */
+  stepDown(successor: NodeId | undefined): PrimaryTerm {
+    const { term } = this;
     this.isLoading = false;
-    this.#replicasAtSplit ??= this.replicasAt(this.#splitOffset);
+    term.end(successor);
+    this.term = new PrimaryTerm(this);
+    return term;
   }
 
   /** Makes this node a follower of the primary of `epoch`. */
@@ -335,30 +337,14 @@ export class HeldShard {
     return this.replicasAt(0);
   }
 
-  /**
-   * How many of the map's replicas have applied the stream up to `offset`.
-   *
-   * @param known a node that counts in any case, even if it is not a replica
-   */
-  replicasAt(offset: number, known?: NodeId): number {
-    // A write from before a split may belong to any part.
-    if (this.parts.length > 0) {
-      return Math.min(
-        ...this.parts.map((it) => it.#replicasAtSplit ?? it.replicasAt(offset, known)),
-      );
-    }
-    let count = known === undefined ? 0 : 1;
+  /** How many of the map's replicas have applied the stream up to `offset`. */
+  replicasAt(offset: number): number {
+    let count = 0;
     for (const node of this.replicas) {
-      if (node === known) continue;
       const follower = this.followers.get(node);
       if (follower?.isCaughtUp === true && follower.ackedOffset >= offset) count++;
     }
     return count;
-  }
-
-  /** Whether at least `count` replicas have applied the stream up to `offset`. */
-  isAckedBy(count: number, offset: number): boolean {
-    return count === 0 || this.replicasAt(offset) >= count;
   }
 
   /** The lowest offset acknowledged by a follower, at most `replicatedOffset`. */

@@ -20,6 +20,7 @@
  */
 export { FrameReader, writeFrame, type Frame } from './frames.ts';
 export type { HeldShard } from './held-shard.ts';
+export type { PrimaryTerm } from './primary-term.ts';
 export { digestShards, evictableBytesOf, shardsBySlot, type ShardDigest } from './shard-records.ts';
 export { Replication } from './replication.ts';
 export type { ReplicationOptions, ReplicationRules } from './replication-options.ts';

@@ -39,6 +39,7 @@ import { DeposedReports } from './deposed-reports.ts';
 import type { FollowerHost } from './follower-host.ts';
 import { FollowerLink } from './follower-link.ts';
 import { HeldShard } from './held-shard.ts';
+import type { PrimaryTerm } from './primary-term.ts';
 import type { LinkFacts } from './link-facts.ts';
 import { Reach } from './reach.ts';
 import {
@@ -131,7 +132,7 @@ export class Replication {
       promise: options.promise ?? (() => false),
       standIn: options.standIn ?? (() => undefined),
       leadsAlone: () => options.hasLease() && !this.#isHandingOver(),
-      onAck: (held) => this.#waits.acked(held),
+      onAck: (held) => this.#waits.acked(held.term),
       onClose: (link) => this.#sourceClosed(link),
     };
     this.#followerHost = {
@@ -312,7 +313,8 @@ export class Replication {
     this.#dropGoneFollowers(map);
     // A new replica may already have acknowledged a pending write.
     this.#options.runtime.timers.defer(() => {
-      for (const held of this.#held.values()) if (held.role === 'primary') this.#waits.acked(held);
+      for (const held of this.#held.values())
+        if (held.role === 'primary') this.#waits.acked(held.term);
     });
   }
 
@@ -336,7 +338,7 @@ export class Replication {
       this.#unfollow(whole);
       this.#dropSources(whole);
       for (const part of divide(whole, shards, this.#rules)) this.#add(part);
-      this.#waits.split(whole);
+      this.#waits.split(whole.term);
     }
     for (const source of this.#sources) source.announceSplit();
     this.onProgress?.();
@@ -392,15 +394,15 @@ export class Replication {
 
   /** Writes that wait for replicas fail, unless the shard was handed over with all of them. */
   #stepDown(held: HeldShard, { primary, handedOver }: Shard): void {
-    held.stepDown();
     const isHandedOver = primary !== null && handedOver === held.epoch;
+    const term = held.stepDown(isHandedOver ? primary : undefined);
     if (!isHandedOver) {
       held.supersededAtUs = this.#options.runtime.clock.monotonicUs();
       this.deposed.add(held, held.supersededAtUs);
     }
     this.#dropSources(held);
     this.#data.assign(held);
-    const report = this.#waits.end(held, isHandedOver ? primary : undefined);
+    const report = this.#waits.end(term, isHandedOver);
     // A waiting client runs its next command, which must see the whole new map.
     if (report !== undefined) this.#options.runtime.timers.defer(report);
   }
@@ -523,18 +525,16 @@ export class Replication {
     this.#data.assign(held);
   }
 
-  /** Calls `done` once `count` replicas have applied up to `offset`, or this node steps down. */
+  /** Calls `done` once `count` replicas have applied up to `offset`, or the term has ended. */
   whenAcked(
-    held: HeldShard,
+    term: PrimaryTerm,
     offset: number,
     count: number,
     done: (isAcked: boolean) => void,
   ): void {
-    if (held.isAckedBy(count, offset)) {
-      done(true);
-      return;
-    }
-    this.#waits.add(held, offset, count, done);
+    if (term.isAckedBy(count, offset)) return done(true);
+    if (term.hasFailed(count, offset)) return this.#options.runtime.timers.defer(() => done(false));
+    this.#waits.add(term, offset, count, done);
     this.writer.hurry();
   }
 

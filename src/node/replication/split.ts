@@ -37,5 +37,6 @@ export function divide(
 ): readonly HeldShard[] {
   const parts = shards.map((shard) => whole.partFor(shard));
   whole.parts = rules.awaitedParts(parts);
+  whole.term.parts = whole.parts.map(({ term }) => term);
   return parts;
 }

@@ -466,7 +466,7 @@ test('a replica acknowledges within 125 ms, and immediately if a client is waiti
   const { replication, process } = world.node(primary) ?? {};
   const held = replication?.held(id);
   if (held === undefined || process === undefined) throw new Error('no primary leads the shard');
-  const isAcked = (): boolean => held.isAckedBy(1, held.backlog.end);
+  const isAcked = (): boolean => held.term.isAckedBy(1, held.backlog.end);
   const offsets = new Set<number>();
   for (let write = 0; write < 100; write++) {
     world.write('key:1', 'first', 0);
@@ -481,7 +481,7 @@ test('a replica acknowledges within 125 ms, and immediately if a client is waiti
   world.write('key:1', 'second', 0);
   let isPublished = false;
   world.simulation.step(process, 'wait', () =>
-    replication?.whenAcked(held, held.backlog.end, 1, (isGood) => (isPublished = isGood)),
+    replication?.whenAcked(held.term, held.backlog.end, 1, (isGood) => (isPublished = isGood)),
   );
   world.run(2);
   expect(isPublished).toBe(true);
@@ -526,7 +526,9 @@ test.each([
   world.write('key:1', 'second', 0);
   const reported: boolean[] = [];
   world.simulation.step(source.process, 'wait', () =>
-    source.replication?.whenAcked(held, held.backlog.end, 1, (isAcked) => reported.push(isAcked)),
+    source.replication?.whenAcked(held.term, held.backlog.end, 1, (isAcked) =>
+      reported.push(isAcked),
+    ),
   );
   held.setFrozen(true);
   world.run(1500);
@@ -553,7 +555,7 @@ test.each([
   if (held === undefined) throw new Error('it leads the shard');
   const reported: boolean[] = [];
   world.simulation.step(process, 'wait', () =>
-    replication.whenAcked(held, held.backlog.end, count, (isAcked) => reported.push(isAcked)),
+    replication.whenAcked(held.term, held.backlog.end, count, (isAcked) => reported.push(isAcked)),
   );
   world.run(1000);
   expect(reported).toEqual([]);

@@ -1,0 +1,87 @@
+/** What a client is told about its writes after their shard has had another primary. */
+import assert from 'node:assert/strict';
+import { describe, expect, test } from 'vitest';
+import {
+  FIRST,
+  WORK,
+  World,
+  type Request,
+} from '../../../../../test/harness/simulated/suspended-work.ts';
+
+const OTHERS = ['m1', 'n1', 'n2', 'n3', 'x1'];
+const KEYS = Array.from({ length: 50 }, (_, number) => `key:${number}`);
+const WAIT: Request = ['WAIT', '1', '0'];
+
+/** Switches shards over until the node leads the key's. */
+function moveTo({ cluster }: World, node: string, key: string): void {
+  cluster.until(() => cluster.shardOf(key).replicas.length > 0);
+  cluster.run(1000);
+  if (cluster.nodeOf(key) !== node)
+    cluster.call('shard.failover', { shard: cluster.shardOf(key).id });
+  cluster.until(() => cluster.nodeOf(key) === node);
+  cluster.run(1000);
+}
+
+/** Makes the node lead another shard, and returns a key of that. */
+function otherKeyOn(world: World, node: string): string {
+  const { cluster } = world;
+  const isCandidate = (key: string): boolean =>
+    cluster.shardOf(key).id !== cluster.shardOf(FIRST).id &&
+    [cluster.nodeOf(key), cluster.nodeOf(key, 'replica')].includes(node);
+  const key = KEYS.find(isCandidate) ?? assert.fail();
+  moveTo(world, node, key);
+  return key;
+}
+
+describe.each([false, true])('WAIT (after a split: %s)', (isSplit) => {
+  const split = ({ cluster }: World): void => {
+    if (isSplit) cluster.call('shard.split', { shard: cluster.shardOf(FIRST).id });
+    cluster.run(100);
+  };
+
+  test('counts a write whose shard was switched over, and later writes to other shards', () => {
+    const world = new World();
+    const { cluster, primary } = world;
+    const client = world.connect('slow');
+    world.ask(client, ['SET', FIRST, 'kept']);
+    split(world);
+    moveTo(world, cluster.nodeOf(FIRST, 'replica'), FIRST);
+    expect(world.ask(client, WAIT)).toBe('1');
+    const key = otherKeyOn(world, primary);
+    expect(world.ask(client, ['SET', key, 'new'], WAIT)).toBe('1');
+    cluster.cutOff(primary, [cluster.nodeOf(key, 'replica')]);
+    expect(world.ask(client, ['SET', key, 'newer'], ['WAIT', '1', '100'])).toBe('0');
+  });
+
+  test('does not count a write that a failover has dropped, although the node leads again', () => {
+    const world = new World();
+    const { cluster, primary } = world;
+    const client = world.connect('slow');
+    const heal = cluster.cutOff(primary, OTHERS);
+    expect(world.ask(client, ['SET', FIRST, 'lost'])).toBe('OK');
+    cluster.untilFailover(FIRST);
+    heal();
+    cluster.run(5000);
+    split(world);
+    moveTo(world, primary, FIRST);
+    const other = world.connect('slow');
+    expect(world.ask(other, ['SET', '{t}other', 'x'.repeat(200)], WAIT)).toBe('1');
+    expect(world.ask(other, ['EXISTS', FIRST])).toBe('0');
+    expect([world.ask(client, WAIT), world.ask(client, WAIT)]).toEqual(['0', '0']);
+    expect(world.ask(client, ['SET', FIRST, 'again'], WAIT)).toBe('1');
+  });
+});
+
+test('with --ack replica, a deposed primary disconnects the client of a long script at once', () => {
+  const world = new World(undefined, undefined, { settings: { ack: 'replica' } });
+  const { cluster, primary } = world;
+  const shard = cluster.shardOf(FIRST).id;
+  const runner = world.begin(WORK.script(10_000));
+  const heal = cluster.cutOff(primary, OTHERS);
+  cluster.untilFailover(FIRST);
+  heal();
+  const { term } = world.node().cluster?.replication.held(shard) ?? assert.fail();
+  cluster.until(() => term.current.length === 0);
+  cluster.run(50);
+  expect(runner.replies).toEqual(['closed']);
+});
