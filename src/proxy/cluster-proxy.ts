@@ -256,6 +256,7 @@ export class ClusterProxy implements ProxyHook {
       call.fail(ERRORS.readOnly);
       return false;
     }
+    if (command.isWrite) session.proxy.unconfirmedSince ||= this.#routing().map.epoch;
     if (handling === 'subscribe') this.sentinel.noticeSubscription(call);
     if (handling === 'tracking' && !this.redirects.isLookedUp(call)) return false;
     if (handling === 'subscribe' || handling === 'tracking' || handling === 'monitor')
@@ -494,6 +495,7 @@ export class ClusterProxy implements ProxyHook {
   }
 
   mapChanged(): void {
+    this.#fanOuts.lostWrites.mapChanged(this.#routing().map);
     this.#spaces.mapChanged();
     this.#proxies.mapChanged();
     this.redirects.mapChanged();

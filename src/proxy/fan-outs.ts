@@ -10,7 +10,7 @@ import {
   type NodeParts,
   type Session,
 } from '../node/index.ts';
-import { writeNull, writeVerbatim } from '../base/resp/index.ts';
+import { writeInteger, writeNull, writeVerbatim } from '../base/resp/index.ts';
 import { OutputBuffer } from '../base/runtime/index.ts';
 import { answerHere } from './answer-here.ts';
 import { joinInfo } from './joined-info.ts';
@@ -25,6 +25,7 @@ import {
   type Join,
 } from './joined-reply.ts';
 import type { KeySpaces } from './key-spaces.ts';
+import { LostWrites } from './lost-writes.ts';
 import { isOutcomeUnknown, type NodeLinks } from './node-links.ts';
 import {
   bytesOf,
@@ -54,6 +55,8 @@ export interface FanOutOptions {
   readonly links?: NodeLinks;
   /** Whether to include nodes that lead no shard. */
   readonly isOfNodes?: boolean;
+  /** See `FanOut`. Default: whether the command is on all keys of several shards. */
+  readonly isOfShards?: boolean;
   readonly join?: Join;
   readonly requestFor?: (node: MapNode, nodes: readonly MapNode[]) => Uint8Array;
   /** A read that is sent to the same nodes first. Its merged reply is dropped, even an error. */
@@ -91,6 +94,7 @@ interface Heard {
 }
 
 export class FanOuts {
+  readonly lostWrites = new LostWrites();
   readonly #node: NodeParts;
   readonly #spaces: KeySpaces;
   /** The connections of each client's current or last `WAIT`. */
@@ -107,7 +111,13 @@ export class FanOuts {
     this.forget(session);
     const links = this.#spaces.newNodeLinks(session);
     this.#waits.set(session, links);
-    this.askAll(call, command, { links });
+    const { slot } = call.domain;
+    const join: Join = (out, replies) => {
+      const replicas = Math.min(...replies.map((reply) => integerIn(reply) ?? 0));
+      const { shards } = this.#cluster.routing.mapOfSlot(slot);
+      writeInteger(out, this.lostWrites.confirm(session, shards, replicas));
+    };
+    this.askAll(call, command, { links, join, isOfShards: true });
   }
 
   /** Disconnects the clients that are in a `WAIT`, which may never end. */
@@ -129,12 +139,12 @@ export class FanOuts {
     const {
       links = this.#spaces.nodeLinksOf(session),
       isOfNodes = tips.includes('request_policy:all_nodes'),
+      isOfShards = command.isOnAllKeys && call.domain.slot < 0,
       join = joinBy(tips),
       requestFor = () => request,
     } = options;
     const nodes = (): MapNode[] => (isOfNodes ? this.#spaces.living : this.#primaries(session));
     const requestsFor: FanOut['requestsFor'] = (node, all) => [requestFor(node, all)];
-    const isOfShards = command.isOnAllKeys && call.domain.slot < 0;
     const changes = command.isWrite;
     this.#fanOut(call, { nodes, links, join, changes, isOfShards, requestsFor }, options);
   }

@@ -193,6 +193,7 @@ export class Forwarders {
       }
     }
     if (!this.#isAllowed(call, command) || !this.#pays(call, command)) return true;
+    if (command.isWrite) session.noted.hasForwardedWrite = true;
     const { bytes: argumentBytes, starts, ends, count: argumentCount } = call;
     this.#forward(call, successor, redirection, 1, (out) =>
       this.#writeRequest(out, call.session, {
@@ -238,6 +239,7 @@ export class Forwarders {
   ): boolean {
     if (!transaction.isStateless) return false;
     if (call.session.watched === undefined) {
+      if (transaction.writesOrPublishes) call.session.noted.hasForwardedWrite = true;
       this.#forward(call, successor, redirection, transaction.count + 2, (out) => {
         encodeRequest(out, ['MULTI']);
         for (let index = 0; index < transaction.count; index++) {

@@ -76,6 +76,7 @@ export class Router {
     if (command.isScript && slot >= 0) return this.#isSlotHere(call, command, slot);
     const mayReadAll = command.isOnAllKeys || command.isScript || command.isExec;
     if (mayReadAll && call.session.isToReplica && this.#awaitsFrame(call)) return false;
+    if (command.proxy === 'wait') return this.#hasSamePrimaries(call, command);
     return !command.isOnAllKeys || this.#servesAllKeys(call, command);
   }
 
@@ -158,16 +159,20 @@ export class Router {
         this.#routing.redirection(slot, session.isSecure && !origin.isShared),
       );
     }
-    // The parts of a fan-out cover each shard once only if all nodes agree on the primaries.
-    const { primariesEpoch } = route;
-    if (primariesEpoch !== undefined && primariesEpoch !== lastPrimaryChange(this.#routing.map)) {
-      return refuse(call, command, OTHER_PRIMARIES);
-    }
+    if (!this.#hasSamePrimaries(call, command)) return false;
     const isStaleRead = session.route.readonlyMode || session.isToReplica;
     if (this.#host.isOpen || (isStaleRead && !command.isWrite && !this.#host.isLoading))
       return true;
     this.#holdBack(call, command, undefined);
     return false;
+  }
+
+  /** The parts of a fan-out cover each shard once only if all nodes agree on the primaries. */
+  #hasSamePrimaries(call: Call, command: Command): boolean {
+    const { primariesEpoch } = call.session.route;
+    if (primariesEpoch === undefined) return true;
+    const isSame = primariesEpoch === lastPrimaryChange(this.#routing.map);
+    return isSame || refuse(call, command, OTHER_PRIMARIES);
   }
 
   /** Blocks the client while a replica has only a part of a change of its namespace. */

@@ -111,6 +111,7 @@ function awaitReplicas(call: Call, node: NodeParts, count: number, timeoutMs: nu
   const wanted = node.atomic.isRunning || node.scripts.isRunning ? 0 : count;
   const writes = session.origin.isShared ? durability?.endsOfAll() : undefined;
   const ends = writes ?? session.noted.takeForWait();
+  if (ends === undefined) return once(0);
   if (durability !== undefined) durability.wait(ends, wanted, timeoutMs, once);
   else if (wanted <= 0) once(0);
   else if (timeoutMs > 0) node.runtime.timers.after(timeoutMs, () => once(0));

@@ -4,6 +4,10 @@ import type { Timer } from '../../base/runtime/index.ts';
 export class ProxyState {
   /** The key space of the requests that this batch has forwarded. */
   askedSpace = 0;
+  /** The map's epoch at its first write that no `WAIT` has confirmed, or 0. */
+  unconfirmedSince = 0;
+  /** Whether a failover came between a write and its last `WAIT`. */
+  mayHaveLostWrite = false;
   /** The memory of its forwarded command that may block, until the reply. It counts as input. */
   blockedBytes = 0;
   /** Whether that command has been unanswered for long enough to count as blocked. */

@@ -1,14 +1,16 @@
 /** The shards that a client has written to, with the stream offsets of its writes. Cluster only. */
-import type { HeldShard, PrimaryTerm } from '../replication/index.ts';
+import type { HeldShard, PrimaryTerm, Writes } from '../replication/index.ts';
 
 export class SessionWrites {
   /** May lag behind `#last`. */
-  readonly #ends = new Map<PrimaryTerm, number>();
+  #ends = new Map<PrimaryTerm, number>();
   /** A fast path: most clients keep writing to one shard. */
   #last: PrimaryTerm | undefined;
   #lastEnd = 0;
-  /** What its last `WAIT` was about. */
-  #awaited: ReadonlyMap<PrimaryTerm, number> | undefined;
+  /** Whether another node has executed one of its writes since its last `WAIT`. */
+  hasForwardedWrite = false;
+  /** The last result of `takeForWait`. */
+  #awaited: Writes | undefined = this.#ends;
   /** Shards that unsent replies depend on. */
   readonly usedShards: HeldShard[] = [];
   /** When the first of them was used. */
@@ -52,7 +54,7 @@ export class SessionWrites {
     return this.#unacked.size > 0;
   }
 
-  takeUnacked(): ReadonlyMap<PrimaryTerm, number> {
+  takeUnacked(): Writes {
     const unacked = this.#unacked;
     this.#unacked = new Map();
     return unacked;
@@ -60,16 +62,17 @@ export class SessionWrites {
 
   /**
    * The writes that `WAIT` counts. Those of a term that has ended can reach no further replica. They
-   * count until the client has been told about them, and writes again.
+   * count until the client has been told about them, and writes again. Undefined: one was forwarded.
    */
-  takeForWait(): ReadonlyMap<PrimaryTerm, number> {
-    const ends = this.#ends;
-    if (this.#last === undefined) return this.#awaited ?? ends;
+  takeForWait(): Writes | undefined {
+    if (this.#last === undefined && !this.hasForwardedWrite) return this.#awaited;
     this.#keepLast();
+    const writes = this.#ends;
+    this.#awaited = this.hasForwardedWrite ? undefined : writes;
     this.#last = undefined;
-    this.#awaited = new Map(ends);
-    ends.clear();
-    for (const [term, offset] of this.#awaited) {
+    this.hasForwardedWrite = false;
+    const ends = (this.#ends = new Map<PrimaryTerm, number>());
+    for (const [term, offset] of writes) {
       for (const part of term.current) ends.set(part, Math.max(offset, ends.get(part) ?? 0));
     }
     return this.#awaited;

@@ -18,6 +18,7 @@
  *
  * Start with `replication.ts` (roles), `held-shard.ts` (one shard) and `frames.ts` (the protocol).
  */
+export type { Writes } from './durability.ts';
 export { FrameReader, writeFrame, type Frame } from './frames.ts';
 export type { HeldShard } from './held-shard.ts';
 export type { PrimaryTerm } from './primary-term.ts';

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, expect, test } from 'vitest';
 import {
   FIRST,
+  SECOND,
   WORK,
   World,
   type Request,
@@ -72,6 +73,71 @@ describe.each([false, true])('WAIT (after a split: %s)', (isSplit) => {
   });
 });
 
+describe.each([false, true])('WAIT at a proxy (after a split: %s)', (isSplit) => {
+  function written() {
+    const world = new World();
+    const { cluster } = world;
+    const [client, confirmed, idle] = [0, 1, 2].map(() => world.connect('slow', 'x1'));
+    expect(world.ask(confirmed, ['SET', SECOND, 'kept'], WAIT)).toBe('1');
+    const heal = cluster.cutOff(world.primary, [cluster.nodeOf(FIRST, 'replica')]);
+    expect(world.ask(client, ['SET', FIRST, 'new'])).toBe('OK');
+    if (isSplit) cluster.call('shard.split', { all: true });
+    return { world, cluster, client, confirmed, idle, heal };
+  }
+
+  test.each(['before', 'after'])('returns 0 for a lost write, if sent %s the failover', (when) => {
+    const { world, cluster, client, confirmed, idle } = written();
+    if (when === 'before') client.send(WAIT);
+    cluster.run(20);
+    cluster.process(world.primary).kill();
+    cluster.untilFailover(FIRST);
+    if (when === 'after') client.send(WAIT);
+    cluster.until(() => client.replies.length > 0);
+    expect([client.replies.pop(), world.ask(client, WAIT)]).toEqual(['0', '0']);
+    expect(world.ask(client, ['EXISTS', FIRST])).toBe('0');
+    for (const other of [client, confirmed, idle])
+      expect(world.ask(other, ['SET', FIRST, 'again'], WAIT)).toBe('1');
+  });
+
+  test('counts a write whose shard was switched over', () => {
+    const { world, cluster, client, heal } = written();
+    heal();
+    moveTo(world, cluster.nodeOf(FIRST, 'replica'), FIRST);
+    expect(world.ask(client, WAIT)).toBe('1');
+  });
+});
+
+test('WAIT at a proxy that has not heard of a failover confirms nothing', () => {
+  const world = new World();
+  const { cluster, primary } = world;
+  const client = world.connect('slow', 'x1');
+  otherKeyOn(world, primary);
+  const heal = cluster.cutOff(primary, ['m1', 'n1', 'n2', 'n3']);
+  expect(world.ask(client, ['SET', FIRST, 'lost'])).toBe('OK');
+  const inform = cluster.cutOff('x1', ['m1']);
+  cluster.untilFailover(FIRST);
+  heal();
+  cluster.run(10_000);
+  otherKeyOn(world, primary);
+  client.send(WAIT);
+  cluster.run(500);
+  inform();
+  cluster.until(() => client.replies.length > 0);
+  expect(client.replies).not.toEqual(['1']);
+});
+
+test('WAIT at a former primary does not confirm a write that it has forwarded', () => {
+  const world = new World();
+  const { cluster, primary } = world;
+  const client = world.connect('slow');
+  const key = otherKeyOn(world, primary);
+  moveTo(world, cluster.nodeOf(FIRST, 'replica'), FIRST);
+  client.send(['SET', key, 'here'], ['SET', FIRST, 'there'], WAIT);
+  cluster.until(() => client.replies.length === 3);
+  expect(client.replies.splice(0)).toEqual(['OK', 'OK', '0']);
+  expect(world.ask(client, ['SET', key, 'here'], WAIT)).toBe('1');
+});
+
 test('with --ack replica, a deposed primary disconnects the client of a long script at once', () => {
   const world = new World(undefined, undefined, { settings: { ack: 'replica' } });
   const { cluster, primary } = world;
@@ -82,6 +148,8 @@ test('with --ack replica, a deposed primary disconnects the client of a long scr
   heal();
   const { term } = world.node().cluster?.replication.held(shard) ?? assert.fail();
   cluster.until(() => term.current.length === 0);
+  // The script runs to its end first.
+  world.connect('other');
   cluster.run(50);
   expect(runner.replies).toEqual(['closed']);
 });
