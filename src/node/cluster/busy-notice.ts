@@ -1,42 +1,65 @@
 /**
- * Decides when a node tells the leader that it is busy and not dead: once its heartbeat is overdue
- * inside a script or transaction. The notice lasts until the next heartbeat, so one is enough.
+ * Tells the leader that a node is busy and not dead, once its heartbeat is overdue inside work that
+ * blocks it. A notice lasts until the next heartbeat, or for the time that it names.
+ *
+ * `node:tls` completes one write for each turn of the event loop, so a blocked node may get no notice
+ * out. There it gives notice in advance, for as long as it applies a frame that could block it.
  */
-import { LEASE_TIMES } from '../../model/index.ts';
+import { LEASE_TIMES, TIMING } from '../../model/index.ts';
 import type { Runtime } from '../../base/runtime/index.ts';
 
 const OVERDUE_US = 1.2 * LEASE_TIMES.heartbeatMs * 1000;
+/** A fifth of the speed at which a replica applies small elements. */
+const FRAME_BYTES_A_MS = 2000;
 
 export class BusyNotice {
+  readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;
+  readonly #needsAdvance: boolean;
+  readonly #report: (forMs: number) => void;
   #dueAtUs = Infinity;
   #repeatAtUs = Infinity;
+  /** The advance notice that is in force, and the one that frames have needed since the last heartbeat. */
+  #givenMs = 0;
+  #neededMs = 0;
 
-  heartbeatSent(nowUs: number): void {
-    this.#dueAtUs = this.#repeatAtUs = nowUs + OVERDUE_US;
+  constructor(
+    runtime: Pick<Runtime, 'clock' | 'timers' | 'network'>,
+    report: (forMs: number) => void,
+  ) {
+    this.#runtime = runtime;
+    this.#needsAdvance = runtime.network.tls?.stack === 'node';
+    this.#report = (forMs) => report(Math.max(forMs, this.#givenMs));
   }
 
   /**
-   * Follows the heartbeat that is being written with a notice that delays no failover. While work is
-   * suspended, this makes proxies and forwarders keep waiting for its namespace's replies.
+   * Call while a heartbeat is being made. A notice then shares its write.
+   *
+   * @param isSuspended whether work is. A notice of 0 ms delays no failover, but makes proxies and
+   *   forwarders keep waiting for its namespace's replies.
    */
-  sendBrief(
-    { timers }: Pick<Runtime, 'timers'>,
-    link: { readonly reports: { reportBusy(forMs: number): void } } | undefined,
-  ): void {
-    timers.defer(() => link?.reports.reportBusy(0));
+  heartbeatSent(isSuspended: boolean): void {
+    this.#dueAtUs = this.#repeatAtUs = this.#runtime.clock.monotonicUs() + OVERDUE_US;
+    [this.#givenMs, this.#neededMs] = [this.#neededMs, 0];
+    if (isSuspended || this.#givenMs > 0) this.#runtime.timers.defer(() => this.#report(0));
   }
 
-  /** True at most once after each heartbeat. */
-  takeIfDue(nowUs: number): boolean {
-    if (nowUs < this.#dueAtUs) return false;
+  /** For work that ends within `limitMs`, so that one notice is enough. */
+  workContinues(nowUs: number, limitMs: number): void {
+    if (nowUs < this.#dueAtUs) return;
     this.#dueAtUs = Infinity;
-    return true;
+    this.#report(limitMs);
   }
 
-  /** The same again and again, for work that has no time limit. */
-  takeRepeated(nowUs: number): boolean {
-    if (nowUs < this.#repeatAtUs) return false;
+  /** Call after each step of a replicated frame, which has no time limit. */
+  frameContinues(bytes: number, isBlocking: boolean): void {
+    const frameMs = Math.ceil(bytes / FRAME_BYTES_A_MS);
+    if (this.#needsAdvance && frameMs > Math.max(this.#neededMs, LEASE_TIMES.leaseMs)) {
+      this.#neededMs = frameMs;
+      if (frameMs > this.#givenMs) this.#report((this.#givenMs = frameMs));
+    }
+    const nowUs = isBlocking ? this.#runtime.clock.monotonicUs() : -Infinity;
+    if (nowUs < this.#repeatAtUs) return;
     this.#repeatAtUs = nowUs + OVERDUE_US;
-    return true;
+    this.#report(TIMING.leaderlessMs);
   }
 }

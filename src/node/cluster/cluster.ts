@@ -7,7 +7,6 @@ import {
   hasFeature,
   nodeIdOfName,
   roleOf,
-  TIMING,
   type HeartbeatAnswer,
   type NodeFacts,
   type NodeId,
@@ -93,7 +92,7 @@ export class Cluster implements MetaLinkHandler {
   readonly #node: ClusterHost;
   /** Its clock includes machine suspension, which the lease depends on. */
   readonly #runtime: Runtime & { readonly clock: ContinuousClock };
-  readonly #busyNotice = new BusyNotice();
+  readonly busyNotice: BusyNotice;
   readonly #coverage: TrackingCoverage;
   readonly #forwarders: Forwarders;
   bootId: string | undefined;
@@ -127,6 +126,7 @@ export class Cluster implements MetaLinkHandler {
     this.stopping = new Stopping(node, () => this.#beginShutdown());
     this.outage = new Outage(this, this.#runtime, () => node.proxyHook !== undefined);
     this.busyNodes = new BusyNodes(node.runtime.clock);
+    this.busyNotice = new BusyNotice(node.runtime, (forMs) => this.link?.reports.reportBusy(forMs));
     this.dataPath = new DataPath(this, node);
     this.#roles = new WitnessRoles(this, node);
     const { membership } = this.#runtime.network;
@@ -345,13 +345,7 @@ export class Cluster implements MetaLinkHandler {
    * `limitMs`.
    */
   atomicContinues(nowUs: number, limitMs: number): void {
-    if (this.#busyNotice.takeIfDue(nowUs)) this.link?.reports.reportBusy(limitMs);
-  }
-
-  /** A replicated frame still blocks the node. */
-  frameContinues(): void {
-    if (this.#busyNotice.takeRepeated(this.#node.runtime.clock.monotonicUs()))
-      this.link?.reports.reportBusy(TIMING.leaderlessMs);
+    this.busyNotice.workContinues(nowUs, limitMs);
   }
 
   /** Checks the lease again before the session's replies are sent. If false, they are held. */
@@ -422,8 +416,7 @@ export class Cluster implements MetaLinkHandler {
   }
 
   report(): NodeReport {
-    this.#busyNotice.heartbeatSent(this.#node.runtime.clock.monotonicUs());
-    if (this.#node.suspensions.isUsed) this.#busyNotice.sendBrief(this.#runtime, this.link);
+    this.busyNotice.heartbeatSent(this.#node.suspensions.isUsed);
     const absent = this.#roles.promises?.absences.report();
     const extras = { ...this.#node.functions.report, ...this.dataPath.report() };
     const report = { ...this.#report.next(this.featureVersion), ...extras, ...absent };

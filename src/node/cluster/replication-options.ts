@@ -2,6 +2,7 @@
 import { hasFeature, isOwnBootId, type MapNode, type NodeId } from '../../model/index.ts';
 import type { Runtime } from '../../base/runtime/index.ts';
 import type { ReplicationOptions } from '../replication/index.ts';
+import type { BusyNotice } from './busy-notice.ts';
 import type { BusyNodes } from '../routing/busy-nodes.ts';
 import type { ReplicatingNode } from './cluster-host.ts';
 import type { ClusterOptions } from './cluster-options.ts';
@@ -20,9 +21,9 @@ interface ReplicatingCluster {
   readonly featureVersion: number;
   readonly nowUs: number;
   readonly busyNodes: BusyNodes;
+  readonly busyNotice: BusyNotice;
   readonly outage: { answer(call: string): string | undefined };
   isOpenNow(): boolean;
-  frameContinues(): void;
   promise: NonNullable<ReplicationOptions['promise']>;
 }
 
@@ -61,7 +62,7 @@ export function replicationOptionsOf(
     nowUs: () => cluster.nowUs,
     hasLease: () => cluster.isOpenNow(),
     sinceBusyUs: (id) => cluster.busyNodes.sinceBusyUs(id),
-    stalls: () => cluster.frameContinues(),
+    frameContinues: (bytes, isBlocking) => cluster.busyNotice.frameContinues(bytes, isBlocking),
     promise: (...request) => cluster.promise(...request),
     standIn: (call) => cluster.outage.answer(call),
     onBatch: () => node.beginBatch(),

@@ -36,8 +36,8 @@ export interface FollowerHost {
   freeShare(): number;
   /** How long ago a node was last inside a long script or transaction. Absent: never. */
   readonly sinceBusyUs?: ((node: NodeId) => number) | undefined;
-  /** Called while a frame blocks the node, so that the node is not declared dead. */
-  readonly stalls?: (() => void) | undefined;
+  /** See `FrameReceiver`. It keeps the node from being declared dead. */
+  readonly frameContinues?: ((bytes: number, isBlocking: boolean) => void) | undefined;
   /** All of a full sync has arrived: `done` once it has replaced the previous data. */
   finishSync(held: HeldShard, done: () => void): void;
   /** Called when the expected node answers at the address. */

@@ -208,7 +208,7 @@ export class FollowerLink {
       take: (frame) => this.#take(frame),
       takeLong: (frame) => this.#takeLong(frame.bytes(1), frame.bytes(2)),
       endWait: () => this.#host.readers?.finishReads(this.#shards.keys()),
-      stalls: () => this.#host.stalls?.(),
+      frameContinues: (bytes, isBlocking) => this.#host.frameContinues?.(bytes, isBlocking),
       lose,
       fail,
     });

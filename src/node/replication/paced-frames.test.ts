@@ -49,7 +49,7 @@ async function taken(name: string, isCutOff = false, padding = ''): Promise<read
       },
       takeLong: () => fail('no frame is long'),
       endWait() {},
-      stalls() {},
+      frameContinues() {},
       lose: (message) => reject(new Error(message)),
       fail: reject,
     });

@@ -37,8 +37,8 @@ export interface FrameReceiver {
   takeLong(frame: Frame): FrameWork;
   /** Ends whatever the current frame is waiting for, now. */
   endWait(): void;
-  /** Called between the steps of a frame that must end without a pause. */
-  stalls(): void;
+  /** Called between the steps of a frame. `isBlocking`: it must end without a pause. */
+  frameContinues(bytes: number, isBlocking: boolean): void;
   /** Called when the connection must be closed. */
   lose(message: string): void;
   /** Called when parsing or handling a frame throws outside the connection's own callback. */
@@ -60,6 +60,8 @@ export class PacedFrames {
   /** The rest of the current frame. */
   #work: FrameWork | undefined;
   #isWorkWaiting = false;
+  /** The size of the current frame, if it is long. */
+  #longBytes = 0;
 
   constructor(
     runtime: Pick<Runtime, 'clock' | 'timers'>,
@@ -112,7 +114,10 @@ export class PacedFrames {
   }
 
   *#takeLong(frame: Frame): FrameWork {
-    return (yield* frame.checksInSteps()) ? yield* this.#taker.takeLong(frame) : CORRUPT;
+    this.#longBytes = frame.length;
+    const message = (yield* frame.checksInSteps()) ? yield* this.#taker.takeLong(frame) : CORRUPT;
+    this.#longBytes = 0;
+    return message;
   }
 
   #continue(sliceUs: number, work = this.#work): string | undefined {
@@ -123,10 +128,10 @@ export class PacedFrames {
     for (let next = work?.next(); next !== undefined; next = work?.next()) {
       if (next.done === true) return next.value;
       this.#isWorkWaiting = next.value === 'waiting';
+      this.#taker.frameContinues(this.#longBytes, sliceUs === Infinity);
       if (sliceUs !== Infinity) {
         if (this.#isWorkWaiting || clock.monotonicUs() >= untilUs) break;
       } else if (this.#isWorkWaiting) this.#taker.endWait();
-      else this.#taker.stalls();
     }
     this.#work = work;
     return undefined;

@@ -40,7 +40,7 @@ export interface ReplicationOptions extends ApplierOptions {
   readonly hasLease: () => boolean;
   /** See `FollowerHost`. */
   readonly sinceBusyUs?: FollowerHost['sinceBusyUs'];
-  readonly stalls?: FollowerHost['stalls'];
+  readonly frameContinues?: FollowerHost['frameContinues'];
   /** Answers other nodes as their witness. Absent: this node gives no promises. */
   readonly promise?: SourceHost['promise'];
   readonly standIn?: SourceHost['standIn'];

@@ -151,7 +151,7 @@ export class Replication {
       finishSync: (held, done) => data.finishSync(held, done),
       freeShare: () => freeShareOf(spaces),
       sinceBusyUs: options.sinceBusyUs,
-      stalls: options.stalls,
+      frameContinues: options.frameContinues,
       onReached: () => this.onProgress?.(),
       onWhole: () => this.onProgress?.(),
       onApplied: () => this.arrivals.report(),

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'vitest';
+import type { Runtime } from '../../../src/base/runtime/index.ts';
 import { CacheNode, type NodeOptions } from '../../../src/node/index.ts';
 import { digestShards, shardsBySlot } from '../../../src/node/replication/index.ts';
 import { SCRIPT_STEPS_A_MS, withScriptTime } from '../../../src/sim/kernel/script-time.ts';
@@ -50,17 +51,19 @@ export class World {
   /**
    * @param clockReadUs if given, all commands of a transaction or script take time too
    * @param tenant applies to both tenants
+   * @param adapt changes each node's runtime
    */
   constructor(
     change = (options: NodeOptions) => options,
     clockReadUs?: number,
     tenant: Partial<Pick<Account, 'slot' | 'settings'>> = {},
+    adapt = (runtime: Runtime) => runtime,
   ) {
     const cluster = new ScriptedCluster({
       metaPeers: ['m1'],
       runNode: (process, runtime, options) => {
         let isInScript = (): boolean => false;
-        const own = withScriptTime(runtime, process, () => isInScript(), clockReadUs);
+        const own = withScriptTime(adapt(runtime), process, () => isInScript(), clockReadUs);
         const node = new CacheNode(own, change(options), () => PROCESS_FACTS);
         isInScript = () =>
           clockReadUs === undefined

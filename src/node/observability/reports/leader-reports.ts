@@ -42,7 +42,7 @@ export class LeaderReports {
     this.#report('node.service-levels', { id, bootId, levels } satisfies ServiceLevelsCall);
   }
 
-  /** Reaches the socket before it returns. */
+  /** Reaches the socket before it returns, unless `node:tls` has had a write in this turn. */
   reportBusy(forMs: number): void {
     this.#report('node.busy', { id: this.#facts.id, forMs } satisfies BusyCall);
     this.#leader()?.flush();

@@ -9,12 +9,14 @@ import {
   World,
 } from '../../../../../test/harness/simulated/suspended-work.ts';
 import { SimClient } from '../../../../../test/harness/simulated/client.ts';
+import { OutputBuffer, type Connection, type Runtime } from '../../../../base/runtime/index.ts';
 import { nodeIdOfName } from '../../../../model/index.ts';
 import type { NodeOptions } from '../../../../node/index.ts';
 
 const REPLICA_PORT = 6390;
 const COUNT = "return redis.call('DBSIZE')";
 const VALUES = 700;
+const KEYS = Array.from({ length: 30 }, (_, number) => `key:${number}`);
 
 const roomy = (options: NodeOptions): NodeOptions => ({
   ...options,
@@ -27,9 +29,40 @@ const roomy = (options: NodeOptions): NodeOptions => ({
   cluster: { ...(options.cluster ?? assert.fail()), replicaPort: REPLICA_PORT },
 });
 
+/** As with `node:tls` at its worst: nothing leaves an outgoing connection while the node blocks. */
+function withLateWrites(runtime: Runtime): Runtime {
+  const { network, timers } = runtime;
+  const delay = (connection: Connection): Connection => {
+    const send = connection.send.bind(connection);
+    connection.send = (output) => {
+      const copy = new OutputBuffer(output.length);
+      copy.append(output.view());
+      output.clear();
+      timers.defer(() => send(copy));
+    };
+    return connection;
+  };
+  return {
+    ...runtime,
+    network: {
+      tls: { stack: 'node', certificateEndsMs: undefined, plainMembers: 0 },
+      listen: network.listen.bind(network),
+      connect: (address, handler) =>
+        network.connect(address, {
+          onConnect: (connection) => handler.onConnect(delay(connection)),
+          onError: (error) => handler.onError(error),
+        }),
+    },
+  };
+}
+
 /** Returns once the replica has begun to apply a change, of which each value takes a step. */
-function applying(stepMs: number, ack: 'primary' | 'replica' = 'primary') {
-  const world = new World(roomy, stepMs * 1000, { settings: { ack } });
+function applying(
+  stepMs: number,
+  ack: 'primary' | 'replica' = 'primary',
+  adapt?: typeof withLateWrites,
+) {
+  const world = new World(roomy, stepMs * 1000, { settings: { ack } }, adapt);
   const { cluster } = world;
   const replica = cluster.nodeOf(FIRST, 'replica');
   const other = world.connect('other');
@@ -76,6 +109,18 @@ describe('while a replica applies a long frame @all', () => {
     expect(ledBy()).toEqual(expect.arrayContaining(led));
     cluster.run(1000);
     expect(readAtProxy(world, 'slow', FIRST, SECOND)).toBe('1,1');
+  });
+
+  test.each([0, 260])('with node:tls, a split after %i ms does not get it declared dead', (ms) => {
+    const { world, cluster, replica } = applying(1.5, 'primary', withLateWrites);
+    const primaries = () => new Set(KEYS.map((key) => `${key} ${cluster.nodeOf(key)}`));
+    const before = primaries();
+    cluster.run(ms);
+    cluster.call('shard.split', { all: true });
+    cluster.until(() => !isApplying(world.node(replica)));
+    cluster.run(6000);
+    expect(primaries()).toEqual(before);
+    world.expectReplicated();
   });
 
   test('a shutdown of its primary waits for it, and for the writes behind it', () => {
