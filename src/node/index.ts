@@ -62,7 +62,6 @@ export {
   type WarmRestartRules,
 } from './persistence/index.ts';
 export type { ProcessFacts } from './process-facts.ts';
-export { warmUpLua } from './warm-up/lua.ts';
 export { WarmUp, type MakeNode } from './warm-up/warm-up.ts';
 export { NODE_SETTINGS, type NodeSettings } from './settings.ts';
 export { WITNESS_RULES, type WitnessRules } from './witness/index.ts';

@@ -86,15 +86,15 @@ export interface Shortcut {
   readonly conditions: readonly Condition[];
 }
 
-/** The shortcut module is the same for all sandboxes, so it is compiled once. */
-let last: { readonly binary: Buffer; readonly module: WasmModule } | undefined;
+/** The module is the same for all sandboxes with the same table indexes, so it is built once. */
+let last: { readonly indexes: string; readonly module: WasmModule } | undefined;
 
 /** Adds them to the table of functions, in order, and returns the entry of the first. */
 export function addShortcuts(lua: LuaExports, shortcuts: readonly Shortcut[]): number {
   const table = lua.__indirect_function_table;
   const first = table.grow(shortcuts.length);
-  const binary = moduleOf(shortcuts, first);
-  if (last?.binary.equals(binary) !== true) last = { binary, module: new Module(binary) };
+  const indexes = `${first} ${shortcuts.map((it) => `${it.original} ${it.wrapper}`).join()}`;
+  if (last?.indexes !== indexes) last = { indexes, module: new Module(moduleOf(shortcuts, first)) };
   void new Instance(last.module, { e: { t: table, m: lua.memory } });
   return first;
 }

@@ -394,7 +394,7 @@ export interface Runtime extends ClientRuntime {
 }
 
 const VIEWS_MAX = 4096;
-const LEAP_FROM_BYTES = 2 * 1024 * 1024;
+const LEAP_FROM_BYTES = 1.5 * 1024 * 1024;
 const LEAP_BYTES = 64 * 1024 * 1024;
 
 /** Short arrays share a slab: an `ArrayBuffer` each would cost as much as a command. */
@@ -434,6 +434,7 @@ export class OutputBuffer {
   /** Its initial array; set only if it borrows larger ones from the pool. */
   #own: Uint8Array<ArrayBuffer> | undefined;
   #views: Array<Uint8Array | undefined> = [];
+  #leaps = false;
 
   /** @param capacityKept the largest array that it keeps when emptied */
   constructor(capacity = 64 * 1024, capacityKept = capacity * 4) {
@@ -461,19 +462,18 @@ export class OutputBuffer {
   }
 
   /**
-   * For a buffer that may become very large: it grows in one leap, because doubling would copy tens of
-   * megabytes in one turn. Pages that are never written cost nothing.
+   * For a buffer that may become very large: until it is released, it grows in one leap. Doubling would
+   * copy tens of megabytes in one turn, and pages that are never written cost nothing.
    */
   leap(): void {
-    // Not in the turn in which it has doubled.
-    const lengthMin = Math.max(LEAP_FROM_BYTES, (this.#capacity * 5) / 8);
-    if (this.length > lengthMin && this.#capacity < LEAP_BYTES) this.#grow(LEAP_BYTES);
+    this.#leaps = true;
   }
 
   #grow(count: number): void {
     const needed = this.length + count;
     // Add slack, or the CRLF after a large value would force another full copy.
-    const wanted = Math.max(needed + this.#capacityInitial, this.bytes.length * 2);
+    const leap = this.#leaps && this.length > LEAP_FROM_BYTES ? LEAP_BYTES : 0;
+    const wanted = Math.max(needed + this.#capacityInitial, this.bytes.length * 2, leap);
     const grown = this.#own === undefined ? new Uint8Array(wanted) : takeAtLeast(wanted);
     const { bytes } = this;
     const isBorrowed = this.#isBorrowed;
@@ -522,6 +522,7 @@ export class OutputBuffer {
   /** Empties the buffer and switches to another array, so existing views stay valid. */
   release(): void {
     this.length = 0;
+    this.#leaps = false;
     const own = this.#own;
     const next = own === undefined || own === this.bytes ? newBytes(this.#capacityInitial) : own;
     if (own !== undefined) this.#own = next;
@@ -541,6 +542,7 @@ export class OutputBuffer {
     other.length = length;
     other.#capacity = capacity;
     other.#views = views;
+    [this.#leaps, other.#leaps] = [other.#leaps, this.#leaps];
   }
 
   #replace(bytes: Uint8Array<ArrayBuffer>): void {

@@ -4,7 +4,6 @@ import {
   NODE_SETTINGS,
   NodeMetrics,
   WarmUp,
-  warmUpLua,
   type MakeProxyHook,
   type MakeNode,
   type NodeOptions,
@@ -142,7 +141,7 @@ export async function runNode(
     options.skipsWarmUp !== true
   ) {
     const makeNode: MakeNode = (...given) => new CacheNode(...given);
-    warmUpLua();
+    node.scripts.warmUp();
     warmUp = new WarmUp(runtime, makeNode, () => (warmUp = undefined));
   }
   let closed: Promise<void> | undefined;

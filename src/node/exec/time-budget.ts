@@ -61,6 +61,11 @@ export class TimeBudget {
     this.#sliceStartUs = this.checkedAtUs = nowUs;
   }
 
+  /** Counts earlier work toward the slice, but toward no limit. */
+  addToSlice(us: number): void {
+    this.#sliceStartUs -= us;
+  }
+
   /** The duration of the current slice, as of the last check. */
   get sliceUs(): number {
     return this.checkedAtUs - this.#sliceStartUs;

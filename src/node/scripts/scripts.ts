@@ -57,6 +57,8 @@ interface Machine {
   readonly libraries: Map<FunctionLibrary, LoadedLibrary>;
   /** Whether a suspended script is on its stack. */
   isBusy: boolean;
+  /** How long it took to start; 0 once a slice has counted that. */
+  startUs: number;
 }
 
 const MACHINES_MAX = 16;
@@ -210,6 +212,12 @@ export class Scripts {
     return libraries;
   }
 
+  /** Starts a machine, and discards it. The first script would stall all tenants for 40 ms. */
+  warmUp(): void {
+    const { lua } = this.#newMachine(0).sandbox;
+    if (lua.load(Buffer.from('return {tostring(1)}'), '@warm-up')) lua.call(0, 1);
+  }
+
   /** A library was replaced or removed. */
   forgetLibrary(tenant: number, library: FunctionLibrary): void {
     const machine = this.#idleMachine(functionsKey(tenant));
@@ -350,6 +358,8 @@ export class Scripts {
       const isTimed = this.#machineInUse?.key === key && call.command?.isScript === true;
       machine = this.#machineOf(key);
       machine.host.begin(isTimed ? call.beganAtUs : undefined);
+      if (machine.startUs > 0) this.#node.atomic.budget.addToSlice(machine.startUs);
+      machine.startUs = 0;
       machine.sandbox.begin();
       const result = work(machine);
       this.#dropIfWorn(machine);
@@ -418,6 +428,8 @@ export class Scripts {
   }
 
   #newMachine(key: number): Machine {
+    const { clock } = this.#node.runtime;
+    const sinceUs = clock.monotonicUs();
     const host = new NodeHost(this.#node);
     const limits = {
       get memoryBytesMax(): number {
@@ -448,6 +460,7 @@ export class Scripts {
       loader,
       libraries: new Map(),
       isBusy: false,
+      startUs: clock.monotonicUs() - sinceUs,
     };
   }
 

@@ -30,7 +30,7 @@ const ESCAPES: readonly string[] = Array.from({ length: 256 }, (_, byte) => {
 const ESCAPE_LENGTHS = Uint8Array.from(ESCAPES, ({ length }) => length);
 
 export class JsonWriter {
-  readonly #out = new OutputBuffer(TEXT_BYTES, TEXT_BYTES_KEPT);
+  readonly #out = OutputBuffer.borrowing(TEXT_BYTES, TEXT_BYTES_KEPT);
   readonly #lua: LuaMachine;
   readonly #heap: LuaHeap;
   readonly #shared: SharedTables;

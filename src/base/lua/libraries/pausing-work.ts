@@ -11,6 +11,8 @@ import type { HostSteps } from '../suspension/call-stack.ts';
 
 /** A larger table takes long to grow. */
 const ENTRIES_AT_ONCE = 1024;
+/** More than fits into `script-memory` by default, and less than triggers a garbage collection. */
+const LONG_OUTPUT_BYTES = 24 * 1024 * 1024;
 
 export class PausingWork extends Continuations {
   readonly #lua: LuaMachine;
@@ -59,16 +61,23 @@ export class PausingWork extends Continuations {
   }
 
   *#rest(): HostSteps {
+    const out = this.#out;
     this.#isUsed = true;
     try {
       for (; this.isSuspended; this.resume()) {
-        this.#out?.leap();
+        if (out !== undefined && out.length > PIECE_BYTES) this.#growAhead(out);
         yield;
       }
     } catch (error) {
-      this.#out?.clear();
+      out?.clear();
       throw error;
     }
+  }
+
+  /** Doubling would copy megabytes in one turn. */
+  #growAhead(out: OutputBuffer): void {
+    this.#lua.checkMemory(out.length);
+    out.reserve(LONG_OUTPUT_BYTES - out.length);
   }
 
   /** Pushes the buffer's content as the host function's result, and empties the buffer. */
