@@ -44,6 +44,8 @@ const SUSPENDED_MAX = 16;
 const SUSPENDED_PER_TENANT_MAX = 2;
 /** How often a waiting script rechecks whether it still has to wait. */
 const RECHECK_MS = 20;
+/** After a first slice this long, as when Lua has started, waiting input is read before the next. */
+const OVERRUN_US = 8000;
 
 /** A follower that is behind gets up to this multiple of the time that the write took. */
 const CATCH_UP_FACTOR = 8;
@@ -111,7 +113,8 @@ export class Suspensions {
     this.#locks.set(keyspace, lock);
     this.isUsed = true;
     setLocked(keyspace, true);
-    this.#schedule(lock);
+    if ((work?.tookUs ?? 0) < OVERRUN_US) this.#schedule(lock);
+    else this.#node.runtime.timers.after(0, () => this.#schedule(lock));
   }
 
   #schedule(lock: Lock): void {
