@@ -113,9 +113,11 @@ export class FanOuts {
     this.#waits.set(session, links);
     const { slot } = call.domain;
     const join: Join = (out, replies) => {
-      const replicas = Math.min(...replies.map((reply) => integerIn(reply) ?? 0));
       const { shards } = this.#cluster.routing.mapOfSlot(slot);
-      writeInteger(out, this.lostWrites.confirm(session, shards, replicas));
+      const isLost = this.lostWrites.mayHaveLost(session, shards);
+      const replicas = isLost ? 0 : Math.min(...replies.map((reply) => integerIn(reply) ?? 0));
+      if (replicas > 0) session.proxy.unconfirmedSince = 0;
+      writeInteger(out, replicas);
     };
     this.askAll(call, command, { links, join, isOfShards: true });
   }

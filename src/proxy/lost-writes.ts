@@ -23,23 +23,23 @@ export class LostWrites {
       const isWhole =
         before === undefined ||
         ledSince(shard) === ledSince(before) ||
-        shard.handedOver === before.epoch;
+        shard.handedOver === before.epoch ||
+        (shard.resumed?.at === ledSince(shard) && shard.resumed.from === ledSince(before));
       this.#lossEpochs[shard.id] = isWhole ? (this.#lossEpochs.at(shard.id) ?? 0) : epoch;
     }
     this.#shards = shards;
   }
 
   /**
-   * Turns the nodes' answer to `WAIT` into the client's. After a failover that is 0, until the client
-   * writes again.
+   * Whether `WAIT` must return 0, as it does after a failover until the client writes again.
    *
    * @param shards those that the client can write to
    */
-  confirm({ proxy }: Session, shards: readonly Shard[], replicas: number): number {
+  mayHaveLost({ proxy }: Session, shards: readonly Shard[]): boolean {
     const { unconfirmedSince } = proxy;
     if (unconfirmedSince !== 0)
       proxy.mayHaveLostWrite = shards.some(({ id }) => this.#lossEpochs[id] > unconfirmedSince);
-    if (proxy.mayHaveLostWrite || replicas > 0) proxy.unconfirmedSince = 0;
-    return proxy.mayHaveLostWrite ? 0 : replicas;
+    if (proxy.mayHaveLostWrite) proxy.unconfirmedSince = 0;
+    return proxy.mayHaveLostWrite;
   }
 }

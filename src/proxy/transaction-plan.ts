@@ -28,6 +28,8 @@ export interface TransactionPlan {
     readonly index: number;
     readonly request: ReturnType<Arguments['keep']>;
   }>;
+  /** The places of its `WAIT`s. */
+  readonly waits: readonly number[];
   /** Its `SELECT`s; none if all of them name the database that the client is in. */
   readonly selections: ReadonlyArray<{ readonly index: number; readonly database: number }>;
 }
@@ -73,6 +75,7 @@ export function planOf(
   const publications: Publication[] = [];
   const selections: Array<TransactionPlan['selections'][number]> = [];
   const infos: Array<TransactionPlan['infos'][number]> = [];
+  const waits: number[] = [];
   let asksForLease = false;
   encodeRequest(out, ['MULTI']);
   for (let index = 0; index < transaction.count; index++) {
@@ -87,6 +90,8 @@ export function planOf(
       known.learn(session, request.copy(2));
     } else if (command.proxy === 'info') {
       infos.push({ index, request: request.keep() });
+    } else if (command.proxy === 'wait') {
+      waits.push(index);
     } else if (command.proxy === 'select') {
       selections.push({ index, database: Number(request.text(1)) });
     } else if (command.proxy === 'publish') {
@@ -97,7 +102,7 @@ export function planOf(
   encodeRequest(out, ['EXEC']);
   const leaves = selections.some(({ database }) => database !== session.database);
   return {
-    ...{ request: out.view(), scripts, trackedKeys: tracked.flat(), publications, infos },
+    ...{ request: out.view(), scripts, trackedKeys: tracked.flat(), publications, infos, waits },
     isStateless: !leaves && !asksForLease,
     selections: leaves ? selections : [],
   };

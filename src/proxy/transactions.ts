@@ -58,6 +58,7 @@ import {
 import type { WaitQueues } from './wait-queues.ts';
 
 const ARRAY_MARK = 0x2a;
+const NO_REPLICA = Buffer.from(':0\r\n');
 /** A blocking request is kept for a retry, as the name of its queue, and by its link. */
 const BLOCKED_COPIES = 3;
 
@@ -211,9 +212,11 @@ export class Transactions {
   /** The proxy's remaining work after the node has executed the transaction, if any. */
   #completion(
     session: Session,
-    { selections, publications, infos }: TransactionPlan,
+    { selections, publications, infos, waits }: TransactionPlan,
   ): ReplyWork['onWhole'] {
-    if (selections.length + publications.length + infos.length === 0) return undefined;
+    if (selections.length + publications.length + infos.length + waits.length === 0)
+      return undefined;
+    const { slot } = session.domain;
     return (reply, done) => {
       const elements = reply[0] === ARRAY_MARK ? elementsOf(reply) : [];
       if (elements.length === 0) {
@@ -230,7 +233,11 @@ export class Transactions {
         for (const element of elements) out.append(element);
         done(out.view());
       };
-      const { fanOuts, proxies } = this.#host;
+      const { fanOuts, proxies, spaces } = this.#host;
+      for (const index of waits.filter((it) => !isError(elements[it]))) {
+        const { shards } = spaces.routing.mapOfSlot(slot);
+        if (fanOuts.lostWrites.mayHaveLost(session, shards)) elements[index] = NO_REPLICA;
+      }
       for (const { index, request } of infos) {
         const receiver = whenWhole(session, (info) => {
           if (!isError(elements[index])) elements[index] = info;

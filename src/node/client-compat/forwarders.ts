@@ -224,9 +224,11 @@ export class Forwarders {
     return true;
   }
 
-  #mayLearn({ route }: Session, slot: number): boolean {
+  #mayLearn({ route, noted }: Session, slot: number): boolean {
     const { nowUs, routing } = this.#host;
     if (route.sendsPipelines) return this.#handovers.isCalm(nowUs);
+    // `WAIT` cannot count the replicas of a forwarded write.
+    if (noted.usesWait) return true;
     return this.#handovers.shouldRedirect(asShardId(routing.shardBySlot[slot]), nowUs);
   }
 

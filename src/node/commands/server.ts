@@ -103,15 +103,19 @@ function awaitReplicas(call: Call, node: NodeParts, count: number, timeoutMs: nu
   const onceWith = (write: (out: OutputBuffer) => void): void => {
     if (isAnswered) return;
     isAnswered = true;
+    session.noted.endWait();
     answer(write);
   };
-  const once = (replicas: number): void => onceWith((out) => writeInteger(out, replicas));
   const { durability } = node.cluster ?? {};
+  const { writes, hasForwardedWrite } = session.noted.beginWait();
+  // Of a forwarded write, this node knows only what its acknowledgement implies.
+  const ack = session.namespace?.tenant.record.ack ?? 'primary';
+  const most = hasForwardedWrite ? (durability?.replicasNeeded(ack) ?? 0) : Infinity;
+  const once = (replicas: number): void =>
+    onceWith((out) => writeInteger(out, Math.min(replicas, most)));
   // Transactions and scripts cannot block, so they get the current count.
-  const wanted = node.atomic.isRunning || node.scripts.isRunning ? 0 : count;
-  const writes = session.origin.isShared ? durability?.endsOfAll() : undefined;
-  const ends = writes ?? session.noted.takeForWait();
-  if (ends === undefined) return once(0);
+  const wanted = node.atomic.isRunning || node.scripts.isRunning ? 0 : Math.min(count, most);
+  const ends = (session.origin.isShared ? durability?.endsOfAll() : undefined) ?? writes;
   if (durability !== undefined) durability.wait(ends, wanted, timeoutMs, once);
   else if (wanted <= 0) once(0);
   else if (timeoutMs > 0) node.runtime.timers.after(timeoutMs, () => once(0));

@@ -1,6 +1,11 @@
 /** The shards that a client has written to, with the stream offsets of its writes. Cluster only. */
 import type { HeldShard, PrimaryTerm, Writes } from '../replication/index.ts';
 
+interface Awaited {
+  readonly writes: Writes;
+  readonly hasForwardedWrite: boolean;
+}
+
 export class SessionWrites {
   /** May lag behind `#last`. */
   #ends = new Map<PrimaryTerm, number>();
@@ -9,8 +14,8 @@ export class SessionWrites {
   #lastEnd = 0;
   /** Whether another node has executed one of its writes since its last `WAIT`. */
   hasForwardedWrite = false;
-  /** The last result of `takeForWait`. */
-  #awaited: Writes | undefined = this.#ends;
+  /** What its last `WAIT` counted. */
+  #awaited: Awaited | undefined;
   /** Shards that unsent replies depend on. */
   readonly usedShards: HeldShard[] = [];
   /** When the first of them was used. */
@@ -62,20 +67,30 @@ export class SessionWrites {
 
   /**
    * The writes that `WAIT` counts. Those of a term that has ended can reach no further replica. They
-   * count until the client has been told about them, and writes again. Undefined: one was forwarded.
+   * count until the client has been told about them, and writes again.
    */
-  takeForWait(): Writes | undefined {
-    if (this.#last === undefined && !this.hasForwardedWrite) return this.#awaited;
-    this.#keepLast();
-    const writes = this.#ends;
-    this.#awaited = this.hasForwardedWrite ? undefined : writes;
+  beginWait(): Awaited {
+    const { hasForwardedWrite } = this;
+    if (this.#awaited === undefined || this.#last !== undefined || hasForwardedWrite) {
+      this.#keepLast();
+      this.#awaited = { writes: this.#ends, hasForwardedWrite };
+    }
     this.#last = undefined;
     this.hasForwardedWrite = false;
-    const ends = (this.#ends = new Map<PrimaryTerm, number>());
-    for (const [term, offset] of writes) {
+    return this.#awaited;
+  }
+
+  /** Call when `WAIT` is answered. */
+  endWait(): void {
+    const ends = new Map<PrimaryTerm, number>();
+    for (const [term, offset] of this.#ends) {
       for (const part of term.current) ends.set(part, Math.max(offset, ends.get(part) ?? 0));
     }
-    return this.#awaited;
+    this.#ends = ends;
+  }
+
+  get usesWait(): boolean {
+    return this.#awaited !== undefined;
   }
 
   #keepLast(): void {

@@ -30,7 +30,7 @@ const ESCAPES: readonly string[] = Array.from({ length: 256 }, (_, byte) => {
 const ESCAPE_LENGTHS = Uint8Array.from(ESCAPES, ({ length }) => length);
 
 export class JsonWriter {
-  readonly #out = OutputBuffer.borrowing(TEXT_BYTES, TEXT_BYTES_KEPT);
+  readonly #out = new OutputBuffer(TEXT_BYTES, TEXT_BYTES_KEPT);
   readonly #lua: LuaMachine;
   readonly #heap: LuaHeap;
   readonly #shared: SharedTables;
@@ -51,7 +51,7 @@ export class JsonWriter {
     try {
       this.#write(settings, this.#lua.slotOf(1), 0, 1);
     } catch (error) {
-      this.#out.clear();
+      this.#work.failed();
       throw error;
     }
     return this.#work.andThen(this.#returnOutput);

@@ -16,7 +16,7 @@ const INT_MAX = 2 ** 31 - 1;
 const LONG_END = 2 ** 63;
 
 export class PackWriter {
-  readonly #out = OutputBuffer.borrowing(PACKED_BYTES, PACKED_BYTES_KEPT);
+  readonly #out = new OutputBuffer(PACKED_BYTES, PACKED_BYTES_KEPT);
   readonly #lua: LuaMachine;
   readonly #heap: LuaHeap;
   readonly #shared: SharedTables;
@@ -37,7 +37,7 @@ export class PackWriter {
     try {
       this.#writeArguments(1, count);
     } catch (error) {
-      this.#out.clear();
+      this.#work.failed();
       throw error;
     }
     return this.#work.andThen(this.#returnOutput);

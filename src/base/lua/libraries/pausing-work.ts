@@ -4,7 +4,12 @@
  * Each of its loops begins an iteration with `mustPause`. If that is set, it passes its rest to `add`
  * and returns, and so do the loops around it. A short call allocates nothing for this.
  */
-import { Continuations, type OutputBuffer } from '../../runtime/index.ts';
+import {
+  Continuations,
+  giveBytes,
+  POOLED_BYTES_MAX,
+  type OutputBuffer,
+} from '../../runtime/index.ts';
 import { PIECE_BYTES } from '../long-calls.ts';
 import type { LuaMachine } from '../machine.ts';
 import type { HostSteps } from '../suspension/call-stack.ts';
@@ -30,6 +35,14 @@ export class PausingWork extends Continuations {
   begin(): void {
     if (this.#isUsed) this.clear();
     this.#isUsed = false;
+  }
+
+  /**
+   * Call when an exception ends the work. The handler of `xpcall` has run by then. If it is suspended, it
+   * may be within another call of this function, and need the buffer.
+   */
+  failed(): void {
+    if (this.#out !== undefined && !this.#lua.calls.isSuspended) empty(this.#out);
   }
 
   mustPause(): boolean {
@@ -69,7 +82,7 @@ export class PausingWork extends Continuations {
         yield;
       }
     } catch (error) {
-      out?.clear();
+      this.failed();
       throw error;
     }
   }
@@ -91,8 +104,15 @@ export class PausingWork extends Continuations {
 
   #returnLong(out: OutputBuffer): number {
     return this.#lua.calls.stepsThen(this.#lua.long.push(out.view()), () => {
-      out.clear();
+      empty(out);
       return 1;
     });
   }
+}
+
+/** A long array is freed now. It never enters the pool, which other tenants' scripts use too. */
+function empty(out: OutputBuffer): void {
+  const { bytes } = out;
+  out.clear();
+  if (bytes.length > POOLED_BYTES_MAX) giveBytes(bytes);
 }

@@ -159,6 +159,36 @@ test.each([
   expect(suspended.suspensions).toBeGreaterThan(run(prelude, true).suspensions + 8 * copies);
 });
 
+const FAILURES = {
+  'cjson.encode': 'cjson.encode(spin)',
+  'cjson.encode, after a suspension': 'cjson.encode({list(30000), spin})',
+  'cjson.decode': 'cjson.decode(json .. "]")',
+  'cmsgpack.unpack': 'cmsgpack.unpack(packed:sub(1, -2))',
+  'struct.pack': 'struct.pack(string.rep("i", 3001), unpack(list(3000)))',
+};
+const HANDLERS = [
+  'cjson.encode(list(30000))',
+  'cjson.encode(text)',
+  'cmsgpack.pack(list(30000), text)',
+  'table.concat(cjson.decode(json))',
+  'table.concat(cmsgpack.unpack(packed))',
+  'struct.pack(string.rep("i", 3000), unpack(list(3000)))',
+];
+
+test.each(Object.entries(FAILURES))(
+  'the error handler of %s can be suspended within any library @all',
+  (_, failure) => {
+    const prelude = `local text = string.rep('a', 270000)
+      local json, packed = cjson.encode(list(30000)), cmsgpack.pack(list(30000))`;
+    for (const call of HANDLERS) {
+      const program = `${prelude} local expected = ${call}
+        local ok, result = xpcall(function() return ${failure} end, function() return ${call} end)
+        return not ok and result == expected and ${call} == expected`;
+      expect(run(program, true).result, call).toBe('true true');
+    }
+  },
+);
+
 test('recursion is limited although suspended frames leave the native stack', () => {
   const program = 'return string.find(string.rep("a", 1e5), string.rep("a?", 1e5) .. "b")';
   expect(() => run(program, true)).toThrow(RangeError);

@@ -8,6 +8,7 @@ import {
   World,
   type Request,
 } from '../../../../../test/harness/simulated/suspended-work.ts';
+import { slotOfText } from '../parts.ts';
 
 const OTHERS = ['m1', 'n1', 'n2', 'n3', 'x1'];
 const KEYS = Array.from({ length: 50 }, (_, number) => `key:${number}`);
@@ -54,23 +55,30 @@ describe.each([false, true])('WAIT (after a split: %s)', (isSplit) => {
     expect(world.ask(client, ['SET', key, 'newer'], ['WAIT', '1', '100'])).toBe('0');
   });
 
-  test('does not count a write that a failover has dropped, although the node leads again', () => {
-    const world = new World();
-    const { cluster, primary } = world;
-    const client = world.connect('slow');
-    const heal = cluster.cutOff(primary, OTHERS);
-    expect(world.ask(client, ['SET', FIRST, 'lost'])).toBe('OK');
-    cluster.untilFailover(FIRST);
-    heal();
-    cluster.run(5000);
-    split(world);
-    moveTo(world, primary, FIRST);
-    const other = world.connect('slow');
-    expect(world.ask(other, ['SET', '{t}other', 'x'.repeat(200)], WAIT)).toBe('1');
-    expect(world.ask(other, ['EXISTS', FIRST])).toBe('0');
-    expect([world.ask(client, WAIT), world.ask(client, WAIT)]).toEqual(['0', '0']);
-    expect(world.ask(client, ['SET', FIRST, 'again'], WAIT)).toBe('1');
-  });
+  test.each([false, true])(
+    'does not count a lost write when the node leads again (blocked: %s)',
+    (isBlocked) => {
+      const world = new World();
+      const { cluster, primary } = world;
+      const client = world.connect('slow');
+      const heal = cluster.cutOff(primary, OTHERS);
+      expect(world.ask(client, ['SET', FIRST, 'lost'])).toBe('OK');
+      if (isBlocked) client.send(WAIT);
+      cluster.untilFailover(FIRST);
+      heal();
+      cluster.run(5000);
+      split(world);
+      moveTo(world, primary, FIRST);
+      const other = world.connect('slow');
+      expect(world.ask(other, ['SET', '{t}other', 'x'.repeat(200)], WAIT)).toBe('1');
+      expect(world.ask(other, ['EXISTS', FIRST])).toBe('0');
+      const told = isBlocked
+        ? client.replies.splice(0)
+        : [world.ask(client, WAIT), world.ask(client, WAIT)];
+      expect(told).toEqual(isBlocked ? ['0'] : ['0', '0']);
+      expect(world.ask(client, ['SET', FIRST, 'again'], WAIT)).toBe('1');
+    },
+  );
 });
 
 describe.each([false, true])('WAIT at a proxy (after a split: %s)', (isSplit) => {
@@ -126,16 +134,44 @@ test('WAIT at a proxy that has not heard of a failover confirms nothing', () => 
   expect(client.replies).not.toEqual(['1']);
 });
 
-test('WAIT at a former primary does not confirm a write that it has forwarded', () => {
-  const world = new World();
+test('WAIT in a transaction at a proxy does not confirm a lost write', () => {
+  const world = new World(undefined, undefined, { slot: slotOfText(FIRST) });
+  const { cluster, primary } = world;
+  const client = world.connect('slow', 'x1');
+  const transaction = [['MULTI'], ['EXISTS', FIRST], WAIT, ['EXEC']];
+  cluster.cutOff(primary, [cluster.nodeOf(FIRST, 'replica')]);
+  world.ask(client, ['SET', FIRST, 'lost']);
+  cluster.process(primary).kill();
+  cluster.untilFailover(FIRST);
+  const other = world.connect('slow', 'x1');
+  expect(world.ask(other, ['SET', SECOND, 'kept'], WAIT)).toBe('1');
+  expect([other, client].map((it) => world.ask(it, ...transaction))).toEqual(['0,1', '0,0']);
+});
+
+test.each([
+  ['primary', '0'],
+  ['replica', '1'],
+] as const)('with --ack %s, WAIT returns %s for a forwarded write', (ack, replicas) => {
+  const world = new World(undefined, undefined, { settings: { ack } });
   const { cluster, primary } = world;
   const client = world.connect('slow');
   const key = otherKeyOn(world, primary);
   moveTo(world, cluster.nodeOf(FIRST, 'replica'), FIRST);
   client.send(['SET', key, 'here'], ['SET', FIRST, 'there'], WAIT);
   cluster.until(() => client.replies.length === 3);
-  expect(client.replies.splice(0)).toEqual(['OK', 'OK', '0']);
+  expect(client.replies.splice(0)).toEqual(['OK', 'OK', replicas]);
   expect(world.ask(client, ['SET', key, 'here'], WAIT)).toBe('1');
+});
+
+test('in a series of switchovers, a client that uses WAIT is redirected at once', () => {
+  const world = new World();
+  const { cluster, primary } = world;
+  const key = otherKeyOn(world, primary);
+  const [waiting, plain] = [0, 1].map(() => world.connect('slow'));
+  world.ask(waiting, WAIT);
+  for (const each of [key, FIRST]) moveTo(world, cluster.nodeOf(each, 'replica'), each);
+  expect(world.ask(plain, ['SET', FIRST, 'new'])).toBe('OK');
+  expect(world.ask(waiting, ['SET', FIRST, 'new'])).toMatch(/^MOVED/);
 });
 
 test('with --ack replica, a deposed primary disconnects the client of a long script at once', () => {
