@@ -79,6 +79,8 @@ const INTRODUCED_IN = Object.freeze({
   heartbeatChanges: 4,
   /** Nodes refuse a proxy's command on all keys if the two disagree on the primaries. */
   checkedFanOuts: 4,
+  /** The longer mark of a node in a proxy's `SCAN` cursor. */
+  longScanMarks: 4,
 });
 
 /** The first version that has the feature. */

@@ -37,7 +37,7 @@ import {
   writeRequest,
   type ReplyReceiver,
 } from './request.ts';
-import { readCursor, stopsOf } from './scan-cursor.ts';
+import { MARKS, readCursor, stopsOf } from './scan-cursor.ts';
 import { Scan } from './scan.ts';
 
 /** The first retry delay after a node was unavailable. */
@@ -362,7 +362,11 @@ export class FanOuts {
     const nowUs = (): number => this.#node.runtime.clock.monotonicUs();
     const options = Array.from({ length: call.count - 2 }, (_, index) => call.copy(index + 2));
     const { epoch } = map;
-    new Scan({ space, shardOf, epoch, nowUs, options, count, ...this.#expect(call) }).start(place);
+    const marks =
+      MARKS[hasFeature(this.#cluster.featureVersion, 'longScanMarks') ? 'long' : 'short'];
+    new Scan({ space, shardOf, epoch, marks, nowUs, options, count, ...this.#expect(call) }).start(
+      place,
+    );
   }
 
   get #cluster() {

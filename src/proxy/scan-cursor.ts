@@ -7,11 +7,16 @@
  *     hash, high part: 14 bits | both set: 2 bits | position at the node: 26 bits | hash, low part: 11 bits
  *
  * Otherwise the scan starts again and walks shard by shard. That is slower, but it ends even while
- * shards keep moving. Keys may then come twice, and none is left out:
+ * shards keep moving. Keys may then come twice:
+ *
+ *     slot of the shard: 14 bits | 01: 2 bits | position at its primary: 26 bits | which node that was: 11 bits
+ *
+ * If the shard then gets a primary with the same mark, the scan can leave out keys of that shard. Before
+ * feature version 4 the mark is shorter:
  *
  *     slot of the shard: 14 bits | zero: 2 bits | position at its primary: 32 bits | which node that was: 5 bits
  *
- * Earlier releases know only the second form. The high part of the hash is a slot of the first
+ * Earlier releases know only the last form. The high part of the hash is a slot of the first
  * shard, so they take the first form for the start of a scan, or refuse it.
  */
 import { createHash } from 'node:crypto';
@@ -20,9 +25,11 @@ import type { MapNode, NodeId, Shard } from '../model/index.ts';
 const CURSOR_BITS = 53;
 const SLOT_UNIT = 2 ** 39;
 const BY_NODE = 3 * 2 ** 37;
-const MARKS = 2 ** 5;
+const WITH_LONG_MARK = 2 ** 37;
+/** The numbers of different marks. */
+export const MARKS = Object.freeze({ short: 2 ** 5, long: 2 ** 11 });
 const LOW_HASHES = 2 ** 11;
-/** A cursor of the first form rounds the position down to a multiple of this. */
+/** A cursor with 26 bits for it rounds the position down to a multiple of this. */
 export const POSITION_UNIT = 2 ** 6;
 
 export interface ShardPlace {
@@ -30,6 +37,8 @@ export interface ShardPlace {
   readonly position: number;
   /** A short hash of the node's fingerprint. */
   readonly mark: number;
+  /** One of `MARKS`. */
+  readonly marks: number;
 }
 
 /** One primary in the order of a scan. */
@@ -45,7 +54,12 @@ export interface NodePlace {
   readonly position: number;
 }
 
-export const FIRST_SHARD: ShardPlace = Object.freeze({ slot: 0, position: 0, mark: 0 });
+export const FIRST_SHARD: ShardPlace = Object.freeze({
+  slot: 0,
+  position: 0,
+  mark: 0,
+  marks: MARKS.short,
+});
 
 /** Undefined: a shard has no primary. */
 export function stopsOf(
@@ -64,8 +78,9 @@ export function stopsOf(
   }));
 }
 
-export function shardCursor({ slot, position, mark }: ShardPlace): number {
-  return slot * SLOT_UNIT + position * MARKS + mark;
+export function shardCursor({ slot, position, mark, marks }: ShardPlace): number {
+  if (marks === MARKS.short) return slot * SLOT_UNIT + position * marks + mark;
+  return slot * SLOT_UNIT + WITH_LONG_MARK + Math.floor(position / POSITION_UNIT) * marks + mark;
 }
 
 export function nodeCursor({ hash }: Stop, position: number): number {
@@ -87,8 +102,11 @@ export function readCursor(
   if (value === 0 && stops !== undefined) return { stops, position: 0 };
   const slot = Math.floor(value / SLOT_UNIT);
   const rest = value % SLOT_UNIT;
-  if (rest < BY_NODE)
-    return { slot, position: Math.floor(rest / MARKS) % 2 ** 32, mark: rest % MARKS };
+  if (rest < BY_NODE) {
+    const [marks, unit] = rest < WITH_LONG_MARK ? [MARKS.short, 1] : [MARKS.long, POSITION_UNIT];
+    const position = Math.floor((rest % WITH_LONG_MARK) / marks) * unit;
+    return { slot, position, mark: rest % marks, marks };
+  }
   const hash = slot * LOW_HASHES + (rest % LOW_HASHES);
   const at = stops?.findIndex((stop) => stop.hash === hash) ?? -1;
   if (stops === undefined || at < 0) return FIRST_SHARD;
@@ -99,6 +117,6 @@ export function readCursor(
 }
 
 /** Hashes a node's fingerprint, which is a number in base 36. */
-export function markOf(fingerprint: string): number {
-  return parseInt(fingerprint, 36) % MARKS;
+export function markOf(fingerprint: string, marks: number): number {
+  return parseInt(fingerprint, 36) % marks;
 }

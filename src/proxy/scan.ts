@@ -27,6 +27,8 @@ export interface ScanRequest {
   readonly shardOf: (slot: number) => number;
   /** The epoch of the map that the cursor was decoded with. */
   readonly epoch: number;
+  /** One of `MARKS`, for the cursor that it returns. */
+  readonly marks: number;
   readonly nowUs: () => number;
   /** The arguments after the cursor, and their `COUNT`. */
   readonly options: readonly Uint8Array[];
@@ -37,6 +39,10 @@ export interface ScanRequest {
 
 /** Where a node would continue; undefined: it is done. */
 type Next = ReturnType<typeof readClusterCursor>;
+
+/** Whether a cursor that rounds the position would advance. */
+const advances = (from: number, to: number): boolean =>
+  Math.floor(to / POSITION_UNIT) > Math.floor(from / POSITION_UNIT);
 
 export class Scan {
   readonly #request: ScanRequest;
@@ -66,10 +72,9 @@ export class Scan {
         if (later.length === 0) this.#finish(0);
         else if (this.#hasEnough) this.#finish(nodeCursor(later[0], 0));
         else this.#walkNode({ stops: later, position: 0 });
-      } else if (Math.floor(next.position / POSITION_UNIT) > Math.floor(position / POSITION_UNIT)) {
+      } else if (advances(position, next.position)) {
         this.#finish(nodeCursor(stop, next.position));
       } else {
-        // The rounded cursor would not advance.
         this.#walkNode({ stops, position: next.position });
       }
     };
@@ -82,18 +87,20 @@ export class Scan {
   }
 
   /** The primary says which node it is: a position is valid only at the node that gave it. */
-  #beginShard({ slot, position, mark }: ShardPlace): void {
+  #beginShard({ slot, position, mark, marks }: ShardPlace): void {
     this.#ask(slot, ['0'], (next) => {
       const fingerprint = next?.fingerprint ?? '0';
-      this.#walkShard(fingerprint, slot, markOf(fingerprint) === mark ? position : 0);
+      this.#walkShard(fingerprint, slot, markOf(fingerprint, marks) === mark ? position : 0);
     });
   }
 
   #walkShard(fingerprint: string, slot: number, position: number): void {
+    const { marks } = this.#request;
     this.#ask(slot, [clusterCursor(fingerprint, slot, position)], (next) => {
       if (next === undefined) this.#finish(0);
-      else if (!this.#hasEnough) this.#walkShard(next.fingerprint, next.slot, next.position);
-      else this.#finish(shardCursor({ ...next, mark: markOf(next.fingerprint) }));
+      else if (this.#hasEnough && (next.slot !== slot || advances(position, next.position)))
+        this.#finish(shardCursor({ ...next, mark: markOf(next.fingerprint, marks), marks }));
+      else this.#walkShard(next.fingerprint, next.slot, next.position);
     });
   }
 

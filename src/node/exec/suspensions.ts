@@ -114,7 +114,7 @@ export class Suspensions {
     this.isUsed = true;
     setLocked(keyspace, true);
     if ((work?.tookUs ?? 0) < OVERRUN_US) this.#schedule(lock);
-    else this.#node.runtime.timers.after(0, () => this.#schedule(lock));
+    else this.#node.runtime.timers.defer(() => this.#schedule(lock));
   }
 
   #schedule(lock: Lock): void {
