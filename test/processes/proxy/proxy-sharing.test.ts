@@ -1,9 +1,10 @@
 /** A proxy's clients share its connections to the nodes, which must be invisible to them. */
+import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { PARAMETERS, type CacheNode } from '../../../src/node/index.ts';
 import {
   roundRobin,
@@ -363,11 +364,16 @@ describe('SCAN', () => {
 
   test('finds all keys even if shards move between calls', async () => {
     await using client = await open();
+    const cluster = proxied.node.cluster ?? assert.fail();
+    const { featureVersion } = cluster;
+    onTestFinished(() => void (cluster.featureVersion = featureVersion));
     let calls = 0;
     const found = await scanAll(client, async () => {
       if (++calls % 10 !== 0 || calls > 20) return;
       moveAll();
       await untilMoved();
+      // In the cursor of earlier versions, one in 32 pairs of nodes has the same mark.
+      cluster.featureVersion = 4;
       await client.exchange(names.map((name) => ['SET', name, 'x']));
     });
     expect(new Set(found).size).toBe(names.length);
