@@ -77,7 +77,7 @@ const INTRODUCED_IN = Object.freeze({
   backgroundUse: 4,
   /** Most heartbeats carry only the figures that have changed: see `heartbeat-changes.ts`. */
   heartbeatChanges: 4,
-  /** Nodes refuse a proxy's command on all keys if the two disagree on the primaries. */
+  /** Nodes refuse a proxy's `WAIT`, or its command on all keys, if the two disagree on the primaries. */
   checkedFanOuts: 4,
   /** The longer mark of a node in a proxy's `SCAN` cursor. */
   longScanMarks: 4,

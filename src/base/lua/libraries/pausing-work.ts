@@ -16,7 +16,7 @@ import type { HostSteps } from '../suspension/call-stack.ts';
 
 /** A larger table takes long to grow. */
 const ENTRIES_AT_ONCE = 1024;
-/** More than fits into `script-memory` by default, and less than triggers a garbage collection. */
+/** Enough for most output, and too little to trigger a garbage collection by itself. */
 const LONG_OUTPUT_BYTES = 24 * 1024 * 1024;
 
 export class PausingWork extends Continuations {
