@@ -40,6 +40,8 @@ export interface RunningNode {
   readonly failed: Promise<never>;
   /** Resolves when a client asks the node to stop, or `cluster stop` does. */
   readonly dismissed: Promise<Dismissal>;
+  /** Resolves when the JIT warm-up has ended, or at once without one. */
+  readonly warmedUp: Promise<void>;
   /** Its HTTP address, if any. */
   readonly http?: Address;
   /**
@@ -135,6 +137,7 @@ export async function runNode(
   }
   // Released when it ends, so that the memory of its scratch nodes is freed.
   let warmUp: WarmUp | undefined;
+  const warmedUp = Promise.withResolvers<void>();
   if (
     options.cluster !== undefined &&
     makeProxyHook === undefined &&
@@ -142,13 +145,16 @@ export async function runNode(
   ) {
     const makeNode: MakeNode = (...given) => new CacheNode(...given);
     node.scripts.warmUp();
-    warmUp = new WarmUp(runtime, makeNode, () => (warmUp = undefined));
+    warmUp = new WarmUp(runtime, makeNode, () => warmedUp.resolve((warmUp = undefined)));
+  } else {
+    warmedUp.resolve();
   }
   let closed: Promise<void> | undefined;
   return {
     node,
     failed: failure.promise,
     dismissed: dismissal.promise,
+    warmedUp: warmedUp.promise,
     stop: async () => {
       warmUp?.stop();
       await (closed ??= new Promise<void>((resolve) => node.stop(resolve)));

@@ -88,7 +88,8 @@ export async function serveClients(served: Served): Promise<void> {
     throw error;
   }
   const { node, failed, dismissed, http, stop } = running;
-  keepHeapSmall(node.cluster !== undefined && node.proxyHook === undefined ? 'tenants' : 'clients');
+  const hasTenants = node.cluster !== undefined && node.proxyHook === undefined;
+  keepHeapSmall(hasTenants ? 'tenants' : 'clients', alone.warmedUp);
   ignoreStreamErrors(node.runtime.log);
   const at = listenText(node.address);
   const byTls = node.tlsAddress === undefined ? '' : `, TLS at ${address.format(node.tlsAddress)}`;

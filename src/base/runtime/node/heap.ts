@@ -94,11 +94,13 @@ export class GarbageWatch {
 /**
  * V8 finishes a collection in one pause of 50 ms if the heap and new buffers outgrow its limit while
  * it is marking. So the limit is raised, and marking still starts once the heap has grown by half.
+ *
+ * The final pause also grows with what was allocated during marking, so marking waits for the warm-up.
  */
-function shortenPauses(): void {
+function shortenPauses(warmedUp: Promise<void>): void {
   setFlagsFromString('--heap-growing-percent=300');
-  setFlagsFromString('--incremental-marking-hard-trigger=18');
   setFlagsFromString('--no-compact');
+  void warmedUp.then(() => setFlagsFromString('--incremental-marking-hard-trigger=18'));
 }
 
 /**
@@ -107,13 +109,16 @@ function shortenPauses(): void {
  * @param role `tenants`: a cluster's node, where one tenant's garbage must not stall the others, so that
  *   only the collections that this module starts compact the heap. `clients`: another node, or a proxy.
  */
-export function keepHeapSmall(role: 'tenants' | 'clients' | 'meta'): void {
+export function keepHeapSmall(
+  role: 'tenants' | 'clients' | 'meta',
+  warmedUp = Promise.resolve(),
+): void {
   const isolatesTenants = role === 'tenants';
   // V8 discards nearly all compiled code the first time that a buffer is detached, as `giveBytes` does.
   // Recompiling under load takes 14 MB, which can break the memory bound, so it happens now.
   // The price: V8 then checks each typed array access, about 5% of a short command.
   new ArrayBuffer(1).transfer(0);
-  if (isolatesTenants) shortenPauses();
+  if (isolatesTenants) shortenPauses(warmedUp);
   // Compaction is not incremental. The defaults of 4 to 12 MB take 20 ms and more.
   for (const mode of ['', '-for-optimize-memory', '-for-reduce-memory']) {
     setFlagsFromString(`--compaction-max-evacuated-bytes-mb${mode}=1`);
