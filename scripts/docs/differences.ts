@@ -45,7 +45,7 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - \`SWAPDB\` fails the transactions of all clients that watch a key in either database.
 - HyperLogLogs have the same bytes as in Redis, with \`hll-sparse-max-bytes\` fixed at 3000. \`PFCOUNT\` does not count as a change for \`WATCH\` and tracking.
 - Distances stored by \`STOREDIST\` can differ from those of Redis in their last digits. Scores and Lua numbers are printed with the fewest digits that parse to the same number; Redis occasionally prints one more.
-- \`HSCAN\`, \`SSCAN\` and \`ZSCAN\` restart after a failover, so they can repeat elements but skip none. Their cursors exceed 32 bits.
+- \`HSCAN\`, \`SSCAN\` and \`ZSCAN\` restart after a failover, so they can repeat elements. In one of 23,000 failovers the new primary takes the cursor for its own, and can skip some. Their cursors exceed 32 bits.
 - \`COMMAND INFO\` and \`COMMAND DOCS\` accept 2,000 names.
 - A node stops executing a client's commands at \`output-pause\` (1 MB) of unread replies. If the client sends a whole pipeline before it reads, as redis-py does, the node buffers requests up to an eighth of \`max-input\`, then replies up to \`max-unread\`, and then disconnects it.
 - Requests that are pipelined behind a blocked command such as \`BLPOP\` are buffered up to an eighth of \`max-input\`, so that a disconnect is seen. A client that leaves behind a longer pipeline, or while half of \`max-input\` is used, can still take an element.
@@ -128,7 +128,7 @@ All tenants of a node wait for the following work. The times are from the machin
 - Looking up the IDs of \`CLIENT LIST\`: up to 300 ms for a million.
 - Parsing options, such as the \`WEIGHTS\` of \`ZUNION\` or the patterns of \`SORT\`: 1 to 2 ms for a thousand.
 - Starting a tenant's Lua interpreter: up to 15 ms.
-- The JIT warm-up and the first garbage collection, within seconds of a node's start: up to 75 ms.
+- The JIT warm-up, in a node's first second: up to 55 ms.
 - A garbage collection's last phase, and the growth of a large table on the heap: 50 to 85 ms with 500,000 subscribed channels or patterns, and more if the patterns contain \`[\` or \`\\\`.
 - Parts of \`RESTORE\` of a stream with 500,000 pending entries: up to 300 ms.
 - The rest of suspended work when its node loses the shard, and the rest of a large change on a replica that loses its primary, or whose shard changes in the map. Both send busy notices.

@@ -256,7 +256,7 @@ export class ClusterProxy implements ProxyHook {
       call.fail(ERRORS.readOnly);
       return false;
     }
-    if (command.isWrite) session.proxy.unconfirmedSince ||= this.#routing().map.epoch;
+    if (command.isWrite) this.#fanOuts.lostWrites.wrote(session, this.#routing().map.epoch);
     if (handling === 'subscribe') this.sentinel.noticeSubscription(call);
     if (handling === 'tracking' && !this.redirects.isLookedUp(call)) return false;
     if (handling === 'subscribe' || handling === 'tracking' || handling === 'monitor')

@@ -111,13 +111,10 @@ export class FanOuts {
     this.forget(session);
     const links = this.#spaces.newNodeLinks(session);
     this.#waits.set(session, links);
-    const { slot } = call.domain;
+    const wanted = Number(call.text(1));
     const join: Join = (out, replies) => {
-      const { shards } = this.#cluster.routing.mapOfSlot(slot);
-      const isLost = this.lostWrites.mayHaveLost(session, shards);
-      const replicas = isLost ? 0 : Math.min(...replies.map((reply) => integerIn(reply) ?? 0));
-      if (replicas > 0) session.proxy.unconfirmedSince = 0;
-      writeInteger(out, replicas);
+      const replicas = Math.min(...replies.map((reply) => integerIn(reply) ?? 0));
+      writeInteger(out, this.lostWrites.resultOf(session, replicas, wanted));
     };
     this.askAll(call, command, { links, join, isOfShards: true });
   }

@@ -1,9 +1,15 @@
 /**
  * Keeps `WAIT` from confirming a write that a failover may have dropped. A proxy's client stays
  * connected, and the new primary knows nothing of the write, so it would count its own replicas.
+ * A warm restart counts as a failover, because the map does not show whether its load has succeeded.
  */
 import { ledSince, splitsBetween, type Shard, type ShardMap } from '../model/index.ts';
 import type { Session } from '../node/index.ts';
+
+interface Client {
+  readonly proxy: Pick<Session['proxy'], 'writes'>;
+  readonly domain: { readonly slot: number };
+}
 
 export class LostWrites {
   #shards: readonly Shard[] = [];
@@ -23,23 +29,42 @@ export class LostWrites {
       const isWhole =
         before === undefined ||
         ledSince(shard) === ledSince(before) ||
-        shard.handedOver === before.epoch ||
-        (shard.resumed?.at === ledSince(shard) && shard.resumed.from === ledSince(before));
+        shard.handedOver === before.epoch;
       this.#lossEpochs[shard.id] = isWhole ? (this.#lossEpochs.at(shard.id) ?? 0) : epoch;
     }
     this.#shards = shards;
   }
 
+  /** Call before a write of the client is forwarded. */
+  wrote({ proxy, domain: { slot } }: Client, epoch: number): void {
+    const { writes } = proxy;
+    if (writes === undefined || writes.isSettled) {
+      proxy.writes = { since: epoch, slot, replicas: 0, isSettled: false };
+    } else {
+      writes.replicas = 0;
+      if (writes.slot !== slot) writes.slot = -1;
+    }
+  }
+
   /**
-   * Whether `WAIT` must return 0, as it does after a failover until the client writes again.
+   * The result of `WAIT`. After a failover, that is at most what an earlier `WAIT` has counted.
    *
-   * @param shards those that the client can write to
+   * @param replicas the count of the present primaries of the client's namespace
+   * @param wanted undefined in a transaction, whose later commands may write
    */
-  mayHaveLost({ proxy }: Session, shards: readonly Shard[]): boolean {
-    const { unconfirmedSince } = proxy;
-    if (unconfirmedSince !== 0)
-      proxy.mayHaveLostWrite = shards.some(({ id }) => this.#lossEpochs[id] > unconfirmedSince);
-    if (proxy.mayHaveLostWrite) proxy.unconfirmedSince = 0;
-    return proxy.mayHaveLostWrite;
+  resultOf({ proxy: { writes }, domain }: Client, replicas: number, wanted?: number): number {
+    if (writes === undefined) return replicas;
+    const isAffected = ({ id, slotFirst, slotLast }: Shard): boolean =>
+      this.#lossEpochs[id] > writes.since &&
+      (writes.slot < 0 || (slotFirst <= writes.slot && writes.slot <= slotLast));
+    if (this.#shards.some(isAffected)) {
+      writes.isSettled = true;
+      return Math.min(replicas, writes.replicas);
+    }
+    if (wanted !== undefined && (domain.slot < 0 || domain.slot === writes.slot)) {
+      writes.replicas = replicas;
+      writes.isSettled = replicas >= Math.max(1, wanted);
+    }
+    return replicas;
   }
 }

@@ -16,8 +16,9 @@
  *
  *     slot of the shard: 14 bits | zero: 2 bits | position at its primary: 32 bits | which node that was: 5 bits
  *
- * Earlier releases know only the last form. The high part of the hash is a slot of the first
- * shard, so they take the first form for the start of a scan, or refuse it.
+ * Version 0.2.0 reads the second form as the last, so the position is rounded down until its low six
+ * bits are the mark's high ones. Earlier releases know only the last form. The high part of the hash is a
+ * slot of the first shard, so they take the first form for the start of a scan, or refuse it.
  */
 import { createHash } from 'node:crypto';
 import type { MapNode, NodeId, Shard } from '../model/index.ts';
@@ -29,7 +30,7 @@ const WITH_LONG_MARK = 2 ** 37;
 /** The numbers of different marks. */
 export const MARKS = Object.freeze({ short: 2 ** 5, long: 2 ** 11 });
 const LOW_HASHES = 2 ** 11;
-/** A cursor with 26 bits for it rounds the position down to a multiple of this. */
+/** A cursor with 26 bits for it rounds the position down by less than this. */
 export const POSITION_UNIT = 2 ** 6;
 
 export interface ShardPlace {
@@ -79,8 +80,12 @@ export function stopsOf(
 }
 
 export function shardCursor({ slot, position, mark, marks }: ShardPlace): number {
-  if (marks === MARKS.short) return slot * SLOT_UNIT + position * marks + mark;
-  return slot * SLOT_UNIT + WITH_LONG_MARK + Math.floor(position / POSITION_UNIT) * marks + mark;
+  const overlap = Math.floor(mark / MARKS.short);
+  const steps = Math.floor((position - overlap) / POSITION_UNIT);
+  if (marks === MARKS.long && steps >= 0)
+    return slot * SLOT_UNIT + WITH_LONG_MARK + steps * marks + mark;
+  const kept = marks === MARKS.long ? 0 : position;
+  return slot * SLOT_UNIT + kept * MARKS.short + (mark % MARKS.short);
 }
 
 export function nodeCursor({ hash }: Stop, position: number): number {
@@ -103,8 +108,8 @@ export function readCursor(
   const slot = Math.floor(value / SLOT_UNIT);
   const rest = value % SLOT_UNIT;
   if (rest < BY_NODE) {
-    const [marks, unit] = rest < WITH_LONG_MARK ? [MARKS.short, 1] : [MARKS.long, POSITION_UNIT];
-    const position = Math.floor((rest % WITH_LONG_MARK) / marks) * unit;
+    const marks = rest < WITH_LONG_MARK ? MARKS.short : MARKS.long;
+    const position = Math.floor((rest % WITH_LONG_MARK) / MARKS.short);
     return { slot, position, mark: rest % marks, marks };
   }
   const hash = slot * LOW_HASHES + (rest % LOW_HASHES);

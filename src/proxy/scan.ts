@@ -41,8 +41,7 @@ export interface ScanRequest {
 type Next = ReturnType<typeof readClusterCursor>;
 
 /** Whether a cursor that rounds the position would advance. */
-const advances = (from: number, to: number): boolean =>
-  Math.floor(to / POSITION_UNIT) > Math.floor(from / POSITION_UNIT);
+const advances = (from: number, to: number): boolean => to >= from + POSITION_UNIT;
 
 export class Scan {
   readonly #request: ScanRequest;

@@ -58,7 +58,6 @@ import {
 import type { WaitQueues } from './wait-queues.ts';
 
 const ARRAY_MARK = 0x2a;
-const NO_REPLICA = Buffer.from(':0\r\n');
 /** A blocking request is kept for a retry, as the name of its queue, and by its link. */
 const BLOCKED_COPIES = 3;
 
@@ -216,7 +215,6 @@ export class Transactions {
   ): ReplyWork['onWhole'] {
     if (selections.length + publications.length + infos.length + waits.length === 0)
       return undefined;
-    const { slot } = session.domain;
     return (reply, done) => {
       const elements = reply[0] === ARRAY_MARK ? elementsOf(reply) : [];
       if (elements.length === 0) {
@@ -233,10 +231,11 @@ export class Transactions {
         for (const element of elements) out.append(element);
         done(out.view());
       };
-      const { fanOuts, proxies, spaces } = this.#host;
-      for (const index of waits.filter((it) => !isError(elements[it]))) {
-        const { shards } = spaces.routing.mapOfSlot(slot);
-        if (fanOuts.lostWrites.mayHaveLost(session, shards)) elements[index] = NO_REPLICA;
+      const { fanOuts, proxies } = this.#host;
+      for (const index of waits) {
+        const replicas = integerIn(elements[index]);
+        if (replicas !== undefined)
+          elements[index] = Buffer.from(`:${fanOuts.lostWrites.resultOf(session, replicas)}\r\n`);
       }
       for (const { index, request } of infos) {
         const receiver = whenWhole(session, (info) => {

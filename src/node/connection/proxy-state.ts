@@ -1,13 +1,23 @@
 import type { Timer } from '../../base/runtime/index.ts';
 
+/** The writes of a client that its next `WAIT` is about: see `proxy/lost-writes.ts`. */
+export interface AwaitedWrites {
+  /** The map's epoch at the first of them. */
+  readonly since: number;
+  /** The slot of their one-shard namespace, or -1 if they may be in any shard. */
+  slot: number;
+  /** The replicas that a `WAIT` has counted for all of them. */
+  replicas: number;
+  /** Whether that `WAIT` was satisfied, or has reported a loss. Later writes are then counted apart. */
+  isSettled: boolean;
+}
+
 /** What a proxy remembers about one of its clients. */
 export class ProxyState {
   /** The key space of the requests that this batch has forwarded. */
   askedSpace = 0;
-  /** The map's epoch at its first write that no `WAIT` has confirmed, or 0. */
-  unconfirmedSince = 0;
-  /** Whether a failover came between a write and its last `WAIT`. */
-  mayHaveLostWrite = false;
+  /** Undefined until its first write. */
+  writes: AwaitedWrites | undefined;
   /** The memory of its forwarded command that may block, until the reply. It counts as input. */
   blockedBytes = 0;
   /** Whether that command has been unanswered for long enough to count as blocked. */
