@@ -36,13 +36,19 @@ function publish(call: Call, node: NodeParts, kind: ChannelKind): void {
   writeInteger(call.out, node.pubSub.publish(session, kind, call.bytesOf(1), call.bytesOf(2)));
 }
 
+/** Subscriptions then wait for the end of a transaction or script, so that it sees one moment. */
+function countedAudienceOf(session: Session, { atomic, pubSub }: NodeParts) {
+  atomic.messages.areCounted ||= atomic.hasParts;
+  return pubSub.audienceOf(session);
+}
+
 function channels(call: Call, node: NodeParts, kind: ChannelKind): void {
   if (call.count > 3) {
     call.failSubcommand();
     return;
   }
   const matches = call.count === 3 ? matcherOf(call.copy(2), { isOfChannels: true }) : () => true;
-  const audience = node.pubSub.audienceOf(call.session);
+  const audience = countedAudienceOf(call.session, node);
   announceStall(node, audience?.entries[kind].size ?? 0);
   const names = (audience?.names(kind) ?? [])
     .map((name) => Buffer.from(name, 'latin1'))
@@ -52,7 +58,7 @@ function channels(call: Call, node: NodeParts, kind: ChannelKind): void {
 }
 
 function countSubscribers(call: Call, node: NodeParts, kind: ChannelKind): void {
-  const audience = node.pubSub.audienceOf(call.session);
+  const audience = countedAudienceOf(call.session, node);
   announceStall(node, call.count);
   writeArrayHeader(call.out, (call.count - 2) * 2);
   for (let index = 2; index < call.count; index++) {
@@ -63,7 +69,7 @@ function countSubscribers(call: Call, node: NodeParts, kind: ChannelKind): void 
 
 /** Excludes patterns that only proxies hold, to relay keyspace events. Proxies count their own. */
 function patternsOf(session: Session, node: NodeParts): number {
-  const audience = node.pubSub.audienceOf(session);
+  const audience = countedAudienceOf(session, node);
   if (audience === undefined) return 0;
   const isOfClient = (name: string): boolean =>
     [...audience.subscribers('pattern', name)].some(({ origin }) => !origin.isShared);

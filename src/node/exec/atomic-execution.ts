@@ -142,7 +142,7 @@ export class AtomicExecution {
     this.isRunning = true;
     this.mayWrite = mayWrite;
     this.hasParts = hasParts;
-    this.isCutShort = false;
+    this.isCutShort = this.messages.areCounted = false;
     this.claim.headroomFailures = 0;
     this.#node.cluster?.replication.writer.beginAtomic();
   }

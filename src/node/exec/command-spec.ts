@@ -101,7 +101,7 @@ export interface CommandFields<Node> extends KeySpec {
   readonly setsExpiry?: (call: Call) => boolean;
   /** Estimates the bytes that it stores beyond its arguments; see `growth.ts`. Default: 0. */
   readonly extraBytesOf?: (call: Call, sizes: Sizes) => number;
-  /** Whether it reserves those bytes by itself, so that only a transaction's estimate needs them. */
+  /** Whether it stores only those bytes and reserves them itself, so that only a transaction counts them. */
   readonly reservesExtra?: boolean;
   /** Whether it stores a collection made from other keys, and supports `Call.measured`. */
   readonly storesResult?: boolean;

@@ -84,6 +84,7 @@ export class Command {
   readonly proxy: ProxyHandling;
   readonly writesOtherDatabase: boolean;
   readonly extraBytesOf: CommandSpec['extraBytesOf'];
+  readonly reservesExtra: boolean;
   /** Whether it has a handler and no subcommands. */
   readonly isPlain: boolean;
   calls = 0;
@@ -153,6 +154,7 @@ export class Command {
     this.proxy = spec.proxy ?? (this.hasOneKey ? 'key' : 'slot');
     this.writesOtherDatabase = spec.writesOtherDatabase ?? false;
     this.extraBytesOf = spec.extraBytesOf;
+    this.reservesExtra = spec.reservesExtra ?? false;
     invariant(!this.isStateless || !this.isBlocking, 'a blocking command is declared stateless');
     this.isPlain = spec.run !== undefined && spec.subcommands === undefined;
     this.subcommands = new Map(subcommands.map((command) => [command.spec.name, command]));

@@ -23,6 +23,8 @@ export interface Sizes {
   /** Bounds on its bytes. */
   least(call: Call, index: number): number;
   most(call: Call, index: number): number;
+  /** Bounds the bytes that earlier edits add. Unknown if it is replaced, or its consumer groups change. */
+  added(call: Call, index: number): number;
   /**
    * Bounds the result of an operation on all the keys that the command only reads.
    *
@@ -37,6 +39,7 @@ export const UNKNOWN_BYTES = 2 ** 40;
 const PRESENT_SIZES: Sizes = {
   least: sizeAt,
   most: sizeAt,
+  added: () => 0,
   // Such a command reserves its result by itself.
   combined: () => 0,
 };
@@ -45,6 +48,7 @@ export const UNKNOWN_SIZES: Sizes = {
   ...PRESENT_SIZES,
   least: () => 0,
   most: () => UNKNOWN_BYTES,
+  added: () => UNKNOWN_BYTES,
   combined: () => UNKNOWN_BYTES,
 };
 /** For one of a running transaction, if no command before it can make a value smaller. */
@@ -84,8 +88,9 @@ export const COMBINE = {
 
 /** What its arguments add. For a script that is without its text. */
 export function ownGrowthOf({ starts, ends, count }: Call, command: Command): number {
+  if (!command.mayGrow || command.reservesExtra) return 0;
   const first = command.isOfScripting ? 2 : 0;
-  return command.mayGrow ? Math.ceil(bytesOfArguments(ends[count - 1] - starts[first], count)) : 0;
+  return Math.ceil(bytesOfArguments(ends[count - 1] - starts[first], count));
 }
 
 export function extraGrowthOf(call: Call, { extraBytesOf }: Command, sizes: Sizes): number {
@@ -95,6 +100,6 @@ export function extraGrowthOf(call: Call, { extraBytesOf }: Command, sizes: Size
 /** A command that stores a result reserves that by itself. */
 export const growthOf = (call: Call, command: Command): number =>
   ownGrowthOf(call, command) +
-  (command.spec.storesResult === true || command.spec.reservesExtra === true
+  (command.spec.storesResult === true || command.reservesExtra
     ? 0
     : extraGrowthOf(call, command, PRESENT_SIZES));

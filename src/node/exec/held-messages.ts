@@ -9,7 +9,7 @@ const BYTES_MAX = 16 * 1024 * 1024;
 const OVERHEAD_BYTES = 256;
 
 export class HeldMessages {
-  /** Whether a reply has counted the subscribers of one, so that they must not change. */
+  /** Whether a reply has counted subscribers, so that they must not change. */
   areCounted = false;
   readonly #sends: Array<() => Work> = [];
   #bytes = 0;

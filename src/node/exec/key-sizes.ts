@@ -1,9 +1,9 @@
 /** What is known of a transaction's keys after each of its commands: see `transaction-needs.ts`. */
 import { KeyPins, TYPE } from '../../engine/index.ts';
 import type { Call } from './call.ts';
-import { bytesOfArguments, COMBINE, sizeAt, type Sizes } from './growth.ts';
+import { bytesOfArguments, COMBINE, sizeAt, UNKNOWN_BYTES, type Sizes } from './growth.ts';
 import { NO_ELEMENTS, type Content } from './key-contents.ts';
-import { elementCountOf } from './scan-size.ts';
+import { LayoutGrowth } from './layout-growth.ts';
 
 export interface KeySize extends Content {
   /** The memory that its removal is certain to give back to the estimate. */
@@ -15,6 +15,8 @@ export interface KeySize extends Content {
   isOriginal: boolean;
   isEdited: boolean;
   isPlainSet: boolean;
+  /** Undefined unless it was a collection. */
+  readonly layout: LayoutGrowth | undefined;
   /** The sources that it was last added to. */
   sourceOf: Sources | undefined;
 }
@@ -90,6 +92,11 @@ export class KeySizes implements Sizes {
     return this.#known.get(idOf(call, index))?.bytesMax ?? sizeAt(call, index);
   }
 
+  added(call: Call, index: number): number {
+    const size = this.#known.get(idOf(call, index));
+    return size?.isOriginal === true ? size.bytesMax - size.origin.bytes : UNKNOWN_BYTES;
+  }
+
   combined(how: keyof typeof COMBINE, isSorted = false): number {
     const all = isSorted ? this.sources.sortedBytes : this.sources.bytes;
     return Math.min(this.sourceBytes, all?.[how] ?? 0);
@@ -107,6 +114,10 @@ export class KeySizes implements Sizes {
     const isOriginal = hasRoom || this.#seen.count > seen;
     const bytesMax = ref === 0 ? 0 : engine.arena.recordBytes(ref);
     const isCollection = ref !== 0 && engine.arena.isCollection(ref);
+    const collection = isCollection
+      ? engine.collections.of(engine.collections.typeOf(ref))
+      : undefined;
+    collection?.open(ref);
     const size: KeySize = {
       origin: { domain: call.domain, start: call.starts[at], end: call.ends[at], bytes: bytesMax },
       changed: NO_ELEMENTS,
@@ -114,10 +125,11 @@ export class KeySizes implements Sizes {
       isCountedWhole: false,
       bytes: isOriginal ? bytesMax : 0,
       bytesMax,
-      count: isCollection ? elementCountOf(call, at) : 0,
+      count: collection?.count ?? 0,
       isOriginal,
       isEdited: false,
-      isPlainSet: isCollection && engine.collections.isOfType(ref, TYPE.set),
+      isPlainSet: collection?.type === TYPE.set,
+      layout: collection && new LayoutGrowth(call, collection, bytesMax),
       sourceOf: undefined,
     };
     this.sourceBytes += sortedBytesOf(size);

@@ -10,11 +10,12 @@
  * - One that is known to have no `denyoom` command may begin within all of the headroom, like a
  *   single command. So a full cache can still be drained, and its locks released.
  */
-import type { Domain, Engine, MemoryClaim } from '../../engine/index.ts';
+import { headroomBytesOf, type Domain, type Engine, type MemoryClaim } from '../../engine/index.ts';
 import { latin1, type Call } from './call.ts';
 import type { Command } from './command.ts';
 import { ERRORS } from './errors.ts';
 import { growthOf } from './growth.ts';
+import { LAYOUT_BYTES_MAX } from './layout-growth.ts';
 import type { Transaction } from './transaction.ts';
 
 export interface CheckedScript {
@@ -23,6 +24,15 @@ export interface CheckedScript {
   /** Whether its text names a `denyoom` command, or may compute a command's name; set on demand. */
   mayAdd?: boolean;
 }
+
+/**
+ * A command reserves more than it keeps. So a transaction that adds data, and may take all of the
+ * headroom, needs this much on top.
+ */
+export const MARGIN_BYTES = 96 * 1024;
+
+export const headroomOf = ({ domain, engine }: Call): number =>
+  headroomBytesOf(Math.min(domain.account.bytesLimit, engine.memoryBytes));
 
 const SEARCHED_BYTES_MAX = 256 * 1024;
 /** Each `call` or `pcall`, with its command if that is a literal. */
@@ -41,6 +51,8 @@ export class MemoryCheck {
   #state: 'single' | 'undecided' | 'admitted' | 'refused' = 'single';
   /** What the running transaction or script is expected to add. */
   #expectedBytes = 0;
+  /** What has been set aside for all the commands of the running transaction. */
+  plannedBytes = 0;
   #wasRefused = false;
   /** Set while a script with the flag `allow-oom` runs. */
   allowsOom = false;
@@ -110,7 +122,7 @@ export class MemoryCheck {
       return false;
     const isRemoval = script !== undefined && !command.mayGrow;
     if (!isRemoval && !this.#node.engine.allocator.canFinish(domain, bytes, 1)) return false;
-    this.#state = 'admitted';
+    this.#admit(domain, isRemoval ? 0 : bytes);
     return true;
   }
 
@@ -148,25 +160,38 @@ export class MemoryCheck {
    *
    * @returns false if more than `smallBytes` may be missing, so that it needs `reserveForTransaction`
    */
-  beginTransaction({ domain }: Call, transaction: Transaction, smallBytes: number): boolean {
+  beginTransaction(call: Call, transaction: Transaction, smallBytes: number): boolean {
+    const { domain } = call;
     const { rules, engine } = this.#node;
     if (rules.pinsKeys()) this.#claim.begin(domain.account);
     if (!rules.checksMemoryOnce()) return true;
     const { deniesOom, growthBytes, extraBytesMax } = transaction;
+    const bytesMax = (this.plannedBytes = growthBytes + extraBytesMax);
     this.#hasScripts = transaction.hasScripts;
-    this.#state = deniesOom || growthBytes === 0 ? 'admitted' : 'undecided';
+    this.#state = deniesOom || bytesMax === 0 ? 'admitted' : 'undecided';
     this.#expectedBytes = expectedOf(domain, transaction);
     this.#wasRefused = false;
-    if (!deniesOom) return true;
+    if (!deniesOom && extraBytesMax === 0) return true;
     this.#claim.mayUseHeadroom = true;
-    const bytesMax = growthBytes + extraBytesMax;
-    const isTight =
-      bytesMax > smallBytes &&
-      (domain.evictsAnyKey || extraBytesMax > 0) &&
-      !engine.allocator.isFreeFor(domain, bytesMax);
-    if (isTight && rules.pinsKeys()) return false;
-    this.#admit(domain, isTight ? growthBytes : bytesMax);
+    const layoutBytes = deniesOom ? transaction.count * LAYOUT_BYTES_MAX : MARGIN_BYTES;
+    const isLarge =
+      (bytesMax > smallBytes && (domain.evictsAnyKey || extraBytesMax > 0)) ||
+      (layoutBytes > smallBytes && layoutBytes > headroomOf(call) / 2);
+    const isTight = isLarge && !engine.allocator.isFreeFor(domain, bytesMax + layoutBytes);
+    if (isTight && rules.pinsKeys()) {
+      // Without a `denyoom` command, it may reserve all of the headroom.
+      this.#claim.isSettled = !deniesOom;
+      return false;
+    }
+    if (deniesOom) this.#admit(domain, isTight ? growthBytes : bytesMax);
+    else this.#expectedBytes = bytesMax + MARGIN_BYTES;
     return true;
+  }
+
+  /** Call after `reserveForTransaction`. */
+  settle(): void {
+    this.#claim.isSettled = true;
+    this.plannedBytes = this.#claim.reservedBytes;
   }
 
   /** For a script outside a transaction. */
@@ -195,6 +220,7 @@ export class MemoryCheck {
   end(): void {
     this.#state = 'single';
     this.#hasScripts = false;
+    this.plannedBytes = 0;
     this.#claim.end();
   }
 }

@@ -99,6 +99,24 @@ test('a suspended transaction keeps its subscribers and scripts, and a stop runs
   expect(node.defaultDomain.items).toBe(String(await reply) === ':1\r\n' ? 1 : 0);
 });
 
+test.each([
+  ['PUBSUB NUMSUB news', 'SUBSCRIBE news'],
+  ['PUBSUB CHANNELS', 'SUBSCRIBE news'],
+  ['PUBSUB NUMPAT', 'PSUBSCRIBE n*'],
+  ['SCRIPT EXISTS 63143b6f8007b98c53ca2149822777b3566f9241', 'SCRIPT LOAD return'],
+])('%s sees one moment in a suspended transaction, beside %s', async (question, change) => {
+  await using running = await startCacheNode({ scriptMsMax: 60_000 });
+  await using asker = await WireClient.to(running.port);
+  await using other = await WireClient.to(running.port);
+  const [asked, [spin]] = [question.split(' '), script('for _ = 1, 1e7 do end return 1')];
+  const before = String(await asker.ask(...asked));
+  const replies = asker.exchange(multi(asked, spin, asked));
+  await expect.poll(() => running.node.suspensions.isUsed, { interval: 1 }).toBe(true);
+  await other.ask(...change.split(' '));
+  expect(String((await replies).at(-1))).toBe(`*3\r\n${before}:1\r\n${before}`);
+  expect(String(await asker.ask(...asked))).not.toBe(before);
+});
+
 test('a suspended transaction keeps its settings, and is logged like any other', async () => {
   await using running = await startCacheNode({ scriptMsMax: 60_000, slowlogUs: 0 });
   await using writer = await WireClient.to(running.port);

@@ -283,6 +283,85 @@ test('a result just below the limit of refusal is stored', async () => {
   expect(refused).toBeLessThan(length);
 });
 
+const fields = (count: number): string => `FIELDS ${count} ${times(count, String).join(' ')}`;
+const added = (command: string, count: number, item: (at: number) => string): string[] => [
+  `${command} k ${times(count, item).join(' ')}`,
+];
+const entries = (count: number, ...then: string[]): string[] => [
+  ...times(count, (at) => `XADD k ${at + 1} f v`),
+  'XGROUP CREATE k g 0',
+  ...then,
+];
+const READ = 'XREADGROUP GROUP g c STREAMS k >';
+const CONSUMER = 'c'.repeat(40);
+
+/** Each adds much more than its arguments to the key `k`, as the first requests leave it. */
+const HIDDEN_GROWTH: Array<[string, string[]]> = [
+  ['PFADD k a b c d e f g h i j k l m n o p q r s t', added('PFADD', 1645, String)],
+  ['ZADD k 1 new', added('ZADD', 128, (at) => `1 ${at}`)],
+  [`ZINCRBY k 1 ${'m'.repeat(65)}`, added('ZADD', 100, (at) => `1 ${at}`)],
+  ['GEOADD k 1 1 new', added('ZADD', 128, (at) => `1 ${at}`)],
+  ['SADD k 999', added('SADD', 512, String)],
+  ['HSET k new 1', added('HSET', 512, (at) => `${at} 1`)],
+  ['RPUSH k 1195', times(1195, (at) => `RPUSH k ${at}`)],
+  [`HEXPIRE k 999 ${fields(5000)}`, added('HSET', 5000, (at) => `${at} 1`)],
+  [`HGETEX k EX 999 ${fields(100)}`, added('HSET', 100, (at) => `${at} 1`)],
+  [READ, entries(100)],
+  [READ, entries(1500)],
+  [`XGROUP SETID k g 0|${READ}`, entries(600, 'XGROUP SETID k g $')],
+  [`XAUTOCLAIM k g ${CONSUMER} 0 0 COUNT 600 JUSTID`, entries(600, READ)],
+  [`XCLAIM k g ${CONSUMER} 0 ${times(100, (at) => at + 1).join(' ')} FORCE`, entries(100)],
+];
+
+test.each(HIDDEN_GROWTH.map(([pattern, setUp]) => [pattern.slice(0, 24), pattern, setUp] as const))(
+  '%s on ever more keys is applied whole, and then refused whole',
+  async (_title, pattern, setUp) => {
+    await using running = await startCacheNode({ memoryBytes: MEMORY_BYTES, policy: 'noeviction' });
+    await using client = await WireClient.to(running.port);
+    const on = (request: string, at: number) => words(request.replace(' k ', ` k${at} `));
+    const outcomes = new Set<string>();
+    for (const first of ['DEL lock', 'SET lock 2']) {
+      for (let count = 4, isRefused = false; !isRefused; count = Math.ceil(count * 1.6)) {
+        await client.exchange(['FLUSHALL', 'SET lock 1', ...setUp].map(words));
+        await client.exchange(times(count, (at) => ['COPY', 'k', `k${at}`]));
+        const free = MEMORY_BYTES - running.node.engine.usedBytes;
+        await client.exchange(times(free / 1e5, (at) => words(`SETRANGE f${at} 99000 x`)));
+        await client.ask('DEL', 'f0', 'f1');
+        const requests = times(count, (at) => pattern.split('|').map((it) => on(it, at))).flat();
+        const replies = await client.exchange([['MULTI'], words(first), ...requests, ['EXEC']]);
+        const reply = String(replies.at(-1));
+        isRefused = reply.includes('OOM');
+        outcomes.add(isRefused ? 'refused' : 'applied');
+        if (isRefused) expect(String(await client.ask('GET', 'lock'))).toBe('$1\r\n1\r\n');
+        else expect(reply).not.toMatch(/^-/m);
+      }
+    }
+    expect([...outcomes]).toEqual(['applied', 'refused']);
+  },
+);
+
+test('a transaction that adds little to many streams, hashes and sketches is not refused', async () => {
+  const setUp = [
+    ...entries(1200, READ),
+    ...['PFADD p a', 'HSET h f v', 'ZADD z 1 a'],
+    ...times(300, (at) => ['p', 'h', 'z'].map((key) => `COPY ${key} ${key}${at}`)).flat(),
+    ...['XADD idle 1 f v', 'XGROUP CREATE idle g 0'],
+  ];
+  await using full = await startFull('noeviction', setUp.map(words));
+  for (const pattern of [
+    'XREADGROUP GROUP g c COUNT 1000 STREAMS k >',
+    'XREADGROUP GROUP g c NOACK STREAMS idle >',
+    'XREADGROUP GROUP g c COUNT 1 STREAMS k 0',
+    `PFADD p# ${times(50, String).join(' ')}|PFADD p# ${times(50, (at) => `-${at}`).join(' ')}`,
+    'HEXPIRE h# 99 FIELDS 1 f',
+    'ZADD z# 2 b',
+  ]) {
+    await full.ask('DEL', ...times(30, (at) => `f${at}`));
+    const requests = times(300, (at) => pattern.replaceAll('#', `${at}`).split('|')).flat();
+    expect.soft(await full.exec(requests.map(words)), pattern).not.toMatch(/^-/m);
+  }
+});
+
 test('a key that is deleted after a command on it was queued counts as new', async () => {
   const keys = times(12, (at) => `bits${at}`);
   const grow = keys.map((key) => ['SETBIT', key, '2400000', '1']);

@@ -4,7 +4,6 @@
  * A stored result, such as that of `SINTERSTORE`, is first bounded by its sources. If such bounds add
  * up to much, each result is measured instead: see `result-sizes.ts`.
  */
-import { headroomBytesOf } from '../../engine/index.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { extraGrowthOf, ownGrowthOf, UNKNOWN_SIZES, UNSHRUNK_SIZES } from './growth.ts';
@@ -12,6 +11,7 @@ import { heldBytesOf } from './held-items.ts';
 import { elementsIn, elementsOf, joined, NO_ELEMENTS, type Elements } from './key-contents.ts';
 import { KeySizes, Sources, type KeySize } from './key-sizes.ts';
 import type { CommandHost } from './long-work.ts';
+import { headroomOf, MARGIN_BYTES } from './memory-check.ts';
 import { QueuedDatabases, type QueuedDatabasesHost } from './queued-databases.ts';
 import { reserve } from './reservations.ts';
 import { resultOf } from './result-sizes.ts';
@@ -58,8 +58,7 @@ export function* reserveForTransaction(
   if (!needs.isLoose) return yield* settle(needs);
   // Other requests cannot have what is reserved in vain.
   const isHarmless =
-    needs.bytes <= headroomBytesOf(Math.min(domain.account.bytesLimit, engine.memoryBytes)) ||
-    engine.allocator.isFreeFor(domain, 2 * needs.bytes);
+    needs.bytes <= headroomOf(call) || engine.allocator.isFreeFor(domain, 2 * needs.bytes);
   if (isHarmless && (yield* settle(needs))) return true;
   return yield* settle(yield* needsOf(call, node, transaction, true));
 }
@@ -80,6 +79,8 @@ function* needsOf(
   const databases = new QueuedDatabases(call, node);
   const needs = { bytes: 0, certainBytes: 0, isLoose: false };
   let [bytes, keysSeen] = [0, 0];
+  // An admitted transaction has half of the headroom to spare.
+  let layoutBytes = transaction.deniesOom ? -headroomOf(call) / 2 : MARGIN_BYTES;
   for (let index = 0; index < transaction.count && node.atomic.abortedWith === undefined; index++) {
     transaction.seek(index);
     const { command } = transaction;
@@ -117,6 +118,8 @@ function* needsOf(
     if (replaced === 0) bytes += growth;
     for (const { use, size } of writes) {
       const before = size.bytes;
+      if (use === 'receive' || (use === 'edit' && command.deniesOom))
+        layoutBytes += size.layout?.next(call, size.count + call.count - 2) ?? 0;
       if (use === 'edit') {
         const heldBytes = size.isOriginal ? yield* heldBytesOf(call, command, reload) : 0;
         size.bytes += growth - heldBytes;
@@ -164,6 +167,7 @@ function* needsOf(
       }
       // Such as `LMOVE`, unlike `RENAME`, leaves the other elements.
       size.isOriginal &&= use === 'edit' || (use !== 'replace' && spec.group !== 'generic');
+      size.isOriginal &&= !fullName.startsWith('xgroup');
       size.isEdited = true;
       size.isPlainSet ||=
         spec.group === 'set' ||
@@ -171,7 +175,7 @@ function* needsOf(
         (fullName === 'copy' && sizes.combined('union', true) > sizes.combined('union'));
       if (++keysSeen % STEP_ITEMS === 0) yield* pause();
     }
-    needs.bytes = Math.max(needs.bytes, bytes);
+    needs.bytes = Math.max(needs.bytes, bytes + Math.max(0, layoutBytes));
     if (isNew && command.deniesOom)
       needs.certainBytes += call.ends[call.count - 1] - call.starts[1];
     if (index % STEP_ITEMS === STEP_ITEMS - 1) yield;

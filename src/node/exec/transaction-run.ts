@@ -76,7 +76,7 @@ class TransactionRun {
     const reserving = reserveForTransaction(call, this.#node, this.#transaction);
     const fits = isReserved || (yield* inSlices(atomic, call, reserving)) === true;
     atomic.budget.restartTime();
-    atomic.claim.isSettled = !isReserved;
+    if (!isReserved) atomic.memory.settle();
     yield* andThen(fits ? this.start() : this.refuseForMemory());
   }
 

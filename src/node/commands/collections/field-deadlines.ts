@@ -24,6 +24,8 @@ const REMOVED = 2;
 
 /** Memory for a `FieldTimes` entry and an expiry time. */
 const DEADLINE_BYTES = 32;
+/** The earliest argument that can name a field that gets a TTL. */
+const FIRST_FIELD = 5;
 
 type Condition = 'nx' | 'xx' | 'gt' | 'lt';
 const CONDITIONS: readonly Condition[] = ['nx', 'xx', 'gt', 'lt'];
@@ -77,6 +79,12 @@ export function deadlineBytesOf(
     if (hash.find(call.bytes, call.starts[at], call.length(at)) && hash.deadlineMs === 0) count++;
   return count * DEADLINE_BYTES;
 }
+
+/** The part of a command's spec that estimates the memory of its TTLs. */
+export const ADDS_DEADLINES = Object.freeze({
+  extraBytesOf: (call: Call): number => (call.count - FIRST_FIELD) * DEADLINE_BYTES,
+  reservesExtra: true,
+});
 
 function hexpire(
   call: Call,
@@ -187,6 +195,7 @@ function expiring(name: string, unit: DeadlineUnit, time: string, summary: strin
     summary,
     since: SINCE,
     complexity: EACH,
+    ...ADDS_DEADLINES,
     syntax: `key ${time} [NX | XX | GT | LT] FIELDS numfields field [field ...]`,
     run: overItems({
       parse: (call) => parseExpiry(call, unit),

@@ -17,7 +17,7 @@ import {
   lengthsFrom,
   openToWrite,
 } from './access.ts';
-import { deadlineBytesOf, giveTime, reserveDeadlines } from './field-deadlines.ts';
+import { ADDS_DEADLINES, deadlineBytesOf, giveTime, reserveDeadlines } from './field-deadlines.ts';
 import { fieldDeadline, fieldItems } from './field-options.ts';
 import { ofHash } from './hashes.ts';
 import { writeValue } from './replies.ts';
@@ -240,6 +240,7 @@ export const FIELD_VALUE_COMMANDS: readonly NodeCommand[] = [
     run: overItems({ parse: parseRemoved, replyBytesOf, run: hgetdel, reply: 'array' }),
   }),
   ofHash({
+    ...ADDS_DEADLINES,
     name: 'hgetex',
     arity: -5,
     flags: ['write', 'fast'],

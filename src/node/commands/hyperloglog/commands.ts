@@ -7,7 +7,7 @@ import { ERRORS } from '../../exec/errors.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { atOnce, type Rest, type Work } from '../../exec/work.ts';
 import { itemsFrom, overItems } from '../../exec/items.ts';
-import type { Sizes } from '../../exec/growth.ts';
+import { bytesOfArguments, type Sizes } from '../../exec/growth.ts';
 import { Draft, SPARSE_BYTES_MAX } from './draft.ts';
 import {
   CACHE_AT,
@@ -225,12 +225,24 @@ function pfmerge(call: Call): Rest {
   });
 }
 
-const DENSE_ESTIMATE_BYTES = 12 * 1024;
+const DENSE_ESTIMATE_BYTES = 13 * 1024;
+/** The most that one element adds to the sparse encoding. */
+const SPARSE_ELEMENT_BYTES = 3;
+
+function addedBytesOf(call: Call, sizes: Sizes): number {
+  const leastBytes = sizes.least(call, 1);
+  const keyBytes = leastBytes === 0 ? bytesOfArguments(call.length(1), 2) : 0;
+  const sparseBytes = SPARSE_ELEMENT_BYTES * call.count;
+  if (sizes.most(call, 1) + sparseBytes <= SPARSE_BYTES_MAX) return keyBytes + sparseBytes;
+  return leastBytes >= DENSE_BYTES ? 0 : keyBytes + DENSE_ESTIMATE_BYTES - leastBytes;
+}
 
 /** A union of sparse values takes at most as many bytes as they do together. */
 function mergedBytesOf(call: Call, sizes: Sizes): number {
   const bytes = sizes.most(call, 1) + sizes.combined('union');
-  return (bytes <= SPARSE_BYTES_MAX ? bytes : DENSE_ESTIMATE_BYTES) - sizes.least(call, 1);
+  const leastBytes = sizes.least(call, 1);
+  if (leastBytes >= DENSE_BYTES) return 0;
+  return (bytes <= SPARSE_BYTES_MAX ? bytes : DENSE_ESTIMATE_BYTES) - leastBytes;
 }
 const common = { group: 'hyperloglog', since: '2.8.9', isStateless: true } as const;
 const first = { first: 1, last: 1, step: 1 };
@@ -248,6 +260,8 @@ export const HYPERLOGLOG_COMMANDS: readonly NodeCommand[] = [
     longestValueOf: () => 0,
     syntax: 'key [element [element ...]]',
     event: 'pfadd',
+    extraBytesOf: addedBytesOf,
+    reservesExtra: true,
     run: overItems({
       parse: itemsFrom(2),
       bytesOf: (_call, from) => (from === 2 ? 2 * DENSE_ESTIMATE_BYTES : 0),

@@ -4,7 +4,7 @@ import { writeArrayHeader } from '../../../base/resp/index.ts';
 import { OutputBuffer } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
-import { limitOf } from '../../exec/growth.ts';
+import { bytesOfArguments, limitOf } from '../../exec/growth.ts';
 import { atOnce, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { claimAll, CLAIMED_TOGETHER, type Walk } from './claiming.ts';
@@ -217,7 +217,7 @@ export const CLAIM_COMMANDS: readonly NodeCommand[] = [
     syntax:
       'key group consumer min-idle-time id [id ...] [IDLE ms] [TIME unix-time-milliseconds] ' +
       '[RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]',
-    extraBytesOf: (call) => rowBytes(call, 3, call.count - FIRST_ID),
+    extraBytesOf: (call) => bytesOfArguments(rowBytes(call, 3, call.count - FIRST_ID), 1),
     run: xclaim,
   }),
   ofStream({
@@ -230,7 +230,9 @@ export const CLAIM_COMMANDS: readonly NodeCommand[] = [
     syntax: 'key group consumer min-idle-time start [COUNT count] [JUSTID]',
     extraBytesOf: (call, sizes) => {
       const rowsMax = sizes.most(call, 1) / pendingBytes(0);
-      return Math.min(rowsMax, limitOf(call, 6, 'count', 1) ?? COUNT_DEFAULT) * 2 * call.length(3);
+      const rows = Math.min(rowsMax, limitOf(call, 6, 'count', 1) ?? COUNT_DEFAULT);
+      // The entries are pending already, so only the consumer's name can add to them.
+      return bytesOfArguments(rows * 2 * call.length(3) + rowBytes(call, 3, 0), 1);
     },
     run: xautoclaim,
   }),

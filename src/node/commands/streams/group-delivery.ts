@@ -94,8 +94,14 @@ export function entriesTogether(call: Call, { consumer, count }: ReadOptions, ke
   return Math.max(FEW_ENTRIES, Math.min(STEP_ITEMS, Math.floor(STEP_BYTES / bytes)));
 }
 
-export const bytesOfRows = (call: Call, { consumer }: ReadOptions, rows: number): number =>
-  reservedFor(rowBytes(call, consumer, rows), rows);
+/** With `NOACK`, only the consumer of each stream is stored. */
+export const storedRows = ({ isAcknowledged, first, end }: ReadOptions, rows: number): number =>
+  isAcknowledged ? Math.min(rows, end - first) : rows;
+
+export function bytesOfRows(call: Call, options: ReadOptions, rows: number): number {
+  const stored = storedRows(options, rows);
+  return reservedFor(rowBytes(call, options.consumer, stored), stored);
+}
 
 /** Replaces the bytes in `[start, end)` with those that `write` appends. */
 export function replaceHeader(

@@ -1,14 +1,17 @@
 /**
  * `XREADGROUP`: delivers each entry to one consumer of a group.
  */
+import { findGroup } from '../../../engine/index.ts';
 import { writeNullArray } from '../../../base/resp/index.ts';
 import type { Call } from '../../exec/call.ts';
+import { bytesOfArguments, type Sizes } from '../../exec/growth.ts';
 import { reserveMemory } from '../../exec/reservations.ts';
+import { discarded, openToMeasure } from '../../exec/scan-size.ts';
 import { andThen, atOnce, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { nextMarked, type Marks } from '../../notifications/index.ts';
 import { fitsReply } from '../collections/reply-sizes.ts';
-import { failNoGroup, openGroup, reserveRows } from './group-access.ts';
+import { failNoGroup, nameIn, openGroup, reserveRows } from './group-access.ts';
 import {
   bytesOfRows,
   entriesTogether,
@@ -17,6 +20,7 @@ import {
   readOne,
   replaceHeader,
   replyBytesOf,
+  storedRows,
   type Wanted,
 } from './group-delivery.ts';
 import { idIn } from './ids.ts';
@@ -96,12 +100,15 @@ function* read(call: Call, node: NodeParts, options: ReadOptions, attempt: Attem
   const fitsAll = (): boolean =>
     // A client that is disconnected for its reply loses the entries.
     replyBytes + call.out.length <= node.clientMemory.replyBytesLeft &&
-    call.engine.hasMemoryFor(call.domain, bytesOfRows(call, options, rows));
+    call.engine.hasMemoryFor(
+      call.domain,
+      bytesOfRows(call, options, rows) + node.atomic.memory.plannedBytes,
+    );
   if (exceedsBatch && !fitsAll())
     return yield* read(call, node, { ...options, count: batch }, attempt);
   if (!fitsReply(call, node, replyBytes)) return true;
   const isOneStep = keys.length === 1 && rows <= STEP_ITEMS;
-  if (isOneStep && !reserveRows(call, first, consumer, rows)) return true;
+  if (isOneStep && !reserveRows(call, first, consumer, storedRows(options, rows))) return true;
   if (!isOneStep && !(yield* reserveMemory(call, bytesOfRows(call, options, rows)))) return true;
   if (!isOneStep || rows > rowsOf(FEW_ENTRIES)) node.atomic.join();
   const { out, version } = call;
@@ -166,6 +173,38 @@ function* readOrWait(call: Call, node: NodeParts, options: ReadOptions, mayBlock
   );
 }
 
+/** The least that a transaction's estimate counts for an `XADD`. */
+const ADDED_ENTRY_BYTES = bytesOfArguments(0, 5);
+
+/** Bounds the entries after the group's last delivered one, up to `most`. */
+function undeliveredIn(call: Call, sizes: Sizes, key: number, group: number, most: number): number {
+  const { stream } = call.engine.collections;
+  const added = Math.ceil(sizes.added(call, key) / ADDED_ENTRY_BYTES);
+  if (added >= most) return most;
+  const found = openToMeasure(call, key, stream)
+    ? findGroup(stream, nameIn(call, group))
+    : undefined;
+  return found
+    ? Math.min(most, added + stream.count - stream.entriesBefore(found.lastId, true))
+    : 0;
+}
+
+/** For a transaction's estimate. A call delivers more than a batch only if that fits beside the estimate. */
+function deliveredBytesOf(call: Call, sizes: Sizes): number {
+  const { out, failed } = call;
+  const options = parseRead(Object.assign(call, { out: discarded }), true);
+  Object.assign(call, { out, failed });
+  if (options === undefined) return 0;
+  const { first, end, group } = options;
+  const batch = batchOf(options);
+  let rows = (end - first) * rowsOf(batch);
+  for (let key = first; key < Math.min(end, first + STEP_ITEMS); key++) {
+    const isNew = call.is(key - first + end, '>');
+    rows -= batch - (isNew ? undeliveredIn(call, sizes, key, group, batch) : 0);
+  }
+  return bytesOfRows(call, options, rows) - bytesOfRows(call, options, 0);
+}
+
 export const GROUP_READ_COMMANDS: readonly NodeCommand[] = [
   {
     name: 'xreadgroup',
@@ -182,6 +221,8 @@ export const GROUP_READ_COMMANDS: readonly NodeCommand[] = [
     mayBeSlow: true,
     proxy: 'blocking',
     timeout: BLOCK_TIMEOUT,
+    extraBytesOf: deliveredBytesOf,
+    reservesExtra: true,
     run: xreadgroup,
   },
 ];
