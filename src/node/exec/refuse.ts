@@ -1,5 +1,6 @@
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
+import { abortedBy } from './errors.ts';
 
 /** Answers a command that is not admitted. */
 export function refuse(call: Call, command: Command, text: string): false {
@@ -12,6 +13,5 @@ export function refuse(call: Call, command: Command, text: string): false {
 export function reject(call: Call, command: Command, text: string): false {
   if (!command.isExec) return refuse(call, command, text);
   call.session.endTransaction();
-  const cause = text.replace(/^ERR /, '');
-  return refuse(call, command, `EXECABORT Transaction discarded because of: ${cause}`);
+  return refuse(call, command, abortedBy(text));
 }
