@@ -7,6 +7,7 @@
  */
 import type { Call } from './call.ts';
 import type { Sizes } from './growth.ts';
+import type { KeySize } from './key-sizes.ts';
 import type { CommandGroup } from '../request/groups.ts';
 import type { DeclaredHandling } from './proxy-handling.ts';
 import type { Arguments } from '../request/request.ts';
@@ -103,6 +104,13 @@ export interface CommandFields<Node> extends KeySpec {
   readonly extraBytesOf?: (call: Call, sizes: Sizes) => number;
   /** Whether it stores only those bytes and reserves them itself, so that only a transaction counts them. */
   readonly reservesExtra?: boolean;
+  /**
+   * For a command that moves a consumer group, in place of `extraBytesOf` once a transaction's keys are
+   * followed. The result is called for each key, and returns the bytes that the command adds to it.
+   *
+   * @param inBatches whether a read delivers only a batch of a longer backlog
+   */
+  readonly movesGroup?: (call: Call, inBatches: boolean) => (at: number, size: KeySize) => number;
   /** Whether it stores a collection made from other keys, and supports `Call.measured`. */
   readonly storesResult?: boolean;
   /**

@@ -23,8 +23,6 @@ export interface Sizes {
   /** Bounds on its bytes. */
   least(call: Call, index: number): number;
   most(call: Call, index: number): number;
-  /** Bounds the bytes that earlier edits add. Unknown if it is replaced, or its consumer groups change. */
-  added(call: Call, index: number): number;
   /**
    * Bounds the result of an operation on all the keys that the command only reads.
    *
@@ -39,7 +37,6 @@ export const UNKNOWN_BYTES = 2 ** 40;
 const PRESENT_SIZES: Sizes = {
   least: sizeAt,
   most: sizeAt,
-  added: () => 0,
   // Such a command reserves its result by itself.
   combined: () => 0,
 };
@@ -48,7 +45,6 @@ export const UNKNOWN_SIZES: Sizes = {
   ...PRESENT_SIZES,
   least: () => 0,
   most: () => UNKNOWN_BYTES,
-  added: () => UNKNOWN_BYTES,
   combined: () => UNKNOWN_BYTES,
 };
 /** For one of a running transaction, if no command before it can make a value smaller. */

@@ -1,4 +1,4 @@
-/** Corrects the estimate of a large `HSET`, `SADD` or `ZADD` by the items that its key already has. */
+/** Corrects the estimate of a write such as `HSET` by the items that its key already has. */
 import { TYPE } from '../../engine/index.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
@@ -11,16 +11,32 @@ const FORMS = new Map<string, readonly [type: number, width: number, nameAt: num
   ['hmset', [TYPE.hash, 2, 0]],
   ['sadd', [TYPE.set, 1, 0]],
   ['zadd', [TYPE.sortedSet, 2, 1]],
+  ['zincrby', [TYPE.sortedSet, 2, 1]],
+  ['geoadd', [TYPE.sortedSet, 3, 2]],
 ]);
 
+/** About how many elements a write names. */
+export function itemCountOf({ count }: Call, { fullName, spec }: Command): number {
+  if (spec.group === 'stream') return Number(fullName === 'xadd');
+  const width = FORMS.get(fullName)?.[1];
+  return width === undefined ? Math.ceil((count - 2) / 2) : Math.floor((count - 2) / width);
+}
+
+export interface Held {
+  readonly bytes: number;
+  readonly count: number;
+}
+
+export const NONE_HELD: Held = { bytes: 0, count: 0 };
+
 /**
- * The part of the request's estimated growth that only replaces elements.
+ * The items that only replace elements, and their part of the request's estimated growth.
  *
  * @param reload puts the request back into `call` after a yield
  */
-export function* heldBytesOf(call: Call, command: Command, reload = (): void => {}): Work<number> {
+export function* heldOf(call: Call, command: Command, reload = (): void => {}): Work<Held> {
   const form = FORMS.get(command.fullName);
-  let bytes = 0;
+  let [bytes, count] = [0, 0];
   for (let end = call.count; form !== undefined; yield, reload()) {
     const [type, width, nameAt] = form;
     const { arena, collections } = call.engine;
@@ -35,8 +51,9 @@ export function* heldBytesOf(call: Call, command: Command, reload = (): void => 
       const valueBytes = width === 1 ? 0 : call.length(end - 1 - nameAt);
       const keptBytes = type === TYPE.hash ? Math.min(valueBytes, hash.valueLength) : valueBytes;
       bytes += bytesOfArguments(call.length(name) + keptBytes, width);
+      count++;
     }
     if (end - width < 2) break;
   }
-  return bytes;
+  return { bytes, count };
 }

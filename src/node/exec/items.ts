@@ -10,7 +10,7 @@ import type { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Call } from './call.ts';
 import { replyTooLong } from './errors.ts';
 import { bytesOfArguments } from './growth.ts';
-import { heldBytesOf } from './held-items.ts';
+import { heldOf } from './held-items.ts';
 import { reserveMemory } from './reservations.ts';
 import { isLongRequest, STEP_BYTES, STEP_ITEMS, type Rest, type Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
@@ -103,7 +103,7 @@ function* runInSteps<Node extends ItemsHost, Options extends Items>(
   // Items may replace the elements of a collection that exists.
   const isCertain = !hasOneKey || call.find(1) === 0;
   if (!isCertain && command !== undefined && !call.engine.allocator.isFreeFor(domain, bytes)) {
-    bytes -= yield* heldBytesOf(call, command);
+    bytes -= (yield* heldOf(call, command)).bytes;
   }
   const certainBytes = isCertain ? Math.min(bytes, call.ends[end - 1] - call.starts[first]) : 0;
   if (!(yield* reserveMemory(call, bytes, certainBytes * CERTAIN_SHARE))) return;

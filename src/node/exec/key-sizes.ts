@@ -1,9 +1,8 @@
 /** What is known of a transaction's keys after each of its commands: see `transaction-needs.ts`. */
 import { KeyPins, TYPE } from '../../engine/index.ts';
 import type { Call } from './call.ts';
-import { bytesOfArguments, COMBINE, sizeAt, UNKNOWN_BYTES, type Sizes } from './growth.ts';
+import { bytesOfArguments, COMBINE, sizeAt, type Sizes } from './growth.ts';
 import { NO_ELEMENTS, type Content } from './key-contents.ts';
-import { LayoutGrowth } from './layout-growth.ts';
 
 export interface KeySize extends Content {
   /** The memory that its removal is certain to give back to the estimate. */
@@ -15,8 +14,12 @@ export interface KeySize extends Content {
   isOriginal: boolean;
   isEdited: boolean;
   isPlainSet: boolean;
-  /** Undefined unless it was a collection. */
-  readonly layout: LayoutGrowth | undefined;
+  /** Whether it is known to have the large encoding. */
+  isLarge: boolean;
+  /** What `layout-growth.ts` has counted for this value. */
+  layoutBytes: number;
+  /** Of a stream's groups: the entries that were delivered before, or whose delivery has been counted. */
+  positions: Map<string, number> | undefined;
   /** The sources that it was last added to. */
   sourceOf: Sources | undefined;
 }
@@ -92,11 +95,6 @@ export class KeySizes implements Sizes {
     return this.#known.get(idOf(call, index))?.bytesMax ?? sizeAt(call, index);
   }
 
-  added(call: Call, index: number): number {
-    const size = this.#known.get(idOf(call, index));
-    return size?.isOriginal === true ? size.bytesMax - size.origin.bytes : UNKNOWN_BYTES;
-  }
-
   combined(how: keyof typeof COMBINE, isSorted = false): number {
     const all = isSorted ? this.sources.sortedBytes : this.sources.bytes;
     return Math.min(this.sourceBytes, all?.[how] ?? 0);
@@ -129,7 +127,9 @@ export class KeySizes implements Sizes {
       isOriginal,
       isEdited: false,
       isPlainSet: collection?.type === TYPE.set,
-      layout: collection && new LayoutGrowth(call, collection, bytesMax),
+      isLarge: collection?.isLarge === true,
+      layoutBytes: 0,
+      positions: undefined,
       sourceOf: undefined,
     };
     this.sourceBytes += sortedBytesOf(size);

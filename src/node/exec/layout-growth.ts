@@ -2,8 +2,9 @@
  * Bounds what an edit adds to a collection beyond its elements: a larger size class, a split, or the
  * large encoding. That is little for one key, but keys that are written alike grow at the same time.
  */
-import { TYPE, type Collection } from '../../engine/index.ts';
 import type { Call } from './call.ts';
+import type { Command } from './command.ts';
+import type { KeySize } from './key-sizes.ts';
 
 /** No edit adds more than this by its layout, under the default limits of the encodings. */
 export const LAYOUT_BYTES_MAX = 4096;
@@ -12,38 +13,42 @@ const RESIZED_BYTES_MAX = 2048;
 /** What the large encoding adds for each element. */
 const INDEXED_BYTES = 26;
 const HASHED_BYTES = 4;
+const STRING_GROUPS: ReadonlySet<string> = new Set(['string', 'bitmap', 'hyperloglog']);
 
-export class LayoutGrowth {
-  readonly #resizedBytes: number;
-  readonly #convertedBytes: number = 0;
-  /** The limits of its compact encoding. */
-  readonly #countMax: number = Infinity;
-  readonly #lengthMax: number = Infinity;
-  #countedBytes = 0;
+/** What a command that adds this many elements to the key can add beyond the earlier edits. */
+export function layoutGrowthOf(
+  call: Call,
+  { spec }: Command,
+  size: KeySize,
+  added: number,
+): number {
+  // The spare capacity of all strings together fits into the headroom.
+  if (STRING_GROUPS.has(spec.group)) return 0;
+  const baseBytes = size.isOriginal ? size.origin.bytes : size.bytesMax;
+  const resizedBytes = Math.min(RESIZED_BYTES_MAX, baseBytes * RESIZED_SHARE);
+  const convertedBytes = size.isLarge ? 0 : convertedBytesOf(call, spec.group, size.count, added);
+  const bytes = Math.max(0, Math.max(resizedBytes, convertedBytes) - size.layoutBytes);
+  size.layoutBytes += bytes;
+  return bytes;
+}
 
-  /** @param collection open at the key, which takes `bytes` */
-  constructor({ engine }: Call, { type, count, isLarge }: Collection, bytes: number) {
-    const { limits } = engine.collections.store;
-    this.#resizedBytes = Math.min(RESIZED_BYTES_MAX, bytes * RESIZED_SHARE);
-    if (isLarge) return;
-    if (type === TYPE.sortedSet) {
-      this.#convertedBytes = count * INDEXED_BYTES;
-      this.#countMax = limits.sortedSetEntriesMax;
-      this.#lengthMax = limits.sortedSetValueBytesMax;
-    } else if (type === TYPE.set || type === TYPE.hash) {
-      this.#convertedBytes = count * HASHED_BYTES;
-      this.#countMax = type === TYPE.set ? limits.setIntegersMax : limits.hashEntriesMax;
-    }
+function convertedBytesOf(call: Call, group: string, count: number, added: number): number {
+  const { limits } = call.engine.collections.store;
+  const isExceeded = (countMax: number, lengthMax: number): boolean => {
+    let isLarge = added > 0 && count + added > countMax;
+    for (let at = 2; at < call.count && !isLarge; at++) isLarge = call.length(at) > lengthMax;
+    return isLarge;
+  };
+  if (group === 'sorted-set' || group === 'geo') {
+    const { sortedSetEntriesMax: countMax, sortedSetValueBytesMax } = limits;
+    return isExceeded(countMax, sortedSetValueBytesMax)
+      ? Math.min(count, countMax) * INDEXED_BYTES
+      : 0;
   }
-
-  /** What an edit can add beyond the earlier ones, if it leaves at most `count` elements. */
-  next({ starts, ends, count: argumentCount }: Call, count: number): number {
-    let isConverted = count > this.#countMax;
-    for (let at = 2; at < argumentCount && !isConverted && this.#lengthMax < Infinity; at++)
-      isConverted = ends[at] - starts[at] > this.#lengthMax;
-    const bytes = Math.max(this.#resizedBytes, isConverted ? this.#convertedBytes : 0);
-    const addedBytes = Math.max(0, bytes - this.#countedBytes);
-    this.#countedBytes += addedBytes;
-    return addedBytes;
-  }
+  // A set of integers can be longer, until it gets another member.
+  const isConverted =
+    (group === 'set' && isExceeded(limits.setEntriesMax, limits.setValueBytesMax)) ||
+    (group === 'hash' && isExceeded(limits.hashEntriesMax, limits.hashValueBytesMax));
+  const countMax = Math.max(limits.setIntegersMax, limits.hashEntriesMax);
+  return isConverted ? Math.min(count, countMax) * HASHED_BYTES : 0;
 }

@@ -51,8 +51,8 @@ export class MemoryCheck {
   #state: 'single' | 'undecided' | 'admitted' | 'refused' = 'single';
   /** What the running transaction or script is expected to add. */
   #expectedBytes = 0;
-  /** What has been set aside for all the commands of the running transaction. */
-  plannedBytes = 0;
+  /** Whether the running transaction has memory for only a batch of each `XREADGROUP`. */
+  deliversBatches = false;
   #wasRefused = false;
   /** Set while a script with the flag `allow-oom` runs. */
   allowsOom = false;
@@ -166,17 +166,19 @@ export class MemoryCheck {
     if (rules.pinsKeys()) this.#claim.begin(domain.account);
     if (!rules.checksMemoryOnce()) return true;
     const { deniesOom, growthBytes, extraBytesMax } = transaction;
-    const bytesMax = (this.plannedBytes = growthBytes + extraBytesMax);
+    const bytesMax = growthBytes + extraBytesMax;
     this.#hasScripts = transaction.hasScripts;
     this.#state = deniesOom || bytesMax === 0 ? 'admitted' : 'undecided';
     this.#expectedBytes = expectedOf(domain, transaction);
     this.#wasRefused = false;
     if (!deniesOom && extraBytesMax === 0) return true;
     this.#claim.mayUseHeadroom = true;
-    const layoutBytes = deniesOom ? transaction.count * LAYOUT_BYTES_MAX : MARGIN_BYTES;
+    const layoutBytes = transaction.count * LAYOUT_BYTES_MAX;
     const isLarge =
       (bytesMax > smallBytes && (domain.evictsAnyKey || extraBytesMax > 0)) ||
-      (layoutBytes > smallBytes && layoutBytes > headroomOf(call) / 2);
+      (deniesOom
+        ? layoutBytes > smallBytes && layoutBytes > headroomOf(call) / 2
+        : layoutBytes > MARGIN_BYTES / 3);
     const isTight = isLarge && !engine.allocator.isFreeFor(domain, bytesMax + layoutBytes);
     if (isTight && rules.pinsKeys()) {
       // Without a `denyoom` command, it may reserve all of the headroom.
@@ -186,12 +188,6 @@ export class MemoryCheck {
     if (deniesOom) this.#admit(domain, isTight ? growthBytes : bytesMax);
     else this.#expectedBytes = bytesMax + MARGIN_BYTES;
     return true;
-  }
-
-  /** Call after `reserveForTransaction`. */
-  settle(): void {
-    this.#claim.isSettled = true;
-    this.plannedBytes = this.#claim.reservedBytes;
   }
 
   /** For a script outside a transaction. */
@@ -219,8 +215,7 @@ export class MemoryCheck {
 
   end(): void {
     this.#state = 'single';
-    this.#hasScripts = false;
-    this.plannedBytes = 0;
+    this.#hasScripts = this.deliversBatches = false;
     this.#claim.end();
   }
 }

@@ -293,6 +293,7 @@ const entries = (count: number, ...then: string[]): string[] => [
   ...then,
 ];
 const READ = 'XREADGROUP GROUP g c STREAMS k >';
+const SOURCE = `SADD source ${times(4000, String).join(' ')}`;
 const CONSUMER = 'c'.repeat(40);
 
 /** Each adds much more than its arguments to the key `k`, as the first requests leave it. */
@@ -302,6 +303,14 @@ const HIDDEN_GROWTH: Array<[string, string[]]> = [
   [`ZINCRBY k 1 ${'m'.repeat(65)}`, added('ZADD', 100, (at) => `1 ${at}`)],
   ['GEOADD k 1 1 new', added('ZADD', 128, (at) => `1 ${at}`)],
   ['SADD k 999', added('SADD', 512, String)],
+  ['SADD k a', added('SADD', 500, String)],
+  ['SMOVE source k #', [...added('SADD', 512, (at) => `-${at + 1}`), SOURCE]],
+  ['RENAME k n#|ZADD n# 1 new', added('ZADD', 128, (at) => `1 ${at}`)],
+  ['COPY k n#|ZADD n# 1 new', added('ZADD', 128, (at) => `1 ${at}`)],
+  ['ZUNIONSTORE n# 1 k |ZADD n# 1 new', added('ZADD', 128, (at) => `1 ${at}`)],
+  [`${READ}|COPY k n#|COPY k m#`, entries(300)],
+  [`COPY k n#|${READ.replace(' k ', ' n# ')}`, entries(300)],
+  [`${READ}|XAUTOCLAIM k g ${CONSUMER} 0 0 COUNT 9999 JUSTID`, entries(600)],
   ['HSET k new 1', added('HSET', 512, (at) => `${at} 1`)],
   ['RPUSH k 1195', times(1195, (at) => `RPUSH k ${at}`)],
   [`HEXPIRE k 999 ${fields(5000)}`, added('HSET', 5000, (at) => `${at} 1`)],
@@ -318,7 +327,8 @@ test.each(HIDDEN_GROWTH.map(([pattern, setUp]) => [pattern.slice(0, 24), pattern
   async (_title, pattern, setUp) => {
     await using running = await startCacheNode({ memoryBytes: MEMORY_BYTES, policy: 'noeviction' });
     await using client = await WireClient.to(running.port);
-    const on = (request: string, at: number) => words(request.replace(' k ', ` k${at} `));
+    const on = (request: string, at: number) =>
+      words(request.replace(' k ', ` k${at} `).replaceAll('#', `${at}`).trim());
     const outcomes = new Set<string>();
     for (const first of ['DEL lock', 'SET lock 2']) {
       for (let count = 4, isRefused = false; !isRefused; count = Math.ceil(count * 1.6)) {
@@ -343,8 +353,9 @@ test.each(HIDDEN_GROWTH.map(([pattern, setUp]) => [pattern.slice(0, 24), pattern
 test('a transaction that adds little to many streams, hashes and sketches is not refused', async () => {
   const setUp = [
     ...entries(1200, READ),
-    ...['PFADD p a', 'HSET h f v', 'ZADD z 1 a'],
-    ...times(300, (at) => ['p', 'h', 'z'].map((key) => `COPY ${key} ${key}${at}`)).flat(),
+    ...['PFADD p a', 'HSET h f v', 'ZADD z 1 a', 'XGROUP CREATE k late 0'],
+    `ZADD top ${times(128, (at) => `1 ${at}`).join(' ')}`,
+    ...times(300, (at) => ['p', 'h', 'z', 'top'].map((key) => `COPY ${key} ${key}${at}`)).flat(),
     ...['XADD idle 1 f v', 'XGROUP CREATE idle g 0'],
   ];
   await using full = await startFull('noeviction', setUp.map(words));
@@ -355,11 +366,28 @@ test('a transaction that adds little to many streams, hashes and sketches is not
     `PFADD p# ${times(50, String).join(' ')}|PFADD p# ${times(50, (at) => `-${at}`).join(' ')}`,
     'HEXPIRE h# 99 FIELDS 1 f',
     'ZADD z# 2 b',
+    'ZINCRBY top# 1 7',
+    'XGROUP CREATE new# g $ MKSTREAM|XREADGROUP GROUP g c STREAMS new# >',
+    'XGROUP CREATECONSUMER k g c#|XREADGROUP GROUP g c# STREAMS k >',
+    'XGROUP CREATE k g# $|XREADGROUP GROUP g# c STREAMS k >',
+    'XADD k * f v|XREADGROUP GROUP g c STREAMS k >',
+    'XREADGROUP GROUP late c STREAMS k >',
   ]) {
-    await full.ask('DEL', ...times(30, (at) => `f${at}`));
+    await full.ask('DEL', ...times(60, (at) => `f${at}`));
     const requests = times(300, (at) => pattern.replaceAll('#', `${at}`).split('|')).flat();
     expect.soft(await full.exec(requests.map(words)), pattern).not.toMatch(/^-/m);
   }
+});
+
+test('a transaction delivers a whole backlog if that fits, and otherwise a batch', async () => {
+  await using full = await startFull('noeviction', [
+    ...entries(30_000, 'XGROUP CREATE k late 27000').map(words),
+  ]);
+  const pendingAfter = async (group: string) => {
+    expect(await full.exec([words(READ.replace(' g ', ` ${group} `))])).not.toMatch(/^-/m);
+    return (await full.ask('XPENDING', 'k', group)).split('\r\n')[1];
+  };
+  expect([await pendingAfter('late'), await pendingAfter('g')]).toEqual([':3000', ':1000']);
 });
 
 test('a key that is deleted after a command on it was queued counts as new', async () => {

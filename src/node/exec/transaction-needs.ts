@@ -7,9 +7,10 @@
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { extraGrowthOf, ownGrowthOf, UNKNOWN_SIZES, UNSHRUNK_SIZES } from './growth.ts';
-import { heldBytesOf } from './held-items.ts';
+import { heldOf, itemCountOf, NONE_HELD } from './held-items.ts';
 import { elementsIn, elementsOf, joined, NO_ELEMENTS, type Elements } from './key-contents.ts';
 import { KeySizes, Sources, type KeySize } from './key-sizes.ts';
+import { layoutGrowthOf } from './layout-growth.ts';
 import type { CommandHost } from './long-work.ts';
 import { headroomOf, MARGIN_BYTES } from './memory-check.ts';
 import { QueuedDatabases, type QueuedDatabasesHost } from './queued-databases.ts';
@@ -27,7 +28,15 @@ interface Needs {
   certainBytes: number;
   /** Whether measuring can lower it. */
   isLoose: boolean;
+  /** Whether delivering in batches can. */
+  hasGroups: boolean;
 }
+
+/** `batched`: measured, and `XREADGROUP` delivers only a batch. */
+type Method = 'bounded' | 'measured' | 'batched';
+
+/** No element of a restored value takes less. */
+const ELEMENT_BYTES_MIN = 4;
 
 /** Lowers `extraBytesMax` by the strings that are long enough already. */
 export function creditPresentSizes(call: Call, transaction: Transaction): void {
@@ -54,21 +63,27 @@ export function* reserveForTransaction(
   const { engine, domain } = call;
   const settle = ({ bytes, certainBytes }: Needs) =>
     reserve(call, bytes, Math.min(bytes, certainBytes));
-  const needs = yield* needsOf(call, node, transaction, false);
-  if (!needs.isLoose) return yield* settle(needs);
+  const needs = yield* needsOf(call, node, transaction, 'bounded');
   // Other requests cannot have what is reserved in vain.
   const isHarmless =
-    needs.bytes <= headroomOf(call) || engine.allocator.isFreeFor(domain, 2 * needs.bytes);
+    !needs.isLoose ||
+    needs.bytes <= headroomOf(call) ||
+    engine.allocator.isFreeFor(domain, 2 * needs.bytes);
   if (isHarmless && (yield* settle(needs))) return true;
-  return yield* settle(yield* needsOf(call, node, transaction, true));
+  if (needs.isLoose && (yield* settle(yield* needsOf(call, node, transaction, 'measured'))))
+    return true;
+  if (!needs.hasGroups) return false;
+  node.atomic.memory.deliversBatches = true;
+  return yield* settle(yield* needsOf(call, node, transaction, 'batched'));
 }
 
 function* needsOf(
   call: Call,
   node: NeedsHost,
   transaction: Transaction,
-  measures: boolean,
+  method: Method,
 ): Work<Needs> {
+  const measures = method !== 'bounded';
   const reload = (): void => void call.load(transaction);
   function* pause(): Work {
     yield;
@@ -77,7 +92,7 @@ function* needsOf(
   const walkPause = measures ? pause : undefined;
   const sizes = new KeySizes();
   const databases = new QueuedDatabases(call, node);
-  const needs = { bytes: 0, certainBytes: 0, isLoose: false };
+  const needs = { bytes: 0, certainBytes: 0, isLoose: false, hasGroups: false };
   let [bytes, keysSeen] = [0, 0];
   // An admitted transaction has half of the headroom to spare.
   let layoutBytes = transaction.deniesOom ? -headroomOf(call) / 2 : MARGIN_BYTES;
@@ -91,18 +106,23 @@ function* needsOf(
     const { domain } = call;
     const sources = (sizes.sources = new Sources());
     const writes: Array<{ use: Use; size: KeySize }> = [];
-    let isNew = false;
+    const moveGroup = spec.movesGroup?.(call, method === 'batched');
+    let [isNew, pendingBytes] = [false, 0];
     for (const { at, use, databaseAt } of keyUsesOf(call, command)) {
       if (databaseAt !== 0) call.domain = databases.at(databaseAt) ?? domain;
       const size = sizes.use(call, at);
       call.domain = domain;
       isNew = size.isOriginal && size.bytesMax === 0;
+      const addedBytes = moveGroup?.(at, size) ?? 0;
+      size.bytesMax += addedBytes;
+      pendingBytes += addedBytes;
       if (use === 'read') sources.add(size, at);
       else if (use === 'remove') bytes -= removed(size);
       else writes.push({ use, size });
       if (++keysSeen % STEP_ITEMS === 0) yield* pause();
     }
-    let extraBytes = extraGrowthOf(call, command, sizes);
+    needs.hasGroups ||= pendingBytes > 0;
+    let extraBytes = moveGroup ? pendingBytes : extraGrowthOf(call, command, sizes);
     let result: Elements | undefined;
     if (spec.storesResult === true && writes.length > 0) {
       const measuring = { call, node, request: transaction, pause };
@@ -112,25 +132,26 @@ function* needsOf(
     }
     const growth = ownGrowthOf(call, command) + extraBytes;
     // `SORT` can store the values of other keys.
-    if (fullName === 'sort' || sources.bytes === undefined) sizes.sourceBytes += growth;
+    if (fullName === 'sort' || moveGroup || sources.bytes === undefined)
+      sizes.sourceBytes += growth;
     const replaced = writes.reduce((count, { use }) => count + Number(use === 'replace'), 0);
     let moved: KeySize | undefined;
     if (replaced === 0) bytes += growth;
     for (const { use, size } of writes) {
       const before = size.bytes;
-      if (use === 'receive' || (use === 'edit' && command.deniesOom))
-        layoutBytes += size.layout?.next(call, size.count + call.count - 2) ?? 0;
       if (use === 'edit') {
-        const heldBytes = size.isOriginal ? yield* heldBytesOf(call, command, reload) : 0;
-        size.bytes += growth - heldBytes;
-        size.bytesMax += growth - heldBytes;
+        const held = size.isOriginal ? yield* heldOf(call, command, reload) : NONE_HELD;
         if (command.deniesOom) {
-          size.count += Math.ceil((call.count - 2) / 2);
+          const added = itemCountOf(call, command) - held.count;
+          layoutBytes += layoutGrowthOf(call, command, size, added);
+          size.count += added;
           size.changed = joined(size.changed, elementsIn(call));
         } else {
           size.mayBeMissing = true;
         }
-        bytes -= heldBytes;
+        size.bytes += growth - held.bytes;
+        size.bytesMax += growth - held.bytes;
+        bytes -= held.bytes;
       } else if (use === 'replace') {
         const movedBytes = fullName === 'rename' ? (moved?.bytes ?? 0) : 0;
         const source = fullName === 'copy' ? sources.first?.size : moved;
@@ -143,13 +164,17 @@ function* needsOf(
           size.mayBeMissing = true;
         }
         size.isCountedWhole = false;
+        forgetLayout(size);
         // A write with a condition may keep the larger value.
         size.bytes = Math.max(before, growth / replaced, movedBytes);
         size.bytesMax = Math.max(size.bytesMax, size.bytes, moved?.bytesMax ?? 0);
-        size.count = Math.max(size.count, sources.countIn(extraBytes), moved?.count ?? 0);
+        const restored = fullName.startsWith('restore') ? growth / ELEMENT_BYTES_MIN : 0;
+        size.count = Math.max(size.count, sources.countIn(extraBytes), moved?.count ?? restored);
         bytes += size.bytes - before - movedBytes;
       } else {
         if (use === 'receive') {
+          layoutBytes += layoutGrowthOf(call, command, size, 1);
+          size.count++;
           let gained = elementsIn(call);
           if (moved !== undefined && spec.group === 'list') {
             // Any element of a list may be the one that is moved.
@@ -167,7 +192,6 @@ function* needsOf(
       }
       // Such as `LMOVE`, unlike `RENAME`, leaves the other elements.
       size.isOriginal &&= use === 'edit' || (use !== 'replace' && spec.group !== 'generic');
-      size.isOriginal &&= !fullName.startsWith('xgroup');
       size.isEdited = true;
       size.isPlainSet ||=
         spec.group === 'set' ||
@@ -188,10 +212,18 @@ function* needsOf(
 function removed(size: KeySize): number {
   const { bytes } = size;
   size.bytes = size.bytesMax = size.count = 0;
+  forgetLayout(size);
   size.isOriginal = false;
   size.changed = NO_ELEMENTS;
   size.mayBeMissing = true;
   return bytes;
+}
+
+/** The key may get another value. */
+function forgetLayout(size: KeySize): void {
+  size.isLarge = false;
+  size.layoutBytes = 0;
+  size.positions = undefined;
 }
 
 /** Notes the elements that a key has after the source is renamed, copied or moved to it. */

@@ -76,7 +76,7 @@ class TransactionRun {
     const reserving = reserveForTransaction(call, this.#node, this.#transaction);
     const fits = isReserved || (yield* inSlices(atomic, call, reserving)) === true;
     atomic.budget.restartTime();
-    if (!isReserved) atomic.memory.settle();
+    atomic.claim.isSettled = !isReserved;
     yield* andThen(fits ? this.start() : this.refuseForMemory());
   }
 

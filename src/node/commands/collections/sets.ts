@@ -1,6 +1,7 @@
 /** Set commands. */
 import { REPLIES, writeEncoded, writeInteger } from '../../../base/resp/index.ts';
 import type { Call } from '../../exec/call.ts';
+import { bytesOfArguments } from '../../exec/growth.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { itemsFrom, overItems, replyTotal } from '../../exec/items.ts';
 import type { Rest } from '../../exec/work.ts';
@@ -195,6 +196,8 @@ export const SET_COMMANDS: readonly NodeCommand[] = [
     since: '1.0.0',
     complexity: 'O(1)',
     syntax: 'source destination member',
+    // The destination may be new.
+    extraBytesOf: () => bytesOfArguments(0, 2),
     run: smove,
   },
 ];

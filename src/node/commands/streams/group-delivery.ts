@@ -23,6 +23,15 @@ import type { ReadOptions } from './read-options.ts';
 import { writeStreamName } from './reading.ts';
 import { ENTRY_FRAMING_BYTES, writeEntry, writtenBytes } from './replies.ts';
 
+/**
+ * A call delivers only a batch if all its entries would not fit into a reply or into memory, or if
+ * it has waited for them, since a wake-up cannot yield. Each stream may still deliver one entry.
+ */
+const BATCH = Object.freeze({ ofStream: 1000, total: 10_000 });
+
+export const batchOf = ({ count, first, end }: ReadOptions): number =>
+  Math.min(count, BATCH.ofStream, Math.ceil(BATCH.total / (end - first)));
+
 /** In place of a number of new entries: the consumer's pending entries after an id. */
 export const HISTORY = -1;
 

@@ -1,18 +1,16 @@
 /**
  * `XREADGROUP`: delivers each entry to one consumer of a group.
  */
-import { findGroup } from '../../../engine/index.ts';
 import { writeNullArray } from '../../../base/resp/index.ts';
 import type { Call } from '../../exec/call.ts';
-import { bytesOfArguments, type Sizes } from '../../exec/growth.ts';
 import { reserveMemory } from '../../exec/reservations.ts';
-import { discarded, openToMeasure } from '../../exec/scan-size.ts';
 import { andThen, atOnce, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { nextMarked, type Marks } from '../../notifications/index.ts';
 import { fitsReply } from '../collections/reply-sizes.ts';
-import { failNoGroup, nameIn, openGroup, reserveRows } from './group-access.ts';
+import { failNoGroup, openGroup, reserveRows } from './group-access.ts';
 import {
+  batchOf,
   bytesOfRows,
   entriesTogether,
   FEW_ENTRIES,
@@ -23,6 +21,7 @@ import {
   storedRows,
   type Wanted,
 } from './group-delivery.ts';
+import { deliveredBytesMax, moveByRead } from './group-needs.ts';
 import { idIn } from './ids.ts';
 import { BLOCK_TIMEOUT, parseRead, type ReadOptions } from './read-options.ts';
 import { writeStreamsHeader } from './reading.ts';
@@ -31,12 +30,6 @@ const NO_LAST =
   'ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of ' +
   'this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would ' +
   'just return an empty result set.';
-
-/**
- * A call delivers only a batch if all its entries would not fit into a reply or into memory, or if
- * it has waited for them, since a wake-up cannot yield. Each stream may still deliver one entry.
- */
-const BATCH = Object.freeze({ ofStream: 1000, total: 10_000 });
 
 const IN_READING = ' in XREADGROUP with GROUP option';
 
@@ -48,9 +41,6 @@ interface Attempt {
 
   readonly marks?: Marks;
 }
-
-const batchOf = ({ count, first, end }: ReadOptions): number =>
-  Math.min(count, BATCH.ofStream, Math.ceil(BATCH.total / (end - first)));
 
 /** Resolves the request for one stream into what `Wanted` holds. Undefined after an error reply. */
 function entriesAt(
@@ -97,19 +87,19 @@ function* read(call: Call, node: NodeParts, options: ReadOptions, attempt: Attem
   const { replyBytesMax } = node.clientMemory;
   const mayNotFit = exceedsBatch || bytesMax > replyBytesMax;
   const replyBytes = mayNotFit ? yield* replyBytesOf(call, options, wanted, replyBytesMax) : 0;
+  const bytes = bytesOfRows(call, options, rows);
   const fitsAll = (): boolean =>
+    !node.atomic.memory.deliversBatches &&
     // A client that is disconnected for its reply loses the entries.
     replyBytes + call.out.length <= node.clientMemory.replyBytesLeft &&
-    call.engine.hasMemoryFor(
-      call.domain,
-      bytesOfRows(call, options, rows) + node.atomic.memory.plannedBytes,
-    );
+    (node.atomic.claim.covers(call.domain.account, bytes) ||
+      call.engine.hasMemoryFor(call.domain, bytes));
   if (exceedsBatch && !fitsAll())
     return yield* read(call, node, { ...options, count: batch }, attempt);
   if (!fitsReply(call, node, replyBytes)) return true;
   const isOneStep = keys.length === 1 && rows <= STEP_ITEMS;
   if (isOneStep && !reserveRows(call, first, consumer, storedRows(options, rows))) return true;
-  if (!isOneStep && !(yield* reserveMemory(call, bytesOfRows(call, options, rows)))) return true;
+  if (!isOneStep && !(yield* reserveMemory(call, bytes))) return true;
   if (!isOneStep || rows > rowsOf(FEW_ENTRIES)) node.atomic.join();
   const { out, version } = call;
   // Growing the buffer would copy the entries again.
@@ -173,38 +163,6 @@ function* readOrWait(call: Call, node: NodeParts, options: ReadOptions, mayBlock
   );
 }
 
-/** The least that a transaction's estimate counts for an `XADD`. */
-const ADDED_ENTRY_BYTES = bytesOfArguments(0, 5);
-
-/** Bounds the entries after the group's last delivered one, up to `most`. */
-function undeliveredIn(call: Call, sizes: Sizes, key: number, group: number, most: number): number {
-  const { stream } = call.engine.collections;
-  const added = Math.ceil(sizes.added(call, key) / ADDED_ENTRY_BYTES);
-  if (added >= most) return most;
-  const found = openToMeasure(call, key, stream)
-    ? findGroup(stream, nameIn(call, group))
-    : undefined;
-  return found
-    ? Math.min(most, added + stream.count - stream.entriesBefore(found.lastId, true))
-    : 0;
-}
-
-/** For a transaction's estimate. A call delivers more than a batch only if that fits beside the estimate. */
-function deliveredBytesOf(call: Call, sizes: Sizes): number {
-  const { out, failed } = call;
-  const options = parseRead(Object.assign(call, { out: discarded }), true);
-  Object.assign(call, { out, failed });
-  if (options === undefined) return 0;
-  const { first, end, group } = options;
-  const batch = batchOf(options);
-  let rows = (end - first) * rowsOf(batch);
-  for (let key = first; key < Math.min(end, first + STEP_ITEMS); key++) {
-    const isNew = call.is(key - first + end, '>');
-    rows -= batch - (isNew ? undeliveredIn(call, sizes, key, group, batch) : 0);
-  }
-  return bytesOfRows(call, options, rows) - bytesOfRows(call, options, 0);
-}
-
 export const GROUP_READ_COMMANDS: readonly NodeCommand[] = [
   {
     name: 'xreadgroup',
@@ -221,7 +179,8 @@ export const GROUP_READ_COMMANDS: readonly NodeCommand[] = [
     mayBeSlow: true,
     proxy: 'blocking',
     timeout: BLOCK_TIMEOUT,
-    extraBytesOf: deliveredBytesOf,
+    extraBytesOf: deliveredBytesMax,
+    movesGroup: moveByRead,
     reservesExtra: true,
     run: xreadgroup,
   },

@@ -16,6 +16,7 @@ import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { create, editExisting, reserveElements, openToWrite } from '../collections/access.ts';
 import { container, subcommandsWith } from '../container.ts';
 import { editGroup, finishGroup, nameIn, reserveRows } from './group-access.ts';
+import { moveToId } from './group-needs.ts';
 import { boundIn, idIn } from './ids.ts';
 
 const KEY = 2;
@@ -242,6 +243,7 @@ export const GROUP_COMMANDS: readonly NodeCommand[] = [
         summary: 'Creates a consumer group that starts after an id.',
         since: '5.0.0',
         syntax: 'key group <id | $> [MKSTREAM] [ENTRIESREAD entries-read]',
+        movesGroup: moveToId,
         run: createGroup,
       }),
       SUBCOMMAND({
@@ -251,6 +253,7 @@ export const GROUP_COMMANDS: readonly NodeCommand[] = [
         summary: 'Sets the last delivered id of a consumer group.',
         since: '5.0.0',
         syntax: 'key group <id | $> [ENTRIESREAD entries-read]',
+        movesGroup: moveToId,
         run: setGroupId,
       }),
       SUBCOMMAND({
