@@ -60,7 +60,7 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - A command that needs more [working memory](production.md#memory) than the node has returns \`-OOM\` and changes nothing.
 - \`MONITOR\` truncates arguments at 16 KiB, and a line at 4 MiB. \`SLOWLOG\` truncates a client's name at 1 KiB, and \`INFO errorstats\` an error's code at 256 characters. \`CLIENT LIST ID\` refuses to repeat more than 4 MiB.
 - \`RESTORE\` validates \`IDLETIME\` and \`FREQ\` but ignores them. It rejects unsupported types. Valkey 9.1 rejects dumps of hashes with field TTLs.
-- A long reply reflects the data when the command started, and other clients are served while it is written. While several tenants overload a node, such replies get about 5% of its time.
+- A long reply reflects the data when the command started, and other clients are served while it is written. While several tenants overload a node, such replies get about 5% of its time. If its collection is deleted meanwhile, that memory counts towards the tenant's share of a full node. Should the tenant then exceed its share by more than it can evict, the command fails, or its client is disconnected if the reply has begun.
 
 ## Scripts and transactions
 
@@ -69,7 +69,7 @@ Lua scripts return the same results and errors as in Redis, with the differences
 **Other clients.** Redis answers \`BUSY\` to all clients during a slow script. cachectl suspends a long script, transaction or command every 2 ms, and serves other namespaces in between. It stays atomic:
 
 - Requests for keys of its own namespace on that node wait until it ends. \`PING\` and \`INFO\` do not. Subscriptions wait only once it has published. \`CONFIG SET\` and \`CLIENT PAUSE\` wait too.
-- No key of the namespace expires or is evicted by another client while it runs, and it evicts no key that it has used. Its messages and keyspace events are sent when it ends, up to 16 MiB.
+- No key of the namespace expires or is evicted by another client while it runs, and it evicts no key that it has used. On a full node, other tenants can borrow half of the headroom meanwhile, which the namespace repays before the reply. Beyond that they evict their own keys, or get \`OOM\`. Its messages and keyspace events are sent when it ends, up to 16 MiB.
 - \`SCRIPT KILL\` and \`FUNCTION KILL\`, sent to the node, stop the tenant's scripts that have not written.
 - While a replica is behind, a long write delays the namespace's next script, transaction or long write by at most eight times its own duration, and at most 1 s. One that has changed more than 128 KiB can take the whole second. A replica is behind if it lags by 500 ms or half of \`replication-backlog\`; while it is being rebuilt or a switchover or move waits, by 50 ms or 128 KiB. A full sync waits for any long request that may write, and then gets as much time as it has waited, at most another second. Scripts that only read avoid that with \`EVAL_RO\` or the flag \`no-writes\`.
 - After each 4 MiB that a namespace changes within a second, all its writes wait in the same way, for up to 2 s, if a copy of any of the node's shards is being rebuilt or moved, and lags by a sixteenth of \`replication-backlog\`. So a loop of \`COPY\` cannot outrun a repair. It still can if the replica needs more than a second for one request, or if \`replication-backlog\` has no room for 8 MiB, or for the large changes that several namespaces make at once.

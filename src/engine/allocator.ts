@@ -7,6 +7,7 @@
 import { invariant } from '../base/runtime/index.ts';
 import { STREAM_WRITES, type Arena } from './arena.ts';
 import type { Cleaner } from './cleaner.ts';
+import type { Snapshots } from './collections/snapshots.ts';
 import { Crowding } from './crowding.ts';
 import type { DomainRemoval } from './domain-removal.ts';
 import { mostEvictable, type Domain } from './domain.ts';
@@ -34,6 +35,8 @@ const HEADROOM_TO_BEGIN = 1 / 2;
 const DEFERRED_BYTES_MAX = 1024 * 1024;
 /** Evictions before a request, for what earlier ones have borrowed. */
 const REPAID_MAX = 8192;
+/** The same in one step, for what others have borrowed. */
+const REPAID_A_STEP = 1024;
 
 export interface AllocatorParts {
   /** The current time, and whether the current write is replicated. */
@@ -46,6 +49,7 @@ export interface AllocatorParts {
   readonly removal: DomainRemoval;
   /** Unfreed parts of deleted collections. */
   readonly leftovers: { reclaim(): boolean };
+  readonly snapshots: Pick<Snapshots, 'keptBytes' | 'giveUp'>;
   readonly domains: ReadonlyArray<Domain | undefined>;
   readonly unpinned: UnpinnedVictims;
   /** Removes a record that a policy has chosen. */
@@ -61,7 +65,7 @@ export class Allocator {
 
   constructor(parts: AllocatorParts) {
     this.#parts = parts;
-    this.#crowding = new Crowding(parts.domains, parts.budget);
+    this.#crowding = new Crowding(parts.domains, parts.budget, parts.snapshots.keptBytes);
   }
 
   /** That of the running request. */
@@ -133,6 +137,14 @@ export class Allocator {
   repay(domain: Domain): void {
     if (this.#parts.sweep.isPaused) return;
     domain.isOverdrawn = this.shrink(domain, 0, REPAID_MAX) && !this.isFreeFor(domain, 0);
+  }
+
+  /** Evicts a little for what others have borrowed while the domain was locked. Call it between requests. */
+  repayOthers(domain: Domain): void {
+    const { arena, budget, sweep } = this.#parts;
+    const liveBefore = arena.bytesLive;
+    if (!sweep.isPaused) this.shrink(domain, 0, REPAID_A_STEP);
+    domain.isOwing = arena.bytesLive < liveBefore && budget.isFullFor(0, false);
   }
 
   /** @param ref 0 if the key does not exist yet */
@@ -225,8 +237,10 @@ export class Allocator {
     const { account } = domain;
     const marginBytes = Math.min(FULL_MARGIN_BYTES, account.bytesLimit * FULL_MARGIN_SHARE);
     if (!this.canHold(domain, Math.max(1, marginBytes))) return true;
-    account.resetHeadroom();
-    this.#parts.budget.headroom.reset();
+    // The headroom must not move up with memory that is only borrowed.
+    const { budget } = this.#parts;
+    if (!account.isFullFor(0)) account.resetHeadroom();
+    if (!budget.isFullFor(0, false)) budget.headroom.reset();
     return false;
   }
 
@@ -252,7 +266,7 @@ export class Allocator {
       );
       const isOwnFull = domain.account.isFullForOthers(missing);
       if (!isFull && !isOwnFull) return true;
-      if (isFull && leftovers.reclaim()) continue;
+      if (isFull && (leftovers.reclaim() || this.#freeKept(domain))) continue;
       if (!isOwnFull && this.#canEvictOtherTenant(domain, bytes)) return true;
       if (sweeps++ === TURNS_A_WRITE || !sweep.reclaim(engine.nowMs, bytes)) return false;
     }
@@ -273,7 +287,7 @@ export class Allocator {
     ) {
       if (count++ >= countMax && liveBefore - arena.bytesLive >= bytes) return true;
       const isNodeFull = budget.isFullFor(bytes, engine.isApplying);
-      if (isNodeFull && this.#freeLeftovers()) continue;
+      if (isNodeFull && (this.#freeLeftovers() || this.#freeKept(domain))) continue;
       const mayFind = isNodeFull || sweeps++ < TURNS_A_WRITE;
       if (mayFind && sweep.reclaim(engine.nowMs, bytes)) continue;
       const victim = this.#victimFor(domain, bytes);
@@ -293,6 +307,7 @@ export class Allocator {
   #borrows(domain: Domain, victim: Domain, bytes: number): boolean {
     if (!victim.isLocked || victim.evictableBytes === 0 || this.#parts.engine.isApplying)
       return false;
+    victim.isOwing = true;
     return bytes <= this.#headroomLeftBytes(domain, HEADROOM_TO_BEGIN);
   }
 
@@ -325,7 +340,17 @@ export class Allocator {
   /** Whether another tenant's keys can be evicted for a domain that cannot evict its own. */
   #canEvictOtherTenant(domain: Domain, bytes: number): boolean {
     const victim = this.#victimFor(domain, bytes);
-    return victim.account.top !== domain.account.top && victim.evictableBytes >= bytes;
+    if (victim.account.top === domain.account.top || victim.evictableBytes < bytes) return false;
+    return !victim.isLocked || this.#borrows(domain, victim, bytes);
+  }
+
+  /** Gives up the deleted collections that another tenant's reads keep beyond its share. */
+  #freeKept({ account }: Domain): boolean {
+    const { snapshots, engine } = this.#parts;
+    if (snapshots.keptBytes.size === 0) return false;
+    const hoarder = this.#crowding.hoarderBeside(engine.isApplying ? undefined : account.top);
+    if (hoarder !== undefined) snapshots.giveUp(hoarder);
+    return hoarder !== undefined;
   }
 
   /** Frees deleted and flushed data, which comes before any eviction. */

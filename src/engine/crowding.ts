@@ -4,7 +4,7 @@
  *
  * An account with a limit is entitled to that limit. Accounts without one share the remaining
  * memory equally. If the limits overcommit the node, the account that uses the largest fraction of
- * its limit is chosen.
+ * its limit is chosen. The deleted collections that a tenant's long reads keep count as its own.
  */
 import type { DomainAccount } from './domain-account.ts';
 import type { Domain } from './domain.ts';
@@ -18,13 +18,18 @@ const SLACK = 1.01;
 export class Crowding {
   readonly #domains: ReadonlyArray<Domain | undefined>;
   readonly #budget: Pick<MemoryBudget, 'ownBytesMax'>;
+  readonly #keptBytes: ReadonlyMap<DomainAccount, number>;
+  /** The share of an account without a limit, as of the last scan. */
+  #equalPart = Infinity;
   #furthest: DomainAccount | undefined;
   #untilRescan = 0;
 
   constructor(
     domains: ReadonlyArray<Domain | undefined>,
     budget: Pick<MemoryBudget, 'ownBytesMax'>,
+    keptBytes: ReadonlyMap<DomainAccount, number>,
   ) {
+    this.#keptBytes = keptBytes;
     this.#domains = domains;
     this.#budget = budget;
   }
@@ -41,6 +46,17 @@ export class Crowding {
     return largestOf(account.domains) ?? own;
   }
 
+  /** A tenant that exceeds its share by what its reads keep, and cannot make up for it by eviction. */
+  hoarderBeside(writer: DomainAccount | undefined): DomainAccount | undefined {
+    for (const [account, keptBytes] of this.#keptBytes) {
+      const { bytesMax, ownBytes, domains } = account;
+      if (account === writer) continue;
+      if (keptBytes > (bytesMax === Infinity ? this.#equalPart : bytesMax)) return account;
+      if (ownBytes + keptBytes > bytesMax && largestOf(domains) === undefined) return account;
+    }
+    return undefined;
+  }
+
   #findHeaviest(writer: DomainAccount): DomainAccount | undefined {
     const accounts = new Set<DomainAccount>();
     for (const domain of this.#domains) if (domain !== undefined) accounts.add(domain.account.top);
@@ -51,9 +67,10 @@ export class Crowding {
       if (bytesMax === Infinity) unbounded++;
       else left -= Math.min(bytesMax, ownBytes);
     }
-    const equalPart = Math.max(1, left / Math.max(1, unbounded));
-    const partOf = ({ bytesMax, ownBytes }: DomainAccount): number =>
-      ownBytes / (bytesMax === Infinity ? equalPart : bytesMax);
+    const equalPart = (this.#equalPart = Math.max(1, left / Math.max(1, unbounded)));
+    const partOf = (account: DomainAccount): number =>
+      (account.ownBytes + (this.#keptBytes.get(account) ?? 0)) /
+      (account.bytesMax === Infinity ? equalPart : account.bytesMax);
     let furthest = writer;
     let part = partOf(writer) * SLACK;
     for (const account of accounts) {

@@ -31,6 +31,8 @@ export class Domain {
   isLocked = false;
   /** Whether a request has borrowed memory instead of evicting: see `Allocator.repay`. */
   isOverdrawn = false;
+  /** Whether others have borrowed memory because it was locked: see `Allocator.repayOthers`. */
+  isOwing = false;
   bytes = 0;
   payloadBytes = 0;
   /** Records with a TTL. */

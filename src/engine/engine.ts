@@ -131,6 +131,7 @@ export class Engine {
       sweep: this.sweep,
       removal: this.#removal,
       leftovers: store.leftovers,
+      snapshots: store.snapshots,
       domains: this.#domains,
       unpinned: new UnpinnedVictims(this.arena, this.hash, (domain, ref) => {
         const { arena } = this;

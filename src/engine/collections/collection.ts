@@ -143,7 +143,7 @@ export abstract class Collection {
     const { store, tree, second } = this;
     store.journal.begin(this.type, this.flags);
     for (const each of second === undefined ? [tree] : [tree, second]) {
-      store.leave(store.editedRef, each.top, each.depth);
+      store.leave(store.editedRef, each.top, each.depth, each === tree);
       each.top = each.depth = each.count = 0;
     }
     store.parts.balance = -this.root.partBytes;

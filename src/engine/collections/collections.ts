@@ -277,8 +277,13 @@ export class Collections {
     const { arena } = store;
     const view = viewOf(arena.octets(ref));
     const at = arena.valueStart(ref);
-    store.leave(ref, view.getInt32(at + TOP_AT, true), view.getUint8(at + DEPTH_AT));
-    store.leave(ref, view.getInt32(at + SECOND_TOP_AT, true), view.getUint8(at + SECOND_DEPTH_AT));
+    store.leave(ref, view.getInt32(at + TOP_AT, true), view.getUint8(at + DEPTH_AT), true);
+    store.leave(
+      ref,
+      view.getInt32(at + SECOND_TOP_AT, true),
+      view.getUint8(at + SECOND_DEPTH_AT),
+      false,
+    );
     if (store.snapshots.areTaken) store.snapshots.released(ref);
   }
 

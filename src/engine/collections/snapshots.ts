@@ -3,9 +3,11 @@
  * commands change them.
  *
  * Taking a snapshot copies nothing. A part is copied before it is changed or freed, and a deleted
- * collection's trees are kept until the last snapshot of them ends.
+ * collection's trees are kept until the last snapshot of them ends. They count towards their tenant's
+ * share of a full node, and are given up if that tenant keeps too much: see `Crowding`.
  */
 import { invariant } from '../../base/runtime/index.ts';
+import type { DomainAccount } from '../domain-account.ts';
 import type { Leftovers } from './leftovers.ts';
 import type { Parts, PartWatcher } from './parts.ts';
 
@@ -14,13 +16,18 @@ export class Snapshot implements PartWatcher {
   bytes = 0;
   /** The records of its collections that still exist. */
   readonly refs: Set<number>;
-  /** The trees of those that were deleted: the depth of each, by its top. */
-  readonly trees = new Map<number, number>();
+  /** The trees of those that were deleted, by their tops. */
+  readonly trees = new Map<number, { readonly depth: number; readonly bytes: number }>();
+  /** Set if those were given up. It must not be read any more. */
+  isLost = false;
+  /** The root account of its collections. */
+  readonly owner: DomainAccount | undefined;
   /** The saved parts. */
   readonly earlier = new Map<number, Uint8Array>();
 
-  constructor(refs: Iterable<number>) {
+  constructor(refs: Iterable<number>, owner?: DomainAccount) {
     this.refs = new Set(refs);
+    this.owner = owner;
   }
 
   seen(part: number): Uint8Array | undefined {
@@ -29,6 +36,8 @@ export class Snapshot implements PartWatcher {
 }
 
 export class Snapshots {
+  /** The size of the kept trees, for each owner that has any. */
+  readonly keptBytes = new Map<DomainAccount, number>();
   readonly #parts: Parts;
   readonly #leftovers: Leftovers;
   readonly #taken: Snapshot[] = [];
@@ -43,8 +52,8 @@ export class Snapshots {
   }
 
   /** @param refs records of collections */
-  take(refs: Iterable<number>): Snapshot {
-    const snapshot = new Snapshot(refs);
+  take(refs: Iterable<number>, owner?: DomainAccount): Snapshot {
+    const snapshot = new Snapshot(refs, owner);
     this.#taken.push(snapshot);
     return snapshot;
   }
@@ -54,9 +63,32 @@ export class Snapshots {
     const at = this.#taken.indexOf(snapshot);
     invariant(at !== -1, 'the snapshot was already released');
     this.#taken.splice(at, 1);
-    for (const [top, depth] of snapshot.trees) {
-      if (!this.#taken.some(({ trees }) => trees.has(top))) this.#leftovers.add(top, depth);
+    this.#freeTrees(snapshot);
+  }
+
+  /** Frees the owner's kept trees. Their snapshots are lost. */
+  giveUp(owner: DomainAccount): void {
+    for (const snapshot of this.#taken.filter((it) => it.owner === owner && it.trees.size > 0)) {
+      snapshot.isLost = true;
+      snapshot.refs.clear();
+      this.#freeTrees(snapshot);
     }
+  }
+
+  #freeTrees(snapshot: Snapshot): void {
+    for (const [top, { depth, bytes }] of snapshot.trees) {
+      snapshot.trees.delete(top);
+      if (this.#taken.some(({ trees }) => trees.has(top))) continue;
+      this.#leftovers.add(top, depth);
+      this.#count(snapshot, -bytes);
+    }
+  }
+
+  #count({ owner }: Snapshot, bytes: number): void {
+    if (owner === undefined) return;
+    const keptBytes = (this.keptBytes.get(owner) ?? 0) + bytes;
+    if (keptBytes > 0) this.keptBytes.set(owner, keptBytes);
+    else this.keptBytes.delete(owner);
   }
 
   /** Shows the snapshot's contents until `leave`. Nothing may be changed in between. */
@@ -91,10 +123,11 @@ export class Snapshots {
   }
 
   /** Retains a deleted tree if a snapshot includes its collection, and returns whether one does. */
-  keepTree(ref: number, top: number, depth: number): boolean {
+  keepTree(ref: number, top: number, depth: number, bytes: number): boolean {
     const readers = this.#taken.filter(({ refs }) => refs.has(ref));
     if (readers.length === 0 || top === 0) return false;
-    for (const { trees } of readers) trees.set(top, depth);
+    for (const { trees } of readers) trees.set(top, { depth, bytes });
+    this.#count(readers[0], bytes);
     return true;
   }
 

@@ -54,9 +54,16 @@ export class CollectionStore {
     if (this.snapshots.areTaken) this.snapshots.moved(from, to);
   }
 
-  /** Queues a collection's discarded tree for freeing, once no snapshot needs it. */
-  leave(ref: number, top: number, depth: number): void {
-    const isRead = this.snapshots.areTaken && this.snapshots.keepTree(ref, top, depth);
+  /**
+   * Queues a collection's discarded tree for freeing, once no snapshot needs it.
+   *
+   * @param isFirst whether it is the first of its trees, which counts for both
+   */
+  leave(ref: number, top: number, depth: number, isFirst: boolean): void {
+    const { snapshots, arena } = this;
+    const isRead =
+      snapshots.areTaken &&
+      snapshots.keepTree(ref, top, depth, isFirst ? arena.recordBytes(ref) : 0);
     if (!isRead) this.leftovers.add(top, depth);
   }
 

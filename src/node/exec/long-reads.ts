@@ -6,7 +6,7 @@
  * sent in parts as the client reads it; a read that waits for its client leaves the rotation.
  */
 import { writeError } from '../../base/resp/index.ts';
-import { invariant, type Connection } from '../../base/runtime/index.ts';
+import { invariant, type Connection, type Timer } from '../../base/runtime/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { TenantState } from '../tenants/tenant-state.ts';
 import type { Call } from './call.ts';
@@ -24,6 +24,7 @@ interface LongRead {
   /** Yields after each slice but the last. */
   slices?: Work;
   hasBegunReply?: true;
+  measuring?: Timer;
 }
 
 interface Lane {
@@ -46,6 +47,8 @@ const PARTS_A_SLICE = 4;
 const PROGRESS_US = 250_000;
 /** The pause while all reads of a tenant wait for memory. */
 const RETRY_MS = 1;
+/** How often the snapshot of a read that waits for its client is measured. */
+const MEASURE_MS = 50;
 
 export class LongReads {
   readonly #node: WorkHost;
@@ -69,7 +72,8 @@ export class LongReads {
     const isMuted = session.replyMode === 'off' || session.replyMode === 'skip-this';
     if (reading.isDone || (isMuted && read.isStreamed === true)) return reading.end(true);
     if (read.collections?.length) {
-      reading.snapshot = collections.store.snapshots.take(read.collections.map(({ ref }) => ref));
+      const refs = read.collections.map(({ ref }) => ref);
+      reading.snapshot = collections.store.snapshots.take(refs, call.domain.account.top);
       collections.giveAway(read.collections);
     }
     const tenant = session.namespace?.tenant;
@@ -97,6 +101,7 @@ export class LongReads {
     if (read === undefined) return;
     this.#bySession.delete(session);
     read.lane.reads.delete(read);
+    read.measuring?.cancel();
     read.reading.end();
     session.holdsOutput(0);
   }
@@ -131,7 +136,8 @@ export class LongReads {
     const isBeingRead =
       (lane.sentOn?.bytesQueued ?? 0) > 0 &&
       runtime.clock.monotonicUs() - (lane.sentAtUs ?? 0) < PROGRESS_US;
-    const mayBuild = due.length === 0 && !isBeingRead;
+    const isAwaited = holder?.reading.space.memory.isAwaitedBeside(lane.tenant) === true;
+    const mayBuild = isAwaited || (due.length === 0 && !isBeingRead);
     due.push(...building.slice(0, clientMemory.isShortOfOutput ? Number(mayBuild) : ROTATION));
     return due.at(lane.slices++ % due.length);
   }
@@ -155,7 +161,7 @@ export class LongReads {
   }
 
   *#run(read: LongRead, command: Command, request: SlowRequest, firstUs: number): Work {
-    const { session, reading, lane } = read;
+    const { session, reading } = read;
     const { reply } = reading;
     let tookUs = firstUs;
     for (; ; yield) {
@@ -165,7 +171,7 @@ export class LongReads {
       const isOver = reply.failure !== undefined || (isReplying && this.#sendSome(read));
       if (session.closed) return;
       if (isOver) break;
-      if (read.hasBegunReply && session.isClogged) lane.reads.delete(read);
+      if (read.hasBegunReply && session.isClogged) this.#park(read);
       session.holdsOutput(reading.bytes);
     }
     const { failure } = reply;
@@ -178,6 +184,21 @@ export class LongReads {
     }
     session.endReply();
     session.resume('steps');
+  }
+
+  /** Takes a read out of the rotation until its client has caught up. Its snapshot can still grow. */
+  #park(read: LongRead): void {
+    const { session, reading, lane } = read;
+    const measureLater = (): void => {
+      if (reading.snapshot === undefined || lane.reads.has(read)) return;
+      read.measuring = this.#node.runtime.timers.after(MEASURE_MS, () => {
+        measureLater();
+        session.holdsOutput(reading.bytes);
+      });
+    };
+    lane.reads.delete(read);
+    read.measuring?.cancel();
+    measureLater();
   }
 
   /** Returns whether the whole reply is sent. */

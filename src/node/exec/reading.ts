@@ -94,7 +94,8 @@ export class Reading {
     const { reply, snapshot } = this;
     const { atomic, clientMemory } = this.#node;
     const bytesMax = isStreamed ? Infinity : clientMemory.replyBytesMax;
-    this.isDone = this.#work.next().done === true;
+    if (snapshot?.isLost === true) reply.failure = CHANGED;
+    else this.isDone = this.#work.next().done === true;
     reply.pack();
     if (reply.bytes > bytesMax)
       reply.failure ??= atomic.exceeded = replyTooLong(reply.bytes, bytesMax, this.isDone);

@@ -7,7 +7,7 @@
  * - **Requests** that use the namespace's keys are blocked, and resume in order. Clients blocked on
  *   its keys are served at the end, also under the lock if they are many.
  * - **Expiry and eviction** skip its domains: see `Domain.isLocked`. A write that would evict from
- *   them borrows from the headroom instead.
+ *   them borrows from the headroom instead, and the lock is held until that is repaid.
  * - **Its view is fixed**: see `atomic-execution.ts` and `suspended-work.ts`.
  * - **Messages and keyspace events** are sent at the end: see `held-messages.ts`. So are broadcast
  *   invalidations. Others need not wait: they carry no data, and the read that follows one is blocked.
@@ -46,6 +46,9 @@ const SUSPENDED_PER_TENANT_MAX = 2;
 const RECHECK_MS = 20;
 /** After a first slice this long, as when Lua has started, waiting input is read before the next. */
 const OVERRUN_US = 8000;
+
+/** Others may borrow as fast as it repays. */
+const REPAYING_SLICES_MAX = 1024;
 
 /** A follower that is behind gets up to this multiple of the time that the write took. */
 const CATCH_UP_FACTOR = 8;
@@ -101,7 +104,21 @@ export class Suspensions {
   /** Takes over the node's running request, which has just paused for the first time. */
   add(call: Call, rest: Work, replyStart: number): void {
     const work = new SuspendedWork(this.#node, call, rest, replyStart);
-    this.hold(work.session, work.slices, work);
+    this.hold(work.session, this.#thenRepay(work), work);
+  }
+
+  /** Its slices, and then the evictions that its lock has prevented, before another request takes it. */
+  *#thenRepay({ slices, session, atomic }: SuspendedWork): Work {
+    const node = this.#node;
+    const keyspace = node.databases.of(session);
+    yield* slices;
+    for (let left = REPAYING_SLICES_MAX; left > 0 && atomic.mayPause; left--) {
+      const owing = [...keyspace.values()].find(({ isOwing }) => isOwing);
+      if (owing === undefined) return;
+      node.beginBatch();
+      node.engine.allocator.repayOthers(owing);
+      if (owing.isOwing) yield;
+    }
   }
 
   /** Keeps the client's namespace locked until the slices end. It must be `allowed`. */

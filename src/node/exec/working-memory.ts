@@ -86,6 +86,11 @@ export class WorkingMemory {
     return undefined;
   }
 
+  /** Whether another tenant waits for working memory. */
+  isAwaitedBeside(tenant: object | undefined): boolean {
+    return this.#waiting.some(({ session }) => session.namespace?.tenant !== tenant);
+  }
+
   /** Drops the workspace's claim, whether granted or not. */
   withdraw(space: Workspace): void {
     if (!this.claims.delete(space))
