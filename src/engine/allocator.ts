@@ -198,7 +198,7 @@ export class Allocator {
       cleaner.clean(arena.segmentBytes);
       if (arena.bytesReserved < reservedBefore || ++futileCleanings < 2) continue;
       const someBytes = arena.segmentBytes >>> 2;
-      if (this.#freeLeftovers() || sweep.reclaim(engine.nowMs, someBytes)) continue;
+      if (this.#freeLeftovers(domain) || sweep.reclaim(engine.nowMs, someBytes)) continue;
       // Awkward record sizes waste the ends of segments, so fewer records fit.
       const victim = this.#victimFor(domain, someBytes);
       const borrows = this.#borrows(domain, victim, bytes);
@@ -287,7 +287,7 @@ export class Allocator {
     ) {
       if (count++ >= countMax && liveBefore - arena.bytesLive >= bytes) return true;
       const isNodeFull = budget.isFullFor(bytes, engine.isApplying);
-      if (isNodeFull && (this.#freeLeftovers() || this.#freeKept(domain))) continue;
+      if (isNodeFull && this.#freeLeftovers(domain)) continue;
       const mayFind = isNodeFull || sweeps++ < TURNS_A_WRITE;
       if (mayFind && sweep.reclaim(engine.nowMs, bytes)) continue;
       const victim = this.#victimFor(domain, bytes);
@@ -354,8 +354,10 @@ export class Allocator {
   }
 
   /** Frees deleted and flushed data, which comes before any eviction. */
-  #freeLeftovers(): boolean {
-    return this.#parts.leftovers.reclaim() || this.#parts.removal.reclaim();
+  #freeLeftovers(writer: Domain): boolean {
+    return (
+      this.#parts.leftovers.reclaim() || this.#parts.removal.reclaim() || this.#freeKept(writer)
+    );
   }
 
   /** A replicated write may evict this node's own keys from any tenant. */

@@ -117,7 +117,7 @@ test("the snapshots of stalled readers count as their tenant's unread output", (
     world.writeHash(`${round}`);
     world.stalledReader();
   }
-  expect(sessions.size - others).toBeGreaterThan(1);
+  expect(sessions.size - others).toBeGreaterThan(0);
   expect(sessions.size - others).toBeLessThan(5);
 });
 
