@@ -49,7 +49,7 @@ export interface AllocatorParts {
   readonly removal: DomainRemoval;
   /** Unfreed parts of deleted collections. */
   readonly leftovers: { reclaim(): boolean };
-  readonly snapshots: Pick<Snapshots, 'keptBytes' | 'giveUp'>;
+  readonly snapshots: Pick<Snapshots, 'kept' | 'giveUp'>;
   readonly domains: ReadonlyArray<Domain | undefined>;
   readonly unpinned: UnpinnedVictims;
   /** Removes a record that a policy has chosen. */
@@ -65,7 +65,7 @@ export class Allocator {
 
   constructor(parts: AllocatorParts) {
     this.#parts = parts;
-    this.#crowding = new Crowding(parts.domains, parts.budget, parts.snapshots.keptBytes);
+    this.#crowding = new Crowding(parts.domains, parts.budget, parts.snapshots.kept);
   }
 
   /** That of the running request. */
@@ -347,7 +347,7 @@ export class Allocator {
   /** Gives up the deleted collections that another tenant's reads keep beyond its share. */
   #freeKept({ account }: Domain): boolean {
     const { snapshots, engine } = this.#parts;
-    if (snapshots.keptBytes.size === 0) return false;
+    if (snapshots.kept.size === 0) return false;
     const hoarder = this.#crowding.hoarderBeside(engine.isApplying ? undefined : account.top);
     if (hoarder !== undefined) snapshots.giveUp(hoarder);
     return hoarder !== undefined;

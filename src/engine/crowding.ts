@@ -6,6 +6,7 @@
  * memory equally. If the limits overcommit the node, the account that uses the largest fraction of
  * its limit is chosen. The deleted collections that a tenant's long reads keep count as its own.
  */
+import type { Kept } from './collections/snapshots.ts';
 import type { DomainAccount } from './domain-account.ts';
 import type { Domain } from './domain.ts';
 import type { MemoryBudget } from './memory-budget.ts';
@@ -18,7 +19,9 @@ const SLACK = 1.01;
 export class Crowding {
   readonly #domains: ReadonlyArray<Domain | undefined>;
   readonly #budget: Pick<MemoryBudget, 'ownBytesMax'>;
-  readonly #keptBytes: ReadonlyMap<DomainAccount, number>;
+  readonly #kept: ReadonlyMap<DomainAccount, Kept>;
+  /** How many accounts were in it at the last scan. */
+  #keepers = 0;
   /** The share of an account without a limit, as of the last scan. */
   #equalPart = Infinity;
   #furthest: DomainAccount | undefined;
@@ -27,16 +30,17 @@ export class Crowding {
   constructor(
     domains: ReadonlyArray<Domain | undefined>,
     budget: Pick<MemoryBudget, 'ownBytesMax'>,
-    keptBytes: ReadonlyMap<DomainAccount, number>,
+    kept: ReadonlyMap<DomainAccount, Kept>,
   ) {
-    this.#keptBytes = keptBytes;
+    this.#kept = kept;
     this.#domains = domains;
     this.#budget = budget;
   }
 
   /** The domain to evict from for `writer`: one of its own tenant's if that holds too much. */
   victimFor(writer: Domain, bytes: number): Domain {
-    if (this.#untilRescan-- <= 0) {
+    if (this.#untilRescan-- <= 0 || this.#keepers !== this.#kept.size) {
+      this.#keepers = this.#kept.size;
       this.#untilRescan = RESCAN_EVERY;
       this.#furthest = this.#findHeaviest(writer.account.top);
     }
@@ -46,13 +50,18 @@ export class Crowding {
     return largestOf(account.domains) ?? own;
   }
 
-  /** A tenant that exceeds its share by what its reads keep, and cannot make up for it by eviction. */
+  /**
+   * A tenant that has grown since it deleted what its reads keep, now exceeds its share, and cannot make
+   * up for that by eviction.
+   */
   hoarderBeside(writer: DomainAccount | undefined): DomainAccount | undefined {
-    for (const [account, keptBytes] of this.#keptBytes) {
+    for (const [account, { bytes, ownerBytes }] of this.#kept) {
       const { bytesMax, ownBytes, domains } = account;
-      if (account === writer) continue;
-      if (keptBytes > (bytesMax === Infinity ? this.#equalPart : bytesMax)) return account;
-      if (ownBytes + keptBytes > bytesMax && largestOf(domains) === undefined) return account;
+      if (account === writer || account.bytes + bytes <= ownerBytes * SLACK) continue;
+      const shareBytes = bytesMax === Infinity ? this.#equalPart : bytesMax;
+      if (bytes > Math.max(shareBytes, ownerBytes)) return account;
+      const isOver = ownBytes > 0 && ownBytes + bytes > bytesMax;
+      if (isOver && largestOf(domains) === undefined) return account;
     }
     return undefined;
   }
@@ -63,14 +72,15 @@ export class Crowding {
     if (accounts.size === 1) return writer;
     let left = this.#budget.ownBytesMax;
     let unbounded = 0;
-    for (const { bytesMax, ownBytes } of accounts) {
-      if (bytesMax === Infinity) unbounded++;
-      else left -= Math.min(bytesMax, ownBytes);
+    const usedBy = (account: DomainAccount): number =>
+      account.ownBytes + (this.#kept.get(account)?.bytes ?? 0);
+    for (const account of accounts) {
+      if (account.bytesMax === Infinity) unbounded++;
+      else left -= Math.min(account.bytesMax, usedBy(account));
     }
     const equalPart = (this.#equalPart = Math.max(1, left / Math.max(1, unbounded)));
     const partOf = (account: DomainAccount): number =>
-      (account.ownBytes + (this.#keptBytes.get(account) ?? 0)) /
-      (account.bytesMax === Infinity ? equalPart : account.bytesMax);
+      usedBy(account) / (account.bytesMax === Infinity ? equalPart : account.bytesMax);
     let furthest = writer;
     let part = partOf(writer) * SLACK;
     for (const account of accounts) {

@@ -22,12 +22,15 @@ export class Snapshot implements PartWatcher {
   isLost = false;
   /** The root account of its collections. */
   readonly owner: DomainAccount | undefined;
+  /** That account's size when it was taken. */
+  readonly ownerBytes: number;
   /** The saved parts. */
   readonly earlier = new Map<number, Uint8Array>();
 
   constructor(refs: Iterable<number>, owner?: DomainAccount) {
     this.refs = new Set(refs);
     this.owner = owner;
+    this.ownerBytes = owner?.bytes ?? 0;
   }
 
   seen(part: number): Uint8Array | undefined {
@@ -35,9 +38,15 @@ export class Snapshot implements PartWatcher {
   }
 }
 
+/** The trees that are kept for one owner. */
+export interface Kept {
+  bytes: number;
+  /** The owner's size before the first of them was deleted. */
+  readonly ownerBytes: number;
+}
+
 export class Snapshots {
-  /** The size of the kept trees, for each owner that has any. */
-  readonly keptBytes = new Map<DomainAccount, number>();
+  readonly kept = new Map<DomainAccount, Kept>();
   readonly #parts: Parts;
   readonly #leftovers: Leftovers;
   readonly #taken: Snapshot[] = [];
@@ -84,11 +93,12 @@ export class Snapshots {
     }
   }
 
-  #count({ owner }: Snapshot, bytes: number): void {
+  #count({ owner, ownerBytes }: Snapshot, bytes: number): void {
     if (owner === undefined) return;
-    const keptBytes = (this.keptBytes.get(owner) ?? 0) + bytes;
-    if (keptBytes > 0) this.keptBytes.set(owner, keptBytes);
-    else this.keptBytes.delete(owner);
+    const kept = this.kept.get(owner) ?? { bytes: 0, ownerBytes };
+    kept.bytes += bytes;
+    if (kept.bytes > 0) this.kept.set(owner, kept);
+    else this.kept.delete(owner);
   }
 
   /** Shows the snapshot's contents until `leave`. Nothing may be changed in between. */

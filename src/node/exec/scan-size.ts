@@ -81,7 +81,7 @@ function countOption(call: Measured, at: number): number {
 }
 
 /** The number of elements of the key in this argument; 0 if it is not a collection. */
-export function elementCountOf(call: Measured, index: number): number {
+function elementCountOf(call: Measured, index: number): number {
   const { engine } = call;
   const ref = call.find(index);
   if (ref === 0 || !engine.arena.isCollection(ref)) return 0;

@@ -330,7 +330,9 @@ test.each(HIDDEN_GROWTH.map(([pattern, setUp]) => [pattern.slice(0, 24), pattern
     const on = (request: string, at: number) =>
       words(request.replace(' k ', ` k${at} `).replaceAll('#', `${at}`).trim());
     const outcomes = new Set<string>();
-    for (const first of ['DEL lock', 'SET lock 2']) {
+    // A transaction without a `denyoom` command is admitted by other rules.
+    const isExempt = /^(X|HEXPIRE|HGETEX|SMOVE)/.test(pattern);
+    for (const first of isExempt ? ['DEL lock', 'SET lock 2'] : ['DEL lock']) {
       for (let count = 4, isRefused = false; !isRefused; count = Math.ceil(count * 1.6)) {
         await client.exchange(['FLUSHALL', 'SET lock 1', ...setUp].map(words));
         await client.exchange(times(count, (at) => ['COPY', 'k', `k${at}`]));
