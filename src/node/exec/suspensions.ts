@@ -239,9 +239,10 @@ export class Suspensions {
     // Channels belong to the tenant, so its subscribers get all of a request's messages or none.
     if (spec.group === 'pubsub') return this.#workOf(session).some(isPublishing);
     if (fullName === 'config|set' || fullName === 'client|pause') return this.locks(session);
-    // A transaction may still call a script by its hash, or ask whether it exists.
-    const changesScripts = fullName === 'script|flush' || fullName === 'script|load';
-    return changesScripts && this.#workOf(session).some((it) => it.command.isExec);
+    if (fullName === 'script|load')
+      return this.#workOf(session).some((it) => it.atomic.hasListedScripts);
+    // A transaction may still call a script by its hash.
+    return fullName === 'script|flush' && this.#workOf(session).some((it) => it.command.isExec);
   }
 
   /** Whether a request that may be suspended has to wait for other work. */
