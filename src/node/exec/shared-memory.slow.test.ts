@@ -32,13 +32,13 @@ class World extends TenantWorld {
     return client.replies.splice(0);
   }
 
-  /** Writes a hash of 2 MB. */
-  writeHash(text: string): void {
+  /** Writes a hash with 100 KB for each part. */
+  writeHash(text: string, parts = 20): void {
     const fields = (part: number) =>
       range(100, (at) => [`${part}.${at}`, text.repeat(1000)]).flat();
     this.answers(
       this.busy,
-      range(20, (part) => ['HSET', '{a}hash', ...fields(part)]),
+      range(parts, (part) => ['HSET', '{a}hash', ...fields(part)]),
     );
   }
 
@@ -92,35 +92,32 @@ describe.each(['lru', 'noeviction'] as const)('a neighbor with %s', (policy) => 
   });
 });
 
-test.each([undefined, 1])(
-  'a reader of one deleted collection gets its reply (share: %s)',
-  (share) => {
-    const world = new World('lru');
-    world.writeHash('x');
-    const reader = world.client('shop');
-    reader.use((connection) => connection.pause());
-    reader.send(['HRANDFIELD', '{a}hash', '-8000', 'WITHVALUES']);
-    world.run(200);
-    world.answers(world.busy, [['DEL', '{a}hash']]);
-    // As on a node that leads none of the tenant's data.
-    world.setShare({ tenant: 'shop', memoryBytes: share });
-    for (let at = 0; at < 1000; at += 50) world.answers(world.neighbor, sets(at, 50));
-    expect(world.cacheNode.engine.collections.store.snapshots.kept.size).toBe(1);
-    reader.use((connection) => connection.resume());
-    world.run(3000);
-    expect(reader.replies.at(-1)?.split(',')).toHaveLength(16_000);
-    expect(world.cacheNode.engine.collections.store.snapshots.kept.size).toBe(0);
-  },
-);
-
-test('a tenant within its quota keeps its keys while its reader keeps a deleted collection', () => {
+test.each([8 * MB, 1])('a reader of one deleted collection gets its reply (share: %s)', (share) => {
   const world = new World('lru', 8 * MB);
   world.writeHash('x');
+  const reader = world.client('shop');
+  reader.use((connection) => connection.pause());
+  reader.send(['HRANDFIELD', '{a}hash', '-8000', 'WITHVALUES']);
+  world.run(200);
+  world.answers(world.busy, [['DEL', '{a}hash']]);
+  // As on a node that leads none of the tenant's data.
+  world.setShare({ tenant: 'shop', memoryBytes: share });
+  for (let at = 0; at < 1000; at += 50) world.answers(world.neighbor, sets(at, 50));
+  expect(world.cacheNode.engine.collections.store.snapshots.kept.size).toBe(1);
+  reader.use((connection) => connection.resume());
+  world.run(3000);
+  expect(reader.replies.at(-1)?.split(',')).toHaveLength(16_000);
+  expect(world.cacheNode.engine.collections.store.snapshots.kept.size).toBe(0);
+});
+
+test('a tenant within its quota keeps its keys while its reader keeps a deleted collection', () => {
+  const world = new World('lru', 12 * MB);
+  world.writeHash('x', 60);
   for (let at = 0; at < 1000; at += 50) world.answers(world.neighbor, sets(at, 50));
   world.stalledReader();
   world.answers(world.busy, [['DEL', '{a}hash']]);
-  for (let at = 0; at < 250; at += 50) world.answers(world.busy, sets(at, 50));
-  expect(world.answers(world.busy, [['DBSIZE']])).toEqual(['250']);
+  for (let at = 0; at < 200; at += 50) world.answers(world.busy, sets(at, 50));
+  expect(world.answers(world.busy, [['DBSIZE']])).toEqual(['200']);
 });
 
 test("the snapshots of stalled readers count as their tenant's unread output", () => {
