@@ -32,6 +32,7 @@ export class HeardNodes {
   readonly #client: RpcClient;
   readonly #registered = new Set<string>();
   readonly #heartbeats = setInterval(() => ['n1', 'n2'].map((name) => this.#beat(name)), 100);
+  #isClosed = false;
 
   constructor(runtime: Runtime, peer: MetaPeer, token?: string) {
     this.#peer = peer;
@@ -63,6 +64,8 @@ export class HeardNodes {
       });
     const deadlineMs = performance.now() + 60_000;
     for (let outcome = await call(); !outcome.ok; outcome = await call()) {
+      // Closing fails the heartbeats in flight. Retries would outlive the test file.
+      if (this.#isClosed) return;
       if (performance.now() > deadlineMs) throw outcome.error;
       await sleep(10);
     }
@@ -86,6 +89,7 @@ export class HeardNodes {
   }
 
   close(): void {
+    this.#isClosed = true;
     clearInterval(this.#heartbeats);
     this.#client.close();
   }
