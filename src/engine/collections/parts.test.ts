@@ -32,7 +32,7 @@ describe('a part', () => {
           for (const each of pairs) {
             parts.select(each.part);
             deepStrictEqual([...parts.octets.subarray(parts.start, parts.end)], each.model);
-            deepStrictEqual([...parts.copyOf(each.part)], each.model);
+            deepStrictEqual([...parts.contentsOf(each.part)], each.model);
           }
           strictEqual(parts.balance, engine.arena.bytesLive);
         }

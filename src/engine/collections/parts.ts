@@ -32,10 +32,17 @@ const SIZE_STEP_MAX = 1024;
 /** A shrinking part is reallocated once over a quarter, and more than this, is unused. */
 const UNUSED_BYTES_KEPT = 64;
 
+/** A copy of a part's contents, in an array that may hold others. */
+export interface SavedPart {
+  readonly octets: Uint8Array;
+  readonly start: number;
+  readonly end: number;
+}
+
 /** Intercepts access to parts, for copy-on-write and for reading a snapshot. */
 export interface PartWatcher {
   /** The contents to show in place of the part's current ones; undefined for no substitution. */
-  seen(part: number): Uint8Array | undefined;
+  seen(part: number): SavedPart | undefined;
 }
 
 export class Parts {
@@ -127,10 +134,10 @@ export class Parts {
   #selectSaved(part: number): boolean {
     const earlier = this.watcher?.seen(part);
     if (earlier === undefined) return false;
-    this.octets = earlier;
-    this.view = viewOf(earlier);
-    this.start = 0;
-    this.end = earlier.length;
+    this.octets = earlier.octets;
+    this.view = viewOf(earlier.octets);
+    this.start = earlier.start;
+    this.end = earlier.end;
     return true;
   }
 
@@ -138,15 +145,17 @@ export class Parts {
   used(part: number): number {
     const { watcher } = this;
     const earlier = watcher === undefined ? undefined : watcher.seen(part);
-    return earlier !== undefined ? earlier.length : this.#arena.newer(this.#refOf(part));
+    return earlier !== undefined
+      ? earlier.end - earlier.start
+      : this.#arena.newer(this.#refOf(part));
   }
 
-  /** A copy of the part's current contents, ignoring the watcher. */
-  copyOf(part: number): Uint8Array {
+  /** A view of the part's current contents, ignoring the watcher. Valid until any part changes. */
+  contentsOf(part: number): Uint8Array {
     const arena = this.#arena;
     const ref = this.#refOf(part);
     const start = arena.keyStart(ref) + arena.next(ref);
-    return withView(arena.octets(ref).slice(start, start + arena.newer(ref)));
+    return arena.octets(ref).subarray(start, start + arena.newer(ref));
   }
 
   /**

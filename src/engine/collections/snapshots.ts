@@ -9,11 +9,10 @@
 import { invariant } from '../../base/runtime/index.ts';
 import type { DomainAccount } from '../domain-account.ts';
 import type { Leftovers } from './leftovers.ts';
-import type { Parts, PartWatcher } from './parts.ts';
+import type { Parts } from './parts.ts';
+import { SavedParts, type Copy } from './saved-parts.ts';
 
-export class Snapshot implements PartWatcher {
-  /** Total size of the saved parts. */
-  bytes = 0;
+export class Snapshot extends SavedParts {
   /** The records of its collections that still exist. */
   readonly refs: Set<number>;
   /** The trees of those that were deleted, by their tops. */
@@ -24,17 +23,12 @@ export class Snapshot implements PartWatcher {
   readonly owner: DomainAccount | undefined;
   /** That account's size when it was taken. */
   readonly ownerBytes: number;
-  /** The saved parts. */
-  readonly earlier = new Map<number, Uint8Array>();
 
   constructor(refs: Iterable<number>, owner?: DomainAccount) {
+    super();
     this.refs = new Set(refs);
     this.owner = owner;
     this.ownerBytes = owner?.bytes ?? 0;
-  }
-
-  seen(part: number): Uint8Array | undefined {
-    return this.earlier.get(part);
   }
 }
 
@@ -72,6 +66,7 @@ export class Snapshots {
     const at = this.#taken.indexOf(snapshot);
     invariant(at !== -1, 'the snapshot was already released');
     this.#taken.splice(at, 1);
+    snapshot.free();
     this.#freeTrees(snapshot);
   }
 
@@ -116,11 +111,11 @@ export class Snapshots {
     if (readers.length === 0) return;
     this.#parts.watcher = {
       seen: (part) => {
-        let copy: Uint8Array | undefined;
+        let copy: Copy | undefined;
         for (const reader of readers) {
-          if (reader.earlier.has(part)) continue;
-          reader.earlier.set(part, (copy ??= this.#parts.copyOf(part)));
-          reader.bytes += copy.length;
+          if (reader.seen(part) !== undefined) continue;
+          // The oldest lends its page: later readers need all that is copied there after their start.
+          reader.add(part, (copy ??= reader.copy(this.#parts.contentsOf(part))));
         }
         return undefined;
       },

@@ -388,7 +388,7 @@ export class SortedSet extends SortedLeaf {
   #becomeLarge(): void {
     const { tree, store } = this;
     const { parts } = store;
-    const packed = parts.copyOf(tree.leaf);
+    const packed = withView(parts.contentsOf(tree.leaf).slice());
     let scoresBytes = 0;
     const readAll = (visit: () => void): void => {
       this.octets = packed;
