@@ -4,12 +4,13 @@ import { expect, it } from 'vitest';
 import { OutputBuffer } from '../../base/runtime/index.ts';
 import { Outputs } from './outputs.ts';
 import { ParkedOutput } from './parked-output.ts';
+import { SharedMessages } from './shared-messages.ts';
 
 const CLIENTS = 3;
 
 const step = fc.record({
   client: fc.nat(CLIENTS - 1),
-  action: fc.constantFrom('reply', 'reply', 'message', 'send'),
+  action: fc.constantFrom('reply', 'reply', 'message', 'broadcast', 'broadcast', 'send'),
   length: fc.oneof(fc.integer({ min: 1, max: 600 }), fc.integer({ min: 1, max: 100_000 })),
   /** Whether the socket accepts the write immediately. */
   isTaken: fc.boolean(),
@@ -49,11 +50,15 @@ it("delivers each client's output in order, even under backpressure", () => {
           sendAll(client, isTaken);
           continue;
         }
-        client.expected.push(bytes);
-        if (action === 'message') {
-          client.parked.addShared(bytes);
+        if (action !== 'reply') {
+          const message = new SharedMessages(bytes);
+          for (const each of action === 'broadcast' ? clients : [client]) {
+            each.expected.push(bytes);
+            each.parked.addShared(message);
+          }
           continue;
         }
+        client.expected.push(bytes);
         out.append(bytes);
         if (client.parked.addReplies(out, connectionOf(client))) continue;
         sendAll(client, isTaken);
@@ -87,10 +92,17 @@ it('shares one copy of a message among all recipients', () => {
   const message = new Uint8Array(1000);
   const arrays = Array.from({ length: 10 }, () => {
     const parked = new ParkedOutput(outputs);
-    parked.addShared(message);
+    parked.addShared(new SharedMessages(message));
     return parked.take()?.view();
   });
   expect(new Set(arrays)).toEqual(new Set([message]));
+});
+
+it('keeps one list for the clients that get the same messages', () => {
+  const rooms = [1, 2].map((room) => new SharedMessages(Uint8Array.of(room)));
+  const toAll = Uint8Array.of(3);
+  const lists = Array.from({ length: 10 }, (_, client) => rooms[client % 2].followedBy(toAll));
+  expect(new Set(lists).size).toBe(rooms.length);
 });
 
 it('gives the socket a small buffer for a short reply', () => {

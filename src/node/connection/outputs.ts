@@ -18,6 +18,7 @@ import {
 } from '../../base/runtime/index.ts';
 import { ForwardedReplies } from './forwarded-replies.ts';
 import { LentValues } from './lent-values.ts';
+import type { SharedMessages } from './shared-messages.ts';
 
 const PARKED_BYTES = 256 * 1024;
 /** Each piece starts with the offset of the client's next piece (or 0) and its own length. */
@@ -139,10 +140,10 @@ export class Outputs {
   }
 
   /** Wraps messages for several clients, to be sent at once. They must not be modified. */
-  shared(messages: ReadonlyArray<Uint8Array<ArrayBuffer>>): OutputBuffer {
-    if (messages.length === 1) return this.#shared.show(messages[0]);
-    const output = this.#fit(messages.reduce((sum, { length }) => sum + length, 0));
-    for (const message of messages) output.append(message);
+  shared(messages: SharedMessages): OutputBuffer {
+    if (messages.isSingle) return this.#shared.show(messages.last);
+    const output = this.#fit(messages.bytes);
+    messages.appendTo(output);
     return output;
   }
 

@@ -1,6 +1,7 @@
 /** One client's replies and messages, in order, that are sent at the end of the turn. */
 import type { Connection, OutputBuffer } from '../../base/runtime/index.ts';
 import type { Outputs, Pieces } from './outputs.ts';
+import type { SharedMessages } from './shared-messages.ts';
 
 /** Messages are sent early once this much has accumulated. */
 const BYTES_ENOUGH = 6 * 1024;
@@ -11,15 +12,14 @@ export class ParkedOutput {
   #whole: OutputBuffer | undefined;
   readonly #pieces: Pieces = { first: 0, last: 0, bytes: 0 };
   /** Messages shared with other clients. They follow the pieces. */
-  #shared: Array<Uint8Array<ArrayBuffer>> | undefined;
-  #sharedBytes = 0;
+  #shared: SharedMessages | undefined;
 
   constructor(outputs: Outputs) {
     this.#outputs = outputs;
   }
 
   get bytes(): number {
-    return (this.#whole?.length ?? 0) + this.#pieces.bytes + this.#sharedBytes;
+    return (this.#whole?.length ?? 0) + this.#pieces.bytes + (this.#shared?.bytes ?? 0);
   }
 
   get isFull(): boolean {
@@ -38,10 +38,9 @@ export class ParkedOutput {
     return this.#whole !== undefined || this.add(output);
   }
 
-  /** Adds a message, which must not be modified afterwards. */
-  addShared(message: Uint8Array<ArrayBuffer>): void {
-    (this.#shared ??= []).push(message);
-    this.#sharedBytes += message.length;
+  /** @param message a single one */
+  addShared(message: SharedMessages): void {
+    this.#shared = this.#shared?.followedBy(message.last) ?? message;
   }
 
   /** Moves all of it to the end of `output`. */
@@ -52,7 +51,7 @@ export class ParkedOutput {
       this.#outputs.recycleWhole(whole);
     }
     if (this.#pieces.bytes > 0) this.#outputs.unparkTo(this.#pieces, output);
-    for (const message of this.#takeShared()) output.append(message);
+    this.#takeShared()?.appendTo(output);
   }
 
   /** Sends all of it without a copy, if that is possible. There must be some. */
@@ -76,7 +75,8 @@ export class ParkedOutput {
       return fitted;
     }
     if (this.#pieces.bytes > 0) return this.#outputs.unpark(this.#pieces);
-    return this.#shared === undefined ? undefined : this.#outputs.shared(this.#takeShared());
+    const messages = this.#takeShared();
+    return messages === undefined ? undefined : this.#outputs.shared(messages);
   }
 
   #takeWhole(): OutputBuffer | undefined {
@@ -85,10 +85,9 @@ export class ParkedOutput {
     return whole;
   }
 
-  #takeShared(): ReadonlyArray<Uint8Array<ArrayBuffer>> {
-    const messages = this.#shared ?? [];
+  #takeShared(): SharedMessages | undefined {
+    const messages = this.#shared;
     this.#shared = undefined;
-    this.#sharedBytes = 0;
     return messages;
   }
 }

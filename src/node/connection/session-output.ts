@@ -25,6 +25,7 @@ import type { Origin } from '../access/origin.ts';
 import type { Outputs } from './outputs.ts';
 import { ParkedOutput } from './parked-output.ts';
 import { ReplyParts, type PartsHolder } from './reply-parts.ts';
+import type { SharedMessages } from './shared-messages.ts';
 import { StuckOutput } from './stuck-output.ts';
 import type { HeldShard } from '../replication/index.ts';
 import type { RequestTimes, TimedRead } from './request-times.ts';
@@ -415,13 +416,13 @@ export abstract class SessionOutput {
     this.#pushed(length);
   }
 
-  /** Like `push`, for a message shared with other clients. It must not be modified. */
-  pushShared(message: Uint8Array<ArrayBuffer>): void {
+  /** Like `push`, for a message shared with other clients. */
+  pushShared(message: SharedMessages): void {
     if ((this.#betweenParts ?? this.#open) !== undefined) {
-      this.push((out) => out.append(message));
+      this.push((out) => message.appendTo(out));
     } else if (!this.#closed && this.origin.takesPushes !== 'never') {
       this.#parked.addShared(message);
-      this.#pushed(message.length);
+      this.#pushed(message.bytes);
     }
   }
 

@@ -7,6 +7,7 @@ import {
 } from '../../base/resp/index.ts';
 import { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Session } from '../connection/session.ts';
+import { SharedMessages } from '../connection/shared-messages.ts';
 import { matchesGlob } from '../request/glob.ts';
 import { latin1 } from '../request/request.ts';
 import { BYTES_AT_ONCE, STEP_BYTES, STEP_ITEMS, type Work } from '../exec/work.ts';
@@ -72,7 +73,7 @@ interface Content {
   readonly message: Uint8Array;
   readonly key: Uint8Array | undefined;
   /** A long message as RESP. It is sent apart from its head, which differs by pattern. */
-  tail: Uint8Array<ArrayBuffer> | undefined;
+  tail: SharedMessages | undefined;
 }
 
 const WORDS = { channel: 'message', pattern: 'pmessage', shardChannel: 'smessage' } as const;
@@ -85,7 +86,7 @@ class Delivery {
   readonly #kind: ChannelKind;
   readonly #name: string;
   readonly #content: Content;
-  readonly #encoded: Partial<Record<number, Uint8Array<ArrayBuffer>>> = {};
+  readonly #encoded: Partial<Record<number, SharedMessages>> = {};
 
   constructor(sessions: ReadonlySet<Session>, kind: ChannelKind, name: string, content: Content) {
     this.sessions = sessions;
@@ -133,8 +134,8 @@ class Delivery {
   }
 }
 
-function encode(bytes: number, write: (out: OutputBuffer) => void): Uint8Array<ArrayBuffer> {
+function encode(bytes: number, write: (out: OutputBuffer) => void): SharedMessages {
   const out = new OutputBuffer(bytes);
   write(out);
-  return out.bytes.subarray(0, out.length);
+  return new SharedMessages(out.bytes.subarray(0, out.length));
 }
