@@ -3,6 +3,7 @@ import { Lag } from '../lag.ts';
 import type { Clock, Cpu, Timer, Timers } from '../ports.ts';
 import { Queue } from '../queue.ts';
 import { coalescing } from './coalescing.ts';
+import { CollectorTurns } from './collector-turns.ts';
 import { sleepCounter } from './sleep.ts';
 
 // Captured at load time: a service's tests may install fake timers, which would stall network
@@ -69,7 +70,14 @@ let willRunDeferred = false;
 
 function runDeferredSoon(): void {
   willRunDeferred = true;
-  setImmediate(runDeferred);
+  setImmediate(runDeferredOrYield);
+}
+
+const collectorTurns = new CollectorTurns();
+
+function runDeferredOrYield(): void {
+  if (collectorTurns.takes(monotonicUs)) setImmediate(runDeferredOrYield);
+  else runDeferred();
 }
 
 /** Runs the queued callbacks. Newly deferred ones, and any left by an exception, run next turn. */
@@ -78,6 +86,7 @@ function runDeferred(): void {
     for (let left = deferred.length; left > 0; left--) deferred.take()?.();
   } finally {
     willRunDeferred = false;
+    collectorTurns.ran(deferred.length > 0 ? monotonicUs() : undefined);
     if (deferred.length > 0) runDeferredSoon();
     else coalescing.turnEnded();
   }

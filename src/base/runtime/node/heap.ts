@@ -33,10 +33,11 @@ const TRIGGER_BYTES = 80 * MB;
 
 /**
  * Starts an incremental collection: `gc()` would stall all clients for 60 ms. The buffer is never
- * written, so it takes no memory.
+ * written, so it takes no memory. It is freed at once: it would count against the heap's limit, past
+ * which V8 finishes the collection in one pause.
  */
 function startCollection(): void {
-  Buffer.allocUnsafeSlow(TRIGGER_BYTES);
+  Buffer.allocUnsafeSlow(TRIGGER_BYTES).buffer.transfer(0);
 }
 
 /** A sample of the heap and the load. */
