@@ -80,7 +80,6 @@ function load(call: Call, node: NodeParts): Rest {
 }
 
 function exists(call: Call, node: NodeParts, from: number, to: number): number {
-  node.atomic.hasListedScripts = node.atomic.hasParts;
   for (let index = from; index < to; index++)
     writeInteger(call.out, find(call, node, index) === undefined ? 0 : 1);
   return 0;

@@ -62,8 +62,6 @@ export class AtomicExecution {
   wasRefused = false;
   /** Whether a guardrail has refused one of its writes, or made its script fail. */
   isCutShort = false;
-  /** Whether it has asked which scripts exist, so that none may be loaded until it ends. */
-  hasListedScripts = false;
   /** Called last, while the namespace is still locked. */
   afterwards: (() => void) | undefined;
   readonly messages = new HeldMessages();
@@ -144,7 +142,7 @@ export class AtomicExecution {
     this.isRunning = true;
     this.mayWrite = mayWrite;
     this.hasParts = hasParts;
-    this.isCutShort = this.hasListedScripts = this.messages.areCounted = false;
+    this.isCutShort = this.messages.areCounted = false;
     this.claim.headroomFailures = 0;
     this.#node.cluster?.replication.writer.beginAtomic();
   }

@@ -104,6 +104,7 @@ test.each([
   ['PUBSUB CHANNELS', 'SUBSCRIBE news'],
   ['PUBSUB NUMPAT', 'PSUBSCRIBE n*'],
   ['SCRIPT EXISTS 63143b6f8007b98c53ca2149822777b3566f9241', 'SCRIPT LOAD return'],
+  ['EVALSHA 63143b6f8007b98c53ca2149822777b3566f9241 0', 'SCRIPT LOAD return'],
 ])('%s sees one moment in a suspended transaction, beside %s', async (question, change) => {
   await using running = await startCacheNode({ scriptMsMax: 60_000 });
   await using asker = await WireClient.to(running.port);
@@ -116,6 +117,26 @@ test.each([
   expect(String((await replies).at(-1))).toBe(`*3\r\n${before}:1\r\n${before}`);
   expect(String(await asker.ask(...asked))).not.toBe(before);
 });
+
+test.each([
+  ['SCRIPT LOAD return', 1],
+  ['EVAL return 0', 1],
+  ['PING', 0],
+])(
+  'after %s, a suspended transaction sees %i of a script that another client has loaded',
+  async (own, count) => {
+    await using running = await startCacheNode({ scriptMsMax: 60_000 });
+    await using asker = await WireClient.to(running.port);
+    await using other = await WireClient.to(running.port);
+    const [spin] = script('for _ = 1, 1e7 do end return 1');
+    const exists = ['SCRIPT', 'EXISTS', '63143b6f8007b98c53ca2149822777b3566f9241'];
+    const replies = asker.exchange(multi(spin, own.split(' '), exists));
+    await expect.poll(() => running.node.suspensions.isUsed, { interval: 1 }).toBe(true);
+    await other.ask('SCRIPT', 'LOAD', 'return');
+    expect(running.node.suspensions.isUsed).toBe(true);
+    expect(String((await replies).at(-1)).endsWith(`*1\r\n:${count}\r\n`)).toBe(true);
+  },
+);
 
 test('a suspended transaction keeps its settings, and is logged like any other', async () => {
   await using running = await startCacheNode({ scriptMsMax: 60_000, slowlogUs: 0 });

@@ -239,8 +239,6 @@ export class Suspensions {
     // Channels belong to the tenant, so its subscribers get all of a request's messages or none.
     if (spec.group === 'pubsub') return this.#workOf(session).some(isPublishing);
     if (fullName === 'config|set' || fullName === 'client|pause') return this.locks(session);
-    if (fullName === 'script|load')
-      return this.#workOf(session).some((it) => it.atomic.hasListedScripts);
     // A transaction may still call a script by its hash.
     return fullName === 'script|flush' && this.#workOf(session).some((it) => it.command.isExec);
   }

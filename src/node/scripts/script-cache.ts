@@ -65,7 +65,7 @@ export class ScriptCache {
   }
 
   /** Its scripts, by SHA1. */
-  copy(): ReadonlyMap<string, Script> {
+  copy(): Map<string, Script> {
     return new Map(this.#scripts);
   }
 

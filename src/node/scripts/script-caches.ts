@@ -17,8 +17,8 @@ export class ScriptCaches {
   readonly #observer: CacheObserver;
   /** By tenant number, which unlike the name is never reused. */
   readonly #caches = new Map<number, ScriptCache>();
-  /** By context: the scripts that a suspended transaction could call before others evicted some. */
-  readonly #earlier = new WeakMap<object, ReadonlyMap<string, Script>>();
+  /** By context: the scripts that a suspended transaction sees, once others have added or evicted some. */
+  readonly #views = new WeakMap<object, Map<string, Script>>();
 
   constructor(node: ScriptsHost, observer: CacheObserver) {
     this.#node = node;
@@ -31,15 +31,30 @@ export class ScriptCaches {
 
   /** Finds a script by its SHA1. */
   find(tenant: number, bytes: Uint8Array, start: number, end: number): Script | undefined {
-    const script = this.#caches.get(tenant)?.find(bytes, start, end);
-    if (script !== undefined || end - start !== SHA_LENGTH) return script;
-    return this.#earlier.get(this.#node.atomic)?.get(latin1(bytes, start, end).toLowerCase());
+    const view = this.#view();
+    if (view === undefined) return this.#caches.get(tenant)?.find(bytes, start, end);
+    return end - start === SHA_LENGTH
+      ? view.get(latin1(bytes, start, end).toLowerCase())
+      : undefined;
+  }
+
+  /** Finds a recently used script by its text. The caller uses `add` if there is none. */
+  findRecent(tenant: number, bytes: Uint8Array, start: number, end: number): Script | undefined {
+    return this.#view() === undefined ? this.of(tenant).findRecent(bytes, start, end) : undefined;
+  }
+
+  #view(): Map<string, Script> | undefined {
+    const { atomic } = this.#node;
+    return atomic.hasParts ? this.#views.get(atomic) : undefined;
   }
 
   of(tenant: number): ScriptCache {
     let cache = this.#caches.get(tenant);
     if (cache === undefined) {
-      cache = new ScriptCache((script) => this.#observer.forgot(tenant, script));
+      cache = new ScriptCache((script) => {
+        this.#view()?.delete(script.sha);
+        this.#observer.forgot(tenant, script);
+      });
       this.#caches.set(tenant, cache);
     }
     return cache;
@@ -51,14 +66,15 @@ export class ScriptCaches {
     const bytesBefore = cache.bytes;
     this.#keepForTransactions(tenant);
     const script = cache.of(source);
+    this.#view()?.set(script.sha, script);
     if (cache.bytes > bytesBefore) this.#limit();
     return script;
   }
 
   #keepForTransactions(tenant: number): void {
     for (const context of this.#node.suspensions.transactionsOf(tenant)) {
-      if (context !== this.#node.atomic && !this.#earlier.has(context))
-        this.#earlier.set(context, this.of(tenant).copy());
+      if (context !== this.#node.atomic && !this.#views.has(context))
+        this.#views.set(context, this.of(tenant).copy());
     }
   }
 
@@ -76,7 +92,7 @@ export class ScriptCaches {
 
   /** `SCRIPT FLUSH`. */
   flush(tenant: number): void {
-    this.#earlier.delete(this.#node.atomic);
+    this.#views.delete(this.#node.atomic);
     this.#drop(tenant);
   }
 

@@ -103,7 +103,7 @@ export class Scripts {
 
   /** Finds a recently used script by its text in an argument. */
   findRecent({ session, bytes, starts, ends }: Call, index: number): Script | undefined {
-    return this.#cacheOf(session).findRecent(bytes, starts[index], ends[index]);
+    return this.#caches.findRecent(tenantOf(session), bytes, starts[index], ends[index]);
   }
 
   /** Finds or caches the script in an argument, and passes it on. */
