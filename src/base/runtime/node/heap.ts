@@ -150,6 +150,7 @@ export function keepHeapSmall(
       watch.collected(state);
       shrinking.end();
     }
+    shrinking.trimIfIdle(state);
     isCollecting = !wasCollecting && (shrinking.begin(state) || watch.isTime(state));
     if (isolatesTenants && isCollecting !== wasCollecting) {
       setFlagsFromString(isCollecting ? '--compact' : '--no-compact');

@@ -14,7 +14,7 @@ const EVACUATION_FLAG = '--compaction-max-evacuated-bytes-mb-for-reduce-memory';
 
 export class Shrinking {
   readonly #flags: readonly string[];
-  #state: 'waiting' | 'collecting' | 'done' = 'waiting';
+  #state: 'waiting' | 'collecting' | 'collected' | 'done' = 'waiting';
 
   /**
    * @param dropsCode whether to discard all compiled code too. Most of it ran only at start-up, and the
@@ -37,9 +37,15 @@ export class Shrinking {
   /** Call after each collection. */
   end(): void {
     if (this.#state !== 'collecting') return;
-    this.#state = 'done';
+    this.#state = 'collected';
     for (const flag of this.#flags) setFlagsFromString(`--no-${flag}`);
     setFlagsFromString(`${EVACUATION_FLAG}=1`);
+  }
+
+  /** Call at each tick. Clients may have become busy during the collection. */
+  trimIfIdle({ workShare }: { readonly workShare: number }): void {
+    if (this.#state !== 'collected' || workShare >= WORK_SHARE_MAX) return;
+    this.#state = 'done';
     trimNativeHeap();
   }
 }
