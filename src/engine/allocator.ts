@@ -198,7 +198,7 @@ export class Allocator {
       cleaner.clean(arena.segmentBytes);
       if (arena.bytesReserved < reservedBefore || ++futileCleanings < 2) continue;
       const someBytes = arena.segmentBytes >>> 2;
-      if (this.#freeLeftovers(domain) || sweep.reclaim(engine.nowMs, someBytes)) continue;
+      if (this.#freeLeftovers(domain, bytes) || sweep.reclaim(engine.nowMs, someBytes)) continue;
       // Awkward record sizes waste the ends of segments, so fewer records fit.
       const victim = this.#victimFor(domain, someBytes);
       const borrows = this.#borrows(domain, victim, bytes);
@@ -266,7 +266,7 @@ export class Allocator {
       );
       const isOwnFull = domain.account.isFullForOthers(missing);
       if (!isFull && !isOwnFull) return true;
-      if (isFull && (leftovers.reclaim() || this.#freeKept(domain))) continue;
+      if (isFull && (leftovers.reclaim() || this.#freeKept(domain, bytes))) continue;
       if (!isOwnFull && this.#canEvictOtherTenant(domain, bytes)) return true;
       if (sweeps++ === TURNS_A_WRITE || !sweep.reclaim(engine.nowMs, bytes)) return false;
     }
@@ -287,7 +287,7 @@ export class Allocator {
     ) {
       if (count++ >= countMax && liveBefore - arena.bytesLive >= bytes) return true;
       const isNodeFull = budget.isFullFor(bytes, engine.isApplying);
-      if (isNodeFull && this.#freeLeftovers(domain)) continue;
+      if (isNodeFull && this.#freeLeftovers(domain, bytes)) continue;
       const mayFind = isNodeFull || sweeps++ < TURNS_A_WRITE;
       if (mayFind && sweep.reclaim(engine.nowMs, bytes)) continue;
       const victim = this.#victimFor(domain, bytes);
@@ -345,18 +345,23 @@ export class Allocator {
   }
 
   /** Gives up the deleted collections that another tenant's reads keep beyond its share. */
-  #freeKept({ account }: Domain): boolean {
+  #freeKept({ account }: Domain, bytes: number): boolean {
     const { snapshots, engine } = this.#parts;
     if (snapshots.kept.size === 0) return false;
-    const hoarder = this.#crowding.hoarderBeside(engine.isApplying ? undefined : account.top);
-    if (hoarder !== undefined) snapshots.giveUp(hoarder);
-    return hoarder !== undefined;
+    const writer = engine.isApplying ? undefined : account.top;
+    let owner = this.#crowding.hoarderBeside(writer);
+    if (writer !== undefined && !account.isFullFor(bytes))
+      owner ??= this.#crowding.keeperBeside(writer);
+    if (owner !== undefined) snapshots.giveUp(owner);
+    return owner !== undefined;
   }
 
   /** Frees deleted and flushed data, which comes before any eviction. */
-  #freeLeftovers(writer: Domain): boolean {
+  #freeLeftovers(writer: Domain, bytes: number): boolean {
     return (
-      this.#parts.leftovers.reclaim() || this.#parts.removal.reclaim() || this.#freeKept(writer)
+      this.#parts.leftovers.reclaim() ||
+      this.#parts.removal.reclaim() ||
+      this.#freeKept(writer, bytes)
     );
   }
 

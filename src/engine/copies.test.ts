@@ -90,6 +90,26 @@ describe('replica records', () => {
     expect(keys.filter((key) => halves.ref(key) === 0)).toEqual([]);
   });
 
+  test("take none of the primaries' share while a snapshot keeps them", () => {
+    const halves = new TwoHalves('lru', 4 * 1024 * 1024);
+    const { engine, domain } = halves;
+    const { list, store } = engine.collections;
+    const [name, element] = [Buffer.from('list:1'), new Uint8Array(1000)];
+    engine.ownShare = 0.5;
+    engine.isApplying = true;
+    engine.reserveParts(domain, 1_200_000);
+    engine.collections.create(domain, name, 0, name.length, list);
+    for (let i = 0; i < 1000; i++) list.put(element, 0, element.length);
+    const ref = list.close();
+    const snapshot = store.snapshots.take([ref], domain);
+    engine.remove(domain, ref);
+    for (let i = 0; i < 3000; i += 2) halves.set(`key:${i}`, 1000);
+    expect([halves.evicted, snapshot.isLost]).toEqual([[], false]);
+    expect(engine.arena.bytesOfKeptCopies).toBeGreaterThan(1_000_000);
+    store.snapshots.end(snapshot);
+    expect(engine.arena.bytesOfKeptCopies).toBe(0);
+  });
+
   test('are evicted like any other once adopted', () => {
     const halves = new TwoHalves('lru');
     for (let i = 1; i < 200; i += 2) halves.set(`key:${i}`, 1000);

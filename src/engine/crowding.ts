@@ -5,6 +5,7 @@
  * An account with a limit is entitled to that limit. Accounts without one share the remaining
  * memory equally. If the limits overcommit the node, the account that uses the largest fraction of
  * its limit is chosen. The deleted collections that a tenant's long reads keep count as its own.
+ * Those that could have been evicted go after its keys.
  */
 import type { Kept } from './collections/snapshots.ts';
 import type { DomainAccount } from './domain-account.ts';
@@ -39,15 +40,36 @@ export class Crowding {
 
   /** The domain to evict from for `writer`: one of its own tenant's if that holds too much. */
   victimFor(writer: Domain, bytes: number): Domain {
-    if (this.#untilRescan-- <= 0 || this.#keepers !== this.#kept.size) {
-      this.#keepers = this.#kept.size;
-      this.#untilRescan = RESCAN_EVERY;
-      this.#furthest = this.#findHeaviest(writer.account.top);
-    }
-    const account = this.#furthest;
+    const account = this.#heaviestFor(writer.account.top);
     const own = writer.account.victimFor(writer, bytes);
     if (account === undefined || account === writer.account.top) return own;
     return largestOf(account.domains) ?? own;
+  }
+
+  #heaviestFor(writer: DomainAccount): DomainAccount | undefined {
+    if (this.#untilRescan-- <= 0 || this.#keepers !== this.#kept.size) {
+      this.#keepers = this.#kept.size;
+      this.#untilRescan = RESCAN_EVERY;
+      this.#furthest = this.#findHeaviest(writer);
+    }
+    return this.#furthest;
+  }
+
+  /** The tenant to evict from for `writer`, if all that is left to evict there is what its reads keep. */
+  keeperBeside(writer: DomainAccount): DomainAccount | undefined {
+    const isKeeper = (account: DomainAccount | undefined): boolean =>
+      account !== undefined &&
+      account !== writer &&
+      this.#keepsEvictable(account) &&
+      largestOf(account.domains) === undefined;
+    if (!isKeeper(this.#heaviestFor(writer))) return undefined;
+    // The last scan may have been for another writer.
+    this.#furthest = this.#findHeaviest(writer);
+    return isKeeper(this.#furthest) ? this.#furthest : undefined;
+  }
+
+  #keepsEvictable(account: DomainAccount): boolean {
+    return (this.#kept.get(account)?.bytes.evictable ?? 0) > 0;
   }
 
   /**
@@ -55,7 +77,8 @@ export class Crowding {
    * up for that by eviction.
    */
   hoarderBeside(writer: DomainAccount | undefined): DomainAccount | undefined {
-    for (const [account, { bytes, ownerBytes }] of this.#kept) {
+    for (const [account, kept] of this.#kept) {
+      const [bytes, ownerBytes] = [ownBytesOf(kept) + kept.bytes.copy, kept.before.bytes];
       const { bytesMax, ownBytes, domains } = account;
       if (account === writer || account.bytes + bytes <= ownerBytes * SLACK) continue;
       const shareBytes = bytesMax === Infinity ? this.#equalPart : bytesMax;
@@ -70,27 +93,36 @@ export class Crowding {
     const accounts = new Set<DomainAccount>();
     for (const domain of this.#domains) if (domain !== undefined) accounts.add(domain.account.top);
     if (accounts.size === 1) return writer;
-    let left = this.#budget.ownBytesMax;
     let unbounded = 0;
     const usedBy = (account: DomainAccount): number =>
-      account.ownBytes + (this.#kept.get(account)?.bytes ?? 0);
+      account.ownBytes + ownBytesOf(this.#kept.get(account));
+    // Holes and awkward record sizes can fill a node below its limit.
+    const usedBytes = [...accounts].reduce((sum, account) => sum + usedBy(account), 0);
+    let left = Math.min(usedBytes, this.#budget.ownBytesMax);
     for (const account of accounts) {
       if (account.bytesMax === Infinity) unbounded++;
       else left -= Math.min(account.bytesMax, usedBy(account));
     }
     const equalPart = (this.#equalPart = Math.max(1, left / Math.max(1, unbounded)));
-    const partOf = (account: DomainAccount): number =>
-      usedBy(account) / (account.bytesMax === Infinity ? equalPart : account.bytesMax);
+    const partOf = (account: DomainAccount): number => {
+      // A node's part of a quota follows the tenant's keys, and so falls when they are deleted.
+      const bytesMax = Math.max(account.bytesMax, this.#kept.get(account)?.before.bytesMax ?? 0);
+      return usedBy(account) / (bytesMax === Infinity ? equalPart : bytesMax);
+    };
     let furthest = writer;
     let part = partOf(writer) * SLACK;
     for (const account of accounts) {
-      if (partOf(account) <= part || largestOf(account.domains) === undefined) continue;
+      if (partOf(account) <= part) continue;
+      if (largestOf(account.domains) === undefined && !this.#keepsEvictable(account)) continue;
       furthest = account;
       part = partOf(account);
     }
     return furthest;
   }
 }
+
+const ownBytesOf = (kept: Kept | undefined): number =>
+  kept === undefined ? 0 : kept.bytes.evictable + kept.bytes.permanent;
 
 /** The domain with the most evictable bytes; undefined if none has any. */
 function largestOf(domains: Iterable<Domain>): Domain | undefined {

@@ -133,7 +133,10 @@ export class MemoryBudget {
   get ownBytesMaxSoon(): number {
     const { liveBytesMax } = this;
     const copyBytes = this.#records?.copyBytes ?? this.#arena.bytesOfCopies;
-    return Math.min(liveBytesMax * this.ownShare, liveBytesMax - copyBytes);
+    return Math.min(
+      liveBytesMax * this.ownShare,
+      liveBytesMax - copyBytes - this.#arena.bytesOfKeptCopies,
+    );
   }
 
   /**
@@ -141,9 +144,8 @@ export class MemoryBudget {
    * up: a shard handed over counts at once, and one taken over counts until it is unmarked.
    */
   #copyBytes(): number {
-    const records = this.#records;
-    const { bytesOfCopies } = this.#arena;
-    return records === undefined ? bytesOfCopies : Math.max(bytesOfCopies, records.copyBytes ?? 0);
+    const { bytesOfCopies, bytesOfKeptCopies } = this.#arena;
+    return Math.max(bytesOfCopies, this.#records?.copyBytes ?? 0) + bytesOfKeptCopies;
   }
 
   /** Whether `bytes` more of live records would exceed the limit. */

@@ -32,6 +32,8 @@ export const SEGMENTS_INITIAL = 64;
 export abstract class RecordFields {
   /** Bytes of the replica records that are not freed. */
   bytesOfCopies = 0;
+  /** The same for deleted ones that a snapshot keeps. */
+  bytesOfKeptCopies = 0;
   /** Sink for prefetch loads, so that the compiler does not eliminate them. */
   prefetchSink = 0;
   /** By segment: the distance of its only record's key from the header; usually 0. */

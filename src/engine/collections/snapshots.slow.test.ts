@@ -24,11 +24,11 @@ class Reader {
   readonly #snapshot: Snapshot;
   #isDone = false;
 
-  constructor(engine: Engine, collection: Collection) {
+  constructor(engine: Engine, domain: Domain, collection: Collection) {
     this.#engine = engine;
     this.#collection = collection;
     const { collections } = engine;
-    this.#snapshot = collections.store.snapshots.take([collection.ref]);
+    this.#snapshot = collections.store.snapshots.take([collection.ref], domain);
     collections.giveAway([collection]);
     const wanted: string[] = [];
     for (collection.begin(); collection.next();) wanted.push(nameIn(collection));
@@ -121,7 +121,7 @@ class World {
     if (ref === 0) return undefined;
     const collection = this.#collection;
     collection.open(ref);
-    return new Reader(this.engine, collection);
+    return new Reader(this.engine, this.domain, collection);
   }
 }
 

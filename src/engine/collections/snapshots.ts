@@ -7,45 +7,59 @@
  * share of a full node, and are given up if that tenant keeps too much: see `Crowding`.
  */
 import { invariant } from '../../base/runtime/index.ts';
+import type { Arena } from '../arena.ts';
 import type { DomainAccount } from '../domain-account.ts';
+import type { Domain } from '../domain.ts';
 import type { Leftovers } from './leftovers.ts';
 import type { Parts } from './parts.ts';
 import { SavedParts, type Copy } from './saved-parts.ts';
+
+/** What a deleted collection's record was. Its trees count as the same while they are kept. */
+type Kind = 'copy' | 'evictable' | 'permanent';
+
+interface KeptTree {
+  readonly depth: number;
+  readonly bytes: number;
+  readonly kind: Kind;
+}
+
+/** The trees that are kept for one owner. */
+export interface Kept {
+  readonly bytes: Record<Kind, number>;
+  /** The owner's size and limit before the first of them was deleted. */
+  readonly before: Pick<DomainAccount, 'bytes' | 'bytesMax'>;
+}
 
 export class Snapshot extends SavedParts {
   /** The records of its collections that still exist. */
   readonly refs: Set<number>;
   /** The trees of those that were deleted, by their tops. */
-  readonly trees = new Map<number, { readonly depth: number; readonly bytes: number }>();
+  readonly trees = new Map<number, KeptTree>();
   /** Set if those were given up. It must not be read any more. */
   isLost = false;
+  readonly domain: Domain;
   /** The root account of its collections. */
-  readonly owner: DomainAccount | undefined;
-  /** That account's size when it was taken. */
-  readonly ownerBytes: number;
+  readonly owner: DomainAccount;
+  readonly before: Kept['before'];
 
-  constructor(refs: Iterable<number>, owner?: DomainAccount) {
+  constructor(refs: Iterable<number>, domain: Domain) {
     super();
     this.refs = new Set(refs);
-    this.owner = owner;
-    this.ownerBytes = owner?.bytes ?? 0;
+    this.domain = domain;
+    this.owner = domain.account.top;
+    this.before = { bytes: this.owner.bytes, bytesMax: this.owner.bytesMax };
   }
-}
-
-/** The trees that are kept for one owner. */
-export interface Kept {
-  bytes: number;
-  /** The owner's size before the first of them was deleted. */
-  readonly ownerBytes: number;
 }
 
 export class Snapshots {
   readonly kept = new Map<DomainAccount, Kept>();
+  readonly #arena: Arena;
   readonly #parts: Parts;
   readonly #leftovers: Leftovers;
   readonly #taken: Snapshot[] = [];
 
-  constructor(parts: Parts, leftovers: Leftovers) {
+  constructor(arena: Arena, parts: Parts, leftovers: Leftovers) {
+    this.#arena = arena;
     this.#parts = parts;
     this.#leftovers = leftovers;
   }
@@ -55,8 +69,8 @@ export class Snapshots {
   }
 
   /** @param refs records of collections */
-  take(refs: Iterable<number>, owner?: DomainAccount): Snapshot {
-    const snapshot = new Snapshot(refs, owner);
+  take(refs: Iterable<number>, domain: Domain): Snapshot {
+    const snapshot = new Snapshot(refs, domain);
     this.#taken.push(snapshot);
     return snapshot;
   }
@@ -80,20 +94,26 @@ export class Snapshots {
   }
 
   #freeTrees(snapshot: Snapshot): void {
-    for (const [top, { depth, bytes }] of snapshot.trees) {
+    for (const [top, { depth, bytes, kind }] of snapshot.trees) {
       snapshot.trees.delete(top);
       if (this.#taken.some(({ trees }) => trees.has(top))) continue;
       this.#leftovers.add(top, depth);
-      this.#count(snapshot, -bytes);
+      this.#count(snapshot, kind, -bytes);
     }
   }
 
-  #count({ owner, ownerBytes }: Snapshot, bytes: number): void {
-    if (owner === undefined) return;
-    const kept = this.kept.get(owner) ?? { bytes: 0, ownerBytes };
-    kept.bytes += bytes;
-    if (kept.bytes > 0) this.kept.set(owner, kept);
+  #count({ owner, before }: Snapshot, kind: Kind, bytes: number): void {
+    const kept = this.kept.get(owner) ?? { bytes: { copy: 0, evictable: 0, permanent: 0 }, before };
+    kept.bytes[kind] += bytes;
+    if (kind === 'copy') this.#arena.bytesOfKeptCopies += bytes;
+    if (Object.values(kept.bytes).some((each) => each > 0)) this.kept.set(owner, kept);
     else this.kept.delete(owner);
+  }
+
+  #kindOf(ref: number, { policyName, evictsAnyKey }: Domain): Kind {
+    if (this.#arena.isCopy(ref)) return 'copy';
+    const isVolatile = policyName !== 'noeviction' && this.#arena.hasDeadline(ref);
+    return evictsAnyKey || isVolatile ? 'evictable' : 'permanent';
   }
 
   /** Shows the snapshot's contents until `leave`. Nothing may be changed in between. */
@@ -131,8 +151,9 @@ export class Snapshots {
   keepTree(ref: number, top: number, depth: number, bytes: number): boolean {
     const readers = this.#taken.filter(({ refs }) => refs.has(ref));
     if (readers.length === 0 || top === 0) return false;
-    for (const { trees } of readers) trees.set(top, { depth, bytes });
-    this.#count(readers[0], bytes);
+    const kind = this.#kindOf(ref, readers[0].domain);
+    for (const { trees } of readers) trees.set(top, { depth, bytes, kind });
+    this.#count(readers[0], kind, bytes);
     return true;
   }
 

@@ -44,7 +44,7 @@ export class CollectionStore {
     this.hash = hash;
     this.parts = parts;
     this.leftovers = new Leftovers(parts);
-    this.snapshots = new Snapshots(parts, this.leftovers);
+    this.snapshots = new Snapshots(arena, parts, this.leftovers);
     this.records = records;
   }
 

@@ -73,7 +73,7 @@ export class LongReads {
     if (reading.isDone || (isMuted && read.isStreamed === true)) return reading.end(true);
     if (read.collections?.length) {
       const refs = read.collections.map(({ ref }) => ref);
-      reading.snapshot = collections.store.snapshots.take(refs, call.domain.account.top);
+      reading.snapshot = collections.store.snapshots.take(refs, call.domain);
       collections.giveAway(read.collections);
     }
     const tenant = session.namespace?.tenant;

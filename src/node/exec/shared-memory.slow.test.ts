@@ -72,6 +72,22 @@ describe.each(['lru', 'noeviction'] as const)('a neighbor with %s', (policy) => 
     expect(world.answers(world.neighbor, [['DBSIZE']])).toEqual(['500']);
   });
 
+  test('gets its share of what is kept for the reader of an evicted collection', () => {
+    const world = new World(policy);
+    world.writeHash('x', 110);
+    world.stalledReader();
+    for (let at = 0; at < 300; at += 50) world.answers(world.neighbor, sets(at, 50));
+    expect(world.answers(world.busy, [['DBSIZE']])).toEqual(['0']);
+    expect(world.answers(world.neighbor, [['DBSIZE']])).toEqual(['300']);
+  });
+
+  test('takes nothing from a tenant within its quota when holes have filled the node', () => {
+    const world = new World(policy, 12 * MB);
+    world.writeHash('x', 110);
+    for (let at = 0; at < 300; at += 50) world.answers(world.neighbor, sets(at, 50));
+    expect(world.answers(world.busy, [['DBSIZE']])).toEqual(['1']);
+  });
+
   test('gets its share beside one script after another', () => {
     const world = new World(policy);
     world.runScripts(60, 100);
