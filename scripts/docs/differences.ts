@@ -127,9 +127,8 @@ All tenants of a node wait for the following work. The times are from the machin
 - Large elements that a write names, as in \`HGETDEL\`, or that \`SPOP\` draws among small ones: 1 to 4 ms for each megabyte of up to 4,096 elements. A stream entry is one element, and a consumer's name counts for each of its pending entries.
 - Looking up the IDs of \`CLIENT LIST\`: up to 300 ms for a million.
 - Parsing options, such as the \`WEIGHTS\` of \`ZUNION\` or the patterns of \`SORT\`: 1 to 2 ms for a thousand.
-- Starting a tenant's Lua interpreter: up to 15 ms.
+- Starting a tenant's Lua interpreter: up to 15 ms, and 35 ms in a node's first seconds.
 - The JIT warm-up, in a node's first second: up to 55 ms.
-- The last phase of a garbage collection during a script, if many new objects survive, as in a node's first seconds or with a thousand new subscribers: up to 110 ms.
 - A garbage collection's last phase, and the growth of a large table on the heap: 50 to 85 ms with 500,000 subscribed channels or patterns, and more if the patterns contain \`[\` or \`\\\`.
 - Parts of \`RESTORE\` of a stream with 500,000 pending entries: up to 300 ms.
 - The rest of suspended work when its node loses the shard, and the rest of a large change on a replica that loses its primary, or whose shard changes in the map. Both send busy notices.

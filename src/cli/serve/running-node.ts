@@ -145,7 +145,8 @@ export async function runNode(
   ) {
     const makeNode: MakeNode = (...given) => new CacheNode(...given);
     node.scripts.warmUp();
-    warmUp = new WarmUp(runtime, makeNode, () => warmedUp.resolve((warmUp = undefined)));
+    const onEnd = (): void => warmedUp.resolve((warmUp = undefined));
+    warmUp = new WarmUp(runtime, makeNode, onEnd, () => node.suspensions.isUsed);
   } else {
     warmedUp.resolve();
   }

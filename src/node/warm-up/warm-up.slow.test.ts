@@ -7,14 +7,18 @@ import { SimWorld } from '../../../test/harness/simulated/world.ts';
 const makeNode: MakeNode = (...given) => new CacheNode(...given);
 
 /** A process that runs only the warm-up. */
-function warmingUp(): { simulation: Simulation; warmUp: WarmUp; isOver: () => boolean } {
+function warmingUp(isPaused?: () => boolean): {
+  simulation: Simulation;
+  warmUp: WarmUp;
+  isOver: () => boolean;
+} {
   const world = new SimWorld();
   let isOver = false;
   // The process's own network must not be used.
   const network = { listen: () => expect.unreachable(), connect: () => expect.unreachable() };
   const warmUp = world.spawn(
     'node',
-    (runtime) => new WarmUp({ ...runtime, network }, makeNode, () => (isOver = true)),
+    (runtime) => new WarmUp({ ...runtime, network }, makeNode, () => (isOver = true), isPaused),
   );
   world.run(1);
   return { simulation: world.simulation, warmUp, isOver: () => isOver };
@@ -30,6 +34,19 @@ test('shards switch over six times under load, and no activity remains afterward
   const { steps } = simulation;
   simulation.queue.runUntil(60_000_000);
   expect(simulation.steps).toBe(steps);
+});
+
+test.each([
+  [3_000_000, 6],
+  [Infinity, 0],
+])('after a pause until %d µs, it ends with %i moves', (untilUs, rounds) => {
+  let isPaused = true;
+  const { simulation, warmUp, isOver } = warmingUp(() => isPaused);
+  simulation.queue.runUntil(Math.min(untilUs, 20_000_000));
+  expect(warmUp.rounds).toBe(0);
+  isPaused = false;
+  simulation.queue.runUntil(30_000_000);
+  expect([warmUp.rounds, isOver()]).toEqual([rounds, true]);
 });
 
 test('the warm-up can be stopped at any point', () => {

@@ -48,9 +48,10 @@ const TTL_MS = 50;
 const TICK_MS = 10;
 /** Commands sent to each node in a tick. Some belong to the other node. */
 const COMMANDS_A_TICK = 128;
+const COMMANDS_ADDED_A_TICK = 3;
 const PIPELINE = 16;
 /** How long clients are served before shards move, and afterwards. */
-const SERVING_TICKS = 20;
+const SERVING_TICKS = 40;
 const MOVED_TICKS = 4;
 /** The number of moves after which the hot code is fully optimized. */
 const ROUNDS = 6;
@@ -80,6 +81,7 @@ export class WarmUp {
   readonly #makeNode: MakeNode;
   readonly #leader: TableLeader;
   readonly #onEnd: () => void;
+  readonly #isPaused: () => boolean;
   readonly #out = new OutputBuffer();
   #nodes: readonly WarmUpNode[] = [];
   #clients: Connection[] = [];
@@ -89,6 +91,7 @@ export class WarmUp {
   #ticks = 0;
   #stageTicks = 0;
   #round = 0;
+  #sends = 0;
   #key = 0;
   #freezes = 0;
   /** Whether a client has received a reply during this stage. */
@@ -101,8 +104,15 @@ export class WarmUp {
    * @param runtime provides the clock and timers; its network and log are not used
    * @param makeNode creates a node of the kind that this process runs
    * @param onEnd called once, when everything has stopped
+   * @param isPaused whether the process has long work, whose slices would add to a tick's stall
    */
-  constructor(runtime: Runtime, makeNode: MakeNode, onEnd: () => void = () => {}) {
+  constructor(
+    runtime: Runtime,
+    makeNode: MakeNode,
+    onEnd: () => void = () => {},
+    isPaused: () => boolean = () => false,
+  ) {
+    this.#isPaused = isPaused;
     this.#makeNode = makeNode;
     const network = new MemoryNetwork(runtime.timers);
     this.#runtime = { ...runtime, network, log: { write: () => {} } };
@@ -146,6 +156,12 @@ export class WarmUp {
 
   #tick(): void {
     this.#ticks++;
+    if (!this.#isPaused()) this.#advance();
+    if (this.#round === ROUNDS || this.#ticks === TICKS_MAX) this.stop();
+    if (!this.#isOver) this.#tickLater();
+  }
+
+  #advance(): void {
     this.#stageTicks++;
     if (this.#stages[0]()) {
       this.#stages.shift();
@@ -153,8 +169,6 @@ export class WarmUp {
       this.#isAnswered = false;
     }
     if (this.#stages.length === 0) this.#beginRound();
-    if (this.#round === ROUNDS || this.#ticks === TICKS_MAX) this.stop();
-    if (!this.#isOver) this.#tickLater();
   }
 
   #open(): boolean {
@@ -285,8 +299,10 @@ export class WarmUp {
   }
 
   #send(): void {
+    // Until the code is compiled, a full tick would take 40 ms.
+    const count = Math.min(COMMANDS_A_TICK, ++this.#sends * COMMANDS_ADDED_A_TICK);
     for (const client of this.#clients) {
-      for (let sent = 0; sent < COMMANDS_A_TICK; sent += PIPELINE) {
+      for (let sent = 0; sent < count; sent += PIPELINE) {
         for (let at = 0; at < PIPELINE; at++) this.#writeCommand();
         client.send(this.#out);
       }
