@@ -8,6 +8,7 @@ import { invariant } from '../base/runtime/index.ts';
 import { STREAM_WRITES, type Arena } from './arena.ts';
 import type { Cleaner } from './cleaner.ts';
 import type { Snapshots } from './collections/snapshots.ts';
+import { coldestDatabase } from './coldest-database.ts';
 import { Crowding } from './crowding.ts';
 import type { DomainRemoval } from './domain-removal.ts';
 import { mostEvictable, type Domain } from './domain.ts';
@@ -98,7 +99,7 @@ export class Allocator {
         return false;
       }
     }
-    domain.isOverdrawn = domain.evictableBytes > 0;
+    domain.isOverdrawn = evictableBytesOf(domain) > 0;
     return true;
   }
 
@@ -157,7 +158,7 @@ export class Allocator {
   /** Whether as much memory as is pinned could still be had, besides the reservation. */
   canPinMore(domain: Domain): boolean {
     const { pins, reservedBytes } = this.claim;
-    const missing = 2 * pins.bytes + reservedBytes - domain.evictableBytes;
+    const missing = 2 * pins.bytes + reservedBytes - evictableBytesOf(domain);
     return missing < 0 || this.isFreeFor(domain, missing);
   }
 
@@ -258,7 +259,7 @@ export class Allocator {
     const { budget, engine, leftovers, removal, sweep } = this.#parts;
     if (bytes > budget.liveBytesMax || bytes > domain.account.bytesLimit) return false;
     if (domain.evictsAnyKey) return !this.#exceedsWithPins(domain, bytes);
-    const missing = bytes - Math.max(0, domain.evictableBytes - this.claim.pins.bytes);
+    const missing = bytes - Math.max(0, evictableBytesOf(domain) - this.claim.pins.bytes);
     for (let sweeps = 0; ;) {
       const isFull = budget.isFullFor(
         missing + this.reservedBytes - removal.bytes,
@@ -305,16 +306,18 @@ export class Allocator {
    * the headroom is left to the work that holds the lock.
    */
   #borrows(domain: Domain, victim: Domain, bytes: number): boolean {
-    if (!victim.isLocked || victim.evictableBytes === 0 || this.#parts.engine.isApplying)
+    if (!victim.isLocked || evictableBytesOf(victim) === 0 || this.#parts.engine.isApplying)
       return false;
     victim.isOwing = true;
     return bytes <= this.#headroomLeftBytes(domain, HEADROOM_TO_BEGIN);
   }
 
   /** Whether a transaction or script leaves an eviction in its namespace to the next request. */
-  #defers(domain: Domain, { account, evictableBytes }: Domain, bytes: number): boolean {
+  #defers(domain: Domain, victim: Domain, bytes: number): boolean {
     const { claim } = this;
-    if (account !== claim.account || evictableBytes === 0 || this.#isMakingRoom) return false;
+    const { account } = victim;
+    if (account !== claim.account || this.#isMakingRoom || evictableBytesOf(victim) === 0)
+      return false;
     if (account.ownBytes + bytes - claim.bytesAtStart > DEFERRED_BYTES_MAX) return false;
     if (bytes > this.#headroomLeftBytes(domain, HEADROOM_TO_BEGIN)) return false;
     domain.isOverdrawn = true;
@@ -340,7 +343,7 @@ export class Allocator {
   /** Whether another tenant's keys can be evicted for a domain that cannot evict its own. */
   #canEvictOtherTenant(domain: Domain, bytes: number): boolean {
     const victim = this.#victimFor(domain, bytes);
-    if (victim.account.top === domain.account.top || victim.evictableBytes < bytes) return false;
+    if (victim.account.top === domain.account.top || evictableBytesOf(victim) < bytes) return false;
     return !victim.isLocked || this.#borrows(domain, victim, bytes);
   }
 
@@ -372,13 +375,27 @@ export class Allocator {
   }
 
   #evictBytes(domain: Domain, bytes: number): boolean {
-    const target = domain.bytes - bytes;
+    const { account } = domain;
+    const target = account.bytes - bytes;
     let hasAny = true;
-    while (domain.bytes > target && hasAny) hasAny = this.#evictOne(domain, true);
-    return domain.bytes <= target;
+    while (account.bytes > target && hasAny) hasAny = this.#evictOne(domain, true);
+    return account.bytes <= target;
   }
 
+  /** Evicts from any database of the domain's namespace. */
   #evictOne(domain: Domain, isNodeFull: boolean): boolean {
+    const { domains } = domain.account;
+    if (domains.size === 1 || domain.isLeaving) return this.#evictFrom(domain, isNodeFull);
+    const coldest = coldestDatabase(domain, this.#parts.arena);
+    if (this.#evictFrom(coldest, isNodeFull)) return true;
+    for (const other of domains) {
+      if (other !== coldest && other.evictableBytes > 0 && this.#evictFrom(other, isNodeFull))
+        return true;
+    }
+    return false;
+  }
+
+  #evictFrom(domain: Domain, isNodeFull: boolean): boolean {
     if (domain.policyName === 'noeviction' || domain.isLocked) return false;
     const { arena, budget, engine, evict } = this.#parts;
     const chosen = domain.policy.victim(engine.isApplying ? COPIES_SKIPPED_MAX : Infinity);
@@ -401,6 +418,12 @@ export class Allocator {
     return victim;
   }
 }
+
+/** In all databases of the domain's namespace. */
+const evictableBytesOf = ({ account, evictableBytes, policyName }: Domain): number =>
+  account.domains.size === 1 || policyName === 'noeviction'
+    ? evictableBytes
+    : account.evictableBytes;
 
 const exceedsHeadroom = (bytes: number, limitBytes: number, share: number): boolean =>
   bytes > limitBytes && bytes > limitBytes + headroomBytesOf(limitBytes) * share;

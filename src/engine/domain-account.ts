@@ -60,6 +60,13 @@ export class DomainAccount {
     return this.bytes - this.copyBytes;
   }
 
+  /** What the policies of its domains could evict. */
+  get evictableBytes(): number {
+    let bytes = 0;
+    for (const { evictableBytes } of this.domains) bytes += evictableBytes;
+    return bytes;
+  }
+
   /** The lowest limit of this account and its ancestors. */
   get bytesLimit(): number {
     return Math.min(this.bytesMax, this.#above?.bytesLimit ?? Infinity);
@@ -97,7 +104,8 @@ export class DomainAccount {
 
   /**
    * Chooses the domain to evict from, in the first account that cannot fit `bytes`: the writer if
-   * it holds at least an equal share, else a domain that is being removed, else the largest.
+   * it holds at least an equal share, else a domain that is being removed, else the largest that can
+   * evict.
    */
   victimFor(writer: Domain, bytes: number): Domain {
     if (this.#above !== undefined && !this.#isOverBy(bytes)) {
@@ -107,7 +115,7 @@ export class DomainAccount {
     let most = writer;
     for (const domain of this.domains) {
       if (domain.isLeaving && domain.items > 0) return domain;
-      if (domain.bytes > most.bytes) most = domain;
+      if (domain.bytes > most.bytes && domain.evictableBytes > 0) most = domain;
     }
     return most;
   }

@@ -9,8 +9,8 @@ export class KeyPins {
   count = 0;
   /** The size, when they were pinned, of those that the policy could otherwise evict. */
   bytes = 0;
-  /** Where no other key was last found to evict, and its namespace's size then. */
-  inVain: { readonly domain: unknown; readonly bytes: number } | undefined;
+  /** The domains where no other key was found to evict, and their namespace's size then. */
+  inVain: Map<unknown, number> | undefined;
   /** Linear probing. 0 is a free cell, so the hash 0 is kept as 1. */
   #cells = new Int32Array(CELLS_INITIAL);
   #lastCell = 0;

@@ -134,6 +134,11 @@ export class PolicyChange implements EvictionPolicy {
     return victim;
   }
 
+  /** The two policies' records cannot be compared. */
+  peek(): number {
+    return 0;
+  }
+
   /** Does not advance a nested change: the outer scan has already taken some of its records. */
   #offered(copiesMax: number): number {
     const { from, to } = this;

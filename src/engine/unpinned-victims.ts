@@ -44,8 +44,8 @@ export class UnpinnedVictims {
   }
 
   #sample(domain: Domain, pins: KeyPins): number {
-    const { inVain } = pins;
-    if (inVain?.domain === domain && domain.account.ownBytes < inVain.bytes + RETRY_BYTES) return 0;
+    const { ownBytes } = domain.account;
+    if (ownBytes < (pins.inVain?.get(domain) ?? -Infinity) + RETRY_BYTES) return 0;
     const arena = this.#arena;
     const { policy, evictsAnyKey } = domain;
     let [best, useLeast, samples] = [0, Infinity, 0];
@@ -64,7 +64,8 @@ export class UnpinnedVictims {
       if (samples >= (buckets < BUCKETS_SAMPLED ? SAMPLES : 1)) break;
       if (this.#cursor === 0) passes++;
     }
-    pins.inVain = best === 0 ? { domain, bytes: domain.account.ownBytes } : undefined;
+    if (best === 0) (pins.inVain ??= new Map()).set(domain, ownBytes);
+    else pins.inVain?.delete(domain);
     return best;
   }
 }

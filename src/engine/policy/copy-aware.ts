@@ -88,6 +88,10 @@ export class CopyAwarePolicy implements EvictionPolicy {
     return 0;
   }
 
+  peek(): number {
+    return this.#inner.peek?.() ?? this.#inner.victim();
+  }
+
   /** This node has become the primary of the record's shard. */
   adopt(ref: number): void {
     if (!this.#marks.isCopy(ref)) return;

@@ -58,6 +58,8 @@ export interface EvictionPolicy {
    * @param copiesMax gives up after this many candidates turn out to be replica records
    */
   victim(copiesMax?: number): number;
+  /** A record that is about to be evicted, or 0 if unknown. Absent if `victim` changes nothing. */
+  peek?(): number;
   /** This node became the record's primary. Only with replicas; see `CopyAwarePolicy`. */
   adopt?(ref: number): void;
   /** Another node became the record's primary. */

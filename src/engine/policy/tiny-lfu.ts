@@ -169,6 +169,11 @@ export class TinyLfuPolicy implements EvictionPolicy {
     return resident;
   }
 
+  peek(): number {
+    const queues = this.#queues;
+    return queues.oldest(PROBATION) || queues.oldest(PROTECTED) || queues.oldest(WINDOW);
+  }
+
   clear(): void {
     this.#queues.clear();
     this.#sketch.clear();

@@ -76,6 +76,10 @@ export class VolatilePolicy implements EvictionPolicy {
     return this.#inner.victim();
   }
 
+  peek(): number {
+    return this.#inner.peek?.() ?? this.#inner.victim();
+  }
+
   clear(): void {
     this.volatileBytes = 0;
     this.#inner.clear();
