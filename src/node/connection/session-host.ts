@@ -10,8 +10,6 @@ import type { Session } from './session.ts';
 import type { Turn } from './turn.ts';
 
 export interface SessionHost extends StateHost {
-  /** The time of this batch. */
-  readonly nowMs: number;
   readonly turn: Turn;
   readonly requestTimes: Pick<RequestTimes, 'read'>;
   readonly stats: Pick<NodeStats, 'inputBytes' | 'outputBytes' | 'protocolErrors'>;

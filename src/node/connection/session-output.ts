@@ -65,7 +65,8 @@ export abstract class SessionOutput {
   abstract readonly labels: { readonly libraryName: string };
   abstract readonly namespace: NamespaceState | undefined;
   abstract readonly origin: Origin;
-  readonly connection: Connection;
+  /** Replaced only by a `LostConnection`. */
+  connection: Connection;
   readonly #node: OutputHost;
   #closed = false;
   #hasLostReply = false;

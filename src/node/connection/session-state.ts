@@ -44,6 +44,8 @@ export interface OpenTransaction {
 }
 
 export interface StateHost extends OutputHost {
+  /** The time of this batch. */
+  readonly nowMs: number;
   readonly defaultDomain: Domain;
   readonly requestLimits: RequestLimits;
   /** Whether a connection has to authenticate before it may do anything. */
@@ -80,6 +82,8 @@ export abstract class SessionState extends SessionOutput {
   #isFree = true;
   #isTracking = false;
   #getsInvalidations = false;
+  #connectedAtMs: number;
+  #lastActiveMs: number;
 
   constructor(node: StateHost, id: number, connection: Connection, isToReplica: boolean) {
     super(node, connection);
@@ -88,7 +92,26 @@ export abstract class SessionState extends SessionOutput {
     this.isSecure = connection.secured !== undefined;
     this.#domain = node.defaultDomain;
     this.reader = new RequestReader(node.requestLimits, INPUT_BYTES_KEPT);
+    this.#connectedAtMs = this.#lastActiveMs = node.nowMs;
     this.setAuthenticated(!node.needsSecret());
+  }
+
+  get connectedAtMs(): number {
+    return this.#connectedAtMs;
+  }
+
+  get lastActiveMs(): number {
+    return this.#lastActiveMs;
+  }
+
+  protected noteActive(nowMs: number): void {
+    this.#lastActiveMs = nowMs;
+  }
+
+  /** Keeps its age and idle time when the wall clock is set. */
+  followClock(jumpMs: number): void {
+    this.#connectedAtMs += jumpMs;
+    this.#lastActiveMs += jumpMs;
   }
 
   /** Undefined on a standalone node. */

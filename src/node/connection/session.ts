@@ -27,6 +27,7 @@ import {
   type BlockReason,
   type Retry,
 } from './blocked-clients.ts';
+import { LostConnection, outlivesConnection } from './lost-connection.ts';
 import type { SessionHost } from './session-host.ts';
 import { SessionState } from './session-state.ts';
 import { hasReadEnough, isShortOfInput, mayReadAhead } from './stuck-output.ts';
@@ -47,8 +48,6 @@ export class Session extends SessionState implements ConnectionHandler {
   #isOverPipeline = false;
   /** Closes once the replies so far are sent. */
   #isClosing = false;
-  #connectedAtMs: number;
-  #lastActiveMs: number;
   #blocked: Blocked | undefined;
   #retry: Retry | undefined;
   #overdue: BlockReason | undefined;
@@ -75,8 +74,6 @@ export class Session extends SessionState implements ConnectionHandler {
   constructor(node: SessionHost, id: number, connection: Connection, isToReplica: boolean) {
     super(node, id, connection, isToReplica);
     this.#node = node;
-    this.#connectedAtMs = node.nowMs;
-    this.#lastActiveMs = node.nowMs;
   }
 
   get commandCount(): number {
@@ -85,14 +82,6 @@ export class Session extends SessionState implements ConnectionHandler {
 
   get lastCommand(): string {
     return this.#lastCommand;
-  }
-
-  get connectedAtMs(): number {
-    return this.#connectedAtMs;
-  }
-
-  get lastActiveMs(): number {
-    return this.#lastActiveMs;
   }
 
   /** Undefined unless it is blocked. */
@@ -147,12 +136,6 @@ export class Session extends SessionState implements ConnectionHandler {
   exceedsPipeline(requestsMax: number): boolean {
     if (this.batchCount > requestsMax) this.#isOverPipeline = true;
     return this.#isOverPipeline;
-  }
-
-  /** Keeps its age and idle time when the wall clock is set. */
-  followClock(jumpMs: number): void {
-    this.#connectedAtMs += jumpMs;
-    this.#lastActiveMs += jumpMs;
   }
 
   /** Applies `CLIENT REPLY OFF` and `SKIP` to the reply that begins at this offset. */
@@ -295,6 +278,12 @@ export class Session extends SessionState implements ConnectionHandler {
   onClose(error: SystemError | undefined): void {
     if (this.closed) return;
     if (this.#isGathered) this.#node.turn.executeGathered();
+    if (!this.isDestroyed && !this.#isClosing && outlivesConnection(this, error)) {
+      const closeSoon = (): void => this.#node.turn.afterReplies(() => this.onClose(error));
+      this.connection = new LostConnection(this.connection, closeSoon);
+      this.#hasEnded = true;
+      return this.onDrain();
+    }
     this.markClosed();
     this.#unblock();
     this.sendParked();
@@ -449,7 +438,8 @@ export class Session extends SessionState implements ConnectionHandler {
   close(): void {
     this.#isClosing = true;
     this.#stopWaitingForKey();
-    if (this.isWriting()) return;
+    // A woken client's element has already left its list.
+    if (this.isWriting() || this.#blocked?.reason === 'reply') return;
     this.sendParked();
     if (this.proxy.blockedBytes > 0) this.leave();
     else this.#hangUp();
@@ -519,7 +509,7 @@ export class Session extends SessionState implements ConnectionHandler {
     const node = this.#node;
     node.beginBatch();
     this.beginWriting();
-    this.#lastActiveMs = node.nowMs;
+    this.noteActive(node.nowMs);
     this.#countBefore = this.#commandCount;
     const keyRequestsBefore = this.route.keyRequests;
     if (held !== undefined) this.#executeAgain(held);

@@ -184,9 +184,6 @@ export class Suspensions {
     }
     // Not at once: a map that has forced it to end decides whether the reply may be sent.
     if (work !== undefined) node.turn.afterReplies(() => this.#reply(lock, work));
-    if (this.#locks.size === 0 && this.#whenStopped !== undefined) {
-      node.turn.afterReplies(this.#whenStopped);
-    }
     node.tracking.flushBroadcasts();
     node.waiting.unlocked();
     if (keyspace.get(0)?.isLeaving !== true) node.serveWaiting();
@@ -194,6 +191,10 @@ export class Suspensions {
     if (work?.isOnReplica === true) node.cluster?.replication.readEnded();
     for (const act of lock.deferred ?? []) act();
     this.#resumeBlocked();
+    // Last, behind the replies of the clients that it has woken.
+    if (this.#locks.size === 0 && this.#whenStopped !== undefined) {
+      node.turn.afterReplies(this.#whenStopped);
+    }
   }
 
   #resumeBlocked(): void {
