@@ -349,12 +349,15 @@ export class Allocator {
 
   /** Gives up the deleted collections that another tenant's reads keep beyond its share. */
   #freeKept({ account }: Domain, bytes: number): boolean {
-    const { snapshots, engine } = this.#parts;
+    const { budget, snapshots, engine } = this.#parts;
     if (snapshots.kept.size === 0) return false;
     const writer = engine.isApplying ? undefined : account.top;
-    let owner = this.#crowding.hoarderBeside(writer);
+    let owner = this.#crowding.hoarderBeside(
+      writer,
+      budget.isShort || budget.isFullFor(bytes, true),
+    );
     if (writer !== undefined && !account.isFullFor(bytes))
-      owner ??= this.#crowding.keeperBeside(writer);
+      owner ??= this.#crowding.keeperBeside(writer, bytes);
     if (owner !== undefined) snapshots.giveUp(owner);
     return owner !== undefined;
   }

@@ -56,12 +56,12 @@ export class Crowding {
   }
 
   /** The tenant to evict from for `writer`, if all that is left to evict there is what its reads keep. */
-  keeperBeside(writer: DomainAccount): DomainAccount | undefined {
+  keeperBeside(writer: DomainAccount, bytes: number): DomainAccount | undefined {
     const isKeeper = (account: DomainAccount | undefined): boolean =>
       account !== undefined &&
       account !== writer &&
       this.#keepsEvictable(account) &&
-      largestOf(account.domains) === undefined;
+      account.evictableBytes <= bytes;
     if (!isKeeper(this.#heaviestFor(writer))) return undefined;
     // The last scan may have been for another writer.
     this.#furthest = this.#findHeaviest(writer);
@@ -74,19 +74,29 @@ export class Crowding {
 
   /**
    * A tenant that has grown since it deleted what its reads keep, now exceeds its share, and cannot make
-   * up for that by eviction.
+   * up for that by eviction. Replica records have no share: there any growth is at others' cost.
+   *
+   * @param isAllUsed whether the node is full, and not only the primaries' part of it
    */
-  hoarderBeside(writer: DomainAccount | undefined): DomainAccount | undefined {
+  hoarderBeside(writer: DomainAccount | undefined, isAllUsed: boolean): DomainAccount | undefined {
     for (const [account, kept] of this.#kept) {
-      const [bytes, ownerBytes] = [ownBytesOf(kept) + kept.bytes.copy, kept.before.bytes];
+      const [bytes, ownerBytes] = [ownBytesOf(kept), kept.before.bytes];
       const { bytesMax, ownBytes, domains } = account;
-      if (account === writer || account.bytes + bytes <= ownerBytes * SLACK) continue;
+      if (account.bytes + bytes + kept.bytes.copy <= ownerBytes * SLACK) continue;
+      if (isAllUsed && kept.bytes.copy > 0) return account;
+      if (account === writer || bytes === 0) continue;
       const shareBytes = bytesMax === Infinity ? this.#equalPart : bytesMax;
       if (bytes > Math.max(shareBytes, ownerBytes)) return account;
       const isOver = ownBytes > 0 && ownBytes + bytes > bytesMax;
       if (isOver && largestOf(domains) === undefined) return account;
     }
     return undefined;
+  }
+
+  /** A node's part of a quota follows the tenant's keys, and so falls when they are deleted. */
+  #limitOf(account: DomainAccount): number {
+    const before = this.#kept.get(account)?.before.bytesMax ?? Infinity;
+    return before === Infinity ? account.bytesMax : Math.max(account.bytesMax, before);
   }
 
   #findHeaviest(writer: DomainAccount): DomainAccount | undefined {
@@ -101,14 +111,11 @@ export class Crowding {
     let left = Math.min(usedBytes, this.#budget.ownBytesMax);
     for (const account of accounts) {
       if (account.bytesMax === Infinity) unbounded++;
-      else left -= Math.min(account.bytesMax, usedBy(account));
+      else left -= Math.min(this.#limitOf(account), usedBy(account));
     }
     const equalPart = (this.#equalPart = Math.max(1, left / Math.max(1, unbounded)));
-    const partOf = (account: DomainAccount): number => {
-      // A node's part of a quota follows the tenant's keys, and so falls when they are deleted.
-      const bytesMax = Math.max(account.bytesMax, this.#kept.get(account)?.before.bytesMax ?? 0);
-      return usedBy(account) / (bytesMax === Infinity ? equalPart : bytesMax);
-    };
+    const partOf = (account: DomainAccount): number =>
+      usedBy(account) / (account.bytesMax === Infinity ? equalPart : this.#limitOf(account));
     let furthest = writer;
     let part = partOf(writer) * SLACK;
     for (const account of accounts) {

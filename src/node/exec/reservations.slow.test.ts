@@ -138,6 +138,21 @@ test.each([
   },
 );
 
+test("a suspended transaction's SCRIPT FLUSH leaves a script that was loaded meanwhile", async () => {
+  await using running = await startCacheNode({ scriptMsMax: 60_000 });
+  await using flusher = await WireClient.to(running.port);
+  await using other = await WireClient.to(running.port);
+  const load = async (text: string) =>
+    String(await other.ask('SCRIPT', 'LOAD', text)).split('\r\n')[1];
+  const earlier = await load('return 1');
+  const [spin] = script('for _ = 1, 1e7 do end return 1');
+  const replies = flusher.exchange(multi(spin, ['SCRIPT', 'FLUSH']));
+  await expect.poll(() => running.node.suspensions.isUsed, { interval: 1 }).toBe(true);
+  const later = await load('return 2');
+  await replies;
+  expect(String(await other.ask('SCRIPT', 'EXISTS', earlier, later))).toBe('*2\r\n:0\r\n:1\r\n');
+});
+
 test('a suspended transaction keeps its settings, and is logged like any other', async () => {
   await using running = await startCacheNode({ scriptMsMax: 60_000, slowlogUs: 0 });
   await using writer = await WireClient.to(running.port);

@@ -126,7 +126,8 @@ export class ScriptCache {
   }
 
   forget(script: Script): void {
-    if (!this.#scripts.delete(script.sha)) return;
+    if (this.#scripts.get(script.sha) !== script) return;
+    this.#scripts.delete(script.sha);
     if (this.#called.delete(script)) this.#calledBytes -= script.body.length;
     else this.#loadedBytes -= script.body.length;
     this.#byLength.delete(script.body.length);

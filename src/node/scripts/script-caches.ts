@@ -51,10 +51,7 @@ export class ScriptCaches {
   of(tenant: number): ScriptCache {
     let cache = this.#caches.get(tenant);
     if (cache === undefined) {
-      cache = new ScriptCache((script) => {
-        this.#view()?.delete(script.sha);
-        this.#observer.forgot(tenant, script);
-      });
+      cache = new ScriptCache((script) => this.#observer.forgot(tenant, script));
       this.#caches.set(tenant, cache);
     }
     return cache;
@@ -90,10 +87,18 @@ export class ScriptCaches {
     this.#drop(largest);
   }
 
-  /** `SCRIPT FLUSH`. */
+  /** Drops a script that does not compile. */
+  forget(tenant: number, script: Script): void {
+    this.#view()?.delete(script.sha);
+    this.#caches.get(tenant)?.forget(script);
+  }
+
+  /** `SCRIPT FLUSH`. A transaction leaves the scripts that it cannot see: they were loaded after it. */
   flush(tenant: number): void {
-    this.#views.delete(this.#node.atomic);
-    this.#drop(tenant);
+    this.#keepForTransactions(tenant);
+    const view = this.#view();
+    if (view === undefined) this.#drop(tenant);
+    else for (const script of view.values()) this.forget(tenant, script);
   }
 
   #drop(tenant: number): void {

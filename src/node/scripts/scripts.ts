@@ -176,7 +176,8 @@ export class Scripts {
     };
     if (isLong(script)) return this.run(call, { ...NOT_CALLED, script }, keep);
     const compile = (machine: Machine) => this.#functionOf(call, machine, script);
-    if (this.#use(call, tenantOf(call.session), compile) === undefined) cache.forget(script);
+    const tenant = tenantOf(call.session);
+    if (this.#use(call, tenant, compile) === undefined) this.#caches.forget(tenant, script);
     else keep();
   }
 
@@ -269,7 +270,6 @@ export class Scripts {
       const kept = this.#functionOf(call, machine, script);
       return kept === undefined ? undefined : (next) => pushKept(machine, kept, next);
     }
-    const cache = this.#cacheOf(call.session);
     return (next) =>
       lua.loadThen(script.body.subarray(script.heading.bytes), SOURCE, (isLoaded) => {
         if (isLoaded) {
@@ -278,7 +278,7 @@ export class Scripts {
           return next();
         }
         const error = compileError(lua.text(-1));
-        machine.replyInstead = () => refuseSource(call, cache, script, error);
+        machine.replyInstead = () => refuseSource(call, this.#caches, script, error);
         return 0;
       });
   }
@@ -475,12 +475,7 @@ export class Scripts {
     const { bytes, problem } = script.heading;
     const isFine = problem === undefined && lua.load(script.body.subarray(bytes), SOURCE);
     if (!isFine) {
-      refuseSource(
-        call,
-        this.#cacheOf(call.session),
-        script,
-        problem ?? compileError(lua.text(-1)),
-      );
+      refuseSource(call, this.#caches, script, problem ?? compileError(lua.text(-1)));
       lua.top = 0;
       return undefined;
     }
@@ -501,9 +496,9 @@ const isLong = ({ body, heading }: Script): boolean =>
 
 const compileError = (text: string): string => `ERR Error compiling script (new function): ${text}`;
 
-function refuseSource(call: Call, cache: ScriptCache, script: Script, error: string): void {
+function refuseSource(call: Call, caches: ScriptCaches, script: Script, error: string): void {
   call.fail(error);
-  cache.forget(script);
+  caches.forget(tenantOf(call.session), script);
 }
 
 const functionsKey = (tenant: number): number => -1 - tenant;
