@@ -49,6 +49,7 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - \`COMMAND INFO\` and \`COMMAND DOCS\` accept 2,000 names.
 - A node stops executing a client's commands at \`output-pause\` (1 MB) of unread replies. If the client sends a whole pipeline before it reads, as redis-py does, the node buffers requests up to an eighth of \`max-input\`, then replies up to \`max-unread\`, and then disconnects it.
 - Requests that are pipelined behind a blocked command such as \`BLPOP\` are buffered up to an eighth of \`max-input\`, so that a disconnect is seen. A client that leaves behind a longer pipeline, or while half of \`max-input\` is used, can still take an element.
+- A client that resets its connection abandons the requests that it has pipelined behind long work. Its kernel does that if it closes with unread replies. After an orderly close they are executed, until 64 MiB of replies have been discarded.
 - With more than 32,768 awaited keys, \`total_blocking_keys\` and \`total_blocking_keys_on_nokey\` in \`INFO\` can count a key more than once.
 - Before \`AUTH\`, a request can have 10 arguments of 16 KiB each, as in Redis.
 - Elements with equal weights in \`SORT BY … ALPHA\`, or equal distances in a geospatial search, can be in a different order than in Redis.
@@ -60,7 +61,7 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - A command that needs more [working memory](production.md#memory) than the node has returns \`-OOM\` and changes nothing.
 - \`MONITOR\` truncates arguments at 16 KiB, and a line at 4 MiB. \`SLOWLOG\` truncates a client's name at 1 KiB, and \`INFO errorstats\` an error's code at 256 characters. \`CLIENT LIST ID\` refuses to repeat more than 4 MiB.
 - \`RESTORE\` validates \`IDLETIME\` and \`FREQ\` but ignores them. It rejects unsupported types. Valkey 9.1 rejects dumps of hashes with field TTLs.
-- A long reply reflects the data when the command started, and other clients are served while it is written. While several tenants overload a node, such replies get about 5% of its time. If its collection is deleted meanwhile, that memory counts towards the tenant's share of a full node. The command fails, or its client is disconnected if the reply has begun, once the node would have evicted that collection for another tenant, or the tenant grows beyond its share by more than it can evict.
+- A long reply reflects the data when the command started, and other clients are served while it is written. While several tenants overload a node, such replies get about 5% of its time. If its collection is deleted meanwhile, that memory counts towards the tenant's share of a full node. The command fails, or its client is disconnected if the reply has begun, once the node would have evicted that collection for another tenant, or the tenant grows beyond its share by more than it can evict. On a full replica, any growth of the tenant is enough.
 
 ## Scripts and transactions
 
