@@ -90,7 +90,8 @@ describe('replica records', () => {
     expect(keys.filter((key) => halves.ref(key) === 0)).toEqual([]);
   });
 
-  test("take none of the primaries' share while a snapshot keeps them", () => {
+  /** A snapshot keeps a deleted replica record of 1 MB, on a node of 4 MB. */
+  function keepingCopy() {
     const halves = new TwoHalves('lru', 4 * 1024 * 1024);
     const { engine, domain } = halves;
     const { list, store } = engine.collections;
@@ -103,6 +104,17 @@ describe('replica records', () => {
     const ref = list.close();
     const snapshot = store.snapshots.take([ref], domain);
     engine.remove(domain, ref);
+    return { halves, engine, store, snapshot };
+  }
+
+  test('are given up by a snapshot before newer ones cause an eviction', () => {
+    const { halves, snapshot } = keepingCopy();
+    for (let i = 0; i < 3200; i++) halves.set(`key:${i}`, 1000);
+    expect([halves.evicted, snapshot.isLost]).toEqual([[], true]);
+  });
+
+  test("take none of the primaries' share while a snapshot keeps them", () => {
+    const { halves, engine, store, snapshot } = keepingCopy();
     for (let i = 0; i < 3000; i += 2) halves.set(`key:${i}`, 1000);
     expect([halves.evicted, snapshot.isLost]).toEqual([[], false]);
     expect(engine.arena.bytesOfKeptCopies).toBeGreaterThan(1_000_000);
