@@ -71,6 +71,22 @@ describe.each(['node', 'quota'] as const)('at the limit of the %s', (limit) => {
     },
   );
 
+  test.each(EVICTING)("%s spares a script's key that has the name of one it replaces", (policy) => {
+    const databases = new Databases(policy, limit);
+    const { engine, all } = databases;
+    const key = Buffer.from('same');
+    const set = (domain: Domain, value: Uint8Array) =>
+      engine.set(domain, key, 0, key.length, value, 0, value.length, engine.nowMs + 2 * HOUR_MS);
+    set(all[1], VALUE);
+    databases.waitAnHour();
+    databases.write(0, 3000);
+    set(all[0], VALUE);
+    const { claim } = engine.allocator;
+    claim.begin(all[0].account);
+    set(all[0], new Uint8Array(MIB));
+    expect([all[0].evicted > 0, all[1].items]).toEqual([true, 1]);
+  });
+
   test.each(EVICTING)('%s evicts from other databases for a script', (policy) => {
     const databases = new Databases(policy, limit);
     const { claim } = databases.engine.allocator;

@@ -73,7 +73,8 @@ export class RecordKeeper {
     }
     const movesBefore = this.moves;
     const { allocator } = this.#host;
-    if (old !== 0 && !keepsValue && arena.isLarge(bytes)) allocator.claim.overwritten = hash;
+    if (old !== 0 && !keepsValue && arena.isLarge(bytes))
+      allocator.claim.overwritten = { domain, hash };
     const hasMemory = allocator.reserve(domain, bytes);
     allocator.claim.overwritten = undefined;
     if (!hasMemory) return 0;

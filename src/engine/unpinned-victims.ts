@@ -32,7 +32,8 @@ export class UnpinnedVictims {
   /** `chosen` unless it is pinned, else another record; 0 if none was found. */
   replace(domain: Domain, chosen: number, { pins, overwritten }: MemoryClaim): number {
     const hash = this.#hash.ofRecord(this.#arena, chosen);
-    if (!pins.has(hash) || hash === overwritten) return chosen;
+    if (!pins.has(hash) || (hash === overwritten?.hash && domain === overwritten.domain))
+      return chosen;
     // The request is using it, so it moves back in the order.
     domain.policy.accessed(chosen, hash);
     const next = domain.policy.victim();
