@@ -49,7 +49,7 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - \`COMMAND INFO\` and \`COMMAND DOCS\` accept 2,000 names.
 - A node stops executing a client's commands at \`output-pause\` (1 MB) of unread replies. If the client sends a whole pipeline before it reads, as redis-py does, the node buffers requests up to an eighth of \`max-input\`, then replies up to \`max-unread\`, and then disconnects it.
 - Requests that are pipelined behind a blocked command such as \`BLPOP\` are buffered up to an eighth of \`max-input\`, so that a disconnect is seen. A client that leaves behind a longer pipeline, or while half of \`max-input\` is used, can still take an element.
-- A client that resets its connection abandons the requests that it has pipelined behind long work. Its kernel does that if it closes with unread replies. After an orderly close they are executed, until 64 MiB of replies have been discarded.
+- A client that resets its connection abandons the requests that it has pipelined behind long work. Its kernel does that if it closes with unread replies. After an orderly close they are executed, until one blocks, 64 MiB of replies are discarded, or 30 s have passed since a reply failed.
 - With more than 32,768 awaited keys, \`total_blocking_keys\` and \`total_blocking_keys_on_nokey\` in \`INFO\` can count a key more than once.
 - Before \`AUTH\`, a request can have 10 arguments of 16 KiB each, as in Redis.
 - Elements with equal weights in \`SORT BY … ALPHA\`, or equal distances in a geospatial search, can be in a different order than in Redis.

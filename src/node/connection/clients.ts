@@ -17,7 +17,7 @@ import { TransientSet } from './transient-set.ts';
 import { MAX_CLIENTS_REPLY, TurnedAway } from './turned-away.ts';
 
 export interface ClientsHost extends SessionHost {
-  readonly runtime: Pick<Runtime, 'log'>;
+  readonly runtime: Pick<Runtime, 'log' | 'timers'>;
   readonly settings: SessionHost['settings'] & Pick<NodeSettings, 'clientsMax'>;
   readonly stats: SessionHost['stats'] &
     Pick<

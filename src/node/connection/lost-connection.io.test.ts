@@ -1,6 +1,7 @@
 /** What becomes of requests and replies when a connection or the node ends during long work. */
 import { once } from 'node:events';
 import { connect } from 'node:net';
+import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { startCacheNode } from '../../../test/harness/cache-node.ts';
 import { encodeAll, WireClient, type Request } from '../../../test/harness/wire-client.ts';
@@ -33,12 +34,13 @@ test('a reset abandons it', async () => {
   expect(await countAfter('resetAndDestroy', pipeline)).toBe(':0\r\n');
 });
 
-test.each<Request[]>([[['BLPOP', 'list', '0']], [['SRANDMEMBER', 'set', '-1000000000000']]])(
-  'it ends at %j, which would not',
-  async (endless) => {
-    expect(await countAfter('destroy', [...pipeline, endless, count])).toBe(':4\r\n');
-  },
-);
+test.each<Request[]>([
+  [['BLPOP', 'list', '0']],
+  [['WAIT', '1', '0']],
+  [['SRANDMEMBER', 'set', '-1000000000000']],
+])('it ends at %j, which would not', async (endless) => {
+  expect(await countAfter('destroy', [...pipeline, endless, count])).toBe(':4\r\n');
+});
 
 test.each([3, 200])(
   '%i workers get the jobs of a script during which the node stops',
@@ -60,3 +62,17 @@ test.each([3, 200])(
     );
   },
 );
+
+test('a stop waits for the rest of the reply to a long pop', async () => {
+  await using running = await startCacheNode({ scriptMsMax: 60_000 });
+  await using worker = await WireClient.to(running.port);
+  const jobs = Array.from({ length: 1000 }, () => 'j'.repeat(10_000));
+  await worker.ask('RPUSH', 'jobs', ...jobs);
+  const { stats } = running.node;
+  const bytesBefore = stats.outputBytes;
+  const popped = worker.ask('EVAL', `${SPIN} return redis.call('LPOP', 'jobs', 1000)`, '0');
+  while (stats.outputBytes === bytesBefore) await setImmediate();
+  expect(stats.outputBytes - bytesBefore).toBeLessThan(10_000_000);
+  await running[Symbol.asyncDispose]();
+  expect((await popped).length).toBeGreaterThan(10_000_000);
+});

@@ -2,12 +2,20 @@
  * Stands in for the connection of a client that has sent its requests and closed without reading. Redis
  * executes what it has read before it writes a reply, so here too a failed reply must not cut a pipeline.
  */
-import type { Connection, OutputBuffer, SystemError } from '../../base/runtime/index.ts';
+import type {
+  Connection,
+  OutputBuffer,
+  Runtime,
+  SystemError,
+  Timer,
+} from '../../base/runtime/index.ts';
 import { BRIEF_REASONS } from './blocked-clients.ts';
 import type { Session } from './session.ts';
 
 /** Ends a reply that has no limit. */
 const DISCARDED_BYTES_MAX = 64 * 1024 * 1024;
+/** Ends a wait that has none, as at a proxy for `WAIT`. */
+const LIFETIME_MS = 30_000;
 
 /** A client that resets its connection abandons its requests. `EPIPE` follows an orderly close. */
 export function outlivesConnection(session: Session, error: SystemError | undefined): boolean {
@@ -22,12 +30,16 @@ export class LostConnection implements Connection {
   readonly remote: Connection['remote'];
   readonly secured: Connection['secured'];
   readonly bytesQueued = 0;
-  #closeSoon: (() => void) | undefined;
+  readonly #timers: Runtime['timers'];
+  readonly #onClose: () => void;
+  #lifetime: Timer | undefined;
   #bytesDiscarded = 0;
 
-  constructor(lost: Connection, closeSoon: () => void) {
+  constructor(lost: Connection, timers: Runtime['timers'], onClose: () => void) {
     ({ local: this.local, remote: this.remote, secured: this.secured } = lost);
-    this.#closeSoon = closeSoon;
+    this.#timers = timers;
+    this.#onClose = onClose;
+    this.#lifetime = timers.after(LIFETIME_MS, () => this.close());
   }
 
   send(output: OutputBuffer): void {
@@ -37,8 +49,10 @@ export class LostConnection implements Connection {
   }
 
   close(): void {
-    this.#closeSoon?.();
-    this.#closeSoon = undefined;
+    if (this.#lifetime === undefined) return;
+    this.#lifetime.cancel();
+    this.#lifetime = undefined;
+    this.#timers.defer(this.#onClose);
   }
 
   destroy(): void {

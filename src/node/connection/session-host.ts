@@ -1,5 +1,5 @@
 /** What a session needs of its node. */
-import type { SystemError } from '../../base/runtime/index.ts';
+import type { Runtime, SystemError } from '../../base/runtime/index.ts';
 import type { RequestArguments } from '../request/request.ts';
 import type { RequestTimes } from './request-times.ts';
 import type { NodeStats } from '../stats/stats.ts';
@@ -10,6 +10,7 @@ import type { Session } from './session.ts';
 import type { Turn } from './turn.ts';
 
 export interface SessionHost extends StateHost {
+  readonly runtime: Pick<Runtime, 'timers'>;
   readonly turn: Turn;
   readonly requestTimes: Pick<RequestTimes, 'read'>;
   readonly stats: Pick<NodeStats, 'inputBytes' | 'outputBytes' | 'protocolErrors'>;

@@ -254,6 +254,7 @@ export class Session extends SessionState implements ConnectionHandler {
     const willContinue = this.#hasYielded || (reason !== undefined && BRIEF_REASONS.has(reason));
     this.#hasEnded = willContinue || this.hasKept() || (this.#awaitsDrain && reason === undefined);
     if (this.#hasEnded) return;
+    if (this.connection instanceof LostConnection) return this.leave();
     // A half-closed client still gets its pending replies, and nothing more.
     this.sendParked();
     if (this.#isWaiting() || this.connection.bytesQueued > 0) this.#isClosing = true;
@@ -279,8 +280,8 @@ export class Session extends SessionState implements ConnectionHandler {
     if (this.closed) return;
     if (this.#isGathered) this.#node.turn.executeGathered();
     if (!this.isDestroyed && !this.#isClosing && outlivesConnection(this, error)) {
-      const closeSoon = (): void => this.#node.turn.afterReplies(() => this.onClose(error));
-      this.connection = new LostConnection(this.connection, closeSoon);
+      const { timers } = this.#node.runtime;
+      this.connection = new LostConnection(this.connection, timers, () => this.onClose(error));
       this.#hasEnded = true;
       return this.onDrain();
     }

@@ -80,6 +80,8 @@ export class Suspensions {
   readonly #heldBack = new WeakSet<Session>();
   /** Set once the node is stopping. */
   #whenStopped: (() => void) | undefined;
+  /** The number of requests that have ended, and whose replies are not sent whole. */
+  #unanswered = 0;
 
   constructor(node: WorkHost) {
     this.#node = node;
@@ -184,6 +186,7 @@ export class Suspensions {
     }
     // Not at once: a map that has forced it to end decides whether the reply may be sent.
     if (work !== undefined) node.turn.afterReplies(() => this.#reply(lock, work));
+    if (work !== undefined) this.#unanswered++;
     node.tracking.flushBroadcasts();
     node.waiting.unlocked();
     if (keyspace.get(0)?.isLeaving !== true) node.serveWaiting();
@@ -191,10 +194,7 @@ export class Suspensions {
     if (work?.isOnReplica === true) node.cluster?.replication.readEnded();
     for (const act of lock.deferred ?? []) act();
     this.#resumeBlocked();
-    // Last, behind the replies of the clients that it has woken.
-    if (this.#locks.size === 0 && this.#whenStopped !== undefined) {
-      node.turn.afterReplies(this.#whenStopped);
-    }
+    this.#stopIfIdle();
   }
 
   #resumeBlocked(): void {
@@ -207,8 +207,17 @@ export class Suspensions {
   #reply(lock: Lock, work: SuspendedWork): void {
     let part = work.reply.next();
     while (part.done !== true && this.#whenStopped !== undefined) part = work.reply.next();
-    if (part.done !== true) this.#node.turn.schedule(lock.tenant, () => this.#reply(lock, work));
-    else if (part.value) this.#resumeLater(work.session, 'steps');
+    if (part.done !== true)
+      return this.#node.turn.schedule(lock.tenant, () => this.#reply(lock, work));
+    if (part.value) this.#resumeLater(work.session, 'steps');
+    this.#unanswered--;
+    this.#stopIfIdle();
+  }
+
+  /** A stop follows the replies of the last work, and of the clients that it has woken. */
+  #stopIfIdle(): void {
+    if (this.#whenStopped !== undefined && this.#locks.size + this.#unanswered === 0)
+      this.#node.turn.afterReplies(this.#whenStopped);
   }
 
   #resumeLater(client: Session, reason: 'namespace' | 'steps'): void {
@@ -370,8 +379,9 @@ export class Suspensions {
 
   /** Suspends no more work, and calls back once none is left. */
   stop(done: () => void): void {
-    this.#whenStopped = done;
-    if (this.#locks.size === 0) done();
+    const pending = [done];
+    this.#whenStopped = () => pending.pop()?.();
+    if (this.#locks.size + this.#unanswered === 0) this.#whenStopped();
   }
 }
 
