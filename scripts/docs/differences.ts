@@ -49,7 +49,7 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - \`COMMAND INFO\` and \`COMMAND DOCS\` accept 2,000 names.
 - A node stops executing a client's commands at \`output-pause\` (1 MB) of unread replies. If the client sends a whole pipeline before it reads, as redis-py does, the node buffers requests up to an eighth of \`max-input\`, then replies up to \`max-unread\`, and then disconnects it.
 - Requests that are pipelined behind a blocked command such as \`BLPOP\` are buffered up to an eighth of \`max-input\`, so that a disconnect is seen. A client that leaves behind a longer pipeline, or while half of \`max-input\` is used, can still take an element.
-- A client that resets its connection abandons the requests that it has pipelined behind long work. Its kernel does that if it closes with unread replies. After an orderly close they are executed, until one blocks, 64 MiB of replies are discarded, or 30 s have passed since a reply failed.
+- A client that resets its connection to a node abandons the requests that it has pipelined behind long work; a proxy may already have forwarded them. A kernel resets a connection if it is closed with unread replies. After an orderly close they are executed, until one blocks, 64 MiB of replies are discarded, or 30 s have passed since a reply failed.
 - With more than 32,768 awaited keys, \`total_blocking_keys\` and \`total_blocking_keys_on_nokey\` in \`INFO\` can count a key more than once.
 - Before \`AUTH\`, a request can have 10 arguments of 16 KiB each, as in Redis.
 - Elements with equal weights in \`SORT BY … ALPHA\`, or equal distances in a geospatial search, can be in a different order than in Redis.
@@ -61,7 +61,7 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - A command that needs more [working memory](production.md#memory) than the node has returns \`-OOM\` and changes nothing.
 - \`MONITOR\` truncates arguments at 16 KiB, and a line at 4 MiB. \`SLOWLOG\` truncates a client's name at 1 KiB, and \`INFO errorstats\` an error's code at 256 characters. \`CLIENT LIST ID\` refuses to repeat more than 4 MiB.
 - \`RESTORE\` validates \`IDLETIME\` and \`FREQ\` but ignores them. It rejects unsupported types. Valkey 9.1 rejects dumps of hashes with field TTLs.
-- A long reply reflects the data when the command started, and other clients are served while it is written. While several tenants overload a node, such replies get about 5% of its time. If its collection is deleted meanwhile, that memory counts towards the tenant's share of a full node. The command fails, or its client is disconnected if the reply has begun, once the node would have evicted that collection for another tenant, or the tenant grows beyond its share by more than it can evict. On a full replica, any growth of the tenant is enough.
+- A long reply reflects the data when the command started, and other clients are served while it is written. While several tenants overload a node, such replies get about 5% of its time. If its collection is deleted meanwhile, that memory counts towards the tenant's share of a full node. The command fails, or its client is disconnected if the reply has begun, once the node would have evicted that collection for another tenant, or the tenant grows beyond its share by more than it can evict. On a full replica, it is enough that the tenant grows by 1%, counting that collection.
 
 ## Scripts and transactions
 
@@ -128,7 +128,7 @@ All tenants of a node wait for the following work. The times are from the machin
 - Large elements that a write names, as in \`HGETDEL\`, or that \`SPOP\` draws among small ones: 1 to 4 ms for each megabyte of up to 4,096 elements. A stream entry is one element, and a consumer's name counts for each of its pending entries.
 - Looking up the IDs of \`CLIENT LIST\`: up to 300 ms for a million.
 - Parsing options, such as the \`WEIGHTS\` of \`ZUNION\` or the patterns of \`SORT\`: 1 to 2 ms for a thousand.
-- Starting a tenant's Lua interpreter: up to 15 ms, and 50 ms in a node's first seconds.
+- Starting a tenant's Lua interpreter: up to 15 ms. Its first script in a node's first seconds: up to 50 ms.
 - The JIT warm-up, in a node's first second: up to 55 ms.
 - A garbage collection's last phase, and the growth of a large table on the heap: 50 to 85 ms with 500,000 subscribed channels or patterns, and more if the patterns contain \`[\` or \`\\\`.
 - Parts of \`RESTORE\` of a stream with 500,000 pending entries: up to 300 ms.

@@ -35,7 +35,11 @@ export class LostConnection implements Connection {
   #lifetime: Timer | undefined;
   #bytesDiscarded = 0;
 
-  constructor(lost: Connection, timers: Runtime['timers'], onClose: () => void) {
+  constructor(
+    lost: Pick<Connection, 'local' | 'remote' | 'secured'>,
+    timers: Runtime['timers'],
+    onClose: () => void,
+  ) {
     ({ local: this.local, remote: this.remote, secured: this.secured } = lost);
     this.#timers = timers;
     this.#onClose = onClose;
