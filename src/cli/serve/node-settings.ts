@@ -182,7 +182,7 @@ export const nodeSettings = {
     ...cluster(
       yesOrNo,
       true,
-      'Compile the code for shard moves at startup, which takes about a second of CPU. Without it, the first moves delay clients longer.',
+      'Compile the code for shard moves and scripts at startup, which takes about a second of CPU. Without it, the first ones delay clients longer.',
     ),
     isSwitch: true,
   },

@@ -7,7 +7,10 @@ import { SimWorld } from '../../../test/harness/simulated/world.ts';
 const makeNode: MakeNode = (...given) => new CacheNode(...given);
 
 /** A process that runs only the warm-up. */
-function warmingUp(isPaused?: () => boolean): {
+function warmingUp(
+  isPaused?: () => boolean,
+  make = makeNode,
+): {
   simulation: Simulation;
   warmUp: WarmUp;
   isOver: () => boolean;
@@ -18,7 +21,7 @@ function warmingUp(isPaused?: () => boolean): {
   const network = { listen: () => expect.unreachable(), connect: () => expect.unreachable() };
   const warmUp = world.spawn(
     'node',
-    (runtime) => new WarmUp({ ...runtime, network }, makeNode, () => (isOver = true), isPaused),
+    (runtime) => new WarmUp({ ...runtime, network }, make, () => (isOver = true), isPaused),
   );
   world.run(1);
   return { simulation: world.simulation, warmUp, isOver: () => isOver };
@@ -58,4 +61,16 @@ test('the warm-up can be stopped at any point', () => {
     simulation.queue.runUntil(10_000_000);
     expect(isOver()).toBe(true);
   }
+});
+
+test('its scripts are executed, not redirected or refused', () => {
+  const nodes: CacheNode[] = [];
+  const { simulation } = warmingUp(undefined, (...given) => {
+    const node = new CacheNode(...given);
+    nodes.push(node);
+    return node;
+  });
+  simulation.queue.runUntil(5_000_000);
+  const evals = nodes[0].table.all().find(({ fullName }) => fullName === 'eval');
+  expect(evals).toMatchObject({ calls: 4, rejected: 0, failed: 0 });
 });

@@ -3,7 +3,8 @@
  * back and forth, using the production code.
  *
  * Otherwise a newly added node would compile the code for moving shards while clients wait. `npm
- * run bench -- reshard` measures the effect, and docs/benchmarks.md records it.
+ * run bench -- reshard` measures the effect, and docs/benchmarks.md records it. They run scripts too,
+ * or the first tenant to do so would stall all others.
  *
  * It takes about half a second of CPU over two seconds, in slices of a few milliseconds, and some
  * memory that the GC reclaims. Nothing of it is visible outside the process.
@@ -44,6 +45,14 @@ const VALUES = [100, 1000].map((length) => new Uint8Array(length));
 
 /** The TTL of every other write, so that expiry runs too. */
 const TTL_MS = 50;
+
+/** One in each of the first ticks, so that each compiles only a part. The last is suspended. */
+const SCRIPTS = [
+  'return 1',
+  "return {redis.call('GET', KEYS[1]), os.clock()}",
+  "return redis.call('SET', KEYS[1], ARGV[1] .. 1)",
+  "for n = 1, 200 do redis.call('SET', KEYS[1] .. n, n) for _ = 1, 2000 do end end",
+];
 
 const TICK_MS = 10;
 /** Commands sent to each node in a tick. Some belong to the other node. */
@@ -122,6 +131,8 @@ export class WarmUp {
       () => this.#open(),
       () => this.#meet(),
       () => this.#clients.length === NAMES.length,
+      () => this.#serves(1),
+      ...SCRIPTS.map((script) => () => this.#evaluates(script)),
       () => this.#serves(SERVING_TICKS),
     ];
     this.#tickLater();
@@ -268,6 +279,15 @@ export class WarmUp {
   #serves(ticks: number): boolean {
     this.#send();
     return this.#stageTicks >= ticks && this.#isAnswered;
+  }
+
+  #evaluates(script: string): boolean {
+    if (this.#stageTicks > 1) return this.#isAnswered;
+    const words = ['EVAL', script, '1', '{script}', 'value'];
+    writeArrayHeader(this.#out, words.length);
+    for (const word of words) writeBulkText(this.#out, word);
+    this.#clients[0].send(this.#out);
+    return false;
   }
 
   #isCopied(to: NodeId): boolean {
