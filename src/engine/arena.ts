@@ -102,9 +102,13 @@ export class Arena extends RecordFields {
     return true;
   }
 
-  /** A large record has a segment to itself: sharing would waste the ends of many. */
+  /** A larger record has a segment to itself: sharing would waste the ends of many. */
+  get smallBytesMax(): number {
+    return this.segmentBytes >>> 2;
+  }
+
   isLarge(recordBytes: number): boolean {
-    return recordBytes > this.segmentBytes >>> 2;
+    return recordBytes > this.smallBytesMax;
   }
 
   #slotFor(recordBytes: number, stream: Stream): number {

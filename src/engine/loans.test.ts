@@ -7,7 +7,7 @@ import { canRenameInPlace, Engine, POLICY_NAMES, renameInPlace, type Domain } fr
 import { sequence } from './test-support.ts';
 
 const KEYS = [1, 2, 7, 8, 30, 900, 3000].map((length) => Buffer.alloc(length, length));
-const ACTIONS = ['set', 'set', 'set', 'lend', 'lend', 'rename', 'rename'] as const;
+const ACTIONS = ['set', 'set', 'set', 'lend', 'lend', 'rename', 'rename', 'move'] as const;
 const step = fc.record({
   action: fc.constantFrom(...ACTIONS, 'edit', 'grow', 'remove', 'release', 'wait', 'flush'),
   domain: fc.nat(1),
@@ -63,6 +63,16 @@ class Model {
       if (engine.find(domain, key, 0, key.length) === 0) return;
       engine.resize(domain, key, 0, key.length, old.length + 5);
       values.set(key, Buffer.concat([old, Buffer.alloc(5)]));
+    } else if (action === 'move') {
+      const target = this.domains[1 - id];
+      const isTaken = engine.find(target, key, 0, key.length) !== 0;
+      if (isTaken || !canRenameInPlace(arena, ref, key.length)) return;
+      const deadlineMs = arena.deadline(ref);
+      renameInPlace(engine, target, ref, key, domain);
+      values.delete(key);
+      this.#values[1 - id].set(key, old);
+      equal(engine.find(target, key, 0, key.length), ref);
+      equal(arena.deadline(ref), deadlineMs);
     } else if (other !== key && canRenameInPlace(arena, ref, other.length)) {
       const replaced = engine.find(domain, other, 0, other.length);
       if (replaced !== 0) engine.remove(domain, replaced);

@@ -1,5 +1,5 @@
 /**
- * Renames a large string without moving its value.
+ * Renames a large string, or moves it to another database, without copying its value.
  *
  * Such a record has a segment to itself, whose size is rounded up. Some of that slack becomes a gap
  * before the value, where a longer key fits later:
@@ -14,7 +14,7 @@ import { copyBytes, viewOf } from '../base/runtime/index.ts';
 import type { Arena } from './arena.ts';
 import type { Domain } from './domain.ts';
 import type { Engine } from './engine.ts';
-import { HEADER_BYTES, KEY_LENGTH_MASK } from './key-search.ts';
+import { HEADER_BYTES, keyTag } from './key-search.ts';
 import { placeBytesOf, segmentHead } from './record-sizes.ts';
 
 /** Lets a key grow by about half of this. */
@@ -55,26 +55,36 @@ export function grownByRename(arena: Arena, ref: number, keyLength: number): num
 }
 
 /**
- * Gives a string a key that does not exist. It keeps its ref and its TTL, and counts as new for
- * eviction. The caller has reserved memory for its growth.
+ * Gives a string a key that does not exist in `domain`. It keeps its ref and its TTL, and counts as new
+ * for eviction. The caller has reserved memory for its growth.
+ *
+ * @param source its domain so far
  */
-export function renameInPlace(engine: Engine, domain: Domain, ref: number, key: Uint8Array): void {
+export function renameInPlace(
+  engine: Engine,
+  domain: Domain,
+  ref: number,
+  key: Uint8Array,
+  source = domain,
+): void {
   const { arena, collections } = engine;
   const { records } = collections.store;
   const deadlineMs = arena.deadline(ref);
-  const bytesBefore = arena.placeBytes(ref);
-  engine.setDeadline(domain, ref, 0);
+  const valueLength = arena.valueLength(ref);
+  engine.setDeadline(source, ref, 0);
   const hashBefore = engine.hash.ofRecord(arena, ref);
-  domain.index.remove(hashBefore, ref);
-  domain.policy.removed(ref, hashBefore);
-  records?.removed(domain, ref);
-  domain.payloadBytes += key.length - arena.keyLength(ref);
+  source.index.remove(hashBefore, ref);
+  source.policy.removed(ref, hashBefore);
+  records?.removed(source, ref);
+  source.payloadBytes -= arena.keyLength(ref) + valueLength;
+  source.addBytes(-arena.placeBytes(ref));
 
-  replaceKey(arena, ref, key);
+  replaceKey(arena, ref, key, domain.number);
 
   const bytes = arena.placeBytes(ref);
   const hash = engine.hash.ofRecord(arena, ref);
-  domain.addBytes(bytes - bytesBefore);
+  domain.addBytes(bytes);
+  domain.payloadBytes += key.length + valueLength;
   records?.added(domain, ref);
   domain.index.insert(hash, ref);
   domain.policy.inserted(ref, hash);
@@ -83,7 +93,7 @@ export function renameInPlace(engine: Engine, domain: Domain, ref: number, key: 
 }
 
 /** Leaves the header as that of a new record. */
-function replaceKey(arena: Arena, ref: number, key: Uint8Array): void {
+function replaceKey(arena: Arena, ref: number, key: Uint8Array, domain: number): void {
   const segment = arena.segmentOf(ref);
   const octets = arena.octets(ref);
   const view = viewOf(octets);
@@ -91,8 +101,7 @@ function replaceKey(arena: Arena, ref: number, key: Uint8Array): void {
   const bytesBefore = arena.placeBytes(ref);
   arena.setCopy(ref, false);
   arena.keyGaps[segment] += arena.keyLength(ref) - key.length;
-  const others = view.getInt32(at + KEY_LENGTH_AT, true) & ~KEY_LENGTH_MASK;
-  view.setInt32(at + KEY_LENGTH_AT, others | key.length, true);
+  view.setInt32(at + KEY_LENGTH_AT, keyTag(key.length, domain), true);
   copyBytes(key, 0, octets, at + HEADER_BYTES, key.length);
   copyBytes(key, 0, octets, arena.keyStart(ref), key.length);
   arena.setNext(ref, 0);

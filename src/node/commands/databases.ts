@@ -1,4 +1,5 @@
 /** Numbered databases; see `exec/numbered-databases.ts`. */
+import { canRenameInPlace, renameInPlace } from '../../engine/index.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
 import { INT32_MAX, INT32_MIN, parseInteger } from '../request/numbers.ts';
@@ -36,14 +37,22 @@ function move(call: Call, node: NodeParts): Rest {
   call.domain = target;
   if (ref === 0 || call.find(1) !== 0) return call.replyInteger(0);
   if (arena.isCollection(ref)) return moveCollection(call, node, source);
-  const { claim } = call.engine.allocator;
-  call.pinKeys();
-  claim.command = undefined;
-  claim.replacedBytes = arena.recordBytes(ref);
   node.atomic.join();
-  if (!copyString(call, ref, 1)) return;
-  call.domain = source;
-  call.remove(1, call.find(1));
+  if (canRenameInPlace(arena, ref, call.length(1))) {
+    if (!call.fitsLimits(1, arena.valueLength(ref))) return;
+    renameInPlace(call.engine, target, ref, call.bytesOf(1), source);
+    call.changed(1, ref);
+    call.domain = source;
+    call.changed(1, 0);
+  } else {
+    const { claim } = call.engine.allocator;
+    call.pinKeys();
+    claim.command = undefined;
+    claim.replacedBytes = arena.recordBytes(ref);
+    if (!copyString(call, ref, 1)) return;
+    call.domain = source;
+    call.remove(1, call.find(1));
+  }
   call.replyInteger(1);
 }
 
@@ -110,10 +119,12 @@ export const DATABASE_COMMANDS: readonly NodeCommand[] = [
     syntax: 'key db',
     event: 'move_to',
     writesOtherDatabase: true,
-    // A collection is not copied.
+    // Neither a collection nor a string with a segment to itself is copied.
     extraBytesOf: (call, sizes) => {
+      const { arena } = call.engine;
       const ref = call.find(1);
-      return ref !== 0 && call.engine.arena.isCollection(ref) ? 0 : sizes.most(call, 1);
+      if (ref !== 0 && arena.isCollection(ref)) return 0;
+      return Math.min(sizes.most(call, 1), call.length(1) > 0 ? arena.smallBytesMax : Infinity);
     },
     run: move,
   },

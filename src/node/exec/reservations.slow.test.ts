@@ -51,6 +51,23 @@ test.each<[string, () => Request[], () => Request[]]>([
   expect(await replyOf('lru', setUp(), requests())).not.toContain('OOM');
 });
 
+test.each<[string, Request[]]>([
+  ['alone', [['MOVE', 'large', '1']]],
+  ['in a transaction', multi(['MOVE', 'large', '1'])],
+  ['in a script', script("return redis.call('MOVE', 'large', 1)")],
+])('moving a large string %s evicts nothing', async (_, requests) => {
+  await using running = await startCacheNode({ memoryBytes: MEMORY_BYTES, policy: 'lru' });
+  await using client = await WireClient.to(running.port);
+  const value = 'abc'.repeat(2_000_000);
+  await client.ask('SET', 'large', value, 'EX', '1000');
+  await client.exchange(times(7000, (at) => ['SET', `${at}`, VALUE]));
+  await client.exchange(requests);
+  expect(String(await client.ask('DBSIZE'))).toBe(':7000\r\n');
+  await client.ask('SELECT', '1');
+  expect(String(await client.ask('TTL', 'large'))).toMatch(/^:(1000|9\d\d)\r/);
+  expect(String(await client.ask('GET', 'large')) === `$6000000\r\n${value}\r\n`).toBe(true);
+});
+
 test('a script cannot exceed the memory with keys that it has created', async () => {
   const copies = script("for i = 1, 20 do redis.call('COPY', 'a', 'c' .. i) end");
   expect(await replyOf('lru', [rpush('a', 4000)], copies)).toContain('OOM');
