@@ -15,6 +15,7 @@ import { mostEvictable, type Domain } from './domain.ts';
 import type { ExpirySweep } from './expiry-sweep.ts';
 import type { MemoryBudget } from './memory-budget.ts';
 import { headroomBytesOf } from './headroom.ts';
+import { pinOf } from './key-pins.ts';
 import type { MemoryClaim } from './memory-claim.ts';
 import type { UnpinnedVictims } from './unpinned-victims.ts';
 
@@ -152,7 +153,7 @@ export class Allocator {
   pin(domain: Domain, hash: number, ref: number): void {
     const { arena } = this.#parts;
     const isEvictable = ref !== 0 && (domain.evictsAnyKey || arena.deadline(ref) !== 0);
-    this.claim.pins.add(hash, isEvictable ? arena.recordBytes(ref) : 0);
+    this.claim.pins.add(pinOf(domain, hash), isEvictable ? arena.recordBytes(ref) : 0);
   }
 
   /** Whether as much memory as is pinned could still be had, besides the reservation. */

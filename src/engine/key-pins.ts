@@ -5,6 +5,10 @@ const CELLS_INITIAL = 16;
 const CELLS_KEPT = 4096;
 const CELLS_A_KEY_MAX = 32;
 
+/** What is pinned for a key with this hash. Other databases may have a key of the same name. */
+export const pinOf = (domain: { readonly number: number }, hash: number): number =>
+  hash ^ Math.imul(domain.number, 0x9e37_79b1);
+
 export class KeyPins {
   count = 0;
   /** The size, when they were pinned, of those that the policy could otherwise evict. */

@@ -12,6 +12,7 @@ import type { KeyHash } from './hash.ts';
 import type { MemoryBudget } from './memory-budget.ts';
 import { payloadOf } from './memory-report.ts';
 import { placeBytesOf, valueLengthOf } from './record-sizes.ts';
+import { pinOf } from './key-pins.ts';
 import { leaveKeyGap } from './rename.ts';
 import type { Allocator } from './allocator.ts';
 import { isReplicatedInParts } from './string-records.ts';
@@ -74,7 +75,7 @@ export class RecordKeeper {
     const movesBefore = this.moves;
     const { allocator } = this.#host;
     if (old !== 0 && !keepsValue && arena.isLarge(bytes))
-      allocator.claim.overwritten = { domain, hash };
+      allocator.claim.overwritten = pinOf(domain, hash);
     const hasMemory = allocator.reserve(domain, bytes);
     allocator.claim.overwritten = undefined;
     if (!hasMemory) return 0;

@@ -90,6 +90,7 @@ export function renameInPlace(
   domain.policy.inserted(ref, hash);
   engine.setDeadline(domain, ref, deadlineMs);
   domain.ghost.wrote(hash, bytes, deadlineMs);
+  if (engine.allocator.claim.isPinning) engine.allocator.pin(domain, hash, 0);
 }
 
 /** Leaves the header as that of a new record. */

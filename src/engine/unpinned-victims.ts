@@ -2,7 +2,7 @@
 import type { Arena } from './arena.ts';
 import type { Domain } from './domain.ts';
 import type { KeyHash } from './hash.ts';
-import type { KeyPins } from './key-pins.ts';
+import { pinOf, type KeyPins } from './key-pins.ts';
 import type { MemoryClaim } from './memory-claim.ts';
 
 /** The least used of this many records is chosen, as in Redis. */
@@ -32,16 +32,16 @@ export class UnpinnedVictims {
   /** `chosen` unless it is pinned, else another record; 0 if none was found. */
   replace(domain: Domain, chosen: number, { pins, overwritten }: MemoryClaim): number {
     const hash = this.#hash.ofRecord(this.#arena, chosen);
-    if (!pins.has(hash) || (hash === overwritten?.hash && domain === overwritten.domain))
-      return chosen;
+    const pin = pinOf(domain, hash);
+    if (!pins.has(pin) || pin === overwritten) return chosen;
     // The request is using it, so it moves back in the order.
     domain.policy.accessed(chosen, hash);
     const next = domain.policy.victim();
-    return next === 0 || this.#isPinned(next, pins) ? this.#sample(domain, pins) : next;
+    return next === 0 || this.#isPinned(domain, next, pins) ? this.#sample(domain, pins) : next;
   }
 
-  #isPinned(ref: number, pins: KeyPins): boolean {
-    return pins.has(this.#hash.ofRecord(this.#arena, ref));
+  #isPinned(domain: Domain, ref: number, pins: KeyPins): boolean {
+    return pins.has(pinOf(domain, this.#hash.ofRecord(this.#arena, ref)));
   }
 
   #sample(domain: Domain, pins: KeyPins): number {
@@ -52,7 +52,7 @@ export class UnpinnedVictims {
     let [best, useLeast, samples] = [0, Infinity, 0];
     const visit = (ref: number): void => {
       if (!evictsAnyKey && !arena.hasDeadline(ref)) return;
-      if (this.#isPinned(ref, pins) || !this.#mayEvict(domain, ref)) return;
+      if (this.#isPinned(domain, ref, pins) || !this.#mayEvict(domain, ref)) return;
       samples++;
       // Just after a promotion, the node's own records are still marked as copies.
       const use = arena.isCopy(ref)

@@ -27,6 +27,7 @@ import {
 import type { KeySpaces } from './key-spaces.ts';
 import { LostWrites } from './lost-writes.ts';
 import { isOutcomeUnknown, type NodeLinks } from './node-links.ts';
+import { BLOCKED_MS } from './own-links.ts';
 import {
   bytesOf,
   encoded,
@@ -112,11 +113,22 @@ export class FanOuts {
     const links = this.#spaces.newNodeLinks(session);
     this.#waits.set(session, links);
     const wanted = Number(call.text(1));
+    this.#closeIfBlocked(session, links);
     const join: Join = (out, replies) => {
       const replicas = Math.min(...replies.map((reply) => integerIn(reply) ?? 0));
       writeInteger(out, this.lostWrites.resultOf(session, replicas, wanted));
     };
     this.askAll(call, command, { links, join, isOfShards: true });
+  }
+
+  /** As at a node, nothing behind a `WAIT` that blocks is executed for a client that has closed its side. */
+  #closeIfBlocked(session: Session, links: NodeLinks): void {
+    const { commandCount } = session;
+    const close = (): void => {
+      if (session.commandCount === commandCount && !links.isIdle) session.closeAfterReply();
+    };
+    session.proxy.whenEnded = () => void this.#node.runtime.timers.after(BLOCKED_MS, close);
+    if (session.hasEnded) session.proxy.whenEnded();
   }
 
   /** Disconnects the clients that are in a `WAIT`, which may never end. */

@@ -34,7 +34,7 @@ function move(call: Call, node: NodeParts): Rest {
   }
   const { arena } = call.engine;
   const ref = call.find(1);
-  call.domain = target;
+  call.continueIn(target);
   if (ref === 0 || call.find(1) !== 0) return call.replyInteger(0);
   if (arena.isCollection(ref)) return moveCollection(call, node, source);
   node.atomic.join();

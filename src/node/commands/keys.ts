@@ -137,8 +137,7 @@ function copy(call: Call, node: NodeParts): Rest {
   }
   const source = call.domain;
   const ref = call.read(1);
-  // From here on the command works on the other database.
-  call.domain = target;
+  call.continueIn(target);
   if (ref === 0 || (!replaces && call.find(2) !== 0)) return writeEncoded(call.out, REPLIES.zero);
   const { arena } = call.engine;
   if (arena.isCollection(ref)) return copyCollection(call, node, source);

@@ -24,6 +24,8 @@ const REQUEST_TIMEOUT = 'ERR the rest of a command did not arrive in time; closi
 
 /** The wall clock may drift from the monotonic one; a larger change is a clock jump. */
 const JUMP_MS = 500;
+/** A half-closed client may still read the reply to `WAIT`, but that may never come. */
+const ABANDONED_WAIT_MS = 30_000;
 /** The longest time between two ticks. */
 const SOON_MS = 1000;
 
@@ -64,7 +66,8 @@ export class IdleClients {
         if (outputTimeoutMs > 0 && stuckMs > outputTimeoutMs) node.clients.endSlow(session);
         else if (session.stuckOutput.isStuck) session.readAhead();
       } else if (session.isWaiting) {
-        continue;
+        const isAbandoned = session.isClosing && session.lastCommand === 'wait';
+        if (isAbandoned && isLate(session, idleMs, ABANDONED_WAIT_MS)) session.leave();
       } else if (session.reader.hasUnfinished) {
         if (isLate(session, idleMs, requestTimeoutMs)) endUnfinished(node, session);
       } else if (session.subscriptions !== undefined || node.monitors.has(session)) {

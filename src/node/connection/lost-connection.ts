@@ -14,7 +14,7 @@ import type { Session } from './session.ts';
 
 /** Ends a reply that has no limit. */
 const DISCARDED_BYTES_MAX = 64 * 1024 * 1024;
-/** Ends a wait that has none, as at a proxy for `WAIT`. */
+/** Ends a pipeline or a wait that would otherwise keep the session. */
 const LIFETIME_MS = 30_000;
 
 /** A client that resets its connection abandons its requests. `EPIPE` follows an orderly close. */

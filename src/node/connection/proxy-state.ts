@@ -24,7 +24,7 @@ export class ProxyState {
   isBlocked = false;
   blockedTimer: Timer | undefined;
   /**
-   * Set while a node holds a blocking command of this client: called when the client has
+   * Set for a blocking command or `WAIT` that is sent to a node: called when the client has
    * closed its side of the connection.
    */
   whenEnded: (() => void) | undefined;

@@ -141,6 +141,13 @@ export class Call extends Arguments {
     engine.allocator.claim.replacedBytes = this.replacedBytes(command);
   }
 
+  /** Continues in the database to which key 1 is copied or moved, which must not evict it. */
+  continueIn(target: Domain): void {
+    if (target === this.domain) return;
+    this.engine.pin(this.domain, this.bytes, this.starts[1], this.length(1));
+    this.domain = target;
+  }
+
   /** A string that is overwritten, extended or renamed exists twice for a moment. */
   replacedBytes({ mayGrow, fullName }: Command): number {
     const { engine } = this;

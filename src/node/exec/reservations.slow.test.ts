@@ -68,6 +68,27 @@ test.each<[string, Request[]]>([
   expect(String(await client.ask('GET', 'large')) === `$6000000\r\n${value}\r\n`).toBe(true);
 });
 
+test.each([
+  ["'RENAME', 'a', 'b'", 0, 'b'],
+  ["'MOVE', 'a', 1", 1, 'a'],
+  ["'COPY', 'a', 'a', 'DB', 1", 0, 'a'],
+  ["'COPY', 'a', 'a', 'DB', 1", 1, 'a'],
+])('after %s, a script does not evict the key in database %i', async (words, database, key) => {
+  await using running = await startCacheNode({ memoryBytes: MEMORY_BYTES, policy: 'volatile-ttl' });
+  await using client = await WireClient.to(running.port);
+  const text = `redis.call(${words})
+    for i = 1, 3000 do redis.call('SET', 'new' .. i, ARGV[1], 'EX', 9999) end
+    redis.call('SELECT', ${database})
+    return redis.call('EXISTS', '${key}')`;
+  const values = [['SET', 'a', VALUE], ['SET', 'a', VALUE.repeat(1500)], rpush('a', 1500)];
+  for (const value of values) {
+    await client.ask('FLUSHALL');
+    await client.exchange(times(16_000, (at) => ['SET', `${at}`, VALUE, 'EX', '9999']));
+    await client.exchange([value, ['EXPIRE', 'a', '100']]);
+    expect(String(await client.ask('EVAL', text, '0', VALUE))).toBe(':1\r\n');
+  }
+});
+
 test('a script cannot exceed the memory with keys that it has created', async () => {
   const copies = script("for i = 1, 20 do redis.call('COPY', 'a', 'c' .. i) end");
   expect(await replyOf('lru', [rpush('a', 4000)], copies)).toContain('OOM');

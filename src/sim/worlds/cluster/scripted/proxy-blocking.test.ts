@@ -260,3 +260,28 @@ test("a queue's requests wait for 45 seconds, but not those of a client that has
   cluster.run(8000);
   expect([late.replies.at(-1), worker.replies.at(-1)]).toEqual([CLOSED, CLOSED]);
 });
+
+test.each(['proxy', 'node'])('a client that closes during WAIT at a %s takes no job', (at) => {
+  const cluster = newCluster();
+  const address = at === 'proxy' ? 'x1' : cluster.nodeOf('queue');
+  const producer = cluster.connect(address);
+  for (const timeout of ['1200', '0']) {
+    const gone = cluster.connect(address);
+    gone.ask(['CLIENT', 'SETNAME', 'gone']);
+    gone.send(['SET', '{queue}a', '1'], ['WAIT', '9', timeout], ['BLPOP', 'queue', '0']);
+    gone.use((connection) => connection.close());
+    cluster.run(700);
+    expect(producer.ask(['RPUSH', 'queue', 'job'])).toBe(':1\r\n');
+    cluster.run(timeout === '0' ? 33_000 : 1000);
+    expect(producer.ask(['LPOP', 'queue'])).toContain('job');
+    expect(producer.ask(['CLIENT', 'LIST'])).not.toContain('name=gone');
+  }
+});
+
+test.each(['proxy', 'node'])('a connected client stays in WAIT at a %s', (at) => {
+  const cluster = newCluster();
+  const client = cluster.connect(at === 'proxy' ? 'x1' : cluster.nodeOf('queue'));
+  client.send(['WAIT', '9', '33000'], ['PING']);
+  cluster.run(34_000);
+  expect(client.replies).toEqual([expect.stringMatching(/^\d$/), 'PONG']);
+});
