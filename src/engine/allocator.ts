@@ -62,6 +62,7 @@ export class Allocator {
   /** Reserved by suspended requests, and not yet used. */
   reservedBytes = 0;
   #isMakingRoom = false;
+  #isReserved = false;
   readonly #parts: AllocatorParts;
   readonly #crowding: Crowding;
 
@@ -81,19 +82,51 @@ export class Allocator {
     return this.#parts.arena.hasHole(bytes) || this.reserveInSegment(domain, bytes);
   }
 
-  /** Like `reserve`, for bytes that need no new space in a segment. */
-  reserveWithinLimits(domain: Domain, bytes: number): boolean {
+  /**
+   * Like `reserve`, for bytes that need no new space in a segment.
+   *
+   * @param recordBytes the size of the record that they belong to
+   */
+  reserveWithinLimits(domain: Domain, bytes: number, recordBytes = bytes): boolean {
     const { budget, engine } = this.#parts;
     const canEverFit =
-      bytes <= budget.liveBytesMax && (engine.isApplying || bytes <= domain.account.bytesLimit);
+      recordBytes <= budget.liveBytesMax &&
+      (engine.isApplying || recordBytes <= domain.account.bytesLimit);
     if (canEverFit && this.shrink(domain, bytes, TURNS_A_WRITE)) return true;
     return this.#fitsHeadroom(domain, bytes);
+  }
+
+  /** Frees memory for a record whose predecessor is freed first. Then allocate it by `asReserved`. */
+  reserveInsteadOf(domain: Domain, bytes: number, oldBytes: number): boolean {
+    if (bytes <= oldBytes || this.#parts.engine.isApplying) return true;
+    const { claim } = this;
+    this.#pinCommandKeys();
+    const { replacedBytes } = claim;
+    claim.replacedBytes = Math.max(0, replacedBytes - oldBytes);
+    const fits = this.reserveWithinLimits(domain, bytes - oldBytes, bytes);
+    claim.replacedBytes = replacedBytes;
+    return fits;
+  }
+
+  /** The writes evict what they can, and succeed even if that is not enough, unless they are replicated. */
+  asReserved<Result>(write: () => Result): Result {
+    this.#isReserved = true;
+    try {
+      return write();
+    } finally {
+      this.#isReserved = false;
+    }
+  }
+
+  /** Whether a record of this size needs no eviction. */
+  hasRoomFor(domain: Domain, bytes: number): boolean {
+    return this.isFreeFor(domain, bytes) && this.#parts.budget.mayOpenSegmentFor(bytes);
   }
 
   #fitsHeadroom(domain: Domain, bytes: number): boolean {
     const { claim } = this;
     if (this.#parts.engine.isApplying) return false;
-    if (!claim.covers(domain.account, bytes)) {
+    if (!this.#isReserved && !claim.covers(domain.account, bytes)) {
       if (!claim.mayUseHeadroom && !claim.hasSpared) return false;
       if (bytes > this.#headroomLeftBytes(domain, 1) + claim.replacedBytes) {
         claim.headroomFailures++;
@@ -208,7 +241,7 @@ export class Allocator {
       if (this.#evictBytes(source, someBytes) || this.#evictForCopy()) continue;
       const mayOpen = engine.isApplying
         ? budget.mayOverdraw(bytes)
-        : this.claim.mayUseHeadroom || this.claim.hasSpared || borrows;
+        : this.claim.mayUseHeadroom || this.claim.hasSpared || borrows || this.#isReserved;
       return mayOpen && arena.openSegment(bytes, STREAM_WRITES);
     }
     return true;
@@ -328,7 +361,7 @@ export class Allocator {
   /** Whether a large write would fail after all, so that nothing should be evicted for it. */
   #isInVain(domain: Domain, bytes: number): boolean {
     if (bytes <= DEFERRED_BYTES_MAX || this.#parts.engine.isApplying) return false;
-    if (this.claim.covers(domain.account, bytes)) return false;
+    if (this.#isReserved || this.claim.covers(domain.account, bytes)) return false;
     this.#pinCommandKeys();
     return this.#exceedsWithPins(domain, bytes);
   }
@@ -417,7 +450,7 @@ export class Allocator {
     const { claim } = this;
     this.#pinCommandKeys();
     if (claim.pins.count === 0) return chosen;
-    const victim = this.#parts.unpinned.replace(domain, chosen, claim);
+    const victim = this.#parts.unpinned.replace(domain, chosen, claim.pins);
     claim.hasSpared ||= victim === 0;
     return victim;
   }

@@ -11,7 +11,13 @@
  * evicted. A write evicts from its own tenant, unless it is replicated, or the node is full and
  * another tenant exceeds its share.
  */
-import { copyBytes, invariant, type Random } from '../base/runtime/index.ts';
+import {
+  copyBytes,
+  giveBytes,
+  invariant,
+  takeAtLeast,
+  type Random,
+} from '../base/runtime/index.ts';
 import { Arena } from './arena.ts';
 import { Cleaner } from './cleaner.ts';
 import { Collections, CollectionStore, Parts } from './collections/index.ts';
@@ -352,16 +358,11 @@ export class Engine {
     const before = this.#findLive(domain, hash, keyBytes, keyStart, keyLength, true);
     const lengthBefore = before === 0 ? 0 : this.arena.valueLength(before);
     const stored = storedLength(this.arena, before, valueLength);
-    const ref = this.#keeper.place(
-      domain,
-      hash,
-      before,
-      keyBytes,
-      keyStart,
-      keyLength,
-      stored,
-      true,
-    );
+    const place = (keepsValue: boolean): number =>
+      this.#keeper.place(domain, hash, before, keyBytes, keyStart, keyLength, stored, keepsValue);
+    const ref = this.#isTooLargeToDouble(domain, before, valueLength)
+      ? this.#placeThroughCopy(domain, before, place)
+      : place(true);
     if (ref === 0) return 0;
     domain.ghost.wrote(hash, this.arena.recordBytes(ref), this.arena.deadline(ref));
     if (valueLength > lengthBefore) {
@@ -371,12 +372,38 @@ export class Engine {
     return ref;
   }
 
+  /** Whether a string that is resized to a new record has no room for both. */
+  #isTooLargeToDouble(domain: Domain, ref: number, valueLength: number): boolean {
+    if (ref === 0 || !this.#keeper.areLarge(ref, valueLength)) return false;
+    const { arena, allocator } = this;
+    const bytes = placeBytesOf(storedLength(arena, ref, valueLength), arena.keyLength(ref));
+    return bytes !== arena.placeBytes(ref) && !allocator.hasRoomFor(domain, bytes);
+  }
+
+  /** Keeps the value outside the arena while its record is replaced. */
+  #placeThroughCopy(domain: Domain, old: number, place: (keepsValue: false) => number): number {
+    const { arena } = this;
+    const [length, deadlineMs] = [arena.valueLength(old), arena.deadline(old)];
+    const value = takeAtLeast(length);
+    copyBytes(arena.octets(old), arena.valueStart(old), value, 0, length);
+    const ref = place(false);
+    if (ref !== 0) {
+      const keptBytes = Math.min(length, arena.valueLength(ref));
+      copyBytes(value, 0, arena.octets(ref), arena.valueStart(ref), keptBytes);
+      this.setDeadline(domain, ref, deadlineMs);
+    }
+    giveBytes(value);
+    return ref;
+  }
+
   /**
    * Frees memory for a record, evicting if necessary, so that an immediately following `set` or
-   * `resize` up to this size evicts nothing. `resized` is the record that `resize` will replace.
+   * `resize` up to this size succeeds, and keeps this key. `resized` is the record that `resize` will replace.
    */
   reserve(domain: Domain, keyLength: number, valueLength: number, resized = 0): boolean {
     const bytes = placeBytesOf(storedLength(this.arena, resized, valueLength), keyLength);
+    if (this.#isTooLargeToDouble(domain, resized, valueLength))
+      return this.allocator.reserveInsteadOf(domain, bytes, this.arena.recordBytes(resized));
     return this.allocator.reserve(domain, bytes) && this.allocator.reserveInSegment(domain, bytes);
   }
 

@@ -22,8 +22,6 @@ export class MemoryClaim {
   isPinning = false;
   /** The current command. It pins its keys only if something is to be evicted, which is cheaper. */
   command: { pinKeys(): void } | undefined;
-  /** The pin of the key whose value is being replaced. It may be evicted, as that changes no result. */
-  overwritten: number | undefined;
   /** Whether the policy has chosen a pinned key, and no other was found. */
   hasSpared = false;
   /** Set for a transaction or script: its namespace's account, and that account's initial usage. */

@@ -12,7 +12,6 @@ import type { KeyHash } from './hash.ts';
 import type { MemoryBudget } from './memory-budget.ts';
 import { payloadOf } from './memory-report.ts';
 import { placeBytesOf, valueLengthOf } from './record-sizes.ts';
-import { pinOf } from './key-pins.ts';
 import { leaveKeyGap } from './rename.ts';
 import type { Allocator } from './allocator.ts';
 import { isReplicatedInParts } from './string-records.ts';
@@ -72,13 +71,12 @@ export class RecordKeeper {
       domain.policy.accessed(old, hash);
       return old;
     }
+    if (old !== 0 && !keepsValue && this.areLarge(old, valueLength)) {
+      const key = keyBytes.subarray(keyStart, keyStart + keyLength);
+      return this.#replaceLarge(domain, hash, old, key, stored);
+    }
     const movesBefore = this.moves;
-    const { allocator } = this.#host;
-    if (old !== 0 && !keepsValue && arena.isLarge(bytes))
-      allocator.claim.overwritten = pinOf(domain, hash);
-    const hasMemory = allocator.reserve(domain, bytes);
-    allocator.claim.overwritten = undefined;
-    if (!hasMemory) return 0;
+    if (!this.#host.allocator.reserve(domain, bytes)) return 0;
     if (old !== 0 && movesBefore !== this.moves) {
       old = domain.index.find(hash, keyBytes, keyStart, keyLength, domain.number);
     }
@@ -97,6 +95,36 @@ export class RecordKeeper {
       this.#supersede(domain, hash, old, ref);
     }
     return ref;
+  }
+
+  /** Whether a record's value and its replacement are too large to need room for both. */
+  areLarge(old: number, valueLength: number): boolean {
+    const arena = this.#arena;
+    return (
+      arena.isLarge(valueLength) && arena.isLarge(arena.recordBytes(old) - arena.keyLength(old))
+    );
+  }
+
+  /** Makes room for the difference, and then empties the old value before it allocates the new one. */
+  #replaceLarge(
+    domain: Domain,
+    hash: number,
+    old: number,
+    key: Uint8Array,
+    stored: number,
+  ): number {
+    const { allocator } = this.#host;
+    const bytes = placeBytesOf(stored, key.length);
+    if (!allocator.reserveInsteadOf(domain, bytes, this.#arena.recordBytes(old))) return 0;
+    const find = (): number => domain.index.find(hash, key, 0, key.length, domain.number);
+    const place = (length: number): number =>
+      this.place(domain, hash, find(), key, 0, key.length, length, false);
+    return allocator.asReserved(() => {
+      if (place(0) === 0) return 0;
+      const ref = place(stored);
+      if (ref === 0 && find() !== 0) this.remove(domain, find());
+      return ref;
+    });
   }
 
   #supersede(domain: Domain, hash: number, old: number, ref: number): void {

@@ -3,7 +3,6 @@ import type { Arena } from './arena.ts';
 import type { Domain } from './domain.ts';
 import type { KeyHash } from './hash.ts';
 import { pinOf, type KeyPins } from './key-pins.ts';
-import type { MemoryClaim } from './memory-claim.ts';
 
 /** The least used of this many records is chosen, as in Redis. */
 const SAMPLES = 5;
@@ -30,10 +29,9 @@ export class UnpinnedVictims {
   }
 
   /** `chosen` unless it is pinned, else another record; 0 if none was found. */
-  replace(domain: Domain, chosen: number, { pins, overwritten }: MemoryClaim): number {
+  replace(domain: Domain, chosen: number, pins: KeyPins): number {
     const hash = this.#hash.ofRecord(this.#arena, chosen);
-    const pin = pinOf(domain, hash);
-    if (!pins.has(pin) || pin === overwritten) return chosen;
+    if (!pins.has(pinOf(domain, hash))) return chosen;
     // The request is using it, so it moves back in the order.
     domain.policy.accessed(chosen, hash);
     const next = domain.policy.victim();

@@ -1,0 +1,84 @@
+/** A large value that is replaced or extended needs only the memory that this adds. */
+import { expect, test } from 'vitest';
+import { startCacheNode } from '../../../test/harness/cache-node.ts';
+import { WireClient, type Request } from '../../../test/harness/wire-client.ts';
+
+const KIB = 1024;
+/** A third such value fits neither the memory nor the headroom. */
+const LENGTH = 2600 * KIB;
+const MEMORY_BYTES = 8 * KIB * KIB;
+const SOURCE = 'abc'.repeat(LENGTH / 2).slice(0, LENGTH);
+const TAIL = 'z'.repeat(200 * KIB);
+
+const stringOf = (length: number): Request => ['SET', 'b', 'b'.repeat(length), 'EX', '1000'];
+const OLD_VALUES: Record<string, Request> = {
+  'a shorter string': stringOf(LENGTH - 100 * KIB),
+  'a longer string': stringOf(LENGTH + 100 * KIB),
+  'a list': ['RPUSH', 'b', ...Array.from({ length: 2400 }, () => 'e'.repeat(KIB))],
+};
+const MODES: Record<string, (request: Request) => Request[]> = {
+  alone: (request) => [request],
+  'in a transaction': (request) => [['MULTI'], ['SET', 'first', '1'], request, ['EXEC']],
+  'in a script': (request) => [
+    ['EVAL', "redis.call('SET', 'first', 1) return redis.call(unpack(ARGV))", '0', ...request],
+  ],
+};
+
+interface Write {
+  readonly request: Request;
+  /** The value of `b` afterwards. Undefined: it needs a string, and extends it by `TAIL`. */
+  readonly value?: string;
+}
+
+const WRITES: Write[] = [
+  { request: ['SET', 'b', SOURCE], value: SOURCE },
+  { request: ['MSET', 'first', '1', 'b', SOURCE], value: SOURCE },
+  { request: ['BITOP', 'OR', 'b', 'a'], value: SOURCE },
+  { request: ['COPY', 'a', 'b', 'REPLACE'], value: SOURCE },
+  { request: ['APPEND', 'b', TAIL] },
+];
+
+const cases = (['lru', 'volatile-lru', 'noeviction'] as const).flatMap((policy) =>
+  Object.keys(MODES).map((mode) => [mode, policy] as const),
+);
+
+test.each(cases)('%s under %s, none is refused or evicts a key', async (mode, policy) => {
+  await using running = await startCacheNode({ memoryBytes: MEMORY_BYTES, policy });
+  await using client = await WireClient.to(running.port);
+  const text = async (...request: Request) => String(await client.ask(...request));
+  await client.ask('SET', 'a', SOURCE, 'EX', '1000');
+  await client.ask('SET', 'other', 'bystander', 'EX', '1000');
+  for (const [kind, old] of Object.entries(OLD_VALUES)) {
+    for (const { request, value } of WRITES) {
+      if (value === undefined && old[0] !== 'SET') continue;
+      // Before it begins, a transaction or script that cannot evict needs room for its arguments.
+      if (policy === 'noeviction' && mode !== 'alone' && request.includes(SOURCE)) continue;
+      const name = `${String(request[0])} onto ${kind}`;
+      await client.exchange([['DEL', 'b'], old]);
+      const reply = String((await client.exchange(MODES[mode](request))).at(-1));
+      expect(reply, name).not.toMatch(/^-/m);
+      const expected = value ?? `${String(old[2])}${TAIL}`;
+      const isEqual = (await text('GET', 'b')) === `$${expected.length}\r\n${expected}\r\n`;
+      expect(isEqual, name).toBe(true);
+      if (value === undefined) expect(await text('TTL', 'b'), name).toMatch(/^:\d{3,}/);
+      expect(await text('EXISTS', 'a', 'other'), name).toBe(':2\r\n');
+    }
+  }
+});
+
+test.each(['lru', 'noeviction'] as const)(
+  'under %s, a refused one keeps the old value',
+  async (policy) => {
+    await using running = await startCacheNode({ memoryBytes: MEMORY_BYTES, policy });
+    await using client = await WireClient.to(running.port);
+    await client.ask(...stringOf(LENGTH));
+    const requests = [
+      ['SET', 'b', SOURCE.repeat(4)],
+      ['APPEND', 'b', SOURCE.repeat(3)],
+    ];
+    for (const request of requests) {
+      expect(String(await client.ask(...request))).toMatch(/^-OOM/);
+      expect(String(await client.ask('STRLEN', 'b'))).toBe(`:${LENGTH}\r\n`);
+    }
+  },
+);
