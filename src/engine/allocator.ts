@@ -51,7 +51,7 @@ export interface AllocatorParts {
   readonly removal: DomainRemoval;
   /** Unfreed parts of deleted collections. */
   readonly leftovers: { reclaim(): boolean };
-  readonly snapshots: Pick<Snapshots, 'kept' | 'giveUp'>;
+  readonly snapshots: Pick<Snapshots, 'kept' | 'giveUp' | 'includes'>;
   readonly domains: ReadonlyArray<Domain | undefined>;
   readonly unpinned: UnpinnedVictims;
   /** Removes a record that a policy has chosen. */
@@ -97,8 +97,14 @@ export class Allocator {
   }
 
   /** Frees memory for a record whose predecessor is freed first. Then allocate it by `asReserved`. */
-  reserveInsteadOf(domain: Domain, bytes: number, oldBytes: number): boolean {
-    if (bytes <= oldBytes || this.#parts.engine.isApplying) return true;
+  reserveInsteadOf(domain: Domain, bytes: number, old: number): boolean {
+    const { arena, engine, snapshots } = this.#parts;
+    const oldBytes = arena.recordBytes(old);
+    if (engine.isApplying) return true;
+    // A snapshot would keep its memory.
+    if (snapshots.includes(old) && !this.claim.covers(domain.account, bytes - oldBytes))
+      return this.reserveWithinLimits(domain, bytes);
+    if (bytes <= oldBytes) return true;
     const { claim } = this;
     this.#pinCommandKeys();
     const { replacedBytes } = claim;
@@ -108,13 +114,17 @@ export class Allocator {
     return fits;
   }
 
-  /** The writes evict what they can, and succeed even if that is not enough, unless they are replicated. */
+  /**
+   * For a write that follows a successful `reserve`, which may have stopped early under a lowered limit.
+   * It evicts what it can, and succeeds even if that is not enough, unless it is replicated.
+   */
   asReserved<Result>(write: () => Result): Result {
+    const wasReserved = this.#isReserved;
     this.#isReserved = true;
     try {
       return write();
     } finally {
-      this.#isReserved = false;
+      this.#isReserved = wasReserved;
     }
   }
 

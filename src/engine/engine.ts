@@ -21,6 +21,7 @@ import {
 import { Arena } from './arena.ts';
 import { Cleaner } from './cleaner.ts';
 import { Collections, CollectionStore, Parts } from './collections/index.ts';
+import { workingBytesOf } from './headroom.ts';
 import { DomainAccount } from './domain-account.ts';
 import { DomainNumbers } from './domain-numbers.ts';
 import { DomainPolicies } from './domain-policies.ts';
@@ -372,10 +373,11 @@ export class Engine {
     return ref;
   }
 
-  /** Whether a string that is resized to a new record has no room for both. */
+  /** Whether a string that needs a new record has no room for both, but fits the working memory. */
   #isTooLargeToDouble(domain: Domain, ref: number, valueLength: number): boolean {
     if (ref === 0 || !this.#keeper.areLarge(ref, valueLength)) return false;
     const { arena, allocator } = this;
+    if (arena.valueLength(ref) > workingBytesOf(this.memoryBytes)) return false;
     const bytes = placeBytesOf(storedLength(arena, ref, valueLength), arena.keyLength(ref));
     return bytes !== arena.placeBytes(ref) && !allocator.hasRoomFor(domain, bytes);
   }
@@ -403,7 +405,7 @@ export class Engine {
   reserve(domain: Domain, keyLength: number, valueLength: number, resized = 0): boolean {
     const bytes = placeBytesOf(storedLength(this.arena, resized, valueLength), keyLength);
     if (this.#isTooLargeToDouble(domain, resized, valueLength))
-      return this.allocator.reserveInsteadOf(domain, bytes, this.arena.recordBytes(resized));
+      return this.allocator.reserveInsteadOf(domain, bytes, resized);
     return this.allocator.reserve(domain, bytes) && this.allocator.reserveInSegment(domain, bytes);
   }
 

@@ -115,7 +115,7 @@ export class RecordKeeper {
   ): number {
     const { allocator } = this.#host;
     const bytes = placeBytesOf(stored, key.length);
-    if (!allocator.reserveInsteadOf(domain, bytes, this.#arena.recordBytes(old))) return 0;
+    if (!allocator.reserveInsteadOf(domain, bytes, old)) return 0;
     const find = (): number => domain.index.find(hash, key, 0, key.length, domain.number);
     const place = (length: number): number =>
       this.place(domain, hash, find(), key, 0, key.length, length, false);

@@ -124,6 +124,17 @@ it('releases slabs that have been idle for a while, but not recently used ones',
   expect(slabs.bytesTouched).toBe(0);
 });
 
+it('keeps no more than two versions of a span that outgrows the slabs', () => {
+  const slabs = new Slabs(BLOCK, 128 * BLOCK);
+  let span = slabs.take(BLOCK, 1);
+  for (let blocks = 2; blocks <= 120; blocks++) {
+    const larger = slabs.take(blocks * BLOCK, 1);
+    slabs.give(span);
+    span = larger;
+    if (blocks > 66) expect(slabs.bytesTouched).toBeLessThanOrEqual(2 * blocks * BLOCK);
+  }
+});
+
 it('prefaults memory in steps up to the requested size, and allocates it first', () => {
   const slabs = new Slabs(BLOCK, 2 * 64 * BLOCK);
   const pages = BLOCK / 4096;

@@ -13,7 +13,7 @@
  * Invariants: a slab's spans are sorted by offset and do not overlap; nothing beyond `touchedBytes`
  * has been written.
  */
-import { invariant, type Pages } from '../base/runtime/index.ts';
+import { freeNow, invariant, type Pages } from '../base/runtime/index.ts';
 
 /**
  * Slab size in blocks, aiming for about 16 slabs per limit. Each reservation costs a V8 collection,
@@ -59,6 +59,7 @@ export class Slabs {
   readonly #unitBytes: number;
   readonly #slabs: Slab[] = [];
   readonly #pages: Pages | undefined;
+  #reservedBytes = 0;
 
   constructor(blockBytes: number, reservedBytes: number, pages?: Pages) {
     this.#pages = pages;
@@ -107,6 +108,7 @@ export class Slabs {
 
   /** Grows the reservation to `bytes`, or drops untouched slabs beyond that. */
   reserve(bytes: number): void {
+    this.#reservedBytes = bytes;
     const wanted = Math.ceil(bytes / this.blockBytes) * this.blockBytes;
     let reserved = 0;
     for (const slab of this.#slabs) reserved += slab.buffer.byteLength;
@@ -133,6 +135,9 @@ export class Slabs {
       this.#place(size, owner) ?? (this.#join(size) ? this.#place(size, owner) : undefined);
     if (span !== undefined) return span;
     // Usage is still above a lowered limit, or the span is larger than a slab.
+    // A value that keeps growing would otherwise leave an empty slab of each size.
+    for (const slab of this.#slabs) if (slab.spans.length === 0) this.#renew(slab);
+    this.reserve(this.#reservedBytes);
     this.#add(Math.max(BLOCKS_MIN * this.blockBytes, size));
     return this.take(bytes, owner);
   }
@@ -171,12 +176,20 @@ export class Slabs {
       }
       if (Number.isNaN(slab.idleSinceMs)) slab.idleSinceMs = nowMs;
       if (nowMs - slab.idleSinceMs < idleMs) continue;
-      slab.buffer = new ArrayBuffer(slab.buffer.byteLength);
-      slab.touchedBytes = 0;
-      slab.idleSinceMs = NaN;
+      this.#renew(slab);
       return true;
     }
     return false;
+  }
+
+  /** Replaces the memory of an empty slab by untouched memory. */
+  #renew(slab: Slab): void {
+    if (slab.touchedBytes === 0) return;
+    const { buffer } = slab;
+    slab.buffer = new ArrayBuffer(buffer.byteLength);
+    slab.touchedBytes = 0;
+    slab.idleSinceMs = NaN;
+    freeNow(buffer);
   }
 
   /** Call before a slab is written up to `to`. */

@@ -27,6 +27,7 @@ export { probeMachine, type ProbeResult } from './probe.ts';
 export { Queue } from './queue.ts';
 export { SharedOutput } from './shared-output.ts';
 export {
+  freeNow,
   giveBytes,
   POOLED_BYTES_MAX,
   POOLED_BYTES_MIN,

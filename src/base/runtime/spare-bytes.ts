@@ -50,5 +50,10 @@ export function giveBytes(bytes: Uint8Array<ArrayBuffer>): void {
   if (shift < SHIFT_MIN) return;
   const kept = shift > SHIFT_MAX || bytes.length !== 1 << shift ? undefined : (spare[shift] ??= []);
   if (kept !== undefined && kept.length < Math.max(KEPT_MIN, KEPT_BYTES >> shift)) kept.push(bytes);
-  else if (CAN_FREE) bytes.buffer.transfer(0);
+  else freeNow(bytes.buffer);
+}
+
+/** Detaches a buffer that is no longer used. */
+export function freeNow(buffer: ArrayBuffer): void {
+  if (CAN_FREE) buffer.transfer(0);
 }

@@ -68,6 +68,10 @@ export class Snapshots {
     return this.#taken.length > 0;
   }
 
+  includes(ref: number): boolean {
+    return this.#taken.some(({ refs }) => refs.has(ref));
+  }
+
   /** @param refs records of collections */
   take(refs: Iterable<number>, domain: Domain): Snapshot {
     const snapshot = new Snapshot(refs, domain);

@@ -294,13 +294,9 @@ export class Call extends Arguments {
 
   /** Resizes the value of the key in this argument, after `reserve`; see `Engine.resize`. */
   resize(index: number, valueLength: number): number {
-    const start = this.starts[index];
-    const ref = this.engine.resize(
-      this.domain,
-      this.bytes,
-      start,
-      this.ends[index] - start,
-      valueLength,
+    const { engine, domain, bytes, starts } = this;
+    const ref = engine.allocator.asReserved(() =>
+      engine.resize(domain, bytes, starts[index], this.length(index), valueLength),
     );
     invariant(ref !== 0, 'resize failed after reserve');
     return ref;

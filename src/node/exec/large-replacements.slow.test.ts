@@ -82,3 +82,45 @@ test.each(['lru', 'noeviction'] as const)(
     }
   },
 );
+
+test.each<Request>([
+  ['APPEND', 'large', TAIL],
+  ['APPEND', 'small', 'x'.repeat(900)],
+  ['SETRANGE', 'large', '400000', 'x'],
+  ['SETBIT', 'small', '9000', '1'],
+  ['BITFIELD', 'small', 'SET', 'u8', '9000', '1'],
+  ['PFADD', 'counter', 'x'],
+  ['RENAME', 'list', 'other'],
+  ['COPY', 'list', 'other'],
+  ['MOVE', 'list', '1'],
+])('%s %s is applied or refused just after a quota was lowered', async (...request) => {
+  await using running = await startCacheNode({ memoryBytes: MEMORY_BYTES, policy: 'volatile-lru' });
+  await using client = await WireClient.to(running.port);
+  const { account } = running.node.defaultDomain;
+  for (let evictable = 1; evictable <= 14; evictable++) {
+    account.bytesMax = Infinity;
+    await client.exchange([
+      ['FLUSHALL'],
+      ['SETRANGE', 'kept', '2000000', 'x'],
+      ['SETRANGE', 'large', '300000', 'x'],
+      ['SET', 'small', 'x'],
+      ['RPUSH', 'list', 'x'],
+      ...Array.from({ length: evictable }, (_, at) => ['SET', `${at}`, TAIL, 'EX', '1000']),
+    ]);
+    account.bytesMax = 2 * KIB * KIB;
+    expect(String(await client.ask(...request))).toMatch(/^([:*]|\+OK|-OOM)/);
+  }
+});
+
+test('a collection that a read keeps leaves no room for the string that replaces it', async () => {
+  await using running = await startCacheNode({ memoryBytes: MEMORY_BYTES, policy: 'noeviction' });
+  await using client = await WireClient.to(running.port);
+  const { engine, defaultDomain } = running.node;
+  await client.exchange([['SET', 'a', SOURCE], OLD_VALUES['a list']]);
+  const ref = engine.find(defaultDomain, Buffer.from('b'), 0, 1);
+  const { snapshots } = engine.collections.store;
+  const snapshot = snapshots.take([ref], defaultDomain);
+  expect(String(await client.ask('SET', 'b', SOURCE))).toMatch(/^-OOM/);
+  snapshots.end(snapshot);
+  expect(String(await client.ask('SET', 'b', SOURCE))).toBe('+OK\r\n');
+});

@@ -8,7 +8,7 @@
  * free it holds neither working memory nor a lock, so there is no deadlock. Tenants are served in
  * turn, and each one's commands in order of arrival.
  */
-import type { Engine, KeyHash } from '../../engine/index.ts';
+import { workingBytesOf, type Engine, type KeyHash } from '../../engine/index.ts';
 import {
   giveBytes,
   POOLED_BYTES_MIN,
@@ -18,12 +18,8 @@ import {
 import type { Session } from '../connection/session.ts';
 import type { Call } from './call.ts';
 
-const MB = 1024 * 1024;
-/** With full memory, the budget fits within the documented bound on resident memory. */
-const SHARE_OF_MEMORY = 1 / 10;
-const BASE_BYTES = 16 * MB;
 /** A command may always have this much, so that large commands do not delay or fail small ones. */
-const SMALL_BYTES = MB;
+const SMALL_BYTES = 1024 * 1024;
 
 export interface WorkingMemoryHost {
   readonly runtime: Pick<Runtime, 'timers'>;
@@ -60,8 +56,7 @@ export class WorkingMemory {
   /** The budget. It includes the part of `memory` that holds no data. */
   get bytesMax(): number {
     const { memoryBytes, arena } = this.#node.engine;
-    const ownBytes = Math.floor(memoryBytes * SHARE_OF_MEMORY) + BASE_BYTES;
-    return ownBytes + Math.max(0, memoryBytes - arena.bytesReserved);
+    return workingBytesOf(memoryBytes) + Math.max(0, memoryBytes - arena.bytesReserved);
   }
 
   /**

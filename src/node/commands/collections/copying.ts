@@ -37,7 +37,9 @@ export function* copyCollection(call: Call, node: NodeParts, source: Domain): Wo
   const isFollowed = node.cluster?.replication.ofSlot(call.slot)?.isWatched === true;
   const wouldStall = isFollowed && partBytes > BYTES_AT_ONCE && partBytes <= BY_CONTENTS_BYTES_MAX;
   const isByName = canReplicateByName(call, node, from) && !wouldStall;
-  const record = collections.copyRecord(domain, from, bytes, starts[2], call.length(2));
+  const record = engine.allocator.asReserved(() =>
+    collections.copyRecord(domain, from, bytes, starts[2], call.length(2)),
+  );
   collections.attach(domain, record, copied);
   if (isByName) collections.store.journal.becomes(EDIT.same, bytes, starts[1], call.length(1));
   else replicateContents(call, 2);
@@ -78,7 +80,9 @@ function rename(call: Call, node: NodeParts, source: Domain, to: number): number
   pinned(call, source, 1);
   if (!engine.reserve(domain, call.length(to), RECORD_BYTES)) return call.fail(ERRORS.outOfMemory);
   const from = pinned(call, source, 1);
-  return engine.collections.rename(domain, from, bytes, starts[to], call.length(to), source);
+  return engine.allocator.asReserved(() =>
+    engine.collections.rename(domain, from, bytes, starts[to], call.length(to), source),
+  );
 }
 
 /** Only a large collection within a database and a shard is. */
