@@ -46,6 +46,7 @@ export {
   type Snapshot,
   Journal,
   JournalReader,
+  growthOfEdits,
   newId,
   ownedFrom,
   pendingFrom,

@@ -35,6 +35,7 @@ export {
   sourceOf,
   Journal,
   JournalReader,
+  growthOfEdits,
 } from './journal.ts';
 export { Parts } from './parts.ts';
 export type { Snapshot } from './snapshots.ts';

@@ -300,3 +300,29 @@ export function* elementsIn({
     yield { start: reader.nameStart, end: reader.valueStart + reader.valueLength };
   }
 }
+
+/** Shorter entries are not worth reading twice. */
+const UNREAD_BYTES_MAX = 64 * 1024;
+
+/** The bytes of the entries in `[start, end)`, without names that they only look up. */
+function storedBytesOf(bytes: Uint8Array, start: number, end: number): number {
+  let stored = end - start;
+  if (stored <= UNREAD_BYTES_MAX) return stored;
+  const edits = new JournalReader();
+  for (edits.begin(bytes, start, end); edits.next();) {
+    const isLookup = edits.kind === EDIT.cut || edits.kind === EDIT.time;
+    // A deadline takes more than its entry without the name.
+    if (isLookup) stored -= Math.max(0, edits.nameLength - DEADLINE_BYTES);
+  }
+  return stored;
+}
+
+/** Many short elements take about twice their length. */
+const SHORT_ONES_BYTES_MAX = 256 * 1024;
+const SPARE_SHARE = 1 / 8;
+
+/** The memory that the entries in `[start, end)` may add to a collection. */
+export function growthOfEdits(bytes: Uint8Array, start: number, end: number): number {
+  const stored = storedBytesOf(bytes, start, end);
+  return Math.ceil(stored + Math.min(stored, SHORT_ONES_BYTES_MAX) + stored * SPARE_SHARE);
+}

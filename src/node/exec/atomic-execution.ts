@@ -14,7 +14,7 @@ import { DEFAULT_TENANT, type InterruptionCause } from '../../model/index.ts';
 import type { AtomicEffects } from '../replication/atomic-effects.ts';
 import type { NodeSettings } from '../settings.ts';
 import type { Call } from './call.ts';
-import { isRefusal } from './errors.ts';
+import { isRefusal, lacksWorkingMemory } from './errors.ts';
 import type { Command } from './command.ts';
 import { HeldMessages } from './held-messages.ts';
 import { Interruptions } from './interruptions.ts';
@@ -224,9 +224,11 @@ export class AtomicExecution {
   #checkRefusal(call: Call, command: Command, replyStart: number): void {
     this.wasRefused = call.failed && isRefusal(call.out.bytes, replyStart);
     this.isCutShort ||= this.wasRefused && command.isWrite;
+    if (call.failed && command.isWrite && lacksWorkingMemory(call.out.bytes, replyStart))
+      this.claim.headroomFailures++;
   }
 
-  /** Whether one of its writes has failed because the headroom is used up. */
+  /** Whether one of its writes has failed because the headroom or the working memory is used up. */
   get isOutOfMemory(): boolean {
     return this.claim.headroomFailures > 0;
   }

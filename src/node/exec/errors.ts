@@ -36,6 +36,13 @@ export function replyTooLong(bytes: number, bytesMax: number, isWhole = true): s
 
 const REFUSAL = Buffer.from('-GUARD ');
 
+/** The beginning of the error for a lack of working memory. */
+export const NEEDS_MEMORY = 'OOM the command needs ';
+const MEMORY_REFUSAL = Buffer.from(`-${NEEDS_MEMORY}`);
+
 /** Whether the reply at `start` is a guardrail's error. */
 export const isRefusal = (bytes: Uint8Array, start: number): boolean =>
   REFUSAL.every((byte, at) => bytes[start + at] === byte);
+
+export const lacksWorkingMemory = (bytes: Uint8Array, start: number): boolean =>
+  MEMORY_REFUSAL.every((byte, at) => bytes[start + at] === byte);

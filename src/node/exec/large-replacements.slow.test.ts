@@ -124,3 +124,41 @@ test('a collection that a read keeps leaves no room for the string that replaces
   snapshots.end(snapshot);
   expect(String(await client.ask('SET', 'b', SOURCE))).toBe('+OK\r\n');
 });
+
+const HUGE = 'h'.repeat(4500 * KIB);
+
+test.each(cases)('%s under %s, a huge element is moved without a copy', async (mode, policy) => {
+  await using running = await startCacheNode({ memoryBytes: MEMORY_BYTES, policy });
+  await using client = await WireClient.to(running.port);
+  await client.exchange([
+    ['SET', 'other', SOURCE.slice(0, 2000 * KIB), 'EX', '1000'],
+    ['RPUSH', 'a', 'x', HUGE],
+  ]);
+  const moves: Array<[Request, string, string, string]> = [
+    [['RPOPLPUSH', 'a', 'a'], 'a', '0', ':2'],
+    [['LMOVE', 'a', 'a', 'LEFT', 'LEFT'], 'a', '0', ':2'],
+    [['LMOVE', 'a', 'b', 'LEFT', 'RIGHT'], 'b', '0', ':1'],
+    [['LMOVE', 'b', 'b', 'LEFT', 'RIGHT'], 'b', '0', ':1'],
+    [['BLMOVE', 'b', 'a', 'RIGHT', 'RIGHT', '0'], 'a', '1', ':2'],
+  ];
+  for (const [request, key, index, length] of moves) {
+    const name = request.join(' ');
+    expect(String((await client.exchange(MODES[mode](request))).at(-1)).includes(HUGE), name).toBe(
+      true,
+    );
+    expect(String(await client.ask('LINDEX', key, index)).includes(HUGE), name).toBe(true);
+    expect(String(await client.ask('LLEN', key)).trim(), name).toBe(length);
+  }
+  expect(String(await client.ask('EXISTS', 'b', 'other'))).toBe(':1\r\n');
+});
+
+test('a result with a huge element that replaces its source evicts nothing', async () => {
+  await using running = await startCacheNode({ memoryBytes: MEMORY_BYTES, policy: 'lru' });
+  await using client = await WireClient.to(running.port);
+  await client.exchange([
+    ['SET', 'other', SOURCE],
+    ['SADD', 'a', SOURCE],
+  ]);
+  expect(String(await client.ask('SUNIONSTORE', 'a', 'a'))).toBe(':1\r\n');
+  expect(String(await client.ask('EXISTS', 'a', 'other'))).toBe(':2\r\n');
+});

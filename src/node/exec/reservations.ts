@@ -52,3 +52,14 @@ export function evictFor({ engine, domain }: Call, bytes: number): void {
   engine.reserveParts(domain, Math.ceil(bytes));
   claim.headroomFailures = headroomFailures;
 }
+
+/**
+ * Like `evictFor`, for the first part of a collection that replaces the key's value. A large value
+ * is freed first, so the collection must be created next.
+ */
+export function evictInsteadOf(call: Call, key: number, bytes: number): void {
+  const { engine, domain } = call;
+  const old = engine.arena.isLarge(bytes) ? call.find(key) : 0;
+  if (old !== 0 && engine.arena.isLarge(engine.arena.recordBytes(old))) engine.remove(domain, old);
+  evictFor(call, bytes);
+}

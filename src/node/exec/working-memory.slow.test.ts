@@ -156,6 +156,27 @@ describe('on a list of 3 MB', () => {
     expect(world.memory.bytesUsed).toBe(0);
   });
 
+  test('a transaction or script has working memory although others hold the whole budget', () => {
+    const space = world.leave(0);
+    const call = "redis.call('SET', KEYS[1], 1) return redis.call(unpack(ARGV))";
+    expect(world.reply('EVAL', call, '1', '{a}first', ...store)).toBe('300');
+    for (const request of [['MULTI'], ['SET', '{a}first', '1'], store]) world.reply(...request);
+    expect(world.reply('EXEC')).toBe('OK,300');
+    space.end();
+    expect([world.memory.bytesUsed, world.memory.bytesOfParts]).toEqual([0, 0]);
+  });
+
+  test('past both budgets, a transaction that has not written is refused whole', () => {
+    const space = world.leave(0);
+    // Stands for the commands of other transactions.
+    world.memory.bytesUsed += 1000 * MB;
+    for (const request of [['MULTI'], store, ['SET', '{a}last', '1']]) world.reply(...request);
+    expect(world.reply('EXEC')).toMatch(/^EXECABORT .*OOM/);
+    expect(world.reply('EXISTS', '{a}last')).toBe('0');
+    world.memory.bytesUsed -= 1000 * MB;
+    space.end();
+  });
+
   test('MOVE and COPY between databases need no working memory', () => {
     const space = world.leave(0);
     expect(world.reply('COPY', '{a}list', '{a}copy', 'DB', '2')).toBe('1');

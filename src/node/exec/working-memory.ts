@@ -7,6 +7,8 @@
  * of failing each other, one that runs in steps first claims the most it may need. Until that is
  * free it holds neither working memory nor a lock, so there is no deadlock. Tenants are served in
  * turn, and each one's commands in order of arrival.
+ *
+ * A transaction or script cannot wait, and a refusal would cut it. So these share a second budget.
  */
 import { workingBytesOf, type Engine, type KeyHash } from '../../engine/index.ts';
 import {
@@ -17,13 +19,14 @@ import {
 } from '../../base/runtime/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { Call } from './call.ts';
+import { NEEDS_MEMORY } from './errors.ts';
 
 /** A command may always have this much, so that large commands do not delay or fail small ones. */
 const SMALL_BYTES = 1024 * 1024;
 
 export interface WorkingMemoryHost {
   readonly runtime: Pick<Runtime, 'timers'>;
-  readonly atomic: { readonly isRunning: boolean };
+  readonly atomic: { readonly isRunning: boolean; readonly hasParts: boolean };
   readonly engine: Engine;
 }
 
@@ -35,6 +38,8 @@ export class WorkingMemoryError extends Error {
 export class WorkingMemory {
   /** Reserved by all commands. */
   bytesUsed = 0;
+  /** The part of that in transactions and scripts. */
+  bytesOfParts = 0;
   /** The highest `bytesUsed` so far. */
   bytesPeak = 0;
   /** The workspaces whose claims are granted. */
@@ -46,6 +51,11 @@ export class WorkingMemory {
 
   constructor(node: WorkingMemoryHost) {
     this.#node = node;
+  }
+
+  /** Whether the running command is a part of a transaction or script. */
+  get isInParts(): boolean {
+    return this.#node.atomic.hasParts;
   }
 
   /** The keyed hash for indexes in working memory. */
@@ -114,12 +124,16 @@ export class WorkingMemory {
   };
 
   /** The error reply if a command that holds `heldBytes` cannot have `bytes` more. */
-  refusalOf(bytes: number, heldBytes = 0): string | undefined {
+  refusalOf(bytes: number, heldBytes = 0, isPart = this.isInParts): string | undefined {
     if (heldBytes + bytes <= SMALL_BYTES) return undefined;
-    const freeBytes = Math.max(0, this.bytesMax - this.bytesUsed + heldBytes);
+    const secondBytes = Math.min(
+      workingBytesOf(this.#node.engine.memoryBytes),
+      isPart ? Infinity : this.bytesOfParts,
+    );
+    const freeBytes = Math.max(0, this.bytesMax + secondBytes - this.bytesUsed + heldBytes);
     if (heldBytes + bytes <= freeBytes) return undefined;
     return (
-      `OOM the command needs ${Math.ceil(heldBytes + bytes)} bytes of working memory or more, ` +
+      `${NEEDS_MEMORY}${Math.ceil(heldBytes + bytes)} bytes of working memory or more, ` +
       `and ${freeBytes} are free: use it on less data at a time, or raise the node's memory`
     );
   }
@@ -130,6 +144,7 @@ export class Workspace {
   readonly memory: WorkingMemory;
   /** What it has claimed, or waits for. */
   claimBytes: number;
+  readonly #isPart: boolean;
   #bytes = 0;
   /** The arrays from `allocate`, with the bytes reserved for each. */
   #arrays: Map<Uint8Array<ArrayBuffer>, number> | undefined;
@@ -137,6 +152,7 @@ export class Workspace {
   constructor(memory: WorkingMemory, claimBytes = 0) {
     this.memory = memory;
     this.claimBytes = claimBytes;
+    this.#isPart = memory.isInParts;
   }
 
   get isWaiting(): boolean {
@@ -146,16 +162,18 @@ export class Workspace {
   /** Reserves memory that is about to be allocated, or throws a `WorkingMemoryError`. */
   reserve(bytes: number): void {
     const { memory } = this;
-    const refusal = memory.refusalOf(bytes, this.#bytes);
+    const refusal = memory.refusalOf(bytes, this.#bytes, this.#isPart);
     if (refusal !== undefined) throw new WorkingMemoryError(refusal);
     this.#bytes += bytes;
     memory.bytesUsed += bytes;
+    if (this.#isPart) memory.bytesOfParts += bytes;
     memory.bytesPeak = Math.max(memory.bytesPeak, memory.bytesUsed);
   }
 
   release(bytes: number): void {
     this.#bytes -= bytes;
     this.memory.bytesUsed -= bytes;
+    if (this.#isPart) this.memory.bytesOfParts -= bytes;
   }
 
   /**

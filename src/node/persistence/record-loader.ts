@@ -5,6 +5,7 @@
 import {
   EDIT,
   PREFETCHED_MAX,
+  growthOfEdits,
   IS_PARTIAL,
   KEY_LENGTH_MAX,
   type Domain,
@@ -17,10 +18,8 @@ import type { Head } from './file-format.ts';
 
 /** An expiry in the past, which hides a collection until it has all its elements. */
 const LONG_AGO = 1;
-/** Spare memory for a piece of a collection: short elements take about twice their length. */
+/** The overhead of a piece of a collection. */
 const PIECE_SPARE_BYTES = 4096;
-const SHORT_ONES_BYTES_MAX = 256 * 1024;
-const SPARE_SHARE = 1 / 8;
 
 export interface LoadTarget {
   readonly engine: Engine;
@@ -146,12 +145,11 @@ export class RecordLoader {
     const { keyStart, keyLength, valueStart, valueLength, deadlineMs } = this.#effect;
     const { engine, asCopies } = this.#target;
     const { collections } = engine;
-    const spareBytes = Math.min(valueLength, SHORT_ONES_BYTES_MAX) + valueLength * SPARE_SHARE;
-    const pieceBytes = Math.ceil(valueLength + spareBytes) + PIECE_SPARE_BYTES;
+    const valueEnd = valueStart + valueLength;
+    const pieceBytes = growthOfEdits(bytes, valueStart, valueEnd) + PIECE_SPARE_BYTES;
     const hasRoom = engine.reserveParts(domain, pieceBytes);
     // Freeing memory may have moved or evicted the collection itself.
     const found = isNew ? 0 : engine.findCopy(domain, bytes, keyStart, keyLength);
-    const valueEnd = valueStart + valueLength;
     const ref = hasRoom
       ? collections.apply(domain, bytes, keyStart, keyLength, valueStart, valueEnd, found)
       : 0;

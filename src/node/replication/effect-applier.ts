@@ -16,6 +16,7 @@ import {
   overwriteCopy,
   PATCHED_BYTES_MIN,
   setInSteps,
+  growthOfEdits,
 } from '../../engine/index.ts';
 import { invariant } from '../../base/runtime/index.ts';
 import { slotIn } from '../slots.ts';
@@ -26,10 +27,8 @@ import { applyPatch, isValidPatch } from './string-patches.ts';
 
 /** An expiry time in the past, which hides a collection until all its elements have arrived. */
 const LONG_AGO = 1;
-/** Overhead reserved for an edit. Many short elements also take about twice their length. */
+/** Overhead reserved for an edit. */
 const CHANGE_BYTES = 4096;
-const SHORT_ONES_BYTES_MAX = 256 * 1024;
-const SPARE_SHARE = 1 / 8;
 
 export interface ReplicatedSpaces extends KeySpaces {
   /** Whether this namespace was deleted, as opposed to not yet known. */
@@ -260,13 +259,15 @@ export class EffectApplier {
     const isCurrent = found !== 0 && !(this.#isRenewing && isOutdated(engine, found));
     // During a full sync the collection is still to come, with this change in it.
     if (!isNew && !(isCurrent && arena.isCollection(found))) return !held.isWhole;
-    const spareBytes = Math.min(valueLength, SHORT_ONES_BYTES_MAX) + valueLength * SPARE_SHARE;
+    const end = valueStart + valueLength;
     const { freed } = arena;
-    const hasRoom = engine.reserveParts(domain, Math.ceil(valueLength + spareBytes) + CHANGE_BYTES);
+    const hasRoom = engine.reserveParts(
+      domain,
+      growthOfEdits(effects, valueStart, end) + CHANGE_BYTES,
+    );
     // Freeing memory may have moved it.
     const old =
       arena.freed === freed ? found : engine.findCopy(domain, effects, keyStart, keyLength);
-    const end = valueStart + valueLength;
     const ref = hasRoom
       ? collections.apply(
           domain,

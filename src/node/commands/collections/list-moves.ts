@@ -14,6 +14,9 @@ import {
   finish,
   openToWrite,
   reserveElements,
+  reservedFor,
+  mayEdit,
+  edit,
   withFirstKey,
 } from './access.ts';
 import { countedKeys } from './counted-keys.ts';
@@ -49,7 +52,10 @@ export function moveElement(call: Call, node: NodeParts, from: End, to: End): vo
   if (!fitsReply(call, node, nameLength)) return;
   moved.length = 0;
   moved.append(octets, nameStart, nameStart + nameLength);
-  const isMoved = call.isSameKey(1, 2) ? turn(call, list, from, to) : move(call, node, from, to);
+  let isMoved: boolean;
+  if (call.engine.arena.isLarge(nameLength) && !hasRoomForCopy(call))
+    isMoved = moveRemovingFirst(call, node, from, to);
+  else isMoved = call.isSameKey(1, 2) ? turn(call, list, from, to) : move(call, node, from, to);
   if (isMoved) writeBulk(call.out, moved.bytes, 0, nameLength);
   moved.clear();
 }
@@ -77,6 +83,33 @@ function move(call: Call, node: NodeParts, from: End, to: End): boolean {
     finish(call, 1, list, popEvent(from));
   }
   return true;
+}
+
+const hasRoomForCopy = ({ engine, domain }: Call): boolean =>
+  engine.allocator.isFreeFor(domain, reservedFor(moved.length, 1));
+
+/** It needs no room for a copy, but the source's events come first. */
+function moveRemovingFirst(call: Call, node: NodeParts, from: End, to: End): boolean {
+  const { collections, allocator } = call.engine;
+  const { list } = collections;
+  const isUnchanged = call.isSameKey(1, 2) && (from === to || list.count === 1);
+  openToWrite(call, 2, list);
+  if (!mayEdit(call, node, 2, 0)) return false;
+  node.atomic.join();
+  if (editExisting(call, 1, list)) {
+    if (isUnchanged) call.emitEvent(1, pushEvent(to));
+    else removeAt(list, from);
+    finish(call, 1, list, popEvent(from));
+  }
+  return (
+    isUnchanged ||
+    allocator.asReserved(() => {
+      if (!edit(call, node, 2, list, moved.length)) return false;
+      insertAt(list, to);
+      finish(call, 2, list, pushEvent(to));
+      return true;
+    })
+  );
 }
 
 function insertAt(list: List, end: End): void {

@@ -6,8 +6,13 @@ import { TYPE, type CollectionType } from '../../../engine/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import { bytesOfArguments, sizeAt } from '../../exec/growth.ts';
-import { evictFor, releaseSources, reserveMemory } from '../../exec/reservations.ts';
-import type { Rest, Work } from '../../exec/work.ts';
+import {
+  evictFor,
+  evictInsteadOf,
+  releaseSources,
+  reserveMemory,
+} from '../../exec/reservations.ts';
+import { STEP_BYTES, type Rest, type Work } from '../../exec/work.ts';
 import type { Workspace } from '../../exec/working-memory.ts';
 import type { NodeParts } from '../../node-parts.ts';
 import { create, mayCreate } from './access.ts';
@@ -105,6 +110,10 @@ function growthOf(call: Call, plan: Plan, maker: Maker): number {
   return Math.ceil(Math.max(0, ownBytes - sizeAt(call, key))) + call.length(key) + OVERHEAD_BYTES;
 }
 
+/** Short elements take up to twice their length. A long piece has only one long element. */
+const bytesOfPiece = ({ length }: Uint8Array): number =>
+  length + Math.min(length, STEP_BYTES) + OVERHEAD_BYTES;
+
 /** Returns false after an error reply. */
 function* fill(call: Call, node: NodeParts, plan: Plan, maker: Maker): Work<boolean> {
   const { engine, domain } = call;
@@ -120,7 +129,10 @@ function* fill(call: Call, node: NodeParts, plan: Plan, maker: Maker): Work<bool
       call.replicateOnly(key, ref);
       yield;
     }
-    evictFor(call, 2 * piece.length + OVERHEAD_BYTES);
+    const pieceBytes = bytesOfPiece(piece);
+    if (ref !== 0) evictFor(call, pieceBytes);
+    else if (mayCreate(call, node)) evictInsteadOf(call, key, pieceBytes);
+    else return false;
     const collection = collections.of(type);
     // Its fields so far may all have expired, which would hide it from `find`.
     if (ref !== 0)

@@ -15,11 +15,12 @@ import {
   type StreamState,
 } from '../../../base/rdb/index.ts';
 import { OutputBuffer } from '../../../base/runtime/index.ts';
-import { create, reservedFor, stored } from '../collections/access.ts';
+import { create, mayCreate, reservedFor, stored } from '../collections/access.ts';
 import { BAD_FORMAT } from '../collections/restoring.ts';
 import { longestIn, PAYLOAD, sizeCheckOf } from '../dump-limits.ts';
 import type { Work } from '../../exec/work.ts';
-import { evictFor, reserveMemory } from '../../exec/reservations.ts';
+import { sizeAt } from '../../exec/growth.ts';
+import { evictInsteadOf, reserveMemory } from '../../exec/reservations.ts';
 import { BLOCK_BYTES } from './access.ts';
 import { pendingBytes } from './group-access.ts';
 import { entriesUpTo, firstIdOf } from './read-counters.ts';
@@ -116,8 +117,9 @@ export function* restoreStream(
   const [dumped, entriesBytes] = validated;
   if (!call.fitsLimits(1, 0)) return;
   const bytes = reservedFor(entriesBytes + bytesOf(dumped), call.count);
-  if (!(yield* reserveMemory(call, bytes, bytes))) return;
-  evictFor(call, bytes);
+  const growthBytes = Math.max(reservedFor(0, call.count), bytes - sizeAt(call, 1));
+  if (!(yield* reserveMemory(call, growthBytes, growthBytes)) || !mayCreate(call, node)) return;
+  evictInsteadOf(call, 1, bytes);
   const { atomic } = node;
   const stream = call.engine.collections.anotherStream();
   if (!create(call, node, 1, stream)) return;
