@@ -50,6 +50,7 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - A node stops executing a client's commands at \`output-pause\` (1 MB) of unread replies. If the client sends a whole pipeline before it reads, as redis-py does, the node buffers requests up to an eighth of \`max-input\`, then replies up to \`max-unread\`, and then disconnects it.
 - Requests that are pipelined behind a blocked command such as \`BLPOP\` are buffered up to an eighth of \`max-input\`, so that a disconnect is seen. A client that leaves behind a longer pipeline, or while half of \`max-input\` is used, can still take an element.
 - A client that resets its connection to a node abandons the requests that it has pipelined behind long work; a proxy may already have forwarded them. A kernel resets a connection if it is closed with unread replies, or if one arrives while it still has requests to send. After an orderly close they are executed, until one blocks, 64 MiB of replies are discarded, or 30 s have passed since a reply failed. A half-closed client still gets the reply to a \`WAIT\` that ends within 30 s.
+- When \`LMOVE\` has no room to copy a large element, the source's keyspace events precede the destination's.
 - With more than 32,768 awaited keys, \`total_blocking_keys\` and \`total_blocking_keys_on_nokey\` in \`INFO\` can count a key more than once.
 - Before \`AUTH\`, a request can have 10 arguments of 16 KiB each, as in Redis.
 - Elements with equal weights in \`SORT BY … ALPHA\`, or equal distances in a geospatial search, can be in a different order than in Redis.
@@ -57,7 +58,7 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - A page of \`SCAN\`, \`HSCAN\`, \`SSCAN\` or \`ZSCAN\` ends after about 4 MiB, whatever its \`COUNT\`.
 - A client can track at most 1,024 prefixes.
 - A pattern of \`KEYS\`, \`SCAN\` and similar commands is limited to 2 MiB. Each \`[\` counts as 17 bytes, and so does every byte where case is ignored.
-- A command whose reply would exceed \`max-output\` or \`max-unread\` returns an error and changes nothing.
+- A command whose reply would exceed \`max-output\` or \`max-unread\` returns an error and changes nothing. In a transaction that has written, the other commands are executed.
 - A command that needs more [working memory](production.md#memory) than the node has returns \`-OOM\` and changes nothing.
 - \`MONITOR\` truncates arguments at 16 KiB, and a line at 4 MiB. \`SLOWLOG\` truncates a client's name at 1 KiB, and \`INFO errorstats\` an error's code at 256 characters. \`CLIENT LIST ID\` refuses to repeat more than 4 MiB.
 - \`RESTORE\` validates \`IDLETIME\` and \`FREQ\` but ignores them. It rejects unsupported types. Valkey 9.1 rejects dumps of hashes with field TTLs.
@@ -94,6 +95,7 @@ A standalone node has one namespace. Only [some work](#work-that-is-not-suspende
 - A command, transaction or script is also refused whole if its estimated size cannot fit: beside its own keys if the policy evicts any key, otherwise in half of the headroom. A transaction may use all of it if Redis would run each of its commands on a full node, as with \`XREADGROUP\` or \`HEXPIRE\`. The estimate assumes that each collection that gains an element moves to its next size.
 - If memory is short for the results that a transaction may store, such as those of \`SINTERSTORE\`, it first computes them to learn their sizes. That doubles their CPU time, and counts as a use of their sources. \`SORT … GET … STORE\` in a transaction always does so.
 - A script whose own keys exhaust the memory and the headroom is stopped with \`OOM\`, and its writes so far remain. Its own keys include those that \`KEYS\`, \`SCAN\` or \`RANDOMKEY\` has returned to it, up to half of the memory that can be evicted. The same can happen to a transaction with a script. One without a script is at risk only if its estimate is too low by half of the headroom. That needs earlier commands that move a stored range onto much larger elements, or that change what \`SORT … GET … STORE\` finds. Closed score ranges and areas of a key that it has computed count together as one copy of that key, however small or overlapping they are. So do searches without \`COUNT\` from a member that it adds.
+- A write that needs more [working memory](production.md#working-memory) than is left fails after a transaction's earlier writes too. The other commands are executed.
 - Once half of the headroom is used, a script or function is refused at its first write, even if that is a removal. A script outside a transaction still runs if each of its calls names, as a literal, a command that needs no memory.
 - Commands that need no memory can be queued after \`MULTI\`, as in Redis 8.8. Redis 7.0 refuses them.
 - A proxy queues every command, and \`EXEC\` then fails with \`EXECABORT\`.

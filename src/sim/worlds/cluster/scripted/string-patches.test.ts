@@ -117,3 +117,34 @@ test.each([
   expect(backlog.end - before).toBeLessThan(it.bytesMax);
   expectSame(cluster);
 });
+
+test('a replica without room for a second copy follows writes that need none @all', () => {
+  const cluster = new ScriptedCluster({ memoryBytes: 16 * 1024 ** 2 });
+  const { engine } = cluster.nodes.get(cluster.nodeOf(TAG, 'replica')) ?? assert.fail();
+  const ballast = new Uint8Array(7_000_000);
+  const permanent = engine.addDomain(9999, 'noeviction');
+  expect(engine.set(permanent, ballast, 0, 1, ballast, 0, ballast.length, 0)).not.toBe(0);
+  const client = cluster.connect(cluster.nodeOf(TAG));
+  const [first, second] = KEYS;
+  const huge = 'h'.repeat(6_000_000);
+  const ask = client.asker(300);
+  const { held } = heldOn(cluster, 'replica');
+  const requests = [
+    ['HSET', first, 'small', '1', huge, '1'],
+    ['HPEXPIRE', first, '900000', 'FIELDS', '1', huge],
+    ['HPERSIST', first, 'FIELDS', '1', huge],
+    ['HDEL', first, huge],
+    ['SET', first, huge],
+    ['SET', first, huge.padEnd(6_100_000)],
+    ['APPEND', first, 'a'.repeat(200_000)],
+    ['DEL', first],
+    ['RPUSH', first, 'small', huge],
+    ['RPOPLPUSH', first, first],
+    ['LMOVE', first, second, 'LEFT', 'LEFT'],
+  ];
+  for (const each of requests) {
+    expect(ask(...each).slice(0, 20), each[0]).toMatch(/^[+:*$]/);
+    expect([each[0], held.isLacking]).toEqual([each[0], false]);
+    expectSame(cluster);
+  }
+});
