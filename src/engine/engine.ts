@@ -21,7 +21,6 @@ import {
 import { Arena } from './arena.ts';
 import { Cleaner } from './cleaner.ts';
 import { Collections, CollectionStore, Parts } from './collections/index.ts';
-import { workingBytesOf } from './headroom.ts';
 import { DomainAccount } from './domain-account.ts';
 import { DomainNumbers } from './domain-numbers.ts';
 import { DomainPolicies } from './domain-policies.ts';
@@ -373,11 +372,10 @@ export class Engine {
     return ref;
   }
 
-  /** Whether a string that needs a new record has no room for both, but fits the working memory. */
+  /** Whether a string that needs a new record has no room for both. */
   #isTooLargeToDouble(domain: Domain, ref: number, valueLength: number): boolean {
     if (ref === 0 || !this.#keeper.areLarge(ref, valueLength)) return false;
     const { arena, allocator } = this;
-    if (arena.valueLength(ref) > workingBytesOf(this.memoryBytes)) return false;
     const bytes = placeBytesOf(storedLength(arena, ref, valueLength), arena.keyLength(ref));
     return bytes !== arena.placeBytes(ref) && !allocator.hasRoomFor(domain, bytes);
   }

@@ -14,10 +14,6 @@ export function headroomBytesOf(limitBytes: number): number {
   return Math.min(BYTES_MAX, Math.max(BYTES_MIN, limitBytes * SHARE));
 }
 
-/** What commands may allocate outside a full engine. It fits the documented bound on resident memory. */
-export const workingBytesOf = (memoryBytes: number): number =>
-  Math.floor(memoryBytes / 10) + 16 * 1024 ** 2;
-
 export class Headroom {
   /** The usage above which the headroom begins. */
   #baseBytes = Infinity;

@@ -95,7 +95,7 @@ export { Xorshift } from './policy/xorshift.ts';
 export { setInSteps } from './long-strings.ts';
 
 export type { EngineContext } from './engine-options.ts';
-export { headroomBytesOf, workingBytesOf } from './headroom.ts';
+export { headroomBytesOf } from './headroom.ts';
 export { KeyPins } from './key-pins.ts';
 export { MemoryClaim } from './memory-claim.ts';
 export { CAPACITY_FACTORS } from './ghost.ts';

@@ -162,3 +162,11 @@ test('a result with a huge element that replaces its source evicts nothing', asy
   expect(String(await client.ask('SUNIONSTORE', 'a', 'a'))).toBe(':1\r\n');
   expect(String(await client.ask('EXISTS', 'a', 'other'))).toBe(':2\r\n');
 });
+
+test('a string that is larger than the working memory grows without room for a copy', async () => {
+  await using running = await startCacheNode({ memoryBytes: 32 * KIB * KIB, policy: 'noeviction' });
+  await using client = await WireClient.to(running.port);
+  await client.ask('SETRANGE', 'a', '22000000', 'x');
+  expect(String(await client.ask('APPEND', 'a', TAIL))).toBe(`:${22_000_001 + TAIL.length}\r\n`);
+  expect(String(await client.ask('GETRANGE', 'a', '21999999', '22000001'))).toBe('$3\r\n\0xz\r\n');
+});

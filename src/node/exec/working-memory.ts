@@ -10,7 +10,7 @@
  *
  * A transaction or script cannot wait, and a refusal would cut it. So these share a second budget.
  */
-import { workingBytesOf, type Engine, type KeyHash } from '../../engine/index.ts';
+import type { Engine, KeyHash } from '../../engine/index.ts';
 import {
   giveBytes,
   POOLED_BYTES_MIN,
@@ -21,8 +21,11 @@ import type { Session } from '../connection/session.ts';
 import type { Call } from './call.ts';
 import { NEEDS_MEMORY } from './errors.ts';
 
+const MB = 1024 * 1024;
+/** With full memory, a budget of this size fits within the documented bound on resident memory. */
+const budgetOf = (memoryBytes: number): number => Math.floor(memoryBytes / 10) + 16 * MB;
 /** A command may always have this much, so that large commands do not delay or fail small ones. */
-const SMALL_BYTES = 1024 * 1024;
+const SMALL_BYTES = MB;
 
 export interface WorkingMemoryHost {
   readonly runtime: Pick<Runtime, 'timers'>;
@@ -66,7 +69,7 @@ export class WorkingMemory {
   /** The budget. It includes the part of `memory` that holds no data. */
   get bytesMax(): number {
     const { memoryBytes, arena } = this.#node.engine;
-    return workingBytesOf(memoryBytes) + Math.max(0, memoryBytes - arena.bytesReserved);
+    return budgetOf(memoryBytes) + Math.max(0, memoryBytes - arena.bytesReserved);
   }
 
   /**
@@ -127,7 +130,7 @@ export class WorkingMemory {
   refusalOf(bytes: number, heldBytes = 0, isPart = this.isInParts): string | undefined {
     if (heldBytes + bytes <= SMALL_BYTES) return undefined;
     const secondBytes = Math.min(
-      workingBytesOf(this.#node.engine.memoryBytes),
+      budgetOf(this.#node.engine.memoryBytes),
       isPart ? Infinity : this.bytesOfParts,
     );
     const freeBytes = Math.max(0, this.bytesMax + secondBytes - this.bytesUsed + heldBytes);
