@@ -130,7 +130,7 @@ All tenants of a node wait for the following work. The times are from the machin
 - Large elements that a write names, as in \`HGETDEL\`, or that \`SPOP\` draws among small ones: 1 to 4 ms for each megabyte of up to 4,096 elements. A stream entry is one element, and a consumer's name counts for each of its pending entries.
 - Looking up the IDs of \`CLIENT LIST\`: up to 300 ms for a million.
 - Parsing options, such as the \`WEIGHTS\` of \`ZUNION\` or the patterns of \`SORT\`: 1 to 2 ms for a thousand.
-- Starting a tenant's Lua interpreter: up to 15 ms. Its first script in a node's first seconds: up to 50 ms.
+- Starting a tenant's Lua interpreter: up to 15 ms. The first script on a node without the JIT warm-up: about 75 ms.
 - The JIT warm-up, in a node's first second: up to 55 ms.
 - A garbage collection's last phase, and the growth of a large table on the heap: 50 to 85 ms with 500,000 subscribed channels or patterns, and more if the patterns contain \`[\` or \`\\\`.
 - Parts of \`RESTORE\` of a stream with 500,000 pending entries: up to 300 ms.
