@@ -71,7 +71,8 @@ describe.each(['node', 'quota'] as const)('at the limit of the %s', (limit) => {
     },
   );
 
-  test.each(EVICTING)("%s spares a script's key that has the name of one it replaces", (policy) => {
+  /** A script enlarges a key in database 0. Database 1 has an older key of that name. */
+  function afterReplacing(policy: PolicyName, usesOther: boolean): Domain[] {
     const databases = new Databases(policy, limit);
     const { engine, all } = databases;
     const key = Buffer.from('same');
@@ -80,29 +81,23 @@ describe.each(['node', 'quota'] as const)('at the limit of the %s', (limit) => {
     set(all[1], VALUE);
     databases.waitAnHour();
     databases.write(0, 3000);
+    engine.allocator.claim.begin(all[0].account);
+    if (usesOther) engine.pin(all[1], key, 0, key.length);
     set(all[0], VALUE);
-    const { claim } = engine.allocator;
-    claim.begin(all[0].account);
-    engine.pin(all[1], key, 0, key.length);
     set(all[0], new Uint8Array(MIB));
-    expect([all[0].evicted > 0, all[1].items]).toEqual([true, 1]);
+    return all;
+  }
+
+  test.each(EVICTING)("%s spares a script's key that has the name of one it replaces", (policy) => {
+    const [own, other] = afterReplacing(policy, true);
+    expect([own.evicted > 0, other.items]).toEqual([true, 1]);
   });
 
   test.each(EVICTING.filter((name) => !name.endsWith('random')))(
     "%s evicts a key with the name of a script's key in another database",
     (policy) => {
-      const databases = new Databases(policy, limit);
-      const { engine, all } = databases;
-      const key = Buffer.from('same');
-      const set = (domain: Domain, value: Uint8Array) =>
-        engine.set(domain, key, 0, key.length, value, 0, value.length, engine.nowMs + 2 * HOUR_MS);
-      set(all[1], VALUE);
-      databases.waitAnHour();
-      databases.write(0, 3000);
-      engine.allocator.claim.begin(all[0].account);
-      set(all[0], VALUE);
-      set(all[0], new Uint8Array(MIB));
-      expect([all[0].items > 0, all[1].items]).toEqual([true, 0]);
+      const [own, other] = afterReplacing(policy, false);
+      expect([own.items > 0, other.items]).toEqual([true, 0]);
     },
   );
 

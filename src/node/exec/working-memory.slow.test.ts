@@ -1,6 +1,6 @@
 /** Commands under the budget for working memory. */
 import fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { compressedDumps } from '../../../test/harness/dumps.ts';
 import { runs } from '../../../test/harness/effort.ts';
 import type { Request, SimClient } from '../../../test/harness/simulated/client.ts';
@@ -166,13 +166,18 @@ describe('on a list of 3 MB', () => {
     expect([world.memory.bytesUsed, world.memory.bytesOfParts]).toEqual([0, 0]);
   });
 
-  test('past both budgets, a transaction that has not written is refused whole', () => {
+  test('past both budgets, a transaction is refused whole, or reported if it has written', () => {
     const space = world.leave(0);
     // Stands for the commands of other transactions.
     world.memory.bytesUsed += 1000 * MB;
     for (const request of [['MULTI'], store, ['SET', '{a}last', '1']]) world.reply(...request);
     expect(world.reply('EXEC')).toMatch(/^EXECABORT .*OOM/);
     expect(world.reply('EXISTS', '{a}last')).toBe('0');
+    const reported = vi.spyOn(world.cacheNode.atomic.interruptions, 'add');
+    for (const request of [['MULTI'], ['SET', '{a}first', '2'], store]) world.reply(...request);
+    expect(world.reply('EXEC')).toMatch(/^OK,OOM/);
+    expect(reported).toHaveBeenCalledExactlyOnceWith('shop', 'memory', expect.anything());
+    reported.mockRestore();
     world.memory.bytesUsed -= 1000 * MB;
     space.end();
   });
