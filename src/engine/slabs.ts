@@ -58,10 +58,10 @@ export class Slabs {
   onMoved: (owner: number) => void = () => {};
   readonly #unitBytes: number;
   readonly #slabs: Slab[] = [];
-  readonly #pages: Pages | undefined;
+  readonly #pages: Pick<Pages, 'filled'> | undefined;
   #reservedBytes = 0;
 
-  constructor(blockBytes: number, reservedBytes: number, pages?: Pages) {
+  constructor(blockBytes: number, reservedBytes: number, pages?: Pick<Pages, 'filled'>) {
     this.#pages = pages;
     this.blockBytes = blockBytes;
     this.#unitBytes = Math.max(PAGE_BYTES, blockBytes / UNITS_PER_BLOCK);

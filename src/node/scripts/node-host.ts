@@ -46,7 +46,7 @@ const LOG_LEVELS = ['debug', 'debug', 'info', 'warn'] as const;
 export class ScriptEnded extends Error {}
 
 export interface ScriptsHost {
-  readonly runtime: Pick<Runtime, 'clock' | 'log' | 'processor' | 'timers'>;
+  readonly runtime: Pick<Runtime, 'clock' | 'log' | 'pages' | 'processor' | 'timers'>;
   readonly requestSettings: Pick<NodeSettings, 'scriptBytesMax' | 'scriptMsMax' | 'inputBytesMax'>;
   readonly table: Pick<CommandTable, 'byName' | 'find'>;
   readonly scripts: { isRunning: boolean };

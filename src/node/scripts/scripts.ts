@@ -13,6 +13,7 @@ import type { Call } from '../exec/call.ts';
 import { inSlices } from '../exec/long-work.ts';
 import { ERRORS } from '../exec/errors.ts';
 import type { Session } from '../connection/session.ts';
+import { DiscardedMemory } from './discarded-memory.ts';
 import type { FoundFunction } from './function-libraries.ts';
 import { LibraryLoader, type LoadedLibrary } from './library-loader.ts';
 import { COMPILED_AT_ONCE_BYTES, LongStart, type Start } from './long-start.ts';
@@ -37,7 +38,6 @@ import {
 } from './script-cache.ts';
 import { ScriptCaches } from './script-caches.ts';
 import { headingOfFlags } from './shebang.ts';
-import { SpareMemory } from './spare-memory.ts';
 import { andThen, atOnce, isLongRequest, type Rest, type Work } from '../exec/work.ts';
 
 interface Machine {
@@ -78,10 +78,11 @@ export class Scripts {
   /** By key, least recently used first. */
   readonly #machines = new Map<number, Machine>();
   #machineInUse: Machine | undefined;
-  readonly #spare = new SpareMemory();
+  readonly #discarded: DiscardedMemory;
 
   constructor(node: ScriptsHost) {
     this.#node = node;
+    this.#discarded = new DiscardedMemory(node);
     this.#caches = new ScriptCaches(node, {
       forgot: (tenant, script) => this.#forgetFunction(tenant, script),
       flushed: (tenant) => {
@@ -191,7 +192,7 @@ export class Scripts {
     this.#caches.clear();
     this.#machines.clear();
     this.#machineInUse = undefined;
-    this.#spare.forget();
+    this.#discarded.releaseKept();
   }
 
   /** Checks the code of libraries, and finds their functions; undefined after an error reply. */
@@ -399,7 +400,8 @@ export class Scripts {
     if (this.#machines.get(key) === machine) this.#machines.delete(key);
     this.#machineInUse = undefined;
     // Memory that has merely grown too large is not reused, or the next machine would be too.
-    if (sandbox.lua.isSpent) this.#spare.keep(sandbox.lua.release(), this.#node.runtime.timers);
+    if (sandbox.lua.isSpent) this.#discarded.keep(sandbox.lua.release());
+    else this.#discarded.release(sandbox.lua.release());
   }
 
   #idleMachine(key: number): Machine | undefined {
@@ -435,7 +437,7 @@ export class Scripts {
       get memoryBytesMax(): number {
         return host.memoryBytesMax;
       },
-      spareMemory: this.#spare.take(host.memoryBytesMax),
+      spareMemory: this.#discarded.take(host.memoryBytesMax),
       onProgress: () => host.checkTime(),
     };
     let redis: LuaLibrary = {};

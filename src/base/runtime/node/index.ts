@@ -13,7 +13,7 @@ import { clock, processor, timers } from './clock.ts';
 import { coalescing } from './coalescing.ts';
 import { crypto } from './crypto.ts';
 import { createDisk } from './disk.ts';
-import { pages } from './huge-pages.ts';
+import { pages } from './pages.ts';
 import { createLog, type LogOptions } from './log.ts';
 import { loneReads } from './lone-reads.ts';
 import { listening, network } from './network.ts';

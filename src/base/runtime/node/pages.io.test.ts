@@ -1,12 +1,12 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { builtinModules } from 'node:module';
 import { expect, it } from 'vitest';
-import { pages } from './huge-pages.ts';
+import { pages } from './pages.ts';
 import { native } from './native-calls.ts';
 
 const MIB = 1024 ** 2;
-const hasHugePages =
-  builtinModules.includes('node:ffi') && existsSync('/sys/kernel/mm/transparent_hugepage/enabled');
+const hasMadvise = builtinModules.includes('node:ffi') && process.platform === 'linux';
+const hasHugePages = hasMadvise && existsSync('/sys/kernel/mm/transparent_hugepage/enabled');
 
 /** The parts of a buffer for which huge pages were requested, as offsets. */
 function advisedIn(buffer: ArrayBuffer): number[][] {
@@ -32,3 +32,12 @@ it.runIf(hasHugePages)(
     expect(written.equals(Buffer.alloc(written.length, 7))).toBe(true);
   },
 );
+
+it.runIf(hasMadvise)('releases only whole pages between the offsets', () => {
+  const bytes = Buffer.alloc(8 * MIB, 7);
+  const [from, to] = [MIB + 1, 3 * MIB - 1];
+  pages.release(bytes.buffer, from, to);
+  expect(bytes.indexOf(0)).toBeGreaterThanOrEqual(from);
+  expect(bytes.lastIndexOf(0)).toBeLessThan(to);
+  expect(bytes[2 * MIB]).toBe(0);
+});
