@@ -35,6 +35,8 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - \`ACL SETUSER\`, \`DELUSER\`, \`LOAD\` and \`SAVE\`. Manage [users](security.md#acl-users) with \`cachectl user\`, or on a standalone node in a [\`redis.conf\`](getting-started.md#start-from-a-redisconf).
 - \`DEBUG\`, except \`DEBUG SLEEP\`; \`SCRIPT DEBUG\`, \`MEMORY MALLOC-STATS\`, \`PFDEBUG\` and \`PFSELFTEST\`.
 - \`maxmemory 0\`, or a limit below the node's own minimum.
+- Options after the fields of \`HEXPIRE\`, \`HGETEX\`, \`HSETEX\` and similar commands. Syntax errors of these commands can have other texts.
+- \`RESTORE\` of a payload whose checksum is zero.
 - Keyspace notifications for new keys, misses, overwrites, type changes and hash fields by name: only the classes \`Ag$lshzxeKEtd\` exist.
 - \`INFO\` fields for features that do not exist, such as modules or the allocator.
 
