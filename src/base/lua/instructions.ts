@@ -71,6 +71,12 @@ export const isAtMost = binary(0x4c);
 export const isDoubleBelow = binary(0x63);
 export const add = binary(0x6a);
 export const subtract = binary(0x6b);
+export const multiply = binary(0x6c);
+export const xor = binary(0x73);
+export const shiftLeft = binary(0x74);
+/** Fills with zeros. */
+export const shiftRight = binary(0x76);
+export const rotateLeft = binary(0x77);
 export const not = (value: Code): Code => [...value, 0x45];
 /** The number of set bits. */
 export const onesIn = (value: Code): Code => [...value, 0x69];
