@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { EFFORT } from '../../../test/harness/effort.ts';
 import { OutputBuffer } from '../runtime/index.ts';
 import {
+  encodeError,
   encodeRequest,
   doubleText,
   REPLIES,
@@ -219,4 +220,14 @@ test('every group of four digits is written correctly in each position', () => {
   }
   const expected = values.map(String).map((text) => `:${text}\r\n$${text.length}\r\n${text}\r\n`);
   expect(Buffer.from(out.view()).equals(Buffer.from(expected.join('')))).toBe(true);
+});
+
+test('an encoded error is one line', () => {
+  const unit = fc.constantFrom('\r', '\n', '\t', ' ', 'a', '\xff');
+  fc.assert(
+    fc.property(fc.string({ unit }), (text) => {
+      const line = text.replace(/[\r\n]+$/, '').replaceAll(/[\r\n]/g, ' ');
+      expect(Buffer.from(encodeError(text)).toString('latin1')).toBe(`-${line}\r\n`);
+    }),
+  );
 });

@@ -223,10 +223,26 @@ function writeLine(out: OutputBuffer, firstByte: number, text: string): void {
   const start = out.length + 1;
   target[out.length] = firstByte;
   const end = start + putText(target, start, text);
-  for (let at = start; at < end; at++) {
-    if (target[at] === CR || target[at] === LF) target[at] = SPACE;
-  }
+  blankLineBreaks(target, start, end);
   out.length = putLineEnd(target, end);
+}
+
+/** Replaces CR and LF, which would end a line of RESP, with spaces. */
+export function blankLineBreaks(bytes: Uint8Array, start: number, end: number): void {
+  for (let at = start; at < end; at++) {
+    const byte = bytes[at];
+    if (byte <= CR && (byte === CR || byte === LF)) bytes[at] = SPACE;
+  }
+}
+
+/** An error reply with this Latin-1 text. Trailing line breaks are removed, and others become spaces. */
+export function encodeError(text: string): Uint8Array {
+  const bytes = Buffer.allocUnsafe(text.length + 3);
+  bytes[0] = type.ERROR;
+  let end = 1 + bytes.write(text, 1, 'latin1');
+  while (bytes[end - 1] === CR || bytes[end - 1] === LF) end--;
+  blankLineBreaks(bytes, 1, end);
+  return bytes.subarray(0, putLineEnd(bytes, end));
 }
 
 /** A short text is tried as ASCII first, so that its length is known before it is written. */

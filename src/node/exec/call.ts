@@ -11,6 +11,7 @@ import {
   PATCHED_BYTES_MIN,
 } from '../../engine/index.ts';
 import {
+  encodeError,
   REPLIES,
   writeEncoded,
   writeInteger,
@@ -389,8 +390,7 @@ export class Call extends Arguments {
 
   /** A flood of refusals repeats one text, and encoding it each time would mean more collections. */
   #encode(text: string): Uint8Array {
-    const line = text.replace(/(?<![\r\n])[\r\n]+$/, '').replaceAll(/[\r\n]/g, ' ');
-    const reply = Buffer.from(`-${line}\r\n`, 'latin1');
+    const reply = encodeError(text);
     if (text.length > ERROR_KEPT_MAX) return reply;
     this.#lastError = text;
     return (this.#lastErrorReply = reply);

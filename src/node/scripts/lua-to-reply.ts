@@ -4,6 +4,7 @@
  */
 import { LUA_TYPE, STACK_SLOTS_MAX, type LuaHeap, type LuaMachine } from '../../base/lua/index.ts';
 import {
+  blankLineBreaks,
   writeArrayHeader,
   writeBigInteger,
   writeBoolean,
@@ -21,7 +22,7 @@ import type { Call } from '../exec/call.ts';
 /** Free Lua stack slots that Redis needs for each level of nesting. */
 const SLOTS_A_LEVEL = 6;
 const TOO_DEEP = 'ERR reached lua stack limit';
-const [PLUS, CR, LF, SPACE] = [0x2b, 0x0d, 0x0a, 0x20];
+const [PLUS, CR, LF] = [0x2b, 0x0d, 0x0a];
 const OPEN_PARENTHESIS = 0x28;
 
 /** Fields that make a table a typed reply, with their Lua types, in order of precedence. */
@@ -183,16 +184,11 @@ export class LuaToReply {
     const start = this.#heap.startOf(string);
     const length = this.#admit(out, string);
     out.reserve(length + 3);
-    const { bytes } = out;
-    let at = out.length;
-    bytes[at++] = type;
-    for (let from = start; from < start + length; from++) {
-      const byte = source[from];
-      bytes[at++] = byte === CR || byte === LF ? SPACE : byte;
-    }
-    bytes[at++] = CR;
-    bytes[at++] = LF;
-    out.length = at;
+    out.bytes[out.length++] = type;
+    out.append(source, start, start + length);
+    blankLineBreaks(out.bytes, out.length - length, out.length);
+    out.bytes[out.length++] = CR;
+    out.bytes[out.length++] = LF;
   }
 
   /** The keys of a table, and for a map their values. */
