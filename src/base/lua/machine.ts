@@ -90,6 +90,10 @@ export class LuaMachine extends LuaStack {
     return this.heap.bytes.length;
   }
 
+  get memoryBytesMax(): number {
+    return this.#limits.memoryBytesMax;
+  }
+
   /** Hands the memory over for reuse. The machine must not be used afterwards. */
   release(): WasmMemory {
     this.isSpent = true;

@@ -76,6 +76,7 @@ export interface ClusterHost extends AuthNode, ReplicatingNode {
   readonly stats: WorkingNode['stats'] & MeasuredNode['stats'];
   readonly atomic: { readonly interruptions: Interruptions };
   readonly scripts: {
+    forgetTenant(tenant: number): void;
     find(
       session: Session,
       sha: Uint8Array,

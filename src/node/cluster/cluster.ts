@@ -482,6 +482,8 @@ export class Cluster implements MetaLinkHandler {
     this.outage.note({ tenants: push });
     const gone = this.tenants.apply(push, this.#runtime.clock.monotonicUs());
     this.#node.suspensions.abort(gone);
+    for (const { number } of gone.map(({ tenant }) => tenant.record))
+      if (!this.tenants.tenantWithNumber(number)) this.#node.scripts.forgetTenant(number);
     this.guardrails.tenantsChanged(this.clockUs());
     this.durability.tenantsChanged(this.tenants.all());
     this.#node.settings.policy = this.tenants.default.tenant.record.policy;

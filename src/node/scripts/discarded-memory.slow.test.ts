@@ -16,7 +16,7 @@ const SCRIPTS = [
 ] as const;
 
 /** Overwrites what is released, so that any later use shows. */
-function startWorld() {
+function startWorld(hasScriptTime = false) {
   const world = new SimWorld();
   const releasedTo = new Map<ArrayBuffer, number>();
   const release = (buffer: ArrayBuffer, from: number, to: number): void => {
@@ -26,7 +26,9 @@ function startWorld() {
     releasedTo.set(buffer, to);
   };
   world.add('node', (runtime) => {
-    world.runNode('node', { ...runtime, pages: { filled() {}, release } }, nodeOptions('node'));
+    world.runNode('node', { ...runtime, pages: { filled() {}, release } }, nodeOptions('node'), {
+      hasScriptTime,
+    });
   });
   world.run(10);
   return { world, releasedTo };
@@ -54,4 +56,18 @@ it('releases the memory of each discarded machine whole, in steps, and after its
     }),
     { numRuns: 4 },
   );
+});
+
+it('releases the machine at SCRIPT FLUSH, but not before its suspended script has ended', () => {
+  const { world, releasedTo } = startWorld(true);
+  const [client, other] = [world.connect('node'), world.connect('node')];
+  world.run(10);
+  client.ask(['EVAL', ECHO, '0', '0', 'reply'], ['SCRIPT', 'FLUSH']);
+  expect(releasedTo.size).toBe(1);
+  client.send(['EVAL', `for _ = 1, 2e6 do end ${ECHO}`, '0', '0', 'intact']);
+  world.stepUntil(0.1, () => world.cacheNodes.get('node')?.suspensions.isUsed === true);
+  expect(other.asker(200)('SCRIPT', 'FLUSH')).toBe('+OK\r\n');
+  expect(releasedTo.size).toBe(1);
+  expect(client.take(5000)).toContain('intact');
+  expect(releasedTo.size).toBe(2);
 });

@@ -1,6 +1,11 @@
 /** The `redis` and `os` libraries of scripts. */
 import { createHash } from 'node:crypto';
-import { LUA_TYPE, type LuaLibrary, type LuaMachine } from '../../base/lua/index.ts';
+import {
+  LUA_TYPE,
+  type HostSteps,
+  type LuaLibrary,
+  type LuaMachine,
+} from '../../base/lua/index.ts';
 import { REDIS_VERSION } from '../version.ts';
 import { ReplyToLua } from './reply-to-lua.ts';
 import type { ScriptRequest } from './script-request.ts';
@@ -114,6 +119,13 @@ export function redisLibrary(lua: LuaMachine, host: ScriptHost): LuaLibrary {
     lua.setField(-2, field);
     return 1;
   };
+  /** The machine's memory does not grow while its script is suspended, so `text` stays valid. */
+  function* hashInSteps(sha: ReturnType<typeof createHash>, text: Uint8Array): HostSteps {
+    for (let at = 0; at < text.length; at += HASHED_BYTES, yield) {
+      sha.update(text.subarray(at, at + HASHED_BYTES));
+      lua.long.chargeCopy(HASHED_BYTES);
+    }
+  }
   const nothing = (): number => 0;
 
   return {
@@ -139,12 +151,14 @@ export function redisLibrary(lua: LuaMachine, host: ScriptHost): LuaLibrary {
       if (count !== 1) raise('ERR wrong number of arguments');
       const sha = createHash('sha1');
       const text = lua.bytes(1);
-      for (let at = 0; at < text.length; at += HASHED_BYTES) {
-        lua.charge(HASHED_BYTES);
-        sha.update(text.subarray(at, at + HASHED_BYTES));
-      }
-      lua.pushText(sha.digest('hex'));
-      return 1;
+      const finish = (): number => {
+        lua.pushText(sha.digest('hex'));
+        return 1;
+      };
+      if (text.length > HASHED_BYTES) return lua.calls.stepsThen(hashInSteps(sha, text), finish);
+      lua.charge(HASHED_BYTES);
+      sha.update(text);
+      return finish();
     },
     log: (count) => {
       if (count < 2) raise('ERR redis.log() requires two arguments or more.');

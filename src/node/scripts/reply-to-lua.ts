@@ -5,9 +5,9 @@ import { ITEMS_AT_ONCE } from '../exec/work.ts';
 
 const [CR, MINUS, ZERO] = [0x0d, 0x2d, 0x30];
 
-/** Beyond this many values, allocating a table or interning a string may take long. */
-
 const [INTEGER, BULK, ARRAY, STATUS, MAP, SET] = [0x3a, 0x24, 0x2a, 0x2b, 0x25, 0x7e];
+
+const NO_BYTES = new Uint8Array(0);
 
 /** An array, map or set whose table is on Lua's stack, and is being filled. */
 interface Aggregate {
@@ -22,7 +22,7 @@ type Next = (isError: boolean) => number;
 /** The node has just written the reply, so it is complete and needs no validation. */
 export class ReplyToLua {
   readonly #lua: LuaMachine;
-  #bytes: Uint8Array = new Uint8Array(0);
+  #bytes: Uint8Array = NO_BYTES;
   #at = 0;
   /** Outermost first. */
   readonly #open: Aggregate[] = [];
@@ -51,11 +51,18 @@ export class ReplyToLua {
     const { calls } = this.#lua;
     for (; ; isComplete = this.#pushNext()) {
       if (calls.isSuspended) return calls.continueWith(this.#continuation(isComplete, next));
-      if (isComplete && this.#store()) return next(this.#bytes[0] === MINUS);
+      if (isComplete && this.#store()) return this.#end(next);
       if (calls.isSuspensionDue && calls.canSuspend) {
         return calls.suspendThen(this.#continuation(false, next));
       }
     }
+  }
+
+  /** An idle machine must not keep a large reply alive. */
+  #end(next: Next): number {
+    const isError = this.#bytes[0] === MINUS;
+    this.#bytes = NO_BYTES;
+    return next(isError);
   }
 
   #continuation(isComplete: boolean, next: Next): () => number {

@@ -84,7 +84,7 @@ export class ScriptCaches {
     if (bytes <= BYTES_MAX) return;
     this.#node.runtime.log.write('warn', 'script caches exceed 128 MiB: the largest is dropped');
     this.#keepForTransactions(largest);
-    this.#drop(largest);
+    this.drop(largest);
   }
 
   /** Drops a script that does not compile. */
@@ -97,11 +97,11 @@ export class ScriptCaches {
   flush(tenant: number): void {
     this.#keepForTransactions(tenant);
     const view = this.#view();
-    if (view === undefined) this.#drop(tenant);
+    if (view === undefined) this.drop(tenant);
     else for (const script of view.values()) this.forget(tenant, script);
   }
 
-  #drop(tenant: number): void {
+  drop(tenant: number): void {
     this.#caches.delete(tenant);
     this.#observer.flushed(tenant);
   }

@@ -1,26 +1,23 @@
 /**
  * Caches Lua scripts and executes scripts and functions atomically.
  *
- * Each tenant has its own script cache and machine, so tenants cannot observe each other. Its
- * functions use a second machine, which loads a library on its first call. A machine is discarded
- * if it runs out of memory or its script is aborted; the scripts stay cached and are recompiled.
- * A suspended script keeps its machine, which is replaced if the tenant needs it meanwhile.
+ * Each tenant has its own script cache and machines, so tenants cannot observe each other. Scripts stay
+ * cached when a machine is discarded, and are compiled again. A library is loaded on its first call.
  */
 import type { FunctionLibrary } from '../../model/index.ts';
-import { Sandbox, type LuaLibrary, type LuaMachine } from '../../base/lua/index.ts';
+import type { LuaMachine, Sandbox } from '../../base/lua/index.ts';
 import { writeBulkText } from '../../base/resp/index.ts';
 import type { Call } from '../exec/call.ts';
 import { inSlices } from '../exec/long-work.ts';
 import { ERRORS } from '../exec/errors.ts';
 import type { Session } from '../connection/session.ts';
-import { DiscardedMemory } from './discarded-memory.ts';
 import type { FoundFunction } from './function-libraries.ts';
-import { LibraryLoader, type LoadedLibrary } from './library-loader.ts';
-import { COMPILED_AT_ONCE_BYTES, LongStart, type Start } from './long-start.ts';
-import { LuaToReply, writeFailure } from './lua-to-reply.ts';
+import type { LoadedLibrary } from './library-loader.ts';
+import { COMPILED_AT_ONCE_BYTES, type Start } from './long-start.ts';
+import { writeFailure } from './lua-to-reply.ts';
+import { functionsKey, Machines, type Machine } from './machines.ts';
 import {
   beginScript,
-  NodeHost,
   ScriptEnded,
   TOO_MUCH_MEMORY,
   type Outcome,
@@ -28,7 +25,6 @@ import {
   type ScriptCall,
   type ScriptsHost,
 } from './node-host.ts';
-import { redisLibrary, systemLibrary } from './redis-library.ts';
 import {
   LOADED_BYTES_MAX,
   readSource,
@@ -40,31 +36,6 @@ import { ScriptCaches } from './script-caches.ts';
 import { headingOfFlags } from './shebang.ts';
 import { andThen, atOnce, isLongRequest, type Rest, type Work } from '../exec/work.ts';
 
-interface Machine {
-  /** The tenant's number for scripts, and `functionsKey` of it for functions. */
-  readonly key: number;
-  readonly sandbox: Sandbox;
-  readonly host: NodeHost;
-  readonly reply: LuaToReply;
-  readonly longStart: LongStart;
-  /** Replaces the reply of a script that has ended, or was only compiled. */
-  replyInstead: (() => void) | undefined;
-  /** The addresses of these names. */
-  readonly names: { readonly keys: number; readonly argv: number };
-  /** Each script's handle for its compiled function. */
-  readonly functions: Map<Script, number>;
-  readonly loader: LibraryLoader;
-  readonly libraries: Map<FunctionLibrary, LoadedLibrary>;
-  /** Whether a suspended script is on its stack. */
-  isBusy: boolean;
-  /** How long it took to start; 0 once a slice has counted that. */
-  startUs: number;
-}
-
-const MACHINES_MAX = 16;
-/** A larger machine is discarded after use, since its memory never shrinks. */
-const MACHINE_BYTES_KEPT = 32 * 1024 * 1024;
-
 const SOURCE = '@user_script';
 /** For code that is only loaded. */
 const NOT_CALLED = { mayWrite: false, keysStart: 0, keysEnd: 0, slot: undefined } as const;
@@ -75,20 +46,14 @@ export class Scripts {
   isRunning = false;
   readonly #node: ScriptsHost;
   readonly #caches: ScriptCaches;
-  /** By key, least recently used first. */
-  readonly #machines = new Map<number, Machine>();
-  #machineInUse: Machine | undefined;
-  readonly #discarded: DiscardedMemory;
+  readonly #machines: Machines;
 
   constructor(node: ScriptsHost) {
     this.#node = node;
-    this.#discarded = new DiscardedMemory(node);
+    this.#machines = new Machines(node);
     this.#caches = new ScriptCaches(node, {
       forgot: (tenant, script) => this.#forgetFunction(tenant, script),
-      flushed: (tenant) => {
-        this.#machineInUse = undefined;
-        this.#machines.delete(tenant);
-      },
+      flushed: (tenant) => this.#machines.discard(tenant),
     });
   }
 
@@ -151,7 +116,7 @@ export class Scripts {
   }
 
   #forgetFunction(tenant: number, script: Script): void {
-    const machine = this.#idleMachine(tenant);
+    const machine = this.#machines.idle(tenant);
     const kept = machine?.functions.get(script);
     if (machine === undefined || kept === undefined) return;
     machine.sandbox.lua.forget(kept);
@@ -187,12 +152,16 @@ export class Scripts {
     this.#caches.flush(tenantOf(session));
   }
 
+  /** Releases the scripts and machines of a deleted tenant. */
+  forgetTenant(tenant: number): void {
+    this.#caches.drop(tenant);
+    this.#machines.discard(functionsKey(tenant));
+  }
+
   /** Releases everything at shutdown. */
   flush(): void {
     this.#caches.clear();
     this.#machines.clear();
-    this.#machineInUse = undefined;
-    this.#discarded.releaseKept();
   }
 
   /** Checks the code of libraries, and finds their functions; undefined after an error reply. */
@@ -216,13 +185,13 @@ export class Scripts {
 
   /** Starts a machine, and discards it. The first script would stall all tenants for 40 ms. */
   warmUp(): void {
-    const { lua } = this.#newMachine(0).sandbox;
+    const { lua } = this.#machines.start(0).sandbox;
     if (lua.load(Buffer.from('return {tostring(1)}'), '@warm-up')) lua.call(0, 1);
   }
 
   /** A library was replaced or removed. */
   forgetLibrary(tenant: number, library: FunctionLibrary): void {
-    const machine = this.#idleMachine(functionsKey(tenant));
+    const machine = this.#machines.idle(functionsKey(tenant));
     const loaded = machine?.libraries.get(library);
     if (machine === undefined || loaded === undefined) return;
     machine.loader.unload(loaded);
@@ -321,7 +290,6 @@ export class Scripts {
       replyInstead();
     } else if (outcome === 'suspended') {
       machine.isBusy = true;
-      this.#machineInUse = undefined;
       return this.#resume(call, machine, script, replyStart);
     } else if (outcome === 'refused') {
       call.fail(ERRORS.outOfMemory);
@@ -340,7 +308,7 @@ export class Scripts {
         if (outcome === 'suspended') continue;
         machine.isBusy = false;
         this.#conclude(call, machine, script, outcome, replyStart);
-        this.#dropIfWorn(machine);
+        this.#machines.giveBack(machine);
       } catch (error) {
         return this.#fail(call, machine, replyStart, error);
       }
@@ -356,14 +324,14 @@ export class Scripts {
     let machine: Machine | undefined;
     try {
       // Starting a machine does not count as the script's time.
-      const isTimed = this.#machineInUse?.key === key && call.command?.isScript === true;
-      machine = this.#machineOf(key);
+      const isTimed = this.#machines.isAtHand(key) && call.command?.isScript === true;
+      machine = this.#machines.take(key);
       machine.host.begin(isTimed ? call.beganAtUs : undefined);
       if (machine.startUs > 0) this.#node.atomic.budget.addToSlice(machine.startUs);
       machine.startUs = 0;
       machine.sandbox.begin();
       const result = work(machine);
-      this.#dropIfWorn(machine);
+      if (!machine.isBusy) this.#machines.giveBack(machine);
       return result;
     } catch (error) {
       this.#fail(call, machine, replyStart, error);
@@ -371,14 +339,8 @@ export class Scripts {
     }
   }
 
-  #dropIfWorn(machine: Machine): void {
-    const { lua } = machine.sandbox;
-    const isWorn = lua.isSpent || lua.memoryBytes > MACHINE_BYTES_KEPT;
-    if (isWorn && !machine.isBusy) this.#drop(machine);
-  }
-
   #fail(call: Call, machine: Machine | undefined, replyStart: number, error: unknown): void {
-    if (machine !== undefined) this.#drop(machine);
+    if (machine !== undefined) this.#machines.giveBack(machine, true);
     if (error instanceof RangeError) machine?.host.outOfMemory(call);
     if (error instanceof ScriptEnded) this.#node.atomic.stopped(call, 'time');
     call.out.length = replyStart;
@@ -393,77 +355,6 @@ export class Scripts {
     const { message, stack = message } = error instanceof Error ? error : new Error(String(error));
     this.#node.runtime.log.write('error', `a script crashed the Lua interpreter: ${stack}`);
     return `ERR the script crashed the Lua interpreter: ${message}`;
-  }
-
-  #drop(machine: Machine): void {
-    const { key, sandbox } = machine;
-    if (this.#machines.get(key) === machine) this.#machines.delete(key);
-    this.#machineInUse = undefined;
-    // Memory that has merely grown too large is not reused, or the next machine would be too.
-    if (sandbox.lua.isSpent) this.#discarded.keep(sandbox.lua.release());
-    else this.#discarded.release(sandbox.lua.release());
-  }
-
-  #idleMachine(key: number): Machine | undefined {
-    if (this.#machines.get(key)?.isBusy === true) this.#machines.delete(key);
-    return this.#machines.get(key);
-  }
-
-  #machineOf(key: number): Machine {
-    if (this.#machineInUse?.key !== key) this.#machineInUse = this.#findMachine(key);
-    return this.#machineInUse;
-  }
-
-  #findMachine(key: number): Machine {
-    let machine = this.#idleMachine(key);
-    if (machine === undefined) {
-      machine = this.#newMachine(key);
-      for (const oldest of this.#machines.keys()) {
-        if (this.#machines.size < MACHINES_MAX) break;
-        this.#machines.delete(oldest);
-      }
-    } else {
-      this.#machines.delete(key);
-    }
-    this.#machines.set(key, machine);
-    return machine;
-  }
-
-  #newMachine(key: number): Machine {
-    const { clock } = this.#node.runtime;
-    const sinceUs = clock.monotonicUs();
-    const host = new NodeHost(this.#node);
-    const limits = {
-      get memoryBytesMax(): number {
-        return host.memoryBytesMax;
-      },
-      spareMemory: this.#discarded.take(host.memoryBytesMax),
-      onProgress: () => host.checkTime(),
-    };
-    let redis: LuaLibrary = {};
-    const sandbox = new Sandbox(limits, (lua) => ({
-      redis: (redis = redisLibrary(lua, host)),
-      // Valkey's name for it.
-      server: redis,
-      os: systemLibrary(lua, host),
-    }));
-    const { lua } = sandbox;
-    const names = { keys: lua.nameOf('KEYS'), argv: lua.nameOf('ARGV') };
-    const [reply, loader] = [new LuaToReply(lua), new LibraryLoader(sandbox, redis)];
-    return {
-      key,
-      sandbox,
-      host,
-      reply,
-      longStart: new LongStart(sandbox),
-      replyInstead: undefined,
-      names,
-      functions: new Map(),
-      loader,
-      libraries: new Map(),
-      isBusy: false,
-      startUs: clock.monotonicUs() - sinceUs,
-    };
   }
 
   /** Compiles the script if needed and returns its handle. Undefined after an error reply. */
@@ -502,8 +393,6 @@ function refuseSource(call: Call, caches: ScriptCaches, script: Script, error: s
   call.fail(error);
   caches.forget(tenantOf(call.session), script);
 }
-
-const functionsKey = (tenant: number): number => -1 - tenant;
 
 /** Calls `next` with the library, in a host function. Otherwise an error becomes the reply. */
 function loadLibrary(

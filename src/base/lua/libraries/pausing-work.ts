@@ -87,10 +87,12 @@ export class PausingWork extends Continuations {
     }
   }
 
-  /** Doubling would copy megabytes in one turn. */
+  /** Doubling would copy megabytes in one turn. Pages that are never written cost nothing. */
   #growAhead(out: OutputBuffer): void {
     this.#lua.checkMemory(out.length);
-    out.reserve(LONG_OUTPUT_BYTES - out.length);
+    const isVeryLong = out.length > LONG_OUTPUT_BYTES / 2;
+    // The limit is checked again before the rest is used up.
+    out.reserve(LONG_OUTPUT_BYTES + (isVeryLong ? this.#lua.memoryBytesMax : 0) - out.length);
   }
 
   /** Pushes the buffer's content as the host function's result, and empties the buffer. */
