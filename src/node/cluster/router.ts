@@ -220,11 +220,11 @@ export class Router {
     const { isWrite, isOfChannels } = command;
     const access = { isWrite, takesStale, isToReplica, isOfChannels, isSecure };
     const held = this.#host.replication.ofSlot(slot);
-    const isHalfApplied = held?.isHalfApplied(session.namespace?.databases) === true;
+    const isTorn = held?.isConsistent(session.namespace?.databases) === false;
     const verdict = this.#routing.decide(slot, access, {
       isLeased: isOpen,
       isLeaseDue: this.#host.leaseDueMs(nowUs) > 0,
-      staleMs: isHalfApplied ? () => Infinity : this.#staleMs,
+      staleMs: isTorn ? () => Infinity : this.#staleMs,
       staleMsMax: Math.min(options.replicaLagMsMax, tenantLagMs ?? lagMsMax),
     });
     if (routesItself && verdict.kind !== 'serve') {

@@ -60,6 +60,8 @@ export class HeldShard {
    * undefined for one that is not known yet. See `long-frame.ts`.
    */
   halfApplied: ReadonlySet<Domain | undefined> | undefined;
+  /** Whether a full sync that has arrived whole is replacing the old records. */
+  isReplacing = false;
   readonly id: ShardId;
   readonly slotFirst: number;
   readonly slotLast: number;
@@ -231,12 +233,17 @@ export class HeldShard {
     return (this.isWhole || this.isBeingRenewed) && this.reached.epoch >= this.emptyAt;
   }
 
-  /** Whether a part of a frame may show in one of these databases; without them, in any. */
+  /** Whether a part of a frame or a full sync may show in one of these databases; without them, in any. */
   isHalfApplied(databases?: ReadonlyMap<number, Domain>): boolean {
     const { halfApplied } = this;
-    if (halfApplied === undefined) return false;
+    if (this.isReplacing || halfApplied === undefined) return this.isReplacing;
     if (databases === undefined || halfApplied.has(undefined)) return true;
     return [...databases.values()].some((domain) => halfApplied.has(domain));
+  }
+
+  /** Whether these databases are in a state that the primary once had, as a replica read requires. */
+  isConsistent(databases?: ReadonlyMap<number, Domain>): boolean {
+    return this.isWhole && !this.isLacking && !this.isHalfApplied(databases);
   }
 
   /** Whether a full sync is replacing existing data. */

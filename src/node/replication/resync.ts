@@ -5,7 +5,7 @@
  * full, with or without the primary; the others are discarded if the sync is abandoned.
  *
  * - With enough free memory they are committed when all have arrived. A promoted node then has
- *   either the old state of the shard or the new one.
+ *   either the old state of the shard or the new one, and reads of all keys wait while they are applied.
  * - Otherwise they are committed whenever no collection is unfinished. Each key is then either old
  *   or new.
  * - If a single collection does not fit, its old version is dropped, and the node reports offset 0:
@@ -84,6 +84,7 @@ export class Resync {
   complete(done: () => void): void {
     if (this.#isAbandoned) return;
     this.#state = 'complete';
+    this.#held.isReplacing = true;
     this.#committed = this.#buffer.end;
     this.#done = done;
     this.#advance();
@@ -185,6 +186,7 @@ export class Resync {
   #end(): void {
     if (this.#state === 'ended') return;
     this.#state = 'ended';
+    this.#held.isReplacing = false;
     this.#buffer.clear(0);
     this.#charge(0);
     this.#host.onEnd();
