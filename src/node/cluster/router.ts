@@ -10,6 +10,7 @@ import { refuse } from '../exec/refuse.ts';
 import type { Forwarders } from '../client-compat/index.ts';
 import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
+import { transactionOf } from '../exec/transaction.ts';
 import type { DataPath } from '../observability/reports/data-path.ts';
 import type { ShardWaiters } from './shard-waiters.ts';
 import {
@@ -21,6 +22,7 @@ import {
   slotAt,
   slotsOf,
 } from './key-slots.ts';
+import type { HeldShard } from '../replication/held-shard.ts';
 import { sendBack } from '../routing/proxied.ts';
 import {
   CLUSTER_ERRORS,
@@ -74,8 +76,8 @@ export class Router {
     // Where all keys are in one slot, a script may use them without naming them.
     const { slot } = call.domain;
     if (command.isScript && slot >= 0) return this.#isSlotHere(call, command, slot);
-    const mayReadAll = command.isOnAllKeys || command.isScript || command.isExec;
-    if (mayReadAll && call.session.isToReplica && this.#awaitsFrame(call)) return false;
+    if (call.session.isToReplica && mayReadAll(call, command) && this.#awaitsFrame(call))
+      return false;
     if (command.proxy === 'wait') return this.#hasSamePrimaries(call, command);
     return !command.isOnAllKeys || this.#servesAllKeys(call, command);
   }
@@ -161,10 +163,16 @@ export class Router {
     }
     if (!this.#hasSamePrimaries(call, command)) return false;
     const isStaleRead = session.route.readonlyMode || session.isToReplica;
-    if (this.#host.isOpen || (isStaleRead && !command.isWrite && !this.#host.isLoading))
-      return true;
-    this.#holdBack(call, command, undefined);
+    const isOpen = this.#host.isOpen || (isStaleRead && !command.isWrite && !this.#host.isLoading);
+    const clearing = this.#shardsOf(call).find((held) => held.isClearing && !session.isToReplica);
+    if (isOpen && clearing === undefined) return true;
+    this.#holdBack(call, command, isOpen ? clearing?.id : undefined);
     return false;
+  }
+
+  /** The held shards that can have keys of the client's namespace. */
+  #shardsOf({ domain: { slot } }: Call): HeldShard[] {
+    return [...this.#host.replication.shards].filter((held) => slot < 0 || held.hasSlot(slot));
   }
 
   /** The parts of a fan-out cover each shard once only if all nodes agree on the primaries. */
@@ -178,8 +186,8 @@ export class Router {
   /** Blocks the client while a replica has only a part of a change of its namespace. */
   #awaitsFrame(call: Call): boolean {
     const { session } = call;
-    const { shards } = this.#host.replication;
-    if (![...shards].some((held) => held.isHalfApplied(session.namespace?.databases))) return false;
+    const databases = session.namespace?.databases;
+    if (!this.#shardsOf(call).some((held) => held.isHalfApplied(databases))) return false;
     const onTimeout = (): void => session.resume('shard');
     session.block({ reason: 'shard', request: call.keep(), timeoutMs: FRAME_POLL_MS, onTimeout });
     return true;
@@ -216,15 +224,15 @@ export class Router {
       ? session.namespace?.tenant.record.maxUnreplicated.ms
       : undefined;
     const { isToReplica, isSecure } = session;
-    const { readonlyMode: takesStale, lagMsMax } = session.route;
+    const { readonlyMode, lagMsMax } = session.route;
     const { isWrite, isOfChannels } = command;
-    const access = { isWrite, takesStale, isToReplica, isOfChannels, isSecure };
     const held = this.#host.replication.ofSlot(slot);
-    const isTorn = held?.isConsistent(session.namespace?.databases) === false;
+    const takesStale = readonlyMode && held?.isConsistent(session.namespace?.databases) !== false;
+    const access = { isWrite, takesStale, isToReplica, isOfChannels, isSecure };
     const verdict = this.#routing.decide(slot, access, {
       isLeased: isOpen,
       isLeaseDue: this.#host.leaseDueMs(nowUs) > 0,
-      staleMs: isTorn ? () => Infinity : this.#staleMs,
+      staleMs: this.#staleMs,
       staleMsMax: Math.min(options.replicaLagMsMax, tenantLagMs ?? lagMsMax),
     });
     if (routesItself && verdict.kind !== 'serve') {
@@ -266,4 +274,11 @@ export class Router {
     if (session.origin.routesItself) return;
     this.#host.dataPath.refused('CLUSTERDOWN', session.namespace?.tenant);
   }
+}
+
+/** Whether a request without keys may read shards that its routing does not check. */
+function mayReadAll({ session }: Call, { isExec, isOnAllKeys, isScript }: Command): boolean {
+  const transaction = isExec ? transactionOf(session) : undefined;
+  if (transaction === undefined) return isOnAllKeys || isScript;
+  return transaction.isOnAllKeys || transaction.onlySlot === undefined;
 }

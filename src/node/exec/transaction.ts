@@ -53,6 +53,8 @@ export class Transaction implements OpenTransaction, QueuedRequest {
   /** The most that they can add beyond that, whatever the data. */
   extraBytesMax = 0;
   hasScripts = false;
+  /** Whether one of its commands, such as `DBSIZE`, is on all keys. */
+  isOnAllKeys = false;
   slot = NO_SLOT;
   argumentCount = 0;
   starts = new Int32Array(ARGUMENTS_INITIAL);
@@ -141,6 +143,7 @@ export class Transaction implements OpenTransaction, QueuedRequest {
     this.hasOperations ||= command.isOperation;
     this.writesOrPublishes ||= command.writesOrPublishes;
     this.hasScripts ||= command.isScript;
+    this.isOnAllKeys ||= command.isOnAllKeys;
     this.deniesOom ||= command.deniesOom;
     this.#hasKeylessScript ||= command.isScript && slot === NO_SLOT;
     this.isStateless &&= command.isStateless;
@@ -184,7 +187,7 @@ export class Transaction implements OpenTransaction, QueuedRequest {
   /** Resets it, but keeps its buffers. */
   clear(): void {
     this.isBroken = this.isAcrossSlots = this.writesOrPublishes = this.deniesOom = false;
-    this.hasOperations = this.hasScripts = this.#hasKeylessScript = false;
+    this.hasOperations = this.hasScripts = this.isOnAllKeys = this.#hasKeylessScript = false;
     this.growthBytes = this.growthBytesMax = this.extraBytesMax = 0;
     this.isStateless = true;
     this.isOnKeys = true;

@@ -184,6 +184,7 @@ test('a resync ignores stale bytes in its pooled buffer', () => {
 
   const deferred: Array<() => void> = [];
   const resync = new Resync(held, {
+    isRead: () => false,
     runtime: {
       clock: { monotonicUs: () => 0, wallUs: () => NOW_MS * 1000 },
       timers: { after: () => ({ cancel() {} }), defer: (run) => void deferred.push(run) },

@@ -414,7 +414,6 @@ export class FollowerLink {
     const { held, copying } = followed;
     if (copying?.state !== 'finishing' || held.backlog.end < copying.wholeAt) return;
     copying.state = 'pruning';
-    this.#host.readers?.finishReads([held.id]);
     const wasLacking = held.isLacking;
     this.#host.finishSync(held, () => {
       if (followed.copying !== copying || !this.#takes(held, held.epoch)) return;

@@ -60,8 +60,7 @@ export class HeldShard {
    * undefined for one that is not known yet. See `long-frame.ts`.
    */
   halfApplied: ReadonlySet<Domain | undefined> | undefined;
-  /** Whether a full sync that has arrived whole is replacing the old records. */
-  isReplacing = false;
+  #isReplacing = false;
   readonly id: ShardId;
   readonly slotFirst: number;
   readonly slotLast: number;
@@ -136,6 +135,7 @@ export class HeldShard {
     if (hasSameId) part.epochMin = this.epochMin;
     part.history = new StreamHistory(this.history.parts);
     part.#copy = this.#copy;
+    part.#isReplacing = this.#isReplacing;
     part.marks.copyFrom(this.marks);
     part.writes = this.writes;
     part.#writesFrom = this.#writesFrom;
@@ -208,6 +208,12 @@ export class HeldShard {
     for (const part of this.parts) part.lack();
   }
 
+  /** Whether a full sync that has arrived whole is replacing the old records. */
+  setReplacing(isReplacing: boolean): void {
+    this.#isReplacing = isReplacing;
+    for (const part of this.parts) part.setReplacing(isReplacing);
+  }
+
   /** Records that a resync has dropped old data before its replacement was complete. */
   forgo(): void {
     if (this.#copy.kind !== 'renewing') return;
@@ -236,14 +242,14 @@ export class HeldShard {
   /** Whether a part of a frame or a full sync may show in one of these databases; without them, in any. */
   isHalfApplied(databases?: ReadonlyMap<number, Domain>): boolean {
     const { halfApplied } = this;
-    if (this.isReplacing || halfApplied === undefined) return this.isReplacing;
+    if (this.#isReplacing || halfApplied === undefined) return this.#isReplacing;
     if (databases === undefined || halfApplied.has(undefined)) return true;
     return [...databases.values()].some((domain) => halfApplied.has(domain));
   }
 
   /** Whether these databases are in a state that the primary once had, as a replica read requires. */
   isConsistent(databases?: ReadonlyMap<number, Domain>): boolean {
-    return this.isWhole && !this.isLacking && !this.isHalfApplied(databases);
+    return this.isWhole && !this.isLacking && !this.isClearing && !this.isHalfApplied(databases);
   }
 
   /** Whether a full sync is replacing existing data. */

@@ -4,8 +4,8 @@
  * Effects are buffered, and applied only once committed. Committed effects are always applied in
  * full, with or without the primary; the others are discarded if the sync is abandoned.
  *
- * - With enough free memory they are committed when all have arrived. A promoted node then has
- *   either the old state of the shard or the new one, and reads of all keys wait while they are applied.
+ * - With enough free memory they are committed when all have arrived, and suspended reads have ended.
+ *   A promoted node or a reader then has either the old state of the shard or the new one.
  * - Otherwise they are committed whenever no collection is unfinished. Each key is then either old
  *   or new.
  * - If a single collection does not fit, its old version is dropped, and the node reports offset 0:
@@ -26,12 +26,15 @@ const ATOMIC_SHARE = 0.8;
 const SLICE_BYTES = 4096;
 const TURN_US = 500;
 const SLICES_A_TURN = 16;
+const READERS_POLL_MS = 5;
 
 export interface ResyncHost {
   readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'log'>;
   readonly spaces: KeySpaces;
   /** See `ReplicationRules.buffersSync`. */
   readonly isBuffered: boolean;
+  /** Whether suspended work reads the shard. */
+  isRead(): boolean;
   apply(effects: Uint8Array, start: number, end: number): void;
   /** Removes the old records that the sync has not replaced. */
   prune(done: () => void): void;
@@ -82,9 +85,14 @@ export class Resync {
 
   /** Call after the last record. Calls `done` once the old ones are replaced, unless abandoned. */
   complete(done: () => void): void {
-    if (this.#isAbandoned) return;
+    if (this.#isAbandoned || this.#state === 'ended') return;
+    // No further read begins from here on.
+    this.#held.setReplacing(true);
+    if (this.#host.isRead()) {
+      this.#host.runtime.timers.after(READERS_POLL_MS, () => this.complete(done));
+      return;
+    }
     this.#state = 'complete';
-    this.#held.isReplacing = true;
     this.#committed = this.#buffer.end;
     this.#done = done;
     this.#advance();
@@ -186,7 +194,7 @@ export class Resync {
   #end(): void {
     if (this.#state === 'ended') return;
     this.#state = 'ended';
-    this.#held.isReplacing = false;
+    this.#held.setReplacing(false);
     this.#buffer.clear(0);
     this.#charge(0);
     this.#host.onEnd();

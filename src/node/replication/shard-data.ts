@@ -188,11 +188,12 @@ export class ShardData {
   }
 
   #resyncOf(held: HeldShard): Resync {
-    const { runtime, spaces } = this.#options;
+    const { runtime, spaces, readers } = this.#options;
     const resync: Resync = new Resync(held, {
       runtime,
       spaces,
       isBuffered: this.#host.rules.buffersSync(),
+      isRead: () => (readers?.readIn(held.id).length ?? 0) > 0,
       apply: (effects, start, end) => {
         this.beginBatch();
         this.#applier.apply(held, effects, start, end, true);

@@ -162,63 +162,6 @@ describe('while a replica applies a long frame @all', () => {
   });
 });
 
-test('a replica shows the state before a full sync or after it, and none in between', () => {
-  const patient = (options: NodeOptions): NodeOptions => {
-    const { cluster = assert.fail(), ...rest } = roomy(options);
-    return { ...rest, cluster: { ...cluster, replicaLagMsMax: 60_000 } };
-  };
-  // Requests can arrive between two turns only if turns take time.
-  const slow = ({ timers, ...runtime }: Runtime): Runtime => ({
-    ...runtime,
-    timers: {
-      after: (delayMs, callback) => timers.after(delayMs, callback),
-      defer: (callback) => void timers.after(0.5, callback),
-    },
-  });
-  const world = new World(patient, undefined, {}, slow);
-  const { cluster } = world;
-  const host = cluster.nodeOf(FIRST, 'replica');
-  const namesOf = (word: string) =>
-    Array.from({ length: 3000 }, (_, at) => `{${FIRST}}${word}${at}`);
-  const [old, fresh] = [namesOf('old'), namesOf('new')];
-  const writer = world.connect('slow');
-  world.ask(writer, ['MSET', ...old.flatMap((key) => [key, 'v'])]);
-  world.untilReplicated();
-  const sample = [...old, ...fresh].filter((_, at) => at % 100 === 0);
-  const readers = [['DBSIZE'], ['EXISTS', ...sample]].map((request, at) => {
-    const client = new SimClient(cluster, `reader${at}`, { host, port: REPLICA_PORT });
-    cluster.until(() => client.isConnected);
-    world.ask(client, ['AUTH', 'slow', 'any'], ['READONLY']);
-    expect(world.ask(client, request)).toMatch(/^30/);
-    return { client, request, sent: 0 };
-  });
-  const heal = cluster.cutOff(world.primary, [host]);
-  const swap = [
-    ['DEL', ...old],
-    ['MSET', ...fresh.flatMap((key) => [key, 'v'])],
-  ];
-  const overflow = Array.from({ length: 12 }, () => ['SET', SECOND, 'x'.repeat(400_000)]);
-  world.ask(world.connect('other'), ...overflow);
-  world.ask(writer, ['MULTI'], ...swap, ['EXEC']);
-  heal();
-  const held = world.node(host).cluster?.replication.held(cluster.shardOf(FIRST).id);
-  cluster.stepUntil(0.2, () => held?.isBeingRenewed === true);
-  cluster.stepUntil(0.2, () => {
-    for (const reader of readers.filter(({ client, sent }) => client.replies.length === sent)) {
-      reader.client.send(reader.request);
-      reader.sent++;
-    }
-    return held?.isWhole === true;
-  });
-  cluster.run(100);
-  const [sizes, counts] = readers.map(({ client }) => new Set(client.replies));
-  expect([...sizes]).toEqual(['3000']);
-  expect([...counts].filter((reply) => !/^(30$|MOVED)/.test(reply))).toEqual([]);
-  cluster.run(1000);
-  readers[1].client.replies.length = 0;
-  expect(world.ask(readers[1].client, ['EXISTS', fresh[0]])).toBe('1');
-});
-
 test('a shutdown waits for a long script, and hands its changes over @all', () => {
   const world = new World(roomy);
   const runner = world.begin(WORK.script(8000));

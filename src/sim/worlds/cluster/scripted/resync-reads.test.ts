@@ -1,0 +1,130 @@
+/** A replica shows the state before a full sync or after it, and none in between. */
+import assert from 'node:assert/strict';
+import { expect, test } from 'vitest';
+import { SimClient, type Request } from '../../../../../test/harness/simulated/client.ts';
+import {
+  FIRST,
+  isApplying,
+  SECOND,
+  spin,
+  World,
+} from '../../../../../test/harness/simulated/suspended-work.ts';
+import type { Runtime } from '../../../../base/runtime/index.ts';
+import type { NodeOptions } from '../../../../node/index.ts';
+
+const REPLICA_PORT = 6390;
+const KEYS = 3000;
+const namesOf = (word: string) => Array.from({ length: KEYS }, (_, at) => `{t}${word}${at}`);
+const [OLD, NEW] = [namesOf('old'), namesOf('new')];
+/** 30 of these exist in either state. */
+const SAMPLE = [...OLD, ...NEW].filter((_, at) => at % 100 === 0);
+
+const patient = (options: NodeOptions): NodeOptions => ({
+  ...options,
+  settings: { ...options.settings, memoryBytes: 64 * 1024 ** 2, scriptMsMax: 60_000 },
+  cluster: {
+    ...(options.cluster ?? assert.fail()),
+    ...{ replicaPort: REPLICA_PORT, replicaLagMsMax: 60_000 },
+  },
+});
+
+/** Requests can arrive between two turns only if turns take time. */
+const withSlowTurns = ({ timers, ...runtime }: Runtime): Runtime => ({
+  ...runtime,
+  timers: {
+    after: (delayMs, callback) => timers.after(delayMs, callback),
+    defer: (callback) => void timers.after(2, callback),
+  },
+});
+
+class SyncWorld extends World {
+  readonly replica = this.cluster.nodeOf(FIRST, 'replica');
+  readonly #writer = this.connect('slow');
+  #readers = 0;
+
+  constructor() {
+    super(patient, undefined, {}, withSlowTurns);
+    this.ask(this.#writer, ['MSET', ...OLD.flatMap((key) => [key, 'v'])]);
+    this.untilReplicated();
+  }
+
+  get isReplacing(): boolean {
+    return isApplying(this.node(this.replica));
+  }
+
+  reader(port: 'replica' | 'client'): SimClient {
+    const { cluster, replica: host } = this;
+    const client =
+      port === 'client'
+        ? cluster.connect(host)
+        : new SimClient(cluster, `reader${this.#readers++}`, { host, port: REPLICA_PORT });
+    cluster.until(() => client.isConnected);
+    this.ask(client, ['AUTH', 'slow', 'any'], ['READONLY']);
+    return client;
+  }
+
+  /** The replica misses a transaction that replaces every key, and begins a full sync. */
+  beginSync(): void {
+    const { cluster } = this;
+    const overflow = Array.from({ length: 12 }, () => ['SET', SECOND, 'x'.repeat(400_000)]);
+    const other = this.connect('other');
+    const heal = cluster.cutOff(this.primary, [this.replica]);
+    this.ask(other, ...overflow);
+    const added = ['MSET', ...NEW.flatMap((key) => [key, 'v'])];
+    this.ask(this.#writer, ['MULTI'], ['DEL', ...OLD], added, ['EXEC']);
+    heal();
+    const held = this.node(this.replica).cluster?.replication.held(cluster.shardOf(FIRST).id);
+    cluster.stepUntil(1, () => held?.isBeingRenewed === true);
+  }
+}
+
+const EVENTS: Record<string, (world: SyncWorld) => unknown> = {
+  nothing: () => {},
+  'a split': ({ cluster }) =>
+    cluster.atLeader((it) => it.call('shard.split', { all: true }, 5000, () => {})),
+  'a failover': ({ cluster, primary }) => cluster.process(primary).kill(),
+};
+
+test.each(Object.keys(EVENTS))('with %s while it is applied', (event) => {
+  const world = new SyncWorld();
+  const requests: Request[] = [['DBSIZE'], ['EXISTS', ...SAMPLE]];
+  const readers = (['replica', 'client'] as const).flatMap((port) =>
+    requests.map((request) => ({ client: world.reader(port), request, sent: 0 })),
+  );
+  const readUntil = (isOver: () => boolean): void => {
+    world.cluster.until(() => {
+      for (const reader of readers.filter(({ client, sent }) => client.replies.length === sent)) {
+        reader.client.send(reader.request);
+        reader.sent++;
+      }
+      return isOver();
+    });
+  };
+  world.beginSync();
+  readUntil(() => world.isReplacing);
+  EVENTS[event](world);
+  readUntil(() => !world.isReplacing);
+  const replies = new Set(readers.flatMap(({ client }) => client.replies));
+  // A port that shows no copy of the shard counts 0 keys.
+  const isRight = /^(3000|30|0|(MOVED|CLUSTERDOWN) .*)$/;
+  expect([...replies].filter((reply) => !isRight.test(reply))).toEqual([]);
+  if (event === 'a split') return;
+  world.cluster.run(1000);
+  expect(world.ask(world.reader('client'), ['EXISTS', NEW[0], NEW[1], OLD[0]])).toBe('2');
+});
+
+test('it waits for a script that reads all keys, and other requests go on', () => {
+  const world = new SyncWorld();
+  const [reader, other] = [world.reader('replica'), world.reader('client')];
+  world.beginSync();
+  const count = "redis.call('DBSIZE')";
+  const script = `for _ = 1, 100 do ${spin(100)} assert(${count} == ${KEYS}) end return 'whole'`;
+  reader.send(['EVAL_RO', script, '0']);
+  world.cluster.until(() => world.isReplacing);
+  other.send(['PING']);
+  world.cluster.run(200);
+  expect([other.replies, reader.replies]).toEqual([['PONG'], []]);
+  world.untilReplicated();
+  expect(reader.replies).toEqual(['whole']);
+  world.expectReplicated();
+});
