@@ -35,6 +35,7 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - \`ACL SETUSER\`, \`DELUSER\`, \`LOAD\` and \`SAVE\`. Manage [users](security.md#acl-users) with \`cachectl user\`, or on a standalone node in a [\`redis.conf\`](getting-started.md#start-from-a-redisconf).
 - \`DEBUG\`, except \`DEBUG SLEEP\`; \`SCRIPT DEBUG\`, \`MEMORY MALLOC-STATS\`, \`PFDEBUG\` and \`PFSELFTEST\`.
 - \`maxmemory 0\`, or a limit below the node's own minimum.
+- The fields of \`XINFO STREAM\` that describe \`IDMP\`.
 - Options after the fields of \`HEXPIRE\`, \`HGETEX\`, \`HSETEX\` and similar commands. Syntax errors of these commands can have other texts.
 - \`RESTORE\` of a payload whose checksum is zero.
 - Keyspace notifications for new keys, misses, overwrites, type changes and hash fields by name: only the classes \`Ag$lshzxeKEtd\` exist.
@@ -109,7 +110,7 @@ Every stop after a write is [reported](durability.md#data-loss-events).
 
 **Other differences.**
 
-- A tenant's scripts can use \`script-memory\` (64 MB), or four times that after a write. The arguments of one \`redis.call\` are limited to that much too, or to \`max-input\` if it is larger.
+- A tenant's scripts can use \`script-memory\` (64 MB), or four times that after a write. That includes garbage and temporary copies: building a string can take five times its size. The arguments of one \`redis.call\` are limited to that much too, or to \`max-input\` if it is larger.
 - Each tenant has its own script cache of 16 MiB. Above 128 MiB for all tenants, the largest cache is dropped, and its clients get \`NOSCRIPT\`.
 - \`AUTH\` and \`HELLO\` are refused in a transaction, which belongs to one tenant and one protocol version. \`SSUBSCRIBE\` is allowed there.
 - In a cluster, a script can flush a database only in a one-shard tenant.
@@ -132,7 +133,7 @@ All tenants of a node wait for the following work. The times are from the machin
 - Large elements that a write names, as in \`HGETDEL\`, or that \`SPOP\` draws among small ones: 1 to 4 ms for each megabyte of up to 4,096 elements. A stream entry is one element, and a consumer's name counts for each of its pending entries.
 - Looking up the IDs of \`CLIENT LIST\`: up to 300 ms for a million.
 - Parsing options, such as the \`WEIGHTS\` of \`ZUNION\` or the patterns of \`SORT\`: 1 to 2 ms for a thousand.
-- Starting a tenant's Lua interpreter: up to 15 ms. The first script on a node without the JIT warm-up: about 75 ms.
+- Starting a tenant's Lua interpreter: up to 15 ms. A node keeps up to about 100 of them, and a tenant's functions need one of their own. The first script on a node without the JIT warm-up: about 75 ms.
 - The JIT warm-up, in a node's first second: up to 55 ms.
 - A garbage collection's last phase, and the growth of a large table on the heap: 50 to 85 ms with 500,000 subscribed channels or patterns, and more if the patterns contain \`[\` or \`\\\`.
 - Parts of \`RESTORE\` of a stream with 500,000 pending entries: up to 300 ms.

@@ -49,9 +49,18 @@ export const TABLE = Object.freeze({
 const NODE = Object.freeze({ key: 16, next: 28 });
 const CLOSURE = Object.freeze({ code: 16, upvalues: 24 });
 const CALL = Object.freeze({ function: 4, top: 8 });
-const SHARED = Object.freeze({ phase: 21, threshold: 64, liveBytes: 72, registry: 96 });
+const SHARED = Object.freeze({
+  phase: 21,
+  threshold: 64,
+  usedBytes: 68,
+  liveBytes: 72,
+  stepSize: 84,
+  registry: 96,
+});
 /** The phase of the collector between two cycles. */
 const PAUSED = 0;
+/** Makes a step of the collector a megabyte of work: a few milliseconds. */
+const HURRIED_STEP_SIZE = 100_000;
 /** The collector has visited the object, so writes to it need a barrier. */
 const BLACK = 4;
 
@@ -63,6 +72,9 @@ export class LuaHeap {
   bytes = withView(new Uint8Array(0));
   words = new Int32Array(0);
   doubles = new Float64Array(0);
+
+  /** The collector's `stepmul`, while it is hurried. */
+  #usualStepSize: number | undefined;
 
   /** Call at startup, and whenever the memory has grown. */
   attach({ buffer }: WasmMemory): void {
@@ -240,6 +252,21 @@ export class LuaHeap {
     const threshold = (shared + SHARED.threshold) >> 2;
     const wanted = words[(shared + SHARED.liveBytes) >> 2] + bytes;
     if (words[threshold] >>> 0 < wanted) words[threshold] = wanted;
+  }
+
+  /**
+   * Hurries the collector while more than `bytes` are allocated. It does the same work after an allocation
+   * of any size, so long strings that are garbage would fill the memory before its cycle ends.
+   */
+  hurryCollectorAbove(state: number, bytes: number): void {
+    const { words } = this;
+    const shared = words[(state + STATE.shared) >> 2];
+    const isShort = words[(shared + SHARED.usedBytes) >> 2] > bytes;
+    if (isShort === (this.#usualStepSize !== undefined)) return;
+    const at = (shared + SHARED.stepSize) >> 2;
+    const size = words[at];
+    words[at] = this.#usualStepSize ?? HURRIED_STEP_SIZE;
+    this.#usualStepSize = isShort ? size : undefined;
   }
 
   /** The table that `LuaMachine.keep` uses. */

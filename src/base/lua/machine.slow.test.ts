@@ -98,3 +98,22 @@ test('a VM that reuses memory sees no old data and behaves like a new one', () =
   const program = `return tostring(kept) .. tostring({}) .. #('x'):rep(1e7)`;
   expect(resultOf(second, program)).toBe(resultOf(new LuaMachine(limits), program));
 });
+
+test.each([
+  [50_000, 500_000],
+  [100_000, 200_000],
+  [30_000, 2_000_000],
+])(
+  'beside %i small objects, strings of %i bytes that are garbage do not fill the memory',
+  (count, bytes) => {
+    const { lua } = new Sandbox({ memoryBytesMax: 64 * MIB, onProgress: () => {} }, () => ({}));
+    const program = `local kept, text = {}, ...
+    for i = 1, ${count} do kept[i] = {i} end
+    for i = 1, ${Math.ceil((200 * MIB) / bytes)} do local copy = text .. i end
+    return #kept`;
+    expect(lua.load(Buffer.from(program), '@test')).toBe(true);
+    lua.pushBytes(Buffer.alloc(bytes, 'z'));
+    expect(lua.call(1, 1)).toBe(true);
+    expect(lua.number(-1)).toBe(count);
+  },
+);

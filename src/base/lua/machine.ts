@@ -30,6 +30,8 @@ export interface LuaLimits {
 const REGISTRY = -10_000;
 const GLOBALS = -10_002;
 const OUT_OF_MEMORY = 4;
+/** The share of the memory limit above which garbage is collected quickly. */
+const HURRY_SHARE = 0.4;
 /** The first byte of Lua bytecode. */
 const COMPILED = 0x1b;
 /** `lua_gc` calls that restart the collector and restore its default pause and step. */
@@ -60,7 +62,8 @@ export class LuaMachine extends LuaStack {
   constructor(limits: LuaLimits) {
     super();
     this.#limits = limits;
-    const { spareMemory, onProgress } = limits;
+    const { spareMemory } = limits;
+    const onProgress = (): void => this.#progress();
     const memoryBytesMax = (): number => limits.memoryBytesMax;
     const copy = (to: number, from: number, bytes: number): void =>
       this.long.copyWithin(to, from, bytes);
@@ -202,6 +205,13 @@ export class LuaMachine extends LuaStack {
     this.#ownSteps += 1 + (bytes >> 10);
     if (this.#ownSteps < STEPS_BETWEEN) return;
     this.#ownSteps = 0;
+    this.#progress();
+  }
+
+  #progress(): void {
+    const { state } = this.calls;
+    if (state !== 0)
+      this.heap.hurryCollectorAbove(state, this.#limits.memoryBytesMax * HURRY_SHARE);
     this.#limits.onProgress();
   }
 

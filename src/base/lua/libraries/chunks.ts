@@ -29,7 +29,6 @@ export function chunkFunctions(lua: LuaMachine): Readonly<Record<string, LuaFunc
       const name = hasName(count) ? nameOf(lua.stringBytes(2)) : '=(load)';
       lua.checkType(1, LUA_TYPE.function);
       const program = new OutputBuffer(PIECES_BYTES);
-      program.leap();
       /** Takes the reader's result. Returns undefined if more is to be read. */
       const take = (isRead: boolean): number | undefined => {
         if (!isRead) return problem();

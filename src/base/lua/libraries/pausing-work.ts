@@ -90,7 +90,7 @@ export class PausingWork extends Continuations {
   /** Doubling would copy megabytes in one turn. Pages that are never written cost nothing. */
   #growAhead(out: OutputBuffer): void {
     this.#lua.checkMemory(out.length);
-    const isVeryLong = out.length > LONG_OUTPUT_BYTES / 2;
+    const isVeryLong = out.length > LONG_OUTPUT_BYTES - 16 * PIECE_BYTES;
     // The limit is checked again before the rest is used up.
     out.reserve(LONG_OUTPUT_BYTES + (isVeryLong ? this.#lua.memoryBytesMax : 0) - out.length);
   }

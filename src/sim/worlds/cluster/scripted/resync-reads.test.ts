@@ -74,7 +74,7 @@ class SyncWorld extends World {
     this.ask(this.#writer, ['MULTI'], ['DEL', ...OLD], added, ['EXEC']);
     heal();
     const held = this.node(this.replica).cluster?.replication.held(cluster.shardOf(FIRST).id);
-    cluster.stepUntil(1, () => held?.isBeingRenewed === true);
+    cluster.stepUntil(1, () => held?.isBeingRenewed === true && held.copiedBytes > 0);
   }
 }
 
@@ -118,7 +118,7 @@ test('it waits for a script that reads all keys, and other requests go on', () =
   const [reader, other] = [world.reader('replica'), world.reader('client')];
   world.beginSync();
   const count = "redis.call('DBSIZE')";
-  const script = `for _ = 1, 100 do ${spin(100)} assert(${count} == ${KEYS}) end return 'whole'`;
+  const script = `for _ = 1, 300 do ${spin(100)} assert(${count} == ${KEYS}) end return 'whole'`;
   reader.send(['EVAL_RO', script, '0']);
   world.cluster.until(() => world.isReplacing);
   other.send(['PING']);
