@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Ghost, type GhostEstimate } from './ghost.ts';
 import { ArrayLinks } from './policy/array-links.ts';
 import { createPolicy, MiniatureCache, type PolicyName } from './policy/index.ts';
@@ -241,6 +241,35 @@ describe('a ghost cache', () => {
     ghost.clear();
     for (const key of keys) readAmongOthers(ghost, key, 0);
     expect(hitsOf(ghost)).toEqual([7, 7, 7, 7]);
+  });
+
+  test('simulates a repeated write of a hot key again only if that can matter', () => {
+    const ghost = new Ghost(createPolicy('lru', new ArrayLinks(1), 3));
+    ghost.adjust(1_000_000, SIZE_MEAN, 0);
+    const { mock, mockRestore } = vi.spyOn(MiniatureCache.prototype, 'write');
+    onTestFinished(mockRestore);
+    const isSimulated = (hash: number, bytes = 100, deadlineMs = 0): boolean => {
+      const before = mock.calls.length;
+      ghost.wrote(hash, bytes, deadlineMs);
+      return mock.calls.length > before;
+    };
+    const hashes = Array.from({ length: 1000 }, (_, key) => hashOf(key));
+    const [other, hot] = hashes.filter((hash) => isSimulated(hash));
+    const causes = [
+      () => ghost.read(other, 100),
+      () => ghost.read(hot, 0),
+      () => ghost.removed(hot),
+      () => ghost.clear(),
+      () => ghost.adjust(1_000_000, SIZE_MEAN, 1),
+      () => expect(isSimulated(hot, 200)).toBe(true),
+      () => expect(isSimulated(hot, 100, 5000)).toBe(true),
+    ];
+    for (const cause of causes) {
+      cause();
+      expect(isSimulated(hot)).toBe(true);
+      ghost.read(hot, 100);
+      expect(isSimulated(hot)).toBe(false);
+    }
   });
 
   test('counts every read of a hot key', () => {

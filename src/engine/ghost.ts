@@ -134,6 +134,8 @@ export class Ghost {
   #hashLast = NO_HASH;
   #repeats = 0;
   #repeatsMissed = 0;
+  /** The last sampled write, until another key is sampled. Repeating it changes no miniature's content. */
+  readonly #written = { hash: NO_HASH, bytes: 0, deadlineSeconds: 0 };
 
   /**
    * @param policy the one to imitate
@@ -212,6 +214,7 @@ export class Ghost {
   #setRates(): void {
     const nowSeconds = this.#nowSeconds;
     this.#sampleBelow = 0;
+    this.#written.hash = NO_HASH;
     for (const miniature of this.#miniatures) {
       const bytes = this.#capacityBytesNow * miniature.capacityFactor;
       const recordsWhole = bytes / this.#recordBytesMean;
@@ -234,6 +237,7 @@ export class Ghost {
     if (recordBytes === 0) this.#missesNew++;
     const spread = spreadOf(hash);
     if (spread >= this.#sampleBelow) return;
+    if (hash !== this.#written.hash || recordBytes === 0) this.#written.hash = NO_HASH;
     if (hash === this.#hashLast) {
       this.#repeats++;
       if (recordBytes === 0) this.#repeatsMissed++;
@@ -271,12 +275,19 @@ export class Ghost {
   wrote(hash: number, recordBytes: number, deadlineMs: number): void {
     const spread = spreadOf(hash);
     if (spread >= this.#sampleBelow) return;
+    const written = this.#written;
+    const deadlineSeconds = Math.floor(deadlineMs / 1000);
+    const isAlike = recordBytes === written.bytes && deadlineSeconds === written.deadlineSeconds;
+    if (hash === written.hash && isAlike) return this.#countSampled();
     this.#countRepeats();
     for (const miniature of this.#miniatures) {
       if (spread >= miniature.sampleBelow) continue;
       const cache = miniature.cache ?? this.#begin(miniature);
-      cache.write(hash, recordBytes, Math.floor(deadlineMs / 1000));
+      cache.write(hash, recordBytes, deadlineSeconds);
     }
+    written.hash = hash;
+    written.bytes = recordBytes;
+    written.deadlineSeconds = deadlineSeconds;
     this.#countSampled();
   }
 
@@ -285,12 +296,14 @@ export class Ghost {
     const spread = spreadOf(hash);
     if (spread >= this.#sampleBelow) return;
     this.#countRepeats();
+    this.#written.hash = NO_HASH;
     for (const { cache } of this.#miniatures) cache?.remove(hash);
   }
 
   /** Empties the miniatures after a flush. Keeps the statistics. */
   clear(): void {
     this.#countRepeats();
+    this.#written.hash = NO_HASH;
     for (const { cache } of this.#miniatures) cache?.clear();
   }
 
