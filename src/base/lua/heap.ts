@@ -52,8 +52,8 @@ const CALL = Object.freeze({ function: 4, top: 8 });
 const SHARED = Object.freeze({
   phase: 21,
   threshold: 64,
-  usedBytes: 68,
   liveBytes: 72,
+  debtBytes: 76,
   stepSize: 84,
   registry: 96,
 });
@@ -255,18 +255,18 @@ export class LuaHeap {
   }
 
   /**
-   * Hurries the collector while more than `bytes` are allocated. It does the same work after an allocation
+   * Hurries the collector while it is more than `bytes` behind. It does the same work after an allocation
    * of any size, so long strings that are garbage would fill the memory before its cycle ends.
    */
   hurryCollectorAbove(state: number, bytes: number): void {
     const { words } = this;
     const shared = words[(state + STATE.shared) >> 2];
-    const isShort = words[(shared + SHARED.usedBytes) >> 2] > bytes;
-    if (isShort === (this.#usualStepSize !== undefined)) return;
+    const isBehind = words[(shared + SHARED.debtBytes) >> 2] > bytes;
+    if (isBehind === (this.#usualStepSize !== undefined)) return;
     const at = (shared + SHARED.stepSize) >> 2;
     const size = words[at];
     words[at] = this.#usualStepSize ?? HURRIED_STEP_SIZE;
-    this.#usualStepSize = isShort ? size : undefined;
+    this.#usualStepSize = isBehind ? size : undefined;
   }
 
   /** The table that `LuaMachine.keep` uses. */

@@ -117,3 +117,18 @@ test.each([
     expect(lua.number(-1)).toBe(count);
   },
 );
+
+test('a program neither sees nor pays for a hurried collector if its objects are small', () => {
+  const checksIn = (memoryBytesMax: number): number => {
+    let checks = 0;
+    const { lua } = new Sandbox({ memoryBytesMax, onProgress: () => checks++ }, () => ({}));
+    const program = `collectgarbage('setpause', 100)
+      local kept = {} for i = 1, 450000 do kept[i] = {i} end
+      for _ = 1, 200 do collectgarbage('step') end
+      return collectgarbage('setstepmul', 200)`;
+    expect(lua.load(Buffer.from(program), '@test') && lua.call(0, 1)).toBe(true);
+    expect(lua.number(-1)).toBe(200);
+    return checks;
+  };
+  expect(checksIn(64 * MIB)).toBe(checksIn(1024 * MIB));
+});

@@ -30,8 +30,8 @@ export interface LuaLimits {
 const REGISTRY = -10_000;
 const GLOBALS = -10_002;
 const OUT_OF_MEMORY = 4;
-/** The share of the memory limit above which garbage is collected quickly. */
-const HURRY_SHARE = 0.4;
+/** The share of the memory limit by which the collector may fall behind. */
+const HURRY_SHARE = 0.25;
 /** The first byte of Lua bytecode. */
 const COMPILED = 0x1b;
 /** `lua_gc` calls that restart the collector and restore its default pause and step. */
@@ -409,8 +409,14 @@ export class LuaMachine extends LuaStack {
     this.lua.luaL_unref(this.calls.state, REGISTRY, number);
   }
 
+  /** Call before the collector's settings are read or changed. */
+  calmCollector(): void {
+    this.heap.hurryCollectorAbove(this.calls.state, Infinity);
+  }
+
   /** Restores the collector's default settings, which a program may have changed. */
   restoreCollector(): void {
+    this.calmCollector();
     for (const [what, value] of COLLECTOR) this.lua.lua_gc(this.calls.state, what, value);
   }
 

@@ -89,6 +89,7 @@ export class Sandbox {
     lua.wrappers.wrap('pcall', (original) => original(afterCall));
     lua.wrappers.prepend('tostring', () => nameNull(lua), isNot(1, LUA_TYPE.lightUserdata));
     lua.wrappers.prepend('collectgarbage', () => {
+      lua.calmCollector();
       this.#isCollectorChanged = true;
     });
     this.#globals = this.#shareTables(shared, [...firstNames.values(), 'cjson']);
