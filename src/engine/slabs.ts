@@ -58,10 +58,10 @@ export class Slabs {
   onMoved: (owner: number) => void = () => {};
   readonly #unitBytes: number;
   readonly #slabs: Slab[] = [];
-  readonly #pages: Pick<Pages, 'filled'> | undefined;
+  readonly #pages: Pages | undefined;
   #reservedBytes = 0;
 
-  constructor(blockBytes: number, reservedBytes: number, pages?: Pick<Pages, 'filled'>) {
+  constructor(blockBytes: number, reservedBytes: number, pages?: Pages) {
     this.#pages = pages;
     this.blockBytes = blockBytes;
     this.#unitBytes = Math.max(PAGE_BYTES, blockBytes / UNITS_PER_BLOCK);

@@ -383,7 +383,7 @@ export interface Pages {
   /** The first `bytes` of the buffer are in use, and will be for long. */
   readonly filled: (buffer: ArrayBuffer, bytes: number) => void;
   /** The bytes between these offsets will never be read again. They may become zeros. */
-  readonly release: (buffer: ArrayBuffer, from: number, to: number) => void;
+  readonly release?: (buffer: ArrayBuffer, from: number, to: number) => void;
 }
 
 export interface Runtime extends ClientRuntime {

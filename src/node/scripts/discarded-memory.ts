@@ -54,9 +54,9 @@ export class DiscardedMemory {
   /** @param memory no longer used by any machine */
   release(memory: LuaMemory, from = 0): void {
     const { pages, timers } = this.#node.runtime;
-    if (pages === undefined || from >= memory.buffer.byteLength) return;
+    if (pages?.release === undefined || from >= memory.buffer.byteLength) return;
     timers.defer(() => {
-      pages.release(memory.buffer, from, from + STEP_BYTES);
+      pages.release?.(memory.buffer, from, from + STEP_BYTES);
       this.release(memory, from + STEP_BYTES);
     });
   }

@@ -36,7 +36,7 @@ it.runIf(hasHugePages)(
 it.runIf(hasMadvise)('releases only whole pages between the offsets', () => {
   const bytes = Buffer.alloc(8 * MIB, 7);
   const [from, to] = [MIB + 1, 3 * MIB - 1];
-  pages.release(bytes.buffer, from, to);
+  pages.release?.(bytes.buffer, from, to);
   expect(bytes.indexOf(0)).toBeGreaterThanOrEqual(from);
   expect(bytes.lastIndexOf(0)).toBeLessThan(to);
   expect(bytes[2 * MIB]).toBe(0);
