@@ -95,7 +95,8 @@ describe.each(['lru', 'noeviction'] as const)('a neighbor with %s', (policy) => 
       expect(new Set(world.answers(world.neighbor, sets(at, 5)))).toEqual(new Set(['OK']));
       world.run(50);
     }
-    expect(world.cacheNode.suspensions.isUsed).toBe(true);
+    // The scripts must still be going on, but this moment can be between two of them.
+    world.stepUntil(1, () => world.cacheNode.suspensions.isUsed);
     expect(world.answers(world.neighbor, [['DBSIZE']])).toEqual(['250']);
   });
 
