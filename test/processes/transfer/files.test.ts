@@ -153,6 +153,22 @@ describe.skipIf(redisServerIsMissing())('files', () => {
     expect(await client.ttl('kept')).toBeGreaterThan(500);
   });
 
+  test('no command of an AOF makes the import wait', async () => {
+    await using node = await startCacheNode();
+    const commands = aofOf(
+      ...['SELECT 1', 'RPUSH list a b c', 'BLPOP list 0', 'XGROUP CREATE s g $ MKSTREAM'],
+      ...['blpop no 0', 'BRPOP no 0', 'BRPOPLPUSH no to 0', 'BLMOVE no to LEFT LEFT 0'],
+      ...['BLMPOP 0 1 no LEFT', 'BZPOPMIN no 0', 'BZPOPMAX no 0', 'BZMPOP 0 1 no MIN'],
+      ...['XREAD BLOCK 0 STREAMS s $', 'XREADGROUP GROUP g c BLOCK 0 STREAMS s >'],
+      ...['WAIT 1 0', 'CLIENT REPLY OFF', 'SUBSCRIBE one two', 'RPUSH list d'],
+    );
+    const { exit, output } = await cachectl(['import', fileOf(commands)], at(node));
+    expect([exit, output.match(/\w+(?= failed)/g)?.sort()]).toEqual([5, ['CLIENT', 'SUBSCRIBE']]);
+    using client = clientOf(node.port);
+    await client.select(1);
+    expect(await client.lrange('list', 0, -1)).toEqual(['b', 'c', 'd']);
+  });
+
   test('a bad file is refused before anything is written', async () => {
     await using node = await startCacheNode();
     const bytes = fs.readFileSync(dump);

@@ -13,7 +13,7 @@ import { ServerLink, type Server } from '../servers/index.ts';
 import { ServerWriter } from '../sinks/index.ts';
 import { keyText, NO_DATABASE, Tally } from '../tally.ts';
 import { aofCommands, isAofStart } from './aof-commands.ts';
-import { requestFor } from './aof-streams.ts';
+import { requestFor } from './aof-requests.ts';
 import { RdbSource, type NamedFile } from './rdb-source.ts';
 import { startScratchNode } from './scratch-node.ts';
 import { ServerSource } from './server-source.ts';
