@@ -29,7 +29,7 @@ import type { Way } from '../exec/ways.ts';
 interface AdmittingCluster {
   readonly auth: Auth;
   readonly limits: TenantLimits;
-  readonly router: { isHere(call: Call, command: Command): boolean };
+  readonly router: Record<'isHere' | 'hasWholeCopies', (call: Call, command: Command) => boolean>;
 }
 
 export interface AdmissionHost {
@@ -78,6 +78,8 @@ export class Admission {
     if (isGuarded && way.isNew && !limits.allowsTraffic(call, command, rules)) return false;
     if (!way.isAtomic && this.#isBlocked(call, command)) return false;
     if (way.isRouted && !(proxyHook?.isTurnOf(call, command) ?? router.isHere(call, command)))
+      return false;
+    if (command.isOnAllKeys && session.isToReplica && !router.hasWholeCopies(call, command))
       return false;
     if (isGuarded && !limits.allowsRequest(call, command, rules, way)) return false;
     const mayRefuse = !way.isAtomic || atomic.memory.isUndecided;

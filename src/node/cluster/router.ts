@@ -33,6 +33,7 @@ import {
 import type { Replication } from '../replication/index.ts';
 
 const FRAME_POLL_MS = 5;
+const PARTIAL_COPY = 'LOADING this replica has only a part of a shard, try again';
 const OTHER_PRIMARIES = 'TRYAGAIN the shard map of this node has other primaries';
 
 export interface RouterHost {
@@ -107,6 +108,13 @@ export class Router {
     if (refused === undefined) return true;
     for (const slot of slots) sendBack(call.session.route, routing, slot);
     return refuse(call, command, sendBack(call.session.route, routing, refused));
+  }
+
+  /** Refuses to count or list the keys of replicas while one of them is incomplete. */
+  hasWholeCopies(call: Call, command: Command): boolean {
+    if (command.isWrite || !command.categories.includes('@keyspace')) return true;
+    const isPartial = this.#shardsOf(call).some((it) => it.role === 'replica' && it.isPartial);
+    return !isPartial || refuse(call, command, PARTIAL_COPY);
   }
 
   #isSlotHere(call: Call, command: Command, slot: number): boolean {

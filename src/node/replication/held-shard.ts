@@ -214,6 +214,13 @@ export class HeldShard {
     for (const part of this.parts) part.setReplacing(isReplacing);
   }
 
+  /** Records that the data which is kept for a resync has been changed. */
+  mix(): void {
+    if (this.#copy.kind === 'renewing' && !this.#copy.isPartial)
+      this.#copy = { ...this.#copy, isPartial: true };
+    for (const part of this.parts) part.mix();
+  }
+
   /** Records that a resync has dropped old data before its replacement was complete. */
   forgo(): void {
     if (this.#copy.kind !== 'renewing') return;
@@ -245,6 +252,13 @@ export class HeldShard {
     if (this.#isReplacing || halfApplied === undefined) return this.#isReplacing;
     if (databases === undefined || halfApplied.has(undefined)) return true;
     return [...databases.values()].some((domain) => halfApplied.has(domain));
+  }
+
+  /** Whether the records match no state of the primary, until a full sync or a clearing ends. */
+  get isPartial(): boolean {
+    const copy = this.#copy;
+    if (this.isLacking || this.isClearing) return true;
+    return copy.kind === 'renewing' ? copy.isPartial : copy.kind === 'copying';
   }
 
   /** Whether these databases are in a state that the primary once had, as a replica read requires. */
@@ -309,7 +323,8 @@ export class HeldShard {
 
   /** Resets for a full sync. Existing data, valid up to `kept`, stays until it is replaced. */
   resetForSync(kept: StreamPosition): void {
-    this.#copy = kept.epoch > 0 ? { kind: 'renewing', kept, isLacking: false } : EMPTY;
+    const { isPartial } = this;
+    this.#copy = kept.epoch > 0 ? { kind: 'renewing', kept, isLacking: false, isPartial } : EMPTY;
     this.isLoading = false;
     this.copiedBytes = 0;
     this.writes = 0;

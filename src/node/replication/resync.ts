@@ -157,6 +157,7 @@ export class Resync {
 
   #applySlice(): void {
     const buffer = this.#buffer;
+    this.#held.mix();
     invariant(buffer.read(this.#applied), 'committed effects are missing from the buffer');
     const { readBytes, readStart, readEnd } = buffer;
     const until = Math.min(

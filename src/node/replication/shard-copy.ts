@@ -5,7 +5,13 @@ export type ShardCopy =
   /** A full sync is in progress, with no earlier data. */
   | { readonly kind: 'copying'; readonly isLacking: boolean }
   /** A full sync is replacing earlier data, which is valid up to `kept`. */
-  | { readonly kind: 'renewing'; readonly kept: StreamPosition; readonly isLacking: boolean }
+  | {
+      readonly kind: 'renewing';
+      readonly kept: StreamPosition;
+      readonly isLacking: boolean;
+      /** False while the earlier data is complete and untouched. */
+      readonly isPartial: boolean;
+    }
   /** The records equal the stream applied to an empty shard. */
   | { readonly kind: 'whole'; readonly isClearing: boolean }
   /** Synced, but some effect at or after offset `from` did not fit in memory. */
@@ -30,7 +36,7 @@ export function lackingFrom(copy: ShardCopy, offset: number): ShardCopy {
       return { kind: 'copying', isLacking: true };
     case 'renewing':
       // The key's old version is gone too.
-      return { kind: 'renewing', kept: { epoch: copy.kept.epoch, offset: 0 }, isLacking: true };
+      return { ...copy, kept: { epoch: copy.kept.epoch, offset: 0 }, isLacking: true };
     case 'whole':
       return { kind: 'lacking', isClearing: copy.isClearing, from: offset };
     case 'lacking':

@@ -110,6 +110,7 @@ export class ShardData {
     } catch (error) {
       // Some of them have been applied, so the stream cannot be resumed: a full sync follows.
       held.resetForSync(held.hasCopy ? held.reached : NOTHING);
+      held.mix();
       throw error;
     }
     return true;

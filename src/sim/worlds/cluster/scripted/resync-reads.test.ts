@@ -42,8 +42,8 @@ class SyncWorld extends World {
   readonly #writer = this.connect('slow');
   #readers = 0;
 
-  constructor() {
-    super(patient, undefined, {}, withSlowTurns);
+  constructor(change = patient) {
+    super(change, undefined, {}, withSlowTurns);
     this.ask(this.#writer, ['MSET', ...OLD.flatMap((key) => [key, 'v'])]);
     this.untilReplicated();
   }
@@ -112,6 +112,40 @@ test.each(Object.keys(EVENTS))('with %s while it is applied', (event) => {
   world.cluster.run(1000);
   expect(world.ask(world.reader('client'), ['EXISTS', NEW[0], NEW[1], OLD[0]])).toBe('2');
 });
+
+const unbuffered = (options: NodeOptions): NodeOptions => {
+  const { cluster = assert.fail(), ...rest } = patient(options);
+  return { ...rest, cluster: { ...cluster, replicationRules: { buffersSync: () => false } } };
+};
+
+const ALL_KEYS: Request[][] = [
+  [['DBSIZE']],
+  [['MULTI'], ['DBSIZE'], ['EXEC']],
+  [['EVAL_RO', "local keys = redis.pcall('KEYS', '*') return keys.err and keys or #keys", '0']],
+];
+
+test.each([false, true])(
+  'it shows all keys, or says that it is loading; buffered: %s',
+  (isBuffered) => {
+    const world = new SyncWorld(isBuffered ? patient : unbuffered);
+    const { cluster, replica } = world;
+    const held = world.node(replica).cluster?.replication.held(cluster.shardOf(FIRST).id);
+    const readers = ALL_KEYS.map((requests) => ({ requests, client: world.reader('replica') }));
+    const seen = new Set<string>();
+    const read = (): void => {
+      for (const { client, requests } of readers) client.send(...requests);
+      cluster.until(() => readers.every((it) => it.client.replies.length === it.requests.length));
+      for (const { client } of readers)
+        for (const reply of client.replies.splice(0)) seen.add(reply);
+    };
+    world.beginSync();
+    while (held?.isWhole !== true) read();
+    read();
+    const counts = [...seen].filter((it) => !/^(OK|QUEUED|LOADING .*|EXECABORT .*)$/.test(it));
+    expect(counts).toEqual([`${KEYS}`]);
+    expect([...seen].some((it) => it.startsWith('LOADING'))).toBe(!isBuffered);
+  },
+);
 
 test('it waits for a script that reads all keys, and other requests go on', () => {
   const world = new SyncWorld();
