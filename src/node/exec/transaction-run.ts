@@ -7,10 +7,10 @@ import type { Session } from '../connection/session.ts';
 import type { Call } from './call.ts';
 import { abortedBy, ERRORS, replyTooLong } from './errors.ts';
 import { inSlices, type CommandHost } from './long-work.ts';
-import { restoreRequest, saveRequest, type SavedRequest } from './saved-request.ts';
+import { restoreRequest, saveRequest } from './saved-request.ts';
 import { creditPresentSizes, reserveForTransaction } from './transaction-needs.ts';
 import type { Transaction, Transactions } from './transaction.ts';
-import { andThen, STEP_BYTES, type Rest, type Work } from './work.ts';
+import { STEP_BYTES, type Rest, type Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
 export interface TransactionHost
@@ -18,6 +18,9 @@ export interface TransactionHost
   readonly transactions: Transactions;
   readonly clients: { endSlow(session: Session): void };
 }
+
+/** `refusal`: nothing was written, and the transaction is discarded with this error. */
+type Outcome = 'answered' | 'too long' | { readonly refusal: string };
 
 /** @param pinning pins the watched keys */
 export function runTransaction(
@@ -27,8 +30,19 @@ export function runTransaction(
   pinning?: Work,
 ): Rest {
   const { atomic } = node;
-  const run = new TransactionRun(call, node, transaction);
-  if (!atomic.memory.admitsTransaction(call, transaction)) return run.refuseForMemory();
+  const replyStart = call.out.length;
+  // The slow log shows the `EXEC` request.
+  const request = saveRequest(call);
+  const end = (outcome: Outcome): void => {
+    restoreRequest(call, request);
+    call.failed = false;
+    node.transactions.recycle(transaction);
+    if (outcome === 'answered') return;
+    call.out.length = replyStart;
+    if (outcome === 'too long') node.clients.endSlow(call.session);
+    else call.fail(abortedBy(outcome.refusal));
+  };
+  if (!atomic.memory.admitsTransaction(call, transaction)) return end(refusedForMemory(call));
   atomic.slot = transaction.onlySlot;
   atomic.beginBudget(call.beganAtUs);
   atomic.begin(true, transaction.writesOrPublishes);
@@ -36,143 +50,86 @@ export function runTransaction(
     creditPresentSizes(call, transaction);
   const isReserved = atomic.memory.beginTransaction(call, transaction, STEP_BYTES);
   const isPinned = pinning === undefined || pinning.next().done === true;
-  return isReserved && isPinned ? run.start() : run.prepare(pinning, isReserved);
+  const work =
+    isReserved && isPinned
+      ? runCommands(call, node, transaction)
+      : prepareAndRun(call, node, transaction, pinning, isReserved);
+  // It yields only when the slice is over, so a short transaction needs no other generator.
+  const first = work.next();
+  if (first.done === true) return end(first.value);
+  restoreRequest(call, request);
+  return runRest(work, end);
 }
 
-/** A short transaction needs no generator, which would add 5% to its cost. */
-class TransactionRun {
-  readonly #call: Call;
-  readonly #node: TransactionHost;
-  readonly #transaction: Transaction;
-  readonly #replyStart: number;
-  /** The slow log shows the `EXEC` request. */
-  readonly #request: SavedRequest;
-  #repliesStart = 0;
+function* runRest(work: Work<Outcome>, end: (outcome: Outcome) => void): Work {
+  yield;
+  end(yield* work);
+}
+
+function refusedForMemory(call: Call): Outcome {
+  call.refusedForMemory();
+  return { refusal: ERRORS.outOfMemory };
+}
+
+function* prepareAndRun(
+  call: Call,
+  node: TransactionHost,
+  transaction: Transaction,
+  pinning: Work | undefined,
+  isReserved: boolean,
+): Work<Outcome> {
+  const { atomic } = node;
+  if (pinning !== undefined) yield* inSlices(atomic, call, pinning, true);
+  const reserving = reserveForTransaction(call, node, transaction);
+  const fits = isReserved || (yield* inSlices(atomic, call, reserving)) === true;
+  atomic.budget.restartTime();
+  atomic.claim.isSettled = !isReserved;
+  return fits ? yield* runCommands(call, node, transaction) : refusedForMemory(call);
+}
+
+function* runCommands(call: Call, node: TransactionHost, transaction: Transaction): Work<Outcome> {
+  const { atomic, clientMemory } = node;
+  const { budget, memory } = atomic;
+  const { out } = call;
+  writeArrayHeader(out, transaction.count);
+  const repliesStart = out.length;
+  let outcome: Outcome = 'answered';
   /** The error of all remaining commands. */
-  #overrun: string | undefined;
-  /** Set if nothing was written, and the transaction is discarded with this error. */
-  #refusal: string | undefined;
+  let overrun: string | undefined;
   /** False after a command such as SELECT or SUBSCRIBE, whose reply the client must get. */
-  #isDiscardable = true;
-  #isTooLong = false;
-
-  constructor(call: Call, node: TransactionHost, transaction: Transaction) {
-    this.#call = call;
-    this.#node = node;
-    this.#transaction = transaction;
-    this.#replyStart = call.out.length;
-    this.#request = saveRequest(call);
-  }
-
-  refuseForMemory(): void {
-    this.#call.refusedForMemory();
-    this.#refusal = ERRORS.outOfMemory;
-    this.#end();
-  }
-
-  *prepare(pinning: Work | undefined, isReserved: boolean): Work {
-    const [call, { atomic }] = [this.#call, this.#node];
-    if (pinning !== undefined) yield* inSlices(atomic, call, pinning, true);
-    const reserving = reserveForTransaction(call, this.#node, this.#transaction);
-    const fits = isReserved || (yield* inSlices(atomic, call, reserving)) === true;
-    atomic.budget.restartTime();
-    atomic.claim.isSettled = !isReserved;
-    yield* andThen(fits ? this.start() : this.refuseForMemory());
-  }
-
-  start(): Rest {
-    const { out } = this.#call;
-    writeArrayHeader(out, this.#transaction.count);
-    this.#repliesStart = out.length;
-    const rest = this.#runFrom(0);
-    if (rest === undefined) return;
-    restoreRequest(this.#call, this.#request);
-    return toEnd(rest);
-  }
-
-  /** Runs commands until the slice is over, or ends the transaction. */
-  #runFrom(first: number): Slices | void {
-    const [call, transaction, { atomic }] = [this.#call, this.#transaction, this.#node];
-    for (let index = first; index < transaction.count && this.#refusal === undefined; index++) {
-      if (index > 0) {
-        const limit = atomic.isTimeCheckDue() ? atomic.budget.exceeded() : undefined;
-        this.#overrun ??= limit && atomic.budget.timeoutError('transaction', limit);
-        if (atomic.isPauseDue(call)) return this.#resume(index);
-      }
-      if (!this.#mayGoOn()) continue;
-      transaction.seek(index);
-      const rest = atomic.perform(call, transaction);
-      if (rest !== undefined) return this.#resume(index + 1, rest);
-      this.#performed();
+  let isDiscardable = true;
+  for (let index = 0; index < transaction.count; index++) {
+    if (index > 0) {
+      const limit = atomic.isTimeCheckDue() ? budget.exceeded() : undefined;
+      overrun ??= limit && budget.timeoutError('transaction', limit);
+      if (atomic.isPauseDue(call)) yield;
     }
-    if (atomic.isOutOfMemory) atomic.stopped(call, 'memory');
-    this.#end();
-  }
-
-  /** @param rest that of the previous command, which begins with a pause */
-  *#resume(next: number, rest?: Work): Slices {
-    if (rest === undefined) {
-      yield;
-    } else {
-      yield* rest;
-      this.#performed();
-    }
-    return this.#runFrom(next);
-  }
-
-  /** Otherwise the next command has failed, or the transaction is refused. */
-  #mayGoOn(): boolean {
-    const { atomic } = this.#node;
-    this.#overrun ??= atomic.abortedWith;
+    overrun ??= atomic.abortedWith;
     const refusal =
-      this.#overrun ?? atomic.exceeded ?? (atomic.isOutOfMemory ? ERRORS.outOfMemory : undefined);
-    if (refusal !== undefined && !atomic.budget.hasWritten) this.#overrun = refusal;
-    if (this.#overrun === undefined) return true;
-    if (this.#isDiscardable && !atomic.budget.hasWritten) {
-      this.#refusal = refusal;
-    } else {
-      atomic.stopped(this.#call, 'time');
-      this.#call.fail(this.#overrun);
-      this.#limitReplies();
+      overrun ?? atomic.exceeded ?? (atomic.isOutOfMemory ? ERRORS.outOfMemory : undefined);
+    if (refusal !== undefined && !budget.hasWritten) {
+      if (isDiscardable) return { refusal };
+      overrun = refusal;
     }
-    return false;
+    if (overrun === undefined) {
+      transaction.seek(index);
+      const { writesOrPublishes, isWrite, isOperation, isStateless, spec } = transaction.command;
+      const rest = atomic.perform(call, transaction);
+      if (rest !== undefined) yield* rest;
+      if (call.failed) memory.partFailed();
+      else if (writesOrPublishes && !isWrite) budget.noteEffect();
+      isDiscardable &&= (isOperation || isStateless) && spec.group !== 'pubsub';
+    } else {
+      atomic.stopped(call, 'time');
+      call.fail(overrun);
+    }
+    const replyBytes = out.length - repliesStart;
+    if (replyBytes <= clientMemory.replyBytesMax) continue;
+    if (isDiscardable && !budget.hasWritten)
+      return { refusal: replyTooLong(replyBytes, clientMemory.replyBytesMax, false) };
+    out.length = repliesStart;
+    outcome = 'too long';
   }
-
-  #performed(): void {
-    const { budget, memory } = this.#node.atomic;
-    const { writesOrPublishes, isWrite, isOperation, isStateless, spec } =
-      this.#transaction.command;
-    if (this.#call.failed) memory.partFailed();
-    else if (writesOrPublishes && !isWrite) budget.noteEffect();
-    this.#isDiscardable &&= (isOperation || isStateless) && spec.group !== 'pubsub';
-    this.#limitReplies();
-  }
-
-  #limitReplies(): void {
-    const { atomic, clientMemory } = this.#node;
-    const bytes = this.#call.out.length - this.#repliesStart;
-    if (bytes <= clientMemory.replyBytesMax) return;
-    if (this.#isDiscardable && !atomic.budget.hasWritten)
-      this.#refusal ??= replyTooLong(bytes, clientMemory.replyBytesMax, false);
-    this.#call.out.length = this.#repliesStart;
-    this.#isTooLong = true;
-  }
-
-  #end(): void {
-    const call = this.#call;
-    restoreRequest(this.#call, this.#request);
-    call.failed = false;
-    this.#node.transactions.recycle(this.#transaction);
-    if (this.#refusal === undefined && !this.#isTooLong) return;
-    call.out.length = this.#replyStart;
-    if (this.#refusal === undefined) this.#node.clients.endSlow(call.session);
-    else call.fail(abortedBy(this.#refusal));
-  }
-}
-
-/** Work that may end with more work. */
-type Slices = Generator<undefined, Slices | void>;
-
-function* toEnd(first: Slices): Work {
-  for (let rest: Slices | void = first; rest !== undefined;) rest = yield* rest;
+  if (atomic.isOutOfMemory) atomic.stopped(call, 'memory');
+  return outcome;
 }
