@@ -97,7 +97,7 @@ export class PubSub {
   /** Subscribes or unsubscribes, and confirms that. With very many names it returns a read that does. */
   change(call: Call, kind: ChannelKind, isBegun: boolean): Read | undefined {
     const { session } = call;
-    const { cluster, proxyHook, atomic } = this.#node;
+    const { proxyHook, atomic } = this.#node;
     // A client that has turned replies off gets its confirmations too, as pushes.
     const isMuted = session.replyMode === 'off' || session.replyMode === 'skip-this';
     // Earlier messages of the same transaction go to the earlier subscriptions.
@@ -106,11 +106,7 @@ export class PubSub {
     const own = session.subscriptions?.names[kind];
     const count = call.count > 1 ? call.count - 1 : (own?.size ?? 0);
     // `CLIENT REPLY` would mute confirmations that are sent in parts.
-    const mayYield =
-      cluster !== undefined &&
-      proxyHook === undefined &&
-      !atomic.isRunning &&
-      session.replyMode === 'on';
+    const mayYield = proxyHook === undefined && !atomic.isRunning && session.replyMode === 'on';
     const isLarge = call.ends[call.count - 1] - call.starts[0] > STEP_BYTES;
     const isLong = mayYield && (count > ITEMS_AT_ONCE || isLarge);
     const names = isLong || own === undefined ? new Set<string>() : own;
@@ -152,7 +148,7 @@ export class PubSub {
         if (this.#changes.get(session) !== change) break;
       }
       const isHere =
-        slot === undefined || this.#node.cluster?.routing.shows(slot, session) === true;
+        slot === undefined || this.#node.cluster?.routing.shows(slot, session) !== false;
       if (isHere && this.#changes.get(session) === change) this.#apply(change);
       else reply.failure = 'TRYAGAIN a shard has moved while the subscriptions were being changed';
       // Its names were admitted under the permissions that it had at the start.
@@ -225,7 +221,7 @@ export class PubSub {
     names: ReadonlySet<string> | readonly string[],
   ): void {
     const count = 'size' in names ? names.size : names.length;
-    if (count <= ITEMS_AT_ONCE || this.#node.cluster === undefined) {
+    if (count <= ITEMS_AT_ONCE) {
       for (const name of names)
         if (!audience.has(session, kind, name)) audience.remove(session, kind, name);
       return;

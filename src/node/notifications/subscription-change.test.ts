@@ -2,6 +2,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import type { SimClient } from '../../../test/harness/simulated/client.ts';
 import { NodeWorld } from '../../../test/harness/simulated/node.ts';
+import { SimWorld } from '../../../test/harness/simulated/world.ts';
 import type { KnownUser } from '../access/index.ts';
 
 const NAMES = Array.from({ length: 5000 }, (_, at) => `{t}${at}`);
@@ -113,6 +114,23 @@ describe.each(KINDS)('%s of very many names @all', (subscribe, unsubscribe, publ
     world.run(200);
     expect(isEmpty()).toBe(true);
   });
+});
+
+test.each(KINDS)('%s takes steps on a standalone node too', (subscribe, unsubscribe, publish) => {
+  const world = new SimWorld();
+  world.addMember('node', 'standalone');
+  world.run(100);
+  const { pubSub } = world.cacheNodes.get('node') ?? expect.unreachable();
+  const change = vi.spyOn(pubSub, 'change');
+  const [client, publisher] = [world.connect('node'), world.connect('node')];
+  for (const name of [subscribe, unsubscribe]) {
+    client.send([name, ...NAMES]);
+    world.run(200);
+    expect(client.replies.splice(0)).toHaveLength(NAMES.length);
+    expect(change).toHaveLastReturnedWith(expect.objectContaining({ isEffectiveLast: true }));
+    expect(publisher.ask([publish, LATE, 'm'])).toBe(name === subscribe ? ':1\r\n' : ':0\r\n');
+    client.replies.length = 0;
+  }
 });
 
 describe.each(KINDS)('%s with muted replies', (subscribe, unsubscribe, publish) => {
