@@ -52,6 +52,7 @@ const CALL = Object.freeze({ function: 4, top: 8 });
 const SHARED = Object.freeze({
   phase: 21,
   threshold: 64,
+  usedBytes: 68,
   liveBytes: 72,
   debtBytes: 76,
   stepSize: 84,
@@ -61,6 +62,12 @@ const SHARED = Object.freeze({
 const PAUSED = 0;
 /** Makes a step of the collector a megabyte of work: a few milliseconds. */
 const HURRIED_STEP_SIZE = 100_000;
+const HURRY_FACTOR_MAX = 16;
+/** A cycle begins once this share of the memory limit is used, and that share is new. */
+const CYCLE_SHARE = 0.35;
+const GROWTH_SHARE = 1 / 16;
+/** The share of the remaining memory by which the collector may fall behind. */
+const DEBT_SHARE = 1 / 8;
 /** The collector has visited the object, so writes to it need a barrier. */
 const BLACK = 4;
 
@@ -255,18 +262,31 @@ export class LuaHeap {
   }
 
   /**
-   * Hurries the collector while it is more than `bytes` behind. It does the same work after an allocation
-   * of any size, so long strings that are garbage would fill the memory before its cycle ends.
+   * Keeps garbage from filling the memory. By itself the collector waits until the live data has doubled,
+   * and then does the same work after an allocation of any size, so that long strings outrun it.
    */
-  hurryCollectorAbove(state: number, bytes: number): void {
+  paceCollector(state: number, limitBytes: number): void {
     const { words } = this;
     const shared = words[(state + STATE.shared) >> 2];
-    const isBehind = words[(shared + SHARED.debtBytes) >> 2] > bytes;
-    if (isBehind === (this.#usualStepSize !== undefined)) return;
+    const usedBytes = words[(shared + SHARED.usedBytes) >> 2];
+    if (this.bytes[shared + SHARED.phase] === PAUSED) {
+      const grownBytes = words[(shared + SHARED.liveBytes) >> 2] + limitBytes * GROWTH_SHARE;
+      const latest = Math.max(limitBytes * CYCLE_SHARE, grownBytes, usedBytes);
+      // That of a stopped collector reads as negative.
+      const threshold = (shared + SHARED.threshold) >> 2;
+      if (words[threshold] > latest) words[threshold] = latest;
+    }
+    const leftBytes = Math.max(1, limitBytes - usedBytes);
+    const behind = words[(shared + SHARED.debtBytes) >> 2] / leftBytes;
     const at = (shared + SHARED.stepSize) >> 2;
-    const size = words[at];
-    words[at] = this.#usualStepSize ?? HURRIED_STEP_SIZE;
-    this.#usualStepSize = isBehind ? size : undefined;
+    if (behind > DEBT_SHARE) {
+      this.#usualStepSize ??= words[at];
+      // A longer stall is better than a script that is cut in half.
+      words[at] = HURRIED_STEP_SIZE * Math.min(HURRY_FACTOR_MAX, Math.max(1, (2 * behind) ** 2));
+    } else if (this.#usualStepSize !== undefined) {
+      words[at] = this.#usualStepSize;
+      this.#usualStepSize = undefined;
+    }
   }
 
   /** The table that `LuaMachine.keep` uses. */

@@ -103,6 +103,10 @@ test.each([
   [50_000, 500_000],
   [100_000, 200_000],
   [30_000, 2_000_000],
+  [100_000, 2_000_000],
+  [200_000, 1_000_000],
+  [200_000, 2_000_000],
+  [400_000, 200_000],
 ])(
   'beside %i small objects, strings of %i bytes that are garbage do not fill the memory',
   (count, bytes) => {

@@ -30,8 +30,6 @@ export interface LuaLimits {
 const REGISTRY = -10_000;
 const GLOBALS = -10_002;
 const OUT_OF_MEMORY = 4;
-/** The share of the memory limit by which the collector may fall behind. */
-const HURRY_SHARE = 0.25;
 /** The first byte of Lua bytecode. */
 const COMPILED = 0x1b;
 /** `lua_gc` calls that restart the collector and restore its default pause and step. */
@@ -210,8 +208,7 @@ export class LuaMachine extends LuaStack {
 
   #progress(): void {
     const { state } = this.calls;
-    if (state !== 0)
-      this.heap.hurryCollectorAbove(state, this.#limits.memoryBytesMax * HURRY_SHARE);
+    if (state !== 0) this.heap.paceCollector(state, this.#limits.memoryBytesMax);
     this.#limits.onProgress();
   }
 
@@ -411,7 +408,7 @@ export class LuaMachine extends LuaStack {
 
   /** Call before the collector's settings are read or changed. */
   calmCollector(): void {
-    this.heap.hurryCollectorAbove(this.calls.state, Infinity);
+    this.heap.paceCollector(this.calls.state, Infinity);
   }
 
   /** Restores the collector's default settings, which a program may have changed. */
