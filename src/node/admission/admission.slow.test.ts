@@ -18,6 +18,9 @@ describe.each(Object.entries(SENDERS))('a command that arrives %s', (_, open) =>
     expect(send('SET', '{a}read', 'changed')).toMatch(NOT_PERMITTED);
     expect(send('MSETEX', '2', '{a}own', '1', '{a}other', 'changed')).toMatch(NOT_PERMITTED);
     expect(send('SORT', '{a}own:list', 'STORE', '{a}other')).toMatch(NOT_PERMITTED);
+    expect(send('SORT', '{a}own:list', 'BY', '{a}*')).toMatch(NOT_PERMITTED);
+    expect(send('SORT', '{a}own:list', 'BY', 'nosort', 'GET', '{a}*')).toMatch(NOT_PERMITTED);
+    expect(send('SORT', '{a}own:list', 'BY', 'nosort')).toContain('*0\r\n');
     expect(send('SET', '{a}own', 'v')).toContain('+OK');
     expect(send('DEL', '{a}own')).toMatch(NOT_PERMITTED);
     expect(send('GET', '{a}read')).toContain('shared');

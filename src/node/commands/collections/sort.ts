@@ -377,9 +377,14 @@ const COST = 'O(N*log(N)) with N elements';
 const OPTIONS =
   '[BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA]';
 
-/** `BY` and `GET` patterns refer to further keys. */
-const hasKeyPattern = (request: Arguments): boolean =>
-  request.hasOption('by') || request.hasOption('get');
+/** `GET`, and a `BY` pattern with a `*`, refer to further keys. */
+function hasKeyPattern(request: Arguments): boolean {
+  for (let at = 2; at + 1 < request.count; at++) {
+    if (request.is(at, 'get') || (request.is(at, 'by') && request.copy(at + 1).includes(STAR)))
+      return true;
+  }
+  return false;
+}
 
 export const SORT_COMMANDS: readonly NodeCommand[] = [
   {
