@@ -244,6 +244,11 @@ export class UpstreamLink implements ConnectionHandler {
     else if (!this.#dialer.isDialing && this.#sent.count > 0) this.#dial();
   }
 
+  /** Restarts the silence timeout. */
+  noteAlive(): void {
+    this.#heardUs = this.#runtime.clock.monotonicUs();
+  }
+
   /** To be called several times a second. */
   tick(nowUs: number): void {
     if (this.#connection === undefined || this.#sent.count === 0) return;

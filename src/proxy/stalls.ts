@@ -9,7 +9,11 @@
  *
  * - those of other clients at once, on the spare connection, which replaces the stalled one;
  * - those of the slow command's client after its reply, so that each client's order is kept.
+ *
+ * A node that answers `OK` is waiting for replicas, and ends that wait itself. The connection stays
+ * in use, and does not count as silent.
  */
+import { REPLIES } from '../base/resp/index.ts';
 import { CARRY_DETACH } from '../node/index.ts';
 import { integerIn } from './joined-reply.ts';
 import type { UpstreamLink } from './link.ts';
@@ -31,6 +35,8 @@ import {
 const STALL_US = 40_000;
 /** The same if it delays no other client. A detached connection has no silence timeout. */
 const STALL_ALONE_US = 1_000_000;
+/** Reports are at most this far apart, which is less than the silence timeout. */
+const BETWEEN_US_MAX = 2_000_000;
 
 /** Detaching copies the requests behind the slow one, so a long queue first waits as long as that takes. */
 const MOVED_BYTES_A_US = 128;
@@ -109,7 +115,9 @@ export class Stalls {
       return false;
     }
     const stalledUs = nowUs - progress.sinceUs;
-    if (stalledUs < Math.max(STALL_US, progress.askedAfterUs * 2)) return false;
+    const { askedAfterUs } = progress;
+    const dueUs = askedAfterUs + Math.min(askedAfterUs, BETWEEN_US_MAX);
+    if (stalledUs < Math.max(STALL_US, dueUs)) return false;
     const isWorthIt = (): boolean =>
       stalledUs * MOVED_BYTES_A_US >= link.bytesBehind && harmsOthers(link);
     if (stalledUs < STALL_ALONE_US && !isWorthIt()) return false;
@@ -126,6 +134,7 @@ export class Stalls {
       const count = integerIn(reply);
       const isCurrent = link.clientId === clientId && this.#spares.get(bootId) === spare;
       if (count !== undefined && isCurrent) this.#detach(bootId, link, spare, count);
+      else if (isCurrent && Buffer.compare(reply, REPLIES.ok) === 0) link.noteAlive();
     });
     const bytes = encoded([CARRY_DETACH, String(clientId)]);
     spare.submit({

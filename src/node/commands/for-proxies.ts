@@ -15,6 +15,7 @@ function detach(call: Call, node: NodeParts): void {
   const reason = session?.blocked?.reason;
   const isStalled = reason === 'steps' || reason === 'memory' || session?.isDetached === true;
   if (session?.origin.kind === 'proxy' && isStalled) writeInteger(call.out, session.detach());
+  else if (session?.origin.kind === 'proxy' && session.noted.awaitsAck) call.ok();
   else call.null();
 }
 
@@ -67,7 +68,7 @@ export const PROXY_COMMANDS: readonly NodeCommand[] = [
       name: CARRY_DETACH,
       arity: 2,
       summary:
-        'For proxies: stops reading a connection that a slow command stalls, and returns how many requests were read.',
+        'For proxies: stops reading a connection that a slow command stalls, and returns how many requests were read. OK: it waits for replicas.',
       syntax: 'client-id',
       complexity: 'O(1)',
     },

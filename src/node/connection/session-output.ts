@@ -324,7 +324,11 @@ export abstract class SessionOutput {
     const ack = this.namespace?.tenant.record.ack ?? 'primary';
     const writes = this.noted.takeUnacked();
     if (cluster === undefined || cluster.durability.areAcked(writes, ack)) return false;
-    cluster.durability.await(writes, ack, (isAcked) => this.acked(isAcked));
+    this.noted.awaitsAck = true;
+    cluster.durability.await(writes, ack, (isAcked) => {
+      this.noted.awaitsAck = false;
+      this.acked(isAcked);
+    });
     return true;
   }
 

@@ -22,6 +22,8 @@ export class SessionWrites {
   firstUsedUs = 0;
   /** Offsets that replicas must acknowledge before the replies are sent. */
   #unacked = new Map<PrimaryTerm, number>();
+  /** Whether its replies are waiting for that acknowledgement. */
+  awaitsAck = false;
 
   /** Records a write that the client has just made to this shard. */
   note(held: HeldShard, nowUs: number, needsReplicas: boolean): void {
