@@ -32,7 +32,7 @@ export interface ReplicatingNode {
     | 'isUsed'
     | 'mayChange'
     | 'isHalfWritten'
-    | 'readIn'
+    | 'isRead'
     | 'finishReads'
     | 'whenIdle'
     | 'finishOn'

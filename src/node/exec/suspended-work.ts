@@ -3,6 +3,7 @@
  * the context in which the work was suspended, and afterwards the node's own back.
  */
 import type { ShardId } from '../../model/index.ts';
+import type { DomainAccount } from '../../engine/index.ts';
 import { giveBytes, invariant, OutputBuffer } from '../../base/runtime/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { RequestArguments } from '../request/request.ts';
@@ -37,6 +38,8 @@ export class SuspendedWork {
   readonly #out = new OutputBuffer(OUTPUT_BYTES);
   /** A proxy may name keys of several slots in one command. */
   readonly #hasOneSlot: boolean;
+  /** Those of its namespace and tenant when it began. A lower one would cut a script in half. */
+  readonly #quotas: Quotas;
 
   /** @param replyStart where its reply begins in the node's output */
   constructor(node: WorkHost, call: Call, work: Work, replyStart: number) {
@@ -53,6 +56,7 @@ export class SuspendedWork {
     this.#hasOneSlot =
       !session.origin.routesItself || command.hasOneKey || atomic.hasParts || call.domain.slot >= 0;
     this.#node = node;
+    this.#quotas = quotasOf([call.domain.account, call.domain.account.top]);
     // A proxy takes the reply before a blocking command, if it comes alone, to mean that it has blocked.
     const sentStart = command.isBlocking && session.origin.kind === 'proxy' ? 0 : replyStart;
     this.#out.append(out.bytes, 0, sentStart);
@@ -103,6 +107,7 @@ export class SuspendedWork {
       if (held !== undefined) atomic.block?.followSplit(held);
       const outside = node.context;
       const leaveClient = enterClient(session, client);
+      const restoreQuotas = raiseQuotas(this.#quotas);
       node.context = atomic;
       node.out.exchange(this.#out);
       atomic.resume();
@@ -113,6 +118,7 @@ export class SuspendedWork {
         node.monitors.executed(call, this.command);
       node.out.exchange(this.#out);
       node.context = outside;
+      restoreQuotas();
       leaveClient();
       this.tookUs += node.runtime.clock.monotonicUs() - startUs;
       session.holdsOutput(this.#out.length - replyStart);
@@ -162,5 +168,20 @@ function enterClient(session: Session, own: Client): () => void {
   return () => {
     Object.assign(own, clientOf(session));
     show(outside);
+  };
+}
+
+/** The memory limits of accounts on this node. */
+type Quotas = ReadonlyMap<DomainAccount, number>;
+
+const quotasOf = (accounts: Iterable<DomainAccount>): Quotas =>
+  new Map([...accounts].map((account) => [account, account.bytesMax]));
+
+/** Raises the limits to at least these. Returns the function that undoes it. */
+function raiseQuotas(quotas: Quotas): () => void {
+  const present = quotasOf(quotas.keys());
+  for (const [account, bytes] of quotas) account.bytesMax = Math.max(account.bytesMax, bytes);
+  return () => {
+    for (const [account, bytes] of present) account.bytesMax = bytes;
   };
 }

@@ -64,6 +64,8 @@ interface Lock {
   /** Whether it excludes other requests. */
   readonly isExclusive: boolean;
   isReleased: boolean;
+  /** Whether changes of the replica that it reads wait for it. */
+  delaysReplica?: boolean;
   /** Since when a full sync has waited for it. */
   syncSinceUs?: number;
   /** The changes of its shard that wait for it. Each is called when it is released. */
@@ -155,8 +157,10 @@ export class Suspensions {
     const isAwaited =
       this.#whenStopped !== undefined ||
       this.#locks.size >= SUSPENDED_MAX ||
+      lock.delaysReplica === true ||
       lock.syncSinceUs !== undefined ||
-      lock.deferred !== undefined;
+      lock.deferred !== undefined ||
+      [...lock.keyspace.values()].some(({ isOwing }) => isOwing);
     if (isAwaited || atomic.abortedWith !== undefined) return 0;
     return Math.max(0, tenant.priorityDebt.waitMs(this.#node.runtime.clock.monotonicUs()));
   }
@@ -314,9 +318,13 @@ export class Suspensions {
     return true;
   }
 
-  /** The domains that suspended work reads in this node's replica of the shard. */
-  readIn(shard: ShardId): Domain[] {
-    return this.#readers(shard).flatMap(({ keyspace }) => [...keyspace.values()]);
+  /** Whether a change of this node's replica must wait for suspended work. Without domains, it changes any. */
+  isRead(shard: ShardId, domains?: ReadonlySet<Domain | undefined>): boolean {
+    const readers = this.#readers(shard).filter(({ keyspace }) =>
+      [...keyspace.values()].some((domain) => domains?.has(domain) !== false),
+    );
+    for (const lock of readers) lock.delaysReplica = true;
+    return readers.length > 0;
   }
 
   /** Runs the work that reads a replica of any of these shards to its end, now. */

@@ -8,7 +8,8 @@ import type { HeldShard } from './held-shard.ts';
 export interface ReplicaReaders {
   /** False if there are none. */
   readonly isUsed: boolean;
-  readIn(shard: ShardId): readonly Domain[];
+  /** Whether a change must wait for one of them, which then gives way to no tenant of higher priority. */
+  isRead(shard: ShardId, domains?: ReadonlySet<Domain | undefined>): boolean;
   /** Runs them to their end, now. */
   finishReads(shards: Iterable<ShardId>): void;
 }

@@ -67,8 +67,7 @@ export function namespacesIn(effects: Uint8Array): Set<number> {
 /** Waits until no suspended work reads the namespaces with these numbers in the shard. */
 export function* awaitReaders(host: FollowerHost, { id }: HeldShard, of: Set<number>): Steps<void> {
   const domains = domainsOf(host, of);
-  const isRead = (): boolean => host.readers?.readIn(id).some((it) => domains.has(it)) === true;
-  while (host.rules.awaitsReaders() && isRead()) yield 'waiting';
+  while (host.rules.awaitsReaders() && host.readers?.isRead(id, domains) === true) yield 'waiting';
 }
 
 const domainsOf = (host: FollowerHost, namespaces: Set<number>): Set<Domain | undefined> =>

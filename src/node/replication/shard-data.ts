@@ -194,7 +194,7 @@ export class ShardData {
       runtime,
       spaces,
       isBuffered: this.#host.rules.buffersSync(),
-      isRead: () => (readers?.readIn(held.id).length ?? 0) > 0,
+      isRead: () => readers?.isRead(held.id) === true,
       apply: (effects, start, end) => {
         this.beginBatch();
         this.#applier.apply(held, effects, start, end, true);
