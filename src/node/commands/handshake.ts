@@ -82,6 +82,8 @@ function hello(call: Call, node: NodeParts): void {
   const greeting = parseHello(call);
   const { session } = call;
   const { user, secret, problem } = greeting;
+  // Earlier messages of its pipeline have the earlier protocol.
+  if (session.replyMode === 'on') session.writePushes();
   const finish = (out: OutputBuffer): void => {
     if (problem !== undefined) {
       node.countError(problem);
@@ -178,6 +180,7 @@ export function isClientName(name: string): boolean {
 /** Restores the connection's initial state. */
 function reset(call: Call, node: NodeParts): void {
   const { session } = call;
+  session.writePushes();
   node.tracking.disable(session);
   node.pubSub.leave(session);
   node.monitors.remove(session);

@@ -153,6 +153,17 @@ describe.each(KINDS)('%s with muted replies', (subscribe, unsubscribe, publish) 
   });
 });
 
+test.each([['RESET'], ['HELLO', '2']])(
+  'a message precedes the reply to a later %s',
+  (...request) => {
+    const client = new NodeWorld().connect('node');
+    client.ask(['HELLO', '3'], ['SUBSCRIBE', EARLY]);
+    client.replies.length = 0;
+    client.ask(['PUBLISH', EARLY, 'm'], request);
+    expect(client.replies).toEqual(['1', `message,${EARLY},m`, expect.anything()]);
+  },
+);
+
 test('very many patterns are refused before they are compiled if they exceed max-input', () => {
   const world = new NodeWorld();
   const { settings, pubSub } = world.cacheNode;
