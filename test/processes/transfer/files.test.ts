@@ -160,10 +160,13 @@ describe.skipIf(redisServerIsMissing())('files', () => {
       ...['blpop no 0', 'BRPOP no 0', 'BRPOPLPUSH no to 0', 'BLMOVE no to LEFT LEFT 0'],
       ...['BLMPOP 0 1 no LEFT', 'BZPOPMIN no 0', 'BZPOPMAX no 0', 'BZMPOP 0 1 no MIN'],
       ...['XREAD BLOCK 0 STREAMS s $', 'XREADGROUP GROUP g c BLOCK 0 STREAMS s >'],
-      ...['WAIT 1 0', 'CLIENT REPLY OFF', 'SUBSCRIBE one two', 'RPUSH list d'],
+      ...['WAIT 1 0', 'CLIENT REPLY OFF', 'SUBSCRIBE one two', 'QUIT', 'RPUSH list d'],
     );
     const { exit, output } = await cachectl(['import', fileOf(commands)], at(node));
-    expect([exit, output.match(/\w+(?= failed)/g)?.sort()]).toEqual([5, ['CLIENT', 'SUBSCRIBE']]);
+    expect([exit, output.match(/\w+(?= failed)/g)?.sort()]).toEqual([
+      5,
+      ['CLIENT', 'QUIT', 'SUBSCRIBE'],
+    ]);
     using client = clientOf(node.port);
     await client.select(1);
     expect(await client.lrange('list', 0, -1)).toEqual(['b', 'c', 'd']);

@@ -22,13 +22,18 @@ return redis.pcall('XCLAIM', key, unpack(ARGV))`;
  * In a script, the first kind returns at once, as when Redis loads the file, and the second is refused.
  */
 const MAY_NOT_REPLY =
-  /^(B[LRZ]M?POP.*|BLMOVE|XREAD.*|WAIT|LEASE\.GET|[PS]?(UN)?SUBSCRIBE|MONITOR|CLIENT)$/i;
+  /^(B[LRZ]M?POP.*|BLMOVE|XREAD.*|WAIT|LEASE\.GET|[PS]?(UN)?SUBSCRIBE|MONITOR|QUIT)$/i;
+/** Lua's `unpack` fails on a little more. */
+const UNPACKED_MAX = 7900;
 const AT_ONCE = 'return redis.pcall(unpack(ARGV))';
 
 /** The request that reproduces the effect of a logged command. */
 export function requestFor(command: readonly Buffer[]): ReadonlyArray<Buffer | string> {
   const name = command[0].toString('latin1', 0, 16);
-  if (MAY_NOT_REPLY.test(name)) return ['EVAL', AT_ONCE, '0', ...command];
+  const isMuting =
+    /^CLIENT$/i.test(name) && /^REPLY$/i.test(command.at(1)?.toString('latin1', 0, 8) ?? '');
+  if ((isMuting || MAY_NOT_REPLY.test(name)) && command.length <= UNPACKED_MAX)
+    return ['EVAL', AT_ONCE, '0', ...command];
   const mayBeRead =
     command.length === CLAIM.length &&
     name === 'XCLAIM' &&
