@@ -14,6 +14,8 @@ const SHARES = { adjacent: 0.2, distant: 0.02 } as const;
 const BURST_US = 500_000;
 /** After this much execution, wait for the sockets to show whether it has delayed anyone. */
 const SETTLE = { afterUs: 100_000, waitMs: 2 } as const;
+/** Debt does not add up beyond this, as it would for work that is hurried for a switchover. */
+const DEBT_US_MAX = 5_000_000;
 /** A tenant counts as idle this long after its last operation. */
 const IDLE_US = 1_000_000;
 
@@ -37,7 +39,8 @@ export class PriorityDebt {
   add(delayed: Weighted, durationUs: number, nowUs: number): void {
     this.#delayed = delayed;
     const fromUs = Math.max(this.#repaidAtUs, nowUs - durationUs);
-    this.#repaidAtUs = fromUs + durationUs / this.#shareBeside(delayed);
+    const owedUs = durationUs / this.#shareBeside(delayed);
+    this.#repaidAtUs = Math.max(fromUs, Math.min(fromUs, nowUs + DEBT_US_MAX) + owedUs);
   }
 
   /** How long until the owner may start another slow command or slice; 0: now. */
