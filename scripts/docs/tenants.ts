@@ -92,7 +92,7 @@ A namespace's rule overrides the tenant's. Give locks and rate limiters a namesp
 
 On an overloaded node, a tenant with \`--priority high\` gets four times the CPU time of a \`normal\` one, and a \`low\` tenant a quarter. If a tenant's clients wait for 100 ms, lower-priority tenants above their share get \`-OVERLOADED\` for one second. Administrative commands are never shed.
 
-Scripts and other slow commands may delay a busy tenant of higher priority only for a share of the time: 20% between adjacent priorities, and 2% for \`low\` against \`high\`, with bursts of 100 ms and 10 ms. Further slow commands wait, or get \`-OVERLOADED\` after a second; fast commands are still served. A running script waits too, so it can take 5 or 50 times as long, and its namespace stays blocked meanwhile.
+Scripts and other slow commands may delay a busy tenant of higher priority only for a share of the time: 20% between adjacent priorities, and 2% for \`low\` against \`high\`, with bursts of 100 ms and 10 ms. Further slow commands wait, or get \`-OVERLOADED\` after a second; fast commands are still served. A running script waits too, so it can take 5 or 50 times as long, and its namespace stays blocked meanwhile. It does not wait while replication, a switchover or a move waits for it.
 
 ## Usage reports
 

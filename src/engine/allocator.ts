@@ -61,6 +61,11 @@ export interface AllocatorParts {
 export class Allocator {
   /** Reserved by suspended requests, and not yet used. */
   reservedBytes = 0;
+  /**
+   * Freed by suspended requests whose changes are not replicated yet. Replicas still need that memory, so
+   * others may take only as much of it as they could borrow. Then they evict their own keys.
+   */
+  unreplicatedBytes = 0;
   #isMakingRoom = false;
   #isReserved = false;
   readonly #parts: AllocatorParts;
@@ -167,7 +172,14 @@ export class Allocator {
 
   /** Whether `bytes` more fit without any eviction. */
   isFreeFor(domain: Domain, bytes: number): boolean {
-    return !domain.account.isFullFor(bytes) && !this.#parts.budget.isFullFor(bytes, false);
+    const { budget } = this.#parts;
+    return !domain.account.isFullFor(bytes) && !budget.isFullFor(bytes + this.#heldBytes(), false);
+  }
+
+  #heldBytes(): number {
+    if (this.unreplicatedBytes === 0 || this.#parts.engine.isApplying) return 0;
+    const lentBytes = headroomBytesOf(this.#parts.budget.liveBytesMax) * HEADROOM_TO_BEGIN;
+    return Math.max(0, this.unreplicatedBytes - lentBytes);
   }
 
   /** Evicts until `bytes` are free, ahead of the writes. False if there are no more victims. */
@@ -306,7 +318,7 @@ export class Allocator {
     const missing = bytes - Math.max(0, evictableBytesOf(domain) - this.claim.pins.bytes);
     for (let sweeps = 0; ;) {
       const isFull = budget.isFullFor(
-        missing + this.reservedBytes - removal.bytes,
+        missing + this.reservedBytes + this.#heldBytes() - removal.bytes,
         engine.isApplying,
       );
       const isOwnFull = domain.account.isFullForOthers(missing);
@@ -341,6 +353,22 @@ export class Allocator {
       const source = victim.isLocked ? domain : victim;
       if (this.#evictOne(source, isNodeFull) || this.#evictForCopy()) continue;
       return engine.isApplying && budget.mayOverdraw(bytes);
+    }
+    return this.unreplicatedBytes === 0 || this.#leaveHeld(domain, bytes);
+  }
+
+  /** Evicts up to `bytes` of the writer's own keys, so that it takes none of the `unreplicatedBytes`. */
+  #leaveHeld(domain: Domain, bytes: number): boolean {
+    const { arena, budget } = this.#parts;
+    const heldBytes = this.#heldBytes();
+    const liveMin = arena.bytesLive - bytes;
+    while (
+      heldBytes > 0 &&
+      arena.bytesLive > liveMin &&
+      budget.isFullFor(bytes + heldBytes, false)
+    ) {
+      if (this.#freeLeftovers(domain, bytes)) continue;
+      if (this.#isInVain(domain, bytes) || !this.#evictOne(domain, true)) return false;
     }
     return true;
   }

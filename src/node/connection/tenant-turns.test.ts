@@ -70,3 +70,15 @@ test('a tenant that was idle goes next, but has accumulated no credit', () => {
   expect(order[0]).toBe('quiet');
   expect(order.filter((who) => who === 'quiet')).toHaveLength(5);
 });
+
+test('work that inherits a higher weight gets the share of that weight', () => {
+  const [low, high] = [ownerOf(0.25), ownerOf(4)];
+  const turns = new TenantTurns<number>();
+  for (const owner of [low, high]) turns.add(owner, 100, false, 0);
+  for (let turn = 0; turn < 100; turn++) {
+    const { owner, client } = turns.take() ?? expect.unreachable();
+    turns.used(owner, client, owner === low ? high.weight : 1);
+    turns.add(owner, client, true, 0);
+  }
+  expect(low.busyUs).toBe(high.busyUs);
+});

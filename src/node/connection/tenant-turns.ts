@@ -74,10 +74,10 @@ export class TenantTurns<Client> {
     return { client, owner: next.owner };
   }
 
-  /** Charges CPU time to an owner. */
-  used(owner: Owner, durationUs: number): void {
+  /** Charges CPU time to an owner, at its own weight or a higher one. */
+  used(owner: Owner, durationUs: number, weight = 0): void {
     owner.busyUs += durationUs;
-    this.#laneOf(owner).usedUs += durationUs / owner.weight;
+    this.#laneOf(owner).usedUs += durationUs / Math.max(owner.weight, weight);
     this.#tidy();
   }
 

@@ -58,7 +58,7 @@ const OVERLOADED_US = 20_000;
 /** The owner of clients without a tenant, as on a standalone node. */
 const NO_TENANT: Owner = { priority: 'normal', weight: 1, busyUs: 0, isShed: false };
 
-type Task = Pick<Session, 'takeTurn'>;
+type Task = Pick<Session, 'takeTurn'> & { readonly weight?: number };
 
 export class Turn {
   readonly cpu: CpuMeter;
@@ -219,9 +219,9 @@ export class Turn {
     this.#charge(owner, this.#clock.monotonicUs() - sinceUs);
   }
 
-  #charge(owner: Owner, durationUs: number): void {
+  #charge(owner: Owner, durationUs: number, weight?: number): void {
     this.#servedLast = owner;
-    this.#tenantTurns.used(owner, durationUs + this.#sendUs);
+    this.#tenantTurns.used(owner, durationUs + this.#sendUs, weight);
   }
 
   /** Drops the prefetched keys outside of gathered input: their bytes may have been overwritten. */
@@ -300,8 +300,12 @@ export class Turn {
     this.#endSoon();
   }
 
-  /** Runs `task` in a later turn of the tenant, and charges it with the time. */
-  schedule(tenant: Owner | undefined, task: () => void): void {
+  /**
+   * Runs `task` in a later turn of the tenant, and charges it with the time.
+   *
+   * @param weight that of another tenant that waits for it; it applies if it is higher
+   */
+  schedule(tenant: Owner | undefined, task: () => void, weight = 0): void {
     const takeTurn = (): void => {
       this.#scheduled--;
       this.cpu.admitted();
@@ -309,7 +313,12 @@ export class Turn {
     };
     this.#scheduled++;
     this.#sharedTurns = Math.max(this.#sharedTurns, 1);
-    this.#tenantTurns.add(tenant ?? NO_TENANT, { takeTurn }, true, this.#clock.monotonicUs());
+    this.#tenantTurns.add(
+      tenant ?? NO_TENANT,
+      { takeTurn, weight },
+      true,
+      this.#clock.monotonicUs(),
+    );
     this.#endSoon();
   }
 
@@ -364,7 +373,7 @@ export class Turn {
       this.cpu.enter(undefined);
       const sinceUs = nowUs;
       nowUs = this.#clock.monotonicUs();
-      this.#charge(next.owner, nowUs - sinceUs);
+      this.#charge(next.owner, nowUs - sinceUs, next.client.weight);
       untilUs -= this.#sendUs;
     }
     this.#sendReplies();

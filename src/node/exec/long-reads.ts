@@ -107,11 +107,11 @@ export class LongReads {
   }
 
   #schedule(lane: Lane, added?: LongRead): void {
-    const { turn, runtime } = this.#node;
+    const { turn, runtime, workingMemory } = this.#node;
     if (added !== undefined) lane.reads.add(added);
     if (lane.isScheduled === true || lane.reads.size === 0) return;
     lane.isScheduled = true;
-    turn.schedule(lane.tenant, () => {
+    const runSlice = (): void => {
       lane.isScheduled = false;
       const read = this.#nextOf(lane);
       if (read === undefined)
@@ -119,7 +119,8 @@ export class LongReads {
       if (read.session.labels.isBackground) turn.cpu.inBackground();
       read.slices?.next();
       this.#schedule(lane);
-    });
+    };
+    turn.schedule(lane.tenant, runSlice, workingMemory.weightFor(lane.tenant));
   }
 
   /**

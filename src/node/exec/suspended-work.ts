@@ -40,6 +40,10 @@ export class SuspendedWork {
   readonly #hasOneSlot: boolean;
   /** Those of its namespace and tenant when it began. A lower one would cut a script in half. */
   readonly #quotas: Quotas;
+  readonly #account: DomainAccount;
+  /** The net size of what its slices have removed, and its part of `Allocator.unreplicatedBytes`. */
+  #freedBytes = 0;
+  #heldBytes = 0;
 
   /** @param replyStart where its reply begins in the node's output */
   constructor(node: WorkHost, call: Call, work: Work, replyStart: number) {
@@ -56,12 +60,13 @@ export class SuspendedWork {
     this.#hasOneSlot =
       !session.origin.routesItself || command.hasOneKey || atomic.hasParts || call.domain.slot >= 0;
     this.#node = node;
-    this.#quotas = quotasOf([call.domain.account, call.domain.account.top]);
+    const account = (this.#account = call.domain.account);
+    this.#quotas = quotasOf([account, account.top]);
     // A proxy takes the reply before a blocking command, if it comes alone, to mean that it has blocked.
     const sentStart = command.isBlocking && session.origin.kind === 'proxy' ? 0 : replyStart;
     this.#out.append(out.bytes, 0, sentStart);
     out.exchange(this.#out);
-    this.#pause();
+    this.#pause(atomic.claim.account === account ? atomic.claim.bytesAtStart : account.ownBytes);
     atomic.settings = { ...node.settings };
     node.context = atomic.another();
     session.block({ reason: 'steps' });
@@ -111,9 +116,11 @@ export class SuspendedWork {
       node.context = atomic;
       node.out.exchange(this.#out);
       atomic.resume();
+      node.engine.allocator.unreplicatedBytes -= this.#heldBytes;
+      const bytesBefore = this.#account.ownBytes;
       const isDone = work.next().done === true;
       if (isDone) node.admission.complete(call.load(request), this.command, replyStart);
-      else this.#pause();
+      else this.#pause(bytesBefore);
       if (isDone && this.command.isExec && node.monitors.isUsed)
         node.monitors.executed(call, this.command);
       node.out.exchange(this.#out);
@@ -126,9 +133,18 @@ export class SuspendedWork {
     }
   }
 
-  #pause(): void {
+  /** @param bytesBefore the size of its namespace before the slice */
+  #pause(bytesBefore: number): void {
+    const { cluster, engine } = this.#node;
     this.hasWritten = this.atomic.budget.hasWritten && !this.atomic.isPublishing;
     this.atomic.pause();
+    this.#freedBytes += bytesBefore - this.#account.ownBytes;
+    const isHeld =
+      this.hasWritten &&
+      this.#freedBytes > 0 &&
+      [...(cluster?.replication.shards ?? [])].some((it) => it.isWatched && this.uses(it.id));
+    this.#heldBytes = isHeld ? this.#freedBytes : 0;
+    engine.allocator.unreplicatedBytes += this.#heldBytes;
   }
 
   *#send(request: SlowRequest, replyStart: number, blocked: Session['blocked']): Work<boolean> {

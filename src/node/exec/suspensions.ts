@@ -12,13 +12,14 @@
  * - **Messages and keyspace events** are sent at the end: see `held-messages.ts`. So are broadcast
  *   invalidations. Others need not wait: they carry no data, and the read that follows one is blocked.
  * - **Replication.** Its changes enter the stream as one block at the end. Other namespaces' writes
- *   to the shard go first, which is safe because they share no key. The reply then waits for
- *   replicas and the lease like any other.
+ *   to the shard go first, which is safe because they share no key, and cannot use the memory that
+ *   it has freed. The reply then waits for replicas and the lease like any other.
  * - **A full sync** waits before it reads a namespace that may get such changes. Afterwards it gets
  *   its turn: see `followers-turns.ts`.
  * - **On a replica** the stream waits before it changes the namespace: see `replication/long-frame.ts`.
  * - **A switchover, a move or a shutdown** goes ahead only once the work has ended.
  * - **A split** leaves it running if all its changes are in one slot. They go to that slot's new shard.
+ *   A read of one slot of a replica also outlasts a change of the primary, unless a frame waits for it.
  * - **A demotion or a fence** cannot wait, and there is no rollback. The work first runs to its end
  *   without a pause. If the node crashes instead, replicas have none of it.
  * - **Deleting the namespace** aborts the work, and discards its changes.
@@ -80,6 +81,8 @@ export class Suspensions {
   readonly #locks = new Map<Keyspace, Lock>();
   /** The clients that were last blocked by a turn of the followers. */
   readonly #heldBack = new WeakSet<Session>();
+  /** See `whenIdle`. */
+  readonly #drained = new Set<Keyspace>();
   /** Set once the node is stopping. */
   #whenStopped: (() => void) | undefined;
   /** The number of requests that have ended, and whose replies are not sent whole. */
@@ -139,14 +142,15 @@ export class Suspensions {
   }
 
   #schedule(lock: Lock): void {
-    const { turn, runtime } = this.#node;
-    turn.schedule(lock.tenant, () => {
+    const { turn, runtime, workingMemory } = this.#node;
+    const runSlice = (): void => {
       if (lock.isReleased) return;
       if (lock.work?.session.labels.isBackground === true) turn.cpu.inBackground();
       const owedMs = Math.min(this.#owedMs(lock), RECHECK_MS);
       if (owedMs > 0) runtime.timers.after(owedMs, () => this.#schedule(lock));
       else if (!this.#runSlice(lock)) this.#schedule(lock);
-    });
+    };
+    turn.schedule(lock.tenant, runSlice, workingMemory.weightFor(lock.tenant));
   }
 
   /** How long a script must leave the CPU to tenants of higher priority. */
@@ -156,11 +160,10 @@ export class Suspensions {
     if (tenant?.isOutranked !== true || atomic?.running === undefined) return 0;
     const isAwaited =
       this.#whenStopped !== undefined ||
-      this.#locks.size >= SUSPENDED_MAX ||
+      placesOf(this.#locks.values()) >= SUSPENDED_MAX ||
       lock.delaysReplica === true ||
       lock.syncSinceUs !== undefined ||
-      lock.deferred !== undefined ||
-      [...lock.keyspace.values()].some(({ isOwing }) => isOwing);
+      lock.deferred !== undefined;
     if (isAwaited || atomic.abortedWith !== undefined) return 0;
     return Math.max(0, tenant.priorityDebt.waitMs(this.#node.runtime.clock.monotonicUs()));
   }
@@ -204,7 +207,7 @@ export class Suspensions {
   #resumeBlocked(): void {
     this.isUsed = this.#locks.size + this.followers.size > 0;
     for (const client of this.#node.blocked.of('namespace')) {
-      if (!this.locks(client)) this.#resumeLater(client, 'namespace');
+      if (!this.#isClosed(client)) this.#resumeLater(client, 'namespace');
     }
   }
 
@@ -239,13 +242,17 @@ export class Suspensions {
     if (this.#node.waiting.isServing) return false;
     const isHeldBack = command.usesKeyspace && this.followers.holdsBack(call, command);
     const mustWait = command.usesKeyspace
-      ? isHeldBack || this.locks(session) || this.#hasNoPlace(session, command)
+      ? isHeldBack || this.#isClosed(session) || this.#hasNoPlace(session, command)
       : this.#wouldDisturb(session, command);
     if (!mustWait) return false;
     if (isHeldBack) this.#heldBack.add(session);
     else this.#heldBack.delete(session);
     session.block({ reason: 'namespace', request: call.keep() });
     return true;
+  }
+
+  #isClosed(session: Session): boolean {
+    return this.locks(session) || this.#drained.has(this.#node.databases.of(session));
   }
 
   /** Whether a command without keys would change what a suspended request of its tenant relies on. */
@@ -260,8 +267,8 @@ export class Suspensions {
   /** Whether a request that may be suspended has to wait for other work. */
   #hasNoPlace(session: Session, { isScript, isExec }: Command): boolean {
     if (!isScript && !isExec) return false;
-    const own = this.#locksOf(session).length;
-    return own >= SUSPENDED_PER_TENANT_MAX || this.#locks.size >= SUSPENDED_MAX;
+    const own = placesOf(this.#locksOf(session));
+    return own >= SUSPENDED_PER_TENANT_MAX || placesOf(this.#locks.values()) >= SUSPENDED_MAX;
   }
 
   /** The locks of the client's tenant. */
@@ -328,9 +335,10 @@ export class Suspensions {
   }
 
   /** Runs the work that reads a replica of any of these shards to its end, now. */
-  finishReads(shards: Iterable<ShardId>): void {
+  finishReads(shards: Iterable<ShardId>, isKept?: (slot: number) => boolean): void {
     if (!this.isUsed) return;
-    for (const shard of shards) for (const lock of this.#readers(shard)) this.#finish(lock);
+    for (const shard of shards)
+      for (const lock of this.#readers(shard)) if (mustEnd(lock, isKept)) this.#finish(lock);
   }
 
   #readers(shard: ShardId): Lock[] {
@@ -346,32 +354,34 @@ export class Suspensions {
   }
 
   /**
-   * Calls `act` when no work uses the shard. It waits only for the work that does now, and finishes
-   * any later work, so that overlapping scripts cannot postpone it forever.
+   * Calls `act` when no work uses the shard. A namespace whose work has begun meanwhile stays blocked
+   * after it, so that overlapping scripts cannot postpone that forever.
    */
-  whenIdle(shard: ShardId, act: () => void): void {
+  whenIdle(shard: ShardId, act: () => void, isLate = false): void {
     const awaited = this.#using(shard);
     let left = awaited.length;
-    const released = (): void => {
-      if (--left > 0) return;
-      this.finishOn([shard]);
+    if (left === 0) {
+      if (isLate) this.#drained.clear();
       act();
-    };
-    if (left === 0) act();
-    for (const lock of awaited) (lock.deferred ??= []).push(released);
+    }
+    for (const lock of awaited) {
+      (lock.deferred ??= []).push(() => {
+        if (isLate) this.#drained.add(lock.keyspace);
+        if (--left === 0) this.whenIdle(shard, act, true);
+      });
+    }
   }
 
   /**
    * Runs the work that uses any of these shards to its end, now.
    *
-   * @param isOnlySplit whether this node goes on leading the slot, in a part of its shard
+   * @param isKept whether work on this slot alone may go on
    */
-  finishOn(shards: readonly ShardId[], isOnlySplit?: (slot: number) => boolean): void {
-    const mustEnd = ({ work }: Lock): boolean =>
-      work?.onlySlot === undefined || isOnlySplit?.(work.onlySlot) !== true;
+  finishOn(shards: readonly ShardId[], isKept?: (slot: number) => boolean): void {
+    const isDue = (lock: Lock): boolean => mustEnd(lock, isKept);
     for (const shard of shards) {
       // Its end may wake many clients, who take the lock in turn.
-      for (let lock; (lock = this.#using(shard).find(mustEnd)) !== undefined;) this.#finish(lock);
+      for (let lock; (lock = this.#using(shard).find(isDue)) !== undefined;) this.#finish(lock);
     }
   }
 
@@ -392,6 +402,13 @@ export class Suspensions {
     if (this.#locks.size + this.#unanswered === 0) this.#whenStopped();
   }
 }
+
+const mustEnd = ({ work }: Lock, isKept?: (slot: number) => boolean): boolean =>
+  work?.onlySlot === undefined || isKept?.(work.onlySlot) !== true;
+
+/** The number of scripts and transactions among them. */
+const placesOf = (locks: Iterable<Lock>): number =>
+  [...locks].filter(({ work }) => work?.command.isScript === true || work?.command.isExec).length;
 
 const isPublishing = ({ atomic }: SuspendedWork): boolean =>
   atomic.isPublishing || atomic.messages.areCounted;

@@ -27,6 +27,7 @@ interface OwnHost {
   readonly turn: Turn;
   readonly blocked: BlockedClients<Session>;
   readonly clientMemory: ClientMemory;
+  readonly workingMemory: { weightFor(tenant: object | undefined): number };
   readonly databases: Databases;
   readonly proxyHook: unknown;
   /** Undefined: the node is standalone. */

@@ -315,3 +315,26 @@ describe('with working memory for one SORT at a time', () => {
     expect([world.memory.claims.size, world.memory.bytesUsed]).toEqual([1, 0]);
   });
 });
+
+test.each([
+  ['SORT', 'list'],
+  ['SORT', '{list}', 'STORE', '{list}sorted'],
+])('%s %s inherits the priority of a tenant that waits for its memory', (...request) => {
+  const world = new World();
+  world.reply('RPUSH', request[1], ...range(60_000, (at) => `${(at * 7919) % 60_013}`));
+  const { turn, sessions } = world.cacheNode;
+  world.client();
+  const normal = [...sessions.values()].at(-1) ?? expect.unreachable();
+  const schedule = turn.schedule.bind(turn);
+  const weights: Array<number | undefined> = [];
+  let waiting: Workspace | undefined;
+  turn.schedule = (tenant, task, weight) => {
+    if (world.memory.claims.size > 0) {
+      weights.push(weight);
+      waiting ??= world.memory.take(normal, world.memory.bytesMax);
+    }
+    schedule(tenant, task, weight);
+  };
+  expect(world.reply(...request)).toMatch(/^(0,1,2,|60000$)/);
+  expect(weights.slice(0, 2)).toEqual([0, normal.namespace?.tenant.weight]);
+});

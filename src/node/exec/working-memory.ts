@@ -78,7 +78,7 @@ export class WorkingMemory {
    */
   take(session: Session, bytes: number): Workspace {
     if (bytes <= SMALL_BYTES || this.#node.atomic.isRunning) return new Workspace(this);
-    const space = new Workspace(this, bytes);
+    const space = new Workspace(this, bytes, session.namespace?.tenant);
     if (this.#waiting.length === 0 && this.#isFree(bytes)) this.claims.add(space);
     else this.#waiting.push({ session, space });
     return space;
@@ -97,6 +97,13 @@ export class WorkingMemory {
   /** Whether another tenant waits for working memory. */
   isAwaitedBeside(tenant: object | undefined): boolean {
     return this.#waiting.some(({ session }) => session.namespace?.tenant !== tenant);
+  }
+
+  /** The highest weight of the tenants that wait for a claim of this one, which its long work inherits. */
+  weightFor(tenant: object | undefined): number {
+    if (this.#waiting.length === 0 || ![...this.claims].some((it) => it.tenant === tenant))
+      return 0;
+    return this.#waiting.reduce((most, { space }) => Math.max(most, space.tenant?.weight ?? 0), 0);
   }
 
   /** Drops the workspace's claim, whether granted or not. */
@@ -147,13 +154,16 @@ export class Workspace {
   readonly memory: WorkingMemory;
   /** What it has claimed, or waits for. */
   claimBytes: number;
+  /** The owner of that claim. */
+  readonly tenant: { readonly weight: number } | undefined;
   readonly #isPart: boolean;
   #bytes = 0;
   /** The arrays from `allocate`, with the bytes reserved for each. */
   #arrays: Map<Uint8Array<ArrayBuffer>, number> | undefined;
 
-  constructor(memory: WorkingMemory, claimBytes = 0) {
+  constructor(memory: WorkingMemory, claimBytes = 0, tenant?: Workspace['tenant']) {
     this.memory = memory;
+    this.tenant = tenant;
     this.claimBytes = claimBytes;
     this.#isPart = memory.isInParts;
   }

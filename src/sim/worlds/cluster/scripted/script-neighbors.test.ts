@@ -1,4 +1,4 @@
-/** A long script beside the settings and clients of production: priorities, quotas and proxies. */
+/** Long work beside other tenants, with priorities, quotas, proxies and shards that change hands. */
 import assert from 'node:assert/strict';
 import { expect, test } from 'vitest';
 import {
@@ -6,9 +6,12 @@ import {
   FIRST,
   SECOND,
   spin,
+  WORK,
   World,
 } from '../../../../../test/harness/simulated/suspended-work.ts';
+import type { SimClient } from '../../../../../test/harness/simulated/client.ts';
 import type { NodeOptions } from '../../../../node/index.ts';
+import { createTenants } from '../tenants.ts';
 
 const MIB = 1024 ** 2;
 
@@ -80,4 +83,128 @@ test.each(['noeviction', 'lru'])('it keeps its memory quota, with the policy %s'
   expect(client.replies.splice(0)).toEqual(['101']);
   // The next one has the new quota.
   expect(world.ask(client, evalOf(script.replace("'{t}'", "'{t}more'")))).toMatch(/^OOM/);
+});
+
+test.each(['noeviction', 'lru'])(
+  'its replica needs the memory that it frees, beside %s',
+  (policy) => {
+    const world = new World(roomy);
+    const { cluster } = world;
+    update(world, 'other', { policy });
+    const keys = Array.from({ length: 280 }, (_, at) => `{t}${at}`);
+    const value = 'x'.repeat(100_000);
+    const fill = (client: SimClient): string[] =>
+      keys.map((key) => world.ask(client, ['SET', key, value]));
+    const [owner, other] = [world.connect('slow'), world.connect('other')];
+    fill(owner);
+    world.begin(
+      [['EVAL', `redis.call('DEL', unpack(KEYS)) ${spin(20_000)}`, '280', ...keys]],
+      owner,
+    );
+    const replies = new Set(fill(other).map((reply) => reply.split(' ')[0]));
+    const replica = world.node(cluster.nodeOf(FIRST, 'replica'));
+    expect(owner.replies).toEqual([]);
+    // Half of the memory is for replicas, and the headroom is an eighth.
+    expect(replica.engine.arena.bytesLive).toBeLessThan(36 * MIB);
+    expect([...replies]).toEqual(policy === 'lru' ? ['OK'] : ['OK', 'OOM']);
+    cluster.until(() => owner.replies.length > 0, 30_000);
+    world.untilReplicated();
+    fill(other);
+    expect(world.ask(other, ['EXISTS', ...keys])).toBe('280');
+  },
+);
+
+/** Pings a node until the clients have their replies, and returns the longest wait. */
+function longestWaitMs(world: World, node: string, clients: readonly SimClient[]): number {
+  const pinger = world.connect('other', node);
+  let longestMs = 0;
+  while (clients.some(({ replies }) => replies.length === 0)) {
+    pinger.send(['PING']);
+    longestMs = Math.max(
+      longestMs,
+      world.cluster.until(() => pinger.replies.pop() !== undefined),
+    );
+  }
+  return longestMs;
+}
+
+const request = ({ cluster }: World, method: 'shard.failover' | 'shard.split', shard: number) =>
+  cluster.atLeader((it) => it.call(method, { shard }, 10_000, () => {}));
+
+const CHANGES: Record<string, (world: World, shard: number) => unknown> = {
+  'a switchover': (world, shard) => request(world, 'shard.failover', shard),
+  'a split': (world, shard) => request(world, 'shard.split', shard),
+  'a failover': ({ cluster, primary }) => cluster.process(primary).kill(),
+};
+
+test.each(Object.keys(CHANGES))('on a replica it stays suspended during %s @all', (change) => {
+  const world = new World(roomy);
+  const { cluster } = world;
+  const { id, epoch } = cluster.shardOf(FIRST);
+  const replica = cluster.nodeOf(FIRST, 'replica');
+  const reader = world.connect('slow', replica);
+  world.ask(world.connect('slow'), ['SET', FIRST, 'old'], ['WAIT', '1', '0']);
+  world.ask(reader, ['READONLY']);
+  reader.send(['EVAL_RO', `${spin(5000)} return redis.call('GET', KEYS[1])`, '1', FIRST]);
+  cluster.until(() => world.node(replica).suspensions.isUsed);
+  CHANGES[change](world, id);
+  cluster.until(() => cluster.shardOf(FIRST).epoch > epoch);
+  cluster.run(200);
+  const writer = world.connect('slow', cluster.nodeOf(FIRST));
+  expect(reader.replies).toEqual([]);
+  if (change !== 'a split') writer.send(['SET', FIRST, 'new']);
+  expect(longestWaitMs(world, replica, [reader])).toBeLessThan(100);
+  expect(reader.replies).toEqual(['old']);
+  cluster.run(100);
+  expect(writer.replies).toEqual(change === 'a split' ? [] : ['OK']);
+});
+
+test('without keys it stays suspended while a replica of its node is split @all', () => {
+  const world = new World(roomy);
+  const held = [...(world.node().cluster?.replication.shards ?? [])];
+  const { id } = held.find(({ role }) => role === 'replica') ?? assert.fail();
+  const runner = world.begin([['EVAL', `${spin(3000)} return 1`, '0']]);
+  request(world, 'shard.split', id);
+  expect(longestWaitMs(world, world.primary, [runner])).toBeLessThan(100);
+  expect(world.node().cluster?.replication.shards).toSatisfy((it) => [...it].length > held.length);
+});
+
+test('a switchover waits for scripts that begin meanwhile, but not for ever @all', () => {
+  const world = new World(roomy);
+  const { cluster, primary } = world;
+  const clients = [world.connect('slow'), world.connect('other')];
+  world.begin(WORK.script(500), clients[0]);
+  request(world, 'shard.failover', cluster.shardOf(FIRST).id);
+  cluster.run(300);
+  for (const client of clients)
+    for (let left = 20; left > 0; left--) client.send(...WORK.script(700));
+  const pinger = cluster.connect(primary);
+  for (const startMs = cluster.nowMs; cluster.nodeOf(FIRST) === primary;) {
+    pinger.send(['PING']);
+    expect(cluster.until(() => pinger.replies.pop() !== undefined)).toBeLessThan(100);
+    expect(cluster.nowMs - startMs).toBeLessThan(6000);
+  }
+});
+
+test('the long commands of many namespaces do not keep a transaction out @all', () => {
+  const world = new World(roomy, 1000);
+  const { cluster } = world;
+  const accounts = Array.from(
+    { length: 16 },
+    (_, at) => ({ name: `t${at}`, number: at + 3, promised: 'default', settings: {} }) as const,
+  );
+  cluster.atLeader((peer) => createTenants(peer, accounts));
+  cluster.run(300);
+  const clients = accounts.map(({ name }) => {
+    const client = cluster.connect(world.primary);
+    world.ask(client, ['AUTH', name, 'any']);
+    return client;
+  });
+  const other = world.connect('other');
+  const keys = Array.from({ length: 30_000 }, (_, at) => `{t}${at}`);
+  for (const client of clients) client.send(['DEL', ...keys]);
+  const { blocked } = world.node();
+  cluster.stepUntil(1, () => [...blocked.of('steps')].length === clients.length);
+  expect(world.ask(other, ['MULTI'], ['INCR', FIRST], ['EXEC'])).toBe('1');
+  expect(clients.flatMap(({ replies }) => replies)).toEqual([]);
 });
