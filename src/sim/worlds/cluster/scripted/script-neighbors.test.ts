@@ -115,8 +115,7 @@ test.each(['noeviction', 'lru'])(
 );
 
 /** Pings a node until the clients have their replies, and returns the longest wait. */
-function longestWaitMs(world: World, node: string, clients: readonly SimClient[]): number {
-  const pinger = world.connect('other', node);
+function longestWaitMs(world: World, pinger: SimClient, clients: readonly SimClient[]): number {
   let longestMs = 0;
   while (clients.some(({ replies }) => replies.length === 0)) {
     pinger.send(['PING']);
@@ -142,7 +141,7 @@ test.each(Object.keys(CHANGES))('on a replica it stays suspended during %s @all'
   const { cluster } = world;
   const { id, epoch } = cluster.shardOf(FIRST);
   const replica = cluster.nodeOf(FIRST, 'replica');
-  const reader = world.connect('slow', replica);
+  const [reader, pinger] = [world.connect('slow', replica), world.connect('other', replica)];
   world.ask(world.connect('slow'), ['SET', FIRST, 'old'], ['WAIT', '1', '0']);
   world.ask(reader, ['READONLY']);
   reader.send(['EVAL_RO', `${spin(5000)} return redis.call('GET', KEYS[1])`, '1', FIRST]);
@@ -153,7 +152,7 @@ test.each(Object.keys(CHANGES))('on a replica it stays suspended during %s @all'
   const writer = world.connect('slow', cluster.nodeOf(FIRST));
   expect(reader.replies).toEqual([]);
   if (change !== 'a split') writer.send(['SET', FIRST, 'new']);
-  expect(longestWaitMs(world, replica, [reader])).toBeLessThan(100);
+  expect(longestWaitMs(world, pinger, [reader])).toBeLessThan(100);
   expect(reader.replies).toEqual(['old']);
   cluster.run(100);
   expect(writer.replies).toEqual(change === 'a split' ? [] : ['OK']);
@@ -163,9 +162,10 @@ test('without keys it stays suspended while a replica of its node is split @all'
   const world = new World(roomy);
   const held = [...(world.node().cluster?.replication.shards ?? [])];
   const { id } = held.find(({ role }) => role === 'replica') ?? assert.fail();
+  const pinger = world.connect('other');
   const runner = world.begin([['EVAL', `${spin(3000)} return 1`, '0']]);
   request(world, 'shard.split', id);
-  expect(longestWaitMs(world, world.primary, [runner])).toBeLessThan(100);
+  expect(longestWaitMs(world, pinger, [runner])).toBeLessThan(100);
   expect(world.node().cluster?.replication.shards).toSatisfy((it) => [...it].length > held.length);
 });
 
