@@ -63,7 +63,7 @@ export class Allocator {
   reservedBytes = 0;
   /**
    * Freed by suspended requests whose changes are not replicated yet. Replicas still need that memory, so
-   * others may take only as much of it as they could borrow. Then they evict their own keys.
+   * others may take only as much of it as they could borrow. Beyond that the node counts as full.
    */
   unreplicatedBytes = 0;
   #isMakingRoom = false;
@@ -240,7 +240,10 @@ export class Allocator {
   }
 
   #headroomLeftBytes({ account }: Domain, share: number): number {
-    return Math.min(this.#parts.budget.headroomLeftBytes(share), account.headroomLeftBytes(share));
+    // What has begun may finish in that memory.
+    const heldBytes = share < 1 ? this.#heldBytes() : 0;
+    const nodeBytes = this.#parts.budget.headroomLeftBytes(share) - heldBytes;
+    return Math.min(nodeBytes, account.headroomLeftBytes(share));
   }
 
   /** Ensures space in an open segment. Unlike a hole, that also fits any smaller record. */
@@ -357,7 +360,7 @@ export class Allocator {
     return this.unreplicatedBytes === 0 || this.#leaveHeld(domain, bytes);
   }
 
-  /** Evicts up to `bytes` of the writer's own keys, so that it takes none of the `unreplicatedBytes`. */
+  /** Evicts up to `bytes`, so that the writer takes none of the `unreplicatedBytes`. */
   #leaveHeld(domain: Domain, bytes: number): boolean {
     const { arena, budget } = this.#parts;
     const heldBytes = this.#heldBytes();
@@ -368,7 +371,9 @@ export class Allocator {
       budget.isFullFor(bytes + heldBytes, false)
     ) {
       if (this.#freeLeftovers(domain, bytes)) continue;
-      if (this.#isInVain(domain, bytes) || !this.#evictOne(domain, true)) return false;
+      if (this.#isInVain(domain, bytes)) return false;
+      const victim = this.#victimFor(domain, bytes);
+      if (!this.#evictOne(victim, true) && !this.#evictOne(domain, true)) return false;
     }
     return true;
   }

@@ -81,8 +81,6 @@ export class Suspensions {
   readonly #locks = new Map<Keyspace, Lock>();
   /** The clients that were last blocked by a turn of the followers. */
   readonly #heldBack = new WeakSet<Session>();
-  /** See `whenIdle`. */
-  readonly #drained = new Set<Keyspace>();
   /** Set once the node is stopping. */
   #whenStopped: (() => void) | undefined;
   /** The number of requests that have ended, and whose replies are not sent whole. */
@@ -207,7 +205,7 @@ export class Suspensions {
   #resumeBlocked(): void {
     this.isUsed = this.#locks.size + this.followers.size > 0;
     for (const client of this.#node.blocked.of('namespace')) {
-      if (!this.#isClosed(client)) this.#resumeLater(client, 'namespace');
+      if (!this.locks(client)) this.#resumeLater(client, 'namespace');
     }
   }
 
@@ -242,17 +240,13 @@ export class Suspensions {
     if (this.#node.waiting.isServing) return false;
     const isHeldBack = command.usesKeyspace && this.followers.holdsBack(call, command);
     const mustWait = command.usesKeyspace
-      ? isHeldBack || this.#isClosed(session) || this.#hasNoPlace(session, command)
+      ? isHeldBack || this.locks(session) || this.#hasNoPlace(session, command)
       : this.#wouldDisturb(session, command);
     if (!mustWait) return false;
     if (isHeldBack) this.#heldBack.add(session);
     else this.#heldBack.delete(session);
     session.block({ reason: 'namespace', request: call.keep() });
     return true;
-  }
-
-  #isClosed(session: Session): boolean {
-    return this.locks(session) || this.#drained.has(this.#node.databases.of(session));
   }
 
   /** Whether a command without keys would change what a suspended request of its tenant relies on. */
@@ -354,22 +348,20 @@ export class Suspensions {
   }
 
   /**
-   * Calls `act` when no work uses the shard. A namespace whose work has begun meanwhile stays blocked
-   * after it, so that overlapping scripts cannot postpone that forever.
+   * Calls `act` when no work uses the shard. It waits only for the work that does now, and finishes
+   * any later work, so that overlapping scripts cannot postpone it forever. Waiting for that work too
+   * would outlast the leader's attempts at a switchover.
    */
-  whenIdle(shard: ShardId, act: () => void, isLate = false): void {
+  whenIdle(shard: ShardId, act: () => void): void {
     const awaited = this.#using(shard);
     let left = awaited.length;
-    if (left === 0) {
-      if (isLate) this.#drained.clear();
+    const released = (): void => {
+      if (--left > 0) return;
+      this.finishOn([shard]);
       act();
-    }
-    for (const lock of awaited) {
-      (lock.deferred ??= []).push(() => {
-        if (isLate) this.#drained.add(lock.keyspace);
-        if (--left === 0) this.whenIdle(shard, act, true);
-      });
-    }
+    };
+    if (left === 0) act();
+    for (const lock of awaited) (lock.deferred ??= []).push(released);
   }
 
   /**

@@ -114,6 +114,35 @@ test.each(['noeviction', 'lru'])(
   },
 );
 
+test.each(['SET', 'MSET'])(
+  'meanwhile %s evicts from the largest tenant, as on a full node',
+  (name) => {
+    const world = new World(roomy);
+    const { cluster } = world;
+    const third = {
+      name: 'small',
+      number: 3,
+      promised: 'default',
+      settings: { policy: 'noeviction' },
+    } as const;
+    cluster.atLeader((peer) => createTenants(peer, [third]));
+    cluster.run(300);
+    const small = cluster.connect(world.primary);
+    world.ask(small, ['AUTH', 'small', 'any']);
+    const keysOf = (count: number) => Array.from({ length: count }, (_, at) => `{t}${at}`);
+    const write = (client: SimClient, count: number): string[] =>
+      keysOf(count).map((key) => world.ask(client, [name, key, 'x'.repeat(100_000)]));
+    const [owner, large] = [world.connect('slow'), world.connect('other')];
+    write(owner, 100);
+    write(large, 215);
+    const script = `redis.call('DEL', unpack(KEYS)) ${spin(20_000)}`;
+    world.begin([['EVAL', script, '100', ...keysOf(100)]], owner);
+    expect(new Set(write(small, 80))).toEqual(new Set(['OK']));
+    expect(Number(world.ask(large, ['EXISTS', ...keysOf(215)]))).toBeLessThan(180);
+    expect(owner.replies).toEqual([]);
+  },
+);
+
 /** Pings a node until the clients have their replies, and returns the longest wait. */
 function longestWaitMs(world: World, pinger: SimClient, clients: readonly SimClient[]): number {
   let longestMs = 0;
@@ -169,21 +198,19 @@ test('without keys it stays suspended while a replica of its node is split @all'
   expect(world.node().cluster?.replication.shards).toSatisfy((it) => [...it].length > held.length);
 });
 
-test('a switchover waits for scripts that begin meanwhile, but not for ever @all', () => {
+test('overlapping scripts do not postpone a switchover for ever @all', () => {
   const world = new World(roomy);
   const { cluster, primary } = world;
-  const clients = [world.connect('slow'), world.connect('other')];
-  world.begin(WORK.script(500), clients[0]);
-  request(world, 'shard.failover', cluster.shardOf(FIRST).id);
-  cluster.run(300);
-  for (const client of clients)
-    for (let left = 20; left > 0; left--) client.send(...WORK.script(700));
-  const pinger = cluster.connect(primary);
-  for (const startMs = cluster.nowMs; cluster.nodeOf(FIRST) === primary;) {
-    pinger.send(['PING']);
-    expect(cluster.until(() => pinger.replies.pop() !== undefined)).toBeLessThan(100);
-    expect(cluster.nowMs - startMs).toBeLessThan(6000);
+  for (const [tenant, ms] of [
+    ['slow', 300],
+    ['other', 450],
+  ] as const) {
+    const client = world.connect(tenant);
+    for (let left = 100; left > 0; left--) client.send(...WORK.script(ms));
   }
+  cluster.run(200);
+  request(world, 'shard.failover', cluster.shardOf(FIRST).id);
+  expect(cluster.until(() => cluster.nodeOf(FIRST) !== primary)).toBeLessThan(5000);
 });
 
 test('the long commands of many namespaces do not keep a transaction out @all', () => {
