@@ -223,7 +223,10 @@ test('a pattern counts with its compiled form', () => {
   const client = world.connect('node');
   ask(client, ['PSUBSCRIBE', ...names(600, 'abc'.repeat(300))]);
   client.replies.length = 0;
-  client.send(['PSUBSCRIBE', ...names(600, '[a]'.repeat(300))]);
+  const patterns = names(600, '[a]'.repeat(300));
+  // One long request is refused before it takes effect. Short ones add up.
+  expect(ask(client, ['PSUBSCRIBE', ...patterns])).toContain('than max-input allows');
+  for (const pattern of patterns) client.send(['PSUBSCRIBE', pattern]);
   world.run(50);
   expect(client.replies.slice(-2)).toEqual(closedFor('subscriptions'));
 });
