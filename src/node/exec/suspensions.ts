@@ -12,8 +12,8 @@
  * - **Messages and keyspace events** are sent at the end: see `held-messages.ts`. So are broadcast
  *   invalidations. Others need not wait: they carry no data, and the read that follows one is blocked.
  * - **Replication.** Its changes enter the stream as one block at the end. Other namespaces' writes
- *   to the shard go first, which is safe because they share no key, and cannot use the memory that
- *   it has freed. The reply then waits for replicas and the lease like any other.
+ *   to the shard go first, which is safe because they share no key, and what it has freed still
+ *   counts as used. The reply then waits for replicas and the lease like any other.
  * - **A full sync** waits before it reads a namespace that may get such changes. Afterwards it gets
  *   its turn: see `followers-turns.ts`.
  * - **On a replica** the stream waits before it changes the namespace: see `replication/long-frame.ts`.

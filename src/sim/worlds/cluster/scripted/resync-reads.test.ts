@@ -147,6 +147,18 @@ test.each([false, true])(
   },
 );
 
+test('SCAN and RANDOMKEY say that it is loading too @all', () => {
+  const world = new SyncWorld(unbuffered);
+  const reader = world.reader('replica');
+  const areLoading = (): boolean[] =>
+    [['SCAN', '0'], ['RANDOMKEY']].map((it) => world.ask(reader, it).startsWith('LOADING'));
+  expect(areLoading()).toEqual([false, false]);
+  world.beginSync();
+  expect(areLoading()).toEqual([true, true]);
+  world.untilReplicated();
+  expect(areLoading()).toEqual([false, false]);
+});
+
 test('it waits for a script that reads all keys, and other requests go on', () => {
   const world = new SyncWorld();
   const [reader, other] = [world.reader('replica'), world.reader('client')];

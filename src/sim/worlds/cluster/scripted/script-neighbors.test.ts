@@ -201,14 +201,15 @@ test('without keys it stays suspended while a replica of its node is split @all'
 test('overlapping scripts do not postpone a switchover for ever @all', () => {
   const world = new World(roomy);
   const { cluster, primary } = world;
+  // One round of both fits into the leader's attempt of 1 s, and two do not.
   for (const [tenant, ms] of [
-    ['slow', 300],
-    ['other', 450],
+    ['slow', 350],
+    ['other', 380],
   ] as const) {
     const client = world.connect(tenant);
     for (let left = 100; left > 0; left--) client.send(...WORK.script(ms));
   }
-  cluster.run(200);
+  cluster.run(300);
   request(world, 'shard.failover', cluster.shardOf(FIRST).id);
   expect(cluster.until(() => cluster.nodeOf(FIRST) !== primary)).toBeLessThan(5000);
 });
