@@ -79,7 +79,7 @@ Lua scripts return the same results and errors as in Redis, with the differences
 - While a replica is behind, a long write delays the namespace's next script, transaction or long write by at most eight times its own duration, and at most 1 s. One that has changed more than 128 KiB can take the whole second. A replica is behind if it lags by 500 ms or half of \`replication-backlog\`; while it is being rebuilt or a switchover or move waits, by 50 ms or 128 KiB. A full sync waits for any long request that may write, and then gets as much time as it has waited, at most another second. Scripts that only read avoid that with \`EVAL_RO\` or the flag \`no-writes\`.
 - After each 4 MiB that a namespace changes within a second, all its writes wait in the same way, for up to 2 s, if a copy of any of the node's shards is being rebuilt or moved, and lags by a sixteenth of \`replication-backlog\`. So a loop of \`COPY\` cannot outrun a repair. It still can if the replica needs more than a second for one request, or if \`replication-backlog\` has no room for 8 MiB, or for the large changes that several namespaces make at once.
 - A replica applies a large change before any later one from the same node, whatever its tenant. Writes that wait for that replica wait for this too, for up to 30 s, and the change counts towards every tenant's \`--max-unreplicated-*\` limits. The replica redirects reads of the changed namespace meanwhile.
-- On a replica, the namespace's next write from the primary waits until it ends, and so does all later replication from that node. Other tenants' writes that need that replica wait too, so keep \`script-timeout\` short for tenants that run scripts on replicas.
+- On a replica, the namespace's writes from the primary are acknowledged at once, and applied when it ends. A node holds up to 4 MiB of them, to keys that total at most half of the headroom. Beyond that, for a write above 1 MiB, and for a copy or rename of a collection above 64 KiB, all replication from that primary waits until it ends. So do other tenants' writes that need the replica.
 - A node suspends two scripts or transactions of a tenant at a time, and 16 in all. Further ones wait.
 
 A standalone node has one namespace. Only [some work](#work-that-is-not-suspended) cannot be suspended.
@@ -137,7 +137,7 @@ All tenants of a node wait for the following work. The times are from the machin
 - The JIT warm-up, in a node's first second: up to 55 ms.
 - A garbage collection's last phase, and the growth of a large table on the heap: 50 to 85 ms with 500,000 subscribed channels or patterns, and more if the patterns contain \`[\` or \`\\\`.
 - Parts of \`RESTORE\` of a stream with 500,000 pending entries: up to 300 ms.
-- The rest of suspended work when its node loses the shard, or when a replica that it reads begins a full sync or must apply a waiting write to take over. Likewise the rest of a large change on a replica that loses its primary, or whose shard changes in the map. These send busy notices.
+- The rest of suspended work when its node loses the shard, or when a replica that it reads begins a full sync or has writes waiting for it in a failover or split. Likewise the rest of a large change on a replica that loses its primary, or whose shard changes in the map. These send busy notices.
 
 ## The test suites of clients
 

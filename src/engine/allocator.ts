@@ -133,6 +133,17 @@ export class Allocator {
     }
   }
 
+  /** For replicated writes that have been acknowledged. They succeed even beyond the overdraft. */
+  asAcknowledged<Result>(write: () => Result): Result {
+    const { budget } = this.#parts;
+    budget.mustOverdraw = true;
+    try {
+      return write();
+    } finally {
+      budget.mustOverdraw = false;
+    }
+  }
+
   /** Whether a record of this size needs no eviction. */
   hasRoomFor(domain: Domain, bytes: number): boolean {
     return this.isFreeFor(domain, bytes) && this.#parts.budget.mayOpenSegmentFor(bytes);

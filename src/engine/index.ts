@@ -96,6 +96,6 @@ export { setInSteps } from './long-strings.ts';
 
 export type { EngineContext } from './engine-options.ts';
 export { headroomBytesOf } from './headroom.ts';
-export { KeyPins } from './key-pins.ts';
+export { KeyPins, pinOf } from './key-pins.ts';
 export { MemoryClaim } from './memory-claim.ts';
 export { CAPACITY_FACTORS } from './ghost.ts';

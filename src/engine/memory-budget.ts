@@ -65,6 +65,8 @@ export class MemoryBudget {
    * drop it: after an eviction, which makes room for tables, and for a new limit.
    */
   liveBytesPromised = 0;
+  /** Set while replica records must be stored whatever the overdraft. */
+  mustOverdraw = false;
   readonly headroom = new Headroom();
   readonly #arena: Arena;
   readonly #tables: TableMemory;
@@ -203,6 +205,7 @@ export class MemoryBudget {
   /** Whether a replica record may exceed the limit. Data in a primary's headroom always may. */
   mayOverdraw(bytes: number): boolean {
     const { liveBytesMax } = this;
+    if (this.mustOverdraw) return true;
     if (this.#arena.bytesLive + bytes <= liveBytesMax + headroomBytesOf(liveBytesMax)) return true;
     const limit = this.memoryBytes * (1 + OVERDRAFT_SHARE);
     return this.usedBytes + this.#arena.segmentBytesFor(bytes) <= limit;

@@ -36,7 +36,7 @@ export interface AdmissionHost {
   readonly pause: Pick<Pause, 'isOn' | 'blocks'>;
   readonly suspensions: Pick<Suspensions, 'isUsed' | 'blocks'>;
   readonly tracking: Pick<Tracking, 'remember'>;
-  readonly atomic: Pick<AtomicExecution, 'exceeded' | 'memory' | 'isRunning'>;
+  readonly atomic: Pick<AtomicExecution, 'exceeded' | 'memory' | 'isRunning' | 'slot'>;
   readonly clientMemory: { readonly replyBytesMax: number };
   /** Undefined on a standalone node. */
   readonly cluster: AdmittingCluster | undefined;
@@ -79,8 +79,11 @@ export class Admission {
     if (!way.isAtomic && this.#isBlocked(call, command)) return false;
     if (way.isRouted && !(proxyHook?.isTurnOf(call, command) ?? router.isHere(call, command)))
       return false;
-    if (command.isOnAllKeys && session.isToReplica && !router.hasWholeCopies(call, command))
-      return false;
+    if (command.isOnAllKeys && session.isToReplica) {
+      if (!router.hasWholeCopies(call, command)) return false;
+      // From now on no replica of the namespace may change under this transaction or script.
+      if (way.isAtomic && call.domain.slot < 0) atomic.slot = undefined;
+    }
     if (isGuarded && !limits.allowsRequest(call, command, rules, way)) return false;
     const mayRefuse = !way.isAtomic || atomic.memory.isUndecided;
     if (tenant.hasDurabilityRules && mayRefuse && !limits.hasReplicas(call, command, tenant, way))

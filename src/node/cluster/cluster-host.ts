@@ -32,6 +32,7 @@ export interface ReplicatingNode {
     | 'isUsed'
     | 'mayChange'
     | 'isHalfWritten'
+    | 'domainsRead'
     | 'isRead'
     | 'finishReads'
     | 'whenIdle'

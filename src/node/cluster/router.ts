@@ -113,7 +113,10 @@ export class Router {
   /** Refuses to count or list the keys of replicas while one of them is incomplete. */
   hasWholeCopies(call: Call, command: Command): boolean {
     if (command.isWrite || !command.categories.includes('@keyspace')) return true;
-    const isPartial = this.#shardsOf(call).some((it) => it.role === 'replica' && it.isPartial);
+    // Only a script with keys can meet half of a frame: other requests have waited for its end.
+    const isPartial = this.#shardsOf(call).some(
+      (it) => it.role === 'replica' && (it.isPartial || it.halfApplied?.has(call.domain) === true),
+    );
     return !isPartial || refuse(call, command, PARTIAL_COPY);
   }
 

@@ -34,9 +34,11 @@ export function finishLostWork(
 
 /** The shards that a node holds in one map, and no longer in the same role and epoch in the next. */
 function shardsLost(before: ShardMap, after: ShardMap, self: NodeId): ShardId[] {
+  const isRelated = followsFrom(before.shards, after.shards);
   const lost = before.shards.filter((shard) => {
     const [role, next] = [roleOf(shard, self), after.shards.at(shard.id)];
-    return role !== undefined && (next?.epoch !== shard.epoch || roleOf(next, self) !== role);
+    const isSame = isRelated && next?.epoch === shard.epoch && roleOf(next, self) === role;
+    return role !== undefined && !isSame;
   });
   return lost.map(({ id }) => id);
 }

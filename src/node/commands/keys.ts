@@ -16,7 +16,7 @@ import type { Rest, Work } from '../exec/work.ts';
 import { releaseSources } from '../exec/reservations.ts';
 import { itemsFrom, overItems, replyTotal } from '../exec/items.ts';
 import { typeNameOf } from './collections/types.ts';
-import { eachKey, shownOnly, type KeyFilter } from './keyspace.ts';
+import { eachKey, seesAllKeys, shownOnly, type KeyFilter } from './keyspace.ts';
 import { copyCollection, renameCollection } from './collections/copying.ts';
 import { flush } from './flush.ts';
 
@@ -178,7 +178,7 @@ function* firstKey(call: Call, isShown: KeyFilter): Work {
 
 function dbsize(call: Call, node: NodeParts): void {
   const { cluster } = node;
-  const isAll = cluster === undefined;
+  const isAll = cluster === undefined || seesAllKeys(call, node);
   writeInteger(
     call.out,
     isAll ? call.domain.items : cluster.itemsShownTo(call.session, call.domain),

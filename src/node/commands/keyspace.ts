@@ -20,6 +20,10 @@ const CURSOR_DIGITS_MAX = 20;
 
 export type KeyFilter = (octets: Uint8Array, start: number, end: number) => boolean;
 
+/** A transaction or script of a one-shard namespace was routed to its shard, whatever the endpoint. */
+export const seesAllKeys = ({ domain }: Call, { atomic }: NodeParts): boolean =>
+  atomic.hasParts && domain.slot >= 0;
+
 /**
  * Accepts only keys that the client's endpoint serves (primary or replica shards) and that its user
  * may see. Undefined if no filter is needed.
@@ -29,6 +33,7 @@ export function shownOnly(call: Call, node: NodeParts): KeyFilter | undefined {
   if (cluster === undefined) return undefined;
   const { routing } = cluster;
   const { domain } = call;
+  if (seesAllKeys(call, node)) return seenBy(call, () => true);
   return seenBy(call, (octets, start, end) =>
     routing.isShownTo(call.session, slotIn(domain, octets, start, end)),
   );

@@ -21,6 +21,8 @@ export class SuspendedWork {
   readonly session: Session;
   readonly command: Command;
   readonly atomic: AtomicExecution;
+  /** That of its namespace. */
+  readonly account: DomainAccount;
   /** Whether it reads a replica. */
   readonly isOnReplica: boolean;
   /** Yields after each slice. */
@@ -40,7 +42,6 @@ export class SuspendedWork {
   readonly #hasOneSlot: boolean;
   /** Those of its namespace and tenant when it began. A lower one would cut a script in half. */
   readonly #quotas: Quotas;
-  readonly #account: DomainAccount;
   /** The net size of what its slices have removed, and its part of `Allocator.unreplicatedBytes`. */
   #freedBytes = 0;
   #heldBytes = 0;
@@ -60,7 +61,7 @@ export class SuspendedWork {
     this.#hasOneSlot =
       !session.origin.routesItself || command.hasOneKey || atomic.hasParts || call.domain.slot >= 0;
     this.#node = node;
-    const account = (this.#account = call.domain.account);
+    const account = (this.account = call.domain.account);
     this.#quotas = quotasOf([account, account.top]);
     // A proxy takes the reply before a blocking command, if it comes alone, to mean that it has blocked.
     const sentStart = command.isBlocking && session.origin.kind === 'proxy' ? 0 : replyStart;
@@ -117,7 +118,7 @@ export class SuspendedWork {
       node.out.exchange(this.#out);
       atomic.resume();
       node.engine.allocator.unreplicatedBytes -= this.#heldBytes;
-      const bytesBefore = this.#account.ownBytes;
+      const bytesBefore = this.account.ownBytes;
       const isDone = work.next().done === true;
       if (isDone) node.admission.complete(call.load(request), this.command, replyStart);
       else this.#pause(bytesBefore);
@@ -138,7 +139,7 @@ export class SuspendedWork {
     const { cluster, engine } = this.#node;
     this.hasWritten = this.atomic.budget.hasWritten && !this.atomic.isPublishing;
     this.atomic.pause();
-    this.#freedBytes += bytesBefore - this.#account.ownBytes;
+    this.#freedBytes += bytesBefore - this.account.ownBytes;
     const isHeld =
       this.hasWritten &&
       this.#freedBytes > 0 &&

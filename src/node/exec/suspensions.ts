@@ -16,10 +16,11 @@
  *   counts as used. The reply then waits for replicas and the lease like any other.
  * - **A full sync** waits before it reads a namespace that may get such changes. Afterwards it gets
  *   its turn: see `followers-turns.ts`.
- * - **On a replica** the stream waits before it changes the namespace: see `replication/long-frame.ts`.
+ * - **On a replica** the stream's changes of the namespace wait, and are applied at the end, under the
+ *   lock: see `replication/deferred-effects.ts`.
  * - **A switchover, a move or a shutdown** goes ahead only once the work has ended.
  * - **A split** leaves it running if all its changes are in one slot. They go to that slot's new shard.
- *   A read of one slot of a replica also outlasts a change of the primary, unless a frame waits for it.
+ *   A read of one slot of a replica also outlasts a change of the primary, unless changes wait for it.
  * - **A demotion or a fence** cannot wait, and there is no rollback. The work first runs to its end
  *   without a pause. If the node crashes instead, replicas have none of it.
  * - **Deleting the namespace** aborts the work, and discards its changes.
@@ -112,18 +113,19 @@ export class Suspensions {
     this.hold(work.session, this.#thenRepay(work), work);
   }
 
-  /** Its slices, and then the evictions that its lock has prevented, before another request takes it. */
-  *#thenRepay({ slices, session, atomic }: SuspendedWork): Work {
+  /** Its slices, and then the evictions and changes that its lock has prevented, before another takes it. */
+  *#thenRepay({ slices, session, atomic, account }: SuspendedWork): Work {
     const node = this.#node;
     const keyspace = node.databases.of(session);
     yield* slices;
     for (let left = REPAYING_SLICES_MAX; left > 0 && atomic.mayPause; left--) {
       const owing = [...keyspace.values()].find(({ isOwing }) => isOwing);
-      if (owing === undefined) return;
+      if (owing === undefined) break;
       node.beginBatch();
       node.engine.allocator.repayOthers(owing);
       if (owing.isOwing) yield;
     }
+    yield* node.cluster?.replication.deferred.apply(account) ?? [];
   }
 
   /** Keeps the client's namespace locked until the slices end. It must be `allowed`. */
@@ -140,13 +142,14 @@ export class Suspensions {
   }
 
   #schedule(lock: Lock): void {
-    const { turn, runtime, workingMemory } = this.#node;
+    const { turn, runtime, workingMemory, cluster } = this.#node;
     const runSlice = (): void => {
       if (lock.isReleased) return;
       if (lock.work?.session.labels.isBackground === true) turn.cpu.inBackground();
       const owedMs = Math.min(this.#owedMs(lock), RECHECK_MS);
       if (owedMs > 0) runtime.timers.after(owedMs, () => this.#schedule(lock));
       else if (!this.#runSlice(lock)) this.#schedule(lock);
+      else if (lock.work?.isOnReplica === true) cluster?.replication.readEnded();
     };
     turn.schedule(lock.tenant, runSlice, workingMemory.weightFor(lock.tenant));
   }
@@ -196,7 +199,6 @@ export class Suspensions {
     node.waiting.unlocked();
     if (keyspace.get(0)?.isLeaving !== true) node.serveWaiting();
     node.cluster?.replication.writer.pump();
-    if (work?.isOnReplica === true) node.cluster?.replication.readEnded();
     for (const act of lock.deferred ?? []) act();
     this.#resumeBlocked();
     this.#stopIfIdle();
@@ -319,6 +321,11 @@ export class Suspensions {
     return true;
   }
 
+  /** The databases that suspended work reads in this node's replica of the shard. */
+  domainsRead(shard: ShardId): Domain[] {
+    return this.#readers(shard).flatMap(({ keyspace }) => [...keyspace.values()]);
+  }
+
   /** Whether a change of this node's replica must wait for suspended work. Without domains, it changes any. */
   isRead(shard: ShardId, domains?: ReadonlySet<Domain | undefined>): boolean {
     const readers = this.#readers(shard).filter(({ keyspace }) =>
@@ -331,8 +338,12 @@ export class Suspensions {
   /** Runs the work that reads a replica of any of these shards to its end, now. */
   finishReads(shards: Iterable<ShardId>, isKept?: (slot: number) => boolean): void {
     if (!this.isUsed) return;
+    const deferred = this.#node.cluster?.replication.deferred;
+    const isDue = (lock: Lock): boolean =>
+      mustEnd(lock, isKept) ||
+      (lock.work !== undefined && deferred?.has(lock.work.account) === true);
     for (const shard of shards)
-      for (const lock of this.#readers(shard)) if (mustEnd(lock, isKept)) this.#finish(lock);
+      for (const lock of this.#readers(shard).filter(isDue)) this.#finish(lock);
   }
 
   #readers(shard: ShardId): Lock[] {

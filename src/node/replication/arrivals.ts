@@ -7,10 +7,13 @@ type Done = (position: StreamPosition) => void;
 
 export class Arrivals {
   readonly #held: ReadonlyMap<ShardId, HeldShard>;
+  readonly #isDeferring: (shard: ShardId) => boolean;
   readonly #expected = new Map<ShardId, { readonly at: StreamPosition; readonly done: Done }>();
 
-  constructor(held: ReadonlyMap<ShardId, HeldShard>) {
+  /** @param isDeferring whether suspended work keeps some of the shard's effects from being applied */
+  constructor(held: ReadonlyMap<ShardId, HeldShard>, isDeferring: (shard: ShardId) => boolean) {
     this.#held = held;
+    this.#isDeferring = isDeferring;
   }
 
   /** Replaces the shard's earlier call. */
@@ -23,7 +26,7 @@ export class Arrivals {
   report(): void {
     for (const [shard, { at, done }] of this.#expected) {
       const held = this.#held.get(shard);
-      if (held === undefined || held.isLacking) continue;
+      if (held === undefined || held.isLacking || this.#isDeferring(shard)) continue;
       const { position } = held;
       if (position.epoch !== at.epoch || position.offset < at.offset) continue;
       this.#expected.delete(shard);

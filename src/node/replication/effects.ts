@@ -256,3 +256,19 @@ export class EffectReader {
     return next > end ? -1 : next;
   }
 }
+
+const STEP_BYTES = 8 * 1024;
+const reader = new EffectReader();
+
+/** The end of the step that begins at `start`; -1 if it is malformed. A long effect is a step. */
+export function endOfStep(effects: Uint8Array, start: number, namespaces?: Set<number>): number {
+  let at = start;
+  while (at < effects.length && at - start < STEP_BYTES) {
+    const next = reader.next(effects, at, effects.length);
+    if (next === -1) return -1;
+    if (at > start && next - at > STEP_BYTES) break;
+    namespaces?.add(reader.namespace);
+    at = next;
+  }
+  return at;
+}

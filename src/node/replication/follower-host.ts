@@ -2,12 +2,15 @@
 import type { NodeId, ShardId } from '../../model/index.ts';
 import type { Domain } from '../../engine/index.ts';
 import type { Runtime } from '../../base/runtime/index.ts';
+import type { DeferredEffects } from './deferred-effects.ts';
 import type { HeldShard } from './held-shard.ts';
 
 /** Suspended scripts, transactions and commands that read this node's replicas. */
 export interface ReplicaReaders {
   /** False if there are none. */
   readonly isUsed: boolean;
+  /** The databases that they keep from changing in the shard. */
+  domainsRead(shard: ShardId): Domain[];
   /** Whether a change must wait for one of them, which then gives way to no tenant of higher priority. */
   isRead(shard: ShardId, domains?: ReadonlySet<Domain | undefined>): boolean;
   /** Runs them to their end, now. */
@@ -22,10 +25,11 @@ export interface FollowerHost {
   credentialFor(node: NodeId): string;
   readonly rules: FollowerRules;
   readonly readers?: ReplicaReaders | undefined;
+  readonly deferred: Pick<DeferredEffects, 'take'>;
   /** The domain of a namespace number in an effect. */
   domainOf(namespace: number): Domain | undefined;
   /** Called before a frame's effects are applied. */
-  begin(): void;
+  readonly begin: () => void;
   /** Applies the next effects, `effects[start, end)`; false if they are invalid. */
   apply(held: HeldShard, effects: Uint8Array, start: number, end: number): boolean;
   isValid(held: HeldShard, effects: Uint8Array, start: number, end: number): boolean;
@@ -53,7 +57,7 @@ export interface FollowerHost {
 export interface FollowerRules {
   /** Whether a frame of this epoch is accepted. */
   takesEpoch(held: HeldShard, epoch: number): boolean;
-  /** Whether effects wait for the suspended work that reads their namespace. */
+  /** Whether effects leave alone a namespace that suspended work reads. */
   awaitsReaders(): boolean;
   /**
    * The time up to which a replica is current once it has applied all that was reported.

@@ -27,6 +27,7 @@ const hostOf = (runtime: Runtime, applied: string[] = []) => ({
   nodeId: nodeIdOfName('follower'),
   credentialFor: () => '',
   rules: FOLLOWER_RULES,
+  deferred: { take: () => fail('no work is suspended') },
   domainOf: () => undefined,
   begin() {},
   apply: (_: unknown, effects: Uint8Array, start: number, end: number) => {

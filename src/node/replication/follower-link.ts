@@ -31,8 +31,8 @@ import type { FollowerHost } from './follower-host.ts';
 import type { HeldShard } from './held-shard.ts';
 import type { LinkFacts } from './link-facts.ts';
 import { PIECE_BYTES } from './long-block.ts';
-import { applyInSteps, awaitReaders, namespacesIn } from './long-frame.ts';
-import { PacedFrames, type FrameWork, type Steps } from './paced-frames.ts';
+import { applyInSteps } from './long-frame.ts';
+import { PacedFrames, type FrameWork } from './paced-frames.ts';
 import { RowReader } from './rows.ts';
 import { NOTHING as NOWHERE } from './stream-history.ts';
 
@@ -393,11 +393,11 @@ export class FollowerLink {
     return true;
   }
 
-  #reportLacking({ id }: HeldShard): void {
-    writeFrame(this.#out, ['LACKS', id]);
+  readonly #reportLacking = ({ id }: HeldShard): void => {
+    if (this.#isWelcome) writeFrame(this.#out, ['LACKS', id]);
     const facts = { shard: id, from: this.node };
     this.#host.runtime.log.write('warn', 'replica incomplete: out of memory', facts);
-  }
+  };
 
   #takeCopied(followed: Followed, frame: Frame): string | undefined {
     const { held, copying } = followed;
@@ -460,15 +460,11 @@ export class FollowerLink {
       const { held } = followed;
       if (!this.#takes(held, epoch)) continue;
       if (offset !== held.backlog.end) return "effects do not continue from this node's offset";
-      const isLong = end - start > PIECE_BYTES;
       this.#applying = held.id;
-      if (!isLong && this.#host.readers?.isUsed === true) {
-        yield* awaitReaders(this.#host, held, namespacesIn(effects.subarray(start, end)));
-        this.#host.begin();
-      }
-      const isApplied = isLong
-        ? yield* this.#applyInSteps(held, effects.subarray(start, end))
-        : this.#applyAtOnce(held, effects, start, end);
+      const isApplied =
+        end - start > PIECE_BYTES || this.#host.readers?.isUsed === true
+          ? yield* applyInSteps(this.#host, held, effects.subarray(start, end), this.#reportLacking)
+          : this.#applyAtOnce(held, effects, start, end);
       this.#applying = undefined;
       if (!isApplied) return 'malformed effects';
       this.#finishCopy(followed);
@@ -484,13 +480,6 @@ export class FollowerLink {
     if (held.isWatched) held.backlog.appendFrom(effects, start, end);
     else held.backlog.skip(end - start);
     return true;
-  }
-
-  *#applyInSteps(held: HeldShard, effects: Uint8Array): Steps<boolean> {
-    const wasLacking = held.isLacking;
-    const isApplied = yield* applyInSteps(this.#host, held, effects);
-    if (held.isLacking && !wasLacking) this.#reportLacking(held);
-    return isApplied;
   }
 
   #takeTick(frame: Frame): string | undefined {

@@ -2,7 +2,7 @@
  * The replication state of one shard on this node: its role, its stream, and its position.
  *
  * Invariants: the backlog ends at the position. If `isWhole`, the records equal the stream up to
- * there applied to an empty shard. No frame of an epoch below `epochMin` is accepted. Its slots
+ * there applied to an empty shard, less its deferred effects. No frame of an epoch below `epochMin` is accepted. Its slots
  * never change: a split replaces it by its `parts`.
  */
 import {
@@ -203,9 +203,10 @@ export class HeldShard {
     return this.#copy.kind === 'lacking' || ('isLacking' in this.#copy && this.#copy.isLacking);
   }
 
-  lack(): void {
-    this.#copy = lackingFrom(this.#copy, this.backlog.end);
-    for (const part of this.parts) part.lack();
+  /** @param offset that of the effect, if it is before the position */
+  lack(offset?: number): void {
+    this.#copy = lackingFrom(this.#copy, offset ?? this.backlog.end);
+    for (const part of this.parts) part.lack(offset);
   }
 
   /** Whether a full sync that has arrived whole is replacing the old records. */

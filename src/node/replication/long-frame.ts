@@ -8,43 +8,42 @@
  * - A failover's seal, a lost connection or a map that changes the shard first applies the rest at
  *   once. The node sends busy notices meanwhile.
  *
- * A run of any length first waits for suspended work that reads one of its namespaces in the shard.
- * Later frames wait behind it.
+ * A run of any length leaves alone the namespaces that suspended work reads in the shard: see
+ * `deferred-effects.ts`. If it cannot, it waits for that work, and later frames wait behind it.
  */
 import type { Domain } from '../../engine/index.ts';
-import { EffectReader } from './effects.ts';
+import { endOfStep } from './effects.ts';
 import type { FollowerHost } from './follower-host.ts';
 import type { HeldShard } from './held-shard.ts';
 import type { Steps } from './paced-frames.ts';
 import { LongBlock, PIECE_BYTES } from './long-block.ts';
 
-const STEP_BYTES = 8 * 1024;
-
-const reader = new EffectReader();
-
 /** Applies the effects and advances the position; false if they are invalid, and none is applied. */
 export function* applyInSteps(
   host: FollowerHost,
   held: HeldShard,
-  effects: Uint8Array,
+  run: Uint8Array,
+  onLacking: (held: HeldShard) => void,
 ): Steps<boolean> {
-  const { length } = effects;
+  const isLong = run.length > PIECE_BYTES;
   const namespaces = new Set<number>();
-  for (let at = 0; at < length;) {
-    const end = endOfStep(effects, at, namespaces);
-    if (end === -1 || !host.isValid(held, effects, at, end)) return false;
+  for (let at = 0; at < run.length;) {
+    const end = endOfStep(run, at, namespaces);
+    if (end === -1 || !host.isValid(held, run, at, end)) return false;
     at = end;
-    yield;
+    if (isLong) yield;
   }
   // The members cannot change meanwhile: such a map first finishes the frame.
-  const block = held.isWatched ? yield* copyOf(effects) : undefined;
-  yield* awaitReaders(host, held, namespaces);
-  held.halfApplied = domainsOf(host, namespaces);
+  const block = isLong && held.isWatched ? yield* copyOf(run) : undefined;
+  const domains = new Set([...namespaces].map((namespace) => host.domainOf(namespace)));
+  const effects = yield* passReaders(host, held, run, domains, onLacking);
+  const wasLacking = held.isLacking;
+  held.halfApplied = domains;
   try {
-    for (let at = 0; at < length;) {
-      yield;
+    for (let at = 0; at < effects.length;) {
+      if (isLong) yield;
       host.begin();
-      const end = endOfStep(effects, at);
+      const end = isLong ? endOfStep(effects, at) : effects.length;
       const isStored = end - at > PIECE_BYTES && (yield* host.storeInSteps(held, effects, at));
       if (!isStored && !host.apply(held, effects, at, end)) held.lack();
       at = end;
@@ -52,26 +51,30 @@ export function* applyInSteps(
   } finally {
     held.halfApplied = undefined;
   }
-  if (block === undefined) held.backlog.skip(length);
-  else held.backlog.appendBlock(block);
+  if (block !== undefined) held.backlog.appendBlock(block);
+  else if (held.isWatched) held.backlog.appendFrom(run, 0, run.length);
+  else held.backlog.skip(run.length);
+  if (held.isLacking && !wasLacking) onLacking(held);
   return true;
 }
 
-/** The numbers of the namespaces in a short run of effects. */
-export function namespacesIn(effects: Uint8Array): Set<number> {
-  const namespaces = new Set<number>();
-  for (let at = 0; at !== -1 && at < effects.length;) at = endOfStep(effects, at, namespaces);
-  return namespaces;
+/** Returns the effects of the run that are not deferred, once no suspended work reads their domains. */
+function* passReaders(
+  { rules, readers, deferred, begin }: FollowerHost,
+  held: HeldShard,
+  run: Uint8Array,
+  domains: ReadonlySet<Domain | undefined>,
+  onLacking: (held: HeldShard) => void,
+): Steps<Uint8Array> {
+  if (readers === undefined || !rules.awaitsReaders()) return run;
+  const read = new Set(readers.domainsRead(held.id).filter((domain) => domains.has(domain)));
+  if (read.size === 0) return run;
+  begin();
+  const others = deferred.take(held, run, read, onLacking);
+  if (others !== undefined) return others;
+  while (readers.isRead(held.id, domains)) yield 'waiting';
+  return run;
 }
-
-/** Waits until no suspended work reads the namespaces with these numbers in the shard. */
-export function* awaitReaders(host: FollowerHost, { id }: HeldShard, of: Set<number>): Steps<void> {
-  const domains = domainsOf(host, of);
-  while (host.rules.awaitsReaders() && host.readers?.isRead(id, domains) === true) yield 'waiting';
-}
-
-const domainsOf = (host: FollowerHost, namespaces: Set<number>): Set<Domain | undefined> =>
-  new Set([...namespaces].map((namespace) => host.domainOf(namespace)));
 
 function* copyOf(effects: Uint8Array): Generator<undefined, LongBlock> {
   const block = new LongBlock();
@@ -80,17 +83,4 @@ function* copyOf(effects: Uint8Array): Generator<undefined, LongBlock> {
     yield;
   }
   return block;
-}
-
-/** The end of the step that begins at `start`; -1 if it is malformed. A long effect is a step. */
-function endOfStep(effects: Uint8Array, start: number, namespaces?: Set<number>): number {
-  let at = start;
-  while (at < effects.length && at - start < STEP_BYTES) {
-    const next = reader.next(effects, at, effects.length);
-    if (next === -1) return -1;
-    if (at > start && next - at > STEP_BYTES) break;
-    namespaces?.add(reader.namespace);
-    at = next;
-  }
-  return at;
 }

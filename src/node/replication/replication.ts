@@ -4,12 +4,12 @@
  *
  * Guarantees:
  * - An effect is in the shard's stream before the command's reply is sent.
- * - A synced follower has, at each offset, exactly its primary's data there, less expired keys.
+ * - A synced follower has, at each offset, exactly its primary's data there, less expired keys
+ *   and deferred effects.
  * - No frame from a replaced primary changes a follower's data.
  */
 import { isDeepStrictEqual } from 'node:util';
 import {
-  THROTTLE_AGAIN_MS,
   asEpoch,
   followsFrom,
   ledSince,
@@ -35,6 +35,7 @@ import { AckWaits } from './ack-waits.ts';
 import { Arrivals } from './arrivals.ts';
 import { BacklogPool } from './backlog.ts';
 import { PIECE_BYTES } from './copy-items.ts';
+import { DeferredEffects } from './deferred-effects.ts';
 import { DeposedReports } from './deposed-reports.ts';
 import type { FollowerHost } from './follower-host.ts';
 import { FollowerLink } from './follower-link.ts';
@@ -55,12 +56,12 @@ import { divide } from './split.ts';
 import { NOTHING, type StreamPosition } from './stream-history.ts';
 import type { Ranges } from './string-patches.ts';
 import { StreamWriter } from './stream-writer.ts';
+import { Throttles } from './throttles.ts';
 
 /** How to reach the nodes that the map names. */
 export type NodeAddresses = ReadonlyMap<NodeId, Address>;
 
 const BEHIND_BYTES = 256 * 1024;
-const THROTTLE_US = 5 * THROTTLE_AGAIN_MS * 1000;
 
 export class Replication {
   /** Called when a shard's stale records are gone, so that it can be served. */
@@ -78,10 +79,13 @@ export class Replication {
   readonly writer: StreamWriter;
   readonly #links = new Map<NodeId, FollowerLink>();
   readonly #reach: Reach;
-  /** A throttle expires unless it is renewed, which happens for as long as its move lasts. */
-  readonly #throttles = new Map<ShardId, { bytesPerSecond: number; untilUs: number }>();
+  readonly #throttles: Throttles;
   readonly #waits = new AckWaits();
-  readonly arrivals = new Arrivals(this.#held);
+  readonly deferred: DeferredEffects;
+  readonly arrivals = new Arrivals(
+    this.#held,
+    (shard) => this.deferred.hasShard(shard) && this.#options.readers?.isRead(shard) === true,
+  );
   readonly #data: ShardData;
   readonly #sourceHost: SourceHost;
   readonly #followerHost: FollowerHost;
@@ -104,6 +108,8 @@ export class Replication {
       rules: this.#rules,
     });
     this.#data = data;
+    this.#throttles = new Throttles(runtime.clock);
+    this.deferred = new DeferredEffects(options, data, () => this.arrivals.report());
     this.#sourceHost = {
       runtime,
       spaces,
@@ -120,11 +126,7 @@ export class Replication {
       pieceBytes: options.pieceBytes ?? PIECE_BYTES,
       rules: this.#rules,
       held: (shard) => this.#held.get(shard),
-      throttleOf: (shard) => {
-        const throttle = this.#throttles.get(shard);
-        const isOver = throttle === undefined || runtime.clock.monotonicUs() >= throttle.untilUs;
-        return isOver ? undefined : throttle.bytesPerSecond;
-      },
+      throttleOf: (shard) => this.#throttles.of(shard),
       isOverloaded: options.isOverloaded,
       limitsLag: () => this.#limitsLag,
       isHalfWritten: (shard, domain) =>
@@ -142,6 +144,7 @@ export class Replication {
       credentialFor: options.credentialFor,
       rules: this.#rules,
       readers: options.readers,
+      deferred: this.deferred,
       domainOf: (namespace) => spaces.numbered(namespace),
       begin: () => data.beginBatch(),
       apply: (held, effects, start, end) => data.apply(held, effects, start, end),
@@ -560,12 +563,7 @@ export class Replication {
 
   /** Temporarily limits the rate of this shard's outgoing full syncs; undefined: no limit. */
   setThrottle(shard: ShardId, bytesPerSecond: number | undefined): void {
-    const untilUs = this.#options.runtime.clock.monotonicUs() + THROTTLE_US;
-    const held = this.#held.get(shard);
-    // The leader repeats this for as long as a move waits for the shard. 0 pauses the move.
-    if (held !== undefined && bytesPerSecond !== 0) held.movesUntilUs = untilUs;
-    if (bytesPerSecond === undefined) this.#throttles.delete(shard);
-    else this.#throttles.set(shard, { bytesPerSecond, untilUs });
+    this.#throttles.set(shard, this.#held.get(shard), bytesPerSecond);
     for (const source of this.#sources) source.pump();
   }
 

@@ -40,6 +40,7 @@ export function lackingFrom(copy: ShardCopy, offset: number): ShardCopy {
     case 'whole':
       return { kind: 'lacking', isClearing: copy.isClearing, from: offset };
     case 'lacking':
+      return offset < copy.from ? { ...copy, from: offset } : copy;
     case 'leading':
       return copy;
   }

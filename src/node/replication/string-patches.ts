@@ -44,6 +44,10 @@ export function writePatch(
   }
 }
 
+/** The length of the string after the valid patch at `start`. */
+export const lengthOfPatched = (bytes: Uint8Array, start: number): number =>
+  viewOf(bytes).getInt32(start);
+
 /** Whether `bytes[start, end)` is a patch whose ranges fit a string of at most `lengthMax`. */
 export function isValidPatch(
   bytes: Uint8Array,
@@ -78,7 +82,7 @@ export function applyPatch(
   const { keyStart, keyLength, valueStart, valueLength } = effect;
   const { arena } = engine;
   const view = viewOf(bytes);
-  const length = view.getInt32(valueStart);
+  const length = lengthOfPatched(bytes, valueStart);
   if (arena.isCollection(found) || arena.valueLength(found) > length) return 0;
   // It may have expired by this node's clock.
   engine.setDeadline(domain, found, 0);

@@ -58,3 +58,16 @@ test.each([...READS, [['FLUSHDB'], 'OK'], [['FLUSHALL'], 'OK']] as const)(
     expect(client.replies).toEqual([reply, reply === 'OK' ? '0' : '1']);
   },
 );
+
+test.each(READS)(
+  '%j in a transaction or script sees the replica that serves it',
+  (request, reply) => {
+    const world = new World(undefined, undefined, { slot: slotOfText(FIRST) });
+    world.ask(world.connect('slow'), ['SET', FIRST, 'value'], ['WAIT', '1', '0']);
+    const reader = world.connect('slow', world.cluster.nodeOf(FIRST, 'replica'));
+    world.ask(reader, ['READONLY']);
+    const script = ['EVAL_RO', 'return redis.call(unpack(ARGV))', '0', ...request];
+    expect(world.ask(reader, script)).toBe(reply);
+    expect(world.ask(reader, ['MULTI'], ['GET', FIRST], request, ['EXEC'])).toBe(`value,${reply}`);
+  },
+);

@@ -144,10 +144,15 @@ describe('a long script on a replica', () => {
     const { id, epoch } = world.cluster.shardOf(FIRST);
     const seal = (name: string) => world.node(name).cluster?.replication.seal([id], epoch);
     const positions: unknown[] = [];
-    const fence = (): void =>
-      void world.cluster.process(replica).schedule(0, 'test', () => {
+    const fence = (): void => {
+      // Unlike the `SET`, a rename of a large collection is not deferred.
+      const push = ['RPUSH', SECOND, 'a'.repeat(100_000)];
+      world.ask(world.connect('slow'), push, ['RENAME', SECOND, '{t}list']);
+      world.cluster.run(50);
+      world.cluster.process(replica).schedule(0, 'test', () => {
         positions.push(seal(replica), seal(world.primary), world.node(replica).suspensions.isUsed);
       });
+    };
     expect(resultAfterWrite(fence)).toEqual(['old,old']);
     expect(positions).toEqual([positions[1], positions[1], false]);
     world.expectReplicated();

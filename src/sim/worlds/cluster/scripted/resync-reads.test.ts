@@ -174,3 +174,31 @@ test('it waits for a script that reads all keys, and other requests go on', () =
   expect(reader.replies).toEqual(['whole']);
   world.expectReplicated();
 });
+
+test('a script with a key that counts all keys sees no later write to another shard @all', () => {
+  const world = new SyncWorld();
+  const { cluster } = world;
+  const before = cluster.shardOf(FIRST);
+  expect(cluster.call('shard.split', { shard: before.id })?.ok).toBe(true);
+  cluster.run(500);
+  const key = namesOf('')
+    .map((name) => name.slice(3))
+    .find((it) => {
+      const { id, slotFirst } = cluster.shardOf(it);
+      const isPart = slotFirst >= before.slotFirst && slotFirst <= before.slotLast;
+      return isPart && id !== cluster.shardOf(FIRST).id;
+    });
+  const [reader, writer] = [world.reader('replica'), world.connect('slow')];
+  const count = "redis.call('DBSIZE')";
+  reader.send([
+    'EVAL_RO',
+    `local first = ${count} ${spin(2000)} return {first, ${count}}`,
+    '1',
+    FIRST,
+  ]);
+  cluster.run(300);
+  expect(world.ask(writer, ['SET', key ?? assert.fail(), 'v'], ['WAIT', '1', '500'])).toBe('1');
+  cluster.until(() => reader.replies.length > 0);
+  expect(reader.replies.splice(0)).toEqual([`${KEYS},${KEYS}`]);
+  expect(world.ask(reader, ['DBSIZE'])).toBe(`${KEYS + 1}`);
+});

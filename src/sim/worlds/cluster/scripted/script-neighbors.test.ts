@@ -30,14 +30,15 @@ function update({ cluster }: World, name: string, settings: object): void {
   cluster.run(300);
 }
 
-/** Begins a script of `slow` on the replica, and a write that the replica cannot apply until it ends. */
+/** Begins a script of `slow` on the replica, and a rename of a large list, before which the stream waits for it. */
 function delayReplica(world: World, ms: number) {
   const replica = world.cluster.nodeOf(FIRST, 'replica');
   const [writer, reader] = [world.connect('slow'), world.connect('slow', replica)];
+  world.ask(writer, ['RPUSH', FIRST, 'a'.repeat(100_000)], ['WAIT', '1', '0']);
   world.ask(reader, ['READONLY']);
   reader.send(['EVAL_RO', `${spin(ms)} return 'read'`, '1', FIRST]);
   world.cluster.until(() => world.node(replica).suspensions.isUsed);
-  world.ask(writer, ['SET', FIRST, 'new']);
+  world.ask(writer, ['RENAME', FIRST, '{t}renamed']);
   return reader;
 }
 
