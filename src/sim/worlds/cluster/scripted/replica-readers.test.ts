@@ -11,6 +11,7 @@ import {
   World,
   type Request,
 } from '../../../../../test/harness/simulated/suspended-work.ts';
+import type { EvictionPolicyName } from '../../../../model/index.ts';
 import type { NodeOptions } from '../../../../node/index.ts';
 import { Stream } from '../../../kernel/keyed-random.ts';
 import { slotOfText } from '../parts.ts';
@@ -35,13 +36,16 @@ end`;
 const stateOf = (world: World, client: SimClient): string =>
   world.ask(client, ['EVAL_RO', `${STATE} return state()`, '1', FIRST]);
 
-function worldOf(): World {
+function worldOf(policy: EvictionPolicyName = 'lru'): World {
   const change = (options: NodeOptions): NodeOptions => ({
     ...options,
     settings: { ...options.settings, memoryBytes: 32 * MIB, scriptMsMax: 60_000 },
     cluster: { ...(options.cluster ?? assert.fail()), backlogBytesMax: 16 * MIB },
   });
-  return new World(change, undefined, { slot: slotOfText(FIRST), settings: { ack: 'replica' } });
+  return new World(change, undefined, {
+    slot: slotOfText(FIRST),
+    settings: { ack: 'replica', policy },
+  });
 }
 
 /** Starts a script that returns `same` if its namespace has not changed meanwhile. */
@@ -169,7 +173,7 @@ test('a tracking client of the replica learns of a deferred write at once @all',
 });
 
 test('a replica that has become too small still applies what it has acknowledged @all', () => {
-  const world = worldOf();
+  const world = worldOf('noeviction');
   const { cluster } = world;
   const replica = world.node(cluster.nodeOf(FIRST, 'replica'));
   const [writer, other] = TENANTS.map((tenant) => world.connect(tenant));
