@@ -35,7 +35,7 @@ export interface ReplicatingNode {
     | 'domainsRead'
     | 'isRead'
     | 'finishReads'
-    | 'whenIdle'
+    | 'handovers'
     | 'finishOn'
     | 'abort'
     | 'stop'

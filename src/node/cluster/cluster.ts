@@ -556,7 +556,7 @@ export class Cluster implements MetaLinkHandler {
   onFreeze(push: Push<'freeze'>, answer: ReportPositions): void {
     // Quotas need the exact size of a shard that changes hands. The leader repeats its request.
     if (!this.#sizes.isCounted(push.shard)) return;
-    this.#node.suspensions.whenIdle(push.shard, () => this.#gates.freeze(push, answer));
+    this.#node.suspensions.handovers.whenIdle(push.shard, () => this.#gates.freeze(push, answer));
   }
 
   onThaw(push: Push<'thaw'>): void {

@@ -10,6 +10,7 @@ import { refuse } from '../exec/refuse.ts';
 import type { Forwarders } from '../client-compat/index.ts';
 import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
+import { mayBeLong } from '../exec/work.ts';
 import { transactionOf } from '../exec/transaction.ts';
 import type { DataPath } from '../observability/reports/data-path.ts';
 import type { ShardWaiters } from './shard-waiters.ts';
@@ -238,7 +239,10 @@ export class Router {
     const { readonlyMode, lagMsMax } = session.route;
     const { isWrite, isOfChannels } = command;
     const held = this.#host.replication.ofSlot(slot);
-    const takesStale = readonlyMode && held?.isConsistent(session.namespace?.databases) !== false;
+    // Work on a frozen shard could not be suspended.
+    const mustWait = held?.isFrozen === true && (isWhole || mayBeLong(call, command));
+    const takesStale =
+      readonlyMode && !mustWait && held?.isConsistent(session.namespace?.databases) !== false;
     const access = { isWrite, takesStale, isToReplica, isOfChannels, isSecure };
     const verdict = this.#routing.decide(slot, access, {
       isLeased: isOpen,

@@ -7,7 +7,7 @@ import type { Domain } from '../../engine/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
-import { BYTES_AT_ONCE, isLongRequest, STEP_BYTES } from './work.ts';
+import { BYTES_AT_ONCE, mayBeLong } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
 /** The limits of the followers' time to catch up, and of a full sync's time after that. */
@@ -90,10 +90,9 @@ export class FollowersTurns {
   }
 
   /** Whether the command has to wait for the end of a turn. */
-  holdsBack(call: Call, { isScript, isExec, isWrite, mayBeSlow }: Command): boolean {
+  holdsBack(call: Call, command: Command): boolean {
     const turn = this.of(call.session);
     if (turn === undefined) return false;
-    const isLarge = isLongRequest(call) || call.ends[call.count - 1] - call.starts[0] > STEP_BYTES;
-    return isExec || (isWrite && (turn.holdsAll || isScript || mayBeSlow || isLarge));
+    return command.isExec || (command.isWrite && (turn.holdsAll || mayBeLong(call, command)));
   }
 }

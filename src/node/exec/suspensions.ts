@@ -18,7 +18,7 @@
  *   its turn: see `followers-turns.ts`.
  * - **On a replica** the stream's changes of the namespace wait, and are applied at the end, under the
  *   lock: see `replication/deferred-effects.ts`.
- * - **A switchover, a move or a shutdown** goes ahead only once the work has ended.
+ * - **A switchover, a move or a shutdown** goes ahead only once the work has ended: see `handovers.ts`.
  * - **A split** leaves it running if all its changes are in one slot. They go to that slot's new shard.
  *   A read of one slot of a replica also outlasts a change of the primary, unless changes wait for it.
  * - **A demotion or a fence** cannot wait, and there is no rollback. The work first runs to its end
@@ -37,8 +37,9 @@ import type { AtomicExecution } from './atomic-execution.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { FollowersTurns, type Keyspace } from './followers-turns.ts';
+import { Handovers } from './handovers.ts';
 import { SuspendedWork } from './suspended-work.ts';
-import type { Work } from './work.ts';
+import { mayBeLong, type Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
 /** Each holds a Lua machine and its replies. Further scripts and transactions wait. */
@@ -70,17 +71,16 @@ interface Lock {
   delaysReplica?: boolean;
   /** Since when a full sync has waited for it. */
   syncSinceUs?: number;
-  /** The changes of its shard that wait for it. Each is called when it is released. */
-  deferred?: Array<() => void>;
 }
 
 export class Suspensions {
-  /** Whether any namespace is locked, or leaves its turn to followers. */
+  /** Whether any namespace is locked, or leaves its turn to followers or a handover. */
   isUsed = false;
   readonly followers: FollowersTurns;
+  readonly handovers: Handovers;
   readonly #node: WorkHost;
   readonly #locks = new Map<Keyspace, Lock>();
-  /** The clients that were last blocked by a turn of the followers. */
+  /** The clients that were last blocked by a turn of the followers, or by a handover. */
   readonly #heldBack = new WeakSet<Session>();
   /** Set once the node is stopping. */
   #whenStopped: (() => void) | undefined;
@@ -90,6 +90,8 @@ export class Suspensions {
   constructor(node: WorkHost) {
     this.#node = node;
     this.followers = new FollowersTurns(node, () => this.#resumeBlocked());
+    const isUsed = (shard: ShardId): boolean => this.#using(shard).length > 0;
+    this.handovers = new Handovers(node, isUsed, () => this.#resumeBlocked());
   }
 
   /**
@@ -164,7 +166,7 @@ export class Suspensions {
       placesOf(this.#locks.values()) >= SUSPENDED_MAX ||
       lock.delaysReplica === true ||
       lock.syncSinceUs !== undefined ||
-      lock.deferred !== undefined;
+      (lock.work !== undefined && this.handovers.waitFor(lock.work));
     if (isAwaited || atomic.abortedWith !== undefined) return 0;
     return Math.max(0, tenant.priorityDebt.waitMs(this.#node.runtime.clock.monotonicUs()));
   }
@@ -199,13 +201,13 @@ export class Suspensions {
     node.waiting.unlocked();
     if (keyspace.get(0)?.isLeaving !== true) node.serveWaiting();
     node.cluster?.replication.writer.pump();
-    for (const act of lock.deferred ?? []) act();
+    this.handovers.released(keyspace, work);
     this.#resumeBlocked();
     this.#stopIfIdle();
   }
 
   #resumeBlocked(): void {
-    this.isUsed = this.#locks.size + this.followers.size > 0;
+    this.isUsed = this.#locks.size + this.followers.size + this.handovers.size > 0;
     for (const client of this.#node.blocked.of('namespace')) {
       if (!this.locks(client)) this.#resumeLater(client, 'namespace');
     }
@@ -230,7 +232,8 @@ export class Suspensions {
   #resumeLater(client: Session, reason: 'namespace' | 'steps'): void {
     this.#node.turn.schedule(client.namespace?.tenant, () => {
       // It keeps its place, or the next request of a pipeline would overtake it after every turn.
-      if (reason === 'namespace' && this.#heldBack.has(client) && this.followers.of(client)) return;
+      const isHeld = this.followers.of(client) !== undefined || this.handovers.holdsBack(client);
+      if (reason === 'namespace' && this.#heldBack.has(client) && isHeld) return;
       // The clients of a deleted namespace are being disconnected.
       if (!client.domain.isLeaving) client.resume(reason);
     });
@@ -240,7 +243,10 @@ export class Suspensions {
   blocks(call: Call, command: Command): boolean {
     const { session } = call;
     if (this.#node.waiting.isServing) return false;
-    const isHeldBack = command.usesKeyspace && this.followers.holdsBack(call, command);
+    const isHeldBack =
+      command.usesKeyspace &&
+      (this.followers.holdsBack(call, command) ||
+        (this.handovers.holdsBack(session) && mayBeLong(call, command)));
     const mustWait = command.usesKeyspace
       ? isHeldBack || this.locks(session) || this.#hasNoPlace(session, command)
       : this.#wouldDisturb(session, command);
@@ -356,23 +362,6 @@ export class Suspensions {
 
   #using(shard: ShardId): Lock[] {
     return [...this.#locks.values()].filter(({ work }) => work?.uses(shard) ?? true);
-  }
-
-  /**
-   * Calls `act` when no work uses the shard. It waits only for the work that does now, and finishes
-   * any later work, so that overlapping scripts cannot postpone it forever. Waiting for that work too
-   * would outlast the leader's attempts at a switchover.
-   */
-  whenIdle(shard: ShardId, act: () => void): void {
-    const awaited = this.#using(shard);
-    let left = awaited.length;
-    const released = (): void => {
-      if (--left > 0) return;
-      this.finishOn([shard]);
-      act();
-    };
-    if (left === 0) act();
-    for (const lock of awaited) (lock.deferred ??= []).push(released);
   }
 
   /**

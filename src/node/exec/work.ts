@@ -37,3 +37,13 @@ export function atOnce<Result>(work: Work<Result>): Result {
 export function* andThen(rest: Rest): Work {
   if (rest !== undefined) yield* rest;
 }
+
+/** Whether the request is of a kind that is often suspended. */
+export function mayBeLong(
+  request: Arguments,
+  { isScript, isExec, mayBeSlow }: Record<'isScript' | 'isExec' | 'mayBeSlow', boolean>,
+): boolean {
+  const { starts, ends, count } = request;
+  const isLarge = isLongRequest(request) || ends[count - 1] - starts[0] > STEP_BYTES;
+  return isScript || isExec || mayBeSlow || isLarge;
+}

@@ -6,7 +6,6 @@ import {
   FIRST,
   SECOND,
   spin,
-  WORK,
   World,
 } from '../../../../../test/harness/simulated/suspended-work.ts';
 import type { SimClient } from '../../../../../test/harness/simulated/client.ts';
@@ -199,21 +198,46 @@ test('without keys it stays suspended while a replica of its node is split @all'
   expect(world.node().cluster?.replication.shards).toSatisfy((it) => [...it].length > held.length);
 });
 
-test('overlapping scripts do not postpone a switchover for ever @all', () => {
-  const world = new World(roomy);
-  const { cluster, primary } = world;
-  // One round of both fits into the leader's attempt of 1 s, and two do not.
-  for (const [tenant, ms] of [
-    ['slow', 350],
-    ['other', 380],
-  ] as const) {
-    const client = world.connect(tenant);
-    for (let left = 100; left > 0; left--) client.send(...WORK.script(ms));
-  }
-  cluster.run(300);
-  request(world, 'shard.failover', cluster.shardOf(FIRST).id);
-  expect(cluster.until(() => cluster.nodeOf(FIRST) !== primary)).toBeLessThan(5000);
-});
+test.each([
+  [[350, 380], 'EVAL', 5000],
+  [[200, 3000], 'EVAL', 10_000],
+  [[1000, 1100, 1200, 1300], 'EVAL_RO', 10_000],
+  [Array.from({ length: 12 }, (_, at) => 30 + at), 'EVAL', 5000],
+])(
+  'loops of scripts of %j ms (%s) neither postpone a switchover nor stall the node @all',
+  (durations, name, limitMs) => {
+    const world = new World(roomy);
+    const { cluster, primary } = world;
+    const accounts = durations.map(
+      (_, at) => ({ name: `t${at}`, number: at + 3, promised: 'default', settings: {} }) as const,
+    );
+    cluster.atLeader((peer) => createTenants(peer, accounts));
+    cluster.run(300);
+    const bystander = world.connect('other');
+    const clients = accounts.map(({ name: tenant }) => {
+      const client = cluster.connect(primary);
+      world.ask(client, ['AUTH', tenant, 'any'], ['READONLY']);
+      return client;
+    });
+    for (const [at, client] of clients.entries()) {
+      const script = [name, `${spin(durations[at])} return 1`, '1', FIRST];
+      client.send(...Array.from({ length: 200 }, () => script));
+    }
+    cluster.run(300);
+    request(world, 'shard.failover', cluster.shardOf(FIRST).id);
+    for (let waitedMs = 0; cluster.nodeOf(FIRST) === primary;) {
+      bystander.send(['MULTI'], ['GET', FIRST], ['EXEC']);
+      const tookMs = cluster.until(() => bystander.replies.length === 3);
+      bystander.replies.length = 0;
+      // It includes the handover, and a slice of 10 ms for each script in a turn.
+      expect(tookMs).toBeLessThan(500);
+      expect((waitedMs += tookMs)).toBeLessThan(limitMs);
+    }
+    // Nothing is held back any longer.
+    for (const client of clients) client.replies.length = 0;
+    cluster.until(() => clients.every(({ replies }) => replies.length > 0), limitMs);
+  },
+);
 
 test('the long commands of many namespaces do not keep a transaction out @all', () => {
   const world = new World(roomy, 1000);
