@@ -233,9 +233,9 @@ test.each([
       expect(tookMs).toBeLessThan(500);
       expect((waitedMs += tookMs)).toBeLessThan(limitMs);
     }
-    // Nothing is held back any longer.
-    for (const client of clients) client.replies.length = 0;
-    cluster.until(() => clients.every(({ replies }) => replies.length > 0), limitMs);
+    // The former primary redirects or forwards what it has held back.
+    cluster.run(200);
+    expect([...world.node(primary).blocked.of('namespace')]).toEqual([]);
   },
 );
 
