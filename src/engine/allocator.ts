@@ -9,7 +9,7 @@ import { STREAM_WRITES, type Arena } from './arena.ts';
 import type { Cleaner } from './cleaner.ts';
 import type { Snapshots } from './collections/snapshots.ts';
 import { coldestDatabase } from './coldest-database.ts';
-import { Crowding } from './crowding.ts';
+import { Crowding, NONE_LOCKED } from './crowding.ts';
 import type { DomainRemoval } from './domain-removal.ts';
 import { mostEvictable, type Domain } from './domain.ts';
 import type { ExpirySweep } from './expiry-sweep.ts';
@@ -61,11 +61,6 @@ export interface AllocatorParts {
 export class Allocator {
   /** Reserved by suspended requests, and not yet used. */
   reservedBytes = 0;
-  /**
-   * Freed by suspended requests whose changes are not replicated yet. Replicas still need that memory, so
-   * others may take only as much of it as they could borrow. Beyond that the node counts as full.
-   */
-  unreplicatedBytes = 0;
   #isMakingRoom = false;
   #isReserved = false;
   readonly #parts: AllocatorParts;
@@ -183,14 +178,17 @@ export class Allocator {
 
   /** Whether `bytes` more fit without any eviction. */
   isFreeFor(domain: Domain, bytes: number): boolean {
-    const { budget } = this.#parts;
-    return !domain.account.isFullFor(bytes) && !budget.isFullFor(bytes + this.#heldBytes(), false);
+    return !domain.account.isFullFor(bytes) && !this.#parts.budget.isFullFor(bytes, false);
   }
 
-  #heldBytes(): number {
-    if (this.unreplicatedBytes === 0 || this.#parts.engine.isApplying) return 0;
-    const lentBytes = headroomBytesOf(this.#parts.budget.liveBytesMax) * HEADROOM_TO_BEGIN;
-    return Math.max(0, this.unreplicatedBytes - lentBytes);
+  /**
+   * Sets what the domain's suspended request has freed. For all others that memory is still in use: the
+   * request may fill it again, and its replicas free it only afterwards.
+   */
+  withhold(domain: Domain, bytes: number): void {
+    this.#parts.budget.withheldBytes += bytes - domain.withheldBytes;
+    domain.account.addWithheldBytes(bytes - domain.withheldBytes);
+    domain.withheldBytes = bytes;
   }
 
   /** Evicts until `bytes` are free, ahead of the writes. False if there are no more victims. */
@@ -236,25 +234,23 @@ export class Allocator {
     command?.pinKeys();
   }
 
-  /** Whether `bytes` more would not fit even if all but the pinned keys were evicted. */
+  /** Whether `bytes` more would not fit even if all but the pinned and locked keys were evicted. */
   #exceedsWithPins(domain: Domain, bytes: number, share = HEADROOM_TO_BEGIN): boolean {
     const { account } = domain;
-    const pinnedBytes = Math.max(0, this.claim.pinnedBytes - this.claim.replacedBytes);
+    const { top } = account;
+    const needed = bytes + Math.max(0, this.claim.pinnedBytes - this.claim.replacedBytes);
+    // A small write is soon repaid from its own namespace.
+    const locked = bytes > DEFERRED_BYTES_MAX ? this.#crowding.lockedFor(top) : NONE_LOCKED;
+    const nodeBytesMax = this.#parts.budget.ownBytesMaxSoon;
     return (
-      exceedsHeadroom(bytes + pinnedBytes + account.top.reservedBytes, account.bytesLimit, share) ||
-      exceedsHeadroom(
-        bytes + pinnedBytes + this.reservedBytes,
-        this.#parts.budget.ownBytesMaxSoon,
-        share,
-      )
+      exceedsHeadroom(needed + top.reservedBytes, account.bytesLimit, share) ||
+      exceedsHeadroom(needed + top.reservedBytes + locked.ownBytes, top.bytesMax, share) ||
+      exceedsHeadroom(needed + this.reservedBytes + locked.bytes, nodeBytesMax, share)
     );
   }
 
   #headroomLeftBytes({ account }: Domain, share: number): number {
-    // What has begun may finish in that memory.
-    const heldBytes = share < 1 ? this.#heldBytes() : 0;
-    const nodeBytes = this.#parts.budget.headroomLeftBytes(share) - heldBytes;
-    return Math.min(nodeBytes, account.headroomLeftBytes(share));
+    return Math.min(this.#parts.budget.headroomLeftBytes(share), account.headroomLeftBytes(share));
   }
 
   /** Ensures space in an open segment. Unlike a hole, that also fits any smaller record. */
@@ -332,7 +328,7 @@ export class Allocator {
     const missing = bytes - Math.max(0, evictableBytesOf(domain) - this.claim.pins.bytes);
     for (let sweeps = 0; ;) {
       const isFull = budget.isFullFor(
-        missing + this.reservedBytes + this.#heldBytes() - removal.bytes,
+        missing + this.reservedBytes - removal.bytes,
         engine.isApplying,
       );
       const isOwnFull = domain.account.isFullForOthers(missing);
@@ -368,24 +364,6 @@ export class Allocator {
       if (this.#evictOne(source, isNodeFull) || this.#evictForCopy()) continue;
       return engine.isApplying && budget.mayOverdraw(bytes);
     }
-    return this.unreplicatedBytes === 0 || this.#leaveHeld(domain, bytes);
-  }
-
-  /** Evicts up to `bytes`, so that the writer takes none of the `unreplicatedBytes`. */
-  #leaveHeld(domain: Domain, bytes: number): boolean {
-    const { arena, budget } = this.#parts;
-    const heldBytes = this.#heldBytes();
-    const liveMin = arena.bytesLive - bytes;
-    while (
-      heldBytes > 0 &&
-      arena.bytesLive > liveMin &&
-      budget.isFullFor(bytes + heldBytes, false)
-    ) {
-      if (this.#freeLeftovers(domain, bytes)) continue;
-      if (this.#isInVain(domain, bytes)) return false;
-      const victim = this.#victimFor(domain, bytes);
-      if (!this.#evictOne(victim, true) && !this.#evictOne(domain, true)) return false;
-    }
     return true;
   }
 
@@ -394,7 +372,7 @@ export class Allocator {
    * the headroom is left to the work that holds the lock.
    */
   #borrows(domain: Domain, victim: Domain, bytes: number): boolean {
-    if (!victim.isLocked || evictableBytesOf(victim) === 0 || this.#parts.engine.isApplying)
+    if (!victim.isLocked || repayableBytesOf(victim) === 0 || this.#parts.engine.isApplying)
       return false;
     victim.isOwing = true;
     return bytes <= this.#headroomLeftBytes(domain, HEADROOM_TO_BEGIN);
@@ -431,7 +409,7 @@ export class Allocator {
   /** Whether another tenant's keys can be evicted for a domain that cannot evict its own. */
   #canEvictOtherTenant(domain: Domain, bytes: number): boolean {
     const victim = this.#victimFor(domain, bytes);
-    if (victim.account.top === domain.account.top || evictableBytesOf(victim) < bytes) return false;
+    if (victim.account.top === domain.account.top || repayableBytesOf(victim) < bytes) return false;
     return !victim.isLocked || this.#borrows(domain, victim, bytes);
   }
 
@@ -515,6 +493,9 @@ const evictableBytesOf = ({ account, evictableBytes, policyName }: Domain): numb
   account.domains.size === 1 || policyName === 'noeviction'
     ? evictableBytes
     : account.evictableBytes;
+
+const repayableBytesOf = (domain: Domain): number =>
+  evictableBytesOf(domain) + domain.withheldEvictableBytes;
 
 const exceedsHeadroom = (bytes: number, limitBytes: number, share: number): boolean =>
   bytes > limitBytes && bytes > limitBytes + headroomBytesOf(limitBytes) * share;

@@ -5,7 +5,7 @@
  * An account with a limit is entitled to that limit. Accounts without one share the remaining
  * memory equally. If the limits overcommit the node, the account that uses the largest fraction of
  * its limit is chosen. The deleted collections that a tenant's long reads keep count as its own.
- * Those that could have been evicted go after its keys.
+ * Those that could have been evicted go after its keys. What its suspended requests have freed counts too.
  */
 import type { Kept } from './collections/snapshots.ts';
 import type { DomainAccount } from './domain-account.ts';
@@ -16,6 +16,8 @@ import type { MemoryBudget } from './memory-budget.ts';
 const RESCAN_EVERY = 64;
 /** The writer may exceed the others by this factor before its own, newer keys are evicted. */
 const SLACK = 1.01;
+
+export const NONE_LOCKED = { ownBytes: 0, bytes: 0 } as const;
 
 export class Crowding {
   readonly #domains: ReadonlyArray<Domain | undefined>;
@@ -99,30 +101,68 @@ export class Crowding {
     return before === Infinity ? account.bytesMax : Math.max(account.bytesMax, before);
   }
 
-  #findHeaviest(writer: DomainAccount): DomainAccount | undefined {
+  /**
+   * What locks keep from being evicted for a tenant: of its own, and in all. Nobody pays in place of a
+   * locked tenant, so the others keep as large a part of their share as it has.
+   */
+  lockedFor(writer: DomainAccount): Record<'ownBytes' | 'bytes', number> {
+    const domains = this.#domains.flatMap((domain) => (domain?.isLocked === true ? domain : []));
+    if (domains.length === 0) return NONE_LOCKED;
+    const accounts = this.#scan();
+    const lockedBytes = new Map<DomainAccount, number>();
+    for (const { top, ownBytes, withheldBytes } of new Set(domains.map(({ account }) => account)))
+      lockedBytes.set(top, (lockedBytes.get(top) ?? 0) + ownBytes + withheldBytes);
+    const blocking = [...lockedBytes.keys()].filter(
+      (it) => it !== writer && largestOf(it.domains)?.isLocked === true,
+    );
+    const part = Math.max(0, ...blocking.map((it) => this.#partOf(it)));
+    const ownBytes = lockedBytes.get(writer) ?? 0;
+    let bytes = ownBytes;
+    for (const account of accounts) {
+      const keptBytes = Math.min(this.#usedBy(account), part * this.#shareOf(account));
+      if (account !== writer) bytes += Math.max(keptBytes, lockedBytes.get(account) ?? 0);
+    }
+    return { ownBytes, bytes };
+  }
+
+  #usedBy(account: DomainAccount): number {
+    return account.ownBytes + account.withheldBytes + ownBytesOf(this.#kept.get(account));
+  }
+
+  #shareOf(account: DomainAccount): number {
+    return account.bytesMax === Infinity ? this.#equalPart : this.#limitOf(account);
+  }
+
+  #partOf(account: DomainAccount): number {
+    return this.#usedBy(account) / this.#shareOf(account);
+  }
+
+  /** Updates `#equalPart`, and returns the tenants. */
+  #scan(): Set<DomainAccount> {
     const accounts = new Set<DomainAccount>();
     for (const domain of this.#domains) if (domain !== undefined) accounts.add(domain.account.top);
-    if (accounts.size === 1) return writer;
+    if (accounts.size === 1) return accounts;
     let unbounded = 0;
-    const usedBy = (account: DomainAccount): number =>
-      account.ownBytes + ownBytesOf(this.#kept.get(account));
     // Holes and awkward record sizes can fill a node below its limit.
-    const usedBytes = [...accounts].reduce((sum, account) => sum + usedBy(account), 0);
+    const usedBytes = [...accounts].reduce((sum, account) => sum + this.#usedBy(account), 0);
     let left = Math.min(usedBytes, this.#budget.ownBytesMax);
     for (const account of accounts) {
       if (account.bytesMax === Infinity) unbounded++;
-      else left -= Math.min(this.#limitOf(account), usedBy(account));
+      else left -= Math.min(this.#limitOf(account), this.#usedBy(account));
     }
-    const equalPart = (this.#equalPart = Math.max(1, left / Math.max(1, unbounded)));
-    const partOf = (account: DomainAccount): number =>
-      usedBy(account) / (account.bytesMax === Infinity ? equalPart : this.#limitOf(account));
+    this.#equalPart = Math.max(1, left / Math.max(1, unbounded));
+    return accounts;
+  }
+
+  #findHeaviest(writer: DomainAccount): DomainAccount | undefined {
+    const accounts = this.#scan();
     let furthest = writer;
-    let part = partOf(writer) * SLACK;
+    let part = this.#partOf(writer) * SLACK;
     for (const account of accounts) {
-      if (partOf(account) <= part) continue;
+      if (this.#partOf(account) <= part) continue;
       if (largestOf(account.domains) === undefined && !this.#keepsEvictable(account)) continue;
       furthest = account;
-      part = partOf(account);
+      part = this.#partOf(account);
     }
     return furthest;
   }
@@ -131,11 +171,12 @@ export class Crowding {
 const ownBytesOf = (kept: Kept | undefined): number =>
   kept === undefined ? 0 : kept.bytes.evictable + kept.bytes.permanent;
 
-/** The domain with the most evictable bytes; undefined if none has any. */
+/** The domain with the most evictable bytes, withheld ones included; undefined if none has any. */
 function largestOf(domains: Iterable<Domain>): Domain | undefined {
-  let largest: Domain | undefined;
+  let [largest, largestBytes]: [Domain | undefined, number] = [undefined, 0];
   for (const domain of domains) {
-    if (domain.evictableBytes > (largest?.evictableBytes ?? 0)) largest = domain;
+    const bytes = domain.evictableBytes + domain.withheldEvictableBytes;
+    if (bytes > largestBytes) [largest, largestBytes] = [domain, bytes];
   }
   return largest;
 }

@@ -19,6 +19,8 @@ export class DomainAccount {
   copyBytes = 0;
   /** Reserved by suspended requests, and not yet used. Kept only in a root account. */
   reservedBytes = 0;
+  /** See `Allocator.withhold`. They count against the limit. */
+  withheldBytes = 0;
   /** Includes the domains of child accounts. */
   readonly domains = new Set<Domain>();
   readonly #above: DomainAccount | undefined;
@@ -55,6 +57,11 @@ export class DomainAccount {
     this.#above?.addCopyBytes(bytes);
   }
 
+  addWithheldBytes(bytes: number): void {
+    this.withheldBytes += bytes;
+    this.#above?.addWithheldBytes(bytes);
+  }
+
   /** Bytes of non-replica records, which count against the limit. */
   get ownBytes(): number {
     return this.bytes - this.copyBytes;
@@ -87,7 +94,7 @@ export class DomainAccount {
   /** See `Headroom.leftBytes`: the lowest of this account and those above it. */
   headroomLeftBytes(share: number): number {
     const leftBytes =
-      this.#headroom.leftBytes(this.ownBytes, this.bytesMax, share) -
+      this.#headroom.leftBytes(this.ownBytes + this.withheldBytes, this.bytesMax, share) -
       (share < 1 ? this.reservedBytes : 0);
     return Math.min(leftBytes, this.#above?.headroomLeftBytes(share) ?? Infinity);
   }
@@ -99,7 +106,7 @@ export class DomainAccount {
   }
 
   #isOverBy(bytes: number): boolean {
-    return this.ownBytes + bytes > this.bytesMax;
+    return this.ownBytes + this.withheldBytes + bytes > this.bytesMax;
   }
 
   /**
@@ -111,11 +118,13 @@ export class DomainAccount {
     if (this.#above !== undefined && !this.#isOverBy(bytes)) {
       return this.#above.victimFor(writer, bytes);
     }
-    if (writer.bytes * this.domains.size >= this.bytes) return writer;
+    const sizeOf = (it: Domain | DomainAccount): number => it.bytes + it.withheldBytes;
+    if (sizeOf(writer) * this.domains.size >= sizeOf(this)) return writer;
     let most = writer;
     for (const domain of this.domains) {
       if (domain.isLeaving && domain.items > 0) return domain;
-      if (domain.bytes > most.bytes && domain.evictableBytes > 0) most = domain;
+      const canPay = domain.evictableBytes + domain.withheldEvictableBytes > 0;
+      if (sizeOf(domain) > sizeOf(most) && canPay) most = domain;
     }
     return most;
   }

@@ -29,6 +29,8 @@ export class Domain {
   isLeaving = false;
   /** While set, its records are neither evicted nor actively expired. They may still move. */
   isLocked = false;
+  /** See `Allocator.withhold`. */
+  withheldBytes = 0;
   /** Whether a request has borrowed memory instead of evicting: see `Allocator.repay`. */
   isOverdrawn = false;
   /** Whether others have borrowed memory because it was locked: see `Allocator.repayOthers`. */
@@ -130,6 +132,11 @@ export class Domain {
   /** Memory held beside the records: index, eviction order, hit rate estimates. */
   get tableBytes(): number {
     return this.index.bytes + this.policy.bytes + this.ghost.bytes;
+  }
+
+  /** The withheld bytes, if its policy might have evicted their keys. */
+  get withheldEvictableBytes(): number {
+    return this.policyName === 'noeviction' ? 0 : this.withheldBytes;
   }
 
   get items(): number {

@@ -65,6 +65,8 @@ export class MemoryBudget {
    * drop it: after an eviction, which makes room for tables, and for a new limit.
    */
   liveBytesPromised = 0;
+  /** See `Allocator.withhold`. */
+  withheldBytes = 0;
   /** Set while replica records must be stored whatever the overdraft. */
   mustOverdraw = false;
   readonly headroom = new Headroom();
@@ -152,14 +154,14 @@ export class MemoryBudget {
 
   /** Whether `bytes` more of live records would exceed the limit. */
   isFullFor(bytes: number, isCopy: boolean): boolean {
-    const { bytesLive } = this.#arena;
+    const bytesLive = this.#arena.bytesLive + this.withheldBytes;
     if (bytesLive + bytes > this.liveBytesMax) return true;
     return !isCopy && bytesLive - this.#copyBytes() + bytes > this.liveBytesMax * this.ownShare;
   }
 
   /** See `Headroom.leftBytes`. */
   headroomLeftBytes(share: number): number {
-    const { bytesLive } = this.#arena;
+    const bytesLive = this.#arena.bytesLive + this.withheldBytes;
     return this.headroom.leftBytes(bytesLive - this.#copyBytes(), this.ownBytesMax, share);
   }
 

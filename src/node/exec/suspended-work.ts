@@ -3,7 +3,7 @@
  * the context in which the work was suspended, and afterwards the node's own back.
  */
 import type { ShardId } from '../../model/index.ts';
-import type { DomainAccount } from '../../engine/index.ts';
+import type { Domain, DomainAccount } from '../../engine/index.ts';
 import { giveBytes, invariant, OutputBuffer } from '../../base/runtime/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { RequestArguments } from '../request/request.ts';
@@ -42,9 +42,9 @@ export class SuspendedWork {
   readonly #hasOneSlot: boolean;
   /** Those of its namespace and tenant when it began. A lower one would cut a script in half. */
   readonly #quotas: Quotas;
-  /** The net size of what its slices have removed, and its part of `Allocator.unreplicatedBytes`. */
+  readonly #domain: Domain;
+  /** The net size of what its slices have removed. */
   #freedBytes = 0;
-  #heldBytes = 0;
 
   /** @param replyStart where its reply begins in the node's output */
   constructor(node: WorkHost, call: Call, work: Work, replyStart: number) {
@@ -61,6 +61,7 @@ export class SuspendedWork {
     this.#hasOneSlot =
       !session.origin.routesItself || command.hasOneKey || atomic.hasParts || call.domain.slot >= 0;
     this.#node = node;
+    this.#domain = call.domain;
     const account = (this.account = call.domain.account);
     this.#quotas = quotasOf([account, account.top]);
     // A proxy takes the reply before a blocking command, if it comes alone, to mean that it has blocked.
@@ -117,7 +118,7 @@ export class SuspendedWork {
       node.context = atomic;
       node.out.exchange(this.#out);
       atomic.resume();
-      node.engine.allocator.unreplicatedBytes -= this.#heldBytes;
+      node.engine.allocator.withhold(this.#domain, 0);
       const bytesBefore = this.account.ownBytes;
       const isDone = work.next().done === true;
       if (isDone) node.admission.complete(call.load(request), this.command, replyStart);
@@ -136,16 +137,11 @@ export class SuspendedWork {
 
   /** @param bytesBefore the size of its namespace before the slice */
   #pause(bytesBefore: number): void {
-    const { cluster, engine } = this.#node;
+    const { engine } = this.#node;
     this.hasWritten = this.atomic.budget.hasWritten && !this.atomic.isPublishing;
     this.atomic.pause();
     this.#freedBytes += bytesBefore - this.account.ownBytes;
-    const isHeld =
-      this.hasWritten &&
-      this.#freedBytes > 0 &&
-      [...(cluster?.replication.shards ?? [])].some((it) => it.isWatched && this.uses(it.id));
-    this.#heldBytes = isHeld ? this.#freedBytes : 0;
-    engine.allocator.unreplicatedBytes += this.#heldBytes;
+    engine.allocator.withhold(this.#domain, this.hasWritten ? Math.max(0, this.#freedBytes) : 0);
   }
 
   *#send(request: SlowRequest, replyStart: number, blocked: Session['blocked']): Work<boolean> {
