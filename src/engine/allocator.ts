@@ -320,6 +320,14 @@ export class Allocator {
     return this.canHold(domain, bytes) || bytes <= this.#headroomLeftBytes(domain, share);
   }
 
+  /** Whether the running request may fail to get `bytes` more because other namespaces are locked. */
+  lacksForLocks(domain: Domain, bytes: number): boolean {
+    if (this.claim.covers(domain.account, bytes)) return false;
+    if (bytes <= DEFERRED_BYTES_MAX)
+      return bytes > this.#headroomLeftBytes(domain, 1) && this.#victimFor(domain, bytes).isLocked;
+    return !this.canFinish(domain, bytes) && this.#crowding.lockedFor(domain.account.top).bytes > 0;
+  }
+
   /** Whether `bytes` more of records could be stored, by evicting if need be. */
   canHold(domain: Domain, bytes: number): boolean {
     const { budget, engine, leftovers, removal, sweep } = this.#parts;

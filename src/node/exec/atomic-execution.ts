@@ -56,6 +56,8 @@ export class AtomicExecution {
   slot: number | undefined;
   /** False while it cannot be suspended. */
   mayPause = true;
+  /** Whether it gets no slice until another lock is released: see `locked-memory.ts`. */
+  isWaiting = false;
   /** Set from outside while it is suspended: it stops with this error. */
   abortedWith: string | undefined;
   /** Whether a guardrail refused its last command. */
@@ -90,8 +92,12 @@ export class AtomicExecution {
   }
 
   /** Whether to suspend now. Call it after a check of the budget, which reads the clock. */
-  isPauseDue({ session }: Call): boolean {
-    if (!this.budget.isSliceOver || !this.mayPause) return false;
+  isPauseDue(call: Call): boolean {
+    return this.budget.isSliceOver && this.canPause(call);
+  }
+
+  canPause({ session }: Call): boolean {
+    if (!this.mayPause) return false;
     return this.#wasSuspended || this.#node.suspensions.allows(session, this.slot);
   }
 

@@ -67,8 +67,8 @@ interface Lock {
   /** Whether it excludes other requests. */
   readonly isExclusive: boolean;
   isReleased: boolean;
-  /** Whether changes of the replica that it reads wait for it. */
-  delaysReplica?: boolean;
+  /** Whether a script, or changes of the replica that it reads, wait for it. */
+  isAwaited?: boolean;
   /** Since when a full sync has waited for it. */
   syncSinceUs?: number;
 }
@@ -144,6 +144,7 @@ export class Suspensions {
   }
 
   #schedule(lock: Lock): void {
+    if (lock.work?.atomic.isWaiting === true) return;
     const { turn, runtime, workingMemory, cluster } = this.#node;
     const runSlice = (): void => {
       if (lock.isReleased) return;
@@ -156,6 +157,27 @@ export class Suspensions {
     turn.schedule(lock.tenant, runSlice, workingMemory.weightFor(lock.tenant));
   }
 
+  hasOthers(atomic: AtomicExecution): boolean {
+    if (!this.isUsed) return false;
+    for (const { work } of this.#locks.values()) if (work?.atomic !== atomic) return true;
+    return false;
+  }
+
+  /** Makes the running request wait for the next release. False if all other locks are waiting too. */
+  awaitOthers(atomic: AtomicExecution): boolean {
+    for (const lock of this.#locks.values()) {
+      if (lock.work?.atomic !== atomic && lock.work?.atomic.isWaiting !== true)
+        atomic.isWaiting = lock.isAwaited = true;
+    }
+    return atomic.isWaiting;
+  }
+
+  #wake(lock: Lock): void {
+    if (lock.work?.atomic.isWaiting !== true) return;
+    lock.work.atomic.isWaiting = false;
+    this.#schedule(lock);
+  }
+
   /** How long a script must leave the CPU to tenants of higher priority. */
   #owedMs(lock: Lock): number {
     const { tenant } = lock;
@@ -164,7 +186,7 @@ export class Suspensions {
     const isAwaited =
       this.#whenStopped !== undefined ||
       placesOf(this.#locks.values()) >= SUSPENDED_MAX ||
-      lock.delaysReplica === true ||
+      lock.isAwaited === true ||
       lock.syncSinceUs !== undefined ||
       (lock.work !== undefined && this.handovers.waitFor(lock.work));
     if (isAwaited || atomic.abortedWith !== undefined) return 0;
@@ -190,6 +212,7 @@ export class Suspensions {
     const { work, keyspace } = lock;
     lock.isReleased = true;
     this.#locks.delete(keyspace);
+    for (const other of this.#locks.values()) this.#wake(other);
     if (work !== undefined && (work.atomic.budget.hasWritten || lock.syncSinceUs !== undefined)) {
       const limitUs = CATCH_UP_FACTOR * work.tookUs;
       this.followers.give(keyspace, work.atomic.slot, limitUs, lock.syncSinceUs);
@@ -337,7 +360,7 @@ export class Suspensions {
     const readers = this.#readers(shard).filter(({ keyspace }) =>
       [...keyspace.values()].some((domain) => domains?.has(domain) !== false),
     );
-    for (const lock of readers) lock.delaysReplica = true;
+    for (const lock of readers) lock.isAwaited = true;
     return readers.length > 0;
   }
 

@@ -5,6 +5,7 @@ import { invariant, OutputBuffer, type Runtime } from '../../base/runtime/index.
 import { SHARD_ROLE, type Routing } from '../routing/routing.ts';
 import type { Call } from '../exec/call.ts';
 import type { CommandTable } from '../exec/command-table.ts';
+import { awaitsLock, type Waiter } from '../exec/locked-memory.ts';
 import type { Command } from '../exec/command.ts';
 import { ERRORS } from '../exec/errors.ts';
 import type { Databases } from '../exec/numbered-databases.ts';
@@ -45,14 +46,14 @@ const LOG_LEVELS = ['debug', 'debug', 'info', 'warn'] as const;
 /** Aborts a script. Lua code cannot catch it. */
 export class ScriptEnded extends Error {}
 
-export interface ScriptsHost {
+export interface ScriptsHost extends Waiter {
   readonly runtime: Pick<Runtime, 'clock' | 'log' | 'pages' | 'processor' | 'timers'>;
   readonly requestSettings: Pick<NodeSettings, 'scriptBytesMax' | 'scriptMsMax' | 'inputBytesMax'>;
   readonly table: Pick<CommandTable, 'byName' | 'find'>;
   readonly scripts: { isRunning: boolean };
-  readonly suspensions: { transactionsOf(tenant: number): readonly object[] };
-  readonly atomic: AtomicExecution;
-
+  readonly suspensions: Waiter['suspensions'] & {
+    transactionsOf(tenant: number): readonly object[];
+  };
   readonly databases: Pick<Databases, 'of'>;
   /** Undefined: the node is standalone. */
   readonly cluster:
@@ -311,9 +312,25 @@ export class NodeHost implements ScriptHost {
     const { atomic } = this.#node;
     const { mayPause } = atomic;
     atomic.mayPause &&= this.#lua?.calls.canSuspend === true;
-    this.#pending = atomic.perform(call, this.request);
+    this.#pending = awaitsLock(this.#node, call, this.request.command)
+      ? this.#performLater(call, saveRequest(call))
+      : atomic.perform(call, this.request);
     atomic.mayPause = mayPause;
     this.#wasRefused = atomic.wasRefused;
+  }
+
+  *#performLater(call: Call, saved: SavedRequest): Work {
+    const { atomic, scripts } = this.#node;
+    do {
+      yield;
+      atomic.isWaiting = false;
+      restoreRequest(call, saved);
+    } while (awaitsLock(this.#node, call, this.request.command));
+    if (atomic.abortedWith !== undefined) return;
+    scripts.isRunning = true;
+    const rest = atomic.perform(call, this.request);
+    scripts.isRunning = false;
+    if (rest !== undefined) yield* rest;
   }
 
   lateReply(): Uint8Array {

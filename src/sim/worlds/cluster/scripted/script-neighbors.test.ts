@@ -1,18 +1,22 @@
 /** Long work beside other tenants, with priorities, quotas, proxies and shards that change hands. */
 import assert from 'node:assert/strict';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import {
   evalOf,
   FIRST,
   SECOND,
   spin,
+  TENANTS,
   World,
 } from '../../../../../test/harness/simulated/suspended-work.ts';
 import type { SimClient } from '../../../../../test/harness/simulated/client.ts';
+import { NODES } from '../../../../../test/harness/simulated/cluster.ts';
 import type { NodeOptions } from '../../../../node/index.ts';
 import { createTenants } from '../tenants.ts';
 
 const MIB = 1024 ** 2;
+const keysOf = (count: number): string[] => Array.from({ length: count }, (_, at) => `{t}${at}`);
+const VALUE = 'x'.repeat(100_000);
 
 const roomy = (options: NodeOptions): NodeOptions => ({
   ...options,
@@ -129,7 +133,6 @@ test.each(['SET', 'MSET'])(
     cluster.run(300);
     const small = cluster.connect(world.primary);
     world.ask(small, ['AUTH', 'small', 'any']);
-    const keysOf = (count: number) => Array.from({ length: count }, (_, at) => `{t}${at}`);
     const write = (client: SimClient, count: number): string[] =>
       keysOf(count).map((key) => world.ask(client, [name, key, 'x'.repeat(100_000)]));
     const [owner, large] = [world.connect('slow'), world.connect('other')];
@@ -142,6 +145,99 @@ test.each(['SET', 'MSET'])(
     expect(owner.replies).toEqual([]);
   },
 );
+
+/** `slow` fills most of the primaries' half of the node, and begins a script that may remove it all. */
+function besideLargest(isRemoved: boolean, rounds = 1) {
+  const world = new World(roomy);
+  const { cluster } = world;
+  const third = { name: 'idle', number: 3, promised: 'default', settings: {} } as const;
+  cluster.atLeader((peer) => createTenants(peer, [third]));
+  cluster.run(300);
+  const [owner, writer, idle] = [
+    world.connect('slow'),
+    world.connect('other'),
+    cluster.connect(world.primary),
+  ];
+  world.ask(idle, ['AUTH', 'idle', 'any']);
+  for (const [client, count] of [
+    [owner, 220],
+    [idle, 60],
+    [writer, 5],
+  ] as const)
+    for (const key of keysOf(count)) world.ask(client, ['SET', key, VALUE]);
+  const script = `redis.call('${isRemoved ? 'DEL' : 'EXISTS'}', unpack(KEYS)) ${spin(6000 / rounds)}`;
+  world.begin(
+    Array.from({ length: rounds }, () => ['EVAL', script, '220', ...keysOf(220)]),
+    owner,
+  );
+  const expectUnharmed = (): void => {
+    expect(world.ask(idle, ['EXISTS', ...keysOf(60)])).toBe('60');
+    world.untilEnd();
+    world.untilReplicated();
+    world.expectReplicated();
+  };
+  return { world, owner, writer, expectUnharmed };
+}
+
+const LARGE = VALUE.repeat(40);
+const LARGE_WRITES = {
+  MSET: [['MSET', ...keysOf(4).flatMap((key) => [`${key}new`, LARGE])]],
+  MULTI: [['MULTI'], ...keysOf(4).map((key) => ['SET', `${key}new`, LARGE]), ['EXEC']],
+  SETRANGE: [['SETRANGE', '{t}new', '16000000', 'x']],
+};
+
+describe.each([true, false])(
+  'beside the largest tenant, which has removed its keys: %s @all',
+  (isRemoved) => {
+    test.each(Object.entries(LARGE_WRITES))(
+      'a large %s is refused, and evicts nothing',
+      (_, requests) => {
+        const { world, owner, writer, expectUnharmed } = besideLargest(isRemoved);
+        expect(world.ask(writer, ...requests)).toMatch(/OOM/);
+        expect([world.ask(writer, ['DBSIZE']), owner.replies]).toEqual(['5', []]);
+        expectUnharmed();
+      },
+    );
+
+    test('small writes evict no third tenant', () => {
+      const { world, owner, writer, expectUnharmed } = besideLargest(isRemoved);
+      for (const key of keysOf(150)) expect(world.ask(writer, ['SET', key, VALUE])).toBe('OK');
+      expect(owner.replies).toEqual([]);
+      expectUnharmed();
+    });
+
+    test.each([
+      ["for at = 1, 130 do redis.call('SET', '{t}new' .. at, ARGV[1]) end", 1],
+      ["for at = 1, 130 do redis.call('SET', '{t}new' .. at, ARGV[1]) end", 20],
+      ["redis.call('SETRANGE', '{t}new', 6000000, 'x') redis.call('COPY', '{t}new', '{t}copy')", 1],
+    ])('a script that has written waits for memory: %s, %i', (writes, rounds) => {
+      const { world, writer, expectUnharmed } = besideLargest(isRemoved, rounds);
+      const script = `redis.call('SET', KEYS[1], 1) ${writes} return 'whole'`;
+      expect(world.ask(writer, ['EVAL', script, '1', FIRST, VALUE])).toBe('whole');
+      expectUnharmed();
+    });
+  },
+);
+
+test('what a script has freed is kept for it on a node without replicas @all', () => {
+  const world = new World(roomy);
+  const { cluster } = world;
+  for (const name of TENANTS) update(world, name, { policy: 'noeviction' });
+  for (const name of NODES) if (name !== world.primary) cluster.process(name).kill();
+  cluster.until(() => cluster.shardOf(FIRST).replicas.length === 0);
+  const fill = (client: SimClient): number =>
+    keysOf(700).filter((key) => world.ask(client, ['SET', key, VALUE]) === 'OK').length;
+  const owner = world.connect('slow');
+  const keys = keysOf(fill(owner));
+  const script = `redis.call('DEL', unpack(KEYS)) ${spin(9000)}
+    for _, key in ipairs(KEYS) do redis.call('SET', key, ARGV[1]) end return 'whole'`;
+  world.begin([['EVAL', script, String(keys.length), ...keys, VALUE]], owner);
+  expect(fill(world.connect('other'))).toBeLessThan(10);
+  expect(owner.replies).toEqual([]);
+  world.untilEnd();
+  expect(owner.replies).toEqual(['whole']);
+  expect(world.node().engine.arena.bytesLive).toBeLessThan(64 * MIB);
+});
 
 /** Pings a node until the clients have their replies, and returns the longest wait. */
 function longestWaitMs(world: World, pinger: SimClient, clients: readonly SimClient[]): number {
