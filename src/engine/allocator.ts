@@ -367,6 +367,8 @@ export class Allocator {
       if (mayFind && sweep.reclaim(engine.nowMs, bytes)) continue;
       const victim = this.#victimFor(domain, bytes);
       if (this.#borrows(domain, victim, bytes) || this.#defers(domain, victim, bytes)) return true;
+      // In place of a locked victim a domain pays for its own write, and for nothing else.
+      if (victim.isLocked && liveBefore - arena.bytesLive >= bytes) return true;
       if (this.#isInVain(domain, bytes)) return false;
       const source = victim.isLocked ? domain : victim;
       if (this.#evictOne(source, isNodeFull) || this.#evictForCopy()) continue;

@@ -219,6 +219,20 @@ describe.each([true, false])(
   },
 );
 
+test('a script that uses the headroom costs a small tenant no more than it writes @all', () => {
+  const { world, writer, owner, expectUnharmed } = besideLargest(false);
+  world.untilEnd();
+  const keys = keysOf(220);
+  const script = `for _, key in ipairs(KEYS) do redis.call('APPEND', key, ARGV[1]) end ${spin(3000)}`;
+  owner.replies.length = 0;
+  world.begin([['EVAL', script, '220', ...keys, 'x'.repeat(20_000)]], owner);
+  world.cluster.run(1000);
+  for (const key of keysOf(20)) expect(world.ask(writer, ['SET', `${key}new`, 'v'])).toBe('OK');
+  expect(Number(world.ask(writer, ['EXISTS', ...keysOf(5)]))).toBeGreaterThanOrEqual(4);
+  expect(owner.replies).toEqual([]);
+  expectUnharmed();
+});
+
 test('what a script has freed is kept for it on a node without replicas @all', () => {
   const world = new World(roomy);
   const { cluster } = world;
