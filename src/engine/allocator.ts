@@ -128,15 +128,13 @@ export class Allocator {
     }
   }
 
-  /** For replicated writes that have been acknowledged. They succeed even beyond the overdraft. */
-  asAcknowledged<Result>(write: () => Result): Result {
-    const { budget } = this.#parts;
-    budget.mustOverdraw = true;
-    try {
-      return write();
-    } finally {
-      budget.mustOverdraw = false;
-    }
+  /** Sets how much replicated writes may take beyond the overdraft. */
+  extendOverdraft(bytes: number): void {
+    this.#parts.budget.extraOverdraftBytes = bytes;
+  }
+
+  get isWithinOverdraft(): boolean {
+    return this.#parts.budget.mayOverdraw(0);
   }
 
   /** Whether a record of this size needs no eviction. */

@@ -67,8 +67,8 @@ export class MemoryBudget {
   liveBytesPromised = 0;
   /** See `Allocator.withhold`. */
   withheldBytes = 0;
-  /** Set while replica records must be stored whatever the overdraft. */
-  mustOverdraw = false;
+  /** See `Allocator.extendOverdraft`. */
+  extraOverdraftBytes = 0;
   readonly headroom = new Headroom();
   readonly #arena: Arena;
   readonly #tables: TableMemory;
@@ -206,10 +206,10 @@ export class MemoryBudget {
 
   /** Whether a replica record may exceed the limit. Data in a primary's headroom always may. */
   mayOverdraw(bytes: number): boolean {
-    const { liveBytesMax } = this;
-    if (this.mustOverdraw) return true;
-    if (this.#arena.bytesLive + bytes <= liveBytesMax + headroomBytesOf(liveBytesMax)) return true;
-    const limit = this.memoryBytes * (1 + OVERDRAFT_SHARE);
+    const { liveBytesMax, extraOverdraftBytes } = this;
+    const headroomBytes = headroomBytesOf(liveBytesMax) + extraOverdraftBytes;
+    if (this.#arena.bytesLive + bytes <= liveBytesMax + headroomBytes) return true;
+    const limit = this.memoryBytes * (1 + OVERDRAFT_SHARE) + extraOverdraftBytes;
     return this.usedBytes + this.#arena.segmentBytesFor(bytes) <= limit;
   }
 

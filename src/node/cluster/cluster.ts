@@ -549,14 +549,17 @@ export class Cluster implements MetaLinkHandler {
 
   onSeal(push: Push<'seal'>, answer: ReportPositions): void {
     this.#node.suspensions.finishOn(push.shards.filter((it) => this.replication.isPrimary(it)));
-    if (push.upTo !== undefined) this.#forwarders.expect(push.shards, this.clockUs());
+    if (push.upTo !== undefined) {
+      this.#forwarders.expect(push.shards, this.clockUs());
+      for (const shard of push.shards) this.#node.suspensions.handovers.expect(shard);
+    }
     this.states.seal(push, answer);
   }
 
   onFreeze(push: Push<'freeze'>, answer: ReportPositions): void {
     // Quotas need the exact size of a shard that changes hands. The leader repeats its request.
     if (!this.#sizes.isCounted(push.shard)) return;
-    this.#node.suspensions.handovers.whenIdle(push.shard, () => this.#gates.freeze(push, answer));
+    this.#node.suspensions.handovers.expect(push.shard, () => this.#gates.freeze(push, answer));
   }
 
   onThaw(push: Push<'thaw'>): void {

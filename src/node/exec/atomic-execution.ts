@@ -54,6 +54,8 @@ export class AtomicExecution {
   running: 'script' | 'function' | undefined;
   /** In a cluster, the slot of its keys; undefined: it may use any. */
   slot: number | undefined;
+  /** The slot by which a transaction was routed; negative if it has no keys. */
+  routedSlot = -1;
   /** False while it cannot be suspended. */
   mayPause = true;
   /** Whether it gets no slice until another lock is released: see `locked-memory.ts`. */

@@ -1,8 +1,9 @@
 /**
  * A switchover or move waits for a moment at which no suspended work uses its shard. Overlapping scripts
  * would never leave one. So a namespace whose work ends meanwhile waits before its next long request.
+ * The same holds on the target, where work delays the last effects.
  */
-import type { ShardId } from '../../model/index.ts';
+import type { ShardId, ShardRole } from '../../model/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { Keyspace } from './followers-turns.ts';
 import type { SuspendedWork } from './suspended-work.ts';
@@ -15,8 +16,10 @@ const WAIT_FACTOR = 8;
 const RECHECK_MS = 10;
 
 interface Handover {
-  untilUs: number;
-  /** Undefined between the leader's attempts. */
+  readonly untilUs: number;
+  /** This node's role in the shard. The handover is over when that changes. */
+  readonly role: ShardRole | undefined;
+  /** Undefined between the leader's attempts, and on the target. */
   act: (() => void) | undefined;
   readonly delayedBy: Set<Keyspace>;
 }
@@ -39,11 +42,13 @@ export class Handovers {
     return this.#waiting.size;
   }
 
-  /** Calls `act` when no work uses the shard. Replaces the shard's earlier call. */
-  whenIdle(shard: ShardId, act: () => void): void {
+  /** Call for each request of the leader. `act` is called when no work uses the shard, or replaced. */
+  expect(shard: ShardId, act?: () => void): void {
+    const { runtime, cluster } = this.#node;
     const { delayedBy = new Set<Keyspace>() } = this.#pending(shard) ?? {};
-    const untilUs = this.#node.runtime.clock.monotonicUs() + ATTEMPTS_APART_US;
-    this.#byShard.set(shard, { untilUs, act, delayedBy });
+    const untilUs = runtime.clock.monotonicUs() + ATTEMPTS_APART_US;
+    const role = cluster?.replication.held(shard)?.role;
+    this.#byShard.set(shard, { untilUs, role, act, delayedBy });
     this.#actIfIdle(shard);
   }
 
@@ -86,8 +91,9 @@ export class Handovers {
 
   #pending(shard: ShardId): Handover | undefined {
     const { cluster, runtime } = this.#node;
-    const isDue = runtime.clock.monotonicUs() < (this.#byShard.get(shard)?.untilUs ?? 0);
-    if (!isDue || cluster?.replication.isPrimary(shard) !== true) this.#byShard.delete(shard);
+    const { untilUs = 0, role } = this.#byShard.get(shard) ?? {};
+    const isDue = runtime.clock.monotonicUs() < untilUs;
+    if (!isDue || cluster?.replication.held(shard)?.role !== role) this.#byShard.delete(shard);
     return this.#byShard.get(shard);
   }
 }

@@ -56,8 +56,9 @@ export class SuspendedWork {
     this.command = command;
     this.atomic = atomic;
     this.tookUs = atomic.budget.sliceUs;
+    const routedSlot = slot ?? (command.isExec ? atomic.routedSlot : -1);
     this.isOnReplica =
-      slot === undefined ? session.isToReplica : node.cluster?.routing.isReplicaOf(slot) === true;
+      routedSlot < 0 ? session.isToReplica : node.cluster?.routing.isReplicaOf(routedSlot) === true;
     this.#hasOneSlot =
       !session.origin.routesItself || command.hasOneKey || atomic.hasParts || call.domain.slot >= 0;
     this.#node = node;

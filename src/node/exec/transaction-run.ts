@@ -44,6 +44,7 @@ export function runTransaction(
   };
   if (!atomic.memory.admitsTransaction(call, transaction)) return end(refusedForMemory(call));
   atomic.slot = transaction.onlySlot;
+  atomic.routedSlot = transaction.commonSlot;
   atomic.beginBudget(call.beganAtUs);
   atomic.begin(true, transaction.writesOrPublishes);
   if (transaction.extraBytesMax > STEP_BYTES && transaction.bytes <= STEP_BYTES)

@@ -1,4 +1,4 @@
-/** Callbacks that wait until this follower has a shard's stream up to a position. */
+/** Callbacks that wait until this follower has applied a shard's stream up to a position. */
 import type { ShardId } from '../../model/index.ts';
 import type { HeldShard } from './held-shard.ts';
 import type { StreamPosition } from './stream-history.ts';
@@ -7,13 +7,15 @@ type Done = (position: StreamPosition) => void;
 
 export class Arrivals {
   readonly #held: ReadonlyMap<ShardId, HeldShard>;
-  readonly #isDeferring: (shard: ShardId) => boolean;
+  readonly #positionOf: (held: HeldShard) => StreamPosition;
   readonly #expected = new Map<ShardId, { readonly at: StreamPosition; readonly done: Done }>();
 
-  /** @param isDeferring whether suspended work keeps some of the shard's effects from being applied */
-  constructor(held: ReadonlyMap<ShardId, HeldShard>, isDeferring: (shard: ShardId) => boolean) {
+  constructor(
+    held: ReadonlyMap<ShardId, HeldShard>,
+    positionOf: (held: HeldShard) => StreamPosition,
+  ) {
     this.#held = held;
-    this.#isDeferring = isDeferring;
+    this.#positionOf = positionOf;
   }
 
   /** Replaces the shard's earlier call. */
@@ -26,8 +28,8 @@ export class Arrivals {
   report(): void {
     for (const [shard, { at, done }] of this.#expected) {
       const held = this.#held.get(shard);
-      if (held === undefined || held.isLacking || this.#isDeferring(shard)) continue;
-      const { position } = held;
+      if (held === undefined || held.isLacking) continue;
+      const position = this.#positionOf(held);
       if (position.epoch !== at.epoch || position.offset < at.offset) continue;
       this.#expected.delete(shard);
       done(position);

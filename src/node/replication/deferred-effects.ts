@@ -7,7 +7,6 @@
  * Nothing sees the shard without them: a change of its role or epoch, and a full sync, first finish the
  * work, and a handover waits for it.
  */
-import type { ShardId } from '../../model/index.ts';
 import {
   type Domain,
   type DomainAccount,
@@ -21,6 +20,7 @@ import { EffectReader, endOfStep } from './effects.ts';
 import type { HeldShard } from './held-shard.ts';
 import type { ReplicationOptions } from './replication-options.ts';
 import type { ShardData } from './shard-data.ts';
+import type { StreamPosition } from './stream-history.ts';
 import { lengthOfPatched } from './string-patches.ts';
 
 /** The limit for the whole node, and for a run, which is sorted in one step. */
@@ -36,9 +36,12 @@ interface Queue {
   /** The offset and the time at which the first one arrived. */
   readonly offset: number;
   readonly nowMs: number;
-  /** Identifies the keys that it names. */
-  readonly keys: Set<number>;
-  /** The most that it can free or add. The primary may already have given freed memory to others. */
+  /** The keys that it names, by hash, each with the greatest length that it has as a string. */
+  readonly keys: Map<number, number>;
+  /**
+   * The most that it can free or add. The primary may already have given freed memory to others, so
+   * the overdraft is extended by this much.
+   */
   memoryBytes: number;
   readonly onLacking: (held: HeldShard) => void;
 }
@@ -58,8 +61,11 @@ export class DeferredEffects {
     this.#onApplied = onApplied;
   }
 
-  hasShard(shard: ShardId): boolean {
-    return this.#queues.some(({ held }) => held.id === shard);
+  /** The position up to which all of the shard's effects have been applied. */
+  positionOf(held: HeldShard): StreamPosition {
+    const first = this.#queues.find((it) => it.held === held);
+    if (first === undefined) return held.position;
+    return { epoch: held.history.epochAt(first.offset), offset: first.offset };
   }
 
   has(account: DomainAccount): boolean {
@@ -80,14 +86,13 @@ export class DeferredEffects {
     const { engine } = this.#options.spaces;
     const bytes = this.#queues.reduce((sum, { effects }) => sum + effects.length, run.length);
     if (run.length > RUN_BYTES_MAX || bytes > BYTES_MAX) return undefined;
-    if (!held.isConsistent() || held.isBehindEpoch || engine.usedBytes > engine.memoryBytes)
+    if (!held.isConsistent() || held.isBehindEpoch || !engine.allocator.isWithinOverdraft)
       return undefined;
     if ([...domains].some(({ account }) => this.#applying.has(account))) return undefined;
     const before = this.#queues.map((it) => [it, it.effects.length] as const);
     const others = new OutputBuffer(run.length);
     const reader = this.#reader;
-    let leftBytes = headroomBytesOf(engine.memoryBytes) / 2;
-    for (const { memoryBytes } of this.#queues) leftBytes -= memoryBytes;
+    let leftBytes = headroomBytesOf(engine.memoryBytes) / 2 - this.#memoryBytes;
     for (let at = 0, next; at < run.length && leftBytes >= 0; at = next) {
       next = reader.next(run, at, run.length);
       const domain = this.#options.spaces.numbered(reader.namespace);
@@ -95,18 +100,29 @@ export class DeferredEffects {
       (queue ? queue.effects : others).append(run, at, next);
       if (queue) leftBytes -= this.#note(queue, domain, run);
     }
-    if (leftBytes >= 0) return others.view();
+    if (leftBytes >= 0) {
+      engine.allocator.extendOverdraft(this.#memoryBytes);
+      return others.view();
+    }
     // Their keys and memory need no undoing: the shard's stream now waits until they are applied.
     this.#queues = before.map(([queue]) => queue);
     for (const [queue, length] of before) queue.effects.length = length;
     return undefined;
   }
 
+  get #memoryBytes(): number {
+    return this.#queues.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0);
+  }
+
   #queueOf({ account }: Domain, held: HeldShard, onLacking: Queue['onLacking']): Queue {
     const known = this.#queues.find((it) => it.account === account && it.held === held);
     if (known !== undefined) return known;
     const since = { offset: held.backlog.end, nowMs: this.#options.spaces.engine.nowMs };
-    const empty = { effects: new OutputBuffer(1024), keys: new Set<number>(), memoryBytes: 0 };
+    const empty = {
+      effects: new OutputBuffer(1024),
+      keys: new Map<number, number>(),
+      memoryBytes: 0,
+    };
     const queue = { account, held, onLacking, ...since, ...empty };
     this.#queues.push(queue);
     return queue;
@@ -120,14 +136,16 @@ export class DeferredEffects {
     if (kind !== undefined && isOfOther(kind)) return Infinity;
     let bytes = keyLength + valueLength;
     const key = pinOf(domain, engine.hash.of(run, keyStart, keyLength));
-    const ref = engine.findCopy(domain, run, keyStart, keyLength);
-    if (!queue.keys.has(key)) {
-      if (ref !== 0) bytes += engine.arena.recordBytes(ref);
-      else if (isPatch || (isEdit && kind !== EDIT.begin)) return Infinity;
-      queue.keys.add(key);
+    let length = queue.keys.get(key);
+    if (length === undefined) {
+      const ref = engine.findCopy(domain, run, keyStart, keyLength);
+      if (ref === 0 && (isPatch || (isEdit && kind !== EDIT.begin))) return Infinity;
+      bytes += ref === 0 ? 0 : engine.arena.recordBytes(ref);
+      length = ref === 0 ? 0 : engine.arena.valueLength(ref);
     }
-    const length = isPatch && ref !== 0 ? engine.arena.valueLength(ref) : 0;
-    if (isPatch) bytes += Math.max(0, lengthOfPatched(run, valueStart) - length);
+    const newLength = isPatch ? lengthOfPatched(run, valueStart) : isEdit ? 0 : valueLength;
+    if (isPatch) bytes += Math.max(0, newLength - length);
+    queue.keys.set(key, Math.max(length, newLength));
     queue.memoryBytes += bytes;
     this.#options.onApplied(domain, run, keyStart, valueStart);
     return bytes;
@@ -152,6 +170,7 @@ export class DeferredEffects {
     }
     this.#queues = this.#queues.filter((it) => it.account !== account);
     this.#applying.delete(account);
+    this.#options.spaces.engine.allocator.extendOverdraft(this.#memoryBytes);
     this.#onApplied();
   }
 
@@ -164,15 +183,16 @@ export class DeferredEffects {
     const { nowMs } = engine;
     // A key must not expire before the effect that renews it.
     engine.nowMs = queue.nowMs;
+    engine.allocator.extendOverdraft(Infinity);
     try {
-      const apply = (): boolean => this.#data.apply(held, effects, start, end);
-      if (!engine.allocator.asAcknowledged(apply)) held.lack();
+      if (!this.#data.apply(held, effects, start, end)) held.lack();
     } catch (error) {
       if (!isRecoverable(error)) throw error;
       runtime.log.write('error', `replica incomplete after an internal error: ${error.stack}`);
       held.lack();
     } finally {
       engine.nowMs = nowMs;
+      engine.allocator.extendOverdraft(this.#memoryBytes);
       // A link may be in the middle of a frame.
       this.#data.beginBatch();
     }

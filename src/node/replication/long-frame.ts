@@ -58,12 +58,12 @@ export function* applyInSteps(
   return true;
 }
 
-/** Returns the effects of the run that are not deferred, once no suspended work reads their domains. */
+/** Returns the effects that are not deferred, once no suspended work reads them, and leaves their `domains`. */
 function* passReaders(
   { rules, readers, deferred, begin }: FollowerHost,
   held: HeldShard,
   run: Uint8Array,
-  domains: ReadonlySet<Domain | undefined>,
+  domains: Set<Domain | undefined>,
   onLacking: (held: HeldShard) => void,
 ): Steps<Uint8Array> {
   if (readers === undefined || !rules.awaitsReaders()) return run;
@@ -71,7 +71,10 @@ function* passReaders(
   if (read.size === 0) return run;
   begin();
   const others = deferred.take(held, run, read, onLacking);
-  if (others !== undefined) return others;
+  if (others !== undefined) {
+    for (const domain of read) domains.delete(domain);
+    return others;
+  }
   while (readers.isRead(held.id, domains)) yield 'waiting';
   return run;
 }

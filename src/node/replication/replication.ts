@@ -82,10 +82,7 @@ export class Replication {
   readonly #throttles: Throttles;
   readonly #waits = new AckWaits();
   readonly deferred: DeferredEffects;
-  readonly arrivals = new Arrivals(
-    this.#held,
-    (shard) => this.deferred.hasShard(shard) && this.#options.readers?.isRead(shard) === true,
-  );
+  readonly arrivals = new Arrivals(this.#held, (held) => this.deferred.positionOf(held));
   readonly #data: ShardData;
   readonly #sourceHost: SourceHost;
   readonly #followerHost: FollowerHost;

@@ -224,3 +224,58 @@ test('a switchover waits for the script without blocking its node @all', () => {
   }
   expect(cluster.nodeOf(FIRST)).not.toBe(primary);
 });
+
+test.each([
+  [60, 70],
+  [1500, 1900],
+])('loops of scripts of %i and %i ms do not postpone it @all', (...durations) => {
+  const world = worldOf();
+  const { cluster, primary } = world;
+  const writers = TENANTS.map((tenant) => world.connect(tenant));
+  const readers = TENANTS.map((tenant) => world.connect(tenant, cluster.nodeOf(FIRST, 'replica')));
+  for (const reader of readers) world.ask(reader, ['READONLY']);
+  for (const [at, reader] of readers.entries())
+    reader.send(...Array.from({ length: 200 }, () => ['EVAL_RO', spin(durations[at]), '1', FIRST]));
+  const write = (): void => writers.forEach((writer) => writer.send(['INCR', 'count']));
+  write();
+  cluster.run(300);
+  cluster.atLeader((it) =>
+    it.call('shard.failover', { shard: cluster.shardOf(FIRST).id }, 20_000, () => {}),
+  );
+  const waitedMs = cluster.until(() => {
+    write();
+    return cluster.nodeOf(FIRST) !== primary;
+  });
+  expect(waitedMs).toBeLessThan(1000 + 4 * durations[1]);
+});
+
+test('many small patches of a string are deferred @all', () => {
+  const world = worldOf();
+  const writer = world.connect('slow');
+  const reader = read(world, 'slow', 5000);
+  world.ask(writer, ['SET', 'string', 'x'.repeat(100_000)]);
+  world.ask(writer, ...Array.from({ length: 500 }, () => ['APPEND', 'string', 'x'.repeat(100)]));
+  expect(reader.replies).toEqual([]);
+  world.cluster.until(() => reader.replies.length > 0);
+  world.expectReplicated();
+});
+
+test('a transaction with a script without keys sees no later write @all', () => {
+  const world = new World();
+  const writer = world.connect('slow');
+  const reader = world.connect('slow', world.cluster.nodeOf(FIRST, 'replica'));
+  world.ask(writer, ['SET', FIRST, 'old'], ['WAIT', '1', '0']);
+  world.ask(
+    reader,
+    ['READONLY'],
+    ['MULTI'],
+    ['GET', FIRST],
+    ['EVAL_RO', spin(400), '0'],
+    ['GET', FIRST],
+  );
+  reader.send(['EXEC']);
+  world.cluster.run(100);
+  world.ask(writer, ['SET', FIRST, 'new'], ['WAIT', '1', '0']);
+  world.cluster.until(() => reader.replies.length > 0);
+  expect(reader.replies).toEqual(['old,other,old']);
+});
