@@ -223,7 +223,8 @@ test('a script that uses the headroom costs a small tenant no more than it write
   const { world, writer, owner, expectUnharmed } = besideLargest(false);
   world.untilEnd();
   const keys = keysOf(220);
-  const script = `for _, key in ipairs(KEYS) do redis.call('APPEND', key, ARGV[1]) end ${spin(3000)}`;
+  const script = `redis.call('EXISTS', unpack(KEYS))
+    for _, key in ipairs(KEYS) do redis.call('APPEND', key, ARGV[1]) end ${spin(3000)}`;
   owner.replies.length = 0;
   world.begin([['EVAL', script, '220', ...keys, 'x'.repeat(28_000)]], owner);
   world.cluster.run(1000);
