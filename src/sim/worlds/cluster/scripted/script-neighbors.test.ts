@@ -227,7 +227,8 @@ test('a script that uses the headroom costs a small tenant no more than it write
     for _, key in ipairs(KEYS) do redis.call('APPEND', key, ARGV[1]) end ${spin(3000)}`;
   owner.replies.length = 0;
   world.begin([['EVAL', script, '220', ...keys, 'x'.repeat(28_000)]], owner);
-  world.cluster.run(1000);
+  // That is beyond the half of the headroom that others may borrow.
+  world.cluster.until(() => world.node().engine.arena.bytesLive > 34_500_000);
   for (const key of keysOf(20)) expect(world.ask(writer, ['SET', `${key}new`, 'v'])).toBe('OK');
   expect(Number(world.ask(writer, ['EXISTS', ...keysOf(5)]))).toBeGreaterThanOrEqual(4);
   expect(owner.replies).toEqual([]);
