@@ -366,7 +366,11 @@ export class Allocator {
       const victim = this.#victimFor(domain, bytes);
       if (this.#borrows(domain, victim, bytes) || this.#defers(domain, victim, bytes)) return true;
       // In place of a locked victim a domain pays for its own write, and for nothing else.
-      if (victim.isLocked && liveBefore - arena.bytesLive >= bytes) return true;
+      const paidBytes = domain.prepaidBytes + liveBefore - arena.bytesLive;
+      if (victim.isLocked && paidBytes >= bytes) {
+        domain.prepaidBytes = paidBytes - bytes;
+        return true;
+      }
       if (this.#isInVain(domain, bytes)) return false;
       const source = victim.isLocked ? domain : victim;
       if (this.#evictOne(source, isNodeFull) || this.#evictForCopy()) continue;

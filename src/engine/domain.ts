@@ -35,6 +35,8 @@ export class Domain {
   isOverdrawn = false;
   /** Whether others have borrowed memory because it was locked: see `Allocator.repayOthers`. */
   isOwing = false;
+  /** What it has evicted in place of a locked domain, and not yet used. */
+  prepaidBytes = 0;
   bytes = 0;
   payloadBytes = 0;
   /** Records with a TTL. */
