@@ -233,12 +233,18 @@ export class Allocator {
   }
 
   /** Whether `bytes` more would not fit even if all but the pinned and locked keys were evicted. */
-  #exceedsWithPins(domain: Domain, bytes: number, share = HEADROOM_TO_BEGIN): boolean {
+  #exceedsWithPins(
+    domain: Domain,
+    bytes: number,
+    share = HEADROOM_TO_BEGIN,
+    hasLocks = true,
+  ): boolean {
     const { account } = domain;
     const { top } = account;
     const needed = bytes + Math.max(0, this.claim.pinnedBytes - this.claim.replacedBytes);
     // A small write is soon repaid from its own namespace.
-    const locked = bytes > DEFERRED_BYTES_MAX ? this.#crowding.lockedFor(top) : NONE_LOCKED;
+    const locked =
+      hasLocks && bytes > DEFERRED_BYTES_MAX ? this.#crowding.lockedFor(top) : NONE_LOCKED;
     const nodeBytesMax = this.#parts.budget.ownBytesMaxSoon;
     return (
       exceedsHeadroom(needed + top.reservedBytes, account.bytesLimit, share) ||
@@ -268,7 +274,7 @@ export class Allocator {
       const victim = this.#victimFor(domain, someBytes);
       const borrows = this.#borrows(domain, victim, bytes);
       const source = victim.isLocked && !borrows ? domain : victim;
-      if (this.#evictBytes(source, someBytes) || this.#evictForCopy()) continue;
+      if (this.#evictBytes(source, someBytes) || this.#evictForCopy(bytes)) continue;
       const mayOpen = engine.isApplying
         ? budget.mayOverdraw(bytes)
         : this.claim.mayUseHeadroom || this.claim.hasSpared || borrows || this.#isReserved;
@@ -321,9 +327,27 @@ export class Allocator {
   /** Whether the running request may fail to get `bytes` more because other namespaces are locked. */
   lacksForLocks(domain: Domain, bytes: number): boolean {
     if (this.claim.covers(domain.account, bytes)) return false;
-    if (bytes <= DEFERRED_BYTES_MAX)
-      return bytes > this.#headroomLeftBytes(domain, 1) && this.#victimFor(domain, bytes).isLocked;
-    return !this.canFinish(domain, bytes) && this.#crowding.lockedFor(domain.account.top).bytes > 0;
+    if (bytes > DEFERRED_BYTES_MAX) return this.lacksMuchForLocks(domain, bytes);
+    return bytes > this.#headroomLeftBytes(domain, 1) && this.#victimFor(domain, bytes).isLocked;
+  }
+
+  /** The same for a large write, which is too much to borrow. */
+  lacksMuchForLocks(domain: Domain, bytes: number): boolean {
+    if (!this.#mustEvictMuch(domain, bytes)) return false;
+    if (this.#victimFor(domain, bytes).isLocked) return true;
+    const exceeds = (hasLocks: boolean): boolean =>
+      this.#exceedsWithPins(domain, bytes, HEADROOM_TO_BEGIN, hasLocks);
+    return exceeds(true) && !exceeds(false);
+  }
+
+  /** The domain to evict from for what the tenant's suspended requests have reserved, if that is much. */
+  payerOf(domain: Domain): Domain | undefined {
+    const bytes = domain.account.top.reservedBytes;
+    return this.#mustEvictMuch(domain, bytes) ? this.#victimFor(domain, bytes) : undefined;
+  }
+
+  #mustEvictMuch(domain: Domain, bytes: number): boolean {
+    return bytes > DEFERRED_BYTES_MAX && bytes > this.#headroomLeftBytes(domain, HEADROOM_TO_BEGIN);
   }
 
   /** Whether `bytes` more of records could be stored, by evicting if need be. */
@@ -373,7 +397,7 @@ export class Allocator {
       }
       if (this.#isInVain(domain, bytes)) return false;
       const source = victim.isLocked ? domain : victim;
-      if (this.#evictOne(source, isNodeFull) || this.#evictForCopy()) continue;
+      if (this.#evictOne(source, isNodeFull) || this.#evictForCopy(bytes)) continue;
       return engine.isApplying && budget.mayOverdraw(bytes);
     }
     return true;
@@ -449,10 +473,17 @@ export class Allocator {
     );
   }
 
-  /** A replicated write may evict this node's own keys from any tenant. */
-  #evictForCopy(): boolean {
-    const domain = this.#parts.engine.isApplying && mostEvictable(this.#parts.domains);
-    return domain ? this.#evictOne(domain, true) : false;
+  /** A replicated write may evict this node's own keys from any tenant. It overdraws for a locked one. */
+  #evictForCopy(bytes: number): boolean {
+    const { budget, domains, engine } = this.#parts;
+    const domain = engine.isApplying ? mostEvictable(domains) : undefined;
+    if (domain === undefined) return false;
+    const locked = domains.find(
+      (it) => it?.isLocked === true && repayableBytesOf(it) > domain.evictableBytes,
+    );
+    if (locked === undefined || !budget.mayOverdraw(bytes)) return this.#evictOne(domain, true);
+    locked.isOwing = true;
+    return false;
   }
 
   #evictBytes(domain: Domain, bytes: number): boolean {

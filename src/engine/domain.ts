@@ -13,6 +13,8 @@ import type { EvictionPolicy, PolicyName } from './policy/index.ts';
 /** The id of the remainder of a flushed domain. */
 const NO_ID = -1;
 
+const VOLATILE_WITHHELD_BYTES_MIN = 1024 ** 2;
+
 export class Domain {
   readonly id: number;
   /** Identifies the domain in record headers; see `DomainNumbers`. */
@@ -136,9 +138,11 @@ export class Domain {
     return this.index.bytes + this.policy.bytes + this.ghost.bytes;
   }
 
-  /** The withheld bytes, if its policy might have evicted their keys. */
+  /** The withheld bytes, if its policy might have evicted their keys. Which had a TTL is not known. */
   get withheldEvictableBytes(): number {
-    return this.policyName === 'noeviction' ? 0 : this.withheldBytes;
+    const isLikely =
+      this.policyName !== 'noeviction' && this.withheldBytes > VOLATILE_WITHHELD_BYTES_MIN;
+    return this.evictsAnyKey || isLikely ? this.withheldBytes : 0;
   }
 
   get items(): number {

@@ -58,6 +58,7 @@ export class AtomicExecution {
   routedSlot = -1;
   /** False while it cannot be suspended. */
   mayPause = true;
+  wasSuspended = false;
   /** Whether it gets no slice until another lock is released: see `locked-memory.ts`. */
   isWaiting = false;
   /** Set from outside while it is suspended: it stops with this error. */
@@ -77,7 +78,6 @@ export class AtomicExecution {
   /** Quick commands since the last `isTimeCheckDue`; more if there was a slower one. */
   #untimed = 0;
   #isInterrupted = false;
-  #wasSuspended = false;
   #isDiscarded = false;
 
   constructor(node: WorkHost, interruptions = new Interruptions()) {
@@ -100,7 +100,7 @@ export class AtomicExecution {
 
   canPause({ session }: Call): boolean {
     if (!this.mayPause) return false;
-    return this.#wasSuspended || this.#node.suspensions.allows(session, this.slot);
+    return this.wasSuspended || this.#node.suspensions.allows(session, this.slot);
   }
 
   /**
@@ -121,7 +121,7 @@ export class AtomicExecution {
 
   /** What the node does until `resume` counts neither as its time nor as its writes. */
   pause(): void {
-    this.#wasSuspended = true;
+    this.wasSuspended = true;
     this.budget.pause();
     this.claim.setSuspended(true, this.#node.engine.allocator);
   }
@@ -202,7 +202,7 @@ export class AtomicExecution {
     const bytes = this.#node.cluster?.replication.writer.endAtomic(session) ?? 0;
     if (bytes > STEP_BYTES) this.#node.suspensions.followers.wroteMuch(session, this.slot);
     // The executor counts what ends in its first slice.
-    if (this.#wasSuspended && bytes > 0) this.#node.suspensions.followers.wrote(session, bytes);
+    if (this.wasSuspended && bytes > 0) this.#node.suspensions.followers.wrote(session, bytes);
   }
 
   /** Executes one of its commands. Returns the rest, which begins with a pause, if the slice is over. */

@@ -1,12 +1,14 @@
 /**
  * A switchover or move waits for a moment at which no suspended work uses its shard. Overlapping scripts
- * would never leave one. So a namespace whose work ends meanwhile waits before its next long request.
+ * would never leave one. So a namespace whose work ends meanwhile waits before it repeats that command there.
  * The same holds on the target, where work delays the last effects.
  */
-import type { ShardId, ShardRole } from '../../model/index.ts';
-import type { Session } from '../connection/session.ts';
+import { asShardId, type ShardId, type ShardRole } from '../../model/index.ts';
+import type { Call } from './call.ts';
+import type { Command } from './command.ts';
 import type { Keyspace } from './followers-turns.ts';
 import type { SuspendedWork } from './suspended-work.ts';
+import { requestSlotOf } from './transaction.ts';
 import type { WorkHost } from './work-host.ts';
 
 /** The leader gives up an attempt after 1 s, and begins the next 2 s later. */
@@ -29,8 +31,8 @@ export class Handovers {
   readonly #isUsed: (shard: ShardId) => boolean;
   readonly #onEnd: () => void;
   readonly #byShard = new Map<ShardId, Handover>();
-  /** The namespaces whose long requests wait. */
-  readonly #waiting = new Set<Keyspace>();
+  /** Ended work whose command must not be repeated yet. */
+  readonly #waiting = new Set<{ readonly keyspace: Keyspace; readonly command: Command }>();
 
   constructor(node: WorkHost, isUsed: (shard: ShardId) => boolean, onEnd: () => void) {
     this.#node = node;
@@ -57,8 +59,15 @@ export class Handovers {
     return [...this.#byShard.keys()].some((shard) => work.uses(shard) && this.#pending(shard));
   }
 
-  holdsBack(session: Session): boolean {
-    return this.#waiting.has(this.#node.databases.of(session));
+  holdsBack(call: Call, command: Command): boolean {
+    if (this.#waiting.size === 0) return false;
+    const { databases, cluster } = this.#node;
+    const keyspace = databases.of(call.session);
+    if (![...this.#waiting].some((it) => it.keyspace === keyspace && it.command === command))
+      return false;
+    const slot = requestSlotOf(call, command);
+    if (slot < 0 || cluster === undefined) return true;
+    return this.#pending(asShardId(cluster.routing.shardBySlot[slot])) !== undefined;
   }
 
   /** Call when a lock has been released. */
@@ -66,18 +75,19 @@ export class Handovers {
     const { clock, timers } = this.#node.runtime;
     const shards = [...this.#byShard.keys()];
     for (const shard of shards) this.#actIfIdle(shard);
-    if (work === undefined || this.#waiting.has(keyspace)) return;
+    if (work === undefined) return;
     const delayed = shards.filter((it) => work.uses(it)).flatMap((it) => this.#pending(it) ?? []);
     if (delayed.length === 0) return;
     const count = Math.max(...delayed.map(({ delayedBy }) => delayedBy.add(keyspace).size));
     const untilUs = clock.monotonicUs() + WAIT_FACTOR * count * work.tookUs;
+    const entry = { keyspace, command: work.command };
     const check = (): void => {
       if (clock.monotonicUs() < untilUs && this.waitFor(work))
         return void timers.after(RECHECK_MS, check);
-      this.#waiting.delete(keyspace);
+      this.#waiting.delete(entry);
       this.#onEnd();
     };
-    this.#waiting.add(keyspace);
+    this.#waiting.add(entry);
     timers.after(RECHECK_MS, check);
   }
 

@@ -21,6 +21,8 @@ export class SuspendedWork {
   readonly session: Session;
   readonly command: Command;
   readonly atomic: AtomicExecution;
+  /** The database in which it began. */
+  readonly domain: Domain;
   /** That of its namespace. */
   readonly account: DomainAccount;
   /** Whether it reads a replica. */
@@ -42,7 +44,6 @@ export class SuspendedWork {
   readonly #hasOneSlot: boolean;
   /** Those of its namespace and tenant when it began. A lower one would cut a script in half. */
   readonly #quotas: Quotas;
-  readonly #domain: Domain;
   /** The net size of what its slices have removed. */
   #freedBytes = 0;
 
@@ -62,7 +63,7 @@ export class SuspendedWork {
     this.#hasOneSlot =
       !session.origin.routesItself || command.hasOneKey || atomic.hasParts || call.domain.slot >= 0;
     this.#node = node;
-    this.#domain = call.domain;
+    this.domain = call.domain;
     const account = (this.account = call.domain.account);
     this.#quotas = quotasOf([account, account.top]);
     // A proxy takes the reply before a blocking command, if it comes alone, to mean that it has blocked.
@@ -119,7 +120,7 @@ export class SuspendedWork {
       node.context = atomic;
       node.out.exchange(this.#out);
       atomic.resume();
-      node.engine.allocator.withhold(this.#domain, 0);
+      node.engine.allocator.withhold(this.domain, 0);
       const bytesBefore = this.account.ownBytes;
       const isDone = work.next().done === true;
       if (isDone) node.admission.complete(call.load(request), this.command, replyStart);
@@ -142,7 +143,7 @@ export class SuspendedWork {
     this.hasWritten = this.atomic.budget.hasWritten && !this.atomic.isPublishing;
     this.atomic.pause();
     this.#freedBytes += bytesBefore - this.account.ownBytes;
-    engine.allocator.withhold(this.#domain, this.hasWritten ? Math.max(0, this.#freedBytes) : 0);
+    engine.allocator.withhold(this.domain, this.hasWritten ? Math.max(0, this.#freedBytes) : 0);
   }
 
   *#send(request: SlowRequest, replyStart: number, blocked: Session['blocked']): Work<boolean> {

@@ -7,7 +7,8 @@
  * - **Requests** that use the namespace's keys are blocked, and resume in order. Clients blocked on
  *   its keys are served at the end, also under the lock if they are many.
  * - **Expiry and eviction** skip its domains: see `Domain.isLocked`. A write that would evict from
- *   them borrows from the headroom instead, and the lock is held until that is repaid.
+ *   them borrows from the headroom instead, and the lock is held until that is repaid. A larger one
+ *   waits: see `locked-memory.ts`.
  * - **Its view is fixed**: see `atomic-execution.ts` and `suspended-work.ts`.
  * - **Messages and keyspace events** are sent at the end: see `held-messages.ts`. So are broadcast
  *   invalidations. Others need not wait: they carry no data, and the read that follows one is blocked.
@@ -38,8 +39,9 @@ import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { FollowersTurns, type Keyspace } from './followers-turns.ts';
 import { Handovers } from './handovers.ts';
+import { LockedMemory } from './locked-memory.ts';
 import { SuspendedWork } from './suspended-work.ts';
-import { mayBeLong, type Work } from './work.ts';
+import type { Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
 /** Each holds a Lua machine and its replies. Further scripts and transactions wait. */
@@ -67,7 +69,7 @@ interface Lock {
   /** Whether it excludes other requests. */
   readonly isExclusive: boolean;
   isReleased: boolean;
-  /** Whether a script, or changes of the replica that it reads, wait for it. */
+  /** Whether a write of another namespace, or of the replica that it reads, waits for it. */
   isAwaited?: boolean;
   /** Since when a full sync has waited for it. */
   syncSinceUs?: number;
@@ -78,9 +80,10 @@ export class Suspensions {
   isUsed = false;
   readonly followers: FollowersTurns;
   readonly handovers: Handovers;
+  readonly memory: LockedMemory;
   readonly #node: WorkHost;
   readonly #locks = new Map<Keyspace, Lock>();
-  /** The clients that were last blocked by a turn of the followers, or by a handover. */
+  /** The clients that were last blocked by a turn of the followers. */
   readonly #heldBack = new WeakSet<Session>();
   /** Set once the node is stopping. */
   #whenStopped: (() => void) | undefined;
@@ -90,6 +93,7 @@ export class Suspensions {
   constructor(node: WorkHost) {
     this.#node = node;
     this.followers = new FollowersTurns(node, () => this.#resumeBlocked());
+    this.memory = new LockedMemory(node, this.#locks);
     const isUsed = (shard: ShardId): boolean => this.#using(shard).length > 0;
     this.handovers = new Handovers(node, isUsed, () => this.#resumeBlocked());
   }
@@ -157,21 +161,6 @@ export class Suspensions {
     turn.schedule(lock.tenant, runSlice, workingMemory.weightFor(lock.tenant));
   }
 
-  hasOthers(atomic: AtomicExecution): boolean {
-    if (!this.isUsed) return false;
-    for (const { work } of this.#locks.values()) if (work?.atomic !== atomic) return true;
-    return false;
-  }
-
-  /** Makes the running request wait for the next release. False if all other locks are waiting too. */
-  awaitOthers(atomic: AtomicExecution): boolean {
-    for (const lock of this.#locks.values()) {
-      if (lock.work?.atomic !== atomic && lock.work?.atomic.isWaiting !== true)
-        atomic.isWaiting = lock.isAwaited = true;
-    }
-    return atomic.isWaiting;
-  }
-
   #wake(lock: Lock): void {
     if (lock.work?.atomic.isWaiting !== true) return;
     lock.work.atomic.isWaiting = false;
@@ -212,6 +201,7 @@ export class Suspensions {
     const { work, keyspace } = lock;
     lock.isReleased = true;
     this.#locks.delete(keyspace);
+    this.memory.released();
     for (const other of this.#locks.values()) this.#wake(other);
     if (work !== undefined && (work.atomic.budget.hasWritten || lock.syncSinceUs !== undefined)) {
       const limitUs = CATCH_UP_FACTOR * work.tookUs;
@@ -255,8 +245,7 @@ export class Suspensions {
   #resumeLater(client: Session, reason: 'namespace' | 'steps'): void {
     this.#node.turn.schedule(client.namespace?.tenant, () => {
       // It keeps its place, or the next request of a pipeline would overtake it after every turn.
-      const isHeld = this.followers.of(client) !== undefined || this.handovers.holdsBack(client);
-      if (reason === 'namespace' && this.#heldBack.has(client) && isHeld) return;
+      if (reason === 'namespace' && this.#heldBack.has(client) && this.followers.of(client)) return;
       // The clients of a deleted namespace are being disconnected.
       if (!client.domain.isLeaving) client.resume(reason);
     });
@@ -266,12 +255,13 @@ export class Suspensions {
   blocks(call: Call, command: Command): boolean {
     const { session } = call;
     if (this.#node.waiting.isServing) return false;
-    const isHeldBack =
-      command.usesKeyspace &&
-      (this.followers.holdsBack(call, command) ||
-        (this.handovers.holdsBack(session) && mayBeLong(call, command)));
+    const isHeldBack = command.usesKeyspace && this.followers.holdsBack(call, command);
     const mustWait = command.usesKeyspace
-      ? isHeldBack || this.locks(session) || this.#hasNoPlace(session, command)
+      ? isHeldBack ||
+        this.locks(session) ||
+        this.#hasNoPlace(session, command) ||
+        this.handovers.holdsBack(call, command) ||
+        this.memory.delays(call, command)
       : this.#wouldDisturb(session, command);
     if (!mustWait) return false;
     if (isHeldBack) this.#heldBack.add(session);

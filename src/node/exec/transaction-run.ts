@@ -14,7 +14,7 @@ import { STEP_BYTES, type Rest, type Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
 export interface TransactionHost
-  extends Pick<WorkHost, 'clientMemory' | 'cluster' | 'databases'>, CommandHost {
+  extends Pick<WorkHost, 'clientMemory' | 'cluster' | 'databases' | 'suspensions'>, CommandHost {
   readonly transactions: Transactions;
   readonly clients: { endSlow(session: Session): void };
 }
@@ -115,6 +115,12 @@ function* runCommands(call: Call, node: TransactionHost, transaction: Transactio
     if (overrun === undefined) {
       transaction.seek(index);
       const { writesOrPublishes, isWrite, isOperation, isStateless, spec } = transaction.command;
+      // A script may have used up the reservation.
+      while (
+        transaction.hasScripts &&
+        node.suspensions.memory.delaysPart(call.load(transaction), transaction.command)
+      )
+        yield;
       const rest = atomic.perform(call, transaction);
       if (rest !== undefined) yield* rest;
       if (call.failed) memory.partFailed();

@@ -249,3 +249,10 @@ function keysFit(call: Call, command: Command): boolean {
   }
   return true;
 }
+
+/** The slot of a request that has not been routed yet; `NO_SLOT` if it may use any. */
+export function requestSlotOf(call: Call, command: Command): number {
+  const { first } = command.keysOf(call);
+  if (first !== 0) return call.slotOf(first);
+  return (command.isExec ? transactionOf(call.session)?.onlySlot : undefined) ?? call.domain.slot;
+}

@@ -5,7 +5,7 @@ import { invariant, OutputBuffer, type Runtime } from '../../base/runtime/index.
 import { SHARD_ROLE, type Routing } from '../routing/routing.ts';
 import type { Call } from '../exec/call.ts';
 import type { CommandTable } from '../exec/command-table.ts';
-import { awaitsLock, type Waiter } from '../exec/locked-memory.ts';
+import type { LockedMemory } from '../exec/locked-memory.ts';
 import type { Command } from '../exec/command.ts';
 import { ERRORS } from '../exec/errors.ts';
 import type { Databases } from '../exec/numbered-databases.ts';
@@ -46,14 +46,16 @@ const LOG_LEVELS = ['debug', 'debug', 'info', 'warn'] as const;
 /** Aborts a script. Lua code cannot catch it. */
 export class ScriptEnded extends Error {}
 
-export interface ScriptsHost extends Waiter {
+export interface ScriptsHost {
   readonly runtime: Pick<Runtime, 'clock' | 'log' | 'pages' | 'processor' | 'timers'>;
   readonly requestSettings: Pick<NodeSettings, 'scriptBytesMax' | 'scriptMsMax' | 'inputBytesMax'>;
   readonly table: Pick<CommandTable, 'byName' | 'find'>;
   readonly scripts: { isRunning: boolean };
-  readonly suspensions: Waiter['suspensions'] & {
+  readonly suspensions: {
+    readonly memory: Pick<LockedMemory, 'delaysPart'>;
     transactionsOf(tenant: number): readonly object[];
   };
+  readonly atomic: AtomicExecution;
   readonly databases: Pick<Databases, 'of'>;
   /** Undefined: the node is standalone. */
   readonly cluster:
@@ -312,7 +314,7 @@ export class NodeHost implements ScriptHost {
     const { atomic } = this.#node;
     const { mayPause } = atomic;
     atomic.mayPause &&= this.#lua?.calls.canSuspend === true;
-    this.#pending = awaitsLock(this.#node, call, this.request.command)
+    this.#pending = this.#node.suspensions.memory.delaysPart(call, this.request.command)
       ? this.#performLater(call, saveRequest(call))
       : atomic.perform(call, this.request);
     atomic.mayPause = mayPause;
@@ -323,9 +325,8 @@ export class NodeHost implements ScriptHost {
     const { atomic, scripts } = this.#node;
     do {
       yield;
-      atomic.isWaiting = false;
       restoreRequest(call, saved);
-    } while (awaitsLock(this.#node, call, this.request.command));
+    } while (this.#node.suspensions.memory.delaysPart(call, this.request.command));
     if (atomic.abortedWith !== undefined) return;
     scripts.isRunning = true;
     const rest = atomic.perform(call, this.request);

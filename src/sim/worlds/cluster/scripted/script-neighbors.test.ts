@@ -7,6 +7,7 @@ import {
   SECOND,
   spin,
   TENANTS,
+  WORK,
   World,
 } from '../../../../../test/harness/simulated/suspended-work.ts';
 import type { SimClient } from '../../../../../test/harness/simulated/client.ts';
@@ -147,8 +148,8 @@ test.each(['SET', 'MSET'])(
 );
 
 /** `slow` fills most of the primaries' half of the node, and begins a script that may remove it all. */
-function besideLargest(isRemoved: boolean, rounds = 1) {
-  const world = new World(roomy);
+function besideLargest(isRemoved: boolean, rounds = 1, clockReadUs?: number) {
+  const world = new World(roomy, clockReadUs);
   const { cluster } = world;
   const third = { name: 'idle', number: 3, promised: 'default', settings: {} } as const;
   cluster.atLeader((peer) => createTenants(peer, [third]));
@@ -190,11 +191,14 @@ describe.each([true, false])(
   'beside the largest tenant, which has removed its keys: %s @all',
   (isRemoved) => {
     test.each(Object.entries(LARGE_WRITES))(
-      'a large %s is refused, and evicts nothing',
+      'a large %s waits, and evicts nothing meanwhile',
       (_, requests) => {
         const { world, owner, writer, expectUnharmed } = besideLargest(isRemoved);
-        expect(world.ask(writer, ...requests)).toMatch(/OOM/);
-        expect([world.ask(writer, ['DBSIZE']), owner.replies]).toEqual(['5', []]);
+        writer.send(...requests);
+        world.cluster.run(2000);
+        expect([world.ask(world.connect('other'), ['DBSIZE']), owner.replies]).toEqual(['5', []]);
+        world.cluster.until(() => writer.replies.length === requests.length);
+        expect(writer.replies.at(-1)).toMatch(/^(OK|16000001)/);
         expectUnharmed();
       },
     );
@@ -233,6 +237,57 @@ test('a script that uses the headroom costs a small tenant no more than it write
   expect(Number(world.ask(writer, ['EXISTS', ...keysOf(5)]))).toBeGreaterThanOrEqual(4);
   expect(owner.replies).toEqual([]);
   expectUnharmed();
+});
+
+test('a script does not wait for locks that keep no memory from it @all', () => {
+  const world = new World(roomy);
+  update(world, 'other', { maxMemoryBytes: 15 * MIB });
+  const writer = world.connect('other');
+  for (const key of keysOf(35)) world.ask(writer, ['ZADD', SECOND, '1', key + VALUE]);
+  const owner = world.begin(WORK.script(5000));
+  const script =
+    "redis.call('INCR', KEYS[1]) return redis.call('ZRANGESTORE', '{t}top', KEYS[2], 0, 0)";
+  expect([world.ask(writer, evalOf(script)), owner.replies]).toEqual(['1', []]);
+});
+
+test('a lock does not begin on the keys that a large write is to evict @all', () => {
+  const { world, writer, owner, expectUnharmed } = besideLargest(false, 1, 1000);
+  world.untilEnd();
+  writer.send(['MSET', ...keysOf(1500).flatMap((key) => [`${key}new`, 'x'.repeat(10_000)])]);
+  world.cluster.stepUntil(1, () => world.node().engine.allocator.reservedBytes > 0);
+  owner.send(...WORK.script(3000));
+  world.cluster.until(() => writer.replies.length > 0);
+  expect(writer.replies.splice(0)).toEqual(['OK']);
+  expect(world.node().engine.arena.bytesLive).toBeLessThan(34 * MIB);
+  expect(world.ask(writer, ['EXISTS', ...keysOf(5)])).toBe('5');
+  expectUnharmed();
+});
+
+test('a handover holds back only the command that has delayed it, and only on its shard @all', () => {
+  const world = new World(roomy);
+  const { cluster } = world;
+  const { id, slotFirst, slotLast } = cluster.shardOf(FIRST);
+  assert(cluster.call('shard.split', { shard: id })?.ok);
+  cluster.run(500);
+  const elsewhere = keysOf(100)
+    .map((key) => key.slice(3))
+    .find((key) => {
+      const shard = cluster.shardOf(key);
+      return (
+        shard.slotFirst >= slotFirst &&
+        shard.slotLast <= slotLast &&
+        shard.id !== cluster.shardOf(FIRST).id
+      );
+    });
+  const [long, short] = [world.begin(WORK.script(8000)), world.connect('other')];
+  request(world, 'shard.failover', cluster.shardOf(FIRST).id);
+  world.ask(short, ...WORK.script(1000));
+  const beganAtUs = cluster.simulation.queue.nowUs;
+  world.ask(short, ['MGET', FIRST], ['EVAL', 'return 1', '1', elsewhere ?? assert.fail()]);
+  expect(cluster.simulation.queue.nowUs - beganAtUs).toBeLessThan(200_000);
+  short.send(...WORK.script(1));
+  cluster.run(1000);
+  expect([short.replies, long.replies]).toEqual([[], []]);
 });
 
 test('what a script has freed is kept for it on a node without replicas @all', () => {
