@@ -76,6 +76,8 @@ export class KeySpace implements LinkOwner {
   #tickedUs = 0;
   /** A new map restarts the backoff, because its nodes are about to serve. */
   #mapChangedUs = 0;
+  /** When each shard's held requests were last sent. */
+  readonly #resentUs = new Map<number, number>();
   /** The arrival of the newest request that was counted as late. */
   #countedUs = -Infinity;
   /** The shards of the last map. */
@@ -227,9 +229,13 @@ export class KeySpace implements LinkOwner {
     this.#host.onWritten(link);
   }
 
-  onSentBack(link: UpstreamLink, request: Request): void {
-    const held = this.#heldShard(request.shard);
+  onSentBack(link: UpstreamLink, returned: Request): void {
     const nowUs = this.#host.runtime.clock.monotonicUs();
+    const sentUs = Math.max(returned.sinceUs, this.#resentUs.get(returned.shard) ?? 0);
+    // Time behind long work at the node does not count: a handover may have waited for the same work.
+    const wasBlocked = nowUs - sentUs > (this.#host.counts.holdMs() * 1000) / 3;
+    const request = wasBlocked ? { ...returned, sinceUs: nowUs } : returned;
+    const held = this.#heldShard(request.shard);
     if (held.from === undefined) {
       const sinceUs = Math.max(request.sinceUs, this.#mapChangedUs);
       const waitedUs = request.effect === READS ? 0 : nowUs - sinceUs;
@@ -291,6 +297,7 @@ export class KeySpace implements LinkOwner {
     this.#held.delete(shard);
     this.#routes[shard] = link;
     if (link === from) this.#reopen(link, shard);
+    this.#resentUs.set(shard, this.#host.runtime.clock.monotonicUs());
     for (const request of held.take()) link.submit({ ...request, shard });
   }
 
@@ -301,6 +308,7 @@ export class KeySpace implements LinkOwner {
     const reads = link === this.#linkToShard(shard) ? held.takeReads() : [];
     if (reads.length === 0) return;
     this.#reopen(link, shard);
+    this.#resentUs.set(shard, this.#host.runtime.clock.monotonicUs());
     for (const request of reads) link.submit({ ...request, shard });
   }
 

@@ -290,6 +290,20 @@ test('a handover holds back only the command that has delayed it, and only on it
   expect([short.replies, long.replies]).toEqual([[], []]);
 });
 
+test.each([4100, 5000, 5900, 6500])(
+  "a proxy's request that waits %i ms behind a script survives a switchover @all",
+  (ms) => {
+    const world = new World(roomy);
+    const { cluster, primary } = world;
+    const client = world.connect('slow', 'x1');
+    world.begin(WORK.script(ms));
+    client.send(['INCR', FIRST], ...WORK.script(1));
+    request(world, 'shard.failover', cluster.shardOf(FIRST).id);
+    cluster.until(() => client.replies.length >= 2 && cluster.nodeOf(FIRST) !== primary);
+    expect(client.replies).toEqual(['2', '2']);
+  },
+);
+
 test('what a script has freed is kept for it on a node without replicas @all', () => {
   const world = new World(roomy);
   const { cluster } = world;
