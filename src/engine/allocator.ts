@@ -326,7 +326,6 @@ export class Allocator {
 
   /** Whether the running request may fail to get `bytes` more because other namespaces are locked. */
   lacksForLocks(domain: Domain, bytes: number): boolean {
-    if (this.claim.covers(domain.account, bytes)) return false;
     if (bytes > DEFERRED_BYTES_MAX) return this.lacksMuchForLocks(domain, bytes);
     return bytes > this.#headroomLeftBytes(domain, 1) && this.#victimFor(domain, bytes).isLocked;
   }

@@ -188,7 +188,7 @@ function lengthWritten(call: Call): number {
     if (!call.is(at, 'set') && !call.is(at, 'incrby')) continue;
     const after = (index: number, skipped: number): number =>
       parseInteger(call.bytes, call.starts[index] + skipped, call.ends[index]);
-    const offset = after(at + 2, 0) || after(at + 2, 1) * after(at + 1, 1);
+    const offset = after(at + 2, 0) || after(at + 2, 1) * Math.min(64, after(at + 1, 1));
     if (offset > bits) bits = offset;
   }
   return bits / 8;

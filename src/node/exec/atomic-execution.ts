@@ -95,7 +95,7 @@ export class AtomicExecution {
 
   /** Whether to suspend now. Call it after a check of the budget, which reads the clock. */
   isPauseDue(call: Call): boolean {
-    return this.budget.isSliceOver && this.canPause(call);
+    return (this.budget.isSliceOver || this.isWaiting) && this.canPause(call);
   }
 
   canPause({ session }: Call): boolean {

@@ -72,11 +72,14 @@ export class Handovers {
 
   /** Call when a lock has been released. */
   released(keyspace: Keyspace, work: SuspendedWork | undefined): void {
-    const { clock, timers } = this.#node.runtime;
+    const { cluster, runtime } = this.#node;
+    const { clock, timers } = runtime;
     const shards = [...this.#byShard.keys()];
     for (const shard of shards) this.#actIfIdle(shard);
     if (work === undefined) return;
-    const delayed = shards.filter((it) => work.uses(it)).flatMap((it) => this.#pending(it) ?? []);
+    const delayed = shards
+      .filter((it) => work.uses(it) && cluster?.replication.held(it)?.isFrozen !== true)
+      .flatMap((it) => this.#pending(it) ?? []);
     if (delayed.length === 0) return;
     const count = Math.max(...delayed.map(({ delayedBy }) => delayedBy.add(keyspace).size));
     const untilUs = clock.monotonicUs() + WAIT_FACTOR * count * work.tookUs;

@@ -2,19 +2,21 @@
  * A locked namespace cannot be evicted from. Where that would fail a request or break the memory bound,
  * one waits for the other:
  *
- * - A large write waits for the locks before it begins.
- * - A script or transaction that has written waits for them before a write that lacks memory.
+ * - A large write waits for the locks as soon as its size is known.
+ * - A script or transaction that has written waits for them before any write that lacks memory.
  * - A request that may lock the keys that a reserved write will evict waits for that write.
  *
  * Each waits only for locks that existed when it began to wait, and that are not waiting themselves.
  */
+import { fitsInPlace } from '../../engine/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
-import { bytesOfArguments, growthOf, sizeAt } from './growth.ts';
+import { growthOf, ownGrowthOf, sizeAt } from './growth.ts';
 import { MARGIN_BYTES } from './memory-check.ts';
 import type { SuspendedWork } from './suspended-work.ts';
 import { requestSlotOf, transactionOf } from './transaction.ts';
+import type { Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
 const GROWING = new Set(['append', 'setrange', 'setbit', 'bitfield']);
@@ -59,17 +61,41 @@ export class LockedMemory {
 
   /** The same for a command of the running request, which must then yield. It sets `isWaiting`. */
   delaysPart(call: Call, command: Command): boolean {
-    const { atomic, engine } = this.#node;
-    const { session } = call;
+    const { atomic } = this.#node;
     atomic.isWaiting = false;
-    if (this.#locks.size <= Number(atomic.wasSuspended) || !command.mayGrow) return false;
-    if (!atomic.budget.hasWritten || atomic.abortedWith !== undefined || !atomic.canPause(call))
-      return false;
-    call.domain = session.domain;
-    const isShort = engine.allocator.lacksForLocks(
-      call.domain,
-      needOf(call, command) + MARGIN_BYTES,
-    );
+    if (!command.mayGrow || !this.#mayWait(call)) return false;
+    call.domain = call.session.domain;
+    return this.#pauses(call, needOf(call, command) + MARGIN_BYTES, atomic.budget.hasWritten);
+  }
+
+  /** For a request that has learnt its need, before it reserves that. */
+  *awaitRoom(call: Call, bytes: number): Work {
+    const { atomic } = this.#node;
+    try {
+      // If it is still waiting, its caller could not pause.
+      while (!atomic.isWaiting && this.#mayWait(call) && this.#pauses(call, bytes, false)) yield;
+    } finally {
+      atomic.isWaiting = false;
+    }
+  }
+
+  #mayWait(call: Call): boolean {
+    const { atomic } = this.#node;
+    const hasOthers = this.#locks.size > Number(atomic.wasSuspended);
+    return hasOthers && atomic.abortedWith === undefined && atomic.canPause(call);
+  }
+
+  /** @param waitsForLittle whether a small write waits too, rather than fail */
+  #pauses({ session, domain }: Call, bytes: number, waitsForLittle: boolean): boolean {
+    const {
+      atomic,
+      engine: { allocator },
+    } = this.#node;
+    const isShort =
+      !allocator.claim.covers(domain.account, bytes) &&
+      (waitsForLittle
+        ? allocator.lacksForLocks(domain, bytes)
+        : allocator.lacksMuchForLocks(domain, bytes));
     return (atomic.isWaiting = this.#waits(session, isShort ? this.#locks.values() : undefined));
   }
 
@@ -93,14 +119,18 @@ export class LockedMemory {
   }
 }
 
-/** Unlike `growthOf`, this includes what a command reserves by itself, and a string that may be copied. */
+/** What a command is known to need before it runs. Unlike `growthOf`, it includes a value that is copied. */
 function needOf(call: Call, command: Command): number {
-  const { reservesExtra, spec } = command;
-  let bytes = growthOf(call, command);
-  if (reservesExtra)
-    bytes += bytesOfArguments(call.ends[call.count - 1] - call.starts[0], call.count);
-  const isFromKeys = reservesExtra || spec.storesResult === true || GROWING.has(command.fullName);
-  const keys = command.keysOf(call);
-  for (let key = 0; isFromKeys && key < keys.count; key++) bytes += sizeAt(call, keys.at(key));
-  return bytes;
+  const { arena } = call.engine;
+  const { fullName } = command;
+  if (fullName === 'copy') return sizeAt(call, 1) - sizeAt(call, 2);
+  const bytes = growthOf(call, command);
+  if (!GROWING.has(fullName)) return bytes;
+  const addedBytes = fullName === 'append' ? call.length(2) : bytes - ownGrowthOf(call, command);
+  const ref = addedBytes > 0 ? call.find(1) : 0;
+  const isCopied =
+    ref !== 0 &&
+    !arena.isCollection(ref) &&
+    !fitsInPlace(arena, ref, arena.valueLength(ref) + addedBytes);
+  return isCopied ? bytes + arena.recordBytes(ref) : bytes;
 }

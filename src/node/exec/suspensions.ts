@@ -323,6 +323,7 @@ export class Suspensions {
     for (const { atomic } of killed) {
       atomic.abortedWith = `ERR Script killed by user with ${kind.toUpperCase()} KILL...`;
     }
+    for (const lock of this.#locksOf(call.session)) this.#wake(lock);
     if (killed.length > 0) call.ok();
     else if (running.length === 0) call.fail('NOTBUSY No scripts in execution right now.');
     else call.fail('UNKILLABLE the script has written, so only script-hard-timeout can stop it');

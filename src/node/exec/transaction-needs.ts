@@ -19,8 +19,9 @@ import { resultOf } from './result-sizes.ts';
 import { restoreRequest, saveRequest } from './saved-request.ts';
 import type { Transaction } from './transaction.ts';
 import { STEP_ITEMS, type Work } from './work.ts';
+import type { WorkHost } from './work-host.ts';
 
-type NeedsHost = CommandHost & QueuedDatabasesHost;
+type NeedsHost = CommandHost & QueuedDatabasesHost & Pick<WorkHost, 'suspensions'>;
 
 interface Needs {
   /** The most that it has added at any point. */
@@ -61,8 +62,10 @@ export function* reserveForTransaction(
   transaction: Transaction,
 ): Work<boolean> {
   const { engine, domain } = call;
-  const settle = ({ bytes, certainBytes }: Needs) =>
-    reserve(call, bytes, Math.min(bytes, certainBytes));
+  function* settle({ bytes, certainBytes }: Needs): Work<boolean> {
+    yield* node.suspensions.memory.awaitRoom(call, bytes);
+    return yield* reserve(call, bytes, Math.min(bytes, certainBytes));
+  }
   const needs = yield* needsOf(call, node, transaction, 'bounded');
   // Other requests cannot have what is reserved in vain.
   const isHarmless =

@@ -78,6 +78,7 @@ function* store(call: Call, node: NodeParts, plan: Plan, space: Workspace): Work
   try {
     for (const _ of plan.make(maker, space)) {
       const bytes = growthOf(call, plan, maker);
+      yield* node.suspensions.memory.awaitRoom(call, bytes);
       releaseSources(call, node.atomic, bytes);
       if (!call.engine.allocator.claimBytes(call.domain, bytes))
         return call.fail(ERRORS.outOfMemory);
@@ -121,6 +122,7 @@ function* fill(call: Call, node: NodeParts, plan: Plan, maker: Maker): Work<bool
   const { key, type, event, deadlineMs = 0 } = plan;
   if (!call.fitsLimits(key, 0)) return false;
   const bytes = growthOf(call, plan, maker);
+  if (node.suspensions.isUsed) yield* node.suspensions.memory.awaitRoom(call, bytes);
   releaseSources(call, node.atomic, bytes);
   if (!(yield* reserveMemory(call, bytes, maker.bytes - sizeAt(call, key)))) return false;
   let ref = 0;

@@ -185,6 +185,13 @@ const LARGE_WRITES = {
   MSET: [['MSET', ...keysOf(4).flatMap((key) => [`${key}new`, LARGE])]],
   MULTI: [['MULTI'], ...keysOf(4).map((key) => ['SET', `${key}new`, LARGE]), ['EXEC']],
   SETRANGE: [['SETRANGE', '{t}new', '16000000', 'x']],
+  'SETRANGE in MULTI': [
+    ['MULTI'],
+    ['SET', FIRST, '1'],
+    ['SETRANGE', '{t}new', '16000000', 'x'],
+    ['EXEC'],
+  ],
+  'first write of a script': [evalOf("return redis.call('SETRANGE', '{t}new', 16000000, 'x')")],
 };
 
 describe.each([true, false])(
@@ -196,7 +203,11 @@ describe.each([true, false])(
         const { world, owner, writer, expectUnharmed } = besideLargest(isRemoved);
         writer.send(...requests);
         world.cluster.run(2000);
-        expect([world.ask(world.connect('other'), ['DBSIZE']), owner.replies]).toEqual(['5', []]);
+        const evicted = [...(world.node().cluster?.tenants.domains() ?? [])].map(
+          (it) => it.evicted,
+        );
+        expect([Math.max(...evicted), owner.replies]).toEqual([0, []]);
+        expect(writer.replies).toHaveLength(requests.length - 1);
         world.cluster.until(() => writer.replies.length === requests.length);
         expect(writer.replies.at(-1)).toMatch(/^(OK|16000001)/);
         expectUnharmed();
@@ -248,6 +259,35 @@ test('a script does not wait for locks that keep no memory from it @all', () => 
   const script =
     "redis.call('INCR', KEYS[1]) return redis.call('ZRANGESTORE', '{t}top', KEYS[2], 0, 0)";
   expect([world.ask(writer, evalOf(script)), owner.replies]).toEqual(['1', []]);
+});
+
+test('small changes of large keys do not wait on a full node, and a large result does @all', () => {
+  const { world, writer, owner, expectUnharmed } = besideLargest(false);
+  world.untilEnd();
+  world.ask(writer, ['SETRANGE', '{t}bits', '3000000', 'x']);
+  for (const key of keysOf(45)) world.ask(writer, ['ZADD', '{t}ranks', '1', key + VALUE]);
+  owner.replies.length = 0;
+  world.begin(WORK.script(5000), owner);
+  const small = [
+    ['SETBIT', '{t}bits', '7', '1'],
+    ['BITFIELD', '{t}bits', 'SET', 'u8', '#1', '1'],
+    ['BITFIELD', '{t}bits', 'SET', '4294967296', '#1', '1'],
+    ['SETRANGE', '{t}bits', '9', 'x'],
+    ['ZRANGESTORE', '{t}top', '{t}ranks', '0', '0'],
+  ];
+  for (const words of small) {
+    world.ask(writer, words, [
+      'EVAL',
+      "redis.call('INCR', KEYS[1]) redis.call(unpack(ARGV))",
+      '1',
+      FIRST,
+      ...words,
+    ]);
+    expect(owner.replies, words[0]).toEqual([]);
+  }
+  expect(world.ask(writer, ['ZUNIONSTORE', '{t}all', '1', '{t}ranks'])).toBe('45');
+  expect(owner.replies).toEqual(['1']);
+  expectUnharmed();
 });
 
 test('a lock does not begin on the keys that a large write is to evict @all', () => {
