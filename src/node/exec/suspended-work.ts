@@ -23,8 +23,6 @@ export class SuspendedWork {
   readonly atomic: AtomicExecution;
   /** The database in which it began. */
   readonly domain: Domain;
-  /** That of its namespace. */
-  readonly account: DomainAccount;
   /** Whether it reads a replica. */
   readonly isOnReplica: boolean;
   /** Yields after each slice. */
@@ -64,7 +62,7 @@ export class SuspendedWork {
       !session.origin.routesItself || command.hasOneKey || atomic.hasParts || call.domain.slot >= 0;
     this.#node = node;
     this.domain = call.domain;
-    const account = (this.account = call.domain.account);
+    const { account } = call.domain;
     this.#quotas = quotasOf([account, account.top]);
     // A proxy takes the reply before a blocking command, if it comes alone, to mean that it has blocked.
     const sentStart = command.isBlocking && session.origin.kind === 'proxy' ? 0 : replyStart;
@@ -121,7 +119,7 @@ export class SuspendedWork {
       node.out.exchange(this.#out);
       atomic.resume();
       node.engine.allocator.withhold(this.domain, 0);
-      const bytesBefore = this.account.ownBytes;
+      const bytesBefore = this.domain.account.ownBytes;
       const isDone = work.next().done === true;
       if (isDone) node.admission.complete(call.load(request), this.command, replyStart);
       else this.#pause(bytesBefore);
@@ -142,7 +140,7 @@ export class SuspendedWork {
     const { engine } = this.#node;
     this.hasWritten = this.atomic.budget.hasWritten && !this.atomic.isPublishing;
     this.atomic.pause();
-    this.#freedBytes += bytesBefore - this.account.ownBytes;
+    this.#freedBytes += bytesBefore - this.domain.account.ownBytes;
     engine.allocator.withhold(this.domain, this.hasWritten ? Math.max(0, this.#freedBytes) : 0);
   }
 

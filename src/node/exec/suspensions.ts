@@ -120,7 +120,7 @@ export class Suspensions {
   }
 
   /** Its slices, and then the evictions and changes that its lock has prevented, before another takes it. */
-  *#thenRepay({ slices, session, atomic, account }: SuspendedWork): Work {
+  *#thenRepay({ slices, session, atomic, domain }: SuspendedWork): Work {
     const node = this.#node;
     const keyspace = node.databases.of(session);
     yield* slices;
@@ -131,7 +131,7 @@ export class Suspensions {
       node.engine.allocator.repayOthers(owing);
       if (owing.isOwing) yield;
     }
-    yield* node.cluster?.replication.deferred.apply(account) ?? [];
+    yield* node.cluster?.replication.deferred.apply(domain.account) ?? [];
   }
 
   /** Keeps the client's namespace locked until the slices end. It must be `allowed`. */
@@ -361,7 +361,7 @@ export class Suspensions {
     const deferred = this.#node.cluster?.replication.deferred;
     const isDue = (lock: Lock): boolean =>
       mustEnd(lock, isKept) ||
-      (lock.work !== undefined && deferred?.has(lock.work.account) === true);
+      (lock.work !== undefined && deferred?.has(lock.work.domain.account) === true);
     for (const shard of shards)
       for (const lock of this.#readers(shard).filter(isDue)) this.#finish(lock);
   }

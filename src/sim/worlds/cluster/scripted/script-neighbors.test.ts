@@ -12,6 +12,7 @@ import {
 } from '../../../../../test/harness/simulated/suspended-work.ts';
 import type { SimClient } from '../../../../../test/harness/simulated/client.ts';
 import { NODES } from '../../../../../test/harness/simulated/cluster.ts';
+import { asRevision } from '../../../../model/index.ts';
 import type { NodeOptions } from '../../../../node/index.ts';
 import { createTenants } from '../tenants.ts';
 
@@ -343,6 +344,25 @@ test.each([4100, 5000, 5900, 6500])(
     expect(client.replies).toEqual(['2', '2']);
   },
 );
+
+test('a frozen shard serves short `READONLY` reads, and holds a script, which could not pause @all', () => {
+  const world = new World(roomy);
+  const { cluster, primary } = world;
+  const { id: shard, epoch } = cluster.shardOf(FIRST);
+  const node = world.node().cluster ?? assert.fail();
+  const reader = world.connect('slow');
+  world.ask(reader, ['SET', FIRST, 'value'], ['READONLY']);
+  const step = (act: () => void): void =>
+    cluster.simulation.step(cluster.process(primary), 'test', act);
+  step(() => node.onFreeze({ id: asRevision(1_000_000), shard, epoch }, () => {}));
+  expect(node.replication.held(shard)?.isFrozen).toBe(true);
+  reader.send(['GET', FIRST], ['EVAL_RO', 'return 1', '1', FIRST]);
+  cluster.run(200);
+  expect(reader.replies).toEqual(['value']);
+  step(() => node.onThaw({ id: asRevision(1_000_001), shard, epoch }));
+  cluster.run(200);
+  expect(reader.replies).toEqual(['value', '1']);
+});
 
 test('what a script has freed is kept for it on a node without replicas @all', () => {
   const world = new World(roomy);
