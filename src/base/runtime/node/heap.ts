@@ -150,7 +150,6 @@ export function keepHeapSmall(
       watch.collected(state);
       shrinking.end();
     }
-    shrinking.trimIfIdle(state);
     isCollecting = !wasCollecting && (shrinking.begin(state) || watch.isTime(state));
     if (isolatesTenants && isCollecting !== wasCollecting) {
       setFlagsFromString(isCollecting ? '--compact' : '--no-compact');

@@ -1,7 +1,7 @@
 /**
  * Returns the memory that start-up has left unused: gaps in V8's pages, and the compilers' scratch
- * space in the C heap. That is a fifth of an empty node. Compacting pauses the process for some tens of
- * milliseconds, so it happens once, and only when the process is idle.
+ * space in the C heap. That is a fifth of an empty node. Compacting is not incremental: all at once it
+ * pauses the process for 40 to 100 ms. So a few collections each do a part, while the process is idle.
  */
 import { setFlagsFromString } from 'node:v8';
 import { native, signature } from './native-calls.ts';
@@ -10,11 +10,22 @@ import { native, signature } from './native-calls.ts';
 const UPTIME_MS_MIN = 20_000;
 /** The event loop utilization below which a process is idle. */
 const WORK_SHARE_MAX = 0.1;
-const EVACUATION_FLAG = '--compaction-max-evacuated-bytes-mb-for-reduce-memory';
+/** A shorter rest may be a client that is reading a long reply. */
+const IDLE_MS_MIN = 3000;
+/** Each moves up to a megabyte in each of V8's spaces. */
+const COLLECTIONS = 4;
+
+interface Load {
+  readonly nowMs: number;
+  readonly workShare: number;
+}
 
 export class Shrinking {
   readonly #flags: readonly string[];
-  #state: 'waiting' | 'collecting' | 'collected' | 'done' = 'waiting';
+  #collectionsLeft = COLLECTIONS;
+  #isCollecting = false;
+  #isTrimmed = false;
+  #busyAtMs = 0;
 
   /**
    * @param dropsCode whether to discard all compiled code too. Most of it ran only at start-up, and the
@@ -24,29 +35,29 @@ export class Shrinking {
     this.#flags = dropsCode ? ['memory-saver-mode', 'stress-flush-code'] : ['memory-saver-mode'];
   }
 
-  /** @returns whether to start a collection now, which will be the one that shrinks the heap */
-  begin({ nowMs, workShare }: { readonly nowMs: number; readonly workShare: number }): boolean {
-    if (this.#state !== 'waiting' || nowMs < UPTIME_MS_MIN || workShare >= WORK_SHARE_MAX)
+  /**
+   * Call at each tick that follows no collection.
+   *
+   * @returns whether to start a collection now, which will shrink the heap
+   */
+  begin({ nowMs, workShare }: Load): boolean {
+    if (workShare >= WORK_SHARE_MAX) this.#busyAtMs = nowMs;
+    if (nowMs < Math.max(UPTIME_MS_MIN, this.#busyAtMs + IDLE_MS_MIN)) return false;
+    if (this.#collectionsLeft === 0) {
+      if (!this.#isTrimmed) trimNativeHeap();
+      this.#isTrimmed = true;
       return false;
-    this.#state = 'collecting';
+    }
+    this.#collectionsLeft--;
+    this.#isCollecting = true;
     for (const flag of this.#flags) setFlagsFromString(`--${flag}`);
-    setFlagsFromString(`${EVACUATION_FLAG}=12`);
     return true;
   }
 
   /** Call after each collection. */
   end(): void {
-    if (this.#state !== 'collecting') return;
-    this.#state = 'collected';
-    for (const flag of this.#flags) setFlagsFromString(`--no-${flag}`);
-    setFlagsFromString(`${EVACUATION_FLAG}=1`);
-  }
-
-  /** Call at each tick. Clients may have become busy during the collection. */
-  trimIfIdle({ workShare }: { readonly workShare: number }): void {
-    if (this.#state !== 'collected' || workShare >= WORK_SHARE_MAX) return;
-    this.#state = 'done';
-    trimNativeHeap();
+    if (this.#isCollecting) for (const flag of this.#flags) setFlagsFromString(`--no-${flag}`);
+    this.#isCollecting = false;
   }
 }
 
