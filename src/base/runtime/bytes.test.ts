@@ -61,6 +61,16 @@ test('compares as a loop over bytes does', () => {
   );
 });
 
+test('compares long ranges, and nothing around them', () => {
+  for (const count of [2047, 2048, 2049, 10_000]) {
+    for (const differentAt of [-1, 0, count >> 1, count - 1, count]) {
+      const [a, b] = [placed(new Uint8Array(count + 9), true), new Uint8Array(count + 9)];
+      b[7 + differentAt] = 1;
+      expect(haveSameBytes(a, 3, b, 7, count)).toBe(differentAt < 0 || differentAt === count);
+    }
+  }
+});
+
 test('orders ranges as Buffer.compare does', () => {
   fc.assert(
     fc.property(

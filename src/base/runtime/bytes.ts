@@ -17,6 +17,8 @@ const nativeCopy = (Buffer.prototype as Buffer).copy;
 const WORDS_BYTES_MAX = 256;
 /** The same for `copyWithin`. */
 const MOVED_WORDS_BYTES_MAX = 192;
+/** The same for a comparison. */
+const COMPARED_WORDS_BYTES_MAX = 2048;
 /** Without a view, a byte loop is fastest up to this length. */
 const LOOP_BYTES_MAX = 24;
 
@@ -128,6 +130,7 @@ export function haveSameBytes(
   bStart: number,
   count: number,
 ): boolean {
+  if (count > COMPARED_WORDS_BYTES_MAX) return haveSameLongBytes(a, aStart, b, bStart, count);
   const aView = viewOf(a);
   const bView = viewOf(b);
   const first = aStart | 0;
@@ -142,6 +145,18 @@ export function haveSameBytes(
     if (a[at] !== b[(at + shift) | 0]) return false;
   }
   return true;
+}
+
+/** Until V8 has optimized the loop over words, it takes 8 ms for each megabyte. */
+function haveSameLongBytes(
+  a: Uint8Array,
+  aStart: number,
+  b: Uint8Array,
+  bStart: number,
+  count: number,
+): boolean {
+  const [left, right] = [a.subarray(aStart, aStart + count), b.subarray(bStart, bStart + count)];
+  return Buffer.compare(left, right) === 0;
 }
 
 /** Orders two ranges like `Buffer.compare`, without views of them. */

@@ -476,7 +476,9 @@ export class OutputBuffer {
     // Add slack, or the CRLF after a large value would force another full copy.
     const leap = this.#leaps && this.length > LEAP_FROM_BYTES ? LEAP_BYTES : 0;
     const wanted = Math.max(needed + this.#capacityInitial, this.bytes.length * 2, leap);
-    const grown = this.#own === undefined ? new Uint8Array(wanted) : takeAtLeast(wanted);
+    // The C heap may fill a reused array with zeros, at a millisecond for each megabyte.
+    const isZeroed = this.#own === undefined && wanted <= POOLED_BYTES_MAX;
+    const grown = isZeroed ? new Uint8Array(wanted) : takeAtLeast(wanted);
     const { bytes } = this;
     const isBorrowed = this.#isBorrowed;
     if (this.length > 0) grown.set(bytes.subarray(0, this.length));
