@@ -33,9 +33,8 @@ interface Queue {
   readonly account: DomainAccount;
   readonly held: HeldShard;
   readonly effects: OutputBuffer;
-  /** The offset and the time at which the first one arrived. */
+  /** The offset at which the first one arrived. */
   readonly offset: number;
-  readonly nowMs: number;
   /** The keys that it names, by hash, each with the greatest length that it has as a string. */
   readonly keys: Map<number, number>;
   /**
@@ -117,13 +116,9 @@ export class DeferredEffects {
   #queueOf({ account }: Domain, held: HeldShard, onLacking: Queue['onLacking']): Queue {
     const known = this.#queues.find((it) => it.account === account && it.held === held);
     if (known !== undefined) return known;
-    const since = { offset: held.backlog.end, nowMs: this.#options.spaces.engine.nowMs };
-    const empty = {
-      effects: new OutputBuffer(1024),
-      keys: new Map<number, number>(),
-      memoryBytes: 0,
-    };
-    const queue = { account, held, onLacking, ...since, ...empty };
+    const effects = new OutputBuffer(1024);
+    const offset = held.backlog.end;
+    const queue = { account, held, onLacking, effects, offset, keys: new Map(), memoryBytes: 0 };
     this.#queues.push(queue);
     return queue;
   }
@@ -180,9 +175,6 @@ export class DeferredEffects {
     const { engine } = spaces;
     const wasLacking = held.isLacking;
     this.#data.beginBatch();
-    const { nowMs } = engine;
-    // A key must not expire before the effect that renews it.
-    engine.nowMs = queue.nowMs;
     engine.allocator.extendOverdraft(Infinity);
     try {
       if (!this.#data.apply(held, effects, start, end)) held.lack();
@@ -191,7 +183,6 @@ export class DeferredEffects {
       runtime.log.write('error', `replica incomplete after an internal error: ${error.stack}`);
       held.lack();
     } finally {
-      engine.nowMs = nowMs;
       engine.allocator.extendOverdraft(this.#memoryBytes);
       // A link may be in the middle of a frame.
       this.#data.beginBatch();
