@@ -9,6 +9,7 @@ import {
   type Domain,
   type PolicyName,
 } from './index.ts';
+import { store as storeString } from './test-support.ts';
 
 /** The node is primary for keys that end in an even digit, and for all keys if `ownsOdd`. */
 class TwoHalves {
@@ -88,6 +89,32 @@ describe('replica records', () => {
     const keys = Array.from({ length: 5000 }, (_, at) => `new:${2 * at}`);
     for (const key of keys) halves.set(key, 1000);
     expect(keys.filter((key) => halves.ref(key) === 0)).toEqual([]);
+  });
+
+  test('overdraw before they evict a small tenant in place of a locked one', () => {
+    const halves = new TwoHalves('lru', 16 * 1024 * 1024);
+    const { engine, domain } = halves;
+    const small = engine.addDomain(1, 'lru');
+    for (let i = 0; i < 1000; i += 2) storeString(engine, small, `key:${i}`, new Uint8Array(1000));
+    for (let i = 0; halves.evicted.length === 0; i += 2) halves.set(`key:${i}`, 1000);
+    domain.isLocked = true;
+    for (let i = 1; i < 2000; i += 2) expect(halves.set(`key:${i}`, 1000)).toBe(true);
+    expect([small.items, domain.isOwing]).toEqual([500, true]);
+  });
+
+  test('can exceed the overdraft by as much as it is extended', () => {
+    const halves = new TwoHalves('noeviction', 16 * 1024 * 1024);
+    let next = 1;
+    const fill = (): number => {
+      const first = next;
+      while (halves.set(`key:${next}`, 1000)) next += 2;
+      return (next - first) / 2;
+    };
+    fill();
+    halves.engine.allocator.extendOverdraft(1_000_000);
+    const count = fill();
+    expect(count).toBeGreaterThan(900);
+    expect(count).toBeLessThan(1100);
   });
 
   /** A snapshot keeps a deleted replica record of 1 MB, on a node of 4 MB. */

@@ -42,8 +42,8 @@ class SyncWorld extends World {
   readonly #writer = this.connect('slow');
   #readers = 0;
 
-  constructor(change = patient) {
-    super(change, undefined, {}, withSlowTurns);
+  constructor(change = patient, clockReadUs?: number) {
+    super(change, clockReadUs, {}, withSlowTurns);
     this.ask(this.#writer, ['MSET', ...OLD.flatMap((key) => [key, 'v'])]);
     this.untilReplicated();
   }
@@ -201,4 +201,24 @@ test('a script with a key that counts all keys sees no later write to another sh
   cluster.until(() => reader.replies.length > 0);
   expect(reader.replies.splice(0)).toEqual([`${KEYS},${KEYS}`]);
   expect(world.ask(reader, ['DBSIZE'])).toBe(`${KEYS + 1}`);
+});
+
+test('a script on another shard does not count half of a large change @all', () => {
+  const world = new SyncWorld(patient, 200);
+  const { cluster, replica } = world;
+  cluster.atLeader((it) =>
+    it.call('shard.split', { shard: cluster.shardOf(FIRST).id }, 20_000, () => {}),
+  );
+  cluster.run(2000);
+  const isElsewhere = (key: string): boolean =>
+    cluster.nodeOf(key, 'replica') === replica && cluster.shardOf(key) !== cluster.shardOf(FIRST);
+  const key = Array.from({ length: 100 }, (_, at) => `key${at}`).find(isElsewhere) ?? assert.fail();
+  const count = ['EVAL_RO', "return redis.call('DBSIZE')", '1', key];
+  const reader = world.reader('replica');
+  const pairs = Array.from({ length: KEYS }, (_, at) => [`{t}more${at}`, 'x'.repeat(1000)]);
+  world.connect('slow').send(['MSET', ...pairs.flat()]);
+  cluster.stepUntil(1, () => world.isReplacing);
+  expect(world.ask(reader, count)).toMatch(/^LOADING/);
+  world.untilReplicated();
+  expect(world.ask(reader, count)).toBe(`${2 * KEYS}`);
 });
