@@ -4,20 +4,15 @@
  * Each of its loops begins an iteration with `mustPause`. If that is set, it passes its rest to `add`
  * and returns, and so do the loops around it. A short call allocates nothing for this.
  */
-import {
-  Continuations,
-  giveBytes,
-  POOLED_BYTES_MAX,
-  type OutputBuffer,
-} from '../../runtime/index.ts';
+import { Continuations, giveBytes, POOLED_BYTES_MAX, OutputBuffer } from '../../runtime/index.ts';
 import { PIECE_BYTES } from '../long-calls.ts';
 import type { LuaMachine } from '../machine.ts';
 import type { HostSteps } from '../suspension/call-stack.ts';
 
 /** A larger table takes long to grow. */
 const ENTRIES_AT_ONCE = 1024;
-/** Enough for most output, and too little to trigger a garbage collection by itself. */
-const LONG_OUTPUT_BYTES = 24 * 1024 * 1024;
+/** More than one slice can write. Twice as much does not trigger a garbage collection by itself. */
+const SPARE_BYTES = 12 * 1024 * 1024;
 
 export class PausingWork extends Continuations {
   readonly #lua: LuaMachine;
@@ -78,7 +73,7 @@ export class PausingWork extends Continuations {
     this.#isUsed = true;
     try {
       for (; this.isSuspended; this.resume()) {
-        if (out !== undefined && out.length > PIECE_BYTES) this.#growAhead(out);
+        if (out !== undefined && out.length > PIECE_BYTES) yield* this.#growAhead(out);
         yield;
       }
     } catch (error) {
@@ -87,12 +82,19 @@ export class PausingWork extends Continuations {
     }
   }
 
-  /** Doubling would copy megabytes in one turn. Pages that are never written cost nothing. */
-  #growAhead(out: OutputBuffer): void {
+  /** The buffer itself would copy megabytes in one turn. Pages that are never written cost nothing. */
+  *#growAhead(out: OutputBuffer): HostSteps {
     this.#lua.checkMemory(out.length);
-    const isVeryLong = out.length > LONG_OUTPUT_BYTES - 16 * PIECE_BYTES;
-    // The limit is checked again before the rest is used up.
-    out.reserve(LONG_OUTPUT_BYTES + (isVeryLong ? this.#lua.memoryBytesMax : 0) - out.length);
+    if (out.bytes.length - out.length >= SPARE_BYTES) return;
+    const larger = new OutputBuffer(0);
+    larger.reserve(2 * (out.length + SPARE_BYTES));
+    while (larger.length < out.length) {
+      yield;
+      larger.append(out.bytes, larger.length, Math.min(out.length, larger.length + PIECE_BYTES));
+      this.#lua.long.chargeCopy(PIECE_BYTES);
+    }
+    out.exchange(larger);
+    empty(larger);
   }
 
   /** Pushes the buffer's content as the host function's result, and empties the buffer. */
