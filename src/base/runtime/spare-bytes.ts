@@ -55,5 +55,5 @@ export function giveBytes(bytes: Uint8Array<ArrayBuffer>): void {
 
 /** Detaches a buffer that is no longer used. */
 export function freeNow(buffer: ArrayBuffer): void {
-  if (CAN_FREE) buffer.transfer(0);
+  if (CAN_FREE) buffer.transferToFixedLength(0);
 }

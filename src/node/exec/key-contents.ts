@@ -4,9 +4,10 @@ import type { Call } from './call.ts';
 import { bytesOfArguments } from './growth.ts';
 import { STEP_ITEMS, type Work } from './work.ts';
 
-/** A key as it is before the transaction. Its name is in the transaction's buffer. */
+/** A key as it is before the transaction. Its name is `source[start, end)`. */
 interface Origin {
   readonly domain: Domain;
+  readonly source: Uint8Array;
   readonly start: number;
   readonly end: number;
   readonly bytes: number;
@@ -62,13 +63,13 @@ export function* elementsOf(
 
 function* largestIn(
   call: Call,
-  { domain, start, end, bytes }: Origin,
+  { domain, source, start, end, bytes }: Origin,
   pause: () => Work,
 ): Work<number> {
   let lengthMax = 0;
   for (let rank = 0; ; rank += STEP_ITEMS, yield* pause()) {
     const { arena, collections } = call.engine;
-    const ref = call.engine.pin(domain, call.bytes, start, end - start);
+    const ref = call.engine.pin(domain, source, start, end - start);
     if (ref === 0 || !arena.isCollection(ref)) return bytes;
     const type = collections.typeOf(ref);
     if (type === TYPE.hash || type === TYPE.stream) return bytes;

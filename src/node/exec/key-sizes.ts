@@ -102,11 +102,11 @@ export class KeySizes implements Sizes {
 
   /** Pins the key in an argument, and returns its entry. */
   use(call: Call, at: number): KeySize {
-    const { engine } = call;
+    const { engine, domain, bytes: source, starts, ends } = call;
     const [id, seen, hasRoom] = [idOf(call, at), this.#seen.count, this.#known.size < SIZES_MAX];
     const known = this.#known.get(id);
     // A key whose id collides must be pinned too.
-    const ref = engine.pin(call.domain, call.bytes, call.starts[at], call.length(at));
+    const ref = engine.pin(domain, source, starts[at], call.length(at));
     if (known !== undefined) return known;
     if (!hasRoom) this.#seen.add(id, 0);
     const isOriginal = hasRoom || this.#seen.count > seen;
@@ -117,7 +117,7 @@ export class KeySizes implements Sizes {
       : undefined;
     collection?.open(ref);
     const size: KeySize = {
-      origin: { domain: call.domain, start: call.starts[at], end: call.ends[at], bytes: bytesMax },
+      origin: { domain, source, start: starts[at], end: ends[at], bytes: bytesMax },
       changed: NO_ELEMENTS,
       mayBeMissing: ref === 0,
       isCountedWhole: false,

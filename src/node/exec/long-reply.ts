@@ -1,5 +1,5 @@
 /** A reply that is built over several turns, and sent in parts. Its memory is freed as it is sent. */
-import { OutputBuffer } from '../../base/runtime/index.ts';
+import { OutputBuffer, reserveInSteps } from '../../base/runtime/index.ts';
 import { LongBuffer } from '../replication/long-block.ts';
 import type { Work } from './work.ts';
 
@@ -25,7 +25,7 @@ export class LongReply extends LongBuffer {
   /** Writes all the parts, and yields between them. */
   *writeAll(to: OutputBuffer): Work {
     // Growing the buffer would copy the parts again.
-    to.reserve(this.head.length + this.bytes);
+    yield* reserveInSteps(to, this.head.length + this.bytes);
     while (!this.more(to)) yield;
   }
 

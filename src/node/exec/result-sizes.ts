@@ -2,6 +2,7 @@
  * Measures the result that a queued command will store: it runs on the present data, and stores nothing.
  * What the transaction's earlier commands may have added to its sources counts on top.
  */
+import { latin1, requestOf } from '../request/request.ts';
 import type { Call } from './call.ts';
 import { UNKNOWN_BYTES } from './growth.ts';
 import { elementsOf, joined, NO_ELEMENTS, type Elements } from './key-contents.ts';
@@ -53,13 +54,14 @@ function* rangeOf(
   lengthMax: number | undefined,
   bytesMax: number,
 ): Work<Elements> {
-  const { call, request, pause } = measuring;
+  const { call, pause } = measuring;
   const { origin, changed } = size;
-  const { starts, ends } = request;
-  const own = [starts[at], ends[at], call.domain] as const;
-  [starts[at], ends[at], call.domain] = [origin.start, origin.end, origin.domain];
+  const { domain, count } = call;
+  const words = Array.from({ length: count }, (_, index) => call.text(index));
+  call.load(requestOf(words.with(at, latin1(origin.source, origin.start, origin.end))));
+  call.domain = origin.domain;
   const measured = yield* measure(measuring);
-  [starts[at], ends[at], call.domain] = own;
+  call.domain = domain;
   // Such as a search from a member that the transaction adds.
   const isUnknown = measured === undefined && changed.bytes > 0;
   const others = isUnknown ? yield* elementsOf(call, size, pause) : changed;

@@ -3,6 +3,7 @@
  * after it has written, it still runs to its end, and the client is disconnected.
  */
 import { writeArrayHeader } from '../../base/resp/index.ts';
+import { reserveInSteps } from '../../base/runtime/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { Call } from './call.ts';
 import { abortedBy, ERRORS, replyTooLong } from './errors.ts';
@@ -10,7 +11,7 @@ import { inSlices, type CommandHost } from './long-work.ts';
 import { restoreRequest, saveRequest } from './saved-request.ts';
 import { creditPresentSizes, reserveForTransaction } from './transaction-needs.ts';
 import type { Transaction, Transactions } from './transaction.ts';
-import { STEP_BYTES, type Rest, type Work } from './work.ts';
+import { BYTES_AT_ONCE, STEP_BYTES, type Rest, type Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
 export interface TransactionHost
@@ -99,8 +100,14 @@ function* runCommands(call: Call, node: TransactionHost, transaction: Transactio
   let overrun: string | undefined;
   /** False after a command such as SELECT or SUBSCRIBE, whose reply the client must get. */
   let isDiscardable = true;
-  for (let index = 0; index < transaction.count; index++) {
+  for (let index = 0, lastStart = repliesStart; index < transaction.count; index++) {
     if (index > 0) {
+      if (out.length > BYTES_AT_ONCE) {
+        // Only a reply that is larger than this makes the buffer grow at once.
+        const spareBytes = Math.max(out.length - lastStart, out.length >>> 2);
+        yield* inSlices(atomic, call, reserveInSteps(out, spareBytes));
+      }
+      lastStart = out.length;
       const limit = atomic.isTimeCheckDue() ? budget.exceeded() : undefined;
       overrun ??= limit && budget.timeoutError('transaction', limit);
       if (atomic.isPauseDue(call)) yield;

@@ -22,9 +22,12 @@ const REQUEST_BYTES = 100;
 const ARGUMENT_BYTES = 8;
 const ARGUMENTS_INITIAL = 32;
 const BUFFER_BYTES = 512;
+/** A longer buffer does not grow, since that would copy it in one turn. */
+const COPIED_BYTES_MAX = 1024 * 1024;
+const NO_BYTES = new Uint8Array(0);
 export const NO_SLOT = -1;
 
-/** All requests share one buffer. `seek` selects the one that the `QueuedRequest` fields show. */
+/** Requests share a buffer until it is full and large. `seek` selects the one that the `QueuedRequest` fields show. */
 export class Transaction implements OpenTransaction, QueuedRequest {
   /** The number of its requests. */
   count = 0;
@@ -59,7 +62,11 @@ export class Transaction implements OpenTransaction, QueuedRequest {
   argumentCount = 0;
   starts = new Int32Array(ARGUMENTS_INITIAL);
   ends = new Int32Array(ARGUMENTS_INITIAL);
+  argumentBytes: Uint8Array = NO_BYTES;
   readonly #out = new OutputBuffer(BUFFER_BYTES);
+  /** By request, for those that are not in `#out`: their full buffer. */
+  readonly #full: Uint8Array[] = [];
+  #fullBytes = 0;
   /** By request. Those from `count` on are stale: emptying an array is slow. */
   readonly #commands: Command[] = [];
   readonly #slots: number[] = [];
@@ -78,17 +85,13 @@ export class Transaction implements OpenTransaction, QueuedRequest {
 
   get bytes(): number {
     const own = this.count * REQUEST_BYTES + this.#firsts[this.count] * ARGUMENT_BYTES;
-    return own + this.#out.bytes.length;
+    return own + this.#fullBytes + this.#out.bytes.length;
   }
 
   /** The only slot that it can use; undefined if it may use any. */
   get onlySlot(): number | undefined {
     const mayUseAny = this.#hasKeylessScript || this.isAcrossSlots;
     return mayUseAny || this.commonSlot === NO_SLOT ? undefined : this.commonSlot;
-  }
-
-  get argumentBytes(): Uint8Array {
-    return this.#out.bytes;
   }
 
   get command(): Command {
@@ -119,6 +122,9 @@ export class Transaction implements OpenTransaction, QueuedRequest {
       larger.set(this.#places);
       this.#places = larger;
     }
+    const { length } = this.#out;
+    if (length > COPIED_BYTES_MAX && length + ends[count - 1] - starts[0] > this.#out.bytes.length)
+      this.#beginBuffer();
     const shift = this.#out.length - starts[0];
     this.#out.append(bytes, starts[0], ends[count - 1]);
     for (let index = 0; index < count; index++) {
@@ -137,6 +143,13 @@ export class Transaction implements OpenTransaction, QueuedRequest {
     this.growthBytes += growthBytes;
     this.growthBytesMax = Math.max(this.growthBytesMax, growthBytes);
     writeEncoded(call.out, REPLIES.queued);
+  }
+
+  #beginBuffer(): void {
+    const { bytes } = this.#out;
+    while (this.#full.length < this.count) this.#full.push(bytes);
+    this.#fullBytes += bytes.length;
+    this.#out.release();
   }
 
   #note(command: Command, slot: number): void {
@@ -171,6 +184,7 @@ export class Transaction implements OpenTransaction, QueuedRequest {
   seek(index: number): void {
     const first = this.#firsts[index];
     const count = (this.argumentCount = this.#firsts[index + 1] - first);
+    this.argumentBytes = index < this.#full.length ? this.#full[index] : this.#out.bytes;
     this.#command = this.#commands[index];
     this.slot = this.#slots[index];
     this.hasWritesLeft = index <= this.#lastWrite;
@@ -184,7 +198,7 @@ export class Transaction implements OpenTransaction, QueuedRequest {
     }
   }
 
-  /** Resets it, but keeps its buffers. */
+  /** Resets one that has a single buffer, and keeps that. */
   clear(): void {
     this.isBroken = this.isAcrossSlots = this.writesOrPublishes = this.deniesOom = false;
     this.hasOperations = this.hasScripts = this.isOnAllKeys = this.#hasKeylessScript = false;

@@ -4,7 +4,7 @@
  *
  * A backlog and the frames being sent share a block. Its memory is freed when the last releases it.
  */
-import { giveBytes, OutputBuffer } from '../../base/runtime/index.ts';
+import { freeNow, giveBytes, OutputBuffer } from '../../base/runtime/index.ts';
 
 /** One step of copying, checksumming or sending. Fewer effects are applied at once. */
 export const PIECE_BYTES = 256 * 1024;
@@ -81,7 +81,7 @@ export class LongBlock {
       const segment = this.#segments[this.#freed];
       if (!segment.buffer.resizable) giveBytes(segment);
       else if (spare.length < SPARE_MAX) spare.push(segment);
-      else segment.buffer.resize(0);
+      else freeNow(segment.buffer);
     }
   }
 }

@@ -4,7 +4,14 @@
  * Each of its loops begins an iteration with `mustPause`. If that is set, it passes its rest to `add`
  * and returns, and so do the loops around it. A short call allocates nothing for this.
  */
-import { Continuations, giveBytes, POOLED_BYTES_MAX, OutputBuffer } from '../../runtime/index.ts';
+import {
+  Continuations,
+  giveBytes,
+  GROWTH_STEP_BYTES,
+  POOLED_BYTES_MAX,
+  reserveInSteps,
+  type OutputBuffer,
+} from '../../runtime/index.ts';
 import { PIECE_BYTES } from '../long-calls.ts';
 import type { LuaMachine } from '../machine.ts';
 import type { HostSteps } from '../suspension/call-stack.ts';
@@ -82,19 +89,12 @@ export class PausingWork extends Continuations {
     }
   }
 
-  /** The buffer itself would copy megabytes in one turn. Pages that are never written cost nothing. */
   *#growAhead(out: OutputBuffer): HostSteps {
     this.#lua.checkMemory(out.length);
-    if (out.bytes.length - out.length >= SPARE_BYTES) return;
-    const larger = new OutputBuffer(0);
-    larger.reserve(2 * (out.length + SPARE_BYTES));
-    while (larger.length < out.length) {
+    for (const _ of reserveInSteps(out, SPARE_BYTES)) {
+      this.#lua.long.chargeCopy(GROWTH_STEP_BYTES);
       yield;
-      larger.append(out.bytes, larger.length, Math.min(out.length, larger.length + PIECE_BYTES));
-      this.#lua.long.chargeCopy(PIECE_BYTES);
     }
-    out.exchange(larger);
-    empty(larger);
   }
 
   /** Pushes the buffer's content as the host function's result, and empties the buffer. */
