@@ -25,7 +25,7 @@ export {
 export { periodically } from './periodically.ts';
 export { probeMachine, type ProbeResult } from './probe.ts';
 export { Queue } from './queue.ts';
-export { GROWTH_STEP_BYTES, reserveInSteps } from './stepwise-growth.ts';
+export { GROWTH_STEP_BYTES, reserveInSteps, SPARE_BYTES } from './stepwise-growth.ts';
 export { SharedOutput } from './shared-output.ts';
 export {
   freeNow,

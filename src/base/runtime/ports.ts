@@ -437,6 +437,8 @@ export class OutputBuffer {
   #own: Uint8Array<ArrayBuffer> | undefined;
   #views: Array<Uint8Array | undefined> = [];
   #leaps = false;
+  /** Whether it last grew to just the size that was reserved, which is then likely to be enough. */
+  isSized = false;
 
   /** @param capacityKept the largest array that it keeps when emptied */
   constructor(capacity = 64 * 1024, capacityKept = capacity * 4) {
@@ -476,6 +478,7 @@ export class OutputBuffer {
     // Add slack, or the CRLF after a large value would force another full copy.
     const leap = this.#leaps && this.length > LEAP_FROM_BYTES ? LEAP_BYTES : 0;
     const wanted = Math.max(needed + this.#capacityInitial, this.bytes.length * 2, leap);
+    this.isSized = wanted === needed + this.#capacityInitial;
     // The C heap may fill a reused array with zeros, at a millisecond for each megabyte.
     const isZeroed = this.#own === undefined && wanted <= POOLED_BYTES_MAX;
     const grown = isZeroed ? new Uint8Array(wanted) : takeAtLeast(wanted);
@@ -533,7 +536,7 @@ export class OutputBuffer {
     this.#replace(next);
   }
 
-  /** Swaps the contents of two buffers without copying. Neither may be a borrowing one. */
+  /** Swaps the contents of two buffers without copying. A borrowing one must have outgrown its own array. */
   exchange(other: OutputBuffer): void {
     const { bytes, words, length } = this;
     const capacity = this.#capacity;
@@ -547,6 +550,7 @@ export class OutputBuffer {
     other.#capacity = capacity;
     other.#views = views;
     [this.#leaps, other.#leaps] = [other.#leaps, this.#leaps];
+    [this.isSized, other.isSized] = [other.isSized, this.isSized];
   }
 
   #replace(bytes: Uint8Array<ArrayBuffer>): void {

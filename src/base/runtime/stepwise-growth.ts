@@ -4,18 +4,23 @@ import { giveBytes, POOLED_BYTES_MAX } from './spare-bytes.ts';
 
 export const GROWTH_STEP_BYTES = 256 * 1024;
 
-/** Like `reserve`, for a buffer that does not borrow. Nothing may write to it meanwhile. */
+/** More than work writes in one turn. Twice as much does not trigger a garbage collection by itself. */
+export const SPARE_BYTES = 12 * 1024 * 1024;
+
+/** Like `reserve`. What has been written must not change meanwhile. */
 export function* reserveInSteps(out: OutputBuffer, count: number): Generator<undefined, void> {
-  const { bytes, length } = out;
-  if (length + count <= bytes.length) return;
+  const { length } = out;
+  if (length + count <= out.bytes.length) return;
   if (length <= GROWTH_STEP_BYTES) return out.reserve(count);
   const larger = new OutputBuffer(0);
   // Pages that are never written cost nothing.
   larger.reserve(2 * (length + count));
-  while (larger.length < length) {
+  while (larger.length < out.length) {
     yield;
-    larger.append(bytes, larger.length, Math.min(length, larger.length + GROWTH_STEP_BYTES));
+    const end = Math.min(out.length, larger.length + GROWTH_STEP_BYTES);
+    larger.append(out.bytes, larger.length, end);
   }
   out.exchange(larger);
-  if (bytes.length > POOLED_BYTES_MAX) giveBytes(bytes);
+  out.isSized = false;
+  if (larger.bytes.length > POOLED_BYTES_MAX) giveBytes(larger.bytes);
 }

@@ -2,6 +2,7 @@
  * Runs the generator that a handler has returned. It yields to its own caller only when the slice is
  * over, so most commands end within the first call of `next`.
  */
+import { reserveInSteps, SPARE_BYTES } from '../../base/runtime/index.ts';
 import type { AtomicExecution } from './atomic-execution.ts';
 import type { Call } from './call.ts';
 import { failureOf } from './failure.ts';
@@ -70,6 +71,8 @@ export function* runCommand(node: CommandHost, call: Call, own: Work, replyStart
       }
       out.leap();
       yield;
+      if (!hasParts && out.length > SPARE_BYTES && !out.isSized)
+        yield* inSlices(atomic, call, reserveInSteps(out, SPARE_BYTES));
       restoreRequest(call, request);
       if (!hasParts) failure = atomic.abortedWith;
     }

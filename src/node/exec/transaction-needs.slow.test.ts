@@ -266,6 +266,16 @@ test('a search from a member that the transaction adds is counted', async () => 
   );
 });
 
+test('a renamed source is measured although its name is in an earlier buffer of the queue', async () => {
+  await using full = await startFull('noeviction');
+  const padding = times(30, () => ['EXISTS', 'p'.repeat(60_000)]);
+  const exec = async (store: string) =>
+    full.exec([words('RENAME zset moved'), ...padding, ...repeated(store)]);
+  for (const store of ['ZRANGESTORE # moved 0 -1', 'ZUNIONSTORE # 1 moved'])
+    expect(await exec(store)).toMatch(/^-EXECABORT .*OOM/);
+  expect(await exec('ZRANGESTORE # moved 0 0')).not.toMatch(/OOM|ERR/);
+});
+
 test('a result just below the limit of refusal is stored', async () => {
   // The free memory and half of the headroom hold about 30,000, and a source that fits is never refused.
   const length = 45_000;

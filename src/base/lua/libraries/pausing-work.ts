@@ -10,6 +10,7 @@ import {
   GROWTH_STEP_BYTES,
   POOLED_BYTES_MAX,
   reserveInSteps,
+  SPARE_BYTES,
   type OutputBuffer,
 } from '../../runtime/index.ts';
 import { PIECE_BYTES } from '../long-calls.ts';
@@ -18,8 +19,6 @@ import type { HostSteps } from '../suspension/call-stack.ts';
 
 /** A larger table takes long to grow. */
 const ENTRIES_AT_ONCE = 1024;
-/** More than one slice can write. Twice as much does not trigger a garbage collection by itself. */
-const SPARE_BYTES = 12 * 1024 * 1024;
 
 export class PausingWork extends Continuations {
   readonly #lua: LuaMachine;

@@ -1,6 +1,11 @@
 /** Collects the elements of a command's result collection, in pieces that are stored one a step. */
 import { Journal } from '../../../engine/index.ts';
-import { OutputBuffer, withView } from '../../../base/runtime/index.ts';
+import {
+  giveBytes,
+  OutputBuffer,
+  POOLED_BYTES_MAX,
+  withView,
+} from '../../../base/runtime/index.ts';
 
 /** The size of a piece: storing it takes less than a millisecond. */
 const PIECE_BYTES = 8 * 1024;
@@ -16,23 +21,27 @@ export class Maker {
   expectedBytes = 0;
   /** An error that replaces the result. */
   failure: string | undefined;
-  /** Holds the pieces back to back. */
+  /** Holds the latest pieces back to back. */
   readonly journal = new Journal(OutputBuffer.borrowing(0, BORROWED_BYTES));
-  /** Where each piece but the last ends. */
+  /** Where each of those but the last ends. */
   #ends: number[] = [];
+  /** The arrays with the earlier ones. Growing a single array would copy megabytes in one turn. */
+  readonly #full: Array<{ readonly bytes: Uint8Array<ArrayBuffer>; readonly ends: number[] }> = [];
+  #fullBytes = 0;
 
   constructor() {
     this.journal.isOn = true;
   }
 
   get bytes(): number {
-    return this.journal.out.length;
+    return this.#fullBytes + this.journal.out.length;
   }
 
   /** Frees its memory, and prepares it for reuse. */
   reset(): void {
+    for (const { bytes } of this.#full.splice(0)) giveBytes(bytes);
     this.#ends = [];
-    this.elements = this.nameLengthMax = this.expectedBytes = 0;
+    this.elements = this.nameLengthMax = this.expectedBytes = this.#fullBytes = 0;
     this.failure = undefined;
     this.journal.out.clear();
   }
@@ -46,21 +55,29 @@ export class Maker {
     valueLength = value.length,
   ): void {
     // Entries that belong to the previous element, such as its TTL, stay in its piece.
-    if (this.bytes - (this.#ends.at(-1) ?? 0) >= PIECE_BYTES) {
-      this.#ends.push(this.bytes);
-      this.journal.out.leap();
-    }
+    if (this.journal.out.length - (this.#ends.at(-1) ?? 0) >= PIECE_BYTES) this.#endPiece();
     this.journal.put(name, start, length, value, valueStart, valueLength);
     this.elements++;
     this.nameLengthMax = Math.max(this.nameLengthMax, length);
   }
 
+  #endPiece(): void {
+    const { out } = this.journal;
+    this.#ends.push(out.length);
+    if (out.length + BORROWED_BYTES < POOLED_BYTES_MAX) return;
+    this.#full.push({ bytes: out.bytes, ends: this.#ends });
+    this.#fullBytes += out.length;
+    this.#ends = [];
+    out.release();
+    out.reserve(POOLED_BYTES_MAX);
+  }
+
   *pieces(): Generator<Uint8Array> {
-    const { bytes, length } = this.journal.out;
-    let start = 0;
-    for (const end of [...this.#ends, length]) {
-      yield withView(bytes.subarray(start, end));
-      start = end;
+    const { out } = this.journal;
+    const last = { bytes: out.bytes, ends: [...this.#ends, out.length] };
+    for (const { bytes, ends } of [...this.#full, last]) {
+      for (const [at, end] of ends.entries())
+        yield withView(bytes.subarray(at === 0 ? 0 : ends[at - 1], end));
     }
   }
 }
