@@ -268,7 +268,7 @@ test('a search from a member that the transaction adds is counted', async () => 
 
 test('a renamed source is measured although its name is in an earlier buffer of the queue', async () => {
   await using full = await startFull('noeviction');
-  const padding = times(30, () => ['EXISTS', 'p'.repeat(60_000)]);
+  const padding = times(50, () => ['EXISTS', 'p'.repeat(60_000)]);
   const exec = async (store: string) =>
     full.exec([words('RENAME zset moved'), ...padding, ...repeated(store)]);
   for (const store of ['ZRANGESTORE # moved 0 -1', 'ZUNIONSTORE # 1 moved'])
