@@ -97,7 +97,9 @@ export class JoinedReply implements ReplyReceiver {
   #finish(): void {
     const { receiver, number, parts, join, changes, takesErrors = false, askAgain } = this.#options;
     const errors = this.#replies.filter(isError);
-    if (errors.length === 0 || takesErrors) {
+    const isSettled =
+      join === joinOneSuccess && (errors.length < parts || !errors.some(isNotServed));
+    if (errors.length === 0 || takesErrors || isSettled) {
       const out = OutputBuffer.borrowing(0);
       out.reserve(this.#replies.reduce((sum, { length }) => sum + length, JOINED_BYTES_MIN));
       try {
@@ -127,6 +129,12 @@ export class JoinedReply implements ReplyReceiver {
 const joinSame: Join = (out, replies) => {
   kindOf(replies);
   out.append(replies[0]);
+};
+
+/** For `SCRIPT KILL`: a success if there is one, or else the error of a node that runs a script. */
+const joinOneSuccess: Join = (out, replies) => {
+  const busy = replies.filter((reply) => !beginningOf(reply).startsWith('-NOTBUSY '));
+  out.append(busy.find((reply) => !isError(reply)) ?? busy.at(0) ?? replies[0]);
 };
 
 /** The RESP type byte of the replies, which must all have the same. */
@@ -248,6 +256,8 @@ export function joinBy(tips: readonly string[] | undefined = []): Join {
     case 'agg_min':
     case 'agg_logical_and':
       return joinNumbers((one, other) => Math.min(one, other));
+    case 'one_succeeded':
+      return joinOneSuccess;
     case undefined:
       return joinLists;
     default:

@@ -90,6 +90,11 @@ export class RequestReader {
     return this.#carryEnd - this.#carryStart;
   }
 
+  /** The same with the unparsed rest of the chunk. */
+  get bytesLeft(): number {
+    return this.bytesCarried + this.#end - this.#position;
+  }
+
   /** The memory of the carry. */
   get bytesAllocated(): number {
     return this.#isSparse ? Math.min(this.#carry.length, this.#carryEnd) : this.#carry.length;

@@ -136,6 +136,7 @@ function* combineAndStore(call: Call, node: NodeParts, operation: string): Work 
   try {
     const result = space.allocate(length);
     yield* combine(call, operation, sources, result, length);
+    if (node.suspensions.isUsed) yield* node.suspensions.memory.awaitRoom(call, length);
     if (call.domain.evictsAnyKey) releaseSources(call, node.atomic, length);
     const reply = (): void => call.replyInteger(length);
     if (length > 0) return yield* storeString(call, node, 2, result.subarray(0, length), 0, reply);

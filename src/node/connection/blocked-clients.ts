@@ -97,6 +97,12 @@ export interface Blocked {
   readonly timer: Timer | undefined;
 }
 
+/** The size of a request that waits to be admitted; otherwise 0. */
+export function unadmittedBytesOf(blocked: Blocked | undefined): number {
+  const request = blocked?.retry.isAdmitted === false ? blocked.block.request : undefined;
+  return request === undefined ? 0 : request.ends[request.argumentCount - 1] - request.starts[0];
+}
+
 /** An argument's start and end. */
 const ARGUMENT_BYTES = 8;
 

@@ -26,6 +26,7 @@ import {
   type Blocked,
   type BlockReason,
   type Retry,
+  unadmittedBytesOf,
 } from './blocked-clients.ts';
 import { LostConnection, outlivesConnection } from './lost-connection.ts';
 import type { SessionHost } from './session-host.ts';
@@ -513,16 +514,18 @@ export class Session extends SessionState implements ConnectionHandler {
     this.noteActive(node.nowMs);
     this.#countBefore = this.#commandCount;
     const keyRequestsBefore = this.route.keyRequests;
+    const wasUnadmitted = held?.retry.isAdmitted === false;
     if (held !== undefined) this.#executeAgain(held);
     // The retried request may have been forwarded.
     if (held === undefined || !this.mustSettle()) this.#executeRequests();
     this.#overdue = undefined;
     // Charged afterwards, so that a request is not refused for its own bytes.
     const count = this.#commandCount - this.#countBefore;
-    if (this.namespace !== undefined && count > 0) {
+    if (this.namespace !== undefined && (count > 0 || wasUnadmitted)) {
       if (this.route.keyRequests > keyRequestsBefore + 1) this.route.sendsPipelines = true;
-      this.moved(this.#bytesUncharged);
-      this.#bytesUncharged = 0;
+      const left = unadmittedBytesOf(this.#blocked) + this.reader.bytesLeft;
+      this.moved(Math.max(0, this.#bytesUncharged - left));
+      this.#bytesUncharged = Math.min(this.#bytesUncharged, left);
     }
     if (this.#lastCommand === CARRY_AGAIN && this.reader.hasMore && !this.#blocked)
       this.holdMarker();

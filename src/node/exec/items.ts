@@ -24,7 +24,7 @@ export interface Items {
   readonly width: number;
 }
 
-type ItemsHost = Pick<WorkHost, 'atomic' | 'clientMemory'>;
+type ItemsHost = Pick<WorkHost, 'atomic' | 'clientMemory' | 'suspensions'>;
 
 /** `from` and `to` are argument indexes. */
 export interface ItemCommand<Node, Options extends Items> {
@@ -106,7 +106,7 @@ function* runInSteps<Node extends ItemsHost, Options extends Items>(
     bytes -= (yield* heldOf(call, command)).bytes;
   }
   const certainBytes = isCertain ? Math.min(bytes, call.ends[end - 1] - call.starts[first]) : 0;
-  if (!(yield* reserveMemory(call, bytes, certainBytes * CERTAIN_SHARE))) return;
+  if (!(yield* reserveMemory(call, node, bytes, certainBytes * CERTAIN_SHARE))) return;
   if (reply === 'array') writeArrayHeader(out, (end - first) / width);
   if (hasOneKey) call.eventsSent = new Set();
   yield* runFrom(call, node, form, options, first, replyStart);

@@ -63,9 +63,12 @@ export class LockedMemory {
   delaysPart(call: Call, command: Command): boolean {
     const { atomic } = this.#node;
     atomic.isWaiting = false;
-    if (!command.mayGrow || !this.#mayWait(call)) return false;
+    const { memory } = atomic;
+    const mayNeed = command.mayGrow || (command.changesKeys && memory.isUndecided);
+    if (!mayNeed || !this.#mayWait(call)) return false;
     call.domain = call.session.domain;
-    return this.#pauses(call, needOf(call, command) + MARGIN_BYTES, atomic.budget.hasWritten);
+    const bytes = Math.max(needOf(call, command), memory.undecidedBytes);
+    return this.#pauses(call, bytes + MARGIN_BYTES, atomic.budget.hasWritten);
   }
 
   /** For a request that has learnt its need, before it reserves that. */

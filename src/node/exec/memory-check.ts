@@ -73,6 +73,11 @@ export class MemoryCheck {
     return this.#state === 'undecided';
   }
 
+  /** The memory that such a request needs for its first write, whichever that is; otherwise 0. */
+  get undecidedBytes(): number {
+    return this.isUndecided ? this.#expectedBytes : 0;
+  }
+
   /** Whether a command that changes keys may run now; otherwise it replies with an error. */
   admits(call: Call, command: Command): boolean {
     const { allocator } = this.#node.engine;

@@ -8,15 +8,24 @@
 import type { Call } from './call.ts';
 import { ERRORS } from './errors.ts';
 import { STEP_BYTES, type Work } from './work.ts';
+import type { WorkHost } from './work-host.ts';
 
-/** Returns false after an error reply. */
-export function* reserveMemory(call: Call, bytes: number, certainBytes = 0): Work<boolean> {
+type ReservingHost = Pick<WorkHost, 'suspensions'>;
+
+/** It may first wait for locks that keep memory from it. Returns false after an error reply. */
+export function* reserveMemory(
+  call: Call,
+  node: ReservingHost,
+  bytes: number,
+  certainBytes = 0,
+): Work<boolean> {
+  if (node.suspensions.isUsed) yield* node.suspensions.memory.awaitRoom(call, bytes);
   if (yield* reserve(call, bytes, certainBytes)) return true;
   call.fail(ERRORS.outOfMemory);
   return false;
 }
 
-/** The same without a reply. */
+/** The same without waiting, or a reply. */
 export function* reserve(
   { engine, domain }: Call,
   bytes: number,

@@ -28,7 +28,14 @@ export function* copyCollection(call: Call, node: NodeParts, source: Domain): Wo
   if (!call.fitsLimits(2, 0) || !mayCreate(call, node)) return;
   const partBytes = engine.arena.partBytes(pinned(call, source, 1));
   const growthBytes = Math.max(0, partBytes - sizeAt(call, 2));
-  if (!(yield* reserveMemory(call, growthBytes + 2 * (call.length(2) + RECORD_BYTES), growthBytes)))
+  if (
+    !(yield* reserveMemory(
+      call,
+      node,
+      growthBytes + 2 * (call.length(2) + RECORD_BYTES),
+      growthBytes,
+    ))
+  )
     return;
   evictFor(call, growthBytes);
   const copied = yield* collections.copyParts(pinned(call, source, 1));

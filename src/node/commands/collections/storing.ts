@@ -124,7 +124,7 @@ function* fill(call: Call, node: NodeParts, plan: Plan, maker: Maker): Work<bool
   const bytes = growthOf(call, plan, maker);
   if (node.suspensions.isUsed) yield* node.suspensions.memory.awaitRoom(call, bytes);
   releaseSources(call, node.atomic, bytes);
-  if (!(yield* reserveMemory(call, bytes, maker.bytes - sizeAt(call, key)))) return false;
+  if (!(yield* reserveMemory(call, node, bytes, maker.bytes - sizeAt(call, key)))) return false;
   let ref = 0;
   for (const piece of maker.pieces()) {
     if (ref !== 0) {

@@ -133,5 +133,5 @@ function* settle(call: Call, node: NodeParts, claim: Claim): Work<boolean> {
     });
   }
   if (!fitsReply(call, node, replyBytes)) return false;
-  return yield* reserveMemory(call, reservedFor(addedBytes + ownBytes, 1));
+  return yield* reserveMemory(call, node, reservedFor(addedBytes + ownBytes, 1));
 }

@@ -118,7 +118,8 @@ export function* restoreStream(
   if (!call.fitsLimits(1, 0)) return;
   const bytes = reservedFor(entriesBytes + bytesOf(dumped), call.count);
   const growthBytes = Math.max(reservedFor(0, call.count), bytes - sizeAt(call, 1));
-  if (!(yield* reserveMemory(call, growthBytes, growthBytes)) || !mayCreate(call, node)) return;
+  if (!(yield* reserveMemory(call, node, growthBytes, growthBytes)) || !mayCreate(call, node))
+    return;
   evictInsteadOf(call, 1, bytes);
   const { atomic } = node;
   const stream = call.engine.collections.anotherStream();

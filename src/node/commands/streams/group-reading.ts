@@ -99,7 +99,7 @@ function* read(call: Call, node: NodeParts, options: ReadOptions, attempt: Attem
   if (!fitsReply(call, node, replyBytes)) return true;
   const isOneStep = keys.length === 1 && rows <= STEP_ITEMS;
   if (isOneStep && !reserveRows(call, first, consumer, storedRows(options, rows))) return true;
-  if (!isOneStep && !(yield* reserveMemory(call, bytes))) return true;
+  if (!isOneStep && !(yield* reserveMemory(call, node, bytes))) return true;
   if (!isOneStep || rows > rowsOf(FEW_ENTRIES)) node.atomic.join();
   const { out, version } = call;
   // Growing the buffer would copy the entries again.

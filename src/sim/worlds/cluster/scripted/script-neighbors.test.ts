@@ -1,6 +1,6 @@
 /** Long work beside other tenants, with priorities, quotas, proxies and shards that change hands. */
 import assert from 'node:assert/strict';
-import { describe, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import {
   evalOf,
   FIRST,
@@ -147,162 +147,6 @@ test.each(['SET', 'MSET'])(
     expect(owner.replies).toEqual([]);
   },
 );
-
-/** `slow` fills most of the primaries' half of the node, and begins a script that may remove it all. */
-function besideLargest(isRemoved: boolean, rounds = 1, clockReadUs?: number) {
-  const world = new World(roomy, clockReadUs);
-  const { cluster } = world;
-  const third = { name: 'idle', number: 3, promised: 'default', settings: {} } as const;
-  cluster.atLeader((peer) => createTenants(peer, [third]));
-  cluster.run(300);
-  const [owner, writer, idle] = [
-    world.connect('slow'),
-    world.connect('other'),
-    cluster.connect(world.primary),
-  ];
-  world.ask(idle, ['AUTH', 'idle', 'any']);
-  for (const [client, count] of [
-    [owner, 220],
-    [idle, 60],
-    [writer, 5],
-  ] as const)
-    for (const key of keysOf(count)) world.ask(client, ['SET', key, VALUE]);
-  const script = `redis.call('${isRemoved ? 'DEL' : 'EXISTS'}', unpack(KEYS)) ${spin(6000 / rounds)}`;
-  world.begin(
-    Array.from({ length: rounds }, () => ['EVAL', script, '220', ...keysOf(220)]),
-    owner,
-  );
-  const expectUnharmed = (): void => {
-    expect(world.ask(idle, ['EXISTS', ...keysOf(60)])).toBe('60');
-    world.untilEnd();
-    world.untilReplicated();
-    world.expectReplicated();
-  };
-  return { world, owner, writer, expectUnharmed };
-}
-
-const LARGE = VALUE.repeat(40);
-const LARGE_WRITES = {
-  MSET: [['MSET', ...keysOf(4).flatMap((key) => [`${key}new`, LARGE])]],
-  MULTI: [['MULTI'], ...keysOf(4).map((key) => ['SET', `${key}new`, LARGE]), ['EXEC']],
-  SETRANGE: [['SETRANGE', '{t}new', '16000000', 'x']],
-  'SETRANGE in MULTI': [
-    ['MULTI'],
-    ['SET', FIRST, '1'],
-    ['SETRANGE', '{t}new', '16000000', 'x'],
-    ['EXEC'],
-  ],
-  'first write of a script': [evalOf("return redis.call('SETRANGE', '{t}new', 16000000, 'x')")],
-};
-
-describe.each([true, false])(
-  'beside the largest tenant, which has removed its keys: %s @all',
-  (isRemoved) => {
-    test.each(Object.entries(LARGE_WRITES))(
-      'a large %s waits, and evicts nothing meanwhile',
-      (_, requests) => {
-        const { world, owner, writer, expectUnharmed } = besideLargest(isRemoved);
-        writer.send(...requests);
-        world.cluster.run(2000);
-        const evicted = [...(world.node().cluster?.tenants.domains() ?? [])].map(
-          (it) => it.evicted,
-        );
-        expect([Math.max(...evicted), owner.replies]).toEqual([0, []]);
-        expect(writer.replies).toHaveLength(requests.length - 1);
-        world.cluster.until(() => writer.replies.length === requests.length);
-        expect(writer.replies.at(-1)).toMatch(/^(OK|16000001)/);
-        expectUnharmed();
-      },
-    );
-
-    test('small writes evict no third tenant', () => {
-      const { world, owner, writer, expectUnharmed } = besideLargest(isRemoved);
-      for (const key of keysOf(150)) expect(world.ask(writer, ['SET', key, VALUE])).toBe('OK');
-      expect(owner.replies).toEqual([]);
-      expectUnharmed();
-    });
-
-    test.each([
-      ["for at = 1, 130 do redis.call('SET', '{t}new' .. at, ARGV[1]) end", 1],
-      ["for at = 1, 130 do redis.call('SET', '{t}new' .. at, ARGV[1]) end", 20],
-      ["redis.call('SETRANGE', '{t}new', 6000000, 'x') redis.call('COPY', '{t}new', '{t}copy')", 1],
-    ])('a script that has written waits for memory: %s, %i', (writes, rounds) => {
-      const { world, writer, expectUnharmed } = besideLargest(isRemoved, rounds);
-      const script = `redis.call('SET', KEYS[1], 1) ${writes} return 'whole'`;
-      expect(world.ask(writer, ['EVAL', script, '1', FIRST, VALUE])).toBe('whole');
-      expectUnharmed();
-    });
-  },
-);
-
-test('a script that uses the headroom costs a small tenant no more than it writes @all', () => {
-  const { world, writer, owner, expectUnharmed } = besideLargest(false);
-  world.untilEnd();
-  const keys = keysOf(220);
-  const script = `redis.call('EXISTS', unpack(KEYS))
-    for _, key in ipairs(KEYS) do redis.call('APPEND', key, ARGV[1]) end ${spin(3000)}`;
-  owner.replies.length = 0;
-  world.begin([['EVAL', script, '220', ...keys, 'x'.repeat(28_000)]], owner);
-  // That is beyond the half of the headroom that others may borrow.
-  world.cluster.until(() => world.node().engine.arena.bytesLive > 34_500_000);
-  for (const key of keysOf(20)) expect(world.ask(writer, ['SET', `${key}new`, 'v'])).toBe('OK');
-  expect(Number(world.ask(writer, ['EXISTS', ...keysOf(5)]))).toBeGreaterThanOrEqual(4);
-  expect(owner.replies).toEqual([]);
-  expectUnharmed();
-});
-
-test('a script does not wait for locks that keep no memory from it @all', () => {
-  const world = new World(roomy);
-  update(world, 'other', { maxMemoryBytes: 15 * MIB });
-  const writer = world.connect('other');
-  for (const key of keysOf(35)) world.ask(writer, ['ZADD', SECOND, '1', key + VALUE]);
-  const owner = world.begin(WORK.script(5000));
-  const script =
-    "redis.call('INCR', KEYS[1]) return redis.call('ZRANGESTORE', '{t}top', KEYS[2], 0, 0)";
-  expect([world.ask(writer, evalOf(script)), owner.replies]).toEqual(['1', []]);
-});
-
-test('small changes of large keys do not wait on a full node, and a large result does @all', () => {
-  const { world, writer, owner, expectUnharmed } = besideLargest(false);
-  world.untilEnd();
-  world.ask(writer, ['SETRANGE', '{t}bits', '3000000', 'x']);
-  for (const key of keysOf(45)) world.ask(writer, ['ZADD', '{t}ranks', '1', key + VALUE]);
-  owner.replies.length = 0;
-  world.begin(WORK.script(5000), owner);
-  const small = [
-    ['SETBIT', '{t}bits', '7', '1'],
-    ['BITFIELD', '{t}bits', 'SET', 'u8', '#1', '1'],
-    ['BITFIELD', '{t}bits', 'SET', '4294967296', '#1', '1'],
-    ['SETRANGE', '{t}bits', '9', 'x'],
-    ['ZRANGESTORE', '{t}top', '{t}ranks', '0', '0'],
-  ];
-  for (const words of small) {
-    world.ask(writer, words, [
-      'EVAL',
-      "redis.call('INCR', KEYS[1]) redis.call(unpack(ARGV))",
-      '1',
-      FIRST,
-      ...words,
-    ]);
-    expect(owner.replies, words[0]).toEqual([]);
-  }
-  expect(world.ask(writer, ['ZUNIONSTORE', '{t}all', '1', '{t}ranks'])).toBe('45');
-  expect(owner.replies).toEqual(['1']);
-  expectUnharmed();
-});
-
-test('a lock does not begin on the keys that a large write is to evict @all', () => {
-  const { world, writer, owner, expectUnharmed } = besideLargest(false, 1, 1000);
-  world.untilEnd();
-  writer.send(['MSET', ...keysOf(1500).flatMap((key) => [`${key}new`, 'x'.repeat(10_000)])]);
-  world.cluster.stepUntil(1, () => world.node().engine.allocator.reservedBytes > 0);
-  owner.send(...WORK.script(3000));
-  world.cluster.until(() => writer.replies.length > 0);
-  expect(writer.replies.splice(0)).toEqual(['OK']);
-  expect(world.node().engine.arena.bytesLive).toBeLessThan(34 * MIB);
-  expect(world.ask(writer, ['EXISTS', ...keysOf(5)])).toBe('5');
-  expectUnharmed();
-});
 
 test('a handover holds back only the command that has delayed it, and only on its shard @all', () => {
   const world = new World(roomy);
@@ -502,3 +346,16 @@ test('the long commands of many namespaces do not keep a transaction out @all', 
   expect(world.ask(other, ['MULTI'], ['INCR', FIRST], ['EXEC'])).toBe('1');
   expect(clients.flatMap(({ replies }) => replies)).toEqual([]);
 });
+
+test.each([1, 2])(
+  'a request that waits is not refused for its own bytes, with %i in its pipeline @all',
+  (count) => {
+    const world = new World(roomy);
+    update(world, 'slow', { maxBandwidthBytes: 400_000 });
+    const writer = world.connect('slow');
+    world.begin(WORK.script(300));
+    const large = ['SET', '{t}large', VALUE.repeat(20)];
+    expect(world.ask(writer, ...[['GET', FIRST], large].slice(-count))).toBe('OK');
+    expect(world.ask(writer, ['GET', FIRST])).toMatch(/^QUOTA bandwidth/);
+  },
+);

@@ -271,35 +271,43 @@ test('killing the client or adding a guardrail does not interrupt a script', () 
   expect(world.node().cluster?.tenants.named('slow')?.connections).toBe(1);
 });
 
-test("SCRIPT KILL stops only the tenant's own script, and only before it has written", () => {
-  const world = new World();
-  const [own, other] = TENANTS.map((tenant) => world.connect(tenant));
-  const runner = world.begin([evalOf('while true do end')]);
-  expect(world.ask(other, ['SCRIPT', 'KILL'])).toMatch(/^NOTBUSY/);
-  expect(world.ask(own, ['SCRIPT', 'KILL'])).toBe('OK');
-  world.untilEnd();
-  expect(runner.replies.pop()).toMatch(/^ERR Script killed by user/);
-  world.begin(WORK.script(200), runner);
-  expect(world.ask(own, ['SCRIPT', 'FLUSH'], ['SCRIPT', 'KILL'])).toMatch(/^UNKILLABLE/);
-  expect(world.ask(own, ['MGET', FIRST, SECOND])).toBe('1,1');
-});
+test.each(['node', 'proxy'])(
+  "SCRIPT KILL at a %s stops only the tenant's own script, and only before it has written",
+  (at) => {
+    const world = new World();
+    const [own, other] = TENANTS.map((tenant) =>
+      world.connect(tenant, at === 'proxy' ? 'x1' : undefined),
+    );
+    const runner = world.begin([evalOf('while true do end')]);
+    expect(world.ask(other, ['SCRIPT', 'KILL'])).toMatch(/^NOTBUSY/);
+    expect(world.ask(own, ['SCRIPT', 'KILL'])).toBe('OK');
+    world.untilEnd();
+    expect(runner.replies.pop()).toMatch(/^ERR Script killed by user/);
+    world.begin(WORK.script(200), runner);
+    expect(world.ask(own, ['SCRIPT', 'FLUSH'], ['SCRIPT', 'KILL'])).toMatch(/^UNKILLABLE/);
+    expect(world.ask(own, ['MGET', FIRST, SECOND])).toBe('1,1');
+  },
+);
 
-test('FUNCTION KILL stops a suspended function, and SCRIPT KILL does not @all', () => {
-  const world = new World();
-  const own = world.connect('slow');
-  const library = `#!lua name=l
+test.each(['node', 'proxy'])(
+  'FUNCTION KILL at a %s stops a suspended function, and SCRIPT KILL does not @all',
+  (at) => {
+    const world = new World();
+    const own = world.connect('slow', at === 'proxy' ? 'x1' : undefined);
+    const library = `#!lua name=l
     redis.register_function('endless', function() while true do end end)
     redis.register_function('writing', function(KEYS) ${incr(1)} ${spin(200)} return ${incr(2)} end)`;
-  expect(world.ask(own, ['FUNCTION', 'LOAD', library])).toBe('l');
-  const runner = world.begin([['FCALL', 'endless', '1', FIRST]]);
-  expect(world.ask(own, ['SCRIPT', 'KILL'])).toMatch(/^NOTBUSY/);
-  expect(world.ask(own, ['FUNCTION', 'KILL'])).toBe('OK');
-  world.untilEnd();
-  expect(runner.replies.pop()).toMatch(/^ERR Script killed by user with FUNCTION KILL/);
-  world.begin([['FCALL', 'writing', '2', FIRST, SECOND]], runner);
-  expect(world.ask(own, ['FUNCTION', 'KILL'])).toMatch(/^UNKILLABLE/);
-  expect(world.ask(own, ['MGET', FIRST, SECOND])).toBe('1,1');
-});
+    expect(world.ask(own, ['FUNCTION', 'LOAD', library])).toBe('l');
+    const runner = world.begin([['FCALL', 'endless', '1', FIRST]]);
+    expect(world.ask(own, ['SCRIPT', 'KILL'])).toMatch(/^NOTBUSY/);
+    expect(world.ask(own, ['FUNCTION', 'KILL'])).toBe('OK');
+    world.untilEnd();
+    expect(runner.replies.pop()).toMatch(/^ERR Script killed by user with FUNCTION KILL/);
+    world.begin([['FCALL', 'writing', '2', FIRST, SECOND]], runner);
+    expect(world.ask(own, ['FUNCTION', 'KILL'])).toMatch(/^UNKILLABLE/);
+    expect(world.ask(own, ['MGET', FIRST, SECOND])).toBe('1,1');
+  },
+);
 
 test('a suspended transaction keeps its functions when another node replaces them @all', () => {
   const world = new World();
