@@ -19,6 +19,8 @@ interface Tree {
 export interface CopiedTrees {
   readonly trees: readonly [Tree, Tree];
   readonly bytes: number;
+  /** Frees them, if they will get none. */
+  drop(): void;
 }
 
 /**
@@ -41,6 +43,7 @@ export function* copyTrees(
     copied.set(part, copy);
     return copy;
   };
+  const drop = (): void => copied.forEach((copy) => parts.drop(copy));
   try {
     const top = yield* copyTree(parts, first, copyOne);
     const secondTop = yield* copyTree(parts, second, copyOne, isSortedSet ? copied : undefined);
@@ -51,9 +54,10 @@ export function* copyTrees(
         { ...second, top: secondTop },
       ],
       bytes,
+      drop,
     };
   } finally {
-    if (!isDone) for (const copy of copied.values()) parts.drop(copy);
+    if (!isDone) drop();
   }
 }
 

@@ -20,8 +20,10 @@ import {
 } from '../../engine/index.ts';
 import { invariant } from '../../base/runtime/index.ts';
 import { slotIn } from '../slots.ts';
+import { copyInSteps } from './copy-in-steps.ts';
 import { EffectReader } from './effects.ts';
 import type { HeldShard } from './held-shard.ts';
+import { PIECE_BYTES } from './long-block.ts';
 import type { KeySpaces } from './shard-records.ts';
 import { applyPatch, isValidPatch } from './string-patches.ts';
 
@@ -134,19 +136,24 @@ export class EffectApplier {
     if (runStart < end) this.apply(held, effects, runStart, end);
   }
 
-  /** Applies the valid effect at `at` if it sets a string, and that fits; returns whether it did. */
-  *storeInSteps(effects: Uint8Array, at: number): Generator<undefined, boolean> {
+  /** See `FollowerHost`. */
+  *storeInSteps(held: HeldShard, effects: Uint8Array, at: number): Generator<undefined, boolean> {
     const reader = this.#reader;
     const end = reader.next(effects, at, effects.length);
     const { keyStart, valueStart, deadlineMs, namespace } = reader;
-    const domain = this.#spaces.numbered(namespace);
-    if (domain === undefined || reader.isRemoval || reader.isEdit || reader.isPatch) return false;
+    const isCopy = reader.isCopy(effects) && !held.isBeingRenewed;
+    const isString =
+      end - at > PIECE_BYTES && !reader.isRemoval && !reader.isEdit && !reader.isPatch;
+    const domain = isCopy || isString ? this.#spaces.numbered(namespace) : undefined;
+    if (domain === undefined) return false;
     const [key, value] = [
       effects.subarray(keyStart, valueStart),
       effects.subarray(valueStart, end),
     ];
     const { engine } = this.#spaces;
-    const ref = yield* setInSteps(engine, domain, key, value, { deadlineMs, isCopy: true });
+    const ref = yield* isCopy
+      ? copyInSteps(engine, domain, key, value, deadlineMs)
+      : setInSteps(engine, domain, key, value, { deadlineMs, isCopy: true });
     if (ref !== 0) this.#onApplied(domain, effects, keyStart, valueStart);
     return ref !== 0;
   }

@@ -12,10 +12,11 @@
  * collection (`engine/collections/journal.ts`), and PATCH of a long string (`string-patches.ts`).
  * Their deadline may be 0, for none.
  */
-import type { Engine } from '../../engine/index.ts';
+import { EDIT as EDITS, type Engine } from '../../engine/index.ts';
 import { copyBytes, type OutputBuffer, viewOf } from '../../base/runtime/index.ts';
+import { PIECE_BYTES } from './long-block.ts';
 import { putUint64, uint64 } from './integers.ts';
-import { bytesOfPatch, type Ranges, writePatch } from './string-patches.ts';
+import { bytesOfPatch, lengthIfExtended, type Ranges, writePatch } from './string-patches.ts';
 
 const SET = 1;
 const DEL = 2;
@@ -255,19 +256,44 @@ export class EffectReader {
     const next = this.valueStart + this.valueLength;
     return next > end ? -1 : next;
   }
+
+  /** Whether the effect copies another collection. */
+  isCopy(bytes: Uint8Array): boolean {
+    return this.isEdit && this.valueLength > 0 && bytes[this.valueStart] === EDITS.same;
+  }
+
+  /** Whether applying it may take long, however short it is. */
+  isCostly(bytes: Uint8Array): boolean {
+    if (!this.isPatch) return this.isCopy(bytes);
+    const { valueStart, valueLength } = this;
+    return lengthIfExtended(bytes, valueStart, valueStart + valueLength) > PIECE_BYTES;
+  }
 }
 
 const STEP_BYTES = 8 * 1024;
 const reader = new EffectReader();
 
-/** The end of the step that begins at `start`; -1 if it is malformed. A long effect is a step. */
+/** Whether the effects take steps to apply. */
+export function isLongRun(effects: Uint8Array, start: number, end: number): boolean {
+  if (end - start > PIECE_BYTES) return true;
+  for (let at = start; at < end;) {
+    at = reader.next(effects, at, end);
+    if (at === -1) return false;
+    if (reader.isCostly(effects)) return true;
+  }
+  return false;
+}
+
+/** The end of the step that begins at `start`; -1 if it is malformed. A long or costly effect is a step. */
 export function endOfStep(effects: Uint8Array, start: number, namespaces?: Set<number>): number {
   let at = start;
   while (at < effects.length && at - start < STEP_BYTES) {
     const next = reader.next(effects, at, effects.length);
     if (next === -1) return -1;
-    if (at > start && next - at > STEP_BYTES) break;
+    const isAlone = next - at > STEP_BYTES || reader.isCostly(effects);
+    if (isAlone && at > start) break;
     namespaces?.add(reader.namespace);
+    if (isAlone) return next;
     at = next;
   }
   return at;

@@ -33,7 +33,7 @@ export interface FollowerHost {
   /** Applies the next effects, `effects[start, end)`; false if they are invalid. */
   apply(held: HeldShard, effects: Uint8Array, start: number, end: number): boolean;
   isValid(held: HeldShard, effects: Uint8Array, start: number, end: number): boolean;
-  /** Applies the valid effect at `start` if it sets a long string; false if it has not. */
+  /** Applies the valid effect at `start` if it sets a long string or copies a collection; false if it has not. */
   storeInSteps(held: HeldShard, effects: Uint8Array, start: number): Generator<undefined, boolean>;
   /** Prepares for a full sync. Calls `done` when ready, unless it was called again meanwhile. */
   beginSync(held: HeldShard, done: () => void): void;

@@ -30,7 +30,7 @@ import { CopyRetries } from './copy-retries.ts';
 import type { FollowerHost } from './follower-host.ts';
 import type { HeldShard } from './held-shard.ts';
 import type { LinkFacts } from './link-facts.ts';
-import { PIECE_BYTES } from './long-block.ts';
+import { isLongRun } from './effects.ts';
 import { applyInSteps } from './long-frame.ts';
 import { PacedFrames, type FrameWork } from './paced-frames.ts';
 import { RowReader } from './rows.ts';
@@ -427,14 +427,15 @@ export class FollowerLink {
   }
 
   #takeData(table: Uint8Array, effects: Uint8Array): string | undefined {
-    if (this.#host.readers?.isUsed !== true) return this.#takeRows(table, effects).next().value;
+    if (this.#host.readers?.isUsed !== true && !isLongRun(effects, 0, effects.length))
+      return this.#takeRows(table, effects, false).next().value;
     const [ownTable, ownEffects] = [new Uint8Array(table), new Uint8Array(effects)];
     return this.#frames?.takeInSteps(this.#takeLong(ownTable, ownEffects), true);
   }
 
   *#takeLong(table: Uint8Array, effects: Uint8Array): FrameWork {
     if (!this.#isWelcome) return 'no WELCOME';
-    const work = this.#takeRows(table, effects);
+    const work = this.#takeRows(table, effects, true);
     for (let next = work.next(); ; next = work.next()) {
       if (next.done === true) return next.value;
       // Neither end must take the paused connection for a dead one.
@@ -444,8 +445,8 @@ export class FollowerLink {
     }
   }
 
-  /** It yields only if `effects` are long, or some work is suspended. */
-  *#takeRows(table: Uint8Array, effects: Uint8Array): FrameWork {
+  /** It yields only if `mayPause`, for a long run or while some work is suspended. */
+  *#takeRows(table: Uint8Array, effects: Uint8Array, mayPause: boolean): FrameWork {
     const rows = this.#rows;
     if (!rows.begin(table)) return 'DATA frame without a table';
     this.#host.begin();
@@ -462,7 +463,7 @@ export class FollowerLink {
       if (offset !== held.backlog.end) return "effects do not continue from this node's offset";
       this.#applying = held.id;
       const isApplied =
-        end - start > PIECE_BYTES || this.#host.readers?.isUsed === true
+        mayPause && (this.#host.readers?.isUsed === true || isLongRun(effects, start, end))
           ? yield* applyInSteps(this.#host, held, effects.subarray(start, end), this.#reportLacking)
           : this.#applyAtOnce(held, effects, start, end);
       this.#applying = undefined;

@@ -12,7 +12,7 @@
  * `deferred-effects.ts`. If it cannot, it waits for that work, and later frames wait behind it.
  */
 import type { Domain } from '../../engine/index.ts';
-import { endOfStep } from './effects.ts';
+import { endOfStep, isLongRun } from './effects.ts';
 import type { FollowerHost } from './follower-host.ts';
 import type { HeldShard } from './held-shard.ts';
 import type { Steps } from './paced-frames.ts';
@@ -25,7 +25,7 @@ export function* applyInSteps(
   run: Uint8Array,
   onLacking: (held: HeldShard) => void,
 ): Steps<boolean> {
-  const isLong = run.length > PIECE_BYTES;
+  const isLong = isLongRun(run, 0, run.length);
   const namespaces = new Set<number>();
   for (let at = 0; at < run.length;) {
     const end = endOfStep(run, at, namespaces);
@@ -34,7 +34,7 @@ export function* applyInSteps(
     if (isLong) yield;
   }
   // The members cannot change meanwhile: such a map first finishes the frame.
-  const block = isLong && held.isWatched ? yield* copyOf(run) : undefined;
+  const block = run.length > PIECE_BYTES && held.isWatched ? yield* copyOf(run) : undefined;
   const domains = new Set([...namespaces].map((namespace) => host.domainOf(namespace)));
   const effects = yield* passReaders(host, held, run, domains, onLacking);
   const wasLacking = held.isLacking;
@@ -44,7 +44,7 @@ export function* applyInSteps(
       if (isLong) yield;
       host.begin();
       const end = isLong ? endOfStep(effects, at) : effects.length;
-      const isStored = end - at > PIECE_BYTES && (yield* host.storeInSteps(held, effects, at));
+      const isStored = isLong && (yield* host.storeInSteps(held, effects, at));
       if (!isStored && !host.apply(held, effects, at, end)) held.lack();
       at = end;
     }

@@ -119,7 +119,7 @@ export class ShardData {
   /** See `FollowerHost`. */
   *storeInSteps(held: HeldShard, effects: Uint8Array, at: number): Generator<undefined, boolean> {
     const isPlain = !this.#resyncs.has(held.id) && !this.#host.rules.skipsOtherSlots(held);
-    return isPlain && (yield* this.#applier.storeInSteps(effects, at));
+    return isPlain && (yield* this.#applier.storeInSteps(held, effects, at));
   }
 
   /** Prepares for a full sync. Old records stay until it replaces them, unless obsolete. */

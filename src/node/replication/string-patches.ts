@@ -48,6 +48,17 @@ export function writePatch(
 export const lengthOfPatched = (bytes: Uint8Array, start: number): number =>
   viewOf(bytes).getInt32(start);
 
+/** The string's new length if the patch writes to its end, and so may extend it; otherwise 0. */
+export function lengthIfExtended(bytes: Uint8Array, start: number, end: number): number {
+  const view = viewOf(bytes);
+  for (let at = start + LENGTH_BYTES; at + RANGE_HEADER_BYTES <= end;) {
+    const count = view.getUint32(at + 4);
+    if (view.getUint32(at) + count === view.getUint32(start)) return view.getUint32(start);
+    at += RANGE_HEADER_BYTES + count;
+  }
+  return 0;
+}
+
 /** Whether `bytes[start, end)` is a patch whose ranges fit a string of at most `lengthMax`. */
 export function isValidPatch(
   bytes: Uint8Array,

@@ -4,7 +4,7 @@ import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import { sizeAt } from '../../exec/growth.ts';
 import { evictFor, reserveMemory } from '../../exec/reservations.ts';
-import { BYTES_AT_ONCE, type Work } from '../../exec/work.ts';
+import { type Work } from '../../exec/work.ts';
 import type { NodeParts } from '../../node-parts.ts';
 import { DESCRIBED_BYTES } from '../../replication/index.ts';
 import { writeEncoded } from '../../../base/resp/index.ts';
@@ -14,8 +14,6 @@ import { mayCreate } from './access.ts';
 const RECORD_BYTES = 256;
 /** Above this size, a rename or copy is replicated as the source's name, not its contents. */
 const BY_NAME_BYTES = 64 * 1024;
-/** A follower copies by name at once, so it is sent the elements, unless they are too many. */
-const BY_CONTENTS_BYTES_MAX = 64 * 1024 * 1024;
 
 /** The record of the key in an argument. It may move, but is not evicted. */
 const pinned = ({ engine, bytes, starts, ends }: Call, domain: Domain, index: number): number =>
@@ -41,9 +39,7 @@ export function* copyCollection(call: Call, node: NodeParts, source: Domain): Wo
   const copied = yield* collections.copyParts(pinned(call, source, 1));
   engine.reserve(domain, call.length(2), RECORD_BYTES);
   const from = pinned(call, source, 1);
-  const isFollowed = node.cluster?.replication.ofSlot(call.slot)?.isWatched === true;
-  const wouldStall = isFollowed && partBytes > BYTES_AT_ONCE && partBytes <= BY_CONTENTS_BYTES_MAX;
-  const isByName = canReplicateByName(call, node, from) && !wouldStall;
+  const isByName = canReplicateByName(call, node, from);
   const record = engine.allocator.asReserved(() =>
     collections.copyRecord(domain, from, bytes, starts[2], call.length(2)),
   );
