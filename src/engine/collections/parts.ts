@@ -32,6 +32,9 @@ const SIZE_STEP_MAX = 1024;
 /** A shrinking part is reallocated once over a quarter, and more than this, is unused. */
 const UNUSED_BYTES_KEPT = 64;
 
+/** An edit of a larger part may move so much that it takes long. */
+const HUGE_BYTES = 256 * 1024;
+
 /** A copy of a part's contents, in an array that may hold others. */
 export interface SavedPart {
   readonly octets: Uint8Array;
@@ -55,6 +58,8 @@ export class Parts {
   end = 0;
   /** Bytes allocated minus bytes freed during the current edit. */
   balance = 0;
+  /** The number of parts that are huge, because one of their elements is. */
+  hugeCount = 0;
   /** Ensures space for a record of this size, without evicting. */
   readonly provide: (bytes: number) => void;
   readonly #arena: Arena;
@@ -90,7 +95,7 @@ export class Parts {
   /** Frees a part of a deleted collection, without changing `balance`. */
   drop(part: number): void {
     if (this.watcher !== undefined) this.watcher.seen(part);
-    this.#arena.free(this.#refOf(part));
+    this.#freeRecord(this.#refOf(part));
     this.#put(part, FREE | this.#free);
     this.#free = part;
   }
@@ -229,9 +234,14 @@ export class Parts {
       rest,
     );
     this.balance -= arena.placeBytes(from);
-    arena.free(from);
+    this.#freeRecord(from);
     this.#put(part, ref);
     this.#selectRecord(ref);
+  }
+
+  #freeRecord(ref: number): void {
+    if (this.#arena.valueLength(ref) > HUGE_BYTES) this.hugeCount--;
+    this.#arena.free(ref);
   }
 
   /** Moves bytes to another part at `toAt`, extending that part if it is too short. */
@@ -256,7 +266,7 @@ export class Parts {
     for (const number of this.#numbers) this.#tables.give(number);
     this.#tables.bytesOfOthers -= this.#numbers.length * CHUNK_BYTES;
     this.#numbers.length = 0;
-    this.#chunks.length = 0;
+    this.#chunks.length = this.hugeCount = 0;
     this.#free = 0;
     this.#count = 1;
   }
@@ -270,6 +280,7 @@ export class Parts {
     arena.setOlder(ref, part);
     arena.setNewer(ref, length);
     this.balance += bytes;
+    if (capacity > HUGE_BYTES) this.hugeCount++;
     return ref;
   }
 

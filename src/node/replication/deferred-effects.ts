@@ -16,7 +16,7 @@ import {
   pinOf,
 } from '../../engine/index.ts';
 import { isRecoverable, OutputBuffer } from '../../base/runtime/index.ts';
-import { EffectReader, endOfStep } from './effects.ts';
+import { editsMaxOf, EffectReader, endOfStep } from './effects.ts';
 import type { HeldShard } from './held-shard.ts';
 import type { ReplicationOptions } from './replication-options.ts';
 import type { ShardData } from './shard-data.ts';
@@ -26,7 +26,6 @@ import { lengthOfPatched } from './string-patches.ts';
 /** The limit for the whole node, and for a run, which is sorted in one step. */
 const BYTES_MAX = 4 * 1024 ** 2;
 const RUN_BYTES_MAX = 1024 ** 2;
-const STEP_BYTES = 64 * 1024;
 
 /** The effects of one namespace in one shard. */
 interface Queue {
@@ -150,17 +149,12 @@ export class DeferredEffects {
   *apply(account: DomainAccount): Generator<undefined, void> {
     if (!this.has(account)) return;
     this.#applying.add(account);
-    let unyieldedBytes = 0;
     for (const queue of this.#queues.filter((it) => it.account === account)) {
       const effects = queue.effects.view();
       for (let at = 0, end; at < effects.length; at = end) {
-        if (unyieldedBytes >= STEP_BYTES) {
-          yield;
-          unyieldedBytes = 0;
-        }
-        end = endOfStep(effects, at);
+        if (at > 0) yield;
+        end = endOfStep(effects, at, editsMaxOf(this.#options.spaces.engine));
         this.#applyStep(queue, effects, at, end);
-        unyieldedBytes += end - at;
       }
     }
     this.#queues = this.#queues.filter((it) => it.account !== account);

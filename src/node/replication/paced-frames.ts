@@ -13,8 +13,9 @@ const TURN_US = 4000;
 const SYNC_WEIGHT = 8;
 /** The least that it counts as, for a clock that stands still, as in the simulator. */
 const SYNC_US_MIN = TURN_US / 64;
-/** Stream frames are timed after this many bytes. */
+/** Stream frames are timed after this many bytes. Each counts as some, since a short one can be slow. */
 const UNTIMED_BYTES = 64 * 1024;
+const FRAME_BYTES_MIN = UNTIMED_BYTES / 16;
 /** The time for a long frame in each turn. Most need no second one. */
 const FIRST_SLICE_US = 5000;
 const SLICE_US = 2000;
@@ -150,7 +151,7 @@ export class PacedFrames {
 
   #take(frame: Frame): string | undefined {
     const isSync = frame.name === 'ITEMS';
-    if (!isSync && (this.#untimedBytes += frame.length) <= UNTIMED_BYTES)
+    if (!isSync && (this.#untimedBytes += Math.max(frame.length, FRAME_BYTES_MIN)) <= UNTIMED_BYTES)
       return this.#taker.take(frame);
     return this.#timed(isSync, () => this.#taker.take(frame));
   }

@@ -36,6 +36,7 @@ import { Arrivals } from './arrivals.ts';
 import { BacklogPool } from './backlog.ts';
 import { PIECE_BYTES } from './copy-items.ts';
 import { DeferredEffects } from './deferred-effects.ts';
+import { editsMaxOf } from './effects.ts';
 import { DeposedReports } from './deposed-reports.ts';
 import type { FollowerHost } from './follower-host.ts';
 import { FollowerLink } from './follower-link.ts';
@@ -143,6 +144,7 @@ export class Replication {
       readers: options.readers,
       deferred: this.deferred,
       domainOf: (namespace) => spaces.numbered(namespace),
+      editsMax: () => editsMaxOf(spaces.engine),
       begin: () => data.beginBatch(),
       apply: (held, effects, start, end) => data.apply(held, effects, start, end),
       isValid: (held, effects, start, end) => data.isValid(held, effects, start, end),

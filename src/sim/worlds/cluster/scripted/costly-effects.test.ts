@@ -1,0 +1,86 @@
+/** A replica applies short effects in steps too, if they can take long. */
+import assert from 'node:assert/strict';
+import { describe, expect, test } from 'vitest';
+import {
+  FIRST,
+  isApplying,
+  SECOND,
+  World,
+  type Request,
+} from '../../../../../test/harness/simulated/suspended-work.ts';
+import type { NodeOptions } from '../../../../node/index.ts';
+
+const range = <Item>(length: number, itemOf: (at: number) => Item): Item[] =>
+  Array.from({ length }, (_, at) => itemOf(at));
+const roomy = (options: NodeOptions): NodeOptions => ({
+  ...options,
+  settings: { ...options.settings, memoryBytes: 128 * 1024 ** 2, scriptMsMax: 60_000 },
+});
+const ranksOf = (count: number): Request => [
+  ...['ZADD', '{t}source'],
+  ...range(count, (at) => [`${at}`, `${at}`.padEnd(200)]).flat(),
+];
+const HUGE = ['SADD', '{t}source', 'x'.repeat(1_000_000)];
+const EDITS = range(100, (at) => [at % 2 === 0 ? 'SADD' : 'SREM', '{t}source', `${at >> 1}`]);
+
+const CHANGES: Record<string, readonly [setUp: Request[], change: Request[]]> = {
+  'a large copy': [[ranksOf(20_000)], [['COPY', '{t}source', '{t}copy']]],
+  'many copies': [[ranksOf(400)], range(20, () => ['COPY', '{t}source', '{t}copy', 'REPLACE'])],
+  'extended strings': [
+    range(20, (at) => ['SET', `{t}${at}`, 'x'.repeat(70_000)]),
+    range(20, (at) => ['SETRANGE', `{t}${at}`, '500000', 'y']),
+  ],
+  'edits beside a huge element': [[HUGE], EDITS],
+};
+
+/** Sends the change as a transaction, and returns once the replica has applied a part or all of it. */
+function begin(setUp: Request[], change: Request[]) {
+  const world = new World(roomy, 1000);
+  const { cluster } = world;
+  const writer = world.connect('slow');
+  world.ask(writer, ...setUp);
+  world.untilReplicated();
+  cluster.run(200);
+  const replica = world.node(cluster.nodeOf(FIRST, 'replica'));
+  const held = replica.cluster?.replication.held(cluster.shardOf(FIRST).id) ?? assert.fail();
+  const start = held.backlog.end;
+  writer.send(['MULTI'], ['SET', FIRST, '1'], ...change, ['SET', SECOND, '1'], ['EXEC']);
+  for (let events = 0; !isApplying(replica) && held.backlog.end === start; events++) {
+    assert(events < 100_000);
+    cluster.simulation.queue.runNext();
+  }
+  return { world, replica };
+}
+
+describe.each(Object.entries(CHANGES))('%s @all', (_, [setUp, change]) => {
+  test('the replica pauses, and ends equal', () => {
+    const { world, replica } = begin(setUp, change);
+    expect(isApplying(replica)).toBe(true);
+    expect(world.watch(500)).toEqual([]);
+    world.untilReplicated();
+    world.expectReplicated();
+  });
+
+  test('a failover meanwhile keeps all of it', () => {
+    const { world } = begin(setUp, change);
+    world.cluster.process(world.primary).kill();
+    world.cluster.untilFailover(FIRST);
+    expect(world.ask(world.connect('slow', 'x1'), ['MGET', FIRST, SECOND])).toBe('1,1');
+  });
+});
+
+test('edits are applied at once again when the huge element is gone @all', () => {
+  const { replica } = begin([HUGE, HUGE.with(0, 'SREM')], EDITS);
+  expect(isApplying(replica)).toBe(false);
+});
+
+test('a copy whose tenant is deleted meanwhile leaves no memory behind @all', () => {
+  const { world, replica } = begin([ranksOf(40_000)], [['COPY', '{t}source', '{t}copy']]);
+  const { tenants } = replica.cluster ?? assert.fail();
+  const domain = tenants.numbered(1) ?? assert.fail();
+  world.cluster.atLeader((it) => it.call('tenant.delete', { name: 'slow' }, 20_000, () => {}));
+  world.cluster.stepUntil(1, () => domain.isLeaving);
+  expect(isApplying(replica)).toBe(true);
+  world.cluster.run(5000);
+  expect(replica.engine.arena.bytesLive).toBe(0);
+});
