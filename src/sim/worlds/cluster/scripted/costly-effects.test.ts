@@ -78,9 +78,13 @@ test('a copy whose tenant is deleted meanwhile leaves no memory behind @all', ()
   const { world, replica } = begin([ranksOf(40_000)], [['COPY', '{t}source', '{t}copy']]);
   const { tenants } = replica.cluster ?? assert.fail();
   const domain = tenants.numbered(1) ?? assert.fail();
+  const { arena } = replica.engine;
+  const bytes = arena.bytesLive;
+  world.cluster.stepUntil(1, () => arena.bytesLive > bytes + 100_000);
   world.cluster.atLeader((it) => it.call('tenant.delete', { name: 'slow' }, 20_000, () => {}));
   world.cluster.stepUntil(1, () => domain.isLeaving);
   expect(isApplying(replica)).toBe(true);
+  expect(arena.bytesLive).toBeLessThan(1.5 * bytes);
   world.cluster.run(5000);
-  expect(replica.engine.arena.bytesLive).toBe(0);
+  expect(arena.bytesLive).toBe(0);
 });
