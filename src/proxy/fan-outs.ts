@@ -98,7 +98,7 @@ export class FanOuts {
   readonly lostWrites = new LostWrites();
   readonly #node: NodeParts;
   readonly #spaces: KeySpaces;
-  /** The connections of each client's current or last `WAIT`. */
+  /** The connections of each client's current or last `WAIT` or `SCRIPT KILL`. */
   readonly #waits = new Map<Session, NodeLinks>();
 
   constructor(node: NodeParts, spaces: KeySpaces) {
@@ -109,9 +109,7 @@ export class FanOuts {
   /** Fans out `WAIT` on dedicated connections, because it may block indefinitely. */
   wait(call: Call, command: Command): void {
     const { session } = call;
-    this.forget(session);
-    const links = this.#spaces.newNodeLinks(session);
-    this.#waits.set(session, links);
+    const links = this.#ownLinks(session);
     const wanted = Number(call.text(1));
     this.#closeIfBlocked(session, links);
     const join: Join = (out, replies) => {
@@ -119,6 +117,18 @@ export class FanOuts {
       writeInteger(out, this.lostWrites.resultOf(session, replicas, wanted));
     };
     this.askAll(call, command, { links, join, isOfShards: true });
+  }
+
+  /** The shared connections may be waiting for the script, and it may run on a replica. */
+  kill(call: Call, command: Command): void {
+    this.askAll(call, command, { links: this.#ownLinks(call.session), isOfNodes: true });
+  }
+
+  #ownLinks(session: Session): NodeLinks {
+    this.forget(session);
+    const links = this.#spaces.newNodeLinks(session);
+    this.#waits.set(session, links);
+    return links;
   }
 
   /** As at a node, nothing behind a `WAIT` that blocks is executed for a client that has closed its side. */

@@ -37,7 +37,7 @@ export const HANDLING_RULES: Readonly<Record<ProxyHandling, HandlingRules>> = {
   ...{ exec: LOCAL_WITH_MAP, watch: DEDICATED, unwatch: LOCAL_BARRIER },
   ...{ key: SHARED, slot: SHARED, 'near-cache': SHARED, shards: SHARED, script: SHARED },
   ...{ blocking: DEDICATED, lease: DEDICATED },
-  ...{ 'fan-out': FAN_OUT, wait: OF_PRIMARY, randomkey: FAN_OUT },
+  ...{ 'fan-out': FAN_OUT, kill: FAN_OUT, wait: OF_PRIMARY, randomkey: FAN_OUT },
   info: { ...FAN_OUT, queues: 'always' },
   ...{ slowlog: FAN_OUT, channels: FAN_OUT },
   ...{ 'config-get': FAN_OUT, 'config-set': FAN_OUT, 'config-resetstat': FAN_OUT },

@@ -82,6 +82,9 @@ export class KeylessCommands {
       case 'publish':
         proxies.publish(call, command);
         return;
+      case 'kill':
+        fanOuts.kill(call, command);
+        return;
       case 'fan-out':
         if (command.isWrite) this.#writeAll(call, command);
         else fanOuts.askAll(call, command);

@@ -439,6 +439,8 @@ export class OutputBuffer {
   #leaps = false;
   /** Whether it last grew to just the size that was reserved, which is then likely to be enough. */
   isSized = false;
+  /** About the most that it will hold. It grows beyond that before it would have to copy half as much. */
+  bytesMax = Infinity;
 
   /** @param capacityKept the largest array that it keeps when emptied */
   constructor(capacity = 64 * 1024, capacityKept = capacity * 4) {
@@ -477,7 +479,9 @@ export class OutputBuffer {
     const needed = this.length + count;
     // Add slack, or the CRLF after a large value would force another full copy.
     const leap = this.#leaps && this.length > LEAP_FROM_BYTES ? LEAP_BYTES : 0;
-    const wanted = Math.max(needed + this.#capacityInitial, this.bytes.length * 2, leap);
+    let wanted = Math.max(needed + this.#capacityInitial, this.bytes.length * 2, leap);
+    if (needed > POOLED_BYTES_MAX && wanted > this.bytesMax / 2)
+      wanted = Math.max(wanted, Math.ceil(this.bytesMax * 1.5));
     this.isSized = wanted === needed + this.#capacityInitial;
     // The C heap may fill a reused array with zeros, at a millisecond for each megabyte.
     const isZeroed = this.#own === undefined && wanted <= POOLED_BYTES_MAX;

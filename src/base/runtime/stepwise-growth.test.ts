@@ -5,6 +5,27 @@ import { GROWTH_STEP_BYTES, reserveInSteps } from './stepwise-growth.ts';
 
 const CONTENT = Buffer.alloc(6_000_000, 'a pattern whose length is a prime: 53 bytes, no more.');
 
+test('a buffer never copies more than half of its limit', () => {
+  fc.assert(
+    fc.property(
+      fc.array(fc.integer({ min: 1, max: 30_000_000 })),
+      fc.boolean(),
+      (counts, hasSteps) => {
+        const out = Object.assign(new OutputBuffer(64), { bytesMax: 40_000_000 });
+        for (const count of counts.filter((it) => it < out.bytesMax)) {
+          if (out.length + count > out.bytesMax) break;
+          if (out.length + count > out.bytes.length)
+            expect(out.length).toBeLessThanOrEqual(20_000_000);
+          if (hasSteps) Array.from(reserveInSteps(out, count));
+          else out.reserve(count);
+          out.length += count;
+        }
+      },
+    ),
+    { numRuns: 30 },
+  );
+});
+
 test('growing keeps the content, takes a step for each piece, and may overlap another growth', () => {
   const sizes = fc.record({
     length: fc.nat(CONTENT.length),

@@ -13,6 +13,7 @@ export function* reserveInSteps(out: OutputBuffer, count: number): Generator<und
   if (length + count <= out.bytes.length) return;
   if (length <= GROWTH_STEP_BYTES) return out.reserve(count);
   const larger = new OutputBuffer(0);
+  larger.bytesMax = out.bytesMax;
   // Pages that are never written cost nothing.
   larger.reserve(2 * (length + count));
   while (larger.length < out.length) {

@@ -6,6 +6,7 @@ import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { Workspace } from '../exec/working-memory.ts';
 import { firstMentions } from '../request/first-mentions.ts';
 import type { Rest, Work } from '../exec/work.ts';
+import { sizeAt } from '../exec/growth.ts';
 import { releaseSources } from '../exec/reservations.ts';
 import { bitKernels, BLOCK_BYTES } from './bit-kernels.ts';
 import { storeString } from './long-strings.ts';
@@ -136,7 +137,8 @@ function* combineAndStore(call: Call, node: NodeParts, operation: string): Work 
   try {
     const result = space.allocate(length);
     yield* combine(call, operation, sources, result, length);
-    if (node.suspensions.isUsed) yield* node.suspensions.memory.awaitRoom(call, length);
+    if (node.suspensions.isUsed)
+      yield* node.suspensions.memory.awaitRoom(call, length - sizeAt(call, 2));
     if (call.domain.evictsAnyKey) releaseSources(call, node.atomic, length);
     const reply = (): void => call.replyInteger(length);
     if (length > 0) return yield* storeString(call, node, 2, result.subarray(0, length), 0, reply);

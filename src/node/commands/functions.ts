@@ -289,7 +289,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     summary: "Stops the tenant's running functions that have not written.",
     complexity: 'O(1)',
     syntax: '',
-    proxy: 'fan-out',
+    proxy: 'kill',
     run: (call, node) => node.suspensions.kill(call, 'function'),
   }),
 ];

@@ -164,7 +164,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     summary: "Stops the tenant's running scripts that have not written.",
     since: '2.6.0',
     syntax: '',
-    proxy: 'fan-out',
+    proxy: 'kill',
     run: (call, node) => node.suspensions.kill(call, 'script'),
   }),
 ];

@@ -10,7 +10,10 @@ import { restoreRequest, saveRequest } from './saved-request.ts';
 import { isLongRequest, type Rest, type Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
-export type CommandHost = Pick<WorkHost, 'atomic' | 'engine' | 'runtime' | 'tracking'>;
+export type CommandHost = Pick<
+  WorkHost,
+  'atomic' | 'clientMemory' | 'engine' | 'runtime' | 'tracking'
+>;
 
 /**
  * Runs a whole request, and then publishes its changes and messages.
@@ -57,6 +60,7 @@ export function* runCommand(node: CommandHost, call: Call, own: Work, replyStart
     isTracked && isLongRequest(call) ? node.tracking.rememberAfter(call, command, own) : own;
   const effectsBefore = atomic.budget.effects;
   const request = saveRequest(call);
+  out.bytesMax = node.clientMemory.replyBytesMax;
   let failure: string | undefined;
   try {
     while (failure === undefined && work.next().done !== true) {
@@ -72,7 +76,7 @@ export function* runCommand(node: CommandHost, call: Call, own: Work, replyStart
       out.leap();
       yield;
       if (!hasParts && out.length > SPARE_BYTES && !out.isSized)
-        yield* inSlices(atomic, call, reserveInSteps(out, SPARE_BYTES));
+        yield* inSlices(atomic, call, reserveInSteps(out, Math.max(SPARE_BYTES, out.length >>> 2)));
       restoreRequest(call, request);
       if (!hasParts) failure = atomic.abortedWith;
     }

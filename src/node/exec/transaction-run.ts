@@ -15,7 +15,7 @@ import { BYTES_AT_ONCE, STEP_BYTES, type Rest, type Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
 export interface TransactionHost
-  extends Pick<WorkHost, 'clientMemory' | 'cluster' | 'databases' | 'suspensions'>, CommandHost {
+  extends Pick<WorkHost, 'cluster' | 'databases' | 'suspensions'>, CommandHost {
   readonly transactions: Transactions;
   readonly clients: { endSlow(session: Session): void };
 }
@@ -93,6 +93,7 @@ function* runCommands(call: Call, node: TransactionHost, transaction: Transactio
   const { atomic, clientMemory } = node;
   const { budget, memory } = atomic;
   const { out } = call;
+  out.bytesMax = clientMemory.replyBytesMax;
   writeArrayHeader(out, transaction.count);
   const repliesStart = out.length;
   let outcome: Outcome = 'answered';
@@ -104,7 +105,8 @@ function* runCommands(call: Call, node: TransactionHost, transaction: Transactio
     if (index > 0) {
       if (out.length > BYTES_AT_ONCE) {
         // Only a reply that is larger than this makes the buffer grow at once.
-        const spareBytes = Math.max(out.length - lastStart, out.length >>> 2);
+        const likelyBytes = Math.max(out.length - lastStart, out.length >>> 2);
+        const spareBytes = Math.min(likelyBytes, Math.max(0, out.bytesMax - out.length));
         yield* inSlices(atomic, call, reserveInSteps(out, spareBytes));
       }
       lastStart = out.length;

@@ -72,12 +72,18 @@ export class Maker {
     out.reserve(POOLED_BYTES_MAX);
   }
 
+  /** It can be called once. A piece is valid until the next one is taken. */
   *pieces(): Generator<Uint8Array> {
-    const { out } = this.journal;
-    const last = { bytes: out.bytes, ends: [...this.#ends, out.length] };
-    for (const { bytes, ends } of [...this.#full, last]) {
-      for (const [at, end] of ends.entries())
-        yield withView(bytes.subarray(at === 0 ? 0 : ends[at - 1], end));
+    for (const { bytes, ends } of this.#full.splice(0)) {
+      yield* piecesOf(bytes, ends);
+      giveBytes(bytes);
     }
+    const { out } = this.journal;
+    yield* piecesOf(out.bytes, [...this.#ends, out.length]);
   }
+}
+
+function* piecesOf(bytes: Uint8Array, ends: readonly number[]): Generator<Uint8Array> {
+  for (const [at, end] of ends.entries())
+    yield withView(bytes.subarray(at === 0 ? 0 : ends[at - 1], end));
 }

@@ -16,6 +16,7 @@ import {
   type Request,
 } from '../../../../../test/harness/simulated/suspended-work.ts';
 import { WarmWorld } from '../../../../../test/harness/simulated/warm-restart.ts';
+import { slotOfText } from '../parts.ts';
 
 describe.each(Object.entries(WORK))('during a long %s', (_, workOf) => {
   test('its namespace blocks, and other tenants are served, even during their long work', () => {
@@ -308,6 +309,25 @@ test.each(['node', 'proxy'])(
     expect(world.ask(own, ['MGET', FIRST, SECOND])).toBe('1,1');
   },
 );
+
+test('SCRIPT KILL at a proxy passes the clients that wait for the script @all', () => {
+  const world = new World();
+  const [own, ...others] = Array.from({ length: 6 }, () => world.connect('slow', 'x1'));
+  world.begin([evalOf('while true do end')]);
+  for (const other of others) other.send(['DBSIZE']);
+  world.cluster.run(100);
+  expect(world.ask(own, ['SCRIPT', 'KILL'])).toBe('OK');
+});
+
+test('SCRIPT KILL at a proxy stops a script on the replica of a one-shard tenant @all', () => {
+  const world = new World(undefined, undefined, { slot: slotOfText(FIRST) });
+  const replica = world.cluster.nodeOf(FIRST, 'replica');
+  const [own, reader] = [world.connect('slow', 'x1'), world.connect('slow', replica)];
+  world.ask(reader, ['READONLY']);
+  reader.send(['EVAL_RO', 'while true do end', '1', FIRST]);
+  world.cluster.until(() => world.node(replica).suspensions.isUsed);
+  expect(world.ask(own, ['SCRIPT', 'KILL'])).toBe('OK');
+});
 
 test('a suspended transaction keeps its functions when another node replaces them @all', () => {
   const world = new World();
