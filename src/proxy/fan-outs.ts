@@ -121,7 +121,9 @@ export class FanOuts {
 
   /** The shared connections may be waiting for the script, and it may run on a replica. */
   kill(call: Call, command: Command): void {
-    this.askAll(call, command, { links: this.#ownLinks(call.session), isOfNodes: true });
+    const links = this.#ownLinks(call.session);
+    this.askAll(call, command, { links, isOfNodes: true });
+    this.#node.runtime.timers.after(holdMsOf(this.#node), () => links.tidy());
   }
 
   #ownLinks(session: Session): NodeLinks {

@@ -23,7 +23,9 @@ export function* copyInSteps(
   const find = (): number => engine.findCopy(domain, edit, source.nameStart, source.nameLength);
   const hasRoom = (): boolean =>
     asReplica(engine, () => engine.reserveParts(domain, PIECE_BYTES) && find() !== 0);
-  if (!source.next() || find() === 0 || !arena.isCollection(find()) || !hasRoom()) return 0;
+  if (!source.next() || find() === 0 || !arena.isCollection(find())) return 0;
+  asReplica(engine, () => removeReplaced(engine, domain, key));
+  if (!hasRoom()) return 0;
   let ref = 0;
   function* copy(): Generator<undefined, void> {
     const trees = yield* collections.copyParts(find());
@@ -39,6 +41,12 @@ export function* copyInSteps(
     if (domain.isLeaving || !hasRoom()) break;
   }
   return ref;
+}
+
+/** Frees the value that a copy replaces. The primary has reserved only the difference of their sizes. */
+export function removeReplaced(engine: Engine, domain: Domain, key: Uint8Array): void {
+  const old = engine.findCopy(domain, key, 0, key.length);
+  if (old !== 0) engine.remove(domain, old);
 }
 
 function asReplica<Result>(engine: Engine, act: () => Result): Result {

@@ -74,6 +74,17 @@ test('edits are applied at once again when the huge element is gone @all', () =>
   expect(isApplying(replica)).toBe(false);
 });
 
+test('a copy that replaces a value needs no room for both @all', () => {
+  const copy = ['COPY', '{t}source', '{t}copy', 'REPLACE'];
+  const { world, replica } = begin([ranksOf(20_000), copy], [copy]);
+  const { arena } = replica.engine;
+  replica.engine.setMemoryBytes(Math.ceil(1.1 * arena.bytesLive));
+  world.untilReplicated();
+  const held = replica.cluster?.replication.held(world.cluster.shardOf(FIRST).id);
+  expect([held?.isLacking, held?.copiedBytes]).toEqual([false, 0]);
+  world.expectReplicated();
+});
+
 test('a copy whose tenant is deleted meanwhile leaves no memory behind @all', () => {
   const { world, replica } = begin([ranksOf(40_000)], [['COPY', '{t}source', '{t}copy']]);
   const { tenants } = replica.cluster ?? assert.fail();
