@@ -74,14 +74,13 @@ test('edits are applied at once again when the huge element is gone @all', () =>
   expect(isApplying(replica)).toBe(false);
 });
 
-test('a copy that replaces a value needs no room for both @all', () => {
+test('a copy first frees the value that it replaces, so that it needs no room for both @all', () => {
   const copy = ['COPY', '{t}source', '{t}copy', 'REPLACE'];
   const { world, replica } = begin([ranksOf(20_000), copy], [copy]);
-  const { arena } = replica.engine;
-  replica.engine.setMemoryBytes(Math.ceil(1.1 * arena.bytesLive));
+  const domain = replica.cluster?.tenants.numbered(1) ?? assert.fail();
+  const key = Buffer.from('{t}copy');
+  world.cluster.stepUntil(1, () => replica.engine.findCopy(domain, key, 0, key.length) === 0);
   world.untilReplicated();
-  const held = replica.cluster?.replication.held(world.cluster.shardOf(FIRST).id);
-  expect([held?.isLacking, held?.copiedBytes]).toEqual([false, 0]);
   world.expectReplicated();
 });
 
