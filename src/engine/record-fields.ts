@@ -32,7 +32,7 @@ export const SEGMENTS_INITIAL = 64;
 export abstract class RecordFields {
   /** Bytes of the replica records that are not freed. */
   bytesOfCopies = 0;
-  /** The same for deleted ones that a snapshot keeps. */
+  /** The same for deleted ones that a snapshot keeps, and for the parts of one that is being copied. */
   bytesOfKeptCopies = 0;
   /** Sink for prefetch loads, so that the compiler does not eliminate them. */
   prefetchSink = 0;

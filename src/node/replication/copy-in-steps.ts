@@ -36,9 +36,18 @@ export function* copyInSteps(
       engine.setDeadline(domain, ref, deadlineMs);
     });
   }
-  for (const _ of copy()) {
-    yield;
-    if (domain.isLeaving || !hasRoom()) break;
+  // Parts without a record would count as this node's own data, and cause evictions.
+  let [counted, bytesBefore] = [0, arena.bytesLive];
+  try {
+    for (const _ of copy()) {
+      counted += arena.bytesLive - bytesBefore;
+      arena.bytesOfKeptCopies += arena.bytesLive - bytesBefore;
+      yield;
+      if (domain.isLeaving || !hasRoom()) break;
+      bytesBefore = arena.bytesLive;
+    }
+  } finally {
+    arena.bytesOfKeptCopies -= counted;
   }
   return ref;
 }

@@ -91,10 +91,11 @@ test('a copy whose tenant is deleted meanwhile leaves no memory behind @all', ()
   const { arena } = replica.engine;
   const bytes = arena.bytesLive;
   world.cluster.stepUntil(1, () => arena.bytesLive > bytes + 100_000);
+  expect(arena.bytesOfKeptCopies).toBe(arena.bytesLive - bytes);
   world.cluster.atLeader((it) => it.call('tenant.delete', { name: 'slow' }, 20_000, () => {}));
   world.cluster.stepUntil(1, () => domain.isLeaving);
   expect(isApplying(replica)).toBe(true);
   expect(arena.bytesLive).toBeLessThan(1.5 * bytes);
   world.cluster.run(5000);
-  expect(arena.bytesLive).toBe(0);
+  expect([arena.bytesLive, arena.bytesOfKeptCopies]).toEqual([0, 0]);
 });
