@@ -295,6 +295,10 @@ test('meta peers and snapshots', async () => {
     const { peers: all } = await shape.cluster.ask('meta.peers', {});
     return all.some(({ name, isVoter }) => name === 'm2' && isVoter);
   });
+  // With two voters, a stall of either one causes an election, which m2 may win.
+  const { peers: voters } = await shape.cluster.ask('meta.peers', {});
+  if (voters.some(({ name, role }) => name === 'm2' && role === 'leader'))
+    await run('meta transfer-leader m1');
   await run('meta transfer-leader m2');
   await run('meta transfer-leader m1');
   await run('meta remove m2 --yes');
