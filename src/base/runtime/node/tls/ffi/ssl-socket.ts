@@ -166,6 +166,8 @@ export class SslSocket implements Watcher {
     const result = c.SSL_do_handshake(this.#ssl);
     if (result === 1) return this.#decryptFed(plaintextAt, PLAINTEXT_BYTES);
     this.#stopped(result);
+    // A damaged record can leave an error without ending the handshake. `node:tls` would report it as its own.
+    c.ERR_clear_error();
     this.#sendOutgoing();
     return -1;
   }
