@@ -232,7 +232,11 @@ export class Allocator {
     command?.pinKeys();
   }
 
-  /** Whether `bytes` more would not fit even if all but the pinned and locked keys were evicted. */
+  /**
+   * Whether `bytes` more would not fit even if all but the pinned and locked keys were evicted.
+   *
+   * @param hasLocks false: once the suspended requests have ended, and their reservations with them
+   */
   #exceedsWithPins(
     domain: Domain,
     bytes: number,
@@ -245,11 +249,12 @@ export class Allocator {
     // A small write is soon repaid from its own namespace.
     const locked =
       hasLocks && bytes > DEFERRED_BYTES_MAX ? this.#crowding.lockedFor(top) : NONE_LOCKED;
+    const [ownReserved, reserved] = hasLocks ? [top.reservedBytes, this.reservedBytes] : [0, 0];
     const nodeBytesMax = this.#parts.budget.ownBytesMaxSoon;
     return (
-      exceedsHeadroom(needed + top.reservedBytes, account.bytesLimit, share) ||
-      exceedsHeadroom(needed + top.reservedBytes + locked.ownBytes, top.bytesMax, share) ||
-      exceedsHeadroom(needed + this.reservedBytes + locked.bytes, nodeBytesMax, share)
+      exceedsHeadroom(needed + ownReserved, account.bytesLimit, share) ||
+      exceedsHeadroom(needed + ownReserved + locked.ownBytes, top.bytesMax, share) ||
+      exceedsHeadroom(needed + reserved + locked.bytes, nodeBytesMax, share)
     );
   }
 
@@ -332,7 +337,7 @@ export class Allocator {
 
   /** The same for a large write, which is too much to borrow. */
   lacksMuchForLocks(domain: Domain, bytes: number): boolean {
-    if (!this.#mustEvictMuch(domain, bytes)) return false;
+    if (!this.#mustEvictMuch(domain, bytes, this.reservedBytes)) return false;
     if (this.#victimFor(domain, bytes).isLocked) return true;
     const exceeds = (hasLocks: boolean): boolean =>
       this.#exceedsWithPins(domain, bytes, HEADROOM_TO_BEGIN, hasLocks);
@@ -345,8 +350,11 @@ export class Allocator {
     return this.#mustEvictMuch(domain, bytes) ? this.#victimFor(domain, bytes) : undefined;
   }
 
-  #mustEvictMuch(domain: Domain, bytes: number): boolean {
-    return bytes > DEFERRED_BYTES_MAX && bytes > this.#headroomLeftBytes(domain, HEADROOM_TO_BEGIN);
+  /** @param takenBytes what others will take of the node's memory */
+  #mustEvictMuch(domain: Domain, bytes: number, takenBytes = 0): boolean {
+    if (bytes <= DEFERRED_BYTES_MAX) return false;
+    const nodeBytes = this.#parts.budget.headroomLeftBytes(HEADROOM_TO_BEGIN) - takenBytes;
+    return bytes > Math.min(nodeBytes, domain.account.headroomLeftBytes(HEADROOM_TO_BEGIN));
   }
 
   /** Whether `bytes` more of records could be stored, by evicting if need be. */

@@ -234,3 +234,29 @@ test.each(['DEL', 'INCR'])(
     expectUnharmed();
   },
 );
+
+test.each([
+  { way: 'MSET', size: 24, reserved: 20, isLargestLocked: true },
+  { way: 'COPY', size: 24, reserved: 20, isLargestLocked: true },
+  { way: 'MSET', size: 150, reserved: 230, isLargestLocked: false },
+])(
+  "$way of $size values waits for another tenant's reservation of $reserved @all",
+  ({ way, size, reserved, isLargestLocked }) => {
+    const { world, writer, owner } = besideLargest(false);
+    world.untilEnd();
+    const reserver = world.cluster.connect(world.primary);
+    world.ask(reserver, ['AUTH', 'idle', 'any']);
+    if (way === 'COPY') world.ask(writer, ['SADD', FIRST, ...keysOf(size).map((it) => it + VALUE)]);
+    for (const key of keysOf(300)) world.ask(owner, ['SET', key, VALUE]);
+    const sets = keysOf(reserved).map((key) => ['SET', `${key}new`, VALUE]);
+    world.begin([['MULTI'], evalOf(spin(3000)), ...sets, ['EXEC']], reserver);
+    world.cluster.until(() => world.node().engine.allocator.reservedBytes > 0);
+    if (isLargestLocked) owner.send(...WORK.script(6000));
+    world.cluster.run(100);
+    const pairs = keysOf(size).flatMap((key) => [`${key}new`, VALUE]);
+    const request = way === 'COPY' ? ['COPY', FIRST, SECOND] : ['MSET', ...pairs];
+    expect(world.ask(writer, request)).toBe(way === 'COPY' ? '1' : 'OK');
+    world.untilEnd();
+    expect(reserver.replies.at(-1)).toMatch(/(,OK)+$/);
+  },
+);
