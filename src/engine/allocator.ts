@@ -350,6 +350,13 @@ export class Allocator {
     return this.#mustEvictMuch(domain, bytes) ? this.#victimFor(domain, bytes) : undefined;
   }
 
+  /** Whether the domain's namespace may be evicted from, if another one adds `bytes`. */
+  mayPay({ account }: Domain, writer: Domain, bytes: number): boolean {
+    if (account === writer.account || account.evictableBytes === 0) return false;
+    if (!writer.account.isFullFor(bytes)) return this.#crowding.mayPay(account.top, bytes);
+    return account.top === writer.account.top && account.top.isFullFor(bytes);
+  }
+
   /** @param takenBytes what others will take of the node's memory */
   #mustEvictMuch(domain: Domain, bytes: number, takenBytes = 0): boolean {
     if (bytes <= DEFERRED_BYTES_MAX) return false;

@@ -57,6 +57,12 @@ export class Crowding {
     return this.#furthest;
   }
 
+  /** Whether the tenant may become the heaviest while `bytes` are evicted. */
+  mayPay(tenant: DomainAccount, bytes: number): boolean {
+    const heaviest = this.#findHeaviest(tenant);
+    return this.#partOf(tenant) >= (this.#usedBy(heaviest) - bytes) / this.#shareOf(heaviest);
+  }
+
   /** The tenant to evict from for `writer`, if all that is left to evict there is what its reads keep. */
   keeperBeside(writer: DomainAccount, bytes: number): DomainAccount | undefined {
     const isKeeper = (account: DomainAccount | undefined): boolean =>
@@ -154,7 +160,7 @@ export class Crowding {
     return accounts;
   }
 
-  #findHeaviest(writer: DomainAccount): DomainAccount | undefined {
+  #findHeaviest(writer: DomainAccount): DomainAccount {
     const accounts = this.#scan();
     let furthest = writer;
     let part = this.#partOf(writer) * SLACK;

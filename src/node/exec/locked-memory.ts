@@ -4,14 +4,16 @@
  *
  * - A large write waits for the locks as soon as its size is known.
  * - A script or transaction that has written waits for them before any write that lacks memory.
- * - A request that may lock the keys that a reserved write will evict waits for that write.
+ * - A request that may lock the keys that a reserved write will evict waits for that write. So it does
+ *   for a waiting write that has already waited for its namespace, or two could keep that out by turns.
  *
- * Each waits only for locks that existed when it began to wait, and that are not waiting themselves.
+ * Each waits for one lock of a namespace, and only if that is not waiting itself.
  */
-import { fitsInPlace } from '../../engine/index.ts';
+import { fitsInPlace, type Domain } from '../../engine/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
+import type { Keyspace } from './followers-turns.ts';
 import { growthOf, ownGrowthOf, sizeAt } from './growth.ts';
 import { MARGIN_BYTES } from './memory-check.ts';
 import type { SuspendedWork } from './suspended-work.ts';
@@ -22,20 +24,38 @@ import type { WorkHost } from './work-host.ts';
 const GROWING = new Set(['append', 'setrange', 'setbit', 'bitfield']);
 
 interface Lock {
+  readonly keyspace: Keyspace;
   readonly work: SuspendedWork | undefined;
   readonly isReleased: boolean;
   isAwaited?: boolean;
 }
 
+/** Once it is over, it makes the request go ahead. */
+interface Wait {
+  readonly locks: Map<Keyspace, Lock>;
+  /** The namespaces that must not be locked again. */
+  readonly held: Set<Keyspace>;
+  /** What it lacks; undefined if it waits for another's write. */
+  write: { readonly domain: Domain; readonly bytes: number } | undefined;
+  /** The number of releases when the request last tried. */
+  triedAt: number;
+}
+
 export class LockedMemory {
+  /** The number of waiting requests that have not had their turn since a lock was released. */
+  turnsDue = 0;
   readonly #node: WorkHost;
   readonly #locks: ReadonlyMap<unknown, Lock>;
-  /** By client. Once a wait is over, its entry makes the request go ahead. */
-  #awaited: WeakMap<Session, readonly Lock[]> | undefined;
+  readonly #onTurnsEnd: () => void;
+  readonly #waiting = new Map<Session, Wait>();
+  /** Those of them that hold back a namespace. */
+  readonly #holding = new Set<Wait>();
+  #releases = 0;
 
-  constructor(node: WorkHost, locks: ReadonlyMap<unknown, Lock>) {
+  constructor(node: WorkHost, locks: ReadonlyMap<unknown, Lock>, onTurnsEnd: () => void) {
     this.#node = node;
     this.#locks = locks;
+    this.#onTurnsEnd = onTurnsEnd;
   }
 
   /** Whether a request that has not begun must wait. */
@@ -49,14 +69,22 @@ export class LockedMemory {
     if (slot >= 0 && this.#node.cluster?.routing.isPrimaryOf(slot) === false) return false;
     const bytes = isExec ? (transactionOf(session)?.growthBytes ?? 0) : needOf(call, command);
     if (allocator.lacksMuchForLocks(domain, bytes))
-      return this.#waits(session, this.#locks.values());
-    const mayLock =
-      allocator.reservedBytes > 0 && (isExec || isScript || spec.storesResult === true);
+      return this.#waits(session, this.#locks.values(), { domain, bytes });
+    const mayLock = isExec || isScript || spec.storesResult === true;
     const isReserver = ({ work }: Lock): boolean =>
       work !== undefined &&
       work.atomic.running === undefined &&
       allocator.payerOf(work.domain)?.account === domain.account;
-    return this.#waits(session, mayLock ? [...this.#locks.values()].filter(isReserver) : undefined);
+    const hasReservers = mayLock && allocator.reservedBytes > 0;
+    const reservers = hasReservers ? [...this.#locks.values()].filter(isReserver) : undefined;
+    const isFirst = this.#waiting.get(session)?.write !== undefined;
+    return this.#waits(session, reservers) || (mayLock && !isFirst && this.#isHeld(session));
+  }
+
+  #isHeld(session: Session): boolean {
+    if (this.#holding.size === 0) return false;
+    const keyspace = this.#node.databases.of(session);
+    return [...this.#holding].some(({ held }) => held.has(keyspace));
   }
 
   /** The same for a command of the running request, which must then yield. It sets `isWaiting`. */
@@ -99,26 +127,58 @@ export class LockedMemory {
       (waitsForLittle
         ? allocator.lacksForLocks(domain, bytes)
         : allocator.lacksMuchForLocks(domain, bytes));
-    return (atomic.isWaiting = this.#waits(session, isShort ? this.#locks.values() : undefined));
+    const locks = isShort ? this.#locks.values() : undefined;
+    return (atomic.isWaiting = this.#waits(session, locks, { domain, bytes }));
   }
 
-  /** Call when a lock has been released. */
-  released(): void {
-    if ([...this.#locks.values()].every(({ work }) => work?.atomic.isWaiting === true))
-      this.#awaited = undefined;
+  /** Call when a lock has been released, and the turns of the waiting requests are scheduled. */
+  released(lock: Lock): void {
+    const { engine, turn } = this.#node;
+    const releases = ++this.#releases;
+    const payer = lock.work?.domain;
+    for (const [session, wait] of this.#waiting) {
+      const { write } = wait;
+      if (write && payer && engine.allocator.mayPay(payer, write.domain, write.bytes)) {
+        wait.held.add(lock.keyspace);
+        this.#holding.add(wait);
+      }
+      this.turnsDue++;
+      turn.schedule(session.namespace?.tenant, () => {
+        // Its client has gone, or something else holds it up.
+        if (this.#waiting.get(session) === wait && wait.triedAt < releases) this.#end(session);
+        if (--this.turnsDue === 0) this.#onTurnsEnd();
+      });
+    }
   }
 
   /** @param locks undefined if it has no reason to wait */
-  #waits(session: Session, locks: Iterable<Lock> | undefined): boolean {
-    if (locks === undefined && this.#awaited === undefined) return false;
-    const awaited = [...(locks === undefined ? [] : (this.#awaited?.get(session) ?? locks))].filter(
+  #waits(session: Session, locks: Iterable<Lock> | undefined, write?: Wait['write']): boolean {
+    if (locks === undefined) return this.#end(session);
+    const triedAt = this.#releases;
+    const wait: Wait = this.#waiting.get(session) ?? {
+      locks: new Map(),
+      held: new Set(),
+      write,
+      triedAt,
+    };
+    Object.assign(wait, { write, triedAt });
+    for (const lock of locks)
+      if (!wait.locks.has(lock.keyspace)) wait.locks.set(lock.keyspace, lock);
+    const awaited = [...wait.locks.values()].filter(
       ({ work, isReleased }) =>
         !isReleased && work?.session !== session && work?.atomic.isWaiting !== true,
     );
+    if (awaited.length === 0) return this.#end(session);
     for (const lock of awaited) lock.isAwaited = true;
-    if (awaited.length === 0) this.#awaited?.delete(session);
-    else (this.#awaited ??= new WeakMap()).set(session, awaited);
-    return awaited.length > 0;
+    this.#waiting.set(session, wait);
+    return true;
+  }
+
+  #end(session: Session): false {
+    const wait = this.#waiting.get(session);
+    if (wait !== undefined) this.#holding.delete(wait);
+    this.#waiting.delete(session);
+    return false;
   }
 }
 

@@ -76,7 +76,7 @@ interface Lock {
 }
 
 export class Suspensions {
-  /** Whether any namespace is locked, or leaves its turn to followers or a handover. */
+  /** Whether any namespace is locked, or leaves its turn to followers, a handover or a large write. */
   isUsed = false;
   readonly followers: FollowersTurns;
   readonly handovers: Handovers;
@@ -93,7 +93,7 @@ export class Suspensions {
   constructor(node: WorkHost) {
     this.#node = node;
     this.followers = new FollowersTurns(node, () => this.#resumeBlocked());
-    this.memory = new LockedMemory(node, this.#locks);
+    this.memory = new LockedMemory(node, this.#locks, () => this.#resumeBlocked());
     const isUsed = (shard: ShardId): boolean => this.#using(shard).length > 0;
     this.handovers = new Handovers(node, isUsed, () => this.#resumeBlocked());
   }
@@ -201,7 +201,6 @@ export class Suspensions {
     const { work, keyspace } = lock;
     lock.isReleased = true;
     this.#locks.delete(keyspace);
-    this.memory.released();
     for (const other of this.#locks.values()) this.#wake(other);
     if (work !== undefined && (work.atomic.budget.hasWritten || lock.syncSinceUs !== undefined)) {
       const limitUs = CATCH_UP_FACTOR * work.tookUs;
@@ -216,11 +215,14 @@ export class Suspensions {
     node.cluster?.replication.writer.pump();
     this.handovers.released(keyspace, work);
     this.#resumeBlocked();
+    this.memory.released(lock);
+    this.isUsed ||= this.memory.turnsDue > 0;
     this.#stopIfIdle();
   }
 
   #resumeBlocked(): void {
-    this.isUsed = this.#locks.size + this.followers.size + this.handovers.size > 0;
+    const { followers, handovers, memory } = this;
+    this.isUsed = this.#locks.size + followers.size + handovers.size + memory.turnsDue > 0;
     for (const client of this.#node.blocked.of('namespace')) {
       if (!this.locks(client)) this.#resumeLater(client, 'namespace');
     }

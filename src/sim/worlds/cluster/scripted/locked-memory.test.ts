@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import {
   evalOf,
   FIRST,
+  incr,
   SECOND,
   spin,
   WORK,
@@ -260,3 +261,49 @@ test.each([
     expect(reserver.replies.at(-1)).toMatch(/(,OK)+$/);
   },
 );
+
+/** Two tenants fill the node, and run long scripts back to back, so that one is always locked. */
+function besideTwo(clockReadUs?: number) {
+  const { world, writer, owner } = besideLargest(false, 1, clockReadUs);
+  world.untilEnd();
+  const second = world.cluster.connect(world.primary);
+  world.ask(second, ['AUTH', 'idle', 'any']);
+  for (const key of keysOf(160)) world.ask(second, ['SET', key, VALUE]);
+  owner.replies.length = 0;
+  const loop = (client: typeof owner, ms: number): void =>
+    client.send(...Array.from({ length: 12 }, () => evalOf(`${spin(ms)} return 1`)));
+  loop(owner, 230);
+  loop(second, 370);
+  world.cluster.run(100);
+  return { world, writer, loopers: [owner, second] };
+}
+
+const PAIRS = keysOf(600).map((key) => [`${key}new`, 'x'.repeat(10_000)]);
+const FAIR_WRITES: Record<string, Request[]> = {
+  SETRANGE: [['SETRANGE', '{t}new', '6000000', 'x']],
+  MSET: [['MSET', ...PAIRS.flat()]],
+  MULTI: [['MULTI'], ...PAIRS.map((pair) => ['SET', ...pair]), ['EXEC']],
+  script: [evalOf(`${incr(1)} return redis.call('SETRANGE', '{t}new', 6000000, 'x')`)],
+};
+
+test.each(Object.entries(FAIR_WRITES))(
+  'two tenants that are locked by turns do not keep out a large %s @all',
+  (_, requests) => {
+    const { world, writer, loopers } = besideTwo(1000);
+    expect(world.ask(writer, ...requests)).toMatch(/^(OK|6000001)/);
+    expect(loopers.map(({ replies }) => replies.length < 12)).toEqual([true, true]);
+    expect(world.ask(writer, ['EXISTS', ...keysOf(5)])).toBe('5');
+    world.cluster.until(() => loopers.every(({ replies }) => replies.length === 12));
+    expect(loopers.flatMap(({ replies }) => replies).join('')).toBe('1'.repeat(24));
+  },
+);
+
+test('a waiting write holds back no tenant once its client has gone @all', () => {
+  const { world, writer, loopers } = besideTwo();
+  writer.send(...LARGE_WRITES.SETRANGE);
+  world.cluster.until(() => loopers[0].replies.length > 0);
+  writer.use((connection) => connection.destroy());
+  world.cluster.until(() => loopers.every(({ replies }) => replies.length === 12));
+  world.untilEnd();
+  expect(world.node().suspensions.isUsed).toBe(false);
+});
