@@ -23,8 +23,9 @@ import type { UnpinnedVictims } from './unpinned-victims.ts';
 const TURNS_A_WRITE = 4;
 /** Limit on replica records skipped in search of a victim for a replicated write. */
 const COPIES_SKIPPED_MAX = 100;
-/** Segments to clean for a part before opening one beyond the limit. */
+/** Segments to clean for a part before opening one beyond the limit, and a multiple of a large part's size. */
 const CLEANED_FOR_PART = 2;
+const CLEANED_FACTOR = 8;
 /**
  * Memory counts as full when less than this is free, or less than this share of a small limit. That
  * is more than a small command needs, so all small commands are refused from the same point.
@@ -299,7 +300,8 @@ export class Allocator {
     const { arena, budget, cleaner } = this.#parts;
     for (let cleaned = 0; !arena.hasHole(bytes) && !arena.fits(bytes, STREAM_WRITES); cleaned++) {
       budget.refresh();
-      if (budget.mayOpenSegmentFor(bytes) || cleaned === CLEANED_FOR_PART) {
+      const forSize = arena.isLarge(bytes) ? (CLEANED_FACTOR * bytes) / arena.segmentBytes : 0;
+      if (budget.mayOpenSegmentFor(bytes) || cleaned >= CLEANED_FOR_PART + forSize) {
         invariant(arena.openSegment(bytes, STREAM_WRITES), 'the arena is out of segment numbers');
         return;
       }

@@ -98,8 +98,8 @@ export class FanOuts {
   readonly lostWrites = new LostWrites();
   readonly #node: NodeParts;
   readonly #spaces: KeySpaces;
-  /** The connections of each client's current or last `WAIT` or `SCRIPT KILL`. */
-  readonly #waits = new Map<Session, NodeLinks>();
+  /** The connections of each client's current or last `WAIT`, and the shared ones of its database then. */
+  readonly #waits = new Map<Session, { readonly links: NodeLinks; readonly shared: NodeLinks }>();
 
   constructor(node: NodeParts, spaces: KeySpaces) {
     this.#node = node;
@@ -119,17 +119,23 @@ export class FanOuts {
     this.askAll(call, command, { links, join, isOfShards: true });
   }
 
-  /** The shared connections may be waiting for the script, and it may run on a replica. */
+  /** The script may run on a replica. */
   kill(call: Call, command: Command): void {
-    const links = this.#ownLinks(call.session);
+    const links = this.#spaces.nodeLinksOf(call.session, true);
     this.askAll(call, command, { links, isOfNodes: true });
-    this.#node.runtime.timers.after(holdMsOf(this.#node), () => links.tidy());
   }
 
+  /** Those of its last `WAIT`, if its user, database and protocol are the same: a TLS handshake is costly. */
   #ownLinks(session: Session): NodeLinks {
+    const shared = this.#spaces.nodeLinksOf(session);
+    const last = this.#waits.get(session);
+    if (last?.shared === shared && last.links.isIdle) {
+      last.links.mapChanged(this.#cluster.routing.nodes);
+      return last.links;
+    }
     this.forget(session);
     const links = this.#spaces.newNodeLinks(session);
-    this.#waits.set(session, links);
+    this.#waits.set(session, { links, shared });
     return links;
   }
 
@@ -145,12 +151,12 @@ export class FanOuts {
 
   /** Disconnects the clients that are in a `WAIT`, which may never end. */
   endWaits(): void {
-    for (const [session, links] of this.#waits) if (!links.isIdle) session.loseReply(0);
+    for (const [session, { links }] of this.#waits) if (!links.isIdle) session.loseReply(0);
   }
 
-  /** Abandons a client's `WAIT`, when it disconnects or sends another. */
+  /** Abandons a client's `WAIT`, when it disconnects. */
   forget(session: Session): void {
-    this.#waits.get(session)?.close();
+    this.#waits.get(session)?.links.close();
     this.#waits.delete(session);
   }
 

@@ -55,7 +55,7 @@ export interface KeySpaceView {
 interface Database extends KeySpaceView {
   /** By protocol version, then again for tracking clients, then all again for `NO-TOUCH`, for replicas, and for transfers. */
   readonly spaces: Array<KeySpace | undefined>;
-  /** Indexed by protocol version minus 2. */
+  /** By protocol version, then again for kills. */
   readonly nodeLinks: Array<NodeLinks | undefined>;
 }
 
@@ -140,10 +140,11 @@ export class KeySpaces {
     this.#cluster().dataPath.refused('unreachable', namespace.tenant, waitedUs);
   }
 
-  /** The shared connections for fan-out commands. */
-  nodeLinksOf(session: Session): NodeLinks {
+  /** The shared connections for fan-out commands. Kills have others, which never wait for a script. */
+  nodeLinksOf(session: Session, isKill = false): NodeLinks {
     const { nodeLinks } = this.#databaseOf(session);
-    return (nodeLinks[session.version - 2] ??= this.newNodeLinks(session));
+    const place = session.version - 2 + (isKill ? VERSIONS : 0);
+    return (nodeLinks[place] ??= this.newNodeLinks(session));
   }
 
   /** Fan-out connections for one client alone. */

@@ -7,8 +7,10 @@ import { MEMBER_ENTRY_BYTES, MEMBER_PART_AT } from './member-index.ts';
 import { ENTRY_BYTES } from './part-tree.ts';
 import type { Parts } from './parts.ts';
 
-/** Parts copied between two yields. */
-const PARTS_TOGETHER = 32;
+/** What is copied between two yields, besides one part. */
+const STEP_BYTES = 128 * 1024;
+/** The cost of allocating a part, in bytes. */
+const PART_BYTES = 2048;
 
 interface Tree {
   readonly top: number;
@@ -72,7 +74,7 @@ function* copyTree(
   const root = copyOne(top);
   /** Copies whose entries still name the original's parts. */
   const left: Tree[] = [{ top: root, depth }];
-  for (let next = left.pop(), count = 1; next !== undefined; next = left.pop()) {
+  for (let next = left.pop(), bytes = 0; next !== undefined; next = left.pop()) {
     const copy = next.top;
     if (next.depth === 0 && renamed !== undefined) renameParts(parts, copy, renamed);
     for (let at = 0; next.depth > 0 && at < parts.used(copy); at += ENTRY_BYTES) {
@@ -81,7 +83,9 @@ function* copyTree(
       parts.select(copy);
       viewOf(parts.octets).setInt32(parts.start + at, below, true);
       left.push({ top: below, depth: next.depth - 1 });
-      if (++count % PARTS_TOGETHER === 0) yield;
+      if ((bytes += PART_BYTES + parts.used(below)) < STEP_BYTES) continue;
+      bytes = 0;
+      yield;
     }
   }
   return root;
