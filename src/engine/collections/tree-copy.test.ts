@@ -1,7 +1,7 @@
 import { ok } from 'node:assert/strict';
 import { describe, expect, it } from 'vitest';
 import { Engine } from '../engine.ts';
-import { sequence } from '../test-support.ts';
+import { sequence, store } from '../test-support.ts';
 import { Journal, JournalReader, EDIT } from './journal.ts';
 
 const [FROM, TO] = ['from', 'to'].map((name) => Buffer.from(name));
@@ -62,4 +62,33 @@ describe('a copy of a collection', () => {
     while (engine.maintain(64 * 1024) !== 'done');
     expect(arena.bytesLive).toBe(0);
   });
+
+  it.each([100, 40_000, 600_000])(
+    'takes short steps within the limit: elements of %i',
+    (length) => {
+      const memoryBytes = 32 * 1024 ** 2;
+      const engine = new Engine({ memoryBytes, random: sequence(3) });
+      const [domain, other] = [engine.addDomain(0, 'noeviction'), engine.addDomain(1, 'lru')];
+      const { collections, arena } = engine;
+      const { list } = collections;
+      const element = Buffer.alloc(length);
+      const source = (): number => engine.find(domain, FROM, 0, FROM.length);
+      while (domain.bytes < memoryBytes / 5) {
+        ok(engine.reserveParts(domain, length + 16 * 1024));
+        if (source() === 0) ok(collections.create(domain, FROM, 0, FROM.length, list));
+        else list.edit(domain, source());
+        list.put(element, 0, length, element, 0, 0);
+        list.close();
+      }
+      for (let at = 0; at < 8000; at++) store(engine, other, `${at}`, Buffer.alloc(4000));
+      ok(engine.reserveParts(domain, domain.bytes));
+      let bytesBefore = arena.bytesLive;
+      for (const _ of collections.copyParts(source())) {
+        expect(arena.bytesLive - bytesBefore).toBeLessThan(length + 256 * 1024);
+        expect(engine.usedBytes).toBeLessThan(memoryBytes + length);
+        bytesBefore = arena.bytesLive;
+      }
+      expect(arena.bytesLive - bytesBefore).toBeLessThan(length + 256 * 1024);
+    },
+  );
 });

@@ -264,7 +264,9 @@ export class Router {
           ? redirectionOfTransaction(call, verdict.text)
           : redirectionFor(call, command, verdict.text);
         if (this.#forwarders.takeOver(call, command, { slot, redirection, isWhole })) return false;
-        const coming = this.#forwarders.comingShard(call, slot);
+        // A replica that is too far behind for a read is not about to be promoted.
+        const isBehind = mayReadReplica && this.#routing.isReplicaOf(slot);
+        const coming = isBehind ? undefined : this.#forwarders.comingShard(call, slot);
         const isKept = coming !== undefined && this.#waiters.add(call, command, coming, !isOpen);
         if (isKept) return false;
         if (verdict.text.startsWith('CLUSTERDOWN')) this.#countDown(call);

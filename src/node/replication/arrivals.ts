@@ -28,7 +28,8 @@ export class Arrivals {
   report(): void {
     for (const [shard, { at, done }] of this.#expected) {
       const held = this.#held.get(shard);
-      if (held === undefined || held.isLacking) continue;
+      // The leader freezes the primary after a first answer, and should not during a long frame.
+      if (held === undefined || held.isLacking || held.halfApplied !== undefined) continue;
       const position = this.#positionOf(held);
       if (position.epoch !== at.epoch || position.offset < at.offset) continue;
       this.#expected.delete(shard);

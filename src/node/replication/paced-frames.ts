@@ -19,6 +19,8 @@ const FRAME_BYTES_MIN = UNTIMED_BYTES / 16;
 /** The time for a long frame in each turn. Most need no second one. */
 const FIRST_SLICE_US = 5000;
 const SLICE_US = 2000;
+/** The first for a short frame that only may take long: a pause redirects the reads of its namespaces. */
+const SHORT_FRAME_US = 15_000;
 
 const WAIT_MS = 1;
 /** Frames behind one that waits are read up to this size, so that `wake` can handle them all. */
@@ -108,7 +110,7 @@ export class PacedFrames {
    * @param isCopy whether the work has its own copy of the frame
    */
   takeInSteps(work: FrameWork, isCopy = false): string | undefined {
-    const message = this.#continue(FIRST_SLICE_US, work);
+    const message = this.#continue(isCopy ? SHORT_FRAME_US : FIRST_SLICE_US, work);
     if (this.#work === undefined) return message;
     // A frame that fits the transport's buffer is not long.
     return isCopy || this.#reader.giveAway() ? undefined : this.#continue(Infinity);

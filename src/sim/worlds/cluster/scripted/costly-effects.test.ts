@@ -25,6 +25,10 @@ const EDITS = range(100, (at) => [at % 2 === 0 ? 'SADD' : 'SREM', '{t}source', `
 
 const CHANGES: Record<string, readonly [setUp: Request[], change: Request[]]> = {
   'a large copy': [[ranksOf(20_000)], [['COPY', '{t}source', '{t}copy']]],
+  'a copy of large elements': [
+    range(24, () => ['RPUSH', '{t}source', 'x'.repeat(200_000)]),
+    [['COPY', '{t}source', '{t}copy']],
+  ],
   'many copies': [[ranksOf(400)], range(20, () => ['COPY', '{t}source', '{t}copy', 'REPLACE'])],
   'extended strings': [
     range(20, (at) => ['SET', `{t}${at}`, 'x'.repeat(70_000)]),
@@ -89,8 +93,9 @@ test('a copy whose tenant is deleted meanwhile leaves no memory behind @all', ()
   const { tenants } = replica.cluster ?? assert.fail();
   const domain = tenants.numbered(1) ?? assert.fail();
   const { arena } = replica.engine;
-  const bytes = arena.bytesLive;
-  world.cluster.stepUntil(1, () => arena.bytesLive > bytes + 100_000);
+  const bytes = arena.bytesLive - arena.bytesOfKeptCopies;
+  const bytesSoFar = arena.bytesLive;
+  world.cluster.stepUntil(1, () => arena.bytesLive > bytesSoFar + 100_000);
   expect(arena.bytesOfKeptCopies).toBe(arena.bytesLive - bytes);
   world.cluster.atLeader((it) => it.call('tenant.delete', { name: 'slow' }, 20_000, () => {}));
   world.cluster.stepUntil(1, () => domain.isLeaving);
@@ -98,4 +103,25 @@ test('a copy whose tenant is deleted meanwhile leaves no memory behind @all', ()
   expect(arena.bytesLive).toBeLessThan(1.5 * bytes);
   world.cluster.run(5000);
   expect([arena.bytesLive, arena.bytesOfKeptCopies]).toEqual([0, 0]);
+});
+
+test('a switchover blocks no tenant while its target applies a long change @all', () => {
+  const copies = range(12, () => ['COPY', '{t}source', '{t}copy', 'REPLACE']);
+  const { world, replica } = begin([ranksOf(20_000)], copies);
+  const { cluster } = world;
+  const { id } = cluster.shardOf(FIRST);
+  const held = world.node().cluster?.replication.held(id) ?? assert.fail();
+  cluster.atLeader((it) => it.call('shard.failover', { shard: id }, 20_000, () => {}));
+  let ms = 0;
+  for (; isApplying(replica); ms += 10) {
+    expect(held.isFrozen).toBe(false);
+    cluster.run(10);
+  }
+  expect(ms).toBeGreaterThan(200);
+  cluster.until(() => cluster.nodeOf(FIRST) !== world.primary);
+});
+
+test('a short batch beside a huge element is applied without a pause @all', () => {
+  const { replica } = begin([HUGE], EDITS.slice(0, 12));
+  expect(isApplying(replica)).toBe(false);
 });

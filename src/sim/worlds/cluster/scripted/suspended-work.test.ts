@@ -319,6 +319,17 @@ test('SCRIPT KILL at a proxy passes the clients that wait for the script @all', 
   expect(world.ask(own, ['SCRIPT', 'KILL'])).toBe('OK');
 });
 
+test.each(['SCRIPT KILL', 'WAIT 0 0'])('a proxy reuses its connections for %s @all', (text) => {
+  const world = new World();
+  const [own, direct] = [world.connect('slow', 'x1'), world.cluster.connect(world.primary)];
+  const accepted = (): string | undefined =>
+    /total_connections_received:(\d+)/.exec(world.ask(direct, ['INFO', 'stats']))?.[1];
+  const reply = world.ask(own, text.split(' '));
+  const before = accepted() ?? assert.fail();
+  for (let count = 0; count < 5; count++) expect(world.ask(own, text.split(' '))).toBe(reply);
+  expect(accepted()).toBe(before);
+});
+
 test('SCRIPT KILL at a proxy stops a script on the replica of a one-shard tenant @all', () => {
   const world = new World(undefined, undefined, { slot: slotOfText(FIRST) });
   const replica = world.cluster.nodeOf(FIRST, 'replica');
