@@ -63,7 +63,7 @@ describe('a copy of a collection', () => {
     expect(arena.bytesLive).toBe(0);
   });
 
-  it.each([100, 40_000, 600_000])(
+  it.each([100, 40_000, 2_000_000])(
     'takes short steps within the limit: elements of %i',
     (length) => {
       const memoryBytes = 32 * 1024 ** 2;
@@ -77,7 +77,7 @@ describe('a copy of a collection', () => {
         ok(engine.reserveParts(domain, length + 16 * 1024));
         if (source() === 0) ok(collections.create(domain, FROM, 0, FROM.length, list));
         else list.edit(domain, source());
-        list.put(element, 0, length, element, 0, 0);
+        list.put(element, 0, length);
         list.close();
       }
       for (let at = 0; at < 8000; at++) store(engine, other, `${at}`, Buffer.alloc(4000));

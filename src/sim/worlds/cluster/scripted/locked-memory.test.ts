@@ -303,6 +303,8 @@ test('a waiting write holds back no tenant once its client has gone @all', () =>
   writer.send(...LARGE_WRITES.SETRANGE);
   world.cluster.until(() => loopers[0].replies.length > 0);
   writer.use((connection) => connection.destroy());
-  world.cluster.until(() => loopers[0].replies.length === 12);
-  expect(loopers[1].replies.length).toBeLessThan(12);
+  world.cluster.until(() => loopers[1].replies.length > 1);
+  const { tenants } = world.node().cluster ?? assert.fail();
+  world.cluster.until(() => [1, 3].every((number) => tenants.numbered(number)?.isLocked));
+  expect(loopers[0].replies.length).toBeLessThan(12);
 });
