@@ -300,9 +300,10 @@ test.each(Object.entries(FAIR_WRITES))(
 
 test('a waiting write holds back no tenant once its client has gone @all', () => {
   const { world, writer, loopers } = besideTwo();
+  const id = world.ask(writer, ['CLIENT', 'ID']);
   writer.send(...LARGE_WRITES.SETRANGE);
   world.cluster.until(() => loopers[0].replies.length > 0);
-  writer.use((connection) => connection.destroy());
+  expect(world.ask(world.cluster.connect(world.primary), ['CLIENT', 'KILL', 'ID', id])).toBe('1');
   world.cluster.until(() => loopers[1].replies.length > 1);
   const { tenants } = world.node().cluster ?? assert.fail();
   world.cluster.until(() => [1, 3].every((number) => tenants.numbered(number)?.isLocked));
