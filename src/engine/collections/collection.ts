@@ -111,6 +111,14 @@ export abstract class Collection {
     return partBytes + (domain === undefined ? 0 : this.store.parts.balance);
   }
 
+  /** How many elements of average size, from 1 to `countMax`, take these bytes. For a walk in hash order. */
+  countOfAverage(bytes: number, countMax: number): number {
+    return Math.max(
+      1,
+      Math.min(countMax, Math.floor((bytes * this.tree.count) / (this.bytes || 1))),
+    );
+  }
+
   /** Ends the edit, writes the header back, and returns the record. */
   close(): number {
     const { root } = this;

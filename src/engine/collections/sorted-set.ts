@@ -17,6 +17,7 @@ import { lengthAt, lengthBytes, putLength } from './lengths.ts';
 import { MemberIndex } from './member-index.ts';
 import { MEMBER_HEAD_BYTES, SCORE_BYTES, scoreBytes, scoreBytesAt } from './packed-scores.ts';
 import type { PartTree } from './part-tree.ts';
+import { DESCRIBED_BYTES } from './sequence.ts';
 import { SortedLeaf } from './sorted-leaf.ts';
 import type { CollectionStore } from './store.ts';
 
@@ -265,7 +266,8 @@ export class SortedSet extends SortedLeaf {
   }
 
   describeSome(cursor: number, journal: Journal): number {
-    return this.scan(cursor, DESCRIBED_TOGETHER, () => this.#note(journal));
+    const count = this.countOfAverage(DESCRIBED_BYTES, DESCRIBED_TOGETHER);
+    return this.scan(cursor, count, () => this.#note(journal));
   }
 
   scan(cursor: number, count: number, visit: () => void): number {

@@ -10,7 +10,7 @@ import { writeArrayHeader, writeBulkText, writeDouble } from '../../../base/resp
 import { OutputBuffer } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
-import { BYTES_AT_ONCE } from '../../exec/work.ts';
+import { BYTES_AT_ONCE, STEP_BYTES } from '../../exec/work.ts';
 import { globWork, type GlobMatcher } from '../../request/glob.ts';
 import { matcherOf } from '../options/pattern.ts';
 import type { NodeCommand } from '../../node-parts.ts';
@@ -24,7 +24,7 @@ import { ofSortedSet } from './sorted-sets.ts';
 const COUNT_DEFAULT = 10;
 /** The most elements that one call visits, whatever its COUNT. */
 const COUNT_MAX = 10_000;
-/** The elements between two checks of a page's size. */
+/** The most elements between two checks of a page's size. */
 const CHECKED_TOGETHER = 16;
 const POSITIONS = 2 ** 32;
 /** Keeps cursors below 10^14, so that they survive `tostring` in Lua. */
@@ -106,9 +106,10 @@ function scanElements<Of extends Collection>(
     (hasValues ? write : writeName)(found, collection);
     count += hasValues ? parts : 1;
   };
+  const together = collection.countOfAverage(STEP_BYTES, CHECKED_TOGETHER);
   do {
     // Expired fields count too, though they are not visited.
-    const leftAfter = Math.max(0, left - CHECKED_TOGETHER);
+    const leftAfter = Math.max(0, left - together);
     next = collection.scan(next, left - leftAfter, visit);
     left = Math.min(left, leftAfter);
   } while (next !== 0 && left > 0 && globWork() + found.length < workMax);

@@ -21,16 +21,22 @@ import {
 import type { Work } from '../../exec/work.ts';
 import { firstIdOf } from './read-counters.ts';
 
-/** Entries in one listpack. */
+/** The most entries in one listpack, and their size unless it has only one. */
 const PACKED_TOGETHER = 100;
+const PACKED_BYTES = 1024 * 1024;
 
 export function* writeStreamDump(writer: DumpWriter, stream: Stream): Work {
   const { count } = stream;
   const packer = new EntryPacker(stream);
-  writer.length(Math.ceil(count / PACKED_TOGETHER));
-  for (let first = 0; first < count; first += PACKED_TOGETHER) {
+  const firsts = [0];
+  for (let first = 0; first < count; firsts.push(first)) {
     if (first > 0) yield;
-    const packed = packer.pack(first, Math.min(PACKED_TOGETHER, count - first));
+    first += stream.countWithin(first, Math.min(PACKED_TOGETHER, count - first), 1, PACKED_BYTES);
+  }
+  writer.length(firsts.length - 1);
+  for (let at = 1; at < firsts.length; at++) {
+    if (at > 1) yield;
+    const packed = packer.pack(firsts[at - 1], firsts[at] - firsts[at - 1]);
     writeBytes(writer, packer.firstId);
     writeBytes(writer, packed);
   }

@@ -19,6 +19,7 @@ import { walkPiece } from '../collections/walks.ts';
 import {
   andThen,
   atOnce,
+  BYTES_AT_ONCE,
   isLongRequest,
   STEP_ITEMS,
   type Rest,
@@ -81,6 +82,12 @@ interface Found {
   readonly count: number;
 }
 
+const hasLargeOnes = (stream: Stream, first: number, count: number): boolean =>
+  count > 1 &&
+  count <= STEP_ITEMS &&
+  stream.bytes > BYTES_AT_ONCE &&
+  stream.countWithin(first, count, 1, BYTES_AT_ONCE) < count;
+
 /** Replies with the entries after these ids. Returns false if there are none. */
 function* readAfter(
   call: Call,
@@ -91,7 +98,7 @@ function* readAfter(
 ): Generator<undefined, boolean> {
   const found: Found[] = [];
   const seen = end - first > 1 ? new Set<number>() : undefined;
-  let repeatedBytes = 0;
+  let [bytes, repeatedBytes] = [0, 0];
   let opened = 0;
   for (let key = nextMarked(marks, first); key < end; key = nextMarked(marks, key + 1)) {
     if (++opened % STREAMS_TOGETHER === 0) yield;
@@ -107,12 +114,15 @@ function* readAfter(
     const left = Math.min(count, stream.count - before);
     if (left <= 0) continue;
     found.push({ key, first: before, count: left });
-    if (seen?.has(ref) === true) repeatedBytes += (stream.bytes * left) / stream.count;
+    const averageBytes = (stream.bytes * left) / stream.count;
+    bytes += hasLargeOnes(stream, before, left) ? Infinity : averageBytes;
+    if (seen?.has(ref) === true) repeatedBytes += averageBytes;
     seen?.add(ref);
   }
   if (found.length === 0) return false;
   if (!fitsReply(call, node, repeatedBytes)) return true;
-  const isMuch = found.reduce((sum, { count: taken }) => sum + taken, 0) > STEP_ITEMS;
+  const isMuch =
+    bytes > BYTES_AT_ONCE || found.reduce((sum, { count: taken }) => sum + taken, 0) > STEP_ITEMS;
   if (isMuch && !node.atomic.isRunning && !node.waiting.isServing)
     yield* andThen(replyFromSnapshot(call, node, found));
   else yield* replyWith(call, node, found);
