@@ -495,7 +495,7 @@ export class ClusterProxy implements ProxyHook {
   }
 
   mapChanged(): void {
-    this.#fanOuts.lostWrites.mapChanged(this.#routing().map);
+    this.#fanOuts.mapChanged();
     this.#spaces.mapChanged();
     this.#proxies.mapChanged();
     this.redirects.mapChanged();

@@ -43,6 +43,8 @@ import { Scan } from './scan.ts';
 
 /** The first retry delay after a node was unavailable. */
 const AGAIN_MS = 20;
+/** A connection that has been unused for longer may have been cut silently. */
+const REUSED_US = 1_000_000;
 const SLOW_LOG_COUNT_DEFAULT = 10;
 /** Precedes a write, so that none of it is executed while a primary cannot be reached. */
 const PROBE: NonNullable<FanOutOptions['first']> = {
@@ -94,12 +96,19 @@ interface Heard {
   readonly replies: ReadonlyMap<string, readonly Uint8Array[]>;
 }
 
+interface Wait {
+  readonly links: NodeLinks;
+  /** Those of the client's user, database and protocol. */
+  readonly shared: NodeLinks;
+  readonly sinceUs: number;
+}
+
 export class FanOuts {
   readonly lostWrites = new LostWrites();
   readonly #node: NodeParts;
   readonly #spaces: KeySpaces;
-  /** The connections of each client's current or last `WAIT`, and the shared ones of its database then. */
-  readonly #waits = new Map<Session, { readonly links: NodeLinks; readonly shared: NodeLinks }>();
+  /** Each client's current or last `WAIT`. */
+  readonly #waits = new Map<Session, Wait>();
 
   constructor(node: NodeParts, spaces: KeySpaces) {
     this.#node = node;
@@ -125,18 +134,23 @@ export class FanOuts {
     this.askAll(call, command, { links, isOfNodes: true });
   }
 
-  /** Those of its last `WAIT`, if its user, database and protocol are the same: a TLS handshake is costly. */
+  /** Those of a recent `WAIT`, if possible: a TLS handshake is costly. */
   #ownLinks(session: Session): NodeLinks {
     const shared = this.#spaces.nodeLinksOf(session);
+    const sinceUs = this.#node.runtime.clock.monotonicUs();
     const last = this.#waits.get(session);
-    if (last?.shared === shared && last.links.isIdle) {
-      last.links.mapChanged(this.#cluster.routing.nodes);
-      return last.links;
-    }
-    this.forget(session);
-    const links = this.#spaces.newNodeLinks(session);
-    this.#waits.set(session, { links, shared });
+    const isReused =
+      last?.shared === shared && last.links.isIdle && sinceUs - last.sinceUs < REUSED_US;
+    if (!isReused) this.forget(session);
+    const links = isReused ? last.links : this.#spaces.newNodeLinks(session);
+    this.#waits.set(session, { links, shared, sinceUs });
     return links;
+  }
+
+  mapChanged(): void {
+    const { map, nodes } = this.#cluster.routing;
+    this.lostWrites.mapChanged(map);
+    for (const { links } of this.#waits.values()) links.mapChanged(nodes);
   }
 
   /** As at a node, nothing behind a `WAIT` that blocks is executed for a client that has closed its side. */

@@ -92,11 +92,12 @@ function* runInSteps<Node extends ItemsHost, Options extends Items>(
   const { out, domain, command } = call;
   const replyStart = out.length;
   const hasOneKey = command?.hasOneKey === true;
-  let [bytes, replyBytes] = [0, 0];
+  let [bytes, replyBytes, stepBytesMax] = [0, 0, 0];
   for (let from = first, to = first; from < end; from = to, yield) {
     to = endOfStep(call, options, from);
     if (check?.(call, from, to, options) === false) return;
     bytes += bytesOf(call, from, to, options);
+    stepBytesMax = Math.max(stepBytesMax, call.ends[to - 1] - call.starts[from]);
     replyBytes += replyBytesOf?.(call, from, to) ?? 0;
   }
   if (!fitsReply(call, node, replyStart, replyBytes)) return;
@@ -105,7 +106,11 @@ function* runInSteps<Node extends ItemsHost, Options extends Items>(
   if (!isCertain && command !== undefined && !call.engine.allocator.isFreeFor(domain, bytes)) {
     bytes -= (yield* heldOf(call, command)).bytes;
   }
-  const certainBytes = isCertain ? Math.min(bytes, call.ends[end - 1] - call.starts[first]) : 0;
+  // A step evicts for all its items in any case.
+  const certainBytes = Math.min(
+    bytes,
+    isCertain ? call.ends[end - 1] - call.starts[first] : stepBytesMax,
+  );
   if (!(yield* reserveMemory(call, node, bytes, certainBytes * CERTAIN_SHARE))) return;
   if (reply === 'array') writeArrayHeader(out, (end - first) / width);
   if (hasOneKey) call.eventsSent = new Set();

@@ -4,10 +4,11 @@
  *
  * - A large write waits for the locks as soon as its size is known.
  * - A script or transaction that has written waits for them before any write that lacks memory.
- * - A request that may lock the keys that a reserved write will evict waits for that write. So it does
- *   for a waiting write that has already waited for its namespace, or two could keep that out by turns.
+ * - A request that may lock the keys that a reserved write will evict waits for that write.
+ * - So does one whose namespace has kept a write waiting twice, or two could shut that out by turns.
+ *   The write's own namespace is then held back too.
  *
- * Each waits for one lock of a namespace, and only if that is not waiting itself.
+ * Each waits for at most two locks of a namespace, and only if they are not waiting themselves.
  */
 import { fitsInPlace, type Domain } from '../../engine/index.ts';
 import type { Session } from '../connection/session.ts';
@@ -22,23 +23,22 @@ import type { Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
 const GROWING = new Set(['append', 'setrange', 'setbit', 'bitfield']);
+const LOCKS_MAX = 2;
 
 interface Lock {
   readonly keyspace: Keyspace;
   readonly work: SuspendedWork | undefined;
-  readonly isReleased: boolean;
   isAwaited?: boolean;
 }
 
 /** Once it is over, it makes the request go ahead. */
 interface Wait {
-  readonly locks: Map<Keyspace, Lock>;
+  /** By namespace, the number of locks that have been released meanwhile. */
+  readonly counts: Map<Keyspace, number>;
   /** The namespaces that must not be locked again. */
   readonly held: Set<Keyspace>;
   /** What it lacks; undefined if it waits for another's write. */
   write: { readonly domain: Domain; readonly bytes: number } | undefined;
-  /** The number of releases when the request last tried. */
-  triedAt: number;
 }
 
 export class LockedMemory {
@@ -46,16 +46,15 @@ export class LockedMemory {
   turnsDue = 0;
   readonly #node: WorkHost;
   readonly #locks: ReadonlyMap<unknown, Lock>;
-  readonly #onTurnsEnd: () => void;
+  readonly #resumeBlocked: () => void;
   readonly #waiting = new Map<Session, Wait>();
   /** Those of them that hold back a namespace. */
   readonly #holding = new Set<Wait>();
-  #releases = 0;
 
-  constructor(node: WorkHost, locks: ReadonlyMap<unknown, Lock>, onTurnsEnd: () => void) {
+  constructor(node: WorkHost, locks: ReadonlyMap<unknown, Lock>, resumeBlocked: () => void) {
     this.#node = node;
     this.#locks = locks;
-    this.#onTurnsEnd = onTurnsEnd;
+    this.#resumeBlocked = resumeBlocked;
   }
 
   /** Whether a request that has not begun must wait. */
@@ -133,51 +132,63 @@ export class LockedMemory {
 
   /** Call when a lock has been released, and the turns of the waiting requests are scheduled. */
   released(lock: Lock): void {
-    const { engine, turn } = this.#node;
-    const releases = ++this.#releases;
-    const payer = lock.work?.domain;
     for (const [session, wait] of this.#waiting) {
-      const { write } = wait;
-      if (write && payer && engine.allocator.mayPay(payer, write.domain, write.bytes)) {
-        wait.held.add(lock.keyspace);
-        this.#holding.add(wait);
-      }
+      this.#count(session, wait, lock);
       this.turnsDue++;
-      turn.schedule(session.namespace?.tenant, () => {
-        // Its client has gone, or something else holds it up.
-        if (this.#waiting.get(session) === wait && wait.triedAt < releases) this.#end(session);
-        if (--this.turnsDue === 0) this.#onTurnsEnd();
+      this.#node.turn.schedule(session.namespace?.tenant, () => {
+        const isWaiting = session.blocked?.reason === 'namespace' || this.#isSuspended(session);
+        // It was refused or stopped, or something else holds it up.
+        if (!isWaiting) this.end(session);
+        if (--this.turnsDue === 0) this.#resumeBlocked();
       });
     }
   }
 
+  #count(session: Session, wait: Wait, { keyspace, work }: Lock): void {
+    const { counts, held, write } = wait;
+    const own = this.#node.databases.of(session);
+    // It has had no turn if another request has locked its own namespace.
+    if (this.#locks.has(own) && !this.#isSuspended(session) && !held.has(own) && write) return;
+    const count = (counts.get(keyspace) ?? 0) + 1;
+    counts.set(keyspace, count);
+    if (write === undefined || work === undefined) return;
+    const { allocator } = this.#node.engine;
+    if (
+      keyspace === own ||
+      (count >= LOCKS_MAX && allocator.mayPay(work.domain, write.domain, write.bytes))
+    ) {
+      held.add(keyspace).add(own);
+      this.#holding.add(wait);
+    }
+  }
+
+  #isSuspended(session: Session): boolean {
+    return this.#locks.get(this.#node.databases.of(session))?.work?.session === session;
+  }
+
   /** @param locks undefined if it has no reason to wait */
   #waits(session: Session, locks: Iterable<Lock> | undefined, write?: Wait['write']): boolean {
-    if (locks === undefined) return this.#end(session);
-    const triedAt = this.#releases;
-    const wait: Wait = this.#waiting.get(session) ?? {
-      locks: new Map(),
-      held: new Set(),
-      write,
-      triedAt,
-    };
-    Object.assign(wait, { write, triedAt });
-    for (const lock of locks)
-      if (!wait.locks.has(lock.keyspace)) wait.locks.set(lock.keyspace, lock);
-    const awaited = [...wait.locks.values()].filter(
-      ({ work, isReleased }) =>
-        !isReleased && work?.session !== session && work?.atomic.isWaiting !== true,
+    if (locks === undefined) return this.end(session);
+    const wait: Wait = this.#waiting.get(session) ?? { counts: new Map(), held: new Set(), write };
+    wait.write = write;
+    const awaited = [...locks].filter(
+      ({ keyspace, work }) =>
+        (wait.counts.get(keyspace) ?? 0) < (write === undefined ? 1 : LOCKS_MAX) &&
+        work?.session !== session &&
+        work?.atomic.isWaiting !== true,
     );
-    if (awaited.length === 0) return this.#end(session);
+    if (awaited.length === 0) return this.end(session);
     for (const lock of awaited) lock.isAwaited = true;
     this.#waiting.set(session, wait);
     return true;
   }
 
-  #end(session: Session): false {
+  /** Ends the client's wait, if any. */
+  end(session: Session): false {
     const wait = this.#waiting.get(session);
-    if (wait !== undefined) this.#holding.delete(wait);
+    if (wait === undefined) return false;
     this.#waiting.delete(session);
+    if (this.#holding.delete(wait)) this.#resumeBlocked();
     return false;
   }
 }

@@ -314,7 +314,8 @@ export class Suspensions {
   /** Whether a disconnected client's work still needs its session. It is then forgotten later. */
   keeps(session: Session): boolean {
     const work = [...this.#locks.values()].find((it) => it.work?.session === session)?.work;
-    if (work !== undefined) work.isAbandoned = true;
+    if (work === undefined) this.memory.end(session);
+    else work.isAbandoned = true;
     return work !== undefined;
   }
 
