@@ -300,13 +300,29 @@ export class Allocator {
     const { arena, budget, cleaner } = this.#parts;
     for (let cleaned = 0; !arena.hasHole(bytes) && !arena.fits(bytes, STREAM_WRITES); cleaned++) {
       budget.refresh();
-      const forSize = arena.isLarge(bytes) ? (CLEANED_FACTOR * bytes) / arena.segmentBytes : 0;
-      if (budget.mayOpenSegmentFor(bytes) || cleaned >= CLEANED_FOR_PART + forSize) {
+      if (
+        budget.mayOpenSegmentFor(bytes) ||
+        cleaned >= CLEANED_FOR_PART + this.#cleanedFor(bytes)
+      ) {
         invariant(arena.openSegment(bytes, STREAM_WRITES), 'the arena is out of segment numbers');
         return;
       }
       cleaner.clean(arena.segmentBytes);
     }
+  }
+
+  /** Cleans in steps, so that a large record can then be allocated quickly. */
+  *prepare(bytes: number): Generator<undefined, void> {
+    const { arena, budget, cleaner } = this.#parts;
+    for (let left = this.#cleanedFor(bytes); left > 0 && !budget.mayOpenSegmentFor(bytes); left--) {
+      cleaner.clean(arena.segmentBytes);
+      yield;
+    }
+  }
+
+  #cleanedFor(bytes: number): number {
+    const { arena } = this.#parts;
+    return arena.isLarge(bytes) ? (CLEANED_FACTOR * bytes) / arena.segmentBytes : 0;
   }
 
   /** Whether the domain is at a limit and cannot evict. */

@@ -22,6 +22,7 @@ import { emptyStreamRoot, Stream } from './streams/index.ts';
 
 /** What creating a collection needs from the engine. */
 export interface CollectionHost {
+  readonly allocator: { prepare(bytes: number): Generator<undefined, void> };
   /** See `Engine.set`. */
   set(
     domain: Domain,
@@ -229,7 +230,9 @@ export class Collections {
       top: view.getInt32(at + SECOND_TOP_AT, true),
       depth: view.getUint8(at + SECOND_DEPTH_AT),
     };
-    return copyTrees(parts, [first, second], this.typeOf(from) === TYPE.sortedSet);
+    return copyTrees(parts, [first, second], this.typeOf(from) === TYPE.sortedSet, (bytes) =>
+      this.#engine.allocator.prepare(bytes),
+    );
   }
 
   /** The other half: a record without parts, which needs `attach` before anything else runs. */

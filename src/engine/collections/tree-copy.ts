@@ -17,6 +17,9 @@ interface Tree {
   readonly depth: number;
 }
 
+/** Makes space for a large part. */
+type Prepare = (bytes: number) => Generator<undefined, void>;
+
 /** The parts of a copy that has no record yet. */
 export interface CopiedTrees {
   readonly trees: readonly [Tree, Tree];
@@ -33,6 +36,7 @@ export function* copyTrees(
   parts: Parts,
   [first, second]: readonly [Tree, Tree],
   isSortedSet: boolean,
+  prepare: Prepare,
 ): Generator<undefined, CopiedTrees> {
   const copied = new Map<number, number>();
   let bytes = 0;
@@ -47,8 +51,14 @@ export function* copyTrees(
   };
   const drop = (): void => copied.forEach((copy) => parts.drop(copy));
   try {
-    const top = yield* copyTree(parts, first, copyOne);
-    const secondTop = yield* copyTree(parts, second, copyOne, isSortedSet ? copied : undefined);
+    const top = yield* copyTree(parts, first, copyOne, prepare);
+    const secondTop = yield* copyTree(
+      parts,
+      second,
+      copyOne,
+      prepare,
+      isSortedSet ? copied : undefined,
+    );
     isDone = true;
     return {
       trees: [
@@ -68,9 +78,11 @@ function* copyTree(
   parts: Parts,
   { top, depth }: Tree,
   copyOne: (part: number) => number,
+  prepare: Prepare,
   renamed?: ReadonlyMap<number, number>,
 ): Generator<undefined, number> {
   if (top === 0) return 0;
+  yield* prepare(parts.used(top));
   const root = copyOne(top);
   /** Copies whose entries still name the original's parts. */
   const left: Tree[] = [{ top: root, depth }];
@@ -79,7 +91,9 @@ function* copyTree(
     if (next.depth === 0 && renamed !== undefined) renameParts(parts, copy, renamed);
     for (let at = 0; next.depth > 0 && at < parts.used(copy); at += ENTRY_BYTES) {
       parts.select(copy);
-      const below = copyOne(viewOf(parts.octets).getInt32(parts.start + at, true));
+      const original = viewOf(parts.octets).getInt32(parts.start + at, true);
+      if (parts.used(original) > STEP_BYTES) yield* prepare(parts.used(original));
+      const below = copyOne(original);
       parts.select(copy);
       viewOf(parts.octets).setInt32(parts.start + at, below, true);
       left.push({ top: below, depth: next.depth - 1 });

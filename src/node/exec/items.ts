@@ -106,12 +106,11 @@ function* runInSteps<Node extends ItemsHost, Options extends Items>(
   if (!isCertain && command !== undefined && !call.engine.allocator.isFreeFor(domain, bytes)) {
     bytes -= (yield* heldOf(call, command)).bytes;
   }
-  // A step evicts for all its items in any case.
-  const certainBytes = Math.min(
-    bytes,
-    isCertain ? call.ends[end - 1] - call.starts[first] : stepBytesMax,
-  );
-  if (!(yield* reserveMemory(call, node, bytes, certainBytes * CERTAIN_SHARE))) return;
+  const addedBytes = isCertain ? Math.min(bytes, call.ends[end - 1] - call.starts[first]) : 0;
+  // The step with a large item would evict for it at once.
+  const largeBytes = stepBytesMax > 2 * STEP_BYTES ? stepBytesMax / CERTAIN_SHARE : 0;
+  const certainBytes = Math.max(addedBytes * CERTAIN_SHARE, Math.min(bytes, largeBytes));
+  if (!(yield* reserveMemory(call, node, bytes, certainBytes))) return;
   if (reply === 'array') writeArrayHeader(out, (end - first) / width);
   if (hasOneKey) call.eventsSent = new Set();
   yield* runFrom(call, node, form, options, first, replyStart);
@@ -129,7 +128,10 @@ function* runFrom<Node extends ItemsHost, Options extends Items>(
   const { out, domain, command } = call;
   let total = 0;
   for (let from = start; from < end; yield) {
-    const [to, errorStart] = [endOfStep(call, options, from), out.length];
+    const to = endOfStep(call, options, from);
+    if (command?.deniesOom === true)
+      yield* call.engine.allocator.prepare(call.ends[to - 1] - call.starts[from]);
+    const errorStart = out.length;
     const { hits, misses } = domain;
     const count = run(call, node, from, to, options);
     if (command?.hasOneKey === true && from > first) Object.assign(domain, { hits, misses });

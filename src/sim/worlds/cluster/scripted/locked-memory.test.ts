@@ -262,18 +262,23 @@ test.each([
   },
 );
 
+const ROUNDS = 20;
+const scriptsOf = (count: number, ms: number): Request[] =>
+  Array.from({ length: count }, () => evalOf(`${spin(ms)} return 1`));
+
 /** Two tenants fill the node, and run long scripts back to back, so that one is always locked. */
-function besideTwo(clockReadUs?: number) {
+function besideTwo(
+  clockReadUs?: number,
+  scripts = [scriptsOf(ROUNDS, 230), scriptsOf(ROUNDS, 370)],
+) {
   const { world, writer, owner } = besideLargest(false, 1, clockReadUs);
   world.untilEnd();
   const second = world.cluster.connect(world.primary);
   world.ask(second, ['AUTH', 'idle', 'any']);
   for (const key of keysOf(160)) world.ask(second, ['SET', key, VALUE]);
   owner.replies.length = 0;
-  const loop = (client: typeof owner, ms: number): void =>
-    client.send(...Array.from({ length: 12 }, () => evalOf(`${spin(ms)} return 1`)));
-  loop(owner, 230);
-  loop(second, 370);
+  owner.send(...scripts[0]);
+  second.send(...scripts[1]);
   world.cluster.run(100);
   return { world, writer, loopers: [owner, second] };
 }
@@ -291,21 +296,44 @@ test.each(Object.entries(FAIR_WRITES))(
   (_, requests) => {
     const { world, writer, loopers } = besideTwo(1000);
     expect(world.ask(writer, ...requests)).toMatch(/^(OK|6000001)/);
-    expect(loopers[1].replies.length).toBeLessThan(6);
+    expect(loopers[1].replies.length).toBeLessThan(ROUNDS / 2);
     expect(world.ask(writer, ['EXISTS', ...keysOf(5)])).toBe('5');
-    world.cluster.until(() => loopers.every(({ replies }) => replies.length === 12));
-    expect(loopers.flatMap(({ replies }) => replies).join('')).toBe('1'.repeat(24));
+    world.cluster.until(() => loopers.every(({ replies }) => replies.length === ROUNDS));
+    expect(loopers.flatMap(({ replies }) => replies).join('')).toBe('1'.repeat(2 * ROUNDS));
   },
 );
 
-test('a waiting write holds back no tenant once its client has gone @all', () => {
+test("the scripts of a write's own namespace do not keep it waiting @all", () => {
   const { world, writer, loopers } = besideTwo();
-  const id = world.ask(writer, ['CLIENT', 'ID']);
-  writer.send(...LARGE_WRITES.SETRANGE);
-  world.cluster.until(() => loopers[0].replies.length > 0);
-  expect(world.ask(world.cluster.connect(world.primary), ['CLIENT', 'KILL', 'ID', id])).toBe('1');
-  world.cluster.until(() => loopers[1].replies.length > 1);
-  const { tenants } = world.node().cluster ?? assert.fail();
-  world.cluster.until(() => [1, 3].every((number) => tenants.numbered(number)?.isLocked));
-  expect(loopers[0].replies.length).toBeLessThan(12);
+  const own = [world.connect('other'), world.connect('other')];
+  writer.send(...FAIR_WRITES['SETRANGE']);
+  for (const client of own) client.send(...scriptsOf(ROUNDS, 290));
+  world.cluster.until(() => writer.replies.length > 0);
+  expect(writer.replies).toEqual(['6000001']);
+  expect(loopers[1].replies.length).toBeLessThan(ROUNDS / 2);
 });
+
+test.each([
+  { scripts: 1, isKilled: false, isHeld: false },
+  { scripts: 2, isKilled: false, isHeld: true },
+  { scripts: 2, isKilled: true, isHeld: false },
+])(
+  'after $scripts scripts a tenant waits for a write: $isHeld; its client was killed: $isKilled @all',
+  ({ scripts, isKilled, isHeld }) => {
+    const { world, writer, loopers } = besideTwo(undefined, [
+      scriptsOf(scripts, 400),
+      scriptsOf(1, 5000),
+    ]);
+    const id = world.ask(writer, ['CLIENT', 'ID']);
+    writer.send(...FAIR_WRITES['SETRANGE']);
+    world.cluster.until(() => loopers[0].replies.length === scripts);
+    const client = world.connect('slow');
+    client.send(evalOf('return 7'));
+    world.cluster.run(100);
+    if (isKilled) world.ask(world.cluster.connect(world.primary), ['CLIENT', 'KILL', 'ID', id]);
+    world.cluster.run(100);
+    expect([client.replies, loopers[1].replies]).toEqual([isHeld ? [] : ['7'], []]);
+    world.untilEnd();
+    expect([client.replies, writer.replies]).toEqual([['7'], [isKilled ? 'closed' : '6000001']]);
+  },
+);

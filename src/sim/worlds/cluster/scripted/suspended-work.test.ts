@@ -330,6 +330,18 @@ test.each(['SCRIPT KILL', 'WAIT 0 0'])('a proxy reuses its connections for %s @a
   expect(accepted()).toBe(before);
 });
 
+test('a repeated WAIT at a proxy ends when an unreachable primary has failed over @all', () => {
+  const world = new World();
+  const own = world.connect('slow', 'x1');
+  expect(world.ask(own, ['SET', FIRST, '1'], ['WAIT', '1', '1000'])).toBe('1');
+  const others = ['m1', 'x1', 'n1', 'n2', 'n3'].filter((name) => name !== world.primary);
+  world.cluster.cutOff(world.primary, others);
+  own.send(['WAIT', '1', '200']);
+  world.cluster.untilFailover(FIRST);
+  world.cluster.run(2000);
+  expect(own.replies).toEqual([expect.stringMatching(/^[01]$/)]);
+});
+
 test('SCRIPT KILL at a proxy stops a script on the replica of a one-shard tenant @all', () => {
   const world = new World(undefined, undefined, { slot: slotOfText(FIRST) });
   const replica = world.cluster.nodeOf(FIRST, 'replica');
