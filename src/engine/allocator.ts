@@ -356,7 +356,12 @@ export class Allocator {
   /** The same for a large write, which is too much to borrow. */
   lacksMuchForLocks(domain: Domain, bytes: number): boolean {
     if (!this.#mustEvictMuch(domain, bytes, this.reservedBytes)) return false;
-    if (this.#victimFor(domain, bytes).isLocked) return true;
+    const { isLocked, account, evictableBytes } = this.#victimFor(domain, bytes);
+    // Another of that tenant's namespaces may become its largest meanwhile.
+    const isNext = (it: Domain): boolean =>
+      it.isLocked && repayableBytesOf(it) > Math.max(0, evictableBytes - bytes);
+    if (isLocked || (account.top !== domain.account.top && [...account.top.domains].some(isNext)))
+      return true;
     const exceeds = (hasLocks: boolean): boolean =>
       this.#exceedsWithPins(domain, bytes, HEADROOM_TO_BEGIN, hasLocks);
     return exceeds(true) && !exceeds(false);

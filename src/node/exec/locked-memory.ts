@@ -136,8 +136,10 @@ export class LockedMemory {
       this.#count(session, wait, lock);
       this.turnsDue++;
       this.#node.turn.schedule(session.namespace?.tenant, () => {
-        const isWaiting = session.blocked?.reason === 'namespace' || this.#isSuspended(session);
-        // It was refused or stopped, or something else holds it up.
+        const isWaiting =
+          session.blocked?.reason === 'namespace' ||
+          this.#workOf(session)?.atomic.isWaiting === true;
+        // It has gone ahead or was refused, or something else holds it up.
         if (!isWaiting) this.end(session);
         if (--this.turnsDue === 0) this.#resumeBlocked();
       });
@@ -148,22 +150,19 @@ export class LockedMemory {
     const { counts, held, write } = wait;
     const own = this.#node.databases.of(session);
     // It has had no turn if another request has locked its own namespace.
-    if (this.#locks.has(own) && !this.#isSuspended(session) && !held.has(own) && write) return;
+    if (this.#locks.has(own) && !this.#workOf(session) && !held.has(own) && write) return;
     const count = (counts.get(keyspace) ?? 0) + 1;
     counts.set(keyspace, count);
-    if (write === undefined || work === undefined) return;
+    if (write === undefined || work === undefined || count < LOCKS_MAX) return;
     const { allocator } = this.#node.engine;
-    if (
-      keyspace === own ||
-      (count >= LOCKS_MAX && allocator.mayPay(work.domain, write.domain, write.bytes))
-    ) {
-      held.add(keyspace).add(own);
-      this.#holding.add(wait);
-    }
+    if (keyspace !== own && !allocator.mayPay(work.domain, write.domain, write.bytes)) return;
+    held.add(keyspace).add(own);
+    this.#holding.add(wait);
   }
 
-  #isSuspended(session: Session): boolean {
-    return this.#locks.get(this.#node.databases.of(session))?.work?.session === session;
+  #workOf(session: Session): SuspendedWork | undefined {
+    const work = this.#locks.get(this.#node.databases.of(session))?.work;
+    return work?.session === session ? work : undefined;
   }
 
   /** @param locks undefined if it has no reason to wait */
@@ -181,6 +180,12 @@ export class LockedMemory {
     for (const lock of awaited) lock.isAwaited = true;
     this.#waiting.set(session, wait);
     return true;
+  }
+
+  /** Call when nothing is left to wait for, since requests then pass unchecked. */
+  clear(): void {
+    this.#waiting.clear();
+    this.#holding.clear();
   }
 
   /** Ends the client's wait, if any. */

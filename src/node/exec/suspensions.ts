@@ -214,18 +214,18 @@ export class Suspensions {
     if (keyspace.get(0)?.isLeaving !== true) node.serveWaiting();
     node.cluster?.replication.writer.pump();
     this.handovers.released(keyspace, work);
-    this.#resumeBlocked();
-    this.memory.released(lock);
-    this.isUsed ||= this.memory.turnsDue > 0;
+    this.#resumeBlocked(lock);
     this.#stopIfIdle();
   }
 
-  #resumeBlocked(): void {
+  #resumeBlocked(released?: Lock): void {
     const { followers, handovers, memory } = this;
-    this.isUsed = this.#locks.size + followers.size + handovers.size + memory.turnsDue > 0;
     for (const client of this.#node.blocked.of('namespace')) {
       if (!this.locks(client)) this.#resumeLater(client, 'namespace');
     }
+    if (released !== undefined) memory.released(released);
+    this.isUsed = this.#locks.size + followers.size + handovers.size + memory.turnsDue > 0;
+    if (!this.isUsed) memory.clear();
   }
 
   #reply(lock: Lock, work: SuspendedWork): void {

@@ -337,3 +337,10 @@ test.each([
     expect([client.replies, writer.replies]).toEqual([['7'], [isKilled ? 'closed' : '6000001']]);
   },
 );
+
+test('a script that has made its large write holds back no tenant @all', () => {
+  const { world, writer, loopers } = besideTwo(undefined, [scriptsOf(2, 400), scriptsOf(1, 2500)]);
+  writer.send(evalOf(`${incr(1)} redis.call('SETRANGE', '{t}new', 6000000, 'x') ${spin(4000)}`));
+  world.cluster.until(() => loopers[1].replies.length > 0);
+  expect([world.ask(world.connect('slow'), evalOf('return 7')), writer.replies]).toEqual(['7', []]);
+});
