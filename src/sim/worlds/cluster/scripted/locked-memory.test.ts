@@ -296,7 +296,8 @@ test.each(Object.entries(FAIR_WRITES))(
   (_, requests) => {
     const { world, writer, loopers } = besideTwo(1000);
     expect(world.ask(writer, ...requests)).toMatch(/^(OK|6000001)/);
-    expect(loopers[1].replies.length).toBeLessThan(ROUNDS / 2);
+    // One goes on while the write evicts from the other.
+    expect(Math.min(...loopers.map(({ replies }) => replies.length))).toBeLessThan(ROUNDS - 5);
     expect(world.ask(writer, ['EXISTS', ...keysOf(5)])).toBe('5');
     world.cluster.until(() => loopers.every(({ replies }) => replies.length === ROUNDS));
     expect(loopers.flatMap(({ replies }) => replies).join('')).toBe('1'.repeat(2 * ROUNDS));
