@@ -115,9 +115,9 @@ export class Forwarders {
     this.#isSendingAway = true;
   }
 
-  /** Records that this node has told the leader that it can take over the shard. */
-  expect(shard: ShardId, nowUs: number): void {
-    this.#handovers.expect([shard], nowUs);
+  /** Records that the leader has asked this node to take over these shards. */
+  expect(shards: readonly ShardId[], nowUs: number): void {
+    this.#handovers.expect(shards, nowUs);
   }
 
   /** The shard of another node's slot, if the next map is likely to give it to this node. */

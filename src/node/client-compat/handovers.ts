@@ -20,7 +20,7 @@ import { TIMING, type NodeId, type ShardId, type ShardMap } from '../../model/in
 const CALM_US = 5_000_000;
 /** How long to forward after the last switchover. Busy clients send a lone request sooner. */
 const FORWARDED_US = 30_000_000;
-/** A node that has caught up on a shard for a switchover is its primary within this time, or never. */
+/** A node that was asked to catch up on a shard is its primary within this time, or never. */
 const COMING_US = TIMING.failoverMs * 1000;
 
 export class Handovers {

@@ -549,12 +549,11 @@ export class Cluster implements MetaLinkHandler {
 
   onSeal(push: Push<'seal'>, answer: ReportPositions): void {
     this.#node.suspensions.finishOn(push.shards.filter((it) => this.replication.isPrimary(it)));
-    if (push.upTo === undefined) return this.states.seal(push, answer);
-    for (const shard of push.shards) this.#node.suspensions.handovers.expect(shard);
-    this.states.seal(push, (positions) => {
-      for (const { shard } of positions) this.#forwarders.expect(shard, this.clockUs());
-      answer(positions);
-    });
+    if (push.upTo !== undefined) {
+      this.#forwarders.expect(push.shards, this.clockUs());
+      for (const shard of push.shards) this.#node.suspensions.handovers.expect(shard);
+    }
+    this.states.seal(push, answer);
   }
 
   onFreeze(push: Push<'freeze'>, answer: ReportPositions): void {
