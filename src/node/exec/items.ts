@@ -12,7 +12,14 @@ import { replyTooLong } from './errors.ts';
 import { bytesOfArguments } from './growth.ts';
 import { heldOf } from './held-items.ts';
 import { reserveMemory } from './reservations.ts';
-import { isLongRequest, STEP_BYTES, STEP_ITEMS, type Rest, type Work } from './work.ts';
+import {
+  BYTES_AT_ONCE,
+  isLongRequest,
+  STEP_BYTES,
+  STEP_ITEMS,
+  type Rest,
+  type Work,
+} from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
 /** Where a request's items are. A command adds its options. */
@@ -48,6 +55,8 @@ export interface ItemCommand<Node, Options extends Items> {
 /** The part of an estimate that is certain to be needed. */
 const CERTAIN_SHARE = 8 / 9;
 
+const LENGTH_DIGITS_MAX = 10;
+
 /** The parser for items without options. */
 export function itemsFrom(first: number, width = 1): (call: Call) => Items | undefined {
   const items = { first, width };
@@ -59,12 +68,16 @@ export const replyTotal = (call: Call, total: number): void => call.replyInteger
 export function overItems<Node extends ItemsHost, Options extends Items>(
   form: ItemCommand<Node, Options>,
 ): (call: Call, node: Node) => Rest {
-  const { parse, check, run, reply } = form;
+  const { parse, check, replyBytesOf, run, reply } = form;
   return (call, node): Rest => {
     const options = parse(call, node);
     if (options === undefined) return;
-    if (isLongRequest(call)) return runInSteps(call, node, form, options);
     const { first, end = call.count, width } = options;
+    const isLong =
+      isLongRequest(call) ||
+      (replyBytesOf !== undefined &&
+        replyBytesOf(call, first, end) > Math.min(BYTES_AT_ONCE, node.clientMemory.replyBytesMax));
+    if (isLong) return runInSteps(call, node, form, options);
     if (check?.(call, first, end, options) === false) return;
     // A replica must get the changes of several keys together.
     if (end - first > width && writesSeveralKeys(call)) node.atomic.join();
@@ -112,6 +125,8 @@ function* runInSteps<Node extends ItemsHost, Options extends Items>(
   const certainBytes = Math.max(addedBytes * CERTAIN_SHARE, Math.min(bytes, largeBytes));
   if (!(yield* reserveMemory(call, node, bytes, certainBytes))) return;
   if (reply === 'array') writeArrayHeader(out, (end - first) / width);
+  // Growing the buffer would copy the reply again.
+  if (replyBytes > 0) out.reserve(replyBytes + (end - first) * LENGTH_DIGITS_MAX);
   if (hasOneKey) call.eventsSent = new Set();
   yield* runFrom(call, node, form, options, first, replyStart);
 }
@@ -119,16 +134,18 @@ function* runInSteps<Node extends ItemsHost, Options extends Items>(
 function* runFrom<Node extends ItemsHost, Options extends Items>(
   call: Call,
   node: Node,
-  { run, reply }: ItemCommand<Node, Options>,
+  { replyBytesOf, run, reply }: ItemCommand<Node, Options>,
   options: Options,
   start: number,
   replyStart: number,
 ): Work {
-  const { first, end = call.count } = options;
+  const { first, end = call.count, width } = options;
   const { out, domain, command } = call;
   let total = 0;
   for (let from = start; from < end; yield) {
-    const to = endOfStep(call, options, from);
+    let to = endOfStep(call, options, from);
+    while (to - from > width && (replyBytesOf?.(call, from, to) ?? 0) > STEP_BYTES)
+      to -= Math.ceil((to - from) / width / 2) * width;
     if (command?.deniesOom === true)
       yield* call.engine.allocator.prepare(call.ends[to - 1] - call.starts[from]);
     const errorStart = out.length;

@@ -33,6 +33,12 @@ export function atOnce<Result>(work: Work<Result>): Result {
   }
 }
 
+/**
+ * Takes the first step now, so that work that needs no more costs what a plain handler does. That step
+ * reserves no memory, and calls `atomic.join` before it replicates a change that others follow.
+ */
+export const begun = (work: Work): Rest => (work.next().done === true ? undefined : work);
+
 /** Continues with the rest, if there is any. */
 export function* andThen(rest: Rest): Work {
   if (rest !== undefined) yield* rest;

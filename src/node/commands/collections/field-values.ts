@@ -7,6 +7,7 @@ import { INT32_MAX, parseInteger } from '../../request/numbers.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { isUnit } from '../options/value-options.ts';
 import { overItems, type Items } from '../../exec/items.ts';
+import { openToMeasure } from '../../exec/scan-size.ts';
 import type { DeadlineUnit } from '../options/deadline.ts';
 import {
   bytesFrom,
@@ -21,7 +22,7 @@ import { ADDS_DEADLINES, deadlineBytesOf, giveTime, reserveDeadlines } from './f
 import { fieldDeadline, fieldItems } from './field-options.ts';
 import { ofHash } from './hashes.ts';
 import { writeValue } from './replies.ts';
-import { bytesOfValues, fitsValues } from './reply-sizes.ts';
+import { bytesOfValues } from './reply-sizes.ts';
 
 /** Memory for a `FieldTimes` entry and an expiry time. */
 const DEADLINE_BYTES = 32;
@@ -48,9 +49,8 @@ function parseRemoved(call: Call): Items | undefined {
   return fieldItems(call, 2);
 }
 
-function hgetdel(call: Call, node: NodeParts, from: number, to: number): number {
+function hgetdel(call: Call, _node: NodeParts, from: number, to: number): number {
   const { hash } = call.engine.collections;
-  if (openToWrite(call, 1, hash) && !fitsValues(call, node, hash, from, to)) return 0;
   const isThere = editExisting(call, 1, hash);
   let removed = 0;
   for (let i = from; i < to; i++) {
@@ -83,14 +83,13 @@ function parseGetOptions(call: Call): GetOptions | undefined {
 
 function hgetex(
   call: Call,
-  node: NodeParts,
+  _node: NodeParts,
   from: number,
   to: number,
   options: GetOptions,
 ): number {
   const { unit, isPersisting, deadlineMs } = options;
   const { hash } = call.engine.collections;
-  if (openToWrite(call, 1, hash) && !fitsValues(call, node, hash, from, to)) return 0;
   if (!reserveDeadlines(call, to - from, deadlineMs)) return 0;
   const isThere = editExisting(call, 1, hash);
   let changed = 0;
@@ -221,7 +220,7 @@ function meetsCondition(call: Call, from: number, to: number, { only }: SetOptio
 
 function replyBytesOf(call: Call, from: number, to: number): number {
   const { hash } = call.engine.collections;
-  return openToWrite(call, 1, hash) ? bytesOfValues(call, hash, from, to) : 0;
+  return openToMeasure(call, 1, hash) ? bytesOfValues(call, hash, from, to) : 0;
 }
 
 const EACH = 'O(N) with N fields';

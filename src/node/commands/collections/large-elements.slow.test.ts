@@ -1,6 +1,6 @@
 /** A step ends by its bytes, however few elements it has handled. */
 import assert from 'node:assert/strict';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { NodeWorld } from '../../../../test/harness/simulated/node.ts';
 import { Journal } from '../../../engine/index.ts';
 import { BYTES_AT_ONCE } from '../../exec/work.ts';
@@ -67,3 +67,29 @@ test.each(['XREAD STREAMS k 0', 'XRANGE k - +', 'DUMP k'])(
     expect(snapshots.areTaken).toBe(true);
   },
 );
+
+const NUMBERS = Array.from({ length: COUNT }, (_, at) => at);
+const FIELDS = `FIELDS ${COUNT} ${NUMBERS.join(' ')}`;
+const READ = 'XREADGROUP GROUP g c STREAMS k';
+const DELIVERED = ['XGROUP CREATE k g 0', `${READ} >`];
+
+test.each([
+  ['HGETEX', ADDS.hash, [], `HGETEX k EX 100 ${FIELDS}`],
+  ['HGETDEL', ADDS.hash, [], `HGETDEL k ${FIELDS}`],
+  ['XREADGROUP', ADDS.stream, DELIVERED.slice(0, 1), `${READ} >`],
+  ['XREADGROUP of the history', ADDS.stream, DELIVERED, `${READ} 0`],
+  [
+    'XCLAIM',
+    ADDS.stream,
+    DELIVERED,
+    `XCLAIM k g d 0 ${NUMBERS.map((at) => `${at + 1}-1`).join(' ')}`,
+  ],
+  ['XAUTOCLAIM', ADDS.stream, DELIVERED, 'XAUTOCLAIM k g d 0 0'],
+])('%s of large elements is suspended, and returns each once', (_, add, before, request) => {
+  const { world, ask } = filled(add, { tickUs: 200 });
+  for (const each of before) ask(...each.split(' '));
+  const suspend = vi.spyOn(world.cacheNode.suspensions, 'add');
+  const elements = ask(...request.split(' ')).split(`$${LENGTH}\r\n`);
+  expect(suspend).toHaveBeenCalledOnce();
+  expect(elements.slice(1).map((it) => Number.parseInt(it, 10))).toEqual(NUMBERS);
+});

@@ -6,7 +6,7 @@ import { ERRORS } from '../../exec/errors.ts';
 import { openToMeasure } from '../../exec/scan-size.ts';
 import type { Handler, NodeCommand, NodeParts } from '../../node-parts.ts';
 import { itemsFrom, overItems, replyTotal } from '../../exec/items.ts';
-import { atOnce, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
+import { begun, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 import {
   bytesFrom,
   edit,
@@ -317,8 +317,7 @@ function lpos(call: Call): Rest {
 function replyPlaces(call: Call, places: readonly number[], count: number | undefined): Rest {
   if (count !== undefined) {
     writeArrayHeader(call.out, places.length);
-    const work = writePlaces(call, places);
-    return places.length > STEP_ITEMS ? work : atOnce(work);
+    return begun(writePlaces(call, places));
   }
   if (places.length > 0) writeInteger(call.out, places[0]);
   else call.null();

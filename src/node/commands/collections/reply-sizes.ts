@@ -31,20 +31,7 @@ export function bytesOfValues(call: Call, hash: FieldTable, first: number, end: 
   return bytes;
 }
 
-/** The same as `fitsReply`, for those values. */
-export function fitsValues(
-  call: Call,
-  node: NodeParts,
-  hash: FieldTable,
-  first: number,
-  end: number,
-): boolean {
-  const bytesMax = (hash.bytes + FRAMING_BYTES_MAX) * (end - first);
-  if (bytesMax <= node.clientMemory.replyBytesMax) return true;
-  return fitsReply(call, node, bytesOfValues(call, hash, first, end));
-}
-
-/** The same for up to `count` elements at one end of a collection. */
+/** The same as `fitsReply`, for up to `count` elements at one end of a collection. */
 function fitsEnd(
   call: Call,
   node: NodeParts,

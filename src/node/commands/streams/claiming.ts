@@ -27,7 +27,7 @@ import {
 import { writeId } from './ids.ts';
 import { ENTRY_FRAMING_BYTES, writeEntry, writtenBytes } from './replies.ts';
 
-/** The entries that one step examines. */
+/** The most entries that one step examines. */
 export const CLAIMED_TOGETHER = 64;
 
 /**
@@ -60,6 +60,7 @@ const GONE = 'a stream was evicted while its entries were being claimed';
 export function* claimAll(call: Call, node: NodeParts, claim: Claim): Work<number | undefined> {
   const { lastId, countMax } = claim;
   const isSmall = countMax <= CLAIMED_TOGETHER;
+  if (!isSmall) yield;
   if (!fitsBounds(call, node, claim) && !(yield* settle(call, node, claim))) return undefined;
   if (isSmall && !reserveRows(call, 1, 3, countMax)) return undefined;
   const walk = claim.walk();
@@ -78,6 +79,7 @@ export function* claimAll(call: Call, node: NodeParts, claim: Claim): Work<numbe
       edit.release(id, 1);
       claim.onDropped?.(id);
     });
+    if (hasMore) node.atomic.join();
     finishGroup(call, 1, edit);
     if (!hasMore) return count;
   }

@@ -5,7 +5,7 @@ import { OutputBuffer } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import { bytesOfArguments, limitOf } from '../../exec/growth.ts';
-import { atOnce, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
+import { begun, STEP_BYTES, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { claimAll, CLAIMED_TOGETHER, type Walk } from './claiming.ts';
 import { ofStream } from './entries.ts';
@@ -78,8 +78,7 @@ function xclaim(call: Call, node: NodeParts): Rest {
   if (openGroup(call, 1, 2) === undefined) return failNoGroup(call, 1, 2);
   const idleMs = idleIn(call, 'XCLAIM');
   if (Number.isNaN(idleMs)) return;
-  const work = claimNamed(call, node, idleMs);
-  return call.count - FIRST_ID > CLAIMED_TOGETHER ? work : atOnce(work);
+  return begun(claimNamed(call, node, idleMs));
 }
 
 function* claimNamed(call: Call, node: NodeParts, idleMs: number): Work {
@@ -91,7 +90,8 @@ function* claimNamed(call: Call, node: NodeParts, idleMs: number): Work {
   const walk = (): Walk => {
     let at = FIRST_ID;
     return (group, visit) => {
-      for (const last = Math.min(end, at + CLAIMED_TOGETHER); at < last; at++) {
+      const [last, stepEnd] = [Math.min(end, at + CLAIMED_TOGETHER), call.out.length + STEP_BYTES];
+      for (; at < last && call.out.length < stepEnd; at++) {
         parseId(call, at, id);
         const pending = findPending(call.engine.collections.stream, group, id);
         const isThere = find(call, id);
@@ -144,9 +144,7 @@ function xautoclaim(call: Call, node: NodeParts): Rest {
   if (first === undefined || options === undefined) return;
   const group = openGroup(call, 1, 2);
   if (group === undefined) return failNoGroup(call, 1, 2);
-  const work = claimFrom(call, node, first, idleMs, options, group.pending);
-  const attemptsMax = Math.min(group.pending, options.count * ATTEMPTS_FACTOR);
-  return attemptsMax > CLAIMED_TOGETHER ? work : atOnce(work);
+  return begun(claimFrom(call, node, first, idleMs, options, group.pending));
 }
 
 function* claimFrom(
@@ -163,11 +161,11 @@ function* claimFrom(
     let [attempts, taken] = [0, 0];
     next = first;
     return (group, visit) => {
-      const last = attempts + CLAIMED_TOGETHER;
+      const [last, stepEnd] = [attempts + CLAIMED_TOGETHER, call.out.length + STEP_BYTES];
       for (const pending of pendingFrom(call.engine.collections.stream, group, next)) {
         next = pending.id;
         if (attempts === count * ATTEMPTS_FACTOR || taken === count) return false;
-        if (attempts === last) return true;
+        if (attempts === last || call.out.length >= stepEnd) return true;
         attempts++;
         const isThere = find(call, next);
         if (isThere && isTooYoung(call, pending, idleMs)) continue;

@@ -13,8 +13,8 @@ import { writeArrayHeader, writeNullArray } from '../../../base/resp/index.ts';
 import { invariant, type OutputBuffer } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { evictFor } from '../../exec/reservations.ts';
-import { openToMeasure } from '../../exec/scan-size.ts';
 import { STEP_BYTES, STEP_ITEMS, type Work } from '../../exec/work.ts';
+import type { NodeParts } from '../../node-parts.ts';
 import { reservedFor } from '../collections/access.ts';
 import { consumerOf, editGroup, finishGroup, nameIn, openGroup, rowBytes } from './group-access.ts';
 import { idBuffer, idIn, writeId } from './ids.ts';
@@ -60,6 +60,7 @@ interface Share {
 /** Returns whether the stream is in the reply. */
 export function* readOne(
   call: Call,
+  { atomic }: NodeParts,
   options: ReadOptions,
   key: number,
   share: Share,
@@ -74,14 +75,28 @@ export function* readOne(
   const start = out.length;
   const after = entries === HISTORY ? idAfter(call, options, key) : undefined;
   const count = after === undefined ? entries : options.count;
-  const together = entriesTogether(call, options, key);
+  const together = Math.min(
+    STEP_ITEMS,
+    Math.ceil(STEP_BYTES / (call.length(options.consumer) || 1)),
+  );
   let given = 0;
-  for (; ; yield) {
-    const most = Math.min(together, count - given);
+  for (let most = Math.min(together, count); ; yield) {
     if (mayEvict) evictFor(call, bytesOfRows(call, options, after === undefined ? most + 1 : 1));
-    const some = readSome(call, options, key, most, after ?? (given === 0 ? rank : undefined));
+    const edit = editGroup(call, key, options.group);
+    invariant(edit !== undefined, 'a stream was evicted while it was being read');
+    const consumer = consumerOf(call, key, edit, nameIn(call, options.consumer));
+    const stepEnd = out.length + STEP_BYTES;
+    const some =
+      after === undefined
+        ? deliverNew(call, edit, consumer, options, most, given === 0 ? rank : undefined)
+        : replyHistory(call, edit, consumer, after, most);
     given += some;
-    if (some < most || given === count) break;
+    const isDone = given === count || (some < most && out.length < stepEnd);
+    if (!isDone) atomic.join();
+    finishGroup(call, key, edit);
+    if (isDone) break;
+    // Pending entries are looked up ahead, so ask for few if few fit.
+    most = Math.min(together, count - given, 2 * some);
   }
   if (given === 0 && entries !== HISTORY) {
     // If the request names the stream twice, the first has taken the entries.
@@ -90,17 +105,6 @@ export function* readOne(
   }
   if (!isCounted) replaceHeader(out, start, start, () => writeArrayHeader(out, given));
   return true;
-}
-
-/** One step delivers at least this many entries. */
-export const FEW_ENTRIES = 16;
-
-/** How many entries of average size, with their pending rows, one step delivers. */
-export function entriesTogether(call: Call, { consumer, count }: ReadOptions, key: number): number {
-  const { stream } = call.engine.collections;
-  if (count <= FEW_ENTRIES || !openToMeasure(call, key, stream)) return FEW_ENTRIES;
-  const bytes = stream.bytes / (stream.count || 1) + 2 * call.length(consumer);
-  return Math.max(FEW_ENTRIES, Math.min(STEP_ITEMS, Math.floor(STEP_BYTES / bytes)));
 }
 
 /** With `NOACK`, only the consumer of each stream is stored. */
@@ -127,28 +131,7 @@ export function replaceHeader(
   out.length -= end - start;
 }
 
-/**
- * Writes at most `count` entries of one stream, and returns how many.
- *
- * @param from the id that the history follows, which is advanced; or the first new entry's rank, if known
- */
-function readSome(
-  call: Call,
-  options: ReadOptions,
-  key: number,
-  count: number,
-  from: Uint8Array | number | undefined,
-): number {
-  const edit = editGroup(call, key, options.group);
-  invariant(edit !== undefined, 'a stream was evicted while it was being read');
-  const consumer = consumerOf(call, key, edit, nameIn(call, options.consumer));
-  let given = 0;
-  if (from instanceof Uint8Array) given = replyHistory(call, edit, consumer, from, count);
-  else if (count > 0) given = deliverNew(call, edit, consumer, options, count, from);
-  finishGroup(call, key, edit);
-  return given;
-}
-
+/** Writes at most `count` entries, fewer if they fill a step, and returns how many. */
 function deliverNew(
   call: Call,
   edit: GroupEdit,
@@ -157,17 +140,20 @@ function deliverNew(
   count: number,
   rank: number | undefined,
 ): number {
+  if (count === 0) return 0;
   const { stream } = call.engine.collections;
   const { group } = edit;
   const first = rank ?? stream.entriesBefore(group.lastId, true);
   // A request may name a stream twice.
-  const given = Math.min(count, stream.count - first);
-  if (given === 0) return 0;
-  const ids = idBuffer(given);
+  const most = Math.min(count, stream.count - first);
+  if (most === 0) return 0;
+  const ids = idBuffer(most);
+  const stepEnd = call.out.length + STEP_BYTES;
   stream.seek(first);
-  for (let index = 0; index < given; index++) {
-    if (index > 0) stream.next();
-    stream.copyId(ids, index * ID_BYTES);
+  let given = 0;
+  for (; given < most && call.out.length < stepEnd; given++) {
+    if (given > 0) stream.next();
+    stream.copyId(ids, given * ID_BYTES);
     writeEntry(call.out, stream);
   }
   advanceGroup(stream, group, ids, given);
@@ -177,7 +163,7 @@ function deliverNew(
   return given;
 }
 
-/** Writes the consumer's next pending entries. A deleted entry has only its id. */
+/** The same for the consumer's pending entries after an id, which it advances. A deleted entry has only its id. */
 function replyHistory(
   call: Call,
   edit: GroupEdit,
@@ -189,8 +175,13 @@ function replyHistory(
   const { stream } = call.engine.collections;
   const count = Math.min(countMax, consumer.pending);
   const found = nextPending(call, edit.group, consumer.name, after, count);
-  for (const pending of found) {
+  const stepEnd = out.length + STEP_BYTES;
+  for (const [at, pending] of found.entries()) {
     const { id } = pending;
+    if (out.length >= stepEnd) {
+      after.set(found[at - 1].id);
+      return at;
+    }
     const before = stream.entriesBefore(id);
     if (stream.isFound) {
       stream.seek(before);

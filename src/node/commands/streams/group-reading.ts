@@ -4,7 +4,7 @@
 import { writeNullArray } from '../../../base/resp/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { reserveMemory } from '../../exec/reservations.ts';
-import { andThen, atOnce, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
+import { andThen, atOnce, begun, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { nextMarked, type Marks } from '../../notifications/index.ts';
 import { fitsReply } from '../collections/reply-sizes.ts';
@@ -12,8 +12,6 @@ import { failNoGroup, openGroup, reserveRows } from './group-access.ts';
 import {
   batchOf,
   bytesOfRows,
-  entriesTogether,
-  FEW_ENTRIES,
   HISTORY,
   readOne,
   replaceHeader,
@@ -99,8 +97,11 @@ function* read(call: Call, node: NodeParts, options: ReadOptions, attempt: Attem
   if (!fitsReply(call, node, replyBytes)) return true;
   const isOneStep = keys.length === 1 && rows <= STEP_ITEMS;
   if (isOneStep && !reserveRows(call, first, consumer, storedRows(options, rows))) return true;
-  if (!isOneStep && !(yield* reserveMemory(call, node, bytes))) return true;
-  if (!isOneStep || rows > rowsOf(FEW_ENTRIES)) node.atomic.join();
+  if (!isOneStep) {
+    node.atomic.join();
+    yield;
+    if (!(yield* reserveMemory(call, node, bytes))) return true;
+  }
   const { out, version } = call;
   // Growing the buffer would copy the entries again.
   out.reserve(replyBytes);
@@ -110,9 +111,9 @@ function* read(call: Call, node: NodeParts, options: ReadOptions, attempt: Attem
   let written = 0;
   for (const [done, entries] of wanted.entries.entries()) {
     const rank = done === 0 ? wanted.firstRank : undefined;
-    if (yield* readOne(call, options, keys[done], { entries, rank, mayEvict: !isOneStep }))
-      written++;
-    if (entries !== 0 || done % STREAMS_TOGETHER === 0) yield;
+    const share = { entries, rank, mayEvict: !isOneStep };
+    if (yield* readOne(call, node, options, keys[done], share)) written++;
+    if (!isOneStep && (entries !== 0 || done % STREAMS_TOGETHER === 0)) yield;
   }
   if (written < found)
     replaceHeader(out, headerStart, headerEnd, () => writeStreamsHeader(out, version, written));
@@ -138,11 +139,8 @@ function* repeatedBytes(call: Call, { first, end }: ReadOptions): Generator<unde
 function xreadgroup(call: Call, node: NodeParts): Rest {
   const options = parseRead(call, true);
   if (options === undefined) return;
-  const { blockMs, first, end } = options;
-  const work = readOrWait(call, node, options, blockMs !== undefined && !node.atomic.isRunning);
-  return end - first > 1 || options.count > entriesTogether(call, options, first)
-    ? work
-    : atOnce(work);
+  const mayBlock = options.blockMs !== undefined && !node.atomic.isRunning;
+  return begun(readOrWait(call, node, options, mayBlock));
 }
 
 function* readOrWait(call: Call, node: NodeParts, options: ReadOptions, mayBlock: boolean): Work {

@@ -11,7 +11,7 @@ import { writeInteger } from '../../../base/resp/index.ts';
 import { invariant } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import type { Proxied } from '../../exec/command-spec.ts';
-import { atOnce, type Rest, type Work } from '../../exec/work.ts';
+import { type Rest, type Work } from '../../exec/work.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { create, editExisting, reserveElements, openToWrite } from '../collections/access.ts';
 import { container, subcommandsWith } from '../container.ts';
@@ -142,8 +142,7 @@ function destroyGroup(call: Call, node: NodeParts): Rest {
   if (!openExisting(call, stream)) return;
   const group = findGroup(stream, nameIn(call, NAME));
   if (group === undefined) return writeInteger(call.out, 0);
-  const work = removeGroup(call, node);
-  return 2 * group.pending + group.consumers < DESTROYED_TOGETHER ? atOnce(work) : work;
+  return removeGroup(call, node);
 }
 
 function* removeGroup(call: Call, { waiting }: NodeParts): Work {
