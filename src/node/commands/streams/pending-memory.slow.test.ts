@@ -25,9 +25,9 @@ async function start(policy: 'lru' | 'volatile-lru' | 'noeviction', memoryBytes 
   return {
     client,
     domain,
-    async fill() {
+    async fill(length = 10_000) {
       for (let at = 0, reply = ''; domain.evicted === 0 && !reply.startsWith('-OOM'); at++) {
-        const set = ['SET', `f${at}`, 'f'.repeat(10_000)];
+        const set = ['SET', `f${at}`, 'f'.repeat(length)];
         reply = String((await client.exchange([words('TOUCH s h'), set])).at(-1));
       }
     },
@@ -120,12 +120,13 @@ test.each<[string, Request[], Request]>([
   for (const policy of ['noeviction', 'lru'] as const) {
     await using node = await start(policy);
     await node.client.exchange(setUp);
-    await node.fill();
+    // Larger values waste the ends of segments, and any write may then evict to open one.
+    await node.fill(4000);
     const { evicted } = node.domain;
     expect(await node.client.ask('EXISTS', 's', 'h')).toEqual(
       Buffer.from(`:${Math.min(1, setUp.length)}\r\n`),
     );
     expect(String(await node.client.ask(...request))).toMatch(/^\*/);
-    expect(node.domain.evicted - evicted, policy).toBeLessThan(12);
+    expect((node.domain.evicted - evicted) * 4000, policy).toBeLessThan(120_000);
   }
 });
