@@ -48,7 +48,7 @@ export class Journal {
   isOn = false;
   readonly out: OutputBuffer;
 
-  constructor(out = new OutputBuffer(1024)) {
+  constructor(out = OutputBuffer.borrowing(1024, 4096)) {
     this.out = out;
   }
 

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EFFORT } from '../../../test/harness/effort.ts';
 import { Engine, Journal, TYPE } from '../../engine/index.ts';
+import { sequence, store } from '../../engine/test-support.ts';
 import {
   giveBytes,
   OutputBuffer,
@@ -11,7 +12,7 @@ import {
 } from '../../base/runtime/index.ts';
 import { BacklogPool } from './backlog.ts';
 import { EffectApplier } from './effect-applier.ts';
-import { bytesOfDel, bytesOfEdit, bytesOfSet, writeDel, writeEdit, writeSet } from './effects.ts';
+import { appendEdit, bytesOfDel, bytesOfSet, writeDel, writeSet } from './effects.ts';
 import { HeldShard } from './held-shard.ts';
 import { Resync } from './resync.ts';
 import { mapOf } from '../cluster/test-support.ts';
@@ -78,9 +79,12 @@ function encodeAddition(name: Buffer, member: number): Buffer {
   if (member === 0) journal.begin(TYPE.set, 0);
   const text = Buffer.from(`${member}`.padEnd(200));
   journal.put(text, 0, text.length, text, 0, 0);
-  const bytes = Buffer.alloc(bytesOfEdit(name.length, journal.out.length));
-  writeEdit(bytes, 0, NAMESPACE, name, 0, name.length, journal.out, 0);
-  return bytes;
+  const engine = new Engine({ memoryBytes: 1024 ** 2, random: sequence(1) });
+  const domain = engine.addDomain(0, 'lru');
+  store(engine, domain, name.toString(), Buffer.alloc(0));
+  const out = new OutputBuffer(256);
+  appendEdit(out, NAMESPACE, engine.arena, engine.find(domain, name, 0, name.length), journal.out);
+  return Buffer.from(out.view());
 }
 
 function setUp() {

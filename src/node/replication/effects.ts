@@ -115,50 +115,42 @@ export function bytesOfEdit(keyLength: number, editsLength: number): number {
   return SETEX_HEADER_BYTES + keyLength + editsLength;
 }
 
-/** Writes an EDIT of `bytesOfEdit` bytes at `at`. */
-export function writeEdit(
+/** Writes the start of an EDIT of the collection in a record. Returns where its edits belong. */
+export function writeEditHead(
   bytes: Uint8Array,
   at: number,
   namespace: number,
-  source: Uint8Array,
-  keyStart: number,
-  keyLength: number,
-  edits: OutputBuffer,
-  deadlineMs: number,
-): void {
+  arena: Engine['arena'],
+  ref: number,
+  editsLength: number,
+): number {
   const view = viewOf(bytes);
+  const keyLength = arena.keyLength(ref);
   view.setInt32(at, (EDIT << KIND_SHIFT) | keyLength);
   view.setInt32(at + 4, namespace);
-  view.setInt32(at + 8, edits.length);
-  putUint64(view, at + 12, deadlineMs);
+  view.setInt32(at + 8, editsLength);
+  putUint64(view, at + 12, arena.deadline(ref));
   const keyAt = at + SETEX_HEADER_BYTES;
-  copyBytes(source, keyStart, bytes, keyAt, keyLength);
-  copyBytes(edits.bytes, 0, bytes, keyAt + keyLength, edits.length);
+  copyBytes(arena.octets(ref), arena.keyStart(ref), bytes, keyAt, keyLength);
+  return keyAt + keyLength;
 }
 
-/** Appends an EDIT for the collection in a record. */
-export function appendEdit(
+/** Appends an EDIT without the bytes of its edits, which must follow. */
+export function appendEditHead(
   out: OutputBuffer,
   namespace: number,
   arena: Engine['arena'],
   ref: number,
   edits: OutputBuffer,
 ): void {
-  const keyLength = arena.keyLength(ref);
-  const length = bytesOfEdit(keyLength, edits.length);
-  out.reserve(length);
-  writeEdit(
-    out.bytes,
-    out.length,
-    namespace,
-    arena.octets(ref),
-    arena.keyStart(ref),
-    keyLength,
-    edits,
-    arena.deadline(ref),
-  );
-  out.length += length;
+  out.reserve(bytesOfEdit(arena.keyLength(ref), 0));
+  out.length = writeEditHead(out.bytes, out.length, namespace, arena, ref, edits.length);
 }
+
+export const appendEdit: typeof appendEditHead = (out, namespace, arena, ref, edits) => {
+  appendEditHead(out, namespace, arena, ref, edits);
+  out.append(edits.bytes, 0, edits.length);
+};
 
 /** The size of a string's PATCH effect; 0 if the patch is no smaller than the value. */
 export function bytesOfPatchEffect(arena: Engine['arena'], ref: number, ranges: Ranges): number {

@@ -103,6 +103,13 @@ export class LongBuffer {
     return this.out.length + (this.earlier?.length ?? 0);
   }
 
+  /** Appends bytes that may be too many to copy twice. */
+  append(source: Uint8Array, start: number, end: number): void {
+    if (end - start < this.#partBytes) this.out.append(source, start, end);
+    else this.spill().append(source, start, end);
+    this.pack();
+  }
+
   /** Call it regularly while writing. */
   pack(): void {
     if (this.out.length >= this.#partBytes) this.spill();

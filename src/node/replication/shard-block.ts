@@ -9,7 +9,7 @@
 import { REPLICATED_VALUE_BYTES_MAX } from '../../model/index.ts';
 import { EDIT, Journal, KeySet, sourceOf, type Domain } from '../../engine/index.ts';
 import { OutputBuffer } from '../../base/runtime/index.ts';
-import { appendEdit, appendRecord, appendRecordHead, appendRemoval } from './effects.ts';
+import { appendEditHead, appendRecord, appendRecordHead, appendRemoval } from './effects.ts';
 import type { HeldShard } from './held-shard.ts';
 import { LongBuffer, PIECE_BYTES } from './long-block.ts';
 import type { KeySpaces } from './shard-records.ts';
@@ -93,13 +93,19 @@ export class ShardBlock extends LongBuffer {
 
   #encode(domain: Domain, key: Uint8Array, ref: number, change?: Change): void {
     const { spaces } = this.#host;
-    const [{ arena }, namespace] = [spaces.engine, spaces.numberOf(domain)];
     if (change instanceof OutputBuffer) {
-      this.#host.edited(this.held, domain, ref, change);
-      appendEdit(this.out, namespace, arena, ref, change);
-    } else if (ref === 0) appendRemoval(this.out, namespace, key);
-    else appendRecord(this.out, namespace, arena, ref, change);
+      this.#beginEdit(domain, ref, change);
+      return this.append(change.bytes, 0, change.length);
+    }
+    if (ref === 0) appendRemoval(this.out, spaces.numberOf(domain), key);
+    else appendRecord(this.out, spaces.numberOf(domain), spaces.engine.arena, ref, change);
     this.pack();
+  }
+
+  #beginEdit(domain: Domain, ref: number, edits: OutputBuffer): void {
+    const { spaces } = this.#host;
+    this.#host.edited(this.held, domain, ref, edits);
+    appendEditHead(this.out, spaces.numberOf(domain), spaces.engine.arena, ref, edits);
   }
 
   /** Encodes the final states of the deferred keys. No key may change from the first step on. */
@@ -130,13 +136,17 @@ export class ShardBlock extends LongBuffer {
     for (let cursor = 0; !this.isTooLong; ref = engine.findCopy(domain, key, 0, key.length)) {
       if (arena.isCollection(ref)) {
         cursor = collections.describeSome(ref, cursor, journal, DESCRIBED_BYTES);
-        this.#encode(domain, key, ref, journal.out);
-        journal.out.clear();
+        const { out } = journal;
+        this.#beginEdit(domain, ref, out);
+        for (let at = 0; at < out.length && !this.isTooLong; at += PIECE_BYTES) {
+          if (at > 0) yield;
+          this.append(out.bytes, at, Math.min(out.length, at + PIECE_BYTES));
+        }
+        out.clear();
       } else {
         const [start, length] = [arena.valueStart(ref), arena.valueLength(ref)];
         const end = Math.min(length, cursor + PIECE_BYTES);
-        this.out.append(arena.octets(ref), start + cursor, start + end);
-        this.pack();
+        this.append(arena.octets(ref), start + cursor, start + end);
         cursor = end === length ? 0 : end;
       }
       if (cursor === 0) return;

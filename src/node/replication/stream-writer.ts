@@ -1,14 +1,14 @@
 /** Appends a primary's changes to the streams of its shards, and schedules their sending. */
 import { FIRST_FEATURE_VERSION, hasFeature } from '../../model/index.ts';
 import type { Domain } from '../../engine/index.ts';
-import { invariant, type OutputBuffer } from '../../base/runtime/index.ts';
+import { copyBytes, invariant, type OutputBuffer } from '../../base/runtime/index.ts';
 import {
   bytesOfDel,
   bytesOfEdit,
   bytesOfPatchEffect,
   bytesOfSet,
   writeDel,
-  writeEdit,
+  writeEditHead,
   writePatchEffect,
   writeSet,
 } from './effects.ts';
@@ -158,16 +158,9 @@ export class StreamWriter implements BlockHost {
     const { backlog } = held;
     this.edited(held, domain, ref, edits);
     if (!this.#append(held, effectBytes)) return;
-    writeEdit(
-      backlog.bytes,
-      backlog.at,
-      this.#options.spaces.numberOf(domain),
-      arena.octets(ref),
-      arena.keyStart(ref),
-      keyLength,
-      edits,
-      arena.deadline(ref),
-    );
+    const namespace = this.#options.spaces.numberOf(domain);
+    const at = writeEditHead(backlog.bytes, backlog.at, namespace, arena, ref, edits.length);
+    copyBytes(edits.bytes, 0, backlog.bytes, at, edits.length);
     this.#pumpSoon(effectBytes);
   }
 
