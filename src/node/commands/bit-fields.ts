@@ -3,7 +3,8 @@ import { writeArrayHeader, writeBigInteger, writeNull } from '../../base/resp/in
 import { untilNul, type Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
 import { extensionTo } from '../exec/growth.ts';
-import { atOnce, isLongRequest, STEP_ITEMS, type Rest, type Work } from '../exec/work.ts';
+import { andThen, begun, STEP_ITEMS, type Rest, type Work } from '../exec/work.ts';
+import { extendString } from './long-strings.ts';
 import { parseInt64, parseInteger } from '../request/numbers.ts';
 import { accessOfBitfield } from './options/key-options.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
@@ -148,7 +149,7 @@ function replyFields(call: Call, ref: number, operations: readonly Operation[]):
   return ranges;
 }
 
-function* runOperations(call: Call, node: NodeParts, stepCount: number): Work {
+function* runOperations(call: Call, node: NodeParts): Work {
   const operations = yield* parseOperations(call, node);
   if (operations === undefined) return;
   let bytes = 0;
@@ -157,24 +158,28 @@ function* runOperations(call: Call, node: NodeParts, stepCount: number): Work {
   }
   if (bytes > 0 && call.command?.isRead === true)
     return call.fail('ERR BITFIELD_RO only supports the GET subcommand');
-  if (bytes > 0 && !call.reserve(1, Math.max(bytes, valueLength(call)))) return;
+  const work = applyOperations(call, operations, bytes);
+  yield* bytes === 0
+    ? work
+    : andThen(extendString(call, node, valueLength(call), bytes, () => work));
+}
+
+/** @param bytes the length that they need; 0 if they only read */
+function* applyOperations(call: Call, operations: readonly Operation[], bytes: number): Work {
   let length = bytes === 0 ? 0 : valueLength(call);
   let ref = bytes === 0 ? call.string(call.read(1)) : call.resize(1, Math.max(bytes, length));
   writeArrayHeader(call.out, operations.length);
-  if (operations.length > stepCount) call.eventsSent = new Set();
-  for (let from = 0; ; from += stepCount) {
-    const ranges = replyFields(call, ref, operations.slice(from, from + stepCount));
+  if (operations.length > STEP_ITEMS) call.eventsSent = new Set();
+  for (let from = 0; ; from += STEP_ITEMS) {
+    const ranges = replyFields(call, ref, operations.slice(from, from + STEP_ITEMS));
     if (ranges.length > 0 || length < bytes) call.patched(1, ref, length, ranges);
-    if (from + stepCount >= operations.length) return;
+    if (from + STEP_ITEMS >= operations.length) return;
     yield;
     [ref, length] = [call.find(1), Math.max(bytes, length)];
   }
 }
 
-function bitfield(call: Call, node: NodeParts): Rest {
-  if (isLongRequest(call)) return runOperations(call, node, STEP_ITEMS);
-  atOnce(runOperations(call, node, call.count));
-}
+const bitfield = (call: Call, node: NodeParts): Rest => begun(runOperations(call, node));
 
 function valueLength(call: Call): number {
   const ref = call.string(call.find(1));

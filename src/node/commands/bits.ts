@@ -4,6 +4,8 @@ import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
 import { parseInteger } from '../request/numbers.ts';
 import { extensionTo, numberAt } from '../exec/growth.ts';
+import type { Rest } from '../exec/work.ts';
+import { extendString } from './long-strings.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { countOnes, onesIn, skipBytes } from './bit-scans.ts';
 
@@ -43,15 +45,21 @@ function bitAt(call: Call, ref: number, offset: number): number {
   return (arena.octets(ref)[arena.valueStart(ref) + byte] >>> (7 - (offset % 8))) & 1;
 }
 
-function setbit(call: Call, node: NodeParts): void {
+function setbit(call: Call, node: NodeParts): Rest {
   const offset = bitOffset(call, node);
   if (Number.isNaN(offset)) return;
   if (!call.is(3, '0') && !call.is(3, '1')) {
     call.fail('ERR bit is not an integer or out of range');
     return;
   }
+  const lengthBefore = valueLength(call, call.string(call.find(1)));
+  return extendString(call, node, lengthBefore, Math.floor(offset / 8) + 1, () =>
+    writeBit(call, offset),
+  );
+}
+
+function writeBit(call: Call, offset: number): void {
   const byte = Math.floor(offset / 8);
-  if (!call.reserve(1, Math.max(byte + 1, valueLength(call, call.string(call.find(1)))))) return;
   const old = call.find(1);
   const before = bitAt(call, old, offset);
   const lengthBefore = valueLength(call, old);

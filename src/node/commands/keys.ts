@@ -13,7 +13,8 @@ import { ERRORS } from '../exec/errors.ts';
 import { INT32_MAX, INT32_MIN } from '../request/numbers.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import type { Rest, Work } from '../exec/work.ts';
-import { releaseSources } from '../exec/reservations.ts';
+import { sizeAt } from '../exec/growth.ts';
+import { releaseSources, withRoom } from '../exec/reservations.ts';
 import { itemsFrom, overItems, replyTotal } from '../exec/items.ts';
 import { typeNameOf } from './collections/types.ts';
 import { eachKey, seesAllKeys, shownOnly, type KeyFilter } from './keyspace.ts';
@@ -141,9 +142,12 @@ function copy(call: Call, node: NodeParts): Rest {
   if (ref === 0 || (!replaces && call.find(2) !== 0)) return writeEncoded(call.out, REPLIES.zero);
   const { arena } = call.engine;
   if (arena.isCollection(ref)) return copyCollection(call, node, source);
-  if (arena.isLarge(arena.recordBytes(ref)) && call.domain.evictsAnyKey)
-    releaseSources(call, node.atomic, arena.recordBytes(ref));
-  if (copyString(call, ref, 2)) writeEncoded(call.out, REPLIES.one);
+  const bytes = arena.recordBytes(ref);
+  return withRoom(call, node, bytes - sizeAt(call, 2), () => {
+    const from = call.engine.find(source, call.bytes, call.starts[1], call.length(1));
+    if (arena.isLarge(bytes) && call.domain.evictsAnyKey) releaseSources(call, node.atomic, bytes);
+    if (copyString(call, from, 2)) writeEncoded(call.out, REPLIES.one);
+  });
 }
 
 /** How many random keys to try before scanning for one that this client may see. */

@@ -2,20 +2,25 @@
 import { setInSteps } from '../../engine/index.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
+import { sizeAt } from '../exec/growth.ts';
+import { lacksRoom, makeRoom, withRoom } from '../exec/reservations.ts';
 import type { NodeParts } from '../node-parts.ts';
-import { BYTES_AT_ONCE, type Work } from '../exec/work.ts';
+import { BYTES_AT_ONCE, type Rest, type Work } from '../exec/work.ts';
 
 /** Stores the value at the key in an argument, and replies: with `OK`, unless `reply` is given. */
 export function* storeString(
   call: Call,
-  { atomic }: NodeParts,
+  node: NodeParts,
   key: number,
   value: Uint8Array,
   deadlineMs: number,
   reply = (): void => call.ok(),
 ): Work {
   if (!call.fitsLimits(key, value.length)) return;
+  const addedBytes = value.length - sizeAt(call, key);
+  if (lacksRoom(call, addedBytes)) yield* makeRoom(call, node, addedBytes);
   const { engine, domain } = call;
+  const { atomic } = node;
   const name = call.bytesOf(key);
   // It must not be killed halfway, and a full sync must wait for it.
   const options = { deadlineMs, isCopy: false, onBegin: () => atomic.budget.noteEffect() };
@@ -26,4 +31,19 @@ export function* storeString(
   if (ref === 0) return call.fail(ERRORS.outOfMemory);
   call.changed(key, ref);
   reply();
+}
+
+/** Reserves memory for the string at key 1 to have at least this length, and then runs `write`. */
+export function extendString(
+  call: Call,
+  node: NodeParts,
+  lengthBefore: number,
+  lengthMin: number,
+  write: () => Rest,
+): Rest {
+  const length = Math.max(lengthBefore, lengthMin);
+  if (!call.allowsLength(1, lengthBefore, length)) return;
+  return withRoom(call, node, length - lengthBefore, () =>
+    call.reserve(1, length) ? write() : undefined,
+  );
 }

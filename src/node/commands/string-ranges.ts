@@ -4,18 +4,20 @@ import { copyBytes } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
 import { extensionTo, numberAt } from '../exec/growth.ts';
-import type { NodeCommand } from '../node-parts.ts';
+import type { Rest } from '../exec/work.ts';
+import type { NodeCommand, NodeParts } from '../node-parts.ts';
+import { extendString } from './long-strings.ts';
 
 const group = 'string';
 
-function append(call: Call): void {
-  const added = call.length(2);
-  if (!call.reserve(1, valueLengthOf(call) + added)) return;
+function append(call: Call, node: NodeParts): Rest {
   const lengthBefore = valueLengthOf(call);
-  writePart(call, 2, lengthBefore, lengthBefore);
+  return extendString(call, node, lengthBefore, lengthBefore + call.length(2), () =>
+    writePart(call, 2),
+  );
 }
 
-function setrange(call: Call): void {
+function setrange(call: Call, node: NodeParts): Rest {
   const offset = call.integer(2);
   if (Number.isNaN(offset)) return;
   if (offset < 0) {
@@ -27,8 +29,9 @@ function setrange(call: Call): void {
     writeInteger(call.out, valueLengthOf(call));
     return;
   }
-  if (!call.reserve(1, Math.max(valueLengthOf(call), offset + added))) return;
-  writePart(call, 3, offset, valueLengthOf(call));
+  return extendString(call, node, valueLengthOf(call), offset + added, () =>
+    writePart(call, 3, offset),
+  );
 }
 
 function valueLengthOf(call: Call): number {
@@ -36,8 +39,10 @@ function valueLengthOf(call: Call): number {
   return ref === 0 ? 0 : call.engine.arena.valueLength(ref);
 }
 
-/** Copies argument `source` into the value and replies with the new length. Reserve first. */
-function writePart(call: Call, source: number, offset: number, lengthBefore: number): void {
+/** Copies argument `source` into the value, by default at its end, and replies with the new length. Reserve first. */
+function writePart(call: Call, source: number, at?: number): void {
+  const lengthBefore = valueLengthOf(call);
+  const offset = at ?? lengthBefore;
   const added = call.length(source);
   const length = Math.max(lengthBefore, offset + added);
   const ref = call.resize(1, length);

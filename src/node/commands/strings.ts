@@ -9,6 +9,7 @@ import {
 } from '../../base/resp/index.ts';
 import { LENT_BYTES_MIN } from '../connection/lent-values.ts';
 import type { Call } from '../exec/call.ts';
+import { cut } from '../exec/items.ts';
 import { BYTES_AT_ONCE, type Rest, type Work } from '../exec/work.ts';
 import { accessOfSet } from './options/key-options.ts';
 import type { Arguments } from '../request/request.ts';
@@ -20,6 +21,7 @@ import { storeString } from './long-strings.ts';
 import { fitsReply } from './collections/reply-sizes.ts';
 
 const group = 'string';
+const NOTHING = new Uint8Array(0);
 const LINE_END = Uint8Array.of(0x0d, 0x0a);
 
 /** Writes a record's value as the reply. */
@@ -69,15 +71,32 @@ function set(call: Call, node: NodeParts): Rest {
   if (!Number.isNaN(deadlineMs)) return setWith(call, node, options, deadlineMs);
 }
 
-/** Stores an argument at key 1, and replies. */
-function setArgument(call: Call, node: NodeParts, at: number, deadlineMs: number): Rest {
-  if (call.length(at) > BYTES_AT_ONCE) return setLong(call, node, at, deadlineMs);
-  if (call.storeArgument(1, at, deadlineMs)) call.ok();
+/**
+ * Stores an argument at key 1, and then appends `reply`.
+ *
+ * @param replyStart where an error replaces what was written before
+ */
+function setArgument(
+  call: Call,
+  node: NodeParts,
+  at: number,
+  deadlineMs: number,
+  reply: Uint8Array = REPLIES.ok,
+  replyStart = call.out.length,
+): Rest {
+  if (call.length(at) > BYTES_AT_ONCE)
+    return setLong(call, node, at, deadlineMs, reply, replyStart);
+  if (call.storeArgument(1, at, deadlineMs, replyStart)) writeEncoded(call.out, reply);
 }
 
 /** The arguments stay valid only once the work has begun. */
-function* setLong(call: Call, node: NodeParts, at: number, deadlineMs: number): Work {
-  yield* storeString(call, node, 1, call.bytesOf(at), deadlineMs);
+function* setLong(
+  ...[call, node, at, deadlineMs, reply, replyStart]: Required<Parameters<typeof setArgument>>
+): Work {
+  const { out } = call;
+  const end = out.length;
+  yield* storeString(call, node, 1, call.bytesOf(at), deadlineMs, () => writeEncoded(out, reply));
+  if (call.failed) cut(out, replyStart, end);
 }
 
 function setWith(call: Call, node: NodeParts, options: ValueOptions, deadlineMs: number): Rest {
@@ -101,9 +120,14 @@ function setWith(call: Call, node: NodeParts, options: ValueOptions, deadlineMs:
   }
   const keepsTtl = options.ttl === 'keepttl' && old !== 0;
   const deadline = keepsTtl ? call.engine.arena.deadline(old) : deadlineMs;
-  // On failure, the error replaces the old value in the reply.
-  if (options.repliesOld) call.storeArgument(1, 2, deadline, replyStart);
-  else return setArgument(call, node, 2, deadline);
+  return setArgument(
+    call,
+    node,
+    2,
+    deadline,
+    options.repliesOld ? NOTHING : REPLIES.ok,
+    replyStart,
+  );
 }
 
 /** Whether `NX` or `XX` prevents the write. */
@@ -111,12 +135,9 @@ function isPrevented(options: ValueOptions, isThere: boolean): boolean {
   return options.onlyIfMissing ? isThere : options.onlyIfPresent && !isThere;
 }
 
-function setnx(call: Call): void {
-  if (call.find(1) !== 0) {
-    writeEncoded(call.out, REPLIES.zero);
-  } else if (call.storeArgument(1, 2, 0)) {
-    writeEncoded(call.out, REPLIES.one);
-  }
+function setnx(call: Call, node: NodeParts): Rest {
+  if (call.find(1) !== 0) return writeEncoded(call.out, REPLIES.zero);
+  return setArgument(call, node, 2, 0, REPLIES.one);
 }
 
 function setWithDeadline(call: Call, node: NodeParts, unit: DeadlineUnit): Rest {
@@ -124,12 +145,12 @@ function setWithDeadline(call: Call, node: NodeParts, unit: DeadlineUnit): Rest 
   if (!Number.isNaN(deadlineMs)) return setArgument(call, node, 3, deadlineMs);
 }
 
-function getset(call: Call, node: NodeParts): void {
+function getset(call: Call, node: NodeParts): Rest {
   const ref = call.string(call.read(1));
   if (!fitsValue(call, node, ref)) return;
   const replyStart = call.out.length;
   replyValueOrNull(call, ref);
-  call.storeArgument(1, 2, 0, replyStart);
+  return setArgument(call, node, 2, 0, NOTHING, replyStart);
 }
 
 function getdel(call: Call, node: NodeParts): void {

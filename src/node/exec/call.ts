@@ -271,15 +271,19 @@ export class Call extends Arguments {
     return false;
   }
 
+  /** Whether limits and guardrails let the key in this argument have this length; otherwise replies with an error. */
+  allowsLength(index: number, lengthBefore: number, valueLength: number): boolean {
+    if (!this.fitsLimits(index, valueLength)) return false;
+    return lengthBefore === valueLength || this.allowsGrowth(valueLength);
+  }
+
   /**
    * Reserves memory for a value of this length at the key in this argument, or replies with an
    * error. An immediate `resize` to that length then succeeds. An unchanged length needs no memory.
    */
   reserve(index: number, valueLength: number): boolean {
-    if (!this.fitsLimits(index, valueLength)) return false;
     const ref = this.find(index);
     if (ref !== 0 && this.engine.arena.valueLength(ref) === valueLength) return true;
-    if (!this.allowsGrowth(valueLength)) return false;
     if (ref !== 0 && fitsInPlace(this.engine.arena, ref, valueLength)) return true;
     if (this.engine.reserve(this.domain, this.length(index), valueLength, ref)) return true;
     this.fail(ERRORS.outOfMemory);

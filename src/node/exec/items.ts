@@ -185,7 +185,7 @@ function fitsReply(call: Call, node: ItemsHost, replyStart: number, bytes: numbe
 }
 
 /** Removes `[start, end)` from the buffer. */
-function cut(out: OutputBuffer, start: number, end: number): void {
+export function cut(out: OutputBuffer, start: number, end: number): void {
   out.bytes.copyWithin(start, end, out.length);
   out.length -= end - start;
 }

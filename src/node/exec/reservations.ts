@@ -7,7 +7,7 @@
  */
 import type { Call } from './call.ts';
 import { ERRORS } from './errors.ts';
-import { STEP_BYTES, type Work } from './work.ts';
+import { andThen, BYTES_AT_ONCE, STEP_BYTES, type Rest, type Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
 type ReservingHost = Pick<WorkHost, 'suspensions'>;
@@ -40,6 +40,27 @@ export function* reserve(
   }
   return true;
 }
+
+/** Whether a write that adds this much in one piece needs `makeRoom`: evicting for it would take long. */
+export const lacksRoom = ({ engine, domain }: Call, bytes: number): boolean =>
+  bytes > BYTES_AT_ONCE && !engine.allocator.hasRoomFor(domain, bytes);
+
+/** Evicts and cleans in steps. If the write cannot fit, nothing is evicted, and it reports that itself. */
+export function* makeRoom(
+  call: Call,
+  node: ReservingHost,
+  bytes: number,
+  write?: () => Rest,
+): Work {
+  yield;
+  if (node.suspensions.isUsed) yield* node.suspensions.memory.awaitRoom(call, bytes);
+  if (yield* reserve(call, bytes, bytes)) yield* call.engine.allocator.prepare(bytes);
+  yield* andThen(write?.());
+}
+
+/** Runs a write that adds `bytes` in one piece. It must look up its keys again. */
+export const withRoom = (call: Call, node: ReservingHost, bytes: number, write: () => Rest): Rest =>
+  lacksRoom(call, bytes) ? makeRoom(call, node, bytes, write) : write();
 
 /**
  * For a command that has its whole result in working memory: if that cannot fit beside the sources, they

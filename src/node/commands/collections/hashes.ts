@@ -11,7 +11,16 @@ import type { Call } from '../../exec/call.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { itemsFrom, overItems, replyTotal } from '../../exec/items.ts';
 import { BYTES_AT_ONCE, type Rest } from '../../exec/work.ts';
-import { bytesFrom, edit, editExisting, finish, leave, lengthsFrom, open } from './access.ts';
+import {
+  addingOne,
+  bytesFrom,
+  edit,
+  editExisting,
+  finish,
+  leave,
+  lengthsFrom,
+  open,
+} from './access.ts';
 import { writeName, writeValue } from './replies.ts';
 import { replyRange, type ReplyForm } from './walks.ts';
 import { bytesOfValues, fitsReply, FRAMING_BYTES_MAX } from './reply-sizes.ts';
@@ -177,7 +186,7 @@ export const HASH_COMMANDS: readonly NodeCommand[] = [
     since: '2.0.0',
     complexity: 'O(1)',
     syntax: 'key field value',
-    run: hsetnx,
+    run: addingOne(hsetnx),
   },
   {
     name: 'hget',

@@ -8,6 +8,7 @@ import type { Handler, NodeCommand, NodeParts } from '../../node-parts.ts';
 import { itemsFrom, overItems, replyTotal } from '../../exec/items.ts';
 import { begun, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 import {
+  addingOne,
   bytesFrom,
   edit,
   editExisting,
@@ -422,7 +423,7 @@ export const LIST_COMMANDS: readonly NodeCommand[] = [
       since: '1.0.0',
       complexity: 'O(log(N)) with N elements in the list',
       syntax: 'key index element',
-      run: lset,
+      run: addingOne(lset),
     },
     {
       name: 'lrem',
@@ -458,7 +459,7 @@ export const LIST_COMMANDS: readonly NodeCommand[] = [
       complexity: 'O(N) with N elements before the pivot',
       syntax: 'key <BEFORE | AFTER> pivot element',
       mayBeSlow: true,
-      run: linsert,
+      run: addingOne(linsert),
     },
     {
       name: 'lpos',

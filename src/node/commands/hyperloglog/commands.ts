@@ -119,8 +119,9 @@ function storeDraft(call: Call, old: number): boolean {
   }
   bytes[STALE_AT] |= STALE;
   if (length < OVERALLOCATED_BYTES_MIN) return storeShortDraft(call, old);
-  if (!call.reserve(1, length)) return false;
   const { arena } = call.engine;
+  const lengthBefore = old === 0 ? 0 : arena.valueLength(old);
+  if (!call.allowsLength(1, lengthBefore, length) || !call.reserve(1, length)) return false;
   const ref = call.resize(1, length);
   copyBytes(bytes, 0, arena.octets(ref), arena.valueStart(ref), length);
   call.changed(1, ref);

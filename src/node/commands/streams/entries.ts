@@ -14,7 +14,14 @@ import { writeInteger } from '../../../base/resp/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
-import { bytesFrom, edit, editExisting, open, openToWrite } from '../collections/access.ts';
+import {
+  addingOne,
+  bytesFrom,
+  edit,
+  editExisting,
+  open,
+  openToWrite,
+} from '../collections/access.ts';
 import { itemsFrom, overItems, replyTotal } from '../../exec/items.ts';
 import { isLongRequest } from '../../exec/work.ts';
 import { BLOCK_BYTES, finish, removeEntries } from './access.ts';
@@ -235,7 +242,7 @@ export const STREAM_COMMANDS: readonly NodeCommand[] = [
     since: '5.0.0',
     complexity: `O(1), and ${REMOVED}`,
     syntax: `key [NOMKSTREAM] [${BOUND}] <* | id> field value [field value ...]`,
-    run: xadd,
+    run: addingOne(xadd),
   }),
   ofStream({
     name: 'xlen',
