@@ -547,7 +547,11 @@ export class Allocator {
   #evictFrom(domain: Domain, isNodeFull: boolean): boolean {
     if (domain.policyName === 'noeviction' || domain.isLocked) return false;
     const { arena, budget, engine, evict } = this.#parts;
-    const chosen = domain.policy.victim(engine.isApplying ? COPIES_SKIPPED_MAX : Infinity);
+    // The policy may find out that its records have become copies.
+    const chosen =
+      this.#unadopted(domain) ||
+      domain.policy.victim(engine.isApplying ? COPIES_SKIPPED_MAX : Infinity) ||
+      this.#unadopted(domain);
     const victim = chosen === 0 ? 0 : this.#unpinned(domain, chosen);
     if (victim === 0) return false;
     domain.countEviction(isNodeFull);
@@ -556,6 +560,14 @@ export class Allocator {
     if (domain.account === claim.account) claim.evictedBytes += arena.recordBytes(victim);
     evict(domain, victim);
     return true;
+  }
+
+  /** A victim, or 0 unless the policy has yet to adopt most of the domain's own records. */
+  #unadopted(domain: Domain): number {
+    const { unadoptedBytes } = domain;
+    if (unadoptedBytes === 0 || 2 * unadoptedBytes < domain.evictableBytes) return 0;
+    this.#pinCommandKeys();
+    return this.#parts.unpinned.sample(domain, this.claim.pins);
   }
 
   #unpinned(domain: Domain, chosen: number): number {

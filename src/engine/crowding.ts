@@ -21,7 +21,7 @@ export const NONE_LOCKED = { ownBytes: 0, bytes: 0 } as const;
 
 export class Crowding {
   readonly #domains: ReadonlyArray<Domain | undefined>;
-  readonly #budget: Pick<MemoryBudget, 'ownBytesMax'>;
+  readonly #budget: Pick<MemoryBudget, 'ownBytesMaxSoon'>;
   readonly #kept: ReadonlyMap<DomainAccount, Kept>;
   /** How many accounts were in it at the last scan. */
   #keepers = 0;
@@ -32,7 +32,7 @@ export class Crowding {
 
   constructor(
     domains: ReadonlyArray<Domain | undefined>,
-    budget: Pick<MemoryBudget, 'ownBytesMax'>,
+    budget: Pick<MemoryBudget, 'ownBytesMaxSoon'>,
     kept: ReadonlyMap<DomainAccount, Kept>,
   ) {
     this.#kept = kept;
@@ -151,7 +151,7 @@ export class Crowding {
     let unbounded = 0;
     // Holes and awkward record sizes can fill a node below its limit.
     const usedBytes = [...accounts].reduce((sum, account) => sum + this.#usedBy(account), 0);
-    let left = Math.min(usedBytes, this.#budget.ownBytesMax);
+    let left = Math.min(usedBytes, this.#budget.ownBytesMaxSoon);
     for (const account of accounts) {
       if (account.bytesMax === Infinity) unbounded++;
       else left -= Math.min(this.#limitOf(account), this.#usedBy(account));

@@ -40,6 +40,8 @@ export class Domain {
   /** What it has evicted in place of a locked domain, and not yet used. */
   prepaidBytes = 0;
   bytes = 0;
+  /** Like the account's; undefined if the engine's owner has counted none. */
+  copyBytes: number | undefined;
   payloadBytes = 0;
   /** Records with a TTL. */
   volatileItems = 0;
@@ -110,6 +112,17 @@ export class Domain {
     this.account.addBytes(bytes);
   }
 
+  addCopyBytes(bytes: number): void {
+    this.copyBytes = (this.copyBytes ?? 0) + bytes;
+    this.account.addCopyBytes(bytes);
+  }
+
+  /** After a promotion, the node's own records that are still marked as copies. */
+  get unadoptedBytes(): number {
+    const { copyBytes } = this;
+    return copyBytes === undefined ? 0 : Math.max(0, (this.policy.copyBytes ?? 0) - copyBytes);
+  }
+
   countEviction(isNodeFull: boolean): void {
     this.evicted++;
     if (isNodeFull) this.crowdedOut++;
@@ -123,7 +136,9 @@ export class Domain {
   /** Bytes that the policy could evict. Excludes replica records. */
   get evictableBytes(): number {
     if (this.policyName === 'noeviction') return 0;
-    return this.policy.volatileBytes ?? this.bytes - (this.policy.copyBytes ?? 0);
+    const { volatileBytes, copyBytes = 0 } = this.policy;
+    const mayEvictAll = volatileBytes === undefined || this.volatileItems === this.items;
+    return (volatileBytes ?? this.bytes - copyBytes) + (mayEvictAll ? this.unadoptedBytes : 0);
   }
 
   /** Restarts the hit rate estimates. The caller moves the records to the new policy. */

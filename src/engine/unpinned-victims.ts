@@ -1,4 +1,4 @@
-/** Finds a record to evict when the policy's own choice is pinned by the running request. */
+/** Finds a record to evict when the policy's own choice is pinned, or it does not know the records yet. */
 import type { Arena } from './arena.ts';
 import type { Domain } from './domain.ts';
 import type { KeyHash } from './hash.ts';
@@ -35,14 +35,14 @@ export class UnpinnedVictims {
     // The request is using it, so it moves back in the order.
     domain.policy.accessed(chosen, hash);
     const next = domain.policy.victim();
-    return next === 0 || this.#isPinned(domain, next, pins) ? this.#sample(domain, pins) : next;
+    return next === 0 || this.#isPinned(domain, next, pins) ? this.sample(domain, pins) : next;
   }
 
   #isPinned(domain: Domain, ref: number, pins: KeyPins): boolean {
     return pins.has(pinOf(domain, this.#hash.ofRecord(this.#arena, ref)));
   }
 
-  #sample(domain: Domain, pins: KeyPins): number {
+  sample(domain: Domain, pins: KeyPins): number {
     const { ownBytes } = domain.account;
     if (ownBytes < (pins.inVain?.get(domain) ?? -Infinity) + RETRY_BYTES) return 0;
     const arena = this.#arena;

@@ -142,7 +142,7 @@ export class ShardSizes implements RecordObserver {
       if (isNow === (before[shard] ?? false)) continue;
       for (const own of this.#byDomain) {
         const bytes = own?.bytes[shard] ?? 0;
-        own?.domain?.account.addCopyBytes(isNow ? -bytes : bytes);
+        own?.domain?.addCopyBytes(isNow ? -bytes : bytes);
       }
       this.copyBytes += isNow ? -this.#total.bytes[shard] : this.#total.bytes[shard];
     }
@@ -235,8 +235,8 @@ export class ShardSizes implements RecordObserver {
     if (!this.#isLed[shard]) this.#addCopyBytes(domain, bytes);
   }
 
-  #addCopyBytes({ account }: Domain, bytes: number): void {
-    account.addCopyBytes(bytes);
+  #addCopyBytes(domain: Domain, bytes: number): void {
+    domain.addCopyBytes(bytes);
     this.copyBytes += bytes;
   }
 }

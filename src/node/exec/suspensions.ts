@@ -83,8 +83,8 @@ export class Suspensions {
   readonly memory: LockedMemory;
   readonly #node: WorkHost;
   readonly #locks = new Map<Keyspace, Lock>();
-  /** The clients that were last blocked by a turn of the followers. */
-  readonly #heldBack = new WeakSet<Session>();
+  /** For a client that keeps its place among the blocked ones: whether it still has to wait. */
+  readonly #keepsPlace = new WeakMap<Session, () => boolean>();
   /** Set once the node is stopping. */
   #whenStopped: (() => void) | undefined;
   /** The number of requests that have ended, and whose replies are not sent whole. */
@@ -246,8 +246,7 @@ export class Suspensions {
 
   #resumeLater(client: Session, reason: 'namespace' | 'steps'): void {
     this.#node.turn.schedule(client.namespace?.tenant, () => {
-      // It keeps its place, or the next request of a pipeline would overtake it after every turn.
-      if (reason === 'namespace' && this.#heldBack.has(client) && this.followers.of(client)) return;
+      if (reason === 'namespace' && this.#keepsPlace.get(client)?.() === true) return;
       // The clients of a deleted namespace are being disconnected.
       if (!client.domain.isLeaving) client.resume(reason);
     });
@@ -258,16 +257,20 @@ export class Suspensions {
     const { session } = call;
     if (this.#node.waiting.isServing) return false;
     const isHeldBack = command.usesKeyspace && this.followers.holdsBack(call, command);
+    const isLocked = command.usesKeyspace && this.locks(session);
+    const hasNoPlace = command.usesKeyspace && !isLocked && this.#hasNoPlace(session, command);
     const mustWait = command.usesKeyspace
       ? isHeldBack ||
-        this.locks(session) ||
-        this.#hasNoPlace(session, command) ||
+        isLocked ||
+        hasNoPlace ||
         this.handovers.holdsBack(call, command) ||
         this.memory.delays(call, command)
       : this.#wouldDisturb(session, command);
     if (!mustWait) return false;
-    if (isHeldBack) this.#heldBack.add(session);
-    else this.#heldBack.delete(session);
+    // Otherwise the next request of a pipeline, or a busier namespace, would overtake it after every turn.
+    if (isHeldBack) this.#keepsPlace.set(session, () => Boolean(this.followers.of(session)));
+    else if (hasNoPlace) this.#keepsPlace.set(session, () => this.#hasNoPlace(session, command));
+    else this.#keepsPlace.delete(session);
     session.block({ reason: 'namespace', request: call.keep() });
     return true;
   }
@@ -284,6 +287,8 @@ export class Suspensions {
   /** Whether a request that may be suspended has to wait for other work. */
   #hasNoPlace(session: Session, { isScript, isExec }: Command): boolean {
     if (!isScript && !isExec) return false;
+    // A stopping node suspends nothing, so it could not wait for memory that a lock keeps.
+    if (this.#whenStopped !== undefined && this.#locks.size > 0) return true;
     const own = placesOf(this.#locksOf(session));
     return own >= SUSPENDED_PER_TENANT_MAX || placesOf(this.#locks.values()) >= SUSPENDED_MAX;
   }
