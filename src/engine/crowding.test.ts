@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { DomainAccount } from './domain-account.ts';
 import type { Domain } from './domain.ts';
 import { Engine } from './engine.ts';
-import { store } from './test-support.ts';
+import { sequence, store } from './test-support.ts';
 
 const MIB = 1024 ** 2;
 
@@ -68,3 +68,39 @@ test('other domains evict for a noeviction domain, but only up to its share', ()
   expect(stored).toBeLessThan(2500);
   expect(large.items).toBeGreaterThan(500);
 });
+
+test.each([3, 20, 41])('the choice of a tenant does not outlast its flush: %i', (extra) => {
+  const engine = engineOf();
+  const [small, first, second] = [0, 1, 2].map((id) => engine.addDomain(id, 'lru'));
+  write(engine, small, 0, 200);
+  for (let at = 0; first.evicted < extra; at++) write(engine, first, at, 1);
+  engine.flush(first);
+  while (engine.maintain(64 * 1024) !== 'done');
+  for (let at = 0; engine.allocator.isFreeFor(second, 20_000); at++) write(engine, second, at, 1);
+  write(engine, small, 200, 100);
+  expect([small.evicted, small.items, second.evicted > 0]).toEqual([0, 300, true]);
+});
+
+test.each(['lru', 'volatile-lru'] as const)(
+  'right after a promotion, a full node evicts old keys of the largest tenant: %s',
+  (policy) => {
+    let isOwn = false;
+    const engine = new Engine({ memoryBytes: 4 * MIB, random: sequence(1), isOwn: () => isOwn });
+    const [small, large] = [0, 1].map((id) => engine.addDomain(id, policy));
+    const set = (domain: Domain, key: string): boolean =>
+      store(engine, domain, key, Buffer.alloc(1000), 2 ** 45);
+    engine.isApplying = true;
+    for (let at = 0; at < 200; at++) set(small, `old${at}`);
+    for (let at = 0; engine.allocator.hasRoomFor(large, 2000); at++) set(large, `old${at}`);
+    engine.isApplying = false;
+    isOwn = true;
+    // Its owner counts them as its own at once, but no record has been adopted.
+    for (const domain of [small, large]) domain.addCopyBytes(0);
+    const keys = Array.from({ length: 300 }, (_, at) => Buffer.from(`new${at}`));
+    for (const domain of [small, large]) {
+      expect(keys.every((key) => set(domain, key.toString()))).toBe(true);
+      expect(keys.every((key) => engine.find(domain, key, 0, key.length) !== 0)).toBe(true);
+    }
+    expect([small.evicted, large.evicted > 300]).toEqual([0, true]);
+  },
+);

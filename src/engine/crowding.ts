@@ -14,6 +14,8 @@ import type { MemoryBudget } from './memory-budget.ts';
 
 /** Evictions between rescans of the domains, of which there may be thousands. */
 const RESCAN_EVERY = 64;
+/** They are also rescanned once the chosen tenant's size has changed by this share, or if it was empty. */
+const RESCAN_CHANGE = 1 / 16;
 /** The writer may exceed the others by this factor before its own, newer keys are evicted. */
 const SLACK = 1.01;
 
@@ -28,6 +30,7 @@ export class Crowding {
   /** The share of an account without a limit, as of the last scan. */
   #equalPart = Infinity;
   #furthest: DomainAccount | undefined;
+  #furthestBytes = 0;
   #untilRescan = 0;
 
   constructor(
@@ -49,10 +52,13 @@ export class Crowding {
   }
 
   #heaviestFor(writer: DomainAccount): DomainAccount | undefined {
-    if (this.#untilRescan-- <= 0 || this.#keepers !== this.#kept.size) {
+    const changeBytes = Math.abs(this.#usedBy(this.#furthest ?? writer) - this.#furthestBytes);
+    const hasChanged = changeBytes >= this.#furthestBytes * RESCAN_CHANGE;
+    if (this.#untilRescan-- <= 0 || hasChanged || this.#keepers !== this.#kept.size) {
       this.#keepers = this.#kept.size;
       this.#untilRescan = RESCAN_EVERY;
       this.#furthest = this.#findHeaviest(writer);
+      this.#furthestBytes = this.#usedBy(this.#furthest);
     }
     return this.#furthest;
   }

@@ -9,6 +9,9 @@ import {
 } from '../../base/resp/index.ts';
 import { latin1, type Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
+import { sizeAt } from '../exec/growth.ts';
+import { withRoom } from '../exec/reservations.ts';
+import type { Rest } from '../exec/work.ts';
 import type { FillState } from '../notifications/fill-leases.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { deadlineFrom, replyTime, type DeadlineUnit } from './options/deadline.ts';
@@ -120,7 +123,7 @@ function answerNegative(call: Call, { leftMs, note }: FillState): void {
   answer(call, 'negative', 0, leftMs, undefined, note);
 }
 
-function set(call: Call, node: NodeParts): void {
+function set(call: Call, node: NodeParts): Rest {
   let unit: DeadlineUnit | undefined;
   let timeIndex = 0;
   let isNegative = false;
@@ -147,11 +150,13 @@ function set(call: Call, node: NodeParts): void {
   } else if (isNegative) {
     negate(call, node, deadlineMs - call.nowMs);
     writeEncoded(call.out, REPLIES.one);
-  } else if (isWithinRules(call) && call.storeArgument(1, 3, deadlineMs)) {
-    writeEncoded(call.out, REPLIES.one);
   } else {
-    // The value was rejected. Release the lease so that other clients stop waiting.
-    node.fills.leases.end(node.fills.nameOf(call, 1));
+    const isAllowed = isWithinRules(call) && call.fitsLimits(1, call.length(3));
+    return withRoom(call, node, isAllowed ? call.length(3) - sizeAt(call, 1) : 0, () => {
+      if (isAllowed && call.storeArgument(1, 3, deadlineMs)) writeEncoded(call.out, REPLIES.one);
+      // The value was rejected. Release the lease so that other clients stop waiting.
+      else node.fills.leases.end(node.fills.nameOf(call, 1));
+    });
   }
 }
 

@@ -345,3 +345,52 @@ test('a script that has made its large write holds back no tenant @all', () => {
   world.cluster.until(() => loopers[1].replies.length > 0);
   expect([world.ask(world.connect('slow'), evalOf('return 7')), writer.replies]).toEqual(['7', []]);
 });
+
+test('a stopping node cuts no script that needs the memory of a lock @all', () => {
+  const { world, writer, owner } = besideLargest(false);
+  const { cluster, primary } = world;
+  let hasStopped = false;
+  const stop = (): void => world.node().suspensions.stop(() => (hasStopped = true));
+  cluster.simulation.step(cluster.process(primary), 'test', stop);
+  writer.send(
+    evalOf(`${incr(1)} redis.call('SETRANGE', '{t}new', 8000000, 'x') return ${incr(2)}`),
+  );
+  cluster.until(() => hasStopped && writer.replies.length > 0);
+  expect([owner.replies.length, writer.replies]).toEqual([1, ['1']]);
+});
+
+/** Connects to a new namespace of the tenant `slow`. */
+function namespaceOf(world: World, name: string) {
+  assert(world.cluster.call('namespace.create', { tenant: 'slow', name })?.ok);
+  world.cluster.run(300);
+  return () => {
+    const client = world.cluster.connect(world.primary);
+    expect(world.ask(client, ['AUTH', `slow/${name}`, 'any'])).toBe('OK');
+    return client;
+  };
+}
+
+test("a large write waits for the lock of a tenant's second largest namespace @all", () => {
+  const world = new World(roomy);
+  const [largest, second] = [world.connect('slow'), namespaceOf(world, 'second')()];
+  for (const key of keysOf(145)) world.ask(second, ['SET', key, VALUE]);
+  for (const key of keysOf(155)) world.ask(largest, ['SET', key, VALUE]);
+  const writer = world.connect('other');
+  world.begin([evalOf(spin(2000))], second);
+  expect(world.ask(writer, ['SETRANGE', '{t}new', '8000000', 'x'])).toBe('8000001');
+  expect(second.replies).toHaveLength(1);
+});
+
+test("busy namespaces do not keep their tenant's other one from a place @all", () => {
+  const world = new World(roomy);
+  const loopers = ['second', 'third'].flatMap((name, at) =>
+    Array.from({ length: 6 }, namespaceOf(world, name)).map((it) => [it, 300 + 170 * at] as const),
+  );
+  const own = world.connect('slow');
+  for (const [client, ms] of loopers) client.send(...scriptsOf(4, ms));
+  for (let round = 0; round < 4; round++) {
+    world.cluster.run(170);
+    own.send(evalOf('return 7'));
+    expect(world.cluster.until(() => own.replies.length > round)).toBeLessThan(2000);
+  }
+});
