@@ -109,6 +109,21 @@ it('stays within its reservation at 80% utilization while span sizes change', ()
   }
 });
 
+it.each([20, 30, 60])('finds %i blocks among the scattered gaps of all slabs', (blocks) => {
+  const space = 8 * 64 * BLOCK;
+  const slabs = new Slabs(BLOCK, space);
+  const small = Array.from({ length: 8 * 64 }, (_, owner) => slabs.take(BLOCK, owner));
+  for (const span of small) wordsOf(span).fill(span.owner);
+  const random = sequence(blocks);
+  for (let large = 0; large < 4; large++) {
+    for (let left = blocks; left > 0; left--)
+      slabs.give(small.splice(random.uint32() % small.length, 1)[0]);
+    wordsOf(slabs.take(blocks * BLOCK, 1000 + large)).fill(1000);
+    expect(slabs.bytesTouched).toBe(space);
+  }
+  expect(small.filter((span) => wordsOf(span).some((word) => word !== span.owner))).toEqual([]);
+});
+
 it('releases slabs that have been idle for a while, but not recently used ones', () => {
   const slabs = new Slabs(BLOCK, 4 * 64 * BLOCK);
   const blocks = Array.from({ length: 2 * 64 }, () => slabs.take());

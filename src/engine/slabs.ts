@@ -7,7 +7,7 @@
  * pages and are reused before untouched memory, lowest slab first. An idle, empty slab is replaced
  * by an untouched one. `makeReady` prefaults pages ahead of demand.
  *
- * If free space is fragmented, spans that have an owner are compacted, and `onMoved` notifies the
+ * If free space is fragmented, spans that have an owner are compacted or moved out of the way, and `onMoved` notifies the
  * owner.
  *
  * Invariants: a slab's spans are sorted by offset and do not overlap; nothing beyond `touchedBytes`
@@ -132,7 +132,8 @@ export class Slabs {
   take(bytes = this.blockBytes, owner = PINNED): Span {
     const size = this.bytesFor(bytes);
     const span =
-      this.#place(size, owner) ?? (this.#join(size) ? this.#place(size, owner) : undefined);
+      this.#place(size, owner) ??
+      (this.#join(size) || this.#vacate(size) ? this.#place(size, owner) : undefined);
     if (span !== undefined) return span;
     // Usage is still above a lowered limit, or the span is larger than a slab.
     // A value that keeps growing would otherwise leave an empty slab of each size.
@@ -273,6 +274,43 @@ export class Slabs {
       this.onMoved(span.owner);
     }
     slab.gapMax = Math.max(slab.gapMax, startOf(slab, to) - endOf(slab, to));
+  }
+
+  /** Opens a gap of `bytes` if the free memory is spread over the slabs, moving as few bytes as possible. */
+  #vacate(bytes: number): boolean {
+    let [least, freeBytes] = [Infinity, 0];
+    let best: { slab: Slab; from: number; to: number } | undefined;
+    for (const slab of this.#slabs) {
+      freeBytes += slab.buffer.byteLength - slab.bytesHeld;
+      for (let [from, to, moved] = [0, 0, 0]; to < slab.spans.length;) {
+        const span = slab.spans[to++];
+        moved += span.bytes;
+        // A span that is nearly as large would have the same trouble.
+        if (span.owner === PINNED || 2 * span.bytes > bytes) [from, moved] = [to, 0];
+        for (; startOf(slab, to) - endOf(slab, from) >= bytes; moved -= slab.spans[from++].bytes)
+          if (moved < least) [least, best] = [moved, { slab, from, to }];
+      }
+    }
+    if (best === undefined || freeBytes < bytes) return false;
+    this.#moveAway(best.slab, best.from, best.to);
+    return true;
+  }
+
+  /** Moves spans `[from, to)` to other gaps than those next to them. */
+  #moveAway(slab: Slab, from: number, to: number): void {
+    const offset = endOf(slab, from);
+    const blocker: Span = { slab, offset, bytes: startOf(slab, to) - offset, owner: PINNED };
+    const spans = slab.spans.splice(from, to - from, blocker);
+    slab.bytesHeld += blocker.bytes - spans.reduce((sum, { bytes }) => sum + bytes, 0);
+    for (const span of spans) {
+      const target = this.take(span.bytes, span.owner);
+      const octets = new Uint8Array(slab.buffer, span.offset, span.bytes);
+      new Uint8Array(target.slab.buffer).set(octets, target.offset);
+      const others = this.#slabOf(target).spans;
+      others[others.indexOf(target)] = Object.assign(span, target);
+      this.onMoved(span.owner);
+    }
+    this.give(blocker);
   }
 
   #add(bytes: number): number {
