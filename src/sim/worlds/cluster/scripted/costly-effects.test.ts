@@ -121,6 +121,22 @@ test('a switchover blocks no tenant while its target applies a long change @all'
   cluster.until(() => cluster.nodeOf(FIRST) !== world.primary);
 });
 
+test("a switchover's target that is behind redirects replica reads at once @all", () => {
+  const copies = range(12, () => ['COPY', '{t}source', '{t}copy', 'REPLACE']);
+  const { world, replica } = begin([ranksOf(20_000)], copies);
+  const { cluster } = world;
+  const reader = world.connect('slow', cluster.nodeOf(FIRST, 'replica'));
+  world.ask(reader, ['READONLY']);
+  const { id } = cluster.shardOf(FIRST);
+  cluster.atLeader((it) => it.call('shard.failover', { shard: id }, 20_000, () => {}));
+  let reads = 0;
+  for (; isApplying(replica); reads++) {
+    reader.send(['GET', FIRST]);
+    expect(cluster.until(() => reader.replies.length > reads)).toBeLessThan(100);
+  }
+  expect(reader.replies.filter((it) => it.startsWith('MOVED')).length).toBeGreaterThan(5);
+});
+
 test('a short batch beside a huge element is applied without a pause @all', () => {
   const { replica } = begin([HUGE], EDITS.slice(0, 12));
   expect(isApplying(replica)).toBe(false);
