@@ -367,10 +367,14 @@ export class Allocator {
     return exceeds(true) && !exceeds(false);
   }
 
-  /** The domain to evict from for what the tenant's suspended requests have reserved, if that is much. */
-  payerOf(domain: Domain): Domain | undefined {
-    const bytes = domain.account.top.reservedBytes;
-    return this.#mustEvictMuch(domain, bytes) ? this.#victimFor(domain, bytes) : undefined;
+  /** Whether the domain's namespace may be evicted from for what the writer's tenant has reserved, if that is much. */
+  paysReserved(domain: Domain, writer: Domain): boolean {
+    const bytes = writer.account.top.reservedBytes;
+    if (!this.#mustEvictMuch(writer, bytes)) return false;
+    return (
+      this.#victimFor(writer, bytes).account === domain.account ||
+      this.mayPay(domain, writer, bytes)
+    );
   }
 
   /** Whether the domain's namespace may be evicted from, if another one adds `bytes`. */

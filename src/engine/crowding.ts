@@ -15,7 +15,7 @@ import type { MemoryBudget } from './memory-budget.ts';
 /** Evictions between rescans of the domains, of which there may be thousands. */
 const RESCAN_EVERY = 64;
 /** They are also rescanned once the chosen tenant's size has changed by this share, or if it was empty. */
-const RESCAN_CHANGE = 1 / 16;
+const RESCAN_CHANGE = 1 / 2;
 /** The writer may exceed the others by this factor before its own, newer keys are evicted. */
 const SLACK = 1.01;
 

@@ -73,7 +73,7 @@ export class LockedMemory {
     const isReserver = ({ work }: Lock): boolean =>
       work !== undefined &&
       work.atomic.running === undefined &&
-      allocator.payerOf(work.domain)?.account === domain.account;
+      allocator.paysReserved(domain, work.domain);
     const hasReservers = mayLock && allocator.reservedBytes > 0;
     const reservers = hasReservers ? [...this.#locks.values()].filter(isReserver) : undefined;
     const isFirst = this.#waiting.get(session)?.write !== undefined;
@@ -94,16 +94,34 @@ export class LockedMemory {
     const mayNeed = command.mayGrow || (command.changesKeys && memory.isUndecided);
     if (!mayNeed || !this.#mayWait(call)) return false;
     call.domain = call.session.domain;
-    const bytes = Math.max(needOf(call, command), memory.undecidedBytes);
-    return this.#pauses(call, bytes + MARGIN_BYTES, atomic.budget.hasWritten);
+    const bytes = Math.max(needOf(call, command), memory.undecidedBytes) + MARGIN_BYTES;
+    const { allocator } = this.#node.engine;
+    const { domain } = call;
+    // Once it has written, a small write waits too, rather than fail.
+    const isShort =
+      !atomic.claim.covers(domain.account, bytes) &&
+      (atomic.budget.hasWritten
+        ? allocator.lacksForLocks(domain, bytes)
+        : allocator.lacksMuchForLocks(domain, bytes));
+    return this.#pauses(call, bytes, isShort);
   }
 
-  /** For a request that has learnt its need, before it reserves that. */
-  *awaitRoom(call: Call, bytes: number): Work {
-    const { atomic } = this.#node;
+  /**
+   * For a request that has learnt its need, before it reserves that or evicts for it.
+   *
+   * @returns whether it has waited
+   */
+  *awaitRoom(call: Call, bytes: number, isReserved = false): Work<boolean> {
+    const { atomic, engine } = this.#node;
+    const lacks = (): boolean =>
+      (isReserved || !atomic.claim.covers(call.domain.account, bytes)) &&
+      engine.allocator.lacksMuchForLocks(call.domain, bytes);
+    let hasWaited = false;
     try {
       // If it is still waiting, its caller could not pause.
-      while (!atomic.isWaiting && this.#mayWait(call) && this.#pauses(call, bytes, false)) yield;
+      for (; !atomic.isWaiting && this.#mayWait(call) && this.#pauses(call, bytes, lacks()); yield)
+        hasWaited = true;
+      return hasWaited;
     } finally {
       atomic.isWaiting = false;
     }
@@ -115,19 +133,9 @@ export class LockedMemory {
     return hasOthers && atomic.abortedWith === undefined && atomic.canPause(call);
   }
 
-  /** @param waitsForLittle whether a small write waits too, rather than fail */
-  #pauses({ session, domain }: Call, bytes: number, waitsForLittle: boolean): boolean {
-    const {
-      atomic,
-      engine: { allocator },
-    } = this.#node;
-    const isShort =
-      !allocator.claim.covers(domain.account, bytes) &&
-      (waitsForLittle
-        ? allocator.lacksForLocks(domain, bytes)
-        : allocator.lacksMuchForLocks(domain, bytes));
+  #pauses({ session, domain }: Call, bytes: number, isShort: boolean): boolean {
     const locks = isShort ? this.#locks.values() : undefined;
-    return (atomic.isWaiting = this.#waits(session, locks, { domain, bytes }));
+    return (this.#node.atomic.isWaiting = this.#waits(session, locks, { domain, bytes }));
   }
 
   /** Call when a lock has been released, and the turns of the waiting requests are scheduled. */

@@ -20,23 +20,28 @@ export function* reserveMemory(
   certainBytes = 0,
 ): Work<boolean> {
   if (node.suspensions.isUsed) yield* node.suspensions.memory.awaitRoom(call, bytes);
-  if (yield* reserve(call, bytes, certainBytes)) return true;
+  if (yield* reserve(call, node, bytes, certainBytes)) return true;
   call.fail(ERRORS.outOfMemory);
   return false;
 }
 
-/** The same without waiting, or a reply. */
+/** The same without a reply, and without waiting first. */
 export function* reserve(
-  { engine, domain }: Call,
+  call: Call,
+  { suspensions }: ReservingHost,
   bytes: number,
   certainBytes: number,
 ): Work<boolean> {
-  const { allocator } = engine;
+  const { domain } = call;
+  const { allocator } = call.engine;
   if (bytes <= 0) return true;
   if (!allocator.claimBytes(domain, Math.ceil(bytes))) return false;
   for (let freed = STEP_BYTES; freed <= certainBytes; freed += STEP_BYTES) {
     if (allocator.isFreeFor(domain, certainBytes) || !allocator.makeRoom(domain, freed)) break;
     yield;
+    // A lock may have begun on its victims. After that one it evicts the rest at once.
+    if (suspensions.isUsed && (yield* suspensions.memory.awaitRoom(call, certainBytes, true)))
+      freed = Math.max(freed, certainBytes - STEP_BYTES);
   }
   return true;
 }
@@ -54,7 +59,7 @@ export function* makeRoom(
 ): Work {
   yield;
   if (node.suspensions.isUsed) yield* node.suspensions.memory.awaitRoom(call, bytes);
-  if (yield* reserve(call, bytes, bytes)) yield* call.engine.allocator.prepare(bytes);
+  if (yield* reserve(call, node, bytes, bytes)) yield* call.engine.allocator.prepare(bytes);
   yield* andThen(write?.());
 }
 

@@ -64,7 +64,7 @@ export function* reserveForTransaction(
   const { engine, domain } = call;
   function* settle({ bytes, certainBytes }: Needs): Work<boolean> {
     yield* node.suspensions.memory.awaitRoom(call, bytes);
-    return yield* reserve(call, bytes, Math.min(bytes, certainBytes));
+    return yield* reserve(call, node, bytes, Math.min(bytes, certainBytes));
   }
   const needs = yield* needsOf(call, node, transaction, 'bounded');
   // Other requests cannot have what is reserved in vain.

@@ -304,6 +304,20 @@ test.each(Object.entries(FAIR_WRITES))(
   },
 );
 
+test.each(Object.entries(FAIR_WRITES))(
+  'a large %s that evicts small keys of two such tenants loses none of its own @all',
+  (_, requests) => {
+    const pairs = keysOf(1600).flatMap((key) => [`${key}small`, 'x'.repeat(10_000)]);
+    const refill = [['FLUSHDB'], ['MSET', ...pairs]];
+    const { world, writer, loopers } = besideTwo(1000, [[], []]);
+    for (const client of loopers) world.ask(client, ...refill);
+    for (const [at, client] of loopers.entries()) client.send(...scriptsOf(ROUNDS, 230 + 140 * at));
+    world.cluster.run(100);
+    expect(world.ask(writer, ...requests)).toMatch(/^(OK|6000001)/);
+    expect(world.ask(writer, ['EXISTS', ...keysOf(5)])).toBe('5');
+  },
+);
+
 test("the scripts of a write's own namespace do not keep it waiting @all", () => {
   const { world, writer, loopers } = besideTwo();
   const own = [world.connect('other'), world.connect('other')];
