@@ -151,6 +151,10 @@ export class EffectApplier {
       effects.subarray(valueStart, end),
     ];
     const { engine } = this.#spaces;
+    const old = isCopy ? 0 : engine.findCopy(domain, key, 0, key.length);
+    if (!isCopy)
+      yield* engine.allocator.prepare(value.length - (old && engine.arena.recordBytes(old)));
+    if (domain.isLeaving) return false;
     const ref = yield* isCopy
       ? copyInSteps(engine, domain, key, value, deadlineMs)
       : setInSteps(engine, domain, key, value, { deadlineMs, isCopy: true });
