@@ -304,16 +304,22 @@ test.each(Object.entries(FAIR_WRITES))(
   },
 );
 
-test.each(Object.entries(FAIR_WRITES))(
+/** Its growth is not certain, so it evicts as it writes. */
+const HSET = [
+  ['HSET', FIRST, 'f', 'v'],
+  ['HSET', FIRST, ...PAIRS.flat()],
+];
+
+test.each(Object.entries({ ...FAIR_WRITES, HSET }))(
   'a large %s that evicts small keys of two such tenants loses none of its own @all',
   (_, requests) => {
-    const pairs = keysOf(1600).flatMap((key) => [`${key}small`, 'x'.repeat(10_000)]);
-    const refill = [['FLUSHDB'], ['MSET', ...pairs]];
     const { world, writer, loopers } = besideTwo(1000, [[], []]);
-    for (const client of loopers) world.ask(client, ...refill);
+    const pairs = keysOf(1600).flatMap((key) => [`${key}small`, 'x'.repeat(10_000)]);
+    for (const client of loopers) world.ask(client, ['FLUSHDB']);
+    for (const client of loopers) world.ask(client, ['MSET', ...pairs]);
     for (const [at, client] of loopers.entries()) client.send(...scriptsOf(ROUNDS, 230 + 140 * at));
-    world.cluster.run(100);
-    expect(world.ask(writer, ...requests)).toMatch(/^(OK|6000001)/);
+    world.cluster.until(() => loopers.every(({ replies }) => replies.length > 0));
+    expect(world.ask(writer, ...requests)).toMatch(/^(OK|600)/);
     expect(world.ask(writer, ['EXISTS', ...keysOf(5)])).toBe('5');
   },
 );
