@@ -19,7 +19,7 @@ import { growthOf, ownGrowthOf, sizeAt } from './growth.ts';
 import { MARGIN_BYTES } from './memory-check.ts';
 import type { SuspendedWork } from './suspended-work.ts';
 import { requestSlotOf, transactionOf } from './transaction.ts';
-import type { Work } from './work.ts';
+import { BYTES_AT_ONCE, type Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
 const GROWING = new Set(['append', 'setrange', 'setbit', 'bitfield']);
@@ -74,7 +74,7 @@ export class LockedMemory {
       work !== undefined &&
       work.atomic.running === undefined &&
       allocator.paysReserved(domain, work.domain);
-    const hasReservers = mayLock && allocator.reservedBytes > 0;
+    const hasReservers = (mayLock || bytes > BYTES_AT_ONCE) && allocator.reservedBytes > 0;
     const reservers = hasReservers ? [...this.#locks.values()].filter(isReserver) : undefined;
     const isFirst = this.#waiting.get(session)?.write !== undefined;
     return this.#waits(session, reservers) || (mayLock && !isFirst && this.#isHeld(session));

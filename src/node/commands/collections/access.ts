@@ -3,8 +3,7 @@ import type { Collection } from '../../../engine/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import { WrongTypeError } from '../../exec/wrong-type.ts';
-import { withRoom } from '../../exec/reservations.ts';
-import type { Handler, NodeParts } from '../../node-parts.ts';
+import type { NodeParts } from '../../node-parts.ts';
 import { andThen, isLongRequest, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 
 /** Memory that an edit may need besides its elements, for split parts and their parent nodes. */
@@ -104,12 +103,6 @@ export function reserveElements(
   call.fail(ERRORS.outOfMemory);
   return false;
 }
-
-/** For a handler that adds its arguments after the key as one element. */
-export const addingOne =
-  (run: Handler): Handler =>
-  (call, node) =>
-    withRoom(call, node, bytesFrom(call, 2), () => run(call, node));
 
 /** The memory that an edit needs to add `elements` of this total size. */
 export function reservedFor(elementBytes: number, elements: number): number {

@@ -10,9 +10,9 @@ import type { FieldTable } from '../../../engine/index.ts';
 import type { Call } from '../../exec/call.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { itemsFrom, overItems, replyTotal } from '../../exec/items.ts';
+import { withRoom } from '../../exec/reservations.ts';
 import { BYTES_AT_ONCE, type Rest } from '../../exec/work.ts';
 import {
-  addingOne,
   bytesFrom,
   edit,
   editExisting,
@@ -20,6 +20,7 @@ import {
   leave,
   lengthsFrom,
   open,
+  openToWrite,
 } from './access.ts';
 import { writeName, writeValue } from './replies.ts';
 import { replyRange, type ReplyForm } from './walks.ts';
@@ -47,18 +48,14 @@ function setFields(call: Call, node: NodeParts, from: number, to: number): numbe
   return added;
 }
 
-function hsetnx(call: Call, node: NodeParts): void {
+function hsetnx(call: Call, node: NodeParts): Rest {
   const { hash } = call.engine.collections;
-  if (!edit(call, node, 1, hash, bytesFrom(call, 2))) return;
-  const { bytes, starts } = call;
-  if (hash.find(bytes, starts[2], call.length(2))) {
-    leave(call, hash);
-    writeEncoded(call.out, REPLIES.zero);
-    return;
-  }
-  hash.put(bytes, starts[2], call.length(2), bytes, starts[3], call.length(3));
-  finish(call, 1, hash, 'hset');
-  writeEncoded(call.out, REPLIES.one);
+  if (openToWrite(call, 1, hash) && hash.find(call.bytes, call.starts[2], call.length(2)))
+    return writeEncoded(call.out, REPLIES.zero);
+  return withRoom(call, node, bytesFrom(call, 2), () => {
+    setFields(call, node, 2, 4);
+    if (!call.failed) writeEncoded(call.out, REPLIES.one);
+  });
 }
 
 function hget(call: Call): void {
@@ -186,7 +183,7 @@ export const HASH_COMMANDS: readonly NodeCommand[] = [
     since: '2.0.0',
     complexity: 'O(1)',
     syntax: 'key field value',
-    run: addingOne(hsetnx),
+    run: hsetnx,
   },
   {
     name: 'hget',

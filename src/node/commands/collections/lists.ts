@@ -6,9 +6,9 @@ import { ERRORS } from '../../exec/errors.ts';
 import { openToMeasure } from '../../exec/scan-size.ts';
 import type { Handler, NodeCommand, NodeParts } from '../../node-parts.ts';
 import { itemsFrom, overItems, replyTotal } from '../../exec/items.ts';
+import { withRoom } from '../../exec/reservations.ts';
 import { begun, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 import {
-  addingOne,
   bytesFrom,
   edit,
   editExisting,
@@ -159,9 +159,8 @@ function lindex(call: Call): void {
   writeName(call.out, list);
 }
 
-function lset(call: Call): void {
+function lset(call: Call, node: NodeParts): Rest {
   const { list } = call.engine.collections;
-  if (!reserveElements(call, 1, call.length(3))) return;
   if (!openToWrite(call, 1, list)) {
     call.fail(ERRORS.noSuchKey);
     return;
@@ -173,10 +172,13 @@ function lset(call: Call): void {
     call.fail('ERR index out of range');
     return;
   }
-  editExisting(call, 1, list);
-  list.replace(rank, call.bytes, call.starts[3], call.length(3));
-  finish(call, 1, list, 'lset');
-  call.ok();
+  return withRoom(call, node, call.length(3), () => {
+    if (!reserveElements(call, 1, call.length(3))) return;
+    editExisting(call, 1, list);
+    list.replace(rank, call.bytes, call.starts[3], call.length(3));
+    finish(call, 1, list, 'lset');
+    call.ok();
+  });
 }
 
 function lrem(call: Call, node: NodeParts): Rest {
@@ -228,26 +230,24 @@ function ltrim(call: Call): void {
   call.ok();
 }
 
-function linsert(call: Call): Rest {
+function linsert(call: Call, node: NodeParts): Rest {
   const isBefore = call.is(2, 'before');
   if (!isBefore && !call.is(2, 'after')) {
     call.fail(ERRORS.syntax);
     return;
   }
-  if (!reserveElements(call, 1, call.length(4))) return;
   if (!openToWrite(call, 1, call.engine.collections.list)) {
     writeInteger(call.out, 0);
     return;
   }
   return searchList(call, { element: 3, by: 1, countMax: 1 }, ([pivot]) => {
-    if (pivot === undefined) writeInteger(call.out, -1);
-    else insertAt(call, isBefore ? pivot : pivot + 1);
+    if (pivot === undefined) return writeInteger(call.out, -1);
+    return withRoom(call, node, call.length(4), () => insertAt(call, isBefore ? pivot : pivot + 1));
   });
 }
 
 function insertAt(call: Call, rank: number): void {
   const { list } = call.engine.collections;
-  // Other tenants may have taken the memory during a long search.
   if (!reserveElements(call, 1, call.length(4))) return;
   editExisting(call, 1, list);
   list.insert(rank, call.bytes, call.starts[4], call.length(4));
@@ -423,7 +423,7 @@ export const LIST_COMMANDS: readonly NodeCommand[] = [
       since: '1.0.0',
       complexity: 'O(log(N)) with N elements in the list',
       syntax: 'key index element',
-      run: addingOne(lset),
+      run: lset,
     },
     {
       name: 'lrem',
@@ -459,7 +459,7 @@ export const LIST_COMMANDS: readonly NodeCommand[] = [
       complexity: 'O(N) with N elements before the pivot',
       syntax: 'key <BEFORE | AFTER> pivot element',
       mayBeSlow: true,
-      run: addingOne(linsert),
+      run: linsert,
     },
     {
       name: 'lpos',

@@ -14,15 +14,10 @@ import { writeInteger } from '../../../base/resp/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
-import {
-  addingOne,
-  bytesFrom,
-  edit,
-  editExisting,
-  open,
-  openToWrite,
-} from '../collections/access.ts';
+import { bytesFrom, edit, editExisting, open, openToWrite } from '../collections/access.ts';
 import { itemsFrom, overItems, replyTotal } from '../../exec/items.ts';
+import { lacksRoom, makeRoom } from '../../exec/reservations.ts';
+import type { Rest } from '../../exec/work.ts';
 import { isLongRequest } from '../../exec/work.ts';
 import { BLOCK_BYTES, finish, removeEntries } from './access.ts';
 import { idIn, idsIn, writeId, type WantedId } from './ids.ts';
@@ -56,7 +51,7 @@ function nextId({ id, has }: WantedId, lastId: Uint8Array, nowMs: number): Uint8
   return isCounted ? id : undefined;
 }
 
-function xadd(call: Call, node: NodeParts): void {
+function xadd(call: Call, node: NodeParts, hasRoom = false): Rest {
   const options = parseTrim(call, true);
   if (options === undefined) return;
   const { trim, isOnlyExisting, id: wanted, next: first } = options;
@@ -84,7 +79,11 @@ function xadd(call: Call, node: NodeParts): void {
     call.fail(NOT_ABOVE);
     return;
   }
-  if (!edit(call, node, 1, stream, bytesFrom(call, first) + BLOCK_BYTES, isThere)) return;
+  const bytes = bytesFrom(call, first) + BLOCK_BYTES;
+  // The id and the open stream do not outlast a yield.
+  if (!hasRoom && lacksRoom(call, bytes))
+    return makeRoom(call, node, bytes, () => xadd(call, node, true));
+  if (!edit(call, node, 1, stream, bytes, isThere)) return;
   stream.add(id, call, first, call.count);
   const removed = trim === undefined ? 0 : surplusOf(stream, trim);
   if (removed > 0) removeEntries(stream, 0, removed);
@@ -242,7 +241,7 @@ export const STREAM_COMMANDS: readonly NodeCommand[] = [
     since: '5.0.0',
     complexity: `O(1), and ${REMOVED}`,
     syntax: `key [NOMKSTREAM] [${BOUND}] <* | id> field value [field value ...]`,
-    run: addingOne(xadd),
+    run: xadd,
   }),
   ofStream({
     name: 'xlen',

@@ -189,6 +189,18 @@ test('a lock does not begin on the keys that a large write is to evict @all', ()
   expectUnharmed();
 });
 
+test("the largest tenant's own large write waits for one that evicts from it @all", () => {
+  const { world, writer, owner } = besideLargest(false, 1, 1000);
+  world.untilEnd();
+  owner.replies.length = 0;
+  writer.send(['SETRANGE', '{t}new', '9000000', 'x']);
+  world.cluster.stepUntil(1, () => world.node().engine.allocator.reservedBytes > 0);
+  owner.send(['SETRANGE', '{t}new', '6000000', 'x']);
+  world.cluster.stepUntil(1, () => writer.replies.length + owner.replies.length > 0);
+  expect([writer.replies.splice(0), owner.replies]).toEqual([['9000001'], []]);
+  expect(world.ask(writer, ['EXISTS', ...keysOf(5)])).toBe('5');
+});
+
 const ELEMENTS = keysOf(45).map((key) => key + VALUE);
 /** Each stores about 4.5 MB of the source `{t}s` at `{t}d`. */
 const STORING: Record<string, readonly [source: Request, ...requests: string[]]> = {
