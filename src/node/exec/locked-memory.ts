@@ -9,6 +9,7 @@
  *   The write's own namespace is then held back too.
  *
  * Each waits for at most two locks of a namespace, and only if they are not waiting themselves.
+ * A write that has its reservation can always go on, so it is woken for those that have none.
  */
 import { fitsInPlace, type Domain } from '../../engine/index.ts';
 import type { Session } from '../connection/session.ts';
@@ -38,7 +39,7 @@ interface Wait {
   /** The namespaces that must not be locked again. */
   readonly held: Set<Keyspace>;
   /** What it lacks; undefined if it waits for another's write. */
-  write: { readonly domain: Domain; readonly bytes: number } | undefined;
+  write: Readonly<{ domain: Domain; bytes: number; isReserved?: boolean }> | undefined;
 }
 
 export class LockedMemory {
@@ -47,11 +48,18 @@ export class LockedMemory {
   readonly #node: WorkHost;
   readonly #locks: ReadonlyMap<unknown, Lock>;
   readonly #resumeBlocked: () => void;
+  readonly #wake: (keyspace: Keyspace) => void;
   readonly #waiting = new Map<Session, Wait>();
   /** Those of them that hold back a namespace. */
   readonly #holding = new Set<Wait>();
 
-  constructor(node: WorkHost, locks: ReadonlyMap<unknown, Lock>, resumeBlocked: () => void) {
+  constructor(
+    node: WorkHost,
+    locks: ReadonlyMap<unknown, Lock>,
+    resumeBlocked: () => void,
+    wake: (keyspace: Keyspace) => void,
+  ) {
+    this.#wake = wake;
     this.#node = node;
     this.#locks = locks;
     this.#resumeBlocked = resumeBlocked;
@@ -69,12 +77,12 @@ export class LockedMemory {
     const bytes = isExec ? (transactionOf(session)?.growthBytes ?? 0) : needOf(call, command);
     if (allocator.lacksMuchForLocks(domain, bytes))
       return this.#waits(session, this.#locks.values(), { domain, bytes });
-    const mayLock = isExec || isScript || spec.storesResult === true;
+    const mayLock = isExec || isScript || spec.storesResult === true || bytes > BYTES_AT_ONCE;
     const isReserver = ({ work }: Lock): boolean =>
       work !== undefined &&
       work.atomic.running === undefined &&
       allocator.paysReserved(domain, work.domain);
-    const hasReservers = (mayLock || bytes > BYTES_AT_ONCE) && allocator.reservedBytes > 0;
+    const hasReservers = mayLock && allocator.reservedBytes > 0;
     const reservers = hasReservers ? [...this.#locks.values()].filter(isReserver) : undefined;
     const isFirst = this.#waiting.get(session)?.write !== undefined;
     return this.#waits(session, reservers) || (mayLock && !isFirst && this.#isHeld(session));
@@ -119,7 +127,11 @@ export class LockedMemory {
     let hasWaited = false;
     try {
       // If it is still waiting, its caller could not pause.
-      for (; !atomic.isWaiting && this.#mayWait(call) && this.#pauses(call, bytes, lacks()); yield)
+      for (
+        ;
+        !atomic.isWaiting && this.#mayWait(call) && this.#pauses(call, bytes, lacks(), isReserved);
+        yield
+      )
         hasWaited = true;
       return hasWaited;
     } finally {
@@ -133,9 +145,13 @@ export class LockedMemory {
     return hasOthers && atomic.abortedWith === undefined && atomic.canPause(call);
   }
 
-  #pauses({ session, domain }: Call, bytes: number, isShort: boolean): boolean {
+  #pauses({ session, domain }: Call, bytes: number, isShort: boolean, isReserved = false): boolean {
     const locks = isShort ? this.#locks.values() : undefined;
-    return (this.#node.atomic.isWaiting = this.#waits(session, locks, { domain, bytes }));
+    return (this.#node.atomic.isWaiting = this.#waits(session, locks, {
+      domain,
+      bytes,
+      isReserved,
+    }));
   }
 
   /** Call when a lock has been released, and the turns of the waiting requests are scheduled. */
@@ -178,14 +194,20 @@ export class LockedMemory {
     if (locks === undefined) return this.end(session);
     const wait: Wait = this.#waiting.get(session) ?? { counts: new Map(), held: new Set(), write };
     wait.write = write;
+    const mayGoOn = (work: SuspendedWork | undefined): boolean =>
+      work?.atomic.isWaiting !== true ||
+      (write?.isReserved !== true && this.#waiting.get(work.session)?.write?.isReserved === true);
     const awaited = [...locks].filter(
       ({ keyspace, work }) =>
         (wait.counts.get(keyspace) ?? 0) < (write === undefined ? 1 : LOCKS_MAX) &&
         work?.session !== session &&
-        work?.atomic.isWaiting !== true,
+        mayGoOn(work),
     );
     if (awaited.length === 0) return this.end(session);
-    for (const lock of awaited) lock.isAwaited = true;
+    for (const lock of awaited) {
+      lock.isAwaited = true;
+      this.#wake(lock.keyspace);
+    }
     this.#waiting.set(session, wait);
     return true;
   }

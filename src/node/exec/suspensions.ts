@@ -93,7 +93,12 @@ export class Suspensions {
   constructor(node: WorkHost) {
     this.#node = node;
     this.followers = new FollowersTurns(node, () => this.#resumeBlocked());
-    this.memory = new LockedMemory(node, this.#locks, () => this.#resumeBlocked());
+    this.memory = new LockedMemory(
+      node,
+      this.#locks,
+      () => this.#resumeBlocked(),
+      (keyspace) => this.#wake(this.#locks.get(keyspace)),
+    );
     const isUsed = (shard: ShardId): boolean => this.#using(shard).length > 0;
     this.handovers = new Handovers(node, isUsed, () => this.#resumeBlocked());
   }
@@ -161,8 +166,8 @@ export class Suspensions {
     turn.schedule(lock.tenant, runSlice, workingMemory.weightFor(lock.tenant));
   }
 
-  #wake(lock: Lock): void {
-    if (lock.work?.atomic.isWaiting !== true) return;
+  #wake(lock: Lock | undefined): void {
+    if (lock?.work?.atomic.isWaiting !== true) return;
     lock.work.atomic.isWaiting = false;
     this.#schedule(lock);
   }

@@ -426,3 +426,22 @@ test("busy namespaces do not keep their tenant's other one from a place @all", (
     expect(world.cluster.until(() => own.replies.length > round)).toBeLessThan(2000);
   }
 });
+
+test.each([
+  [5_000_000, 90],
+  [8_000_000, 90],
+])('four scripts that each need %i bytes run whole, %i ms apart @all', (bytes, ms) => {
+  const { world, writer, loopers } = besideTwo(1000, [[], []]);
+  const clients = [...loopers, writer, world.cluster.connect(world.primary)];
+  for (const client of clients) world.ask(client, ['FLUSHDB']);
+  for (const client of clients)
+    world.ask(client, ['MSET', ...keysOf(780).flatMap((key) => [key, 'x'.repeat(10_000)])]);
+  world.untilReplicated();
+  world.cluster.run(2500);
+  for (const [at, client] of clients.entries()) {
+    const write = `redis.call('SETRANGE', '{t}new', ${bytes}, 'x')`;
+    client.send(evalOf(`${incr(1)} ${spin(100 + at * ms)} ${write} return ${incr(2)}`));
+  }
+  world.cluster.until(() => clients.every(({ replies }) => replies.length > 0));
+  expect(clients.map(({ replies }) => replies[0])).toEqual(['1', '1', '1', '1']);
+});
