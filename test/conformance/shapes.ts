@@ -19,7 +19,7 @@ import {
   type ClusterShape as ProcessesShape,
   type Part,
 } from '../harness/cluster-processes.ts';
-import { freeBasePort, freePort } from '../harness/redis-server.ts';
+import { freeStandalonePort } from '../harness/redis-server.ts';
 import { WireClient } from '../harness/wire-client.ts';
 import { initCluster } from './recipe.ts';
 import { TAG } from './tag.ts';
@@ -284,8 +284,7 @@ function failuresOf({ name, started }: Pick<Part, 'name' | 'started'>): string[]
 
 /** A standalone node with a secret. */
 export async function startStandalone(processes = 1, ...flags: string[]): Promise<StandaloneShape> {
-  // With several processes, it also uses the ports after its own.
-  const port = processes === 1 ? await freePort() : await freeBasePort();
+  const port = await freeStandalonePort(processes);
   const node = startCachectl(
     [
       ...['node', 'start', '--listen', `127.0.0.1:${port}`, '--processes', `${processes}`],

@@ -16,6 +16,7 @@ import {
 import { createServer } from 'node:net';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
+import { ownMetaAddress } from '../../src/cli/processes/standalone-plans.ts';
 import { reportMissing } from './missing.ts';
 
 export interface RedisServer extends AsyncDisposable {
@@ -144,7 +145,13 @@ export async function freePort(): Promise<number> {
   return freePorts([0]);
 }
 
-/** A base port for `cachectl dev`, whose processes listen at these offsets from it. */
+/** A port for a standalone node with `--processes`, whose nodes and meta peer use the next ones. */
+export async function freeStandalonePort(processes: number): Promise<number> {
+  const last = processes === 1 ? 0 : ownMetaAddress({ host: '', port: 0 }, processes).port;
+  return freePorts(Array.from({ length: last + 1 }, (_, offset) => offset));
+}
+
+/** A base port for `cachectl dev` without a proxy, with up to three nodes and three meta peers. */
 export async function freeBasePort(): Promise<number> {
   return freePorts([0, 50, 80, 100, 180].flatMap((first) => [first, first + 1, first + 2]));
 }

@@ -11,7 +11,7 @@ import { createCertificate } from '../../../src/cli/tls/certificate-directory.ts
 import { connect } from '../../../src/sdk/connect.ts';
 import { cachectl, exchange, startCachectl } from '../../harness/cachectl.ts';
 import { ClusterProcesses } from '../../harness/cluster-processes.ts';
-import { freePorts, redisServerIsMissing } from '../../harness/redis-server.ts';
+import { freePort, freeStandalonePort, redisServerIsMissing } from '../../harness/redis-server.ts';
 import { until } from '../../harness/until.ts';
 import { suiteDirectory } from '../../harness/directories.ts';
 
@@ -145,7 +145,7 @@ describe('client certificates @all', () => {
   });
 
   it('logs in a user of a redis.conf', async () => {
-    const port = await freePorts([0]);
+    const port = await freePort();
     const { ca, cert, key } = filesOf('member');
     const lines = [
       ...['port 0', `tls-port ${port}`, `bind ${host}`, 'tls-auth-clients-user CN'],
@@ -163,7 +163,7 @@ describe('client certificates @all', () => {
   });
 
   it.each([1, 2])('works on a standalone node with --processes %i', async (processes) => {
-    const port = await freePorts([0, 1, 2, 3]);
+    const port = await freeStandalonePort(processes);
     const args = ['node', 'start', '--tls-listen', `${host}:${port}`, '--memory', '64mb'];
     await using node = startCachectl(
       [...args, '--processes', String(processes), ...flagsOf('member'), ...REQUIRED],

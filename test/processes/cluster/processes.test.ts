@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startCachectl, type Started } from '../../harness/cachectl.ts';
 import { ClusterProcesses } from '../../harness/cluster-processes.ts';
-import { freePorts } from '../../harness/redis-server.ts';
+import { freePorts, freeStandalonePort } from '../../harness/redis-server.ts';
 import { WireClient } from '../../harness/wire-client.ts';
 
 let cluster: ClusterProcesses;
@@ -83,7 +83,7 @@ test('it is drained, stopped and removed as one node', async () => {
 });
 
 test('in standalone mode it serves non-cluster clients like a single node @all', async () => {
-  const port = await freePorts([0, 1, 2, 3]);
+  const port = await freeStandalonePort(2);
   await using alone = startCachectl(
     ['node', 'start', '--listen', `127.0.0.1:${port}`, '--memory', '64mb', '--processes', '2'],
     { CACHECTL_SECRET: 'sesame' },

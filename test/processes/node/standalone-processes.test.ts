@@ -8,7 +8,7 @@ import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { testFiles } from '../../../src/base/runtime/node/tls/test-support.ts';
 import { startCachectl, type Started } from '../../harness/cachectl.ts';
-import { freePort, freePorts } from '../../harness/redis-server.ts';
+import { freePort, freeStandalonePort } from '../../harness/redis-server.ts';
 import { WireClient } from '../../harness/wire-client.ts';
 
 const host = '127.0.0.1';
@@ -39,7 +39,7 @@ async function clientElsewhere(client: WireClient): Promise<WireClient> {
 beforeAll(async () => {
   const files = await testFiles({ hosts: [host] });
   ca = readFileSync(files.ca);
-  [port, tlsPort] = [await freePorts([0, 1, 2, 3, 4]), await freePort()];
+  [port, tlsPort] = [await freeStandalonePort(3), await freePort()];
   node = startCachectl([
     ...['node', 'start', '--listen', `${host}:${port}`, '--memory', '96mb', '--processes', '3'],
     ...['--tls-listen', `${host}:${tlsPort}`, '--tls-cert', files.cert, '--tls-key', files.key],

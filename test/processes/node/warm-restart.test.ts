@@ -9,7 +9,7 @@ import { describe, expect, test } from 'vitest';
 import { startProduction } from '../../conformance/shapes.ts';
 import { until } from '../../harness/until.ts';
 import { startCachectl, type Started } from '../../harness/cachectl.ts';
-import { freePort, freePorts } from '../../harness/redis-server.ts';
+import { freePort, freeStandalonePort } from '../../harness/redis-server.ts';
 import { describeSampleData, writeSampleData } from '../../harness/sample-data.ts';
 import { WireClient } from '../../harness/wire-client.ts';
 import { suiteDirectory } from '../../harness/directories.ts';
@@ -30,7 +30,7 @@ class Node implements AsyncDisposable {
 
   /** Each start uses new ports. */
   async spawn(...flags: string[]): Promise<{ port: number; started: Started }> {
-    const port = await freePorts([0, 1, 2, 3, 4]);
+    const port = await freeStandalonePort(3);
     const isWarm = flags.includes('--no-warm-restart') ? [] : ['--warm-restart'];
     const place = ['--listen', `127.0.0.1:${port}`, '--data-dir', this.directory];
     const started = startCachectl(['node', 'start', ...place, ...isWarm, ...flags]);

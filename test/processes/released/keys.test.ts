@@ -7,7 +7,7 @@ import { readStopped } from '../../../src/cli/serve/running-meta.ts';
 import { cachectl, startCachectl, startNode } from '../../harness/cachectl.ts';
 import { ClusterProcesses } from '../../harness/cluster-processes.ts';
 import { testDirectory } from '../../harness/directories.ts';
-import { freePorts, redisServerIsMissing } from '../../harness/redis-server.ts';
+import { freeStandalonePort, redisServerIsMissing } from '../../harness/redis-server.ts';
 import { expectSuccess, Sample, samplesAreMissing } from './samples.ts';
 
 const WARM = ['--warm-restart', '--max-downtime', '0'];
@@ -30,7 +30,7 @@ describe.skipIf(samplesAreMissing() || redisServerIsMissing())('the keys of 00c5
     { directory: 'empty', processes: 1, file: 'export.rdb' },
   ])('are loaded from %j', async ({ directory, processes, file }) => {
     const sample = new Sample('00c5a4a');
-    const port = await freePorts([0, 1, 2, 3]);
+    const port = await freeStandalonePort(2);
     const address = `127.0.0.1:${port}`;
     await using node = startCachectl([
       ...['node', 'start', '--listen', address, '--processes', `${processes}`, ...WARM],
@@ -113,7 +113,7 @@ describe.skipIf(samplesAreMissing() || redisServerIsMissing())('the keys of 8a6a
 
 test('a standalone node writes metadata that every release with warm restarts can open @all', async () => {
   const directory = testDirectory();
-  const flags = ['--listen', `127.0.0.1:${await freePorts([0, 1, 2, 3])}`, '--processes', '2'];
+  const flags = ['--listen', `127.0.0.1:${await freeStandalonePort(2)}`, '--processes', '2'];
   await using node = startCachectl(['node', 'start', ...flags, ...WARM, '--data-dir', directory]);
   await node.line(/ serves /);
   node.process.kill('SIGTERM');
