@@ -5,8 +5,8 @@ import { SHARD_ROLE } from '../../routing/routing.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
-import { atOnce, type Rest, type Work } from '../../exec/work.ts';
-import { itemsFrom, overItems } from '../../exec/items.ts';
+import { atOnce, isLongRequest, type Rest, type Work } from '../../exec/work.ts';
+import { overItems, type Items } from '../../exec/items.ts';
 import { bytesOfArguments, type Sizes } from '../../exec/growth.ts';
 import { Draft, SPARSE_BYTES_MAX } from './draft.ts';
 import {
@@ -40,7 +40,7 @@ const LOOKUPS_A_MERGE = 32;
 /** Limits the keys that are remembered, so that their repetitions can be skipped. */
 const REMEMBERED_MAX = 16_384;
 
-const draft = new Draft();
+const sharedDraft = new Draft();
 /** One register per byte. */
 const registers = new Uint8Array(REGISTERS);
 
@@ -59,8 +59,24 @@ const observe = ({ bytes, starts, ends }: Call, index: number): number =>
   observationOf(bytes, starts[index], ends[index]);
 const indexIn = (observation: number): number => Math.floor(observation / RANKS);
 
-/** Returns 1 if the value has changed. */
-function pfadd(call: Call, _node: NodeParts, from: number, to: number): number {
+/** The steps of a long request share a draft, and the last stores it: a guardrail may still refuse that. */
+interface Additions extends Items {
+  readonly draft: Draft;
+}
+
+const SHORT_ADDITIONS: Additions = { first: 2, width: 1, draft: sharedDraft };
+
+const additionsOf = (call: Call): Additions =>
+  isLongRequest(call) ? { ...SHORT_ADDITIONS, draft: new Draft() } : SHORT_ADDITIONS;
+
+/** Returns 1 if it has changed the value. */
+function pfadd(
+  call: Call,
+  _node: NodeParts,
+  from: number,
+  to: number,
+  { draft }: Additions,
+): number {
   const ref = call.engine.use(call.domain, call.bytes, call.starts[1], call.length(1));
   if (!isValid(call, ref)) {
     call.fail(NOT_ONE);
@@ -68,9 +84,8 @@ function pfadd(call: Call, _node: NodeParts, from: number, to: number): number {
   }
   if (isDense(call, ref) && call.count <= PATCHED_ELEMENTS_MAX)
     return addInPlace(call, ref, from, to);
-  loadDraft(call, ref);
+  if (from === SHORT_ADDITIONS.first) loadDraft(call, draft, ref);
   const seen = call.count > FEW_ELEMENTS ? registers.fill(0) : undefined;
-  let isChanged = ref === 0;
   for (let element = from; element < to; element++) {
     const observation = observe(call, element);
     const [index, rank] = [indexIn(observation), observation % RANKS];
@@ -78,9 +93,10 @@ function pfadd(call: Call, _node: NodeParts, from: number, to: number): number {
       if (seen[index] >= rank) continue;
       seen[index] = rank;
     }
-    if (draft.raise(index, rank)) isChanged = true;
+    if (draft.raise(index, rank)) draft.isChanged = true;
   }
-  return (isChanged || draft.isCorrupt) && storeDraft(call, ref) ? 1 : 0;
+  const mustStore = to === call.count && (ref === 0 || draft.isChanged || draft.isCorrupt);
+  return mustStore && storeDraft(call, draft, ref) ? 1 : 0;
 }
 
 function addInPlace(call: Call, ref: number, from: number, to: number): number {
@@ -101,7 +117,7 @@ function addInPlace(call: Call, ref: number, from: number, to: number): number {
   return ranges === undefined ? 0 : 1;
 }
 
-function loadDraft({ engine: { arena } }: Call, ref: number): void {
+function loadDraft({ engine: { arena } }: Call, draft: Draft, ref: number): void {
   if (ref === 0) draft.load(EMPTY, 0, EMPTY.length);
   else draft.load(arena.octets(ref), arena.valueStart(ref), arena.valueLength(ref));
 }
@@ -111,14 +127,14 @@ function loadDraft({ engine: { arena } }: Call, ref: number): void {
  *
  * @param old the key's record, or 0
  */
-function storeDraft(call: Call, old: number): boolean {
+function storeDraft(call: Call, draft: Draft, old: number): boolean {
   const { bytes, length, isCorrupt } = draft;
   if (isCorrupt) {
     call.fail(CORRUPT);
     return false;
   }
   bytes[STALE_AT] |= STALE;
-  if (length < OVERALLOCATED_BYTES_MIN) return storeShortDraft(call, old);
+  if (length < OVERALLOCATED_BYTES_MIN) return storeShortDraft(call, draft, old);
   const { arena } = call.engine;
   const lengthBefore = old === 0 ? 0 : arena.valueLength(old);
   if (!call.allowsLength(1, lengthBefore, length) || !call.reserve(1, length)) return false;
@@ -129,8 +145,7 @@ function storeDraft(call: Call, old: number): boolean {
 }
 
 /** A short value gets no spare capacity from `resize`, and replacing it is faster. */
-function storeShortDraft(call: Call, old: number): boolean {
-  const { bytes, length } = draft;
+function storeShortDraft(call: Call, { bytes, length }: Draft, old: number): boolean {
   const { arena } = call.engine;
   const isResized = old === 0 || arena.valueLength(old) !== length;
   if (!call.fitsLimits(1, length) || (isResized && !call.allowsGrowth(length))) return false;
@@ -219,10 +234,10 @@ function remember(call: Call, { cluster }: NodeParts, ref: number, count: number
 function pfmerge(call: Call): Rest {
   return unite(call, call.read(1), (union) => {
     const old = call.find(1);
-    loadDraft(call, old);
-    if (union.hasDense) draft.setDense(union.registers);
-    else draft.raiseAll(union.registers);
-    if (storeDraft(call, old)) call.ok();
+    loadDraft(call, sharedDraft, old);
+    if (union.hasDense) sharedDraft.setDense(union.registers);
+    else sharedDraft.raiseAll(union.registers);
+    if (storeDraft(call, sharedDraft, old)) call.ok();
   });
 }
 
@@ -264,7 +279,7 @@ export const HYPERLOGLOG_COMMANDS: readonly NodeCommand[] = [
     extraBytesOf: addedBytesOf,
     reservesExtra: true,
     run: overItems({
-      parse: itemsFrom(2),
+      parse: additionsOf,
       bytesOf: (_call, from) => (from === 2 ? 2 * DENSE_ESTIMATE_BYTES : 0),
       run: pfadd,
       reply: (call, changes) => call.replyInteger(Math.sign(changes)),

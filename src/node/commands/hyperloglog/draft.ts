@@ -40,6 +40,8 @@ export class Draft {
   length = 0;
   /** Whether the runs do not add up. The draft must then be discarded. */
   isCorrupt = false;
+  /** For the command to set; `load` clears it. */
+  isChanged = false;
   /** What replaces a run: at most two long runs and a value. */
   readonly #runs = new Uint8Array(5);
   #runsBytes = 0;
@@ -53,6 +55,7 @@ export class Draft {
 
   load(source: Uint8Array, start: number, length: number): void {
     this.isCorrupt = length > BYTES_MAX;
+    this.isChanged = false;
     this.length = Math.min(length, BYTES_MAX);
     copyBytes(source, start, this.bytes, 0, this.length);
     this.#knownAt = HEADER_BYTES;

@@ -104,7 +104,7 @@ export class RequestRules {
   allowsGrowth(call: GuardedCall, command: GuardedCommand, valueLength: number): boolean {
     const limit = this.#valueSize;
     if (limit === undefined || valueLength <= limit.value) return true;
-    for (let index = 1; index < call.count; index++) {
+    for (let index = 1; index < call.count && limit.mode !== 'enforce'; index++) {
       // `fits` has already counted this violation.
       if (call.length(index) > limit.value) return true;
     }
