@@ -5,24 +5,20 @@
  * missing is borrowed from the headroom, and evicted before the domain's next request.
  */
 import { invariant } from '../base/runtime/index.ts';
-import { STREAM_WRITES, type Arena } from './arena.ts';
+import { STREAM_WRITES } from './arena.ts';
+import { Capacity, DEFERRED_BYTES_MAX, HEADROOM_TO_BEGIN } from './capacity.ts';
 import type { Cleaner } from './cleaner.ts';
 import type { Snapshots } from './collections/snapshots.ts';
-import { coldestDatabase } from './coldest-database.ts';
-import { Crowding, NONE_LOCKED } from './crowding.ts';
+import { Crowding } from './crowding.ts';
 import type { DomainRemoval } from './domain-removal.ts';
-import { mostEvictable, type Domain } from './domain.ts';
+import type { Domain } from './domain.ts';
+import { evictableBytesOf, Evictor, repayableBytesOf, type EvictorParts } from './evictor.ts';
 import type { ExpirySweep } from './expiry-sweep.ts';
-import type { MemoryBudget } from './memory-budget.ts';
-import { headroomBytesOf } from './headroom.ts';
 import { pinOf } from './key-pins.ts';
 import type { MemoryClaim } from './memory-claim.ts';
-import type { UnpinnedVictims } from './unpinned-victims.ts';
 
 /** Limits a write's work after a limit was lowered, or if only other domains have expired keys. */
 const TURNS_A_WRITE = 4;
-/** Limit on replica records skipped in search of a victim for a replicated write. */
-const COPIES_SKIPPED_MAX = 100;
 /** Segments to clean for a part before opening one beyond the limit, and a multiple of a large part's size. */
 const CLEANED_FOR_PART = 2;
 const CLEANED_FACTOR = 8;
@@ -32,44 +28,35 @@ const CLEANED_FACTOR = 8;
  */
 const FULL_MARGIN_BYTES = 8 * 1024;
 const FULL_MARGIN_SHARE = 1 / 64;
-/** A series of writes may begin within this share of the headroom. The rest lets it finish. */
-const HEADROOM_TO_BEGIN = 1 / 2;
-/** A transaction or script adds this much before it evicts anything of its own namespace. */
-const DEFERRED_BYTES_MAX = 1024 * 1024;
 /** Evictions before a request, for what earlier ones have borrowed. */
 const REPAID_MAX = 8192;
 /** The same in one step, for what others have borrowed. */
 const REPAID_A_STEP = 1024;
 
-export interface AllocatorParts {
+export interface AllocatorParts extends EvictorParts {
   /** The current time, and whether the current write is replicated. */
-  readonly host: { readonly context: { readonly claim: MemoryClaim } };
   readonly engine: { readonly nowMs: number; readonly isApplying: boolean };
-  readonly arena: Arena;
-  readonly budget: MemoryBudget;
   readonly cleaner: Cleaner;
   readonly sweep: ExpirySweep;
   readonly removal: DomainRemoval;
   /** Unfreed parts of deleted collections. */
   readonly leftovers: { reclaim(): boolean };
   readonly snapshots: Pick<Snapshots, 'kept' | 'giveUp' | 'includes'>;
-  readonly domains: ReadonlyArray<Domain | undefined>;
-  readonly unpinned: UnpinnedVictims;
-  /** Removes a record that a policy has chosen. */
-  readonly evict: (domain: Domain, ref: number) => void;
 }
 
 export class Allocator {
-  /** Reserved by suspended requests, and not yet used. */
-  reservedBytes = 0;
+  readonly capacity: Capacity;
   #isMakingRoom = false;
   #isReserved = false;
   readonly #parts: AllocatorParts;
   readonly #crowding: Crowding;
+  readonly #evictor: Evictor;
 
   constructor(parts: AllocatorParts) {
     this.#parts = parts;
     this.#crowding = new Crowding(parts.domains, parts.budget, parts.snapshots.kept);
+    this.#evictor = new Evictor(parts, this.#crowding);
+    this.capacity = new Capacity(parts, this.#crowding, this.#evictor);
   }
 
   /** That of the running request. */
@@ -107,7 +94,7 @@ export class Allocator {
       return this.reserveWithinLimits(domain, bytes);
     if (bytes <= oldBytes) return true;
     const { claim } = this;
-    this.#pinCommandKeys();
+    this.claim.pinCommandKeys();
     const { replacedBytes } = claim;
     claim.replacedBytes = Math.max(0, replacedBytes - oldBytes);
     const fits = this.reserveWithinLimits(domain, bytes - oldBytes, bytes);
@@ -148,7 +135,7 @@ export class Allocator {
     if (this.#parts.engine.isApplying) return false;
     if (!this.#isReserved && !claim.covers(domain.account, bytes)) {
       if (!claim.mayUseHeadroom && !claim.hasSpared) return false;
-      if (bytes > this.#headroomLeftBytes(domain, 1) + claim.replacedBytes) {
+      if (bytes > this.capacity.headroomLeftBytes(domain, 1) + claim.replacedBytes) {
         claim.headroomFailures++;
         return false;
       }
@@ -161,7 +148,7 @@ export class Allocator {
   claimBytes(domain: Domain, bytes: number): boolean {
     const { claim } = this;
     if (claim.covers(domain.account, bytes)) return true;
-    this.#pinCommandKeys();
+    this.claim.pinCommandKeys();
     const fits = claim.mayUseHeadroom ? this.canFinish(domain, bytes) : this.canHold(domain, bytes);
     if (!fits && !(claim.isSettled && this.#fitsAllHeadroom(domain, bytes))) return false;
     claim.reserve(domain.account, bytes);
@@ -171,8 +158,8 @@ export class Allocator {
   }
 
   #fitsAllHeadroom(domain: Domain, bytes: number): boolean {
-    if (domain.evictsAnyKey) return !this.#exceedsWithPins(domain, bytes, 1);
-    return bytes <= this.#headroomLeftBytes(domain, 1);
+    if (domain.evictsAnyKey) return !this.capacity.exceedsWithPins(domain, bytes, 1);
+    return bytes <= this.capacity.headroomLeftBytes(domain, 1);
   }
 
   /** Whether `bytes` more fit without any eviction. */
@@ -226,43 +213,6 @@ export class Allocator {
     return missing < 0 || this.isFreeFor(domain, missing);
   }
 
-  #pinCommandKeys(): void {
-    const { claim } = this;
-    const { command } = claim;
-    claim.command = undefined;
-    command?.pinKeys();
-  }
-
-  /**
-   * Whether `bytes` more would not fit even if all but the pinned and locked keys were evicted.
-   *
-   * @param hasLocks false: once the suspended requests have ended, and their reservations with them
-   */
-  #exceedsWithPins(
-    domain: Domain,
-    bytes: number,
-    share = HEADROOM_TO_BEGIN,
-    hasLocks = true,
-  ): boolean {
-    const { account } = domain;
-    const { top } = account;
-    const needed = bytes + Math.max(0, this.claim.pinnedBytes - this.claim.replacedBytes);
-    // A small write is soon repaid from its own namespace.
-    const locked =
-      hasLocks && bytes > DEFERRED_BYTES_MAX ? this.#crowding.lockedFor(top) : NONE_LOCKED;
-    const [ownReserved, reserved] = hasLocks ? [top.reservedBytes, this.reservedBytes] : [0, 0];
-    const nodeBytesMax = this.#parts.budget.ownBytesMaxSoon;
-    return (
-      exceedsHeadroom(needed + ownReserved, account.bytesLimit, share) ||
-      exceedsHeadroom(needed + ownReserved + locked.ownBytes, top.bytesMax, share) ||
-      exceedsHeadroom(needed + reserved + locked.bytes, nodeBytesMax, share)
-    );
-  }
-
-  #headroomLeftBytes({ account }: Domain, share: number): number {
-    return Math.min(this.#parts.budget.headroomLeftBytes(share), account.headroomLeftBytes(share));
-  }
-
   /** Ensures space in an open segment. Unlike a hole, that also fits any smaller record. */
   reserveInSegment(domain: Domain, bytes: number): boolean {
     const { arena, budget, cleaner, engine, sweep } = this.#parts;
@@ -277,10 +227,11 @@ export class Allocator {
       const someBytes = arena.segmentBytes >>> 2;
       if (this.#freeLeftovers(domain, bytes) || sweep.reclaim(engine.nowMs, someBytes)) continue;
       // Awkward record sizes waste the ends of segments, so fewer records fit.
-      const victim = this.#victimFor(domain, someBytes);
+      const victim = this.#evictor.victimFor(domain, someBytes);
       const borrows = this.#borrows(domain, victim, bytes);
       const source = victim.isLocked && !borrows ? domain : victim;
-      if (this.#evictBytes(source, someBytes) || this.#evictForCopy(bytes)) continue;
+      if (this.#evictor.evictBytes(source, someBytes) || this.#evictor.evictForCopy(bytes))
+        continue;
       const mayOpen = engine.isApplying
         ? budget.mayOverdraw(bytes)
         : this.claim.mayUseHeadroom || this.claim.hasSpared || borrows || this.#isReserved;
@@ -344,62 +295,18 @@ export class Allocator {
    * @param share of the headroom that it may take
    */
   canFinish(domain: Domain, bytes: number, share = HEADROOM_TO_BEGIN): boolean {
-    return this.canHold(domain, bytes) || bytes <= this.#headroomLeftBytes(domain, share);
-  }
-
-  /** Whether the running request may fail to get `bytes` more because other namespaces are locked. */
-  lacksForLocks(domain: Domain, bytes: number): boolean {
-    if (bytes > DEFERRED_BYTES_MAX) return this.lacksMuchForLocks(domain, bytes);
-    return bytes > this.#headroomLeftBytes(domain, 1) && this.#victimFor(domain, bytes).isLocked;
-  }
-
-  /** The same for a large write, which is too much to borrow. */
-  lacksMuchForLocks(domain: Domain, bytes: number): boolean {
-    if (!this.#mustEvictMuch(domain, bytes, this.reservedBytes)) return false;
-    const { isLocked, account, evictableBytes } = this.#victimFor(domain, bytes);
-    // Another of that tenant's namespaces may become its largest meanwhile.
-    const isNext = (it: Domain): boolean =>
-      it.isLocked && repayableBytesOf(it) > Math.max(0, evictableBytes - bytes);
-    if (isLocked || (account.top !== domain.account.top && [...account.top.domains].some(isNext)))
-      return true;
-    const exceeds = (hasLocks: boolean): boolean =>
-      this.#exceedsWithPins(domain, bytes, HEADROOM_TO_BEGIN, hasLocks);
-    return exceeds(true) && !exceeds(false);
-  }
-
-  /** Whether the domain's namespace may be evicted from for what the writer's tenant has reserved, if that is much. */
-  paysReserved(domain: Domain, writer: Domain): boolean {
-    const bytes = writer.account.top.reservedBytes;
-    if (!this.#mustEvictMuch(writer, bytes)) return false;
-    return (
-      this.#victimFor(writer, bytes).account === domain.account ||
-      this.mayPay(domain, writer, bytes)
-    );
-  }
-
-  /** Whether the domain's namespace may be evicted from, if another one adds `bytes`. */
-  mayPay({ account }: Domain, writer: Domain, bytes: number): boolean {
-    if (account === writer.account || account.evictableBytes === 0) return false;
-    if (!writer.account.isFullFor(bytes)) return this.#crowding.mayPay(account.top, bytes);
-    return account.top === writer.account.top && account.top.isFullFor(bytes);
-  }
-
-  /** @param takenBytes what others will take of the node's memory */
-  #mustEvictMuch(domain: Domain, bytes: number, takenBytes = 0): boolean {
-    if (bytes <= DEFERRED_BYTES_MAX) return false;
-    const nodeBytes = this.#parts.budget.headroomLeftBytes(HEADROOM_TO_BEGIN) - takenBytes;
-    return bytes > Math.min(nodeBytes, domain.account.headroomLeftBytes(HEADROOM_TO_BEGIN));
+    return this.canHold(domain, bytes) || bytes <= this.capacity.headroomLeftBytes(domain, share);
   }
 
   /** Whether `bytes` more of records could be stored, by evicting if need be. */
   canHold(domain: Domain, bytes: number): boolean {
     const { budget, engine, leftovers, removal, sweep } = this.#parts;
     if (bytes > budget.liveBytesMax || bytes > domain.account.bytesLimit) return false;
-    if (domain.evictsAnyKey) return !this.#exceedsWithPins(domain, bytes);
+    if (domain.evictsAnyKey) return !this.capacity.exceedsWithPins(domain, bytes);
     const missing = bytes - Math.max(0, evictableBytesOf(domain) - this.claim.pins.bytes);
     for (let sweeps = 0; ;) {
       const isFull = budget.isFullFor(
-        missing + this.reservedBytes - removal.bytes,
+        missing + this.capacity.reservedBytes - removal.bytes,
         engine.isApplying,
       );
       const isOwnFull = domain.account.isFullForOthers(missing);
@@ -428,7 +335,7 @@ export class Allocator {
       if (isNodeFull && this.#freeLeftovers(domain, bytes)) continue;
       const mayFind = isNodeFull || sweeps++ < TURNS_A_WRITE;
       if (mayFind && sweep.reclaim(engine.nowMs, bytes)) continue;
-      const victim = this.#victimFor(domain, bytes);
+      const victim = this.#evictor.victimFor(domain, bytes);
       if (this.#borrows(domain, victim, bytes) || this.#defers(domain, victim, bytes)) return true;
       // In place of a locked victim a domain pays for its own write, and for nothing else.
       const paidBytes = domain.prepaidBytes + liveBefore - arena.bytesLive;
@@ -438,7 +345,7 @@ export class Allocator {
       }
       if (this.#isInVain(domain, bytes)) return false;
       const source = victim.isLocked ? domain : victim;
-      if (this.#evictOne(source, isNodeFull) || this.#evictForCopy(bytes)) continue;
+      if (this.#evictor.evictOne(source, isNodeFull) || this.#evictor.evictForCopy(bytes)) continue;
       return engine.isApplying && budget.mayOverdraw(bytes);
     }
     return true;
@@ -452,7 +359,7 @@ export class Allocator {
     if (!victim.isLocked || repayableBytesOf(victim) === 0 || this.#parts.engine.isApplying)
       return false;
     victim.isOwing = true;
-    return bytes <= this.#headroomLeftBytes(domain, HEADROOM_TO_BEGIN);
+    return bytes <= this.capacity.headroomLeftBytes(domain, HEADROOM_TO_BEGIN);
   }
 
   /** Whether a transaction or script leaves an eviction in its namespace to the next request. */
@@ -462,7 +369,7 @@ export class Allocator {
     if (account !== claim.account || this.#isMakingRoom || evictableBytesOf(victim) === 0)
       return false;
     if (account.ownBytes + bytes - claim.bytesAtStart > DEFERRED_BYTES_MAX) return false;
-    if (bytes > this.#headroomLeftBytes(domain, HEADROOM_TO_BEGIN)) return false;
+    if (bytes > this.capacity.headroomLeftBytes(domain, HEADROOM_TO_BEGIN)) return false;
     domain.isOverdrawn = true;
     return true;
   }
@@ -471,21 +378,13 @@ export class Allocator {
   #isInVain(domain: Domain, bytes: number): boolean {
     if (bytes <= DEFERRED_BYTES_MAX || this.#parts.engine.isApplying) return false;
     if (this.#isReserved || this.claim.covers(domain.account, bytes)) return false;
-    this.#pinCommandKeys();
-    return this.#exceedsWithPins(domain, bytes);
-  }
-
-  /** An account at its limit evicts its own keys. A full node evicts from the heaviest tenant. */
-  #victimFor(domain: Domain, bytes: number): Domain {
-    const { isApplying } = this.#parts.engine;
-    return isApplying || domain.account.isFullFor(bytes)
-      ? domain.account.victimFor(domain, bytes)
-      : this.#crowding.victimFor(domain, bytes);
+    this.claim.pinCommandKeys();
+    return this.capacity.exceedsWithPins(domain, bytes);
   }
 
   /** Whether another tenant's keys can be evicted for a domain that cannot evict its own. */
   #canEvictOtherTenant(domain: Domain, bytes: number): boolean {
-    const victim = this.#victimFor(domain, bytes);
+    const victim = this.#evictor.victimFor(domain, bytes);
     if (victim.account.top === domain.account.top || repayableBytesOf(victim) < bytes) return false;
     return !victim.isLocked || this.#borrows(domain, victim, bytes);
   }
@@ -513,85 +412,4 @@ export class Allocator {
       this.#freeKept(writer, bytes)
     );
   }
-
-  /** A replicated write may evict this node's own keys from any tenant. It overdraws for a locked one. */
-  #evictForCopy(bytes: number): boolean {
-    const { budget, domains, engine } = this.#parts;
-    const domain = engine.isApplying ? mostEvictable(domains) : undefined;
-    if (domain === undefined) return false;
-    const locked = domains.find(
-      (it) => it?.isLocked === true && repayableBytesOf(it) > domain.evictableBytes,
-    );
-    if (locked === undefined || !budget.mayOverdraw(bytes)) return this.#evictOne(domain, true);
-    locked.isOwing = true;
-    return false;
-  }
-
-  #evictBytes(domain: Domain, bytes: number): boolean {
-    const { account } = domain;
-    const target = account.bytes - bytes;
-    let hasAny = true;
-    while (account.bytes > target && hasAny) hasAny = this.#evictOne(domain, true);
-    return account.bytes <= target;
-  }
-
-  /** Evicts from any database of the domain's namespace. */
-  #evictOne(domain: Domain, isNodeFull: boolean): boolean {
-    const { domains } = domain.account;
-    if (domains.size === 1 || domain.isLeaving) return this.#evictFrom(domain, isNodeFull);
-    const coldest = coldestDatabase(domain, this.#parts.arena);
-    if (this.#evictFrom(coldest, isNodeFull)) return true;
-    for (const other of domains) {
-      if (other !== coldest && other.evictableBytes > 0 && this.#evictFrom(other, isNodeFull))
-        return true;
-    }
-    return false;
-  }
-
-  #evictFrom(domain: Domain, isNodeFull: boolean): boolean {
-    if (domain.policyName === 'noeviction' || domain.isLocked) return false;
-    const { arena, budget, engine, evict } = this.#parts;
-    // The policy may find out that its records have become copies.
-    const chosen =
-      this.#unadopted(domain) ||
-      domain.policy.victim(engine.isApplying ? COPIES_SKIPPED_MAX : Infinity) ||
-      this.#unadopted(domain);
-    const victim = chosen === 0 ? 0 : this.#unpinned(domain, chosen);
-    if (victim === 0) return false;
-    domain.countEviction(isNodeFull);
-    if (isNodeFull) budget.liveBytesPromised = 0;
-    const { claim } = this;
-    if (domain.account === claim.account) claim.evictedBytes += arena.recordBytes(victim);
-    evict(domain, victim);
-    return true;
-  }
-
-  /** A victim, or 0 unless the policy has yet to adopt most of the domain's own records. */
-  #unadopted(domain: Domain): number {
-    const { unadoptedBytes } = domain;
-    if (unadoptedBytes === 0 || 2 * unadoptedBytes < domain.evictableBytes) return 0;
-    this.#pinCommandKeys();
-    return this.#parts.unpinned.sample(domain, this.claim.pins);
-  }
-
-  #unpinned(domain: Domain, chosen: number): number {
-    const { claim } = this;
-    this.#pinCommandKeys();
-    if (claim.pins.count === 0) return chosen;
-    const victim = this.#parts.unpinned.replace(domain, chosen, claim.pins);
-    claim.hasSpared ||= victim === 0;
-    return victim;
-  }
 }
-
-/** In all databases of the domain's namespace. */
-const evictableBytesOf = ({ account, evictableBytes, policyName }: Domain): number =>
-  account.domains.size === 1 || policyName === 'noeviction'
-    ? evictableBytes
-    : account.evictableBytes;
-
-const repayableBytesOf = (domain: Domain): number =>
-  evictableBytesOf(domain) + domain.withheldEvictableBytes;
-
-const exceedsHeadroom = (bytes: number, limitBytes: number, share: number): boolean =>
-  bytes > limitBytes && bytes > limitBytes + headroomBytesOf(limitBytes) * share;

@@ -52,6 +52,13 @@ export class MemoryClaim {
     return Math.min(account.ownBytes, pins.bytes + addedBytes);
   }
 
+  /** Call before anything is evicted. */
+  pinCommandKeys(): void {
+    const { command } = this;
+    this.command = undefined;
+    command?.pinKeys();
+  }
+
   reserve(account: DomainAccount, bytes: number): void {
     if (this.covers(account, bytes)) return;
     this.#reservedIn = account;

@@ -156,7 +156,7 @@ function storePairs(
   // A long request has reserved its memory, and so has a transaction.
   if (!allocator.claim.mayUseHeadroom) {
     const bytes = recordBytes(call, from, to);
-    if (!allocator.isFreeFor(call.domain, bytes) || allocator.reservedBytes > 0) {
+    if (!allocator.isFreeFor(call.domain, bytes) || allocator.capacity.reservedBytes > 0) {
       if (!allocator.claimBytes(call.domain, growthBytes(call, from, to))) {
         call.fail(ERRORS.outOfMemory);
         return 0;

@@ -123,12 +123,12 @@ export class AtomicExecution {
   pause(): void {
     this.wasSuspended = true;
     this.budget.pause();
-    this.claim.setSuspended(true, this.#node.engine.allocator);
+    this.claim.setSuspended(true, this.#node.engine.allocator.capacity);
   }
 
   resume(): void {
     this.budget.resume();
-    this.claim.setSuspended(false, this.#node.engine.allocator);
+    this.claim.setSuspended(false, this.#node.engine.allocator.capacity);
   }
 
   /** Aborts suspended work whose keyspace is gone. It replicates and publishes nothing. */

@@ -67,7 +67,7 @@ export class LockedMemory {
 
   /** Whether a request that has not begun must wait. */
   delays(call: Call, command: Command): boolean {
-    const { allocator } = this.#node.engine;
+    const { capacity } = this.#node.engine.allocator;
     const { session, domain } = call;
     const { isExec, isScript, mayGrow, spec } = command;
     if (!(mayGrow || isExec || isScript) || (session.transaction !== undefined && !isExec))
@@ -75,14 +75,14 @@ export class LockedMemory {
     const slot = requestSlotOf(call, command);
     if (slot >= 0 && this.#node.cluster?.routing.isPrimaryOf(slot) === false) return false;
     const bytes = isExec ? (transactionOf(session)?.growthBytes ?? 0) : needOf(call, command);
-    if (allocator.lacksMuchForLocks(domain, bytes))
+    if (capacity.lacksMuchForLocks(domain, bytes))
       return this.#waits(session, this.#locks.values(), { domain, bytes });
     const mayLock = isExec || isScript || spec.storesResult === true || bytes > BYTES_AT_ONCE;
     const isReserver = ({ work }: Lock): boolean =>
       work !== undefined &&
       work.atomic.running === undefined &&
-      allocator.paysReserved(domain, work.domain);
-    const hasReservers = mayLock && allocator.reservedBytes > 0;
+      capacity.paysReserved(domain, work.domain);
+    const hasReservers = mayLock && capacity.reservedBytes > 0;
     const reservers = hasReservers ? [...this.#locks.values()].filter(isReserver) : undefined;
     const isFirst = this.#waiting.get(session)?.write !== undefined;
     return this.#waits(session, reservers) || (mayLock && !isFirst && this.#isHeld(session));
@@ -103,14 +103,14 @@ export class LockedMemory {
     if (!mayNeed || !this.#mayWait(call)) return false;
     call.domain = call.session.domain;
     const bytes = Math.max(needOf(call, command), memory.undecidedBytes) + MARGIN_BYTES;
-    const { allocator } = this.#node.engine;
+    const { capacity } = this.#node.engine.allocator;
     const { domain } = call;
     // Once it has written, a small write waits too, rather than fail.
     const isShort =
       !atomic.claim.covers(domain.account, bytes) &&
       (atomic.budget.hasWritten
-        ? allocator.lacksForLocks(domain, bytes)
-        : allocator.lacksMuchForLocks(domain, bytes));
+        ? capacity.lacksForLocks(domain, bytes)
+        : capacity.lacksMuchForLocks(domain, bytes));
     return this.#pauses(call, bytes, isShort);
   }
 
@@ -123,7 +123,7 @@ export class LockedMemory {
     const { atomic, engine } = this.#node;
     const lacks = (): boolean =>
       (isReserved || !atomic.claim.covers(call.domain.account, bytes)) &&
-      engine.allocator.lacksMuchForLocks(call.domain, bytes);
+      engine.allocator.capacity.lacksMuchForLocks(call.domain, bytes);
     let hasWaited = false;
     try {
       // If it is still waiting, its caller could not pause.
@@ -178,8 +178,8 @@ export class LockedMemory {
     const count = (counts.get(keyspace) ?? 0) + 1;
     counts.set(keyspace, count);
     if (write === undefined || work === undefined || count < LOCKS_MAX) return;
-    const { allocator } = this.#node.engine;
-    if (keyspace !== own && !allocator.mayPay(work.domain, write.domain, write.bytes)) return;
+    const { capacity } = this.#node.engine.allocator;
+    if (keyspace !== own && !capacity.mayPay(work.domain, write.domain, write.bytes)) return;
     held.add(keyspace).add(own);
     this.#holding.add(wait);
   }

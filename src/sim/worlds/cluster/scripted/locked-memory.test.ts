@@ -180,7 +180,7 @@ test('a lock does not begin on the keys that a large write is to evict @all', ()
   const { world, writer, owner, expectUnharmed } = besideLargest(false, 1, 1000);
   world.untilEnd();
   writer.send(['MSET', ...keysOf(1500).flatMap((key) => [`${key}new`, 'x'.repeat(10_000)])]);
-  world.cluster.stepUntil(1, () => world.node().engine.allocator.reservedBytes > 0);
+  world.cluster.stepUntil(1, () => world.node().engine.allocator.capacity.reservedBytes > 0);
   owner.send(...WORK.script(3000));
   world.cluster.until(() => writer.replies.length > 0);
   expect(writer.replies.splice(0)).toEqual(['OK']);
@@ -194,7 +194,7 @@ test("the largest tenant's own large write waits for one that evicts from it @al
   world.untilEnd();
   owner.replies.length = 0;
   writer.send(['SETRANGE', '{t}new', '9000000', 'x']);
-  world.cluster.stepUntil(1, () => world.node().engine.allocator.reservedBytes > 0);
+  world.cluster.stepUntil(1, () => world.node().engine.allocator.capacity.reservedBytes > 0);
   owner.send(['SETRANGE', '{t}new', '6000000', 'x']);
   world.cluster.stepUntil(1, () => writer.replies.length + owner.replies.length > 0);
   expect([writer.replies.splice(0), owner.replies]).toEqual([['9000001'], []]);
@@ -263,7 +263,7 @@ test.each([
     for (const key of keysOf(300)) world.ask(owner, ['SET', key, VALUE]);
     const sets = keysOf(reserved).map((key) => ['SET', `${key}new`, VALUE]);
     world.begin([['MULTI'], evalOf(spin(3000)), ...sets, ['EXEC']], reserver);
-    world.cluster.until(() => world.node().engine.allocator.reservedBytes > 0);
+    world.cluster.until(() => world.node().engine.allocator.capacity.reservedBytes > 0);
     if (isLargestLocked) owner.send(...WORK.script(6000));
     world.cluster.run(100);
     const pairs = keysOf(size).flatMap((key) => [`${key}new`, VALUE]);

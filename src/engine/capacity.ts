@@ -1,0 +1,111 @@
+/** Tells whether a write can get its memory, given the pinned keys, the locks and the reservations. It frees nothing. */
+import { NONE_LOCKED, type Crowding } from './crowding.ts';
+import type { Domain } from './domain.ts';
+import { repayableBytesOf, type Evictor, type EvictorParts } from './evictor.ts';
+import { headroomBytesOf } from './headroom.ts';
+
+/** A series of writes may begin within this share of the headroom. The rest lets it finish. */
+export const HEADROOM_TO_BEGIN = 1 / 2;
+/** A transaction or script adds this much before it evicts anything of its own namespace. */
+export const DEFERRED_BYTES_MAX = 1024 * 1024;
+
+type CapacityParts = Pick<EvictorParts, 'host' | 'budget'>;
+
+export class Capacity {
+  /** Reserved by suspended requests, and not yet used. */
+  reservedBytes = 0;
+  readonly #parts: CapacityParts;
+  readonly #crowding: Crowding;
+  readonly #evictor: Pick<Evictor, 'victimFor'>;
+
+  constructor(parts: CapacityParts, crowding: Crowding, evictor: Pick<Evictor, 'victimFor'>) {
+    this.#parts = parts;
+    this.#crowding = crowding;
+    this.#evictor = evictor;
+  }
+
+  /**
+   * Whether `bytes` more would not fit even if all but the pinned and locked keys were evicted.
+   *
+   * @param hasLocks false: once the suspended requests have ended, and their reservations with them
+   */
+  exceedsWithPins(
+    domain: Domain,
+    bytes: number,
+    share = HEADROOM_TO_BEGIN,
+    hasLocks = true,
+  ): boolean {
+    const { account } = domain;
+    const { top } = account;
+    const { claim } = this.#parts.host.context;
+    const needed = bytes + Math.max(0, claim.pinnedBytes - claim.replacedBytes);
+    // A small write is soon repaid from its own namespace.
+    const locked =
+      hasLocks && bytes > DEFERRED_BYTES_MAX ? this.#crowding.lockedFor(top) : NONE_LOCKED;
+    const [ownReserved, reserved] = hasLocks ? [top.reservedBytes, this.reservedBytes] : [0, 0];
+    const nodeBytesMax = this.#parts.budget.ownBytesMaxSoon;
+    return (
+      exceedsHeadroom(needed + ownReserved, account.bytesLimit, share) ||
+      exceedsHeadroom(needed + ownReserved + locked.ownBytes, top.bytesMax, share) ||
+      exceedsHeadroom(needed + reserved + locked.bytes, nodeBytesMax, share)
+    );
+  }
+
+  headroomLeftBytes({ account }: Domain, share: number): number {
+    return Math.min(this.#parts.budget.headroomLeftBytes(share), account.headroomLeftBytes(share));
+  }
+
+  /** Whether the running request may fail to get `bytes` more because other namespaces are locked. */
+  lacksForLocks(domain: Domain, bytes: number): boolean {
+    if (bytes > DEFERRED_BYTES_MAX) return this.lacksMuchForLocks(domain, bytes);
+    return (
+      bytes > this.headroomLeftBytes(domain, 1) && this.#evictor.victimFor(domain, bytes).isLocked
+    );
+  }
+
+  /** The same for a large write, which is too much to borrow. */
+  lacksMuchForLocks(domain: Domain, bytes: number): boolean {
+    if (!this.#mustEvictMuch(domain, bytes, this.reservedBytes)) return false;
+    const { isLocked, account, evictableBytes } = this.#evictor.victimFor(domain, bytes);
+    // Another of that tenant's namespaces may become its largest meanwhile.
+    const isNext = (it: Domain): boolean =>
+      it.isLocked && repayableBytesOf(it) > Math.max(0, evictableBytes - bytes);
+    if (isLocked || (account.top !== domain.account.top && [...account.top.domains].some(isNext)))
+      return true;
+    return this.isRefusedForLocks(domain, bytes);
+  }
+
+  /** Whether a write of `bytes` does not fit now, but would once the suspended requests have ended. */
+  isRefusedForLocks(domain: Domain, bytes: number): boolean {
+    const exceeds = (hasLocks: boolean): boolean =>
+      this.exceedsWithPins(domain, bytes, HEADROOM_TO_BEGIN, hasLocks);
+    return exceeds(true) && !exceeds(false);
+  }
+
+  /** Whether the domain's namespace may be evicted from for what the writer's tenant has reserved, if that is much. */
+  paysReserved(domain: Domain, writer: Domain): boolean {
+    const bytes = writer.account.top.reservedBytes;
+    if (!this.#mustEvictMuch(writer, bytes)) return false;
+    return (
+      this.#evictor.victimFor(writer, bytes).account === domain.account ||
+      this.mayPay(domain, writer, bytes)
+    );
+  }
+
+  /** Whether the domain's namespace may be evicted from, if another one adds `bytes`. */
+  mayPay({ account }: Domain, writer: Domain, bytes: number): boolean {
+    if (account === writer.account || account.evictableBytes === 0) return false;
+    if (!writer.account.isFullFor(bytes)) return this.#crowding.mayPay(account.top, bytes);
+    return account.top === writer.account.top && account.top.isFullFor(bytes);
+  }
+
+  /** @param takenBytes what others will take of the node's memory */
+  #mustEvictMuch(domain: Domain, bytes: number, takenBytes = 0): boolean {
+    if (bytes <= DEFERRED_BYTES_MAX) return false;
+    const nodeBytes = this.#parts.budget.headroomLeftBytes(HEADROOM_TO_BEGIN) - takenBytes;
+    return bytes > Math.min(nodeBytes, domain.account.headroomLeftBytes(HEADROOM_TO_BEGIN));
+  }
+}
+
+const exceedsHeadroom = (bytes: number, limitBytes: number, share: number): boolean =>
+  bytes > limitBytes && bytes > limitBytes + headroomBytesOf(limitBytes) * share;
