@@ -8,7 +8,7 @@
  * - So does one whose namespace has kept a write waiting twice, or two could shut that out by turns.
  *   The write's own namespace is then held back too.
  *
- * Each waits for at most two locks of a namespace, and only if they are not waiting themselves.
+ * Each waits for a limited number of a namespace's locks, and only if they are not waiting themselves.
  * A write that has its reservation can always go on, so it is woken for those that have none.
  */
 import { fitsInPlace, type Domain } from '../../engine/index.ts';
@@ -25,6 +25,8 @@ import type { WorkHost } from './work-host.ts';
 
 const GROWING = new Set(['append', 'setrange', 'setbit', 'bitfield']);
 const LOCKS_MAX = 2;
+/** For a write that would otherwise be refused: other waiting writes may lock a namespace that it holds back. */
+const LOCKS_BEFORE_REFUSAL = 8;
 
 interface Lock {
   readonly keyspace: Keyspace;
@@ -197,11 +199,10 @@ export class LockedMemory {
     const mayGoOn = (work: SuspendedWork | undefined): boolean =>
       work?.atomic.isWaiting !== true ||
       (write?.isReserved !== true && this.#waiting.get(work.session)?.write?.isReserved === true);
+    const locksMax = this.#locksMaxFor(write);
     const awaited = [...locks].filter(
       ({ keyspace, work }) =>
-        (wait.counts.get(keyspace) ?? 0) < (write === undefined ? 1 : LOCKS_MAX) &&
-        work?.session !== session &&
-        mayGoOn(work),
+        (wait.counts.get(keyspace) ?? 0) < locksMax && work?.session !== session && mayGoOn(work),
     );
     if (awaited.length === 0) return this.end(session);
     for (const lock of awaited) {
@@ -210,6 +211,14 @@ export class LockedMemory {
     }
     this.#waiting.set(session, wait);
     return true;
+  }
+
+  #locksMaxFor(write: Wait['write']): number {
+    if (write === undefined) return 1;
+    const { capacity } = this.#node.engine.allocator;
+    const isRefused =
+      write.isReserved !== true && capacity.isRefusedForLocks(write.domain, write.bytes);
+    return isRefused ? LOCKS_BEFORE_REFUSAL : LOCKS_MAX;
   }
 
   /** Call when nothing is left to wait for, since requests then pass unchecked. */

@@ -92,6 +92,34 @@ test('size limits reject writes, but allow existing data to be read and removed'
   expect(client.ask(...removals)).toBe('$1\r\nv\r\n:1\r\n:1\r\n:1\r\n');
 });
 
+test.each([400, 5000, 50_000])(
+  'a PFADD of %i that max-value-size refuses changes nothing',
+  (count) => {
+    const { world, client } = filled();
+    world.setGuardrails({ 'max-value-size': '500' });
+    // The first steps of a long one stay within the limit.
+    const elements = Array.from({ length: count }, (_, at) => `${count - at > 400 ? at % 9 : at}`);
+    const add = ['PFADD', '{a}log', ...elements];
+    expect(client.ask(add, ['EXISTS', '{a}log'])).toMatch(/^-GUARD max-value-size.*\r\n:0\r\n$/);
+    world.setGuardrails({ 'max-value-size': '13000' });
+    expect(client.ask(add, add)).toBe(':1\r\n:0\r\n');
+  },
+);
+
+test('a long key or element does not let a value grow beyond max-value-size', () => {
+  const { world, client } = filled();
+  const long = `{a}${'x'.repeat(40)}`;
+  world.setGuardrails({ 'max-value-size': '32' });
+  for (const request of [
+    ['SETRANGE', long, '32', 'x'],
+    ['SETBIT', long, '256', '1'],
+    ['BITFIELD', long, 'SET', 'u8', '#32', '1'],
+    ['PFADD', '{a}log', long, ...'abcdefghijk'.split('')],
+  ])
+    expect(client.ask(request), request[0]).toMatch(/^-GUARD max-value-size/);
+  expect(client.ask(['SETRANGE', long, '31', 'x'])).toBe(':32\r\n');
+});
+
 test('max-value-size measures the elements of a RESTORE payload', () => {
   const { world, client } = filled();
   client.ask(['RPUSH', '{a}long', 'x'.repeat(33)]);
