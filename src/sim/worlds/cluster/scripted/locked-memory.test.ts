@@ -316,6 +316,18 @@ test.each(Object.entries(FAIR_WRITES))(
   },
 );
 
+test.each(['SETRANGE', 'SETRANGE in MULTI'] as const)(
+  'a large %s outwaits the long commands of two tenants, rather than fail @all',
+  (way) => {
+    const pipelines = [90_000, 130_000].map((count) =>
+      Array.from({ length: 6 }, () => ['EXISTS', ...Array<string>(count).fill(FIRST)]),
+    );
+    const { world, writer } = besideTwo(1000, pipelines);
+    world.cluster.stepUntil(1, () => world.node().suspensions.isUsed);
+    expect(world.ask(writer, ...LARGE_WRITES[way])).toMatch(/^(OK,)?16000001$/);
+  },
+);
+
 /** Its growth is not certain, so it evicts as it writes. */
 const HSET = [
   ['HSET', FIRST, 'f', 'v'],
