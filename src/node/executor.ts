@@ -201,8 +201,7 @@ export class Executor {
     if (monitors.isUsed && !awaitsMemory(call) && !isExecLater) monitors.executed(call, command);
     // A command that takes several turns is recorded when it ends, with its total time.
     if (rest !== undefined) return this.#timeRest(rest, command, describeRequest(call), durationUs);
-    if (isPart || call.session.blocked === undefined)
-      this.took(command, durationUs, () => describeRequest(call));
+    if (isPart || call.session.blocked === undefined) this.took(command, durationUs, call);
   }
 
   *#timeRest(rest: Work, command: Command, request: SlowRequest, firstUs: number): Work {
@@ -211,12 +210,12 @@ export class Executor {
       const startUs = clock.monotonicUs();
       const isDone = rest.next().done === true;
       tookUs += clock.monotonicUs() - startUs;
-      if (isDone) return this.took(command, tookUs, () => request);
+      if (isDone) return this.took(command, tookUs, request);
     }
   }
 
   /** Records a command's duration in the histograms, latency monitor and slow log. */
-  took(command: Command, durationUs: number, request: () => SlowRequest): void {
+  took(command: Command, durationUs: number, request: SlowRequest | Call): void {
     const { settings, latency, slowLog } = this.#node;
     command.timings.add(durationUs);
     command.timedUs += durationUs;
@@ -225,7 +224,11 @@ export class Executor {
       latency.add(command.spec.flags.includes('fast') ? 'fast-command' : 'command', durationUs);
     }
     if (slowlogUs >= 0 && durationUs >= slowlogUs && !command.skipsSlowLog) {
-      slowLog.add(request(), durationUs, slowlogLength);
+      slowLog.add(
+        request instanceof Call ? describeRequest(request) : request,
+        durationUs,
+        slowlogLength,
+      );
     }
   }
 }

@@ -177,7 +177,7 @@ export class LongReads {
     }
     const { failure } = reply;
     this.forget(session);
-    this.#node.executor.took(command, tookUs, () => request);
+    this.#node.executor.took(command, tookUs, request);
     if (failure !== undefined) {
       this.#node.countError(failure);
       if (read.hasBegunReply) session.destroy();

@@ -147,7 +147,7 @@ export class SuspendedWork {
   *#send(request: SlowRequest, replyStart: number, blocked: Session['blocked']): Work<boolean> {
     const { session } = this;
     const { bytes, length } = this.#out;
-    this.#node.executor.took(this.command, this.tookUs, () => request);
+    this.#node.executor.took(this.command, this.tookUs, request);
     for (let start = replyStart; ; start += REPLY_PART_BYTES) {
       const end = Math.min(length, start + REPLY_PART_BYTES);
       session.holdsOutput(length - end, false);

@@ -8,7 +8,7 @@ import type { Session } from '../connection/session.ts';
 import type { Call } from './call.ts';
 import { abortedBy, ERRORS, replyTooLong } from './errors.ts';
 import { inSlices, type CommandHost } from './long-work.ts';
-import { restoreRequest, saveRequest } from './saved-request.ts';
+import { restoreRequest, saveRequest, type SavedRequest } from './saved-request.ts';
 import { creditPresentSizes, reserveForTransaction } from './transaction-needs.ts';
 import type { Transaction, Transactions } from './transaction.ts';
 import { BYTES_AT_ONCE, STEP_BYTES, type Rest, type Work } from './work.ts';
@@ -32,18 +32,10 @@ export function runTransaction(
 ): Rest {
   const { atomic } = node;
   const replyStart = call.out.length;
+  if (!atomic.memory.admitsTransaction(call, transaction))
+    return end(call, node, transaction, replyStart, refusedForMemory(call));
   // The slow log shows the `EXEC` request.
   const request = saveRequest(call);
-  const end = (outcome: Outcome): void => {
-    restoreRequest(call, request);
-    call.failed = false;
-    node.transactions.recycle(transaction);
-    if (outcome === 'answered') return;
-    call.out.length = replyStart;
-    if (outcome === 'too long') node.clients.endSlow(call.session);
-    else call.fail(abortedBy(outcome.refusal));
-  };
-  if (!atomic.memory.admitsTransaction(call, transaction)) return end(refusedForMemory(call));
   atomic.slot = transaction.onlySlot;
   atomic.routedSlot = transaction.commonSlot;
   atomic.beginBudget(call.beganAtUs);
@@ -58,14 +50,38 @@ export function runTransaction(
       : prepareAndRun(call, node, transaction, pinning, isReserved);
   // It yields only when the slice is over, so a short transaction needs no other generator.
   const first = work.next();
-  if (first.done === true) return end(first.value);
   restoreRequest(call, request);
-  return runRest(work, end);
+  if (first.done === true) return end(call, node, transaction, replyStart, first.value);
+  return runRest(call, node, transaction, replyStart, saveRequest(call), work);
 }
 
-function* runRest(work: Work<Outcome>, end: (outcome: Outcome) => void): Work {
+function* runRest(
+  call: Call,
+  node: TransactionHost,
+  transaction: Transaction,
+  replyStart: number,
+  request: SavedRequest,
+  work: Work<Outcome>,
+): Work {
   yield;
-  end(yield* work);
+  const outcome = yield* work;
+  restoreRequest(call, request);
+  end(call, node, transaction, replyStart, outcome);
+}
+
+function end(
+  call: Call,
+  node: TransactionHost,
+  transaction: Transaction,
+  replyStart: number,
+  outcome: Outcome,
+): void {
+  call.failed = false;
+  node.transactions.recycle(transaction);
+  if (outcome === 'answered') return;
+  call.out.length = replyStart;
+  if (outcome === 'too long') node.clients.endSlow(call.session);
+  else call.fail(abortedBy(outcome.refusal));
 }
 
 function refusedForMemory(call: Call): Outcome {

@@ -117,19 +117,15 @@ export class Transaction implements OpenTransaction, QueuedRequest {
   #keep(call: Call, command: Command): void {
     const { bytes, starts, ends, count, slot } = call;
     const first = this.#firsts[this.count];
-    if ((first + count) * 2 > this.#places.length) {
-      const larger = new Int32Array((first + count) * 4);
-      larger.set(this.#places);
-      this.#places = larger;
-    }
+    const places = this.#placesFor(first + count);
     const { length } = this.#out;
     if (length > COPIED_BYTES_MAX && length + ends[count - 1] - starts[0] > this.#out.bytes.length)
       this.#beginBuffer();
     const shift = this.#out.length - starts[0];
     this.#out.append(bytes, starts[0], ends[count - 1]);
-    for (let index = 0; index < count; index++) {
-      this.#places[(first + index) * 2] = starts[index] + shift;
-      this.#places[(first + index) * 2 + 1] = ends[index] + shift;
+    for (let index = 0, at = first * 2; index < count; index++, at += 2) {
+      places[at] = starts[index] + shift;
+      places[at + 1] = ends[index] + shift;
     }
     if (command.isWrite) this.#lastWrite = this.count;
     this.#commands[this.count] = command;
@@ -143,6 +139,13 @@ export class Transaction implements OpenTransaction, QueuedRequest {
     this.growthBytes += growthBytes;
     this.growthBytesMax = Math.max(this.growthBytesMax, growthBytes);
     writeEncoded(call.out, REPLIES.queued);
+  }
+
+  #placesFor(argumentCount: number): Int32Array {
+    if (argumentCount * 2 <= this.#places.length) return this.#places;
+    const larger = new Int32Array(argumentCount * 4);
+    larger.set(this.#places);
+    return (this.#places = larger);
   }
 
   #beginBuffer(): void {
@@ -192,9 +195,11 @@ export class Transaction implements OpenTransaction, QueuedRequest {
       this.starts = new Int32Array(count * 2);
       this.ends = new Int32Array(count * 2);
     }
-    for (let argument = 0; argument < count; argument++) {
-      this.starts[argument] = this.#places[(first + argument) * 2];
-      this.ends[argument] = this.#places[(first + argument) * 2 + 1];
+    const { starts, ends } = this;
+    const places = this.#places;
+    for (let argument = 0, at = first * 2; argument < count; argument++, at += 2) {
+      starts[argument] = places[at];
+      ends[argument] = places[at + 1];
     }
   }
 

@@ -46,7 +46,7 @@ interface OwnHost {
   readonly executor: {
     /** Executes a queued request. Returns its rest if the slice is over. */
     perform(call: Call, request: QueuedRequest): Rest;
-    took(command: Command, durationUs: number, request: () => SlowRequest): void;
+    took(command: Command, durationUs: number, request: SlowRequest): void;
   };
   beginBatch(): void;
   serveWaiting(): void;
