@@ -11,7 +11,7 @@ import { inSlices, type CommandHost } from './long-work.ts';
 import { restoreRequest, saveRequest, type SavedRequest } from './saved-request.ts';
 import { creditPresentSizes, reserveForTransaction } from './transaction-needs.ts';
 import type { Transaction, Transactions } from './transaction.ts';
-import { BYTES_AT_ONCE, STEP_BYTES, type Rest, type Work } from './work.ts';
+import { andThen, BYTES_AT_ONCE, STEP_BYTES, type Rest, type Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
 export interface TransactionHost
@@ -19,9 +19,6 @@ export interface TransactionHost
   readonly transactions: Transactions;
   readonly clients: { endSlow(session: Session): void };
 }
-
-/** `refusal`: nothing was written, and the transaction is discarded with this error. */
-type Outcome = 'answered' | 'too long' | { readonly refusal: string };
 
 /** @param pinning pins the watched keys */
 export function runTransaction(
@@ -31,11 +28,11 @@ export function runTransaction(
   pinning?: Work,
 ): Rest {
   const { atomic } = node;
-  const replyStart = call.out.length;
-  if (!atomic.memory.admitsTransaction(call, transaction))
-    return end(call, node, transaction, replyStart, refusedForMemory(call));
-  // The slow log shows the `EXEC` request.
-  const request = saveRequest(call);
+  const run = new TransactionRun(call, node, transaction);
+  if (!atomic.memory.admitsTransaction(call, transaction)) {
+    run.refuseForMemory();
+    return run.end();
+  }
   atomic.slot = transaction.onlySlot;
   atomic.routedSlot = transaction.commonSlot;
   atomic.beginBudget(call.beganAtUs);
@@ -44,124 +41,182 @@ export function runTransaction(
     creditPresentSizes(call, transaction);
   const isReserved = atomic.memory.beginTransaction(call, transaction, STEP_BYTES);
   const isPinned = pinning === undefined || pinning.next().done === true;
-  const work =
-    isReserved && isPinned
-      ? runCommands(call, node, transaction)
-      : prepareAndRun(call, node, transaction, pinning, isReserved);
-  // It yields only when the slice is over, so a short transaction needs no other generator.
-  const first = work.next();
-  restoreRequest(call, request);
-  if (first.done === true) return end(call, node, transaction, replyStart, first.value);
-  return runRest(call, node, transaction, replyStart, saveRequest(call), work);
+  const first = isReserved && isPinned ? run.begin() : run.prepare(pinning, isReserved);
+  if (first === undefined) return run.end();
+  const work = run.finish(first);
+  // It yields only when the slice is over.
+  return work.next().done === true ? run.end() : run.rest(work);
 }
 
-function* runRest(
-  call: Call,
-  node: TransactionHost,
-  transaction: Transaction,
-  replyStart: number,
-  request: SavedRequest,
-  work: Work<Outcome>,
-): Work {
-  yield;
-  const outcome = yield* work;
-  restoreRequest(call, request);
-  end(call, node, transaction, replyStart, outcome);
-}
-
-function end(
-  call: Call,
-  node: TransactionHost,
-  transaction: Transaction,
-  replyStart: number,
-  outcome: Outcome,
-): void {
-  call.failed = false;
-  node.transactions.recycle(transaction);
-  if (outcome === 'answered') return;
-  call.out.length = replyStart;
-  if (outcome === 'too long') node.clients.endSlow(call.session);
-  else call.fail(abortedBy(outcome.refusal));
-}
-
-function refusedForMemory(call: Call): Outcome {
-  call.refusedForMemory();
-  return { refusal: ERRORS.outOfMemory };
-}
-
-function* prepareAndRun(
-  call: Call,
-  node: TransactionHost,
-  transaction: Transaction,
-  pinning: Work | undefined,
-  isReserved: boolean,
-): Work<Outcome> {
-  const { atomic } = node;
-  if (pinning !== undefined) yield* inSlices(atomic, call, pinning, true);
-  const reserving = reserveForTransaction(call, node, transaction);
-  const fits = isReserved || (yield* inSlices(atomic, call, reserving)) === true;
-  atomic.budget.restartTime();
-  atomic.claim.isSettled = !isReserved;
-  return fits ? yield* runCommands(call, node, transaction) : refusedForMemory(call);
-}
-
-function* runCommands(call: Call, node: TransactionHost, transaction: Transaction): Work<Outcome> {
-  const { atomic, clientMemory } = node;
-  const { budget, memory } = atomic;
-  const { out } = call;
-  out.bytesMax = clientMemory.replyBytesMax;
-  writeArrayHeader(out, transaction.count);
-  const repliesStart = out.length;
-  let outcome: Outcome = 'answered';
+/** A short transaction calls no generator: one would add a twentieth to its cost. */
+class TransactionRun {
+  readonly #call: Call;
+  readonly #node: TransactionHost;
+  readonly #transaction: Transaction;
+  readonly #replyStart: number;
+  /** The slow log shows the `EXEC` request. */
+  readonly #request: SavedRequest;
+  /** Of the next command. */
+  #index = 0;
+  #repliesStart = 0;
+  #lastStart = 0;
+  /** Nothing was written, and the transaction is discarded with this error. */
+  #refusal: string | undefined;
   /** The error of all remaining commands. */
-  let overrun: string | undefined;
+  #overrun: string | undefined;
+  #isTooLong = false;
   /** False after a command such as SELECT or SUBSCRIBE, whose reply the client must get. */
-  let isDiscardable = true;
-  for (let index = 0, lastStart = repliesStart; index < transaction.count; index++) {
-    if (index > 0) {
-      if (out.length > BYTES_AT_ONCE) {
-        // Only a reply that is larger than this makes the buffer grow at once.
-        const likelyBytes = Math.max(out.length - lastStart, out.length >>> 2);
-        const spareBytes = Math.min(likelyBytes, Math.max(0, out.bytesMax - out.length));
-        yield* inSlices(atomic, call, reserveInSteps(out, spareBytes));
-      }
-      lastStart = out.length;
-      const limit = atomic.isTimeCheckDue() ? budget.exceeded() : undefined;
-      overrun ??= limit && budget.timeoutError('transaction', limit);
-      if (atomic.isPauseDue(call)) yield;
-    }
-    overrun ??= atomic.abortedWith;
-    const refusal =
-      overrun ?? atomic.exceeded ?? (atomic.isOutOfMemory ? ERRORS.outOfMemory : undefined);
-    if (refusal !== undefined && !budget.hasWritten) {
-      if (isDiscardable) return { refusal };
-      overrun = refusal;
-    }
-    if (overrun === undefined) {
-      transaction.seek(index);
-      const { writesOrPublishes, isWrite, isOperation, isStateless, spec } = transaction.command;
-      // A script may have used up the reservation.
-      while (
-        transaction.hasScripts &&
-        node.suspensions.memory.delaysPart(call.load(transaction), transaction.command)
-      )
-        yield;
-      const rest = atomic.perform(call, transaction);
-      if (rest !== undefined) yield* rest;
-      if (call.failed) memory.partFailed();
-      else if (writesOrPublishes && !isWrite) budget.noteEffect();
-      isDiscardable &&= (isOperation || isStateless) && spec.group !== 'pubsub';
-    } else {
-      atomic.stopped(call, 'time');
-      call.fail(overrun);
-    }
-    const replyBytes = out.length - repliesStart;
-    if (replyBytes <= clientMemory.replyBytesMax) continue;
-    if (isDiscardable && !budget.hasWritten)
-      return { refusal: replyTooLong(replyBytes, clientMemory.replyBytesMax, false) };
-    out.length = repliesStart;
-    outcome = 'too long';
+  #isDiscardable = true;
+
+  constructor(call: Call, node: TransactionHost, transaction: Transaction) {
+    this.#call = call;
+    this.#node = node;
+    this.#transaction = transaction;
+    this.#replyStart = call.out.length;
+    this.#request = saveRequest(call);
   }
-  if (atomic.isOutOfMemory) atomic.stopped(call, 'memory');
-  return outcome;
+
+  rest(work: Work): Work {
+    restoreRequest(this.#call, this.#request);
+    return this.#thenEnd(work);
+  }
+
+  *#thenEnd(work: Work): Work {
+    yield;
+    yield* work;
+    this.end();
+  }
+
+  end(): void {
+    const call = this.#call;
+    const node = this.#node;
+    restoreRequest(call, this.#request);
+    call.failed = false;
+    node.transactions.recycle(this.#transaction);
+    if (this.#refusal === undefined && !this.#isTooLong) return;
+    call.out.length = this.#replyStart;
+    if (this.#refusal === undefined) node.clients.endSlow(call.session);
+    else call.fail(abortedBy(this.#refusal));
+  }
+
+  refuseForMemory(): void {
+    this.#call.refusedForMemory();
+    this.#refusal = ERRORS.outOfMemory;
+  }
+
+  *prepare(pinning: Work | undefined, isReserved: boolean): Work {
+    const [call, node] = [this.#call, this.#node];
+    const { atomic } = node;
+    if (pinning !== undefined) yield* inSlices(atomic, call, pinning, true);
+    const reserving = reserveForTransaction(call, node, this.#transaction);
+    const fits = isReserved || (yield* inSlices(atomic, call, reserving)) === true;
+    atomic.budget.restartTime();
+    atomic.claim.isSettled = !isReserved;
+    if (fits) yield* andThen(this.begin());
+    else this.refuseForMemory();
+  }
+
+  begin(): Rest {
+    const { out } = this.#call;
+    out.bytesMax = this.#node.clientMemory.replyBytesMax;
+    writeArrayHeader(out, this.#transaction.count);
+    this.#repliesStart = this.#lastStart = out.length;
+    return this.#runCommands();
+  }
+
+  *finish(first: Work): Work {
+    for (let rest: Rest = first; rest !== undefined; rest = this.#runCommands()) yield* rest;
+  }
+
+  /** Stops at a command that may have to pause, and returns the rest of that. */
+  #runCommands(): Rest {
+    const { count, hasScripts } = this.#transaction;
+    while (this.#index < count && this.#refusal === undefined) {
+      const mayPause = hasScripts || this.#hasLargeReply() || this.#isPauseDue();
+      const rest = mayPause ? this.#performAfterPauses() : this.#perform();
+      if (rest !== undefined) return rest;
+    }
+    if (this.#node.atomic.isOutOfMemory) this.#node.atomic.stopped(this.#call, 'memory');
+  }
+
+  #hasLargeReply(): boolean {
+    return this.#index > 0 && this.#call.out.length > BYTES_AT_ONCE;
+  }
+
+  /** It also checks the time limits. */
+  #isPauseDue(): boolean {
+    if (this.#index === 0) return false;
+    const { atomic } = this.#node;
+    const limit = atomic.isTimeCheckDue() ? atomic.budget.exceeded() : undefined;
+    this.#overrun ??= limit && atomic.budget.timeoutError('transaction', limit);
+    return atomic.isPauseDue(this.#call);
+  }
+
+  *#performAfterPauses(): Work {
+    const [call, transaction] = [this.#call, this.#transaction];
+    const { atomic, suspensions } = this.#node;
+    const { out } = call;
+    if (this.#hasLargeReply()) {
+      // Only a reply that is larger than this makes the buffer grow at once.
+      const likelyBytes = Math.max(out.length - this.#lastStart, out.length >>> 2);
+      const spareBytes = Math.min(likelyBytes, Math.max(0, out.bytesMax - out.length));
+      yield* inSlices(atomic, call, reserveInSteps(out, spareBytes));
+    }
+    if (this.#isPauseDue()) yield;
+    transaction.seek(this.#index);
+    // A script may have used up the reservation.
+    const mayLack = transaction.hasScripts && this.#overrun === undefined;
+    while (mayLack && suspensions.memory.delaysPart(call.load(transaction), transaction.command))
+      yield;
+    yield* andThen(this.#perform());
+  }
+
+  #perform(): Rest {
+    const call = this.#call;
+    const { atomic } = this.#node;
+    this.#lastStart = call.out.length;
+    this.#overrun ??= atomic.abortedWith;
+    const refusal =
+      this.#overrun ?? atomic.exceeded ?? (atomic.isOutOfMemory ? ERRORS.outOfMemory : undefined);
+    if (refusal !== undefined && !atomic.budget.hasWritten) {
+      if (this.#isDiscardable) return void (this.#refusal = refusal);
+      this.#overrun = refusal;
+    }
+    this.#transaction.seek(this.#index++);
+    if (this.#overrun === undefined) {
+      const rest = atomic.perform(call, this.#transaction);
+      return rest === undefined ? this.#performed() : this.#performRest(rest);
+    }
+    atomic.stopped(call, 'time');
+    call.fail(this.#overrun);
+    this.#limitReply();
+  }
+
+  *#performRest(rest: Work): Work {
+    yield* rest;
+    this.#performed();
+  }
+
+  #performed(): undefined {
+    const { memory, budget } = this.#node.atomic;
+    const { writesOrPublishes, isWrite, isOperation, isStateless, spec } =
+      this.#transaction.command;
+    if (this.#call.failed) memory.partFailed();
+    else if (writesOrPublishes && !isWrite) budget.noteEffect();
+    this.#isDiscardable &&= (isOperation || isStateless) && spec.group !== 'pubsub';
+    this.#limitReply();
+  }
+
+  #limitReply(): void {
+    const { out } = this.#call;
+    const { replyBytesMax } = this.#node.clientMemory;
+    const replyBytes = out.length - this.#repliesStart;
+    if (replyBytes <= replyBytesMax) return;
+    if (this.#isDiscardable && !this.#node.atomic.budget.hasWritten) {
+      this.#refusal = replyTooLong(replyBytes, replyBytesMax, false);
+      return;
+    }
+    out.length = this.#repliesStart;
+    this.#isTooLong = true;
+  }
 }
