@@ -44,6 +44,13 @@ describe('a request that violates a rule', () => {
     { rule: { 'max-value-size': '100' }, request: ['MSET', 'k', 'v', '{k}2', LONG] },
     { rule: { 'max-value-size': '100' }, request: ['HSET', 'k', 'field', LONG] },
     { rule: { 'max-value-size': '100' }, request: ['SETRANGE', 'k', '100', 'x'] },
+    ...[
+      ['SETRANGE', 'k', '1', LONG],
+      ['SETRANGE', LONG, '100', 'x'],
+      ['SETBIT', LONG, '800', '1'],
+      ['BITFIELD', LONG, 'SET', 'u8', '#100', '1'],
+      ['PFADD', 'k', LONG, ...Array.from({ length: 50 }, (_, at) => `${at}`)],
+    ].map((request) => ({ rule: { 'max-value-size': '100' }, request })),
     {
       rule: { 'max-value-size': '100' },
       before: [['SET', 'k', LONG.slice(1)]],

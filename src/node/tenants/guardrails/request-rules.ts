@@ -104,10 +104,7 @@ export class RequestRules {
   allowsGrowth(call: GuardedCall, command: GuardedCommand, valueLength: number): boolean {
     const limit = this.#valueSize;
     if (limit === undefined || valueLength <= limit.value) return true;
-    for (let index = 1; index < call.count && limit.mode !== 'enforce'; index++) {
-      // `fits` has already counted this violation.
-      if (call.length(index) > limit.value) return true;
-    }
+    if (limit.mode !== 'enforce' && storesLonger(call, command, limit.value)) return true;
     return !this.#isTooLong(limit, call, command, valueLength);
   }
 
@@ -194,6 +191,16 @@ export class RequestRules {
     }
     return true;
   }
+}
+
+/** Whether `fits` has counted an argument as a value that is too long. */
+function storesLonger(call: GuardedCall, command: GuardedCommand, lengthMax: number): boolean {
+  if (command.longestValueOf(call) !== undefined) return false;
+  const keys = command.keysOf(call);
+  for (let index = 1; index < call.count; index++) {
+    if (call.length(index) > lengthMax && keys.keyIn(index) === -1) return true;
+  }
+  return false;
 }
 
 /** The error reply that names the violated rule. */
