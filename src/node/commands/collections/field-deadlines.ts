@@ -11,6 +11,7 @@ import {
   leave,
   open,
   openToWrite,
+  reservedFor,
   reserveElements,
 } from './access.ts';
 import { fieldDeadline, fieldItems } from './field-options.ts';
@@ -61,9 +62,23 @@ function parseExpiry(call: Call, unit: DeadlineUnit): Expiry | undefined {
   return items && { first: items.first, width: 1, deadlineMs, condition };
 }
 
-/** False after an error reply. A time in the past removes the fields, which needs no room. */
-export const reserveDeadlines = (call: Call, count: number, deadlineMs: number): boolean =>
-  deadlineMs <= call.nowMs || reserveElements(call, 1, count * DEADLINE_BYTES);
+/**
+ * For the fields in the arguments `[from, to)`. False after an error reply. A time in the past removes
+ * them, which needs no room. On full memory, those that already have a TTL are not counted.
+ */
+export function reserveDeadlines(
+  call: Call,
+  from: number,
+  to: number,
+  deadlineMs: number,
+): boolean {
+  if (deadlineMs <= call.nowMs) return true;
+  const bytesMax = (to - from) * DEADLINE_BYTES;
+  const isRough =
+    to - from === 1 || call.engine.allocator.isFreeFor(call.domain, reservedFor(bytesMax, 0));
+  const bytes = isRough ? bytesMax : deadlineBytesOf(call, from, to, { deadlineMs });
+  return reserveElements(call, 1, bytes, 0);
+}
 
 /** The memory that this expiry time adds to the fields in the arguments `[from, to)`. */
 export function deadlineBytesOf(
@@ -94,7 +109,7 @@ function hexpire(
   { deadlineMs, condition }: Expiry,
 ): number {
   const { hash } = call.engine.collections;
-  if (!reserveDeadlines(call, to - from, deadlineMs)) return 0;
+  if (!reserveDeadlines(call, from, to, deadlineMs)) return 0;
   const isThere = editExisting(call, 1, hash);
   let changed = 0;
   for (let i = from; i < to; i++) {
