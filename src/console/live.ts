@@ -7,6 +7,7 @@
  */
 import { type Answers, type Api, ApiError, type Path } from './api.ts';
 import { keysOfChanges } from './changes-stream.ts';
+import { PollRest } from './poll-rest.ts';
 
 interface Pace {
   readonly everyMs: number;
@@ -36,8 +37,6 @@ const PROBE = 'v1/status';
 const HIDDEN_MS = 60_000;
 /** The delay of a poll after a change, which limits the rate when changes are frequent. */
 const CHANGED_MS = 300;
-/** A path rests for this many times its response time, to limit the load on the peer. */
-const REST_FACTOR = 10;
 /** The retry delay of a path that fails while the probe succeeds. */
 const FAULT_MS = 10_000;
 const RETRY_MS = 1000;
@@ -75,6 +74,7 @@ export class Live {
   readonly #dueMs = new Map<Path, number>();
   /** The earliest time of each path's next poll, whatever changes. */
   readonly #restedMs = new Map<Path, number>();
+  readonly #rests = new Map<Path, PollRest>();
   readonly #asked = new Set<Path>();
   #timer = 0;
   #failures = 0;
@@ -157,7 +157,9 @@ export class Live {
   /** Keeps an earlier due time: a change during the request may be missing from the response. */
   #rest(path: Path, tookMs: number): void {
     const nowMs = performance.now();
-    const restedMs = nowMs + REST_FACTOR * tookMs;
+    const rest = this.#rests.get(path) ?? new PollRest();
+    this.#rests.set(path, rest);
+    const restedMs = nowMs + rest.after(tookMs);
     const everyMs = document.hidden ? HIDDEN_MS : PACES[path].everyMs;
     const dueMs = Math.min(this.#dueMs.get(path) ?? Infinity, nowMs + everyMs);
     this.#restedMs.set(path, restedMs);

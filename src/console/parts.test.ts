@@ -9,6 +9,7 @@ import { keysOfChanges } from './changes-stream.ts';
 import { marksOf } from './event-marks.ts';
 import { clusterIntervals, columnOf, hitPercent, timelineOf } from './history.ts';
 import { goodShare } from './objectives.ts';
+import { PollRest } from './poll-rest.ts';
 import { whyCommand } from './why-command.ts';
 
 test('changed keys are parsed from the stream at any chunk boundaries', async () => {
@@ -32,6 +33,20 @@ test('changed keys are parsed from the stream at any chunk boundaries', async ()
       const read: string[] = [];
       for await (const one of keysOfChanges(stream)) read.push(one);
       expect(read).toEqual(keys);
+    }),
+  );
+});
+
+test('one slow response does not pause polling, and a slow peer pauses it for at most 10 s', () => {
+  const fast = fc.array(fc.nat(50), { maxLength: 5 });
+  fc.assert(
+    fc.property(fast, fc.integer({ min: 500, max: 8000 }), (before, slowMs) => {
+      const rest = new PollRest();
+      for (const tookMs of [...before, slowMs]) expect(rest.after(tookMs)).toBeLessThanOrEqual(500);
+      const sustainedMs = rest.after(slowMs);
+      expect(sustainedMs).toBeGreaterThanOrEqual(5000);
+      expect(sustainedMs).toBeLessThanOrEqual(10_000);
+      expect(rest.after(20)).toBeLessThanOrEqual(200);
     }),
   );
 });

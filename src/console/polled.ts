@@ -3,10 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import type { OperationName, OperationOutput } from '../meta/admin/index.ts';
 import { ApiError } from './api.ts';
 import { useCluster } from './cluster-context.ts';
-
-/** As in `live.ts`. */
-const REST_FACTOR = 10;
-const REST_MS_MAX = 10_000;
+import { PollRest } from './poll-rest.ts';
 
 export interface Polled<Answer> {
   /** The latest, which is kept while a poll fails or the path changes. */
@@ -29,6 +26,7 @@ export function usePolled<Name extends OperationName>(
     if (path === undefined) return undefined;
     let timer = 0;
     let isCurrent = true;
+    const rest = new PollRest();
     const poll = async () => {
       const askedMs = performance.now();
       try {
@@ -39,7 +37,7 @@ export function usePolled<Name extends OperationName>(
         if (error instanceof ApiError && error.status === 401) signOut(error.message);
         else setPolled((before) => ({ ...before, error }));
       }
-      const restMs = Math.min(REST_MS_MAX, REST_FACTOR * (performance.now() - askedMs));
+      const restMs = rest.after(performance.now() - askedMs);
       const waitMs = document.hidden ? 1000 : Math.max(everyMs, restMs);
       if (isCurrent) timer = window.setTimeout(() => void poll(), waitMs);
     };
