@@ -6,7 +6,9 @@ import { z } from 'zod';
 import { buildConsole } from '../../scripts/console.ts';
 import { findBrowser, startBrowser } from '../harness/browser.ts';
 import { exchange, startCachectl, type Started } from '../harness/cachectl.ts';
+import { LEASE_MS } from '../harness/cluster-processes.ts';
 import { freeBasePort } from '../harness/redis-server.ts';
+import { until } from '../harness/until.ts';
 
 const TOKEN = 'sesame';
 const OPERATOR = '<img src="x" onerror="alert(1)">';
@@ -26,10 +28,10 @@ describe.skipIf(executable === undefined)('the console', () => {
 
   const plot = (title: string) => page.getByRole('figure', { name: title, exact: true });
 
-  const post = async (path: string, body: object): Promise<Response> => {
+  const send = async (method: string, path: string, body: object): Promise<Response> => {
     const headers = { authorization: `Bearer ${TOKEN}`, 'content-type': 'application/json' };
     return fetch(new URL(path, page.url()), {
-      method: 'POST',
+      method,
       headers,
       body: JSON.stringify(body),
     });
@@ -52,6 +54,8 @@ describe.skipIf(executable === undefined)('the console', () => {
       pids.set((name = part), Number(pid));
     }
     await page.goto(`http://127.0.0.1:${port + 180}/`);
+    const lease = { leaseMs: Number(LEASE_MS) };
+    await until('the lease is set', async () => (await send('PUT', 'v1/meta/lease', lease)).ok);
   });
 
   afterAll(async () => {
@@ -229,7 +233,11 @@ describe.skipIf(executable === undefined)('the console', () => {
   });
 
   test("shows only a tenant's page to its own token, whatever the address", async () => {
-    const created = await post('v1/tokens', { name: 'bob', role: 'viewer', tenant: 'shop' });
+    const created = await send('POST', 'v1/tokens', {
+      name: 'bob',
+      role: 'viewer',
+      tenant: 'shop',
+    });
     const { secret } = z.object({ secret: z.string() }).parse(await created.json());
     const own = await browser.newPage();
     await own.goto(new URL('#tenants/default', page.url()).href);
@@ -246,7 +254,7 @@ describe.skipIf(executable === undefined)('the console', () => {
   });
 
   test("changes a namespace's quota, and the tenant's replica count", async () => {
-    expect((await post('v1/tenants/shop/namespaces', { name: 'jobs' })).status).toBe(201);
+    expect((await send('POST', 'v1/tenants/shop/namespaces', { name: 'jobs' })).status).toBe(201);
     await page.getByRole('link', { name: 'Tenants' }).click();
     await page.getByRole('link', { name: 'shop', exact: true }).click();
     const dialog = page.getByRole('dialog');

@@ -25,7 +25,7 @@ import { until } from './until.ts';
 /** For commands without `--timeout`. Generous, because the machine may be busy. */
 const COMMAND_TIMEOUT = '60s';
 /** Set in the processes phase of the tests. Timing tests and benchmarks use the default lease. */
-const LEASE_MS = process.env['CACHECTL_TEST_LEASE_MS'];
+export const LEASE_MS = process.env['CACHECTL_TEST_LEASE_MS'];
 
 export interface ClusterShape {
   /** With 0, only the meta peers start, and the first node that is added gets the shards. */
