@@ -89,6 +89,32 @@ test.each([
   }
 });
 
+test.each([
+  ['HEXPIREAT', '9999999999'],
+  ['HPEXPIREAT', '9999999999999'],
+  ['HGETEX', 'EXAT', '9999999999'],
+])('%s reserves no memory for fields that already have their TTL', async (name, ...words) => {
+  await using running = await startCacheNode({ memoryBytes: MEMORY_BYTES, policy: 'lru' });
+  await using client = await WireClient.to(running.port);
+  // Unlike a quota, the node's own limit moves as its index grows.
+  running.node.defaultDomain.account.bytesMax = MEMORY_BYTES / 4;
+  const keyCount = async () => Number(String(await client.ask('DBSIZE')).slice(1));
+  const fields = times(20_000, (at) => `${at}`);
+  const expiry = (count: number) => {
+    return [name, 'h', ...words, 'FIELDS', `${count}`, ...fields.slice(0, count)];
+  };
+  await client.exchange(times(5000, (at) => ['SET', `${at}`, VALUE]));
+  await client.exchange([['HSET', 'h', ...fields.flatMap((it) => [it, 'v'])], expiry(20_000)]);
+  for (const count of [500, 4000, 5000, 20_000]) {
+    await client.exchange(times(1000, (at) => ['SET', `${count}:${at}`, VALUE]));
+    const before = await keyCount();
+    expect(String(await client.ask(...expiry(count)))).toMatch(new RegExp(`^\\*${count}\r`));
+    // Any write to a collection reserves room for a page split.
+    expect(before - (await keyCount())).toBeLessThan(10);
+  }
+  expect(String(await client.ask('HLEN', 'h'))).toBe(':20000\r\n');
+});
+
 test('a script cannot exceed the memory with keys that it has created', async () => {
   const copies = script("for i = 1, 20 do redis.call('COPY', 'a', 'c' .. i) end");
   expect(await replyOf('lru', [rpush('a', 4000)], copies)).toContain('OOM');
