@@ -488,7 +488,7 @@ export class Cluster implements MetaLinkHandler {
     this.durability.tenantsChanged(this.tenants.all());
     this.#node.settings.policy = this.tenants.default.tenant.record.policy;
     if (gone.length > 0) this.auth.endNamespaces(new Set(gone));
-    if (push.oneShard !== undefined) this.replication.namespacesChanged();
+    if (push.oneShard !== undefined) this.replication.sources.namespacesChanged();
     const isFirst = !this.hasTenants;
     this.hasTenants = true;
     if (isFirst) this.auth.tenantsLearnt();

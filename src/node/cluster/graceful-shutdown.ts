@@ -45,14 +45,14 @@ export interface ShutdownHost {
 
 /** Whether a shard that a replica could take over has a suspended write, or that replica is far behind. */
 export function isHeldUp(
-  replication: Pick<Replication, 'shards' | 'isReplicaCatchingUp'>,
+  replication: Pick<Replication, 'shards' | 'sources'>,
   suspensions: { mayChange(shard: ShardId): boolean },
 ): boolean {
   return [...replication.shards].some(
     (held) =>
       held.role === 'primary' &&
       held.goodReplicas > 0 &&
-      (suspensions.mayChange(held.id) || replication.isReplicaCatchingUp(held)),
+      (suspensions.mayChange(held.id) || replication.sources.isReplicaCatchingUp(held)),
   );
 }
 

@@ -48,9 +48,9 @@ export function listenAndJoin(
       done(problem, readAddress);
       return;
     }
-    replication.listen(address, (error) => {
+    replication.sources.listen(address, (error) => {
       const { port: httpPort, tlsPort: replicaPort } = readers;
-      const known = announced(options, { ...facts, httpPort }, replication.port);
+      const known = announced(options, { ...facts, httpPort }, replication.sources.port);
       const secure = securePortOf(options, known.id, ports, replicaPort);
       if (secure !== undefined) routing.endpoints.takeOwn(secure);
       if (error === undefined) join(known, secure);

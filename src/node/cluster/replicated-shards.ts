@@ -126,7 +126,7 @@ export class ReplicatedShards {
   }
 
   throttle({ shard, bytesPerSecond }: Push<'throttle'>): void {
-    this.replication.setThrottle(shard, bytesPerSecond);
+    this.replication.sources.setThrottle(shard, bytesPerSecond);
   }
 }
 

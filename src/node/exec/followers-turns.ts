@@ -71,7 +71,7 @@ export class FollowersTurns {
       if (this.#turns.get(keyspace) !== turn) return;
       const atUs = clock.monotonicUs();
       if (atUs < untilUs && isBehind()) return void timers.after(min, () => check(hasSynced));
-      if (!hasSynced && cluster?.replication.isSendingFullSync === true) {
+      if (!hasSynced && cluster?.replication.sources.isSendingFullSync === true) {
         // It takes steps only once the whole stream is sent, and now gets as long as it has waited.
         const waitedMs = (atUs - (syncSinceUs ?? nowUs)) / 1000;
         return void timers.after(Math.min(max, waitedMs), () => check(true));

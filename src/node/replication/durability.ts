@@ -228,7 +228,7 @@ export class Durability {
     return [...writes].every(
       ([term, offset]) =>
         term.isAckedBy(count, offset) ||
-        term.current.some(({ held }) => this.#replication.isReplicaCatchingUp(held)),
+        term.current.some(({ held }) => this.#replication.sources.isReplicaCatchingUp(held)),
     );
   }
 

@@ -9,7 +9,9 @@
 import { formatAddress, type NodeId } from '../../model/index.ts';
 import type { Address } from '../../base/runtime/index.ts';
 import type { FollowerLink } from './follower-link.ts';
-import type { NodeAddresses } from './replication.ts';
+
+/** How to reach the nodes that the map names. */
+export type NodeAddresses = ReadonlyMap<NodeId, Address>;
 
 export interface ReachHost {
   readonly nodeId: NodeId;

@@ -1,6 +1,6 @@
 /**
- * Manages the shards that a node holds, and its replication links. `applyMap` assigns the roles: a
- * primary records the effect of each change and sends it to followers, which apply it.
+ * Manages the shards that a node holds. `applyMap` assigns the roles: a primary records the effect of
+ * each change and sends it (`source-links.ts`), and its followers apply it (`follower-links.ts`).
  *
  * Guarantees:
  * - An effect is in the shard's stream before the command's reply is sent.
@@ -23,46 +23,32 @@ import {
   type ShardMap,
 } from '../../model/index.ts';
 import type { Domain } from '../../engine/index.ts';
-import {
-  invariant,
-  type Address,
-  type Listener,
-  type ListenHandler,
-  type SystemError,
-} from '../../base/runtime/index.ts';
+import { invariant } from '../../base/runtime/index.ts';
 import { slotIn } from '../slots.ts';
 import { AckWaits } from './ack-waits.ts';
 import { Arrivals } from './arrivals.ts';
 import { BacklogPool } from './backlog.ts';
-import { PIECE_BYTES } from './copy-items.ts';
 import { DeferredEffects } from './deferred-effects.ts';
 import { editsMaxOf } from './effects.ts';
 import { DeposedReports } from './deposed-reports.ts';
 import type { FollowerHost } from './follower-host.ts';
-import { FollowerLink } from './follower-link.ts';
+import { FollowerLinks } from './follower-links.ts';
 import { HeldShard } from './held-shard.ts';
 import type { PrimaryTerm } from './primary-term.ts';
 import type { LinkFacts } from './link-facts.ts';
-import { Reach } from './reach.ts';
+import type { NodeAddresses } from './reach.ts';
 import {
   REPLICATION_RULES,
   type ReplicationOptions,
   type ReplicationRules,
 } from './replication-options.ts';
 import { ShardData } from './shard-data.ts';
-import { freeShareOf, WALK_BUCKETS } from './shard-records.ts';
-import { SourceLink } from './source-link.ts';
-import type { SourceHost } from './source-rules.ts';
+import { freeShareOf } from './shard-records.ts';
+import { SourceLinks } from './source-links.ts';
 import { divide } from './split.ts';
 import { NOTHING, type StreamPosition } from './stream-history.ts';
 import type { Ranges } from './string-patches.ts';
 import { StreamWriter } from './stream-writer.ts';
-import { Throttles } from './throttles.ts';
-
-/** How to reach the nodes that the map names. */
-export type NodeAddresses = ReadonlyMap<NodeId, Address>;
-
-const BEHIND_BYTES = 256 * 1024;
 
 export class Replication {
   /** Called when a shard's stale records are gone, so that it can be served. */
@@ -75,67 +61,34 @@ export class Replication {
   readonly #pool: BacklogPool;
   readonly #held = new Map<ShardId, HeldShard>();
   readonly #bySlot = new Array<HeldShard | undefined>(SLOT_COUNT).fill(undefined);
-  readonly #sources = new Set<SourceLink>();
+  readonly sources: SourceLinks;
   /** Receives the changes that this node's commands make. */
   readonly writer: StreamWriter;
-  readonly #links = new Map<NodeId, FollowerLink>();
-  readonly #reach: Reach;
-  readonly #throttles: Throttles;
+  readonly #following: FollowerLinks;
   readonly #waits = new AckWaits();
   readonly deferred: DeferredEffects;
   readonly arrivals = new Arrivals(this.#held, (held) => this.deferred.positionOf(held));
   readonly #data: ShardData;
-  readonly #sourceHost: SourceHost;
-  readonly #followerHost: FollowerHost;
-  #listener: Listener | undefined;
-  #limitsLag = false;
   #shards: readonly Shard[] = [];
 
   constructor(options: ReplicationOptions) {
     this.#options = options;
     this.#rules = { ...REPLICATION_RULES, ...options.rules };
-    this.writer = new StreamWriter(options, this.#rules, this.#sources);
+    const onAck = (held: HeldShard): void => this.#waits.acked(held.term);
+    this.sources = new SourceLinks(options, this.#rules, this.#held, onAck);
+    this.writer = new StreamWriter(options, this.#rules, this.sources.all);
     this.#pool = new BacklogPool(options.backlogBytesMax, (backlog, offset) => {
-      for (const source of this.#sources) source.sendAhead(backlog, offset);
+      for (const source of this.sources.all) source.sendAhead(backlog, offset);
     });
-    const { runtime, spaces, clusterId, nodeId, bytesOf } = options;
-    const walkBuckets = options.walkBuckets ?? WALK_BUCKETS;
+    const { runtime, spaces, clusterId, nodeId } = options;
     const data = new ShardData(options, {
       isPrimary: (shard) => this.isPrimary(shard),
       onCleared: (held) => this.onCleared?.(held),
       rules: this.#rules,
     });
     this.#data = data;
-    this.#throttles = new Throttles(runtime.clock);
     this.deferred = new DeferredEffects(options, data, () => this.arrivals.report());
-    this.#sourceHost = {
-      runtime,
-      spaces,
-      clusterId,
-      nodeId,
-      isCredential: options.isCredential,
-      bytesOf,
-      hasCollections: options.hasCollections,
-      isHome: (shard) => {
-        const held = this.#held.get(shard);
-        return held !== undefined && options.areHome(held.slotFirst, held.slotLast);
-      },
-      walkBuckets,
-      pieceBytes: options.pieceBytes ?? PIECE_BYTES,
-      rules: this.#rules,
-      held: (shard) => this.#held.get(shard),
-      throttleOf: (shard) => this.#throttles.of(shard),
-      isOverloaded: options.isOverloaded,
-      limitsLag: () => this.#limitsLag,
-      isHalfWritten: (shard, domain) =>
-        options.isHalfWritten?.(shard, domain) === true && this.#rules.awaitsSuspended(),
-      promise: options.promise ?? (() => false),
-      standIn: options.standIn ?? (() => undefined),
-      leadsAlone: () => options.hasLease() && !this.#isHandingOver(),
-      onAck: (held) => this.#waits.acked(held.term),
-      onClose: (link) => this.#sourceClosed(link),
-    };
-    this.#followerHost = {
+    const host: FollowerHost = {
       runtime,
       clusterId,
       nodeId,
@@ -158,40 +111,13 @@ export class Replication {
       onWhole: () => this.onProgress?.(),
       onApplied: () => this.arrivals.report(),
     };
-    this.#reach = new Reach({
-      nodeId,
-      links: this.#links,
-      nowUs: () => runtime.clock.monotonicUs(),
-      onChanges: () => this.onProgress?.(),
-      connect: (node, address) => new FollowerLink(this.#followerHost, node, address),
-    });
-  }
-
-  /** Starts to accept followers; `done` gets the error if that fails. */
-  listen(address: Address, done: (error: SystemError | undefined) => void): void {
-    let isListening = false;
-    const { runtime } = this.#options;
-    const handler: ListenHandler = {
-      onListening: (listener) => {
-        isListening = true;
-        this.#listener = listener;
-        done(undefined);
-      },
-      onConnection: (connection) => {
-        this.#sources.add(new SourceLink(this.#sourceHost, connection));
-      },
-      onError: (error) => {
-        if (!isListening) done(error);
-        else runtime.log.write('error', `cannot accept followers: ${error.message}`);
-      },
-    };
-    runtime.network.listen(address, handler, 'members');
+    this.#following = new FollowerLinks(host, this.#held, () => this.onProgress?.());
   }
 
   /** Whether some tenant limits unreplicated writes, so that each batch must be acknowledged at once. */
   setLimitsLag(limitsLag: boolean): void {
-    if (limitsLag && !this.#limitsLag) this.writer.hurry();
-    this.#limitsLag = limitsLag;
+    if (limitsLag && !this.sources.limitsLag) this.writer.hurry();
+    this.sources.limitsLag = limitsLag;
   }
 
   /** Applies the rest of each long frame whose shard the map changes: see `long-frame.ts`. */
@@ -199,27 +125,19 @@ export class Replication {
     const before = this.#shards;
     const changes = (id: ShardId): boolean =>
       shards.length !== before.length || !isDeepStrictEqual(shards[id], before[id]);
-    for (const link of this.#links.values()) link.finishFrameIf(changes);
+    for (const link of this.#following.all) link.finishFrameIf(changes);
   }
 
   /** Call when suspended work on a replica has ended: the stream goes before the next such work. */
   readEnded(): void {
-    for (const link of this.#links.values()) link.wake();
+    for (const link of this.#following.all) link.wake();
   }
 
   stop(done: () => void): void {
-    for (const link of this.#links.values()) link.finishFrame();
+    for (const link of this.#following.all) link.finishFrame();
     this.#data.stop();
-    this.#reach.close();
-    for (const link of this.#links.values()) link.close();
-    for (const source of this.#sources) source.close('this node is stopping');
-    if (this.#listener === undefined) done();
-    else this.#listener.close(done);
-  }
-
-  /** The bound port, which the system chose if 0 was requested. */
-  get port(): number {
-    return this.#listener?.address.port ?? 0;
+    this.#following.close();
+    this.sources.stop(done);
   }
 
   held(shard: ShardId): HeldShard | undefined {
@@ -242,27 +160,9 @@ export class Replication {
   /** Whether a follower does not keep up with the slot's shard; without a slot, with any. */
   hasFollowerBehind(slot: number | undefined, isOfRepair = false): boolean {
     const held = slot === undefined ? undefined : this.ofSlot(slot);
-    return [...this.#sources].some((it) => it.isBehind(held, this.#pool.bytesMax / 2, isOfRepair));
-  }
-
-  /** Whether a replica of this primary shard is answering, and has much to catch up on. */
-  isReplicaCatchingUp(held: HeldShard): boolean {
-    const isReplica = (node: NodeId | undefined): boolean =>
-      node !== undefined &&
-      held.replicas.includes(node) &&
-      held.followers.get(node)?.isCaughtUp === true;
-    return [...this.#sources].some(
-      (it) => isReplica(it.node) && it.isBehind(held, BEHIND_BYTES, false),
+    return [...this.sources.all].some((it) =>
+      it.isBehind(held, this.#pool.bytesMax / 2, isOfRepair),
     );
-  }
-
-  get isSendingFullSync(): boolean {
-    return [...this.#sources].some(({ isWalking }) => isWalking);
-  }
-
-  /** Call when the set of one-shard namespaces may have changed. */
-  namespacesChanged(): void {
-    for (const source of this.#sources) source.namespacesChanged();
   }
 
   get backlogBytes(): number {
@@ -271,15 +171,15 @@ export class Replication {
 
   /** Nodes in the map that this node has failed to connect to. */
   unreached(): NodeId[] {
-    return this.#reach.unreached();
+    return this.#following.unreached();
   }
 
   /** The connections with other nodes. */
   links(): Array<LinkFacts & { readonly node: NodeId; readonly direction: 'to' | 'from' }> {
-    const to = [...this.#links.values()].flatMap(({ node, facts }) =>
+    const to = [...this.#following.all].flatMap(({ node, facts }) =>
       facts === undefined ? [] : [{ ...facts, node, direction: 'to' as const }],
     );
-    const from = [...this.#sources].flatMap(({ node, facts }) =>
+    const from = [...this.sources.all].flatMap(({ node, facts }) =>
       node === undefined ? [] : [{ ...facts, node, direction: 'from' as const }],
     );
     return [...to, ...from];
@@ -288,7 +188,6 @@ export class Replication {
   /** Assumes the roles that the map assigns to this node, and releases all other shards. */
   applyMap(map: ShardMap, addresses: NodeAddresses): void {
     const { nodeId } = this.#options;
-    const wanted = new Set<NodeId>();
     this.finishFramesFor(map);
     this.#applySlots(map);
     for (const shard of map.shards) {
@@ -300,19 +199,9 @@ export class Replication {
       const held = this.#hold(shard, role);
       invariant(held.role === role && held.epoch === shard.epoch, 'a shard disagrees with the map');
       held.setMembers(shard.replicas, shard.learners);
-      if (shard.primary !== null && role !== 'primary') wanted.add(shard.primary);
     }
-    for (const [node, link] of this.#links) {
-      const address = addresses.get(node);
-      const isMoved = address?.host !== link.address.host || address.port !== link.address.port;
-      if (wanted.has(node) && !isMoved) continue;
-      link.close();
-      this.#links.delete(node);
-      for (const held of this.#held.values()) if (held.primary === node) held.primary = undefined;
-    }
-    for (const shard of map.shards) this.#followAsMapped(shard, addresses);
-    this.#reach.setNodes(addresses);
-    this.#dropGoneFollowers(map);
+    this.#following.applyMap(map, addresses);
+    this.sources.dropGoneFollowers(map);
     // A new replica may already have acknowledged a pending write.
     this.#options.runtime.timers.defer(() => {
       for (const held of this.#held.values())
@@ -337,12 +226,12 @@ export class Replication {
       this.#data.split(shards.map((shard) => shard.id));
       const whole = this.#held.get(id);
       if (whole === undefined) continue;
-      this.#unfollow(whole);
-      this.#dropSources(whole);
+      this.#following.unfollow(whole);
+      this.sources.drop(whole);
       for (const part of divide(whole, shards, this.#rules)) this.#add(part);
       this.#waits.split(whole.term);
     }
-    for (const source of this.#sources) source.announceSplit();
+    for (const source of this.sources.all) source.announceSplit();
     this.onProgress?.();
   }
 
@@ -372,24 +261,18 @@ export class Replication {
     } else {
       if (held.role === 'primary') this.#stepDown(held, shard);
       held.follow(role, shard.epoch);
-      this.#unfollow(held);
+      this.#following.unfollow(held);
     }
     return held;
   }
 
-  /** Stops following. Frames of the shard that are still in flight are ignored. */
-  #unfollow(held: HeldShard): void {
-    if (held.primary !== undefined) this.#links.get(held.primary)?.unfollow(held.id);
-    held.primary = undefined;
-  }
-
   #lead(held: HeldShard, epoch: Epoch): void {
-    this.#unfollow(held);
+    this.#following.unfollow(held);
     const mustClear = !this.#data.hasCopy(held);
     if (mustClear) held.resetForSync(NOTHING);
     else if (held.isBeingRenewed || held.isLacking) held.settle();
     held.lead(epoch, this.#options.runtime.clock.monotonicUs());
-    this.#dropSources(held);
+    this.sources.drop(held);
     this.onProgress?.();
     this.#data.lead(held, mustClear);
   }
@@ -402,65 +285,23 @@ export class Replication {
       held.supersededAtUs = this.#options.runtime.clock.monotonicUs();
       this.deposed.add(held, held.supersededAtUs);
     }
-    this.#dropSources(held);
+    this.sources.drop(held);
     this.#data.assign(held);
     const report = this.#waits.end(term, isHandedOver);
     // A waiting client runs its next command, which must see the whole new map.
     if (report !== undefined) this.#options.runtime.timers.defer(report);
   }
 
-  #followAsMapped(shard: Shard, addresses: NodeAddresses): void {
-    const held = this.#held.get(shard.id);
-    if (held === undefined || held.role === 'primary') return;
-    const { primary } = shard;
-    if (held.primary === primary && held.followedSinceEpoch === shard.epoch) return;
-    this.#unfollow(held);
-    if (primary === null) return;
-    const address = addresses.get(primary);
-    if (address === undefined) return;
-    let link = this.#links.get(primary);
-    if (link === undefined) {
-      link = new FollowerLink(this.#followerHost, primary, address);
-      this.#links.set(primary, link);
-    }
-    held.primary = primary;
-    held.followedSinceEpoch = shard.epoch;
-    link.follow(held);
-  }
-
   /** Gives up a shard. Its records are removed in the background. */
   #release(shard: Shard): void {
     const held = this.#held.get(shard.id);
     if (held === undefined) return;
-    this.#unfollow(held);
+    this.#following.unfollow(held);
     if (held.role === 'primary') this.#stepDown(held, shard);
     this.#held.delete(held.id);
     this.#bySlot.fill(undefined, held.slotFirst, held.slotLast + 1);
     held.backlog.clear(0);
     this.#data.clear(held);
-  }
-
-  /** Another node may already be the primary of a frozen shard. */
-  #isHandingOver(): boolean {
-    for (const { isFrozen } of this.#held.values()) if (isFrozen) return true;
-    return false;
-  }
-
-  #dropSources(held: HeldShard): void {
-    for (const source of this.#sources) source.drop(held.id);
-  }
-
-  /** Drops followers that the map no longer lists for their shard. */
-  #dropGoneFollowers(map: ShardMap): void {
-    for (const shard of map.shards) {
-      const held = this.#held.get(shard.id);
-      if (held?.role !== 'primary') continue;
-      for (const node of held.followers.keys()) {
-        if (held.watchers.has(node)) continue;
-        held.followers.delete(node);
-        for (const source of this.#sources) if (source.node === node) source.drop(held.id);
-      }
-    }
   }
 
   /**
@@ -546,7 +387,7 @@ export class Replication {
    * empty, since the node may hold its parent.
    */
   seal(shards: readonly ShardId[], epoch: Epoch): Array<StreamPosition & { shard: ShardId }> {
-    for (const link of this.#links.values()) link.finishFrameOf(shards);
+    for (const link of this.#following.all) link.finishFrameOf(shards);
     this.fence(shards, epoch);
     const known = shards.filter((id) => id < this.#shards.length || this.#shards.length === 0);
     return known.map((shard) => ({ shard, ...(this.#held.get(shard)?.reached ?? NOTHING) }));
@@ -557,25 +398,6 @@ export class Replication {
     for (const shard of shards) {
       const held = this.#held.get(shard);
       if (held !== undefined && epoch > held.epochMin) held.epochMin = asEpoch(epoch);
-    }
-  }
-
-  /** Temporarily limits the rate of this shard's outgoing full syncs; undefined: no limit. */
-  setThrottle(shard: ShardId, bytesPerSecond: number | undefined): void {
-    this.#throttles.set(shard, this.#held.get(shard), bytesPerSecond);
-    for (const source of this.#sources) source.pump();
-  }
-
-  #sourceClosed(link: SourceLink): void {
-    this.#sources.delete(link);
-    const { node } = link;
-    const others = [...this.#sources].filter((other) => other.node === node);
-    for (const other of others) other.reannounce();
-    if (node === undefined || others.length > 0) return;
-    for (const held of this.#held.values()) {
-      const follower = held.followers.get(node);
-      // A caught-up follower may reconnect and resume, so its acknowledgements still count.
-      if (follower !== undefined && !follower.isCaughtUp) held.followers.delete(node);
     }
   }
 }

@@ -109,7 +109,7 @@ export class TestNode {
       onApplied: () => this.#world.onApplied(),
       rules: this.#world.rules,
     });
-    this.replication.listen({ host: this.name, port: REPLICATION_PORT }, assert.ifError);
+    this.replication.sources.listen({ host: this.name, port: REPLICATION_PORT }, assert.ifError);
     this.learn();
   }
 

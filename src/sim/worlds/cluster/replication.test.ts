@@ -412,7 +412,7 @@ test('a full sync stays paused only while the pause is renewed', () => {
   world.write('key:1', 'value', 0);
   const { id, primary } = world.shardOf(Buffer.from('key:1'));
   const isWhole = (): boolean | undefined => world.node(idOf('d'))?.replication?.held(id)?.isWhole;
-  const pause = (): void => world.node(primary)?.replication?.setThrottle(id, 0);
+  const pause = (): void => world.node(primary)?.replication?.sources.setThrottle(id, 0);
   pause();
   world.change(world.map.shards[id], { learners: [idOf('d')] });
   for (let turn = 0; turn < 10; turn++) {
@@ -429,7 +429,7 @@ test('idle replication links stay open, even if a full sync is paused', () => {
   world.write('key:1', 'value', 0);
   // This full sync is the only traffic from its primary to that node.
   const { id, primary } = world.shardOf(Buffer.from('key:1'));
-  world.node(primary)?.replication?.setThrottle(id, 0);
+  world.node(primary)?.replication?.sources.setThrottle(id, 0);
   world.change(world.map.shards[id], { learners: [idOf('d')] });
   world.run(2000);
   const began = (): string =>
