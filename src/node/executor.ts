@@ -68,7 +68,7 @@ export class Executor {
     call.nowMs = node.nowMs;
     call.failed = false;
     node.stats.commands++;
-    session.countCommand();
+    session.pipeline.countCommand();
     const lengthBefore = out.length;
     const command = this.#admitted(call, wayOf(session));
     if (session.transaction !== undefined && command?.isAtOnce !== true) {

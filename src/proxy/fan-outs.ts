@@ -155,9 +155,10 @@ export class FanOuts {
 
   /** As at a node, nothing behind a `WAIT` that blocks is executed for a client that has closed its side. */
   #closeIfBlocked(session: Session, links: NodeLinks): void {
-    const { commandCount } = session;
+    const { commandCount } = session.pipeline;
     const close = (): void => {
-      if (session.commandCount === commandCount && !links.isIdle) session.closeAfterReply();
+      if (session.pipeline.commandCount === commandCount && !links.isIdle)
+        session.closeAfterReply();
     };
     session.proxy.whenEnded = () => void this.#node.runtime.timers.after(BLOCKED_MS, close);
     if (session.hasEnded) session.proxy.whenEnded();

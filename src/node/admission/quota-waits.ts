@@ -96,7 +96,7 @@ export function refuseAndPause(call: Call, refusal: string, waitMs: number): voi
   const replyStart = out.length;
   call.fail(refusal);
   session.refused(bytesOf(call) + out.length - replyStart);
-  session.quota.lastRefusedCommand = session.commandCount;
+  session.quota.lastRefusedCommand = session.pipeline.commandCount;
   if (waitMs === 0) return;
   const isPipelined = session.reader.hasMore && bytesOf(call) <= UNPAUSED_BYTES_MAX;
   if (isPipelined && ++session.quota.refusalsUnpaused < REFUSALS_A_PAUSE) return;
@@ -114,7 +114,7 @@ export function throttle(
 ): void {
   const { session } = call;
   const { nowUs } = clock;
-  if (session.quota.lastRefusedCommand === session.commandCount) return;
+  if (session.quota.lastRefusedCommand === session.pipeline.commandCount) return;
   if (tenant.bandwidthDebtMs(nowUs) === 0) {
     session.quota.overdraftBytes = 0;
     return;

@@ -29,6 +29,7 @@ import {
   unadmittedBytesOf,
 } from './blocked-clients.ts';
 import { LostConnection, outlivesConnection } from './lost-connection.ts';
+import { Pipeline } from './pipeline.ts';
 import type { SessionHost } from './session-host.ts';
 import { SessionState } from './session-state.ts';
 import { hasReadEnough, isShortOfInput, mayReadAhead } from './stuck-output.ts';
@@ -43,10 +44,9 @@ const INPUT_BYTES_FREE = 64 * 1024;
 const DIRECT_READS_MAX = 8;
 
 export class Session extends SessionState implements ConnectionHandler {
+  readonly pipeline = new Pipeline();
   readonly #node: SessionHost;
-  #commandCount = 0;
   #lastCommand = 'NULL';
-  #isOverPipeline = false;
   /** Closes once the replies so far are sent. */
   #isClosing = false;
   #blocked: Blocked | undefined;
@@ -57,7 +57,7 @@ export class Session extends SessionState implements ConnectionHandler {
   /** Whether it has yielded, and continues in a later turn. */
   #hasYielded = false;
   #hasEnded = false;
-  /** Unlike `commandCount`, each request once, also those that are too large. */
+  /** Unlike `pipeline`, it counts each request once, also those that are too large. */
   #requestsRead = 0;
   #isDetached = false;
   #inputBytesHeld = 0;
@@ -67,18 +67,10 @@ export class Session extends SessionState implements ConnectionHandler {
   #awaitsDrain = false;
   /** Whether its input waits for the end of the turn; see `Turn`. */
   #isGathered = false;
-  /** `commandCount` before this batch. */
-  #countBefore = 0;
-  /** `commandCount` before the current pipeline, which may span several batches. */
-  #countBeforeAll = 0;
 
   constructor(node: SessionHost, id: number, connection: Connection, isToReplica: boolean) {
     super(node, id, connection, isToReplica);
     this.#node = node;
-  }
-
-  get commandCount(): number {
-    return this.#commandCount;
   }
 
   get lastCommand(): string {
@@ -125,18 +117,8 @@ export class Session extends SessionState implements ConnectionHandler {
     this.#isClosing = true;
   }
 
-  countCommand(): void {
-    this.#commandCount++;
-  }
-
   noteCommand(fullName: string): void {
     this.#lastCommand = fullName;
-  }
-
-  /** Whether its pipeline is too long. Once it is, so is the rest of that pipeline. */
-  exceedsPipeline(requestsMax: number): boolean {
-    if (this.batchCount > requestsMax) this.#isOverPipeline = true;
-    return this.#isOverPipeline;
   }
 
   /** Applies `CLIENT REPLY OFF` and `SKIP` to the reply that begins at this offset. */
@@ -201,9 +183,7 @@ export class Session extends SessionState implements ConnectionHandler {
   }
 
   #take(bytes: Uint8Array, start: number, end: number): void {
-    if (!this.reader.hasUnfinished) this.#isOverPipeline = false;
-    // While requests are waiting or over the limit, new input is part of the same pipeline.
-    if (!this.#isOverPipeline && !this.#isWaiting()) this.#countBeforeAll = this.#commandCount;
+    this.pipeline.inputCame(this.reader.hasUnfinished, this.#isWaiting());
     try {
       this.reader.push(bytes, start, end);
       if (!this.#isWaiting()) this.#run();
@@ -411,12 +391,7 @@ export class Session extends SessionState implements ConnectionHandler {
 
   /** Whether the current request arrived alone, not in a pipeline. */
   get isAlone(): boolean {
-    return this.#commandCount - this.#countBefore === 1 && !this.reader.hasMore;
-  }
-
-  /** The length of the current pipeline so far, including the current request. */
-  get batchCount(): number {
-    return this.#commandCount - this.#countBeforeAll;
+    return this.pipeline.batchCount === 1 && !this.reader.hasMore;
   }
 
   /** Whether it is blocked with a request that is still to be executed. */
@@ -512,7 +487,7 @@ export class Session extends SessionState implements ConnectionHandler {
     node.beginBatch();
     this.beginWriting();
     this.noteActive(node.nowMs);
-    this.#countBefore = this.#commandCount;
+    this.pipeline.beginBatch();
     const keyRequestsBefore = this.route.keyRequests;
     const wasUnadmitted = held?.retry.isAdmitted === false;
     if (held !== undefined) this.#executeAgain(held);
@@ -520,7 +495,7 @@ export class Session extends SessionState implements ConnectionHandler {
     if (held === undefined || !this.mustSettle()) this.#executeRequests();
     this.#overdue = undefined;
     // Charged afterwards, so that a request is not refused for its own bytes.
-    const count = this.#commandCount - this.#countBefore;
+    const count = this.pipeline.batchCount;
     if (this.namespace !== undefined && (count > 0 || wasUnadmitted)) {
       if (this.route.keyRequests > keyRequestsBefore + 1) this.route.sendsPipelines = true;
       const left = unadmittedBytesOf(this.#blocked) + this.reader.bytesLeft;
@@ -540,7 +515,7 @@ export class Session extends SessionState implements ConnectionHandler {
     invariant(request !== undefined, 'a retried block has no request');
     invariant(this.#blocked === undefined, 'a request is retried while still blocked');
     // It was counted when it arrived.
-    if (!retry.isAlone) this.#countBefore--;
+    if (!retry.isAlone) this.pipeline.extendBatch();
     this.#retry = retry;
     this.#overdue = retry.overdue;
     this.#node.executor.execute(this, request);
@@ -555,7 +530,7 @@ export class Session extends SessionState implements ConnectionHandler {
     while (!this.#awaitsDrain && !this.#isWaiting() && !this.#isClosing && !this.#isDetached) {
       if (node.turn.isOver && reader.hasMore) {
         this.#hasYielded = true;
-        node.turn.deferToNext(this, this.#commandCount > this.#countBefore);
+        node.turn.deferToNext(this, this.pipeline.batchCount > 0);
         return;
       }
       node.turn.lookAhead(this);

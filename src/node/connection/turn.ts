@@ -142,7 +142,7 @@ export class Turn {
   gather(session: Session, bytes: Uint8Array, start: number, end: number): boolean {
     const length = end - start;
     // A first piece may begin with a login, so its tenant is known only afterwards.
-    const isFirst = session.commandCount === 0 && length <= PIECE_BYTES_MAX;
+    const isFirst = session.pipeline.commandCount === 0 && length <= PIECE_BYTES_MAX;
     const counts = session.route.keyRequests > 0 || !(isFirst || isIncidental(session, length));
     if (counts) this.#noteOwner(session);
     if (this.#isRunning) return false;
@@ -190,7 +190,7 @@ export class Turn {
         lookAhead.domain = session.domain;
         lookAhead.ahead = lookAhead.prefetcher(input.bytes, start, end);
       }
-      const wasNew = session.commandCount === 0;
+      const wasNew = session.pipeline.commandCount === 0;
       const hadKeys = session.route.keyRequests > 0;
       if (this.#sharedTurns === 0) session.takeGathered(input.bytes, start, end);
       else this.#takeShared(session, start, end);
@@ -426,9 +426,9 @@ export class Turn {
  * Whether the input of a client that has used no key is a handshake, or a proxy's health probe. Both
  * come from the default tenant, and must not shorten the turns of the only active one.
  */
-function isIncidental({ origin, lastCommand, commandCount }: Session, bytes: number): boolean {
+function isIncidental({ origin, lastCommand, pipeline }: Session, bytes: number): boolean {
   if (origin.kind === 'proxy' && lastCommand === HEALTH_COMMAND) return true;
-  return commandCount < HANDSHAKE.commands && bytes <= HANDSHAKE.bytes;
+  return pipeline.commandCount < HANDSHAKE.commands && bytes <= HANDSHAKE.bytes;
 }
 
 function ownerOf({ namespace }: SessionOutput): Owner {

@@ -9,8 +9,7 @@ export interface GuardedClient {
   readonly labels: { readonly name: string };
   readonly connectedAtMs: number;
   /** The length of its current pipeline so far. */
-  readonly batchCount: number;
-  exceedsPipeline(requestsMax: number): boolean;
+  readonly pipeline: { readonly length: number; exceeds(requestsMax: number): boolean };
   /** Discards the commands queued since `MULTI`. */
   endTransaction(): void;
 }

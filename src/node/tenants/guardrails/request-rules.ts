@@ -64,9 +64,9 @@ export class RequestRules {
     const rule = this.#pipeline;
     if (rule === undefined || !command.isOperation) return true;
     const { session } = call;
-    if (!session.exceedsPipeline(rule.value)) return true;
+    if (!session.pipeline.exceeds(rule.value)) return true;
     const message = `the limit is ${rule.value} pipelined requests`;
-    return !this.#refuses(rule, call, command, `${session.batchCount} at once`, message);
+    return !this.#refuses(rule, call, command, `${session.pipeline.length} at once`, message);
   }
 
   /** Rechecks a request that has waited. Rules that only count have already counted it. */
