@@ -6,11 +6,11 @@ import { sequence, store } from './test-support.ts';
 
 const MIB = 1024 ** 2;
 
-function engineOf(): Engine {
+function engineOf(memoryBytes = 4 * MIB): Engine {
   let state = 1;
   const uint32 = (): number => (state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0);
   return new Engine({
-    memoryBytes: 4 * MIB,
+    memoryBytes,
     random: { uint32, bytes: (length) => new Uint8Array(length) },
   });
 }
@@ -104,3 +104,19 @@ test.each(['lru', 'volatile-lru'] as const)(
     expect([small.evicted, large.evicted > 300]).toEqual([0, true]);
   },
 );
+
+test('a large write that is admitted beside a lock evicts the tenant that is heaviest by then', () => {
+  const engine = engineOf(32 * MIB);
+  const [locked, other, writer] = [0, 1, 2].map((id) => engine.addDomain(id, 'lru'));
+  write(engine, other, 0, 12_000);
+  write(engine, locked, 0, 30_000);
+  for (let at = 29_999; at > 23_000; at--) {
+    const key = Buffer.from(`key:${at}`);
+    engine.remove(locked, engine.find(locked, key, 0, key.length));
+  }
+  locked.isLocked = true;
+  for (let at = 0; engine.allocator.isFreeFor(other, 10_000); at++)
+    write(engine, other, 12_000 + at, 1);
+  expect(engine.allocator.capacity.isRefusedForLocks(writer, 3 * MIB)).toBe(false);
+  expect(store(engine, writer, 'large', Buffer.alloc(3 * MIB))).toBe(true);
+});

@@ -120,6 +120,8 @@ export class Crowding {
   lockedFor(writer: DomainAccount): Record<'ownBytes' | 'bytes', number> {
     const domains = this.#domains.flatMap((domain) => (domain?.isLocked === true ? domain : []));
     if (domains.length === 0) return NONE_LOCKED;
+    // A write that is admitted by this scan must not then meet the victim of an earlier one.
+    this.#untilRescan = 0;
     const accounts = this.#scan();
     const lockedBytes = new Map<DomainAccount, number>();
     for (const { top, ownBytes, withheldBytes } of new Set(domains.map(({ account }) => account)))
