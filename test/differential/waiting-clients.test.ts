@@ -38,6 +38,7 @@ const acting = fc.oneof(
       .map((words) => [words]),
     weight: 6,
   },
+  { arbitrary: waiting.map((words) => [['MULTI'], words, ['EXEC']]), weight: 2 },
   { arbitrary: fc.tuple(fc.constant('LPOP'), list).map((words) => [words]), weight: 1 },
   { arbitrary: fc.tuple(fc.constant('DEL'), list).map((words) => [words]), weight: 2 },
   { arbitrary: fc.tuple(fc.constant('SET'), list, element).map((words) => [words]), weight: 1 },

@@ -36,6 +36,8 @@ interface Blocking {
   readonly end: number;
   readonly type: CollectionType;
   readonly timeoutMs: number;
+  /** Whether a transaction or script gets a null string if there is no element, and not a null array. */
+  readonly isMove?: boolean;
   /** Takes from the key, which exists, and replies. */
   readonly pop: (call: Call, key: number) => Rest;
 }
@@ -47,6 +49,7 @@ function takeOrWait(call: Call, node: NodeParts, blocking: Blocking): Rest {
   const mayBlock = !node.atomic.isRunning;
   return withFirstKey(call, first, end, (key) => {
     if (key < end) return pop(call, key);
+    if (!mayBlock && blocking.isMove === true) return call.null();
     if (!mayBlock) return writeNullArray(call.out, version);
     return node.waiting.wait(call, {
       ...{ first, end, timeoutMs, from: engine.collections.of(type) },
@@ -111,7 +114,14 @@ function moveOrWait(call: Call, node: NodeParts, from: End | undefined, to: End 
   const timeoutMs = timeoutIn(call, call.count - 1);
   if (Number.isNaN(timeoutMs)) return;
   const pop = (its: Call): void => moveElement(its, node, from, to);
-  return takeOrWait(call, node, { first: 1, end: 2, type: TYPE.list, timeoutMs, pop });
+  return takeOrWait(call, node, {
+    first: 1,
+    end: 2,
+    type: TYPE.list,
+    timeoutMs,
+    pop,
+    isMove: true,
+  });
 }
 
 /** `BLMPOP` and `BZMPOP`: several elements, from the first of several keys. */
