@@ -44,6 +44,13 @@ export class ExpiringFields extends FieldTable {
     return this.#isTimed ? deadlineAt(this.octets, this.leafStart + this.#headAt()) : 0;
   }
 
+  /** What the current field's part grows by if the field gets a TTL. */
+  get timedGrowthBytes(): number {
+    const { valueLength, deadlineMs } = this;
+    const added = valueHeadBytes(valueLength, 1) - valueHeadBytes(valueLength, deadlineMs);
+    return this.store.parts.growthFor(this.tree.leaf, added);
+  }
+
   override find(bytes: Uint8Array, start: number, length: number): boolean {
     return super.find(bytes, start, length) && !this.isHidden;
   }

@@ -205,6 +205,14 @@ export class Parts {
     this.#selectRecord(ref);
   }
 
+  /** The memory that the part takes more if it gains `added` bytes: 0, or the step to a larger size. */
+  growthFor(part: number, added: number): number {
+    const ref = this.#refOf(part);
+    const length = this.#arena.newer(ref) + added;
+    const capacity = this.#arena.valueLength(ref);
+    return length > capacity ? capacityFor(length) - capacity : 0;
+  }
+
   /** Releases the spare capacity of a part that will not grow. */
   trim(part: number): void {
     const arena = this.#arena;

@@ -13,7 +13,7 @@ import type { DeclaredHandling } from './proxy-handling.ts';
 import type { Arguments } from '../request/request.ts';
 import type { KeyPositions, KeySpec } from '../request/request-keys.ts';
 import type { Scans } from './scan-size.ts';
-import type { Rest } from './work.ts';
+import type { Rest, Work } from './work.ts';
 
 /** Redis' names; `COMMAND INFO` shows them. */
 export type CommandFlag =
@@ -102,6 +102,12 @@ export interface CommandFields<Node> extends KeySpec {
   readonly setsExpiry?: (call: Call) => boolean;
   /** Estimates the bytes that it stores beyond its arguments; see `growth.ts`. Default: 0. */
   readonly extraBytesOf?: (call: Call, sizes: Sizes) => number;
+  /**
+   * A closer estimate from the present value of its key, for a transaction that is short of memory.
+   *
+   * @param pause yields, and puts the request back into `call`
+   */
+  readonly measuresExtra?: (call: Call, pause: () => Work) => Work<number>;
   /** Whether it stores only those bytes and reserves them itself, so that only a transaction counts them. */
   readonly reservesExtra?: boolean;
   /**

@@ -150,7 +150,9 @@ function* runFrom<Node extends ItemsHost, Options extends Items>(
       yield* call.engine.allocator.prepare(call.ends[to - 1] - call.starts[from]);
     const errorStart = out.length;
     const { hits, misses } = domain;
-    const count = run(call, node, from, to, options);
+    const step = (): number => run(call, node, from, to, options);
+    // An estimate that was too low must not cut the command in two.
+    const count = from > first ? call.engine.allocator.asReserved(step) : step();
     if (command?.hasOneKey === true && from > first) Object.assign(domain, { hits, misses });
     if (call.failed) return cut(out, replyStart, errorStart);
     if (command?.isRead === true && !fitsReply(call, node, replyStart, out.length - replyStart))

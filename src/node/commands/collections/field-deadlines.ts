@@ -4,6 +4,8 @@ import type { Call } from '../../exec/call.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import type { DeadlineUnit } from '../options/deadline.ts';
 import { overItems, type Items } from '../../exec/items.ts';
+import type { Sizes } from '../../exec/growth.ts';
+import { isLongRequest, STEP_ITEMS, type Work } from '../../exec/work.ts';
 import {
   editExisting,
   finish,
@@ -25,6 +27,11 @@ const REMOVED = 2;
 
 /** Memory for a `FieldTimes` entry and an expiry time. */
 const DEADLINE_BYTES = 32;
+/** An entry that moves leaves its old leaf of `FieldTimes` emptier, and may split its new one. */
+const RENEWAL_BYTES = 16;
+/** A field's part may move to its next size, which is larger by at most this share, and these bytes. */
+const RESIZED_SHARE = 1 / 16;
+const RESIZED_BYTES_MAX = 1024;
 /** The earliest argument that can name a field that gets a TTL. */
 const FIRST_FIELD = 5;
 
@@ -64,7 +71,7 @@ function parseExpiry(call: Call, unit: DeadlineUnit): Expiry | undefined {
 
 /**
  * For the fields in the arguments `[from, to)`. False after an error reply. A time in the past removes
- * them, which needs no room. On full memory, those that already have a TTL are not counted.
+ * them, which needs no room. On full memory, it looks up what each of them needs.
  */
 export function reserveDeadlines(
   call: Call,
@@ -73,11 +80,12 @@ export function reserveDeadlines(
   deadlineMs: number,
 ): boolean {
   if (deadlineMs <= call.nowMs) return true;
-  const bytesMax = (to - from) * DEADLINE_BYTES;
-  const isRough =
-    to - from === 1 || call.engine.allocator.isFreeFor(call.domain, reservedFor(bytesMax, 0));
-  const bytes = isRough ? bytesMax : deadlineBytesOf(call, from, to, { deadlineMs });
-  return reserveElements(call, 1, bytes, 0);
+  const bytesMax = (to - from) * (DEADLINE_BYTES + RESIZED_BYTES_MAX);
+  if (to - from === 1 || call.engine.allocator.isFreeFor(call.domain, reservedFor(bytesMax, 0)))
+    return reserveElements(call, 1, (to - from) * DEADLINE_BYTES, 0);
+  // A long request has reserved for its renewals, which seldom need it, so nothing is evicted ahead.
+  const renewalBytes = isLongRequest(call) ? 0 : RENEWAL_BYTES;
+  return reserveElements(call, 1, deadlineBytesOf(call, from, to, { deadlineMs }, renewalBytes), 0);
 }
 
 /** The memory that this expiry time adds to the fields in the arguments `[from, to)`. */
@@ -86,20 +94,43 @@ export function deadlineBytesOf(
   from: number,
   to: number,
   { deadlineMs }: { readonly deadlineMs: number },
+  renewalBytes = RENEWAL_BYTES,
 ): number {
   const { hash } = call.engine.collections;
   if (deadlineMs <= call.nowMs || !openToWrite(call, 1, hash)) return 0;
-  let count = 0;
-  for (let at = from; at < to; at++)
-    if (hash.find(call.bytes, call.starts[at], call.length(at)) && hash.deadlineMs === 0) count++;
-  return count * DEADLINE_BYTES;
+  let bytes = 0;
+  for (let at = from; at < to; at++) {
+    if (!hash.find(call.bytes, call.starts[at], call.length(at))) continue;
+    if (hash.deadlineMs === 0) bytes += Math.max(DEADLINE_BYTES, hash.timedGrowthBytes);
+    else if (hash.deadlineMs !== deadlineMs) bytes += renewalBytes;
+  }
+  return bytes;
+}
+
+function extraBytesOf(call: Call, sizes: Sizes): number {
+  const count = call.count - FIRST_FIELD;
+  const resizedBytes = Math.min(count * RESIZED_BYTES_MAX, sizes.most(call, 1) * RESIZED_SHARE);
+  return count * DEADLINE_BYTES + resizedBytes;
+}
+
+/** Each field counts, since an earlier command may add it or remove its TTL. */
+function* measuresExtra(call: Call, pause: () => Work): Work<number> {
+  let bytes = 0;
+  for (let from = FIRST_FIELD; from < call.count; from += STEP_ITEMS) {
+    if (from > FIRST_FIELD) yield* pause();
+    const { hash } = call.engine.collections;
+    const isThere = isOfType(call, 1, hash);
+    if (isThere) hash.open(call.find(1));
+    for (let at = from; at < Math.min(call.count, from + STEP_ITEMS); at++) {
+      const isFound = isThere && hash.find(call.bytes, call.starts[at], call.length(at));
+      bytes += Math.max(DEADLINE_BYTES, isFound ? hash.timedGrowthBytes : 0);
+    }
+  }
+  return bytes;
 }
 
 /** The part of a command's spec that estimates the memory of its TTLs. */
-export const ADDS_DEADLINES = Object.freeze({
-  extraBytesOf: (call: Call): number => (call.count - FIRST_FIELD) * DEADLINE_BYTES,
-  reservesExtra: true,
-});
+export const ADDS_DEADLINES = Object.freeze({ extraBytesOf, measuresExtra, reservesExtra: true });
 
 function hexpire(
   call: Call,
