@@ -120,8 +120,6 @@ export class Crowding {
   lockedFor(writer: DomainAccount): Record<'ownBytes' | 'bytes', number> {
     const domains = this.#domains.flatMap((domain) => (domain?.isLocked === true ? domain : []));
     if (domains.length === 0) return NONE_LOCKED;
-    // A write that is admitted by this scan must not then meet the victim of an earlier one.
-    this.#untilRescan = 0;
     const accounts = this.#scan();
     const lockedBytes = new Map<DomainAccount, number>();
     for (const { top, ownBytes, withheldBytes } of new Set(domains.map(({ account }) => account)))
@@ -130,6 +128,8 @@ export class Crowding {
       (it) => it !== writer && largestOf(it.domains)?.isLocked === true,
     );
     const part = Math.max(0, ...blocking.map((it) => this.#partOf(it)));
+    // A write that this admits must not then meet a locked victim that an earlier scan chose.
+    if (blocking.some((it) => it === this.#furthest)) this.#untilRescan = 0;
     const ownBytes = lockedBytes.get(writer) ?? 0;
     let bytes = ownBytes;
     for (const account of accounts) {

@@ -103,11 +103,11 @@ export interface CommandFields<Node> extends KeySpec {
   /** Estimates the bytes that it stores beyond its arguments; see `growth.ts`. Default: 0. */
   readonly extraBytesOf?: (call: Call, sizes: Sizes) => number;
   /**
-   * A closer estimate from the present value of its key, for a transaction that is short of memory.
+   * A closer estimate from what is known of its key, for a transaction that is short of memory.
    *
    * @param pause yields, and puts the request back into `call`
    */
-  readonly measuresExtra?: (call: Call, pause: () => Work) => Work<number>;
+  readonly measuresExtra?: (call: Call, size: KeySize, pause: () => Work) => Work<number>;
   /** Whether it stores only those bytes and reserves them itself, so that only a transaction counts them. */
   readonly reservesExtra?: boolean;
   /**

@@ -126,8 +126,8 @@ function* needsOf(
     }
     needs.hasGroups ||= pendingBytes > 0;
     let extraBytes = moveGroup ? pendingBytes : extraGrowthOf(call, command, sizes);
-    if (spec.measuresExtra !== undefined && writes.at(0)?.size.isOriginal === true)
-      extraBytes = yield* spec.measuresExtra(call, pause);
+    if (spec.measuresExtra !== undefined && writes.length > 0)
+      extraBytes = yield* spec.measuresExtra(call, writes[0].size, pause);
     let result: Elements | undefined;
     if (spec.storesResult === true && writes.length > 0) {
       const measuring = { call, node, request: transaction, pause };

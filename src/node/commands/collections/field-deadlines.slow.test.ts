@@ -20,6 +20,13 @@ const WAYS: Record<string, (fields: string[]) => Request[]> = {
   alone: (fields) => [expiry(fields)],
   'by HGETEX': (fields) => [['HGETEX', 'h', 'EXAT', TIME, ...named(fields)]],
   'in a transaction': (fields) => [['MULTI'], expiry(fields), ['EXEC']],
+  'after a rename in a transaction': (fields) => [
+    ['MULTI'],
+    ['RENAME', 'h', 'renamed'],
+    ...inPieces(fields, Math.ceil(fields.length / 25)).map((piece) => expiry(piece, 'renamed')),
+    ['RENAME', 'renamed', 'h'],
+    ['EXEC'],
+  ],
   'in many commands of a transaction': (fields) => [
     ['MULTI'],
     ...inPieces(fields, Math.ceil(fields.length / 25)).map((piece) => expiry(piece)),
@@ -66,4 +73,26 @@ test.each(cases)('$kind, set $way', async ({ count, length, hasTtls, way }) => {
     expect(account.ownBytes).toBeLessThanOrEqual(QUOTA_BYTES + MIB);
   }
   expect(changed).toBe(count);
+});
+
+test.each(['noeviction', 'lru'] as const)('%s: a hash is rebuilt with TTLs', async (policy) => {
+  await using running = await startCacheNode({ memoryBytes: QUOTA_BYTES, policy });
+  await using client = await WireClient.to(running.port);
+  const writes = times(10_000, (at) => [['HSET', 'h', `${at}`, 'v'], expiry([`${at}`])]).flat();
+  await client.exchange(writes);
+  const replies = await client.exchange([['MULTI'], ['DEL', 'h'], ...writes, ['EXEC']]);
+  expect(String(replies.at(-1)).slice(0, 50)).toMatch(/^\*20001\r/);
+});
+
+test('a condition that no field meets needs no room', async () => {
+  await using running = await startCacheNode({ memoryBytes: 64 * MIB, policy: 'noeviction' });
+  await using client = await WireClient.to(running.port);
+  const fields = times(50_000, String);
+  await client.exchange([['HSET', 'h', ...fields.flatMap((it) => [it, 'v'])], expiry(fields)]);
+  const { account } = running.node.defaultDomain;
+  account.bytesMax = account.ownBytes;
+  for (const condition of ['NX', 'GT']) {
+    const request = ['HEXPIREAT', 'h', '3000000000', condition, ...named(fields)];
+    expect(String((await client.exchange([request]))[0]).slice(0, 50)).toMatch(/^\*50000\r\n:0/);
+  }
 });

@@ -4,7 +4,7 @@ import type { Call } from '../../exec/call.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import type { DeadlineUnit } from '../options/deadline.ts';
 import { overItems, type Items } from '../../exec/items.ts';
-import type { Sizes } from '../../exec/growth.ts';
+import type { KeySize } from '../../exec/key-sizes.ts';
 import { isLongRequest, STEP_ITEMS, type Work } from '../../exec/work.ts';
 import {
   editExisting,
@@ -54,10 +54,12 @@ function isMet(condition: Condition | undefined, current: number, wanted: number
   }
 }
 
-interface Expiry extends Items {
+interface Wanted {
   readonly deadlineMs: number;
-  readonly condition: Condition | undefined;
+  readonly condition?: Condition | undefined;
 }
+
+type Expiry = Items & Wanted;
 
 function parseExpiry(call: Call, unit: DeadlineUnit): Expiry | undefined {
   openToWrite(call, 1, call.engine.collections.hash);
@@ -73,19 +75,14 @@ function parseExpiry(call: Call, unit: DeadlineUnit): Expiry | undefined {
  * For the fields in the arguments `[from, to)`. False after an error reply. A time in the past removes
  * them, which needs no room. On full memory, it looks up what each of them needs.
  */
-export function reserveDeadlines(
-  call: Call,
-  from: number,
-  to: number,
-  deadlineMs: number,
-): boolean {
-  if (deadlineMs <= call.nowMs) return true;
+export function reserveDeadlines(call: Call, from: number, to: number, wanted: Wanted): boolean {
+  if (wanted.deadlineMs <= call.nowMs) return true;
   const bytesMax = (to - from) * (DEADLINE_BYTES + RESIZED_BYTES_MAX);
   if (to - from === 1 || call.engine.allocator.isFreeFor(call.domain, reservedFor(bytesMax, 0)))
     return reserveElements(call, 1, (to - from) * DEADLINE_BYTES, 0);
   // A long request has reserved for its renewals, which seldom need it, so nothing is evicted ahead.
   const renewalBytes = isLongRequest(call) ? 0 : RENEWAL_BYTES;
-  return reserveElements(call, 1, deadlineBytesOf(call, from, to, { deadlineMs }, renewalBytes), 0);
+  return reserveElements(call, 1, deadlineBytesOf(call, from, to, wanted, renewalBytes), 0);
 }
 
 /** The memory that this expiry time adds to the fields in the arguments `[from, to)`. */
@@ -93,7 +90,7 @@ export function deadlineBytesOf(
   call: Call,
   from: number,
   to: number,
-  { deadlineMs }: { readonly deadlineMs: number },
+  { deadlineMs, condition }: Wanted,
   renewalBytes = RENEWAL_BYTES,
 ): number {
   const { hash } = call.engine.collections;
@@ -101,20 +98,22 @@ export function deadlineBytesOf(
   let bytes = 0;
   for (let at = from; at < to; at++) {
     if (!hash.find(call.bytes, call.starts[at], call.length(at))) continue;
+    if (!isMet(condition, hash.deadlineMs, deadlineMs)) continue;
     if (hash.deadlineMs === 0) bytes += Math.max(DEADLINE_BYTES, hash.timedGrowthBytes);
     else if (hash.deadlineMs !== deadlineMs) bytes += renewalBytes;
   }
   return bytes;
 }
 
-function extraBytesOf(call: Call, sizes: Sizes): number {
-  const count = call.count - FIRST_FIELD;
-  const resizedBytes = Math.min(count * RESIZED_BYTES_MAX, sizes.most(call, 1) * RESIZED_SHARE);
-  return count * DEADLINE_BYTES + resizedBytes;
-}
-
 /** Each field counts, since an earlier command may add it or remove its TTL. */
-function* measuresExtra(call: Call, pause: () => Work): Work<number> {
+function* measuresExtra(call: Call, size: KeySize, pause: () => Work): Work<number> {
+  if (!size.isOriginal) {
+    const count = call.count - FIRST_FIELD;
+    const leftBytes = Math.max(0, size.bytesMax * RESIZED_SHARE - size.layoutBytes);
+    const resizedBytes = Math.ceil(Math.min(count * RESIZED_BYTES_MAX, leftBytes));
+    size.layoutBytes += resizedBytes;
+    return count * DEADLINE_BYTES + resizedBytes;
+  }
   let bytes = 0;
   for (let from = FIRST_FIELD; from < call.count; from += STEP_ITEMS) {
     if (from > FIRST_FIELD) yield* pause();
@@ -130,17 +129,17 @@ function* measuresExtra(call: Call, pause: () => Work): Work<number> {
 }
 
 /** The part of a command's spec that estimates the memory of its TTLs. */
-export const ADDS_DEADLINES = Object.freeze({ extraBytesOf, measuresExtra, reservesExtra: true });
+export const ADDS_DEADLINES = Object.freeze({
+  extraBytesOf: (call: Call): number =>
+    (call.count - FIRST_FIELD) * (DEADLINE_BYTES + RESIZED_BYTES_MAX),
+  measuresExtra,
+  reservesExtra: true,
+});
 
-function hexpire(
-  call: Call,
-  _node: NodeParts,
-  from: number,
-  to: number,
-  { deadlineMs, condition }: Expiry,
-): number {
+function hexpire(call: Call, _node: NodeParts, from: number, to: number, expiry: Expiry): number {
+  const { deadlineMs, condition } = expiry;
   const { hash } = call.engine.collections;
-  if (!reserveDeadlines(call, from, to, deadlineMs)) return 0;
+  if (!reserveDeadlines(call, from, to, expiry)) return 0;
   const isThere = editExisting(call, 1, hash);
   let changed = 0;
   for (let i = from; i < to; i++) {

@@ -90,7 +90,7 @@ function hgetex(
 ): number {
   const { unit, isPersisting, deadlineMs } = options;
   const { hash } = call.engine.collections;
-  if (!reserveDeadlines(call, from, to, deadlineMs)) return 0;
+  if (!reserveDeadlines(call, from, to, options)) return 0;
   const isThere = editExisting(call, 1, hash);
   let changed = 0;
   for (let i = from; i < to; i++) {
