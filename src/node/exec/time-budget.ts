@@ -61,9 +61,10 @@ export class TimeBudget {
     this.#sliceStartUs = this.checkedAtUs = nowUs;
   }
 
-  /** Counts earlier work toward the slice, but toward no limit. */
-  addToSlice(us: number): void {
-    this.#sliceStartUs -= us;
+  /** Counts work that is over toward the slice, but toward no limit. */
+  exempt(us: number, wasBeforeBegin: boolean): void {
+    if (wasBeforeBegin) this.#sliceStartUs -= us;
+    else this.#startUsedUs += us;
   }
 
   /** The duration of the current slice, as of the last check. */

@@ -323,11 +323,12 @@ export class Scripts {
     const replyStart = call.out.length;
     let machine: Machine | undefined;
     try {
-      // Starting a machine does not count as the script's time.
+      // Starting a machine does not count as the time of the script, or of its transaction.
       const isTimed = this.#machines.isAtHand(key) && call.command?.isScript === true;
       machine = this.#machines.take(key);
       machine.host.begin(isTimed ? call.beganAtUs : undefined);
-      if (machine.startUs > 0) this.#node.atomic.budget.addToSlice(machine.startUs);
+      const { atomic } = this.#node;
+      if (machine.startUs > 0) atomic.budget.exempt(machine.startUs, !atomic.isRunning);
       machine.startUs = 0;
       machine.sandbox.begin();
       const result = work(machine);
