@@ -137,7 +137,6 @@ All tenants of a node wait for the following work. The times are from the machin
 - Large elements that a write names, as in \`HEXPIRE\`, that \`XREADGROUP\` delivers after it has blocked, or that \`SPOP\` draws among small ones: 1 to 5 ms for each megabyte of up to 4,096 elements. A stream entry is one element, and a consumer's name counts for each of its pending entries.
 - Looking up the IDs of \`CLIENT LIST\`: up to 300 ms for a million.
 - Parsing options, such as the \`WEIGHTS\` of \`ZUNION\` or the patterns of \`SORT\`: 1 to 2 ms for a thousand.
-- Doubling a Lua table of several hundred thousand elements: about 15 ms. If the interpreter has not used that memory before, page faults can add 50 ms on a virtual machine.
 - Starting a tenant's Lua interpreter: up to 15 ms. A node keeps up to about 100 of them, and a tenant's functions need one of their own. The first script on a node without the JIT warm-up: about 75 ms.
 - The JIT warm-up, in a node's first second: up to 55 ms. Returning the memory of start-up, once a node is idle: four pauses of about 30 ms at most, or 60 ms after very large requests.
 - A garbage collection's last phase, and the growth of a large table on the heap: 50 to 85 ms with 500,000 subscribed channels or patterns, and more if the patterns contain \`[\` or \`\\\`.

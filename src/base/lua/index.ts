@@ -18,4 +18,4 @@ export type { HostSteps } from './suspension/call-stack.ts';
 export { STACK_SLOTS_MAX } from './stack.ts';
 export { NUMBER_BYTES_MAX, putInteger } from './numbers.ts';
 export { Sandbox, type LuaLibrary } from './sandbox.ts';
-export { Instance, Module, type WasmMemory as LuaMemory } from './web-assembly.ts';
+export { Instance, Module } from './web-assembly.ts';

@@ -102,8 +102,6 @@ let compiled: WasmModule | undefined;
 
 export interface InterpreterHost {
   memoryBytesMax(): number;
-  /** The memory of a discarded interpreter, for reuse. */
-  readonly spareMemory?: WasmMemory | undefined;
   /** Called periodically while Lua runs. Throwing aborts it. */
   onProgress(): void;
   /** Implements `memcpy`. It may suspend the program. */
@@ -116,9 +114,8 @@ export function startInterpreter(
   heap: LuaHeap,
   calls: CallStack,
 ): LuaExports {
-  const memory = host.spareMemory ?? new Memory(MEMORY_PAGES);
+  const memory = new Memory(MEMORY_PAGES);
   heap.attach(memory);
-  if (host.spareMemory !== undefined) heap.bytes.fill(0);
   /** Cache of the function table, which is slow to read. */
   const invoked: Array<(...args: number[]) => number> = [];
   /** Calls a function in which Lua may throw. */

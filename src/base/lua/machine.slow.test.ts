@@ -82,23 +82,6 @@ test.each([
   expect(lua.text(-1)).toBe(`${3 * MIB} a ${3 * MIB} b 7`);
 });
 
-test('a VM that reuses memory sees no old data and behaves like a new one', () => {
-  const limits = { memoryBytesMax: 64 * MIB, onProgress: () => undefined };
-  const resultOf = (lua: LuaMachine, program: string): string => {
-    expect(lua.load(Buffer.from(program), '@test') && lua.call(0, 1)).toBe(true);
-    return lua.text(-1);
-  };
-  const first = new LuaMachine(limits);
-  resultOf(first, `kept = ('sec' .. 'ret'):rep(1e6)`);
-  const spareMemory = first.release();
-  expect(Buffer.from(spareMemory.buffer).includes('secret')).toBe(true);
-  const second = new LuaMachine({ ...limits, spareMemory });
-  expect(second.memoryBytes).toBe(spareMemory.buffer.byteLength);
-  expect(Buffer.from(spareMemory.buffer).includes('secret')).toBe(false);
-  const program = `return tostring(kept) .. tostring({}) .. #('x'):rep(1e7)`;
-  expect(resultOf(second, program)).toBe(resultOf(new LuaMachine(limits), program));
-});
-
 test.each([
   [50_000, 500_000],
   [100_000, 200_000],

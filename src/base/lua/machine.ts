@@ -12,7 +12,6 @@ import { toInt, toLong } from './numbers.ts';
 import { Callables, startInterpreter, type LuaExports } from './interpreter.ts';
 import { LongCalls } from './long-calls.ts';
 import { LuaStack } from './stack.ts';
-import type { WasmMemory } from './web-assembly.ts';
 import { Wrappers } from './wrappers.ts';
 
 /** Returns the number of results that it pushed. */
@@ -21,8 +20,6 @@ export type LuaFunction = (argumentCount: number) => number;
 export interface LuaLimits {
   /** Read whenever the memory is to grow. */
   readonly memoryBytesMax: number;
-  /** The memory of a discarded machine, for reuse. */
-  readonly spareMemory?: WasmMemory | undefined;
   /** Called about once per millisecond while Lua runs. Throwing aborts the program. */
   readonly onProgress: () => void;
 }
@@ -60,13 +57,12 @@ export class LuaMachine extends LuaStack {
   constructor(limits: LuaLimits) {
     super();
     this.#limits = limits;
-    const { spareMemory } = limits;
     const onProgress = (): void => this.#progress();
     const memoryBytesMax = (): number => limits.memoryBytesMax;
     const copy = (to: number, from: number, bytes: number): void =>
       this.long.copyWithin(to, from, bytes);
     const { heap, calls } = this;
-    this.lua = startInterpreter({ memoryBytesMax, spareMemory, onProgress, copy }, heap, calls);
+    this.lua = startInterpreter({ memoryBytesMax, onProgress, copy }, heap, calls);
     this.#callables = new Callables(this.lua, (call, state) =>
       calls.run(call, this.topOf(state), state),
     );
@@ -95,10 +91,10 @@ export class LuaMachine extends LuaStack {
     return this.#limits.memoryBytesMax;
   }
 
-  /** Hands the memory over for reuse. The machine must not be used afterwards. */
-  release(): WasmMemory {
+  /** Hands its memory over. The machine must not be used afterwards. */
+  release(): ArrayBuffer {
     this.isSpent = true;
-    return this.lua.memory;
+    return this.lua.memory.buffer;
   }
 
   pushBytes(bytes: Uint8Array, start = 0, end = bytes.length): void {

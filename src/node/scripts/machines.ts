@@ -6,7 +6,6 @@
  */
 import type { FunctionLibrary } from '../../model/index.ts';
 import { Sandbox, type LuaLibrary } from '../../base/lua/index.ts';
-import { DiscardedMemory } from './discarded-memory.ts';
 import { LibraryLoader, type LoadedLibrary } from './library-loader.ts';
 import { LongStart } from './long-start.ts';
 import { LuaToReply } from './lua-to-reply.ts';
@@ -41,6 +40,8 @@ export interface Machine {
 const MACHINE_BYTES_KEPT = 32 * 1024 * 1024;
 /** Above this total the least recently used are discarded. It is enough for a hundred new ones. */
 const BYTES_MAX = 16 * MACHINE_BYTES_KEPT;
+/** About 1 ms of work, and more than a script can fill in a slice. */
+const RELEASE_STEP_BYTES = 8 * 1024 * 1024;
 
 export const functionsKey = (tenant: number): number => -1 - tenant;
 
@@ -48,13 +49,11 @@ export class Machines {
   readonly #node: ScriptsHost;
   /** By key, least recently used first. */
   readonly #byKey = new Map<number, Machine>();
-  readonly #discarded: DiscardedMemory;
   #latest: Machine | undefined;
   #bytes = 0;
 
   constructor(node: ScriptsHost) {
     this.#node = node;
-    this.#discarded = new DiscardedMemory(node);
   }
 
   /** Whether `take` will return the machine that was used last. */
@@ -101,7 +100,6 @@ export class Machines {
 
   clear(): void {
     for (const key of this.#byKey.keys()) this.discard(key);
-    this.#discarded.releaseKept();
   }
 
   #count(machine: Machine, bytes: number): void {
@@ -109,10 +107,18 @@ export class Machines {
     machine.countedBytes = bytes;
   }
 
-  #free({ sandbox: { lua } }: Machine): void {
-    // Memory that has merely grown too large is not reused, or the next machine would be too.
-    if (lua.isSpent) this.#discarded.keep(lua.release());
-    else this.#discarded.release(lua.release());
+  /** Releases its pages in steps. The garbage collector would free them in one stall: 30 ms for 256 MB. */
+  #free(machine: Machine): void {
+    const memory = machine.sandbox.lua.release();
+    const { pages, timers } = this.#node.runtime;
+    const releaseFrom = (from: number): void => {
+      if (pages?.release === undefined || from >= memory.byteLength) return;
+      timers.defer(() => {
+        pages.release?.(memory, from, from + RELEASE_STEP_BYTES);
+        releaseFrom(from + RELEASE_STEP_BYTES);
+      });
+    };
+    releaseFrom(0);
   }
 
   /** A new machine that belongs to no tenant yet. */
@@ -124,7 +130,6 @@ export class Machines {
       get memoryBytesMax(): number {
         return host.memoryBytesMax;
       },
-      spareMemory: this.#discarded.take(host.memoryBytesMax),
       onProgress: () => host.checkTime(),
     };
     let redis: LuaLibrary = {};

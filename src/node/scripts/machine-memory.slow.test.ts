@@ -48,13 +48,9 @@ it('releases the memory of each discarded machine whole, in steps, and after its
       world.run(1500);
       for (const [buffer, to] of releasedTo) expect(to).toBeGreaterThanOrEqual(buffer.byteLength);
       const large = all.filter(([[, mib]]) => mib > 0);
-      // The memory of a script that ran out of it can serve the next one.
-      const reused = all
-        .slice(0, -1)
-        .filter(([[, , returns], waitMs]) => !returns && waitMs < 1000);
-      expect(releasedTo.size).toBeGreaterThanOrEqual(large.length - reused.length);
+      expect(releasedTo.size).toBe(large.length);
     }),
-    { numRuns: 4 },
+    { numRuns: 4, examples: [[[SCRIPTS[1], SCRIPTS[1]].map((script) => [script, 20])]] },
   );
 });
 
