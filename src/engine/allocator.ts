@@ -326,6 +326,7 @@ export class Allocator {
     const liveBefore = arena.bytesLive;
     let count = 0;
     let sweeps = 0;
+    let hasEvicted = false;
     while (
       (!engine.isApplying && domain.account.isFullFor(bytes)) ||
       budget.isFullFor(bytes, engine.isApplying)
@@ -343,7 +344,8 @@ export class Allocator {
         domain.prepaidBytes = paidBytes - bytes;
         return true;
       }
-      if (this.#isInVain(domain, bytes)) return false;
+      if (!hasEvicted && this.#isInVain(domain, bytes)) return false;
+      hasEvicted = true;
       const source = victim.isLocked ? domain : victim;
       if (this.#evictor.evictOne(source, isNodeFull) || this.#evictor.evictForCopy(bytes)) continue;
       return engine.isApplying && budget.mayOverdraw(bytes);
@@ -374,7 +376,7 @@ export class Allocator {
     return true;
   }
 
-  /** Whether a large write would fail after all, so that nothing should be evicted for it. */
+  /** Whether a large write would fail after all, so that nothing should be evicted for it. It scans all tenants. */
   #isInVain(domain: Domain, bytes: number): boolean {
     if (bytes <= DEFERRED_BYTES_MAX || this.#parts.engine.isApplying) return false;
     if (this.#isReserved || this.claim.covers(domain.account, bytes)) return false;

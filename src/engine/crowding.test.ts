@@ -1,4 +1,5 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { Crowding } from './crowding.ts';
 import { DomainAccount } from './domain-account.ts';
 import type { Domain } from './domain.ts';
 import { Engine } from './engine.ts';
@@ -119,4 +120,17 @@ test('a large write that is admitted beside a lock evicts the tenant that is hea
     write(engine, other, 12_000 + at, 1);
   expect(engine.allocator.capacity.isRefusedForLocks(writer, 3 * MIB)).toBe(false);
   expect(store(engine, writer, 'large', Buffer.alloc(3 * MIB))).toBe(true);
+});
+
+test('a large write beside a lock does not scan the tenants for each key that it evicts', () => {
+  const engine = engineOf(32 * MIB);
+  const [locked, writer] = [0, 1].map((id) => engine.addDomain(id, 'lru'));
+  write(engine, locked, 0, 100);
+  write(engine, writer, 0, 40_000);
+  locked.isLocked = true;
+  const evictedBefore = writer.evicted;
+  using scans = vi.spyOn(Crowding.prototype, 'lockedFor');
+  expect(store(engine, writer, 'large', Buffer.alloc(3 * MIB))).toBe(true);
+  expect(writer.evicted - evictedBefore).toBeGreaterThan(1000);
+  expect(scans.mock.calls.length).toBeLessThan(10);
 });
