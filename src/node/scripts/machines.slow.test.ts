@@ -91,3 +91,19 @@ test('a long string is hashed whole', () => {
   world.until(() => world.mainClient.replies.length > 0, 60_000);
   expect(world.mainClient.replies).toEqual([sha]);
 });
+
+test("a machine's start does not count toward the timeout of its transaction", () => {
+  const world = new NodeWorld({ tickUs: 1000 });
+  const { runtime, settings } = world.cacheNode;
+  settings.scriptMsMax = 200;
+  const start = vi.spyOn(LuaMachine.prototype, 'nameOf');
+  onTestFinished(start.mockRestore);
+  start.mockImplementationOnce(function (this: LuaMachine, name) {
+    for (let ticks = 0; ticks < 2 * settings.scriptMsMax; ticks++) runtime.clock.monotonicUs();
+    return this.nameOf(name);
+  });
+  world.mainClient.send(['MULTI'], ['EVAL', 'for _ = 1, 1e5 do end return 7', '0'], ['EXEC']);
+  world.until(() => world.mainClient.replies.length >= 3, 60_000);
+  expect(start).toHaveBeenCalled();
+  expect(world.mainClient.replies.join()).toBe('OK,QUEUED,7');
+});
