@@ -7,11 +7,8 @@ import {
   hasFeature,
   nodeIdOfName,
   roleOf,
-  type HeartbeatAnswer,
   type NodeFacts,
   type NodeId,
-  type Push,
-  type SavedShards,
   type SecurePort,
 } from '../../model/index.ts';
 import type { Domain } from '../../engine/index.ts';
@@ -44,22 +41,18 @@ import { topologyFor } from '../routing/client-topology.ts';
 import type { ClusterHost } from './cluster-host.ts';
 import { factsAsTheyAre, type ClusterOptions } from './cluster-options.ts';
 import { TrackingCoverage, isAmong } from './tracking-coverage.ts';
+import { LeaderUpdates } from './leader-updates.ts';
 import { listenAndJoin } from './listen.ts';
-import { MemoryForCopies } from './memory-for-copies.ts';
 import { MetaLink } from './meta-link.ts';
-import type { MetaLinkHandler } from './meta-link-handler.ts';
-import type { ConfirmFences, ReportPositions } from './push-answers.ts';
 import { Durability, mustStay } from '../replication/durability.ts';
 import { GracefulShutdown, isHeldUp } from './graceful-shutdown.ts';
-import { closeUnproven, dismissProxies } from './dismiss-proxies.ts';
+import { dismissProxies } from './dismiss-proxies.ts';
 import { Publications } from './publications.ts';
-import { PushedSettings } from './pushed-settings.ts';
 import { replicationOptionsOf } from './replication-options.ts';
 import { ReplicaEndpoint } from './replica-endpoint.ts';
-import { ownShareOf, ReplicatedShards } from './replicated-shards.ts';
+import { ReplicatedShards } from './replicated-shards.ts';
 import { Router } from './router.ts';
 import { Routing } from '../routing/routing.ts';
-import { finishLostWork } from './shards-lost.ts';
 import { ShardGates } from './shard-gates.ts';
 import type { ShardSizes } from './shard-sizes.ts';
 import { isResuming, Stopping } from './stopping.ts';
@@ -67,7 +60,7 @@ import type { Topology } from '../routing/topology.ts';
 import { FullReplication } from './full-replication.ts';
 import { WitnessRoles } from './witness-roles.ts';
 
-export class Cluster implements MetaLinkHandler {
+export class Cluster {
   readonly options: ClusterOptions;
   readonly self: NodeId;
   readonly routing: Routing;
@@ -87,6 +80,7 @@ export class Cluster implements MetaLinkHandler {
   readonly dataPath: DataPath;
   readonly stopping: Stopping;
   readonly outage: Outage;
+  readonly updates: LeaderUpdates;
   /** `clockUs()` at the start of the current batch. */
   nowUs = 0;
   readonly #node: ClusterHost;
@@ -98,7 +92,6 @@ export class Cluster implements MetaLinkHandler {
   bootId: string | undefined;
   readonly #gates: ShardGates;
   readonly #shedding: Shedding;
-  readonly #memoryForCopies: MemoryForCopies;
   readonly #regularReports: RegularReports;
   readonly #sizes: ShardSizes;
   readonly #report: HeartbeatReport;
@@ -115,7 +108,6 @@ export class Cluster implements MetaLinkHandler {
   hasTenants = false;
   /** The cluster's lease length; undefined: the default. */
   leaseMs: number | undefined;
-  readonly #pushedSettings = new PushedSettings();
 
   constructor(node: ClusterHost, options: ClusterOptions, sizes: ShardSizes) {
     this.#sizes = sizes;
@@ -159,7 +151,6 @@ export class Cluster implements MetaLinkHandler {
     this.#gates = new ShardGates(this, node, this.#runtime.timers);
     this.limits = new TenantLimits(this, node.turn.cpu);
     this.#shedding = new Shedding();
-    this.#memoryForCopies = new MemoryForCopies(node.engine);
     const { routing, states, tenants } = this;
     const { clock } = this.#runtime;
     const { freezes } = this.#gates;
@@ -183,6 +174,15 @@ export class Cluster implements MetaLinkHandler {
       staleMs: (shard, role) =>
         this.isLoading ? Infinity : this.#coverage.staleMs(shard, role, this.nowUs),
     });
+    this.updates = new LeaderUpdates(this, node, {
+      runtime: this.#runtime,
+      gates: this.#gates,
+      roles: this.#roles,
+      forwarders: this.#forwarders,
+      sizes,
+      regularReports: this.#regularReports,
+      invalidateStaleClients: () => this.#invalidateStaleClients(),
+    });
   }
 
   /** Starts listening for replication and replica reads, then joins the cluster. */
@@ -199,7 +199,7 @@ export class Cluster implements MetaLinkHandler {
     const facts = factsAsTheyAre(known, this.#node, () => this.#isEmptying);
     const rules = leaseRules === undefined ? {} : { leaseRules };
     const options = { addresses: meta, token, facts, secure, onRefused, ...rules };
-    this.link = new MetaLink(this.#runtime, options, this);
+    this.link = new MetaLink(this.#runtime, options, this.updates);
     this.#roles.joined(this.#runtime, known);
     this.link.start();
   }
@@ -210,22 +210,9 @@ export class Cluster implements MetaLinkHandler {
     if (!wasOpen && this.isOpenNow()) this.#gates.releaseHeld();
   }
 
-  onLeaderLate(leaseMs: number): void {
-    this.#node.housekeeping.wake();
-    this.#roles.renew(leaseMs);
-  }
-
   /** Answers another node as its witness. */
   promise(witnessBootId: string, bootId: string, mapEpoch: number, leaseMs: number): boolean {
     return this.#roles.promise(witnessBootId, bootId, mapEpoch, leaseMs);
-  }
-
-  onFence({ fences }: Push<'fence'>, confirm: ConfirmFences): void {
-    this.#roles.witness.fence(fences, confirm);
-  }
-
-  onRejoined(firstEpoch: number): void {
-    this.#roles.witness.fenceAll(firstEpoch);
   }
 
   /** Whether a meta leader has answered within the length of a lease. */
@@ -424,154 +411,9 @@ export class Cluster implements MetaLinkHandler {
     return !this.isOpenNow() && this.leaseDueMs() === 0 ? { ...report, hasNoLease: true } : report;
   }
 
-  onBusyNodes(busy: HeartbeatAnswer['busy']): void {
-    this.busyNodes.update(busy);
-  }
-
-  /** A script that began now could not send its busy notice. */
-  onTlsWrite(): void {
-    this.#node.turn.skip();
-  }
-
-  onReported(): void {
-    this.auth.usersLearnt();
-  }
-
-  onLeased(): void {
-    this.#gates.releaseHeld();
-  }
-
-  onMap(push: Push<'map'>): void {
-    this.#node.housekeeping.wake();
-    this.replication.finishFramesFor(push.map);
-    finishLostWork(this.#node.suspensions, this.routing.map, push.map, this.self);
-    this.outage.note({ map: push });
-    const { map, nodes, replicas, witnesses } = push;
-    this.leaseMs = witnesses?.leaseMs;
-    this.featureVersion = push.featureVersion ?? FIRST_FEATURE_VERSION;
-    this.replication.writer.featureVersion = this.featureVersion;
-    this.#roles.mapChanged(push);
-    const mapBefore = this.routing.map;
-    // Check under the old map first, to cover reads since the last tick.
-    this.#invalidateStaleClients();
-    this.routing.apply(map, nodes);
-    const nowUs = this.#runtime.clock.monotonicUs();
-    this.departed.mapChanged(mapBefore, this.routing, nowUs);
-    this.#forwarders.mapChanged(mapBefore, map, nowUs);
-    if (this.#node.proxyHook === undefined) {
-      this.#node.pubSub.endShardChannels((slot, session) => this.routing.shows(slot, session));
-    }
-    this.#sizes.divide(this.routing.shardBySlot, map.shards.length);
-    this.#node.proxyHook?.mapChanged();
-    this.tenants.mapChanged(nodes.length, this.#sizes.lead(map, this.self), nowUs);
-    this.#gates.freezes.mapChanged(map);
-    this.states.mapChanged(map, this.routing.nodes);
-    this.#node.warmRestart?.mapChanged();
-    this.#invalidateStaleClients();
-    this.#gates.restore(map);
-    this.durability.copiesWanted = (replicas ?? 0) + 1;
-    this.copies.mapChanged(this.routing, this.durability.copiesWanted);
-    this.#memoryForCopies.mapChanged(map, this.self);
-    this.#node.engine.ownShare = ownShareOf(map, this.routing.nodes, this.self);
-    this.#gates.releaseHeld();
-    this.stopping.mapChanged();
-  }
-
-  onTenants(push: Push<'tenants'>): void {
-    this.#node.housekeeping.wake();
-    this.outage.note({ tenants: push });
-    const gone = this.tenants.apply(push, this.#runtime.clock.monotonicUs());
-    this.#node.suspensions.abort(gone);
-    for (const { number } of gone.map(({ tenant }) => tenant.record))
-      if (!this.tenants.tenantWithNumber(number)) this.#node.scripts.forgetTenant(number);
-    this.guardrails.tenantsChanged(this.clockUs());
-    this.durability.tenantsChanged(this.tenants.all());
-    this.#node.settings.policy = this.tenants.default.tenant.record.policy;
-    if (gone.length > 0) this.auth.endNamespaces(new Set(gone));
-    if (push.oneShard !== undefined) this.replication.sources.namespacesChanged();
-    const isFirst = !this.hasTenants;
-    this.hasTenants = true;
-    if (isFirst) this.auth.tenantsLearnt();
-    this.auth.keepOut();
-    if (isFirst) this.#node.proxyHook?.mapChanged();
-    if (isFirst) this.#node.warnIfOpen('one: cachectl tenant rotate-secret default');
-  }
-
-  saved(): SavedShards | undefined {
-    return this.#node.warmRestart?.offer();
-  }
-
   /** The load of a warm restart is over. The quota shares do not reflect it yet. */
   shardsLoaded(): void {
     this.tenants.mapChanged(this.routing.nodes.size, true, this.clockUs());
     this.#gates.releaseHeld();
-  }
-
-  onStop(push: Push<'stop'>): void {
-    if (!this.stopping.order(push, this.routing.map.epoch)) return;
-    this.durability.waive();
-    this.options.onStopOrdered?.(push.keepsRunning);
-  }
-
-  onAccess(push: Push<'access'>): void {
-    this.outage.note({ access: push });
-    if (this.users.take(push)) closeUnproven(this.auth.unproven(), this.featureVersion);
-    this.auth.usersLearnt();
-  }
-
-  onGuardrails(push: Push<'guardrails'>): void {
-    this.outage.note({ guardrails: push });
-    this.guardrails.take(push, this.clockUs());
-  }
-
-  onFunctions(push: Push<'functions'>): void {
-    this.outage.note({ functions: push });
-    this.#node.functions.take(push);
-  }
-
-  onConfig({ version, values }: Push<'config'>): void {
-    this.outage.note({ config: { version, values } });
-    const { settings, problems } = this.options.settingsOf(values);
-    for (const text of problems) this.#runtime.log.write('warn', `config ${version}: ${text}`);
-    this.link?.skipUnknown('config', problems);
-    this.#pushedSettings.replace(this.#node.settings, settings);
-    this.#node.settingsChanged();
-  }
-
-  onSecurePorts({ nodes }: Push<'secure-ports'>): void {
-    this.outage.note({ securePorts: { nodes } });
-    this.routing.endpoints.takePorts(nodes);
-  }
-
-  onQuotas(push: Push<'quotas'>): void {
-    this.tenants.applyQuotas(push, this.#runtime.clock.monotonicUs());
-  }
-
-  onSeal(push: Push<'seal'>, answer: ReportPositions): void {
-    this.#node.suspensions.finishOn(push.shards.filter((it) => this.replication.isPrimary(it)));
-    if (push.upTo !== undefined) {
-      this.#forwarders.expect(push.shards, this.clockUs());
-      for (const shard of push.shards) this.#node.suspensions.handovers.expect(shard);
-    }
-    this.states.seal(push, answer);
-  }
-
-  onFreeze(push: Push<'freeze'>, answer: ReportPositions): void {
-    // Quotas need the exact size of a shard that changes hands. The leader repeats its request.
-    if (!this.#sizes.isCounted(push.shard)) return;
-    this.#node.suspensions.handovers.expect(push.shard, () => this.#gates.freeze(push, answer));
-  }
-
-  onThaw(push: Push<'thaw'>): void {
-    this.#gates.thaw(push);
-  }
-
-  onThrottle(push: Push<'throttle'>): void {
-    this.states.throttle(push);
-  }
-
-  onObjectives(push: Push<'objectives'>): void {
-    this.#node.housekeeping.wake();
-    this.#regularReports.ask(push);
   }
 }

@@ -41,7 +41,8 @@ type Handlers = {
   ) => void;
 };
 
-export interface OutageHost extends StandInHost, Handlers {
+export interface OutageHost extends StandInHost {
+  readonly updates: Handlers;
   readonly options: StandInHost['options'] & {
     readonly knownNodes?: KnownNodesStore | undefined;
     readonly onRefused?: (error: CachectlError) => void;
@@ -227,14 +228,14 @@ export class Outage {
 
   #applyRules({ access, guardrails, tenants }: RelayedPushes): void {
     // Logins that wait are released with the tenants, and need the others by then.
-    this.#host.onAccess(access);
-    this.#host.onGuardrails(guardrails);
-    this.#host.onTenants(tenants);
+    this.#host.updates.onAccess(access);
+    this.#host.updates.onGuardrails(guardrails);
+    this.#host.updates.onTenants(tenants);
   }
 
   #apply(state: RelayedPushes): void {
     const { map, tenants, functions, config, securePorts } = state;
-    const host = this.#host;
+    const { updates } = this.#host;
     // One stand-in may have missed the last push that another has had.
     const isOlder =
       map.map.epoch < (this.#state.map?.map.epoch ?? 0) ||
@@ -244,10 +245,10 @@ export class Outage {
       this.#runtime.log.write('warn', 'no meta leader: serving with the metadata of a node');
     }
     this.clusterId = this.#saved?.clusterId;
-    if (securePorts !== undefined) host.onSecurePorts(securePorts);
-    if (config !== undefined) host.onConfig(config);
-    host.onMap(map);
-    host.onFunctions(functions);
+    if (securePorts !== undefined) updates.onSecurePorts(securePorts);
+    if (config !== undefined) updates.onConfig(config);
+    updates.onMap(map);
+    updates.onFunctions(functions);
     this.#applyRules(state);
   }
 

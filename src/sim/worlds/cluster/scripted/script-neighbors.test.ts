@@ -198,12 +198,12 @@ test('a frozen shard serves short `READONLY` reads, and holds a script, which co
   world.ask(reader, ['SET', FIRST, 'value'], ['READONLY']);
   const step = (act: () => void): void =>
     cluster.simulation.step(cluster.process(primary), 'test', act);
-  step(() => node.onFreeze({ id: asRevision(1_000_000), shard, epoch }, () => {}));
+  step(() => node.updates.onFreeze({ id: asRevision(1_000_000), shard, epoch }, () => {}));
   expect(node.replication.held(shard)?.isFrozen).toBe(true);
   reader.send(['GET', FIRST], ['EVAL_RO', 'return 1', '1', FIRST]);
   cluster.run(200);
   expect(reader.replies).toEqual(['value']);
-  step(() => node.onThaw({ id: asRevision(1_000_001), shard, epoch }));
+  step(() => node.updates.onThaw({ id: asRevision(1_000_001), shard, epoch }));
   cluster.run(200);
   expect(reader.replies).toEqual(['value', '1']);
 });
