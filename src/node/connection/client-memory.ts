@@ -48,9 +48,9 @@ export class ClientMemory {
   checkInput(): void {
     const { inputBytesMax } = this.#node.settings;
     if (this.inputBytes <= inputBytesMax) return;
-    for (const session of this.#greediestFirst((it) => it.inputBytesHeld)) {
+    for (const session of this.#greediestFirst((it) => it.input.heldBytes)) {
       const marginBytes = inputBytesMax * MARGIN;
-      const isSmall = session.inputBytesHeld < marginBytes / 8;
+      const isSmall = session.input.heldBytes < marginBytes / 8;
       if (this.inputBytes <= inputBytesMax - (isSmall ? marginBytes : 0)) return;
       this.#node.clients.endGreedy(session);
     }

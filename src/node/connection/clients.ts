@@ -124,7 +124,7 @@ export class Clients {
     this.#node.stats.disconnectedSlow++;
     this.#node.runtime.log.write('warn', 'client disconnected: input buffers exceed max-input', {
       client: session.id,
-      bytes: session.inputBytesHeld,
+      bytes: session.input.heldBytes,
     });
     session.sendParked();
     // The error must not be taken for the reply to a request that has had an effect.
@@ -135,7 +135,7 @@ export class Clients {
       );
       session.connection.send(this.#out);
     }
-    session.releaseInput();
+    session.input.release();
     session.dropBlocked();
     // It may have taken an element.
     if (session.blocked?.reason === 'reply') session.closeAfterReply();

@@ -28,6 +28,7 @@ import {
   type Retry,
   unadmittedBytesOf,
 } from './blocked-clients.ts';
+import { InputAccount } from './input-account.ts';
 import { LostConnection, outlivesConnection } from './lost-connection.ts';
 import { Pipeline } from './pipeline.ts';
 import type { SessionHost } from './session-host.ts';
@@ -37,14 +38,12 @@ import { hasReadEnough, isShortOfInput, mayReadAhead } from './stuck-output.ts';
 /** Replies are sent once this much has accumulated, and at the end of the turn. */
 const SEND_BYTES = 256 * 1024;
 
-/** Less input than this does not trigger a check of the total. */
-const INPUT_BYTES_FREE = 64 * 1024;
-
 /** Long requests that are read in a row, each straight into the buffer of the one before. */
 const DIRECT_READS_MAX = 8;
 
 export class Session extends SessionState implements ConnectionHandler {
   readonly pipeline = new Pipeline();
+  readonly input: InputAccount;
   readonly #node: SessionHost;
   #lastCommand = 'NULL';
   /** Closes once the replies so far are sent. */
@@ -60,9 +59,6 @@ export class Session extends SessionState implements ConnectionHandler {
   /** Unlike `pipeline`, it counts each request once, also those that are too large. */
   #requestsRead = 0;
   #isDetached = false;
-  #inputBytesHeld = 0;
-  /** Input that its tenant's bandwidth has not been charged for. */
-  #bytesUncharged = 0;
   /** Whether buffered requests wait for its output to drain. */
   #awaitsDrain = false;
   /** Whether its input waits for the end of the turn; see `Turn`. */
@@ -71,6 +67,7 @@ export class Session extends SessionState implements ConnectionHandler {
   constructor(node: SessionHost, id: number, connection: Connection, isToReplica: boolean) {
     super(node, id, connection, isToReplica);
     this.#node = node;
+    this.input = new InputAccount(node);
   }
 
   get lastCommand(): string {
@@ -100,11 +97,6 @@ export class Session extends SessionState implements ConnectionHandler {
   /** Whether it is a proxy's, and its further requests are dropped: see `detach`. */
   get isDetached(): boolean {
     return this.#isDetached;
-  }
-
-  /** Bytes of an unfinished or waiting command, and of the client's other state. */
-  get inputBytesHeld(): number {
-    return this.#inputBytesHeld;
   }
 
   /** Whether it closes once the replies so far are sent. */
@@ -141,7 +133,7 @@ export class Session extends SessionState implements ConnectionHandler {
 
   onData(bytes: Uint8Array, start: number, end: number): void {
     if (this.#isDetached) return;
-    this.#countInput(end - start);
+    this.input.received(end - start);
     const { turn } = this.#node;
     if (this.#isGathered) turn.executeGathered();
     // After an exception, the reader still holds the rest of that input.
@@ -153,18 +145,13 @@ export class Session extends SessionState implements ConnectionHandler {
     if (this.reader.bytesCarried > 0) this.#readMore();
   }
 
-  #countInput(bytes: number): void {
-    this.#node.stats.inputBytes += bytes;
-    this.#bytesUncharged += bytes;
-  }
-
   #readMore(): void {
     const { direct } = this.connection;
     if (direct === undefined || this.#isGathered) return;
     for (let reads = 0; reads < DIRECT_READS_MAX && !this.closed && !this.#isWaiting(); reads++) {
       const bytes = this.reader.readMore(direct);
       if (bytes === 0) break;
-      this.#countInput(bytes);
+      this.input.received(bytes);
       this.#continue();
     }
     if (this.reader.endReading() && !this.closed) this.#finishInput();
@@ -269,15 +256,9 @@ export class Session extends SessionState implements ConnectionHandler {
     this.markClosed();
     this.#unblock();
     this.sendParked();
-    this.releaseInput();
+    this.input.release();
     this.countUnread();
     this.#node.clients.left(this, error);
-  }
-
-  /** Stops counting the input of a client that is closing. */
-  releaseInput(): void {
-    this.#node.clientMemory.inputBytes -= this.#inputBytesHeld;
-    this.#inputBytesHeld = 0;
   }
 
   /** Frees the waiting request of a client that is closing. A garbage collection may be far off. */
@@ -436,14 +417,7 @@ export class Session extends SessionState implements ConnectionHandler {
   }
 
   #countHeld(): void {
-    const blockedBytes = bytesOfWait(this);
-    const heldBytes = this.reader.bytesAllocated + this.stateBytes + blockedBytes;
-    if (heldBytes === this.#inputBytesHeld) return;
-    const hasGrown = heldBytes > this.#inputBytesHeld;
-    const { clientMemory } = this.#node;
-    clientMemory.inputBytes += heldBytes - this.#inputBytesHeld;
-    this.#inputBytesHeld = heldBytes;
-    if (hasGrown && (heldBytes > INPUT_BYTES_FREE || blockedBytes > 0)) clientMemory.checkInput();
+    this.input.hold(this.reader.bytesAllocated + this.stateBytes, bytesOfWait(this));
   }
 
   /** An exception ends this connection, and nothing else. */
@@ -498,9 +472,7 @@ export class Session extends SessionState implements ConnectionHandler {
     const count = this.pipeline.batchCount;
     if (this.namespace !== undefined && (count > 0 || wasUnadmitted)) {
       if (this.route.keyRequests > keyRequestsBefore + 1) this.route.sendsPipelines = true;
-      const left = unadmittedBytesOf(this.#blocked) + this.reader.bytesLeft;
-      this.moved(Math.max(0, this.#bytesUncharged - left));
-      this.#bytesUncharged = Math.min(this.#bytesUncharged, left);
+      this.moved(this.input.charge(unadmittedBytesOf(this.#blocked) + this.reader.bytesLeft));
     }
     if (this.#lastCommand === CARRY_AGAIN && this.reader.hasMore && !this.#blocked)
       this.holdMarker();
