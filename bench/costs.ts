@@ -7,7 +7,8 @@
  * A stall is the node's CPU time while another tenant's `PING` waits. The commands come from the
  * command table (`test/conformance/costs.ts`). By default it runs the worst of each kind; `--match .`
  * runs all, which takes an hour. The row `many` has very many keys or channels, and a replica.
- * The row `libraries` times `FUNCTION LOAD`. Each round has new clusters. Linux only.
+ * The row `libraries` times `FUNCTION LOAD`. Each round has new clusters, which are measured
+ * after their JIT warm-up. Linux only.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { z } from 'zod';
 import {
   encodeRequest,
@@ -19,12 +20,23 @@ import { ClusterProcesses, type Part } from '../../test/harness/cluster-processe
 import { CLIENT_CORE, SERVER_CORE, pin } from './redis-servers.ts';
 
 const IN_FLIGHT = 2000;
+const IDLE = Object.freeze({ forMs: 500, cpuMsMax: 15, checksMax: 60 });
 const ownerSchema = z.tuple([z.unknown(), z.number()], z.unknown());
 const rangesSchema = z.array(z.tuple([z.number(), z.number(), ownerSchema], z.unknown()));
 
 /** The CPU time of a process's main thread. */
 export const cpuMsOf = (pid: number | undefined): number =>
   Number(readFileSync(`/proc/${pid}/task/${pid}/schedstat`, 'latin1').split(' ', 1)[0]) / 1e6;
+
+/** Waits for the end of a node's JIT warm-up, whose pauses are no tenant's doing. */
+async function untilIdle({ child }: Part): Promise<void> {
+  for (let checks = 0; checks < IDLE.checksMax; checks++) {
+    const beforeMs = cpuMsOf(child?.pid);
+    await sleep(IDLE.forMs);
+    if (cpuMsOf(child?.pid) - beforeMs < IDLE.cpuMsMax) return;
+  }
+  throw new Error('a node without clients does not become idle');
+}
 
 /** A pipelining client, for requests of any size. */
 export class CostClient implements Disposable {
@@ -140,6 +152,7 @@ export class CostCluster implements AsyncDisposable {
     const nodes = isFirst ? cluster.nodes : cluster.nodes.toReversed();
     for (const { child } of [...cluster.metas, ...nodes]) pin(child?.pid, CLIENT_CORE);
     pin(nodes[0].child?.pid, SERVER_CORE);
+    await Promise.all(nodes.map(untilIdle));
     return new CostCluster(cluster, nodes);
   }
 
