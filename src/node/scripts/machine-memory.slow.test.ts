@@ -36,6 +36,7 @@ function startWorld(hasScriptTime = false) {
 
 it('releases the memory of each discarded machine whole, in steps, and after its last use', () => {
   const turns = fc.tuple(fc.constantFrom(...SCRIPTS), fc.constantFrom(20, 1500));
+  const aborted: [(typeof SCRIPTS)[number], 20] = [SCRIPTS[1], 20];
   fc.assert(
     fc.property(fc.array(turns, { minLength: 2, maxLength: 4 }), (all) => {
       const { world, releasedTo } = startWorld();
@@ -50,7 +51,7 @@ it('releases the memory of each discarded machine whole, in steps, and after its
       const large = all.filter(([[, mib]]) => mib > 0);
       expect(releasedTo.size).toBe(large.length);
     }),
-    { numRuns: 4, examples: [[[SCRIPTS[1], SCRIPTS[1]].map((script) => [script, 20])]] },
+    { numRuns: 4, examples: [[[aborted, aborted]]] },
   );
 });
 
