@@ -18,6 +18,8 @@ const US_PER_MS = 1000;
 const SLICE_US = 2000;
 /** The limit of a slice if the clock stands still, as in the simulator. */
 const FROZEN_STEPS_MAX = 64;
+/** One start for each of a tenant's Lua machines. A transaction can cause any number of them. */
+const EXEMPTIONS_MAX = 2;
 
 export interface TimeBudgetHost {
   readonly runtime: Pick<Runtime, 'clock' | 'processor'>;
@@ -43,6 +45,7 @@ export class TimeBudget {
   /** The node's count of changes at the start, less the other effects. */
   #changesAtStart = 0;
   #frozenSteps = 0;
+  #exemptions = 0;
   #limits: ScriptLimits | undefined;
   /** The first limit that was exceeded. A write that it stopped may have changed nothing. */
   #exceeded: string | undefined;
@@ -57,14 +60,14 @@ export class TimeBudget {
     if (nowUs - this.#readAtUs > READ_AGAIN_US) this.#read(nowUs);
     this.#startUsedUs = this.#usedUs + (nowUs - this.#readAtUs);
     this.#changesAtStart = this.#node.changes;
-    this.#frozenSteps = 0;
+    this.#frozenSteps = this.#exemptions = 0;
     this.#sliceStartUs = this.checkedAtUs = nowUs;
   }
 
-  /** Counts work that is over toward the slice, but toward no limit. */
+  /** Counts the start of a Lua machine toward the slice, but toward no limit. */
   exempt(us: number, wasBeforeBegin: boolean): void {
     if (wasBeforeBegin) this.#sliceStartUs -= us;
-    else this.#startUsedUs += us;
+    else if (this.#exemptions++ < EXEMPTIONS_MAX) this.#startUsedUs += us;
   }
 
   /** The duration of the current slice, as of the last check. */

@@ -92,18 +92,28 @@ test('a long string is hashed whole', () => {
   expect(world.mainClient.replies).toEqual([sha]);
 });
 
-test("a machine's start does not count toward the timeout of its transaction", () => {
-  const world = new NodeWorld({ tickUs: 1000 });
-  const { runtime, settings } = world.cacheNode;
-  settings.scriptMsMax = 200;
-  const start = vi.spyOn(LuaMachine.prototype, 'nameOf');
-  onTestFinished(start.mockRestore);
-  start.mockImplementationOnce(function (this: LuaMachine, name) {
-    for (let ticks = 0; ticks < 2 * settings.scriptMsMax; ticks++) runtime.clock.monotonicUs();
-    return this.nameOf(name);
-  });
-  world.mainClient.send(['MULTI'], ['EVAL', 'for _ = 1, 1e5 do end return 7', '0'], ['EXEC']);
-  world.until(() => world.mainClient.replies.length >= 3, 60_000);
-  expect(start).toHaveBeenCalled();
-  expect(world.mainClient.replies.join()).toBe('OK,QUEUED,7');
-});
+test.each([
+  [1, '*2\r\n:7\r\n+OK'],
+  [8, 'took longer than 200 ms'],
+])(
+  "only the first starts of machines are exempt from a transaction's timeout: %i",
+  (starts, reply) => {
+    const world = new NodeWorld({ tickUs: 100 });
+    const { runtime, settings } = world.cacheNode;
+    settings.scriptMsMax = 200;
+    const { nameOf } = LuaMachine.prototype;
+    using start = vi.spyOn(LuaMachine.prototype, 'nameOf');
+    start.mockImplementation(function (this: LuaMachine, name) {
+      if (name === 'ARGV') for (let ticks = 0; ticks < 4000; ticks++) runtime.clock.monotonicUs();
+      return nameOf.call(this, name);
+    });
+    const pair = [
+      ['EVAL', 'for _ = 1, 2e4 do end return 7', '0'],
+      ['SCRIPT', 'FLUSH'],
+    ];
+    const client = world.mainClient;
+    client.ask(['MULTI'], ...Array.from({ length: starts }, () => pair).flat());
+    expect(client.asker(10_000)('EXEC')).toContain(reply);
+    expect(start.mock.calls.filter(([name]) => name === 'ARGV')).toHaveLength(Math.min(starts, 3));
+  },
+);
