@@ -163,7 +163,8 @@ export class MemoryCheck {
   /**
    * To be called after `admitsTransaction`.
    *
-   * @returns false if more than `smallBytes` may be missing, so that it needs `reserveForTransaction`
+   * @returns false if it needs the closer estimate of `reserveForTransaction`: more than `smallBytes` may
+   *   be missing, or much may be reserved in vain
    */
   beginTransaction(call: Call, transaction: Transaction, smallBytes: number): boolean {
     const { domain } = call;
@@ -184,7 +185,11 @@ export class MemoryCheck {
       (deniesOom
         ? layoutBytes > smallBytes && layoutBytes > headroomOf(call) / 2
         : layoutBytes > MARGIN_BYTES / 3);
-    const isTight = isLarge && !engine.allocator.isFreeFor(domain, bytesMax + layoutBytes);
+    // These bytes are a loose bound, and other tenants cannot have what is reserved in vain.
+    const isTight =
+      isLarge &&
+      (extraBytesMax > headroomOf(call) ||
+        !engine.allocator.isFreeFor(domain, bytesMax + layoutBytes));
     if (isTight && rules.pinsKeys()) {
       // Without a `denyoom` command, it may reserve all of the headroom.
       this.#claim.isSettled = !deniesOom;

@@ -176,3 +176,34 @@ test('a tenant that is short of output does not hold working memory that another
   world.run(500);
   expect(waiting.isWaiting).toBe(false);
 });
+
+/** Transactions that add little, although their first estimate is about `count` KB. */
+const OVERESTIMATED: Record<string, (count: number) => { setup: Request[]; writes: Request[] }> = {
+  HEXPIRE: (count) => ({
+    setup: [['HSET', '{a}h', ...range(count, (at) => [`${at}`, 'v']).flat()]],
+    writes: [['HEXPIRE', '{a}h', '1000', 'FIELDS', `${count}`, ...range(count, String)]],
+  }),
+  SINTERSTORE: (count) => ({
+    setup: ['x', 'y'].map((key) => ['SADD', `{a}${key}`, ...range(25, (at) => key + at + VALUE)]),
+    writes: range(count / 500, (at) => ['SINTERSTORE', `{a}both${at}`, '{a}x', '{a}y']),
+  }),
+};
+
+test.each(Object.keys(OVERESTIMATED))(
+  'a loose bound of %s leaves free memory to others',
+  (name) => {
+    for (let count = 4000; count <= 16_000; count += 1500) {
+      const world = new World('noeviction');
+      world.setTenants({ policy: 'noeviction' }, { policy: 'noeviction' });
+      const { setup, writes } = OVERESTIMATED[name](count);
+      world.answers(world.busy, setup);
+      const script = ['EVAL', `for _ = 1, ${400 * SCRIPT_STEPS_A_MS} do end`, '1', '{a}'];
+      world.answers(world.busy, [['MULTI'], ...writes, script]);
+      world.busy.send(['EXEC']);
+      world.run(150);
+      const replies = range(5, (at) => world.answers(world.neighbor, sets(at * 50, 50))).flat();
+      expect(world.cacheNode.suspensions.isUsed).toBe(true);
+      expect({ count, replies: new Set(replies) }).toEqual({ count, replies: new Set(['OK']) });
+    }
+  },
+);
