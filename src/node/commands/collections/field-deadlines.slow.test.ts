@@ -96,3 +96,22 @@ test('a condition that no field meets needs no room', async () => {
     expect(String((await client.exchange([request]))[0]).slice(0, 50)).toMatch(/^\*50000\r\n:0/);
   }
 });
+
+test.each([
+  'HEXPIRE h 0',
+  'HPEXPIREAT h 1',
+  'HGETEX h',
+  'HGETEX h PERSIST',
+  'HGETEX h PX 0',
+  'HGETEX h EXAT 1',
+])('%s needs no room in a transaction', async (words) => {
+  await using running = await startCacheNode({ memoryBytes: 64 * MIB, policy: 'noeviction' });
+  await using client = await WireClient.to(running.port);
+  const fields = times(50_000, String);
+  await client.exchange([['HSET', 'h', ...fields.flatMap((it) => [it, 'v'])]]);
+  const { account } = running.node.defaultDomain;
+  account.bytesMax = account.ownBytes;
+  const request = [...words.split(' '), ...named(fields)];
+  const replies = await client.exchange([['MULTI'], request, ['EXEC']]);
+  expect(String(replies.at(-1)).slice(0, 50)).toMatch(/^\*1\r\n\*50000\r/);
+});

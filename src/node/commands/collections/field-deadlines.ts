@@ -2,6 +2,7 @@
 import { writeInteger } from '../../../base/resp/index.ts';
 import type { Call } from '../../exec/call.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
+import { parseInteger } from '../../request/numbers.ts';
 import type { DeadlineUnit } from '../options/deadline.ts';
 import { overItems, type Items } from '../../exec/items.ts';
 import type { KeySize } from '../../exec/key-sizes.ts';
@@ -16,7 +17,7 @@ import {
   reservedFor,
   reserveElements,
 } from './access.ts';
-import { fieldDeadline, fieldItems } from './field-options.ts';
+import { deadlineOf, fieldDeadline, fieldItems } from './field-options.ts';
 import { ofHash } from './hashes.ts';
 
 const NO_FIELD = -2;
@@ -26,7 +27,7 @@ const DONE = 1;
 const REMOVED = 2;
 
 /** Memory for a `FieldTimes` entry and an expiry time. */
-const DEADLINE_BYTES = 32;
+export const DEADLINE_BYTES = 32;
 /** An entry that moves leaves its old leaf of `FieldTimes` emptier, and may split its new one. */
 const RENEWAL_BYTES = 16;
 /** A field's part may move to its next size, which is larger by at most this share, and these bytes. */
@@ -128,11 +129,25 @@ function* measuresExtra(call: Call, size: KeySize, pause: () => Work): Work<numb
   return bytes;
 }
 
-/** The part of a command's spec that estimates the memory of its TTLs. */
-export const ADDS_DEADLINES = Object.freeze({
-  extraBytesOf: (call: Call): number =>
-    (call.count - FIRST_FIELD) * (DEADLINE_BYTES + RESIZED_BYTES_MAX),
-  measuresExtra,
+/** Whether the argument is a time in the future. It replies with no error. */
+export function isFuture(call: Call, index: number, unit: DeadlineUnit): boolean {
+  const given = parseInteger(call.bytes, call.starts[index], call.ends[index]);
+  return deadlineOf(call, given, unit) > call.nowMs;
+}
+
+/**
+ * The part of a command's spec that estimates the memory of its TTLs.
+ *
+ * @param givesAny false for a request that only reads or removes, and so needs no room
+ */
+export const addingDeadlines = (
+  givesAny: (call: Call) => boolean,
+): Pick<NodeCommand, 'extraBytesOf' | 'measuresExtra' | 'reservesExtra'> => ({
+  extraBytesOf: (call) =>
+    givesAny(call) ? (call.count - FIRST_FIELD) * (DEADLINE_BYTES + RESIZED_BYTES_MAX) : 0,
+  *measuresExtra(call, size, pause) {
+    return givesAny(call) ? yield* measuresExtra(call, size, pause) : 0;
+  },
   reservesExtra: true,
 });
 
@@ -240,7 +255,7 @@ function expiring(name: string, unit: DeadlineUnit, time: string, summary: strin
     summary,
     since: SINCE,
     complexity: EACH,
-    ...ADDS_DEADLINES,
+    ...addingDeadlines((call) => isFuture(call, 2, unit)),
     syntax: `key ${time} [NX | XX | GT | LT] FIELDS numfields field [field ...]`,
     run: overItems({
       parse: (call) => parseExpiry(call, unit),

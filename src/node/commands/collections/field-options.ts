@@ -11,6 +11,12 @@ const NO_FIELDS_WORD = 'ERR Mandatory argument FIELDS is missing or not at the r
 const NOT_AS_MANY = 'ERR The `numfields` parameter must match the number of arguments';
 const NOT_POSITIVE = 'ERR Number of fields must be a positive integer';
 
+/** In Unix milliseconds. */
+export function deadlineOf({ nowMs }: Call, given: number, unit: DeadlineUnit): number {
+  const base = unit === 'ex' || unit === 'px' ? nowMs : 0;
+  return (unit === 'ex' || unit === 'exat' ? given * 1000 : given) + base;
+}
+
 /** Parses an expiry time into Unix milliseconds. Returns NaN after an error reply. */
 export function fieldDeadline(call: Call, index: number, unit: DeadlineUnit): number {
   const given = call.integer(index);
@@ -19,8 +25,7 @@ export function fieldDeadline(call: Call, index: number, unit: DeadlineUnit): nu
     call.fail('ERR invalid expire time, must be >= 0');
     return NaN;
   }
-  const base = unit === 'ex' || unit === 'px' ? call.nowMs : 0;
-  const deadline = (unit === 'ex' || unit === 'exat' ? given * 1000 : given) + base;
+  const deadline = deadlineOf(call, given, unit);
   if (deadline <= DEADLINE_MS_MAX) return deadline;
   call.fail(`ERR invalid expire time in '${call.commandName}' command`);
   return NaN;

@@ -18,14 +18,18 @@ import {
   lengthsFrom,
   openToWrite,
 } from './access.ts';
-import { ADDS_DEADLINES, deadlineBytesOf, giveTime, reserveDeadlines } from './field-deadlines.ts';
+import {
+  addingDeadlines,
+  DEADLINE_BYTES,
+  deadlineBytesOf,
+  giveTime,
+  isFuture,
+  reserveDeadlines,
+} from './field-deadlines.ts';
 import { fieldDeadline, fieldItems } from './field-options.ts';
 import { ofHash } from './hashes.ts';
 import { writeValue } from './replies.ts';
 import { bytesOfValues } from './reply-sizes.ts';
-
-/** Memory for a `FieldTimes` entry and an expiry time. */
-const DEADLINE_BYTES = 32;
 
 const OPTIONS = ['fields', 'ex', 'px', 'exat', 'pxat', 'keepttl', 'persist', 'fxx', 'fnx'];
 
@@ -79,6 +83,11 @@ function parseGetOptions(call: Call): GetOptions | undefined {
   if (Number.isNaN(deadlineMs)) return undefined;
   const items = fieldItems(call, 2 + (unit === undefined ? 0 : 2) + (isPersisting ? 1 : 0));
   return items && { first: items.first, width: 1, unit, isPersisting, deadlineMs };
+}
+
+function givesDeadlines(call: Call): boolean {
+  const word = optionIn(call, 2);
+  return isUnit(word) && isFuture(call, 3, word);
 }
 
 function hgetex(
@@ -239,7 +248,7 @@ export const FIELD_VALUE_COMMANDS: readonly NodeCommand[] = [
     run: overItems({ parse: parseRemoved, replyBytesOf, run: hgetdel, reply: 'array' }),
   }),
   ofHash({
-    ...ADDS_DEADLINES,
+    ...addingDeadlines(givesDeadlines),
     name: 'hgetex',
     arity: -5,
     flags: ['write', 'fast'],
