@@ -92,7 +92,7 @@ A standalone node has one namespace. Only [some work](#work-that-is-not-suspende
 
 | Limit | Applies | When exceeded |
 |---|---|---|
-| \`script-timeout\` (500 ms of CPU time) | Until the first write, to a script or to a whole transaction including its scripts | The script fails, or the transaction is discarded with \`EXECABORT\`. Nothing was written. |
+| \`script-timeout\` (500 ms of CPU time) | Until the first write, to a script or to a whole transaction including its scripts | The script fails, or the transaction is discarded with \`EXECABORT\`. Nothing was written. After a command such as \`SELECT\` or \`SCRIPT LOAD\`, which cannot be undone, each remaining command gets the error instead. |
 | \`script-hard-timeout\` (10 s) | After the first write | Execution stops, and **the writes so far remain** |
 
 \`PUBLISH\` in a transaction counts as a write. In a cluster, a node [keeps its shards](one-primary.md#commands-that-outlast-a-lease) during a long transaction or script. If it fails over nevertheless, the client is disconnected without a reply, and the new primary has all of its writes or none.
