@@ -326,7 +326,7 @@ export class Allocator {
     const liveBefore = arena.bytesLive;
     let count = 0;
     let sweeps = 0;
-    let hasEvicted = false;
+    let checked: Domain | undefined;
     while (
       (!engine.isApplying && domain.account.isFullFor(bytes)) ||
       budget.isFullFor(bytes, engine.isApplying)
@@ -344,8 +344,10 @@ export class Allocator {
         domain.prepaidBytes = paidBytes - bytes;
         return true;
       }
-      if (!hasEvicted && this.#isInVain(domain, bytes)) return false;
-      hasEvicted = true;
+      const isAlike =
+        victim.account.top === checked?.account.top && victim.isLocked === checked.isLocked;
+      if (!isAlike && this.#isInVain(domain, bytes)) return false;
+      checked = victim;
       const source = victim.isLocked ? domain : victim;
       if (this.#evictor.evictOne(source, isNodeFull) || this.#evictor.evictForCopy(bytes)) continue;
       return engine.isApplying && budget.mayOverdraw(bytes);

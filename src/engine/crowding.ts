@@ -128,12 +128,19 @@ export class Crowding {
       (it) => it !== writer && largestOf(it.domains)?.isLocked === true,
     );
     const part = Math.max(0, ...blocking.map((it) => this.#partOf(it)));
+    // The heaviest tenant without a limit always has its share, so it pays before one within its limit.
+    const sparesLimited =
+      blocking.some((it) => it.bytesMax === Infinity) &&
+      this.#domains.every(
+        (it) => it?.evictsAnyKey !== false || it.account.top.bytesMax !== Infinity,
+      );
     // A write that this admits must not then meet a locked victim that an earlier scan chose.
     if (blocking.some((it) => it === this.#furthest)) this.#untilRescan = 0;
     const ownBytes = lockedBytes.get(writer) ?? 0;
     let bytes = ownBytes;
     for (const account of accounts) {
-      const keptBytes = Math.min(this.#usedBy(account), part * this.#shareOf(account));
+      const keptPart = sparesLimited && account.bytesMax !== Infinity ? Math.max(1, part) : part;
+      const keptBytes = Math.min(this.#usedBy(account), keptPart * this.#shareOf(account));
       if (account !== writer) bytes += Math.max(keptBytes, lockedBytes.get(account) ?? 0);
     }
     return { ownBytes, bytes };
