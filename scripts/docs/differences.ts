@@ -138,7 +138,7 @@ All tenants of a node wait for the following work. The times are from the machin
 - Looking up the IDs of \`CLIENT LIST\`: up to 300 ms for a million.
 - Parsing options, such as the \`WEIGHTS\` of \`ZUNION\` or the patterns of \`SORT\`: 1 to 2 ms for a thousand.
 - Starting a tenant's Lua interpreter: up to 15 ms. A node keeps up to about 100 of them, and a tenant's functions need one of their own. The first script on a node without the JIT warm-up: about 75 ms.
-- The JIT warm-up, in a node's first second: up to 55 ms. Returning the memory of start-up, once a node is idle: four pauses of about 30 ms at most, or 60 ms after very large requests.
+- The JIT warm-up, in a node's first two seconds: up to 55 ms. Returning the memory of start-up, once a node is idle: four pauses of about 30 ms at most, or 60 ms after very large requests.
 - A garbage collection's last phase, and the growth of a large table on the heap: 50 to 85 ms with 500,000 subscribed channels or patterns, and more if the patterns contain \`[\` or \`\\\`.
 - Parts of \`RESTORE\` of a stream with 500,000 pending entries: up to 300 ms.
 - The rest of suspended work when its node loses the shard, or when a replica that it reads begins a full sync or has writes waiting for it in a failover or split. Likewise the rest of a large change on a replica that loses its primary, or whose shard changes in the map. These send busy notices.
