@@ -27,6 +27,7 @@ function discard(call: Call): void {
     call.fail('ERR DISCARD without MULTI');
     return;
   }
+  transactionOf(session)?.free();
   session.endTransaction();
   call.ok();
 }
@@ -61,6 +62,7 @@ function exec(call: Call, node: NodeParts): Rest {
   } else {
     return runTransaction(call, node, transaction, pinning);
   }
+  transaction.free();
   node.transactions.recycle(transaction);
 }
 

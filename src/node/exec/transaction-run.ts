@@ -92,6 +92,7 @@ class TransactionRun {
     const node = this.#node;
     restoreRequest(call, this.#request);
     call.failed = false;
+    this.#transaction.free();
     node.transactions.recycle(this.#transaction);
     if (this.#refusal === undefined && !this.#isTooLong) return;
     call.out.length = this.#replyStart;

@@ -1,6 +1,6 @@
 /** The requests that a client has queued between `MULTI` and `EXEC`. */
 import { REPLIES, writeEncoded } from '../../base/resp/index.ts';
-import { invariant, OutputBuffer } from '../../base/runtime/index.ts';
+import { freeNow, invariant, OutputBuffer } from '../../base/runtime/index.ts';
 import type { OpenTransaction, SessionState } from '../connection/session-state.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
@@ -65,7 +65,7 @@ export class Transaction implements OpenTransaction, QueuedRequest {
   argumentBytes: Uint8Array = NO_BYTES;
   readonly #out = new OutputBuffer(BUFFER_BYTES);
   /** By request, for those that are not in `#out`: their full buffer. */
-  readonly #full: Uint8Array[] = [];
+  readonly #full: Array<Uint8Array<ArrayBuffer>> = [];
   #fullBytes = 0;
   /** By request. Those from `count` on are stale: emptying an array is slow. */
   readonly #commands: Command[] = [];
@@ -201,6 +201,12 @@ export class Transaction implements OpenTransaction, QueuedRequest {
       starts[argument] = places[at];
       ends[argument] = places[at + 1];
     }
+  }
+
+  /** Frees its full buffers, which V8 would keep for several more transactions. Its requests are lost. */
+  free(): void {
+    if (this.#full.length === 0) return;
+    for (const { buffer } of new Set(this.#full.splice(0))) freeNow(buffer);
   }
 
   /** Resets one that has a single buffer, and keeps that. */
