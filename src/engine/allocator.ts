@@ -54,7 +54,7 @@ export class Allocator {
 
   constructor(parts: AllocatorParts) {
     this.#parts = parts;
-    this.#crowding = new Crowding(parts.domains, parts.budget, parts.snapshots.kept);
+    this.#crowding = new Crowding(parts.domains, parts.budget, parts.snapshots.kept, parts.arena);
     this.#evictor = new Evictor(parts, this.#crowding);
     this.capacity = new Capacity(parts, this.#crowding, this.#evictor);
   }
@@ -151,6 +151,7 @@ export class Allocator {
     this.claim.pinCommandKeys();
     const fits = claim.mayUseHeadroom ? this.canFinish(domain, bytes) : this.canHold(domain, bytes);
     if (!fits && !(claim.isSettled && this.#fitsAllHeadroom(domain, bytes))) return false;
+    if (!this.#fitsRestWithPins(domain, bytes)) return false;
     claim.reserve(domain.account, bytes);
     // Tables may grow meanwhile, and take memory that was counted for the records.
     claim.mayUseHeadroom = true;
@@ -160,6 +161,20 @@ export class Allocator {
   #fitsAllHeadroom(domain: Domain, bytes: number): boolean {
     if (domain.evictsAnyKey) return !this.capacity.exceedsWithPins(domain, bytes, 1);
     return bytes <= this.capacity.headroomLeftBytes(domain, 1);
+  }
+
+  #fitsRestWithPins(domain: Domain, bytes: number): boolean {
+    const { claim, capacity } = this;
+    const share = claim.isSettled ? 1 : HEADROOM_TO_BEGIN;
+    if (!domain.evictsAnyKey || bytes <= this.#parts.budget.headroomLeftBytes(share)) return true;
+    while (this.expireFor(domain, bytes + claim.keptBytes));
+    return !capacity.exceedsRest(domain, bytes + claim.keptBytes, share);
+  }
+
+  /** Removes some expired records, if a large write lacks their memory. Returns whether it did. */
+  expireFor(domain: Domain, bytes: number): boolean {
+    const { engine, sweep } = this.#parts;
+    return this.capacity.cannotStay(domain, bytes) && sweep.reclaim(engine.nowMs, bytes);
   }
 
   /** Whether `bytes` more fit without any eviction. */
@@ -295,14 +310,23 @@ export class Allocator {
    * @param share of the headroom that it may take
    */
   canFinish(domain: Domain, bytes: number, share = HEADROOM_TO_BEGIN): boolean {
-    return this.canHold(domain, bytes) || bytes <= this.capacity.headroomLeftBytes(domain, share);
+    return (
+      this.canHold(domain, bytes, true) || bytes <= this.capacity.headroomLeftBytes(domain, share)
+    );
   }
 
-  /** Whether `bytes` more of records could be stored, by evicting if need be. */
-  canHold(domain: Domain, bytes: number): boolean {
+  /**
+   * Whether `bytes` more of records could be stored, by evicting if need be.
+   *
+   * @param isSeries whether they are several writes, of which some may be evicted afterwards
+   */
+  canHold(domain: Domain, bytes: number, isSeries = false): boolean {
     const { budget, engine, leftovers, removal, sweep } = this.#parts;
     if (bytes > budget.liveBytesMax || bytes > domain.account.bytesLimit) return false;
-    if (domain.evictsAnyKey) return !this.capacity.exceedsWithPins(domain, bytes);
+    if (domain.evictsAnyKey) {
+      while (this.expireFor(domain, bytes));
+      return !this.#exceeds(domain, bytes, isSeries);
+    }
     const missing = bytes - Math.max(0, evictableBytesOf(domain) - this.claim.pins.bytes);
     for (let sweeps = 0; ;) {
       const isFull = budget.isFullFor(
@@ -383,7 +407,12 @@ export class Allocator {
     if (bytes <= DEFERRED_BYTES_MAX || this.#parts.engine.isApplying) return false;
     if (this.#isReserved || this.claim.covers(domain.account, bytes)) return false;
     this.claim.pinCommandKeys();
-    return this.capacity.exceedsWithPins(domain, bytes);
+    return this.#exceeds(domain, bytes, this.claim.mayUseHeadroom);
+  }
+
+  #exceeds(domain: Domain, bytes: number, isSeries: boolean): boolean {
+    if (this.capacity.exceedsWithPins(domain, bytes)) return true;
+    return !isSeries && this.capacity.cannotStay(domain, bytes);
   }
 
   /** Whether another tenant's keys can be evicted for a domain that cannot evict its own. */

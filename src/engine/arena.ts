@@ -39,6 +39,8 @@ export class Arena extends RecordFields {
   bytesReserved = 0;
   /** Bytes of all records that are not freed. */
   bytesLive = 0;
+  /** Bytes of all records so far, freed or not. */
+  bytesAllocated = 0;
   /** Count of freed records. A ref stays valid while this is unchanged. */
   freed = 0;
   /** By segment: bytes filled, bytes live. */
@@ -201,6 +203,7 @@ export class Arena extends RecordFields {
 
   #allocate(bytes: number, stream: Stream): number {
     this.bytesLive += bytes;
+    if (stream === STREAM_WRITES) this.bytesAllocated += bytes;
     const slot = this.#slotFor(bytes, stream);
     if (this.hasHole(bytes)) {
       const hole = this.#holes[bytes >>> 3];

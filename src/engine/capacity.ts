@@ -9,7 +9,7 @@ export const HEADROOM_TO_BEGIN = 1 / 2;
 /** A transaction or script adds this much before it evicts anything of its own namespace. */
 export const DEFERRED_BYTES_MAX = 1024 * 1024;
 
-type CapacityParts = Pick<EvictorParts, 'host' | 'budget'>;
+type CapacityParts = Pick<EvictorParts, 'host' | 'budget' | 'domains'>;
 
 export class Capacity {
   /** Reserved by suspended requests, and not yet used. */
@@ -37,8 +37,7 @@ export class Capacity {
   ): boolean {
     const { account } = domain;
     const { top } = account;
-    const { claim } = this.#parts.host.context;
-    const needed = bytes + Math.max(0, claim.pinnedBytes - claim.replacedBytes);
+    const needed = bytes + this.#parts.host.context.claim.keptBytes;
     // A small write is soon repaid from its own namespace.
     const locked =
       hasLocks && bytes > DEFERRED_BYTES_MAX ? this.#crowding.lockedFor(top) : NONE_LOCKED;
@@ -47,8 +46,48 @@ export class Capacity {
     return (
       exceedsHeadroom(needed + ownReserved, account.bytesLimit, share) ||
       exceedsHeadroom(needed + ownReserved + locked.ownBytes, top.bytesMax, share) ||
-      exceedsHeadroom(needed + reserved + locked.bytes, nodeBytesMax, share)
+      exceedsHeadroom(needed + reserved + locked.bytes, nodeBytesMax, share) ||
+      // The rest may be small, and these bytes may only replace the pinned ones.
+      (bytes > DEFERRED_BYTES_MAX &&
+        this.exceedsRest(domain, bytes + reserved + locked.passingBytes, share))
     );
+  }
+
+  /**
+   * Whether a large amount exceeds what the policies of other namespaces leave of the node's memory. A
+   * locked one does not count, since it may yet delete any key.
+   *
+   * @param share of the headroom that it may take. A request that has begun may take all.
+   */
+  exceedsRest(domain: Domain, bytes: number, share: number): boolean {
+    if (bytes <= DEFERRED_BYTES_MAX) return false;
+    const { host, budget } = this.#parts;
+    const needed = bytes + this.#permanentBeside(domain, false);
+    return exceedsHeadroom(
+      needed,
+      budget.ownBytesMaxSoon,
+      host.context.claim.hasReserved ? 1 : share,
+    );
+  }
+
+  /** Whether a large write would be evicted at once, because it alone exceeds that rest. */
+  cannotStay(domain: Domain, bytes: number): boolean {
+    if (bytes <= DEFERRED_BYTES_MAX) return false;
+    return bytes + this.#permanentBeside(domain, true) > this.#parts.budget.ownBytesMaxSoon;
+  }
+
+  #permanentBeside({ account }: Domain, countsLocked: boolean): number {
+    let bytes = 0;
+    for (const other of this.#parts.domains) {
+      if (other !== undefined && other.account !== account && (countsLocked || !other.isLocked))
+        bytes += other.permanentBytes;
+    }
+    return bytes;
+  }
+
+  /** The smallest headroom of the domain's limits. That of the node excludes its replicas' memory. */
+  headroomBytes({ account }: Domain): number {
+    return headroomBytesOf(Math.min(account.bytesLimit, this.#parts.budget.ownBytesMax));
   }
 
   headroomLeftBytes({ account }: Domain, share: number): number {

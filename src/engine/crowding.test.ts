@@ -1,4 +1,6 @@
+import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
+import { EFFORT } from '../../test/harness/effort.ts';
 import { Crowding } from './crowding.ts';
 import { DomainAccount } from './domain-account.ts';
 import type { Domain } from './domain.ts';
@@ -133,4 +135,39 @@ test('a large write beside a lock does not scan the tenants for each key that it
   expect(store(engine, writer, 'large', Buffer.alloc(3 * MIB))).toBe(true);
   expect(writer.evicted - evictedBefore).toBeGreaterThan(1000);
   expect(scans.mock.calls.length).toBeLessThan(10);
+});
+
+test("a noeviction tenant's writes do not change who pays for the writes of others", () => {
+  const writers = fc.array(fc.constantFrom('strict', 'large', 'small', 'empty'), {
+    minLength: 100,
+    maxLength: 300,
+  });
+  fc.assert(
+    fc.property(writers, (names) => {
+      const engine = engineOf();
+      const strict = engine.addDomain(0, 'noeviction');
+      const [large, small, empty] = [1, 2, 3].map((id) => engine.addDomain(id, 'lru'));
+      const domains = { strict, large, small, empty };
+      write(engine, strict, 0, 2000);
+      write(engine, small, 0, 100);
+      write(engine, large, 0, 2000);
+      for (const [at, name] of names.entries())
+        expect(write(engine, domains[name], 2000 + at, 1)).toBe(Number(name !== 'strict'));
+      expect([small.evicted, empty.evicted]).toEqual([0, 0]);
+    }),
+    { numRuns: 10 * EFFORT },
+  );
+});
+
+test('a noeviction tenant below its share can write after another has outgrown the last victim', () => {
+  const engine = engineOf();
+  const [strict, small] = [engine.addDomain(0, 'noeviction'), engine.addDomain(1, 'lru')];
+  const large = engine.addDomain(2, 'lru');
+  write(engine, small, 0, 100);
+  write(engine, strict, 0, 4000);
+  engine.flush(strict);
+  while (engine.maintain(64 * 1024) !== 'done');
+  write(engine, strict, 0, 500);
+  for (let at = 0; engine.allocator.isFreeFor(large, 2000); at++) write(engine, large, at, 1);
+  expect([write(engine, strict, 500, 100), small.evicted]).toEqual([100, 0]);
 });

@@ -7,6 +7,7 @@
  * its limit is chosen. The deleted collections that a tenant's long reads keep count as its own.
  * Those that could have been evicted go after its keys. What its suspended requests have freed counts too.
  */
+import type { Arena } from './arena.ts';
 import type { Kept } from './collections/snapshots.ts';
 import type { DomainAccount } from './domain-account.ts';
 import type { Domain } from './domain.ts';
@@ -14,30 +15,35 @@ import type { MemoryBudget } from './memory-budget.ts';
 
 /** Evictions between rescans of the domains, of which there may be thousands. */
 const RESCAN_EVERY = 64;
-/** They are also rescanned once the chosen tenant's size has changed by this share, or if it was empty. */
+/** They are also rescanned once this share of the chosen tenant's size is gone, or was added to any. */
 const RESCAN_CHANGE = 1 / 2;
 /** The writer may exceed the others by this factor before its own, newer keys are evicted. */
 const SLACK = 1.01;
 
-export const NONE_LOCKED = { ownBytes: 0, bytes: 0 } as const;
+export const NONE_LOCKED = { ownBytes: 0, bytes: 0, passingBytes: 0 } as const;
 
 export class Crowding {
   readonly #domains: ReadonlyArray<Domain | undefined>;
   readonly #budget: Pick<MemoryBudget, 'ownBytesMaxSoon'>;
+  readonly #arena: Pick<Arena, 'bytesAllocated'>;
   readonly #kept: ReadonlyMap<DomainAccount, Kept>;
   /** How many accounts were in it at the last scan. */
   #keepers = 0;
   /** The share of an account without a limit, as of the last scan. */
   #equalPart = Infinity;
+  /** The last scan's choice, which holds for all writers; undefined if no tenant could pay. */
   #furthest: DomainAccount | undefined;
   #furthestBytes = 0;
+  #allocatedBytes = 0;
   #untilRescan = 0;
 
   constructor(
     domains: ReadonlyArray<Domain | undefined>,
     budget: Pick<MemoryBudget, 'ownBytesMaxSoon'>,
     kept: ReadonlyMap<DomainAccount, Kept>,
+    arena: Pick<Arena, 'bytesAllocated'>,
   ) {
+    this.#arena = arena;
     this.#kept = kept;
     this.#domains = domains;
     this.#budget = budget;
@@ -47,20 +53,38 @@ export class Crowding {
   victimFor(writer: Domain, bytes: number): Domain {
     const account = this.#heaviestFor(writer.account.top);
     const own = writer.account.victimFor(writer, bytes);
-    if (account === undefined || account === writer.account.top) return own;
+    if (account === writer.account.top) return own;
     return largestOf(account.domains) ?? own;
   }
 
-  #heaviestFor(writer: DomainAccount): DomainAccount | undefined {
-    const changeBytes = Math.abs(this.#usedBy(this.#furthest ?? writer) - this.#furthestBytes);
-    const hasChanged = changeBytes >= this.#furthestBytes * RESCAN_CHANGE;
-    if (this.#untilRescan-- <= 0 || hasChanged || this.#keepers !== this.#kept.size) {
+  /** A writer that has nothing to evict is its own victim if it holds too much, and its write fails. */
+  #heaviestFor(writer: DomainAccount): DomainAccount {
+    if (this.#untilRescan-- <= 0 || this.#isOutdated(writer)) {
       this.#keepers = this.#kept.size;
       this.#untilRescan = RESCAN_EVERY;
-      this.#furthest = this.#findHeaviest(writer);
-      this.#furthestBytes = this.#usedBy(this.#furthest);
+      this.#furthest = this.#findHeaviest(this.#canPay(writer) ? writer : undefined);
+      this.#furthestBytes = this.#usedBy(this.#furthest ?? writer);
+      this.#allocatedBytes = this.#arena.bytesAllocated;
     }
-    return this.#furthest;
+    const furthest = this.#furthest ?? writer;
+    if (furthest === writer || this.#canPay(writer)) return furthest;
+    // That tenant may have shrunk below others since the scan.
+    const part = this.#furthestBytes / this.#shareOf(furthest);
+    return this.#partOf(writer) * SLACK > part ? writer : furthest;
+  }
+
+  #isOutdated(writer: DomainAccount): boolean {
+    const furthest = this.#furthest;
+    if (this.#keepers !== this.#kept.size) return true;
+    const addedBytes = this.#arena.bytesAllocated - this.#allocatedBytes;
+    if (furthest === undefined) return addedBytes > 0;
+    const changeBytes = Math.abs(this.#usedBy(furthest) - this.#furthestBytes);
+    if (Math.max(changeBytes, addedBytes) >= this.#furthestBytes * RESCAN_CHANGE) return true;
+    return furthest !== writer && !this.#canPay(furthest);
+  }
+
+  #canPay(account: DomainAccount): boolean {
+    return largestOf(account.domains) !== undefined || this.#keepsEvictable(account);
   }
 
   /** Whether the tenant may become the heaviest while `bytes` are evicted. */
@@ -71,15 +95,13 @@ export class Crowding {
 
   /** The tenant to evict from for `writer`, if all that is left to evict there is what its reads keep. */
   keeperBeside(writer: DomainAccount, bytes: number): DomainAccount | undefined {
-    const isKeeper = (account: DomainAccount | undefined): boolean =>
-      account !== undefined &&
-      account !== writer &&
-      this.#keepsEvictable(account) &&
-      account.evictableBytes <= bytes;
+    const isKeeper = (account: DomainAccount): boolean =>
+      account !== writer && this.#keepsEvictable(account) && account.evictableBytes <= bytes;
     if (!isKeeper(this.#heaviestFor(writer))) return undefined;
     // The last scan may have been for another writer.
-    this.#furthest = this.#findHeaviest(writer);
-    return isKeeper(this.#furthest) ? this.#furthest : undefined;
+    this.#untilRescan = 0;
+    const heaviest = this.#heaviestFor(writer);
+    return isKeeper(heaviest) ? heaviest : undefined;
   }
 
   #keepsEvictable(account: DomainAccount): boolean {
@@ -114,10 +136,10 @@ export class Crowding {
   }
 
   /**
-   * What locks keep from being evicted for a tenant: of its own, and in all. Nobody pays in place of a
-   * locked tenant, so the others keep as large a part of their share as it has.
+   * What locks keep from being evicted for a tenant: of its own, in all, and beyond the permanent keys.
+   * Nobody pays in place of a locked tenant, so the others keep as large a part of their share as it has.
    */
-  lockedFor(writer: DomainAccount): Record<'ownBytes' | 'bytes', number> {
+  lockedFor(writer: DomainAccount): Record<keyof typeof NONE_LOCKED, number> {
     const domains = this.#domains.flatMap((domain) => (domain?.isLocked === true ? domain : []));
     if (domains.length === 0) return NONE_LOCKED;
     const accounts = this.#scan();
@@ -128,22 +150,23 @@ export class Crowding {
       (it) => it !== writer && largestOf(it.domains)?.isLocked === true,
     );
     const part = Math.max(0, ...blocking.map((it) => this.#partOf(it)));
-    // The heaviest tenant without a limit always has its share, so it pays before one within its limit.
-    const sparesLimited =
-      blocking.some((it) => it.bytesMax === Infinity) &&
-      this.#domains.every(
-        (it) => it?.evictsAnyKey !== false || it.account.top.bytesMax !== Infinity,
-      );
+    // Each eviction lowers the share of a tenant without a limit, so it may come before one within its limit.
+    const sparesLimited = blocking.some((it) => it.bytesMax === Infinity);
     // A write that this admits must not then meet a locked victim that an earlier scan chose.
     if (blocking.some((it) => it === this.#furthest)) this.#untilRescan = 0;
     const ownBytes = lockedBytes.get(writer) ?? 0;
-    let bytes = ownBytes;
+    let [bytes, passingBytes] = [ownBytes, ownBytes];
     for (const account of accounts) {
+      if (account === writer) continue;
       const keptPart = sparesLimited && account.bytesMax !== Infinity ? Math.max(1, part) : part;
       const keptBytes = Math.min(this.#usedBy(account), keptPart * this.#shareOf(account));
-      if (account !== writer) bytes += Math.max(keptBytes, lockedBytes.get(account) ?? 0);
+      const heldBytes = Math.max(keptBytes, lockedBytes.get(account) ?? 0);
+      const unlocked = [...account.domains].filter(({ isLocked }) => !isLocked);
+      const permanentBytes = unlocked.reduce((sum, it) => sum + it.permanentBytes, 0);
+      bytes += heldBytes;
+      passingBytes += Math.max(heldBytes - permanentBytes, lockedBytes.get(account) ?? 0);
     }
-    return { ownBytes, bytes };
+    return { ownBytes, bytes, passingBytes };
   }
 
   #usedBy(account: DomainAccount): number {
@@ -175,13 +198,13 @@ export class Crowding {
     return accounts;
   }
 
-  #findHeaviest(writer: DomainAccount): DomainAccount {
+  /** Among the tenants that can pay, and the writer. */
+  #findHeaviest<Writer extends DomainAccount | undefined>(writer: Writer): DomainAccount | Writer {
     const accounts = this.#scan();
-    let furthest = writer;
-    let part = this.#partOf(writer) * SLACK;
+    let furthest: DomainAccount | Writer = writer;
+    let part = writer === undefined ? -1 : this.#partOf(writer) * SLACK;
     for (const account of accounts) {
-      if (this.#partOf(account) <= part) continue;
-      if (largestOf(account.domains) === undefined && !this.#keepsEvictable(account)) continue;
+      if (this.#partOf(account) <= part || !this.#canPay(account)) continue;
       furthest = account;
       part = this.#partOf(account);
     }

@@ -141,6 +141,13 @@ export class Domain {
     return (volatileBytes ?? this.bytes - copyBytes) + (mayEvictAll ? this.unadoptedBytes : 0);
   }
 
+  /** Bytes of its own records that the policy is known to keep. */
+  get permanentBytes(): number {
+    if (this.evictsAnyKey || this.isLeaving) return 0;
+    const unknownBytes = this.policyName === 'noeviction' ? 0 : this.unadoptedBytes;
+    return Math.max(0, this.bytes - (this.copyBytes ?? 0) - this.evictableBytes - unknownBytes);
+  }
+
   /** Restarts the hit rate estimates. The caller moves the records to the new policy. */
   setPolicy(policy: EvictionPolicy, policyName: PolicyName): void {
     this.policy = policy;

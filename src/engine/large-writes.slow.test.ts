@@ -1,4 +1,4 @@
-/** On a full node, another tenant's lock may delay a large write, but does not fail it. */
+/** A large write on a full node is stored, waits for a lock, or is refused before anything is evicted. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EFFORT } from '../../test/harness/effort.ts';
@@ -10,23 +10,30 @@ const MIB = 1024 ** 2;
 const MEMORY_MIB = 12;
 const VALUE = Buffer.alloc(16_000);
 
-interface Tenant {
-  quotaMib: number;
-  keys: number;
-}
-
-const tenants = fc.record<Tenant>({
+const tenants = fc.record({
+  policy: fc.constantFrom('lru', 'lru', 'noeviction'),
   quotaMib: fc.oneof(fc.constant(Infinity), fc.integer({ min: 2, max: MEMORY_MIB })),
-  keys: fc.integer({ min: 0, max: 5 }).map((hundreds) => 17 + 100 * hundreds),
+  keys: fc.integer({ min: 0, max: 8 }).map((hundreds) => 17 + 100 * hundreds),
+});
+const nodes = fc.record({
+  others: fc.array(tenants, { minLength: 1, maxLength: 4 }),
+  isFirstLocked: fc.boolean(),
+  writerKeys: fc.constantFrom(30, 100, 200),
+  writtenMib: fc.constantFrom(1.5, 2.5, 3.5),
 });
 
-/** Each eviction from a tenant without a quota lowers the share of the first. */
-const SHRINKING_SHARES: Tenant[] = [
-  { quotaMib: Infinity, keys: 17 },
-  { quotaMib: 6, keys: 375 },
-  { quotaMib: 7, keys: 280 },
-  { quotaMib: Infinity, keys: 430 },
-];
+/** Each eviction from a tenant without a quota lowers the share of the locked one. */
+const SHRINKING_SHARES: typeof nodes extends fc.Arbitrary<infer Node> ? Node : never = {
+  others: [
+    { policy: 'lru', quotaMib: Infinity, keys: 17 },
+    { policy: 'lru', quotaMib: 6, keys: 375 },
+    { policy: 'noeviction', quotaMib: 7, keys: 280 },
+    { policy: 'lru', quotaMib: Infinity, keys: 430 },
+  ],
+  isFirstLocked: true,
+  writerKeys: 200,
+  writtenMib: 2.5,
+};
 
 function engineOf(): Engine {
   let state = 1;
@@ -35,27 +42,42 @@ function engineOf(): Engine {
   return new Engine({ memoryBytes: MEMORY_MIB * MIB, random });
 }
 
-test('a large write that need not wait for a lock is stored', () => {
-  const waited = new Set<boolean>();
-  const others = fc.array(tenants, { minLength: 1, maxLength: 4 });
+function bytesOfFullEngine(): number {
+  const engine = engineOf();
+  const domain = engine.addDomain(0, 'noeviction');
+  for (let at = 0; at < 1000; at++) store(engine, domain, `${at}`, VALUE);
+  return domain.bytes;
+}
+
+test("a large write is refused only for others' permanent keys, and then evicts nothing", () => {
+  const fullBytes = bytesOfFullEngine();
+  const outcomes = new Set<string>();
   fc.assert(
-    fc.property(others, fc.constantFrom(1.5, 2.5, 3.5), (given, writtenMib) => {
+    fc.property(nodes, ({ others, isFirstLocked, writerKeys, writtenMib }) => {
       const engine = engineOf();
-      const all = [{ quotaMib: Infinity, keys: 200 }, ...given];
-      const domains = all.map(({ quotaMib }, id) =>
-        engine.addDomain(id, 'lru', new DomainAccount(quotaMib * MIB)),
+      const all = [{ policy: 'lru', quotaMib: Infinity, keys: writerKeys } as const, ...others];
+      const domains = all.map(({ policy, quotaMib }, id) =>
+        engine.addDomain(id, policy, new DomainAccount(quotaMib * MIB)),
       );
       for (const [id, { keys }] of all.entries())
         for (let at = 0; at < keys; at++) store(engine, domains[id], `${at}`, VALUE);
-      const [writer, locked] = domains;
+      const [writer, first] = domains;
       const value = Buffer.alloc(writtenMib * MIB);
-      locked.isLocked = true;
-      const waits = engine.allocator.capacity.lacksMuchForLocks(writer, value.length);
-      waited.add(waits);
-      locked.isLocked = !waits;
-      expect(store(engine, writer, 'large', value)).toBe(true);
+      first.isLocked = isFirstLocked;
+      if (engine.allocator.capacity.lacksMuchForLocks(writer, value.length)) {
+        outcomes.add('waited');
+        first.isLocked = false;
+      }
+      const before = domains.map(({ items }) => items);
+      const isStored = store(engine, writer, 'large', value);
+      outcomes.add(isStored ? 'stored' : 'refused');
+      if (isStored) return;
+      expect(domains.map(({ items }) => items)).toEqual(before);
+      const permanent = domains.filter(({ evictsAnyKey }) => !evictsAnyKey);
+      const permanentBytes = permanent.reduce((sum, { bytes }) => sum + bytes, 0);
+      expect(permanentBytes + value.length).toBeGreaterThan(0.98 * fullBytes);
     }),
-    { numRuns: 100 * EFFORT, examples: [[SHRINKING_SHARES, 2.5]] },
+    { numRuns: 150 * EFFORT, examples: [[SHRINKING_SHARES]] },
   );
-  expect(waited.size).toBe(2);
+  expect(outcomes).toEqual(new Set(['stored', 'waited', 'refused']));
 });

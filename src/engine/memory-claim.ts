@@ -52,6 +52,11 @@ export class MemoryClaim {
     return Math.min(account.ownBytes, pins.bytes + addedBytes);
   }
 
+  /** The part of that which the current write does not replace. */
+  get keptBytes(): number {
+    return Math.max(0, this.pinnedBytes - this.replacedBytes);
+  }
+
   /** Call before anything is evicted. */
   pinCommandKeys(): void {
     const { command } = this;
@@ -64,6 +69,11 @@ export class MemoryClaim {
     this.#reservedIn = account;
     this.#reservedUpTo = account.ownBytes + bytes;
     this.#reservedBytes = bytes;
+  }
+
+  /** True for a transaction or script from its first write on. */
+  get hasReserved(): boolean {
+    return this.#reservedIn !== undefined;
   }
 
   get reservedBytes(): number {

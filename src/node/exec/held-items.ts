@@ -15,6 +15,9 @@ const FORMS = new Map<string, readonly [type: number, width: number, nameAt: num
   ['geoadd', [TYPE.sortedSet, 3, 2]],
 ]);
 
+/** An edit asks for a little more than its estimate. */
+const ROOM_FACTOR = 17 / 16;
+
 /** About how many elements a write names. */
 export function itemCountOf({ count }: Call, { fullName, spec }: Command): number {
   if (spec.group === 'stream') return Number(fullName === 'xadd');
@@ -25,9 +28,11 @@ export function itemCountOf({ count }: Call, { fullName, spec }: Command): numbe
 export interface Held {
   readonly bytes: number;
   readonly count: number;
+  /** The room that the largest item needs until it has replaced its element. */
+  readonly bytesMax: number;
 }
 
-export const NONE_HELD: Held = { bytes: 0, count: 0 };
+export const NONE_HELD: Held = { bytes: 0, count: 0, bytesMax: 0 };
 
 /**
  * The items that only replace elements, and their part of the request's estimated growth.
@@ -36,7 +41,7 @@ export const NONE_HELD: Held = { bytes: 0, count: 0 };
  */
 export function* heldOf(call: Call, command: Command, reload = (): void => {}): Work<Held> {
   const form = FORMS.get(command.fullName);
-  let [bytes, count] = [0, 0];
+  let [bytes, count, bytesMax] = [0, 0, 0];
   for (let end = call.count; form !== undefined; yield, reload()) {
     const [type, width, nameAt] = form;
     const { arena, collections } = call.engine;
@@ -50,10 +55,12 @@ export function* heldOf(call: Call, command: Command, reload = (): void => {}): 
       if (!collection.find(call.bytes, call.starts[name], call.length(name))) continue;
       const valueBytes = width === 1 ? 0 : call.length(end - 1 - nameAt);
       const keptBytes = type === TYPE.hash ? Math.min(valueBytes, hash.valueLength) : valueBytes;
-      bytes += bytesOfArguments(call.length(name) + keptBytes, width);
+      const itemBytes = bytesOfArguments(call.length(name) + keptBytes, width);
+      bytes += itemBytes;
+      bytesMax = Math.max(bytesMax, itemBytes * ROOM_FACTOR);
       count++;
     }
     if (end - width < 2) break;
   }
-  return { bytes, count };
+  return { bytes, count, bytesMax };
 }

@@ -10,7 +10,7 @@
  * - One that is known to have no `denyoom` command may begin within all of the headroom, like a
  *   single command. So a full cache can still be drained, and its locks released.
  */
-import { headroomBytesOf, type Domain, type Engine, type MemoryClaim } from '../../engine/index.ts';
+import type { Domain, Engine, MemoryClaim } from '../../engine/index.ts';
 import { latin1, type Call } from './call.ts';
 import type { Command } from './command.ts';
 import { ERRORS } from './errors.ts';
@@ -32,7 +32,7 @@ export interface CheckedScript {
 export const MARGIN_BYTES = 96 * 1024;
 
 export const headroomOf = ({ domain, engine }: Call): number =>
-  headroomBytesOf(Math.min(domain.account.bytesLimit, engine.memoryBytes));
+  engine.allocator.capacity.headroomBytes(domain);
 
 const SEARCHED_BYTES_MAX = 256 * 1024;
 /** Each `call` or `pcall`, with its command if that is a literal. */

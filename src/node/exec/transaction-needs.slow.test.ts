@@ -332,10 +332,15 @@ const HIDDEN_GROWTH: Array<[string, string[]]> = [
   [`XCLAIM k g ${CONSUMER} 0 ${times(100, (at) => at + 1).join(' ')} FORCE`, entries(100)],
 ];
 
-test.each(HIDDEN_GROWTH.map(([pattern, setUp]) => [pattern.slice(0, 24), pattern, setUp] as const))(
+test.each([
+  ...HIDDEN_GROWTH.map(([pattern, setUp]) => [pattern.slice(0, 24), pattern, setUp, 1] as const),
+  ['beside replicas, ZADD', ...HIDDEN_GROWTH[1], 1 / 6] as const,
+])(
   '%s on ever more keys is applied whole, and then refused whole',
-  async (_title, pattern, setUp) => {
-    await using running = await startCacheNode({ memoryBytes: MEMORY_BYTES, policy: 'noeviction' });
+  async (_title, pattern, setUp, ownShare) => {
+    const memoryBytes = MEMORY_BYTES / ownShare;
+    await using running = await startCacheNode({ memoryBytes, policy: 'noeviction' });
+    running.node.engine.ownShare = ownShare;
     await using client = await WireClient.to(running.port);
     const on = (request: string, at: number) =>
       words(request.replace(' k ', ` k${at} `).replaceAll('#', `${at}`).trim());
@@ -346,7 +351,7 @@ test.each(HIDDEN_GROWTH.map(([pattern, setUp]) => [pattern.slice(0, 24), pattern
       for (let count = 4, isRefused = false; !isRefused; count = Math.ceil(count * 1.6)) {
         await client.exchange(['FLUSHALL', 'SET lock 1', ...setUp].map(words));
         await client.exchange(times(count, (at) => ['COPY', 'k', `k${at}`]));
-        const free = MEMORY_BYTES - running.node.engine.usedBytes;
+        const free = MEMORY_BYTES - running.node.engine.usedBytes * ownShare;
         await client.exchange(times(free / 1e5, (at) => words(`SETRANGE f${at} 99000 x`)));
         await client.ask('DEL', 'f0', 'f1');
         const requests = times(count, (at) => pattern.split('|').map((it) => on(it, at))).flat();

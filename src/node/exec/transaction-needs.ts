@@ -96,7 +96,7 @@ function* needsOf(
   const sizes = new KeySizes();
   const databases = new QueuedDatabases(call, node);
   const needs = { bytes: 0, certainBytes: 0, isLoose: false, hasGroups: false };
-  let [bytes, keysSeen] = [0, 0];
+  let [bytes, keysSeen, heldBytesMax] = [0, 0, 0];
   // An admitted transaction has half of the headroom to spare.
   let layoutBytes = transaction.deniesOom ? -headroomOf(call) / 2 : MARGIN_BYTES;
   for (let index = 0; index < transaction.count && node.atomic.abortedWith === undefined; index++) {
@@ -157,6 +157,8 @@ function* needsOf(
         size.bytes += growth - held.bytes;
         size.bytesMax += growth - held.bytes;
         bytes -= held.bytes;
+        layoutBytes += Math.max(0, held.bytesMax - heldBytesMax);
+        heldBytesMax = Math.max(heldBytesMax, held.bytesMax);
       } else if (use === 'replace') {
         const movedBytes = fullName === 'rename' ? (moved?.bytes ?? 0) : 0;
         const source = fullName === 'copy' ? sources.first?.size : moved;
