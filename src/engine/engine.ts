@@ -507,6 +507,11 @@ export class Engine {
     return this.#budget.usedBytes;
   }
 
+  /** The most that all records may take. */
+  get liveBytesMax(): number {
+    return this.#budget.liveBytesMax;
+  }
+
   /** The share of memory for non-replica records. */
   set ownShare(share: number) {
     this.#budget.ownShare = share;

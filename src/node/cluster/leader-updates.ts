@@ -13,9 +13,9 @@ import type { Cluster } from './cluster.ts';
 import { closeUnproven } from './dismiss-proxies.ts';
 import { MemoryForCopies } from './memory-for-copies.ts';
 import type { MetaLinkHandler } from './meta-link-handler.ts';
+import { ownShareOf } from './own-share.ts';
 import type { ConfirmFences, ReportPositions } from './push-answers.ts';
 import { PushedSettings } from './pushed-settings.ts';
-import { ownShareOf } from './replicated-shards.ts';
 import type { ShardGates } from './shard-gates.ts';
 import type { ShardSizes } from './shard-sizes.ts';
 import { finishLostWork } from './shards-lost.ts';
@@ -118,9 +118,21 @@ export class LeaderUpdates implements MetaLinkHandler {
     cluster.durability.copiesWanted = (replicas ?? 0) + 1;
     cluster.copies.mapChanged(cluster.routing, cluster.durability.copiesWanted);
     this.#memoryForCopies.mapChanged(map, cluster.self);
-    node.engine.ownShare = ownShareOf(map, cluster.routing.nodes, cluster.self);
+    this.#divideMemory(map);
     gates.releaseHeld();
     cluster.stopping.mapChanged();
+  }
+
+  #divideMemory(map: Push<'map'>['map']): void {
+    const { routing, self, durability } = this.#cluster;
+    const { engine } = this.#node;
+    const { copyBytes } = this.#parts.sizes;
+    const bytesMax = Math.max(1, engine.liveBytesMax);
+    engine.ownShare = ownShareOf(map, routing.nodes, self, {
+      own: (engine.arena.bytesLive - copyBytes) / bytesMax,
+      copies: copyBytes / bytesMax,
+      copiesWanted: durability.copiesWanted,
+    });
   }
 
   onTenants(push: Push<'tenants'>): void {

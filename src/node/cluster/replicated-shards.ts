@@ -4,9 +4,6 @@ import {
   asEpoch,
   isProxy,
   LAG_UNKNOWN_MS,
-  replicaSet,
-  roleOf,
-  shardWeights,
   type MapNode,
   type NodeId,
   type Push,
@@ -128,29 +125,4 @@ export class ReplicatedShards {
   throttle({ shard, bytesPerSecond }: Push<'throttle'>): void {
     this.replication.sources.setThrottle(shard, bytesPerSecond);
   }
-}
-
-/**
- * The fraction of a node's memory that its primary shards may use, leaving enough for its replicas.
- * Each shard is limited by the holder with the least memory per slot.
- */
-export function ownShareOf(
-  map: ShardMap,
-  nodes: ReadonlyMap<NodeId, MapNode>,
-  self: NodeId,
-): number {
-  const held = new Map<NodeId, number>();
-  const weights = shardWeights(map);
-  for (const shard of map.shards) {
-    for (const node of replicaSet(shard)) held.set(node, (held.get(node) ?? 0) + weights[shard.id]);
-  }
-  const partOf = (node: NodeId): number =>
-    (nodes.get(node)?.memoryBytes ?? 0) / (held.get(node) ?? 1);
-  let ownBytes = 0;
-  for (const shard of map.shards) {
-    if (roleOf(shard, self) !== 'primary') continue;
-    ownBytes += weights[shard.id] * Math.min(...replicaSet(shard).map((node) => partOf(node)));
-  }
-  const memoryBytes = nodes.get(self)?.memoryBytes ?? 0;
-  return memoryBytes === 0 ? 1 : Math.min(1, ownBytes / memoryBytes);
 }

@@ -70,6 +70,7 @@ export interface ScriptedOptions extends WorldOptions {
   readonly metaPeers?: readonly string[];
   /** Default: `NODES`. */
   readonly nodes?: readonly string[];
+  readonly shards?: number;
   /** Of each node. */
   readonly memoryBytes?: number;
   /** By node. */
@@ -94,7 +95,7 @@ export class ScriptedCluster extends SimWorld {
 
   constructor(options: ScriptedOptions = {}) {
     super({ network: { latency: LATENCY }, waitMsMax: 60_000, ...options });
-    const { ack = 'primary', metaPeers = META_PEERS, nodes = NODES } = options;
+    const { ack = 'primary', metaPeers = META_PEERS, nodes = NODES, shards = SHARDS } = options;
     const names = [...metaPeers, ...nodes, 'x1'];
     const drawn = clusterWorld.draw(1);
     this.#options = options;
@@ -104,7 +105,7 @@ export class ScriptedCluster extends SimWorld {
       options: {
         ...drawn.options,
         memoryBytes: options.memoryBytes ?? drawn.options.memoryBytes,
-        ...{ shards: SHARDS, replicas: 1, lateNodes: [], backlogBytes: 1024 * 1024 },
+        ...{ shards, replicas: 1, lateNodes: [], backlogBytes: 1024 * 1024 },
         electionTimeoutMs: TIMING.electionTimeoutMs,
         heartbeatIntervalMs: TIMING.raftHeartbeatMs,
         snapshotEveryEntries: 10_000,

@@ -81,3 +81,62 @@ test("failover of a shard larger than a tenant's quota does not evict that tenan
   writeDuring(cluster, client, other, () => cluster.process(involved[0]).kill());
   expect(cluster.nodeOf(lost)).toBe(involved[1]);
 });
+
+const failOver = (cluster: ScriptedCluster, shard: number): void => {
+  const { primary } = cluster.leadingPeer.state.map.shards[shard];
+  expect(cluster.call('shard.failover', { shard })?.ok).toBe(true);
+  cluster.until(() => cluster.leadingPeer.state.map.shards[shard].primary !== primary);
+};
+
+/** Makes the primary of the tag's shard hand over all its other shards. */
+function leaveAlone(cluster: ScriptedCluster, tag: string): void {
+  const large = cluster.shardOf(tag);
+  for (const { id, primary } of cluster.leadingPeer.state.map.shards)
+    if (primary === large.primary && id !== large.id) failOver(cluster, id);
+}
+
+const ORDERS: Record<string, (cluster: ScriptedCluster, tag: string) => void> = {
+  'the last that its node hands over': leaveAlone,
+  'the first that its node takes back'(cluster, tag) {
+    leaveAlone(cluster, tag);
+    for (let times = 0; times < 2; times++, cluster.run(1000))
+      failOver(cluster, cluster.shardOf(tag).id);
+  },
+};
+
+test.each(Object.entries(ORDERS).flatMap((order) => [1, 3].map((mib) => [mib, ...order] as const)))(
+  'a shard of %d MiB keeps its keys, and can grow, if it is %s',
+  (mib, _, reorder) => {
+    // Each shard's part is about 0.9 MiB.
+    const cluster = new ScriptedCluster({ shards: 24, memoryBytes: 16 * MIB });
+    const [tag] = TAGS;
+    const client = cluster.connect('x1');
+    const fill = (from: number, to: number): void => {
+      for (let at = from; at < to; at += 10, cluster.run(5))
+        client.send(...Array.from({ length: 10 }, (_none, i) => ['SET', `${tag}${at + i}`, VALUE]));
+      cluster.run(1000);
+    };
+    fill(0, mib * 800);
+    reorder(cluster, tag);
+    fill(mib * 800, mib * 1200);
+    expect(new Set(client.replies)).toEqual(new Set(['OK']));
+    expect([...cluster.nodes.values()].filter(({ stats }) => stats.evicted > 0)).toHaveLength(0);
+  },
+);
+
+test('in a full cluster, the last shard of a node does not outgrow its replica', () => {
+  const cluster = new ScriptedCluster({ shards: 24, memoryBytes: 4 * MIB });
+  const client = cluster.connect('x1');
+  let written = 0;
+  const fill = (count: number): void => {
+    for (const end = written + count; written < end; cluster.run(5))
+      client.send(...Array.from({ length: 20 }, () => ['SET', `${written++}`, VALUE]));
+    cluster.run(1000);
+  };
+  fill(8000);
+  leaveAlone(cluster, TAGS[0]);
+  fill(4000);
+  const { engine } = cluster.nodes.get(cluster.nodeOf(TAGS[0])) ?? expect.unreachable();
+  const { bytesLive, bytesOfCopies } = engine.arena;
+  expect(bytesLive - bytesOfCopies).toBeLessThan((1.3 * engine.liveBytesMax) / 16);
+});
