@@ -143,8 +143,9 @@ export class Transactions {
         call.failCrossSlot(isBatch ? ERRORS.batchApart : ERRORS.apart, 'exec', isBatch);
       }
     } else if (local !== undefined) {
+      const others = node.table.byName(local)?.isOnAllKeys === true ? ' or without' : '';
       call.fail(
-        `EXECABORT Transaction discarded: at a proxy '${local}' cannot be in a transaction with keys`,
+        `EXECABORT Transaction discarded: at a proxy '${local}' cannot be in a transaction with keys${others}`,
       );
     } else if (own?.isLost === true) {
       writeNullArray(call.out, call.version);
