@@ -513,6 +513,10 @@ export class Engine {
   }
 
   /** The share of memory for non-replica records. */
+  get ownShare(): number {
+    return this.#budget.ownShare;
+  }
+
   set ownShare(share: number) {
     this.#budget.ownShare = share;
     this.#budget.refresh();

@@ -124,15 +124,17 @@ export class LeaderUpdates implements MetaLinkHandler {
   }
 
   #divideMemory(map: Push<'map'>['map']): void {
-    const { routing, self, durability } = this.#cluster;
+    const { routing, self, durability, stopping } = this.#cluster;
     const { engine } = this.#node;
     const { copyBytes } = this.#parts.sizes;
     const bytesMax = Math.max(1, engine.liveBytesMax);
-    engine.ownShare = ownShareOf(map, routing.nodes, self, {
+    const share = ownShareOf(map, routing.nodes, self, {
       own: (engine.arena.bytesLive - copyBytes) / bytesMax,
       copies: copyBytes / bytesMax,
       copiesWanted: durability.copiesWanted,
     });
+    // The last primary of a stopping node may have long work, which needs the memory that it began with.
+    if (!stopping.isHandingOver || share > engine.ownShare) engine.ownShare = share;
   }
 
   onTenants(push: Push<'tenants'>): void {

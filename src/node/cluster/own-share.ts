@@ -19,6 +19,8 @@ const FULL_MIN = 0.75;
 const FULL_MAX = 1.25;
 /** By how much the primaries may grow until the next map, unless the cluster is full. */
 const GROWTH_FACTOR = 2;
+/** They grow only within this share of the memory: the replicas may yet need their parts. */
+const GROWN_SHARE_MAX = 2 / 3;
 
 export interface Holdings {
   /** The fractions of the node's memory that its primaries and its replicas take now. */
@@ -54,7 +56,8 @@ export function ownShareOf(
   const share = parts.primary / memoryOf(self);
   // More room would only let the primaries outgrow their replicas' parts.
   const mayBeFull = own <= FULL_MAX * share && copies * memoryOf(self) >= FULL_MIN * parts.replica;
-  const balancedShare = smallestBytes / copiesWanted / memoryOf(self);
-  const keptShare = Math.min(balancedShare, mayBeFull ? own : GROWTH_FACTOR * own);
+  const balancedShare = smallestBytes / Math.min(copiesWanted, held.size) / memoryOf(self);
+  const grownShare = mayBeFull ? 0 : Math.min(GROWTH_FACTOR * own, GROWN_SHARE_MAX - copies);
+  const keptShare = Math.min(balancedShare, Math.max(own, grownShare));
   return Math.min(1, Math.max(share, keptShare));
 }

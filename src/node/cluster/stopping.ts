@@ -38,6 +38,10 @@ export class Stopping {
     this.#beginShutdown = beginShutdown;
   }
 
+  get isHandingOver(): boolean {
+    return this.#gracefulShutdown !== undefined;
+  }
+
   /** Calls `end` once the process may leave the cluster. */
   stop(end: () => void): void {
     const { proxyHook, warmRestart } = this.#node;

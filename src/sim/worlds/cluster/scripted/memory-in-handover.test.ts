@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { CacheNode } from '../../../../node/index.ts';
 import { createTenants, DEFAULT_ACCOUNT } from '../tenants.ts';
 import { expectStarted, PROCESS_FACTS } from '../parts.ts';
+import { SCRIPT_STEPS_A_MS } from '../../../kernel/script-time.ts';
 import { ScriptedCluster } from '../../../../../test/harness/simulated/cluster.ts';
 import type { SimClient } from '../../../../../test/harness/simulated/client.ts';
 
@@ -139,4 +140,19 @@ test('in a full cluster, the last shard of a node does not outgrow its replica',
   const { engine } = cluster.nodes.get(cluster.nodeOf(TAGS[0])) ?? expect.unreachable();
   const { bytesLive, bytesOfCopies } = engine.arena;
   expect(bytesLive - bytesOfCopies).toBeLessThan((1.3 * engine.liveBytesMax) / 16);
+});
+
+test('a script that delays the stop of its node keeps the memory that it began with', () => {
+  const cluster = new ScriptedCluster({ shards: 24, memoryBytes: 16 * MIB, tickUs: 20 });
+  const [tag] = TAGS;
+  const name = cluster.nodeOf(tag);
+  const node = cluster.nodes.get(name) ?? expect.unreachable();
+  const client = cluster.connect(name, ['SET', `${tag}old`, VALUE]);
+  const wait = `redis.call('SET', KEYS[1], 1) for _ = 1, ${3000 * SCRIPT_STEPS_A_MS} do end`;
+  const add = "for i = 1, 3000 do redis.call('SET', KEYS[1] .. i, ARGV[1]) end return 'done'";
+  client.send(['EVAL', `${wait} ${add}`, '1', tag, VALUE]);
+  cluster.until(() => node.suspensions.isUsed);
+  cluster.simulation.step(cluster.process(name), 'signal', () => node.stop(() => {}));
+  cluster.until(() => client.replies.length > 1);
+  expect([...client.replies.slice(0, 2), node.stats.evicted]).toEqual(['OK', 'done', 0]);
 });
