@@ -144,14 +144,19 @@ export class Allocator {
     return true;
   }
 
-  /** Reserves memory for the running request. False if it cannot fit; nothing is evicted. */
-  claimBytes(domain: Domain, bytes: number): boolean {
+  /**
+   * Reserves memory for the running request. False if it cannot fit; nothing is evicted.
+   *
+   * @param certainBytes the part that is sure to be needed
+   */
+  claimBytes(domain: Domain, bytes: number, certainBytes = 0): boolean {
     const { claim } = this;
     if (claim.covers(domain.account, bytes)) return true;
     this.claim.pinCommandKeys();
     const fits = claim.mayUseHeadroom ? this.canFinish(domain, bytes) : this.canHold(domain, bytes);
     if (!fits && !(claim.isSettled && this.#fitsAllHeadroom(domain, bytes))) return false;
-    if (!this.#fitsRestWithPins(domain, bytes)) return false;
+    if (!this.#fitsRestWithPins(domain, bytes) || this.#cannotStay(domain, certainBytes))
+      return false;
     claim.reserve(domain.account, bytes);
     // Tables may grow meanwhile, and take memory that was counted for the records.
     claim.mayUseHeadroom = true;
@@ -310,22 +315,16 @@ export class Allocator {
    * @param share of the headroom that it may take
    */
   canFinish(domain: Domain, bytes: number, share = HEADROOM_TO_BEGIN): boolean {
-    return (
-      this.canHold(domain, bytes, true) || bytes <= this.capacity.headroomLeftBytes(domain, share)
-    );
+    return this.canHold(domain, bytes) || bytes <= this.capacity.headroomLeftBytes(domain, share);
   }
 
-  /**
-   * Whether `bytes` more of records could be stored, by evicting if need be.
-   *
-   * @param isSeries whether they are several writes, of which some may be evicted afterwards
-   */
-  canHold(domain: Domain, bytes: number, isSeries = false): boolean {
+  /** Whether `bytes` more of records could be stored, by evicting if need be. */
+  canHold(domain: Domain, bytes: number): boolean {
     const { budget, engine, leftovers, removal, sweep } = this.#parts;
     if (bytes > budget.liveBytesMax || bytes > domain.account.bytesLimit) return false;
     if (domain.evictsAnyKey) {
       while (this.expireFor(domain, bytes));
-      return !this.#exceeds(domain, bytes, isSeries);
+      return !this.capacity.exceedsWithPins(domain, bytes);
     }
     const missing = bytes - Math.max(0, evictableBytesOf(domain) - this.claim.pins.bytes);
     for (let sweeps = 0; ;) {
@@ -407,12 +406,16 @@ export class Allocator {
     if (bytes <= DEFERRED_BYTES_MAX || this.#parts.engine.isApplying) return false;
     if (this.#isReserved || this.claim.covers(domain.account, bytes)) return false;
     this.claim.pinCommandKeys();
-    return this.#exceeds(domain, bytes, this.claim.mayUseHeadroom);
+    const { capacity, claim } = this;
+    // It may replace what is pinned.
+    return (
+      capacity.exceedsWithPins(domain, bytes) || this.#cannotStay(domain, bytes - claim.pinnedBytes)
+    );
   }
 
-  #exceeds(domain: Domain, bytes: number, isSeries: boolean): boolean {
-    if (this.capacity.exceedsWithPins(domain, bytes)) return true;
-    return !isSeries && this.capacity.cannotStay(domain, bytes);
+  /** A single command is refused rather than evicted at once. A transaction or script may need that. */
+  #cannotStay(domain: Domain, bytes: number): boolean {
+    return !this.claim.mayUseHeadroom && this.capacity.cannotStay(domain, bytes);
   }
 
   /** Whether another tenant's keys can be evicted for a domain that cannot evict its own. */

@@ -171,3 +171,13 @@ test('a noeviction tenant below its share can write after another has outgrown t
   for (let at = 0; engine.allocator.isFreeFor(large, 2000); at++) write(engine, large, at, 1);
   expect([write(engine, strict, 500, 100), small.evicted]).toEqual([100, 0]);
 });
+
+test('an empty tenant can write as soon as the policy of a full one evicts', () => {
+  const engine = engineOf();
+  const [full, empty] = [engine.addDomain(0, 'noeviction'), engine.addDomain(1, 'lru')];
+  write(engine, full, 0, 5000);
+  expect(write(engine, empty, 0, 1)).toBe(0);
+  engine.setPolicy(full, 'lru');
+  while (engine.maintain(64 * 1024) !== 'done');
+  expect(write(engine, empty, 0, 1)).toBe(1);
+});

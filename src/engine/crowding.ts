@@ -17,6 +17,8 @@ import type { MemoryBudget } from './memory-budget.ts';
 const RESCAN_EVERY = 64;
 /** They are also rescanned once this share of the chosen tenant's size is gone, or was added to any. */
 const RESCAN_CHANGE = 1 / 2;
+/** Additions count only above this share of the memory. */
+const RESCAN_ADDED_MIN = 1 / 256;
 /** The writer may exceed the others by this factor before its own, newer keys are evicted. */
 const SLACK = 1.01;
 
@@ -63,7 +65,7 @@ export class Crowding {
       this.#keepers = this.#kept.size;
       this.#untilRescan = RESCAN_EVERY;
       this.#furthest = this.#findHeaviest(this.#canPay(writer) ? writer : undefined);
-      this.#furthestBytes = this.#usedBy(this.#furthest ?? writer);
+      this.#furthestBytes = this.#furthest === undefined ? 0 : this.#usedBy(this.#furthest);
       this.#allocatedBytes = this.#arena.bytesAllocated;
     }
     const furthest = this.#furthest ?? writer;
@@ -77,9 +79,12 @@ export class Crowding {
     const furthest = this.#furthest;
     if (this.#keepers !== this.#kept.size) return true;
     const addedBytes = this.#arena.bytesAllocated - this.#allocatedBytes;
-    if (furthest === undefined) return addedBytes > 0;
-    const changeBytes = Math.abs(this.#usedBy(furthest) - this.#furthestBytes);
-    if (Math.max(changeBytes, addedBytes) >= this.#furthestBytes * RESCAN_CHANGE) return true;
+    const changeBytes = this.#furthestBytes * RESCAN_CHANGE;
+    if (addedBytes > changeBytes && addedBytes > this.#budget.ownBytesMaxSoon * RESCAN_ADDED_MIN)
+      return true;
+    // A change of a policy or a TTL can make keys evictable.
+    if (furthest === undefined) return this.#usedBy(writer) === 0;
+    if (Math.abs(this.#usedBy(furthest) - this.#furthestBytes) >= changeBytes) return true;
     return furthest !== writer && !this.#canPay(furthest);
   }
 

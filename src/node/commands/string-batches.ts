@@ -157,7 +157,8 @@ function storePairs(
   if (!allocator.claim.mayUseHeadroom) {
     const bytes = recordBytes(call, from, to);
     if (!allocator.isFreeFor(call.domain, bytes) || allocator.capacity.reservedBytes > 0) {
-      if (!allocator.claimBytes(call.domain, growthBytes(call, from, to))) {
+      const addedBytes = growthBytes(call, from, to);
+      if (!allocator.claimBytes(call.domain, addedBytes, addedBytes)) {
         call.fail(ERRORS.outOfMemory);
         return 0;
       }

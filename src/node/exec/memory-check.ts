@@ -17,6 +17,7 @@ import { ERRORS } from './errors.ts';
 import { growthOf } from './growth.ts';
 import { LAYOUT_BYTES_MAX } from './layout-growth.ts';
 import type { Transaction } from './transaction.ts';
+import { STEP_BYTES } from './work.ts';
 
 export interface CheckedScript {
   /** Undefined for a function. */
@@ -157,7 +158,10 @@ export class MemoryCheck {
 
   /** A transaction with a `denyoom` command is refused as a whole. */
   admitsTransaction({ domain }: Call, transaction: Transaction): boolean {
-    return !transaction.deniesOom || this.#mayBegin(domain, true, expectedOf(domain, transaction));
+    // For more, `reserveForTransaction` decides, and can free expired keys in steps.
+    const bytesMax = domain.evictsAnyKey ? STEP_BYTES : Infinity;
+    const bytes = Math.min(bytesMax, expectedOf(domain, transaction));
+    return !transaction.deniesOom || this.#mayBegin(domain, true, bytes);
   }
 
   /**

@@ -106,7 +106,7 @@ test.each(Object.entries({ ...OVERWRITES, ...ADDITIONS }))(
   (_, write) => {
     const world = new World();
     const { keys } = world;
-    expect(world.last([write(6.5, 'x')])).toContain('OOM');
+    expect(world.last([write(6.75, 'x')])).toContain('OOM');
     expect(world.keys).toBe(keys);
   },
 );
@@ -118,6 +118,16 @@ test.each([2.5, 3.5, 4, 4.5])('a transaction that replaces a field of %d MB is n
   const reply = world.last(WAYS['in a transaction'](write(mb, 'y')));
   expect(reply).toMatch(mb < 4 ? /^1,0$/ : /^1,0$|^EXECABORT/);
 });
+
+test.each(['HSET', 'RPUSH'])(
+  '%s of short items is stored although its estimate exceeds the room',
+  (name) => {
+    const world = new World();
+    expect(world.last([[name, KEY, ...range(160_000, String)]])).toMatch(/^\d+$/);
+    world.run(200);
+    expect(world.last([['EXISTS', KEY]])).toBe('1');
+  },
+);
 
 test('a script that keeps adding stays within the headroom', () => {
   const world = new World();

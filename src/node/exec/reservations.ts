@@ -35,8 +35,9 @@ export function* reserve(
   const { domain } = call;
   const { allocator } = call.engine;
   if (bytes <= 0) return true;
-  while (allocator.expireFor(domain, bytes)) yield;
-  if (!allocator.claimBytes(domain, Math.ceil(bytes))) return false;
+  allocator.claim.pinCommandKeys();
+  while (allocator.expireFor(domain, bytes + allocator.claim.keptBytes)) yield;
+  if (!allocator.claimBytes(domain, Math.ceil(bytes), certainBytes)) return false;
   for (let freed = STEP_BYTES; freed <= certainBytes; freed += STEP_BYTES) {
     if (allocator.isFreeFor(domain, certainBytes) || !allocator.makeRoom(domain, freed)) break;
     yield;
