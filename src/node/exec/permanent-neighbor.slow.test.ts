@@ -146,6 +146,6 @@ test.each(Object.entries(WAYS))('expired keys make room before their sweep: %s',
   const world = new World('noeviction', 'PX', '3000');
   world.cacheNode.engine.sweep.isPaused = true;
   world.run(3100);
-  expect(world.last(wrap(ADDITIONS.RPUSH(12, 'x')))).not.toContain('OOM');
+  expect(world.last(wrap(ADDITIONS['RPUSH'](12, 'x')))).not.toContain('OOM');
   expect(world.last([['LLEN', KEY]])).toBe(`${12 * KEYS_A_MB}`);
 });

@@ -143,7 +143,7 @@ test('in a full cluster, the last shard of a node does not outgrow its replica',
 });
 
 test('a script that delays the stop of its node keeps the memory that it began with', () => {
-  const cluster = new ScriptedCluster({ shards: 24, memoryBytes: 16 * MIB, tickUs: 20 });
+  const cluster = new ScriptedCluster({ shards: 24, memoryBytes: 16 * MIB });
   const [tag] = TAGS;
   const name = cluster.nodeOf(tag);
   const node = cluster.nodes.get(name) ?? expect.unreachable();
