@@ -15,7 +15,10 @@ import type { MemoryBudget } from './memory-budget.ts';
 
 /** Evictions between rescans of the domains, of which there may be thousands. */
 const RESCAN_EVERY = 64;
-/** They are also rescanned once this share of the chosen tenant's size is gone, or was added to any. */
+/**
+ * They are also rescanned once the chosen tenant's size has changed by this share. For a writer that
+ * cannot evict, and so might be refused, it is enough that as much was added to any tenant.
+ */
 const RESCAN_CHANGE = 1 / 2;
 /** Additions count only above this share of the memory. */
 const RESCAN_ADDED_MIN = 1 / 256;
@@ -80,10 +83,11 @@ export class Crowding {
     if (this.#keepers !== this.#kept.size) return true;
     const addedBytes = this.#arena.bytesAllocated - this.#allocatedBytes;
     const changeBytes = this.#furthestBytes * RESCAN_CHANGE;
-    if (addedBytes > changeBytes && addedBytes > this.#budget.ownBytesMaxSoon * RESCAN_ADDED_MIN)
-      return true;
+    const mayBeOutgrown =
+      addedBytes > changeBytes && addedBytes > this.#budget.ownBytesMaxSoon * RESCAN_ADDED_MIN;
+    if (mayBeOutgrown && !this.#canPay(writer)) return true;
     // A change of a policy or a TTL can make keys evictable.
-    if (furthest === undefined) return this.#usedBy(writer) === 0;
+    if (furthest === undefined) return this.#usedBy(writer) === 0 || this.#canPay(writer);
     if (Math.abs(this.#usedBy(furthest) - this.#furthestBytes) >= changeBytes) return true;
     return furthest !== writer && !this.#canPay(furthest);
   }
