@@ -119,6 +119,25 @@ describe('the link to the meta leader', () => {
     expect(world.isHeld).toBe(true);
   });
 
+  test.each([
+    ['ERR_CACHECTL_NOT_FOUND', 'node a is not registered as alive', 1],
+    ['ERR_CACHECTL_OVERLOADED', 'too many calls', 1],
+    ['ERR_CACHECTL_NOT_FOUND', "there is no operation 'node.details'", 0],
+    ['ERR_CACHECTL_VALUE', 'unknown field', 0],
+  ] as const)(
+    'repeats its details unless the leader lacks them: %s, %s',
+    (code, message, count) => {
+      const world = new World();
+      world.run(1000);
+      world.leader.details.length = 0;
+      world.leader.detailsRefusals.push(new CachectlError(code, message));
+      world.link.reportDetails({ httpPort: 80 });
+      world.run(2000);
+      expect(world.leader.detailsRefusals).toEqual([]);
+      expect(world.leader.details).toHaveLength(count);
+    },
+  );
+
   test('sends heartbeats at the shared moment, unless the cluster is large', () => {
     const world = new World(1, {}, undefined, LEASE_RULES, true);
     world.run(500);

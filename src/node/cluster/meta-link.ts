@@ -96,6 +96,10 @@ function wordsOf({ code, message }: CachectlError): string {
   return `${message}: set CACHECTL_META_TOKEN to the token of the meta peers, or to a join token`;
 }
 
+/** Whether a leader of an earlier release lacks the call, or rejects its fields. */
+const isUnsupported = ({ code, message }: CachectlError): boolean =>
+  code === 'ERR_CACHECTL_VALUE' || message.startsWith('there is no operation');
+
 export class MetaLink {
   readonly lease: Lease;
   readonly reports: LeaderReports;
@@ -377,8 +381,8 @@ export class MetaLink {
     if (details === undefined) return;
     const call: NodeDetailsCall = { id: this.#options.facts.id, ...details };
     const reported = (outcome: RpcOutcome): void => {
-      // Retry only after a timeout: a refusal would be repeated.
-      const isLost = !outcome.ok && outcome.error.code === 'ERR_CACHECTL_TIMEOUT';
+      // Without the details, the leader pushes no users, revocations or guardrails in this session.
+      const isLost = !outcome.ok && !isUnsupported(outcome.error);
       if (isLost) this.#details.lost();
       if (isLost || this.#hasReported) return;
       this.#hasReported = true;

@@ -39,6 +39,8 @@ export class TestLeader extends TableLeader {
   beginsSwitches = false;
   /** Whether it answers `node.details`. */
   receivesDetails = true;
+  /** The errors for the next calls of `node.details`. */
+  readonly detailsRefusals: CachectlError[] = [];
   readonly serviceLevels: Array<ServiceLevelsCall['levels']> = [];
   readonly details: NodeDetailsCall[] = [];
   readonly guardrailHits: Array<GuardrailsCall['hits'][number]> = [];
@@ -71,6 +73,8 @@ export class TestLeader extends TableLeader {
     }
     if (method === 'node.details') {
       if (!this.receivesDetails) return undefined;
+      const error = this.detailsRefusals.shift();
+      if (error !== undefined) return { ok: false, error };
       this.details.push(nodeDetailsCallSchema.parse(body));
       return { ok: true, body: null };
     }
