@@ -68,7 +68,7 @@ Keep the default for a cache, and take \`noeviction\` for data that you cannot r
 ## Isolation
 
 - **CPU.** The tenant that has used a node's CPU least goes next, so more connections or deeper pipelines do not increase its share. Long scripts [run in slices](differences.md#scripts-and-transactions), which count toward it. A tenant can have its own script timeouts.
-- **Memory.** A full node evicts from the tenant furthest above its share: its \`--max-memory\`, or else an equal part of the remainder. A request whose estimated size is above 1 MiB gets \`OOM\`, and evicts nothing, if the keys that other tenants' policies keep leave no room for it. A burst of writes to several nodes can exceed the quota. The excess is evicted within seconds; with \`noeviction\`, writes fail until you delete it.
+- **Memory.** A full node evicts from the tenant furthest above its share: its \`--max-memory\`, or else an equal part of the remainder. A request whose estimated size is above 1 MiB gets \`OOM\`, and evicts nothing, if the keys that other tenants' policies keep leave no room for it. One that only just exceeds the room can be stored in the [headroom](durability.md#eviction), and evicted at once. A burst of writes to several nodes can exceed the quota. The excess is evicted within seconds; with \`noeviction\`, writes fail until you delete it.
 
 ## Guardrails
 
