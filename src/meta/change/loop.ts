@@ -32,6 +32,11 @@ export type NodePush = {
 export interface LoopStep {
   readonly commit?: Change | undefined;
   /**
+   * Called unless the commit is known to have succeeded. A loop that has used up reports for it takes
+   * them back: any two commits with an event conflict.
+   */
+  readonly undo?: () => void;
+  /**
    * Best effort: a node without a session misses them, so a loop repeats those that must arrive.
    */
   readonly pushes?: readonly NodePush[];

@@ -36,13 +36,16 @@ export interface Condition<Report, Stored extends Tally> {
   eventOf(record: Stored): NewEvent;
 }
 
+interface Pending<Report> {
+  readonly report: Report;
+  readonly count: number;
+  readonly nodes: ReadonlySet<NodeId>;
+}
+
 export class ConditionLoop<Report, Stored extends Tally> {
   readonly #condition: Condition<Report, Stored>;
   /** Reports that are not stored yet, by store key. */
-  protected readonly pending = new Map<
-    string,
-    { report: Report; count: number; nodes: Set<NodeId> }
-  >();
+  protected readonly pending = new Map<string, Pending<Report>>();
   #tickUs = -Infinity;
 
   constructor(condition: Condition<Report, Stored>) {
@@ -50,8 +53,10 @@ export class ConditionLoop<Report, Stored extends Tally> {
   }
 
   protected add(key: string, report: Report, added: number, node: NodeId): void {
-    const { count = 0, nodes = new Set<NodeId>() } = this.pending.get(key) ?? {};
-    this.pending.set(key, { report, count: count + added, nodes: nodes.add(node) });
+    this.pending.set(
+      key,
+      joined(this.pending.get(key), { report, count: added, nodes: new Set([node]) }),
+    );
   }
 
   step(fleet: Fleet, { nowUs, wallMs }: LoopTime): LoopStep {
@@ -60,8 +65,9 @@ export class ConditionLoop<Report, Stored extends Tally> {
     const condition = this.#condition;
     const records = condition.recordsIn(fleet.state);
     const change = new Change(fleet.state, wallMs);
-    const written = new Set<string>();
-    for (const [key, { report, count, nodes }] of this.pending) {
+    const written = new Map<string, Pending<Report>>();
+    for (const [key, pending] of this.pending) {
+      const { report, count, nodes } = pending;
       if (written.size === RECORDS_MAX) break;
       if (!condition.isRelevant(report, fleet)) {
         this.pending.delete(key);
@@ -79,7 +85,7 @@ export class ConditionLoop<Report, Stored extends Tally> {
         toldMs: isEvent ? wallMs : before.toldMs,
         nodes: names.toSorted().slice(0, NODES_NAMED),
       });
-      written.add(key);
+      written.set(key, pending);
       change.dependsOn(key);
       change.put(key, record);
       this.pending.delete(key);
@@ -90,6 +96,24 @@ export class ConditionLoop<Report, Stored extends Tally> {
       change.dependsOn(key);
       change.delete(key);
     }
-    return change.isEmpty ? NO_STEP : { commit: change };
+    const undo = (): void => {
+      this.#tickUs = -Infinity;
+      for (const [key, pending] of written) {
+        // A commit whose outcome was unknown may have stored it.
+        if (condition.recordsIn(fleet.state).get(key)?.lastMs === wallMs) continue;
+        const later = this.pending.get(key);
+        this.pending.set(key, later === undefined ? pending : joined(pending, later));
+      }
+    };
+    return change.isEmpty ? NO_STEP : { commit: change, undo };
   }
+}
+
+function joined<Report>(
+  earlier: Pending<Report> | undefined,
+  later: Pending<Report>,
+): Pending<Report> {
+  if (earlier === undefined) return later;
+  const nodes = new Set([...earlier.nodes, ...later.nodes]);
+  return { report: later.report, count: earlier.count + later.count, nodes };
 }

@@ -69,7 +69,7 @@ export class HotKeyLoop implements ControllerLoop {
       change.put(storeKey, record);
       change.event({ operation: 'hotkey.spread', subject: `key ${key}`, message });
     }
-    return { commit: change };
+    return { commit: change, undo: () => void (this.#budget += begun.length) };
   }
 
   /** A new leader assumes that a recorded key was hot when it first saw the record. */

@@ -38,14 +38,21 @@ export class InterruptionLoop implements ControllerLoop {
   take({ id: node, interruptions }: InterruptionsCall): void {
     for (const { tenant, cause, count } of interruptions) {
       const name = `${cause} ${tenant}`;
-      const { count: before = 0, quietUntilUs = -Infinity } = this.#reported.get(name) ?? {};
-      this.#reported.set(name, { tenant, cause, count: before + count, node, quietUntilUs });
+      const known = this.#reported.get(name) ?? {
+        tenant,
+        cause,
+        count: 0,
+        node,
+        quietUntilUs: -Infinity,
+      };
+      this.#reported.set(name, Object.assign(known, { count: known.count + count, node }));
     }
   }
 
   step(fleet: Fleet, { nowUs, wallMs }: LoopTime): LoopStep {
     if (this.#reported.size === 0) return NO_STEP;
     const change = new Change(fleet.state, wallMs);
+    const recorded = new Map<Reported, number>();
     for (const [name, reported] of this.#reported) {
       const { tenant, cause, count, node, quietUntilUs } = reported;
       if (nowUs < quietUntilUs || change.events.length === EVENTS_MAX) continue;
@@ -61,9 +68,16 @@ export class InterruptionLoop implements ControllerLoop {
           `A transaction or script was applied in part on ${fleet.nameOf(node)}${times}: ` +
           `${INTERRUPTION_CAUSES[cause]}.`,
       });
+      recorded.set(reported, count);
       reported.count = 0;
       reported.quietUntilUs = nowUs + QUIET_US;
     }
-    return change.events.length === 0 ? NO_STEP : { commit: change };
+    const undo = (): void => {
+      for (const [reported, count] of recorded) {
+        reported.count += count;
+        reported.quietUntilUs = -Infinity;
+      }
+    };
+    return recorded.size === 0 ? NO_STEP : { commit: change, undo };
   }
 }

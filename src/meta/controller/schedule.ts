@@ -118,7 +118,7 @@ export class LoopSchedule {
     const { clock, timers } = runtime;
     const nowUs = clock.monotonicUs();
     const time: LoopTime = { nowUs, wallMs: Math.floor(clock.wallUs() / 1000) };
-    const { pushes = [], wakeAtUs = Infinity, commit } = slot.loop.step(fleet, time);
+    const { pushes = [], wakeAtUs = Infinity, commit, undo } = slot.loop.step(fleet, time);
     for (const push of pushes) this.#host.push(push);
     slot.wakeAtUs = wakeAtUs;
     // Loops are stepped every TICK_MS anyway, so only an earlier wake-up needs a timer.
@@ -131,6 +131,7 @@ export class LoopSchedule {
     slot.isCommitting = true;
     commits.commit(commit, (outcome) => {
       if (outcome === 'stopped') return;
+      if (outcome !== 'committed') undo?.();
       const proceed = (): void => {
         slot.isCommitting = false;
         this.stepAll();

@@ -30,6 +30,8 @@ const HOT_KEYS_TIMEOUT_MS = 1000;
 export class LeaderReports {
   readonly #facts: Pick<NodeFacts, 'id' | 'bootId'>;
   readonly #leader: () => RpcClient | undefined;
+  /** The `taken` of each report that has no answer yet. */
+  readonly #unanswered = new Set<() => void>();
 
   /** @param leader returns undefined while there is no leader to report to */
   constructor(facts: Pick<NodeFacts, 'id' | 'bootId'>, leader: () => RpcClient | undefined) {
@@ -103,10 +105,17 @@ export class LeaderReports {
     else done({ ok: false, error: new CachectlError('ERR_CACHECTL_CONNECT', 'no meta leader') });
   }
 
+  /** Call before a last report, which would otherwise repeat the counts that are on their way. */
+  presumeTaken(): void {
+    for (const taken of this.#unanswered) taken();
+    this.#unanswered.clear();
+  }
+
   #report(method: string, call: unknown, taken?: () => void): void {
-    const reported = ({ ok }: RpcOutcome): void => {
-      if (ok) taken?.();
-    };
-    this.#leader()?.call(method, call, TIMEOUT_MS, reported);
+    const leader = this.#leader();
+    if (leader !== undefined && taken !== undefined) this.#unanswered.add(taken);
+    leader?.call(method, call, TIMEOUT_MS, ({ ok }) => {
+      if (taken !== undefined && this.#unanswered.delete(taken) && ok) taken();
+    });
   }
 }

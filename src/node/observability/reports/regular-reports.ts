@@ -44,6 +44,8 @@ function report<Changes>(
 }
 
 export class RegularReports {
+  /** Those that count events until a leader has accepted them. No later report would make up for them. */
+  readonly #counts: readonly Report[];
   readonly #serviceLevels: ServiceLevels;
   readonly #usage: UsageBatches;
   readonly #reports: readonly Report[];
@@ -55,6 +57,11 @@ export class RegularReports {
     const workloads = new Workloads(() => node.hotKeys.workload, nowUs);
     this.#serviceLevels = new ServiceLevels(tenants);
     this.#usage = new UsageBatches(sources, nowUs);
+    this.#counts = [
+      report(losses, (to, lost) => to.reportLosses(lost.losses, lost.taken)),
+      report(node.atomic.interruptions, (to, it) => to.reportInterruptions(it.news, it.taken)),
+      report(guardrails, (to, { hits, taken }) => to.reportGuardrailHits(hits, taken)),
+    ];
     this.#reports = [
       report(this.#usage, (to, batches) => this.#reportUsage(to, batches)),
       report(this.#serviceLevels, (to, levels) => to.reportServiceLevels(levels)),
@@ -62,14 +69,12 @@ export class RegularReports {
         to.reportRequestTimes(times),
       ),
       report(new WorkReports(node, sources), (to, work) => to.reportWork(work)),
-      report(losses, (to, lost) => to.reportLosses(lost.losses, lost.taken)),
-      report(node.atomic.interruptions, (to, it) => to.reportInterruptions(it.news, it.taken)),
+      ...this.#counts,
       report(new Curves(all, () => node.engine.memoryBytes), (to, curves) =>
         to.reportCurves(curves),
       ),
       report(new Refusals(all), (to, refusals) => to.reportRefusals(refusals)),
       report(workloads, (to, sampled) => to.reportWorkloads(sampled)),
-      report(guardrails, (to, { hits, taken }) => to.reportGuardrailHits(hits, taken)),
     ];
   }
 
@@ -85,7 +90,10 @@ export class RegularReports {
 
   /** The process has stopped serving. */
   flush(leader: LeaderReports | undefined, nowUs: number, wallUs: number): void {
-    if (leader !== undefined) this.#reportUsage(leader, this.#usage.final(nowUs, wallUs));
+    if (leader === undefined) return;
+    this.#reportUsage(leader, this.#usage.final(nowUs, wallUs));
+    leader.presumeTaken();
+    for (const send of this.#counts) send(leader, Infinity, wallUs);
   }
 
   #reportUsage(leader: LeaderReports, batches: readonly UsageBatch[]): void {
