@@ -26,10 +26,11 @@ function world() {
     cluster.until(() => client.replies.length === rounds * 101);
   }
 
-  function stopAndCompare(): void {
-    const process = cluster.process(name);
-    let hasStopped = false;
-    cluster.simulation.step(process, 'signal', () => node.stop(() => (hasStopped = true)));
+  const process = cluster.process(name);
+  let hasStopped = false;
+  const stop = (): void => node.stop(() => (hasStopped = true));
+
+  function compare(): void {
     cluster.until(() => hasStopped);
     const { evicted } = node.stats;
     process.kill();
@@ -46,27 +47,32 @@ function world() {
     }).toEqual({ evicted, violations: rounds, cut: rounds });
   }
 
-  return { cluster, node, lose, stopAndCompare };
+  return { cluster, node, process, lose, stop, compare };
 }
 
 test('a stopping node reports what it has counted since its last report', () => {
-  const { cluster, lose, stopAndCompare } = world();
+  const { cluster, process, lose, stop, compare } = world();
   lose();
   cluster.until(() => cluster.leadingPeer.state.losses.size > 0);
   lose();
-  stopAndCompare();
+  cluster.simulation.step(process, 'signal', stop);
+  compare();
 });
 
 test.each(['reportLosses', 'reportInterruptions', 'reportGuardrailHits'] as const)(
   'it does not repeat the counts of %s that are on their way',
   (method) => {
-    const { cluster, node, lose, stopAndCompare } = world();
+    const { node, lose, stop, compare } = world();
     const { link, stopping } = node.cluster ?? expect.unreachable();
-    const sent = vi.spyOn(link?.reports ?? expect.unreachable(), method);
+    const reports = link?.reports ?? expect.unreachable();
+    const send = reports[method].bind(reports);
+    vi.spyOn(reports, method).mockImplementationOnce((counts: never, taken: () => void) => {
+      send(counts, taken);
+      // It then ends without a handover.
+      stopping.isOrdered = true;
+      node.runtime.timers.defer(stop);
+    });
     lose();
-    cluster.until(() => sent.mock.calls.length > 0);
-    // It then ends without a handover.
-    stopping.isOrdered = true;
-    stopAndCompare();
+    compare();
   },
 );
