@@ -66,8 +66,8 @@ test.each(['reportLosses', 'reportInterruptions', 'reportGuardrailHits'] as cons
     const { link, stopping } = node.cluster ?? expect.unreachable();
     const reports = link?.reports ?? expect.unreachable();
     const send = reports[method].bind(reports);
-    vi.spyOn(reports, method).mockImplementationOnce((counts: never, taken: () => void) => {
-      send(counts, taken);
+    vi.spyOn(reports, method).mockImplementationOnce((counts: unknown, taken: () => void) => {
+      Reflect.apply(send, undefined, [counts, taken]);
       // It then ends without a handover.
       stopping.isOrdered = true;
       node.runtime.timers.defer(stop);
