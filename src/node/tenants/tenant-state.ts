@@ -22,6 +22,7 @@ import { RecentLoad } from './recent-load.ts';
 import type { ServiceCounter } from './service-counter.ts';
 import type { NamespaceState } from './tenants.ts';
 import { TokenBucket } from './token-bucket.ts';
+import { memoryLimitOf, memorySharesOf, type MemoryShares } from './memory-shares.ts';
 
 /** Refusals allowed per second under any quota. They cost about 1% of a node's CPU. */
 const REFUSALS_PER_SECOND_MIN = 1000;
@@ -129,7 +130,7 @@ export class TenantState {
   #isShed = false;
   #share: QuotaShare | undefined;
   /** Undefined if no share has been accepted since the node took over shards. */
-  #memoryShares: QuotaShare | undefined;
+  #memoryShares: MemoryShares | undefined;
   /** The node has just taken over shards: see `Tenants.mapChanged`. */
   #isSettling = false;
   /** The share predates the takeover, when the node may have led no shards. */
@@ -223,7 +224,7 @@ export class TenantState {
   /** Sets this node's share of its quotas, which expires at `endsUs`. */
   setShare(share: QuotaShare, endsUs: number): void {
     this.#share = share;
-    if (!this.#isSettling) this.#memoryShares = share;
+    if (!this.#isSettling) this.#memoryShares = memorySharesOf(share, this);
     this.#shareEndsUs = endsUs;
     this.#isShareStale = false;
   }
@@ -265,7 +266,7 @@ export class TenantState {
    * the share, because an excess would stay open.
    */
   limit(nodes: number, nowUs: number): void {
-    const { maxQps, maxBandwidthBytes, maxConnections, maxMemoryBytes, maxCpu } = this.record;
+    const { maxQps, maxBandwidthBytes, maxConnections, maxCpu } = this.record;
     const share = this.#share;
     const bucketOf = (
       bucket: TokenBucket | undefined,
@@ -292,7 +293,7 @@ export class TenantState {
     this.#bytesRefused.setRate(this.#bytesAllowed?.ratePerSecond ?? UNLIMITED, nowUs);
     const connections = share?.connections ?? Math.ceil((maxConnections ?? 0) / nodes);
     this.connectionsMax = limitOf(maxConnections, connections);
-    this.account.bytesMax = limitOf(maxMemoryBytes, this.#memoryShares?.memoryBytes);
+    this.account.bytesMax = memoryLimitOf(this, this.#memoryShares);
     for (const namespace of this.namespaces.values()) this.limitNamespace(namespace);
     const { ack, maxUnreplicated: bound } = this.record;
     this.hasDurabilityRules =
@@ -316,8 +317,7 @@ export class TenantState {
 
   /** Computes this node's share of a namespace's own memory limit. */
   limitNamespace(namespace: NamespaceState): void {
-    const { name } = namespace.record;
-    namespace.limit(this.#memoryShares?.namespaces?.find((share) => share.name === name)?.bytes);
+    namespace.limit(memoryLimitOf(namespace, this.#memoryShares));
   }
 
   /** Marks the tenant active. To be called before its activity is counted. */
@@ -489,9 +489,9 @@ export class TenantState {
 
 /**
  * A node's limit: its share, but at most the whole quota. A share can be larger if it predates a
- * lowered quota, or if it counts a moved shard twice.
+ * lowered quota.
  */
-export function limitOf(quota: number | undefined, share: number | undefined): number {
+function limitOf(quota: number | undefined, share: number | undefined): number {
   return quota === undefined ? Infinity : Math.min(quota, share ?? quota);
 }
 

@@ -359,6 +359,32 @@ describe('tenants', () => {
     expect(shop.account.bytesMax).toBe(5 * MIB);
   });
 
+  test('gain what is added to a memory quota before the next division', () => {
+    const { tenants } = createTenants();
+    const push = (revision: number, maxMemoryBytes: number): void => {
+      const space = { ...namespaceOf('shop', 'default', 1), maxMemoryBytes: maxMemoryBytes / 2 };
+      tenants.apply(tenantsPush(revision, [tenantOf('shop', 1, { maxMemoryBytes })], [space]), 0);
+    };
+    const limits = (): unknown[] => {
+      const { account } = tenants.numbered(1) ?? expect.unreachable();
+      return [account.top.bytesMax, account.bytesMax];
+    };
+    push(2, 800);
+    const share = {
+      tenant: 'shop',
+      memoryBytes: 300,
+      namespaces: [{ name: 'default', bytes: 100 }],
+    };
+    tenants.applyQuotas({ ttlMs: 4000, shares: [share] }, 0);
+    expect(limits()).toEqual([300, 100]);
+    push(3, 1000);
+    expect(limits()).toEqual([500, 200]);
+    tenants.applyQuotas({ ttlMs: 4000, shares: [share] }, 0);
+    expect(limits()).toEqual([300, 100]);
+    push(4, 160);
+    expect(limits()).toEqual([160, 80]);
+  });
+
   test('never get more than a quota from a share, nor less memory right after a takeover', () => {
     const anyAmount = fc.integer({ min: 1, max: 500 });
     const anyEvent = fc.oneof(

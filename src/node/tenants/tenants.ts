@@ -16,7 +16,7 @@ import { DOMAIN_MAX, DomainAccount, type Domain, type Engine } from '../../engin
 import { invariant } from '../../base/runtime/index.ts';
 import type { NamespaceRules } from './guardrails/namespace-rules.ts';
 import { placeOfSpace, spaceNumberOf } from './database-numbers.ts';
-import { limitOf, TenantState } from './tenant-state.ts';
+import { TenantState } from './tenant-state.ts';
 
 /**
  * For this long after taking over shards, a node applies whole memory and rate quotas instead of
@@ -55,10 +55,9 @@ export class NamespaceState {
     return this.#account?.ownBytes ?? 0;
   }
 
-  /** @param shareBytes this node's share of its own limit; undefined until the leader sends one */
-  limit(shareBytes: number | undefined): void {
-    if (this.#account === undefined) return;
-    this.#account.bytesMax = limitOf(this.record.maxMemoryBytes, shareBytes);
+  /** @param bytesMax this node's part of its own quota */
+  limit(bytesMax: number): void {
+    if (this.#account !== undefined) this.#account.bytesMax = bytesMax;
   }
 }
 
