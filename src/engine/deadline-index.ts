@@ -27,6 +27,8 @@ export class DeadlineIndex {
   readonly #segmentShift: number;
   /** By page: where its first record begins, in 8-byte units. */
   #first = new Uint16Array(PAGES_INITIAL).fill(NONE);
+  /** Pages with expired records of a locked domain, the oldest first. */
+  readonly #postponed = new Set<number>();
 
   /** @param segmentShift shift from a ref to its segment number */
   constructor(segmentShift: number) {
@@ -69,6 +71,23 @@ export class DeadlineIndex {
   setEarliest(page: number, deadlineMs: number): void {
     this.#levels[0][page] = deadlineMs;
     this.#fitAbove(page);
+  }
+
+  /** Notes that a page's entry is later than a record that could not be removed. */
+  postpone(page: number): void {
+    this.#postponed.add(page);
+  }
+
+  /** Makes some of those pages due again. Returns whether there were any. */
+  resume(nowMs: number, count: number): boolean {
+    const { size } = this.#postponed;
+    for (const page of this.#postponed) {
+      if (size - this.#postponed.size === count) break;
+      this.#postponed.delete(page);
+      // Its segment may have been released.
+      if (this.#levels[0][page] < Infinity) this.lower(page * 2 ** this.#shift, nowMs);
+    }
+    return size > 0;
   }
 
   /** A page that may hold a record whose deadline has passed, or -1. */
@@ -115,6 +134,7 @@ export class DeadlineIndex {
     this.#levels = levelsFor(PAGES_INITIAL);
     this.#first = new Uint16Array(PAGES_INITIAL).fill(NONE);
     this.fields = undefined;
+    this.#postponed.clear();
   }
 
   #fitAbove(page: number): void {

@@ -76,6 +76,7 @@ export class Engine {
   readonly #cleaner: Cleaner;
   /** While paused, expired records are hidden, and removed only when a write needs memory. */
   readonly sweep: ExpirySweep;
+  readonly fieldSweep: FieldSweep;
   readonly #budget: MemoryBudget;
   readonly allocator: Allocator;
   readonly collections: Collections;
@@ -109,6 +110,12 @@ export class Engine {
     const store = new CollectionStore(this, this.arena, this.hash, parts, options.records);
     this.collections = new Collections(this, store);
     this.readyMemory = new ReadyMemory(this.#slabs, () => this.#budget.unusedBytes);
+    this.fieldSweep = new FieldSweep({
+      ...{ arena: this.arena, collections: this.collections, sweep: this.sweep },
+      domainOf: (ref) => this.#domainOf(ref),
+      expire: (domain, ref) => this.#keeper.expire(domain, ref),
+      options,
+    });
     this.#housekeeping = new Housekeeping([
       this.#removal,
       store.leftovers,
@@ -118,12 +125,7 @@ export class Engine {
       ),
       this.#cleaner.inTurns(() => this.#budget.isOver),
       this.sweep,
-      new FieldSweep({
-        ...{ arena: this.arena, collections: this.collections, sweep: this.sweep },
-        domainOf: (ref) => this.#domainOf(ref),
-        expire: (domain, ref) => this.#keeper.expire(domain, ref),
-        options,
-      }),
+      this.fieldSweep,
       this.readyMemory,
     ]);
     this.#budget = new MemoryBudget(options, this.arena, this.tables, this.#domains);

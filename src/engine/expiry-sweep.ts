@@ -9,7 +9,7 @@ import { WORK_BYTES_PER_RECORD, type HousekeepingJob } from './housekeeping.ts';
 const WORK_BYTES_PER_SKIP = 8;
 /** Limit per write: a few tenths of a millisecond if all their TTLs have been extended. */
 const PAGES_A_WRITE = 64;
-/** When a page with an expired record of a locked domain is due again. */
+/** When a page with an expired record of a locked domain is due again, at the latest. */
 export const LOCKED_RETRY_MS = 100;
 
 export class ExpirySweep implements HousekeepingJob {
@@ -74,7 +74,10 @@ export class ExpirySweep implements HousekeepingJob {
       if (deadline > nowMs) {
         if (deadline < earliestMs) earliestMs = deadline;
       } else if (deadline !== 0) {
-        if (!this.#expire(ref)) earliestMs = Math.min(earliestMs, nowMs + LOCKED_RETRY_MS);
+        if (!this.#expire(ref)) {
+          earliestMs = Math.min(earliestMs, nowMs + LOCKED_RETRY_MS);
+          arena.deadlines.postpone(page);
+        }
         work += WORK_BYTES_PER_RECORD;
       }
       ref = next;

@@ -60,8 +60,10 @@ export class FieldSweep implements HousekeepingJob {
       if (arena.isDead(ref) || !arena.isCollection(ref)) continue;
       const nextMs = nextFieldMs(arena, ref);
       if (nextMs > sweep.nowMs) earliestMs = Math.min(earliestMs, nextMs);
-      else if (domainOf(ref).isLocked)
+      else if (domainOf(ref).isLocked) {
         earliestMs = Math.min(earliestMs, sweep.nowMs + LOCKED_RETRY_MS);
+        deadlines.fields?.postpone(page);
+      }
       // A replica's hash is indexed again when this node becomes its primary; see `adopt`.
       else if (this.#isOwn(ref)) return work + this.#expire(ref, budgetBytes);
     }

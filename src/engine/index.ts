@@ -99,3 +99,4 @@ export { headroomBytesOf } from './headroom.ts';
 export { KeyPins, pinOf } from './key-pins.ts';
 export { MemoryClaim } from './memory-claim.ts';
 export { CAPACITY_FACTORS } from './ghost.ts';
+export { expirePostponed } from './postponed-expiry.ts';

@@ -6,7 +6,7 @@
  *
  * - **Requests** that use the namespace's keys are blocked, and resume in order. Clients blocked on
  *   its keys are served at the end, also under the lock if they are many.
- * - **Expiry and eviction** skip its domains: see `Domain.isLocked`. A write that would evict from
+ * - **Expiry and eviction** skip its domains, and catch up at the end: see `Domain.isLocked`. A write that would evict from
  *   them borrows from the headroom instead, and the lock is held until that is repaid. A larger one
  *   waits: see `locked-memory.ts`.
  * - **Its view is fixed**: see `atomic-execution.ts` and `suspended-work.ts`.
@@ -31,11 +31,12 @@
  * A standalone node has one namespace.
  */
 import type { ShardId } from '../../model/index.ts';
-import type { Domain } from '../../engine/index.ts';
+import { expirePostponed, type Domain } from '../../engine/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { NamespaceState } from '../tenants/tenants.ts';
 import type { AtomicExecution } from './atomic-execution.ts';
 import type { Call } from './call.ts';
+import { ChannelWaits } from './channel-waits.ts';
 import type { Command } from './command.ts';
 import { FollowersTurns, type Keyspace } from './followers-turns.ts';
 import { Handovers } from './handovers.ts';
@@ -52,6 +53,8 @@ const RECHECK_MS = 20;
 /** After a first slice this long, as when Lua has started, waiting input is read before the next. */
 const OVERRUN_US = 8000;
 
+/** Work of this duration is followed by at most one more slice of expiry. */
+const US_FOR_EXPIRY_SLICE = 8000;
 /** Others may borrow as fast as it repays. */
 const REPAYING_SLICES_MAX = 1024;
 
@@ -82,6 +85,7 @@ export class Suspensions {
   readonly handovers: Handovers;
   readonly memory: LockedMemory;
   readonly #node: WorkHost;
+  readonly #channelWaits = new ChannelWaits();
   readonly #locks = new Map<Keyspace, Lock>();
   /** For a client that keeps its place among the blocked ones: whether it still has to wait. */
   readonly #keepsPlace = new WeakMap<Session, () => boolean>();
@@ -124,11 +128,21 @@ export class Suspensions {
     this.hold(work.session, this.#thenRepay(work), work);
   }
 
-  /** Its slices, and then the evictions and changes that its lock has prevented, before another takes it. */
-  *#thenRepay({ slices, session, atomic, domain }: SuspendedWork): Work {
+  /** Its slices, and then the removals and changes that its lock has prevented, before another takes it. */
+  *#thenRepay(work: SuspendedWork): Work {
     const node = this.#node;
+    const { slices, session, atomic, domain, isOnReplica } = work;
     const keyspace = node.databases.of(session);
     yield* slices;
+    // On a replica, the deferred effects may renew a key.
+    if (atomic.mayPause && !isOnReplica) {
+      node.beginBatch();
+      for (const _ of expirePostponed(node.engine, work.tookUs / US_FOR_EXPIRY_SLICE)) {
+        yield;
+        if (!atomic.mayPause) break;
+        node.beginBatch();
+      }
+    }
     for (let left = REPAYING_SLICES_MAX; left > 0 && atomic.mayPause; left--) {
       const owing = [...keyspace.values()].find(({ isOwing }) => isOwing);
       if (owing === undefined) break;
@@ -230,7 +244,9 @@ export class Suspensions {
     }
     if (released !== undefined) memory.released(released);
     this.isUsed = this.#locks.size + followers.size + handovers.size + memory.turnsDue > 0;
-    if (!this.isUsed) memory.clear();
+    if (this.isUsed) return;
+    memory.clear();
+    this.#channelWaits.clear();
   }
 
   #reply(lock: Lock, work: SuspendedWork): void {
@@ -281,9 +297,10 @@ export class Suspensions {
   }
 
   /** Whether a command without keys would change what a suspended request of its tenant relies on. */
-  #wouldDisturb(session: Session, { spec, fullName }: Command): boolean {
-    // Channels belong to the tenant, so its subscribers get all of a request's messages or none.
-    if (spec.group === 'pubsub') return this.#workOf(session).some(isPublishing);
+  #wouldDisturb(session: Session, command: Command): boolean {
+    const { spec, fullName } = command;
+    if (spec.group === 'pubsub')
+      return this.#channelWaits.mustWait(session, command, this.#workOf(session));
     if (fullName === 'config|set' || fullName === 'client|pause') return this.locks(session);
     // A transaction may still call a script by its hash.
     return fullName === 'script|flush' && this.#workOf(session).some((it) => it.command.isExec);
@@ -428,9 +445,6 @@ const mustEnd = ({ work }: Lock, isKept?: (slot: number) => boolean): boolean =>
 /** The number of scripts and transactions among them. */
 const placesOf = (locks: Iterable<Lock>): number =>
   [...locks].filter(({ work }) => work?.command.isScript === true || work?.command.isExec).length;
-
-const isPublishing = ({ atomic }: SuspendedWork): boolean =>
-  atomic.isPublishing || atomic.messages.areCounted;
 
 function setLocked(keyspace: Keyspace, isLocked: boolean): void {
   for (const domain of keyspace.values()) domain.isLocked = isLocked;
