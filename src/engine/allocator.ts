@@ -14,6 +14,7 @@ import type { DomainRemoval } from './domain-removal.ts';
 import type { Domain } from './domain.ts';
 import { evictableBytesOf, Evictor, repayableBytesOf, type EvictorParts } from './evictor.ts';
 import type { ExpirySweep } from './expiry-sweep.ts';
+import { headroomBytesOf } from './headroom.ts';
 import { pinOf } from './key-pins.ts';
 import type { MemoryClaim } from './memory-claim.ts';
 
@@ -250,8 +251,8 @@ export class Allocator {
       const victim = this.#evictor.victimFor(domain, someBytes);
       const borrows = this.#borrows(domain, victim, bytes);
       const source = victim.isLocked && !borrows ? domain : victim;
-      if (this.#evictor.evictBytes(source, someBytes) || this.#evictor.evictForCopy(bytes))
-        continue;
+      if (this.#evictor.evictBytes(source, someBytes)) continue;
+      if (!borrows && this.#evictor.evictForCopy(bytes)) continue;
       const mayOpen = engine.isApplying
         ? budget.mayOverdraw(bytes)
         : this.claim.mayUseHeadroom || this.claim.hasSpared || borrows || this.#isReserved;
@@ -335,7 +336,7 @@ export class Allocator {
       const isOwnFull = domain.account.isFullForOthers(missing);
       if (!isFull && !isOwnFull) return true;
       if (isFull && (leftovers.reclaim() || this.#freeKept(domain, bytes))) continue;
-      if (!isOwnFull && this.#canEvictOtherTenant(domain, bytes)) return true;
+      if (this.#canEvictOthers(domain, bytes, isOwnFull)) return true;
       if (sweeps++ === TURNS_A_WRITE || !sweep.reclaim(engine.nowMs, bytes)) return false;
     }
   }
@@ -359,6 +360,7 @@ export class Allocator {
       if (isNodeFull && this.#freeLeftovers(domain, bytes)) continue;
       const mayFind = isNodeFull || sweeps++ < TURNS_A_WRITE;
       if (mayFind && sweep.reclaim(engine.nowMs, bytes)) continue;
+      this.claim.pinCommandKeys();
       const victim = this.#evictor.victimFor(domain, bytes);
       if (this.#borrows(domain, victim, bytes) || this.#defers(domain, victim, bytes)) return true;
       // In place of a locked victim a domain pays for its own write, and for nothing else.
@@ -383,9 +385,11 @@ export class Allocator {
    * the headroom is left to the work that holds the lock.
    */
   #borrows(domain: Domain, victim: Domain, bytes: number): boolean {
-    if (!victim.isLocked || repayableBytesOf(victim) === 0 || this.#parts.engine.isApplying)
-      return false;
+    if (!victim.isLocked || repayableBytesOf(victim) === 0) return false;
     victim.isOwing = true;
+    const { budget, engine } = this.#parts;
+    if (engine.isApplying)
+      return budget.mayOverdraw(bytes + headroomBytesOf(budget.liveBytesMax) * HEADROOM_TO_BEGIN);
     return bytes <= this.capacity.headroomLeftBytes(domain, HEADROOM_TO_BEGIN);
   }
 
@@ -418,10 +422,19 @@ export class Allocator {
     return !this.claim.mayUseHeadroom && this.capacity.cannotStay(domain, bytes);
   }
 
-  /** Whether another tenant's keys can be evicted for a domain that cannot evict its own. */
-  #canEvictOtherTenant(domain: Domain, bytes: number): boolean {
+  /**
+   * Whether other namespaces' keys can be evicted for a domain that cannot evict enough of its own.
+   *
+   * @param isOwnFull whether its quota is used up, so that other tenants cannot help
+   */
+  #canEvictOthers(domain: Domain, bytes: number, isOwnFull: boolean): boolean {
+    const { account } = domain;
+    if (isOwnFull && domain.policyName === 'noeviction') return false;
     const victim = this.#evictor.victimFor(domain, bytes);
-    if (victim.account.top === domain.account.top || repayableBytesOf(victim) < bytes) return false;
+    const isOfTenant = victim.account.top === account.top;
+    if (victim.account === account || (isOwnFull && !isOfTenant)) return false;
+    if (repayableBytesOf(victim) < bytes)
+      return !isOfTenant && this.#crowding.payableFor(account.top, bytes) >= bytes;
     return !victim.isLocked || this.#borrows(domain, victim, bytes);
   }
 

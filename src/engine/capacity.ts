@@ -1,13 +1,18 @@
 /** Tells whether a write can get its memory, given the pinned keys, the locks and the reservations. It frees nothing. */
 import { NONE_LOCKED, type Crowding } from './crowding.ts';
 import type { Domain } from './domain.ts';
-import { repayableBytesOf, type Evictor, type EvictorParts } from './evictor.ts';
+import { evictableBytesOf, repayableBytesOf, type Evictor, type EvictorParts } from './evictor.ts';
 import { headroomBytesOf } from './headroom.ts';
 
 /** A series of writes may begin within this share of the headroom. The rest lets it finish. */
 export const HEADROOM_TO_BEGIN = 1 / 2;
 /** A transaction or script adds this much before it evicts anything of its own namespace. */
 export const DEFERRED_BYTES_MAX = 1024 * 1024;
+
+/** More than a small write reserves beyond its arguments. */
+const STARVED_MARGIN_BYTES = 16 * 1024;
+/** Quotas that fill more of a node are overcommitted, and do not shut out others' large writes. */
+const ENTITLED_SHARE_MAX = 7 / 8;
 
 type CapacityParts = Pick<EvictorParts, 'host' | 'budget' | 'domains'>;
 
@@ -70,10 +75,27 @@ export class Capacity {
     );
   }
 
-  /** Whether a large write would be evicted at once, because it alone exceeds that rest. */
+  /**
+   * Whether a large write would be evicted at once, because it alone exceeds that rest. A tenant without
+   * a quota cannot have what others hold within theirs either.
+   */
   cannotStay(domain: Domain, bytes: number): boolean {
     if (bytes <= DEFERRED_BYTES_MAX) return false;
-    return bytes + this.#permanentBeside(domain, true) > this.#parts.budget.ownBytesMaxSoon;
+    const { ownBytesMaxSoon: bytesMax } = this.#parts.budget;
+    const permanentBytes = this.#permanentBeside(domain, true);
+    const entitledBytes =
+      domain.account.top.bytesMax === Infinity ? this.#evictableWithinQuotas() : 0;
+    const keptBytes = Math.min(permanentBytes + entitledBytes, bytesMax * ENTITLED_SHARE_MAX);
+    return bytes + Math.max(permanentBytes, keptBytes) > bytesMax;
+  }
+
+  #evictableWithinQuotas(): number {
+    let bytes = 0;
+    for (const top of new Set(this.#parts.domains.map((domain) => domain?.account.top))) {
+      if (top === undefined || top.bytesMax === Infinity) continue;
+      bytes += Math.max(0, top.evictableBytes - Math.max(0, top.ownBytes - top.bytesMax));
+    }
+    return bytes;
   }
 
   #permanentBeside({ account }: Domain, countsLocked: boolean): number {
@@ -112,6 +134,15 @@ export class Capacity {
     if (isLocked || (account.top !== domain.account.top && [...account.top.domains].some(isNext)))
       return true;
     return this.isRefusedForLocks(domain, bytes);
+  }
+
+  /** Whether a write would be refused: it can neither borrow from a locked victim nor evict its own keys. */
+  isStarvedByLocks(domain: Domain, bytes: number): boolean {
+    const neededBytes = bytes + STARVED_MARGIN_BYTES;
+    if (domain.evictsAnyKey || evictableBytesOf(domain) >= neededBytes) return false;
+    if (neededBytes <= this.headroomLeftBytes(domain, HEADROOM_TO_BEGIN)) return false;
+    const victim = this.#evictor.victimFor(domain, neededBytes);
+    return victim.isLocked && repayableBytesOf(victim) > 0;
   }
 
   /** Whether a write of `bytes` does not fit now, but would once the suspended requests have ended. */

@@ -181,3 +181,18 @@ test('an empty tenant can write as soon as the policy of a full one evicts', () 
   while (engine.maintain(64 * 1024) !== 'done');
   expect(write(engine, empty, 0, 1)).toBe(1);
 });
+
+test.each([false, true])(
+  "a full node's replicated writes evict the tenant above its share, which is locked: %s",
+  (isLocked) => {
+    const engine = engineOf(8 * MIB);
+    const small = engine.addDomain(0, 'lru', new DomainAccount(2 * MIB));
+    const large = engine.addDomain(1, 'lru');
+    write(engine, small, 0, 500);
+    write(engine, large, 0, 10_000);
+    large.isLocked = isLocked;
+    engine.isApplying = true;
+    expect(write(engine, small, 500, 300)).toBe(300);
+    expect([small.evicted, large.isOwing]).toEqual([0, isLocked]);
+  },
+);

@@ -54,12 +54,34 @@ export class Crowding {
     this.#budget = budget;
   }
 
-  /** The domain to evict from for `writer`: one of its own tenant's if that holds too much. */
-  victimFor(writer: Domain, bytes: number): Domain {
-    const account = this.#heaviestFor(writer.account.top);
-    const own = writer.account.victimFor(writer, bytes);
-    if (account === writer.account.top) return own;
-    return largestOf(account.domains) ?? own;
+  /**
+   * The domain to evict from for `writer`; undefined if that tenant holds too much itself.
+   *
+   * @param isReplicated such a write cannot be refused, so only tenants that can pay are compared
+   */
+  otherVictimFor(writer: DomainAccount, isReplicated: boolean): Domain | undefined {
+    const heaviest = this.#heaviestFor(writer);
+    const account = isReplicated ? (this.#furthest ?? writer) : heaviest;
+    return account === writer ? undefined : largestOf(account.domains);
+  }
+
+  /**
+   * What other tenants would give up before the writer, which has `bytes` more by then, is the heaviest.
+   * It is 0 while one of them is locked, because nobody pays in its place.
+   */
+  payableFor(writer: DomainAccount, bytes: number): number {
+    const accounts = this.#scan();
+    const part = ((this.#usedBy(writer) + bytes) * SLACK) / this.#shareOf(writer);
+    let payableBytes = 0;
+    for (const account of accounts) {
+      if (account === writer) continue;
+      if (largestOf(account.domains)?.isLocked === true) return 0;
+      // The share of a tenant without a limit is only what those with one leave.
+      const yields = account.bytesMax === Infinity && writer.bytesMax !== Infinity;
+      const keptBytes = yields ? 0 : part * this.#shareOf(account);
+      payableBytes += Math.min(account.evictableBytes, Math.max(0, account.ownBytes - keptBytes));
+    }
+    return payableBytes;
   }
 
   /** A writer that has nothing to evict is its own victim if it holds too much, and its write fails. */

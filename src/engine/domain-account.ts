@@ -8,6 +8,11 @@
 import type { Domain } from './domain.ts';
 import { Headroom } from './headroom.ts';
 
+/** A writer pays for itself unless another domain can evict this many times as much. */
+const WRITER_FACTOR = 1.05;
+/** How often it does so without a scan of the domains, of which there may be thousands. */
+const RESCAN_EVERY = 64;
+
 export class DomainAccount {
   /** Limit on record bytes; Infinity if only the node's limit applies. */
   bytesMax: number;
@@ -25,6 +30,7 @@ export class DomainAccount {
   readonly domains = new Set<Domain>();
   readonly #above: DomainAccount | undefined;
   readonly #headroom = new Headroom();
+  #scanned: { readonly largest?: Domain; usesLeft: number } = { usesLeft: 0 };
 
   /** @param above the parent account, whose limit also applies */
   constructor(bytesMax = Infinity, above?: DomainAccount) {
@@ -44,6 +50,7 @@ export class DomainAccount {
 
   close(domain: Domain): void {
     this.domains.delete(domain);
+    this.#scanned = { usesLeft: 0 };
     this.#above?.close(domain);
   }
 
@@ -110,22 +117,31 @@ export class DomainAccount {
   }
 
   /**
-   * Chooses the domain to evict from, in the first account that cannot fit `bytes`: the writer if
-   * it holds at least an equal share, else a domain that is being removed, else the largest that can
-   * evict.
+   * Chooses the domain to evict from, in the first account that cannot fit `bytes`: one that is being
+   * removed, else the one that can evict the most.
+   *
+   * @param keptBytes what the writer's request keeps from being evicted
    */
-  victimFor(writer: Domain, bytes: number): Domain {
+  victimFor(writer: Domain, bytes: number, keptBytes: number): Domain {
     if (this.#above !== undefined && !this.#isOverBy(bytes)) {
-      return this.#above.victimFor(writer, bytes);
+      return this.#above.victimFor(writer, bytes, keptBytes);
     }
-    const sizeOf = (it: Domain | DomainAccount): number => it.bytes + it.withheldBytes;
-    if (sizeOf(writer) * this.domains.size >= sizeOf(this)) return writer;
-    let most = writer;
+    if (this.domains.size === 1) return writer;
+    const ownBytes = Math.max(0, payableBytesOf(writer) - keptBytes) * WRITER_FACTOR;
+    const isLarge = ownBytes * this.domains.size >= this.ownBytes + this.withheldBytes;
+    const { largest } = this.#scanned;
+    if (isLarge && largest && ownBytes >= payableBytesOf(largest) && this.#scanned.usesLeft-- > 0)
+      return writer;
+    let [most, mostBytes] = [writer, ownBytes];
     for (const domain of this.domains) {
-      if (domain.isLeaving && domain.items > 0) return domain;
-      const canPay = domain.evictableBytes + domain.withheldEvictableBytes > 0;
-      if (sizeOf(domain) > sizeOf(most) && canPay) most = domain;
+      if (domain.isLeaving && domain.evictableBytes > 0) return domain;
+      if (domain !== writer && payableBytesOf(domain) > mostBytes)
+        [most, mostBytes] = [domain, payableBytesOf(domain)];
     }
+    this.#scanned = { largest: most, usesLeft: RESCAN_EVERY };
     return most;
   }
 }
+
+const payableBytesOf = (domain: Domain): number =>
+  domain.evictableBytes + domain.withheldEvictableBytes;

@@ -34,10 +34,14 @@ export class Evictor {
 
   /** An account at its limit evicts its own keys. A full node evicts from the heaviest tenant. */
   victimFor(domain: Domain, bytes: number): Domain {
-    const { isApplying } = this.#parts.engine;
-    return isApplying || domain.account.isFullFor(bytes)
-      ? domain.account.victimFor(domain, bytes)
-      : this.#crowding.victimFor(domain, bytes);
+    const { engine, host } = this.#parts;
+    const { account } = domain;
+    const { pinnedBytes, reservedBytes } = host.context.claim;
+    const payer =
+      !engine.isApplying && account.isFullFor(bytes)
+        ? undefined
+        : this.#crowding.otherVictimFor(account.top, engine.isApplying);
+    return payer ?? account.victimFor(domain, bytes, pinnedBytes + reservedBytes);
   }
 
   /** A replicated write may evict this node's own keys from any tenant. It overdraws for a locked one. */

@@ -49,7 +49,7 @@ function bytesOfFullEngine(): number {
   return domain.bytes;
 }
 
-test("a large write is refused only for others' permanent keys, and then evicts nothing", () => {
+test("a large write is refused only for others' permanent keys and quotas, and then evicts nothing", () => {
   const fullBytes = bytesOfFullEngine();
   const outcomes = new Set<string>();
   fc.assert(
@@ -69,13 +69,19 @@ test("a large write is refused only for others' permanent keys, and then evicts 
         first.isLocked = false;
       }
       const before = domains.map(({ items }) => items);
+      const sizeOf = (some: typeof domains): number =>
+        some.reduce((sum, { bytes }) => sum + bytes, 0);
+      const entitled = domains.filter((it) => !it.evictsAnyKey || it.account.bytesMax < Infinity);
+      const entitledBytes = sizeOf(entitled);
       const isStored = store(engine, writer, 'large', value);
       outcomes.add(isStored ? 'stored' : 'refused');
-      if (isStored) return;
+      const fitsBesideQuotas = entitledBytes + value.length <= 0.98 * fullBytes;
+      if (isStored) {
+        expect(entitledBytes + value.length).toBeLessThan(1.02 * fullBytes);
+        return;
+      }
       expect(domains.map(({ items }) => items)).toEqual(before);
-      const permanent = domains.filter(({ evictsAnyKey }) => !evictsAnyKey);
-      const permanentBytes = permanent.reduce((sum, { bytes }) => sum + bytes, 0);
-      expect(permanentBytes + value.length).toBeGreaterThan(0.98 * fullBytes);
+      expect(fitsBesideQuotas).toBe(false);
     }),
     { numRuns: 150 * EFFORT, examples: [[SHRINKING_SHARES]] },
   );

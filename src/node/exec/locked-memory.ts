@@ -2,7 +2,8 @@
  * A locked namespace cannot be evicted from. Where that would fail a request or break the memory bound,
  * one waits for the other:
  *
- * - A large write waits for the locks as soon as its size is known.
+ * - A large write waits for the locks as soon as its size is known. So does a small one that would be
+ *   refused, because its tenant has nothing to evict in their place.
  * - A script or transaction that has written waits for them before any write that lacks memory.
  * - A request that may lock the keys that a reserved write will evict waits for that write.
  * - So does one whose namespace has kept a write waiting twice, or two could shut that out by turns.
@@ -72,13 +73,22 @@ export class LockedMemory {
     const { capacity } = this.#node.engine.allocator;
     const { session, domain } = call;
     const { isExec, isScript, mayGrow, spec } = command;
-    if (!(mayGrow || isExec || isScript) || (session.transaction !== undefined && !isExec))
-      return false;
+    if (!(mayGrow || isExec || isScript)) return false;
     const slot = requestSlotOf(call, command);
     if (slot >= 0 && this.#node.cluster?.routing.isPrimaryOf(slot) === false) return false;
-    const bytes = isExec ? (transactionOf(session)?.growthBytes ?? 0) : needOf(call, command);
-    if (capacity.lacksMuchForLocks(domain, bytes))
+    const transaction = transactionOf(session);
+    // A queued command needs no memory yet, but is refused if there is none.
+    const isQueued = transaction !== undefined && !isExec;
+    const bytes = isQueued ? 0 : isExec ? (transaction?.growthBytes ?? 0) : needOf(call, command);
+    const adds = isExec
+      ? transaction?.deniesOom === true
+      : command.deniesOom || (isScript && mayGrow);
+    if (
+      capacity.lacksMuchForLocks(domain, bytes) ||
+      (adds && capacity.isStarvedByLocks(domain, bytes))
+    )
       return this.#waits(session, this.#locks.values(), { domain, bytes });
+    if (isQueued) return this.end(session);
     const mayLock = isExec || isScript || spec.storesResult === true || bytes > BYTES_AT_ONCE;
     const isReserver = ({ work }: Lock): boolean =>
       work !== undefined &&
@@ -112,7 +122,7 @@ export class LockedMemory {
       !atomic.claim.covers(domain.account, bytes) &&
       (atomic.budget.hasWritten
         ? capacity.lacksForLocks(domain, bytes)
-        : capacity.lacksMuchForLocks(domain, bytes));
+        : capacity.lacksMuchForLocks(domain, bytes) || capacity.isStarvedByLocks(domain, bytes));
     return this.#pauses(call, bytes, isShort);
   }
 

@@ -120,6 +120,30 @@ describe.each([true, false])(
   },
 );
 
+const SMALL_WRITES: Record<string, (key: string) => Request[]> = {
+  commands: (key) => [['SET', key, VALUE]],
+  transactions: (key) => [['MULTI'], ['INCR', FIRST], ['SET', key, VALUE], ['EXEC']],
+  scripts: (key) => [['EVAL', "return redis.call('SET', KEYS[1], ARGV[1])", '1', key, VALUE]],
+};
+
+test.each(Object.entries(SMALL_WRITES))(
+  'small %s of a noeviction tenant wait when they can borrow no more, and reads do not @all',
+  (_, writeOf) => {
+    const { world, owner, writer, expectUnharmed } = besideLargest(false);
+    update(world, 'other', { policy: 'noeviction', maxMemoryBytes: 20 * MIB });
+    const requests = keysOf(90).flatMap(writeOf);
+    writer.send(...requests);
+    world.cluster.run(1500);
+    const reads = [['MULTI'], ['EXISTS', '{t}0'], ['EXEC'], ['EVAL_RO', 'return 7', '1', FIRST]];
+    expect(world.ask(world.connect('other'), ...reads)).toBe('7');
+    expect([owner.replies, writer.replies.length < requests.length]).toEqual([[], true]);
+    world.cluster.until(() => writer.replies.length === requests.length);
+    expect(writer.replies.splice(0).join()).not.toContain('OOM');
+    expect(world.ask(writer, ['EXISTS', ...keysOf(90)])).toBe('90');
+    expectUnharmed();
+  },
+);
+
 test('a script that uses the headroom costs a small tenant no more than it writes @all', () => {
   const { world, writer, owner, expectUnharmed } = besideLargest(false);
   world.untilEnd();

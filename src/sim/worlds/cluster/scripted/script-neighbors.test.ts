@@ -107,13 +107,16 @@ test.each(['noeviction', 'lru'])(
       [['EVAL', `redis.call('DEL', unpack(KEYS)) ${spin(20_000)}`, '280', ...keys]],
       owner,
     );
-    const replies = new Set(fill(other).map((reply) => reply.split(' ')[0]));
+    other.send(...keys.map((key) => ['SET', key, value]));
+    cluster.run(5000);
     const replica = world.node(cluster.nodeOf(FIRST, 'replica'));
     expect(owner.replies).toEqual([]);
     // Half of the memory is for replicas, and the headroom is an eighth.
     expect(replica.engine.arena.bytesLive).toBeLessThan(36 * MIB);
-    expect([...replies]).toEqual(policy === 'lru' ? ['OK'] : ['OK', 'OOM']);
-    cluster.until(() => owner.replies.length > 0, 30_000);
+    // A tenant that cannot evict its own keys waits for the script.
+    expect(other.replies.length === keys.length).toBe(policy === 'lru');
+    cluster.until(() => owner.replies.length > 0 && other.replies.length === keys.length, 30_000);
+    expect(new Set(other.replies.splice(0))).toEqual(new Set(['OK']));
     world.untilReplicated();
     fill(other);
     expect(world.ask(other, ['EXISTS', ...keys])).toBe('280');
