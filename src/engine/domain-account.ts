@@ -7,11 +7,7 @@
  */
 import type { Domain } from './domain.ts';
 import { Headroom } from './headroom.ts';
-
-/** A writer pays for itself unless another domain can evict this many times as much. */
-const WRITER_FACTOR = 1.05;
-/** How often it does so without a scan of the domains, of which there may be thousands. */
-const RESCAN_EVERY = 64;
+import { Payers } from './payers.ts';
 
 export class DomainAccount {
   /** Limit on record bytes; Infinity if only the node's limit applies. */
@@ -30,7 +26,7 @@ export class DomainAccount {
   readonly domains = new Set<Domain>();
   readonly #above: DomainAccount | undefined;
   readonly #headroom = new Headroom();
-  #scanned: { readonly largest?: Domain; usesLeft: number } = { usesLeft: 0 };
+  readonly #payers = new Payers(this);
 
   /** @param above the parent account, whose limit also applies */
   constructor(bytesMax = Infinity, above?: DomainAccount) {
@@ -50,7 +46,7 @@ export class DomainAccount {
 
   close(domain: Domain): void {
     this.domains.delete(domain);
-    this.#scanned = { usesLeft: 0 };
+    this.#payers.forget();
     this.#above?.close(domain);
   }
 
@@ -117,8 +113,7 @@ export class DomainAccount {
   }
 
   /**
-   * Chooses the domain to evict from, in the first account that cannot fit `bytes`: one that is being
-   * removed, else the one that can evict the most.
+   * Chooses the domain to evict from, in the first account that cannot fit `bytes`.
    *
    * @param keptBytes what the writer's request keeps from being evicted
    */
@@ -126,22 +121,6 @@ export class DomainAccount {
     if (this.#above !== undefined && !this.#isOverBy(bytes)) {
       return this.#above.victimFor(writer, bytes, keptBytes);
     }
-    if (this.domains.size === 1) return writer;
-    const ownBytes = Math.max(0, payableBytesOf(writer) - keptBytes) * WRITER_FACTOR;
-    const isLarge = ownBytes * this.domains.size >= this.ownBytes + this.withheldBytes;
-    const { largest } = this.#scanned;
-    if (isLarge && largest && ownBytes >= payableBytesOf(largest) && this.#scanned.usesLeft-- > 0)
-      return writer;
-    let [most, mostBytes] = [writer, ownBytes];
-    for (const domain of this.domains) {
-      if (domain.isLeaving && domain.evictableBytes > 0) return domain;
-      if (domain !== writer && payableBytesOf(domain) > mostBytes)
-        [most, mostBytes] = [domain, payableBytesOf(domain)];
-    }
-    this.#scanned = { largest: most, usesLeft: RESCAN_EVERY };
-    return most;
+    return this.domains.size === 1 ? writer : this.#payers.for(writer, keptBytes);
   }
 }
-
-const payableBytesOf = (domain: Domain): number =>
-  domain.evictableBytes + domain.withheldEvictableBytes;

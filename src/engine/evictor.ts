@@ -36,12 +36,11 @@ export class Evictor {
   victimFor(domain: Domain, bytes: number): Domain {
     const { engine, host } = this.#parts;
     const { account } = domain;
-    const { pinnedBytes, reservedBytes } = host.context.claim;
     const payer =
       !engine.isApplying && account.isFullFor(bytes)
         ? undefined
         : this.#crowding.otherVictimFor(account.top, engine.isApplying);
-    return payer ?? account.victimFor(domain, bytes, pinnedBytes + reservedBytes);
+    return payer ?? account.victimFor(domain, bytes, host.context.claim.heldBytes);
   }
 
   /** A replicated write may evict this node's own keys from any tenant. It overdraws for a locked one. */
@@ -90,8 +89,7 @@ export class Evictor {
     if (victim === 0) return false;
     domain.countEviction(isNodeFull);
     if (isNodeFull) budget.liveBytesPromised = 0;
-    const { claim } = this.#parts.host.context;
-    if (domain.account === claim.account) claim.evictedBytes += arena.recordBytes(victim);
+    this.#parts.host.context.claim.evicted(domain.account, arena.recordBytes(victim));
     evict(domain, victim);
     return true;
   }

@@ -27,8 +27,8 @@ export class MemoryClaim {
   /** Set for a transaction or script: its namespace's account, and that account's initial usage. */
   account: DomainAccount | undefined;
   bytesAtStart = 0;
-  /** What has been evicted from that account since. */
-  evictedBytes = 0;
+  /** What has been evicted from that account since, or else from that of the reservation. */
+  #evictedBytes = 0;
   #reservedIn: DomainAccount | undefined;
   /** The usage of that account up to which writes are guaranteed. */
   #reservedUpTo = 0;
@@ -40,7 +40,7 @@ export class MemoryClaim {
   begin(account: DomainAccount): void {
     this.account = account;
     this.bytesAtStart = account.ownBytes;
-    this.evictedBytes = 0;
+    this.#evictedBytes = 0;
     this.isPinning = true;
   }
 
@@ -48,13 +48,25 @@ export class MemoryClaim {
   get pinnedBytes(): number {
     const { account, pins } = this;
     if (account === undefined) return pins.bytes;
-    const addedBytes = account.ownBytes + this.evictedBytes - this.bytesAtStart;
+    const addedBytes = account.ownBytes + this.#evictedBytes - this.bytesAtStart;
     return Math.min(account.ownBytes, pins.bytes + addedBytes);
   }
 
   /** The part of that which the current write does not replace. */
   get keptBytes(): number {
     return Math.max(0, this.pinnedBytes - this.replacedBytes);
+  }
+
+  /** Like `pinnedBytes`, and with what a single command has added to its reservation so far. */
+  get heldBytes(): number {
+    const account = this.#reservedIn;
+    if (account === undefined || this.account !== undefined) return this.pinnedBytes;
+    const bytesBefore = this.#reservedUpTo - this.#reservedBytes;
+    return this.pins.bytes + account.ownBytes + this.#evictedBytes - bytesBefore;
+  }
+
+  evicted(account: DomainAccount, bytes: number): void {
+    if (account === (this.account ?? this.#reservedIn)) this.#evictedBytes += bytes;
   }
 
   /** Call before anything is evicted. */
@@ -66,6 +78,7 @@ export class MemoryClaim {
 
   reserve(account: DomainAccount, bytes: number): void {
     if (this.covers(account, bytes)) return;
+    if (this.account === undefined) this.#evictedBytes = 0;
     this.#reservedIn = account;
     this.#reservedUpTo = account.ownBytes + bytes;
     this.#reservedBytes = bytes;

@@ -104,6 +104,30 @@ test.each(['lru', 'volatile-lru'] as const)(
 );
 
 test.each(Object.entries(WRITES))(
+  'a small namespace does not pay when a large one repeats %s',
+  (_, write) => {
+    const world = new World({ maxMemoryBytes: 16 * MB }, 2);
+    const [large, small] = [world.client('shop'), world.client('shop/n1')];
+    world.fill(small, 2);
+    world.fill(large, 15);
+    for (let round = 0; round < 2; round++)
+      world.replies(large, [['DEL', KEY], ...write(6 * KEYS_A_MB)]);
+    expect(world.replies(small, [['DBSIZE']])).toEqual([`${2 * KEYS_A_MB}`]);
+  },
+);
+
+test("a namespace's databases count together", () => {
+  const world = new World({ maxMemoryBytes: 8 * MB }, 2);
+  const [large, small] = [world.client('shop'), world.client('shop/n1')];
+  world.fill(small, 2);
+  for (let database = 0; database < 12; database++) {
+    expect(world.replies(large, [['SELECT', `${database}`]])).toEqual(['OK']);
+    world.fill(large, 1);
+  }
+  expect(world.replies(small, [['DBSIZE']])).toEqual([`${2 * KEYS_A_MB}`]);
+});
+
+test.each(Object.entries(WRITES))(
   'beside many small tenants, %s of a noeviction tenant is stored within its quota',
   (_, write) => {
     const world = new World({ policy: 'noeviction', maxMemoryBytes: 10 * MB }, 1, 8);

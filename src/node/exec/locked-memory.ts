@@ -18,7 +18,7 @@ import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import type { Keyspace } from './followers-turns.ts';
 import { growthOf, ownGrowthOf, sizeAt } from './growth.ts';
-import { MARGIN_BYTES } from './memory-check.ts';
+import { isOnExistingString, MARGIN_BYTES } from './memory-check.ts';
 import type { SuspendedWork } from './suspended-work.ts';
 import { requestSlotOf, transactionOf } from './transaction.ts';
 import { BYTES_AT_ONCE, type Work } from './work.ts';
@@ -80,13 +80,11 @@ export class LockedMemory {
     // A queued command needs no memory yet, but is refused if there is none.
     const isQueued = transaction !== undefined && !isExec;
     const bytes = isQueued ? 0 : isExec ? (transaction?.growthBytes ?? 0) : needOf(call, command);
-    const adds = isExec
-      ? transaction?.deniesOom === true
-      : command.deniesOom || (isScript && mayGrow);
-    if (
-      capacity.lacksMuchForLocks(domain, bytes) ||
-      (adds && capacity.isStarvedByLocks(domain, bytes))
-    )
+    // A script waits only once it adds something: see `delaysPart`.
+    const adds = isExec ? transaction?.deniesOom === true : command.deniesOom && !isScript;
+    const isStarved =
+      adds && capacity.isStarvedByLocks(domain, bytes) && !isOnExistingString(call, command);
+    if (isStarved || capacity.lacksMuchForLocks(domain, bytes))
       return this.#waits(session, this.#locks.values(), { domain, bytes });
     if (isQueued) return this.end(session);
     const mayLock = isExec || isScript || spec.storesResult === true || bytes > BYTES_AT_ONCE;
@@ -122,7 +120,8 @@ export class LockedMemory {
       !atomic.claim.covers(domain.account, bytes) &&
       (atomic.budget.hasWritten
         ? capacity.lacksForLocks(domain, bytes)
-        : capacity.lacksMuchForLocks(domain, bytes) || capacity.isStarvedByLocks(domain, bytes));
+        : capacity.lacksMuchForLocks(domain, bytes) ||
+          (command.deniesOom && capacity.isStarvedByLocks(domain, bytes)));
     return this.#pauses(call, bytes, isShort);
   }
 

@@ -106,13 +106,12 @@ export class MemoryCheck {
     else this.#claim.end();
   }
 
-  #isExempt(call: Call, { hasKeys, hasOneKey, spec }: Command): boolean {
+  #isExempt(call: Call, command: Command): boolean {
     // A cluster keeps function libraries in its metadata.
-    if (!hasKeys) return this.#node.cluster !== undefined;
+    if (!command.hasKeys) return this.#node.cluster !== undefined;
     // It is queued here for a transaction that another node executes.
     if (this.#node.cluster?.routing.isPrimaryOf(call.slot) === false) return true;
-    const isOnString = hasOneKey && (spec.group === 'string' || spec.group === 'bitmap');
-    return isOnString && call.session.transaction === undefined && call.find(1) !== 0;
+    return isOnExistingString(call, command);
   }
 
   #admitsPart(call: Call, command: Command): boolean {
@@ -237,4 +236,10 @@ export class MemoryCheck {
 /** For a domain that evicts, `reserveForTransaction` has the closer estimate of the total. */
 function expectedOf(domain: Domain, { growthBytes, growthBytesMax }: Transaction): number {
   return domain.evictsAnyKey ? growthBytesMax : growthBytes;
+}
+
+/** Such a single write is tried even if memory is full. */
+export function isOnExistingString(call: Call, { hasOneKey, spec }: Command): boolean {
+  const isOnString = hasOneKey && (spec.group === 'string' || spec.group === 'bitmap');
+  return isOnString && call.session.transaction === undefined && call.find(1) !== 0;
 }

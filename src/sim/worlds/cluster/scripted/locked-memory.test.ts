@@ -126,16 +126,31 @@ const SMALL_WRITES: Record<string, (key: string) => Request[]> = {
   scripts: (key) => [['EVAL', "return redis.call('SET', KEYS[1], ARGV[1])", '1', key, VALUE]],
 };
 
+test('what needs no memory does not wait when a noeviction tenant can borrow no more @all', () => {
+  const { world, owner, writer } = besideLargest(false);
+  update(world, 'other', { policy: 'noeviction', maxMemoryBytes: 20 * MIB });
+  world.ask(writer, ['MSET', FIRST, '1', SECOND, 'me']);
+  writer.send(...keysOf(90).map((key) => ['SET', key, VALUE]));
+  world.cluster.run(1500);
+  const client = world.connect('other');
+  const unlock = "if redis.call('GET', KEYS[2]) == 'me' then return redis.call('DEL', KEYS[2]) end";
+  expect([
+    world.ask(client, ['INCR', FIRST]),
+    world.ask(client, evalOf("return redis.call('GET', KEYS[1])")),
+    world.ask(client, evalOf(unlock)),
+    world.ask(client, ['MULTI'], ['EXISTS', FIRST], ['DEL', FIRST], ['EXEC']),
+  ]).toEqual(['2', '2', '1', '1,1']);
+  expect([owner.replies, writer.replies.length < 90]).toEqual([[], true]);
+});
+
 test.each(Object.entries(SMALL_WRITES))(
-  'small %s of a noeviction tenant wait when they can borrow no more, and reads do not @all',
+  'small %s of a noeviction tenant wait when they can borrow no more @all',
   (_, writeOf) => {
     const { world, owner, writer, expectUnharmed } = besideLargest(false);
     update(world, 'other', { policy: 'noeviction', maxMemoryBytes: 20 * MIB });
     const requests = keysOf(90).flatMap(writeOf);
     writer.send(...requests);
     world.cluster.run(1500);
-    const reads = [['MULTI'], ['EXISTS', '{t}0'], ['EXEC'], ['EVAL_RO', 'return 7', '1', FIRST]];
-    expect(world.ask(world.connect('other'), ...reads)).toBe('7');
     expect([owner.replies, writer.replies.length < requests.length]).toEqual([[], true]);
     world.cluster.until(() => writer.replies.length === requests.length);
     expect(writer.replies.splice(0).join()).not.toContain('OOM');
