@@ -4,10 +4,10 @@
  */
 import type { Arena } from './arena.ts';
 import type { ExpirySweep } from './expiry-sweep.ts';
-import { TURN_BYTES, type HousekeepingJob } from './housekeeping.ts';
+import type { HousekeepingJob } from './housekeeping.ts';
 
 const PAGES_A_STEP = 16;
-const SLICE_BYTES = 2 * TURN_BYTES;
+const STEP_BYTES = 4096;
 
 export interface ExpiringEngine {
   readonly arena: Arena;
@@ -16,24 +16,21 @@ export interface ExpiringEngine {
   readonly nowMs: number;
 }
 
-/** Yields between slices. It ends after one that has freed nothing: the rest belongs to other locks. */
-export function* expirePostponed(
-  engine: ExpiringEngine,
-  slicesMax: number,
-): Generator<undefined, void> {
+/** Yields after each step. It also removes other domains' records that are due, so the caller limits it. */
+export function* expirePostponed(engine: ExpiringEngine): Generator<undefined, void> {
   const { arena, sweep, fieldSweep } = engine;
   const resume = (): boolean => {
     const hasKeys = arena.deadlines.resume(engine.nowMs, PAGES_A_STEP);
     return arena.deadlines.fields?.resume(engine.nowMs, PAGES_A_STEP) === true || hasKeys;
   };
-  if (!resume()) return;
-  for (let slices = 1; !sweep.isPaused; slices++, yield) {
-    const { freed } = arena;
+  for (
+    let isDue = resume();
+    isDue && !sweep.isPaused;
+    isDue = sweep.isBehind || fieldSweep.isBehind || resume()
+  ) {
     sweep.nowMs = engine.nowMs;
-    for (let leftBytes = SLICE_BYTES; leftBytes > 0;) {
-      if (!sweep.isBehind && !fieldSweep.isBehind && !resume()) return;
-      leftBytes -= sweep.run(leftBytes / 2) + fieldSweep.run(leftBytes / 2);
-    }
-    if (arena.freed === freed || slices >= slicesMax) return;
+    sweep.run(STEP_BYTES);
+    fieldSweep.run(STEP_BYTES);
+    yield;
   }
 }

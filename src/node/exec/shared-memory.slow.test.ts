@@ -103,9 +103,16 @@ describe.each(['lru', 'noeviction'] as const)('a neighbor with %s', (policy) => 
   test('borrows no more than the headroom during one script', () => {
     const world = new World(policy);
     world.runScripts(2, 450);
-    for (let at = 0; at < 300; at += 10) world.answers(world.neighbor, sets(at, 10));
-    expect(world.cacheNode.suspensions.isUsed).toBe(true);
-    expect(world.cacheNode.engine.arena.bytesLive).toBeLessThan(MEMORY_BYTES * 1.125);
+    const { neighbor, cacheNode } = world;
+    neighbor.replies.length = 0;
+    neighbor.send(...sets(0, 300));
+    world.run(400);
+    expect(cacheNode.suspensions.isUsed).toBe(true);
+    world.until(() => {
+      expect(cacheNode.engine.arena.bytesLive).toBeLessThan(MEMORY_BYTES * 1.125);
+      return neighbor.replies.length === 300;
+    });
+    expect(new Set(neighbor.replies)).toEqual(new Set(['OK']));
   });
 });
 

@@ -31,7 +31,7 @@
  * A standalone node has one namespace.
  */
 import type { ShardId } from '../../model/index.ts';
-import { expirePostponed, type Domain } from '../../engine/index.ts';
+import type { Domain } from '../../engine/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { NamespaceState } from '../tenants/tenants.ts';
 import type { AtomicExecution } from './atomic-execution.ts';
@@ -40,6 +40,7 @@ import { ChannelWaits } from './channel-waits.ts';
 import type { Command } from './command.ts';
 import { FollowersTurns, type Keyspace } from './followers-turns.ts';
 import { Handovers } from './handovers.ts';
+import { expireLate } from './late-expiry.ts';
 import { LockedMemory } from './locked-memory.ts';
 import { SuspendedWork } from './suspended-work.ts';
 import type { Work } from './work.ts';
@@ -53,8 +54,6 @@ const RECHECK_MS = 20;
 /** After a first slice this long, as when Lua has started, waiting input is read before the next. */
 const OVERRUN_US = 8000;
 
-/** Work of this duration is followed by at most one more slice of expiry. */
-const US_FOR_EXPIRY_SLICE = 8000;
 /** Others may borrow as fast as it repays. */
 const REPAYING_SLICES_MAX = 1024;
 
@@ -131,18 +130,10 @@ export class Suspensions {
   /** Its slices, and then the removals and changes that its lock has prevented, before another takes it. */
   *#thenRepay(work: SuspendedWork): Work {
     const node = this.#node;
-    const { slices, session, atomic, domain, isOnReplica } = work;
+    const { slices, session, atomic, domain } = work;
     const keyspace = node.databases.of(session);
     yield* slices;
-    // On a replica, the deferred effects may renew a key.
-    if (atomic.mayPause && !isOnReplica) {
-      node.beginBatch();
-      for (const _ of expirePostponed(node.engine, work.tookUs / US_FOR_EXPIRY_SLICE)) {
-        yield;
-        if (!atomic.mayPause) break;
-        node.beginBatch();
-      }
-    }
+    yield* expireLate(node, keyspace, work);
     for (let left = REPAYING_SLICES_MAX; left > 0 && atomic.mayPause; left--) {
       const owing = [...keyspace.values()].find(({ isOwing }) => isOwing);
       if (owing === undefined) break;
@@ -243,10 +234,9 @@ export class Suspensions {
       if (!this.locks(client)) this.#resumeLater(client, 'namespace');
     }
     if (released !== undefined) memory.released(released);
-    this.isUsed = this.#locks.size + followers.size + handovers.size + memory.turnsDue > 0;
-    if (this.isUsed) return;
-    memory.clear();
-    this.#channelWaits.clear();
+    const turns = followers.size + handovers.size + memory.turnsDue + this.#channelWaits.size;
+    this.isUsed = this.#locks.size + turns > 0;
+    if (!this.isUsed) memory.clear();
   }
 
   #reply(lock: Lock, work: SuspendedWork): void {
@@ -270,13 +260,22 @@ export class Suspensions {
       if (reason === 'namespace' && this.#keepsPlace.get(client)?.() === true) return;
       // The clients of a deleted namespace are being disconnected.
       if (!client.domain.isLeaving) client.resume(reason);
+      if (client.blocked?.reason !== 'namespace') this.#endChannelWait(client);
     });
+  }
+
+  #endChannelWait(client: Session): void {
+    if (this.#channelWaits.end(client)) this.#resumeBlocked();
   }
 
   /** Whether the command has to wait; its client is then blocked. */
   blocks(call: Call, command: Command): boolean {
     const { session } = call;
     if (this.#node.waiting.isServing) return false;
+    const isOfPubSub = command.spec.group === 'pubsub';
+    const mayDisturb =
+      isOfPubSub && this.#channelWaits.mustWait(session, command, this.#workOf(session));
+    if (!mayDisturb) this.#endChannelWait(session);
     const isHeldBack = command.usesKeyspace && this.followers.holdsBack(call, command);
     const isLocked = command.usesKeyspace && this.locks(session);
     const hasNoPlace = command.usesKeyspace && !isLocked && this.#hasNoPlace(session, command);
@@ -286,7 +285,7 @@ export class Suspensions {
         hasNoPlace ||
         this.handovers.holdsBack(call, command) ||
         this.memory.delays(call, command)
-      : this.#wouldDisturb(session, command);
+      : mayDisturb || this.#wouldDisturb(session, command);
     if (!mustWait) return false;
     // Otherwise the next request of a pipeline, or a busier namespace, would overtake it after every turn.
     if (isHeldBack) this.#keepsPlace.set(session, () => Boolean(this.followers.of(session)));
@@ -297,10 +296,7 @@ export class Suspensions {
   }
 
   /** Whether a command without keys would change what a suspended request of its tenant relies on. */
-  #wouldDisturb(session: Session, command: Command): boolean {
-    const { spec, fullName } = command;
-    if (spec.group === 'pubsub')
-      return this.#channelWaits.mustWait(session, command, this.#workOf(session));
+  #wouldDisturb(session: Session, { fullName }: Command): boolean {
     if (fullName === 'config|set' || fullName === 'client|pause') return this.locks(session);
     // A transaction may still call a script by its hash.
     return fullName === 'script|flush' && this.#workOf(session).some((it) => it.command.isExec);
@@ -311,6 +307,7 @@ export class Suspensions {
     if (!isScript && !isExec) return false;
     // A stopping node suspends nothing, so it could not wait for memory that a lock keeps.
     if (this.#whenStopped !== undefined && this.#locks.size > 0) return true;
+    if (this.#channelWaits.holdsBack(session)) return true;
     const own = placesOf(this.#locksOf(session));
     return own >= SUSPENDED_PER_TENANT_MAX || placesOf(this.#locks.values()) >= SUSPENDED_MAX;
   }
@@ -341,6 +338,7 @@ export class Suspensions {
   /** Whether a disconnected client's work still needs its session. It is then forgotten later. */
   keeps(session: Session): boolean {
     const work = [...this.#locks.values()].find((it) => it.work?.session === session)?.work;
+    this.#endChannelWait(session);
     if (work === undefined) this.memory.end(session);
     else work.isAbandoned = true;
     return work !== undefined;

@@ -50,6 +50,50 @@ test('a subscription waits for a script that has counted the subscribers', () =>
   }
 });
 
+test.each([1, 2])(
+  'scripts of %d namespaces see no subscription change, and starve none',
+  (spaces) => {
+    const world = new World();
+    const { cluster } = world;
+    assert(cluster.call('namespace.create', { tenant: 'slow', name: 'second' })?.ok);
+    cluster.run(300);
+    const subscriber = world.connect('slow');
+    const count = "redis.call('PUBSUB', 'NUMSUB', 'news')[2]";
+    const runners = [0, 1, 2].map((at) => {
+      const client = cluster.connect(world.primary);
+      world.ask(client, ['AUTH', at < spaces - 1 ? 'slow/second' : 'slow', 'any']);
+      return client;
+    });
+    loop(world.connect('other'), 170);
+    for (const [at, client] of runners.entries()) {
+      const script = evalOf(
+        `local count = ${count} ${spin(100 + 30 * at)} return ${count} - count`,
+      );
+      client.send(...Array.from({ length: 20 }, () => script));
+    }
+    for (let round = 0; round < 6; round++, cluster.run(130)) {
+      subscriber.send([round % 2 === 0 ? 'SUBSCRIBE' : 'UNSUBSCRIBE', 'news']);
+      expect(cluster.until(() => subscriber.replies.length > round)).toBeLessThan(1200);
+    }
+    cluster.until(() => runners.every(({ replies }) => replies.length === 20));
+    expect(new Set(runners.flatMap(({ replies }) => replies))).toEqual(new Set(['0']));
+  },
+);
+
+test('a subscriber that leaves while it waits holds back no script', () => {
+  const world = besidePublishers();
+  const { cluster } = world;
+  const [client, operator] = [world.connect('slow'), cluster.connect(world.primary)];
+  for (let afterMs = 100; afterMs < 2 * SCRIPT_MS; afterMs += 70) {
+    const subscriber = world.connect('slow');
+    const id = world.ask(subscriber, ['CLIENT', 'ID']);
+    subscriber.send(['SUBSCRIBE', 'other']);
+    cluster.run(afterMs);
+    expect(world.ask(operator, ['CLIENT', 'KILL', 'ID', id])).toBe('1');
+    expect(world.ask(client, evalOf('return 7'))).toBe('7');
+  }
+});
+
 test("a proxy's first subscriber of keyspace events misses none during a publishing script", () => {
   const world = new World();
   const { cluster } = world;
