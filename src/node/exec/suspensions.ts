@@ -6,12 +6,13 @@
  *
  * - **Requests** that use the namespace's keys are blocked, and resume in order. Clients blocked on
  *   its keys are served at the end, also under the lock if they are many.
- * - **Expiry and eviction** skip its domains, and catch up at the end: see `Domain.isLocked`. A write that would evict from
- *   them borrows from the headroom instead, and the lock is held until that is repaid. A larger one
- *   waits: see `locked-memory.ts`.
+ * - **Expiry and eviction** skip its domains (`Domain.isLocked`), and catch up at the end: see
+ *   `late-expiry.ts`. A write that would evict from them borrows from the headroom instead, and the lock
+ *   is held until that is repaid. One that cannot may wait: see `locked-memory.ts`.
  * - **Its view is fixed**: see `atomic-execution.ts` and `suspended-work.ts`.
  * - **Messages and keyspace events** are sent at the end: see `held-messages.ts`. So are broadcast
  *   invalidations. Others need not wait: they carry no data, and the read that follows one is blocked.
+ *   Pub/Sub commands may have to: see `channel-waits.ts`.
  * - **Replication.** Its changes enter the stream as one block at the end. Other namespaces' writes
  *   to the shard go first, which is safe because they share no key, and what it has freed still
  *   counts as used. The reply then waits for replicas and the lease like any other.
