@@ -196,3 +196,18 @@ test.each([false, true])(
     expect([small.evicted, large.isOwing]).toEqual([0, isLocked]);
   },
 );
+
+test("a deleted namespace's databases make room for their sibling, each in turn", () => {
+  const engine = engineOf(16 * MIB);
+  const tenant = new DomainAccount(4 * MIB);
+  const [own, deleted] = [0, 1].map(() => new DomainAccount(Infinity, tenant));
+  const [writer, small, large] = [own, deleted, deleted].map((account, id) =>
+    engine.addDomain(id, 'lru', account),
+  );
+  write(engine, writer, 0, 1000);
+  write(engine, large, 0, 4000);
+  write(engine, small, 0, 3);
+  const { evicted } = writer;
+  for (const domain of [small, large]) engine.removeDomain(domain);
+  expect([write(engine, writer, 1000, 200), writer.evicted]).toEqual([200, evicted]);
+});

@@ -62,7 +62,7 @@ export class MemoryClaim {
     const account = this.#reservedIn;
     if (account === undefined || this.account !== undefined) return this.pinnedBytes;
     const bytesBefore = this.#reservedUpTo - this.#reservedBytes;
-    return this.pins.bytes + account.ownBytes + this.#evictedBytes - bytesBefore;
+    return this.pins.bytes + Math.max(0, account.ownBytes + this.#evictedBytes - bytesBefore);
   }
 
   evicted(account: DomainAccount, bytes: number): void {

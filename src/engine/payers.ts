@@ -30,6 +30,7 @@ export class Payers {
     if (
       largest === undefined ||
       this.#untilRescan-- <= 0 ||
+      payableBytesOf(largest) === 0 ||
       this.#bytesOf(largest) < this.#largestBytes * RESCAN_SHARE
     ) {
       largest = this.#largest = this.#findLargest();
@@ -37,7 +38,7 @@ export class Payers {
       this.#untilRescan = RESCAN_EVERY;
     }
     if (largest === undefined || largest.isLeaving) return largest ?? writer;
-    const ownBytes = Math.max(0, this.#bytesOf(writer) - keptBytes) * WRITER_FACTOR;
+    const ownBytes = Math.max(0, this.#bytesOf(writer) - Math.max(0, keptBytes)) * WRITER_FACTOR;
     if (ownBytes >= this.#bytesOf(largest)) return writer;
     const other = this.#areTogether(largest, writer) ? this.#findLargest(writer) : largest;
     return other !== undefined && this.#bytesOf(other) > ownBytes ? other : writer;

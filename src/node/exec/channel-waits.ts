@@ -13,11 +13,17 @@ import type { Command } from './command.ts';
 import type { SuspendedWork } from './suspended-work.ts';
 
 export class ChannelWaits {
-  /** By client: the work that its command first found, and whether later work has delayed it. */
-  readonly #waiting = new Map<Session, { found: WeakSet<SuspendedWork>; isOverdue: boolean }>();
+  /** By client: the work that its command first found. */
+  readonly #waiting = new Map<Session, WeakSet<SuspendedWork>>();
+  /** By tenant: the clients that later work has delayed too. */
+  readonly #overdue = new Map<object | undefined, Set<Session>>();
 
   get size(): number {
     return this.#waiting.size;
+  }
+
+  has(session: Session): boolean {
+    return this.#waiting.has(session);
   }
 
   mustWait(session: Session, { fullName }: Command, ofTenant: readonly SuspendedWork[]): boolean {
@@ -27,21 +33,29 @@ export class ChannelWaits {
       ({ atomic }) => atomic.isPublishing || (isChange && atomic.messages.areCounted),
     );
     if (awaited.length === 0) return false;
-    const wait = this.#waiting.get(session) ?? { found: new WeakSet(awaited), isOverdue: false };
-    wait.isOverdue ||= awaited.some((work) => !wait.found.has(work));
-    this.#waiting.set(session, wait);
+    const found = this.#waiting.get(session) ?? new WeakSet(awaited);
+    this.#waiting.set(session, found);
+    if (awaited.some((work) => !found.has(work))) {
+      const tenant = session.namespace?.tenant;
+      this.#overdue.set(tenant, (this.#overdue.get(tenant) ?? new Set()).add(session));
+    }
     return true;
   }
 
   /** Whether the client's script or transaction must wait for such a command. */
   holdsBack({ namespace }: Session): boolean {
-    for (const [client, { isOverdue }] of this.#waiting)
-      if (isOverdue && client.namespace?.tenant === namespace?.tenant) return true;
-    return false;
+    return this.#overdue.has(namespace?.tenant);
   }
 
-  /** Call when a client's command has gone ahead or was refused. Returns whether it had waited. */
+  /**
+   * Call when a client's command has gone ahead or was refused.
+   *
+   * @returns whether it was the last that waited, or that held back its tenant
+   */
   end(session: Session): boolean {
-    return this.#waiting.delete(session);
+    if (!this.#waiting.delete(session)) return false;
+    for (const [tenant, clients] of this.#overdue)
+      if (clients.delete(session) && clients.size === 0) return this.#overdue.delete(tenant);
+    return this.#waiting.size === 0;
   }
 }

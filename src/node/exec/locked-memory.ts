@@ -121,7 +121,7 @@ export class LockedMemory {
       (atomic.budget.hasWritten
         ? capacity.lacksForLocks(domain, bytes)
         : capacity.lacksMuchForLocks(domain, bytes) ||
-          (command.deniesOom && capacity.isStarvedByLocks(domain, bytes)));
+          (command.deniesOom && capacity.isStarvedByLocks(domain, bytes - MARGIN_BYTES)));
     return this.#pauses(call, bytes, isShort);
   }
 

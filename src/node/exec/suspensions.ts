@@ -232,7 +232,8 @@ export class Suspensions {
   #resumeBlocked(released?: Lock): void {
     const { followers, handovers, memory } = this;
     for (const client of this.#node.blocked.of('namespace')) {
-      if (!this.locks(client)) this.#resumeLater(client, 'namespace');
+      if (!this.locks(client) || this.#channelWaits.has(client))
+        this.#resumeLater(client, 'namespace');
     }
     if (released !== undefined) memory.released(released);
     const turns = followers.size + handovers.size + memory.turnsDue + this.#channelWaits.size;
@@ -261,7 +262,7 @@ export class Suspensions {
       if (reason === 'namespace' && this.#keepsPlace.get(client)?.() === true) return;
       // The clients of a deleted namespace are being disconnected.
       if (!client.domain.isLeaving) client.resume(reason);
-      if (client.blocked?.reason !== 'namespace') this.#endChannelWait(client);
+      if (client.isClosing || client.blocked?.reason !== 'namespace') this.#endChannelWait(client);
     });
   }
 

@@ -1,6 +1,6 @@
 /** Scripts that follow each other without a gap starve neither Pub/Sub nor expiry. */
 import assert from 'node:assert/strict';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { evalOf, spin, World } from '../../../../../test/harness/simulated/suspended-work.ts';
 import type { SimClient } from '../../../../../test/harness/simulated/client.ts';
 
@@ -79,6 +79,16 @@ test.each([1, 2])(
     expect(new Set(runners.flatMap(({ replies }) => replies))).toEqual(new Set(['0']));
   },
 );
+
+test('many waiting subscribers are each woken only a few times', () => {
+  const world = new World();
+  const subscribers = Array.from({ length: 60 }, () => world.connect('slow'));
+  world.begin([evalOf(`${PUBLISH} ${spin(300)}`)]);
+  for (const client of subscribers) client.send(['SUBSCRIBE', 'news']);
+  using scheduled = vi.spyOn(world.node().turn, 'schedule');
+  world.cluster.until(() => subscribers.every(({ replies }) => replies.length === 1));
+  expect(scheduled.mock.calls.length).toBeLessThan(5 * subscribers.length);
+});
 
 test('a subscriber that leaves while it waits holds back no script', () => {
   const world = besidePublishers();
