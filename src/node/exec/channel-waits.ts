@@ -32,7 +32,8 @@ export class ChannelWaits {
     const awaited = ofTenant.filter(
       ({ atomic }) => atomic.isPublishing || (isChange && atomic.messages.areCounted),
     );
-    if (awaited.length === 0) return false;
+    // A client that is closing holds nobody back.
+    if (awaited.length === 0 || session.isClosing) return awaited.length > 0;
     const found = this.#waiting.get(session) ?? new WeakSet(awaited);
     this.#waiting.set(session, found);
     if (awaited.some((work) => !found.has(work))) {
