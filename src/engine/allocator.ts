@@ -6,7 +6,7 @@
  */
 import { invariant } from '../base/runtime/index.ts';
 import { STREAM_WRITES } from './arena.ts';
-import { Capacity, DEFERRED_BYTES_MAX, HEADROOM_TO_BEGIN } from './capacity.ts';
+import { Capacity, HEADROOM_TO_BEGIN } from './capacity.ts';
 import type { Cleaner } from './cleaner.ts';
 import type { Snapshots } from './collections/snapshots.ts';
 import { Crowding } from './crowding.ts';
@@ -16,7 +16,7 @@ import { evictableBytesOf, Evictor, repayableBytesOf, type EvictorParts } from '
 import type { ExpirySweep } from './expiry-sweep.ts';
 import { headroomBytesOf } from './headroom.ts';
 import { pinOf } from './key-pins.ts';
-import type { MemoryClaim } from './memory-claim.ts';
+import { DEFERRED_BYTES_MAX, type MemoryClaim } from './memory-claim.ts';
 
 /** Limits a write's work after a limit was lowered, or if only other domains have expired keys. */
 const TURNS_A_WRITE = 4;
@@ -239,11 +239,15 @@ export class Allocator {
     const { arena, budget, cleaner, engine, sweep } = this.#parts;
     if (budget.isShort) cleaner.cleanAtPaceOf(bytes);
     let futileCleanings = 0;
+    let reservedLeast = arena.bytesReserved;
     while (!arena.fits(bytes, STREAM_WRITES)) {
       budget.refresh();
       if (budget.mayOpenSegmentFor(bytes) && arena.openSegment(bytes, STREAM_WRITES)) return true;
       const reservedBefore = arena.bytesReserved;
       cleaner.clean(arena.segmentBytes);
+      // Above the limit, as after a script, it takes many cleanings to get back.
+      if (arena.bytesReserved < reservedLeast) futileCleanings = 0;
+      reservedLeast = Math.min(reservedLeast, arena.bytesReserved);
       if (arena.bytesReserved < reservedBefore || ++futileCleanings < 2) continue;
       const someBytes = arena.segmentBytes >>> 2;
       if (this.#freeLeftovers(domain, bytes) || sweep.reclaim(engine.nowMs, someBytes)) continue;

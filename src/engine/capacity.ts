@@ -3,16 +3,13 @@ import { NONE_LOCKED, type Crowding } from './crowding.ts';
 import type { Domain } from './domain.ts';
 import { evictableBytesOf, repayableBytesOf, type Evictor, type EvictorParts } from './evictor.ts';
 import { headroomBytesOf } from './headroom.ts';
+import { DEFERRED_BYTES_MAX } from './memory-claim.ts';
 
 /** A series of writes may begin within this share of the headroom. The rest lets it finish. */
 export const HEADROOM_TO_BEGIN = 1 / 2;
-/** A transaction or script adds this much before it evicts anything of its own namespace. */
-export const DEFERRED_BYTES_MAX = 1024 * 1024;
 
 /** More than a small write reserves beyond its arguments. */
 const STARVED_MARGIN_BYTES = 16 * 1024;
-/** Quotas that fill more of a node are overcommitted, and do not shut out others' large writes. */
-const ENTITLED_SHARE_MAX = 7 / 8;
 
 type CapacityParts = Pick<EvictorParts, 'host' | 'budget' | 'domains'>;
 
@@ -54,48 +51,34 @@ export class Capacity {
       exceedsHeadroom(needed + reserved + locked.bytes, nodeBytesMax, share) ||
       // The rest may be small, and these bytes may only replace the pinned ones.
       (bytes > DEFERRED_BYTES_MAX &&
-        this.exceedsRest(domain, bytes + reserved + locked.passingBytes, share))
+        this.exceedsRest(domain, bytes + reserved, share, locked.passingBytes))
     );
   }
 
   /**
-   * Whether a large amount exceeds what the policies of other namespaces leave of the node's memory. A
-   * locked one does not count, since it may yet delete any key.
+   * Whether a large amount exceeds what the policies and quotas of other namespaces leave of the node's
+   * memory. A locked one does not count, since it may yet delete any key.
    *
    * @param share of the headroom that it may take. A request that has begun may take all.
+   * @param passingBytes what locks keep from it, which includes the quotas of those that would pay later
    */
-  exceedsRest(domain: Domain, bytes: number, share: number): boolean {
-    if (bytes <= DEFERRED_BYTES_MAX) return false;
+  exceedsRest(domain: Domain, bytes: number, share: number, passingBytes = 0): boolean {
+    if (bytes + passingBytes <= DEFERRED_BYTES_MAX) return false;
     const { host, budget } = this.#parts;
-    const needed = bytes + this.#permanentBeside(domain, false);
+    const sparedBytes = this.#crowding.sparedBytesFor(domain.account.top, false);
     return exceedsHeadroom(
-      needed,
+      bytes + this.#permanentBeside(domain, false) + Math.max(sparedBytes, passingBytes),
       budget.ownBytesMaxSoon,
       host.context.claim.hasReserved ? 1 : share,
     );
   }
 
-  /**
-   * Whether a large write would be evicted at once, because it alone exceeds that rest. A tenant without
-   * a quota cannot have what others hold within theirs either.
-   */
+  /** Whether a large write would be evicted at once, because it alone exceeds that rest. */
   cannotStay(domain: Domain, bytes: number): boolean {
     if (bytes <= DEFERRED_BYTES_MAX) return false;
-    const { ownBytesMaxSoon: bytesMax } = this.#parts.budget;
-    const permanentBytes = this.#permanentBeside(domain, true);
-    const entitledBytes =
-      domain.account.top.bytesMax === Infinity ? this.#evictableWithinQuotas() : 0;
-    const keptBytes = Math.min(permanentBytes + entitledBytes, bytesMax * ENTITLED_SHARE_MAX);
-    return bytes + Math.max(permanentBytes, keptBytes) > bytesMax;
-  }
-
-  #evictableWithinQuotas(): number {
-    let bytes = 0;
-    for (const top of new Set(this.#parts.domains.map((domain) => domain?.account.top))) {
-      if (top === undefined || top.bytesMax === Infinity) continue;
-      bytes += Math.max(0, top.evictableBytes - Math.max(0, top.ownBytes - top.bytesMax));
-    }
-    return bytes;
+    const sparedBytes = this.#crowding.sparedBytesFor(domain.account.top, true);
+    const keptBytes = this.#permanentBeside(domain, true) + sparedBytes;
+    return bytes + keptBytes > this.#parts.budget.ownBytesMaxSoon;
   }
 
   #permanentBeside({ account }: Domain, countsLocked: boolean): number {

@@ -2,9 +2,9 @@
  * Chooses the tenant to evict from when the node is full but no account is at its limit: the one
  * furthest above its fair share.
  *
- * An account with a limit is entitled to that limit. Accounts without one share the remaining
- * memory equally. If the limits overcommit the node, the account that uses the largest fraction of
- * its limit is chosen. The deleted collections that a tenant's long reads keep count as its own.
+ * An account with a limit is entitled to that limit, and within it pays only if no other can. Accounts
+ * without one share the remaining memory equally. Among the entitled, the one that uses the largest
+ * fraction of its limit is chosen. The deleted collections that a tenant's long reads keep count as its own.
  * Those that could have been evicted go after its keys. What its suspended requests have freed counts too.
  */
 import type { Arena } from './arena.ts';
@@ -24,6 +24,8 @@ const RESCAN_CHANGE = 1 / 2;
 const RESCAN_ADDED_MIN = 1 / 256;
 /** The writer may exceed the others by this factor before its own, newer keys are evicted. */
 const SLACK = 1.01;
+/** Quotas that fill more of a node are overcommitted, and do not shut out others' large writes. */
+const ENTITLED_SHARE_MAX = 7 / 8;
 
 export const NONE_LOCKED = { ownBytes: 0, bytes: 0, passingBytes: 0 } as const;
 
@@ -36,6 +38,8 @@ export class Crowding {
   #keepers = 0;
   /** The share of an account without a limit, as of the last scan. */
   #equalPart = Infinity;
+  /** By how much the quotas were overcommitted then. */
+  #overcommittedBytes = 0;
   /** The last scan's choice, which holds for all writers; undefined if no tenant could pay. */
   #furthest: DomainAccount | undefined;
   #furthestBytes = 0;
@@ -59,10 +63,36 @@ export class Crowding {
    *
    * @param isReplicated such a write cannot be refused, so only tenants that can pay are compared
    */
-  otherVictimFor(writer: DomainAccount, isReplicated: boolean): Domain | undefined {
+  otherVictimFor(
+    writer: DomainAccount,
+    isReplicated: boolean,
+    isLarge = false,
+  ): Domain | undefined {
+    // Another tenant may have got keys since the last scan.
+    if (isLarge && this.#spares(this.#furthest, writer)) this.#untilRescan = 0;
     const heaviest = this.#heaviestFor(writer);
     const account = isReplicated ? (this.#furthest ?? writer) : heaviest;
-    return account === writer ? undefined : largestOf(account.domains);
+    if (account === writer || (isLarge && this.#spares(account, writer))) return undefined;
+    return largestOf(account.domains);
+  }
+
+  /** Whether the tenant's keys are not evicted for a large write, even if nobody else can pay. */
+  #spares(tenant: DomainAccount | undefined, writer: DomainAccount): boolean {
+    if (tenant === undefined || writer.bytesMax !== Infinity) return false;
+    return this.#isEntitled(tenant) && this.#overcommittedBytes === 0;
+  }
+
+  /** The evictable bytes that a large write cannot have for that reason. */
+  sparedBytesFor(writer: DomainAccount, countsLocked: boolean): number {
+    if (writer.bytesMax !== Infinity) return 0;
+    let bytes = 0;
+    for (const { bytesMax, ownBytes, domains } of this.#scan()) {
+      if (bytesMax === Infinity) continue;
+      const counted = [...domains].filter(({ isLocked }) => countsLocked || !isLocked);
+      const evictableBytes = counted.reduce((sum, it) => sum + it.evictableBytes, 0);
+      bytes += Math.max(0, evictableBytes - Math.max(0, ownBytes - bytesMax));
+    }
+    return Math.max(0, bytes - this.#overcommittedBytes);
   }
 
   /**
@@ -95,6 +125,9 @@ export class Crowding {
     }
     const furthest = this.#furthest ?? writer;
     if (furthest === writer || this.#canPay(writer)) return furthest;
+    const isEntitled = this.#isEntitled(furthest);
+    if (isEntitled !== this.#isEntitled(writer))
+      return isEntitled && this.#usedBy(writer) > 0 ? writer : furthest;
     // That tenant may have shrunk below others since the scan.
     const part = this.#furthestBytes / this.#shareOf(furthest);
     return this.#partOf(writer) * SLACK > part ? writer : furthest;
@@ -105,13 +138,19 @@ export class Crowding {
     if (this.#keepers !== this.#kept.size) return true;
     const addedBytes = this.#arena.bytesAllocated - this.#allocatedBytes;
     const changeBytes = this.#furthestBytes * RESCAN_CHANGE;
-    const mayBeOutgrown =
-      addedBytes > changeBytes && addedBytes > this.#budget.ownBytesMaxSoon * RESCAN_ADDED_MIN;
-    if (mayBeOutgrown && !this.#canPay(writer)) return true;
+    const hasGrown = addedBytes > this.#budget.ownBytesMaxSoon * RESCAN_ADDED_MIN;
+    if (hasGrown && addedBytes > changeBytes && !this.#canPay(writer)) return true;
     // A change of a policy or a TTL can make keys evictable.
     if (furthest === undefined) return this.#usedBy(writer) === 0 || this.#canPay(writer);
     if (Math.abs(this.#usedBy(furthest) - this.#furthestBytes) >= changeBytes) return true;
+    // It was chosen because nobody else could pay.
+    const isLast = this.#isEntitled(furthest);
+    if (isLast && (hasGrown || (!this.#isEntitled(writer) && this.#canPay(writer)))) return true;
     return furthest !== writer && !this.#canPay(furthest);
+  }
+
+  #isEntitled(account: DomainAccount): boolean {
+    return account.bytesMax !== Infinity && this.#partOf(account) <= 1;
   }
 
   #canPay(account: DomainAccount): boolean {
@@ -212,7 +251,7 @@ export class Crowding {
     return this.#usedBy(account) / this.#shareOf(account);
   }
 
-  /** Updates `#equalPart`, and returns the tenants. */
+  /** Updates `#equalPart` and `#overcommittedBytes`, and returns the tenants. */
   #scan(): Set<DomainAccount> {
     const accounts = new Set<DomainAccount>();
     for (const domain of this.#domains) if (domain !== undefined) accounts.add(domain.account.top);
@@ -220,12 +259,15 @@ export class Crowding {
     let unbounded = 0;
     // Holes and awkward record sizes can fill a node below its limit.
     const usedBytes = [...accounts].reduce((sum, account) => sum + this.#usedBy(account), 0);
-    let left = Math.min(usedBytes, this.#budget.ownBytesMaxSoon);
+    const { ownBytesMaxSoon: bytesMax } = this.#budget;
+    let entitledBytes = 0;
     for (const account of accounts) {
       if (account.bytesMax === Infinity) unbounded++;
-      else left -= Math.min(this.#limitOf(account), this.#usedBy(account));
+      else entitledBytes += Math.min(this.#limitOf(account), this.#usedBy(account));
     }
+    const left = Math.min(usedBytes, bytesMax) - entitledBytes;
     this.#equalPart = Math.max(1, left / Math.max(1, unbounded));
+    this.#overcommittedBytes = Math.max(0, entitledBytes - bytesMax * ENTITLED_SHARE_MAX);
     return accounts;
   }
 
@@ -234,10 +276,12 @@ export class Crowding {
     const accounts = this.#scan();
     let furthest: DomainAccount | Writer = writer;
     let part = writer === undefined ? -1 : this.#partOf(writer) * SLACK;
+    let wasEntitled = writer === undefined || this.#isEntitled(writer);
     for (const account of accounts) {
-      if (this.#partOf(account) <= part || !this.#canPay(account)) continue;
-      furthest = account;
-      part = this.#partOf(account);
+      const isEntitled = this.#isEntitled(account);
+      const isHeavier = isEntitled === wasEntitled ? this.#partOf(account) > part : wasEntitled;
+      if (isHeavier && this.#canPay(account))
+        [furthest, part, wasEntitled] = [account, this.#partOf(account), isEntitled];
     }
     return furthest;
   }

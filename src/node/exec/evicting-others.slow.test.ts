@@ -137,15 +137,59 @@ test.each(Object.entries(WRITES))(
   },
 );
 
-test.each(['HSET', 'RPUSH', 'MSET'])(
-  'a large %s of a tenant without a quota takes nothing from one within its quota',
-  (name) => {
+describe('a tenant without a quota, beside one within its quota', () => {
+  const WAYS: Record<string, (request: Request) => Request[]> = {
+    alone: (request) => [request],
+    'in a transaction': (request) => [['MULTI'], request, ['EXEC']],
+    'in a script': (request) => [['EVAL', 'return redis.call(unpack(ARGV))', '1', KEY, ...request]],
+  };
+  const COMMANDS: Record<string, (count: number) => Request> = {
+    SET: (count) => ['SET', KEY, VALUE.repeat(count)],
+    SETRANGE: (count) => ['SETRANGE', KEY, `${count * VALUE.length}`, 'x'],
+    HSET: (count) => WRITES.HSET(count)[0],
+    RPUSH: (count) => WRITES.RPUSH(count)[0],
+    MSET: (count) => WRITES.MSET(count)[0],
+  };
+  const start = (): [World, SimClient, SimClient] => {
     const world = new World({ maxMemoryBytes: 15 * MB }, 1);
     const [shop, writer] = [world.client('shop'), world.client()];
     world.fill(shop, 14);
-    const requests = WRITES[name](12 * KEYS_A_MB);
-    expect(world.replies(writer, requests)).toEqual([expect.stringContaining('OOM'), '0']);
-    world.expectKept(writer, WRITES[name], 7);
+    return [world, shop, writer];
+  };
+
+  describe.each(Object.entries(WAYS))('%s', (_, wrap) => {
+    test.each(Object.entries(COMMANDS))('takes nothing from it with %s', (_name, command) => {
+      const [world, shop, writer] = start();
+      const write = (mb: number): string =>
+        world.replies(writer, wrap(command(mb * KEYS_A_MB))).join();
+      expect(write(13)).toContain('OOM');
+      expect(world.replies(writer, [['DBSIZE']])).toEqual(['0']);
+      // This one may fit the headroom.
+      write(10);
+      expect(world.fill(shop, 0.25, 5000)).toEqual(['OK']);
+      world.replies(writer, [['FLUSHALL']]);
+      expect(write(7)).not.toContain('OOM');
+      world.run(300);
+      expect(world.replies(writer, [['EXISTS', KEY, '{a}part0']])).toEqual(['1']);
+      expect(world.shop.keyCounts().evicted).toBe(0);
+    });
+  });
+
+  test('cannot extend a collection beyond the headroom', () => {
+    const [world, , writer] = start();
+    const [push, count] = WRITES.RPUSH(8 * KEYS_A_MB);
+    const length = `${8 * KEYS_A_MB}`;
+    const replies = world.replies(writer, [push, push, count]);
+    expect(replies).toEqual([length, expect.stringContaining('OOM'), length]);
+  });
+
+  test('costs it no key after a script has used up the headroom', () => {
+    const [world, shop, writer] = start();
+    world.fill(writer, 9);
+    const [script] = WRITES['a script of fields'](18 * KEYS_A_MB);
+    expect(world.replies(writer, [script]).join()).toContain('OOM');
+    world.run(300);
+    world.fill(shop, 0.25, 5000);
     expect(world.shop.keyCounts().evicted).toBe(0);
-  },
-);
+  });
+});
