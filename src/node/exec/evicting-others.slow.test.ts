@@ -146,9 +146,9 @@ describe('a tenant without a quota, beside one within its quota', () => {
   const COMMANDS: Record<string, (count: number) => Request> = {
     SET: (count) => ['SET', KEY, VALUE.repeat(count)],
     SETRANGE: (count) => ['SETRANGE', KEY, `${count * VALUE.length}`, 'x'],
-    HSET: (count) => WRITES.HSET(count)[0],
-    RPUSH: (count) => WRITES.RPUSH(count)[0],
-    MSET: (count) => WRITES.MSET(count)[0],
+    HSET: (count) => WRITES['HSET'](count)[0],
+    RPUSH: (count) => WRITES['RPUSH'](count)[0],
+    MSET: (count) => WRITES['MSET'](count)[0],
   };
   const start = (): [World, SimClient, SimClient] => {
     const world = new World({ maxMemoryBytes: 15 * MB }, 1);
@@ -177,7 +177,7 @@ describe('a tenant without a quota, beside one within its quota', () => {
 
   test('cannot extend a collection beyond the headroom', () => {
     const [world, , writer] = start();
-    const [push, count] = WRITES.RPUSH(8 * KEYS_A_MB);
+    const [push, count] = WRITES['RPUSH'](8 * KEYS_A_MB);
     const length = `${8 * KEYS_A_MB}`;
     const replies = world.replies(writer, [push, push, count]);
     expect(replies).toEqual([length, expect.stringContaining('OOM'), length]);
