@@ -14,16 +14,18 @@ export class KeySet {
     this.#hash = hash;
   }
 
-  has(key: Uint8Array): boolean {
-    return this.#index.find(this.#hash.of(key, 0, key.length), this.#matcher(key)) !== undefined;
+  has(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
+    const hash = this.#hash.of(bytes, start, end - start);
+    return this.#index.find(hash, this.#matcher(bytes, start, end)) !== undefined;
   }
 
   /** Returns whether it is new. */
-  add(key: Uint8Array): boolean {
-    const [hash, place] = [this.#hash.of(key, 0, key.length), this.#bounds.length - 1];
-    if (this.#index.findOrAdd(hash, place, this.#matcher(key)) !== undefined) return false;
+  add(bytes: Uint8Array, start: number, end: number): boolean {
+    const [hash, place] = [this.#hash.of(bytes, start, end - start), this.#bounds.length - 1];
+    if (this.#index.findOrAdd(hash, place, this.#matcher(bytes, start, end)) !== undefined)
+      return false;
     this.#keys.leap();
-    this.#keys.append(key);
+    this.#keys.append(bytes, start, end);
     this.#bounds.push(this.#keys.length);
     return true;
   }
@@ -33,9 +35,10 @@ export class KeySet {
     for (let at = 1; at < bounds.length; at++) yield bytes.subarray(bounds[at - 1], bounds[at]);
   }
 
-  #matcher(key: Uint8Array): (at: number) => boolean {
-    const [bounds, { bytes }, { length }] = [this.#bounds, this.#keys, key];
+  #matcher(bytes: Uint8Array, start: number, end: number): (at: number) => boolean {
+    const bounds = this.#bounds;
     return (at) =>
-      bounds[at + 1] - bounds[at] === length && haveSameBytes(bytes, bounds[at], key, 0, length);
+      bounds[at + 1] - bounds[at] === end - start &&
+      haveSameBytes(this.#keys.bytes, bounds[at], bytes, start, end - start);
   }
 }

@@ -94,7 +94,7 @@ export class Watches {
       this.#tables.set(domain, tables.set(watched, table));
       further.domains.add(domain);
     }
-    const isNew = table.add(bytes.subarray(start, end));
+    const isNew = table.add(bytes, start, end);
     if (isNew) watched.bytes += FURTHER_WATCH_BYTES + end - start;
   }
 
@@ -106,7 +106,7 @@ export class Watches {
     }
     if (this.#tables.size === 0) return;
     for (const [watched, table] of this.#tables.get(domain) ?? []) {
-      watched.hasChanged ||= table.has(bytes.subarray(start, end));
+      watched.hasChanged ||= table.has(bytes, start, end);
     }
   }
 

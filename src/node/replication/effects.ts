@@ -194,10 +194,16 @@ export function writeDel(
 }
 
 /** Appends a DEL. */
-export function appendRemoval(out: OutputBuffer, namespace: number, key: Uint8Array): void {
-  const length = bytesOfDel(key.length);
+export function appendRemoval(
+  out: OutputBuffer,
+  namespace: number,
+  key: Uint8Array,
+  start = 0,
+  end = key.length,
+): void {
+  const length = bytesOfDel(end - start);
   out.reserve(length);
-  writeDel(out.bytes, out.length, namespace, key, 0, key.length);
+  writeDel(out.bytes, out.length, namespace, key, start, end - start);
   out.length += length;
 }
 

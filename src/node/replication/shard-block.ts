@@ -53,20 +53,29 @@ export class ShardBlock extends LongBuffer {
   }
 
   /** @param ref the key's record; 0 if it was deleted */
-  note(domain: Domain, key: Uint8Array, ref: number, change?: Change): void {
+  note(
+    domain: Domain,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    ref: number,
+    change?: Change,
+  ): void {
     if (!this.domains.includes(domain)) {
       this.domains.push(domain);
       this.#dataBytesAtStart += domain.bytes;
     }
     let keys = this.deferred?.get(domain);
-    if (this.isTooLong || keys?.has(key) === true) return;
-    if (ref === 0 || !this.#defers(ref, change, keys))
-      return this.#encode(domain, key, ref, change);
-    (keys ??= new KeySet(this.#host.spaces.engine.hash)).add(key);
-    (this.deferred ??= new Map()).set(domain, keys);
-    this.#keyBytes += key.length;
-    // The following effects may need the memory of its old value.
-    this.#encode(domain, key, 0);
+    if (this.isTooLong || keys?.has(bytes, start, end) === true) return;
+    if (ref !== 0) {
+      if (!this.#defers(ref, change, keys)) return this.#encode(domain, ref, change);
+      (keys ??= new KeySet(this.#host.spaces.engine.hash)).add(bytes, start, end);
+      (this.deferred ??= new Map()).set(domain, keys);
+      this.#keyBytes += end - start;
+    }
+    // Also for a deferred key: the following effects may need the memory of its old value.
+    appendRemoval(this.out, this.#host.spaces.numberOf(domain), bytes, start, end);
+    this.pack();
   }
 
   /** @param keys the deferred keys of the record's domain */
@@ -91,14 +100,13 @@ export class ShardBlock extends LongBuffer {
     return true;
   }
 
-  #encode(domain: Domain, key: Uint8Array, ref: number, change?: Change): void {
+  #encode(domain: Domain, ref: number, change: Change): void {
     const { spaces } = this.#host;
     if (change instanceof OutputBuffer) {
       this.#beginEdit(domain, ref, change);
       return this.append(change.bytes, 0, change.length);
     }
-    if (ref === 0) appendRemoval(this.out, spaces.numberOf(domain), key);
-    else appendRecord(this.out, spaces.numberOf(domain), spaces.engine.arena, ref, change);
+    appendRecord(this.out, spaces.numberOf(domain), spaces.engine.arena, ref, change);
     this.pack();
   }
 

@@ -111,7 +111,7 @@ export class StreamWriter implements BlockHost {
       written && hasFeature(this.featureVersion, 'stringPatches') ? written : undefined;
     const block = this.#block?.blockOf(this, held);
     if (block !== undefined) {
-      block.note(domain, bytes.subarray(start, end), ref, edits ?? ranges);
+      block.note(domain, bytes, start, end, ref, edits ?? ranges);
       block.writes++;
       return;
     }
@@ -129,7 +129,7 @@ export class StreamWriter implements BlockHost {
     const block = this.#block?.find(held, domain);
     if (this.#block !== undefined && block !== undefined) {
       this.#block.hasRemovals = true;
-      block.note(domain, bytes.subarray(start, start + length), 0);
+      block.note(domain, bytes, start, start + length, 0);
       return;
     }
     const effectBytes = bytesOfDel(length);
