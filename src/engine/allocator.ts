@@ -6,7 +6,7 @@
  */
 import { invariant } from '../base/runtime/index.ts';
 import { STREAM_WRITES } from './arena.ts';
-import { Capacity, HEADROOM_TO_BEGIN } from './capacity.ts';
+import { Capacity, DEFERRED_BYTES_MAX, HEADROOM_TO_BEGIN } from './capacity.ts';
 import type { Cleaner } from './cleaner.ts';
 import type { Snapshots } from './collections/snapshots.ts';
 import { Crowding } from './crowding.ts';
@@ -14,9 +14,9 @@ import type { DomainRemoval } from './domain-removal.ts';
 import type { Domain } from './domain.ts';
 import { evictableBytesOf, Evictor, repayableBytesOf, type EvictorParts } from './evictor.ts';
 import type { ExpirySweep } from './expiry-sweep.ts';
-import { headroomBytesOf } from './headroom.ts';
+import { headroomBytesOf, UnpaidHeadroom } from './headroom.ts';
 import { pinOf } from './key-pins.ts';
-import { DEFERRED_BYTES_MAX, type MemoryClaim } from './memory-claim.ts';
+import type { MemoryClaim } from './memory-claim.ts';
 
 /** Limits a write's work after a limit was lowered, or if only other domains have expired keys. */
 const TURNS_A_WRITE = 4;
@@ -49,6 +49,7 @@ export class Allocator {
   readonly capacity: Capacity;
   #isMakingRoom = false;
   #isReserved = false;
+  readonly #unpaid = new UnpaidHeadroom();
   readonly #parts: AllocatorParts;
   readonly #crowding: Crowding;
   readonly #evictor: Evictor;
@@ -142,6 +143,8 @@ export class Allocator {
       }
     }
     domain.isOverdrawn = evictableBytesOf(domain) > 0;
+    if (!domain.evictsAnyKey && domain.account.top.bytesMax === Infinity)
+      this.#unpaid.keep(this.#parts.budget.excessBytes + bytes);
     return true;
   }
 
@@ -253,6 +256,8 @@ export class Allocator {
       if (this.#freeLeftovers(domain, bytes) || sweep.reclaim(engine.nowMs, someBytes)) continue;
       // Awkward record sizes waste the ends of segments, so fewer records fit.
       const victim = this.#evictor.victimFor(domain, someBytes);
+      if (this.#spares(domain, victim, bytes) && budget.mayOpenSegmentInHeadroom(bytes))
+        return arena.openSegment(bytes, STREAM_WRITES);
       const borrows = this.#borrows(domain, victim, bytes);
       const source = victim.isLocked && !borrows ? domain : victim;
       if (this.#evictor.evictBytes(source, someBytes)) continue;
@@ -367,6 +372,7 @@ export class Allocator {
       this.claim.pinCommandKeys();
       const victim = this.#evictor.victimFor(domain, bytes);
       if (this.#borrows(domain, victim, bytes) || this.#defers(domain, victim, bytes)) return true;
+      if (this.#spares(domain, victim, bytes) && this.#hasPaid(domain, bytes)) return true;
       // In place of a locked victim a domain pays for its own write, and for nothing else.
       const paidBytes = domain.prepaidBytes + liveBefore - arena.bytesLive;
       if (victim.isLocked && paidBytes >= bytes) {
@@ -395,6 +401,21 @@ export class Allocator {
     if (engine.isApplying)
       return budget.mayOverdraw(bytes + headroomBytesOf(budget.liveBytesMax) * HEADROOM_TO_BEGIN);
     return bytes <= this.capacity.headroomLeftBytes(domain, HEADROOM_TO_BEGIN);
+  }
+
+  /** Whether the victim is within its quota, and need not repay others' headroom: see `UnpaidHeadroom`. */
+  #spares({ account }: Domain, victim: Domain, bytes: number): boolean {
+    const { budget, engine } = this.#parts;
+    if (!this.#crowding.spares(victim.account.top, bytes)) return false;
+    return (engine.isApplying || !account.isFullFor(bytes)) && budget.mayOverdraw(bytes);
+  }
+
+  /** Whether enough has been evicted from such a victim. A replicated write evicts nothing. */
+  #hasPaid(domain: Domain, bytes: number): boolean {
+    const { budget, engine } = this.#parts;
+    if (engine.isApplying) return this.#unpaid.keep(budget.excessBytes + bytes);
+    const isOwed = bytes > 0 || domain.isOverdrawn || domain.isOwing;
+    return !isOwed || this.#unpaid.covers(budget.excessBytes, bytes);
   }
 
   /** Whether a transaction or script leaves an eviction in its namespace to the next request. */

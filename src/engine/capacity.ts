@@ -3,10 +3,11 @@ import { NONE_LOCKED, type Crowding } from './crowding.ts';
 import type { Domain } from './domain.ts';
 import { evictableBytesOf, repayableBytesOf, type Evictor, type EvictorParts } from './evictor.ts';
 import { headroomBytesOf } from './headroom.ts';
-import { DEFERRED_BYTES_MAX } from './memory-claim.ts';
 
 /** A series of writes may begin within this share of the headroom. The rest lets it finish. */
 export const HEADROOM_TO_BEGIN = 1 / 2;
+/** A transaction or script adds this much before it evicts anything of its own namespace. */
+export const DEFERRED_BYTES_MAX = 1024 * 1024;
 
 /** More than a small write reserves beyond its arguments. */
 const STARVED_MARGIN_BYTES = 16 * 1024;

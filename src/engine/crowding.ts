@@ -2,9 +2,9 @@
  * Chooses the tenant to evict from when the node is full but no account is at its limit: the one
  * furthest above its fair share.
  *
- * An account with a limit is entitled to that limit, and within it pays only if no other can. Accounts
- * without one share the remaining memory equally. Among the entitled, the one that uses the largest
- * fraction of its limit is chosen. The deleted collections that a tenant's long reads keep count as its own.
+ * An account within its limit is _entitled_: it pays last, and never for accounts without a limit. Those
+ * share the remaining memory equally. If the limits overcommit the node, none is entitled, and the one
+ * that uses the largest fraction of its share is chosen. The deleted collections that a tenant's long reads keep count as its own.
  * Those that could have been evicted go after its keys. What its suspended requests have freed counts too.
  */
 import type { Arena } from './arena.ts';
@@ -24,7 +24,7 @@ const RESCAN_CHANGE = 1 / 2;
 const RESCAN_ADDED_MIN = 1 / 256;
 /** The writer may exceed the others by this factor before its own, newer keys are evicted. */
 const SLACK = 1.01;
-/** Quotas that fill more of a node are overcommitted, and do not shut out others' large writes. */
+/** Quotas that fill more of a node are overcommitted, and do not shut out other tenants. */
 const ENTITLED_SHARE_MAX = 7 / 8;
 
 export const NONE_LOCKED = { ownBytes: 0, bytes: 0, passingBytes: 0 } as const;
@@ -40,6 +40,8 @@ export class Crowding {
   #equalPart = Infinity;
   /** By how much the quotas were overcommitted then. */
   #overcommittedBytes = 0;
+  /** Below this size, a write finds them overcommitted too: fragmentation has filled the node early. */
+  #sparedFromBytes = Infinity;
   /** The last scan's choice, which holds for all writers; undefined if no tenant could pay. */
   #furthest: DomainAccount | undefined;
   #furthestBytes = 0;
@@ -63,26 +65,28 @@ export class Crowding {
    *
    * @param isReplicated such a write cannot be refused, so only tenants that can pay are compared
    */
-  otherVictimFor(
-    writer: DomainAccount,
-    isReplicated: boolean,
-    isLarge = false,
-  ): Domain | undefined {
+  otherVictimFor(writer: DomainAccount, bytes: number, isReplicated: boolean): Domain | undefined {
+    const isRefusable = !isReplicated && writer.bytesMax === Infinity;
     // Another tenant may have got keys since the last scan.
-    if (isLarge && this.#spares(this.#furthest, writer)) this.#untilRescan = 0;
+    if (
+      isRefusable &&
+      bytes > 0 &&
+      this.#usedBy(writer) === 0 &&
+      this.spares(this.#furthest, bytes)
+    )
+      this.#untilRescan = 0;
     const heaviest = this.#heaviestFor(writer);
     const account = isReplicated ? (this.#furthest ?? writer) : heaviest;
-    if (account === writer || (isLarge && this.#spares(account, writer))) return undefined;
+    if (account === writer || (isRefusable && this.spares(account, bytes))) return undefined;
     return largestOf(account.domains);
   }
 
-  /** Whether the tenant's keys are not evicted for a large write, even if nobody else can pay. */
-  #spares(tenant: DomainAccount | undefined, writer: DomainAccount): boolean {
-    if (tenant === undefined || writer.bytesMax !== Infinity) return false;
-    return this.#isEntitled(tenant) && this.#overcommittedBytes === 0;
+  /** Whether the tenant does not pay for those without a limit, even if nobody else can. */
+  spares(tenant: DomainAccount | undefined, bytes: number): boolean {
+    return tenant !== undefined && bytes >= this.#sparedFromBytes && this.#isEntitled(tenant);
   }
 
-  /** The evictable bytes that a large write cannot have for that reason. */
+  /** The evictable bytes that a write cannot have for that reason. */
   sparedBytesFor(writer: DomainAccount, countsLocked: boolean): number {
     if (writer.bytesMax !== Infinity) return 0;
     let bytes = 0;
@@ -108,7 +112,8 @@ export class Crowding {
       if (largestOf(account.domains)?.isLocked === true) return 0;
       // The share of a tenant without a limit is only what those with one leave.
       const yields = account.bytesMax === Infinity && writer.bytesMax !== Infinity;
-      const keptBytes = yields ? 0 : part * this.#shareOf(account);
+      const keptPart = this.#isSparedBy(writer, account) ? Math.max(1, part) : part;
+      const keptBytes = yields ? 0 : keptPart * this.#shareOf(account);
       payableBytes += Math.min(account.evictableBytes, Math.max(0, account.ownBytes - keptBytes));
     }
     return payableBytes;
@@ -150,7 +155,8 @@ export class Crowding {
   }
 
   #isEntitled(account: DomainAccount): boolean {
-    return account.bytesMax !== Infinity && this.#partOf(account) <= 1;
+    if (account.bytesMax === Infinity || this.#overcommittedBytes > 0) return false;
+    return this.#partOf(account) <= 1;
   }
 
   #canPay(account: DomainAccount): boolean {
@@ -228,7 +234,9 @@ export class Crowding {
     let [bytes, passingBytes] = [ownBytes, ownBytes];
     for (const account of accounts) {
       if (account === writer) continue;
-      const keptPart = sparesLimited && account.bytesMax !== Infinity ? Math.max(1, part) : part;
+      const isSpared =
+        this.#isSparedBy(writer, account) || (sparesLimited && account.bytesMax !== Infinity);
+      const keptPart = isSpared ? Math.max(1, part) : part;
       const keptBytes = Math.min(this.#usedBy(account), keptPart * this.#shareOf(account));
       const heldBytes = Math.max(keptBytes, lockedBytes.get(account) ?? 0);
       const unlocked = [...account.domains].filter(({ isLocked }) => !isLocked);
@@ -237,6 +245,11 @@ export class Crowding {
       passingBytes += Math.max(heldBytes - permanentBytes, lockedBytes.get(account) ?? 0);
     }
     return { ownBytes, bytes, passingBytes };
+  }
+
+  /** Whether the writer cannot have what the account holds within its limit. */
+  #isSparedBy(writer: DomainAccount, { bytesMax }: DomainAccount): boolean {
+    return writer.bytesMax === Infinity && bytesMax !== Infinity && this.#overcommittedBytes === 0;
   }
 
   #usedBy(account: DomainAccount): number {
@@ -251,10 +264,11 @@ export class Crowding {
     return this.#usedBy(account) / this.#shareOf(account);
   }
 
-  /** Updates `#equalPart` and `#overcommittedBytes`, and returns the tenants. */
+  /** Updates the shares and the overcommitment, and returns the tenants. */
   #scan(): Set<DomainAccount> {
     const accounts = new Set<DomainAccount>();
     for (const domain of this.#domains) if (domain !== undefined) accounts.add(domain.account.top);
+    this.#sparedFromBytes = Infinity;
     if (accounts.size === 1) return accounts;
     let unbounded = 0;
     // Holes and awkward record sizes can fill a node below its limit.
@@ -268,6 +282,7 @@ export class Crowding {
     const left = Math.min(usedBytes, bytesMax) - entitledBytes;
     this.#equalPart = Math.max(1, left / Math.max(1, unbounded));
     this.#overcommittedBytes = Math.max(0, entitledBytes - bytesMax * ENTITLED_SHARE_MAX);
+    this.#sparedFromBytes = entitledBytes / ENTITLED_SHARE_MAX - usedBytes;
     return accounts;
   }
 

@@ -1,4 +1,4 @@
-/** A tenant within its quota pays for a full node only if no other can. */
+/** A tenant within its quota keeps its memory, whatever the tenants without a quota write. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EFFORT } from '../../test/harness/effort.ts';
@@ -14,46 +14,97 @@ const LATER_MS = 2 ** 45;
 const policies = fc.constantFrom('lru', 'tinylfu', 'volatile-lru', 'noeviction');
 const bursts = fc.record({
   tenant: fc.nat(2),
-  count: fc.integer({ min: 1, max: 2000 }),
+  removals: fc.nat(20),
+  totalBytes: fc.integer({ min: 1, max: 4 * MIB }),
+  valueBytes: fc.constantFrom(2000, 5000, 30_000, 200_000, 1.5 * MIB),
   hasTtl: fc.boolean(),
+  usesHeadroom: fc.boolean(),
 });
 
-test('it pays for no flood, but at most for the only value of a tenant without a quota', () => {
+test('it pays for no flood, and the memory bound holds', () => {
   fc.assert(
     fc.property(
       fc.array(policies, { minLength: 3, maxLength: 3 }),
-      fc.array(bursts, { minLength: 10, maxLength: 20 }),
+      fc.array(bursts, { minLength: 15, maxLength: 30 }),
       (names, writes) => {
         const engine = new Engine({ memoryBytes: MEMORY_BYTES, random: sequence(1) });
         const limited = [1, 3].map((mib, id) =>
           engine.addDomain(id, 'lru', new DomainAccount(mib * MIB)),
         );
         const others = names.map((name, id) => engine.addDomain(id + limited.length, name));
-        const value = Buffer.alloc(VALUE_BYTES);
         let keys = 0;
         for (const domain of limited) {
           while (!domain.account.isFullFor(64 * VALUE_BYTES))
-            store(engine, domain, `key:${keys++}`, value);
+            store(engine, domain, `key:${keys++}`, Buffer.alloc(VALUE_BYTES));
         }
-        const countEvicted = (): number => limited[0].evicted + limited[1].evicted;
-        const canOthersPay = (): boolean => others.some((it) => it.evictableBytes > 0);
-        for (const { tenant, count, hasTtl } of writes) {
+        const { claim } = engine.allocator;
+        for (const { tenant, removals, totalBytes, valueBytes, hasTtl, usesHeadroom } of writes) {
           const domain = others[tenant];
-          for (let left = count; left > 0; left--) {
-            const before = countEvicted();
+          const value = Buffer.alloc(valueBytes);
+          for (let left = removals; left > 0 && domain.items > 0; left--)
+            engine.remove(domain, engine.randomRecord(domain));
+          for (let left = totalBytes; left > 0; left -= valueBytes) {
+            // As for a transaction. With all of the headroom in use, the bound would come first.
+            claim.mayUseHeadroom = usesHeadroom && engine.allocator.canFinish(domain, valueBytes);
             store(engine, domain, `key:${keys++}`, value, hasTtl ? LATER_MS : 0);
-            if (countEvicted() === before) continue;
-            expect(domain.items).toBe(1);
-            expect(others.filter((it) => it !== domain && it.evictableBytes > 0)).toHaveLength(0);
           }
-          const before = countEvicted();
+          claim.end();
           engine.maintain(64 * 1024);
-          if (canOthersPay()) expect(countEvicted()).toBe(before);
+          expect(limited.map(({ evicted }) => evicted)).toEqual([0, 0]);
+          expect(engine.arena.bytesLive).toBeLessThanOrEqual((MEMORY_BYTES * 9) / 8);
         }
       },
     ),
     { numRuns: 10 * EFFORT },
   );
+});
+
+test.each([
+  [500, Infinity],
+  [7000, Infinity],
+  [2000, 7],
+])(
+  "its writes of about %d bytes to %d keys do not repay a noeviction tenant's headroom",
+  (bytes, keys) => {
+    const engine = new Engine({ memoryBytes: MEMORY_BYTES, random: sequence(1) });
+    const limited = engine.addDomain(0, 'lru', new DomainAccount(4 * MIB));
+    const strict = engine.addDomain(1, 'noeviction');
+    const value = Buffer.alloc(VALUE_BYTES);
+    for (let at = 0; at < 1500; at++) store(engine, limited, `${at}`, value);
+    let count = 0;
+    while (store(engine, strict, `${count++}`, value));
+    engine.allocator.claim.mayUseHeadroom = true;
+    for (let left = MIB / 2; left > 0; left -= VALUE_BYTES)
+      store(engine, strict, `${count++}`, value);
+    engine.allocator.claim.end();
+    const bytesBefore = limited.bytes;
+    for (let at = 0; at < 3000; at++) {
+      expect(store(engine, limited, `new${at % keys}`, Buffer.alloc(bytes + (at % 2) * 400))).toBe(
+        true,
+      );
+      if (at % 100 === 0) engine.maintain(64 * 1024);
+    }
+    expect(limited.bytes).toBeGreaterThan(bytesBefore - MIB / 8);
+    expect(limited.bytes).toBeLessThan(bytesBefore + MIB / 8);
+    expect(engine.usedBytes).toBeLessThanOrEqual((MEMORY_BYTES * 9) / 8);
+  },
+);
+
+test('it repays what its own transactions borrow', () => {
+  const engine = new Engine({ memoryBytes: MEMORY_BYTES, random: sequence(1) });
+  const limited = engine.addDomain(0, 'lru', new DomainAccount(6 * MIB));
+  const strict = engine.addDomain(1, 'noeviction');
+  const { allocator } = engine;
+  const value = Buffer.alloc(VALUE_BYTES);
+  for (let at = 0; at < 1500; at++) store(engine, limited, `${at}`, value);
+  for (let at = 0; store(engine, strict, `${at}`, value); at++);
+  for (let at = 0; at < 500; at++) {
+    allocator.claim.begin(limited.account);
+    store(engine, limited, `new${at}`, value);
+    allocator.claim.end();
+    allocator.repay(limited);
+  }
+  expect(engine.arena.bytesLive).toBeLessThanOrEqual(engine.liveBytesMax);
 });
 
 test.each(['lru', 'noeviction'] as const)(
@@ -70,5 +121,28 @@ test.each(['lru', 'noeviction'] as const)(
     write(small, 0, 2000);
     expect(write(limited, 700, 950)).not.toContain(false);
     expect(limited.items).toBe(950);
+  },
+);
+
+test.each([false, true])(
+  'a large write is admitted only on memory that it can get, beside a lock: %s',
+  (isLocked) => {
+    const engine = new Engine({ memoryBytes: 4 * MEMORY_BYTES, random: sequence(1) });
+    const [one, other] = [30, 15].map((mib, id) =>
+      engine.addDomain(id, 'lru', new DomainAccount(mib * MIB)),
+    );
+    const [evicting, strict] = [engine.addDomain(2, 'lru'), engine.addDomain(3, 'noeviction')];
+    const value = Buffer.alloc(VALUE_BYTES);
+    for (const [domain, count] of [
+      [one, 6000],
+      [other, 7000],
+      [evicting, 4000],
+    ] as const)
+      for (let at = 0; at < count; at++) store(engine, domain, `${at}`, value);
+    one.isLocked = isLocked;
+    const roomBytes = engine.liveBytesMax - one.bytes - other.bytes;
+    for (const domain of [evicting, strict])
+      expect(engine.hasMemoryFor(domain, roomBytes + 3 * MIB)).toBe(false);
+    expect(engine.hasMemoryFor(evicting, roomBytes - MIB)).toBe(true);
   },
 );

@@ -4,7 +4,7 @@ import { coldestDatabase } from './coldest-database.ts';
 import type { Crowding } from './crowding.ts';
 import { mostEvictable, type Domain } from './domain.ts';
 import type { MemoryBudget } from './memory-budget.ts';
-import { DEFERRED_BYTES_MAX, type MemoryClaim } from './memory-claim.ts';
+import type { MemoryClaim } from './memory-claim.ts';
 import type { UnpinnedVictims } from './unpinned-victims.ts';
 
 /** Limit on replica records skipped in search of a victim for a replicated write. */
@@ -36,13 +36,11 @@ export class Evictor {
   victimFor(domain: Domain, bytes: number): Domain {
     const { engine, host } = this.#parts;
     const { account } = domain;
-    const { claim } = host.context;
-    const isLarge = !engine.isApplying && Math.max(bytes, claim.reservedBytes) > DEFERRED_BYTES_MAX;
     const payer =
       !engine.isApplying && account.isFullFor(bytes)
         ? undefined
-        : this.#crowding.otherVictimFor(account.top, engine.isApplying, isLarge);
-    return payer ?? account.victimFor(domain, bytes, claim.heldBytes);
+        : this.#crowding.otherVictimFor(account.top, bytes, engine.isApplying);
+    return payer ?? account.victimFor(domain, bytes, host.context.claim.heldBytes);
   }
 
   /** A replicated write may evict this node's own keys from any tenant. It overdraws for a locked one. */

@@ -33,3 +33,26 @@ export class Headroom {
     this.#baseBytes = Infinity;
   }
 }
+
+/** Writes reserve more than they add. The following ones may use this much of the difference. */
+const CREDIT_BYTES = 128 * 1024;
+
+/**
+ * The node's headroom that tenants without a quota have filled with keys that cannot be evicted. Tenants
+ * within their quotas do not repay it, or it could be borrowed again until they have nothing left.
+ */
+export class UnpaidHeadroom {
+  #bytes = 0;
+
+  /** @param excessBytes by how much the node exceeds its limit after such a write */
+  keep(excessBytes: number): true {
+    this.#bytes = Math.max(this.#bytes, excessBytes);
+    return true;
+  }
+
+  /** Whether `bytes` more stay within it. It shrinks with the excess. */
+  covers(excessBytes: number, bytes: number): boolean {
+    this.#bytes = Math.min(this.#bytes, Math.max(0, excessBytes + Math.max(bytes, CREDIT_BYTES)));
+    return excessBytes + bytes <= this.#bytes;
+  }
+}

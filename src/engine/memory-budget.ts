@@ -152,6 +152,12 @@ export class MemoryBudget {
     return Math.max(bytesOfCopies, this.#records?.copyBytes ?? 0) + bytesOfKeptCopies;
   }
 
+  /** By how much the records exceed the limit, or the non-replica ones their share; negative below both. */
+  get excessBytes(): number {
+    const bytesLive = this.#arena.bytesLive + this.withheldBytes;
+    return bytesLive - this.#copyBytes() - this.ownBytesMax;
+  }
+
   /** Whether `bytes` more of live records would exceed the limit. */
   isFullFor(bytes: number, isCopy: boolean): boolean {
     const bytesLive = this.#arena.bytesLive + this.withheldBytes;
@@ -197,11 +203,17 @@ export class MemoryBudget {
   }
 
   /** Whether a segment may be opened for a record of this size. */
-  mayOpenSegmentFor(bytes: number): boolean {
+  mayOpenSegmentFor(bytes: number, extraBytes = 0): boolean {
     const { segmentBytes } = this.#arena;
     // Reserve memory for a survivor segment and for table growth.
-    const kept = segmentBytes * 2.5 + TABLE_GROWTH_BYTES;
+    const kept = segmentBytes * 2.5 + TABLE_GROWTH_BYTES - extraBytes;
     return this.usedBytes + this.#arena.segmentBytesFor(bytes) + kept <= this.memoryBytes;
+  }
+
+  /** The same beyond the limit, for as much as the live records exceed theirs, with slack. */
+  mayOpenSegmentInHeadroom(bytes: number): boolean {
+    const overBytes = 2 * (this.#arena.bytesLive - this.liveBytesMax);
+    return this.mayOpenSegmentFor(bytes, Math.min(overBytes, this.memoryBytes * OVERDRAFT_SHARE));
   }
 
   /** Whether a replica record may exceed the limit. Data in a primary's headroom always may. */

@@ -8,9 +8,6 @@
 import type { DomainAccount } from './domain-account.ts';
 import { KeyPins } from './key-pins.ts';
 
-/** A transaction or script adds this much before it evicts anything of its own namespace. */
-export const DEFERRED_BYTES_MAX = 1024 * 1024;
-
 export class MemoryClaim {
   /** Whether writes may use the headroom: see `headroom.ts`. */
   mayUseHeadroom = false;
