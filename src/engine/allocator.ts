@@ -143,8 +143,7 @@ export class Allocator {
       }
     }
     domain.isOverdrawn = evictableBytesOf(domain) > 0;
-    if (!domain.evictsAnyKey && domain.account.top.bytesMax === Infinity)
-      this.#unpaid.keep(this.#parts.budget.excessBytes + bytes);
+    if (isUnpayable(domain)) this.#unpaid.keep(this.#parts.budget.excessBytes + bytes);
     return true;
   }
 
@@ -255,7 +254,7 @@ export class Allocator {
       const someBytes = arena.segmentBytes >>> 2;
       if (this.#freeLeftovers(domain, bytes) || sweep.reclaim(engine.nowMs, someBytes)) continue;
       // Awkward record sizes waste the ends of segments, so fewer records fit.
-      const victim = this.#evictor.victimFor(domain, someBytes);
+      const victim = this.#evictor.victimFor(domain, Math.max(bytes, someBytes));
       if (this.#spares(domain, victim, bytes) && budget.mayOpenSegmentInHeadroom(bytes))
         return arena.openSegment(bytes, STREAM_WRITES);
       const borrows = this.#borrows(domain, victim, bytes);
@@ -410,12 +409,15 @@ export class Allocator {
     return (engine.isApplying || !account.isFullFor(bytes)) && budget.mayOverdraw(bytes);
   }
 
-  /** Whether enough has been evicted from such a victim. A replicated write evicts nothing. */
+  /** Whether enough has been evicted from such a victim for now. */
   #hasPaid(domain: Domain, bytes: number): boolean {
     const { budget, engine } = this.#parts;
-    if (engine.isApplying) return this.#unpaid.keep(budget.excessBytes + bytes);
-    const isOwed = bytes > 0 || domain.isOverdrawn || domain.isOwing;
-    return !isOwed || this.#unpaid.covers(budget.excessBytes, bytes);
+    if (engine.isApplying && isUnpayable(domain)) this.#unpaid.keep(budget.excessBytes + bytes);
+    // A write reserves more than it adds, and others would take the difference. So it pays afterwards.
+    const laterBytes = bytes === 0 || engine.isApplying ? 0 : DEFERRED_BYTES_MAX;
+    if (!this.#unpaid.covers(budget.excessBytes, bytes - laterBytes)) return false;
+    domain.isOverdrawn ||= laterBytes > 0;
+    return true;
   }
 
   /** Whether a transaction or script leaves an eviction in its namespace to the next request. */
@@ -487,3 +489,7 @@ export class Allocator {
     );
   }
 }
+
+/** Whether the headroom that it takes may have to be repaid by tenants within their quotas. */
+const isUnpayable = ({ evictsAnyKey, account }: Domain): boolean =>
+  !evictsAnyKey && account.top.bytesMax === Infinity;

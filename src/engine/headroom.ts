@@ -34,8 +34,8 @@ export class Headroom {
   }
 }
 
-/** Writes reserve more than they add. The following ones may use this much of the difference. */
-const CREDIT_BYTES = 128 * 1024;
+/** This much above it stays unpaid too, as when a value shrinks and grows again, or tables grow. */
+const TOLERATED_BYTES = 128 * 1024;
 
 /**
  * The node's headroom that tenants without a quota have filled with keys that cannot be evicted. Tenants
@@ -45,14 +45,13 @@ export class UnpaidHeadroom {
   #bytes = 0;
 
   /** @param excessBytes by how much the node exceeds its limit after such a write */
-  keep(excessBytes: number): true {
+  keep(excessBytes: number): void {
     this.#bytes = Math.max(this.#bytes, excessBytes);
-    return true;
   }
 
   /** Whether `bytes` more stay within it. It shrinks with the excess. */
   covers(excessBytes: number, bytes: number): boolean {
-    this.#bytes = Math.min(this.#bytes, Math.max(0, excessBytes + Math.max(bytes, CREDIT_BYTES)));
-    return excessBytes + bytes <= this.#bytes;
+    this.#bytes = Math.min(this.#bytes, Math.max(0, excessBytes + Math.max(0, bytes)));
+    return excessBytes + bytes <= this.#bytes + TOLERATED_BYTES;
   }
 }

@@ -225,9 +225,10 @@ export class MemoryBudget {
     return this.usedBytes + this.#arena.segmentBytesFor(bytes) <= limit;
   }
 
-  /** Whether usage exceeds the limit, as after lowering it or through replica records. */
+  /** Whether usage exceeds the limit, as after lowering it, by more than the live records exceed theirs. */
   get isOver(): boolean {
-    return this.usedBytes > this.memoryBytes;
+    const liveOverBytes = Math.max(0, this.#arena.bytesLive - this.liveBytesMax);
+    return this.usedBytes - liveOverBytes > this.memoryBytes;
   }
 
   /** Whether to clean now, because few more segments can be opened. */
