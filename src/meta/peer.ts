@@ -3,8 +3,7 @@
  * it leads.
  *
  * It wires together the Raft peer, the store on top of it, the parsed state, one port for peers and
- * clients, and the controller. The controller exists from when this peer leads and has applied all
- * earlier commits, until it loses leadership. Followers refuse leader-only calls with the leader's
+ * clients, and the controller (`leadership.ts`). Followers refuse leader-only calls with the leader's
  * address.
  */
 import {
@@ -12,7 +11,6 @@ import {
   certificateDatesOf,
   FEATURE_VERSION,
   formatAddress,
-  LEASE_TIMES,
   type ReportedKey,
   type NodeId,
   type ObjectiveKind,
@@ -26,10 +24,9 @@ import type {
   Runtime,
   SystemError,
 } from '../base/runtime/index.ts';
-import { CONTROLLER_RULES, type ControllerRules } from './rules.ts';
 import { ClusterState, type Fleet, unheardFleet } from './fleet/index.ts';
 import { TokenHolders } from './token-holders.ts';
-import { Controller, NODE_METHODS, type NodeAccount } from './controller/index.ts';
+import { type Controller, NODE_METHODS, type NodeAccount } from './controller/index.ts';
 import { DIRECTORY_METHOD, directoryOf } from './directory.ts';
 import {
   Introductions,
@@ -43,7 +40,8 @@ import {
 } from './group/index.ts';
 import { HeldCalls } from './held-calls.ts';
 import type { AlertSink, ObjectiveStatus } from './objectives/index.ts';
-import { Migration, movedTo } from './migration/index.ts';
+import { Leadership } from './leadership.ts';
+import { Migration } from './migration/index.ts';
 import { type PortTakers, takeConnection } from './shared-port.ts';
 import type { RaftCounts } from './raft-counts.ts';
 import { RaftMetadataStore, type StoreMachine, type MetadataStore } from './store/index.ts';
@@ -55,11 +53,6 @@ const NODE_CALLS: ReadonlySet<string> = new Set(NODE_METHODS);
 /** Timeout for a new peer's identity, which allows for one that has just been started. */
 const ADD_ANSWER_MS = 3000;
 const FORWARD_CONNECT_MS = 1000;
-const BARRIER_RETRY_MS = 50;
-/** How often the leader maintains the group's membership. */
-const MEMBERS_MS = 1000;
-const HAND_OVER_MS = 1000;
-const HAND_OVER_CHECK_MS = 10;
 
 export class MetaPeer {
   readonly runtime: Runtime;
@@ -76,13 +69,10 @@ export class MetaPeer {
   readonly #introductions: Introductions;
   readonly #membership: GroupMembership;
   readonly #calls: CallTable;
-  readonly #rules: ControllerRules;
+  readonly #leadership: Leadership;
   readonly #migration: Migration;
   #listener: Listener | undefined;
   #forwarder: RpcClient | undefined;
-  #controller: Controller | undefined;
-  /** The term in which this peer was last seen to lead; undefined if it does not lead. */
-  #leadsIn: number | undefined;
   #isStopped = false;
 
   /** Use `openMetaPeer`. */
@@ -111,12 +101,12 @@ export class MetaPeer {
       after: (delayMs, run) => void runtime.timers.after(delayMs, run),
     });
     this.#introductions = new Introductions(this.group);
-    this.#rules = { ...CONTROLLER_RULES, ...options.rules };
+    this.#leadership = this.#makeLeadership();
     this.#server = new RpcServer(
       runtime,
       {
         onCall: (session, method, body, answer) => this.#take(session, method, body, answer),
-        onClose: (session) => this.#controller?.sessionClosed(session),
+        onClose: (session) => this.#leadership.controller?.sessionClosed(session),
       },
       { token: options.token, tokens: this.tokens },
     );
@@ -149,7 +139,7 @@ export class MetaPeer {
 
   /** Whether this peer leads and has applied all earlier commits. */
   get isLeading(): boolean {
-    return this.#controller !== undefined;
+    return this.#leadership.controller !== undefined;
   }
 
   /** Why this peer is not part of a working group, and how to fix that. */
@@ -173,12 +163,12 @@ export class MetaPeer {
 
   /** A current snapshot of the nodes. On a follower it has no heartbeats. */
   get fleet(): Fleet {
-    return this.#controller?.fleet ?? unheardFleet(this.state);
+    return this.#leadership.controller?.fleet ?? unheardFleet(this.state);
   }
 
   /** Undefined on a follower. */
   accountOf(node: NodeId): NodeAccount | undefined {
-    return this.#controller?.accountOf(node);
+    return this.#leadership.controller?.accountOf(node);
   }
 
   /** Undefined if no alert sink is configured. */
@@ -188,17 +178,17 @@ export class MetaPeer {
 
   /** The status of a tenant's objectives; undefined on a follower, or if not known yet. */
   objectivesOf(tenant: string): ReadonlyMap<ObjectiveKind, ObjectiveStatus> | undefined {
-    return this.#controller?.objectives.statusesOf(this.state, tenant);
+    return this.#leadership.controller?.objectives.statusesOf(this.state, tenant);
   }
 
   /** The node's last reported hot keys; empty on a follower. */
   hotKeysOf(node: NodeId): readonly ReportedKey[] {
-    return this.#controller?.hotKeysOf(node) ?? [];
+    return this.#leadership.controller?.hotKeysOf(node) ?? [];
   }
 
   /** Undefined on a follower. */
   get history(): Controller['history'] | undefined {
-    return this.#controller?.history;
+    return this.#leadership.controller?.history;
   }
 
   /** Starts accepting peers and clients. `done` gets the error if listening fails. */
@@ -257,50 +247,25 @@ export class MetaPeer {
     this.#isStopped = true;
     this.#membership.stop();
     const end = (): void => {
-      this.#endLeadership();
+      this.#leadership.end();
       this.#forwarder?.close();
       this.#server.close();
       const listener = this.#listener;
       this.#raft.stop(() => (listener === undefined ? done() : listener.close(done)));
     };
-    this.#handOver(this.runtime.clock.monotonicUs() + HAND_OVER_MS * 1000, end);
-  }
-
-  /** Transfers leadership, so that the other peers need not wait for an election timeout. */
-  #handOver(untilUs: number, done: () => void): void {
-    const isLeader = (): boolean => this.#raft.status().role === 'leader';
-    if (!isLeader() || this.#migration.isOver || this.group.otherAddresses().length === 0) {
-      done();
-      return;
-    }
-    const wait = (): void => {
-      const isOver = !isLeader() || this.runtime.clock.monotonicUs() >= untilUs;
-      if (isOver) done();
-      else this.runtime.timers.after(HAND_OVER_CHECK_MS, wait);
-    };
-    this.#raft.transferLeadership(undefined, (outcome) => (outcome.accepted ? wait() : done()));
-  }
-
-  #yieldLeadership(): void {
-    const message = `peer ${this.name} gets too little CPU to tell whether silent nodes are dead`;
-    this.runtime.log.write('warn', message);
-    this.#handOver(0, () => {});
+    this.#leadership.handOver(end);
   }
 
   /** Must be called after each step of the Raft peer, and when it fails. */
   leadershipMayHaveChanged(role: Role, term: number): void {
     if (!this.#held.isEmpty && this.#isLeaderKnown()) this.#held.release();
     const mayLead = !this.#isStopped && !this.#migration.isOver;
-    const leadsIn = role === 'leader' && mayLead ? term : undefined;
-    if (leadsIn === this.#leadsIn) return;
-    this.#endLeadership();
-    this.#leadsIn = leadsIn;
-    if (leadsIn !== undefined) this.#beginLeadership(leadsIn, this.runtime.clock.monotonicUs());
+    this.#leadership.leadsIn(role === 'leader' && mayLead ? term : undefined);
   }
 
   /** To be called when the Raft peer's timer fires. */
   pulse(): void {
-    this.#controller?.pulse();
+    this.#leadership.controller?.pulse();
   }
 
   #follow(): void {
@@ -312,12 +277,12 @@ export class MetaPeer {
       onEvents: (revision, events) => {
         state.apply(revision, events);
         this.#accessMayHaveChanged();
-        this.#controller?.stateChanged();
+        this.#leadership.controller?.stateChanged();
         this.#migration.tick();
       },
       onCompacted: () => {
         this.#follow();
-        this.#controller?.stateChanged();
+        this.#leadership.controller?.stateChanged();
       },
     });
   }
@@ -364,94 +329,34 @@ export class MetaPeer {
       members: () => this.#raft.status().configuration.addresses,
       seal: (done) => this.#membership.seal(done),
       onMoved: (to) => {
-        this.#endLeadership();
+        this.#leadership.end();
         runtime.timers.defer(() => onMoved?.(to));
       },
     });
   }
 
-  /** Creates the controller once all earlier commits have been applied. */
-  #beginLeadership(term: number, electedAtUs: number): void {
-    const { timers, log } = this.runtime;
-    this.store.read({ prefix: '', limit: 1 }, (outcome) => {
-      if (this.#leadsIn !== term) return;
-      if (outcome.kind === 'refused') {
-        timers.after(BARRIER_RETRY_MS, () => {
-          if (this.#leadsIn === term) this.#beginLeadership(term, electedAtUs);
-        });
-        return;
-      }
-      this.#whenFollowed(outcome.revision, term, () => {
-        // If the external store is full, a peer can become leader twice in one term.
-        if (this.#controller !== undefined) return;
-        log.write('info', `peer ${this.name} leads`, { term, revision: outcome.revision });
-        this.#controller = this.#makeController(electedAtUs);
-        this.#held.release();
-        this.#seeToMembers(term);
-      });
-    });
-  }
-
-  #seeToMembers(term: number): void {
-    if (this.#leadsIn !== term) return;
-    this.tokens.disconnectRevoked(this.#server.sessions);
-    this.group.seeToMembers(this.#membership.moved);
-    this.runtime.timers.after(MEMBERS_MS, () => this.#seeToMembers(term));
-  }
-
-  #whenFollowed(revision: number, term: number, run: () => void): void {
-    if (this.#leadsIn !== term) return;
-    if (this.state.revision >= revision) run();
-    else this.runtime.timers.defer(() => this.#whenFollowed(revision, term, run));
-  }
-
-  #makeController(electedAtUs: number): Controller {
-    const { cluster, shardCount, replicas, policy, initialNodes, isGuarded } = this.#options;
-    const { times = LEASE_TIMES, alerts, initialNodesMs, featureVersion } = this.#options;
-    const id = `${cluster}-${Buffer.from(this.runtime.random.bytes(4)).toString('hex')}`;
+  #makeLeadership(): Leadership {
     const { runtime, store, state } = this;
-    return new Controller(
+    return new Leadership(
       {
         runtime,
         store,
         state,
-        confirmLeadership: (done) => this.#confirmLeadership(done),
-        handOver: () => this.#yieldLeadership(),
+        raft: this.#raft,
+        began: () => this.#held.release(),
+        seeToMembers: () => {
+          this.tokens.disconnectRevoked(this.#server.sessions);
+          this.group.seeToMembers(this.#membership.moved);
+        },
+        hasSuccessor: () => !this.#migration.isOver && this.group.otherAddresses().length > 0,
         notLeading: () => this.#notLeading(),
       },
-      {
-        times,
-        rules: this.#rules,
-        electedAtUs,
-        leaderlessSinceUs: this.#raft.status().leaderlessSinceUs,
-        initialNodes,
-        initialNodesMs,
-        alerts,
-        newCluster: { id, shardCount, replicas, policy, isGuarded, featureVersion },
-      },
+      this.#options,
     );
   }
 
-  #endLeadership(): void {
-    if (this.#leadsIn === undefined) return;
-    this.#leadsIn = undefined;
-    this.#controller?.stop();
-    this.#controller = undefined;
-    this.runtime.log.write('info', `peer ${this.name} is no longer the leader`);
-  }
-
-  #confirmLeadership(done: (leads: boolean) => void): void {
-    const term = this.#leadsIn;
-    this.#raft.read((outcome) => {
-      const { role, term: termNow } = this.#raft.status();
-      // After a migration, a leader on the new store may have taken over.
-      const isHere = movedTo(this.store.view()) === undefined;
-      done(outcome.kind === 'ready' && role === 'leader' && termNow === term && isHere);
-    });
-  }
-
   #tokensInUse() {
-    const controller = this.#controller;
+    const { controller } = this.#leadership;
     const members = controller?.fleet.leaseholders.map(({ record: { id, name } }) => {
       return { name, token: controller.tokenIdOf(id) };
     });
@@ -502,7 +407,7 @@ export class MetaPeer {
     }
     const body = asked;
     const handler = this.#calls.get(method);
-    const controller = this.#controller;
+    const { controller } = this.#leadership;
     if (!NODE_CALLS.has(method) && handler === undefined) {
       const message = `there is no operation '${method}'`;
       answer({ ok: false, error: new CachectlError('ERR_CACHECTL_NOT_FOUND', message) });
