@@ -1,6 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /** The client's public methods. */
-import { CachectlError, type ErrorCode } from '../model/errors.ts';
 import type { Reply } from '../base/resp/index.ts';
 import type { ClientRuntime } from '../base/runtime/index.ts';
 import {
@@ -23,14 +22,13 @@ import { Calls } from './calls.ts';
 import { clearPrefix } from './clear.ts';
 import { codecs, type Codec, encodeWith, type Jsonified } from './codecs.ts';
 import type { ClientEvent, Listener } from './events.ts';
+import { KeyCommands } from './key-commands.ts';
 import { CacheNamespace, type FillDefaults, type NamespaceHost } from './namespace.ts';
 import { type Argument, type NodeStatus, wireKey } from './nodes/index.ts';
 import { type CacheOptions, type Settings, readOptions } from './options.ts';
 import { inPortions, PORTION_MAX } from './portions.ts';
 import {
   CachedValues,
-  deletionMarkerOf,
-  formerKeysOf,
   type Lookup,
   type PutOptions,
   Reader,
@@ -39,10 +37,8 @@ import {
   type ReadManyOptions,
   type ReadThroughOptions,
 } from './reads/index.ts';
-import { bytesOf, integerOf, storedOf, sumOf } from './replies.ts';
 import type { CacheStats } from './stats.ts';
 import {
-  checkBytes,
   checkFunction,
   checkNames,
   checkText,
@@ -71,14 +67,11 @@ export class CacheClient implements AsyncDisposable {
   readonly #values: CachedValues;
   readonly #reader: Reader;
   readonly #writes: CacheWrites;
+  readonly #keys: KeyCommands;
   readonly #stores = new Set<Pick<CacheStore<unknown>, 'close' | 'givenUp' | 'refused'>>();
   readonly #whenClosed: Array<() => void> = [];
   #isClosed = false;
   #hasWarnedOfName = false;
-  /** Keys that `get` and `getMany` have found. */
-  #hits = 0;
-  #misses = 0;
-  #readsFailedAsMiss = 0;
 
   private constructor(runtime: ClientRuntime, settings: Settings) {
     this.#runtime = runtime;
@@ -97,6 +90,7 @@ export class CacheClient implements AsyncDisposable {
     this.#values = new CachedValues(runtime, ask, settings.callsPerNodeMax);
     this.#reader = new Reader(runtime, this.#values, settings.loadLimit);
     this.#writes = new CacheWrites(runtime, this.#values, this.#reader, settings.timeoutMs);
+    this.#keys = new KeyCommands(this.#calls, this.#reader, this.#writes, settings);
   }
 
   /**
@@ -120,31 +114,7 @@ export class CacheClient implements AsyncDisposable {
 
   /** Returns a copy of the value's bytes, or `undefined` if the key is missing. */
   get(key: Key, options: CallOptions = NO_OPTIONS): Promise<Uint8Array | undefined> {
-    // Check first: setting up a network call costs more than a near cache hit.
-    const known = this.#nearValue(key, options);
-    if (known !== undefined) return Promise.resolve(known);
-    return new Promise((resolve, reject) => {
-      const onError = (error: CachectlError): void => {
-        const isTrouble = error instanceof CachectlError && TROUBLE.has(error.code);
-        if (this.#settings.onReadError === 'throw' || !isTrouble) {
-          reject(error);
-        } else {
-          this.#readsFailedAsMiss++;
-          this.#misses++;
-          resolve(undefined);
-        }
-      };
-      const onValue = (value: Uint8Array | undefined): void => {
-        if (value === undefined) this.#misses++;
-        else this.#hits++;
-        resolve(value);
-      };
-      const settings = readCallOptions('get', options);
-      const send = () => this.#calls.call(key, ['GET', key], settings, bytesOf, onValue, onError);
-      const overdue = this.#writes.deleteOverdue(key);
-      if (overdue === undefined) send();
-      else overdue.then(send, onError).catch(reject);
-    });
+    return this.#keys.get(key, options);
   }
 
   /**
@@ -162,18 +132,7 @@ export class CacheClient implements AsyncDisposable {
 
   /** Returns whether the value was stored, which is always true without `onlyIf`. */
   set(key: Key, value: Value, options: SetOptions = NO_OPTIONS): Promise<boolean> {
-    return new Promise((resolve, reject) => {
-      checkBytes('value', value);
-      const settings = readOwnOptions('set', options);
-      const args: Argument[] = ['SET', key, value];
-      if (options !== NO_OPTIONS) args.push(...conditionsOf(options));
-      this.#changes(key);
-      // Otherwise the retry of an earlier deletion would remove this value.
-      const send = () => this.#calls.call(key, args, settings, storedOf, resolve, reject);
-      const overdue = this.#writes.deleteOverdue(key);
-      if (overdue === undefined) send();
-      else overdue.then(send).catch(reject);
-    });
+    return this.#keys.set(key, value, options);
   }
 
   /**
@@ -192,38 +151,7 @@ export class CacheClient implements AsyncDisposable {
 
   /** Returns whether the key existed. */
   delete(key: Key, options: DeleteOptions = NO_OPTIONS): Promise<boolean> {
-    const isCall = typeof key === 'string' && deletionMarkerOf(key) !== undefined;
-    return isCall ? this.#deleteCall(key, options) : this.#delete(key, options);
-  }
-
-  /** Also invalidates what 0.2.0 stored for a wrapped call, under another key. */
-  async #deleteCall(key: string, options: DeleteOptions): Promise<boolean> {
-    const [found] = await Promise.all([
-      Promise.all([key, ...formerKeysOf(key)].map((each) => this.#delete(each, options))),
-      this.#writes.markDeleted(key),
-    ]);
-    // A reader may have moved a former entry to the key meanwhile. A key that existed and has no
-    // known former one is deleted only once: it may be a lock, which another client holds by now.
-    const mayBeMoved = !found[0] || found.length > 1;
-    const isMoved = mayBeMoved && (await this.#delete(key, options));
-    return isMoved || found.includes(true);
-  }
-
-  #delete(key: Key, options: DeleteOptions): Promise<boolean> {
-    return new Promise((resolve, reject) => {
-      const onReply = (removed: number): void => resolve(removed > 0);
-      const { holdOffMs, keepTrying, ...settings } = readDeleteOptions(options);
-      this.#changes(key);
-      if (holdOffMs !== undefined || keepTrying) checkText('key', key);
-      if (holdOffMs !== undefined) {
-        this.#writes.removeAgain(String(key), holdOffMs);
-      }
-      const onError = (error: CachectlError): void => {
-        if (keepTrying && TROUBLE.has(error.code)) this.#writes.removeLater(String(key));
-        reject(error);
-      };
-      this.#calls.call(key, ['DEL', key], settings, integerOf, onReply, onError);
-    });
+    return this.#keys.delete(key, options);
   }
 
   /** Returns how many of the keys existed. If it rejects, some may have been deleted. */
@@ -246,25 +174,12 @@ export class CacheClient implements AsyncDisposable {
 
   /** Increments an integer value and returns the result. A missing key counts as 0. */
   incr(key: Key, options: IncrOptions = NO_OPTIONS): Promise<number> {
-    return new Promise((resolve, reject) => {
-      const settings = readOwnOptions('incr', options);
-      const { by = 1 } = options;
-      if (!Number.isSafeInteger(by)) throw refuse('by', by, 'an integer below 2^53');
-      this.#changes(key);
-      this.#calls.call(key, ['INCRBY', key, String(by)], settings, sumOf, resolve, reject);
-    });
+    return this.#keys.incr(key, options);
   }
 
   /** Returns milliseconds: `Infinity` if the key has no TTL, `undefined` if it is missing. */
   ttl(key: Key, options: CallOptions = NO_OPTIONS): Promise<number | undefined> {
-    return new Promise((resolve, reject) => {
-      const onReply = (ttlMs: number): void => {
-        if (ttlMs === NO_KEY) resolve(undefined);
-        else resolve(ttlMs === NO_TTL ? Infinity : ttlMs);
-      };
-      const settings = readCallOptions('ttl', options);
-      this.#calls.call(key, ['PTTL', key], settings, integerOf, onReply, reject);
-    });
+    return this.#keys.ttl(key, options);
   }
 
   /**
@@ -428,8 +343,8 @@ export class CacheClient implements AsyncDisposable {
     const stores = [...this.#stores];
     return {
       ...reads,
-      hits: this.#hits + hits,
-      misses: this.#misses + misses,
+      hits: this.#keys.hits + hits,
+      misses: this.#keys.misses + misses,
       fillsOutdated: this.#values.fillsOutdated,
       writesGivenUp: stores.reduce((sum, { givenUp }) => sum + givenUp, 0),
       writesRefused: stores.reduce((sum, { refused }) => sum + refused.length, 0),
@@ -440,7 +355,7 @@ export class CacheClient implements AsyncDisposable {
       hotReads: router.hot?.count ?? 0,
       calls: count,
       failures,
-      readsFailedAsMiss: this.#readsFailedAsMiss,
+      readsFailedAsMiss: this.#keys.readsFailedAsMiss,
       redirections: router.redirections,
     };
   }
@@ -508,30 +423,6 @@ export class CacheClient implements AsyncDisposable {
     );
   }
 
-  #nearValue(key: Key, options: CallOptions): Uint8Array | undefined {
-    const { near } = this.#calls;
-    if (near === undefined) return undefined;
-    try {
-      checkBytes('key', key);
-      if (readCallOptions('get', options).signal?.aborted === true) return undefined;
-    } catch {
-      // The regular path reports the error.
-      return undefined;
-    }
-    const value = near.get(wireKey(key));
-    if (value === undefined) return undefined;
-    this.#calls.count++;
-    this.#hits++;
-    return value;
-  }
-
-  /** Call on a write, so that later reads in this process see it. */
-  #changes(key: Key): void {
-    checkBytes('key', key);
-    this.#reader.forget(key);
-    this.#calls.near?.forget(wireKey(key));
-  }
-
   #inPortions<Item, Result>(
     items: readonly Item[],
     run: (item: Item) => Promise<Result>,
@@ -539,15 +430,3 @@ export class CacheClient implements AsyncDisposable {
     return inPortions(items, Math.min(PORTION_MAX, this.#settings.callsPerNodeMax), run);
   }
 }
-
-/** Special replies of `PTTL`. */
-const NO_TTL = -1;
-const NO_KEY = -2;
-
-/** Failures of the cache, as opposed to errors of the caller. */
-const TROUBLE: ReadonlySet<ErrorCode> = new Set([
-  'ERR_CACHECTL_TIMEOUT',
-  'ERR_CACHECTL_CONNECT',
-  'ERR_CACHECTL_OVERLOADED',
-  'ERR_CACHECTL_SERVER',
-]);
