@@ -11,13 +11,7 @@
  * evicted. A write evicts from its own tenant, unless it is replicated, or the node is full and
  * another tenant exceeds its share.
  */
-import {
-  copyBytes,
-  giveBytes,
-  invariant,
-  takeAtLeast,
-  type Random,
-} from '../base/runtime/index.ts';
+import { copyBytes, invariant, type Random } from '../base/runtime/index.ts';
 import { Arena } from './arena.ts';
 import { Cleaner } from './cleaner.ts';
 import { Collections, CollectionStore, Parts } from './collections/index.ts';
@@ -41,13 +35,13 @@ import { PolicyChanges } from './policy-changes.ts';
 import type { PolicyName } from './policy/index.ts';
 import { randomRecord } from './random-record.ts';
 import { ReadyMemory } from './ready-memory.ts';
-import { KEY_LENGTH_MAX, PARTS_DOMAIN, placeBytesOf } from './record-sizes.ts';
+import { KEY_LENGTH_MAX, PARTS_DOMAIN } from './record-sizes.ts';
 import { RecordKeeper } from './record-keeper.ts';
 import { relocate } from './relocate.ts';
 import { MemoryClaim } from './memory-claim.ts';
 import { Allocator } from './allocator.ts';
 import { Slabs } from './slabs.ts';
-import { storedLength } from './string-records.ts';
+import { StringResizer } from './string-resizer.ts';
 import { TableMemory } from './table-memory.ts';
 import { UnpinnedVictims } from './unpinned-victims.ts';
 
@@ -81,6 +75,7 @@ export class Engine {
   readonly allocator: Allocator;
   readonly collections: Collections;
   readonly #keeper: RecordKeeper;
+  readonly #resizer: StringResizer;
   /** Records that cleaning has moved. */
   relocations = 0;
 
@@ -130,6 +125,7 @@ export class Engine {
     ]);
     this.#budget = new MemoryBudget(options, this.arena, this.tables, this.#domains);
     this.#keeper = new RecordKeeper(this, this.#budget, options);
+    this.#resizer = new StringResizer(this, this.#keeper);
     this.allocator = new Allocator({
       host: this.#host,
       engine: this,
@@ -358,44 +354,8 @@ export class Engine {
   ): number {
     const hash = this.prefetched.hashOf(keyBytes, keyStart, keyLength);
     const before = this.#findLive(domain, hash, keyBytes, keyStart, keyLength, true);
-    const lengthBefore = before === 0 ? 0 : this.arena.valueLength(before);
-    const stored = storedLength(this.arena, before, valueLength);
-    const place = (keepsValue: boolean): number =>
-      this.#keeper.place(domain, hash, before, keyBytes, keyStart, keyLength, stored, keepsValue);
-    const ref = this.#isTooLargeToDouble(domain, before, valueLength)
-      ? this.#placeThroughCopy(domain, before, place)
-      : place(true);
-    if (ref === 0) return 0;
-    domain.ghost.wrote(hash, this.arena.recordBytes(ref), this.arena.deadline(ref));
-    if (valueLength > lengthBefore) {
-      const start = this.arena.valueStart(ref);
-      this.arena.octets(ref).fill(0, start + lengthBefore, start + valueLength);
-    }
-    return ref;
-  }
-
-  /** Whether a string that needs a new record has no room for both. */
-  #isTooLargeToDouble(domain: Domain, ref: number, valueLength: number): boolean {
-    if (ref === 0 || !this.#keeper.areLarge(ref, valueLength)) return false;
-    const { arena, allocator } = this;
-    const bytes = placeBytesOf(storedLength(arena, ref, valueLength), arena.keyLength(ref));
-    return bytes !== arena.placeBytes(ref) && !allocator.hasRoomFor(domain, bytes);
-  }
-
-  /** Keeps the value outside the arena while its record is replaced. */
-  #placeThroughCopy(domain: Domain, old: number, place: (keepsValue: false) => number): number {
-    const { arena } = this;
-    const [length, deadlineMs] = [arena.valueLength(old), arena.deadline(old)];
-    const value = takeAtLeast(length);
-    copyBytes(arena.octets(old), arena.valueStart(old), value, 0, length);
-    const ref = place(false);
-    if (ref !== 0) {
-      const keptBytes = Math.min(length, arena.valueLength(ref));
-      copyBytes(value, 0, arena.octets(ref), arena.valueStart(ref), keptBytes);
-      this.setDeadline(domain, ref, deadlineMs);
-    }
-    giveBytes(value);
-    return ref;
+    const key = { bytes: keyBytes, start: keyStart, length: keyLength, hash };
+    return this.#resizer.resize(domain, key, before, valueLength);
   }
 
   /**
@@ -403,10 +363,7 @@ export class Engine {
    * `resize` up to this size succeeds, and keeps this key. `resized` is the record that `resize` will replace.
    */
   reserve(domain: Domain, keyLength: number, valueLength: number, resized = 0): boolean {
-    const bytes = placeBytesOf(storedLength(this.arena, resized, valueLength), keyLength);
-    if (this.#isTooLargeToDouble(domain, resized, valueLength))
-      return this.allocator.reserveInsteadOf(domain, bytes, resized);
-    return this.allocator.reserve(domain, bytes) && this.allocator.reserveInSegment(domain, bytes);
+    return this.#resizer.reserve(domain, keyLength, valueLength, resized);
   }
 
   /** @param deadlineMs Unix expiry time; 0 for none */

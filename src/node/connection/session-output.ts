@@ -16,19 +16,16 @@ import { REPLIES, writeEncoded } from '../../base/resp/index.ts';
 import { invariant, OutputBuffer, type Connection } from '../../base/runtime/index.ts';
 import { FORWARDED_MAX, PACED, type ForwardedReplies } from './forwarded-replies.ts';
 import type { Durability } from '../replication/durability.ts';
-import type { NamespaceState } from '../tenants/tenants.ts';
-import type { NodeStats } from '../stats/stats.ts';
 import type { NodeSettings } from '../settings.ts';
+import { SessionTraffic, type TrafficHost } from './session-traffic.ts';
 import { SessionWrites } from './session-writes.ts';
 import type { LentValues } from './lent-values.ts';
-import type { Origin } from '../access/origin.ts';
 import type { Outputs } from './outputs.ts';
 import { ParkedOutput } from './parked-output.ts';
 import { ReplyParts, type PartsHolder } from './reply-parts.ts';
 import type { SharedMessages } from './shared-messages.ts';
 import { StuckOutput } from './stuck-output.ts';
 import type { HeldShard } from '../replication/index.ts';
-import type { RequestTimes, TimedRead } from './request-times.ts';
 
 /** The initial size of a buffer for messages that wait for a reply. */
 const PUSHES_BYTES = 256;
@@ -36,12 +33,11 @@ const PUSHES_BYTES = 256;
 const READY_BYTES = 64 * 1024;
 const FORWARDED_REQUEST_BYTES_MAX = 1024 * 1024;
 
-export interface OutputHost {
+export interface OutputHost extends TrafficHost {
   /** The reply buffer of the current batch. */
   readonly out: OutputBuffer;
   readonly outputs: Outputs;
   readonly settings: Pick<NodeSettings, 'inputBytesMax' | 'outputBytesMax' | 'outputBytesPaused'>;
-  readonly stats: Pick<NodeStats, 'outputBytes'>;
   readonly turn: {
     park(output: SessionOutput): void;
     parkPushes(output: SessionOutput): void;
@@ -61,21 +57,14 @@ export interface OutputHost {
     | undefined;
 }
 
-export abstract class SessionOutput {
-  abstract readonly labels: { readonly libraryName: string };
-  abstract readonly namespace: NamespaceState | undefined;
-  abstract readonly origin: Origin;
+export abstract class SessionOutput extends SessionTraffic {
   /** Replaced only by a `LostConnection`. */
   connection: Connection;
   readonly #node: OutputHost;
   #closed = false;
   #hasLostReply = false;
-  #bytesSent = 0;
   #unreadBytes = 0;
   readonly stuckOutput = new StuckOutput();
-  /** Bytes of requests refused by a quota, still to be deducted from the tenant's traffic. */
-  #bytesRefused = 0;
-  #timed: TimedRead | undefined;
   /** Set when the client is being disconnected: no more requests run. */
   protected isDestroyed = false;
   /** Whether `CLIENT REPLY` suppresses the reply of the blocked command. */
@@ -105,6 +94,7 @@ export abstract class SessionOutput {
   #owesMarker = false;
 
   constructor(node: OutputHost, connection: Connection) {
+    super(node);
     this.#node = node;
     this.connection = connection;
     this.#parked = new ParkedOutput(node.outputs);
@@ -119,29 +109,15 @@ export abstract class SessionOutput {
     return this.#hasLostReply;
   }
 
-  get bytesSent(): number {
-    return this.#bytesSent;
-  }
-
   /** Unread reply bytes as of the last `countUnread`. */
   get unreadBytes(): number {
     return this.#unreadBytes;
-  }
-
-  /** Its latest requests, if their latency is being measured. */
-  get timed(): TimedRead | undefined {
-    return this.#timed;
   }
 
   protected markClosed(): void {
     this.#closed = true;
     this.#parts?.drop();
     this.#forwarded?.abandon();
-  }
-
-  /** Input has arrived, whose latency may be measured. */
-  protected timeRead(times: Pick<RequestTimes, 'read'>): void {
-    this.#timed = times.read(this.#timed);
   }
 
   /** Called when kept replies have been sent, so that the client's next requests can run. */
@@ -470,7 +446,7 @@ export abstract class SessionOutput {
     }
     const { bytes } = parked;
     if (!this.#closed && parked.sendInPlace(this.connection)) {
-      this.#countSent(bytes);
+      this.countSent(bytes);
       this.#checkQueued();
       return;
     }
@@ -491,7 +467,7 @@ export abstract class SessionOutput {
       lent?.drop();
       return;
     }
-    this.#countSent(output.length + (lent?.bytes ?? 0));
+    this.countSent(output.length + (lent?.bytes ?? 0));
     if (lent === undefined) {
       this.connection.send(output);
     } else {
@@ -500,13 +476,6 @@ export abstract class SessionOutput {
       if (!this.isWriting()) this.#flushLent();
     }
     this.#checkQueued();
-  }
-
-  #countSent(bytes: number): void {
-    this.#timed?.answered(this.namespace?.tenant, this.origin.isShared);
-    this.#bytesSent += bytes;
-    this.#node.stats.outputBytes += bytes;
-    if (this.namespace !== undefined) this.moved(bytes);
   }
 
   #flushLent(): void {
@@ -521,21 +490,6 @@ export abstract class SessionOutput {
     const isClogged = queuedBytes > this.#node.settings.outputBytesPaused;
     if (isClogged && !this.stuckOutput.isStuck) this.connection.pause();
     this.unreadGrew();
-  }
-
-  /** Charges received or sent bytes to the tenant's bandwidth. */
-  protected moved(bytes: number): void {
-    // They were counted where the client is connected.
-    if (this.origin.isShared) return;
-    const refused = Math.min(bytes, this.#bytesRefused);
-    this.#bytesRefused -= refused;
-    const nowUs = this.#node.cluster?.nowUs ?? 0;
-    this.namespace?.tenant.moved(bytes - refused, nowUs, this.labels.libraryName);
-  }
-
-  /** Exempts the bytes of a request that a quota refused from the bandwidth charge. */
-  refused(bytes: number): void {
-    this.#bytesRefused += bytes;
   }
 
   /** Enforces the output limits after unread output has grown. */
