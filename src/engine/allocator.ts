@@ -49,13 +49,14 @@ export class Allocator {
   readonly capacity: Capacity;
   #isMakingRoom = false;
   #isReserved = false;
-  readonly #unpaid = new UnpaidHeadroom();
+  readonly #unpaid: UnpaidHeadroom;
   readonly #parts: AllocatorParts;
   readonly #crowding: Crowding;
   readonly #evictor: Evictor;
 
   constructor(parts: AllocatorParts) {
     this.#parts = parts;
+    this.#unpaid = new UnpaidHeadroom(parts.budget);
     this.#crowding = new Crowding(parts.domains, parts.budget, parts.snapshots.kept, parts.arena);
     this.#evictor = new Evictor(parts, this.#crowding);
     this.capacity = new Capacity(parts, this.#crowding, this.#evictor);
@@ -143,7 +144,7 @@ export class Allocator {
       }
     }
     domain.isOverdrawn = evictableBytesOf(domain) > 0;
-    if (isUnpayable(domain)) this.#unpaid.keep(this.#parts.budget.excessBytes + bytes);
+    if (isUnpayable(domain)) this.#unpaid.keep(domain.account.top, bytes);
     return true;
   }
 
@@ -411,11 +412,11 @@ export class Allocator {
 
   /** Whether enough has been evicted from such a victim for now. */
   #hasPaid(domain: Domain, bytes: number): boolean {
-    const { budget, engine } = this.#parts;
-    if (engine.isApplying && isUnpayable(domain)) this.#unpaid.keep(budget.excessBytes + bytes);
+    const { engine } = this.#parts;
+    if (engine.isApplying && isUnpayable(domain)) this.#unpaid.keep(domain.account.top, bytes);
     // A write reserves more than it adds, and others would take the difference. So it pays afterwards.
     const laterBytes = bytes === 0 || engine.isApplying ? 0 : DEFERRED_BYTES_MAX;
-    if (!this.#unpaid.covers(budget.excessBytes, bytes - laterBytes)) return false;
+    if (!this.#unpaid.covers(bytes - laterBytes)) return false;
     domain.isOverdrawn ||= laterBytes > 0;
     return true;
   }

@@ -91,6 +91,72 @@ test.each([
   },
 );
 
+test('it may fill again what it has freed, while a noeviction tenant keeps borrowing', () => {
+  const rewrites = fc.record({
+    share: fc.double({ min: 0, max: 1, noNaN: true }),
+    deletesFirst: fc.boolean(),
+  });
+  fc.assert(
+    fc.property(
+      fc.constantFrom(20_000, 200_000, 400_000, 900_000),
+      fc.array(fc.array(rewrites, { minLength: 10, maxLength: 30 }), {
+        minLength: 3,
+        maxLength: 6,
+      }),
+      (largestBytes, rounds) => {
+        const engine = new Engine({ memoryBytes: 4 * MEMORY_BYTES, random: sequence(1) });
+        const limited = engine.addDomain(0, 'lru', new DomainAccount(16 * MIB));
+        const strict = engine.addDomain(1, 'noeviction');
+        const { allocator } = engine;
+        const value = Buffer.alloc(VALUE_BYTES);
+        const rewrite = (bytes: number): void => {
+          expect(store(engine, limited, 'large', Buffer.alloc(Math.ceil(bytes)))).toBe(true);
+          allocator.repay(limited);
+        };
+        for (let at = 0; at < 5000; at++) store(engine, limited, `${at}`, value);
+        rewrite(largestBytes);
+        let count = 0;
+        while (store(engine, strict, `${count++}`, value));
+        for (const round of rounds) {
+          allocator.claim.mayUseHeadroom = true;
+          while (allocator.canFinish(strict, MIB / 4)) store(engine, strict, `${count++}`, value);
+          allocator.claim.end();
+          for (const { share, deletesFirst } of round) {
+            if (deletesFirst)
+              engine.remove(limited, engine.find(limited, Buffer.from('large'), 0, 5));
+            rewrite(share * largestBytes);
+            engine.maintain(64 * 1024);
+          }
+          rewrite(largestBytes);
+        }
+        expect(limited.evicted).toBe(0);
+        expect(engine.usedBytes).toBeLessThanOrEqual((4 * MEMORY_BYTES * 9) / 8);
+      },
+    ),
+    { numRuns: 5 * EFFORT },
+  );
+});
+
+test('the node returns to its limit once the borrower has freed as much', () => {
+  const engine = new Engine({ memoryBytes: MEMORY_BYTES, random: sequence(1) });
+  const limited = engine.addDomain(0, 'lru', new DomainAccount(6 * MIB));
+  const strict = engine.addDomain(1, 'noeviction');
+  const { allocator } = engine;
+  const value = Buffer.alloc(VALUE_BYTES);
+  for (let at = 0; at < 1000; at++) store(engine, limited, `${at}`, value);
+  let count = 0;
+  while (store(engine, strict, `${count++}`, value));
+  allocator.claim.mayUseHeadroom = true;
+  for (let at = 0; at < 250; at++) store(engine, strict, `${count++}`, value);
+  allocator.claim.end();
+  for (let at = 0; at < 250; at++) engine.remove(strict, engine.randomRecord(strict));
+  for (let at = 0; at < 1000; at++) {
+    store(engine, limited, `new${at}`, value);
+    allocator.repay(limited);
+  }
+  expect(engine.arena.bytesLive).toBeLessThanOrEqual(engine.liveBytesMax + MIB / 8 + VALUE_BYTES);
+});
+
 test('it repays what its own transactions borrow', () => {
   const engine = new Engine({ memoryBytes: MEMORY_BYTES, random: sequence(1) });
   const limited = engine.addDomain(0, 'lru', new DomainAccount(6 * MIB));

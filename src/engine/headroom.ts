@@ -34,24 +34,64 @@ export class Headroom {
   }
 }
 
-/** This much above it stays unpaid too, as when a value shrinks and grows again, or tables grow. */
+/** This much above it stays unpaid too, as when a value grows a little. */
 const TOLERATED_BYTES = 128 * 1024;
+
+type Borrower = Readonly<Record<'bytes' | 'withheldBytes', number>>;
+type Budget = Readonly<Record<'excessBytes' | 'liveBytesMax' | 'memoryBytes', number>>;
 
 /**
  * The node's headroom that tenants without a quota have filled with keys that cannot be evicted. Tenants
  * within their quotas do not repay it, or it could be borrowed again until they have nothing left.
+ *
+ * It shrinks by what the borrowers free; what others free, they may fill again. It follows the limit on
+ * records, which tables and slack move, except when the node's memory is lowered.
  */
 export class UnpaidHeadroom {
   #bytes = 0;
+  readonly #budget: Budget;
+  readonly #borrowers = new Set<Borrower>();
+  /** These three are as of the last call. */
+  #borrowersBytes = 0;
+  #liveBytesMax = 0;
+  #memoryBytes = 0;
 
-  /** @param excessBytes by how much the node exceeds its limit after such a write */
-  keep(excessBytes: number): void {
-    this.#bytes = Math.max(this.#bytes, excessBytes);
+  constructor(budget: Budget) {
+    this.#budget = budget;
   }
 
-  /** Whether `bytes` more stay within it. It shrinks with the excess. */
-  covers(excessBytes: number, bytes: number): boolean {
-    this.#bytes = Math.min(this.#bytes, Math.max(0, excessBytes + Math.max(0, bytes)));
-    return excessBytes + bytes <= this.#bytes + TOLERATED_BYTES;
+  /** Call before the borrower adds `bytes`. What it does not add counts as freed. */
+  keep(borrower: Borrower, bytes: number): void {
+    this.#update();
+    const borrowedBytes = this.#budget.excessBytes + bytes - this.#bytes;
+    if (borrowedBytes <= 0) return;
+    if (!this.#borrowers.has(borrower)) this.#borrowersBytes += heldBy(borrower);
+    this.#borrowers.add(borrower);
+    this.#borrowersBytes += Math.min(bytes, borrowedBytes);
+    this.#bytes += borrowedBytes;
+  }
+
+  /** Whether `bytes` more stay within it. */
+  covers(bytes: number): boolean {
+    this.#update();
+    return this.#budget.excessBytes + bytes <= this.#bytes + TOLERATED_BYTES;
+  }
+
+  #update(): void {
+    const { liveBytesMax, memoryBytes } = this.#budget;
+    let borrowersBytes = 0;
+    for (const borrower of this.#borrowers) borrowersBytes += heldBy(borrower);
+    this.#bytes -= Math.max(0, this.#borrowersBytes - borrowersBytes);
+    if (this.#bytes > 0 && memoryBytes >= this.#memoryBytes)
+      this.#bytes -= liveBytesMax - this.#liveBytesMax;
+    if (this.#bytes <= 0 && this.#borrowers.size > 0) {
+      this.#borrowers.clear();
+      this.#bytes = borrowersBytes = 0;
+    }
+    this.#borrowersBytes = borrowersBytes;
+    this.#liveBytesMax = liveBytesMax;
+    this.#memoryBytes = memoryBytes;
   }
 }
+
+const heldBy = ({ bytes, withheldBytes }: Borrower): number => bytes + withheldBytes;
