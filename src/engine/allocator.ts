@@ -412,11 +412,12 @@ export class Allocator {
 
   /** Whether enough has been evicted from such a victim for now. */
   #hasPaid(domain: Domain, bytes: number): boolean {
-    const { engine } = this.#parts;
+    const { budget, engine } = this.#parts;
     if (engine.isApplying && isUnpayable(domain)) this.#unpaid.keep(domain.account.top, bytes);
     // A write reserves more than it adds, and others would take the difference. So it pays afterwards.
     const laterBytes = bytes === 0 || engine.isApplying ? 0 : DEFERRED_BYTES_MAX;
     if (!this.#unpaid.covers(bytes - laterBytes)) return false;
+    if (!engine.isApplying) budget.enterHeadroom();
     domain.isOverdrawn ||= laterBytes > 0;
     return true;
   }

@@ -157,6 +157,61 @@ test('the node returns to its limit once the borrower has freed as much', () => 
   expect(engine.arena.bytesLive).toBeLessThanOrEqual(engine.liveBytesMax + MIB / 8 + VALUE_BYTES);
 });
 
+/** A node that a noeviction tenant has filled beside a tenant within its quota. */
+function filledNode() {
+  const engine = new Engine({ memoryBytes: 4 * MEMORY_BYTES, random: sequence(1) });
+  const limited = engine.addDomain(0, 'lru', new DomainAccount(20 * MIB));
+  const strict = engine.addDomain(1, 'noeviction');
+  const { allocator } = engine;
+  const value = Buffer.alloc(VALUE_BYTES);
+  let count = 0;
+  const grow = (keys: number): void => {
+    for (let left = keys; left > 0; left--) {
+      store(engine, limited, `${count++}`, value);
+      allocator.repay(limited);
+    }
+  };
+  const borrow = (keys: number): void => {
+    allocator.isFull(strict);
+    allocator.claim.mayUseHeadroom = true;
+    for (let left = keys; left > 0; left--) store(engine, strict, `${count++}`, value);
+    allocator.claim.end();
+  };
+  grow(7000);
+  while (store(engine, strict, `${count++}`, value));
+  return { engine, limited, strict, grow, borrow };
+}
+
+test('filling it again opens no second headroom', () => {
+  const { engine, limited, strict, grow, borrow } = filledNode();
+  borrow(1700);
+  for (let left = 2500; left > 0; left--) engine.remove(limited, engine.randomRecord(limited));
+  engine.allocator.isFull(strict);
+  grow(2500);
+  borrow(3000);
+  expect(engine.arena.bytesLive).toBeLessThanOrEqual((engine.liveBytesMax * 9) / 8 + VALUE_BYTES);
+});
+
+test('a small write does not keep a lowered limit from being reached', () => {
+  const { engine, grow, borrow } = filledNode();
+  engine.setMemoryBytes(29 * MIB);
+  borrow(1);
+  grow(100);
+  expect(engine.arena.bytesLive).toBeLessThanOrEqual(engine.liveBytesMax + MIB / 4);
+});
+
+test("it does not pay for the borrower's removed replica records", () => {
+  const { engine, limited, strict, grow, borrow } = filledNode();
+  const copyBytes = 4 * MIB;
+  strict.account.addBytes(copyBytes);
+  strict.account.addCopyBytes(copyBytes);
+  borrow(800);
+  strict.account.addBytes(-copyBytes);
+  strict.account.addCopyBytes(-copyBytes);
+  grow(1);
+  expect(limited.evicted).toBe(0);
+});
+
 test('it repays what its own transactions borrow', () => {
   const engine = new Engine({ memoryBytes: MEMORY_BYTES, random: sequence(1) });
   const limited = engine.addDomain(0, 'lru', new DomainAccount(6 * MIB));

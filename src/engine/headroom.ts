@@ -24,8 +24,13 @@ export class Headroom {
    * @param share of the headroom that may be used, from 0 to 1
    */
   leftBytes(usedBytes: number, limitBytes: number, share: number): number {
-    this.#baseBytes = Math.max(limitBytes, Math.min(this.#baseBytes, usedBytes));
+    this.enter(usedBytes, limitBytes);
     return this.#baseBytes + headroomBytesOf(limitBytes) * share - usedBytes;
+  }
+
+  /** Call before usage passes the limit, or that would count as a lowered limit. */
+  enter(usedBytes: number, limitBytes: number): void {
+    this.#baseBytes = Math.max(limitBytes, Math.min(this.#baseBytes, usedBytes));
   }
 
   /** Usage is below the limit. */
@@ -37,22 +42,24 @@ export class Headroom {
 /** This much above it stays unpaid too, as when a value grows a little. */
 const TOLERATED_BYTES = 128 * 1024;
 
-type Borrower = Readonly<Record<'bytes' | 'withheldBytes', number>>;
+type Borrower = Readonly<Record<'bytes' | 'ownBytes' | 'withheldBytes', number>>;
 type Budget = Readonly<Record<'excessBytes' | 'liveBytesMax' | 'memoryBytes', number>>;
 
 /**
  * The node's headroom that tenants without a quota have filled with keys that cannot be evicted. Tenants
  * within their quotas do not repay it, or it could be borrowed again until they have nothing left.
  *
- * It shrinks by what the borrowers free; what others free, they may fill again. It follows the limit on
- * records, which tables and slack move, except when the node's memory is lowered.
+ * It shrinks by the non-replica records that the borrowers free, and is at most what they hold. What others
+ * free, they may fill again. It follows the limit on records, which tables and slack move, except when the
+ * node's memory is lowered.
  */
 export class UnpaidHeadroom {
   #bytes = 0;
   readonly #budget: Budget;
   readonly #borrowers = new Set<Borrower>();
-  /** These three are as of the last call. */
-  #borrowersBytes = 0;
+  /** As of the last call: the borrowers' bytes with and without replica records, and the limits. */
+  #heldBytes = 0;
+  #ownBytes = 0;
   #liveBytesMax = 0;
   #memoryBytes = 0;
 
@@ -62,13 +69,15 @@ export class UnpaidHeadroom {
 
   /** Call before the borrower adds `bytes`. What it does not add counts as freed. */
   keep(borrower: Borrower, bytes: number): void {
-    this.#update();
-    const borrowedBytes = this.#budget.excessBytes + bytes - this.#bytes;
-    if (borrowedBytes <= 0) return;
-    if (!this.#borrowers.has(borrower)) this.#borrowersBytes += heldBy(borrower);
+    const grownBytes = this.#update();
+    const lackingBytes = this.#budget.excessBytes + bytes - this.#bytes;
+    if (lackingBytes <= 0) return;
+    if (!this.#borrowers.has(borrower)) this.#count(borrower);
     this.#borrowers.add(borrower);
-    this.#borrowersBytes += Math.min(bytes, borrowedBytes);
-    this.#bytes += borrowedBytes;
+    this.#heldBytes += Math.min(bytes, lackingBytes);
+    this.#ownBytes += Math.min(bytes, lackingBytes);
+    // Any further excess has another cause, such as a lowered limit.
+    this.#bytes += Math.min(bytes + grownBytes, lackingBytes);
   }
 
   /** Whether `bytes` more stay within it. */
@@ -77,21 +86,28 @@ export class UnpaidHeadroom {
     return this.#budget.excessBytes + bytes <= this.#bytes + TOLERATED_BYTES;
   }
 
-  #update(): void {
+  /** Returns what the borrowers have added beyond the `bytes` of `keep`. */
+  #update(): number {
     const { liveBytesMax, memoryBytes } = this.#budget;
-    let borrowersBytes = 0;
-    for (const borrower of this.#borrowers) borrowersBytes += heldBy(borrower);
-    this.#bytes -= Math.max(0, this.#borrowersBytes - borrowersBytes);
-    if (this.#bytes > 0 && memoryBytes >= this.#memoryBytes)
-      this.#bytes -= liveBytesMax - this.#liveBytesMax;
-    if (this.#bytes <= 0 && this.#borrowers.size > 0) {
-      this.#borrowers.clear();
-      this.#bytes = borrowersBytes = 0;
-    }
-    this.#borrowersBytes = borrowersBytes;
+    const heldBefore = this.#heldBytes;
+    const ownBefore = this.#ownBytes;
+    this.#heldBytes = this.#ownBytes = 0;
+    for (const borrower of this.#borrowers) this.#count(borrower);
+    const freedBytes = Math.min(heldBefore - this.#heldBytes, ownBefore - this.#ownBytes);
+    let bytes = this.#bytes - Math.max(0, freedBytes);
+    if (bytes > 0 && memoryBytes >= this.#memoryBytes) bytes -= liveBytesMax - this.#liveBytesMax;
+    this.#bytes = Math.max(0, Math.min(bytes, this.#heldBytes));
     this.#liveBytesMax = liveBytesMax;
     this.#memoryBytes = memoryBytes;
+    if (this.#bytes === 0 && this.#borrowers.size > 0) {
+      this.#borrowers.clear();
+      this.#heldBytes = this.#ownBytes = 0;
+    }
+    return Math.max(0, this.#heldBytes - heldBefore);
+  }
+
+  #count({ bytes, ownBytes, withheldBytes }: Borrower): void {
+    this.#heldBytes += bytes + withheldBytes;
+    this.#ownBytes += ownBytes + withheldBytes;
   }
 }
-
-const heldBy = ({ bytes, withheldBytes }: Borrower): number => bytes + withheldBytes;

@@ -171,6 +171,12 @@ export class MemoryBudget {
     return this.headroom.leftBytes(bytesLive - this.#copyBytes(), this.ownBytesMax, share);
   }
 
+  /** See `Headroom.enter`. */
+  enterHeadroom(): void {
+    const { excessBytes, ownBytesMax } = this;
+    this.headroom.enter(ownBytesMax + excessBytes, ownBytesMax);
+  }
+
   /** Drops a removed domain, by number, from the table totals. */
   forget(id: number): void {
     this.#note(id, 0, 0);
