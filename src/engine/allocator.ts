@@ -385,8 +385,16 @@ export class Allocator {
       checked = victim;
       const source = victim.isLocked ? domain : victim;
       if (this.#evictor.evictOne(source, isNodeFull) || this.#evictor.evictForCopy(bytes)) continue;
-      return engine.isApplying && budget.mayOverdraw(bytes);
+      return engine.isApplying && this.#overdraws(domain, bytes);
     }
+    return true;
+  }
+
+  /** Whether a replicated write may exceed the limit, when nothing can be evicted. */
+  #overdraws(domain: Domain, bytes: number): boolean {
+    if (!this.#parts.budget.mayOverdraw(bytes)) return false;
+    // A full sync mixes the tenants' records, so the excess does not tell who borrowed it on the primary.
+    if (isUnpayable(domain)) this.#unpaid.keep(domain.account.top, bytes, Infinity);
     return true;
   }
 

@@ -201,7 +201,7 @@ test('a small write does not keep a lowered limit from being reached', () => {
 });
 
 test("it does not pay for the borrower's removed replica records", () => {
-  const { engine, limited, strict, grow, borrow } = filledNode();
+  const { limited, strict, grow, borrow } = filledNode();
   const copyBytes = 4 * MIB;
   strict.account.addBytes(copyBytes);
   strict.account.addCopyBytes(copyBytes);
@@ -209,6 +209,24 @@ test("it does not pay for the borrower's removed replica records", () => {
   strict.account.addBytes(-copyBytes);
   strict.account.addCopyBytes(-copyBytes);
   grow(1);
+  expect(limited.evicted).toBe(0);
+});
+
+test('a promoted replica does not make it repay what was borrowed on the primary', () => {
+  const engine = new Engine({ memoryBytes: MEMORY_BYTES, random: sequence(1), isOwn: () => true });
+  const limited = engine.addDomain(0, 'lru', new DomainAccount(4 * MIB));
+  const strict = engine.addDomain(1, 'noeviction');
+  const value = Buffer.alloc(VALUE_BYTES);
+  engine.isApplying = true;
+  while (engine.arena.bytesLive < engine.liveBytesMax + MIB / 2)
+    for (const domain of [limited, strict, strict]) store(engine, domain, `${domain.items}`, value);
+  engine.isApplying = false;
+  for (const domain of [limited, strict]) {
+    for (let at = 0; at < domain.items; at++)
+      domain.policy.adopt?.(engine.find(domain, Buffer.from(`${at}`), 0, `${at}`.length));
+  }
+  expect(store(engine, limited, 'new', value)).toBe(true);
+  engine.allocator.repay(limited);
   expect(limited.evicted).toBe(0);
 });
 

@@ -67,8 +67,12 @@ export class UnpaidHeadroom {
     this.#budget = budget;
   }
 
-  /** Call before the borrower adds `bytes`. What it does not add counts as freed. */
-  keep(borrower: Borrower, bytes: number): void {
+  /**
+   * Call before the borrower adds `bytes`. What it does not add counts as freed.
+   *
+   * @param owedBytes how much of the excess it may have caused; a lowered limit is not its doing
+   */
+  keep(borrower: Borrower, bytes: number, owedBytes = bytes): void {
     const grownBytes = this.#update();
     const lackingBytes = this.#budget.excessBytes + bytes - this.#bytes;
     if (lackingBytes <= 0) return;
@@ -76,8 +80,7 @@ export class UnpaidHeadroom {
     this.#borrowers.add(borrower);
     this.#heldBytes += Math.min(bytes, lackingBytes);
     this.#ownBytes += Math.min(bytes, lackingBytes);
-    // Any further excess has another cause, such as a lowered limit.
-    this.#bytes += Math.min(bytes + grownBytes, lackingBytes);
+    this.#bytes += Math.min(owedBytes + grownBytes, lackingBytes);
   }
 
   /** Whether `bytes` more stay within it. */
