@@ -43,7 +43,10 @@ export class Headroom {
 const TOLERATED_BYTES = 128 * 1024;
 
 type Borrower = Readonly<Record<'bytes' | 'ownBytes' | 'withheldBytes', number>>;
-type Budget = Readonly<Record<'excessBytes' | 'liveBytesMax' | 'memoryBytes', number>>;
+
+interface Budget extends Readonly<Record<'excessBytes' | 'liveBytesMax' | 'memoryBytes', number>> {
+  isFullFor(bytes: number, isCopy: boolean): boolean;
+}
 
 /**
  * The node's headroom that tenants without a quota have filled with keys that cannot be evicted. Tenants
@@ -73,14 +76,14 @@ export class UnpaidHeadroom {
    * @param owedBytes how much of the excess it may have caused; a lowered limit is not its doing
    */
   keep(borrower: Borrower, bytes: number, owedBytes = bytes): void {
-    const grownBytes = this.#update();
+    this.#update();
     const lackingBytes = this.#budget.excessBytes + bytes - this.#bytes;
     if (lackingBytes <= 0) return;
     if (!this.#borrowers.has(borrower)) this.#count(borrower);
     this.#borrowers.add(borrower);
     this.#heldBytes += Math.min(bytes, lackingBytes);
     this.#ownBytes += Math.min(bytes, lackingBytes);
-    this.#bytes += Math.min(owedBytes + grownBytes, lackingBytes);
+    this.#bytes += Math.min(owedBytes, lackingBytes);
   }
 
   /** Whether `bytes` more stay within it. */
@@ -89,9 +92,8 @@ export class UnpaidHeadroom {
     return this.#budget.excessBytes + bytes <= this.#bytes + TOLERATED_BYTES;
   }
 
-  /** Returns what the borrowers have added beyond the `bytes` of `keep`. */
-  #update(): number {
-    const { liveBytesMax, memoryBytes } = this.#budget;
+  #update(): void {
+    const { excessBytes, liveBytesMax, memoryBytes } = this.#budget;
     const heldBefore = this.#heldBytes;
     const ownBefore = this.#ownBytes;
     this.#heldBytes = this.#ownBytes = 0;
@@ -99,6 +101,10 @@ export class UnpaidHeadroom {
     const freedBytes = Math.min(heldBefore - this.#heldBytes, ownBefore - this.#ownBytes);
     let bytes = this.#bytes - Math.max(0, freedBytes);
     if (bytes > 0 && memoryBytes >= this.#memoryBytes) bytes -= liveBytesMax - this.#liveBytesMax;
+    // Not every addition passes `keep`: the parts of a collection are stored after it.
+    const countsCopies = this.#budget.isFullFor(0, true);
+    const grownBytes = countsCopies ? this.#heldBytes - heldBefore : this.#ownBytes - ownBefore;
+    bytes += Math.max(0, Math.min(grownBytes, excessBytes - bytes));
     this.#bytes = Math.max(0, Math.min(bytes, this.#heldBytes));
     this.#liveBytesMax = liveBytesMax;
     this.#memoryBytes = memoryBytes;
@@ -106,7 +112,6 @@ export class UnpaidHeadroom {
       this.#borrowers.clear();
       this.#heldBytes = this.#ownBytes = 0;
     }
-    return Math.max(0, this.#heldBytes - heldBefore);
   }
 
   #count({ bytes, ownBytes, withheldBytes }: Borrower): void {

@@ -42,9 +42,14 @@ const WRITES: Record<string, (count: number) => Request[]> = {
 
 class World extends TenantWorld {
   /** @param spaces the number of namespaces of `shop`: `default`, `n1` and so on */
-  constructor(shop: Partial<Tenant>, spaces: number, neighbors = 0) {
+  constructor(
+    shop: Partial<Tenant>,
+    spaces: number,
+    neighbors = 0,
+    neighbor: Partial<Tenant> = {},
+  ) {
     super({ tickUs: 20 });
-    const others = range(neighbors, (at) => tenantOf(`t${at}`, 100 + at));
+    const others = range(neighbors, (at) => tenantOf(`t${at}`, 100 + at, neighbor));
     const tenants = [tenantOf('default', 0), tenantOf('shop', 1, shop), ...others];
     const namespaces = [
       ...tenants.map(({ name, number }) => namespaceOf(name, 'default', number)),
@@ -193,3 +198,42 @@ describe('a tenant without a quota, beside one within its quota', () => {
     expect(world.shop.keyCounts().evicted).toBe(0);
   });
 });
+
+describe.each(['noeviction', 'volatile-lru'] as const)(
+  'a %s tenant without a quota that keeps borrowing headroom',
+  (policy) => {
+    const CALLS = {
+      strings: "'SET', name, ARGV[2]",
+      hashes: "'HSET', name, 'a', ARGV[2], 'b', ARGV[2]",
+      lists: "'RPUSH', name, ARGV[2], ARGV[2]",
+      'sorted sets': "'ZADD', name, 1, ARGV[2], 2, ARGV[2] .. 2",
+      streams: "'XADD', name, '*', 'a', ARGV[2]",
+      copies: "'COPY', '{a}source', name",
+    };
+
+    test.each(Object.entries(CALLS))(
+      'for %s takes nothing from one within its quota',
+      (_, call) => {
+        const world = new World({ maxMemoryBytes: 15 * MB }, 1, 1, { policy });
+        const [shop, writer] = [world.client('shop'), world.client('t0')];
+        world.fill(shop, 12);
+        world.replies(writer, [['HSET', '{a}source', 'a', VALUE, 'b', VALUE]]);
+        world.replies(
+          writer,
+          namesOf(12 * KEYS_A_MB).map((name) => ['SET', name, VALUE]),
+        );
+        // A script that begins with a removal may go on when memory is full.
+        const script = `redis.call('DEL', KEYS[1]) redis.call('SET', KEYS[1], 1, 'EX', 9999)
+        local name = KEYS[1] .. ARGV[1] redis.call(${call}) return 'stored'`;
+        const replies = range(120, (round) => {
+          const [reply] = world.replies(writer, [['EVAL', script, '1', KEY, `${round}`, VALUE]]);
+          world.replies(shop, [['DEL', '{a}0']]);
+          expect(world.fill(shop, 1 / KEYS_A_MB)).toEqual(['OK']);
+          return reply;
+        });
+        expect(replies[10]).toContain('stored');
+        expect(world.shop.keyCounts().evicted).toBe(0);
+      },
+    );
+  },
+);
