@@ -9,6 +9,8 @@ import type { ClusterState, Fleet } from '../fleet/index.ts';
 /** Batching interval. Nodes report every few seconds, unsynchronized. */
 const GATHERED_US = 5_000_000;
 const EVENT_EVERY_MS = 3_600_000;
+/** A record is updated early once its count is too low by this share. */
+const BEHIND_MAX = 0.1;
 /** Records per commit; the rest go into later commits. */
 const RECORDS_MAX = 100;
 /** Events per commit. Further conditions get only a record. */
@@ -24,7 +26,7 @@ interface Tally {
 }
 
 export interface Condition<Report, Stored extends Tally> {
-  /** How often the record of an ongoing condition is updated. */
+  /** How often the record of an ongoing condition is updated, if its count grows slowly. */
   readonly updatedMs: number;
   recordsIn(state: ClusterState): ReadonlyMap<string, Stored>;
   /** Other reports are discarded. */
@@ -75,15 +77,17 @@ export class ConditionLoop<Report, Stored extends Tally> {
       }
       const before = records.get(key);
       const goesOn = before !== undefined && condition.continues(before, wallMs, report);
-      if (goesOn && wallMs - before.lastMs < condition.updatedMs) continue;
+      const isRecent = goesOn && wallMs - before.lastMs < condition.updatedMs;
+      if (isRecent && count < BEHIND_MAX * before.count) continue;
       const isEvent = !goesOn || wallMs - before.toldMs >= EVENT_EVERY_MS;
-      const names = Array.from(nodes, (node) => fleet.nameOf(node));
+      const latest = Array.from(nodes, (node) => fleet.nameOf(node)).toSorted();
+      const names = new Set([...latest, ...(goesOn ? before.nodes : [])]);
       const record = condition.recordOf(report, {
         count: count + (goesOn ? before.count : 0),
         sinceMs: goesOn ? before.sinceMs : wallMs,
         lastMs: wallMs,
         toldMs: isEvent ? wallMs : before.toldMs,
-        nodes: names.toSorted().slice(0, NODES_NAMED),
+        nodes: [...names].slice(0, NODES_NAMED).toSorted(),
       });
       written.set(key, pending);
       change.dependsOn(key);

@@ -5,6 +5,7 @@ import {
   tenantSettingsSchema,
   type AuditEvent,
   type HeartbeatCall,
+  type NodeId,
 } from '../../model/index.ts';
 import { watchOf, putNode, heartbeatFrom, tenantUsage, TestStore } from '../fleet/test-support.ts';
 import { put } from '../store/test-support.ts';
@@ -22,7 +23,7 @@ class Scene extends TestStore {
 
   constructor(tenants: readonly string[] = ['shop']) {
     super();
-    this.commit([putNode('n1')]);
+    this.commit([putNode('n1'), putNode('n2')]);
     const settings = tenantSettingsSchema.parse({ maxMemoryBytes: 10 * MIB });
     for (const name of tenants) {
       const tenant = { ...settings, name, number: 1, createdAtMs: 0 };
@@ -30,15 +31,15 @@ class Scene extends TestStore {
     }
   }
 
-  lose(crowdedOut: number, overShare = 0, tenant = 'shop'): void {
+  lose(crowdedOut: number, overShare = 0, tenant = 'shop', node = 'n1'): void {
     const losses = [{ tenant, crowdedOut, overShare, messages: 0 }];
-    this.loop.take({ id: nodeIdOfName('n1'), losses });
+    this.loop.take({ id: nodeIdOfName(node), losses });
   }
 
   pass(minutes: number): void {
     this.nowMs += minutes * MINUTE_MS;
     const { commit } = this.loop.step(
-      watchOf(this.state, { heartbeatOf: () => this.#heartbeat() }).tick(this.nowMs * 1000),
+      watchOf(this.state, { heartbeatOf: (id) => this.#heartbeat(id) }).tick(this.nowMs * 1000),
       { nowUs: this.nowMs * 1000, wallMs: this.nowMs },
     );
     if (commit === undefined) return;
@@ -46,8 +47,9 @@ class Scene extends TestStore {
     this.events.push(...commit.events);
   }
 
-  #heartbeat(): HeartbeatCall {
-    return heartbeatFrom(nodeIdOfName('n1'), { tenants: [tenantUsage({ bytes: this.heldBytes })] });
+  #heartbeat(id: NodeId): HeartbeatCall {
+    const bytes = id === nodeIdOfName('n1') ? this.heldBytes : 0;
+    return heartbeatFrom(id, { tenants: [tenantUsage({ bytes })] });
   }
 }
 
@@ -65,6 +67,34 @@ describe('unrequested data loss', () => {
     expect(scene.events[2].words).toContain('1210 keys');
     const [record] = scene.state.losses.values();
     expect(record.count).toBe(1500);
+  });
+
+  it.each<[string, (tick: number) => number]>([
+    ['a burst', (tick) => [41, 7000, 300][tick] ?? 0],
+    ['a steady rate', () => 100],
+    ['a rising rate', (tick) => tick ** 2],
+    ['a late burst', (tick) => (tick === 200 ? 1e6 : 3)],
+  ])('has a count within a tenth of the total, in few commits: %s', (_, lostAt) => {
+    const scene = new Scene();
+    const stored = new Set<number>();
+    for (let tick = 0, total = 0; tick < 240; tick++) {
+      scene.lose(lostAt(tick));
+      total += lostAt(tick);
+      scene.pass(1 / 12);
+      const [{ count } = { count: 0 }] = scene.state.losses.values();
+      expect(count).toBeGreaterThanOrEqual(0.9 * total);
+      stored.add(count);
+    }
+    expect(stored.size).toBeLessThan(100);
+  });
+
+  it('names the nodes of the whole count', () => {
+    const scene = new Scene();
+    for (const node of ['n2', 'n1']) {
+      scene.lose(10, 0, 'shop', node);
+      scene.pass(1);
+    }
+    expect([...scene.state.losses.values()]).toMatchObject([{ count: 20, nodes: ['n1', 'n2'] }]);
   });
 
   it('counts as a new loss after a quiet hour, and is forgotten after a day', () => {
