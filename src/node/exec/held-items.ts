@@ -2,7 +2,7 @@
 import { TYPE } from '../../engine/index.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
-import { bytesOfArguments } from './growth.ts';
+import { bytesOfArguments, numberAt } from './growth.ts';
 import { STEP_ITEMS, type Work } from './work.ts';
 
 /** The type, the arguments of an item, and the name's place among them. Items end the request. */
@@ -40,6 +40,7 @@ export const NONE_HELD: Held = { bytes: 0, count: 0, bytesMax: 0 };
  * @param reload puts the request back into `call` after a yield
  */
 export function* heldOf(call: Call, command: Command, reload = (): void => {}): Work<Held> {
+  if (command.fullName === 'setrange') return overwrittenBy(call);
   const form = FORMS.get(command.fullName);
   let [bytes, count, bytesMax] = [0, 0, 0];
   for (let end = call.count; form !== undefined; yield, reload()) {
@@ -63,4 +64,13 @@ export function* heldOf(call: Call, command: Command, reload = (): void => {}): 
     if (end - width < 2) break;
   }
   return { bytes, count, bytesMax };
+}
+
+/** A range that is within the string needs no memory. */
+function overwrittenBy(call: Call): Held {
+  const { arena } = call.engine;
+  const ref = call.find(1);
+  const length = ref === 0 || arena.isCollection(ref) ? 0 : arena.valueLength(ref);
+  if (numberAt(call, 2) + call.length(3) > length) return NONE_HELD;
+  return { ...NONE_HELD, bytes: bytesOfArguments(call.length(3), 1) };
 }

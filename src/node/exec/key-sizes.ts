@@ -18,6 +18,8 @@ export interface KeySize extends Content {
   isLarge: boolean;
   /** What `layout-growth.ts` has counted for this value. */
   layoutBytes: number;
+  /** The elements that a trim may remove again: see `trimmed-items.ts`. */
+  added: { readonly group: string; bytes: number; elementBytesMax: number } | undefined;
   /** Of a stream's groups: the entries that were delivered before, or whose delivery has been counted. */
   positions: Map<string, number> | undefined;
   /** The sources that it was last added to. */
@@ -129,6 +131,7 @@ export class KeySizes implements Sizes {
       isPlainSet: collection?.type === TYPE.set,
       isLarge: collection?.isLarge === true,
       layoutBytes: 0,
+      added: undefined,
       positions: undefined,
       sourceOf: undefined,
     };

@@ -18,6 +18,7 @@ import { reserve } from './reservations.ts';
 import { resultOf } from './result-sizes.ts';
 import { restoreRequest, saveRequest } from './saved-request.ts';
 import type { Transaction } from './transaction.ts';
+import { trimmedBy } from './trimmed-items.ts';
 import { STEP_ITEMS, type Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
@@ -141,6 +142,7 @@ function* needsOf(
       sizes.sourceBytes += growth;
     const replaced = writes.reduce((count, { use }) => count + Number(use === 'replace'), 0);
     let moved: KeySize | undefined;
+    let trimmedBytes = 0;
     if (replaced === 0) bytes += growth;
     for (const { use, size } of writes) {
       const before = size.bytes;
@@ -154,7 +156,8 @@ function* needsOf(
         } else {
           size.mayBeMissing = true;
         }
-        size.bytes += growth - held.bytes;
+        trimmedBytes = trimmedBy(call, command, size, growth - held.bytes);
+        size.bytes += growth - held.bytes - trimmedBytes;
         size.bytesMax += growth - held.bytes;
         bytes -= held.bytes;
         layoutBytes += Math.max(0, held.bytesMax - heldBytesMax);
@@ -199,6 +202,7 @@ function* needsOf(
       }
       // Such as `LMOVE`, unlike `RENAME`, leaves the other elements.
       size.isOriginal &&= use === 'edit' || (use !== 'replace' && spec.group !== 'generic');
+      if (use !== 'edit') size.added = undefined;
       size.isEdited = true;
       size.isPlainSet ||=
         spec.group === 'set' ||
@@ -207,6 +211,7 @@ function* needsOf(
       if (++keysSeen % STEP_ITEMS === 0) yield* pause();
     }
     needs.bytes = Math.max(needs.bytes, bytes + Math.max(0, layoutBytes));
+    bytes -= trimmedBytes;
     if (isNew && command.deniesOom)
       needs.certainBytes += call.ends[call.count - 1] - call.starts[1];
     if (index % STEP_ITEMS === STEP_ITEMS - 1) yield;
@@ -230,7 +235,7 @@ function removed(size: KeySize): number {
 function forgetLayout(size: KeySize): void {
   size.isLarge = false;
   size.layoutBytes = 0;
-  size.positions = undefined;
+  size.positions = size.added = undefined;
 }
 
 /** Notes the elements that a key has after the source is renamed, copied or moved to it. */
