@@ -3,17 +3,16 @@
  *
  * It sends the stream as fast as the connection accepts it, and keeps only a cursor for each shard,
  * so a slow or silent follower costs no memory. If a cursor falls off the backlog, the shard gets a
- * full sync while writes continue: see `full-syncs.ts`.
+ * full sync while writes continue: see `full-syncs.ts`. Ticks and the follower's timeout are in
+ * `source-heartbeat.ts`.
  */
 import { asNodeId, type NodeId, type ShardId } from '../../model/index.ts';
 import type { Domain } from '../../engine/index.ts';
 import {
   invariant,
-  periodically,
   type Connection,
   type OutputBuffer,
   type SystemError,
-  type Timer,
 } from '../../base/runtime/index.ts';
 import type { Backlog } from './backlog.ts';
 import {
@@ -33,24 +32,15 @@ import { answerCall, isCall, refusalOf } from './greeting.ts';
 import type { HeldShard } from './held-shard.ts';
 import type { LinkFacts } from './link-facts.ts';
 import { RowReader } from './rows.ts';
+import { SourceHeartbeat } from './source-heartbeat.ts';
 import { SourceOutput, TURN_BYTES } from './source-output.ts';
 import type { SourceHost } from './source-rules.ts';
 
 const ITEMS_BYTES = 48 * 1024;
-/** For a follower that does not poll, and for full syncs, which a tick continues after a wait. */
-const TICK_MS = 50;
-/** A follower acknowledges at least every 125 ms, also while it applies a long frame. */
-const ANSWERING_US_MAX = 500_000;
 /** The lag from which a follower is behind. One that is being repaired must get close, to join. */
 const LAG_US_MAX = { replica: 500_000, repair: 50_000 } as const;
 /** The same in bytes, for one that is being repaired or that a move waits for. */
 const JOIN_BYTES_MAX = 128 * 1024;
-/** Otherwise: a follower that has stalled must find a sign of life when it resumes. */
-const RARE_TICK_MS = 1000;
-/** Once the follower's clock has advanced this much, a `TICK` echoes it with the next effects. */
-const ECHO_US = 25_000;
-/** Counted in ticks, so that a stall of this node does not count as the follower's silence. */
-const SILENT_MS_MAX = 5000;
 /** The limit on a frame from the follower. */
 const FOLLOWER_FRAME_BYTES_MAX = 4 * 1024 * 1024;
 
@@ -68,6 +58,7 @@ export class SourceLink {
   /** Shards for which the follower has reported `LACKS`. */
   readonly #lacking = new Set<ShardId>();
   readonly #syncs: FullSyncs;
+  readonly #heartbeat: SourceHeartbeat;
   readonly #data: DataFrames;
   readonly #rows = new RowReader();
   /** Whether to send `ASK` after the pending effects. */
@@ -75,15 +66,6 @@ export class SourceLink {
   #nextCopy = 1;
   #willPump = false;
   #isClosed = false;
-  #silentMs = 0;
-  #heardAtUs = 0;
-  #tick: Timer | undefined;
-  #isTickRare = false;
-  #isPolled = false;
-  /** The follower's clock, as last received while `leadsAlone` was true. */
-  #followerUs = 0;
-  /** Its value in the latest `TICK`. */
-  #echoedUs = 0;
   #hasGreeted = false;
   #knowsCollections = false;
   #knowsOneShard = false;
@@ -95,13 +77,13 @@ export class SourceLink {
     this.#output = new SourceOutput(connection, () => this.pump());
     this.#out = this.#output.out;
     this.#syncs = new FullSyncs(host, this, this.#following, this.#out);
+    this.#heartbeat = new SourceHeartbeat(host, this, this.#following, this.#out);
     this.#data = new DataFrames(this.#output);
     this.#sinceMs = Math.floor(host.runtime.clock.wallUs() / 1000);
     this.#reader = new FrameReader(FOLLOWER_FRAME_BYTES_MAX, (frame) => this.#take(frame));
     connection.start({
       onData: (bytes, start, end) => {
-        this.#silentMs = 0;
-        this.#heardAtUs = host.runtime.clock.monotonicUs();
+        this.#heartbeat.noteInput();
         const message = this.#reader.push(bytes, start, end);
         if (message !== undefined) this.close(message, true);
         else this.pump();
@@ -115,7 +97,7 @@ export class SourceLink {
       onEnd: () => this.close('the follower closed the connection'),
       onClose: (error: SystemError | undefined) => this.close(error?.code ?? 'closed'),
     });
-    this.#scheduleTick();
+    this.#heartbeat.start();
   }
 
   get remote(): string {
@@ -138,7 +120,7 @@ export class SourceLink {
   isBehind(only: HeldShard | undefined, lagBytesMax: number, isOfRepair: boolean): boolean {
     const { node } = this;
     const nowUs = this.#host.runtime.clock.monotonicUs();
-    if (node === undefined || nowUs - this.#heardAtUs > ANSWERING_US_MAX) return false;
+    if (node === undefined || !this.#heartbeat.isAnswering(nowUs)) return false;
     return [...this.#following.values()].some(({ held, state, cursor }) => {
       if ((only !== undefined && held !== only) || state !== 'streaming') return false;
       const { isCaughtUp, ackedOffset } = held.follower(node);
@@ -181,7 +163,7 @@ export class SourceLink {
       : 'follower disconnected';
     const from = this.node ?? this.remote;
     runtime.log.write(isStranger ? 'warn' : 'debug', event, { from, reason: message });
-    this.#tick?.cancel();
+    this.#heartbeat.stop();
     this.#output.close();
     this.#connection.destroy();
     onClose(this);
@@ -266,8 +248,8 @@ export class SourceLink {
     this.node = asNodeId(frame.text(3));
     this.#knowsCollections = frame.text(5) === KNOWS_COLLECTIONS;
     this.#knowsOneShard = frame.text(6) === KNOWS_ONE_SHARD;
-    this.#isPolled = frame.text(7) === KNOWS_POLLS;
-    const knows = this.#isPolled ? [KNOWS_POLLS] : [];
+    this.#heartbeat.isPolled = frame.text(7) === KNOWS_POLLS;
+    const knows = this.#heartbeat.isPolled ? [KNOWS_POLLS] : [];
     writeFrame(this.#out, ['WELCOME', REPLICATION_VERSION, this.#host.nodeId, ...knows]);
     return undefined;
   }
@@ -337,14 +319,14 @@ export class SourceLink {
     following.copy = this.#nextCopy++;
     this.#syncs.items.drop(held.id);
     writeFrame(this.#out, ['COPY', held.id, epoch, following.copy]);
-    if (this.#isTickRare) this.#scheduleTick();
+    this.#heartbeat.noteFullSync();
   }
 
   #takeReady(frame: Frame): string | undefined {
     const shard = frame.shard(1);
     const following = shard === undefined ? undefined : this.#following.get(shard);
     if (following?.copy !== frame.number(2) || following.state !== 'announced') return undefined;
-    if (this.#host.leadsAlone()) this.#followerUs = frame.number(3);
+    this.#heartbeat.noteClock(frame.number(3));
     this.#lacking.delete(following.held.id);
     following.state = 'streaming';
     following.cursor = following.held.backlog.end;
@@ -358,7 +340,7 @@ export class SourceLink {
     const rows = this.#rows;
     const atUs = frame.number(1);
     if (Number.isNaN(atUs) || !rows.begin(frame.bytes(2))) return 'ACK frame without a table';
-    if (this.#host.leadsAlone()) this.#followerUs = atUs;
+    this.#heartbeat.noteClock(atUs);
     while (rows.next()) {
       const { shard, epoch, offset, number } = rows;
       const following = shard === undefined ? undefined : this.#following.get(shard);
@@ -373,7 +355,7 @@ export class SourceLink {
       held.acked(this.node, offset);
       this.#host.onAck(held);
     }
-    if (frame.number(3) === 1 && this.node !== undefined) this.#writeTick(this.node);
+    if (frame.number(3) === 1) this.#heartbeat.writeTick();
     return undefined;
   }
 
@@ -385,7 +367,7 @@ export class SourceLink {
       const before = this.#out.length;
       this.#writeData();
       if (this.#output.isInLongFrame) break;
-      this.#syncs.step(this.#followerUs);
+      this.#syncs.step(this.#heartbeat.followerUs);
       if (this.#out.length === before && !this.#syncs.isRunnable()) {
         this.#writeAsk();
         break;
@@ -455,10 +437,7 @@ export class SourceLink {
       else this.#beginCopy(following);
     }
     this.#data.write();
-    const isEchoDue = this.#isPolled && this.#followerUs - this.#echoedUs >= ECHO_US;
-    if (isEchoDue && this.#out.length > before && this.node !== undefined) {
-      this.#writeTick(this.node);
-    }
+    if (this.#heartbeat.isEchoDue && this.#out.length > before) this.#heartbeat.writeTick();
   }
 
   /** Adds a stream's unsent effects to the next `DATA` frame. */
@@ -473,49 +452,13 @@ export class SourceLink {
       );
       if (next === following.cursor) return;
       following.cursor = next;
-      this.#isAsking ||= this.#isPolled && this.#needsPromptAck(held);
+      this.#isAsking ||= this.#heartbeat.isPolled && this.#needsPromptAck(held);
     }
   }
 
   /** A learner's lag decides when it joins, and a tenant's limit whether writes are refused. */
   #needsPromptAck({ replicas }: HeldShard): boolean {
     return this.#host.limitsLag() || (this.node !== undefined && !replicas.includes(this.node));
-  }
-
-  /** Periodically reports the end of each stream, and times out a silent follower. */
-  #scheduleTick(): void {
-    const periodMs = this.#isPolled && !this.#isSyncing() ? RARE_TICK_MS : TICK_MS;
-    this.#tick?.cancel();
-    this.#isTickRare = periodMs === RARE_TICK_MS;
-    this.#tick = periodically(this.#host.runtime, periodMs, () => {
-      this.#silentMs += periodMs;
-      if (this.#silentMs > SILENT_MS_MAX) {
-        this.close('the follower timed out');
-        return;
-      }
-      // `WELCOME` must be the first frame that a follower receives.
-      if (this.node !== undefined) this.#writeTick(this.node);
-      this.#scheduleTick();
-      this.pumpNow();
-    });
-  }
-
-  #isSyncing(): boolean {
-    for (const { state, walk } of this.#following.values()) {
-      if (state !== 'streaming' || walk !== 'none') return true;
-    }
-    return false;
-  }
-
-  #writeTick(node: NodeId): void {
-    const args: [string, ...number[]] = ['TICK', this.#followerUs];
-    this.#echoedUs = this.#followerUs;
-    for (const { held, epoch, state, copy, walk } of this.#following.values()) {
-      if (state !== 'streaming') continue;
-      const total = walk === 'none' || copy === 0 ? 0 : this.#host.bytesOf(held.id);
-      args.push(held.id, epoch, held.backlog.end, held.follower(node).copiedBytes, total);
-    }
-    writeFrame(this.#out, args);
   }
 
   #send(): void {
