@@ -20,7 +20,7 @@ export type IsOwn = (
   keyLength: number,
 ) => boolean;
 
-interface RecordMemory {
+export interface RecordMemory {
   readonly arena: Arena;
   readonly tables: TableMemory;
   readonly hash: KeyHash;

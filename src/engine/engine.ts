@@ -11,33 +11,26 @@
  * evicted. A write evicts from its own tenant, unless it is replicated, or the node is full and
  * another tenant exceeds its share.
  */
-import { copyBytes, invariant, type Random } from '../base/runtime/index.ts';
+import { copyBytes, type Random } from '../base/runtime/index.ts';
 import { Arena } from './arena.ts';
-import { Cleaner } from './cleaner.ts';
+import { BackgroundWork } from './background-work.ts';
 import { Collections, CollectionStore, Parts } from './collections/index.ts';
 import { DomainAccount } from './domain-account.ts';
-import { DomainNumbers } from './domain-numbers.ts';
-import { DomainPolicies } from './domain-policies.ts';
-import { DomainRemoval } from './domain-removal.ts';
-import { DomainMaintenance } from './domain-maintenance.ts';
-import { Domain } from './domain.ts';
+import { DomainRegistry } from './domain-registry.ts';
+import type { Domain } from './domain.ts';
 import type { EngineContext, EngineOptions, RecordObserver } from './engine-options.ts';
-import { ExpirySweep } from './expiry-sweep.ts';
-import { FieldSweep } from './field-sweep.ts';
+import type { ExpirySweep } from './expiry-sweep.ts';
+import type { FieldSweep } from './field-sweep.ts';
 import { PrefetchedKeys } from './prefetched-keys.ts';
 import { KeyHash } from './hash.ts';
-import { Housekeeping, type HousekeepingState } from './housekeeping.ts';
-import { KeyIndex } from './key-index.ts';
-import { LimitEviction } from './limit-eviction.ts';
+import type { HousekeepingState } from './housekeeping.ts';
 import { checkLimit, MemoryBudget, segmentBytesFor, spaceFor } from './memory-budget.ts';
 import { reportMemory, type MemoryReport } from './memory-report.ts';
-import { PolicyChanges } from './policy-changes.ts';
 import type { PolicyName } from './policy/index.ts';
 import { randomRecord } from './random-record.ts';
-import { ReadyMemory } from './ready-memory.ts';
-import { KEY_LENGTH_MAX, PARTS_DOMAIN } from './record-sizes.ts';
+import type { ReadyMemory } from './ready-memory.ts';
+import { KEY_LENGTH_MAX } from './record-sizes.ts';
 import { RecordKeeper } from './record-keeper.ts';
-import { relocate } from './relocate.ts';
 import { MemoryClaim } from './memory-claim.ts';
 import { Allocator } from './allocator.ts';
 import { Slabs } from './slabs.ts';
@@ -58,16 +51,10 @@ export class Engine {
   readonly readyMemory: ReadyMemory;
   /** Whether the current write is replicated from a primary. */
   isApplying = false;
-  readonly #policies: DomainPolicies;
   readonly #random: Random;
   readonly #records: RecordObserver | undefined;
-  readonly #numbers = new DomainNumbers();
-  readonly #domains = this.#numbers.domains;
-  readonly #maintenance = new DomainMaintenance(this.#domains);
-  readonly #removal: DomainRemoval;
-  readonly #policyChanges = new PolicyChanges((ref) => this.hash.ofRecord(this.arena, ref));
-  readonly #housekeeping: Housekeeping;
-  readonly #cleaner: Cleaner;
+  readonly #registry: DomainRegistry;
+  readonly #background: BackgroundWork;
   /** While paused, expired records are hidden, and removed only when a write needs memory. */
   readonly sweep: ExpirySweep;
   readonly fieldSweep: FieldSweep;
@@ -76,8 +63,6 @@ export class Engine {
   readonly collections: Collections;
   readonly #keeper: RecordKeeper;
   readonly #resizer: StringResizer;
-  /** Records that cleaning has moved. */
-  relocations = 0;
 
   constructor(options: EngineOptions) {
     checkLimit(options.memoryBytes);
@@ -90,53 +75,43 @@ export class Engine {
     this.tables = new TableMemory(this.#slabs);
     this.arena = new Arena(this.#slabs);
     this.prefetched = new PrefetchedKeys(this.arena, this.hash);
-    this.#policies = new DomainPolicies(this, this.#domains, options);
-    this.#cleaner = new Cleaner(this.arena, (ref) => this.#relocate(ref));
-    this.sweep = new ExpirySweep(this.arena, (ref) => {
-      const domain = this.#domainOf(ref);
-      if (!domain.isLocked) this.#keeper.expire(domain, ref);
-      return !domain.isLocked;
+    this.#registry = new DomainRegistry(this, options, {
+      removeRecord: (domain, ref) => this.remove(domain, ref),
+      onRelease: (number) => this.#budget.forget(number),
     });
-    const remove = (domain: Domain, ref: number): void => this.remove(domain, ref);
-    this.#removal = new DomainRemoval(this.arena, this.#numbers, remove, (domain) =>
-      this.#forgetDomain(domain),
-    );
+    const { domains, removal } = this.#registry;
     const parts = new Parts(this.arena, this.tables, (bytes) => this.allocator.provide(bytes));
     const store = new CollectionStore(this, this.arena, this.hash, parts, options.records);
     this.collections = new Collections(this, store);
-    this.readyMemory = new ReadyMemory(this.#slabs, () => this.#budget.unusedBytes);
-    this.fieldSweep = new FieldSweep({
-      ...{ arena: this.arena, collections: this.collections, sweep: this.sweep },
-      domainOf: (ref) => this.#domainOf(ref),
-      expire: (domain, ref) => this.#keeper.expire(domain, ref),
-      options,
-    });
-    this.#housekeeping = new Housekeeping([
-      this.#removal,
-      store.leftovers,
-      this.#policyChanges,
-      new LimitEviction(this.#maintenance, (domain, countMax) =>
-        this.#shrinkSome(domain, countMax),
-      ),
-      this.#cleaner.inTurns(() => this.#budget.isOver),
-      this.sweep,
-      this.fieldSweep,
-      this.readyMemory,
-    ]);
-    this.#budget = new MemoryBudget(options, this.arena, this.tables, this.#domains);
+    this.#budget = new MemoryBudget(options, this.arena, this.tables, domains);
     this.#keeper = new RecordKeeper(this, this.#budget, options);
     this.#resizer = new StringResizer(this, this.#keeper);
+    this.#background = new BackgroundWork({
+      engine: this,
+      arena: this.arena,
+      slabs: this.#slabs,
+      hash: this.hash,
+      collections: this.collections,
+      budget: this.#budget,
+      keeper: this.#keeper,
+      registry: this.#registry,
+      shrink: (domain, countMax) => this.allocator.shrink(domain, 0, countMax),
+      options,
+    });
+    this.sweep = this.#background.sweep;
+    this.fieldSweep = this.#background.fieldSweep;
+    this.readyMemory = this.#background.readyMemory;
     this.allocator = new Allocator({
       host: this.#host,
       engine: this,
       arena: this.arena,
       budget: this.#budget,
-      cleaner: this.#cleaner,
+      cleaner: this.#background.cleaner,
       sweep: this.sweep,
-      removal: this.#removal,
+      removal,
       leftovers: store.leftovers,
       snapshots: store.snapshots,
-      domains: this.#domains,
+      domains,
       unpinned: new UnpinnedVictims(this.arena, this.hash, (domain, ref) => {
         const { arena } = this;
         return (
@@ -177,13 +152,7 @@ export class Engine {
    * @param account the limit that it shares with other domains; by default a private, unlimited one
    */
   addDomain(id: number, policyName: PolicyName, account = new DomainAccount()): Domain {
-    this.#numbers.takeId(id);
-    const index = new KeyIndex(this.arena, this.hash, this.tables);
-    const policy = this.#policies.create(policyName, this.nowMs);
-    const domain = new Domain(id, index, policy, policyName, account);
-    account.open(domain);
-    this.#numbers.assign(domain);
-    return domain;
+    return this.#registry.add(id, policyName, account, this.nowMs);
   }
 
   /**
@@ -191,28 +160,17 @@ export class Engine {
    * its records, and their bytes count until then.
    */
   removeDomain(domain: Domain): void {
-    invariant(this.#domains[domain.number] === domain, 'the domain is not in this engine');
-    this.#removal.add(domain);
+    this.#registry.remove(domain);
   }
 
   /** Whether the id is unused, including by a domain that is still being removed. */
   isFree(id: number): boolean {
-    return this.#numbers.isFree(id);
-  }
-
-  #forgetDomain(domain: Domain): void {
-    invariant(domain.bytes === 0, 'an empty domain still has bytes');
-    this.#policyChanges.settle(domain);
-    domain.close();
-    this.#budget.forget(domain.number);
-    this.#numbers.release(domain);
+    return this.#registry.isFree(id);
   }
 
   /** Changes a domain's eviction policy. `maintain` migrates the records incrementally. */
   setPolicy(domain: Domain, policyName: PolicyName): void {
-    if (domain.policyName === policyName) return;
-    const policy = this.#policies.create(policyName, this.nowMs);
-    this.#policyChanges.begin(domain, policy, policyName);
+    this.#registry.setPolicy(domain, policyName, this.nowMs);
   }
 
   /** Whether the data set is too large for keys to stay in the CPU cache. */
@@ -413,19 +371,17 @@ export class Engine {
    */
   flush(domain: Domain): void {
     this.prefetched.forget();
-    this.#policyChanges.settle(domain);
+    this.#registry.policyChanges.settle(domain);
     if (this.#records !== undefined) this.#records.cleared(domain);
     const { snapshots } = this.collections.store;
     if (this.arena.bytesLive === domain.bytes && !snapshots.areTaken) {
       this.arena.clear();
       this.collections.clear();
-      this.#cleaner.stop();
+      this.#background.cleaner.stop();
       domain.index.clear();
       domain.reset();
     } else if (domain.items > 0) {
-      this.#removal.takeRecords(domain, new KeyIndex(this.arena, this.hash, this.tables));
-      // A script can flush a few keys thousands of times.
-      this.#removal.reclaim();
+      this.#registry.flushLazily(domain);
     } else {
       domain.reset();
     }
@@ -441,24 +397,17 @@ export class Engine {
    * @param budgetBytes total bytes of records to scan
    */
   maintain(budgetBytes: number): HousekeepingState {
-    this.#budget.adjustSlack();
-    this.#budget.refresh();
-    const { bytesMoved } = this.#budget;
-    const areClocksCurrent = this.#maintenance.updateClocks(
-      this.nowMs,
-      this.#budget.liveBytesMax,
-      this.isOverloaded,
-    );
-    this.sweep.nowMs = this.nowMs;
-    const state = this.#housekeeping.run(budgetBytes);
-    this.#budget.bytesMoved = bytesMoved;
-    this.#slabs.giveBackIdle(this.nowMs);
-    return state === 'done' && !areClocksCurrent ? 'more' : state;
+    return this.#background.run(budgetBytes);
+  }
+
+  /** Records that cleaning has moved. */
+  get relocations(): number {
+    return this.#background.relocations;
   }
 
   report(): MemoryReport {
     this.#budget.refresh();
-    return reportMemory(this.#budget, this.#slabs, this.arena, this.#domains);
+    return reportMemory(this.#budget, this.#slabs, this.arena, this.#registry.domains);
   }
 
   /** Memory held for records, index and policies. */
@@ -504,31 +453,5 @@ export class Engine {
     if (isToWrite || !(this.sweep.isPaused || domain.isLocked))
       this.#keeper.expire(domain, ref, isToWrite);
     return false;
-  }
-
-  /** Evicts up to `countMax` records towards a lowered limit, and returns the count. */
-  #shrinkSome(domain: Domain, countMax: number): number {
-    if (this.sweep.isPaused || this.#removal.isBehind) return 0; // Free removed records first.
-    const movesBefore = this.#keeper.moves;
-    this.allocator.shrink(domain, 0, countMax);
-    return this.#keeper.moves - movesBefore;
-  }
-
-  #relocate(ref: number): void {
-    const isPart = this.arena.domain(ref) === PARTS_DOMAIN;
-    const domain = isPart ? undefined : this.#domainOf(ref);
-    if (domain?.isRemainder === true) {
-      this.remove(domain, ref);
-      return;
-    }
-    this.#budget.bytesMoved += relocate(this, domain, ref);
-    this.#keeper.moves++;
-    this.relocations++;
-  }
-
-  #domainOf(ref: number): Domain {
-    const domain = this.#domains[this.arena.domain(ref)];
-    invariant(domain !== undefined, 'a live record has no domain');
-    return domain;
   }
 }
