@@ -1,21 +1,19 @@
 /**
  * One client's connection: reads its requests and executes them in order. Its output is handled in
- * `session-output.ts`, and its identity and modes are in `session-state.ts`.
+ * `session-output.ts`, its identity and modes are in `session-state.ts`, and the state of a blocked
+ * request is in `client-block.ts`.
  *
  * Requests are parsed in place. While a client has more than `outputBytesPaused` of unread replies,
  * its next requests are neither read nor executed, unless it is stuck: see `stuck-output.ts`.
  */
 import { INCOMPLETE, OVERSIZED, REQUEST, writeError } from '../../base/resp/index.ts';
 import { CARRY_AGAIN } from '../routing/proxied.ts';
-import {
-  giveBytes,
-  invariant,
-  POOLED_BYTES_MAX,
-  type Connection,
-  type ConnectionHandler,
-  type InputSpace,
-  type OutputBuffer,
-  type SystemError,
+import type {
+  Connection,
+  ConnectionHandler,
+  InputSpace,
+  OutputBuffer,
+  SystemError,
 } from '../../base/runtime/index.ts';
 import type { RequestArguments } from '../request/request.ts';
 import { tooSmallSettingOf } from '../settings.ts';
@@ -28,6 +26,7 @@ import {
   type Retry,
   unadmittedBytesOf,
 } from './blocked-clients.ts';
+import { ClientBlock } from './client-block.ts';
 import { InputAccount } from './input-account.ts';
 import { LostConnection, outlivesConnection } from './lost-connection.ts';
 import { Pipeline } from './pipeline.ts';
@@ -45,12 +44,10 @@ export class Session extends SessionState implements ConnectionHandler {
   readonly pipeline = new Pipeline();
   readonly input: InputAccount;
   readonly #node: SessionHost;
+  readonly #block: ClientBlock<Session>;
   #lastCommand = 'NULL';
   /** Closes once the replies so far are sent. */
   #isClosing = false;
-  #blocked: Blocked | undefined;
-  #retry: Retry | undefined;
-  #overdue: BlockReason | undefined;
   /** Whether no further reply can reach the client, so that no blocked request may run. */
   #hasHungUp = false;
   /** Whether it has yielded, and continues in a later turn. */
@@ -67,6 +64,7 @@ export class Session extends SessionState implements ConnectionHandler {
   constructor(node: SessionHost, id: number, connection: Connection, isToReplica: boolean) {
     super(node, id, connection, isToReplica);
     this.#node = node;
+    this.#block = new ClientBlock<Session>(node, this);
     this.input = new InputAccount(node);
   }
 
@@ -76,17 +74,17 @@ export class Session extends SessionState implements ConnectionHandler {
 
   /** Undefined unless it is blocked. */
   get blocked(): Blocked | undefined {
-    return this.#blocked;
+    return this.#block.current;
   }
 
   /** Set while a request that was blocked is executed again. */
   get retry(): Retry | undefined {
-    return this.#retry;
+    return this.#block.retry;
   }
 
   /** Set for the rest of a batch whose first request has timed out blocking for this reason. */
   get overdue(): BlockReason | undefined {
-    return this.#overdue;
+    return this.#block.overdue;
   }
 
   /** Whether the client has half-closed while requests or replies are still pending. */
@@ -187,7 +185,7 @@ export class Session extends SessionState implements ConnectionHandler {
 
   /** A blocked client is read far ahead: if its disconnect went unseen, it would take an element. */
   #watchesForClose(): boolean {
-    const isBlocked = this.#blocked?.reason === 'key' || this.proxy.isBlocked;
+    const isBlocked = this.blocked?.reason === 'key' || this.proxy.isBlocked;
     return isBlocked && mayReadAhead(this.reader, this.#node);
   }
 
@@ -208,17 +206,17 @@ export class Session extends SessionState implements ConnectionHandler {
 
   #proceed(): void {
     if (this.#watchesForClose()) this.connection.resume();
-    if (this.#blocked !== undefined) this.#node.longReads.drained(this);
+    if (this.blocked !== undefined) this.#node.longReads.drained(this);
     else if (!this.#isWaiting()) this.#continue();
   }
 
   onEnd(): void {
     if (this.#isGathered) this.#node.turn.executeGathered();
     // A client that has left must not take the element that it was waiting for.
-    if (this.#blocked?.reason === 'key') this.leave();
+    if (this.blocked?.reason === 'key') this.leave();
     else this.proxy.whenEnded?.();
     if (this.closed) return;
-    const reason = this.#blocked?.reason;
+    const reason = this.blocked?.reason;
     const willContinue = this.#hasYielded || (reason !== undefined && BRIEF_REASONS.has(reason));
     this.#hasEnded = willContinue || this.hasKept() || (this.#awaitsDrain && reason === undefined);
     if (this.#hasEnded) return;
@@ -254,7 +252,7 @@ export class Session extends SessionState implements ConnectionHandler {
       return this.onDrain();
     }
     this.markClosed();
-    this.#unblock();
+    this.#block.end();
     this.sendParked();
     this.input.release();
     this.countUnread();
@@ -263,27 +261,14 @@ export class Session extends SessionState implements ConnectionHandler {
 
   /** Frees the waiting request of a client that is closing. A garbage collection may be far off. */
   dropBlocked(): void {
-    const block = this.#blocked?.block;
-    if (block?.request === undefined || block.reason === 'reply') return;
-    const { buffer, byteLength } = block.request.argumentBytes;
-    this.#unblock();
-    if (byteLength > POOLED_BYTES_MAX && buffer instanceof ArrayBuffer)
-      this.#node.turn.afterReplies(() => giveBytes(new Uint8Array(buffer)));
+    this.#block.dropRequest();
   }
 
   /** Reads no further requests until the block ends. Replaces any current block. */
   block(block: Block): void {
-    const retry = this.#blocked?.retry ??
-      this.#retry ?? {
-        isAlone: this.isAlone,
-        isAdmitted: false,
-        commandDeadlineMs: undefined,
-        overdue: undefined,
-      };
     // A command that blocks after its steps has already used up `CLIENT REPLY SKIP`.
-    const wasMuted = this.#blocked?.reason === 'steps' && this.isLateReplyMuted;
-    this.#unblock();
-    this.#blocked = this.#node.blocked.add(this, block, retry);
+    const wasMuted = this.blocked?.reason === 'steps' && this.isLateReplyMuted;
+    this.#block.begin(block, this.isAlone);
     this.isLateReplyMuted = wasMuted || this.replyMode === 'off' || this.replyMode === 'skip-this';
     if (this.#watchesForClose()) this.connection.resume();
     // A batch counts it at its end.
@@ -299,7 +284,7 @@ export class Session extends SessionState implements ConnectionHandler {
       this.block({ reason: 'order', request });
       return;
     }
-    this.#unblock();
+    this.#block.end();
     if (reason === 'quota') this.#node.turn.queueIfShared();
     if (request !== undefined) this.#continue(blocked);
     else if (!this.#isWaiting()) this.#continue();
@@ -308,35 +293,23 @@ export class Session extends SessionState implements ConnectionHandler {
 
   /** Like `resume`, after a timeout: see `overdue`. */
   expire(reason: BlockReason): void {
-    if (this.#blocked?.reason === reason) this.#blocked.retry.overdue = reason;
+    this.#block.markOverdue(reason);
     this.resume(reason);
   }
 
   /** Replies to the blocked request without running it. Ignored if the reason differs. */
   answer(reason: BlockReason, write: (out: OutputBuffer) => void): void {
-    if (this.#blocked?.reason !== reason || this.isDestroyed) return;
+    if (this.blocked?.reason !== reason || this.isDestroyed) return;
     // `CLIENT REPLY SKIP` applied to this request, not to the next.
     if (this.isBlocked && this.replyMode === 'skip-this') this.passReply();
-    this.#unblock();
+    this.#block.end();
     this.respond(write);
     if (!this.closed && !this.#isWaiting()) this.#continue();
     this.#endIfDone();
   }
 
-  #unblock(): void {
-    const { blocked } = this;
-    if (blocked === undefined) return;
-    this.#blocked = undefined;
-    this.#node.blocked.remove(this, blocked);
-  }
-
-  /** A connection that is being closed must not be handed an element any more. */
-  #stopWaitingForKey(): void {
-    if (this.#blocked?.reason === 'key') this.#unblock();
-  }
-
   override destroy(): void {
-    this.#stopWaitingForKey();
+    this.#block.endWaitForKey();
     super.destroy();
   }
 
@@ -354,13 +327,13 @@ export class Session extends SessionState implements ConnectionHandler {
 
   /** A method, since V8 calls its runtime for each use of a private accessor. */
   #isWaiting(): boolean {
-    return this.#blocked !== undefined || this.#hasYielded || this.isDestroyed || this.hasKept();
+    return this.blocked !== undefined || this.#hasYielded || this.isDestroyed || this.hasKept();
   }
 
   protected override repliesSent(): void {
     this.proxy.endWait();
     if (this.hasLostReply) this.close();
-    else if (this.#blocked !== undefined) this.resume('order');
+    else if (this.blocked !== undefined) this.resume('order');
     else if (this.#isClosing) this.#hangUp();
     else this.#continue();
     this.#endIfDone();
@@ -377,14 +350,12 @@ export class Session extends SessionState implements ConnectionHandler {
 
   /** Whether it is blocked with a request that is still to be executed. */
   get isBlocked(): boolean {
-    return this.#blocked?.block.request !== undefined;
+    return this.blocked?.block.request !== undefined;
   }
 
   /** Whether a request has been executed, or is being executed, whose reply is not sent yet. */
   get owesReplies(): boolean {
-    const block = this.#blocked?.block;
-    const isUnexecuted = block === undefined || (this.isBlocked && block.reason !== 'reply');
-    return this.hasKept() || this.isWriting() || !isUnexecuted;
+    return this.hasKept() || this.isWriting() || this.#block.owesReply;
   }
 
   /** Whether it is waiting for the node, rather than the node for its input. */
@@ -395,9 +366,9 @@ export class Session extends SessionState implements ConnectionHandler {
   /** Closes the connection after what has been written so far. */
   close(): void {
     this.#isClosing = true;
-    this.#stopWaitingForKey();
+    this.#block.endWaitForKey();
     // A woken client's element has already left its list.
-    if (this.isWriting() || this.#blocked?.reason === 'reply') return;
+    if (this.isWriting() || this.blocked?.reason === 'reply') return;
     this.sendParked();
     if (this.proxy.blockedBytes > 0) this.leave();
     else this.#hangUp();
@@ -422,7 +393,7 @@ export class Session extends SessionState implements ConnectionHandler {
 
   /** An exception ends this connection, and nothing else. */
   #fail(error: unknown): void {
-    this.#retry = this.#overdue = undefined;
+    this.#block.abortBatch();
     this.dropWriting();
     this.#node.clients.endFailed(this, error);
   }
@@ -464,34 +435,27 @@ export class Session extends SessionState implements ConnectionHandler {
     this.pipeline.beginBatch();
     const keyRequestsBefore = this.route.keyRequests;
     const wasUnadmitted = held?.retry.isAdmitted === false;
-    if (held !== undefined) this.#executeAgain(held);
+    if (held !== undefined) {
+      // It was counted when it arrived.
+      if (!held.retry.isAlone) this.pipeline.extendBatch();
+      this.#block.executeAgain(held);
+    }
     // The retried request may have been forwarded.
     if (held === undefined || !this.mustSettle()) this.#executeRequests();
-    this.#overdue = undefined;
+    this.#block.endBatch();
     // Charged afterwards, so that a request is not refused for its own bytes.
     const count = this.pipeline.batchCount;
     if (this.namespace !== undefined && (count > 0 || wasUnadmitted)) {
       if (this.route.keyRequests > keyRequestsBefore + 1) this.route.sendsPipelines = true;
-      this.moved(this.input.charge(unadmittedBytesOf(this.#blocked) + this.reader.bytesLeft));
+      this.moved(this.input.charge(unadmittedBytesOf(this.blocked) + this.reader.bytesLeft));
     }
-    if (this.#lastCommand === CARRY_AGAIN && this.reader.hasMore && !this.#blocked)
+    if (this.#lastCommand === CARRY_AGAIN && this.reader.hasMore && !this.blocked)
       this.holdMarker();
     this.endWriting();
     if (!this.#isClosing) return;
-    this.#stopWaitingForKey();
+    this.#block.endWaitForKey();
     this.sendParked();
     if (!this.#isWaiting()) this.#hangUp();
-  }
-
-  #executeAgain({ block: { request }, retry }: Blocked): void {
-    invariant(request !== undefined, 'a retried block has no request');
-    invariant(this.#blocked === undefined, 'a request is retried while still blocked');
-    // It was counted when it arrived.
-    if (!retry.isAlone) this.pipeline.extendBatch();
-    this.#retry = retry;
-    this.#overdue = retry.overdue;
-    this.#node.executor.execute(this, request);
-    this.#retry = undefined;
   }
 
   /** Executes buffered requests until the client has to wait. */
