@@ -175,7 +175,7 @@ function getex(call: Call, node: NodeParts): void {
   if (options.ttl === undefined) return;
   if (deadlineMs !== 0 && deadlineMs <= call.nowMs) {
     call.remove(1, ref);
-  } else if (deadlineMs !== call.engine.arena.deadline(ref)) {
+  } else if (deadlineMs !== 0 || call.engine.arena.deadline(ref) !== 0) {
     call.setDeadline(1, ref, deadlineMs);
   }
 }

@@ -61,6 +61,16 @@ describe('key expiry', () => {
     expect(await client.ask(question)).toBe(answer);
   });
 
+  it.each([
+    [`SET k v PXAT ${START_MS + 9}`, `GETEX k PXAT ${START_MS + 9}`, '*-1'],
+    [`SET k v PXAT ${START_MS + 9}`, `PEXPIREAT k ${START_MS + 9}`, '*-1'],
+    ['SET k v', 'GETEX k PERSIST', '*0'],
+  ])('after %s, WATCH and %s, EXEC is %s', async (setUp, command, answer) => {
+    await using client = await start();
+    for (const line of [setUp, 'WATCH k', command, 'MULTI']) await client.ask(line);
+    expect(await client.ask('EXEC')).toBe(answer);
+  });
+
   it('may be later than the largest safe integer', async () => {
     await using client = await start();
     await client.ask('SET k v');
