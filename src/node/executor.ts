@@ -13,7 +13,7 @@ import { transactionOf, type QueuedRequest } from './exec/transaction.ts';
 import type { Rest, Work } from './exec/work.ts';
 import type { WorkHost } from './exec/work-host.ts';
 import { WrongTypeError } from './exec/wrong-type.ts';
-import { sharesShard } from './cluster/key-slots.ts';
+import { servedSlotIn, sharesShard } from './cluster/key-slots.ts';
 import type { Routing } from './routing/routing.ts';
 import type { NodeParts } from './node-parts.ts';
 
@@ -246,5 +246,6 @@ function slotOf(call: Call, routing: Routing | undefined): number | undefined {
       routing.map.shards[routing.shardBySlot[slot]].split !== undefined;
     return mayBeInParts && !sharesShard(call, command, routing.shardBySlot) ? undefined : slot;
   }
-  return command?.isOnAllKeys === true && domain.slot >= 0 ? domain.slot : undefined;
+  if (command?.isOnAllKeys === true && domain.slot >= 0) return domain.slot;
+  return command && routing && servedSlotIn(call, command, routing);
 }

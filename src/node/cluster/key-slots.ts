@@ -4,7 +4,9 @@ import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import { slotForClients, slotOfChannel } from '../slots.ts';
 import { transactionOf } from '../exec/transaction.ts';
+import { parseInteger } from '../request/numbers.ts';
 import { Arguments } from '../request/request.ts';
+import type { Routing } from '../routing/routing.ts';
 import { refuse } from '../exec/refuse.ts';
 
 const FEW_KEYS = 64;
@@ -88,4 +90,12 @@ function naming(request: Arguments, command: Command, text: string): string | un
 /** Refuses a command with such a redirection. */
 export function redirect(call: Call, command: Command, text: string): false {
   return refuse(call, command, redirectionFor(call, command, text));
+}
+
+/** The slot that a command such as `CLUSTER COUNTKEYSINSLOT` reads, if the node has a copy of it. */
+export function servedSlotIn(call: Call, { spec }: Command, routing: Routing): number | undefined {
+  const at = spec.slotIndex;
+  if (at === undefined) return undefined;
+  const slot = parseInteger(call.bytes, call.starts[at], call.ends[at]);
+  return routing.isServing(slot) ? slot : undefined;
 }

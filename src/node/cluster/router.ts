@@ -18,6 +18,7 @@ import {
   redirect,
   redirectionFor,
   redirectionOfTransaction,
+  servedSlotIn,
   sharesShard,
   sharesSlot,
   slotAt,
@@ -78,7 +79,9 @@ export class Router {
     // Where all keys are in one slot, a script may use them without naming them.
     const { slot } = call.domain;
     if (command.isScript && slot >= 0) return this.#isSlotHere(call, command, slot);
-    if (call.session.isToReplica && mayReadAll(call, command) && this.#awaitsFrame(call))
+    const named = servedSlotIn(call, command, this.#routing);
+    if (named !== undefined) return !this.#awaitsFrame(call, named);
+    if (call.session.isToReplica && mayReadAll(call, command) && this.#awaitsFrame(call, slot))
       return false;
     if (command.proxy === 'wait') return this.#hasSamePrimaries(call, command);
     return !command.isOnAllKeys || this.#servesAllKeys(call, command);
@@ -115,7 +118,7 @@ export class Router {
   hasWholeCopies(call: Call, command: Command): boolean {
     if (command.isWrite || !command.categories.includes('@keyspace')) return true;
     // Only a script with keys can meet half of a frame: other requests have waited for its end.
-    const isPartial = this.#shardsOf(call).some(
+    const isPartial = this.#shardsOf(call.domain.slot).some(
       (it) => it.role === 'replica' && (it.isPartial || it.halfApplied?.has(call.domain) === true),
     );
     return !isPartial || refuse(call, command, PARTIAL_COPY);
@@ -176,14 +179,16 @@ export class Router {
     if (!this.#hasSamePrimaries(call, command)) return false;
     const isStaleRead = session.route.readonlyMode || session.isToReplica;
     const isOpen = this.#host.isOpen || (isStaleRead && !command.isWrite && !this.#host.isLoading);
-    const clearing = this.#shardsOf(call).find((held) => held.isClearing && !session.isToReplica);
+    const clearing = this.#shardsOf(call.domain.slot).find(
+      (held) => held.isClearing && !session.isToReplica,
+    );
     if (isOpen && clearing === undefined) return true;
     this.#holdBack(call, command, isOpen ? clearing?.id : undefined);
     return false;
   }
 
-  /** The held shards that can have keys of the client's namespace. */
-  #shardsOf({ domain: { slot } }: Call): HeldShard[] {
+  /** The held shard with this slot, or all of them if it is negative. */
+  #shardsOf(slot: number): HeldShard[] {
     return [...this.#host.replication.shards].filter((held) => slot < 0 || held.hasSlot(slot));
   }
 
@@ -196,10 +201,10 @@ export class Router {
   }
 
   /** Blocks the client while a replica has only a part of a change of its namespace. */
-  #awaitsFrame(call: Call): boolean {
+  #awaitsFrame(call: Call, slot: number): boolean {
     const { session } = call;
     const databases = session.namespace?.databases;
-    if (!this.#shardsOf(call).some((held) => held.isHalfApplied(databases))) return false;
+    if (!this.#shardsOf(slot).some((held) => held.isHalfApplied(databases))) return false;
     const onTimeout = (): void => session.resume('shard');
     session.block({ reason: 'shard', request: call.keep(), timeoutMs: FRAME_POLL_MS, onTimeout });
     return true;

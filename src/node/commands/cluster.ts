@@ -314,7 +314,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     since: '3.0.0',
     complexity: 'O(N) with N keys in the node',
     needsAllKeys: false,
-    needsNamespace: true,
+    slotIndex: 2,
     run: countKeysInSlot,
   }),
   sub({
@@ -326,7 +326,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     since: '3.0.0',
     complexity: 'O(N) with N keys in the node',
     needsAllKeys: false,
-    needsNamespace: true,
+    slotIndex: 2,
     run: getKeysInSlot,
   }),
   sub({

@@ -67,6 +67,8 @@ export class AtomicExecution {
   wasRefused = false;
   /** Whether a guardrail has refused one of its writes, or made its script fail. */
   isCutShort = false;
+  /** Whether it has run a subcommand of `SCRIPT` or `FUNCTION`. */
+  hasUsedCode = false;
   /** Called last, while the namespace is still locked. */
   afterwards: (() => void) | undefined;
   readonly messages = new HeldMessages();
@@ -150,7 +152,8 @@ export class AtomicExecution {
     this.isRunning = true;
     this.mayWrite = mayWrite;
     this.hasParts = hasParts;
-    this.isCutShort = this.messages.areCounted = false;
+    this.isCutShort = this.hasUsedCode = false;
+    this.messages.areCounted = this.messages.hasSubscribed = false;
     this.claim.headroomFailures = 0;
     this.#node.cluster?.replication.writer.beginAtomic();
   }

@@ -3,6 +3,7 @@
  * is the work of all its namespaces.
  *
  * - While messages are delivered, all wait: a subscriber gets all of them, in one run, or none.
+ * - So do all once a transaction has changed subscriptions.
  * - Once a script or transaction has counted subscribers, a change of subscriptions waits for its end.
  * - Once later work has delayed a command too, the tenant starts no script or transaction before it.
  *   They could overlap without end.
@@ -30,7 +31,8 @@ export class ChannelWaits {
     const isChange = fullName.endsWith('subscribe');
     if (isChange && session.origin.kind === 'proxy') return false;
     const awaited = ofTenant.filter(
-      ({ atomic }) => atomic.isPublishing || (isChange && atomic.messages.areCounted),
+      ({ atomic: { isPublishing, messages } }) =>
+        isPublishing || messages.hasSubscribed || (isChange && messages.areCounted),
     );
     // A client that is closing holds nobody back.
     if (awaited.length === 0 || session.isClosing) return awaited.length > 0;

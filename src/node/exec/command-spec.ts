@@ -131,8 +131,8 @@ export interface CommandFields<Node> extends KeySpec {
    * whether it needs no login, or is a plain `connection` or `transactions` command.
    */
   readonly isOfConnection?: boolean;
-  /** Whether it waits for the namespace lock, although its flags say neither read nor write. */
-  readonly needsNamespace?: boolean;
+  /** The argument with the slot whose keys it reads, if its flags say neither read nor write. */
+  readonly slotIndex?: number;
   /** Whether it runs during `CLIENT PAUSE ALL`. */
   readonly ignoresPause?: boolean;
   /** Whether it runs immediately after `MULTI` instead of being queued. */

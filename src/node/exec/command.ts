@@ -150,7 +150,7 @@ export class Command {
     this.isWork = this.isOperation || isScripting;
     this.isExec = spec.proxy === 'exec';
     const hasDataKeys = this.hasKeys && !this.isOfChannels;
-    this.usesKeyspace = hasDataKeys || touchesData || this.isExec || spec.needsNamespace === true;
+    this.usesKeyspace = hasDataKeys || touchesData || this.isExec || spec.slotIndex !== undefined;
     this.proxy = spec.proxy ?? (this.hasOneKey ? 'key' : 'slot');
     this.writesOtherDatabase = spec.writesOtherDatabase ?? false;
     this.extraBytesOf = spec.extraBytesOf;

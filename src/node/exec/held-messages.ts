@@ -11,6 +11,8 @@ const OVERHEAD_BYTES = 256;
 export class HeldMessages {
   /** Whether a reply has counted subscribers, so that they must not change. */
   areCounted = false;
+  /** Whether a transaction has changed subscriptions, which others must not notice yet. */
+  hasSubscribed = false;
   readonly #sends: Array<() => Work> = [];
   #bytes = 0;
 

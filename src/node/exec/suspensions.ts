@@ -297,11 +297,15 @@ export class Suspensions {
     return true;
   }
 
-  /** Whether a command without keys would change what a suspended request of its tenant relies on. */
-  #wouldDisturb(session: Session, { fullName }: Command): boolean {
+  /** Whether a command without keys would see or change what a suspended request of its tenant uses. */
+  #wouldDisturb(session: Session, { fullName, isOfScripting, isWork }: Command): boolean {
     if (fullName === 'config|set' || fullName === 'client|pause') return this.locks(session);
+    if (!isOfScripting || !isWork) return false;
     // A transaction may still call a script by its hash.
-    return fullName === 'script|flush' && this.#workOf(session).some((it) => it.command.isExec);
+    return this.#workOf(session).some(
+      ({ atomic, command }) =>
+        atomic.hasUsedCode || (fullName === 'script|flush' && command.isExec),
+    );
   }
 
   /** Whether a request that may be suspended has to wait for other work. */

@@ -199,9 +199,11 @@ class TransactionRun {
   }
 
   #performed(): undefined {
-    const { memory, budget } = this.#node.atomic;
-    const { writesOrPublishes, isWrite, isOperation, isStateless, spec } =
-      this.#transaction.command;
+    const { atomic } = this.#node;
+    const { memory, budget } = atomic;
+    const { command } = this.#transaction;
+    const { writesOrPublishes, isWrite, isOperation, isStateless, spec } = command;
+    if (command.isOfScripting && !command.isScript) atomic.hasUsedCode = true;
     if (this.#call.failed) memory.partFailed();
     else if (writesOrPublishes && !isWrite) budget.noteEffect();
     this.#isDiscardable &&= (isOperation || isStateless) && spec.group !== 'pubsub';

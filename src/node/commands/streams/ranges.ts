@@ -79,6 +79,7 @@ function ranging(name: string, isReverse: boolean, syntax: string): NodeCommand 
     complexity: 'O(log(N)+M) with N entries in the stream and M returned',
     syntax,
     mayBeSlow: true,
+    // Proxies up to 0.2.0 resolve the `$` of `XREAD` with it.
     isSentByProxy: isReverse,
     scans: (call) => sizeOfRange(call, isReverse),
     run: (call, node) => range(call, node, isReverse),
