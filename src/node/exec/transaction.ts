@@ -108,10 +108,10 @@ export class Transaction implements OpenTransaction, QueuedRequest {
   }
 
   #refusalOf({ domain }: Call, command: Command): string | undefined {
-    // A flush would use other shards than the transaction's.
-    const isOfShards =
-      this.#isInCluster && command.isOnAllKeys && command.isWrite && domain.slot < 0;
-    return isOfShards ? ERRORS.notInTransaction : command.notInTransaction;
+    // A flush would use other shards than the transaction's, and a change of functions the metadata.
+    const isElsewhere = domain.slot < 0 || command.isOfScripting;
+    const isRefused = this.#isInCluster && command.isOnAllKeys && command.isWrite && isElsewhere;
+    return isRefused ? ERRORS.notInTransaction : command.notInTransaction;
   }
 
   #keep(call: Call, command: Command): void {

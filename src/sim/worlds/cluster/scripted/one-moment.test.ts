@@ -10,6 +10,7 @@ import {
   World,
   type Request,
 } from '../../../../../test/harness/simulated/suspended-work.ts';
+import { EXAMPLES } from '../../../../../test/conformance/examples.ts';
 import type { NodeOptions } from '../../../../node/index.ts';
 import { slotOfText } from '../parts.ts';
 
@@ -118,4 +119,21 @@ test.each<[Request, Request, Request, string]>([
   own.send(request);
   world.cluster.run(100);
   expect(own.replies).toHaveLength(2);
+});
+
+test.each([
+  ['a sharded', {}],
+  ['a one-shard', { slot: slotOfText(FIRST) }],
+])('each command replies in its place in the transaction of %s tenant @all', (_, tenant) => {
+  const world = new World(undefined, undefined, tenant);
+  const misplaced = EXAMPLES.filter(({ command, words }) => {
+    if (command.isAtOnce) return false;
+    const client = world.connect('slow');
+    client.send(['MULTI'], words, ['ECHO', 'last'], ['EXEC']);
+    world.cluster.run(100);
+    const reply = client.replies.length === 4 ? client.replies[3] : 'incomplete';
+    client.use((connection) => connection.close());
+    return !/^(EXECABORT|MOVED)|,last$/.test(reply);
+  });
+  expect(misplaced.map(({ words }) => words.join(' '))).toEqual([]);
 });
