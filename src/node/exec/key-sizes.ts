@@ -4,6 +4,15 @@ import type { Call } from './call.ts';
 import { bytesOfArguments, COMBINE, sizeAt, type Sizes } from './growth.ts';
 import { NO_ELEMENTS, type Content } from './key-contents.ts';
 
+/** The elements that a trim may remove again: see `trimmed-items.ts`. */
+export interface Added {
+  readonly group: string;
+  bytes: number;
+  elementBytesMax: number;
+  /** Of a stream: the most entries that it has, with the earlier ones. */
+  entriesMax: number;
+}
+
 export interface KeySize extends Content {
   /** The memory that its removal is certain to give back to the estimate. */
   bytes: number;
@@ -18,8 +27,7 @@ export interface KeySize extends Content {
   isLarge: boolean;
   /** What `layout-growth.ts` has counted for this value. */
   layoutBytes: number;
-  /** The elements that a trim may remove again: see `trimmed-items.ts`. */
-  added: { readonly group: string; bytes: number; elementBytesMax: number } | undefined;
+  added: Added | undefined;
   /** Of a stream's groups: the entries that were delivered before, or whose delivery has been counted. */
   positions: Map<string, number> | undefined;
   /** The sources that it was last added to. */

@@ -74,6 +74,14 @@ test.each([
   expect(await outcomeOf(pattern, 10_000)).toBe('refused');
 });
 
+test.each(['XTRIM k MAXLEN ~ 9', 'XADD k MAXLEN ~ 9 * f v'])(
+  '%s takes many calls to reach the new entries of a long stream',
+  async (trim) => {
+    const setUp = "EVAL for\ti=1,1e5\tdo\tredis.call('XADD','k','*','f','')end 0";
+    expect(await outcomeOf(`${'XADD k * f @|'.repeat(300)}${trim}`, 2000, setUp)).toBe('refused');
+  },
+);
+
 test('a range within a string needs no memory', async () => {
   const setUp = 'SETRANGE k 200000 x';
   expect(await outcomeOf('SETRANGE k # @', 100_000, setUp)).toBe('whole');

@@ -7,14 +7,15 @@ import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { bytesOfArguments } from './growth.ts';
 import { elementsIn } from './key-contents.ts';
-import type { KeySize } from './key-sizes.ts';
+import type { Added, KeySize } from './key-sizes.ts';
 import { LAYOUT_BYTES_MAX } from './layout-growth.ts';
 
 const ADDING = new Set(['lpush', 'rpush', 'lpushx', 'rpushx', 'zadd', 'zincrby']);
 /** Removals can leave the parts of a collection half empty. */
 const SPARSENESS = 2;
-/** `MAXLEN ~` removes at least this many blocks at a time. */
-const TRIMMED_BLOCKS = 50;
+/** `MAXLEN ~` may stop after 100 blocks, or a million entries. It removes at least half of that. */
+const TRIMMED_MAX = { blocks: 50, entries: 500_000 } as const;
+const NONE_ADDED = { bytes: 0, elementBytesMax: 0 } as const;
 
 /**
  * Notes an edit of the key.
@@ -24,21 +25,24 @@ const TRIMMED_BLOCKS = 50;
  */
 export function trimmedBy(call: Call, command: Command, size: KeySize, growth: number): number {
   const { fullName, spec, deniesOom } = command;
-  const stream = fullName === 'xadd' || fullName === 'xtrim' ? streamEditOf(call, size) : undefined;
+  const stream = fullName === 'xadd' || fullName === 'xtrim' ? streamEditOf(call) : undefined;
   const isAdding = fullName === 'xadd' ? stream?.isValid === true : ADDING.has(fullName);
   // Another addition may be of another type. One such as `XSETID` may make a later trim fail.
   if (deniesOom && (!isAdding || size.added?.group !== spec.group)) size.added = undefined;
   if (isAdding) {
-    const added = (size.added ??= { group: spec.group, bytes: 0, elementBytesMax: 0 });
+    const added = (size.added ??= { ...NONE_ADDED, group: spec.group, entriesMax: size.count });
     const elementBytes = stream
       ? growth
       : elementsIn(call).elementBytesMax + bytesOfArguments(0, 1);
     added.bytes += growth;
+    added.entriesMax++;
     added.elementBytesMax = Math.max(added.elementBytesMax, elementBytes);
   }
   const { added } = size;
-  const cap = stream?.isValid === true ? stream.cap : rankCapOf(call, fullName);
-  if (added?.group !== spec.group || !(cap < Infinity)) return 0;
+  if (added?.group !== spec.group) return 0;
+  const cap =
+    stream?.isValid === true ? entriesLeft(call, added, stream) : rankCapOf(call, fullName);
+  if (!(cap < Infinity)) return 0;
   const keptBytes = SPARSENESS * (Math.max(0, cap) * added.elementBytesMax + LAYOUT_BYTES_MAX);
   const freedBytes = Math.max(0, added.bytes - keptBytes);
   added.bytes -= freedBytes;
@@ -58,21 +62,32 @@ function rankCapOf(call: Call, name: string): number {
   return stop >= 0 ? -start : stop - start + 1;
 }
 
+interface StreamEdit {
+  readonly isValid: boolean;
+  readonly cap: number;
+  readonly isApproximate: boolean;
+}
+
+/** Notes and returns the most entries that the stream has after the edit. */
+function entriesLeft(call: Call, added: Added, { cap, isApproximate }: StreamEdit): number {
+  const block = call.engine.collections.store.limits.blockEntriesMax || Infinity;
+  const removed = Math.min(TRIMMED_MAX.blocks * block, TRIMMED_MAX.entries);
+  const least = isApproximate ? Math.max(cap + block, added.entriesMax - removed) : cap;
+  return (added.entriesMax = Math.min(added.entriesMax, least));
+}
+
 /** Only the usual forms count as valid: no `MINID` or `LIMIT`, and the id `*`. */
-function streamEditOf(call: Call, { count }: KeySize): { isValid: boolean; cap: number } {
+function streamEditOf(call: Call): StreamEdit {
   const isAdding = call.is(0, 'xadd');
   const has = (at: number, word: string): boolean => at < call.count && call.is(at, word);
   let at = isAdding && has(2, 'nomkstream') ? 3 : 2;
+  const isApproximate = has(at, 'maxlen') && has(at + 1, '~');
   let cap = Infinity;
   if (has(at, 'maxlen')) {
-    const isApproximate = has(at + 1, '~');
     at += isApproximate || has(at + 1, '=') ? 2 : 1;
     cap = integerAt(call, at++);
-    const block = call.engine.collections.store.limits.blockEntriesMax || Infinity;
-    // New entries stay until the surplus of old ones is gone.
-    if (isApproximate && cap >= 0) cap += block + count / (TRIMMED_BLOCKS * block);
   }
   const rest = call.count - at;
   const isComplete = isAdding ? has(at, '*') && rest >= 3 && rest % 2 === 1 : rest === 0;
-  return { isValid: cap >= 0 && isComplete, cap };
+  return { isValid: cap >= 0 && isComplete, cap, isApproximate };
 }
