@@ -362,8 +362,8 @@ export abstract class SessionOutput extends SessionTraffic {
     this.#ownPushes = undefined;
   }
 
-  endReply(): void {
-    const pushes = this.#betweenParts;
+  endReply(dropsPushes = false): void {
+    const pushes = dropsPushes ? undefined : this.#betweenParts;
     this.#betweenParts = undefined;
     this.countUnread();
     if (pushes === undefined || pushes.length === 0) return;

@@ -156,7 +156,9 @@ export class SuspendedWork {
       yield;
     }
     this.#node.tracking.commandDone(session);
-    session.endReply();
+    // In RESP2, a message for a subscription that began and ended within it would pass for a reply.
+    const hasLeft = this.atomic.messages.hasSubscribed && !session.isBoundToSubscribe;
+    session.endReply(hasLeft && session.version === 2);
     if (length > REPLY_PART_BYTES) giveBytes(bytes);
     if (this.isAbandoned) this.#node.forget(session);
     return session.blocked === blocked;

@@ -137,3 +137,15 @@ test.each([
   });
   expect(misplaced.map(({ words }) => words.join(' '))).toEqual([]);
 });
+
+test.each<[string, Request, string[]]>([
+  ['has left gets no', ['UNSUBSCRIBE', 'c'], []],
+  ['stays gets the', ['ECHO', 'last'], ['message,c,m']],
+])('a transaction that subscribes and %s message from another node', (_, last, messages) => {
+  const world = new World();
+  const publisher = world.connect('slow', world.cluster.nodeOf(FIRST, 'replica'));
+  const runner = world.begin([['MULTI'], ['SUBSCRIBE', 'c'], evalOf(spin(300)), last, ['EXEC']]);
+  world.ask(publisher, ['PUBLISH', 'c', 'm']);
+  world.untilEnd();
+  expect(runner.replies.slice(5)).toEqual(messages);
+});
