@@ -85,5 +85,6 @@ test.each(['XTRIM k MAXLEN ~ 9', 'XADD k MAXLEN ~ 9 * f v'])(
 test('a range within a string needs no memory', async () => {
   const setUp = 'SETRANGE k 200000 x';
   expect(await outcomeOf('SETRANGE k # @', 100_000, setUp)).toBe('whole');
+  expect(await outcomeOf('SETRANGE new# 0 @', 100_000)).toBe('refused');
   expect(await outcomeOf('SETRANGE k # @|RENAME k k#', 100_000, setUp)).toBe('refused');
 });
