@@ -22,6 +22,8 @@ import { emptyStreamRoot, Stream } from './streams/index.ts';
 
 /** What creating a collection needs from the engine. */
 export interface CollectionHost {
+  /** Whether the write is replicated. It can then fail although its memory was reserved. */
+  readonly isApplying: boolean;
   readonly allocator: { prepare(bytes: number): Generator<undefined, void> };
   /** See `Engine.set`. */
   set(
@@ -153,7 +155,7 @@ export class Collections {
    * must have been reserved.
    *
    * @param source the domain of `from`
-   * @returns the new record; the caller removes the empty one at the old key
+   * @returns the new record, or 0 on a full replica; the caller removes the empty one at the old key
    */
   rename(
     domain: Domain,
@@ -185,6 +187,7 @@ export class Collections {
     );
     const old = store.editedRef;
     store.editedRef = 0;
+    if (to === 0 && this.#engine.isApplying) return 0;
     invariant(to !== 0 && to !== old, 'out of memory, or renamed to the same key');
     arena.markCollection(to);
     arena.deadlines.lowerFields(to, nextFieldMs(arena, to));
@@ -201,7 +204,7 @@ export class Collections {
    * Copies a collection to another key, replacing any value there. Memory for the record and its
    * parts must have been reserved.
    *
-   * @returns the new record
+   * @returns the new record, or 0 on a full replica
    */
   copy(
     domain: Domain,
@@ -214,6 +217,7 @@ export class Collections {
     const copying = this.copyParts(from);
     // The cleaner may move the record while parts are allocated.
     store.editedRef = this.copyRecord(domain, from, keyBytes, keyStart, keyLength);
+    if (store.editedRef === 0) return 0;
     let next = copying.next();
     while (next.done !== true) next = copying.next();
     const ref = store.editedRef;
@@ -258,6 +262,7 @@ export class Collections {
       root.length,
       deadlineMs,
     );
+    if (to === 0 && this.#engine.isApplying) return 0;
     invariant(to !== 0, 'out of memory for a copied collection');
     arena.markCollection(to);
     return to;

@@ -30,8 +30,9 @@ export function* copyInSteps(
   function* copy(): Generator<undefined, void> {
     const trees = yield* collections.copyParts(find());
     asReplica(engine, () => {
-      if (!engine.reserve(domain, key.length, RECORD_BYTES)) return trees.drop();
-      ref = collections.copyRecord(domain, find(), key, 0, key.length);
+      if (engine.reserve(domain, key.length, RECORD_BYTES))
+        ref = collections.copyRecord(domain, find(), key, 0, key.length);
+      if (ref === 0) return trees.drop();
       collections.attach(domain, ref, trees);
       engine.setDeadline(domain, ref, deadlineMs);
     });

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EFFORT } from '../../../test/harness/effort.ts';
-import { Engine, Journal, TYPE } from '../../engine/index.ts';
+import { EDIT, Engine, Journal, TYPE } from '../../engine/index.ts';
 import { sequence, store } from '../../engine/test-support.ts';
 import {
   giveBytes,
@@ -72,13 +72,10 @@ function encode(effects: readonly Effect[]): Buffer {
   return Buffer.concat(parts);
 }
 
-/** Adds a member to the set at this key, which the first one creates. */
-function encodeAddition(name: Buffer, member: number): Buffer {
+function encodeEdit(name: Buffer, write: (journal: Journal) => void): Buffer {
   const journal = new Journal(new OutputBuffer());
   journal.isOn = true;
-  if (member === 0) journal.begin(TYPE.set, 0);
-  const text = Buffer.from(`${member}`.padEnd(200));
-  journal.put(text, 0, text.length, text, 0, 0);
+  write(journal);
   const engine = new Engine({ memoryBytes: 1024 ** 2, random: sequence(1) });
   const domain = engine.addDomain(0, 'lru');
   store(engine, domain, name.toString(), Buffer.alloc(0));
@@ -87,9 +84,17 @@ function encodeAddition(name: Buffer, member: number): Buffer {
   return Buffer.from(out.view());
 }
 
-function setUp() {
+/** Adds a member to the set at this key, which the first one creates. */
+const encodeAddition = (name: Buffer, member: number): Buffer =>
+  encodeEdit(name, (journal) => {
+    if (member === 0) journal.begin(TYPE.set, 0);
+    const text = Buffer.from(`${member}`.padEnd(200));
+    journal.put(text, 0, text.length, text, 0, 0);
+  });
+
+function setUp(memoryBytes = 1024 * 1024) {
   const random = { uint32: () => 1, bytes: (length: number) => new Uint8Array(length) };
-  const engine = new Engine({ memoryBytes: 1024 * 1024, random, isOwn: () => false });
+  const engine = new Engine({ memoryBytes, random, isOwn: ({ id }) => id !== 0 });
   engine.nowMs = NOW_MS;
   const domain = engine.addDomain(0, 'lru');
   const lookedUp = new Set<number>();
@@ -177,6 +182,46 @@ test('a full replica loses no edit of a collection that the cleaner moves to mak
   engine.collections.set.open(ref);
   expect(engine.collections.set.count).toBe(members);
   expect(held.isLacking).toBe(false);
+});
+
+const [SOURCE, TARGET] = [Buffer.from('source'), keyOf(0)];
+const encodeMove = (kind: typeof EDIT.same | typeof EDIT.take): Buffer =>
+  encodeEdit(TARGET, (journal) => journal.becomes(kind, SOURCE, 0, SOURCE.length));
+
+test.each<[string, Buffer, boolean]>([
+  ['a string', encode([{ namespace: NAMESPACE, key: 0, value: 'v', endsInMs: undefined }]), false],
+  ['a new set', encodeAddition(TARGET, 0), false],
+  ['a rename', encodeMove(EDIT.take), false],
+  ['a copy', encodeMove(EDIT.same), false],
+  ['a copy in steps', encodeMove(EDIT.same), true],
+])('above its limit, a replica stores %s or is marked incomplete', (_, effect, isInSteps) => {
+  const outcomes = new Set<boolean>();
+  // Its own keys run out at each of the reservations in turn.
+  for (let ownCount = 0; ownCount < 40; ownCount++) {
+    const { applier, held, spaces } = setUp(4 * 1024 ** 2);
+    const { engine } = spaces;
+    const [domain] = spaces.all();
+    const apply = (effects: Buffer): void => {
+      applier.begin();
+      applier.apply(held, withView(new Uint8Array(effects)), 0, effects.length);
+    };
+    held.complete();
+    const own = engine.addDomain(1, 'lru');
+    for (let key = 0; key < ownCount; key++) store(engine, own, `${key}`, Buffer.alloc(12_000));
+    apply(encodeAddition(SOURCE, 0));
+    const filler = { namespace: NAMESPACE, value: 'x'.repeat(10_000), endsInMs: undefined };
+    apply(encode(Array.from({ length: 240 }, (_, at) => ({ ...filler, key: at + 1 }))));
+    engine.setMemoryBytes(1024 ** 2);
+    expect(held.isLacking).toBe(false);
+
+    const steps = applier.storeInSteps(held, withView(new Uint8Array(effect)), 0);
+    let step = isInSteps ? steps.next() : { done: true, value: false };
+    while (step.done !== true) step = steps.next();
+    if (step.value !== true) apply(effect);
+    expect(engine.findCopy(domain, TARGET, 0, TARGET.length) === 0).toBe(held.isLacking);
+    outcomes.add(held.isLacking);
+  }
+  expect(outcomes.size).toBe(2);
 });
 
 test('a resync ignores stale bytes in its pooled buffer', () => {

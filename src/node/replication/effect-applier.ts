@@ -322,11 +322,10 @@ export class EffectApplier {
       engine.reserve(domain, keyLength, CHANGE_BYTES);
     // Freeing memory may have moved it.
     const from = engine.findCopy(domain, effects, nameStart, nameLength);
-    const isPossible = hasRoom && isThere(from);
-    if (isPossible) {
-      const ref = isSame
-        ? collections.copy(domain, from, effects, keyStart, keyLength)
-        : collections.rename(domain, from, effects, keyStart, keyLength);
+    let ref = 0;
+    if (hasRoom && isThere(from))
+      ref = collections[isSame ? 'copy' : 'rename'](domain, from, effects, keyStart, keyLength);
+    if (ref !== 0) {
       if (this.#isRenewing) markRenewed(engine, ref);
       engine.setDeadline(domain, ref, deadlineMs);
     } else {
@@ -334,7 +333,7 @@ export class EffectApplier {
       if (left !== 0) engine.remove(domain, left);
     }
     this.#onApplied(domain, effects, keyStart, valueStart);
-    return isPossible || !held.isWhole;
+    return ref !== 0 || !held.isWhole;
   }
 
   /** @returns false if memory is full */
