@@ -240,7 +240,7 @@ export class Allocator {
   /** Ensures space in an open segment. Unlike a hole, that also fits any smaller record. */
   reserveInSegment(domain: Domain, bytes: number): boolean {
     const { arena, budget, cleaner, engine, sweep } = this.#parts;
-    if (budget.isShort) cleaner.cleanAtPaceOf(bytes);
+    if (budget.needsCleaning) cleaner.cleanAtPaceOf(bytes);
     let futileCleanings = 0;
     let reservedLeast = arena.bytesReserved;
     while (!arena.fits(bytes, STREAM_WRITES)) {

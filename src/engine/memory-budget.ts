@@ -233,13 +233,25 @@ export class MemoryBudget {
 
   /** Whether usage exceeds the limit, as after lowering it, by more than the live records exceed theirs. */
   get isOver(): boolean {
-    const liveOverBytes = Math.max(0, this.#arena.bytesLive - this.liveBytesMax);
-    return this.usedBytes - liveOverBytes > this.memoryBytes;
+    return this.usedBytes - this.#liveOverBytes() > this.memoryBytes;
   }
 
-  /** Whether to clean now, because few more segments can be opened. */
+  /** Whether few more segments can be opened. */
   get isShort(): boolean {
-    return this.usedBytes + 4 * this.#arena.segmentBytes > this.memoryBytes;
+    return this.#isShortAt(this.usedBytes);
+  }
+
+  /** Whether to clean now. No cleaning can make up for live records in the headroom. */
+  get needsCleaning(): boolean {
+    return this.#isShortAt(this.usedBytes - this.#liveOverBytes());
+  }
+
+  #isShortAt(usedBytes: number): boolean {
+    return usedBytes + SEGMENTS_KEPT * this.#arena.segmentBytes > this.memoryBytes;
+  }
+
+  #liveOverBytes(): number {
+    return Math.max(0, this.#arena.bytesLive - this.liveBytesMax);
   }
 
   /** Lets tables double only once eviction has freed enough memory for them. */
