@@ -15,6 +15,7 @@ import type { KeyHash } from './hash.ts';
 import { Housekeeping, type HousekeepingState } from './housekeeping.ts';
 import { LimitEviction } from './limit-eviction.ts';
 import type { MemoryBudget } from './memory-budget.ts';
+import type { MemoryClaim } from './memory-claim.ts';
 import { ReadyMemory } from './ready-memory.ts';
 import type { RecordKeeper } from './record-keeper.ts';
 import { PARTS_DOMAIN } from './record-sizes.ts';
@@ -22,7 +23,11 @@ import { relocate } from './relocate.ts';
 import type { Slabs } from './slabs.ts';
 
 interface BackgroundParts {
-  readonly engine: { readonly nowMs: number; readonly isOverloaded: boolean };
+  readonly engine: {
+    readonly nowMs: number;
+    readonly isOverloaded: boolean;
+    readonly allocator: { readonly claim: Pick<MemoryClaim, 'evicted'> };
+  };
   readonly arena: Arena;
   readonly slabs: Slabs;
   readonly hash: KeyHash;
@@ -53,8 +58,12 @@ export class BackgroundWork {
     this.cleaner = new Cleaner(arena, (ref) => this.#relocate(ref));
     this.sweep = new ExpirySweep(arena, (ref) => {
       const domain = registry.domainOf(ref);
-      if (!domain.isLocked) keeper.expire(domain, ref);
-      return !domain.isLocked;
+      if (domain.isLocked) return false;
+      const { account } = domain;
+      const bytesBefore = account.ownBytes;
+      keeper.expire(domain, ref);
+      parts.engine.allocator.claim.evicted(account, bytesBefore - account.ownBytes);
+      return true;
     });
     this.fieldSweep = new FieldSweep({
       arena,

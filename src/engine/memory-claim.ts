@@ -27,10 +27,10 @@ export class MemoryClaim {
   /** Set for a transaction or script: its namespace's account, and that account's initial usage. */
   account: DomainAccount | undefined;
   bytesAtStart = 0;
-  /** What has been evicted from that account since, or else from that of the reservation. */
+  /** What has been evicted or has expired in that account since, or else in that of the reservation. */
   #evictedBytes = 0;
   #reservedIn: DomainAccount | undefined;
-  /** The usage of that account up to which writes are guaranteed. */
+  /** The gross usage of that account up to which writes are guaranteed. */
   #reservedUpTo = 0;
   #reservedBytes = 0;
   /** What other requests count as used while this one is suspended. */
@@ -48,7 +48,7 @@ export class MemoryClaim {
   get pinnedBytes(): number {
     const { account, pins } = this;
     if (account === undefined) return pins.bytes;
-    const addedBytes = account.ownBytes + this.#evictedBytes - this.bytesAtStart;
+    const addedBytes = this.#grossBytes(account) - this.bytesAtStart;
     return Math.min(account.ownBytes, pins.bytes + addedBytes);
   }
 
@@ -62,9 +62,15 @@ export class MemoryClaim {
     const account = this.#reservedIn;
     if (account === undefined || this.account !== undefined) return this.pinnedBytes;
     const bytesBefore = this.#reservedUpTo - this.#reservedBytes;
-    return this.pins.bytes + Math.max(0, account.ownBytes + this.#evictedBytes - bytesBefore);
+    return this.pins.bytes + Math.max(0, this.#grossBytes(account) - bytesBefore);
   }
 
+  /** The account's usage if no room had been made, so that it moves only with the request's own changes. */
+  #grossBytes(account: DomainAccount): number {
+    return account.ownBytes + this.#evictedBytes;
+  }
+
+  /** Call when a record is evicted, or removed by active expiry. */
   evicted(account: DomainAccount, bytes: number): void {
     if (account === (this.account ?? this.#reservedIn)) this.#evictedBytes += bytes;
   }
@@ -80,7 +86,7 @@ export class MemoryClaim {
     if (this.covers(account, bytes)) return;
     if (this.account === undefined) this.#evictedBytes = 0;
     this.#reservedIn = account;
-    this.#reservedUpTo = account.ownBytes + bytes;
+    this.#reservedUpTo = this.#grossBytes(account) + bytes;
     this.#reservedBytes = bytes;
   }
 
@@ -94,14 +100,14 @@ export class MemoryClaim {
   }
 
   covers(account: DomainAccount, bytes: number): boolean {
-    return account === this.#reservedIn && account.ownBytes + bytes <= this.#reservedUpTo;
+    return account === this.#reservedIn && this.#grossBytes(account) + bytes <= this.#reservedUpTo;
   }
 
   /** Other requests count the unused reservation as used while this one is suspended. */
   setSuspended(isSuspended: boolean, node: { reservedBytes: number }): void {
     const account = this.#reservedIn;
     if (account === undefined) return;
-    const leftBytes = Math.min(this.#reservedBytes, this.#reservedUpTo - account.ownBytes);
+    const leftBytes = Math.min(this.#reservedBytes, this.#reservedUpTo - this.#grossBytes(account));
     const change = (isSuspended ? Math.max(0, leftBytes) : 0) - this.#bytesHeld;
     this.#bytesHeld += change;
     account.top.reservedBytes += change;

@@ -1,4 +1,5 @@
 /** A request that fits is not refused, and one that does not fit stays within the memory bound. */
+import { setTimeout } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { startCacheNode } from '../../../test/harness/cache-node.ts';
 import { WireClient, type Request } from '../../../test/harness/wire-client.ts';
@@ -119,6 +120,31 @@ test('a script cannot exceed the memory with keys that it has created', async ()
   const copies = script("for i = 1, 20 do redis.call('COPY', 'a', 'c' .. i) end");
   expect(await replyOf('lru', [rpush('a', 4000)], copies)).toContain('OOM');
 });
+
+test.each(['evicted', 'expired'])(
+  'keys that are %s for a transaction do not extend its reservation',
+  async (fate) => {
+    await using running = await startCacheNode({ memoryBytes: MEMORY_BYTES, policy: 'lru' });
+    await using client = await WireClient.to(running.port);
+    await client.exchange(times(15_000, (at) => ['SET', `${at}`, VALUE, 'PX', '600000']));
+    await client.exchange([rpush('a', 100), ['RPUSH', 'ids', ...times(100, () => 'x')]]);
+    // The pause postpones active expiry, so that the transaction finds the records.
+    running.node.engine.sweep.isPaused = true;
+    if (fate === 'expired')
+      await client.exchange(times(15_000, (at) => ['PEXPIRE', `${at}`, '50']));
+    await setTimeout(60);
+    // The estimate includes the copies, and not the value that `SORT` finds.
+    const requests = [
+      ['SET', 'value:x', VALUE],
+      ...times(110, (at) => ['COPY', 'a', `copy${at}`]),
+      ...times(200, (at) => ['SORT', 'ids', 'BY', 'nosort', 'GET', 'value:*', 'STORE', `s${at}`]),
+    ];
+    const reply = String((await client.exchange(multi(...requests))).at(-1));
+    const storedBytes = (reply.match(/^:/gm)?.length ?? 0) * 100 * VALUE.length;
+    expect(storedBytes).toBeGreaterThan(MEMORY_BYTES * (7 / 8));
+    expect(storedBytes).toBeLessThan(MEMORY_BYTES * (9 / 8));
+  },
+);
 
 test('removing most members of a sorted set does not copy the large ones that stay', async () => {
   await using running = await startCacheNode({ memoryBytes: MEMORY_BYTES });
