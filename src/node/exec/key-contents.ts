@@ -26,6 +26,7 @@ export interface Content {
   origin: Origin;
   /** The elements that are not in `origin`, or not in the same place. */
   changed: Elements;
+  /** Set by any write that may remove an element, since that may be the last. */
   mayBeMissing: boolean;
   /** Whether a range of unknown size has been counted as all of its present elements. */
   isCountedWhole: boolean;

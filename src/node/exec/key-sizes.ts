@@ -16,7 +16,7 @@ export interface Added {
 export interface KeySize extends Content {
   /** The memory that its removal is certain to give back to the estimate. */
   bytes: number;
-  /** The most that a copy of it can take, and about how many elements that has. */
+  /** The most that a copy of it can take beside `layoutBytes`, and about how many elements that has. */
   bytesMax: number;
   count: number;
   /** False once it may have been replaced or removed. */
@@ -36,6 +36,8 @@ export interface KeySize extends Content {
 
 /** Further keys get no credit when they are used again. */
 const SIZES_MAX = 65_536;
+/** A longer collection has the large encoding, under the default limits. */
+const SMALL_COUNT_MAX = 512;
 
 /** A collision only makes the estimate less exact. */
 const idOf = ({ engine, domain, bytes, starts, ends }: Call, at: number): number =>
@@ -66,7 +68,9 @@ export class Sources {
   readonly written: KeySize[] = [];
   /** The first of them, and the argument that names it. */
   first: { readonly size: KeySize; readonly at: number } | undefined;
-  #count = 0;
+  /** Their elements, and those of the ones that may have a small encoding. */
+  count = 0;
+  smallCount = 0;
 
   add(size: KeySize, at: number): void {
     this.first ??= { size, at };
@@ -75,16 +79,17 @@ export class Sources {
     const { bytesMax, count, isOriginal, origin } = size;
     const sortedBytes = sortedBytesOf(size);
     const keptBytes = isOriginal ? origin.bytes : 0;
-    this.bytes = combine(this.bytes, bytesMax);
-    this.sortedBytes = combine(this.sortedBytes, sortedBytes);
+    this.bytes = combine(this.bytes, bytesMax + size.layoutBytes);
+    this.sortedBytes = combine(this.sortedBytes, sortedBytes + size.layoutBytes);
     if (bytesMax > keptBytes) this.addedBytes += sortedBytes * (1 - keptBytes / bytesMax);
     if (size.isEdited || !isOriginal) this.written.push(size);
-    this.#count += count;
+    this.count += count;
+    if (!size.isLarge) this.smallCount += Math.min(count, SMALL_COUNT_MAX);
   }
 
   /** The elements of a result of this size, if they are like theirs. */
   countIn(bytes: number): number {
-    return this.#count * Math.min(1, bytes / Math.max(1, this.bytes?.union ?? 0));
+    return this.count * Math.min(1, bytes / Math.max(1, this.bytes?.union ?? 0));
   }
 }
 
@@ -102,7 +107,8 @@ export class KeySizes implements Sizes {
   }
 
   most(call: Call, index: number): number {
-    return this.#known.get(idOf(call, index))?.bytesMax ?? sizeAt(call, index);
+    const size = this.#known.get(idOf(call, index));
+    return size === undefined ? sizeAt(call, index) : size.bytesMax + size.layoutBytes;
   }
 
   combined(how: keyof typeof COMBINE, isSorted = false): number {

@@ -4,7 +4,7 @@
  */
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
-import type { KeySize } from './key-sizes.ts';
+import type { KeySize, Sources } from './key-sizes.ts';
 
 /** No edit adds more than this by its layout, under the default limits of the encodings. */
 export const LAYOUT_BYTES_MAX = 4096;
@@ -13,7 +13,31 @@ const RESIZED_BYTES_MAX = 2048;
 /** What the large encoding adds for each element. */
 const INDEXED_BYTES = 26;
 const HASHED_BYTES = 4;
+/** What a fractional score takes more than a small integer. */
+const SCORE_BYTES = 8;
 const STRING_GROUPS: ReadonlySet<string> = new Set(['string', 'bitmap', 'hyperloglog']);
+
+/**
+ * What a union or an intersection can take beyond its sources: the large encoding, and longer scores.
+ *
+ * @param bytes the size of its elements in the sources
+ */
+export function resultGrowthOf(
+  call: Call,
+  { fullName, spec }: Command,
+  sources: Sources,
+  bytes: number,
+): number {
+  const { limits } = call.engine.collections.store;
+  const { count, smallCount } = sources;
+  const isSorted = spec.group === 'sorted-set';
+  if (fullName === 'zinterstore') return sources.countIn(bytes) * SCORE_BYTES;
+  if (!fullName.endsWith('unionstore')) return 0;
+  const scoreBytes = isSorted && call.hasOption('weights') ? count * SCORE_BYTES : 0;
+  const countMax = isSorted ? limits.sortedSetEntriesMax : limits.setEntriesMax;
+  if (count <= countMax && smallCount === count) return scoreBytes;
+  return scoreBytes + smallCount * (isSorted ? INDEXED_BYTES : HASHED_BYTES);
+}
 
 /** What a command that adds this many elements to the key can add beyond the earlier edits. */
 export function layoutGrowthOf(

@@ -35,7 +35,7 @@ export function* resultOf(
   if (spec.rangeLengthOf !== undefined)
     return yield* rangeOf(measuring, first, spec.rangeLengthOf(call), bytesMax);
   // A difference grows with each removal from a later source.
-  if (written.length > 0 && fullName.includes('diff'))
+  if (fullName.includes('diff') && written.some((it) => it !== first.size && mayHaveLost(it)))
     return { ...(yield* elementsOf(call, first.size, pause)), bytes: bytesMax };
   const measured = yield* measure(measuring);
   let result = measured ?? { bytes: bytesMax, elementBytesMax: bytesMax };
@@ -46,6 +46,9 @@ export function* resultOf(
   }
   return { ...result, bytes: result.bytes + addedBytes };
 }
+
+const mayHaveLost = ({ isOriginal, mayBeMissing, origin }: KeySize): boolean =>
+  !isOriginal || (mayBeMissing && origin.bytes > 0);
 
 /** A range is measured on its source's origin. Any of the changed elements may be in it too. */
 function* rangeOf(

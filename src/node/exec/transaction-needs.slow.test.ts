@@ -134,6 +134,7 @@ const SKEWED: Request[] = [
   ['RPUSH', 'list', LARGE, ...times(1500, String)],
   ['SADD', 'integers', ...times(500, String)],
   ['SADD', 'set', ...members],
+  ['SADD', 'same', ...members],
   ['SADD', 'others', members[0], ...members.map((member) => `${member}!`)],
   ['RPUSH', 'ids', ...times(100, String)],
   ['SADD', 'large', LARGE],
@@ -162,6 +163,11 @@ test.each([
   ['SORT integers STORE ids|SORT ids GET value* STORE #', 'refused'],
   ['LREM list 1 LARGE|SORT list STORE #|SORT list STORE #:', 'refused'],
   ['SADD set LARGE|SINTERSTORE # set large', 'refused'],
+  ['SADD seen #|SDIFFSTORE #: set same seen', 'applied'],
+  ['SADD same #|SDIFFSTORE #: set same', 'applied'],
+  ['SADD same #|SPOP same 1000|SDIFFSTORE #: set same', 'refused'],
+  ['SINTERSTORE same small|SDIFFSTORE #: set same', 'refused'],
+  ['SADD same #|PEXPIREAT same 1|SDIFFSTORE #: set same', 'refused'],
   ['ZMPOP 1 zset MAX|ZRANGESTORE # zset -2 -1 BYSCORE', 'applied'],
   ['RENAME zset live|ZRANGESTORE # live -2 -1 BYSCORE|RENAME live zset', 'applied'],
   ['ZADD new 1 #|ZUNIONSTORE zset 2 zset new|DEL new', 'applied'],
@@ -187,6 +193,21 @@ test.each([
   if (outcome === 'applied') return expect(reply).not.toContain('OOM');
   expect(reply).toMatch(/^-EXECABORT .*OOM/);
   expect(await full.ask('DBSIZE')).toBe(sizeBefore);
+});
+
+test.each([
+  ['ZUNIONSTORE # 1 set|ZREMRANGEBYRANK # 0 -11', 'applied'],
+  ['SORT set ALPHA STORE #|LTRIM # 0 9', 'applied'],
+  ['ZUNIONSTORE # 1 set|ZREMRANGEBYRANK # 0 -1001', 'refused'],
+  ['ZUNIONSTORE # 1 zset|ZREMRANGEBYRANK # 1 -1', 'refused'],
+  ['ZUNIONSTORE # 1 set|LTRIM # 0 9', 'refused'],
+  ['SUNIONSTORE # set|ZREMRANGEBYRANK # 0 -11', 'refused'],
+])('with eviction, 100 times %s is %s whole', async (pattern, outcome) => {
+  await using full = await startFull('lru', []);
+  for (const request of SKEWED) await full.ask(...request);
+  const requests = times(100, (at) => pattern.replaceAll('#', `new${at}`).split('|').map(words));
+  const reply = await full.exec(requests.flat());
+  expect(reply).toMatch(outcome === 'applied' ? /^\*200\r\n[^-]+$/ : /^-EXECABORT .*OOM/);
 });
 
 /** Each takes the large element from the key `<` to the key `>`. `@` is another database. */
@@ -302,6 +323,14 @@ const entries = (count: number, ...then: string[]): string[] => [
   'XGROUP CREATE k g 0',
   ...then,
 ];
+/** Small collections whose union has the large encoding. */
+const parts = (command: string, count: number, item: (at: number) => string): string[] =>
+  times(
+    20,
+    (part) => `${command} p${part} ${times(count, (at) => item(part * count + at)).join(' ')}`,
+  );
+const PARTS = times(20, (part) => `p${part}`).join(' ');
+const LONG = `ZADD long 1 ${'m'.repeat(65)}`;
 const READ = 'XREADGROUP GROUP g c STREAMS k >';
 const SOURCE = `SADD source ${times(4000, String).join(' ')}`;
 const CONSUMER = 'c'.repeat(40);
@@ -318,6 +347,16 @@ const HIDDEN_GROWTH: Array<[string, string[]]> = [
   ['RENAME k n#|ZADD n# 1 new', added('ZADD', 128, (at) => `1 ${at}`)],
   ['COPY k n#|ZADD n# 1 new', added('ZADD', 128, (at) => `1 ${at}`)],
   ['ZUNIONSTORE n# 1 k |ZADD n# 1 new', added('ZADD', 128, (at) => `1 ${at}`)],
+  ['ZADD k 1 new|COPY k n#|COPY k m#|COPY k o#', added('ZADD', 128, (at) => `1 ${at}`)],
+  ['ZADD k 1 new|RENAME k n#|COPY n# m#|COPY n# o#', added('ZADD', 128, (at) => `1 ${at}`)],
+  ['ZADD k 1 new|ZDIFFSTORE n# 1 k |ZINTERSTORE m# 1 k ', added('ZADD', 128, (at) => `1 ${at}`)],
+  [`ZUNIONSTORE n# 20 ${PARTS}`, parts('ZADD', 100, (at) => `1 ${at}`)],
+  [`ZUNIONSTORE n# 21 ${PARTS} long`, [...parts('ZADD', 6, (at) => `1 ${at}`), LONG]],
+  ['ZUNIONSTORE n# 1 k WEIGHTS 0.37', added('ZADD', 100, (at) => `${at} ${at}`)],
+  ['ZINTERSTORE k# 1 k WEIGHTS 0.37', added('ZADD', 2000, (at) => `${at} ${at}`)],
+  ['ZUNIONSTORE k# 1 k WEIGHTS 0.37', added('ZADD', 2000, (at) => `${at} ${at}`)],
+  [`SUNIONSTORE n# ${PARTS}`, parts('SADD', 500, String)],
+  [`SUNIONSTORE n# ${PARTS}`, parts('SADD', 100, (at) => `m${at}`)],
   [`${READ}|COPY k n#|COPY k m#`, entries(300)],
   [`COPY k n#|${READ.replace(' k ', ' n# ')}`, entries(300)],
   [`${READ}|XAUTOCLAIM k g ${CONSUMER} 0 0 COUNT 9999 JUSTID`, entries(600)],

@@ -10,7 +10,7 @@ import { extraGrowthOf, ownGrowthOf, UNKNOWN_SIZES, UNSHRUNK_SIZES } from './gro
 import { heldOf, itemCountOf, NONE_HELD } from './held-items.ts';
 import { elementsIn, elementsOf, joined, NO_ELEMENTS, type Elements } from './key-contents.ts';
 import { KeySizes, Sources, type KeySize } from './key-sizes.ts';
-import { layoutGrowthOf } from './layout-growth.ts';
+import { layoutGrowthOf, resultGrowthOf } from './layout-growth.ts';
 import type { CommandHost } from './long-work.ts';
 import { headroomOf, MARGIN_BYTES } from './memory-check.ts';
 import { QueuedDatabases, type QueuedDatabasesHost } from './queued-databases.ts';
@@ -18,7 +18,7 @@ import { reserve } from './reservations.ts';
 import { resultOf } from './result-sizes.ts';
 import { restoreRequest, saveRequest } from './saved-request.ts';
 import type { Transaction } from './transaction.ts';
-import { trimmedBy } from './trimmed-items.ts';
+import { storedBy, trimmedBy } from './trimmed-items.ts';
 import { STEP_ITEMS, type Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
@@ -100,6 +100,12 @@ function* needsOf(
   let [bytes, keysSeen, heldBytesMax] = [0, 0, 0];
   // An admitted transaction has half of the headroom to spare.
   let layoutBytes = transaction.deniesOom ? -headroomOf(call) / 2 : MARGIN_BYTES;
+  const addElements = (size: KeySize, count: number): void => {
+    const addedBytes = layoutGrowthOf(call, transaction.command, size, count);
+    layoutBytes += addedBytes;
+    sizes.sourceBytes += addedBytes;
+    size.count += count;
+  };
   for (let index = 0; index < transaction.count && node.atomic.abortedWith === undefined; index++) {
     transaction.seek(index);
     const { command } = transaction;
@@ -131,6 +137,7 @@ function* needsOf(
       extraBytes = yield* spec.measuresExtra(call, writes[0].size, pause);
     let result: Elements | undefined;
     if (spec.storesResult === true && writes.length > 0) {
+      extraBytes += resultGrowthOf(call, command, sources, extraBytes);
       const measuring = { call, node, request: transaction, pause };
       if (measures) result = yield* resultOf(measuring, sources, extraBytes);
       extraBytes = Math.min(extraBytes, result?.bytes ?? Infinity);
@@ -149,9 +156,7 @@ function* needsOf(
       if (use === 'edit') {
         const held = size.isOriginal ? yield* heldOf(call, command, reload) : NONE_HELD;
         if (command.deniesOom) {
-          const added = itemCountOf(call, command) - held.count;
-          layoutBytes += layoutGrowthOf(call, command, size, added);
-          size.count += added;
+          addElements(size, itemCountOf(call, command) - held.count);
           size.changed = joined(size.changed, elementsIn(call));
         } else {
           size.mayBeMissing = true;
@@ -183,8 +188,7 @@ function* needsOf(
         bytes += size.bytes - before - movedBytes;
       } else {
         if (use === 'receive') {
-          layoutBytes += layoutGrowthOf(call, command, size, 1);
-          size.count++;
+          addElements(size, 1);
           let gained = elementsIn(call);
           if (moved !== undefined && spec.group === 'list') {
             // Any element of a list may be the one that is moved.
@@ -196,18 +200,18 @@ function* needsOf(
           size.changed = joined(size.changed, gained);
         }
         size.bytesMax += growth;
-        moved = { ...size };
+        moved = { ...size, bytesMax: size.bytesMax + size.layoutBytes };
         size.bytes = 0;
         size.mayBeMissing ||= use === 'move';
       }
       // Such as `LMOVE`, unlike `RENAME`, leaves the other elements.
       size.isOriginal &&= use === 'edit' || (use !== 'replace' && spec.group !== 'generic');
-      if (use !== 'edit') size.added = undefined;
+      if (use !== 'edit') size.added = result && storedBy(command, result, size.bytes - before);
       size.isEdited = true;
       size.isPlainSet ||=
         spec.group === 'set' ||
         moved?.isPlainSet === true ||
-        (fullName === 'copy' && sizes.combined('union', true) > sizes.combined('union'));
+        (fullName === 'copy' && sources.first?.size.isPlainSet === true);
       if (++keysSeen % STEP_ITEMS === 0) yield* pause();
     }
     needs.bytes = Math.max(needs.bytes, bytes + Math.max(0, layoutBytes));

@@ -1,12 +1,12 @@
 /**
  * Corrects the estimate of a transaction that adds to a capped list, sorted set or stream: of the elements
- * that it has added, no more than the cap outlast a trim.
+ * that it has added or stored, no more than the cap outlast a trim.
  */
 import { parseInteger } from '../request/numbers.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { bytesOfArguments } from './growth.ts';
-import { elementsIn } from './key-contents.ts';
+import { elementsIn, type Elements } from './key-contents.ts';
 import type { Added, KeySize } from './key-sizes.ts';
 import { LAYOUT_BYTES_MAX } from './layout-growth.ts';
 
@@ -47,6 +47,12 @@ export function trimmedBy(call: Call, command: Command, size: KeySize, growth: n
   const freedBytes = Math.max(0, added.bytes - keptBytes);
   added.bytes -= freedBytes;
   return freedBytes;
+}
+
+/** What a trim may remove of a measured result, which has added `bytes` to the estimate. */
+export function storedBy({ fullName, spec }: Command, result: Elements, bytes: number): Added {
+  const group = fullName === 'sort' ? 'list' : spec.group;
+  return { group, bytes, elementBytesMax: result.elementBytesMax, entriesMax: Infinity };
 }
 
 /** NaN if it is missing or invalid. */

@@ -194,7 +194,7 @@ test.each<[string, Buffer, boolean]>([
   ['a rename', encodeMove(EDIT.take), false],
   ['a copy', encodeMove(EDIT.same), false],
   ['a copy in steps', encodeMove(EDIT.same), true],
-])('above its limit, a replica stores %s or is marked incomplete', (_, effect, isInSteps) => {
+])('above its limit, a replica stores %s or is marked incomplete', (_title, encoded, isInSteps) => {
   const outcomes = new Set<boolean>();
   // Its own keys run out at each of the reservations in turn.
   for (let ownCount = 0; ownCount < 40; ownCount++) {
@@ -214,10 +214,10 @@ test.each<[string, Buffer, boolean]>([
     engine.setMemoryBytes(1024 ** 2);
     expect(held.isLacking).toBe(false);
 
-    const steps = applier.storeInSteps(held, withView(new Uint8Array(effect)), 0);
+    const steps = applier.storeInSteps(held, withView(new Uint8Array(encoded)), 0);
     let step = isInSteps ? steps.next() : { done: true, value: false };
     while (step.done !== true) step = steps.next();
-    if (step.value !== true) apply(effect);
+    if (!step.value) apply(encoded);
     expect(engine.findCopy(domain, TARGET, 0, TARGET.length) === 0).toBe(held.isLacking);
     outcomes.add(held.isLacking);
   }
