@@ -439,6 +439,7 @@ export class Allocator {
     if (account.ownBytes + bytes - claim.bytesAtStart > DEFERRED_BYTES_MAX) return false;
     if (bytes > this.capacity.headroomLeftBytes(domain, HEADROOM_TO_BEGIN)) return false;
     domain.isOverdrawn = true;
+    domain.policy.victimDeferred?.();
     return true;
   }
 

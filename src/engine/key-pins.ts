@@ -1,4 +1,5 @@
 /** The keys that one request has used, by hash. A collision only spares another key from eviction. */
+import type { EvictionPolicy, Exclusion } from './policy/index.ts';
 
 const CELLS_INITIAL = 16;
 /** A table is kept for the next request unless it is larger, or has this many cells for each key. */
@@ -15,6 +16,10 @@ export class KeyPins {
   bytes = 0;
   /** The domains where no other key was found to evict, and their namespace's size then. */
   inVain: Map<unknown, number> | undefined;
+  /** The searches for other keys, each valid while its stamp is: see `unpinned-victims.ts`. */
+  searches:
+    | Map<EvictionPolicy, { readonly stamp: string; readonly exclusion: Exclusion }>
+    | undefined;
   /** Linear probing. 0 is a free cell, so the hash 0 is kept as 1. */
   #cells = new Int32Array(CELLS_INITIAL);
   #lastCell = 0;
@@ -44,7 +49,7 @@ export class KeyPins {
     // For a few cells, a loop is faster than `fill`.
     else for (let at = 0; at < cells.length; at++) cells[at] = 0;
     this.count = this.bytes = 0;
-    this.inVain = undefined;
+    this.inVain = this.searches = undefined;
   }
 
   /** The cell with this hash, or the free one where it belongs. */

@@ -82,6 +82,8 @@ export class MemoryBudget {
   #domainNext = 0;
   #tableBytes = 0;
   #slackShare = SLACK_SHARE_MIN;
+  /** Whether the live records have exceeded their limit by a segment since the last `adjustSlack`. */
+  #wasInHeadroom = false;
 
   constructor(
     { memoryBytes, records }: Pick<EngineOptions, 'memoryBytes' | 'records'>,
@@ -125,6 +127,7 @@ export class MemoryBudget {
     const tolerated = segmentBytes + Math.floor(this.memoryBytes * TOLERATED_SHARE);
     const promised = Math.min(this.liveBytesPromised, Math.min(fitting, bytesLive) + tolerated);
     this.liveBytesMax = this.liveBytesPromised = Math.max(fitting, promised);
+    this.#wasInHeadroom ||= this.#liveOverBytes() > segmentBytes;
   }
 
   /** Limit on the bytes of non-replica records. */
@@ -199,13 +202,24 @@ export class MemoryBudget {
   adjustSlack(): void {
     if (this.bytesWritten < SLACK_SAMPLE_BYTES) return;
     const ratio = this.bytesMoved / this.bytesWritten;
+    const wasInHeadroom = this.#wasInHeadroom;
     this.bytesWritten = 0;
     this.bytesMoved = 0;
+    this.#wasInHeadroom = false;
     if (ratio > MOVED_MUCH) {
+      // Cleaning is costly in the headroom. A larger share could leave no room for any later write.
+      if (wasInHeadroom && this.#isMostlyPermanent()) return;
       this.#slackShare = Math.min(SLACK_SHARE_MAX, this.#slackShare + SLACK_STEP_UP);
     } else if (ratio < MOVED_LITTLE) {
       this.#slackShare = Math.max(SLACK_SHARE_MIN, this.#slackShare - SLACK_STEP_DOWN);
     }
+  }
+
+  /** Whether the largest free share would take much of the room that evictable records have. */
+  #isMostlyPermanent(): boolean {
+    let roomBytes = this.liveBytesMax - this.#arena.bytesLive;
+    for (const domain of this.#domains) roomBytes += domain?.evictableBytes ?? 0;
+    return roomBytes < 2 * SLACK_SHARE_MAX * this.liveBytesMax;
   }
 
   /** Whether a segment may be opened for a record of this size. */

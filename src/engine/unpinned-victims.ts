@@ -3,6 +3,7 @@ import type { Arena } from './arena.ts';
 import type { Domain } from './domain.ts';
 import type { KeyHash } from './hash.ts';
 import { pinOf, type KeyPins } from './key-pins.ts';
+import { Exclusion, UNDECIDED } from './policy/index.ts';
 
 /** The least used of this many records is chosen, as in Redis. */
 const SAMPLES = 5;
@@ -35,7 +36,27 @@ export class UnpinnedVictims {
     // The request is using it, so it moves back in the order.
     domain.policy.accessed(chosen, hash);
     const next = domain.policy.victim();
-    return next === 0 || this.#isPinned(domain, next, pins) ? this.sample(domain, pins) : next;
+    if (next !== 0 && !this.#isPinned(domain, next, pins)) return next;
+    // The index is a poor source of samples if few of its keys have a TTL.
+    const found = domain.evictsAnyKey ? UNDECIDED : this.#search(domain, pins);
+    const isUnknown = found === UNDECIDED || (found === 0 && domain.unadoptedBytes > 0);
+    return isUnknown ? this.sample(domain, pins) : found;
+  }
+
+  /** Follows the policy's order. */
+  #search(domain: Domain, pins: KeyPins): number {
+    const { policy, unadoptedBytes } = domain;
+    // A queue gains other records only by adoption, and as LFU's counters decay each minute.
+    const stamp = `${unadoptedBytes} ${Math.floor(policy.nowSeconds / 60)}`;
+    let search = pins.searches?.get(policy);
+    if (search?.stamp !== stamp) {
+      search = {
+        stamp,
+        exclusion: new Exclusion((ref) => this.#isPinned(domain, ref, pins), pins),
+      };
+      (pins.searches ??= new Map()).set(policy, search);
+    }
+    return policy.victimExcept?.(search.exclusion) ?? UNDECIDED;
   }
 
   #isPinned(domain: Domain, ref: number, pins: KeyPins): boolean {

@@ -6,6 +6,7 @@
  * until `adopt`. After it stops being the primary, the flag is set when the record comes up as a
  * victim.
  */
+import { UNDECIDED, type Exclusion } from './exclusion.ts';
 import type { EvictionPolicy, PolicyLinks, TableGrowth } from './policy.ts';
 
 /** Access to the copy flags, and to the actual ownership. */
@@ -86,6 +87,18 @@ export class CopyAwarePolicy implements EvictionPolicy {
       this.disown(ref);
     }
     return 0;
+  }
+
+  victimExcept(exclusion: Exclusion): number {
+    for (;;) {
+      const ref = this.#inner.victimExcept?.(exclusion) ?? UNDECIDED;
+      if (ref === 0 || ref === UNDECIDED || this.#marks.isOwn(ref)) return ref;
+      this.disown(ref);
+    }
+  }
+
+  victimDeferred(): void {
+    this.#inner.victimDeferred?.();
   }
 
   peek(): number {

@@ -14,6 +14,7 @@
  */
 export { CopyAwarePolicy, type CopyMarks } from './copy-aware.ts';
 export { createPolicy } from './create-policy.ts';
+export { Exclusion, UNDECIDED } from './exclusion.ts';
 export { MiniatureCache } from './miniature-cache.ts';
 export { POLICY_NAMES, type PolicyName } from './policy-names.ts';
 export type { EvictionPolicy, PolicyLinks } from './policy.ts';

@@ -15,6 +15,7 @@
  * `#minute`. Only the two ends of a queue need to know which, and they are compared with the ends
  * of the zero queue.
  */
+import type { Exclusion } from './exclusion.ts';
 import type { EvictionPolicy, PolicyLinks } from './policy.ts';
 import { RecordQueues } from './record-queues.ts';
 import { Xorshift } from './xorshift.ts';
@@ -79,6 +80,13 @@ export class LfuPolicy implements EvictionPolicy {
     if (zero !== 0) return zero;
     const rank = this.#lowestRank();
     return rank < 0 ? 0 : this.#queues.oldest(rank);
+  }
+
+  victimExcept(exclusion: Exclusion): number {
+    let ref = exclusion.oldestOf(this.#queues, ZEROS);
+    for (let counter = 1; counter <= COUNTER_MAX && ref === 0; counter++)
+      ref = exclusion.oldestOf(this.#queues, (this.#minute + counter) & RING_MASK);
+    return ref;
   }
 
   clear(): void {

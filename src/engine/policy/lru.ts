@@ -1,5 +1,6 @@
 /** Exact least-recently-used order: one queue, in which every access makes a record the newest. */
 import { secondsSinceAccess, stampAccess } from './access-time.ts';
+import type { Exclusion } from './exclusion.ts';
 import type { EvictionPolicy, PolicyLinks } from './policy.ts';
 import { RecordQueues } from './record-queues.ts';
 
@@ -41,6 +42,10 @@ export class LruPolicy implements EvictionPolicy {
 
   victim(): number {
     return this.#queues.oldest(ALL);
+  }
+
+  victimExcept(exclusion: Exclusion): number {
+    return exclusion.oldestOf(this.#queues, ALL);
   }
 
   clear(): void {

@@ -6,6 +6,7 @@
  *
  * Access bits: 3 for the ring, 18 for the last access in units of 8 seconds.
  */
+import { UNDECIDED, type Exclusion } from './exclusion.ts';
 import { LruPolicy } from './lru.ts';
 import type { EvictionPolicy, PolicyLinks } from './policy.ts';
 import { RecordQueues } from './record-queues.ts';
@@ -67,10 +68,16 @@ export class NearestDeadlinePolicy implements EvictionPolicy {
   resized(): void {}
 
   victim(): number {
-    let nearest = this.#queues.oldest(FAR_QUEUE);
-    let deadlineLeast = nearest === 0 ? Infinity : this.#links.deadlineSeconds(nearest);
-    for (let ring = 0; ring < FAR; ring++) {
-      const ref = this.#firstOf(ring);
+    return this.victimExcept();
+  }
+
+  victimExcept(exclusion?: Exclusion): number {
+    let nearest = 0;
+    let deadlineLeast = Infinity;
+    for (let ring = 0; ring <= FAR; ring++) {
+      const ref =
+        ring < FAR ? this.#firstOf(ring, exclusion) : this.#oldestOf(FAR_QUEUE, exclusion);
+      if (ref === UNDECIDED) return ref;
       if (ref === 0) continue;
       const deadline = this.#links.deadlineSeconds(ref);
       if (deadline >= deadlineLeast) continue;
@@ -99,13 +106,18 @@ export class NearestDeadlinePolicy implements EvictionPolicy {
     return new LruPolicy(links);
   }
 
-  #firstOf(ring: number): number {
+  #firstOf(ring: number, exclusion?: Exclusion): number {
     const present = Math.floor(this.nowSeconds / 2 ** WIDTH_SHIFTS[ring]) - LATE;
     for (let step = 0; step < RING; step++) {
-      const ref = this.#queues.oldest(ring * RING + ((present + step) & RING_MASK));
+      const ref = this.#oldestOf(ring * RING + ((present + step) & RING_MASK), exclusion);
       if (ref !== 0) return ref;
     }
     return 0;
+  }
+
+  #oldestOf(queue: number, exclusion?: Exclusion): number {
+    const ref = this.#queues.oldest(queue);
+    return ref === 0 || exclusion === undefined ? ref : exclusion.oldestOf(this.#queues, queue);
   }
 
   #ringOf(ref: number): number {

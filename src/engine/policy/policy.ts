@@ -6,6 +6,7 @@
  * stores a record that does not fit. Every call is synchronous, allocates nothing per record, and
  * takes a small, bounded number of steps.
  */
+import type { Exclusion } from './exclusion.ts';
 
 /** The per-record fields that a policy uses. `ref` identifies a record; 0 is null. */
 export interface PolicyLinks {
@@ -58,6 +59,10 @@ export interface EvictionPolicy {
    * @param copiesMax gives up after this many candidates turn out to be replica records
    */
   victim(copiesMax?: number): number;
+  /** After `victim`: the next record to evict that is not excluded; 0 if there is none, or `UNDECIDED`. */
+  victimExcept?(exclusion: Exclusion): number;
+  /** Memory is full, but `victim` is called only some time after the next insert. */
+  victimDeferred?(): void;
   /** A record that is about to be evicted, or 0 if unknown. Absent if `victim` changes nothing. */
   peek?(): number;
   /** This node became the record's primary. Only with replicas; see `CopyAwarePolicy`. */

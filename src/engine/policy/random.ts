@@ -3,6 +3,7 @@
  * random, small number of steps, so each record has the same chance per cycle.
  */
 import { secondsSinceAccess, stampAccess } from './access-time.ts';
+import type { Exclusion } from './exclusion.ts';
 import type { EvictionPolicy, PolicyLinks } from './policy.ts';
 import { RecordQueues } from './record-queues.ts';
 import { Xorshift } from './xorshift.ts';
@@ -66,6 +67,10 @@ export class RandomPolicy implements EvictionPolicy {
     this.#hand = ref;
     this.#isChosen = true;
     return ref;
+  }
+
+  victimExcept(exclusion: Exclusion): number {
+    return exclusion.oldestOf(this.#queues, ALL);
   }
 
   clear(): void {

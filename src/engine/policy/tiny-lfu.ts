@@ -81,6 +81,8 @@ export class TinyLfuPolicy implements EvictionPolicy {
   #records = 0;
   #requests = 0;
   #insertsSinceVictim = INSERTS_WITHOUT_PRESSURE;
+  /** Whether the next insert may overflow the window, so that no record leaves it untested. */
+  #isDeferred = false;
 
   /**
    * @param window the window's share of the weight; self-tuned by default
@@ -116,7 +118,8 @@ export class TinyLfuPolicy implements EvictionPolicy {
     this.#sizeSketch();
     this.#stamp(ref, this.#sketch.frequency(hash) + 1);
     this.#push(WINDOW, ref, this.#links.recordBytes(ref));
-    this.#drainWindow();
+    if (!this.#isDeferred) this.#drainWindow();
+    this.#isDeferred = false;
     this.#fillWindow();
   }
 
@@ -167,6 +170,11 @@ export class TinyLfuPolicy implements EvictionPolicy {
     if (!this.#admits(candidate, resident)) return candidate;
     this.#move(WINDOW, PROBATION, candidate);
     return resident;
+  }
+
+  victimDeferred(): void {
+    this.#insertsSinceVictim = 0;
+    this.#isDeferred = true;
   }
 
   peek(): number {

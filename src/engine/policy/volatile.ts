@@ -4,6 +4,7 @@
  * A record is inserted before its TTL is set. It enters the inner policy in `rescheduled`, and
  * leaves it when the TTL is cleared.
  */
+import { UNDECIDED, type Exclusion } from './exclusion.ts';
 import { NoEvictionPolicy } from './no-eviction.ts';
 import type { EvictionPolicy, PolicyLinks } from './policy.ts';
 
@@ -74,6 +75,10 @@ export class VolatilePolicy implements EvictionPolicy {
 
   victim(): number {
     return this.#inner.victim();
+  }
+
+  victimExcept(exclusion: Exclusion): number {
+    return this.#inner.victimExcept?.(exclusion) ?? UNDECIDED;
   }
 
   peek(): number {
