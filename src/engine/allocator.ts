@@ -79,12 +79,15 @@ export class Allocator {
    * @param recordBytes the size of the record that they belong to
    */
   reserveWithinLimits(domain: Domain, bytes: number, recordBytes = bytes): boolean {
-    const { budget, engine } = this.#parts;
-    const canEverFit =
-      recordBytes <= budget.liveBytesMax &&
-      (engine.isApplying || recordBytes <= domain.account.bytesLimit);
-    if (canEverFit && this.shrink(domain, bytes, TURNS_A_WRITE)) return true;
+    if (this.canEverFit(domain, recordBytes) && this.shrink(domain, bytes, TURNS_A_WRITE))
+      return true;
     return this.#fitsHeadroom(domain, bytes);
+  }
+
+  canEverFit({ account }: Domain, recordBytes: number): boolean {
+    const { budget, engine } = this.#parts;
+    if (recordBytes > budget.liveBytesMax) return false;
+    return engine.isApplying || recordBytes <= account.bytesLimit;
   }
 
   /** Frees memory for a record whose predecessor is freed first. Then allocate it by `asReserved`. */
@@ -158,7 +161,7 @@ export class Allocator {
     if (claim.covers(domain.account, bytes)) return true;
     this.claim.pinCommandKeys();
     const fits = claim.mayUseHeadroom ? this.canFinish(domain, bytes) : this.canHold(domain, bytes);
-    if (!fits && !(claim.isSettled && this.#fitsAllHeadroom(domain, bytes))) return false;
+    if (!fits && !(claim.mayTakeAll && this.capacity.fitsAllHeadroom(domain, bytes))) return false;
     if (!this.#fitsRestWithPins(domain, bytes) || this.#cannotStay(domain, certainBytes))
       return false;
     claim.reserve(domain.account, bytes);
@@ -167,14 +170,9 @@ export class Allocator {
     return true;
   }
 
-  #fitsAllHeadroom(domain: Domain, bytes: number): boolean {
-    if (domain.evictsAnyKey) return !this.capacity.exceedsWithPins(domain, bytes, 1);
-    return bytes <= this.capacity.headroomLeftBytes(domain, 1);
-  }
-
   #fitsRestWithPins(domain: Domain, bytes: number): boolean {
     const { claim, capacity } = this;
-    const share = claim.isSettled ? 1 : HEADROOM_TO_BEGIN;
+    const share = claim.mayTakeAll ? 1 : HEADROOM_TO_BEGIN;
     if (!domain.evictsAnyKey || bytes <= this.#parts.budget.headroomLeftBytes(share)) return true;
     while (this.expireFor(domain, bytes + claim.keptBytes));
     return !capacity.exceedsRest(domain, bytes + claim.keptBytes, share);
@@ -336,7 +334,7 @@ export class Allocator {
       while (this.expireFor(domain, bytes));
       return !this.capacity.exceedsWithPins(domain, bytes);
     }
-    const missing = bytes - Math.max(0, evictableBytesOf(domain) - this.claim.pins.bytes);
+    const missing = bytes - this.capacity.unpinnedBytes(domain);
     for (let sweeps = 0; ;) {
       const isFull = budget.isFullFor(
         missing + this.capacity.reservedBytes - removal.bytes,

@@ -74,6 +74,17 @@ export class Capacity {
     );
   }
 
+  /** Whether `bytes` more fit by eviction and in the rest of the headroom. */
+  fitsAllHeadroom(domain: Domain, bytes: number): boolean {
+    if (domain.evictsAnyKey) return !this.exceedsWithPins(domain, bytes, 1);
+    return bytes <= this.headroomLeftBytes(domain, 1) + this.unpinnedBytes(domain);
+  }
+
+  /** What the running request can evict of its namespace. */
+  unpinnedBytes(domain: Domain): number {
+    return this.#parts.host.context.claim.unpinnedOf(evictableBytesOf(domain));
+  }
+
   /** Whether a large write would be evicted at once, because it alone exceeds that rest. */
   cannotStay(domain: Domain, bytes: number): boolean {
     if (bytes <= DEFERRED_BYTES_MAX) return false;

@@ -81,7 +81,7 @@ describe.each(['node', 'quota'] as const)('at the limit of the %s', (limit) => {
     set(all[1], VALUE);
     databases.waitAnHour();
     databases.write(0, 3000);
-    engine.allocator.claim.begin(all[0].account);
+    engine.allocator.claim.begin(all[0]);
     if (usesOther) engine.pin(all[1], key, 0, key.length);
     set(all[0], VALUE);
     set(all[0], new Uint8Array(MIB));
@@ -105,7 +105,7 @@ describe.each(['node', 'quota'] as const)('at the limit of the %s', (limit) => {
     const databases = new Databases(policy, limit);
     const { claim } = databases.engine.allocator;
     for (const database of [1, 2]) databases.write(database, 2000);
-    claim.begin(databases.all[0].account);
+    claim.begin(databases.all[0]);
     expect([databases.write(0, 2800), databases.all[0].items]).toEqual([2800, 2800]);
   });
 });

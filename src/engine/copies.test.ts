@@ -84,7 +84,7 @@ describe('replica records', () => {
     const { claim } = halves.engine.allocator;
     for (let i = 1; halves.set(`key:${i}`, 1000);) i += 2;
     halves.ownsOdd = true;
-    claim.begin(halves.domain.account);
+    claim.begin(halves.domain);
     claim.mayUseHeadroom = true;
     const keys = Array.from({ length: 5000 }, (_, at) => `new:${2 * at}`);
     for (const key of keys) halves.set(key, 1000);

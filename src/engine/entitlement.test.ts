@@ -239,7 +239,7 @@ test('it repays what its own transactions borrow', () => {
   for (let at = 0; at < 1500; at++) store(engine, limited, `${at}`, value);
   for (let at = 0; store(engine, strict, `${at}`, value); at++);
   for (let at = 0; at < 500; at++) {
-    allocator.claim.begin(limited.account);
+    allocator.claim.begin(limited);
     store(engine, limited, `new${at}`, value);
     allocator.claim.end();
     allocator.repay(limited);

@@ -76,7 +76,12 @@ export type { RecordObserver, RemovalReason } from './engine-options.ts';
 export { Arena } from './arena.ts';
 export { Engine } from './engine.ts';
 export { PREFETCHED_MAX } from './prefetched-keys.ts';
-export { fitsInPlace, OVERALLOCATED_BYTES_MIN, PATCHED_BYTES_MIN } from './string-records.ts';
+export {
+  fitsInPlace,
+  OVERALLOCATED_BYTES_MIN,
+  PATCHED_BYTES_MIN,
+  resizedBytes,
+} from './string-records.ts';
 export { DOMAIN_MAX, KEY_LENGTH_MAX, VALUE_LENGTH_MAX } from './record-sizes.ts';
 export { isOutdated, markOutdated, markRenewed } from './outdated-copies.ts';
 export { lastFieldMs, nextFieldMs } from './timed-root.ts';

@@ -6,6 +6,7 @@
  * enough, as when a limit is lowered meanwhile.
  */
 import type { DomainAccount } from './domain-account.ts';
+import type { Domain } from './domain.ts';
 import { KeyPins } from './key-pins.ts';
 
 export class MemoryClaim {
@@ -27,6 +28,8 @@ export class MemoryClaim {
   /** Set for a transaction or script: its namespace's account, and that account's initial usage. */
   account: DomainAccount | undefined;
   bytesAtStart = 0;
+  /** Counted only under a policy that keeps some keys. */
+  #evictableAtStart = 0;
   /** What has been evicted or has expired in that account since, or else in that of the reservation. */
   #evictedBytes = 0;
   #reservedIn: DomainAccount | undefined;
@@ -37,7 +40,8 @@ export class MemoryClaim {
   #bytesHeld = 0;
 
   /** Starts a transaction or script, whose keys and needs are known only as it runs. */
-  begin(account: DomainAccount): void {
+  begin({ account, evictsAnyKey }: Pick<Domain, 'account' | 'evictsAnyKey'>): void {
+    this.#evictableAtStart = evictsAnyKey ? Infinity : account.evictableBytes;
     this.account = account;
     this.bytesAtStart = account.ownBytes;
     this.#evictedBytes = 0;
@@ -63,6 +67,12 @@ export class MemoryClaim {
     if (account === undefined || this.account !== undefined) return this.pinnedBytes;
     const bytesBefore = this.#reservedUpTo - this.#reservedBytes;
     return this.pins.bytes + Math.max(0, this.#grossBytes(account) - bytesBefore);
+  }
+
+  /** The part of what its namespace's policy could evict that is neither pinned nor written by it. */
+  unpinnedOf(evictableBytes: number): number {
+    const olderBytes = this.account ? this.#evictableAtStart - this.#evictedBytes : Infinity;
+    return Math.max(0, Math.min(evictableBytes, olderBytes) - this.pins.bytes);
   }
 
   /** The account's usage if no room had been made, so that it moves only with the request's own changes. */
@@ -93,6 +103,11 @@ export class MemoryClaim {
   /** True for a transaction or script from its first write on. */
   get hasReserved(): boolean {
     return this.#reservedIn !== undefined;
+  }
+
+  /** Whether a command may reserve all of the headroom, since a refusal would cut its request in half. */
+  get mayTakeAll(): boolean {
+    return this.isSettled || (this.account !== undefined && this.hasReserved);
   }
 
   get reservedBytes(): number {

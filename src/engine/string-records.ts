@@ -21,11 +21,13 @@ export function storedLength(arena: Arena, ref: number, valueLength: number): nu
   return canOverallocate && !isExact ? OVERALLOCATED + valueLength : valueLength;
 }
 
+/** The size of the string's record once it is resized. */
+export const resizedBytes = (arena: Arena, ref: number, valueLength: number): number =>
+  placeBytesOf(storedLength(arena, ref, valueLength), arena.keyLength(ref));
+
 /** Whether the string can be resized without a new record. */
-export function fitsInPlace(arena: Arena, ref: number, valueLength: number): boolean {
-  const stored = storedLength(arena, ref, valueLength);
-  return placeBytesOf(stored, arena.keyLength(ref)) === arena.placeBytes(ref);
-}
+export const fitsInPlace = (arena: Arena, ref: number, valueLength: number): boolean =>
+  resizedBytes(arena, ref, valueLength) === arena.placeBytes(ref);
 
 /**
  * Whether an expired replica record is kept, hidden, until its primary deletes it. The primary may

@@ -1,5 +1,5 @@
 /** Stores a string that may have many megabytes. */
-import { setInSteps } from '../../engine/index.ts';
+import { resizedBytes, setInSteps } from '../../engine/index.ts';
 import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
 import { sizeAt } from '../exec/growth.ts';
@@ -43,7 +43,14 @@ export function extendString(
 ): Rest {
   const length = Math.max(lengthBefore, lengthMin);
   if (!call.allowsLength(1, lengthBefore, length)) return;
-  return withRoom(call, node, length - lengthBefore, () =>
-    call.reserve(1, length) ? write() : undefined,
-  );
+  const bytes = length > BYTES_AT_ONCE ? roomToExtend(call, node, length) : 0;
+  return withRoom(call, node, bytes, () => (call.reserve(1, length) ? write() : undefined));
+}
+
+/** What to evict ahead, with the string's spare capacity; nothing if the command will be refused. */
+function roomToExtend(call: Call, { atomic }: NodeParts, length: number): number {
+  const { arena, allocator } = call.engine;
+  const ref = call.find(1);
+  const bytes = ref === 0 ? length : resizedBytes(arena, ref, length);
+  return atomic.hasParts || allocator.canEverFit(call.domain, bytes) ? bytes - sizeAt(call, 1) : 0;
 }

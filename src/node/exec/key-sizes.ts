@@ -3,6 +3,7 @@ import { KeyPins, TYPE } from '../../engine/index.ts';
 import type { Call } from './call.ts';
 import { bytesOfArguments, COMBINE, sizeAt, type Sizes } from './growth.ts';
 import { NO_ELEMENTS, type Content } from './key-contents.ts';
+import { resultGrowthMaxOf, smallCountOf } from './layout-growth.ts';
 
 /** The elements that a trim may remove again: see `trimmed-items.ts`. */
 export interface Added {
@@ -36,8 +37,6 @@ export interface KeySize extends Content {
 
 /** Further keys get no credit when they are used again. */
 const SIZES_MAX = 65_536;
-/** A longer collection has the large encoding, under the default limits. */
-const SMALL_COUNT_MAX = 512;
 
 /** A collision only makes the estimate less exact. */
 const idOf = ({ engine, domain, bytes, starts, ends }: Call, at: number): number =>
@@ -84,7 +83,7 @@ export class Sources {
     if (bytesMax > keptBytes) this.addedBytes += sortedBytes * (1 - keptBytes / bytesMax);
     if (size.isEdited || !isOriginal) this.written.push(size);
     this.count += count;
-    if (!size.isLarge) this.smallCount += Math.min(count, SMALL_COUNT_MAX);
+    this.smallCount += smallCountOf(size);
   }
 
   /** The elements of a result of this size, if they are like theirs. */
@@ -149,7 +148,7 @@ export class KeySizes implements Sizes {
       positions: undefined,
       sourceOf: undefined,
     };
-    this.sourceBytes += sortedBytesOf(size);
+    this.sourceBytes += sortedBytesOf(size) + resultGrowthMaxOf(collection?.type, size);
     if (hasRoom) this.#known.set(id, size);
     return size;
   }

@@ -2,6 +2,7 @@
  * Bounds what an edit adds to a collection beyond its elements: a larger size class, a split, or the
  * large encoding. That is little for one key, but keys that are written alike grow at the same time.
  */
+import { TYPE } from '../../engine/index.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import type { KeySize, Sources } from './key-sizes.ts';
@@ -16,6 +17,17 @@ const HASHED_BYTES = 4;
 /** What a fractional score takes more than a small integer. */
 const SCORE_BYTES = 8;
 const STRING_GROUPS: ReadonlySet<string> = new Set(['string', 'bitmap', 'hyperloglog']);
+
+/** A longer collection has the large encoding, under the default limits. */
+const SMALL_COUNT_MAX = 512;
+
+/** The elements of a key that may have a small encoding. */
+export const smallCountOf = ({ isLarge, count }: KeySize): number =>
+  isLarge ? 0 : Math.min(count, SMALL_COUNT_MAX);
+
+/** The most that `resultGrowthOf` adds for a key's elements. A plain set is sized as a sorted one. */
+export const resultGrowthMaxOf = (type: number | undefined, size: KeySize): number =>
+  type === TYPE.sortedSet ? smallCountOf(size) * INDEXED_BYTES + size.count * SCORE_BYTES : 0;
 
 /**
  * What a union or an intersection can take beyond its sources: the large encoding, and longer scores.

@@ -172,7 +172,7 @@ export class MemoryCheck {
   beginTransaction(call: Call, transaction: Transaction, smallBytes: number): boolean {
     const { domain } = call;
     const { rules, engine } = this.#node;
-    if (rules.pinsKeys()) this.#claim.begin(domain.account);
+    if (rules.pinsKeys()) this.#claim.begin(domain);
     if (!rules.checksMemoryOnce()) return true;
     const { deniesOom, growthBytes, extraBytesMax } = transaction;
     const bytesMax = growthBytes + extraBytesMax;
@@ -205,7 +205,7 @@ export class MemoryCheck {
 
   /** For a script outside a transaction. */
   beginScript(call: Call): void {
-    if (this.#node.rules.pinsKeys()) this.#claim.begin(call.domain.account);
+    if (this.#node.rules.pinsKeys()) this.#claim.begin(call.domain);
     if (!this.#node.rules.checksMemoryOnce()) return;
     const { command } = call;
     this.#state = 'undecided';

@@ -116,9 +116,75 @@ test.each([
   expect(String(await client.ask('HLEN', 'h'))).toBe(':20000\r\n');
 });
 
-test('a script cannot exceed the memory with keys that it has created', async () => {
-  const copies = script("for i = 1, 20 do redis.call('COPY', 'a', 'c' .. i) end");
-  expect(await replyOf('lru', [rpush('a', 4000)], copies)).toContain('OOM');
+const SOURCES: Record<string, Request> = {
+  list: rpush('a', 2000),
+  set: sadd(2000).with(1, 'a'),
+  string: ['SETRANGE', 'a', '2000000', 'x'],
+};
+const expiring = (key: string): string => `redis.call('EXPIRE', ${key}, 999)`;
+
+test.each(
+  (['lru', 'volatile-lru'] as const).flatMap((policy) =>
+    [
+      ['list', "'COPY', 'a', key"],
+      ['list', "'SORT', 'a', 'BY', 'nosort', 'STORE', key"],
+      ['set', "'SUNIONSTORE', key, 'a'"],
+      ['string', "'COPY', 'a', key"],
+      ['string', "'BITOP', 'NOT', key, 'a'"],
+    ].map(([source, words]) => [policy, words, source] as const),
+  ),
+)(
+  'under %s, %s of a %s in a script fills the memory, and no more',
+  async (policy, words, source) => {
+    const fillers = times(50, (at) => [
+      ['SETRANGE', `f${at}`, '100000', 'x'],
+      ['EXPIRE', `f${at}`, '999'],
+    ]);
+    for (const then of [expiring('key'), `if i % 2 == 0 then ${expiring('key')} end`, '']) {
+      const text = `for i = 1, 40 do
+        local key = 'c' .. i
+        if type(redis.pcall(${words})) == 'table' then return i end
+        ${then}
+      end`;
+      const reply = await replyOf(policy, [...fillers.flat(), SOURCES[source]], script(text));
+      expect(reply, then).toMatch(/^:[789]\r/);
+    }
+  },
+);
+
+test.each([
+  ['list', 'COPY a #'],
+  ['list', 'SORT a BY nosort STORE #'],
+  ['set', 'SUNIONSTORE # a'],
+  ['set', 'ZUNIONSTORE # 1 a'],
+  ['string', 'BITOP NOT # a'],
+  ['string', 'SETRANGE # 2000000 x'],
+])('with a %s, %s keeps its reservation when the memory is lowered', async (source, words) => {
+  await using running = await startCacheNode({ memoryBytes: MEMORY_BYTES, policy: 'lru' });
+  await using client = await WireClient.to(running.port);
+  await client.exchange([
+    ...times(160, (at) => ['SETRANGE', `${at}`, '100000', 'x']),
+    SOURCES[source],
+  ]);
+  const stores = times(5, (at) => words.replace('#', `new${at}`).split(' '));
+  const requests = stores.toSpliced(1, 0, ['CONFIG', 'SET', 'maxmemory', '8mb']);
+  expect(String((await client.exchange(multi(...requests))).at(-1))).toMatch(/^\*6\r[^-]+$/);
+  expect(running.node.engine.memoryBytes).toBe(MEMORY_BYTES / 2);
+});
+
+test('a string that cannot grow that much evicts nothing', async () => {
+  await using running = await startCacheNode({ memoryBytes: MEMORY_BYTES, policy: 'lru' });
+  await using client = await WireClient.to(running.port);
+  const outcomes = new Set<boolean>();
+  for (let length = 14e6; length < 19e6; length += 250_000) {
+    await client.ask('FLUSHALL');
+    await client.exchange(times(100, (at) => ['SETRANGE', `${at}`, '100000', 'x']));
+    await client.ask('SETRANGE', 'long', '3000000', 'x');
+    const isRefused = String(await client.ask('SETRANGE', 'long', `${length}`, 'x'))[0] === '-';
+    if (isRefused) expect(String(await client.ask('DBSIZE'))).toBe(':101\r\n');
+    outcomes.add(isRefused);
+  }
+  expect(outcomes.size).toBe(2);
 });
 
 test.each(['evicted', 'expired'])(

@@ -279,6 +279,26 @@ test.each([
   expect(await full.exec(requests.split('|').filter(Boolean).map(words))).not.toMatch(/OOM|ERR/);
 });
 
+test.each(['ZUNIONSTORE # 1 t', 'ZINTERSTORE # 1 t', 'ZDIFFSTORE # 1 t', 'ZRANGESTORE # t 0 -1'])(
+  '%s of a union of small sorted sets is counted in the large encoding',
+  async (store) => {
+    const keys = times(50, (at) => `p${at}`);
+    const pairs = (part: number) => times(100, (at) => ['1', `${100 * part + at}`]).flat();
+    await using full = await startFull(
+      'noeviction',
+      keys.map((key, part) => ['ZADD', key, ...pairs(part)]),
+    );
+    const union = ['ZUNIONSTORE', 't', '50', ...keys];
+    for (let count = 1; ; count++) {
+      const names = times(count, (at) => `new${at}`);
+      const reply = await full.exec([union, ...names.map((it) => words(store.replace('#', it)))]);
+      if (reply.startsWith('-EXECABORT')) break;
+      expect(reply).not.toContain('OOM');
+      await full.ask('DEL', 't', ...names);
+    }
+  },
+);
+
 test('a search from a member that the transaction adds is counted', async () => {
   await using full = await startFull('noeviction');
   const search = 'GEOSEARCHSTORE # zset FROMMEMBER me BYRADIUS 999 km COUNT 1500';

@@ -107,6 +107,10 @@ const bytesOf = ({ type }: Plan, { bytes, elements }: Maker): number =>
 /** The memory that the result adds, as far as it is known. */
 function growthOf(call: Call, plan: Plan, maker: Maker): number {
   const { key } = plan;
+  const { claim } = call.engine.allocator;
+  // A transaction has reserved what its sources take, which lacks the margins below.
+  const leastBytes = claim.isSettled ? Math.max(0, maker.bytes - sizeAt(call, key)) : Infinity;
+  if (claim.covers(call.domain.account, leastBytes)) return leastBytes;
   const ownBytes = Math.max(maker.expectedBytes, bytesOf(plan, maker));
   return Math.ceil(Math.max(0, ownBytes - sizeAt(call, key))) + call.length(key) + OVERHEAD_BYTES;
 }
