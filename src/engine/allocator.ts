@@ -161,7 +161,7 @@ export class Allocator {
     if (claim.covers(domain.account, bytes)) return true;
     this.claim.pinCommandKeys();
     const fits = claim.mayUseHeadroom ? this.canFinish(domain, bytes) : this.canHold(domain, bytes);
-    if (!fits && !(claim.mayTakeAll && this.capacity.fitsAllHeadroom(domain, bytes))) return false;
+    if (!fits && !(claim.isSettled && this.capacity.fitsAllHeadroom(domain, bytes))) return false;
     if (!this.#fitsRestWithPins(domain, bytes) || this.#cannotStay(domain, certainBytes))
       return false;
     claim.reserve(domain.account, bytes);
@@ -172,7 +172,7 @@ export class Allocator {
 
   #fitsRestWithPins(domain: Domain, bytes: number): boolean {
     const { claim, capacity } = this;
-    const share = claim.mayTakeAll ? 1 : HEADROOM_TO_BEGIN;
+    const share = claim.isSettled ? 1 : HEADROOM_TO_BEGIN;
     if (!domain.evictsAnyKey || bytes <= this.#parts.budget.headroomLeftBytes(share)) return true;
     while (this.expireFor(domain, bytes + claim.keptBytes));
     return !capacity.exceedsRest(domain, bytes + claim.keptBytes, share);

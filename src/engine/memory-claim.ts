@@ -12,7 +12,10 @@ import { KeyPins } from './key-pins.ts';
 export class MemoryClaim {
   /** Whether writes may use the headroom: see `headroom.ts`. */
   mayUseHeadroom = false;
-  /** Whether a transaction's memory is reserved, so that a command may take all the headroom on top. */
+  /**
+   * Whether a transaction's memory is reserved, or a transaction or script has written. A refusal would cut
+   * it in half, so a command may take all the headroom.
+   */
   isSettled = false;
   /** Size of a record that the current write frees after it has allocated the replacement. */
   replacedBytes = 0;
@@ -85,6 +88,14 @@ export class MemoryClaim {
     if (account === (this.account ?? this.#reservedIn)) this.#evictedBytes += bytes;
   }
 
+  /** Call before a flush, and the result after it. Keys that the request has not used count as evicted. */
+  beginFlush(): () => void {
+    const { account } = this;
+    if (account === undefined) return () => {};
+    const otherBytes = account.ownBytes - Math.max(0, this.pinnedBytes);
+    return () => this.evicted(account, Math.max(0, otherBytes - account.ownBytes));
+  }
+
   /** Call before anything is evicted. */
   pinCommandKeys(): void {
     const { command } = this;
@@ -103,11 +114,6 @@ export class MemoryClaim {
   /** True for a transaction or script from its first write on. */
   get hasReserved(): boolean {
     return this.#reservedIn !== undefined;
-  }
-
-  /** Whether a command may reserve all of the headroom, since a refusal would cut its request in half. */
-  get mayTakeAll(): boolean {
-    return this.isSettled || (this.account !== undefined && this.hasReserved);
   }
 
   get reservedBytes(): number {

@@ -33,14 +33,14 @@ export class UnpinnedVictims {
   replace(domain: Domain, chosen: number, pins: KeyPins): number {
     const hash = this.#hash.ofRecord(this.#arena, chosen);
     if (!pins.has(pinOf(domain, hash))) return chosen;
+    // The index is a poor source of samples if few of its keys have a TTL.
+    const found = domain.evictsAnyKey ? UNDECIDED : this.#search(domain, pins);
+    if (found !== UNDECIDED)
+      return found === 0 && domain.unadoptedBytes > 0 ? this.sample(domain, pins) : found;
     // The request is using it, so it moves back in the order.
     domain.policy.accessed(chosen, hash);
     const next = domain.policy.victim();
-    if (next !== 0 && !this.#isPinned(domain, next, pins)) return next;
-    // The index is a poor source of samples if few of its keys have a TTL.
-    const found = domain.evictsAnyKey ? UNDECIDED : this.#search(domain, pins);
-    const isUnknown = found === UNDECIDED || (found === 0 && domain.unadoptedBytes > 0);
-    return isUnknown ? this.sample(domain, pins) : found;
+    return next === 0 || this.#isPinned(domain, next, pins) ? this.sample(domain, pins) : next;
   }
 
   /** Follows the policy's order. */

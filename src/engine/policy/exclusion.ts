@@ -7,14 +7,18 @@ import type { RecordQueues } from './record-queues.ts';
 /** The result of a search that has used up its steps. The next one continues it. */
 export const UNDECIDED = -1;
 const STEPS_MAX = 16_384;
+const EXHAUSTED = -1;
+
+/** Keys are kept by their hashes, so the records can outnumber them. */
+const withCollisions = (count: number): number => count * (9 / 8) + 16;
 
 export class Exclusion {
   readonly #isKept: (ref: number) => boolean;
   readonly #kept: { readonly count: number };
-  /** By queue: the records passed; Infinity once it has no others. */
-  readonly #passed = new Map<number, number>();
+  /** By queue: the records passed; `EXHAUSTED` once it has no others. */
+  #passed: Int32Array | undefined;
 
-  /** @param kept bounds their number */
+  /** @param kept counts their hashes */
   constructor(isKept: (ref: number) => boolean, kept: { readonly count: number }) {
     this.#isKept = isKept;
     this.#kept = kept;
@@ -23,17 +27,16 @@ export class Exclusion {
   /** The oldest other record of a queue; 0 if there is none, or `UNDECIDED`. */
   oldestOf(queues: RecordQueues, queue: number): number {
     const last = queues.newest(queue);
-    const passed = last === 0 ? Infinity : (this.#passed.get(queue) ?? 0);
-    if (passed === Infinity) return 0;
+    const passed = (this.#passed ??= new Int32Array(queues.count));
+    if (last === 0 || passed[queue] === EXHAUSTED) return 0;
     let [ref, steps] = [queues.oldest(queue), 0];
     for (; steps < STEPS_MAX && this.#isKept(ref); ref = queues.oldest(queue), steps++) {
-      if (ref === last || passed + steps > this.#kept.count) {
-        this.#passed.set(queue, Infinity);
+      if (ref === last || passed[queue]++ > withCollisions(this.#kept.count)) {
+        passed[queue] = EXHAUSTED;
         return 0;
       }
       queues.moveToNewest(queue, ref);
     }
-    if (steps > 0) this.#passed.set(queue, passed + steps);
     return steps < STEPS_MAX ? ref : UNDECIDED;
   }
 }

@@ -22,6 +22,10 @@ export class RecordQueues {
     return this.#oldest.byteLength * 2;
   }
 
+  get count(): number {
+    return this.#oldest.length;
+  }
+
   oldest(queue: number): number {
     return this.#oldest[queue];
   }

@@ -18,6 +18,7 @@ export function flush(call: Call, node: NodeParts, domains: readonly Domain[]): 
   const { cluster, databases, fills, tracking, watches } = node;
   if (domains.some(({ items }) => items > 0)) databases.countLoss(databases.of(call.session));
   if (cluster !== undefined) return removeServedKeys(call, node, cluster, domains);
+  const endFlush = call.engine.allocator.claim.beginFlush();
   for (const domain of domains) {
     fills.flushed(domain);
     node.changes += domain.items;
@@ -25,6 +26,7 @@ export function flush(call: Call, node: NodeParts, domains: readonly Domain[]): 
     node.waiting.flushed(domain);
     call.engine.flush(domain);
   }
+  endFlush();
   if (tracking.isUsed) tracking.invalidateAll(call.session, domains);
   call.ok();
 }
@@ -47,6 +49,7 @@ function* removeServedKeys(
   }
   if (!mayFlush) return call.fail(SHARD_MOVES);
   for (const domain of domains) node.fills.flushed(domain);
+  const endFlush = engine.allocator.claim.beginFlush();
   yield* eachRecord(call, domains, (domain, ref, slot) => {
     if (routing.shardRoleOf(slot) !== SHARD_ROLE.primary) return;
     const start = engine.arena.keyStart(ref);
@@ -54,6 +57,7 @@ function* removeServedKeys(
     engine.remove(domain, ref);
     node.keyChanged(domain, key, 0, key.length, slot, 0, undefined);
   });
+  endFlush();
   call.ok();
 }
 

@@ -74,6 +74,11 @@ export class MemoryCheck {
     return this.#state === 'undecided';
   }
 
+  /** Whether the reservation is a transaction's estimate of all its writes. */
+  get isEstimated(): boolean {
+    return this.#claim.isSettled && this.script === undefined && !this.#hasScripts;
+  }
+
   /** The memory that such a request needs for its first write, whichever that is; otherwise 0. */
   get undecidedBytes(): number {
     return this.isUndecided ? this.#expectedBytes : 0;
@@ -102,8 +107,10 @@ export class MemoryCheck {
 
   /** Call when a command that changes keys has ended. */
   commandEnded(isPart: boolean): void {
-    if (isPart) this.#claim.command = undefined;
-    else this.#claim.end();
+    const claim = this.#claim;
+    if (!isPart) return claim.end();
+    claim.command = undefined;
+    claim.isSettled ||= this.#state === 'admitted';
   }
 
   #isExempt(call: Call, command: Command): boolean {

@@ -172,6 +172,51 @@ test.each([
   expect(running.node.engine.memoryBytes).toBe(MEMORY_BYTES / 2);
 });
 
+test.each(['lru', 'volatile-lru'] as const)(
+  'under %s, a script that has flushed fills the memory, and no more',
+  async (policy) => {
+    const fillers = times(150, (at) => [
+      ['SETRANGE', `f${at}`, '100000', 'x'],
+      ['EXPIRE', `f${at}`, '999'],
+    ]);
+    const text = `redis.call('FLUSHDB')
+      for i = 1, 2000 do redis.call('RPUSH', 'a', string.rep('v', 1000)) end
+      ${expiring("'a'")}
+      for i = 1, 40 do
+        if type(redis.pcall('COPY', 'a', 'c' .. i)) == 'table' then return i end
+      end`;
+    expect(await replyOf(policy, fillers.flat(), script(text))).toMatch(/^:[789]\r/);
+  },
+);
+
+test("a script's first write leaves half of the headroom to the others", async () => {
+  await using running = await startCacheNode({ memoryBytes: MEMORY_BYTES, policy: 'noeviction' });
+  await using client = await WireClient.to(running.port);
+  await client.exchange([sadd(3000), ...times(200, (at) => ['SETRANGE', `${at}`, '100000', 'x'])]);
+  const text = `redis.call('SUNIONSTORE', 'new', 's')
+    for i = 1, 70 do redis.call('SETRANGE', 'new' .. i, 10000, 'x') end`;
+  for (let at = 0; String(await client.ask('EXISTS', 'new')) === ':0\r\n'; at++) {
+    await client.ask('DEL', `${at}`);
+    await client.ask('EVAL', text, '0');
+  }
+  expect(String(await client.ask('EXISTS', 'new70'))).toBe(':1\r\n');
+});
+
+test("a transaction's estimate does not cover the results of its scripts", async () => {
+  await using running = await startCacheNode({ memoryBytes: MEMORY_BYTES, policy: 'noeviction' });
+  await using client = await WireClient.to(running.port);
+  await client.exchange([
+    ...times(40, (part) => ['SADD', 's', ...times(5000, (at) => `m${part * 5000 + at}`)]),
+    ['SETRANGE', 'new', '4000000', 'x'],
+    rpush('small', 600),
+    ...times(200, (at) => ['SETRANGE', `${at}`, '100000', 'x']),
+    ['DEL', '0', '1'],
+  ]);
+  const [store] = script("return redis.call('ZUNIONSTORE', 'new', 1, 's')");
+  const replies = await client.exchange(multi(store, ['COPY', 'small', 'copy']));
+  expect(String(replies.at(-1))).toMatch(/^\*2\r\n-OOM.*\r\n:1\r\n$/);
+});
+
 test('a string that cannot grow that much evicts nothing', async () => {
   await using running = await startCacheNode({ memoryBytes: MEMORY_BYTES, policy: 'lru' });
   await using client = await WireClient.to(running.port);

@@ -77,7 +77,7 @@ function* store(call: Call, node: NodeParts, plan: Plan, space: Workspace): Work
   spareMaker = undefined;
   try {
     for (const _ of plan.make(maker, space)) {
-      const bytes = growthOf(call, plan, maker);
+      const bytes = growthOf(call, node, plan, maker);
       yield* node.suspensions.memory.awaitRoom(call, bytes);
       releaseSources(call, node.atomic, bytes);
       if (!call.engine.allocator.claimBytes(call.domain, bytes))
@@ -105,11 +105,11 @@ const bytesOf = ({ type }: Plan, { bytes, elements }: Maker): number =>
   bytes * SPARE_FACTOR + elements * (INDEX_BYTES[type] ?? 0);
 
 /** The memory that the result adds, as far as it is known. */
-function growthOf(call: Call, plan: Plan, maker: Maker): number {
+function growthOf(call: Call, { atomic }: NodeParts, plan: Plan, maker: Maker): number {
   const { key } = plan;
-  const { claim } = call.engine.allocator;
+  const { claim, memory } = atomic;
   // A transaction has reserved what its sources take, which lacks the margins below.
-  const leastBytes = claim.isSettled ? Math.max(0, maker.bytes - sizeAt(call, key)) : Infinity;
+  const leastBytes = memory.isEstimated ? Math.max(0, maker.bytes - sizeAt(call, key)) : Infinity;
   if (claim.covers(call.domain.account, leastBytes)) return leastBytes;
   const ownBytes = Math.max(maker.expectedBytes, bytesOf(plan, maker));
   return Math.ceil(Math.max(0, ownBytes - sizeAt(call, key))) + call.length(key) + OVERHEAD_BYTES;
@@ -125,7 +125,7 @@ function* fill(call: Call, node: NodeParts, plan: Plan, maker: Maker): Work<bool
   const { collections } = engine;
   const { key, type, event, deadlineMs = 0 } = plan;
   if (!call.fitsLimits(key, 0)) return false;
-  const bytes = growthOf(call, plan, maker);
+  const bytes = growthOf(call, node, plan, maker);
   if (node.suspensions.isUsed) yield* node.suspensions.memory.awaitRoom(call, bytes);
   releaseSources(call, node.atomic, bytes);
   if (!(yield* reserveMemory(call, node, bytes, maker.bytes - sizeAt(call, key)))) return false;
