@@ -103,7 +103,8 @@ describe.each(STACKS)('the %s stack', (stack) => {
           if (isPaused) bytesWhilePaused += end - start;
           received += end - start;
           turnBytes += end - start;
-          turnBytesMax = Math.max(turnBytesMax, turnBytes);
+          // The first turn also has the input that came with the handshake.
+          if (received > turnBytes) turnBytesMax = Math.max(turnBytesMax, turnBytes);
           isPaused = received > sent / 2;
           if (isPaused) connection.pause();
         },
@@ -115,8 +116,8 @@ describe.each(STACKS)('the %s stack', (stack) => {
     const socket = connect({ host, port, ca: readFileSync(files.ca) });
     await once(socket.resume().end(Buffer.alloc(sent)), 'close');
     expect([received, bytesWhilePaused]).toEqual([sent, 0]);
-    // More than one read and the input that came with the handshake.
-    expect(turnBytesMax).toBeGreaterThan(160 * 1024);
+    // More than one read and one record. Unless the kernel enlarges its window, little more is waiting.
+    expect(turnBytesMax).toBeGreaterThan((64 + 16) * 1024);
   });
 
   describe.each(['TLSv1.2', 'TLSv1.3'] as const)('with %s', (maxVersion) => {
