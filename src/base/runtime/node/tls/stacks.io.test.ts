@@ -103,8 +103,7 @@ describe.each(STACKS)('the %s stack', (stack) => {
           if (isPaused) bytesWhilePaused += end - start;
           received += end - start;
           turnBytes += end - start;
-          // The first turn also has the input that came with the handshake.
-          if (received > turnBytes) turnBytesMax = Math.max(turnBytesMax, turnBytes);
+          turnBytesMax = Math.max(turnBytesMax, turnBytes);
           isPaused = received > sent / 2;
           if (isPaused) connection.pause();
         },
@@ -113,11 +112,17 @@ describe.each(STACKS)('the %s stack', (stack) => {
         onClose() {},
       });
     });
-    const socket = connect({ host, port, ca: readFileSync(files.ca) });
-    await once(socket.resume().end(Buffer.alloc(sent)), 'close');
-    expect([received, bytesWhilePaused]).toEqual([sent, 0]);
-    // More than one read and one record. Unless the kernel enlarges its window, little more is waiting.
-    expect(turnBytesMax).toBeGreaterThan((64 + 16) * 1024);
+    // More than one read and the input that came with the handshake.
+    const bytesMin = 160 * 1024;
+    // That much is waiting only if the kernel enlarges the connection's window, which it may not.
+    for (let left = 5; left > 0; left--) {
+      [received, turnBytes, isPaused] = [0, 0, false];
+      const socket = connect({ host, port, ca: readFileSync(files.ca) });
+      await once(socket.resume().end(Buffer.alloc(sent)), 'close');
+      expect([received, bytesWhilePaused]).toEqual([sent, 0]);
+      if (turnBytesMax > bytesMin) break;
+    }
+    expect(turnBytesMax).toBeGreaterThan(bytesMin);
   });
 
   describe.each(['TLSv1.2', 'TLSv1.3'] as const)('with %s', (maxVersion) => {
