@@ -18,6 +18,9 @@ const HASHED_BYTES = 4;
 const SCORE_BYTES = 8;
 const STRING_GROUPS: ReadonlySet<string> = new Set(['string', 'bitmap', 'hyperloglog']);
 
+export const mayGrowLayout = ({ mayGrow, deniesOom, hasOneKey, spec }: Command): boolean =>
+  mayGrow && (deniesOom || !hasOneKey) && !STRING_GROUPS.has(spec.group);
+
 /** A longer collection has the large encoding, under the default limits. */
 const SMALL_COUNT_MAX = 512;
 

@@ -4,6 +4,7 @@
  * A stored result, such as that of `SINTERSTORE`, is first bounded by its sources. If such bounds add
  * up to much, each result is measured instead: see `result-sizes.ts`.
  */
+import { argumentNeedsOf, type Reservation } from './argument-needs.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { extraGrowthOf, ownGrowthOf, UNKNOWN_SIZES, UNSHRUNK_SIZES } from './growth.ts';
@@ -24,10 +25,7 @@ import type { WorkHost } from './work-host.ts';
 
 type NeedsHost = CommandHost & QueuedDatabasesHost & Pick<WorkHost, 'suspensions'>;
 
-interface Needs {
-  /** The most that it has added at any point. */
-  bytes: number;
-  certainBytes: number;
+interface Needs extends Reservation {
   /** Whether measuring can lower it. */
   isLoose: boolean;
   /** Whether delivering in batches can. */
@@ -63,10 +61,12 @@ export function* reserveForTransaction(
   transaction: Transaction,
 ): Work<boolean> {
   const { engine, domain } = call;
-  function* settle({ bytes, certainBytes }: Needs): Work<boolean> {
+  function* settle({ bytes, certainBytes }: Reservation): Work<boolean> {
     yield* node.suspensions.memory.awaitRoom(call, bytes);
     return yield* reserve(call, node, bytes, Math.min(bytes, certainBytes));
   }
+  const bound = yield* argumentNeedsOf(call, transaction);
+  if (bound !== undefined && (yield* settle(bound))) return true;
   const needs = yield* needsOf(call, node, transaction, 'bounded');
   // Other requests cannot have what is reserved in vain.
   const isHarmless =
