@@ -15,7 +15,6 @@ import type { Domain } from './domain.ts';
 import { evictableBytesOf, Evictor, repayableBytesOf, type EvictorParts } from './evictor.ts';
 import type { ExpirySweep } from './expiry-sweep.ts';
 import { headroomBytesOf, UnpaidHeadroom } from './headroom.ts';
-import { pinOf } from './key-pins.ts';
 import type { MemoryClaim } from './memory-claim.ts';
 
 /** Limits a write's work after a limit was lowered, or if only other domains have expired keys. */
@@ -225,7 +224,7 @@ export class Allocator {
   pin(domain: Domain, hash: number, ref: number): void {
     const { arena } = this.#parts;
     const isEvictable = ref !== 0 && (domain.evictsAnyKey || arena.deadline(ref) !== 0);
-    this.claim.pins.add(pinOf(domain, hash), isEvictable ? arena.recordBytes(ref) : 0);
+    this.claim.pin(domain, hash, isEvictable ? arena.recordBytes(ref) : 0);
   }
 
   /** Whether as much memory as is pinned could still be had, besides the reservation. */
@@ -471,7 +470,9 @@ export class Allocator {
     if (victim.account === account || (isOwnFull && !isOfTenant)) return false;
     if (repayableBytesOf(victim) < bytes)
       return !isOfTenant && this.#crowding.payableFor(account.top, bytes) >= bytes;
-    return !victim.isLocked || this.#borrows(domain, victim, bytes);
+    if (!victim.isLocked || this.#borrows(domain, victim, bytes)) return true;
+    // In place of a locked victim it pays for its own write, and not for what has been borrowed.
+    return this.capacity.unpinnedBytes(domain) >= bytes;
   }
 
   /** Gives up the deleted collections that another tenant's reads keep beyond its share. */

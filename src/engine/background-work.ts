@@ -62,7 +62,7 @@ export class BackgroundWork {
       const { account } = domain;
       const bytesBefore = account.ownBytes;
       keeper.expire(domain, ref);
-      parts.engine.allocator.claim.evicted(account, bytesBefore - account.ownBytes);
+      parts.engine.allocator.claim.evicted(domain, bytesBefore - account.ownBytes);
       return true;
     });
     this.fieldSweep = new FieldSweep({

@@ -39,12 +39,17 @@ export class Domain {
   isOwing = false;
   /** What it has evicted in place of a locked domain, and not yet used. */
   prepaidBytes = 0;
+  /** During a transaction or script: the evictable bytes of the keys that it has not used. */
+  unpinnedBytes = 0;
   bytes = 0;
   /** Like the account's; undefined if the engine's owner has counted none. */
   copyBytes: number | undefined;
   payloadBytes = 0;
   /** Records with a TTL. */
   volatileItems = 0;
+  /** The counts before the running slice of a request: see `node/exec/added-keys.ts`. */
+  markedItems = 0;
+  markedVolatileItems = 0;
   hits = 0;
   misses = 0;
   expired = 0;

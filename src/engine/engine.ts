@@ -441,10 +441,11 @@ export class Engine {
     let ref = this.prefetched.recordIn(domain);
     // The compiler cannot know that a ref is below 2^31. Without `| 0` it uses a double.
     if (ref === 0) ref = domain.index.find(hash, bytes, start, length, domain.number) | 0;
-    if (ref <= 0 || !this.#isLive(domain, ref, isToWrite)) ref = 0;
+    if (ref < 0) ref = 0;
     const { allocator } = this;
+    // An expired key is pinned too, so that its removal counts as the request's own.
     if (allocator.claim.isPinning && (ref > 0 || isToWrite)) allocator.pin(domain, hash, ref);
-    return ref;
+    return ref > 0 && this.#isLive(domain, ref, isToWrite) ? ref : 0;
   }
 
   /** Whether the record is unexpired. Expires it lazily; a read does not while paused or locked. */

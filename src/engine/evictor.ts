@@ -89,7 +89,7 @@ export class Evictor {
     if (victim === 0) return false;
     domain.countEviction(isNodeFull);
     if (isNodeFull) budget.liveBytesPromised = 0;
-    this.#parts.host.context.claim.evicted(domain.account, arena.recordBytes(victim));
+    this.#parts.host.context.claim.evicted(domain, arena.recordBytes(victim));
     evict(domain, victim);
     return true;
   }

@@ -7,7 +7,7 @@
  */
 import type { DomainAccount } from './domain-account.ts';
 import type { Domain } from './domain.ts';
-import { KeyPins } from './key-pins.ts';
+import { KeyPins, pinOf } from './key-pins.ts';
 
 export class MemoryClaim {
   /** Whether writes may use the headroom: see `headroom.ts`. */
@@ -31,8 +31,6 @@ export class MemoryClaim {
   /** Set for a transaction or script: its namespace's account, and that account's initial usage. */
   account: DomainAccount | undefined;
   bytesAtStart = 0;
-  /** Counted only under a policy that keeps some keys. */
-  #evictableAtStart = 0;
   /** What has been evicted or has expired in that account since, or else in that of the reservation. */
   #evictedBytes = 0;
   #reservedIn: DomainAccount | undefined;
@@ -43,12 +41,20 @@ export class MemoryClaim {
   #bytesHeld = 0;
 
   /** Starts a transaction or script, whose keys and needs are known only as it runs. */
-  begin({ account, evictsAnyKey }: Pick<Domain, 'account' | 'evictsAnyKey'>): void {
-    this.#evictableAtStart = evictsAnyKey ? Infinity : account.evictableBytes;
+  begin({ account }: Pick<Domain, 'account'>): void {
+    for (const domain of account.domains) domain.unpinnedBytes = domain.evictableBytes;
     this.account = account;
     this.bytesAtStart = account.ownBytes;
     this.#evictedBytes = 0;
     this.isPinning = true;
+  }
+
+  /** @param bytes the key's size if its policy could evict it, else 0 */
+  pin(domain: Domain, hash: number, bytes: number): void {
+    const { pins } = this;
+    const bytesBefore = pins.bytes;
+    pins.add(pinOf(domain, hash), bytes);
+    domain.unpinnedBytes -= pins.bytes - bytesBefore;
   }
 
   /** The size of the pinned keys, with what a transaction or script has added and removed. */
@@ -64,18 +70,24 @@ export class MemoryClaim {
     return Math.max(0, this.pinnedBytes - this.replacedBytes);
   }
 
-  /** Like `pinnedBytes`, and with what a single command has added to its reservation so far. */
+  /** What it keeps from eviction. For a single command, that includes what it has added so far. */
   get heldBytes(): number {
+    if (this.account !== undefined) {
+      const { evictableBytes } = this.account;
+      return evictableBytes - this.unpinnedOf(evictableBytes);
+    }
     const account = this.#reservedIn;
-    if (account === undefined || this.account !== undefined) return this.pinnedBytes;
+    if (account === undefined) return this.pins.bytes;
     const bytesBefore = this.#reservedUpTo - this.#reservedBytes;
     return this.pins.bytes + Math.max(0, this.#grossBytes(account) - bytesBefore);
   }
 
   /** The part of what its namespace's policy could evict that is neither pinned nor written by it. */
   unpinnedOf(evictableBytes: number): number {
-    const olderBytes = this.account ? this.#evictableAtStart - this.#evictedBytes : Infinity;
-    return Math.max(0, Math.min(evictableBytes, olderBytes) - this.pins.bytes);
+    if (this.account === undefined) return Math.max(0, evictableBytes - this.pins.bytes);
+    let bytes = 0;
+    for (const { unpinnedBytes } of this.account.domains) bytes += Math.max(0, unpinnedBytes);
+    return Math.min(evictableBytes, bytes);
   }
 
   /** The account's usage if no room had been made, so that it moves only with the request's own changes. */
@@ -84,16 +96,16 @@ export class MemoryClaim {
   }
 
   /** Call when a record is evicted, or removed by active expiry. */
-  evicted(account: DomainAccount, bytes: number): void {
-    if (account === (this.account ?? this.#reservedIn)) this.#evictedBytes += bytes;
+  evicted(domain: Domain, bytes: number): void {
+    if (domain.account !== (this.account ?? this.#reservedIn)) return;
+    this.#evictedBytes += bytes;
+    domain.unpinnedBytes -= bytes;
   }
 
-  /** Call before a flush, and the result after it. Keys that the request has not used count as evicted. */
-  beginFlush(): () => void {
-    const { account } = this;
-    if (account === undefined) return () => {};
-    const otherBytes = account.ownBytes - Math.max(0, this.pinnedBytes);
-    return () => this.evicted(account, Math.max(0, otherBytes - account.ownBytes));
+  /** Call after a flush. What the request could have evicted counts as evicted. */
+  flushed(domains: readonly Domain[]): void {
+    if (this.account === undefined) return;
+    for (const domain of domains) this.evicted(domain, Math.max(0, domain.unpinnedBytes));
   }
 
   /** Call before anything is evicted. */

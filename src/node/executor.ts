@@ -1,5 +1,6 @@
 /** Executes requests: resolves and admits each, runs its handler, and accounts for it. */
 import type { Admission } from './admission/index.ts';
+import { markKeyCounts } from './exec/added-keys.ts';
 import { wayOf, wayOfQueued, WAYS, type Way } from './exec/ways.ts';
 import type { Session } from './connection/index.ts';
 import { Call, type CallHost } from './exec/call.ts';
@@ -180,6 +181,7 @@ export class Executor {
       atomic.slot = slotOf(call, node.cluster?.routing);
       atomic.beginBudget();
       atomic.join();
+      markKeyCounts(call.domain);
       atomic.claim.isPinning = call.command?.mayGrow === true;
     }
     const rest: Work = runRequest(node, call, work, replyStart);

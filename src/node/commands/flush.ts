@@ -18,7 +18,6 @@ export function flush(call: Call, node: NodeParts, domains: readonly Domain[]): 
   const { cluster, databases, fills, tracking, watches } = node;
   if (domains.some(({ items }) => items > 0)) databases.countLoss(databases.of(call.session));
   if (cluster !== undefined) return removeServedKeys(call, node, cluster, domains);
-  const endFlush = call.engine.allocator.claim.beginFlush();
   for (const domain of domains) {
     fills.flushed(domain);
     node.changes += domain.items;
@@ -26,7 +25,7 @@ export function flush(call: Call, node: NodeParts, domains: readonly Domain[]): 
     node.waiting.flushed(domain);
     call.engine.flush(domain);
   }
-  endFlush();
+  call.engine.allocator.claim.flushed(domains);
   if (tracking.isUsed) tracking.invalidateAll(call.session, domains);
   call.ok();
 }
@@ -49,7 +48,6 @@ function* removeServedKeys(
   }
   if (!mayFlush) return call.fail(SHARD_MOVES);
   for (const domain of domains) node.fills.flushed(domain);
-  const endFlush = engine.allocator.claim.beginFlush();
   yield* eachRecord(call, domains, (domain, ref, slot) => {
     if (routing.shardRoleOf(slot) !== SHARD_ROLE.primary) return;
     const start = engine.arena.keyStart(ref);
@@ -57,7 +55,7 @@ function* removeServedKeys(
     engine.remove(domain, ref);
     node.keyChanged(domain, key, 0, key.length, slot, 0, undefined);
   });
-  endFlush();
+  engine.allocator.claim.flushed(domains);
   call.ok();
 }
 

@@ -29,7 +29,9 @@ interface Lane<Client> {
   sinceUs: number;
   /** Its virtual time: CPU time divided by weight. */
   usedUs: number;
-  /** Clients that ran nothing in their last turn come first. */
+  /** See `addFirst`. */
+  readonly first: Queue<Client>;
+  /** Clients that ran nothing in their last turn come next. */
   readonly unserved: Queue<Client>;
   readonly served: Queue<Client>;
 }
@@ -46,10 +48,20 @@ export class TenantTurns<Client> {
   }
 
   add(owner: Owner, client: Client, wasServed: boolean, nowUs: number): void {
+    const lane = this.#join(owner, nowUs);
+    (wasServed ? lane.served : lane.unserved).push(client);
+  }
+
+  /** Adds a client ahead of its owner's others. */
+  addFirst(owner: Owner, client: Client, nowUs: number): void {
+    this.#join(owner, nowUs).first.push(client);
+  }
+
+  #join(owner: Owner, nowUs: number): Lane<Client> {
     const lane = this.#laneOf(owner);
     if (waitingIn(lane) === 0) lane.sinceUs = nowUs;
-    (wasServed ? lane.served : lane.unserved).push(client);
     this.#length++;
+    return lane;
   }
 
   /** Tenants that have clients waiting, and since when. */
@@ -67,7 +79,7 @@ export class TenantTurns<Client> {
       if (next === undefined || lane.usedUs < next.usedUs) next = lane;
     }
     this.#tidy();
-    const client = next?.unserved.take() ?? next?.served.take();
+    const client = next?.first.take() ?? next?.unserved.take() ?? next?.served.take();
     if (next === undefined || client === undefined) return undefined;
     this.#length--;
     this.#nowUs = Math.max(this.#nowUs, next.usedUs);
@@ -99,8 +111,8 @@ export class TenantTurns<Client> {
   #laneOf(owner: Owner): Lane<Client> {
     let lane = this.#lanes.get(owner);
     if (lane === undefined) {
-      const queues = { unserved: new Queue<Client>(), served: new Queue<Client>() };
-      lane = { owner, sinceUs: 0, usedUs: this.#nowUs, ...queues };
+      const [first, unserved, served] = Array.from({ length: 3 }, () => new Queue<Client>());
+      lane = { owner, sinceUs: 0, usedUs: this.#nowUs, first, unserved, served };
       this.#lanes.set(owner, lane);
     } else if (waitingIn(lane) === 0) {
       lane.usedUs = Math.max(lane.usedUs, this.#nowUs);
@@ -109,4 +121,5 @@ export class TenantTurns<Client> {
   }
 }
 
-const waitingIn = ({ unserved, served }: Lane<unknown>): number => unserved.length + served.length;
+const waitingIn = ({ first, unserved, served }: Lane<unknown>): number =>
+  first.length + unserved.length + served.length;

@@ -96,6 +96,8 @@ export class Turn {
   /** The average time to send one client's replies: often more than its requests took. */
   #sendUs = 0;
   readonly #tenantTurns = new TenantTurns<Task>();
+  /** See `compensate`: a value of the tenant's `busyUs`. */
+  readonly #firstUntilUs = new WeakMap<Session, number>();
   /** Queued tasks other than clients. They are no sign of overload. */
   #scheduled = 0;
   /** Since when every turn has deferred some client; undefined if the last one did not. */
@@ -290,13 +292,21 @@ export class Turn {
     return this.#skips > 0;
   }
 
+  /**
+   * Lets a client that has waited for a lock go before its tenant's others, for the time of an unshared
+   * turn. Otherwise a pipeline would get one short turn for each round of long requests.
+   */
+  compensate(session: Session): void {
+    this.#firstUntilUs.set(session, ownerOf(session).busyUs + TURN_US_MAX);
+  }
+
   /** Defers the session to the next turn. */
   deferToNext(session: Session, wasServed: boolean): void {
-    if (this.#sharedTurns > 0) {
-      this.#tenantTurns.add(ownerOf(session), session, wasServed, this.#clock.monotonicUs());
-    } else {
-      (wasServed ? this.#served : this.#unserved).push(session);
-    }
+    const owner = ownerOf(session);
+    if (this.#sharedTurns === 0) (wasServed ? this.#served : this.#unserved).push(session);
+    else if (wasServed && owner.busyUs < (this.#firstUntilUs.get(session) ?? 0))
+      this.#tenantTurns.addFirst(owner, session, this.#clock.monotonicUs());
+    else this.#tenantTurns.add(owner, session, wasServed, this.#clock.monotonicUs());
     this.#endSoon();
   }
 

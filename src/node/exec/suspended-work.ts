@@ -7,6 +7,7 @@ import type { Domain, DomainAccount } from '../../engine/index.ts';
 import { giveBytes, invariant, OutputBuffer } from '../../base/runtime/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { RequestArguments } from '../request/request.ts';
+import { countAddedKeys, markKeyCounts, type KeyCounts } from './added-keys.ts';
 import type { AtomicExecution } from './atomic-execution.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
@@ -35,6 +36,8 @@ export class SuspendedWork {
   isAbandoned = false;
   /** The duration of its slices so far. */
   tookUs: number;
+  /** By database, until its last slice. */
+  readonly addedKeys = new Map<Domain, KeyCounts>();
   readonly #node: WorkHost;
   /** Between slices, the node's output as the work left it. Offsets into it stay valid. */
   readonly #out = new OutputBuffer(OUTPUT_BYTES);
@@ -120,6 +123,7 @@ export class SuspendedWork {
       atomic.resume();
       node.engine.allocator.withhold(this.domain, 0);
       const bytesBefore = this.domain.account.ownBytes;
+      markKeyCounts(this.domain);
       const isDone = work.next().done === true;
       if (isDone) node.admission.complete(call.load(request), this.command, replyStart);
       else this.#pause(bytesBefore);
@@ -131,7 +135,7 @@ export class SuspendedWork {
       leaveClient();
       this.tookUs += node.runtime.clock.monotonicUs() - startUs;
       session.holdsOutput(this.#out.length - replyStart);
-      if (isDone) return;
+      if (isDone) return this.addedKeys.clear();
     }
   }
 
@@ -140,6 +144,7 @@ export class SuspendedWork {
     const { engine } = this.#node;
     this.hasWritten = this.atomic.budget.hasWritten && !this.atomic.isPublishing;
     this.atomic.pause();
+    countAddedKeys(this.domain, this.addedKeys);
     this.#freedBytes += bytesBefore - this.domain.account.ownBytes;
     engine.allocator.withhold(this.domain, this.hasWritten ? Math.max(0, this.#freedBytes) : 0);
   }

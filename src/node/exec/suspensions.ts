@@ -6,6 +6,7 @@
  *
  * - **Requests** that use the namespace's keys are blocked, and resume in order. Clients blocked on
  *   its keys are served at the end, also under the lock if they are many.
+ * - **`INFO`** is answered, with the key counts from before it: see `added-keys.ts`.
  * - **Expiry and eviction** skip its domains (`Domain.isLocked`), and catch up at the end: see
  *   `late-expiry.ts`. A write that would evict from them borrows from the headroom instead, and the lock
  *   is held until that is repaid. One that cannot may wait: see `locked-memory.ts`.
@@ -35,6 +36,7 @@ import type { ShardId } from '../../model/index.ts';
 import type { Domain } from '../../engine/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { NamespaceState } from '../tenants/tenants.ts';
+import { NO_KEYS, type KeyCounts } from './added-keys.ts';
 import type { AtomicExecution } from './atomic-execution.ts';
 import type { Call } from './call.ts';
 import { ChannelWaits } from './channel-waits.ts';
@@ -209,9 +211,11 @@ export class Suspensions {
   /** Clients continue in later turns, so that this is safe in the middle of a map change. */
   #release(lock: Lock): void {
     const node = this.#node;
-    const { work, keyspace } = lock;
+    const { tenant, work, keyspace } = lock;
     lock.isReleased = true;
     this.#locks.delete(keyspace);
+    for (const domain of keyspace.values())
+      if (tenant && !domain.isLeaving) node.engine.setPolicy(domain, tenant.record.policy);
     for (const other of this.#locks.values()) this.#wake(other);
     if (work !== undefined && (work.atomic.budget.hasWritten || lock.syncSinceUs !== undefined)) {
       const limitUs = CATCH_UP_FACTOR * work.tookUs;
@@ -260,6 +264,7 @@ export class Suspensions {
   #resumeLater(client: Session, reason: 'namespace' | 'steps'): void {
     this.#node.turn.schedule(client.namespace?.tenant, () => {
       if (reason === 'namespace' && this.#keepsPlace.get(client)?.() === true) return;
+      if (reason === 'namespace') this.#node.turn.compensate(client);
       // The clients of a deleted namespace are being disconnected.
       if (!client.domain.isLeaving) client.resume(reason);
       if (client.isClosing || client.blocked?.reason !== 'namespace') this.#endChannelWait(client);
@@ -339,6 +344,13 @@ export class Suspensions {
   /** Whether the client's namespace is locked. */
   locks(session: Pick<Session, 'namespace'>): boolean {
     return this.#locks.get(this.#node.databases.of(session))?.isExclusive === true;
+  }
+
+  /** What suspended work has added to one of the client's databases so far. */
+  keysAddedTo(session: Session, domain: Domain): KeyCounts {
+    return (
+      this.#locks.get(this.#node.databases.of(session))?.work?.addedKeys.get(domain) ?? NO_KEYS
+    );
   }
 
   /** Whether a disconnected client's work still needs its session. It is then forgotten later. */

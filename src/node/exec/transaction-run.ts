@@ -5,6 +5,7 @@
 import { writeArrayHeader } from '../../base/resp/index.ts';
 import { reserveInSteps } from '../../base/runtime/index.ts';
 import type { Session } from '../connection/session.ts';
+import { markKeyCounts } from './added-keys.ts';
 import type { Call } from './call.ts';
 import { abortedBy, ERRORS, replyTooLong } from './errors.ts';
 import { inSlices, type CommandHost } from './long-work.ts';
@@ -37,6 +38,7 @@ export function runTransaction(
   atomic.routedSlot = transaction.commonSlot;
   atomic.beginBudget(call.beganAtUs);
   atomic.begin(true, transaction.writesOrPublishes);
+  markKeyCounts(call.domain);
   if (transaction.extraBytesMax > STEP_BYTES && transaction.bytes <= STEP_BYTES)
     creditPresentSizes(call, transaction);
   const isReserved = atomic.memory.beginTransaction(call, transaction, STEP_BYTES);

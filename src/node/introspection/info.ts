@@ -2,6 +2,7 @@
 import { averageTtlMs } from '../../engine/index.ts';
 import { hasRightTo } from '../admission/review.ts';
 import { mayRequireClusterEnabled } from '../client-compat/cluster-enabled.ts';
+import { NO_KEYS } from '../exec/added-keys.ts';
 import { Arguments, requestOf } from '../request/request.ts';
 import {
   followersOf,
@@ -400,14 +401,18 @@ function keyspace(node: NodeParts, session: Session): readonly Field[] {
   if (!hasRightTo(node.table, session, DBSIZE)) return [];
   return [...node.databases.of(session)]
     .map(([number, domain]) => {
-      const keys = node.cluster?.itemsShownTo(session, domain) ?? domain.items;
-      return { number, domain, keys };
+      // Only a suspended request sees its own changes.
+      const added = domain.isLocked ? node.suspensions.keysAddedTo(session, domain) : NO_KEYS;
+      const items = domain.items - added.items;
+      const shown = node.cluster?.itemsShownTo(session, domain) ?? domain.items;
+      const keys = session.isToReplica ? shown : shown - added.items;
+      const expires = Math.round(((domain.volatileItems - added.volatileItems) * keys) / items);
+      return { number, domain, keys, expires };
     })
     .filter(({ keys }) => keys > 0)
     .toSorted((one, other) => one.number - other.number)
-    .map(({ number, domain, keys }) => {
+    .map(({ number, domain, keys, expires }) => {
       const ttlMs = averageTtlMs(node.engine, domain);
-      const expires = Math.round((domain.volatileItems * keys) / domain.items);
       return [`db${number}`, `keys=${keys},expires=${expires},avg_ttl=${ttlMs}`];
     });
 }

@@ -3,6 +3,7 @@ import type { Domain } from '../../engine/index.ts';
 import type { LuaMachine } from '../../base/lua/index.ts';
 import { invariant, OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
 import { SHARD_ROLE, type Routing } from '../routing/routing.ts';
+import { markKeyCounts } from '../exec/added-keys.ts';
 import type { Call } from '../exec/call.ts';
 import type { CommandTable } from '../exec/command-table.ts';
 import type { LockedMemory } from '../exec/locked-memory.ts';
@@ -79,6 +80,7 @@ export function beginScript(
   if (mayWrite) atomic.memory.repay(call);
   atomic.begin(true, mayWrite);
   atomic.memory.beginScript(call);
+  markKeyCounts(call.domain);
 }
 
 /** The node's side of one Lua machine. */

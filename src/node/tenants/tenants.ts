@@ -325,7 +325,9 @@ export class Tenants {
       this.#byName.set(record.name, tenant);
     } else if (tenant.record.policy !== record.policy) {
       for (const { databases } of tenant.namespaces.values()) {
-        for (const domain of databases.values()) this.#engine.setPolicy(domain, record.policy);
+        // A locked namespace keeps its policy until the lock ends: its reservation depends on that.
+        for (const domain of databases.values())
+          if (!domain.isLocked) this.#engine.setPolicy(domain, record.policy);
       }
     }
     tenant.record = record;

@@ -120,10 +120,11 @@ describe.each([true, false])(
   },
 );
 
+const SET_EX = "return redis.call('SETEX', KEYS[1], 999, ARGV[1])";
 const SMALL_WRITES: Record<string, (key: string) => Request[]> = {
-  commands: (key) => [['SET', key, VALUE]],
-  transactions: (key) => [['MULTI'], ['INCR', FIRST], ['SET', key, VALUE], ['EXEC']],
-  scripts: (key) => [['EVAL', "return redis.call('SET', KEYS[1], ARGV[1])", '1', key, VALUE]],
+  commands: (key) => [['SETEX', key, '999', VALUE]],
+  transactions: (key) => [['MULTI'], ['INCR', FIRST], ['SETEX', key, '999', VALUE], ['EXEC']],
+  scripts: (key) => [['EVAL', SET_EX, '1', key, VALUE]],
 };
 
 test('what needs no memory does not wait when a noeviction tenant can borrow no more @all', () => {
@@ -155,6 +156,21 @@ test.each(Object.entries(SMALL_WRITES))(
     world.cluster.until(() => writer.replies.length === requests.length);
     expect(writer.replies.splice(0).join()).not.toContain('OOM');
     expect(world.ask(writer, ['EXISTS', ...keysOf(90)])).toBe('90');
+    expectUnharmed();
+  },
+);
+
+test.each(Object.entries(SMALL_WRITES))(
+  'small %s with a TTL are not refused under a volatile policy @all',
+  (_, writeOf) => {
+    const { world, writer, expectUnharmed } = besideLargest(false);
+    update(world, 'other', { policy: 'volatile-lru' });
+    // All its keys with a TTL are then borrowed.
+    for (const key of keysOf(45)) world.ask(writer, ['SET', `${key}kept`, VALUE]);
+    const requests = keysOf(60).flatMap(writeOf);
+    writer.send(...requests);
+    world.cluster.until(() => writer.replies.length === requests.length);
+    expect(writer.replies.splice(0).join()).not.toContain('OOM');
     expectUnharmed();
   },
 );

@@ -149,3 +149,25 @@ test.each<[string, Request, string[]]>([
   world.untilEnd();
   expect(runner.replies.slice(5)).toEqual(messages);
 });
+
+const MANY = Array.from({ length: 6000 }, (_, at) => `{t}${at}`);
+const EMPTYING = `redis.call('DEL', unpack(KEYS)) ${spin(300)}`;
+
+test.each<[string, Request[]]>([
+  ['a script', [['EVAL', EMPTYING, `${MANY.length}`, ...MANY]]],
+  ['a transaction', [['MULTI'], ['DEL', ...MANY], evalOf(spin(300)), ['EXEC']]],
+  ['DEL', [['DEL', ...MANY]]],
+  ['MSET', [['MSET', ...MANY.flatMap((key) => [`${key}new`, 'v'])]]],
+  ['FLUSHDB', [['FLUSHDB']]],
+])('INFO counts the keys before or after %s', (_, requests) => {
+  const world = new World(withMemory, 500);
+  const [writer, reader] = [world.connect('slow'), world.connect('slow')];
+  world.ask(writer, ...MANY.map((key, at) => ['SET', key, 'v', ...(at % 3 ? [] : ['EX', '999'])]));
+  const counts = () => /keys=\d+,expires=\d+/.exec(world.ask(reader, ['INFO']))?.[0];
+  const seen: Array<string | undefined> = [];
+  world.begin(requests, writer);
+  while (writer.replies.length < requests.length) seen.push(counts());
+  const before = 'keys=6000,expires=2000';
+  expect(seen[0]).toBe(before);
+  expect([...new Set([...seen, counts()])]).toEqual([before, counts()]);
+});

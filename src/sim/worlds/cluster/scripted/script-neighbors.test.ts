@@ -91,6 +91,21 @@ test.each(['noeviction', 'lru'])('it keeps its memory quota, with the policy %s'
   expect(world.ask(client, evalOf(script.replace("'{t}'", "'{t}more'")))).toMatch(/^OOM/);
 });
 
+test.each(['noeviction', 'volatile-lru'])('it keeps its policy beside a change to %s', (policy) => {
+  const world = new World(roomy);
+  update(world, 'slow', { policy: 'lru' });
+  const client = world.connect('slow');
+  for (const key of keysOf(320)) world.ask(client, ['SET', key, VALUE]);
+  const write = "redis.call('SET', '{t}new' .. at, ('x'):rep(100000))";
+  const script = `redis.call('SET', KEYS[1], 1) ${spin(2000)} for at = 1, 100 do ${write} end`;
+  world.begin([evalOf(`${script} return 'whole'`)], client);
+  update(world, 'slow', { policy });
+  expect(client.replies).toEqual([]);
+  world.untilEnd();
+  expect(client.replies.splice(0)).toEqual(['whole']);
+  expect(world.ask(client, ['INFO', 'memory'])).toContain(`eviction_policy:${policy}`);
+});
+
 test.each(['noeviction', 'lru'])(
   'its replica needs the memory that it frees, beside %s',
   (policy) => {
