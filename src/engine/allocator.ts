@@ -467,9 +467,11 @@ export class Allocator {
     if (isOwnFull && domain.policyName === 'noeviction') return false;
     const victim = this.#evictor.victimFor(domain, bytes);
     const isOfTenant = victim.account.top === account.top;
-    if (victim.account === account || (isOwnFull && !isOfTenant)) return false;
-    if (repayableBytesOf(victim) < bytes)
-      return !isOfTenant && this.#crowding.payableFor(account.top, bytes) >= bytes;
+    if (isOwnFull && !isOfTenant) return false;
+    if (victim.account === account || repayableBytesOf(victim) < bytes) {
+      if (isOfTenant) return this.capacity.fitsWithSiblings(domain, bytes);
+      return this.#crowding.payableFor(account.top, bytes) >= bytes;
+    }
     if (!victim.isLocked || this.#borrows(domain, victim, bytes)) return true;
     // In place of a locked victim it pays for its own write, and not for what has been borrowed.
     return this.capacity.unpinnedBytes(domain) >= bytes;

@@ -85,6 +85,22 @@ export class Capacity {
     return this.#parts.host.context.claim.unpinnedOf(evictableBytesOf(domain));
   }
 
+  /** Whether `bytes` more fit if all of the tenant's namespaces are evicted from. Nobody pays in place of a locked one. */
+  fitsWithSiblings(domain: Domain, bytes: number): boolean {
+    const { account } = domain;
+    const { top } = account;
+    if (domain.policyName === 'noeviction' || top.domains.size === account.domains.size)
+      return false;
+    let missing = bytes - this.unpinnedBytes(domain);
+    if (account.ownBytes + missing > account.bytesMax) return false;
+    for (const other of top.domains) {
+      if (other.isLocked) return false;
+      if (other.account !== account) missing -= other.evictableBytes;
+    }
+    const { budget } = this.#parts;
+    return !top.isFullForOthers(missing) && !budget.isFullFor(missing + this.reservedBytes, false);
+  }
+
   /** Whether a large write would be evicted at once, because it alone exceeds that rest. */
   cannotStay(domain: Domain, bytes: number): boolean {
     if (bytes <= DEFERRED_BYTES_MAX) return false;

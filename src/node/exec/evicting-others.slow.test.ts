@@ -96,6 +96,22 @@ describe.each([
   });
 });
 
+test.each(Object.entries(WRITES))(
+  '%s can evict the keys with a TTL of all namespaces',
+  (_, write) => {
+    const filled = () => {
+      const world = new World({ policy: 'volatile-lru', maxMemoryBytes: 12 * MB }, 4);
+      world.replies(world.client('shop'), [['SETRANGE', KEY, `${4 * MB}`, 'x']]);
+      for (const name of ['shop', 'shop/n1', 'shop/n2']) world.fill(world.client(name), 2.5);
+      return world;
+    };
+    const [fitting, exceeding] = [filled(), filled()];
+    fitting.expectKept(fitting.client('shop/n3'), write, 6);
+    const client = exceeding.client('shop/n3');
+    expect(exceeding.replies(client, write(10 * KEYS_A_MB)).join()).toContain('OOM');
+  },
+);
+
 test.each(['lru', 'volatile-lru'] as const)(
   'with %s, two busy namespaces share the quota evenly beside idle ones',
   (policy) => {
