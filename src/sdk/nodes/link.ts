@@ -105,7 +105,7 @@ export class NodeLink implements ConnectionHandler {
       call.fail(new CachectlError('ERR_CACHECTL_OVERLOADED', message));
       return;
     }
-    if (this.#breaker.isOpen && !this.#breaker.allows(this.#runtime.clock.monotonicUs())) {
+    if (this.#breaker.isOpen && !this.#passesBreaker(call)) {
       call.fail(this.#broken('temporarily skipped after repeated timeouts'));
       return;
     }
@@ -119,6 +119,12 @@ export class NodeLink implements ConnectionHandler {
     if (this.#unsent.length > 1 || this.#connection === undefined) return;
     // Deferred, so that calls made in this turn are sent together.
     this.#runtime.timers.defer(() => this.#flush());
+  }
+
+  /** Late replies bring tokens while the breaker is open. Other clients wait until those are released. */
+  #passesBreaker({ args }: Call): boolean {
+    if (args[0] === 'LEASE.DROP' && this.#connection !== undefined) return true;
+    return this.#breaker.allows(this.#runtime.clock.monotonicUs());
   }
 
   /** Calls `done` once no awaited call is pending, at the latest by the last deadline. */

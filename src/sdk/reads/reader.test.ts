@@ -55,6 +55,22 @@ test('a token that arrives too late is released, so that no read waits for it', 
   expect(world.nowMs - sinceMs).toBeLessThan(50);
 });
 
+test('late tokens are released while the circuit breaker is open', async () => {
+  const world = new SdkWorld();
+  const [first, second] = await connectMany(world, 2);
+  const keys = Array.from({ length: 50 }, (_, at) => `${at}`);
+  const readAll = (cache: CacheClient) =>
+    Promise.all(keys.map((key) => cache.getOrSet({ key, load: () => 'loaded' })));
+  await world.settled(Promise.all([first.get('k'), second.get('k')]));
+  world.node.pause();
+  await world.settled(readAll(first));
+  world.node.resume();
+  await world.pass(100);
+  const sinceMs = world.nowMs;
+  await world.settled(readAll(second));
+  expect(world.nowMs - sinceMs).toBeLessThan(50);
+});
+
 test.each([
   ['gives nothing', (): undefined => undefined],
   ['gives what no codec writes', (): bigint => 1n],
