@@ -36,6 +36,11 @@ export class Pipeline {
     if (!this.#isTooLong && !isWaiting) this.#countBeforePipeline = this.#count;
   }
 
+  /** Call when a client that stays blocked has all its replies. */
+  end(): void {
+    this.#countBeforePipeline = this.#count;
+  }
+
   beginBatch(): void {
     this.#countBeforeBatch = this.#count;
   }

@@ -32,7 +32,7 @@ import { LostConnection, outlivesConnection } from './lost-connection.ts';
 import { Pipeline } from './pipeline.ts';
 import type { SessionHost } from './session-host.ts';
 import { SessionState } from './session-state.ts';
-import { hasReadEnough, isShortOfInput, mayReadAhead } from './stuck-output.ts';
+import { hasReadEnough, isShortOfInput, mayReadAhead, readsFarAhead } from './stuck-output.ts';
 
 /** Replies are sent once this much has accumulated, and at the end of the turn. */
 const SEND_BYTES = 256 * 1024;
@@ -178,15 +178,9 @@ export class Session extends SessionState implements ConnectionHandler {
       return;
     }
     const isAhead = this.#isWaiting() || this.#awaitsDrain;
-    if (!isAhead || !hasReadEnough(this, this.#node) || this.#watchesForClose()) return;
+    if (!isAhead || !hasReadEnough(this, this.#node) || readsFarAhead(this, this.#node)) return;
     const hasRoom = !this.#isWaiting() || mayReadAhead(this.reader, this.#node);
     if (!this.stuckOutput.isStuck || !hasRoom) this.connection.pause();
-  }
-
-  /** A blocked client is read far ahead: if its disconnect went unseen, it would take an element. */
-  #watchesForClose(): boolean {
-    const isBlocked = this.blocked?.reason === 'key' || this.proxy.isBlocked;
-    return isBlocked && mayReadAhead(this.reader, this.#node);
   }
 
   /** Lets a stuck client finish sending. Call it periodically. */
@@ -205,7 +199,7 @@ export class Session extends SessionState implements ConnectionHandler {
   }
 
   #proceed(): void {
-    if (this.#watchesForClose()) this.connection.resume();
+    if (readsFarAhead(this, this.#node)) this.connection.resume();
     if (this.blocked !== undefined) this.#node.longReads.drained(this);
     else if (!this.#isWaiting()) this.#continue();
   }
@@ -270,7 +264,7 @@ export class Session extends SessionState implements ConnectionHandler {
     const wasMuted = this.blocked?.reason === 'steps' && this.isLateReplyMuted;
     this.#block.begin(block, this.isAlone);
     this.isLateReplyMuted = wasMuted || this.replyMode === 'off' || this.replyMode === 'skip-this';
-    if (this.#watchesForClose()) this.connection.resume();
+    if (readsFarAhead(this, this.#node)) this.connection.resume();
     // A batch counts it at its end.
     if (!this.isWriting() && !this.closed && !this.#isClosing) this.#countHeld();
   }

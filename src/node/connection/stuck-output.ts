@@ -13,6 +13,9 @@ import type { Session } from './session.ts';
 /** How far a client is read ahead; short of input memory, including its waiting request. Reading detects a disconnect. */
 const READ_AHEAD_BYTES_MAX = 64 * 1024;
 
+/** The same while it waits for a lock: about as much as it can execute in its next turn. */
+const LOCKED_BYTES_MAX = 4 * 1024 * 1024;
+
 /** Longer than the usual pauses of a client that does read, which should get back-pressure. */
 const STUCK_MS = 200;
 
@@ -45,6 +48,16 @@ export function hasReadEnough(session: Session, node: ReadAheadHost): boolean {
   const { bytesCarried } = session.reader;
   const waitingBytes = bytesCarried > 0 && isShortOfInput(node) ? bytesOfWait(session) : 0;
   return bytesCarried + waitingBytes > READ_AHEAD_BYTES_MAX;
+}
+
+/**
+ * A client that is blocked on a key is read far ahead: if its disconnect went unseen, it would take an
+ * element. So is one that waits for a lock, since the next lock may begin before its socket is read again.
+ */
+export function readsFarAhead({ blocked, proxy, reader }: Session, node: ReadAheadHost): boolean {
+  if (blocked?.reason === 'key' || proxy.isBlocked) return mayReadAhead(reader, node);
+  if (blocked?.reason !== 'namespace' || reader.bytesCarried >= LOCKED_BYTES_MAX) return false;
+  return node.clientMemory.inputBytes < node.settings.inputBytesMax / 8;
 }
 
 interface ReadAheadHost {

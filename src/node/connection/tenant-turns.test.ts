@@ -15,13 +15,13 @@ function share(
 ): void {
   const turns = new TenantTurns<number>();
   for (const { owner, clients, costUs } of tenants) {
-    for (let client = 0; client < clients; client++) turns.add(owner, costUs, false, 0);
+    for (let client = 0; client < clients; client++) turns.add(owner, costUs, 'unserved', 0);
   }
   for (let turn = 0; turn < turnCount; turn++) {
     const next = turns.take();
     if (next === undefined) throw new Error('somebody always waits');
     turns.used(next.owner, next.client);
-    turns.add(next.owner, next.client, true, 0);
+    turns.add(next.owner, next.client, 'served', 0);
   }
 }
 
@@ -60,12 +60,12 @@ test('a tenant that was idle goes next, but has accumulated no credit', () => {
     const next = turns.take();
     if (next === undefined) return undefined;
     turns.used(next.owner, 100);
-    turns.add(next.owner, next.client, true, 0);
+    turns.add(next.owner, next.client, 'served', 0);
     return next.client;
   };
-  turns.add(busy, 'busy', false, 0);
+  turns.add(busy, 'busy', 'unserved', 0);
   for (let turn = 0; turn < 1000; turn++) serve();
-  turns.add(quiet, 'quiet', false, 0);
+  turns.add(quiet, 'quiet', 'unserved', 0);
   const order = Array.from({ length: 10 }, serve);
   expect(order[0]).toBe('quiet');
   expect(order.filter((who) => who === 'quiet')).toHaveLength(5);
@@ -74,11 +74,11 @@ test('a tenant that was idle goes next, but has accumulated no credit', () => {
 test('work that inherits a higher weight gets the share of that weight', () => {
   const [low, high] = [ownerOf(0.25), ownerOf(4)];
   const turns = new TenantTurns<number>();
-  for (const owner of [low, high]) turns.add(owner, 100, false, 0);
+  for (const owner of [low, high]) turns.add(owner, 100, 'unserved', 0);
   for (let turn = 0; turn < 100; turn++) {
     const { owner, client } = turns.take() ?? expect.unreachable();
     turns.used(owner, client, owner === low ? high.weight : 1);
-    turns.add(owner, client, true, 0);
+    turns.add(owner, client, 'served', 0);
   }
   expect(low.busyUs).toBe(high.busyUs);
 });

@@ -6,7 +6,7 @@
  * that was idle restarts at the current virtual time, and so accumulates no credit.
  */
 import type { Priority } from '../../model/index.ts';
-import { Queue } from '../../base/runtime/index.ts';
+import { TenantQueue, type Kind } from './tenant-queue.ts';
 
 /** By default, a tenant may run this far ahead of the virtual time without queueing. */
 const AHEAD_US = 250;
@@ -29,11 +29,7 @@ interface Lane<Client> {
   sinceUs: number;
   /** Its virtual time: CPU time divided by weight. */
   usedUs: number;
-  /** See `addFirst`. */
-  readonly first: Queue<Client>;
-  /** Clients that ran nothing in their last turn come next. */
-  readonly unserved: Queue<Client>;
-  readonly served: Queue<Client>;
+  readonly queue: TenantQueue<Client>;
 }
 
 export class TenantTurns<Client> {
@@ -47,21 +43,16 @@ export class TenantTurns<Client> {
     return this.#length;
   }
 
-  add(owner: Owner, client: Client, wasServed: boolean, nowUs: number): void {
-    const lane = this.#join(owner, nowUs);
-    (wasServed ? lane.served : lane.unserved).push(client);
-  }
-
-  /** Adds a client ahead of its owner's others. */
-  addFirst(owner: Owner, client: Client, nowUs: number): void {
-    this.#join(owner, nowUs).first.push(client);
-  }
-
-  #join(owner: Owner, nowUs: number): Lane<Client> {
+  add(owner: Owner, client: Client, kind: Kind, nowUs: number): void {
     const lane = this.#laneOf(owner);
     if (waitingIn(lane) === 0) lane.sinceUs = nowUs;
+    lane.queue.add(client, kind);
     this.#length++;
-    return lane;
+  }
+
+  /** See `TenantQueue.headStartUs`. */
+  giveHeadStart(owner: Owner, durationUs: number): void {
+    this.#laneOf(owner).queue.headStartUs = durationUs;
   }
 
   /** Tenants that have clients waiting, and since when. */
@@ -79,7 +70,7 @@ export class TenantTurns<Client> {
       if (next === undefined || lane.usedUs < next.usedUs) next = lane;
     }
     this.#tidy();
-    const client = next?.first.take() ?? next?.unserved.take() ?? next?.served.take();
+    const client = next?.queue.take();
     if (next === undefined || client === undefined) return undefined;
     this.#length--;
     this.#nowUs = Math.max(this.#nowUs, next.usedUs);
@@ -89,7 +80,9 @@ export class TenantTurns<Client> {
   /** Charges CPU time to an owner, at its own weight or a higher one. */
   used(owner: Owner, durationUs: number, weight = 0): void {
     owner.busyUs += durationUs;
-    this.#laneOf(owner).usedUs += durationUs / Math.max(owner.weight, weight);
+    const lane = this.#laneOf(owner);
+    lane.usedUs += durationUs / Math.max(owner.weight, weight);
+    lane.queue.used(durationUs);
     this.#tidy();
   }
 
@@ -111,8 +104,7 @@ export class TenantTurns<Client> {
   #laneOf(owner: Owner): Lane<Client> {
     let lane = this.#lanes.get(owner);
     if (lane === undefined) {
-      const [first, unserved, served] = Array.from({ length: 3 }, () => new Queue<Client>());
-      lane = { owner, sinceUs: 0, usedUs: this.#nowUs, first, unserved, served };
+      lane = { owner, sinceUs: 0, usedUs: this.#nowUs, queue: new TenantQueue() };
       this.#lanes.set(owner, lane);
     } else if (waitingIn(lane) === 0) {
       lane.usedUs = Math.max(lane.usedUs, this.#nowUs);
@@ -121,5 +113,4 @@ export class TenantTurns<Client> {
   }
 }
 
-const waitingIn = ({ first, unserved, served }: Lane<unknown>): number =>
-  first.length + unserved.length + served.length;
+const waitingIn = ({ queue }: Lane<unknown>): number => queue.length;

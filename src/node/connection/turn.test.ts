@@ -1,7 +1,6 @@
 /** How long a flood keeps the node from its sockets. Here every clock read takes time. */
 import { expect, test, vi } from 'vitest';
 import { NodeWorld } from '../../../test/harness/simulated/node.ts';
-import { SCRIPT_STEPS_A_MS } from '../../sim/kernel/script-time.ts';
 import { tenantOf } from '../cluster/test-support.ts';
 
 /** A command reads the clock twice. */
@@ -79,19 +78,4 @@ test('turns stay short between the requests of a quiet tenant, however many turn
     world.run(0.1);
   }
   expect(longestTurn(world, FLOOD)).toBeLessThan(150);
-});
-
-test('a pipeline gets as long a turn between long requests as on an idle node', () => {
-  const { world, askQuietly } = besideQuiet();
-  const script = ['EVAL', `for _ = 1, ${30 * SCRIPT_STEPS_A_MS} do end return 1`, '0'];
-  const [reader, ...others] = Array.from({ length: 4 }, () => world.connect('node'));
-  for (const other of others) other.send(...Array.from({ length: 100 }, () => script));
-  world.run(20);
-  reader.send(...FLOOD);
-  for (let ms = 0; ms < 10_000 && reader.replies.length < FLOOD.length; ms++) {
-    askQuietly();
-    world.run(1);
-  }
-  expect(reader.replies.length).toBe(FLOOD.length);
-  expect(others[0].replies.length).toBeLessThanOrEqual(2);
 });

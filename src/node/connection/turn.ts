@@ -81,7 +81,7 @@ export class Turn {
   /** Calls of `skip` that are still in force. */
   #skips = 0;
   /** Clients deferred to the next turn. Those that ran nothing in this one come first. */
-  readonly #unserved = new Queue<Session>();
+  readonly #unserved = new Queue<Task>();
   readonly #served = new Queue<Session>();
   /** The tenant of the latest input. */
   #owner: Owner | undefined;
@@ -96,8 +96,6 @@ export class Turn {
   /** The average time to send one client's replies: often more than its requests took. */
   #sendUs = 0;
   readonly #tenantTurns = new TenantTurns<Task>();
-  /** See `compensate`: a value of the tenant's `busyUs`. */
-  readonly #firstUntilUs = new WeakMap<Session, number>();
   /** Queued tasks other than clients. They are no sign of overload. */
   #scheduled = 0;
   /** Since when every turn has deferred some client; undefined if the last one did not. */
@@ -293,20 +291,21 @@ export class Turn {
   }
 
   /**
-   * Lets a client that has waited for a lock go before its tenant's others, for the time of an unshared
-   * turn. Otherwise a pipeline would get one short turn for each round of long requests.
+   * Call when a lock ends. The tenant's pipelines then go first for as long as it has taken, up to an unshared
+   * turn. Otherwise each would get one short turn for each round of long requests.
    */
-  compensate(session: Session): void {
-    this.#firstUntilUs.set(session, ownerOf(session).busyUs + TURN_US_MAX);
+  favorPipelines(tenant: Owner | undefined, lockUs: number): void {
+    this.#tenantTurns.giveHeadStart(tenant ?? NO_TENANT, Math.min(lockUs, TURN_US_MAX));
   }
 
   /** Defers the session to the next turn. */
   deferToNext(session: Session, wasServed: boolean): void {
-    const owner = ownerOf(session);
-    if (this.#sharedTurns === 0) (wasServed ? this.#served : this.#unserved).push(session);
-    else if (wasServed && owner.busyUs < (this.#firstUntilUs.get(session) ?? 0))
-      this.#tenantTurns.addFirst(owner, session, this.#clock.monotonicUs());
-    else this.#tenantTurns.add(owner, session, wasServed, this.#clock.monotonicUs());
+    if (this.#sharedTurns > 0) {
+      const kind = wasServed ? 'served' : 'unserved';
+      this.#tenantTurns.add(ownerOf(session), session, kind, this.#clock.monotonicUs());
+    } else {
+      (wasServed ? this.#served : this.#unserved).push(session);
+    }
     this.#endSoon();
   }
 
@@ -326,7 +325,7 @@ export class Turn {
     this.#tenantTurns.add(
       tenant ?? NO_TENANT,
       { takeTurn, weight },
-      true,
+      'task',
       this.#clock.monotonicUs(),
     );
     this.#endSoon();
@@ -359,7 +358,7 @@ export class Turn {
     }
     if (this.#tenantTurns.length > 0) this.#serveTenants();
     if (this.#hasQuiet) this.#hasQuiet = this.#clock.monotonicUs() < this.#quietUntilUs;
-    else if (this.#sharedTurns > 0 && this.#scheduled === 0) this.#sharedTurns--;
+    else if (this.#sharedTurns > 0 && this.#scheduled === 0) this.#countSharedTurn();
     this.#isEnding = false;
     this.#begin();
     const waiting = this.#unserved.length + this.#served.length + this.#tenantTurns.length;
@@ -368,6 +367,13 @@ export class Turn {
     if (waiting + this.#parked.length + this.#afterwards.length + this.#input.start > 0)
       this.#endSoon();
   };
+
+  /** After the last one, the queued clients join the others. Their queues would get a twentieth of each turn. */
+  #countSharedTurn(): void {
+    if (--this.#sharedTurns > 0) return;
+    for (let next; (next = this.#tenantTurns.take()) !== undefined;)
+      this.#unserved.push(next.client);
+  }
 
   /** Serves the queued tenants in fair order. */
   #serveTenants(): void {

@@ -224,6 +224,7 @@ export class Suspensions {
     // Not at once: a map that has forced it to end decides whether the reply may be sent.
     if (work !== undefined) node.turn.afterReplies(() => this.#reply(lock, work));
     if (work !== undefined) this.#unanswered++;
+    node.turn.favorPipelines(tenant, work?.tookUs ?? 0);
     node.tracking.flushBroadcasts();
     node.waiting.unlocked();
     if (keyspace.get(0)?.isLeaving !== true) node.serveWaiting();
@@ -250,6 +251,8 @@ export class Suspensions {
     while (part.done !== true && this.#whenStopped !== undefined) part = work.reply.next();
     if (part.done !== true)
       return this.#node.turn.schedule(lock.tenant, () => this.#reply(lock, work));
+    if (!work.session.reader.hasMore) work.session.pipeline.end();
+    // Behind the clients that have waited, or its next request could take the lock again first.
     if (part.value) this.#resumeLater(work.session, 'steps');
     this.#unanswered--;
     this.#stopIfIdle();
@@ -264,7 +267,6 @@ export class Suspensions {
   #resumeLater(client: Session, reason: 'namespace' | 'steps'): void {
     this.#node.turn.schedule(client.namespace?.tenant, () => {
       if (reason === 'namespace' && this.#keepsPlace.get(client)?.() === true) return;
-      if (reason === 'namespace') this.#node.turn.compensate(client);
       // The clients of a deleted namespace are being disconnected.
       if (!client.domain.isLeaving) client.resume(reason);
       if (client.isClosing || client.blocked?.reason !== 'namespace') this.#endChannelWait(client);

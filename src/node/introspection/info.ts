@@ -16,6 +16,7 @@ import { clientsOf } from './client-list.ts';
 import { datasetIdOf } from './dataset-id.ts';
 import { LATENCY_PERCENTILES, type LatencyHistogram } from '../stats/latency-histogram.ts';
 import { nearestRedisPolicy } from '../parameters.ts';
+import type { BlockReason } from '../connection/blocked-clients.ts';
 import type { Session } from '../connection/session.ts';
 import { tenantOf } from '../scripts/index.ts';
 import { REDIS_VERSION } from '../version.ts';
@@ -134,9 +135,14 @@ function portOf({ cluster, address, nodeId }: NodeParts, session: Session): numb
   return replica?.port ?? (isToReplica ? connection.local : address).port;
 }
 
+/** Waits for long work. Redis would not read such a client meanwhile, and so not count it as blocked. */
+const BUSY: ReadonlySet<BlockReason> = new Set(['steps', 'namespace', 'memory']);
+
 function clients(node: NodeParts): readonly Field[] {
   const connected = clientsOf(node);
-  const blockedHere = connected.filter(({ blocked }) => blocked !== undefined).length;
+  const blockedHere = connected.filter(
+    ({ blocked }) => blocked && !BUSY.has(blocked.reason),
+  ).length;
   const { all, wokenByRemoval } = node.waiting.keyCounts;
   return [
     ['connected_clients', connected.length],

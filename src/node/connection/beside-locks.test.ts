@@ -1,0 +1,78 @@
+/** A namespace's other clients, beside its long requests. Here every clock read takes time. */
+import { expect, test } from 'vitest';
+import type { SimClient } from '../../../test/harness/simulated/client.ts';
+import { NodeWorld } from '../../../test/harness/simulated/node.ts';
+import { SCRIPT_STEPS_A_MS } from '../../sim/kernel/script-time.ts';
+
+const SCRIPT = ['EVAL', `for _ = 1, ${30 * SCRIPT_STEPS_A_MS} do end return 1`, '0'];
+
+const times = <Item>(length: number, item: (at: number) => Item): Item[] =>
+  Array.from({ length }, (_, at) => item(at));
+
+/** Each client sends its request whenever it has the reply to the last. */
+function loop(world: NodeWorld, clients: readonly SimClient[], request: string[]): () => void {
+  const sent = clients.map(({ replies }) => replies.length);
+  return () => {
+    for (const [at, client] of clients.entries()) {
+      if (client.replies.length < sent[at]) continue;
+      sent[at]++;
+      client.send(request);
+    }
+    world.run(0.1);
+  };
+}
+
+function start(count: number, tickUs = 2) {
+  const world = new NodeWorld({ tickUs });
+  world.mainClient.ask(['CONFIG', 'SET', 'latency-monitor-threshold', '1000']);
+  const clients = times(count, () => world.connect('node'));
+  world.run(50);
+  return { world, clients };
+}
+
+test.each([
+  ['short requests', times(1500, () => ['GET', 'none'])],
+  ['more than a socket read', times(20, (at) => ['SET', `${at}`, 'v'.repeat(100_000)])],
+])('a pipeline of %s takes few rounds of long requests', (_, requests) => {
+  const { world, clients } = start(4);
+  const [reader, ...others] = clients;
+  const step = loop(world, others, SCRIPT);
+  for (let left = 200; left > 0; left--) step();
+  reader.send(...requests);
+  for (let left = 50_000; left > 0 && reader.replies.length < requests.length; left--) step();
+  expect(reader.replies.length).toBe(requests.length);
+  expect(others[0].replies.length).toBeLessThanOrEqual(3);
+});
+
+test('each of many pipelines does not get a long turn of its own', () => {
+  const { world, clients } = start(21);
+  const [writer, ...readers] = clients;
+  const step = loop(world, [writer], SCRIPT);
+  step();
+  world.run(15);
+  for (const reader of readers) reader.send(...times(3000, () => ['GET', 'none']));
+  for (let left = 50_000; left > 0 && writer.replies.length < 2; left--) step();
+  expect(readers.flatMap(({ replies }) => replies).length).toBeLessThan(10_000);
+});
+
+test('clients that saturate the node take turns, before and after a lock', () => {
+  const { world, clients } = start(100, 100);
+  const step = loop(world, clients, ['GET', 'none']);
+  for (let left = 1000; left > 0; left--) step();
+  world.request(...SCRIPT);
+  for (let left = 6000; left > 0; left--) step();
+  const counts = clients.map(({ replies }) => replies.length);
+  expect(world.mainClient.replies.at(-1)).toBe('1');
+  expect(Math.min(...counts)).toBeGreaterThan(Math.max(...counts) / 2);
+});
+
+test('clients that await each reply are no pipeline, and are not counted as blocked', () => {
+  const { world, clients } = start(4);
+  const rules = { 'max-pipeline': { mode: 'enforce', value: '2' } } as const;
+  world.leader.push('guardrails', { records: [{ tenant: 'default', rules }] });
+  const step = loop(world, clients, SCRIPT);
+  for (let left = 10_000; left > 0; left--) step();
+  expect([...new Set(clients.flatMap(({ replies }) => replies))]).toEqual(['1']);
+  expect(clients[0].replies.length).toBeGreaterThan(3);
+  expect(world.mainClient.ask(['INFO', 'clients'])).toContain('blocked_clients:0\r');
+});
