@@ -150,7 +150,9 @@ export class Capacity {
   /** Whether a write would be refused: it can neither borrow from a locked victim nor evict its own keys. */
   isStarvedByLocks(domain: Domain, bytes: number): boolean {
     const neededBytes = bytes + STARVED_MARGIN_BYTES;
-    if (domain.evictsAnyKey || evictableBytesOf(domain) >= neededBytes) return false;
+    // One that has borrowed had only pinned keys, and would use up the lock holder's headroom.
+    const canEvict = domain.evictsAnyKey || evictableBytesOf(domain) >= neededBytes;
+    if (canEvict && !domain.isOverdrawn) return false;
     if (neededBytes <= this.headroomLeftBytes(domain, HEADROOM_TO_BEGIN)) return false;
     const victim = this.#evictor.victimFor(domain, neededBytes);
     return victim.isLocked && repayableBytesOf(victim) > 0;

@@ -222,6 +222,19 @@ describe('incremental flushes and policy changes', () => {
     expect(other.items).toBe(1);
   });
 
+  it.each([false, true])('admit writes by a new volatile policy at once (TTLs: %s)', (hasTtls) => {
+    const engine = new Engine({ memoryBytes: 2 * MIB, random: sequence(3) });
+    const domain = engine.addDomain(0, 'lru');
+    const value = Buffer.alloc(200, 'v');
+    for (let number = 0; domain.evicted === 0; number++) {
+      const key = Buffer.from(`key:${number}`);
+      engine.set(domain, key, 0, key.length, value, 0, value.length, hasTtls ? 2e12 : 0);
+    }
+    engine.setPolicy(domain, 'volatile-lru');
+    expect(engine.allocator.isFull(domain)).toBe(!hasTtls);
+    expect(engine.hasMemoryFor(domain, MIB)).toBe(hasTtls);
+  });
+
   it('allow more flushes than there are spare domain IDs @all', () => {
     const engine = new Engine({ memoryBytes: 2 * MIB, random: sequence(3) });
     const value = Buffer.alloc(10, 'v');

@@ -19,6 +19,8 @@ export class MemoryClaim {
   isSettled = false;
   /** Size of a record that the current write frees after it has allocated the replacement. */
   replacedBytes = 0;
+  /** The part of the reservation that others need not leave free, because the request can evict for it. */
+  unheldBytes = 0;
   /** Writes that failed although they were allowed to use the headroom. */
   headroomFailures = 0;
   readonly pins = new KeyPins();
@@ -141,7 +143,7 @@ export class MemoryClaim {
     const account = this.#reservedIn;
     if (account === undefined) return;
     const leftBytes = Math.min(this.#reservedBytes, this.#reservedUpTo - this.#grossBytes(account));
-    const change = (isSuspended ? Math.max(0, leftBytes) : 0) - this.#bytesHeld;
+    const change = (isSuspended ? Math.max(0, leftBytes - this.unheldBytes) : 0) - this.#bytesHeld;
     this.#bytesHeld += change;
     account.top.reservedBytes += change;
     node.reservedBytes += change;
@@ -150,6 +152,7 @@ export class MemoryClaim {
   end(): void {
     this.mayUseHeadroom = this.isSettled = this.isPinning = this.hasSpared = false;
     this.command = this.account = this.#reservedIn = undefined;
+    this.unheldBytes = 0;
     this.pins.clear();
   }
 }

@@ -20,14 +20,20 @@ export class PolicyChange implements EvictionPolicy {
   /** Scan cursor. Records before it have been migrated. */
   #cursor = 0;
   readonly #found: number[] = [];
+  readonly #estimateVolatile: () => number;
 
-  /** @param hashOf the hash of a record's key */
+  /**
+   * @param hashOf the hash of a record's key
+   * @param estimateVolatile the size of all records with a TTL
+   */
   constructor(
     from: EvictionPolicy,
     to: EvictionPolicy,
     index: KeyIndex,
     hashOf: (ref: number) => number,
+    estimateVolatile: () => number,
   ) {
+    this.#estimateVolatile = estimateVolatile;
     this.from = from;
     this.to = to;
     this.#index = index;
@@ -81,6 +87,13 @@ export class PolicyChange implements EvictionPolicy {
 
   get copyBytes(): number {
     return (this.from.copyBytes ?? 0) + (this.to.copyBytes ?? 0);
+  }
+
+  /** Writes are admitted by the new policy, since a script may outlast the change. */
+  get volatileBytes(): number | undefined {
+    const migratedBytes = this.to.volatileBytes;
+    if (migratedBytes === undefined || this.isDone) return migratedBytes;
+    return Math.max(migratedBytes, this.#estimateVolatile());
   }
 
   get growth(): EvictionPolicy['growth'] {

@@ -24,7 +24,9 @@ export class PolicyChanges implements HousekeepingJob {
     if (policy instanceof PolicyChange && policy.depth >= DEPTH_MAX) {
       while (domain.policy === policy) this.#step(domain, policy);
     }
-    const change = new PolicyChange(domain.policy, to, domain.index, this.#hashOf);
+    const estimate = (): number =>
+      ((domain.bytes - (domain.copyBytes ?? 0)) * domain.volatileItems) / Math.max(1, domain.items);
+    const change = new PolicyChange(domain.policy, to, domain.index, this.#hashOf, estimate);
     domain.setPolicy(change, policyName);
     if (!this.#domains.includes(domain)) this.#domains.push(domain);
   }

@@ -1,8 +1,10 @@
-/** A batch that fits into the headroom is reserved without following its keys' sizes. */
+/** A batch that its namespace can evict for is reserved without following its keys' sizes. */
 import { afterEach, expect, test, vi } from 'vitest';
 import { startCacheNode } from '../../../test/harness/cache-node.ts';
 import { WireClient, type Request } from '../../../test/harness/wire-client.ts';
+import { MemoryClaim } from '../../engine/index.ts';
 import { KeySizes } from './key-sizes.ts';
+import { TimeBudget } from './time-budget.ts';
 
 const MEMORY_BYTES = 32 * 1024 ** 2;
 const VALUE = 'v'.repeat(1000);
@@ -23,6 +25,7 @@ async function startFull() {
     await client.exchange(times(100, (next) => ['SET', `old${at + next}`, VALUE]));
   return {
     domain,
+    engine: running.node.engine,
     exec: async (requests: Request[]) =>
       String((await client.exchange([['MULTI'], ...requests, ['EXEC']])).at(-1)),
     async [Symbol.asyncDispose]() {
@@ -60,3 +63,30 @@ test.each(['SELECT 1', 'SWAPDB 0 1', 'MOVE missing 1'])(
     expect(estimate.mock.calls.length).toBeGreaterThanOrEqual(500);
   },
 );
+
+test.each(['DEL $key', 'SET $key 1', 'EXPIRE $key 0'])(
+  'a batch evicts nothing ahead for what its %s frees',
+  async (removal) => {
+    await using full = await startFull();
+    const { evicted } = full.domain;
+    const removals = times(1200, (at) => removal.replace('$key', `old${5000 + at}`).split(' '));
+    expect(await full.exec([...removals, ...batchOf('SET # $', 1000)])).not.toMatch(/^-/m);
+    expect(full.domain.evicted - evicted).toBeLessThan(20);
+  },
+);
+
+test('a suspended batch that overwrites keeps no memory from others', async () => {
+  await using full = await startFull();
+  const held: number[] = [];
+  const { setSuspended } = MemoryClaim.prototype;
+  vi.spyOn(TimeBudget.prototype, 'isSliceOver', 'get').mockReturnValue(true);
+  vi.spyOn(MemoryClaim.prototype, 'setSuspended').mockImplementation(function (
+    this: MemoryClaim,
+    ...args
+  ) {
+    setSuspended.apply(this, args);
+    held.push(full.engine.allocator.capacity.reservedBytes);
+  });
+  await full.exec(times(1400, (at) => ['SET', `old${5000 + at}`, VALUE]));
+  expect([held.length > 100, Math.max(...held)]).toEqual([true, 0]);
+});

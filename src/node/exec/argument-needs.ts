@@ -1,11 +1,11 @@
 /**
- * Bounds a transaction's memory by its arguments alone. If there is room for that bound, as for most
- * batches on a full cache, it replaces the estimate of `transaction-needs.ts`, which costs as much as
- * executing the commands.
+ * Bounds a transaction's memory by its arguments alone. If its namespace can evict that much, as for most
+ * batches on a full cache, the bound replaces the estimate of `transaction-needs.ts`, which costs as much
+ * as executing the commands.
  */
 import { HEADROOM_TO_BEGIN, KeyPins } from '../../engine/index.ts';
 import type { Call } from './call.ts';
-import { LAYOUT_BYTES_MAX, mayGrowLayout } from './layout-growth.ts';
+import { layoutBytesMaxOf, mayGrowLayout } from './layout-growth.ts';
 import { headroomOf } from './memory-check.ts';
 import type { Transaction } from './transaction.ts';
 import { isLongRequest, STEP_ITEMS, type Work } from './work.ts';
@@ -13,21 +13,28 @@ import { isLongRequest, STEP_ITEMS, type Work } from './work.ts';
 export interface Reservation {
   /** The most that it has added at any point. */
   bytes: number;
-  /** The arguments of the commands that create a key. */
+  /** The part that is evicted ahead. */
   certainBytes: number;
 }
 
-/** Pins its keys. Undefined if the bound is too loose, or it uses another database. */
+/** Pins its keys. Undefined if the bound does not do, or it uses another database. */
 export function* argumentNeedsOf(
   call: Call,
   transaction: Transaction,
 ): Work<Reservation | undefined> {
   const { engine, domain } = call;
-  const { pins } = engine.allocator.claim;
+  const { capacity, claim } = engine.allocator;
+  const { pins } = claim;
   const addedBytes = transaction.growthBytes + transaction.extraBytesMax;
-  if (!transaction.deniesOom || !isSpare(call, addedBytes)) return undefined;
+  const canPay = (layoutBytes: number): boolean =>
+    // So it waits for no lock.
+    addedBytes + capacity.reservedBytes <= capacity.headroomLeftBytes(domain, HEADROOM_TO_BEGIN) &&
+    // It may first have to repay what others have borrowed.
+    addedBytes + layoutBytes + headroomOf(call) <= capacity.unpinnedBytes(domain);
+  if (!transaction.deniesOom || !canPay(0)) return undefined;
   const collections = new KeyPins();
-  let [certainBytes, argumentsSeen] = [0, 0];
+  const shrunk = new KeyPins();
+  let [newBytes, argumentsSeen] = [0, 0];
   for (let index = 0; index < transaction.count; index++) {
     transaction.seek(index);
     const { command } = transaction;
@@ -35,28 +42,23 @@ export function* argumentNeedsOf(
     const isSwitch = command.fullName === 'select' || command.fullName === 'swapdb';
     if (isSwitch || command.writesOtherDatabase || isLongRequest(call)) return undefined;
     const keys = command.keysOf(call);
+    const mayShrink = command.isWrite && (!command.deniesOom || command.replacesValues);
     let isNew = false;
     for (let key = 0; key < keys.count; key++) {
       const start = starts[keys.at(key)];
       const length = call.length(keys.at(key));
       const pinned = pins.count;
-      isNew = engine.pin(domain, bytes, start, length) === 0 && pins.count > pinned;
+      const ref = engine.pin(domain, bytes, start, length);
+      isNew = ref === 0 && pins.count > pinned;
       if (mayGrowLayout(command)) collections.add(engine.hash.of(bytes, start, length), 0);
+      if (mayShrink && ref !== 0)
+        shrunk.add(engine.hash.of(bytes, start, length), engine.arena.recordBytes(ref));
     }
-    if (isNew && command.deniesOom) certainBytes += ends[count - 1] - starts[1];
+    if (isNew && command.deniesOom) newBytes += ends[count - 1] - starts[1];
     if ((argumentsSeen += count) < STEP_ITEMS) continue;
     argumentsSeen = 0;
     yield;
   }
-  const layoutBytes = collections.count * LAYOUT_BYTES_MAX;
-  // An admitted transaction has half of the headroom to spare.
-  const bytes = addedBytes + Math.max(0, layoutBytes - headroomOf(call) / 2);
-  return isSpare(call, bytes) ? { bytes, certainBytes } : undefined;
-}
-
-/** Whether reserving this much in vain makes no request wait or fail. */
-function isSpare(call: Call, bytes: number): boolean {
-  const { capacity } = call.engine.allocator;
-  const leftBytes = capacity.headroomLeftBytes(call.domain, HEADROOM_TO_BEGIN);
-  return bytes <= Math.min(headroomOf(call), leftBytes - capacity.reservedBytes);
+  if (!canPay(collections.count * layoutBytesMaxOf(call))) return undefined;
+  return { bytes: addedBytes, certainBytes: Math.max(0, newBytes - shrunk.bytes) };
 }

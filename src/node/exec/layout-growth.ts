@@ -7,8 +7,7 @@ import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import type { KeySize, Sources } from './key-sizes.ts';
 
-/** No edit adds more than this by its layout, under the default limits of the encodings. */
-export const LAYOUT_BYTES_MAX = 4096;
+const LAYOUT_BYTES_MIN = 4096;
 const RESIZED_SHARE = 0.3;
 const RESIZED_BYTES_MAX = 2048;
 /** What the large encoding adds for each element. */
@@ -17,6 +16,13 @@ const HASHED_BYTES = 4;
 /** What a fractional score takes more than a small integer. */
 const SCORE_BYTES = 8;
 const STRING_GROUPS: ReadonlySet<string> = new Set(['string', 'bitmap', 'hyperloglog']);
+
+/** No edit adds more than this by its layout. */
+export function layoutBytesMaxOf({ engine }: Call): number {
+  const { sortedSetEntriesMax, setIntegersMax, hashEntriesMax } = engine.collections.store.limits;
+  const hashedBytes = Math.max(setIntegersMax, hashEntriesMax) * HASHED_BYTES;
+  return Math.max(LAYOUT_BYTES_MIN, sortedSetEntriesMax * INDEXED_BYTES, hashedBytes);
+}
 
 export const mayGrowLayout = ({ mayGrow, deniesOom, hasOneKey, spec }: Command): boolean =>
   mayGrow && (deniesOom || !hasOneKey) && !STRING_GROUPS.has(spec.group);

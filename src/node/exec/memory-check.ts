@@ -15,7 +15,7 @@ import { latin1, type Call } from './call.ts';
 import type { Command } from './command.ts';
 import { ERRORS } from './errors.ts';
 import { growthOf } from './growth.ts';
-import { LAYOUT_BYTES_MAX } from './layout-growth.ts';
+import { layoutBytesMaxOf } from './layout-growth.ts';
 import type { Transaction } from './transaction.ts';
 import { STEP_BYTES } from './work.ts';
 
@@ -189,7 +189,7 @@ export class MemoryCheck {
     this.#wasRefused = false;
     if (!deniesOom && extraBytesMax === 0) return true;
     this.#claim.mayUseHeadroom = true;
-    const layoutBytes = transaction.count * LAYOUT_BYTES_MAX;
+    const layoutBytes = transaction.count * layoutBytesMaxOf(call);
     const isLarge =
       (bytesMax > smallBytes && (domain.evictsAnyKey || extraBytesMax > 0)) ||
       (deniesOom

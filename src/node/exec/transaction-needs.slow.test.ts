@@ -380,6 +380,10 @@ const HIDDEN_GROWTH: Array<[string, string[]]> = [
   [`${READ}|COPY k n#|COPY k m#`, entries(300)],
   [`COPY k n#|${READ.replace(' k ', ' n# ')}`, entries(300)],
   [`${READ}|XAUTOCLAIM k g ${CONSUMER} 0 0 COUNT 9999 JUSTID`, entries(600)],
+  [
+    'ZADD k 1 other',
+    ['CONFIG SET zset-max-listpack-entries 1000', ...added('ZADD', 1000, (at) => `1 ${at}`)],
+  ],
   ['HSET k new 1', added('HSET', 512, (at) => `${at} 1`)],
   ['RPUSH k 1195', times(1195, (at) => `RPUSH k ${at}`)],
   [`HEXPIRE k 999 ${fields(5000)}`, added('HSET', 5000, (at) => `${at} 1`)],

@@ -66,7 +66,11 @@ export function* reserveForTransaction(
     return yield* reserve(call, node, bytes, Math.min(bytes, certainBytes));
   }
   const bound = yield* argumentNeedsOf(call, transaction);
-  if (bound !== undefined && (yield* settle(bound))) return true;
+  if (bound !== undefined) {
+    node.atomic.claim.unheldBytes = bound.bytes - bound.certainBytes;
+    if (yield* settle(bound)) return true;
+    node.atomic.claim.unheldBytes = 0;
+  }
   const needs = yield* needsOf(call, node, transaction, 'bounded');
   // Other requests cannot have what is reserved in vain.
   const isHarmless =

@@ -8,7 +8,7 @@ import type { Command } from './command.ts';
 import { bytesOfArguments } from './growth.ts';
 import { elementsIn, type Elements } from './key-contents.ts';
 import type { Added, KeySize } from './key-sizes.ts';
-import { LAYOUT_BYTES_MAX } from './layout-growth.ts';
+import { layoutBytesMaxOf } from './layout-growth.ts';
 
 const ADDING = new Set(['lpush', 'rpush', 'lpushx', 'rpushx', 'zadd', 'zincrby']);
 /** Removals can leave the parts of a collection half empty. */
@@ -43,7 +43,8 @@ export function trimmedBy(call: Call, command: Command, size: KeySize, growth: n
   const cap =
     stream?.isValid === true ? entriesLeft(call, added, stream) : rankCapOf(call, fullName);
   if (!(cap < Infinity)) return 0;
-  const keptBytes = SPARSENESS * (Math.max(0, cap) * added.elementBytesMax + LAYOUT_BYTES_MAX);
+  const keptBytes =
+    SPARSENESS * (Math.max(0, cap) * added.elementBytesMax + layoutBytesMaxOf(call));
   const freedBytes = Math.max(0, added.bytes - keptBytes);
   added.bytes -= freedBytes;
   return freedBytes;

@@ -175,6 +175,27 @@ test.each(Object.entries(SMALL_WRITES))(
   },
 );
 
+test.each(['lru', 'volatile-lru'])(
+  'under %s, transactions on the only evictable key wait, and are whole @all',
+  (policy) => {
+    const { world, writer, expectUnharmed } = besideLargest(false);
+    update(world, 'other', { policy });
+    world.ask(writer, ['FLUSHDB']);
+    const push = ['RPUSH', SECOND, VALUE.slice(50_000)];
+    const requests = keysOf(170).flatMap(() => [
+      ['MULTI'],
+      ['INCR', FIRST],
+      push,
+      ['EXPIRE', SECOND, '999'],
+      ['EXEC'],
+    ]);
+    writer.send(...requests);
+    world.cluster.until(() => writer.replies.length === requests.length);
+    expect(writer.replies.splice(0).join()).not.toContain('OOM');
+    expectUnharmed();
+  },
+);
+
 test('a script that uses the headroom costs a small tenant no more than it writes @all', () => {
   const { world, writer, owner, expectUnharmed } = besideLargest(false);
   world.untilEnd();
