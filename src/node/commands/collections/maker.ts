@@ -9,6 +9,8 @@ import {
 
 /** The size of a piece: storing it takes less than a millisecond. */
 const PIECE_BYTES = 8 * 1024;
+/** The first piece is loaded into an empty collection, which is several times as fast. */
+const FIRST_PIECE_BYTES = 4 * PIECE_BYTES;
 /** The typical output of one step. */
 const BORROWED_BYTES = 8 * PIECE_BYTES;
 const NO_BYTES = new Uint8Array(0);
@@ -55,7 +57,9 @@ export class Maker {
     valueLength = value.length,
   ): void {
     // Entries that belong to the previous element, such as its TTL, stay in its piece.
-    if (this.journal.out.length - (this.#ends.at(-1) ?? 0) >= PIECE_BYTES) this.#endPiece();
+    const { length: end } = this.journal.out;
+    if (end - (this.#ends.at(-1) ?? 0) >= PIECE_BYTES && this.#fullBytes + end >= FIRST_PIECE_BYTES)
+      this.#endPiece();
     this.journal.put(name, start, length, value, valueStart, valueLength);
     this.elements++;
     this.nameLengthMax = Math.max(this.nameLengthMax, length);
