@@ -145,7 +145,7 @@ export class Allocator {
         return false;
       }
     }
-    domain.isOverdrawn = evictableBytesOf(domain) > 0;
+    domain.isOverdrawn = domain.hadOnlyPinned = evictableBytesOf(domain) > 0;
     if (isUnpayable(domain)) this.#unpaid.keep(domain.account.top, bytes);
     return true;
   }
@@ -210,6 +210,7 @@ export class Allocator {
   repay(domain: Domain): void {
     if (this.#parts.sweep.isPaused) return;
     domain.isOverdrawn = this.shrink(domain, 0, REPAID_MAX) && !this.isFreeFor(domain, 0);
+    domain.hadOnlyPinned &&= domain.isOverdrawn;
   }
 
   /** Evicts a little for what others have borrowed while the domain was locked. Call it between requests. */
@@ -374,6 +375,7 @@ export class Allocator {
       const paidBytes = domain.prepaidBytes + liveBefore - arena.bytesLive;
       if (victim.isLocked && paidBytes >= bytes) {
         domain.prepaidBytes = paidBytes - bytes;
+        domain.hadOnlyPinned &&= bytes === 0;
         return true;
       }
       const isAlike =

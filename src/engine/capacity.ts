@@ -101,6 +101,11 @@ export class Capacity {
     return !top.isFullForOthers(missing) && !budget.isFullFor(missing + this.reservedBytes, false);
   }
 
+  /** Whether the domain's own namespace would be evicted from for `bytes`. */
+  paysItself(domain: Domain, bytes: number): boolean {
+    return this.#evictor.victimFor(domain, bytes).account === domain.account;
+  }
+
   /** Whether a large write would be evicted at once, because it alone exceeds that rest. */
   cannotStay(domain: Domain, bytes: number): boolean {
     if (bytes <= DEFERRED_BYTES_MAX) return false;
@@ -150,9 +155,9 @@ export class Capacity {
   /** Whether a write would be refused: it can neither borrow from a locked victim nor evict its own keys. */
   isStarvedByLocks(domain: Domain, bytes: number): boolean {
     const neededBytes = bytes + STARVED_MARGIN_BYTES;
-    // One that has borrowed had only pinned keys, and would use up the lock holder's headroom.
     const canEvict = domain.evictsAnyKey || evictableBytesOf(domain) >= neededBytes;
-    if (canEvict && !domain.isOverdrawn) return false;
+    // If its keys are pinned again, it would use up the lock holder's headroom.
+    if (canEvict && !domain.hadOnlyPinned) return false;
     if (neededBytes <= this.headroomLeftBytes(domain, HEADROOM_TO_BEGIN)) return false;
     const victim = this.#evictor.victimFor(domain, neededBytes);
     return victim.isLocked && repayableBytesOf(victim) > 0;

@@ -35,6 +35,8 @@ export class Domain {
   withheldBytes = 0;
   /** Whether a request has borrowed memory instead of evicting: see `Allocator.repay`. */
   isOverdrawn = false;
+  /** Whether it did so because all that it could evict was pinned. */
+  hadOnlyPinned = false;
   /** Whether others have borrowed memory because it was locked: see `Allocator.repayOthers`. */
   isOwing = false;
   /** What it has evicted in place of a locked domain, and not yet used. */

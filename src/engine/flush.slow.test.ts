@@ -232,7 +232,23 @@ describe('incremental flushes and policy changes', () => {
     }
     engine.setPolicy(domain, 'volatile-lru');
     expect(engine.allocator.isFull(domain)).toBe(!hasTtls);
-    expect(engine.hasMemoryFor(domain, MIB)).toBe(hasTtls);
+  });
+
+  it('neither promise nor evict keys without a TTL under a new volatile policy', () => {
+    const engine = new Engine({ memoryBytes: 2 * MIB, random: sequence(3) });
+    const domain = engine.addDomain(0, 'lru');
+    domain.account.bytesMax = MIB;
+    const set = (number: number, length: number, deadlineMs: number): number => {
+      const key = Buffer.from(`key:${number}`);
+      return engine.set(domain, key, 0, key.length, Buffer.alloc(length), 0, length, deadlineMs);
+    };
+    for (let number = 0; domain.evicted === 0; number++)
+      set(number, number % 10 === 0 ? 5000 : 10, number % 10 === 0 ? 0 : 2e12);
+    const permanent = domain.items - domain.volatileItems;
+    engine.setPolicy(domain, 'volatile-lru');
+    expect(engine.hasMemoryFor(domain, MIB / 2)).toBe(false);
+    for (let number = 1; number <= 500; number++) expect(set(-number, 100, 2e12)).not.toBe(0);
+    expect(domain.items - domain.volatileItems).toBe(permanent);
   });
 
   it('allow more flushes than there are spare domain IDs @all', () => {

@@ -3,7 +3,8 @@
  * Records before the cursor belong to the new policy and the rest to the old one, so records need
  * no mark.
  *
- * Victims come from the old policy first, because it knows its records' order.
+ * Victims come from the old policy first, because it knows its records' order, unless it would offer
+ * records that the new one keeps.
  */
 import { orderOfHash, type KeyIndex } from './key-index.ts';
 import type { EvictionPolicy, PolicyLinks } from './policy/index.ts';
@@ -20,20 +21,20 @@ export class PolicyChange implements EvictionPolicy {
   /** Scan cursor. Records before it have been migrated. */
   #cursor = 0;
   readonly #found: number[] = [];
-  readonly #estimateVolatile: () => number;
+  readonly #volatileBytesMin: () => number;
 
   /**
    * @param hashOf the hash of a record's key
-   * @param estimateVolatile the size of all records with a TTL
+   * @param volatileBytesMin the least size of all records with a TTL
    */
   constructor(
     from: EvictionPolicy,
     to: EvictionPolicy,
     index: KeyIndex,
     hashOf: (ref: number) => number,
-    estimateVolatile: () => number,
+    volatileBytesMin: () => number,
   ) {
-    this.#estimateVolatile = estimateVolatile;
+    this.#volatileBytesMin = volatileBytesMin;
     this.from = from;
     this.to = to;
     this.#index = index;
@@ -93,7 +94,7 @@ export class PolicyChange implements EvictionPolicy {
   get volatileBytes(): number | undefined {
     const migratedBytes = this.to.volatileBytes;
     if (migratedBytes === undefined || this.isDone) return migratedBytes;
-    return Math.max(migratedBytes, this.#estimateVolatile());
+    return Math.max(migratedBytes + (this.from.volatileBytes ?? 0), this.#volatileBytesMin());
   }
 
   get growth(): EvictionPolicy['growth'] {
@@ -155,6 +156,8 @@ export class PolicyChange implements EvictionPolicy {
   /** Does not advance a nested change: the outer scan has already taken some of its records. */
   #offered(copiesMax: number): number {
     const { from, to } = this;
+    if (to.volatileBytes !== undefined && from.volatileBytes === undefined)
+      return to.victim(copiesMax);
     const first = from instanceof PolicyChange ? from.#offered(copiesMax) : from.victim(copiesMax);
     return first || to.victim(copiesMax);
   }

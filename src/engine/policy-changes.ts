@@ -1,6 +1,7 @@
 /** Runs eviction policy changes incrementally, one domain at a time. */
 import type { Domain } from './domain.ts';
 import { WORK_BYTES_PER_RECORD, type HousekeepingJob } from './housekeeping.ts';
+import { HEADER_BYTES } from './key-search.ts';
 import { PolicyChange } from './policy-change.ts';
 import type { EvictionPolicy, PolicyName } from './policy/index.ts';
 
@@ -24,9 +25,14 @@ export class PolicyChanges implements HousekeepingJob {
     if (policy instanceof PolicyChange && policy.depth >= DEPTH_MAX) {
       while (domain.policy === policy) this.#step(domain, policy);
     }
-    const estimate = (): number =>
-      ((domain.bytes - (domain.copyBytes ?? 0)) * domain.volatileItems) / Math.max(1, domain.items);
-    const change = new PolicyChange(domain.policy, to, domain.index, this.#hashOf, estimate);
+    const volatileBytesMin = (): number => domain.volatileItems * HEADER_BYTES;
+    const change = new PolicyChange(
+      domain.policy,
+      to,
+      domain.index,
+      this.#hashOf,
+      volatileBytesMin,
+    );
     domain.setPolicy(change, policyName);
     if (!this.#domains.includes(domain)) this.#domains.push(domain);
   }

@@ -76,3 +76,16 @@ test('clients that await each reply are no pipeline, and are not counted as bloc
   expect(clients[0].replies.length).toBeGreaterThan(3);
   expect(world.mainClient.ask(['INFO', 'clients'])).toContain('blocked_clients:0\r');
 });
+
+test('a steady stream of writes does not pile up to a pipeline behind a lock', () => {
+  const { world, clients } = start(1);
+  const rules = { 'max-pipeline': { mode: 'enforce', value: '100' } } as const;
+  world.leader.push('guardrails', { records: [{ tenant: 'default', rules }] });
+  world.request('EVAL', `for _ = 1, ${300 * SCRIPT_STEPS_A_MS} do end return 1`, '0');
+  for (let ms = 0; ms < 400; ms++) {
+    clients[0].send(['SET', 'k', 'v'.repeat(10_000)]);
+    world.run(1);
+  }
+  world.run(500);
+  expect(clients[0].replies.filter((reply) => reply === 'OK').length).toBe(400);
+});

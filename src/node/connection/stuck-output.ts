@@ -54,9 +54,12 @@ export function hasReadEnough(session: Session, node: ReadAheadHost): boolean {
  * A client that is blocked on a key is read far ahead: if its disconnect went unseen, it would take an
  * element. So is one that waits for a lock, since the next lock may begin before its socket is read again.
  */
-export function readsFarAhead({ blocked, proxy, reader }: Session, node: ReadAheadHost): boolean {
+export function readsFarAhead(session: Session, node: ReadAheadHost): boolean {
+  const { blocked, proxy, reader, namespace } = session;
   if (blocked?.reason === 'key' || proxy.isBlocked) return mayReadAhead(reader, node);
   if (blocked?.reason !== 'namespace' || reader.bytesCarried >= LOCKED_BYTES_MAX) return false;
+  // All that is read ahead counts as one pipeline.
+  if (namespace?.rules?.requests?.limitsPipelines === true) return false;
   return node.clientMemory.inputBytes < node.settings.inputBytesMax / 8;
 }
 

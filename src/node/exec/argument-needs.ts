@@ -1,7 +1,7 @@
 /**
- * Bounds a transaction's memory by its arguments alone. If its namespace can evict that much, as for most
- * batches on a full cache, the bound replaces the estimate of `transaction-needs.ts`, which costs as much
- * as executing the commands.
+ * Bounds a transaction's memory by its arguments alone. If its own namespace is the one to evict from, and
+ * can evict that much, the bound replaces the estimate of `transaction-needs.ts`, which costs as much as
+ * executing the commands. That is so for most batches on a full cache.
  */
 import { HEADROOM_TO_BEGIN, KeyPins } from '../../engine/index.ts';
 import type { Call } from './call.ts';
@@ -27,11 +27,13 @@ export function* argumentNeedsOf(
   const { pins } = claim;
   const addedBytes = transaction.growthBytes + transaction.extraBytesMax;
   const canPay = (layoutBytes: number): boolean =>
+    addedBytes <= headroomOf(call) * HEADROOM_TO_BEGIN &&
     // So it waits for no lock.
     addedBytes + capacity.reservedBytes <= capacity.headroomLeftBytes(domain, HEADROOM_TO_BEGIN) &&
     // It may first have to repay what others have borrowed.
     addedBytes + layoutBytes + headroomOf(call) <= capacity.unpinnedBytes(domain);
-  if (!transaction.deniesOom || !canPay(0)) return undefined;
+  if (!transaction.deniesOom || !canPay(0) || !capacity.paysItself(domain, addedBytes))
+    return undefined;
   const collections = new KeyPins();
   const shrunk = new KeyPins();
   let [newBytes, argumentsSeen] = [0, 0];

@@ -59,6 +59,10 @@ export class RequestRules {
     return rules.filter((rule) => rule !== undefined);
   }
 
+  get limitsPipelines(): boolean {
+    return this.#pipeline !== undefined;
+  }
+
   /** Whether its pipeline is within the limit; otherwise it replies with an error. */
   allowsInPipeline(call: GuardedCall, command: GuardedCommand): boolean {
     const rule = this.#pipeline;

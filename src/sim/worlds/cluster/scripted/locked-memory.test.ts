@@ -196,6 +196,14 @@ test.each(['lru', 'volatile-lru'])(
   },
 );
 
+test('a tenant that has only deferred an eviction does not wait for a lock @all', () => {
+  const { world, owner, writer } = besideLargest(false);
+  update(world, 'other', { policy: 'lru' });
+  for (const key of keysOf(80)) world.ask(writer, ['SET', `${key}new`, VALUE]);
+  (world.node().cluster?.tenants.numbered(2) ?? assert.fail()).isOverdrawn = true;
+  expect([world.ask(writer, ['SET', FIRST, VALUE]), owner.replies]).toEqual(['OK', []]);
+});
+
 test('a script that uses the headroom costs a small tenant no more than it writes @all', () => {
   const { world, writer, owner, expectUnharmed } = besideLargest(false);
   world.untilEnd();
