@@ -131,6 +131,10 @@ export class Succession {
     if (this.#wasMember && !isMember) {
       const message = `${options.peer} was removed from the group: stop it, or restart it to rejoin`;
       problems.set('membership', message);
+      if (this.#isBusy || this.waitLimitMs !== undefined) return;
+      // It gets no more heartbeats, and the revocation of its certificate may follow.
+      this.beginWaiting();
+      this.#do(this.#host.catchUp());
       return;
     }
     if (this.#isBusy) return;
