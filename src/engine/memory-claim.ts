@@ -43,8 +43,11 @@ export class MemoryClaim {
   #bytesHeld = 0;
 
   /** Starts a transaction or script, whose keys and needs are known only as it runs. */
-  begin({ account }: Pick<Domain, 'account'>): void {
-    for (const domain of account.domains) domain.unpinnedBytes = domain.evictableBytes;
+  begin(domain: Domain): void {
+    const { account } = domain;
+    // A short transaction would notice the iterator.
+    if (account.domains.size === 1) domain.unpinnedBytes = domain.evictableBytes;
+    else for (const each of account.domains) each.unpinnedBytes = each.evictableBytes;
     this.account = account;
     this.bytesAtStart = account.ownBytes;
     this.#evictedBytes = 0;

@@ -6,11 +6,16 @@ export type KeyCounts = Pick<Domain, 'items' | 'volatileItems'>;
 export const NO_KEYS: KeyCounts = { items: 0, volatileItems: 0 };
 
 /** Call before each slice of a request that may be suspended. */
-export function markKeyCounts({ account }: Domain): void {
-  for (const domain of account.domains) {
-    domain.markedItems = domain.items;
-    domain.markedVolatileItems = domain.volatileItems;
-  }
+export function markKeyCounts(domain: Domain): void {
+  const { domains } = domain.account;
+  // A short transaction would notice the iterator.
+  if (domains.size === 1) mark(domain);
+  else for (const each of domains) mark(each);
+}
+
+function mark(domain: Domain): void {
+  domain.markedItems = domain.items;
+  domain.markedVolatileItems = domain.volatileItems;
 }
 
 /** Adds the changes since the mark. Removals are negative. */
