@@ -7,6 +7,7 @@ import { Call, type CallHost } from './exec/call.ts';
 import type { Command } from './exec/command.ts';
 import { failureOf } from './exec/failure.ts';
 import { runCommand, runRequest } from './exec/long-work.ts';
+import { release } from './exec/taken-requests.ts';
 import { resolve } from './exec/refusal.ts';
 import type { RequestArguments } from './request/request.ts';
 import { describeRequest, type SlowRequest } from './exec/slow-request.ts';
@@ -173,11 +174,11 @@ export class Executor {
     const { atomic } = node;
     if (work === undefined && atomic.endsAtOnce) {
       atomic.end(call);
-      return;
+      return release(call, node.turn);
     }
     if (!atomic.hasParts) {
       // The generator reads the arguments in later turns.
-      call.load(call.keep());
+      call.load(call.keepForExecution());
       atomic.slot = slotOf(call, node.cluster?.routing);
       atomic.beginBudget();
       atomic.join();

@@ -25,6 +25,7 @@ import { ERRORS } from './errors.ts';
 import { parseInt64, parseInteger } from '../request/numbers.ts';
 import { Arguments, type RequestArguments } from '../request/request.ts';
 import { discarded } from './scan-size.ts';
+import { take } from './taken-requests.ts';
 import { WrongTypeError } from './wrong-type.ts';
 import type { LentValues } from '../connection/lent-values.ts';
 import type { Session } from '../connection/session.ts';
@@ -40,10 +41,6 @@ const NO_RANGES: Ranges = [];
 const NO_REPLY = new Uint8Array(0);
 /** The longest error whose reply is kept for reuse. */
 const ERROR_KEPT_MAX = 256;
-/** From this size on, `keep` takes a request's arrays from its connection instead of copying them. */
-const TAKEN_BYTES_MIN = 256 * 1024;
-/** The `starts` of requests that were taken. */
-const taken = new WeakSet<Int32Array>();
 
 /** What a call needs of the node. Commands receive the node's components separately. */
 export interface CallHost {
@@ -117,11 +114,12 @@ export class Call extends Arguments {
   }
 
   override keep(): RequestArguments {
-    const { starts, ends, count } = this;
-    if (ends[count - 1] - starts[0] < TAKEN_BYTES_MIN) return super.keep();
-    const { reader } = this.session;
-    if (starts === reader.request.starts && reader.giveAway()) taken.add(starts);
-    return taken.has(starts) ? this.view() : super.keep();
+    return take(this, this.session, false) ? this.view() : super.keep();
+  }
+
+  /** Like `keep`, but valid only until the request has been executed. */
+  keepForExecution(): RequestArguments {
+    return take(this, this.session, true) ? this.view() : super.keep();
   }
 
   /** Whether this command has already sent the event; see `eventsSent`. */

@@ -7,6 +7,7 @@ import type { AtomicExecution } from './atomic-execution.ts';
 import type { Call } from './call.ts';
 import { failureOf } from './failure.ts';
 import { restoreRequest, saveRequest } from './saved-request.ts';
+import { release } from './taken-requests.ts';
 import { isLongRequest, type Rest, type Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
@@ -22,12 +23,14 @@ export type CommandHost = Pick<
  */
 export function* runRequest(node: WorkHost, call: Call, work: Rest, replyStart: number): Work {
   const { atomic } = node;
+  const request = saveRequest(call);
   for (const _ of work === undefined ? [] : runCommand(node, call, work, replyStart)) {
     yield;
     if (atomic.messages.isFull) yield* inSlices(atomic, call, atomic.messages.send());
   }
   const rest = atomic.end(call);
   if (rest !== undefined) yield* inSlices(atomic, call, rest);
+  release(request, node.turn);
 }
 
 /** Runs the work, and yields only when the slice is over. Undefined if it was aborted. */

@@ -78,7 +78,7 @@ export class SuspendedWork {
     // Invalidations of what it has read must follow the reply.
     session.beginReply();
     // The connection's buffer is reused. A single command has its own copy already.
-    const request = command.isExec || command.isOfScripting ? call.keep() : call.view();
+    const request = command.isExec || command.isOfScripting ? call.keepForExecution() : call.view();
     this.slices = this.#run(call, request, work, replyStart, clientOf(session));
     this.reply = this.#send(describeRequest(call), sentStart, session.blocked);
   }

@@ -300,7 +300,7 @@ export class Suspensions {
     if (isHeldBack) this.#keepsPlace.set(session, () => Boolean(this.followers.of(session)));
     else if (hasNoPlace) this.#keepsPlace.set(session, () => this.#hasNoPlace(session, command));
     else this.#keepsPlace.delete(session);
-    session.block({ reason: 'namespace', request: call.keep() });
+    session.block({ reason: 'namespace', request: call.keepForExecution() });
     return true;
   }
 

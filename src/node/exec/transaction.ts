@@ -205,6 +205,7 @@ export class Transaction implements OpenTransaction, QueuedRequest {
 
   /** Frees its full buffers, which V8 would keep for several more transactions. Its requests are lost. */
   free(): void {
+    if (this.#out.length > COPIED_BYTES_MAX) this.#beginBuffer();
     if (this.#full.length === 0) return;
     for (const { buffer } of new Set(this.#full.splice(0))) freeNow(buffer);
   }

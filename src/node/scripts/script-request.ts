@@ -12,9 +12,10 @@ import type { Command } from '../exec/command.ts';
 import type { QueuedRequest } from '../exec/transaction.ts';
 
 const ARGUMENTS_INITIAL = 16;
+const BYTES_INITIAL = 64 * 1024;
 
 export class ScriptRequest implements QueuedRequest {
-  readonly #out = new OutputBuffer();
+  readonly #out = OutputBuffer.borrowing(BYTES_INITIAL, 4 * BYTES_INITIAL);
   #command: Command | undefined;
   starts = new Int32Array(ARGUMENTS_INITIAL);
   ends = new Int32Array(ARGUMENTS_INITIAL);

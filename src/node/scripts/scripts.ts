@@ -85,7 +85,7 @@ export class Scripts {
       return next(this.#cached(call.session, atOnce(readSource(call.bytesOf(index)))));
     const { atomic } = this.#node;
     if (!atomic.isRunning) {
-      call.load(call.keep());
+      call.load(call.keepForExecution());
       atomic.beginBudget();
       beginScript(atomic, call, slot, mayWrite);
     }
@@ -265,7 +265,7 @@ export class Scripts {
     const { sandbox, host } = machine;
     const replyStart = call.out.length;
     machine.replyInstead = onLoaded;
-    if (!this.#node.atomic.isRunning) call.load(call.keep());
+    if (!this.#node.atomic.isRunning) call.load(call.keepForExecution());
     const request = onLoaded === undefined ? call.view() : undefined;
     const globals = 'sha' in script ? machine.names : undefined;
     sandbox.lua.top = 0;

@@ -52,7 +52,7 @@ export class Stream extends EntryBlocks {
     this.#numbers.subarray(NUMBERS.deletedIdMax, NUMBERS.deletedIdMax + ID_BYTES),
   );
   /** Scratch buffer for an element in journal format. */
-  readonly #element = new OutputBuffer(256, ELEMENT_BYTES_KEPT);
+  readonly #element = OutputBuffer.borrowing(256, ELEMENT_BYTES_KEPT);
   readonly #id = newId();
 
   constructor(store: CollectionStore) {
