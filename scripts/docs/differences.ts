@@ -132,7 +132,7 @@ All tenants of a node wait for the following work. The times are from the machin
 - Sending a message that is published at a proxy, at another node, or while its namespace is locked, and a proxy's keyspace events and broadcast invalidations: up to 2 ms for each client.
 - At a proxy, splitting a request by shard and merging its replies, or those of \`SCRIPT EXISTS\`: about 80 ms for 100,000 keys, and 3 ms for each megabyte.
 - Recording the keys of a tracking client's command that blocks: about 2 ms for a thousand.
-- Copying, checking or hashing one string, element or name, except in \`SET\`, \`RESTORE\` and \`BITOP\`: 1 to 4 ms for each megabyte, up to \`max-value-size\`. Evicting small keys for a write of up to 4 MiB, or for one that had to wait while it evicted: up to 13 ms for each megabyte.
+- Copying, checking or hashing one string, element or name, except in \`SET\`, \`RESTORE\` and \`BITOP\`: 1 to 4 ms for each megabyte, up to \`max-value-size\`. Evicting small keys for a write of up to 1 MiB (4 MiB if most keys are large), or for one that had to wait while it evicted: about 13 ms for each megabyte, and up to 50 ms with values of a few bytes.
 - The values below 64 KiB in an \`MGET\` that consists mostly of larger ones: 1 to 4 ms for each megabyte.
 - Large elements that a write names, as in \`HEXPIRE\`, that \`XREADGROUP\` delivers after it has blocked, or that \`SPOP\` draws among small ones: 1 to 5 ms for each megabyte of up to 4,096 elements. A stream entry is one element, and a consumer's name counts for each of its pending entries.
 - Looking up the IDs of \`CLIENT LIST\`: up to 300 ms for a million.

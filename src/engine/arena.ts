@@ -39,6 +39,8 @@ export class Arena extends RecordFields {
   bytesReserved = 0;
   /** Bytes of all records that are not freed. */
   bytesLive = 0;
+  /** Their number. */
+  recordsLive = 0;
   /** Bytes of all records so far, freed or not. */
   bytesAllocated = 0;
   /** Count of freed records. A ref stays valid while this is unchanged. */
@@ -203,6 +205,7 @@ export class Arena extends RecordFields {
 
   #allocate(bytes: number, stream: Stream): number {
     this.bytesLive += bytes;
+    this.recordsLive++;
     if (stream === STREAM_WRITES) this.bytesAllocated += bytes;
     const slot = this.#slotFor(bytes, stream);
     if (this.hasHole(bytes)) {
@@ -245,6 +248,7 @@ export class Arena extends RecordFields {
     if (this.farDeadlines.size > 0) this.farDeadlines.delete(ref);
     this.live[segment] -= bytes;
     this.bytesLive -= bytes;
+    this.recordsLive--;
     if (words[word + 4] >= COPY) this.bytesOfCopies -= this.recordBytes(ref);
     words[word] = DEAD;
     if (this.isLarge(bytes)) {
@@ -337,7 +341,7 @@ export class Arena extends RecordFields {
     this.live.fill(0, 0, this.segmentCount);
     this.segmentCount = 0;
     this.bytesReserved = 0;
-    this.bytesLive = 0;
+    this.bytesLive = this.recordsLive = 0;
   }
 }
 

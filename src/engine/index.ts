@@ -102,7 +102,7 @@ export { setInSteps } from './long-strings.ts';
 export type { EngineContext } from './engine-options.ts';
 export { headroomBytesOf } from './headroom.ts';
 export { KeyPins, pinOf } from './key-pins.ts';
-export { HEADROOM_TO_BEGIN } from './capacity.ts';
+export { DEFERRED_BYTES_MAX, HEADROOM_TO_BEGIN } from './capacity.ts';
 export { MemoryClaim } from './memory-claim.ts';
 export { CAPACITY_FACTORS } from './ghost.ts';
 export { expirePostponed } from './postponed-expiry.ts';

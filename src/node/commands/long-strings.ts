@@ -5,7 +5,7 @@ import { ERRORS } from '../exec/errors.ts';
 import { sizeAt } from '../exec/growth.ts';
 import { lacksRoom, makeRoom, withRoom } from '../exec/reservations.ts';
 import type { NodeParts } from '../node-parts.ts';
-import { BYTES_AT_ONCE, type Rest, type Work } from '../exec/work.ts';
+import { BYTES_AT_ONCE, STEP_BYTES, type Rest, type Work } from '../exec/work.ts';
 
 /** Stores the value at the key in an argument, and replies: with `OK`, unless `reply` is given. */
 export function* storeString(
@@ -43,7 +43,7 @@ export function extendString(
 ): Rest {
   const length = Math.max(lengthBefore, lengthMin);
   if (!call.allowsLength(1, lengthBefore, length)) return;
-  const bytes = length > BYTES_AT_ONCE ? roomToExtend(call, node, length) : 0;
+  const bytes = length > STEP_BYTES ? roomToExtend(call, node, length) : 0;
   return withRoom(call, node, bytes, () => (call.reserve(1, length) ? write() : undefined));
 }
 

@@ -10,7 +10,9 @@ import {
 import { LENT_BYTES_MIN } from '../connection/lent-values.ts';
 import type { Call } from '../exec/call.ts';
 import { cut } from '../exec/items.ts';
-import { BYTES_AT_ONCE, type Rest, type Work } from '../exec/work.ts';
+import { sizeAt } from '../exec/growth.ts';
+import { lacksRoom } from '../exec/reservations.ts';
+import { BYTES_AT_ONCE, STEP_BYTES, type Rest, type Work } from '../exec/work.ts';
 import { accessOfSet } from './options/key-options.ts';
 import type { Arguments } from '../request/request.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
@@ -61,7 +63,7 @@ function get(call: Call): void {
 }
 
 function set(call: Call, node: NodeParts): Rest {
-  if (call.count === 3 && call.length(2) <= BYTES_AT_ONCE) {
+  if (call.count === 3 && call.length(2) <= STEP_BYTES) {
     if (call.storeArgument(1, 2, 0)) call.ok();
     return;
   }
@@ -84,7 +86,8 @@ function setArgument(
   reply: Uint8Array = REPLIES.ok,
   replyStart = call.out.length,
 ): Rest {
-  if (call.length(at) > BYTES_AT_ONCE)
+  const length = call.length(at);
+  if (length > BYTES_AT_ONCE || (length > STEP_BYTES && lacksRoom(call, length - sizeAt(call, 1))))
     return setLong(call, node, at, deadlineMs, reply, replyStart);
   if (call.storeArgument(1, at, deadlineMs, replyStart)) writeEncoded(call.out, reply);
 }

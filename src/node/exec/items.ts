@@ -9,9 +9,9 @@ import { writeArrayHeader } from '../../base/resp/index.ts';
 import type { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Call } from './call.ts';
 import { replyTooLong } from './errors.ts';
-import { bytesOfArguments } from './growth.ts';
+import { bytesOfArguments, ownGrowthOf } from './growth.ts';
 import { heldOf } from './held-items.ts';
-import { reserveMemory } from './reservations.ts';
+import { lacksRoom, reserveMemory } from './reservations.ts';
 import {
   BYTES_AT_ONCE,
   isLongRequest,
@@ -75,6 +75,7 @@ export function overItems<Node extends ItemsHost, Options extends Items>(
     const { first, end = call.count, width } = options;
     const isLong =
       isLongRequest(call) ||
+      (call.command?.deniesOom === true && lacksRoom(call, ownGrowthOf(call, call.command))) ||
       (replyBytesOf !== undefined &&
         replyBytesOf(call, first, end) > Math.min(BYTES_AT_ONCE, node.clientMemory.replyBytesMax));
     if (isLong) return runInSteps(call, node, form, options);
@@ -170,7 +171,7 @@ function endOfStep({ starts, count }: Call, { end = count, width }: Items, from:
   return to;
 }
 
-function newElementBytes(call: Call, from: number, to: number): number {
+export function newElementBytes(call: Call, from: number, to: number): number {
   if (call.command?.deniesOom !== true) return 0;
   let bytes = 0;
   for (let at = from; at < to; at++) bytes += call.length(at);

@@ -19,6 +19,7 @@ import type { Command } from './command.ts';
 import type { Keyspace } from './followers-turns.ts';
 import { growthOf, ownGrowthOf, sizeAt } from './growth.ts';
 import { isOnExistingString, MARGIN_BYTES } from './memory-check.ts';
+import { lacksRoom } from './reservations.ts';
 import type { SuspendedWork } from './suspended-work.ts';
 import { requestSlotOf, transactionOf } from './transaction.ts';
 import { BYTES_AT_ONCE, type Work } from './work.ts';
@@ -87,7 +88,8 @@ export class LockedMemory {
     if (isStarved || capacity.lacksMuchForLocks(domain, bytes))
       return this.#waits(session, this.#locks.values(), { domain, bytes });
     if (isQueued) return this.end(session);
-    const mayLock = isExec || isScript || spec.storesResult === true || bytes > BYTES_AT_ONCE;
+    const isLarge = bytes > BYTES_AT_ONCE || lacksRoom(call, bytes);
+    const mayLock = isExec || isScript || spec.storesResult === true || isLarge;
     const isReserver = ({ work }: Lock): boolean =>
       work !== undefined &&
       work.atomic.running === undefined &&

@@ -5,9 +5,10 @@
  * An estimate is an upper bound, so eviction frees ahead only the part that is certain. The rest is
  * evicted as it is needed, and never from the request's own keys.
  */
+import { DEFERRED_BYTES_MAX } from '../../engine/index.ts';
 import type { Call } from './call.ts';
 import { ERRORS } from './errors.ts';
-import { andThen, BYTES_AT_ONCE, STEP_BYTES, type Rest, type Work } from './work.ts';
+import { andThen, BYTES_AT_ONCE, ITEMS_AT_ONCE, STEP_BYTES, type Rest, type Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
 type ReservingHost = Pick<WorkHost, 'suspensions'>;
@@ -49,8 +50,12 @@ export function* reserve(
 }
 
 /** Whether a write that adds this much in one piece needs `makeRoom`: evicting for it would take long. */
-export const lacksRoom = ({ engine, domain }: Call, bytes: number): boolean =>
-  bytes > BYTES_AT_ONCE && !engine.allocator.hasRoomFor(domain, bytes);
+export function lacksRoom({ engine, domain }: Call, bytes: number): boolean {
+  if (bytes <= DEFERRED_BYTES_MAX) return false;
+  const { recordsLive, bytesLive } = engine.arena;
+  const isLong = bytes > BYTES_AT_ONCE || bytes * recordsLive > ITEMS_AT_ONCE * bytesLive;
+  return isLong && !engine.allocator.hasRoomFor(domain, bytes);
+}
 
 /** Evicts and cleans in steps. If the write cannot fit, nothing is evicted, and it reports that itself. */
 export function* makeRoom(

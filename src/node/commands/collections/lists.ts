@@ -5,7 +5,7 @@ import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import { openToMeasure } from '../../exec/scan-size.ts';
 import type { Handler, NodeCommand, NodeParts } from '../../node-parts.ts';
-import { itemsFrom, overItems, replyTotal } from '../../exec/items.ts';
+import { itemsFrom, newElementBytes, overItems, replyTotal } from '../../exec/items.ts';
 import { withRoom } from '../../exec/reservations.ts';
 import { begun, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 import {
@@ -37,6 +37,8 @@ export const popEvent = (end: End): string => (end === 'left' ? 'lpop' : 'rpop')
 function push(end: End, isOnlyExisting: boolean): Handler {
   return overItems({
     parse: itemsFrom(2),
+    bytesOf: (call, from, to) =>
+      isOnlyExisting && call.find(1) === 0 ? 0 : newElementBytes(call, from, to),
     run(call, node: NodeParts, from, to) {
       const { list } = call.engine.collections;
       if (isOnlyExisting && !openToWrite(call, 1, list)) return 0;

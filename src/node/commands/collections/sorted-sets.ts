@@ -8,7 +8,7 @@ import {
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import type { Handler, NodeCommand, NodeParts } from '../../node-parts.ts';
-import { itemsFrom, overItems, replyTotal, type Items } from '../../exec/items.ts';
+import { itemsFrom, newElementBytes, overItems, replyTotal, type Items } from '../../exec/items.ts';
 import { bytesFrom, edit, editExisting, finish, leave, open, openToWrite } from './access.ts';
 import { parseScore, scoreIn } from './scores.ts';
 
@@ -74,6 +74,8 @@ function adding(parse: typeof parseAdditions): Handler {
   return overItems({
     parse,
     check: areScores,
+    bytesOf: (call, from, to, { given }) =>
+      (given & OPTION.xx) !== 0 && call.find(1) === 0 ? 0 : newElementBytes(call, from, to),
     run: add,
     reply(call, total, { given }) {
       if ((given & OPTION.incr) === 0) writeInteger(call.out, total);

@@ -5,7 +5,7 @@ import { ERRORS } from '../../exec/errors.ts';
 import type { Arguments } from '../../request/request.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { bytesFrom, edit, finish, leave, open, openToWrite } from '../collections/access.ts';
-import { itemsFrom, overItems, replyTotal, type Items } from '../../exec/items.ts';
+import { itemsFrom, newElementBytes, overItems, replyTotal, type Items } from '../../exec/items.ts';
 import { parseScore } from '../collections/scores.ts';
 import { geohashOf, metersBetween, positionOf, scoreOf, type Position } from './geohash.ts';
 import { positionIn, unitMetersIn, writeDistance, writePosition } from './notation.ts';
@@ -163,7 +163,14 @@ export const GEO_COMMANDS: readonly NodeCommand[] = [
     summary: 'Adds members with their positions to a sorted set, or moves them.',
     complexity: EACH,
     syntax: 'key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]',
-    run: overItems({ parse: parseAdditions, check: arePositions, run: geoadd, reply: replyTotal }),
+    run: overItems({
+      parse: parseAdditions,
+      check: arePositions,
+      bytesOf: (call, from, to, { options }) =>
+        options.has('xx') && call.find(1) === 0 ? 0 : newElementBytes(call, from, to),
+      run: geoadd,
+      reply: replyTotal,
+    }),
   },
   {
     ...reading,
