@@ -236,6 +236,9 @@ export class Cluster {
 
   #beginShutdown(): GracefulShutdown | undefined {
     if (this.link === undefined) return undefined;
+    // Suspended work may have emptied a shard only for the moment.
+    const hasData = (shard: number): boolean =>
+      this.#sizes.items(shard) > 0 || this.#node.suspensions.mayChange(shard);
     return new GracefulShutdown({
       timers: this.#runtime.timers,
       routing: this.routing,
@@ -244,7 +247,7 @@ export class Cluster {
       // Only a leader can hand shards over.
       isOpen: this.isOpenNow() && this.hasLeader(),
       mustStay: () =>
-        !isResuming(this.routing) && mustStay(this, this.#sizes, this.link?.lease.untilUs),
+        !isResuming(this.routing) && mustStay(this, hasData, this.link?.lease.untilUs),
       isHeldUp: () => isHeldUp(this.replication, this.#node.suspensions),
       giveCopiesAway: () => {
         this.#isEmptying = true;

@@ -45,7 +45,7 @@ interface EndingNode {
  */
 export function mustStay(
   node: EndingNode,
-  sizes: { items(shard: ShardId): number },
+  hasData: (shard: ShardId) => boolean,
   leasedUntilUs = 0,
 ): boolean {
   if (node.clockUs() >= leasedUntilUs + TIMING.leaderlessMs * 1000) return false;
@@ -53,19 +53,19 @@ export function mustStay(
   const others = [...nodes.values()].filter(
     ({ id, state = 'up', weight }) => id !== self && state === 'up' && weight > 0,
   );
-  return hasLastCopy(node, sizes, others.length) || isNeeded(node, others.length);
+  return hasLastCopy(node, hasData, others.length) || isNeeded(node, others.length);
 }
 
 /** Whether it leads a non-empty shard that should have replicas but has no live, synced one. */
 function hasLastCopy(
   { routing, replication, durability }: EndingNode,
-  sizes: { items(shard: ShardId): number },
+  hasData: (shard: ShardId) => boolean,
   others: number,
 ): boolean {
   const { map, nodes, self } = routing;
   if (durability.copiesWanted === 1 || others === 0) return false;
   return map.shards.some(({ id, primary, replicas }) => {
-    if (primary !== self || sizes.items(id) === 0) return false;
+    if (primary !== self || !hasData(id)) return false;
     const followers = replication.held(id)?.followers;
     return !replicas.some(
       (node) => nodes.get(node)?.state !== 'down' && followers?.get(node)?.isCaughtUp === true,

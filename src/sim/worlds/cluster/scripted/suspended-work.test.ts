@@ -89,6 +89,27 @@ describe.each(Object.entries(WORK))('during a long %s', (_, workOf) => {
   });
 });
 
+test('a stopping node hands over its last copy, although a script has emptied it for the moment', () => {
+  const world = new World(withMemory);
+  const { cluster, primary } = world;
+  const client = world.connect('slow');
+  world.ask(client, ['SET', FIRST, 'old']);
+  cluster.process(cluster.nodeOf(FIRST, 'replica')).kill();
+  cluster.until(() => cluster.shardOf(FIRST).replicas.length === 0);
+  const refill =
+    "for i = 1, 300 do redis.call('SET', KEYS[1] .. i, ('x'):rep(5000)) end return 'OK'";
+  world.begin([evalOf(`redis.call('DEL', KEYS[1]) ${spin(2000)} ${refill}`)], client);
+  cluster.run(200);
+  let hasStopped = false;
+  const stop = () => world.node().stop(() => (hasStopped = true));
+  cluster.simulation.step(cluster.process(primary), 'test', stop);
+  cluster.until(() => hasStopped);
+  cluster.process(primary).kill();
+  cluster.run(3000);
+  expect(client.replies).toEqual(['OK', 'closed']);
+  expect(world.ask(world.connect('slow', cluster.nodeOf(FIRST)), ['DBSIZE'])).toBe('300');
+});
+
 test('commands that take many steps are suspended too, and give their usual results', () => {
   const world = new World(withMemory, 600);
   const { cluster } = world;
