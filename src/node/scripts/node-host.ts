@@ -1,7 +1,7 @@
 /** Gives a running script or function access to the node's commands, and enforces its limits. */
 import type { Domain } from '../../engine/index.ts';
 import type { LuaMachine } from '../../base/lua/index.ts';
-import { invariant, OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
+import { giveBytes, invariant, OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
 import { SHARD_ROLE, type Routing } from '../routing/routing.ts';
 import { markKeyCounts } from '../exec/added-keys.ts';
 import type { Call } from '../exec/call.ts';
@@ -233,6 +233,7 @@ export class NodeHost implements ScriptHost {
     if (atomic.isOutOfMemory) atomic.stopped(call, 'memory');
 
     this.#call = undefined;
+    if (!this.#out.keepsArray) giveBytes(this.#out.bytes);
     this.#out.clear();
     this.request.clear();
     // A script's `SELECT` does not outlast it. `SWAPDB` may have changed the domain.

@@ -25,7 +25,7 @@ import { countAfter } from './sorted-set-pops.ts';
 import { fitsReply, mayPop } from './reply-sizes.ts';
 
 /** A copy of the element being moved, because freeing memory may relocate its list. */
-const moved = new OutputBuffer(1024, 256 * 1024);
+const moved = OutputBuffer.borrowing(1024, 256 * 1024);
 
 /** Parses `LEFT` or `RIGHT`; undefined for anything else. */
 export function endIn(call: Call, index: number): End | undefined {
