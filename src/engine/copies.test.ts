@@ -178,6 +178,7 @@ describe('replica records', () => {
           'set',
           'remove',
           'adopt',
+          'persist',
           'outdate',
           'renew',
           'own',
@@ -205,20 +206,25 @@ describe('replica records', () => {
             } else if (kind === 'maintain') engine.maintain(bytes);
             else if (kind === 'flush' && bytes % 8 === 0) engine.flush(domain);
             else if (ref !== 0 && kind === 'remove') engine.remove(domain, ref);
+            else if (ref !== 0 && kind === 'persist') engine.setDeadline(domain, ref, 0);
             else if (ref !== 0 && kind === 'outdate') markOutdated(engine, domain, ref);
             else if (ref !== 0 && kind === 'renew') markRenewed(engine, ref);
             else if (ref !== 0) domain.policy.adopt?.(ref);
             let copies = 0;
             let all = 0;
+            let volatile = 0;
             let cursor = 0;
             do {
               cursor = engine.scan(domain, cursor, (found) => {
                 all += engine.arena.recordBytes(found);
                 if (engine.arena.isCopy(found)) copies += engine.arena.recordBytes(found);
+                else if (engine.arena.hasDeadline(found))
+                  volatile += engine.arena.recordBytes(found);
               });
             } while (cursor !== 0);
             expect(domain.policy.copyBytes).toBe(copies);
             expect(domain.account.bytes).toBe(all);
+            expect(domain.volatileBytes).toBe(volatile);
           }
           for (let turn = 0; turn < 100; turn++) engine.maintain(64 * 1024);
           expect(engine.arena.bytesOfCopies).toBe(domain.policy.copyBytes);

@@ -57,15 +57,21 @@ function marksIn(
   domains: ReadonlyArray<Domain | undefined>,
   isOwn: IsOwn,
 ): CopyMarks {
+  const domainOf = (ref: number): Domain => {
+    const domain = domains[arena.domain(ref)];
+    invariant(domain !== undefined, 'a live record has no domain');
+    return domain;
+  };
   return {
     isCopy: (ref) => arena.isCopy(ref),
-    setCopy: (ref, isCopy) => arena.setCopy(ref, isCopy),
+    setCopy: (ref, isCopy) => {
+      arena.setCopy(ref, isCopy);
+      if (arena.hasDeadline(ref))
+        domainOf(ref).volatileBytes += (isCopy ? -1 : 1) * arena.recordBytes(ref);
+    },
     recordBytes: (ref) => arena.recordBytes(ref),
     hashOf: (ref) => hash.ofRecord(arena, ref),
-    isOwn: (ref) => {
-      const domain = domains[arena.domain(ref)];
-      invariant(domain !== undefined, 'a live record has no domain');
-      return isOwn(domain, arena.octets(ref), arena.keyStart(ref), arena.keyLength(ref));
-    },
+    isOwn: (ref) =>
+      isOwn(domainOf(ref), arena.octets(ref), arena.keyStart(ref), arena.keyLength(ref)),
   };
 }

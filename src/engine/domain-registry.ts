@@ -39,7 +39,7 @@ export class DomainRegistry {
     this.#memory = memory;
     this.#onRelease = onRelease;
     this.#policies = new DomainPolicies(memory, this.domains, options);
-    this.policyChanges = new PolicyChanges((ref) => hash.ofRecord(arena, ref));
+    this.policyChanges = new PolicyChanges(arena, (ref) => hash.ofRecord(arena, ref));
     this.removal = new DomainRemoval(arena, this.#numbers, removeRecord, (domain) =>
       this.#release(domain),
     );

@@ -9,11 +9,15 @@ import type { DomainAccount } from './domain-account.ts';
 import { Ghost, othersThan } from './ghost.ts';
 import type { KeyIndex } from './key-index.ts';
 import type { EvictionPolicy, PolicyName } from './policy/index.ts';
+import type { RecordFields } from './record-fields.ts';
 
 /** The id of the remainder of a flushed domain. */
 const NO_ID = -1;
 
 const VOLATILE_WITHHELD_BYTES_MIN = 1024 ** 2;
+
+const evictsAnyKey = (name: PolicyName): boolean =>
+  name !== 'noeviction' && !name.startsWith('volatile');
 
 export class Domain {
   readonly id: number;
@@ -24,6 +28,8 @@ export class Domain {
   index: KeyIndex;
   policy: EvictionPolicy;
   policyName: PolicyName;
+  /** False for `noeviction` and the `volatile` policies. */
+  evictsAnyKey: boolean;
   /** Estimates the hit rate at other capacities. */
   ghost: Ghost;
   readonly account: DomainAccount;
@@ -49,6 +55,8 @@ export class Domain {
   payloadBytes = 0;
   /** Records with a TTL. */
   volatileItems = 0;
+  /** The size of those that are not marked as copies. It is kept under any policy, for a change to a `volatile` one. */
+  volatileBytes = 0;
   /** The counts before the running slice of a request: see `node/exec/added-keys.ts`. */
   markedItems = 0;
   markedVolatileItems = 0;
@@ -73,6 +81,7 @@ export class Domain {
     this.index = index;
     this.policy = policy;
     this.policyName = policyName;
+    this.evictsAnyKey = evictsAnyKey(policyName);
     this.ghost = new Ghost(policy, othersThan(policyName));
   }
 
@@ -103,7 +112,7 @@ export class Domain {
     this.ghost.clear();
     this.addBytes(-this.bytes);
     this.payloadBytes = 0;
-    this.volatileItems = 0;
+    this.volatileItems = this.volatileBytes = 0;
   }
 
   /** Releases the tables of a removed, empty domain. */
@@ -117,6 +126,19 @@ export class Domain {
   addBytes(bytes: number): void {
     this.bytes += bytes;
     this.account.addBytes(bytes);
+  }
+
+  /** Call when an indexed record has changed its size. */
+  resized(arena: RecordFields, ref: number, bytesBefore: number, bytesAfter: number): void {
+    this.policy.resized(ref, bytesBefore, bytesAfter);
+    if (arena.hasDeadline(ref) && !arena.isCopy(ref))
+      this.volatileBytes += bytesAfter - bytesBefore;
+  }
+
+  /** Counts a record that has gained a TTL (1), or has lost it or is being removed with it (-1). */
+  countVolatile(arena: RecordFields, ref: number, sign: 1 | -1): void {
+    this.volatileItems += sign;
+    if (!arena.isCopy(ref)) this.volatileBytes += sign * arena.recordBytes(ref);
   }
 
   addCopyBytes(bytes: number): void {
@@ -135,17 +157,11 @@ export class Domain {
     if (isNodeFull) this.crowdedOut++;
   }
 
-  /** False for `noeviction` and the `volatile` policies. */
-  get evictsAnyKey(): boolean {
-    return this.policyName !== 'noeviction' && this.policy.volatileBytes === undefined;
-  }
-
   /** Bytes that the policy could evict. Excludes replica records. */
   get evictableBytes(): number {
     if (this.policyName === 'noeviction') return 0;
-    const { volatileBytes, copyBytes = 0 } = this.policy;
-    const mayEvictAll = volatileBytes === undefined || this.volatileItems === this.items;
-    return (volatileBytes ?? this.bytes - copyBytes) + (mayEvictAll ? this.unadoptedBytes : 0);
+    if (this.evictsAnyKey) return this.bytes - (this.policy.copyBytes ?? 0) + this.unadoptedBytes;
+    return this.volatileBytes + (this.volatileItems === this.items ? this.unadoptedBytes : 0);
   }
 
   /** Bytes of its own records that the policy is known to keep. */
@@ -159,6 +175,7 @@ export class Domain {
   setPolicy(policy: EvictionPolicy, policyName: PolicyName): void {
     this.policy = policy;
     this.policyName = policyName;
+    this.evictsAnyKey = evictsAnyKey(policyName);
     this.ghost = new Ghost(policy, othersThan(policyName));
   }
 

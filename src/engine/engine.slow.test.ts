@@ -192,16 +192,19 @@ class Model {
   check(): void {
     const { engine, domain } = this;
     let payloadBytes = 0;
-    let volatileItems = 0;
+    let [volatileItems, volatileBytes] = [0, 0];
     let bytes = 0;
     for (const [key, item] of this.items) {
       payloadBytes += key.length + item.value.length;
       bytes += bytesOf(key, item);
-      if (item.deadlineMs !== 0) volatileItems++;
+      if (item.deadlineMs === 0) continue;
+      volatileItems++;
+      volatileBytes += bytesOf(key, item);
     }
     strictEqual(domain.items, this.items.size);
     strictEqual(domain.payloadBytes, payloadBytes);
     strictEqual(domain.volatileItems, volatileItems);
+    strictEqual(domain.volatileBytes, volatileBytes);
     strictEqual(domain.bytes, bytes);
     strictEqual(engine.arena.bytesLive, bytes);
     ok(engine.report().usedBytes <= engine.memoryBytes);

@@ -329,8 +329,8 @@ export class Engine {
     if (deadlineMs === 0 && !this.arena.hasDeadline(ref)) return;
     const before = this.arena.deadline(ref);
     if (before === deadlineMs) return;
-    if (before === 0) domain.volatileItems++;
-    else if (deadlineMs === 0) domain.volatileItems--;
+    if (before === 0) domain.countVolatile(this.arena, ref, 1);
+    else if (deadlineMs === 0) domain.countVolatile(this.arena, ref, -1);
     this.arena.setDeadline(ref, deadlineMs);
     if (domain.policy.followsDeadlines === true) {
       const hash = this.hash.ofRecord(this.arena, ref);

@@ -251,6 +251,21 @@ describe('incremental flushes and policy changes', () => {
     expect(domain.items - domain.volatileItems).toBe(permanent);
   });
 
+  it('know what a new volatile policy can evict, and evict old keys first', () => {
+    const engine = new Engine({ memoryBytes: 4 * MIB, random: sequence(3) });
+    const domain = engine.addDomain(0, 'lru');
+    const set = (name: string, length: number): number => {
+      const key = Buffer.from(name);
+      return engine.set(domain, key, 0, key.length, Buffer.alloc(length), 0, length, 2e12);
+    };
+    for (let number = 0; domain.evicted === 0; number++) set(`old:${number}`, 100);
+    engine.setPolicy(domain, 'volatile-lru');
+    expect(domain.evictableBytes).toBe(domain.bytes);
+    const fresh = Array.from({ length: 500 }, (_, number) => Buffer.from(`new:${number}`));
+    for (const key of fresh) set(String(key), 2000);
+    expect(fresh.filter((key) => engine.find(domain, key, 0, key.length) === 0)).toEqual([]);
+  });
+
   it('allow more flushes than there are spare domain IDs @all', () => {
     const engine = new Engine({ memoryBytes: 2 * MIB, random: sequence(3) });
     const value = Buffer.alloc(10, 'v');

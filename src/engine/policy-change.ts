@@ -3,8 +3,8 @@
  * Records before the cursor belong to the new policy and the rest to the old one, so records need
  * no mark.
  *
- * Victims come from the old policy first, because it knows its records' order, unless it would offer
- * records that the new one keeps.
+ * Victims come from the old policy first, because it knows its records' order, unless it offers
+ * one that the new policy keeps.
  */
 import { orderOfHash, type KeyIndex } from './key-index.ts';
 import type { EvictionPolicy, PolicyLinks } from './policy/index.ts';
@@ -21,20 +21,20 @@ export class PolicyChange implements EvictionPolicy {
   /** Scan cursor. Records before it have been migrated. */
   #cursor = 0;
   readonly #found: number[] = [];
-  readonly #volatileBytesMin: () => number;
+  readonly #mayEvict: (ref: number) => boolean;
 
   /**
    * @param hashOf the hash of a record's key
-   * @param volatileBytesMin the least size of all records with a TTL
+   * @param mayEvict whether the new policy could evict a record
    */
   constructor(
     from: EvictionPolicy,
     to: EvictionPolicy,
     index: KeyIndex,
     hashOf: (ref: number) => number,
-    volatileBytesMin: () => number,
+    mayEvict: (ref: number) => boolean,
   ) {
-    this.#volatileBytesMin = volatileBytesMin;
+    this.#mayEvict = mayEvict;
     this.from = from;
     this.to = to;
     this.#index = index;
@@ -88,13 +88,6 @@ export class PolicyChange implements EvictionPolicy {
 
   get copyBytes(): number {
     return (this.from.copyBytes ?? 0) + (this.to.copyBytes ?? 0);
-  }
-
-  /** Writes are admitted by the new policy, since a script may outlast the change. */
-  get volatileBytes(): number | undefined {
-    const migratedBytes = this.to.volatileBytes;
-    if (migratedBytes === undefined || this.isDone) return migratedBytes;
-    return Math.max(migratedBytes + (this.from.volatileBytes ?? 0), this.#volatileBytesMin());
   }
 
   get growth(): EvictionPolicy['growth'] {
@@ -156,10 +149,8 @@ export class PolicyChange implements EvictionPolicy {
   /** Does not advance a nested change: the outer scan has already taken some of its records. */
   #offered(copiesMax: number): number {
     const { from, to } = this;
-    if (to.volatileBytes !== undefined && from.volatileBytes === undefined)
-      return to.victim(copiesMax);
     const first = from instanceof PolicyChange ? from.#offered(copiesMax) : from.victim(copiesMax);
-    return first || to.victim(copiesMax);
+    return first !== 0 && this.#mayEvict(first) ? first : to.victim(copiesMax);
   }
 
   clear(): void {

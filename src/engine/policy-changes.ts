@@ -1,7 +1,7 @@
 /** Runs eviction policy changes incrementally, one domain at a time. */
+import type { Arena } from './arena.ts';
 import type { Domain } from './domain.ts';
 import { WORK_BYTES_PER_RECORD, type HousekeepingJob } from './housekeeping.ts';
-import { HEADER_BYTES } from './key-search.ts';
 import { PolicyChange } from './policy-change.ts';
 import type { EvictionPolicy, PolicyName } from './policy/index.ts';
 
@@ -10,9 +10,11 @@ const DEPTH_MAX = 4;
 
 export class PolicyChanges implements HousekeepingJob {
   readonly #domains: Domain[] = [];
+  readonly #arena: Arena;
   readonly #hashOf: (ref: number) => number;
 
-  constructor(hashOf: (ref: number) => number) {
+  constructor(arena: Arena, hashOf: (ref: number) => number) {
+    this.#arena = arena;
     this.#hashOf = hashOf;
   }
 
@@ -25,14 +27,8 @@ export class PolicyChanges implements HousekeepingJob {
     if (policy instanceof PolicyChange && policy.depth >= DEPTH_MAX) {
       while (domain.policy === policy) this.#step(domain, policy);
     }
-    const volatileBytesMin = (): number => domain.volatileItems * HEADER_BYTES;
-    const change = new PolicyChange(
-      domain.policy,
-      to,
-      domain.index,
-      this.#hashOf,
-      volatileBytesMin,
-    );
+    const mayEvict = (ref: number): boolean => domain.evictsAnyKey || this.#arena.hasDeadline(ref);
+    const change = new PolicyChange(domain.policy, to, domain.index, this.#hashOf, mayEvict);
     domain.setPolicy(change, policyName);
     if (!this.#domains.includes(domain)) this.#domains.push(domain);
   }

@@ -132,7 +132,7 @@ export class RecordKeeper {
     domain.index.replace(hash, old, ref);
     domain.policy.relocated(old, ref);
     const oldBytes = arena.recordBytes(old);
-    domain.policy.resized(ref, oldBytes, arena.recordBytes(ref));
+    domain.resized(arena, ref, oldBytes, arena.recordBytes(ref));
     domain.policy.accessed(ref, hash);
     domain.addBytes(-oldBytes);
     domain.payloadBytes -= payloadOf(arena, old);
@@ -192,7 +192,7 @@ export class RecordKeeper {
     domain.policy.removed(ref, hash);
     domain.addBytes(-arena.recordBytes(ref));
     domain.payloadBytes -= payloadOf(arena, ref);
-    if (arena.deadline(ref) !== 0) domain.volatileItems--;
+    if (arena.deadline(ref) !== 0) domain.countVolatile(arena, ref, -1);
     if (this.#records !== undefined) this.#records.removed(domain, ref);
     this.#free(ref);
   }

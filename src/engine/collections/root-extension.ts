@@ -24,7 +24,7 @@ export function extendRoot(store: CollectionStore, domain: Domain, valueLength: 
   const keyHash = hash.ofRecord(arena, old);
   domain.index.replace(keyHash, old, ref);
   domain.policy.relocated(old, ref);
-  domain.policy.resized(ref, arena.recordBytes(old), arena.recordBytes(ref));
+  domain.resized(arena, ref, arena.recordBytes(old), arena.recordBytes(ref));
   domain.addBytes(bytes - arena.placeBytes(old));
   domain.payloadBytes += valueLength - arena.valueLength(old);
   records?.added(domain, ref);

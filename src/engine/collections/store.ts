@@ -77,7 +77,7 @@ export class CollectionStore {
     if (arena.isCopy(ref)) arena.bytesOfCopies += bytes;
     domain.addBytes(bytes);
     domain.payloadBytes += bytes;
-    domain.policy.resized(ref, before, before + bytes);
+    domain.resized(arena, ref, before, before + bytes);
     this.records?.resized(domain, ref, bytes);
   }
 }

@@ -71,10 +71,6 @@ export class CopyAwarePolicy implements EvictionPolicy {
     if (!this.#marks.isCopy(ref)) this.#inner.rescheduled?.(ref, hash, secondsBefore);
   }
 
-  get volatileBytes(): number | undefined {
-    return this.#inner.volatileBytes;
-  }
-
   resized(ref: number, bytesBefore: number, bytesAfter: number): void {
     if (this.#marks.isCopy(ref)) this.copyBytes += bytesAfter - bytesBefore;
     else this.#inner.resized(ref, bytesBefore, bytesAfter);

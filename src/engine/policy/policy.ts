@@ -84,8 +84,6 @@ export interface EvictionPolicy {
   readonly bytes: number;
   /** Bytes of replica records; absent if there can be none. */
   readonly copyBytes?: number;
-  /** Bytes of the evictable records; absent if all are evictable. */
-  readonly volatileBytes?: number | undefined;
   /** Absent where the tables never grow by much at once. */
   readonly growth?: TableGrowth | undefined;
 }

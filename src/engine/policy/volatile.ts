@@ -10,7 +10,6 @@ import type { EvictionPolicy, PolicyLinks } from './policy.ts';
 
 export class VolatilePolicy implements EvictionPolicy {
   readonly followsDeadlines = true;
-  volatileBytes = 0;
   readonly #links: PolicyLinks;
   readonly #inner: EvictionPolicy;
   readonly #lasting: NoEvictionPolicy;
@@ -35,7 +34,7 @@ export class VolatilePolicy implements EvictionPolicy {
   }
 
   inserted(ref: number, hash: number): void {
-    if (this.#links.hasDeadline(ref)) this.#enter(ref, hash);
+    if (this.#links.hasDeadline(ref)) this.#inner.inserted(ref, hash);
     else this.#lasting.inserted(ref);
   }
 
@@ -44,23 +43,19 @@ export class VolatilePolicy implements EvictionPolicy {
   }
 
   removed(ref: number, hash: number): void {
-    if (!this.#links.hasDeadline(ref)) return;
-    this.volatileBytes -= this.#links.recordBytes(ref);
-    this.#inner.removed(ref, hash);
+    if (this.#links.hasDeadline(ref)) this.#inner.removed(ref, hash);
   }
 
   rescheduled(ref: number, hash: number, secondsBefore: number): void {
     const isVolatile = this.#links.hasDeadline(ref);
     if (secondsBefore === 0) {
-      if (isVolatile) this.#enter(ref, hash);
+      if (isVolatile) this.#inner.inserted(ref, hash);
       return;
     }
     const inner = this.#inner;
     if (inner.rescheduled !== undefined) inner.rescheduled(ref, hash, secondsBefore);
     else if (!isVolatile) inner.removed(ref, hash);
-    if (isVolatile) return;
-    this.volatileBytes -= this.#links.recordBytes(ref);
-    this.#lasting.inserted(ref);
+    if (!isVolatile) this.#lasting.inserted(ref);
   }
 
   relocated(from: number, to: number): void {
@@ -68,9 +63,7 @@ export class VolatilePolicy implements EvictionPolicy {
   }
 
   resized(ref: number, bytesBefore: number, bytesAfter: number): void {
-    if (!this.#links.hasDeadline(ref)) return;
-    this.volatileBytes += bytesAfter - bytesBefore;
-    this.#inner.resized(ref, bytesBefore, bytesAfter);
+    if (this.#links.hasDeadline(ref)) this.#inner.resized(ref, bytesBefore, bytesAfter);
   }
 
   victim(): number {
@@ -86,7 +79,6 @@ export class VolatilePolicy implements EvictionPolicy {
   }
 
   clear(): void {
-    this.volatileBytes = 0;
     this.#inner.clear();
   }
 
@@ -107,10 +99,5 @@ export class VolatilePolicy implements EvictionPolicy {
 
   #of(ref: number): EvictionPolicy {
     return this.#links.hasDeadline(ref) ? this.#inner : this.#lasting;
-  }
-
-  #enter(ref: number, hash: number): void {
-    this.volatileBytes += this.#links.recordBytes(ref);
-    this.#inner.inserted(ref, hash);
   }
 }
