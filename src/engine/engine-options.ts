@@ -54,6 +54,4 @@ export interface EngineOptions {
   records?: RecordObserver;
   /** Set if the engine can hold replica records: whether this node may evict a key. */
   isOwn?: IsOwn;
-  /** Likewise: whether another node is a key's primary, and this one follows it. */
-  isFollowed?: IsOwn;
 }

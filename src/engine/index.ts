@@ -78,6 +78,7 @@ export { Engine } from './engine.ts';
 export { PREFETCHED_MAX } from './prefetched-keys.ts';
 export {
   fitsInPlace,
+  isReplicatedInParts,
   OVERALLOCATED_BYTES_MIN,
   PATCHED_BYTES_MIN,
   resizedBytes,

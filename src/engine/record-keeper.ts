@@ -35,7 +35,7 @@ export class RecordKeeper {
   readonly #arena: Arena;
   readonly #budget: MemoryBudget;
   readonly #onRemoval: RemovalListener | undefined;
-  readonly #isFollowed: EngineOptions['isFollowed'];
+  readonly #isOwn: EngineOptions['isOwn'];
   readonly #records: RecordObserver | undefined;
 
   constructor(host: KeeperHost, budget: MemoryBudget, options: EngineOptions) {
@@ -43,7 +43,7 @@ export class RecordKeeper {
     this.#arena = host.arena;
     this.#budget = budget;
     this.#onRemoval = options.onRemoval;
-    this.#isFollowed = options.isFollowed;
+    this.#isOwn = options.isOwn;
     this.#records = options.records;
   }
 
@@ -167,14 +167,16 @@ export class RecordKeeper {
     }
   }
 
-  /** Just after a switchover, the former primary has not marked its records as copies yet. */
+  /**
+   * A frozen shard cannot tell its replicas of a removal, and just after a switchover the former primary has not
+   * marked its records as copies yet.
+   */
   #awaitsPrimary(domain: Domain, ref: number): boolean {
     const arena = this.#arena;
     if (!isReplicatedInParts(arena, ref)) return false;
     if (arena.isCopy(ref) || domain.isRemainder) return arena.isCopy(ref);
     if (
-      this.#isFollowed?.(domain, arena.octets(ref), arena.keyStart(ref), arena.keyLength(ref)) ===
-      true
+      this.#isOwn?.(domain, arena.octets(ref), arena.keyStart(ref), arena.keyLength(ref)) === false
     )
       domain.policy.disown?.(ref);
     return arena.isCopy(ref);

@@ -174,8 +174,6 @@ export class CacheNode implements NodeParts {
       pages: runtime.pages,
       isOwn: (domain, octets, start, length) =>
         this.cluster?.replication.mayEvict(domain, octets, start, start + length) ?? true,
-      isFollowed: (domain, octets, start, length) =>
-        this.cluster?.replication.isFollowed(domain, octets, start, start + length) ?? false,
       onRemoval: (domain, octets, start, length, reason) => {
         this.housekeeping.removed(reason);
         if (reason === 'evicted') this.stats.evicted++;

@@ -11,8 +11,11 @@ import {
   frontierAfter,
   IS_PARTIAL,
   isOfOther,
+  isReplicatedInParts,
   Journal,
+  lastFieldMs,
   TYPE,
+  type Arena,
   type CollectionType,
   type Domain,
 } from '../../engine/index.ts';
@@ -75,11 +78,14 @@ export class CopyItems {
     this.#partial = this.#partial.filter((partial) => partial.shard !== shard);
   }
 
-  /** Adds a record's current state, or announces a large collection. Skips expired records. */
+  /**
+   * Adds a record's current state, or announces a large collection. An expired one is included if other
+   * replicas keep it until their primary removes it, since the follower may become that primary.
+   */
   add(domain: Domain, ref: number, shard: ShardId): void {
     const { engine } = this.#spaces;
     const { arena, collections } = engine;
-    if (arena.isExpired(ref, engine.nowMs)) return;
+    if (arena.isExpired(ref, engine.nowMs) && !isKept(arena, ref, engine.nowMs)) return;
     const namespace = this.#spaces.numberOf(domain);
     const items = this.#itemsOf(shard);
     if (!arena.isCollection(ref)) {
@@ -188,3 +194,7 @@ function isOf(
 ): boolean {
   return own === domain && Buffer.compare(key, bytes.subarray(start, end)) === 0;
 }
+
+/** A hash whose fields have all expired would arrive empty. */
+const isKept = (arena: Arena, ref: number, nowMs: number): boolean =>
+  isReplicatedInParts(arena, ref) && !(arena.isCollection(ref) && lastFieldMs(arena, ref) <= nowMs);

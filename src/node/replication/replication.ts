@@ -328,7 +328,7 @@ export class Replication {
   /** Replicates an expiry or an eviction. */
   removed(domain: Domain, octets: Uint8Array, start: number, length: number): void {
     const held = this.#bySlot[slotIn(domain, octets, start, start + length)];
-    // A frozen shard's position must not move. It only loses expired keys, as its followers do.
+    // A frozen shard's position must not move. It only loses the expired keys that its followers remove too.
     if (held?.role !== 'primary' || held.isFrozen) return;
     this.writer.removed(held, domain, octets, start, length);
   }
@@ -344,11 +344,6 @@ export class Replication {
   mayEvict(domain: Domain, octets: Uint8Array, start: number, end: number): boolean {
     const held = this.#bySlot[slotIn(domain, octets, start, end)];
     return held?.role === 'primary' && !held.isFrozen;
-  }
-
-  /** Whether this node follows the key's primary. */
-  isFollowed(domain: Domain, octets: Uint8Array, start: number, end: number): boolean {
-    return (this.#bySlot[slotIn(domain, octets, start, end)]?.role ?? 'primary') !== 'primary';
   }
 
   /** Ends the loading of a primary's saved records, and keeps or removes them. */
