@@ -1,5 +1,5 @@
 /** A namespace's other clients, beside its long requests. Here every clock read takes time. */
-import { expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { SimClient } from '../../../test/harness/simulated/client.ts';
 import { NodeWorld } from '../../../test/harness/simulated/node.ts';
 import { SCRIPT_STEPS_A_MS } from '../../sim/kernel/script-time.ts';
@@ -88,4 +88,54 @@ test('a steady stream of writes does not pile up to a pipeline behind a lock', (
   }
   world.run(500);
   expect(clients[0].replies.filter((reply) => reply === 'OK').length).toBe(400);
+});
+
+const scriptOf = (ms: number, last = ''): string[] => [
+  'EVAL',
+  `for _ = 1, ${ms * SCRIPT_STEPS_A_MS} do end ${last} return 1`,
+  '1',
+  'k',
+];
+
+describe('a timeout within a lock', () => {
+  function block(count: number, request: string[], tickUs = 2) {
+    const world = new NodeWorld({ tickUs });
+    const clients = times(count, () => world.connect('node'));
+    world.run(500);
+    for (const client of clients) client.send(request);
+    world.run(50);
+    return { world, clients };
+  }
+
+  test.each([
+    [['BLPOP', 'k', '0.2'], `'RPUSH', KEYS[1], 'v'`, 'k,v'],
+    [['XREAD', 'BLOCK', '200', 'STREAMS', 'k', '$'], `'XADD', KEYS[1], 1, 'f', 'v'`, 'k,1-0,f,v'],
+    [['BLPOP', 'k', '0.2'], `'GET', KEYS[1]`, 'other'],
+  ])('follows its end: %s beside %s', (request, command, reply) => {
+    const { world, clients } = block(1, request);
+    world.send(scriptOf(500, `redis.call(${command})`));
+    world.run(400);
+    expect(clients[0].replies).toEqual([]);
+    world.run(1000);
+    expect(clients[0].replies).toEqual([reply]);
+  });
+
+  test('follows the serving of very many clients', () => {
+    const { world, clients } = block(200, ['BLPOP', 'k', '0.5'], 200);
+    const push = `for _ = 1, 199 do redis.call('RPUSH', KEYS[1], 'v') end`;
+    const hold = vi.spyOn(world.cacheNode.suspensions, 'hold');
+    world.send(scriptOf(1000, push));
+    world.run(5000);
+    expect(hold.mock.calls.some(([, , work]) => work === undefined)).toBe(true);
+    const replies = clients.flatMap((client) => client.replies);
+    expect(replies.sort()).toEqual([...times(199, () => 'k,v'), 'other']);
+  });
+
+  test('does not wait for the next lock', () => {
+    const { world, clients } = block(1, ['BLPOP', 'k', '0.2']);
+    const runners = times(4, () => world.connect('node', scriptOf(500)));
+    for (let left = 5000; left > 0 && clients[0].replies.length === 0; left--) world.run(1);
+    expect(clients[0].replies).toEqual(['other']);
+    expect(runners.flatMap(({ replies }) => replies)).toEqual(['1']);
+  });
 });

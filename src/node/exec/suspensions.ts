@@ -5,7 +5,7 @@
  * the cluster or another tenant waits for it. Nothing sees or acts on half of it:
  *
  * - **Requests** that use the namespace's keys are blocked, and resume in order. Clients blocked on
- *   its keys are served at the end, also under the lock if they are many.
+ *   its keys are served at the end, also under the lock if they are many. None times out before that.
  * - **`INFO`** is answered, with the key counts from before it: see `added-keys.ts`.
  * - **Expiry and eviction** skip its domains (`Domain.isLocked`), and catch up at the end: see
  *   `late-expiry.ts`. A write that would evict from them borrows from the headroom instead, and the lock
@@ -228,6 +228,7 @@ export class Suspensions {
     node.tracking.flushBroadcasts();
     node.waiting.unlocked();
     if (keyspace.get(0)?.isLeaving !== true) node.serveWaiting();
+    node.waiting.endOverdue();
     node.cluster?.replication.writer.pump();
     this.handovers.released(keyspace, work);
     this.#resumeBlocked(lock);

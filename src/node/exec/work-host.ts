@@ -42,7 +42,7 @@ interface OwnHost {
     flushBroadcasts(): void;
   };
   readonly monitors: { readonly isUsed: boolean; executed(call: Call, command: Command): void };
-  readonly waiting: { readonly isServing: boolean; unlocked(): void };
+  readonly waiting: { readonly isServing: boolean; unlocked(): void; endOverdue(): void };
   readonly executor: {
     /** Executes a queued request. Returns its rest if the slice is over. */
     perform(call: Call, request: QueuedRequest): Rest;

@@ -6,6 +6,9 @@
  * the turn. A client that gets nothing keeps its place. Very many clients are served in slices, and
  * their namespace is locked meanwhile.
  *
+ * A timeout that falls within a lock takes effect once that has ended and the ready keys are served,
+ * as in Redis. Otherwise a loop of `XREAD BLOCK … $` would miss the entries that the lock's holder adds.
+ *
  * If a key's shard moves to another node, its blocked clients are redirected there.
  *
  * A client with very many or long keys has them in `awaited-keys.ts`. It joins a key's queue,
@@ -119,6 +122,8 @@ export class WaitingClients {
   readonly #ready = new Set<string>();
   /** Ready keys whose namespace is locked. */
   readonly #locked = new Set<string>();
+  /** Clients that have timed out while their namespace was locked. */
+  readonly #overdue = new Set<Waiting>();
   /** Whether blocked clients are being served, as opposed to a client's own request. */
   isServing = false;
   /** How many blocked clients are woken by deletions. */
@@ -184,7 +189,10 @@ export class WaitingClients {
       request,
       bytes: awaited ? awaited.length * AWAITED_KEY_BYTES : bytesOfQueues(names),
       timeoutMs: timeoutMs === 0 ? Infinity : timeoutMs,
-      onTimeout: () => session.answer('key', giveUp),
+      onTimeout: () => {
+        if (this.#node.suspensions.locks(session)) this.#overdue.add(waiting);
+        else session.answer('key', giveUp);
+      },
       onUnblock: (isError) =>
         session.answer('key', isError ? (out) => writeError(out, UNBLOCKED) : giveUp),
       onEnd: () => this.#forget(waiting),
@@ -369,6 +377,19 @@ export class WaitingClients {
     this.hasReady = this.#ready.size > 0;
   }
 
+  /** Call after `unlocked` and `serve`. A lock that begins later does not postpone these timeouts. */
+  endOverdue(): void {
+    const { suspensions, turn } = this.#node;
+    for (const waiting of this.#overdue) {
+      const { session, giveUp } = waiting;
+      if (suspensions.locks(session)) continue;
+      this.#overdue.delete(waiting);
+      turn.afterReplies(() => {
+        if (this.#bySession.get(session) === waiting) session.answer('key', giveUp);
+      });
+    }
+  }
+
   /** Redirects the clients whose keys have moved to another node. */
   tick(): void {
     const { cluster } = this.#node;
@@ -382,6 +403,7 @@ export class WaitingClients {
     this.#bySession.delete(waiting.session);
     if (waiting.wakesOnRemoval === true) this.#removalWaiters--;
     this.#awaiting.delete(waiting);
+    this.#overdue.delete(waiting);
     // Many clients can disconnect in one turn.
     if (waiting.names.length <= STEP_ITEMS / ATTEMPTS_A_STEP) this.#leaveQueues(waiting);
     else
