@@ -69,8 +69,6 @@ export class Executor {
     call.load(request);
     call.nowMs = node.nowMs;
     call.failed = false;
-    node.stats.commands++;
-    session.pipeline.countCommand();
     const lengthBefore = out.length;
     const command = this.#admitted(call, wayOf(session));
     if (session.transaction !== undefined && command?.isAtOnce !== true) {

@@ -139,3 +139,15 @@ describe('a timeout within a lock', () => {
     expect(runners.flatMap(({ replies }) => replies)).toEqual(['1']);
   });
 });
+
+test('a request that waits for several locks counts as one command', () => {
+  const { world, clients } = start(6);
+  const rules = { 'max-pipeline': { mode: 'enforce', value: '2' } } as const;
+  world.leader.push('guardrails', { records: [{ tenant: 'default', rules }] });
+  world.run(50);
+  const before = world.cacheNode.stats.commands;
+  for (const client of clients) client.send(SCRIPT, ['GET', 'none']);
+  world.run(1000);
+  expect(clients.map(({ replies }) => replies)).toEqual(times(6, () => ['1', 'other']));
+  expect(world.cacheNode.stats.commands - before).toBe(12);
+});

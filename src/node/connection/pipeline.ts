@@ -45,8 +45,11 @@ export class Pipeline {
     this.#countBeforeBatch = this.#count;
   }
 
-  /** Adds a request of an earlier batch to this one, so that a retry does not seem to be alone. */
-  extendBatch(): void {
-    this.#countBeforeBatch--;
+  /**
+   * Adds a retried request to this batch only: it was counted when it arrived. One from a pipeline
+   * brings a neighbor along, so that it does not seem to be alone.
+   */
+  addRetry(isAlone: boolean): void {
+    this.#countBeforeBatch -= isAlone ? 1 : 2;
   }
 }

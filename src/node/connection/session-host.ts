@@ -13,7 +13,7 @@ export interface SessionHost extends StateHost {
   readonly runtime: Pick<Runtime, 'timers'>;
   readonly turn: Turn;
   readonly requestTimes: Pick<RequestTimes, 'read'>;
-  readonly stats: Pick<NodeStats, 'inputBytes' | 'outputBytes' | 'protocolErrors'>;
+  readonly stats: Pick<NodeStats, 'commands' | 'inputBytes' | 'outputBytes' | 'protocolErrors'>;
   readonly clientMemory: OutputHost['clientMemory'] & {
     inputBytes: number;
     checkInput(): void;

@@ -53,7 +53,7 @@ export class Session extends SessionState implements ConnectionHandler {
   /** Whether it has yielded, and continues in a later turn. */
   #hasYielded = false;
   #hasEnded = false;
-  /** Unlike `pipeline`, it counts each request once, also those that are too large. */
+  /** Unlike `pipeline`, it also counts the requests that are too large. */
   #requestsRead = 0;
   #isDetached = false;
   /** Whether buffered requests wait for its output to drain. */
@@ -430,8 +430,7 @@ export class Session extends SessionState implements ConnectionHandler {
     const keyRequestsBefore = this.route.keyRequests;
     const wasUnadmitted = held?.retry.isAdmitted === false;
     if (held !== undefined) {
-      // It was counted when it arrived.
-      if (!held.retry.isAlone) this.pipeline.extendBatch();
+      this.pipeline.addRetry(held.retry.isAlone);
       this.#block.executeAgain(held);
     }
     // The retried request may have been forwarded.
@@ -468,6 +467,8 @@ export class Session extends SessionState implements ConnectionHandler {
       if (code !== INCOMPLETE) this.#requestsRead++;
       if (code === REQUEST) {
         node.turn.requestCame();
+        node.stats.commands++;
+        this.pipeline.countCommand();
         node.executor.execute(this, reader.request);
         if (node.out.length >= SEND_BYTES || node.outputs.lent.bytes > 0 || this.mustSettle()) {
           this.writePushes();
