@@ -172,7 +172,7 @@ export abstract class SessionOutput extends SessionTraffic {
    * Leaves the batch's only reply, that to a proxy's marker, to the next batch. If it came alone, the
    * proxy would take the request behind it to have blocked: see `proxy/own-links.ts`.
    */
-  protected holdMarker(): void {
+  holdMarker(): void {
     const { out } = this.#node;
     if (this.origin.kind !== 'proxy' || !this.isWriting() || this.#forwarded !== undefined) return;
     this.#owesMarker = Buffer.compare(out.view(), REPLIES.ok) === 0;

@@ -81,6 +81,7 @@ export class LongReads {
     const longRead: LongRead = { session, reading, lane };
     longRead.slices = this.#run(longRead, command, describeRequest(call), tookUs);
     session.block({ reason: 'steps', bytes: read.keptBytes });
+    if (command.isBlocking) session.holdMarker();
     // Pushes about later changes must follow the reply, which has the earlier values.
     if (read.isEffectiveLast !== true) session.beginReply();
     this.#lanes.set(tenant ?? this, lane);

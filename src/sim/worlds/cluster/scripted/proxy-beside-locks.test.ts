@@ -1,0 +1,64 @@
+/** A proxy's clients, while their requests wait at the node. */
+import { expect, test, vi } from 'vitest';
+import {
+  evalOf,
+  FIRST,
+  spin,
+  World,
+} from '../../../../../test/harness/simulated/suspended-work.ts';
+
+/** More than a proxy sends to the node for one request. */
+const WORKERS = 16;
+
+const connectMany = (world: World, length: number) =>
+  Array.from({ length }, () => world.connect('slow', 'x1'));
+
+test.each([1, 2])('a wait for locks (%i) does not pass for an empty list', (locks) => {
+  const world = new World();
+  const workers = connectMany(world, WORKERS);
+  const [first, ...later] = Array.from({ length: locks }, () => world.connect('slow'));
+  world.ask(workers[0], ['RPUSH', FIRST, ...workers.map(() => 'v')]);
+  world.begin([evalOf(spin(500))], first);
+  for (const runner of later) runner.ask(evalOf(spin(500)));
+  for (const worker of workers) worker.send(['BLPOP', FIRST, '0.1']);
+  world.cluster.run(2000);
+  expect(workers.map(({ replies }) => replies)).toEqual(workers.map(() => [`${FIRST},v`]));
+});
+
+test('a long reply does not pass for an empty stream', () => {
+  const world = new World();
+  const workers = connectMany(world, WORKERS);
+  world.ask(workers[0], ...Array.from({ length: 5000 }, () => ['XADD', FIRST, '*', 'f', 'v']));
+  const { clock } = world.node().runtime;
+  const monotonicUs = clock.monotonicUs.bind(clock);
+  vi.spyOn(clock, 'monotonicUs').mockImplementation(() => {
+    world.cluster.process(world.primary).work(500);
+    return monotonicUs();
+  });
+  for (const worker of workers) worker.send(['XREAD', 'BLOCK', '1', 'STREAMS', FIRST, '0']);
+  world.cluster.until(() => workers.every(({ replies }) => replies.length > 0));
+  expect(workers.filter(({ replies }) => replies[0].startsWith(FIRST))).toHaveLength(WORKERS);
+});
+
+test("a half-closed client's request that waits for a lock is executed", () => {
+  const world = new World();
+  const client = world.connect('slow', 'x1');
+  world.ask(client, ['RPUSH', FIRST, 'v']);
+  world.begin([evalOf(spin(500))]);
+  client.send(['BLPOP', FIRST, '1']);
+  client.use((connection) => connection.close());
+  world.untilEnd();
+  expect(world.ask(world.connect('slow'), ['LLEN', FIRST])).toBe('0');
+});
+
+test('a client that leaves during a pause takes no element', () => {
+  const world = new World();
+  const client = world.connect('slow', 'x1');
+  world.ask(client, ['RPUSH', FIRST, 'v']);
+  const pause = ['CLIENT', 'PAUSE', '500', 'WRITE'];
+  expect(world.ask(world.cluster.connect(world.primary), pause)).toBe('OK');
+  client.ask(['BLPOP', FIRST, '1']);
+  client.use((connection) => connection.close());
+  world.cluster.run(1000);
+  expect(world.ask(world.connect('slow'), ['LLEN', FIRST])).toBe('1');
+});
