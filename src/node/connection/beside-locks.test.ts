@@ -151,3 +151,26 @@ test('a request that waits for several locks counts as one command', () => {
   expect(clients.map(({ replies }) => replies)).toEqual(times(6, () => ['1', 'other']));
   expect(world.cacheNode.stats.commands - before).toBe(12);
 });
+
+test('CLIENT UNPAUSE does not overtake a pause that waits for a lock', () => {
+  const { world, clients } = start(2);
+  world.send(scriptOf(300));
+  world.run(50);
+  clients[0].ask(['CLIENT', 'PAUSE', '60000', 'WRITE']);
+  clients[1].send(['CLIENT', 'UNPAUSE'], ['SET', 'k', 'v']);
+  world.run(1000);
+  expect(clients.map(({ replies }) => replies)).toEqual([['OK'], ['OK', 'OK']]);
+  expect(world.cacheNode.pause.isOn).toBe(false);
+});
+
+test('CLIENT UNBLOCK does not overtake a blocking command that waits for a lock', () => {
+  const { world, clients } = start(2);
+  clients[0].ask(['CLIENT', 'ID']);
+  const [id] = clients[0].replies.splice(0);
+  world.send(scriptOf(300));
+  world.run(50);
+  clients[0].ask(['BLPOP', 'k', '0']);
+  clients[1].send(['CLIENT', 'UNBLOCK', id]);
+  world.run(1000);
+  expect(clients.map(({ replies }) => replies)).toEqual([['other'], ['1']]);
+});

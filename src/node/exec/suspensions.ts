@@ -64,6 +64,9 @@ const REPAYING_SLICES_MAX = 1024;
 const CATCH_UP_FACTOR = 8;
 const DELETED = 'ERR the tenant or namespace of this connection was deleted';
 
+/** `CLIENT UNPAUSE`, like `CLIENT UNBLOCK`, must not overtake the waiting command that it cancels. */
+const KEYLESS_WAITERS = new Set(['config|set', 'client|pause', 'client|unpause']);
+
 interface Lock {
   readonly tenant: NamespaceState['tenant'] | undefined;
   readonly keyspace: Keyspace;
@@ -307,7 +310,10 @@ export class Suspensions {
 
   /** Whether a command without keys would see or change what a suspended request of its tenant uses. */
   #wouldDisturb(session: Session, { fullName, isOfScripting, isWork }: Command): boolean {
-    if (fullName === 'config|set' || fullName === 'client|pause') return this.locks(session);
+    if (KEYLESS_WAITERS.has(fullName)) return this.locks(session);
+    // A stopping proxy repeats it until it takes effect, and sends it for all tenants on one connection.
+    if (fullName === 'client|unblock')
+      return session.origin.kind !== 'proxy' && this.locks(session);
     if (!isOfScripting || !isWork) return false;
     // A transaction may still call a script by its hash.
     return this.#workOf(session).some(

@@ -62,3 +62,25 @@ test('a client that leaves during a pause takes no element', () => {
   world.cluster.run(1000);
   expect(world.ask(world.connect('slow'), ['LLEN', FIRST])).toBe('1');
 });
+
+test("a stopping proxy's CLIENT UNBLOCK does not wait for a lock", () => {
+  const world = new World();
+  const { cluster } = world;
+  const client = world.connect('slow', 'x1');
+  client.ask(['BLPOP', FIRST, '0']);
+  const runner = world.begin([evalOf(spin(3000))], cluster.connect(world.primary));
+  cluster.simulation.step(cluster.process('x1'), 'test', () =>
+    cluster.nodes.get('x1')?.stop(() => {}),
+  );
+  cluster.until(() => client.replies.length > 0);
+  expect([client.replies, runner.replies]).toEqual([['closed'], []]);
+});
+
+test('a blocked client outlasts a long lock, and gets its element', () => {
+  const world = new World();
+  const client = world.connect('slow', 'x1');
+  client.ask(['BLPOP', FIRST, '0.2']);
+  world.begin([evalOf(`${spin(4500)} redis.call('RPUSH', KEYS[1], 'v')`)]);
+  world.untilEnd();
+  expect(client.replies).toEqual([`${FIRST},v`]);
+});
