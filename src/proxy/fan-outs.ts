@@ -329,7 +329,7 @@ export class FanOuts {
       takesErrors: true,
     };
     const joined = new JoinedReply(options);
-    const links = this.#spaces.nodeLinksOf(session);
+    const links = this.#spaces.nodeLinksOf(session, true);
     for (const [part, node] of nodes.entries()) {
       links.ask(node, (out) => writeRequest(out, request), joined, part);
     }

@@ -55,7 +55,7 @@ export interface KeySpaceView {
 interface Database extends KeySpaceView {
   /** By protocol version, then again for tracking clients, then all again for `NO-TOUCH`, for replicas, and for transfers. */
   readonly spaces: Array<KeySpace | undefined>;
-  /** By protocol version, then again for kills. */
+  /** By protocol version, then again for commands that pass a lock. */
   readonly nodeLinks: Array<NodeLinks | undefined>;
 }
 
@@ -140,10 +140,10 @@ export class KeySpaces {
     this.#cluster().dataPath.refused('unreachable', namespace.tenant, waitedUs);
   }
 
-  /** The shared connections for fan-out commands. Kills have others, which never wait for a script. */
-  nodeLinksOf(session: Session, isKill = false): NodeLinks {
+  /** The shared connections for fan-out commands. Kills and `INFO` have others, which no lock stalls. */
+  nodeLinksOf(session: Session, passesLock = false): NodeLinks {
     const { nodeLinks } = this.#databaseOf(session);
-    const place = session.version - 2 + (isKill ? VERSIONS : 0);
+    const place = session.version - 2 + (passesLock ? VERSIONS : 0);
     return (nodeLinks[place] ??= this.newNodeLinks(session));
   }
 

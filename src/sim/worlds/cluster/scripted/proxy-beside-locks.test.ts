@@ -84,3 +84,12 @@ test('a blocked client outlasts a long lock, and gets its element', () => {
   world.untilEnd();
   expect(client.replies).toEqual([`${FIRST},v`]);
 });
+
+test('INFO passes the requests without keys that wait for a lock', () => {
+  const world = new World();
+  const [asker, ...others] = connectMany(world, 7);
+  world.begin([evalOf(spin(1000))]);
+  for (const other of others) other.ask(['DBSIZE']);
+  expect(world.ask(asker, ['INFO', 'server'])).toContain('# Server');
+  expect(others.flatMap(({ replies }) => replies)).toEqual([]);
+});
