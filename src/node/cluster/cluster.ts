@@ -10,6 +10,7 @@ import {
   type NodeFacts,
   type NodeId,
   type SecurePort,
+  type ShardId,
 } from '../../model/index.ts';
 import type { Domain } from '../../engine/index.ts';
 import {
@@ -237,7 +238,7 @@ export class Cluster {
   #beginShutdown(): GracefulShutdown | undefined {
     if (this.link === undefined) return undefined;
     // Suspended work may have emptied a shard only for the moment.
-    const hasData = (shard: number): boolean =>
+    const hasData = (shard: ShardId): boolean =>
       this.#sizes.items(shard) > 0 || this.#node.suspensions.mayChange(shard);
     return new GracefulShutdown({
       timers: this.#runtime.timers,
