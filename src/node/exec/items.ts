@@ -118,7 +118,9 @@ function* runInSteps<Node extends ItemsHost, Options extends Items>(
   // Items may replace the elements of a collection that exists.
   const isCertain = !hasOneKey || call.find(1) === 0;
   if (!isCertain && command !== undefined && !call.engine.allocator.isFreeFor(domain, bytes)) {
-    bytes -= (yield* heldOf(call, command)).bytes;
+    const held = yield* heldOf(call, command);
+    // A large element exists twice while it is replaced.
+    bytes = Math.max(bytes - held.bytes, held.bytesMax > 2 * STEP_BYTES ? held.bytesMax : 0);
   }
   const addedBytes = isCertain ? Math.min(bytes, call.ends[end - 1] - call.starts[first]) : 0;
   // The step with a large item would evict for it at once.

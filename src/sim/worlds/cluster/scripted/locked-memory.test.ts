@@ -418,6 +418,22 @@ const HSET = [
   ['HSET', FIRST, ...PAIRS.flat()],
 ];
 
+const HUGE = 'x'.repeat(6_000_000);
+
+test.each([
+  ['HSET', FIRST, 'f', HUGE],
+  ['ZADD', FIRST, 'GT', '1', HUGE],
+])('%s of a large element that exists waits for the room of its copy @all', (...request) => {
+  const { world, writer, loopers } = besideTwo(1000, [[], []]);
+  world.ask(writer, request);
+  for (const client of loopers)
+    for (const key of keysOf(160)) world.ask(client, ['SET', key, VALUE]);
+  for (const [at, client] of loopers.entries()) client.send(...scriptsOf(ROUNDS, 230 + 140 * at));
+  world.cluster.until(() => loopers.every(({ replies }) => replies.length > 0));
+  expect(world.ask(writer, request)).toBe('0');
+  expect(world.ask(writer, ['EXISTS', ...keysOf(5)])).toBe('5');
+});
+
 test.each(Object.entries({ ...FAIR_WRITES, HSET }))(
   'a large %s that evicts small keys of two such tenants loses none of its own @all',
   (_, requests) => {
