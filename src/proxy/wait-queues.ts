@@ -3,8 +3,9 @@
  * them are sent to the node. The others wait here, so their polls cost the node nothing.
  *
  * - Each request that is sent is one client's own, so an element is never popped without a client to receive it.
- * - A waiting client times out here only on evidence: during its wait, the node has blocked the same
- *   request. Without that it stays, and is sent in its turn.
+ * - A waiting client times out here only on evidence: during its wait, the same request has timed out
+ *   at the node. Without that it stays, and is sent in its turn. That the node holds a request is no evidence:
+ *   it may wait for a lock.
  * - Each element that arrives doubles the clients that are sent next, oldest first.
  * - A timeout counts from the request's arrival, however often or late it is sent.
  */
@@ -103,7 +104,6 @@ export class WaitQueues {
   forget(session: Session): void {
     const waiter = this.#bySession.get(session);
     if (waiter === undefined) return;
-    this.#observe(waiter.queue);
     this.#remove(waiter);
     this.#refill(waiter.queue, 'oldest');
   }
@@ -188,17 +188,11 @@ export class WaitQueues {
 
   /** It gets an element that is there at once, but none that arrives later. */
   #onHalfClosed(waiter: Waiter): void {
-    this.#observe(waiter.queue);
-    if (waiter.queue.emptyAtUs >= waiter.sinceUs) waiter.long.session.leave();
+    const { sent, emptyAtUs } = waiter.queue;
+    let wouldWait = emptyAtUs >= waiter.sinceUs;
+    for (const { long } of sent) wouldWait ||= this.#links.isBlocked(long.session);
+    if (wouldWait) waiter.long.session.leave();
     else this.#send(waiter);
-  }
-
-  #observe(queue: Queue): void {
-    for (const { long } of queue.sent) {
-      if (!this.#links.isBlocked(long.session)) continue;
-      queue.emptyAtUs = this.#nowUs();
-      return;
-    }
   }
 
   #schedule(queue: Queue): void {
@@ -215,7 +209,6 @@ export class WaitQueues {
 
   #expire(queue: Queue): void {
     const nowUs = this.#nowUs();
-    this.#observe(queue);
     const due: Waiter[] = [];
     for (const waiter of queue.waiting) {
       if (waiter.untilUs > nowUs || waiter.sinceUs > queue.emptyAtUs) break;

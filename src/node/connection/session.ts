@@ -442,21 +442,13 @@ export class Session extends SessionState implements ConnectionHandler {
       if (this.route.keyRequests > keyRequestsBefore + 1) this.route.sendsPipelines = true;
       this.moved(this.input.charge(unadmittedBytesOf(this.blocked) + this.reader.bytesLeft));
     }
-    if (this.#lastCommand === CARRY_AGAIN && this.#goesOnSoon()) this.holdMarker();
+    if (this.#lastCommand === CARRY_AGAIN && this.reader.hasMore && !this.blocked)
+      this.holdMarker();
     this.endWriting();
     if (!this.#isClosing) return;
     this.#block.endWaitForKey();
     this.sendParked();
     if (!this.#isWaiting()) this.#hangUp();
-  }
-
-  /**
-   * Whether its next request only waits for its turn. That excludes `CLIENT PAUSE`: a proxy must
-   * cancel the paused request of a client that has left, or it would take an element.
-   */
-  #goesOnSoon(): boolean {
-    const { blocked } = this;
-    return blocked === undefined ? this.reader.hasMore : BRIEF_REASONS.has(blocked.reason);
   }
 
   /** Executes buffered requests until the client has to wait. */

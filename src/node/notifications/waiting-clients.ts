@@ -384,7 +384,7 @@ export class WaitingClients {
       const { session, giveUp } = waiting;
       if (suspensions.locks(session)) continue;
       this.#overdue.delete(waiting);
-      turn.afterReplies(() => {
+      turn.schedule(session.namespace?.tenant, () => {
         if (this.#bySession.get(session) === waiting) session.answer('key', giveUp);
       });
     }

@@ -40,16 +40,25 @@ test('a long reply does not pass for an empty stream', () => {
   expect(workers.filter(({ replies }) => replies[0].startsWith(FIRST))).toHaveLength(WORKERS);
 });
 
-test("a half-closed client's request that waits for a lock is executed", () => {
-  const world = new World();
-  const client = world.connect('slow', 'x1');
-  world.ask(client, ['RPUSH', FIRST, 'v']);
-  world.begin([evalOf(spin(500))]);
-  client.send(['BLPOP', FIRST, '1']);
-  client.use((connection) => connection.close());
-  world.untilEnd();
-  expect(world.ask(world.connect('slow'), ['LLEN', FIRST])).toBe('0');
-});
+test.each(['before', 'during'])(
+  'workers that block %s a lock and leave take no element',
+  (when) => {
+    const world = new World();
+    const [producer, ...workers] = connectMany(world, 1 + WORKERS);
+    const block = (): void => {
+      for (const worker of workers) worker.ask(['BLPOP', FIRST, '0']);
+    };
+    if (when === 'before') block();
+    world.begin([evalOf(`${spin(1500)} redis.call('RPUSH', KEYS[1], 'v')`)]);
+    if (when === 'during') block();
+    for (const worker of workers) {
+      worker.use((connection) => connection.close());
+      world.cluster.run(10);
+    }
+    world.untilEnd();
+    expect(world.ask(producer, ['LLEN', FIRST])).toBe('1');
+  },
+);
 
 test('a client that leaves during a pause takes no element', () => {
   const world = new World();
