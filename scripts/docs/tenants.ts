@@ -47,7 +47,7 @@ Each node or proxy enforces its share of a rate quota, and allows short bursts. 
 | Repeated batches of 200 to 500 requests | Accepted at about 500 requests per second |
 | Larger batches | A part of each gets \`-QUOTA\` |
 
-If a job sends large pipelines, make them smaller or raise the quota.
+If a job sends large pipelines, make them smaller or raise the quota. Requests that pile up behind a long script also arrive as one batch.
 
 ## Choosing an eviction policy
 
@@ -63,7 +63,7 @@ Keep the default for a cache, and take \`noeviction\` for data that you cannot r
 | \`volatile-ttl\` | The key that expires soonest | TTLs that reflect importance |
 | \`noeviction\` | Nothing; writes get \`-OOM\` | [Job queues](job-queues.md), locks and sessions |
 
-[Memory advice](#memory-advice) compares \`tinylfu\`, \`lru\` and \`lfu\` on your traffic, and \`tenant update --policy\` switches a running tenant.
+[Memory advice](#memory-advice) compares \`tinylfu\`, \`lru\` and \`lfu\` on your traffic, and \`tenant update --policy\` switches a running tenant. Nodes then reorder its keys in the background. Until they finish, a new \`volatile\` policy may evict recent keys first, and if fewer than about one in 4,000 keys has a TTL, a full node can answer \`OOM\`, also within a script.
 
 ## Isolation
 

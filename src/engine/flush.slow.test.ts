@@ -266,20 +266,6 @@ describe('incremental flushes and policy changes', () => {
     expect(fresh.filter((key) => engine.find(domain, key, 0, key.length) === 0)).toEqual([]);
   });
 
-  it('find the few keys with a TTL under a new volatile policy @all', () => {
-    const engine = new Engine({ memoryBytes: 12 * MIB, random: sequence(3) });
-    const domain = engine.addDomain(0, 'noeviction');
-    const set = (name: string, length: number, deadlineMs: number): number => {
-      const key = Buffer.from(name);
-      return engine.set(domain, key, 0, key.length, Buffer.alloc(length), 0, length, deadlineMs);
-    };
-    set('volatile', 4 * MIB, 2e12);
-    for (let number = 0; set(`${number}`, 40, 0) !== 0; number++);
-    engine.setPolicy(domain, 'volatile-lru');
-    expect(set('new', MIB, 0)).not.toBe(0);
-    expect(domain.evicted).toBe(1);
-  });
-
   it('allow more flushes than there are spare domain IDs @all', () => {
     const engine = new Engine({ memoryBytes: 2 * MIB, random: sequence(3) });
     const value = Buffer.alloc(10, 'v');

@@ -9,14 +9,8 @@
 import { orderOfHash, type KeyIndex } from './key-index.ts';
 import type { EvictionPolicy, PolicyLinks } from './policy/index.ts';
 
-/** Limit on buckets migrated per call in search of a victim, about 50 ms. Few keys may have a TTL. */
-const BUCKETS_SEARCHED_MAX = 128 * 1024;
-
-/** What the new policy can evict. */
-interface Victims {
-  exist(): boolean;
-  include(ref: number): boolean;
-}
+/** Limit on buckets migrated per call in search of a victim. The new policy may offer few. */
+const BUCKETS_SEARCHED_MAX = 4096;
 
 export class PolicyChange implements EvictionPolicy {
   readonly from: EvictionPolicy;
@@ -27,17 +21,20 @@ export class PolicyChange implements EvictionPolicy {
   /** Scan cursor. Records before it have been migrated. */
   #cursor = 0;
   readonly #found: number[] = [];
-  readonly #victims: Victims;
+  readonly #mayEvict: (ref: number) => boolean;
 
-  /** @param hashOf the hash of a record's key */
+  /**
+   * @param hashOf the hash of a record's key
+   * @param mayEvict whether the new policy could evict a record
+   */
   constructor(
     from: EvictionPolicy,
     to: EvictionPolicy,
     index: KeyIndex,
     hashOf: (ref: number) => number,
-    victims: Victims,
+    mayEvict: (ref: number) => boolean,
   ) {
-    this.#victims = victims;
+    this.#mayEvict = mayEvict;
     this.from = from;
     this.to = to;
     this.#index = index;
@@ -136,7 +133,7 @@ export class PolicyChange implements EvictionPolicy {
   /** If neither policy has a victim, migrates records until the new one does. */
   victim(copiesMax = Infinity): number {
     let victim = this.#offered(copiesMax);
-    let buckets = copiesMax === Infinity && this.#victims.exist() ? BUCKETS_SEARCHED_MAX : 0;
+    let buckets = copiesMax === Infinity ? BUCKETS_SEARCHED_MAX : 0;
     while (victim === 0 && !this.isDone && buckets-- > 0) {
       this.step();
       victim = this.to.victim();
@@ -153,7 +150,7 @@ export class PolicyChange implements EvictionPolicy {
   #offered(copiesMax: number): number {
     const { from, to } = this;
     const first = from instanceof PolicyChange ? from.#offered(copiesMax) : from.victim(copiesMax);
-    return first !== 0 && this.#victims.include(first) ? first : to.victim(copiesMax);
+    return first !== 0 && this.#mayEvict(first) ? first : to.victim(copiesMax);
   }
 
   clear(): void {

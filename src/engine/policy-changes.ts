@@ -27,10 +27,8 @@ export class PolicyChanges implements HousekeepingJob {
     if (policy instanceof PolicyChange && policy.depth >= DEPTH_MAX) {
       while (domain.policy === policy) this.#step(domain, policy);
     }
-    const change = new PolicyChange(domain.policy, to, domain.index, this.#hashOf, {
-      exist: () => domain.evictableBytes > 0,
-      include: (ref) => domain.evictsAnyKey || this.#arena.hasDeadline(ref),
-    });
+    const mayEvict = (ref: number): boolean => domain.evictsAnyKey || this.#arena.hasDeadline(ref);
+    const change = new PolicyChange(domain.policy, to, domain.index, this.#hashOf, mayEvict);
     domain.setPolicy(change, policyName);
     if (!this.#domains.includes(domain)) this.#domains.push(domain);
   }
