@@ -4,7 +4,7 @@
  */
 import { CachectlError } from '../model/errors.ts';
 import type { Reply } from '../base/resp/index.ts';
-import type { ClientRuntime } from '../base/runtime/index.ts';
+import type { ClientRuntime, Timer } from '../base/runtime/index.ts';
 import { type CallSettings, type Key, NO_SETTINGS } from './call-options.ts';
 import { CHANNELS, traceCall } from './channels.ts';
 import { type ClientEvent, Events } from './events.ts';
@@ -35,6 +35,9 @@ export interface CallsListener {
 
 /** A node that does not reply within this time may not be sending invalidations either. */
 const NEAR_CHECK_MS = 1_000;
+
+const deletionTimedOut = (): CachectlError =>
+  new CachectlError('ERR_CACHECTL_TIMEOUT', 'an earlier deletion of the key has not ended in time');
 
 export class Calls {
   readonly router: Router;
@@ -163,6 +166,39 @@ export class Calls {
         ? args
         : Object.assign([...args], { traceParent: notified.traceParent });
     this.#attempts.call({ key, args: traced, timeoutMs, isRead }, onReply, onError);
+  }
+
+  /** Like `call`, once `first` has succeeded. The timeout and the signal cover the wait for it. */
+  callAfter<T>(
+    first: Promise<void> | undefined,
+    key: Key,
+    args: readonly Argument[],
+    settings: CallSettings,
+    read: (reply: Reply) => T | CachectlError,
+    resolve: (value: T) => void,
+    reject: (error: CachectlError) => void,
+  ): void {
+    if (first === undefined) {
+      this.call(key, args, settings, read, resolve, reject);
+      return;
+    }
+    const { clock, timers } = this.#runtime;
+    const { signal, timeoutMs = this.#timeoutMs } = settings;
+    const deadlineUs = clock.monotonicUs() + timeoutMs * 1000;
+    let timer: Timer | undefined;
+    new Promise<void>((onDone, onError) => {
+      const own = { resolve: onDone, reject: onError };
+      const caller = signal === undefined ? own : untilAborted<void, unknown>(signal, own);
+      timer = timers.after(timeoutMs, () => caller.reject(deletionTimedOut()));
+      first.then(caller.resolve, caller.reject);
+      if (signal?.aborted === true) caller.reject(signal.reason);
+    })
+      .finally(() => timer?.cancel())
+      .then(() => {
+        const leftMs = Math.max(0, deadlineUs - clock.monotonicUs()) / 1000;
+        return this.call(key, args, { signal, timeoutMs: leftMs }, read, resolve, reject);
+      })
+      .catch(reject);
   }
 
   /** Rejects new calls, and waits for those in flight. */

@@ -1,7 +1,9 @@
 /** The client's commands on one plain key. `client.ts` documents them. */
 import { CachectlError, type ErrorCode } from '../model/errors.ts';
+import type { Reply } from '../base/resp/index.ts';
 import {
   type CallOptions,
+  type CallSettings,
   conditionsOf,
   type DeleteOptions,
   type IncrOptions,
@@ -71,10 +73,7 @@ export class KeyCommands {
         resolve(value);
       };
       const settings = readCallOptions('get', options);
-      const send = () => this.#calls.call(key, ['GET', key], settings, bytesOf, onValue, onError);
-      const overdue = this.#writes.deleteOverdue(key);
-      if (overdue === undefined) send();
-      else overdue.then(send, onError).catch(reject);
+      this.#call(key, ['GET', key], settings, bytesOf, onValue, onError);
     });
   }
 
@@ -85,11 +84,7 @@ export class KeyCommands {
       const args: Argument[] = ['SET', key, value];
       if (options !== NO_OPTIONS) args.push(...conditionsOf(options));
       this.#changes(key);
-      // Otherwise the retry of an earlier deletion would remove this value.
-      const send = () => this.#calls.call(key, args, settings, storedOf, resolve, reject);
-      const overdue = this.#writes.deleteOverdue(key);
-      if (overdue === undefined) send();
-      else overdue.then(send).catch(reject);
+      this.#call(key, args, settings, storedOf, resolve, reject);
     });
   }
 
@@ -134,7 +129,7 @@ export class KeyCommands {
       const { by = 1 } = options;
       if (!Number.isSafeInteger(by)) throw refuse('by', by, 'an integer below 2^53');
       this.#changes(key);
-      this.#calls.call(key, ['INCRBY', key, String(by)], settings, sumOf, resolve, reject);
+      this.#call(key, ['INCRBY', key, String(by)], settings, sumOf, resolve, reject);
     });
   }
 
@@ -145,8 +140,21 @@ export class KeyCommands {
         else resolve(ttlMs === NO_TTL ? Infinity : ttlMs);
       };
       const settings = readCallOptions('ttl', options);
-      this.#calls.call(key, ['PTTL', key], settings, integerOf, onReply, reject);
+      this.#call(key, ['PTTL', key], settings, integerOf, onReply, reject);
     });
+  }
+
+  /** A failed deletion of the key goes first: a read would see the old value, and its retry would undo a write. */
+  #call<T>(
+    key: Key,
+    args: readonly Argument[],
+    settings: CallSettings,
+    read: (reply: Reply) => T | CachectlError,
+    resolve: (value: T) => void,
+    reject: (error: CachectlError) => void,
+  ): void {
+    const overdue = this.#writes.deleteOverdue(key);
+    this.#calls.callAfter(overdue, key, args, settings, read, resolve, reject);
   }
 
   #nearValue(key: Key, options: CallOptions): Uint8Array | undefined {

@@ -26,3 +26,18 @@ test('a task that is added again while it runs is run once more', async () => {
   await finish();
   expect(runs).toHaveLength(2);
 });
+
+test('an urgent retry joins the one in flight, which could otherwise follow the next write', async () => {
+  const timers = { after: () => ({ cancel: () => {} }), defer: () => {} };
+  const runs: Array<() => void> = [];
+  const run = () => new Promise<void>((resolve) => runs.push(resolve));
+  const removals = new UntilDone(timers, run);
+  removals.add('key', undefined);
+  const flushed = removals.flush();
+  const urgent = removals.runNow('key', run);
+  expect(runs).toHaveLength(1);
+  runs[0]();
+  await flushed;
+  await urgent;
+  expect(removals.runNow('key', run)).toBeUndefined();
+});

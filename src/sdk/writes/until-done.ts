@@ -9,14 +9,17 @@ const KEYS_MAX = 100_000;
 const PAUSE_MS_FIRST = 100;
 const PAUSE_MS_MAX = 5_000;
 
+interface Entry<About> {
+  readonly about: About;
+  /** The attempt in flight. A second one could take effect after what the caller does next. */
+  running?: Promise<void> | undefined;
+}
+
 export class UntilDone<About = undefined> {
   readonly #timers: ClientRuntime['timers'];
   readonly #run: (key: string, about: About) => Promise<void>;
   /** Each `add` creates a new entry, so that an attempt that began earlier cannot complete it. */
-  readonly #keys = new Map<
-    string,
-    { readonly about: About; running?: Promise<void> | undefined }
-  >();
+  readonly #keys = new Map<string, Entry<About>>();
   #timer: Timer | undefined;
   #pauseMs = PAUSE_MS_FIRST;
   #isClosed = false;
@@ -43,8 +46,15 @@ export class UntilDone<About = undefined> {
   /** Retries a pending key now, with `run` as the action. Returns undefined if it is not pending. */
   runNow(key: string, run: (key: string) => Promise<void>): Promise<void> | undefined {
     const entry = this.#keys.size === 0 ? undefined : this.#keys.get(key);
-    if (entry === undefined) return undefined;
-    entry.running ??= run(key)
+    return entry && this.#attempt(key, entry, run);
+  }
+
+  #attempt(
+    key: string,
+    entry: Entry<About>,
+    run: (key: string, about: About) => Promise<void>,
+  ): Promise<void> {
+    entry.running ??= run(key, entry.about)
       .then(() => void (this.#keys.get(key) === entry && this.#keys.delete(key)))
       .finally(() => (entry.running = undefined));
     return entry.running;
@@ -73,10 +83,7 @@ export class UntilDone<About = undefined> {
   async #runSome(): Promise<void> {
     const some = Array.from(this.#keys).slice(0, PORTION_MAX);
     const outcomes = await Promise.allSettled(
-      some.map(async ([key, entry]) => {
-        await this.#run(key, entry.about);
-        if (this.#keys.get(key) === entry) this.#keys.delete(key);
-      }),
+      some.map(async ([key, entry]) => this.#attempt(key, entry, this.#run)),
     );
     const isDone = outcomes.some(({ status }) => status === 'fulfilled');
     this.#pauseMs = isDone ? PAUSE_MS_FIRST : Math.min(PAUSE_MS_MAX, this.#pauseMs * 2);

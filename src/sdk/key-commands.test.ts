@@ -1,0 +1,65 @@
+/** Calls on a key whose deletion has failed, and is being retried. */
+import { expect, test } from 'vitest';
+import { SdkWorld } from '../../test/harness/simulated/sdk.ts';
+import type { CallOptions } from './call-options.ts';
+import { CacheClient } from './client.ts';
+
+const CALLS: Record<string, (cache: CacheClient, options?: CallOptions) => Promise<unknown>> = {
+  get: (cache, options) => cache.get('k', options),
+  getMany: async (cache, options) => (await cache.getMany(['k'], options))[0],
+  ttl: (cache, options) => cache.ttl('k', options),
+  set: (cache, options) => cache.set('k', '1', options),
+  setMany: (cache, options) => cache.setMany([['k', '1']], options),
+  incr: (cache, options) => cache.incr('k', options),
+};
+const READS = ['get', 'getMany', 'ttl'];
+const WRITES = Object.keys(CALLS).filter((name) => !READS.includes(name));
+
+/** The key still has its value, and the node is paused. */
+async function afterFailedDeletion() {
+  const world = new SdkWorld();
+  const options = {
+    seeds: ['node:7400'],
+    timeout: 1000,
+    onReadError: 'throw',
+    callsPerNodeMax: 1,
+  } as const;
+  const cache = await world.settled(CacheClient.connect(world.runtime, options));
+  await world.settled(cache.set('k', '7'));
+  const inFlight = cache.get('other');
+  const code = 'ERR_CACHECTL_OVERLOADED';
+  await expect(cache.delete('k', { keepTrying: true })).rejects.toMatchObject({ code });
+  await world.settled(inFlight);
+  world.node.pause();
+  return { world, cache };
+}
+
+test.each(Object.keys(CALLS))('%s ends within its own timeout', async (name) => {
+  const { world, cache } = await afterFailedDeletion();
+  const sinceMs = world.nowMs;
+  const failed = CALLS[name](cache, { timeout: 50 }).catch((error: unknown) => error);
+  expect(await world.settled(failed)).toMatchObject({ code: 'ERR_CACHECTL_TIMEOUT' });
+  expect(world.nowMs - sinceMs).toBeLessThan(60);
+});
+
+test.each(Object.keys(CALLS))('%s can be aborted', async (name) => {
+  const { world, cache } = await afterFailedDeletion();
+  const controller = new AbortController();
+  const failed = CALLS[name](cache, { signal: controller.signal }).catch((error: unknown) => error);
+  controller.abort('reason');
+  expect(await world.settled(failed)).toBe('reason');
+});
+
+test.each(READS)('%s does not see the deleted value', async (name) => {
+  const { world, cache } = await afterFailedDeletion();
+  world.node.resume();
+  expect(await world.settled(CALLS[name](cache))).toBeUndefined();
+});
+
+test.each(WRITES)('the retry does not undo %s', async (name) => {
+  const { world, cache } = await afterFailedDeletion();
+  world.node.resume();
+  await world.settled(CALLS[name](cache));
+  await world.pass(6000);
+  expect(String(await world.settled(cache.get('k')))).toBe('1');
+});
