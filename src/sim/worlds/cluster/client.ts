@@ -111,6 +111,8 @@ export class DataClient {
   #writes = 0;
   /** The error of the last failed call. */
   lastError = 'no error yet';
+  /** When its last long scripts ended; Infinity while they are in flight. */
+  scriptsEndUs = -Infinity;
 
   constructor(options: ClientOptions) {
     this.name = options.name;
@@ -140,6 +142,7 @@ export class DataClient {
     this.#runtime = runtime;
     this.#isBusy = false;
     this.#isOpen = false;
+    this.#endScripts();
     for (const key of this.#writing) this.#current.delete(key);
     this.#writing.clear();
     const { seeds, account, operations } = this.#options;
@@ -196,8 +199,9 @@ export class DataClient {
     const attempt: Task['attempt'] = (end) => {
       const owner = this.#options.clients.at(operation.owner);
       const record = owner?.recordOf(operation.key);
-      if (record === undefined || owner?.account !== this.account) end(true);
-      else this.#read(record, end);
+      if (record === undefined || owner?.account.name !== this.account.name) return end(true);
+      this.#options.simulation.sometimes(owner !== this, "cluster: a client reads another's key");
+      this.#read(record, end);
     };
     return { thinkMs, triesLeft, attempt };
   }
@@ -253,6 +257,7 @@ export class DataClient {
     end: (isDone: boolean) => void,
   ): void {
     let left = count;
+    this.scriptsEndUs = Infinity;
     for (let key = first; key < first + count; key += 1) {
       const value = this.#newValue(0);
       const steps = String(eachMs * SCRIPT_STEPS_A_MS);
@@ -262,9 +267,15 @@ export class DataClient {
       ];
       this.#track(key, value, argsOf, () => {
         left -= 1;
-        if (left === 0) end(true);
+        if (left > 0) return;
+        this.#endScripts();
+        end(true);
       });
     }
+  }
+
+  #endScripts(): void {
+    this.scriptsEndUs = Math.min(this.scriptsEndUs, this.#options.simulation.queue.nowUs);
   }
 
   #newValue(bytes: number): string {

@@ -32,7 +32,7 @@ export interface ObservedCall {
   readonly slot: number;
   readonly calledAtUs: number;
   readonly isProxied: boolean;
-  /** The client's own load or its tenant's quota may delay the reply for any time. */
+  /** The client's own load, or its tenant's scripts or quota, may delay the reply for any time. */
   readonly mayQueue: boolean;
   /** The message; undefined: the call has succeeded. */
   readonly error: string | undefined;

@@ -26,6 +26,7 @@ export const CLUSTER_POINTS = [
   'cluster: a primary wakes, and does not know that it slept',
   'cluster: a client is told that the cluster is down',
   'cluster: a write is refused for want of replicas',
+  "cluster: a client reads another's key",
   'cluster: a client keeps what it has read',
   'cluster: a client gets what it has waited for',
   'cluster: a client reads what comes to a stream',

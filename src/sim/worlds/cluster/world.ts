@@ -398,7 +398,11 @@ export class ClusterSubject implements Subject {
       onAcknowledged: (write, key) => this.#acknowledged(write, key, account),
       onOutcome: ({ key, kind, ...outcome }) =>
         this.health.observe({
-          ...{ ...outcome, client: name, isProxied: false, mayQueue: false },
+          ...{ ...outcome, client: name, isProxied: false },
+          // A script locks its own namespace, and no other.
+          mayQueue: this.clients.some(
+            (it) => it.account.name === account.name && it.scriptsEndUs > outcome.calledAtUs,
+          ),
           series: `the ${kind} of tenant ${account.name}`,
           slot: slotOfText(key, account.slot),
         }),
