@@ -168,6 +168,7 @@ export class Suspensions {
     const { turn, runtime, workingMemory, cluster } = this.#node;
     const runSlice = (): void => {
       if (lock.isReleased) return;
+      if (lock.tenant !== undefined) cluster?.tenants.wake(lock.tenant, cluster.nowUs);
       if (lock.work?.session.labels.isBackground === true) turn.cpu.inBackground();
       const owedMs = Math.min(this.#owedMs(lock), RECHECK_MS);
       if (owedMs > 0) runtime.timers.after(owedMs, () => this.#schedule(lock));

@@ -2,6 +2,7 @@
 import type { OutputBuffer, Runtime } from '../../base/runtime/index.ts';
 import type { BlockedClients, ClientMemory, Session, Turn } from '../connection/index.ts';
 import type { Replication } from '../replication/index.ts';
+import type { Tenants } from '../tenants/tenants.ts';
 import type { Routing } from '../routing/routing.ts';
 import type { NodeSettings } from '../settings.ts';
 import type { AtomicExecution } from './atomic-execution.ts';
@@ -32,7 +33,12 @@ interface OwnHost {
   readonly proxyHook: unknown;
   /** Undefined: the node is standalone. */
   readonly cluster:
-    | { readonly routing: Routing; readonly replication: Replication; readonly nowUs: number }
+    | {
+        readonly routing: Routing;
+        readonly replication: Replication;
+        readonly nowUs: number;
+        readonly tenants: Pick<Tenants, 'wake'>;
+      }
     | undefined;
   readonly rules: { locksNamespace(command: Command): boolean };
   readonly admission: { complete(call: Call, command: Command, replyStart: number): void };

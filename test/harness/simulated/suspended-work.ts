@@ -64,7 +64,10 @@ export class World {
       runNode: (process, runtime, options) => {
         let isInScript = (): boolean => false;
         const own = withScriptTime(adapt(runtime), process, () => isInScript(), clockReadUs);
-        const node = new CacheNode(own, change(options), () => PROCESS_FACTS);
+        const node = new CacheNode(own, change(options), () => ({
+          ...PROCESS_FACTS,
+          userCpuUs: runtime.processor.usedUs(),
+        }));
         isInScript = () =>
           clockReadUs === undefined
             ? node.scripts.isRunning

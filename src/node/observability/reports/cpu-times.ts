@@ -16,6 +16,8 @@ interface Seen {
   readonly busyUs: number;
 }
 
+const NOTHING_SEEN: Seen = { operations: 0, busyUs: 0 };
+
 export class CpuTimes {
   readonly #active: ReadonlySet<TenantState>;
   readonly #facts: () => Pick<ProcessFacts, 'userCpuUs' | 'systemCpuUs'>;
@@ -69,10 +71,17 @@ export class CpuTimes {
     }
   }
 
+  /** Whether the tenant must stay active: it has work that is not attributed yet, or a rate that will fall. */
+  isPending(tenant: TenantState): boolean {
+    const { operations, busyUs } = this.#seen.get(tenant) ?? NOTHING_SEEN;
+    const hasWorked = tenant.operations + tenant.carried > operations || tenant.busyUs > busyUs;
+    return hasWorked || tenant.cpuUsPerSecond > 0;
+  }
+
   #changesOf(tenant: TenantState): Seen {
     const operations = tenant.operations + tenant.carried;
     const { busyUs } = tenant;
-    const before = this.#seen.get(tenant) ?? { operations: 0, busyUs: 0 };
+    const before = this.#seen.get(tenant) ?? NOTHING_SEEN;
     this.#seen.set(tenant, { operations, busyUs });
     return { operations: operations - before.operations, busyUs: busyUs - before.busyUs };
   }

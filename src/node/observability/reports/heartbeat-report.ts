@@ -33,9 +33,9 @@ export class HeartbeatReport {
     const { node, tenants, sizes } = parts;
     this.#parts = parts;
     this.#shards = new ShardReports(parts);
-    this.#usage = new UsageReports(tenants, (domain) => sizes.itemsLed(domain));
-    this.#measures = new OwnMeasures(node);
     this.#processor = new CpuTimes(tenants.active, node.processFacts);
+    this.#usage = new UsageReports(tenants, (domain) => sizes.itemsLed(domain), this.#processor);
+    this.#measures = new OwnMeasures(node);
   }
 
   next(featureVersion: number): NodeReport {

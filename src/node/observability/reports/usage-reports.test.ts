@@ -12,6 +12,7 @@ const BEAT_US = 250_000;
 const OWN = Buffer.from('a');
 const OF_ANOTHER = Buffer.from('b');
 const keysOf = ({ items }: Domain): number => items;
+const NO_CPU = { isPending: () => false };
 
 test('a recent rate reflects only about the last second', () => {
   const rates = fc.integer({ min: 0, max: 100_000 });
@@ -52,7 +53,11 @@ describe('usage reports', () => {
     sizes.divide(shardBySlot(map), 2);
     sizes.lead(map, idOf('a'));
     const domain = engine.addDomain(0, 'lru');
-    const reports = new UsageReports(new Tenants(engine, domain), (of) => sizes.itemsLed(of));
+    const reports = new UsageReports(
+      new Tenants(engine, domain),
+      (of) => sizes.itemsLed(of),
+      NO_CPU,
+    );
     const set = (key: Uint8Array) => engine.set(domain, key, 0, 1, new Uint8Array(500), 0, 500, 0);
     set(OWN);
     const before = reports.next(0).tenants;
@@ -66,7 +71,7 @@ describe('usage reports', () => {
 
   test('include an active tenant in each heartbeat, and once more when it goes idle', () => {
     const { tenants } = tenantsOf(20);
-    const reports = new UsageReports(tenants, keysOf);
+    const reports = new UsageReports(tenants, keysOf, NO_CPU);
     const busy = tenants.find('t3', 'default')?.tenant;
     if (busy === undefined) throw new Error('the tenant was pushed');
     const reported: number[] = [];
@@ -92,7 +97,7 @@ describe('usage reports', () => {
 
   test('list a tenant with data only once as it goes idle', () => {
     const { tenants, engine } = tenantsOf(3);
-    const reports = new UsageReports(tenants, keysOf);
+    const reports = new UsageReports(tenants, keysOf, NO_CPU);
     const shop = tenants.find('t1', 'default');
     const domain = shop && tenants.databaseOf(shop, 0);
     if (shop === undefined || domain === undefined) throw new Error('the tenant was pushed');
@@ -106,7 +111,7 @@ describe('usage reports', () => {
 
   test('rotate through idle tenants with data, and skip empty ones', () => {
     const { tenants, engine } = tenantsOf(1000);
-    const reports = new UsageReports(tenants, keysOf);
+    const reports = new UsageReports(tenants, keysOf, NO_CPU);
     const holders = ['t0', 't500', 't999'];
     for (const name of holders) {
       const namespace = tenants.find(name, 'default');
@@ -126,7 +131,7 @@ describe('usage reports', () => {
 
   test('include the current quota shares, so that a new leader can start from them', () => {
     const { tenants } = tenantsOf(3);
-    const reports = new UsageReports(tenants, keysOf);
+    const reports = new UsageReports(tenants, keysOf, NO_CPU);
     const busy = tenants.find('t1', 'default')?.tenant;
     if (busy === undefined) throw new Error('the tenant was pushed');
     const share = { tenant: 't1', opsPerSecond: 70 };

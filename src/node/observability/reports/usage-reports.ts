@@ -13,6 +13,7 @@ import {
 import type { Domain } from '../../../engine/index.ts';
 import type { TenantState } from '../../tenants/tenant-state.ts';
 import type { Tenants } from '../../tenants/tenants.ts';
+import type { CpuTimes } from './cpu-times.ts';
 
 /** Active tenants per heartbeat. Those left out come first in the next. */
 const ACTIVE_MAX = 1000;
@@ -26,10 +27,16 @@ export interface UsageReport {
 export class UsageReports {
   readonly #tenants: Tenants;
   readonly #keysOf: (domain: Domain) => number;
+  readonly #cpu: Pick<CpuTimes, 'isPending'>;
   #turn: Iterator<TenantState> | undefined;
 
   /** @param keysOf how many keys of a domain clients see here */
-  constructor(tenants: Tenants, keysOf: (domain: Domain) => number) {
+  constructor(
+    tenants: Tenants,
+    keysOf: (domain: Domain) => number,
+    cpu: Pick<CpuTimes, 'isPending'>,
+  ) {
+    this.#cpu = cpu;
     this.#tenants = tenants;
     this.#keysOf = keysOf;
   }
@@ -62,7 +69,10 @@ export class UsageReports {
       // A tenant becomes inactive only after a report that shows it idle.
       const { demandPerSecond, bandwidthPerSecond, cpuDemandUs = 0 } = usage;
       const wanted = demandPerSecond + bandwidthPerSecond + cpuDemandUs + tenant.connectionsWanted;
-      tenant.isActive = wanted + usage.opsPerSecond > 0 || tenant.background.recent !== undefined;
+      tenant.isActive =
+        wanted + usage.opsPerSecond > 0 ||
+        tenant.background.recent !== undefined ||
+        this.#cpu.isPending(tenant);
       if (tenant.isActive) active.add(tenant);
     }
     for (let scanned = 0; scanned < IDLE_TENANTS_REPORTED; scanned++) {
