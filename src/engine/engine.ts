@@ -14,6 +14,7 @@
 import { copyBytes, type Random } from '../base/runtime/index.ts';
 import { Arena } from './arena.ts';
 import { BackgroundWork } from './background-work.ts';
+import { DEFERRED_BYTES_MAX } from './capacity.ts';
 import { Collections, CollectionStore, Parts } from './collections/index.ts';
 import { DomainAccount } from './domain-account.ts';
 import { DomainRegistry } from './domain-registry.ts';
@@ -171,6 +172,12 @@ export class Engine {
   /** Changes a domain's eviction policy. `maintain` migrates the records incrementally. */
   setPolicy(domain: Domain, policyName: PolicyName): void {
     this.#registry.setPolicy(domain, policyName, this.nowMs);
+  }
+
+  /** Call until it returns false before a write relies on evicting for `bytes`: see `PolicyChanges`. */
+  uncoverVictims(domain: Domain, bytes: number): boolean {
+    if (bytes <= DEFERRED_BYTES_MAX || this.allocator.isFreeFor(domain, bytes)) return false;
+    return this.#registry.policyChanges.uncoverVictims();
   }
 
   /** Whether the data set is too large for keys to stay in the CPU cache. */

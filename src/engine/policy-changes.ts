@@ -7,6 +7,9 @@ import type { EvictionPolicy, PolicyName } from './policy/index.ts';
 
 /** Limit on nested changes, for a domain whose policy is changed repeatedly. */
 const DEPTH_MAX = 4;
+/** With fewer victims than one in this many keys, the search in `PolicyChange` sometimes fails. */
+const RARE = 256;
+const UNCOVERED_BUCKETS = 64;
 
 export class PolicyChanges implements HousekeepingJob {
   readonly #domains: Domain[] = [];
@@ -53,6 +56,19 @@ export class PolicyChanges implements HousekeepingJob {
       }
     }
     return passed;
+  }
+
+  /**
+   * Advances the change of a domain whose few victims a search may miss, although they count as
+   * evictable. Returns false if there is none.
+   */
+  uncoverVictims(): boolean {
+    const domain = this.#domains.find(
+      (it) => !it.evictsAnyKey && it.evictableBytes > 0 && it.volatileItems * RARE < it.items,
+    );
+    for (let left = UNCOVERED_BUCKETS; left > 0 && domain?.policy instanceof PolicyChange; left--)
+      this.#step(domain, domain.policy);
+    return domain !== undefined;
   }
 
   #step(domain: Domain, change: PolicyChange): number {

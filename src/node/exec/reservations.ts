@@ -37,6 +37,7 @@ export function* reserve(
   const { allocator } = call.engine;
   if (bytes <= 0) return true;
   allocator.claim.pinCommandKeys();
+  while (call.engine.uncoverVictims(domain, bytes)) yield;
   while (allocator.expireFor(domain, bytes + allocator.claim.keptBytes)) yield;
   if (!allocator.claimBytes(domain, Math.ceil(bytes), certainBytes)) return false;
   for (let freed = STEP_BYTES; freed <= certainBytes; freed += STEP_BYTES) {
