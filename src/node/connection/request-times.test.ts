@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { RecentTimes } from '../observability/reports/recent-times.ts';
-import { RequestTimes } from './request-times.ts';
+import { QueuedReads, RequestTimes } from './request-times.ts';
 import { FIRST_EPOCH, NodeWorld } from '../../../test/harness/simulated/node.ts';
 
 /** The median request latencies in an INFO reply, by command name. */
@@ -71,6 +71,16 @@ test('one read in eight is timed, without bias between alternating clients', () 
   expect(set.timings.count / 8000).toBeCloseTo(1 / 8, 3);
   const short = get.timings.cumulative(5).at(-1)?.count ?? 0;
   expect(short / get.timings.count).toBeCloseTo(0.5, 1);
+});
+
+test('queued reads keep their weight, also beyond the number that are kept apart', () => {
+  const { times } = new Reads();
+  const [queued, count, bytes] = [new QueuedReads(), 8000, 20];
+  for (let read = 0; read < count; read++) queued.add(times.read(undefined), bytes);
+  const timed = Array.from({ length: count }, (_, at) =>
+    queued.next((count - 1 - at) * bytes, undefined),
+  ).filter((read) => read !== undefined);
+  expect([timed.length, new Set(timed).size]).toEqual([count / 8, 128]);
 });
 
 test('reports to the leader cover the last 30 s, and an idle period is reported once', () => {

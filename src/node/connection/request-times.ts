@@ -12,6 +12,8 @@ import { LatencyHistogram } from '../stats/latency-histogram.ts';
 
 /** One read is timed in each group of this many. */
 const READS = 8;
+/** The most timed reads that one blocked client keeps apart. */
+const QUEUED_MAX = 128;
 
 export class RequestTime {
   /** Replaced on reset. */
@@ -103,5 +105,39 @@ export class TimedRead {
     tenant?.service?.took(durationUs, (this.#gets + this.#sets) * READS);
     if (!isForwarded) tenant?.recentLoad.took(durationUs, this.#gets + this.#sets + this.#others);
     this.#gets = this.#sets = this.#others = 0;
+  }
+}
+
+/**
+ * The timed reads among those that arrived behind a blocked request. Each is chosen and timed on its
+ * own, so that a wait counts in proportion to the requests that it delays. A request belongs to the
+ * read with its last byte.
+ */
+export class QueuedReads {
+  /** Positions count from the first queued read. */
+  readonly #timed: Array<{ readonly read: TimedRead; readonly start: number; end: number }> = [];
+  #bytes = 0;
+
+  add(read: TimedRead | undefined, bytes: number): void {
+    const start = this.#bytes;
+    this.#bytes += bytes;
+    if (read === undefined) return;
+    // Beyond the limit, a read keeps its weight but gets an earlier start.
+    if (this.#timed.length === QUEUED_MAX) this.#timed[QUEUED_MAX - 1].end += bytes;
+    else this.#timed.push({ read, start, end: this.#bytes });
+  }
+
+  /**
+   * The timed read of the next request.
+   *
+   * @param bytesLeft the input that follows the request
+   * @param before that of the previous request
+   */
+  next(bytesLeft: number, before: TimedRead | undefined): TimedRead | undefined {
+    const end = this.#bytes - bytesLeft;
+    if (end <= 0) return before;
+    while (this.#timed.length > 0 && this.#timed[0].end < end) this.#timed.shift();
+    const first = this.#timed.at(0);
+    return first !== undefined && first.start < end ? first.read : undefined;
   }
 }

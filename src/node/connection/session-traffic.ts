@@ -2,7 +2,7 @@
 import type { Origin } from '../access/origin.ts';
 import type { NodeStats } from '../stats/stats.ts';
 import type { NamespaceState } from '../tenants/tenants.ts';
-import type { RequestTimes, TimedRead } from './request-times.ts';
+import { QueuedReads, type RequestTimes, type TimedRead } from './request-times.ts';
 
 export interface TrafficHost {
   readonly stats: Pick<NodeStats, 'outputBytes'>;
@@ -19,6 +19,10 @@ export abstract class SessionTraffic {
   /** Bytes of requests refused by a quota, still to be deducted from the tenant's traffic. */
   #bytesRefused = 0;
   #timed: TimedRead | undefined;
+  /** Undefined unless input has arrived behind a blocked request, and is still to be executed. */
+  #queued: QueuedReads | undefined;
+  /** Timed reads before `#timed` whose replies are not sent yet. */
+  #unsent: TimedRead[] | undefined;
 
   constructor(node: TrafficHost) {
     this.#node = node;
@@ -36,10 +40,37 @@ export abstract class SessionTraffic {
   /** Input has arrived, whose latency may be measured. */
   protected timeRead(times: Pick<RequestTimes, 'read'>): void {
     this.#timed = times.read(this.#timed);
+    this.#queued = undefined;
+  }
+
+  /** Like `timeRead` while it waits. Only a block begins a queue: other waits are brief and common. */
+  protected timeQueuedRead(
+    times: Pick<RequestTimes, 'read'>,
+    bytes: number,
+    isBlocked: boolean,
+  ): void {
+    if (isBlocked) this.#queued ??= new QueuedReads();
+    this.#queued?.add(times.read(undefined), bytes);
+  }
+
+  /** Call when a request has been parsed. */
+  protected timeRequest(reader: { readonly bytesLeft: number }): void {
+    if (this.#queued !== undefined) this.#takeQueued(this.#queued, reader.bytesLeft);
+  }
+
+  #takeQueued(queued: QueuedReads, bytesLeft: number): void {
+    const before = this.#timed;
+    this.#timed = queued.next(bytesLeft, before);
+    if (this.#timed !== before && before?.isUnsent === true) (this.#unsent ??= []).push(before);
+    if (bytesLeft === 0) this.#queued = undefined;
   }
 
   protected countSent(bytes: number): void {
     this.#timed?.answered(this.namespace?.tenant, this.origin.isShared);
+    if (this.#unsent !== undefined) {
+      for (const read of this.#unsent) read.answered(this.namespace?.tenant, this.origin.isShared);
+      this.#unsent = undefined;
+    }
     this.#bytesSent += bytes;
     this.#node.stats.outputBytes += bytes;
     if (this.namespace !== undefined) this.moved(bytes);

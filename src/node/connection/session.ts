@@ -138,6 +138,7 @@ export class Session extends SessionState implements ConnectionHandler {
     if (this.isDestroyed) return;
     const isWaiting = this.#isWaiting();
     if (!isWaiting) this.timeRead(this.#node.requestTimes);
+    else this.timeQueuedRead(this.#node.requestTimes, end - start, this.blocked !== undefined);
     if (!isWaiting && turn.gather(this, bytes, start, end)) this.#isGathered = true;
     else this.#take(bytes, start, end);
     if (this.reader.bytesCarried > 0) this.#readMore();
@@ -469,6 +470,7 @@ export class Session extends SessionState implements ConnectionHandler {
         node.turn.requestCame();
         node.stats.commands++;
         this.pipeline.countCommand();
+        this.timeRequest(reader);
         node.executor.execute(this, reader.request);
         if (node.out.length >= SEND_BYTES || node.outputs.lent.bytes > 0 || this.mustSettle()) {
           this.writePushes();
